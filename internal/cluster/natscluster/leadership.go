@@ -58,6 +58,7 @@ func (l *Leadership) start() { l.renewing.Go(l.keep) }
 // keep renews the lease until a renewal is late, or the leadership ends otherwise.
 func (l *Leadership) keep() {
 	pace := newPace(l.Bucket, l.holder.TTL())
+	defer pace.rest()
 	for l.ctx.Err() == nil {
 		s := l.holder.Next(time.Now())
 		ctx, cancel := context.WithDeadline(l.ctx, s.At)

@@ -47,6 +47,7 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 	b := OpenReader(nc, p)
 	b.patience = max(tryTimeout, ttl/2)
 	pace := newPace(b, ttl)
+	defer pace.rest()
 	c := lease.NewCandidate(lease.Claim{Name: name, Nonce: rand.Text(), TTL: ttl})
 	var unwritten time.Time // since when no write has been answered: a stream that has met a write error answers reads only
 	for {

@@ -1,62 +1,149 @@
 package natscluster
 
 import (
+	"encoding/json"
 	"errors"
+	"slices"
+	"sync/atomic"
 	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/cluster"
 )
 
-// A pace watches how soon the leader of the bucket's stream answers, and asks for another when it is slow: the server may be
-// far away, overloaded or full, and stays the leader as long as the other servers hear it. One goroutine uses a pace.
+// A pace watches how soon the bucket answers, and takes a slow server out of the route: a server that is far away, overloaded
+// or full stays the leader of a stream as long as the others receive its heartbeats. One goroutine uses a pace.
+//
+// After a late answer it requests the route. If a later request is late too, one of the two servers of that route is slow.
 type pace struct {
 	b     *Bucket
 	limit time.Duration // an answer that takes longer is late
 
-	late  int           // answers in a row that were late, or did not come
-	since time.Time     // when the first of these was asked for
-	next  time.Time     // when something may be done about it again
-	wait  time.Duration // between two of these, which doubles: all servers may be slow
-	moved bool          // the leader was asked to step down already
+	since time.Time             // when the first of the late requests in a row was sent; zero: the last answer was in time
+	sub   *nats.Subscription    // for routes, while answers are late
+	route atomic.Pointer[route] // the first one since then, or since the last remedy
+	tried route                 // the route of the last remedy
+	next  time.Time             // of the next remedy: not before
+	wait  time.Duration         // between two remedies, which doubles: all servers may be slow
+}
+
+// A route names the servers that a request to the bucket passes.
+type route struct {
+	own, leader string
+	followers   []string // the other servers of the stream that are up
+	seen        time.Time
 }
 
 const (
-	lateAnswers = 2 // in a row, before something is done
 	maxPaceWait = time.Minute
+	noRouteFor  = 12 // limits without a route, after which the own server is taken to be cut off
 )
 
 func newPace(b *Bucket, ttl time.Duration) *pace {
-	return &pace{b: b, limit: ttl / 6, wait: 2 * ttl}
+	return &pace{b: b, limit: ttl / 6, wait: ttl / 2}
 }
 
 // note notes the outcome of a request that was sent at a moment.
 func (p *pace) note(sent time.Time, err error) {
 	if !errors.Is(err, cluster.ErrUnknown) && time.Since(sent) <= p.limit {
-		p.late = 0
+		p.rest()
 		return
 	}
-	if p.late++; p.late == 1 {
+	if p.since.IsZero() {
 		p.since = sent
+		p.route.Store(nil)
 	}
-	if p.late >= lateAnswers && time.Now().After(p.next) {
-		p.next, p.wait = time.Now().Add(p.wait), min(2*p.wait, maxPaceWait)
-		p.act()
+	switch r := p.route.Load(); {
+	case time.Now().Before(p.next):
+	case r == nil && time.Since(p.since) > noRouteFor*p.limit && time.Since(p.next) > noRouteFor*p.limit:
+		p.apply(remedy{reconnect: true})
+	case r == nil:
+		p.requestRoute()
+	case sent.After(r.seen):
+		p.apply(r.remedy(p.tried))
+		p.tried = *r
 	}
 }
 
-// act asks the stream's leader to step down; and if that did not help, for another server: the own one may be the slow one.
-func (p *pace) act() {
-	if p.moved = !p.moved; p.moved {
-		_ = p.b.nc.PublishRequest("$JS.API.STREAM.LEADER.STEPDOWN."+p.b.stream(), p.b.nc.NewInbox(), nil) // its effect is the answer
+// rest ends a row of late answers. The user of a pace calls it at the end, too.
+func (p *pace) rest() {
+	p.since = time.Time{}
+	p.forgetRoute()
+}
+
+// forgetRoute drops the route, and those that are on their way.
+func (p *pace) forgetRoute() {
+	if p.sub != nil {
+		_ = p.sub.Unsubscribe()
+		p.sub = nil
+	}
+	p.route.Store(nil)
+}
+
+// requestRoute does not wait for the answer, which would delay the renewal of the lease.
+func (p *pace) requestRoute() {
+	nc := p.b.nc
+	if p.sub == nil {
+		var err error
+		if p.sub, err = nc.Subscribe(nc.NewInbox(), p.onRoute); err != nil {
+			return
+		}
+	}
+	_ = nc.PublishRequest("$JS.API.STREAM.INFO."+p.b.stream(), p.sub.Subject, nil) // the next late answer repeats it
+}
+
+// onRoute runs on the goroutine of the subscription.
+func (p *pace) onRoute(m *nats.Msg) {
+	var info struct{ Cluster jetstream.ClusterInfo }
+	if json.Unmarshal(m.Data, &info) != nil || info.Cluster.Leader == "" {
 		return
 	}
-	_ = p.b.nc.ForceReconnect()
+	r := &route{own: p.b.nc.ConnectedServerName(), leader: info.Cluster.Leader, seen: time.Now()}
+	for _, peer := range info.Cluster.Replicas {
+		if peer != nil && !peer.Offline {
+			r.followers = append(r.followers, peer.Name)
+		}
+	}
+	p.route.CompareAndSwap(nil, r)
+}
+
+// A remedy changes a route.
+type remedy struct {
+	leader    string // the server that is to lead the stream; "": the leader stays
+	reconnect bool   // to another server
+}
+
+// remedy returns the remedy for a slow route. Before is the route that was slow before it. The successor is always named, and is
+// no server of the route if there is another: left to itself, NATS elects the slow server as readily as any.
+func (r *route) remedy(before route) remedy {
+	switch {
+	case len(r.followers) == 0:
+		return remedy{reconnect: r.own != r.leader}
+	case r.own == r.leader:
+		return remedy{leader: r.followers[0], reconnect: true}
+	case r.own == before.own: // another leader has not helped
+		return remedy{reconnect: true}
+	}
+	third := slices.IndexFunc(r.followers, func(name string) bool { return name != r.own })
+	return remedy{leader: r.followers[max(third, 0)]}
+}
+
+// apply applies a remedy. The next answers show its effect.
+func (p *pace) apply(r remedy) {
+	p.forgetRoute()
+	p.next, p.wait = time.Now().Add(p.wait), min(2*p.wait, maxPaceWait)
+	nc := p.b.nc
+	if r.leader != "" {
+		request, _ := json.Marshal(map[string]any{"placement": map[string]string{"preferred": r.leader}})
+		_ = nc.PublishRequest("$JS.API.STREAM.LEADER.STEPDOWN."+p.b.stream(), nc.NewInbox(), request)
+	}
+	if r.reconnect {
+		_ = nc.FlushTimeout(p.limit) // the request goes first
+		_ = nc.ForceReconnect()
+	}
 }
 
 // silent returns for how long no answer has come in time.
-func (p *pace) silent() time.Duration {
-	if p.late == 0 {
-		return 0
-	}
-	return time.Since(p.since)
-}
+func (p *pace) silent() time.Duration { return since(p.since) }

@@ -53,7 +53,13 @@ func TestSlowServer(t *testing.T) {
 	})
 	t.Logf("the slowest of ten calls of list was answered in %v", slowest.Round(time.Millisecond))
 	s.submit("more")
-	if after, err := s.list(); err != nil || after.Epoch > before.Epoch+2 {
-		t.Errorf("epoch %d has become %d, %v", before.Epoch, after.Epoch, err)
-	}
+	// How many leases run out before the slow server is avoided depends on the machine's load. That they stop doing so does not.
+	epoch, since := before.Epoch, time.Now()
+	s.until("one epoch lasts for three leases", func() bool {
+		if now, err := s.list(); err != nil || now.Epoch != epoch || servers.Leader(stream) == 0 {
+			epoch, since = now.Epoch, time.Now()
+		}
+		return time.Since(since) > 3*time.Second
+	})
+	t.Logf("epoch %d has become %d", before.Epoch, epoch)
 }
