@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -37,8 +38,6 @@ type outside struct {
 	away, back func()
 	// shown is what the reason in the state of a task holds while the outside is away for long.
 	shown string
-	// least is how long it takes at least until that is shown.
-	least time.Duration
 	// patient is set where no task needs to be restarted for the outage.
 	patient bool
 }
@@ -49,16 +48,19 @@ const (
 	shortOutage   = 50 * time.Millisecond
 )
 
-// long returns the length of the last outage, which outlasts the retries of clients and sinks.
-func (o *outside) long() time.Duration { return nightly.Outage(max(4*time.Second, o.least)) }
+// longOutage is the least length of the last outage, which outlasts the retries of clients and sinks. It goes on until its reason is shown.
+const longOutage = 4 * time.Second
 
 // outlive runs a topology while the outside is away for a moment several times, and then for long, and checks that the run
 // shows the reason meanwhile.
 func outlive(t *testing.T, of topology.Topology, o outside, opts ...askback.Option) {
 	t.Helper()
-	var isAway, shown atomic.Bool
+	var running, isAway, shown atomic.Bool
 	var seen sync.Map // reasons
 	opts = append(opts, askback.OnProgress(func(p askback.Progress) {
+		if len(p.Tasks) > 0 && !slices.ContainsFunc(p.Tasks, func(i askback.TaskInfo) bool { return i.State != askback.Running }) {
+			running.Store(true)
+		}
 		for _, x := range p.Problems() {
 			if isAway.Load() && x.Kind == askback.ProblemOutage && strings.Contains(x.Text, o.shown) {
 				shown.Store(true)
@@ -102,6 +104,14 @@ func outlive(t *testing.T, of topology.Topology, o outside, opts ...askback.Opti
 			return false
 		}
 	}
+	// until waits for a condition, however busy the machine is, and reports whether the run has ended instead.
+	until := func(so *atomic.Bool) (over bool) {
+		for deadline := time.Now().Add(time.Minute); !over && !so.Load() && time.Now().Before(deadline); {
+			over = early(10 * time.Millisecond)
+		}
+		return over
+	}
+	until(&running) // a task that meets an outage while it opens its source is restarted
 	for n := range outages + 1 {
 		if early(100 * time.Millisecond) {
 			break
@@ -111,9 +121,9 @@ func outlive(t *testing.T, of topology.Topology, o outside, opts ...askback.Opti
 		if n == outages {
 			isAway.Store(true)
 			emit(outageNumbers - 10)
-			length = o.long()
+			length = nightly.Outage(longOutage)
 		}
-		over := early(length)
+		over := early(length) || n == outages && until(&shown)
 		isAway.Store(false)
 		o.back()
 		if over {
@@ -232,7 +242,7 @@ func TestOutages(t *testing.T) {
 		server, _, _, forbid := limited(t)
 		dir := t.TempDir()
 		of := paced(func(b *topology.Builder) *topology.Node { return b.Bolt("out", files.Bolt(filepath.Join(dir, "out"))) })
-		outlive(t, of, outside{away: func() { forbid("askback.squares.log.>") }, back: func() { forbid() }, shown: "the log does not answer", least: 15 * time.Second},
+		outlive(t, of, outside{away: func() { forbid("askback.squares.log.>") }, back: func() { forbid() }, shown: "the log does not answer"},
 			append(every, askback.WithServer(server.ClientURL()))...)
 		linesOnce(t, dir)
 	})
@@ -250,7 +260,7 @@ func TestOutages(t *testing.T) {
 		nc, js := server.Connect()
 		fillSquares(t, js)
 		dir := t.TempDir()
-		outlive(t, copied(nc, filepath.Join(dir, "out")), outside{away: server.Kill, back: server.Again, shown: "not connected", least: 30 * time.Second, patient: true},
+		outlive(t, copied(nc, filepath.Join(dir, "out")), outside{away: server.Kill, back: server.Again, shown: "not connected", patient: true},
 			append(every, askback.WithWindow(8<<10))...)
 		linesOnce(t, dir)
 	})
@@ -259,7 +269,7 @@ func TestOutages(t *testing.T) {
 		_, js, nc, forbid := limited(t)
 		fillSquares(t, js)
 		dir := t.TempDir()
-		outlive(t, copied(nc, filepath.Join(dir, "out")), outside{away: func() { forbid("$JS.API.CONSUMER.>") }, back: func() { forbid() }, shown: "has not answered for 5s", least: 45 * time.Second, patient: true},
+		outlive(t, copied(nc, filepath.Join(dir, "out")), outside{away: func() { forbid("$JS.API.CONSUMER.>") }, back: func() { forbid() }, shown: "has not answered for 5s", patient: true},
 			append(every, askback.WithWindow(8<<10))...)
 		linesOnce(t, dir)
 	})
