@@ -145,8 +145,8 @@ func (w *World) stored(in *instance) {
 	}
 	p := w.past(in.task)
 	short := p.err != nil || len(p.history.Chain) == 0 || !bytes.Equal(p.history.Chain[len(p.history.Chain)-1], bytes.Join(in.storing.parts, nil))
-	if now := w.slots[in.task.Number].current; now != nil && now != in {
-		short = short || m.short // this one was superseded: its snapshot makes up for no loss of its successor
+	if now := w.slots[in.task.Number].current; now != in && (now != nil || in.inc < m.newest) {
+		short = short || m.short // this one was superseded: its snapshot makes up for no loss of its successor, which may be taken for dead too
 	}
 	m.short, m.replaced = short, w.store.end
 }
