@@ -11,7 +11,6 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
-	"github.com/askback/askback/topology"
 )
 
 // At 10,000 events a second of event time, auctions are open for a third of a second at the most, and bids come 17 ms early.
@@ -88,8 +87,8 @@ func NexmarkRecording() (*nexmark.Recording, error) {
 // not measured.
 func nexmarkQuery[T any](query func(stream.Stream[nexmark.Event]) stream.Stream[T], at func(T) int64) func(*Spec, bool) (*job, error) {
 	return func(s *Spec, restores bool) (*job, error) {
-		if s.mode != topology.Optimistic {
-			return nil, fmt.Errorf("bench: %s has no bolts that could be pessimistic", s.Workload)
+		if err := s.optimistic(); err != nil {
+			return nil, err
 		}
 		rec, err := NexmarkRecording()
 		if err != nil {

@@ -66,8 +66,8 @@ func (m *meter) checkSum(prior *Resume) (v verdict, err error) {
 // relayFused is relay as one operator: each step is a call of the next. The last one drops the number, since a sink is an operator
 // of its own, and so the source counts.
 func relayFused(s *Spec, restores bool) (*job, error) {
-	if s.mode != topology.Optimistic {
-		return nil, fmt.Errorf("bench: %s has no bolts that could be pessimistic", s.Workload)
+	if err := s.optimistic(); err != nil {
+		return nil, err
 	}
 	j := numbered(s, restores, s.Parallel, 1)
 	j.filters = true

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/words"
@@ -34,8 +33,8 @@ func wordcount(s *Spec, restores bool) (*job, error) {
 
 // wordcountFused is wordcount with sources that split their lines.
 func wordcountFused(s *Spec, restores bool) (*job, error) {
-	if s.mode != topology.Optimistic {
-		return nil, fmt.Errorf("bench: %s has no bolts that could be pessimistic", s.Workload)
+	if err := s.optimistic(); err != nil {
+		return nil, err
 	}
 	j, text, err := wordJob(s, restores, s.Parallel)
 	if err != nil {
@@ -56,8 +55,8 @@ func wordcountFused(s *Spec, restores bool) (*job, error) {
 
 // wordcountCombined is TypedWordCount, fused and combined. Its counts are known at the end only, so the sources count lines.
 func wordcountCombined(s *Spec, restores bool) (*job, error) {
-	if s.mode != topology.Optimistic {
-		return nil, fmt.Errorf("bench: %s has no bolts that could be pessimistic", s.Workload)
+	if err := s.optimistic(); err != nil {
+		return nil, err
 	}
 	j, text, err := wordJob(s, restores, s.Parallel)
 	if err != nil {

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/askback/askback/bolt"
@@ -37,7 +38,7 @@ type job struct {
 }
 
 // Workloads lists the workloads.
-var Workloads = append([]*Workload{
+var Workloads = slices.Concat([]*Workload{
 	{Name: "relay", About: "numbers through a bolt that passes them on to one that counts them: Storm's ConstSpoutIdBoltNullBolt", Unit: "tuples", build: relay, loop: relayLoop},
 	{Name: "relay-fused", About: "the same as one operator, without a way between tasks", Unit: "tuples", build: relayFused},
 	{Name: "wordcount", About: "lines of Go's own source, again and again → words → a count of each", Unit: "words", Rate: "lines", build: wordcount, loop: wordLoop, byHand: wordsByHand},
@@ -46,7 +47,7 @@ var Workloads = append([]*Workload{
 	{Name: "keyed", About: "a count for each of a million keys, drawn from a Zipf distribution of exponent 1.1", Unit: "tuples", build: keyed, loop: keyLoop},
 	{Name: "fanout", About: "each tuple to one task and to all tasks, joined again by key", Unit: "joins", Rate: "tuples", build: fanout},
 	{Name: "hops", About: "a chain of bolts that pass tuples on, as many as --hops says", Unit: "tuples", build: hops},
-}, nexmarkWorkloads()...)
+}, windowWorkloads(), nexmarkWorkloads())
 
 // WorkloadNamed returns the workload of that name.
 func WorkloadNamed(name string) (*Workload, error) {
@@ -107,6 +108,14 @@ func (s *Spec) middle(n *topology.Node) *topology.Node {
 		n.Nondeterministic(s.mode)
 	}
 	return n
+}
+
+// optimistic rejects a pessimistic contender, for a workload without a bolt between source and sink.
+func (s *Spec) optimistic() error {
+	if s.mode != topology.Optimistic {
+		return fmt.Errorf("bench: %s has no bolts that could be pessimistic", s.Workload)
+	}
+	return nil
 }
 
 // A taker is a sink that notes each number.

@@ -140,7 +140,7 @@ func TestWindowsAllocateNothing(t *testing.T) {
 	}
 }
 
-// BenchmarkOpenSessions measures the memory of a million open sessions.
+// BenchmarkOpenSessions measures the memory of a million open sessions, and the longest pause of their task for a full snapshot.
 func BenchmarkOpenSessions(b *testing.B) {
 	const users = 1_000_000
 	all := hits(b, 1, users)
@@ -154,6 +154,15 @@ func BenchmarkOpenSessions(b *testing.B) {
 			push(&hit{User: i * 1e9, At: time.Unix(1.7e9, 0)})
 		}
 		b.ReportMetric(float64(heap()-before)/users, "B/session")
+		store, began := k.x.task.State(), time.Now()
+		store.Begin(true)
+		pause := time.Since(began)
+		for done := false; !done; {
+			began = time.Now()
+			done = must.Get(store.Step(4096)) // as a task does between two frames
+			pause = max(pause, time.Since(began))
+		}
+		b.ReportMetric(pause.Seconds()*1000, "ms/pause")
 		runtime.KeepAlive(k)
 	}
 }

@@ -59,6 +59,14 @@ var Measurements = slices.Concat(
 		{Name: "1 worker", Workload: "wordcount", System: Cluster, Workers: 1, Duration: 5 * time.Second},
 		{Name: "2 workers", Workload: "wordcount", System: Cluster, Workers: 2, Duration: 5 * time.Second},
 	},
+	ours("visits", "backtrack"), ours("visits-timed", "backtrack"), ours("visits-tumbling", "backtrack"),
+	[]*Measurement{
+		// After ten million events each window has all its slices.
+		{Name: "visits-hopping backtrack", Workload: "visits-hopping", Strategy: "backtrack", Warmup: 2 * time.Second},
+		{Name: "tumbling at a tenth", Workload: "visits-tumbling", Strategy: "backtrack", Share: 0.1, Of: "visits-tumbling backtrack"},
+		// One task has all sessions, which are open after 3.4 s.
+		{Name: "sessions, kills", Workload: "visits-sessions", Strategy: "backtrack", Parallel: 1, Rate: 300_000, Warmup: 5 * time.Second, Duration: 4 * time.Second, Kills: 3},
+	},
 	nexmark(),
 )
 

@@ -23,7 +23,7 @@ type Row struct {
 }
 
 // Groups lists the groups of rows.
-var Groups = []string{"word-count", "relay", "keyed", "strategies", "tasks", "latency", "recovery", "workers", "nexmark"}
+var Groups = []string{"word-count", "relay", "keyed", "strategies", "tasks", "latency", "recovery", "workers", "windows", "nexmark"}
 
 // Rows is the table, from the issues that set the aims.
 var Rows = slices.Concat(
@@ -63,6 +63,14 @@ var Rows = slices.Concat(
 		most("recovery", "killed task caught up, light state, p99", "ms", 15, 5, "kills", caught("split.", 0.99)),
 		most("recovery", "killed task caught up, 160 k keys, p99", "ms", 25, 10, "kills", caught("count.", 0.99)),
 		ratio("workers", "two workers ÷ one", 0.8, 0.95, "2 workers", "1 worker"),
+		ratio("windows", "tumbling ÷ the same count without window", 0.7, 0.9, "visits-tumbling backtrack", "visits backtrack"),
+		ratio("windows", "hopping of 100 slices ÷ tumbling", 0.4, 0.8, "visits-hopping backtrack", "visits-tumbling backtrack"),
+		{
+			Group: "windows", What: "watermarks' share of the bytes of messages", Unit: "%", Must: 2, Goal: 0.5, Most: true,
+			Needs: []string{"visits-timed backtrack", "visits backtrack"}, of: addedBytes,
+		},
+		most("windows", "event time to result at a tenth of full load, p99", "ms", 20, 5, "tumbling at a tenth", p99),
+		most("windows", "killed task with 1 M sessions caught up, median", "ms", 500, 100, "sessions, kills", caught("count.", 0.5)),
 	},
 	nexmarkRows(),
 )
@@ -109,6 +117,17 @@ func nexmarkRows() (rows []*Row) {
 }
 
 func memory(runs []*report.Run) float64 { return float64(runs[0].Memory-runs[0].Input) / (1 << 20) }
+
+// addedBytes returns the percentage of the first run's bytes on channels, for each result, that the second run does without.
+func addedBytes(runs []*report.Run) float64 {
+	each := func(r *report.Run) float64 {
+		if r.Messages == nil {
+			return math.NaN()
+		}
+		return float64(r.Messages.Data.Bytes+r.Messages.Control.Bytes) / float64(r.Results)
+	}
+	return 100 * (1 - each(runs[1])/each(runs[0]))
+}
 
 func p99(runs []*report.Run) float64 {
 	if runs[0].Latency == nil {
