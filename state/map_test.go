@@ -30,7 +30,7 @@ func TestOpenRefuses(t *testing.T) {
 		{"function", func() error { _, err := Open[string, []func()](s, "a"); return err }, ErrValue},
 		{"interface", func() error { _, err := Open[string, any](s, "a"); return err }, ErrValue},
 		{"interface inside", func() error { _, err := Open[string, map[string]error](s, "a"); return err }, ErrValue},
-		{"lost field", func() error { _, err := Open[string, struct{ a []int }](s, "a"); return err }, ErrValue},
+		{"lost field", func() error { _, err := Open[string, struct{ a map[int]int }](s, "a"); return err }, ErrValue},
 		{"contains itself", func() error { _, err := Open[string, loop](s, "a"); return err }, ErrValue},
 	} {
 		if err := c.open(); !errors.Is(err, c.want) {

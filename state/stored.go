@@ -43,6 +43,8 @@ func (m *matcher) match(t reflect.Type, at uintptr, path string) {
 		m.fail(path, "is %v now, which has a form of its own", t)
 	case m.take("{"):
 		m.matchStruct(t, at, path)
+	case m.take("[]"):
+		m.matchList(t, at, path)
 	case m.take("["):
 		m.matchArray(t, at, path)
 	default:
@@ -51,7 +53,7 @@ func (m *matcher) match(t reflect.Type, at uintptr, path string) {
 			m.fail(path, "is stored as %.40q and is %v now", stored, t)
 			return
 		}
-		if m.fields = append(m.fields, field{at, t.Kind()}); len(m.fields) > maxFields {
+		if m.fields = append(m.fields, field{offset: at, kind: t.Kind()}); len(m.fields) > maxFields {
 			m.fail(path, "is one too many")
 		}
 	}
@@ -102,6 +104,19 @@ func (m *matcher) matchArray(t reflect.Type, at uintptr, path string) {
 		m.rest = elem
 		m.match(t.Elem(), at+uintptr(i)*t.Elem().Size(), path+"["+strconv.Itoa(i)+"]")
 	}
+}
+
+func (m *matcher) matchList(t reflect.Type, at uintptr, path string) {
+	if t.Kind() != reflect.Slice {
+		m.fail(path, "is stored as a slice and is %v now", t)
+		return
+	}
+	outer := m.fields
+	m.fields = nil
+	if m.match(t.Elem(), 0, path+"[]"); len(m.fields) == 0 {
+		m.fail(path, "is stored as a slice of elements without a field")
+	}
+	m.fields = append(outer, field{at, reflect.Slice, &list{t, m.fields}})
 }
 
 // take goes past a prefix, if the name goes on with it.

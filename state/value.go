@@ -32,7 +32,7 @@ type valueKind struct {
 }
 
 // valueKindOf chooses the way to store a type: its own, if it is an encoding.BinaryMarshaler; field by field, if it
-// consists of numbers, texts, bytes and truth values only; else msgpack.
+// consists of numbers, texts, bytes, truth values and slices of these only; else msgpack.
 func valueKindOf(t reflect.Type) (valueKind, error) {
 	p := reflect.PointerTo(t)
 	marshals, unmarshals := p.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()), p.Implements(reflect.TypeFor[encoding.BinaryUnmarshaler]())
@@ -120,10 +120,11 @@ func msgpackKind(t reflect.Type) valueKind {
 	}
 }
 
-// A field is one number, text, byte slice or truth value inside a value.
+// A field is one number, text, slice or truth value inside a value.
 type field struct {
 	offset uintptr
-	kind   reflect.Kind // reflect.Slice stands for []byte
+	kind   reflect.Kind
+	list   *list // of a slice other than []byte
 }
 
 // maxFields bounds what is stored field by field; larger arrays are left to msgpack.
@@ -136,9 +137,16 @@ func flatten(t reflect.Type, at uintptr, fields []field, name *strings.Builder) 
 	}
 	if one := nameOfOne(t); one != "" {
 		name.WriteString(one)
-		return append(fields, field{at, t.Kind()}), true
+		return append(fields, field{offset: at, kind: t.Kind()}), true
 	}
 	switch t.Kind() {
+	case reflect.Slice:
+		if checkMsgpack(t, nil) != nil { // it may contain itself
+			return nil, false
+		}
+		name.WriteString("[]")
+		each, ok := flatten(t.Elem(), 0, nil, name)
+		return append(fields, field{at, reflect.Slice, &list{t, each}}), ok && len(each) > 0
 	case reflect.Array:
 		if t.Len() > maxFields {
 			return nil, false
@@ -213,26 +221,31 @@ func marshals(t reflect.Type) bool {
 
 func plainKind(name string, fields []field) valueKind {
 	return valueKind{
-		name: name,
-		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			for _, f := range fields {
-				dst = f.write(dst, unsafe.Add(p, f.offset))
-			}
-			return dst, nil
-		},
+		name:  name,
+		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return writeFields(dst, fields, p), nil },
 		read: func(src []byte, p unsafe.Pointer) error {
-			for _, f := range fields {
-				var ok bool
-				if src, ok = f.read(src, unsafe.Add(p, f.offset)); !ok {
-					return errValue
-				}
-			}
-			if len(src) > 0 {
+			if rest, ok := readFields(src, fields, p); !ok || len(rest) > 0 {
 				return errValue
 			}
 			return nil
 		},
 	}
+}
+
+func writeFields(dst []byte, fields []field, p unsafe.Pointer) []byte {
+	for _, f := range fields {
+		dst = f.write(dst, unsafe.Add(p, f.offset))
+	}
+	return dst
+}
+
+func readFields(src []byte, fields []field, p unsafe.Pointer) (rest []byte, ok bool) {
+	for _, f := range fields {
+		if src, ok = f.read(src, unsafe.Add(p, f.offset)); !ok {
+			return nil, false
+		}
+	}
+	return src, true
 }
 
 func (f field) write(dst []byte, p unsafe.Pointer) []byte {
@@ -269,7 +282,10 @@ func (f field) write(dst []byte, p unsafe.Pointer) []byte {
 	case reflect.String:
 		s := *(*string)(p)
 		return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
-	default: // []byte; nil and empty differ
+	default: // a slice; nil and empty differ
+		if f.list != nil {
+			return f.list.write(dst, p)
+		}
 		b := *(*[]byte)(p)
 		if b == nil {
 			return append(dst, 0)
@@ -315,6 +331,9 @@ func (f field) read(src []byte, p unsafe.Pointer) ([]byte, bool) {
 		*(*string)(p) = string(b)
 		return rest, ok
 	default:
+		if f.list != nil {
+			return f.list.read(src, p)
+		}
 		if len(src) < 1 || src[0] > 1 {
 			return nil, false
 		}
