@@ -4,7 +4,6 @@ import "bytes"
 
 // An Event is one event of the stream: a new person, a new auction or a bid. The other two are nil.
 type Event struct {
-	Number  int64 // from 0. All else of the event is a function of its number
 	Time    int64 // event time, in milliseconds since 1970. The person, auction or bid has the same
 	Person  *Person
 	Auction *Auction

@@ -23,6 +23,7 @@ const (
 type Generator struct {
 	Config // in force; not to be changed
 
+	n       int64 // the number of the event, from 0. All of the event is a function of it
 	event   Event
 	person  Person
 	auction Auction
@@ -41,7 +42,7 @@ func New(c Config) (*Generator, error) {
 func (g *Generator) Event(place int64) *Event {
 	n := g.number(place)
 	e := &g.event
-	*e = Event{Number: n, Time: g.time(n)}
+	g.n, *e = n, Event{Time: g.time(n)}
 	r := seeded(n)
 	switch rest := n % epoch; {
 	case rest < people:
@@ -87,7 +88,7 @@ func (g *Generator) time(n int64) int64 { return g.Base + n*int64(g.Delay)/1e6 }
 
 func (g *Generator) newPerson(e *Event, r *random) {
 	p := e.Person
-	p.ID = FirstPerson + lastPerson(e.Number)
+	p.ID = FirstPerson + lastPerson(g.n)
 	p.Time = e.Time
 	p.Name = append(p.Name[:0], r.of(firstNames)...)
 	p.Name = append(p.Name, ' ')
@@ -110,17 +111,17 @@ func (g *Generator) newPerson(e *Event, r *random) {
 
 func (g *Generator) newAuction(e *Event, r *random) {
 	a := e.Auction
-	a.ID = FirstAuction + lastAuction(e.Number)
+	a.ID = FirstAuction + lastAuction(g.n)
 	a.Time = e.Time
 	if r.below(int32(g.HotSellers)) > 0 {
-		a.Seller = FirstPerson + lastPerson(e.Number)/hotOf*hotOf
+		a.Seller = FirstPerson + lastPerson(g.n)/hotOf*hotOf
 	} else {
-		a.Seller = g.someone(e.Number, r)
+		a.Seller = g.someone(g.n, r)
 	}
 	a.Category = FirstCategory + int64(r.below(Categories))
 	a.InitialBid = r.price()
 	// On average an auction is open until as many others as are open at a time have begun.
-	horizon := g.time(e.Number+g.OpenAuctions*epoch/auctions) - e.Time
+	horizon := g.time(g.n+g.OpenAuctions*epoch/auctions) - e.Time
 	a.Expires = e.Time + 1 + r.long(max(1, 2*horizon))
 	a.Item = r.text(a.Item[:0], 20)
 	a.Description = r.text(a.Description[:0], 100)
@@ -131,7 +132,7 @@ func (g *Generator) newAuction(e *Event, r *random) {
 func (g *Generator) newBid(e *Event, r *random) {
 	b := e.Bid
 	b.Time = e.Time
-	last := lastAuction(e.Number)
+	last := lastAuction(g.n)
 	if r.below(int32(g.HotAuctions)) > 0 {
 		b.Auction = FirstAuction + last/hotOf*hotOf
 	} else {
@@ -139,13 +140,13 @@ func (g *Generator) newBid(e *Event, r *random) {
 		b.Auction = FirstAuction + first + r.long(last-first+1+lead)
 	}
 	if r.below(int32(g.HotBidders)) > 0 {
-		b.Bidder = FirstPerson + lastPerson(e.Number)/hotOf*hotOf + 1
+		b.Bidder = FirstPerson + lastPerson(g.n)/hotOf*hotOf + 1
 	} else {
-		b.Bidder = g.someone(e.Number, r)
+		b.Bidder = g.someone(g.n, r)
 	}
 	b.Price = r.price()
 	b.Extra = r.filler(b.Extra[:0], 4*8, g.BidBytes)
-	link := &g.links[linkOf(e.Number)]
+	link := &g.links[linkOf(g.n)]
 	b.Channel, b.URL = link.channel, link.url
 }
 

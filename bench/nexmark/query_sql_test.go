@@ -14,7 +14,7 @@ const midnight = 1436918400000
 func bids(all ...Bid) (events []Event) {
 	for i := range all {
 		all[i].Time += midnight
-		events = append(events, Event{Number: int64(i), Time: all[i].Time, Bid: &all[i]})
+		events = append(events, Event{Time: all[i].Time, Bid: &all[i]})
 	}
 	return events
 }
@@ -191,8 +191,8 @@ func TestQueriesOfAStream(t *testing.T) {
 func TestQueriesInDisorder(t *testing.T) {
 	ordered := generator(t, Config{Delay: 10 * time.Millisecond}).Events(0, 5_000)
 	shuffled := generator(t, Config{Delay: 10 * time.Millisecond, Disorder: 500}).Events(0, 5_000)
-	if shuffled[1].Number != 453 {
-		t.Errorf("the second event is %d", shuffled[1].Number)
+	if shuffled[1].Time != ordered[453].Time {
+		t.Errorf("the second event is of the time %d, want that of number 453", shuffled[1].Time)
 	}
 	same(t, "q3", Q3(shuffled), Q3(ordered)...)
 	same(t, "q4", Q4(shuffled), Q4(ordered)...)

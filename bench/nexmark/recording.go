@@ -48,7 +48,7 @@ func (p *Player) Event(place int64) *Event {
 	n := int64(len(p.events))
 	round, i := place/n, place%n
 	from, e := &p.events[i], &p.event
-	*e = Event{Number: n + place, Time: p.Time(place)}
+	*e = Event{Time: p.Time(place)}
 	newPeople, newAuctions := round*n/epoch*people, round*n/epoch*auctions
 	switch {
 	case from.Bid != nil:

@@ -18,13 +18,13 @@ func TestRecording(t *testing.T) {
 	}
 	for place := int64(0); place < n; place++ {
 		got, want := p.Event(place+3*n).Clone(), g.Event(place+4*n)
-		if got.Number != want.Number || got.Time != want.Time || r.PlaceAt(got.Time) > place+3*n || r.Time(r.PlaceAt(got.Time)) != got.Time {
+		if got.Time != want.Time || r.PlaceAt(got.Time) > place+3*n || r.Time(r.PlaceAt(got.Time)) != got.Time {
 			t.Fatalf("place %d is %+v, want %+v", place+3*n, got, want)
 		}
 		switch {
 		case want.Person != nil && got.Person.ID != want.Person.ID,
-			want.Auction != nil && (got.Auction.ID != want.Auction.ID || got.Auction.Expires <= got.Time || got.Auction.Seller > want.Number/epoch+FirstPerson+lead),
-			want.Bid != nil && (got.Bid.Time != want.Time || got.Bid.Auction > lastAuction(want.Number)+FirstAuction+lead):
+			want.Auction != nil && (got.Auction.ID != want.Auction.ID || got.Auction.Expires <= got.Time || got.Auction.Seller > (place+4*n)/epoch+FirstPerson+lead),
+			want.Bid != nil && (got.Bid.Time != want.Time || got.Bid.Auction > lastAuction((place+4*n))+FirstAuction+lead):
 			t.Fatalf("place %d is %+v, want one like %+v", place+3*n, got, want)
 		}
 	}
