@@ -31,6 +31,7 @@
 //	KeyBy … Count, Reduce, Aggregate  fold the values of each key; Every puts results out meanwhile, ExpireAfter forgets silent keys, Combine saves work if few keys are frequent
 //	AssignTime                        declares event time, and how late values may come; TimeBy tells that of values that a step has made of another type
 //	Window … Count, AggregateWindow   fold the values of each key and window: Tumbling, Hopping, Sessions, AllTime; Late is the stream of what came too late, Revisions that of results which are not final, Combine saves work where many values share a window
+//	AggregateLast                     fold the last so many values of each key: count windows, tumbling or sliding
 //	Process                           state, several inputs (On, OnKeyed), ticks (OnTick), the end (OnEnd), side outputs (Tag)
 //	Merge                             several streams of one type as one
 //	Join, Enrich                      join two streams by key and event time: within an interval, or to the version of a row that was valid

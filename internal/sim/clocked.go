@@ -98,10 +98,15 @@ func (k *typed) forgetting(name string, tasks int, after time.Duration, clocked 
 		in.s = in.s.ByProcessingTime()
 	}
 	sums := stream.Aggregate(stream.KeyBy(in.s, shortKey).ExpireAfter(after), name, func(acc *uint64, v item) { *acc = aggregated(*acc, v) }).Parallel(tasks)
+	return k.entryItems(st, sums)
+}
+
+// entryItems adds a step that makes items of the entries that another one emits.
+func (k *typed) entryItems(st *step, sums stream.Stream[stream.Entry[string, uint64]]) flow {
 	if k.isolate() {
 		sums.Isolate()
 	}
-	made := k.step(name+"_items", itemValue)
+	made := k.step(st.name+"_items", itemValue)
 	made.port([]reading{{from: st.main}})
 	made.fold = func(msgid.Alias) stepFold {
 		return mapFold{step: made, of: func(v value) value { return value{item: itemOf(v.key, v.n)} }}
