@@ -59,25 +59,30 @@ func (kind *keyKind) store(p unsafe.Pointer, n uint64) {
 	}
 }
 
+// hashNumber folds two products: after one, some seeds leave consecutive numbers in clusters.
 func hashNumber(kind *keyKind, n uint64) uint64 {
 	hi, lo := bits.Mul64(n^kind.a, kind.b)
+	hi, lo = bits.Mul64(hi^lo, 0x9e3779b97f4a7c15)
 	return hi ^ lo
 }
 
+// probeText hashes a short key by its head. Up to nine keys share one: those that differ in the zeros at their end.
 func probeText(kind *keyKind, s string) probe {
 	b := unsafe.Slice(unsafe.StringData(s), len(s))
-	return probe{hash: maphash.Bytes(kind.seed, b), head: headOf(b), text: s}
+	if len(b) > 8 {
+		return probe{hash: maphash.Bytes(kind.seed, b), head: binary.LittleEndian.Uint64(b), text: s}
+	}
+	head := headOf(b)
+	return probe{hash: hashNumber(kind, head), head: head, text: s}
 }
 
-// headOf returns the first 8 bytes, or all of fewer: with the length, these are then the whole key.
+// headOf returns the bytes of a key of at most 8: with the length, these are the whole key.
 func headOf(b []byte) uint64 {
 	switch n := len(b); {
-	case n >= 8:
-		return binary.LittleEndian.Uint64(b)
 	case n >= 4:
-		return uint64(binary.LittleEndian.Uint32(b)) | uint64(binary.LittleEndian.Uint32(b[n-4:]))<<(8*(n-4))
+		return uint64(binary.LittleEndian.Uint32(b)) | uint64(binary.LittleEndian.Uint32(b[n-4:]))<<(8*(n-4)&63)
 	case n > 0: // first, middle and last: all there are
-		return uint64(b[0]) | uint64(b[n/2])<<(8*(n/2)) | uint64(b[n-1])<<(8*(n-1))
+		return uint64(b[0]) | uint64(b[n/2])<<(8*(n/2)&63) | uint64(b[n-1])<<(8*(n-1)&63)
 	}
 	return 0
 }

@@ -92,7 +92,7 @@ func (m *table) load(s *section) error {
 		}
 		value = &older
 	}
-	inserts := make([]insertion, 0, min(s.count, uint64(len(s.records)/4)))
+	inserts := make([]insertion, 0, min(s.count, s.nextSeq-m.nextSeq, uint64(len(s.records)/4)))
 	var count, last uint64
 	for rest := s.records; len(rest) > 0; count++ {
 		var record []byte
@@ -121,7 +121,7 @@ func (m *table) load(s *section) error {
 	if count != s.count {
 		return corrupt(count, "another number of records than promised")
 	}
-	if err := m.loadNew(inOrder(inserts, m.nextSeq), s.records, value); err != nil {
+	if err := m.loadNew(inOrder(inserts, m.nextSeq, s.nextSeq), s.records, value); err != nil {
 		return err
 	}
 	m.nextSeq = max(m.nextSeq, s.nextSeq)
@@ -132,12 +132,12 @@ func (m *table) load(s *section) error {
 
 // inOrder returns insertions in the order of their numbers. Most are so already, and few numbers from the first to the
 // last are missing, so that each can be put where it belongs.
-func inOrder(list []insertion, from uint64) []insertion {
+func inOrder(list []insertion, from, to uint64) []insertion {
 	before := func(a, b insertion) int { return cmp.Compare(a.seq, b.seq) }
 	if slices.IsSortedFunc(list, before) {
 		return list
 	}
-	out := make([]insertion, 4*len(list))
+	out := make([]insertion, min(to-from, 4*uint64(len(list))))
 	for _, in := range list {
 		if i := in.seq - from; i < uint64(len(out)) && out[i].end == 0 {
 			out[i] = in

@@ -86,7 +86,7 @@ func (t *valueType) fields() ([]string, error) {
 	return c.Fields(), nil
 }
 
-// fan joins several pushes to one that calls them in order, each with a copy; of one it is that one, of none one that drops.
+// fan joins several pushes to one that calls them in order, all but the last with a copy; of one it is that one, of none one that drops.
 func (t *valueType) fan(to []push) push {
 	switch len(to) {
 	case 0:
@@ -94,12 +94,13 @@ func (t *valueType) fan(to []push) push {
 	case 1:
 		return to[0]
 	}
-	own := t.make()
+	own, others, last := t.make(), to[:len(to)-1], to[len(to)-1].at
 	return push{at: func(v unsafe.Pointer) {
-		for i := range to {
+		for i := range others {
 			t.set(own, v)
-			to[i].at(own)
+			others[i].at(own)
 		}
+		last(v)
 	}}
 }
 

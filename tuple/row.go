@@ -113,10 +113,9 @@ func (r *Row) Bytes(b []byte) *Row {
 		// Words and the like: no growing, and no calls but the copy.
 		r.at[r.n] = uint32(p)
 		r.n++
-		buf := r.buf[:p+1+len(b)]
-		buf[p] = wire.FixStr | byte(len(b))
-		copy(buf[p+1:], b)
-		r.buf = buf
+		r.buf = r.buf[:p+1+len(b)]
+		r.buf[p] = wire.FixStr | byte(len(b))
+		copy(r.buf[p+1:], b)
 		return r
 	}
 	if r.begin() {
@@ -146,24 +145,22 @@ func (r *Row) Binary(b []byte) *Row {
 
 // Int appends an integer value.
 func (r *Row) Int(n int64) *Row {
-	if r.begin() {
-		if 0 <= n && n < wire.FixMap {
-			r.buf = append(r.buf, byte(n))
-		} else {
-			r.buf = wire.AppendInt(r.buf, n)
-		}
+	if p, i := len(r.buf), r.n; uint64(n) <= math.MaxUint32 && uint(i) < uint(len(r.at)) && p+8 <= cap(r.buf) {
+		r.at[i], r.n = uint32(p), i+1
+		r.buf = r.buf[:p+wire.PutUint32((*[8]byte)(r.buf[p:p+8]), uint32(n))]
+	} else if r.begin() {
+		r.buf = wire.AppendInt(r.buf, n)
 	}
 	return r
 }
 
 // Uint appends an integer value.
 func (r *Row) Uint(n uint64) *Row {
+	if n <= math.MaxUint32 {
+		return r.Int(int64(n))
+	}
 	if r.begin() {
-		if n < wire.FixMap {
-			r.buf = append(r.buf, byte(n))
-		} else {
-			r.buf = wire.AppendUint(r.buf, n)
-		}
+		r.buf = wire.AppendUint(r.buf, n)
 	}
 	return r
 }
@@ -271,11 +268,11 @@ func (r *Row) Content(i int) []byte {
 // Hash returns Hash(Content(i)), by which one field is grouped.
 func (r *Row) Hash(i int) uint64 {
 	if uint(i) < uint(len(r.at)) && r.n == len(r.at) {
-		p := uint(r.at[i])
-		if b := r.buf; p < uint(len(b)) && b[p]&0xe0 == wire.FixStr {
-			if end := p + 1 + uint(b[p]&0x1f); end <= uint(len(b)) {
-				return Hash(b[p+1 : end])
-			}
+		v := r.buf[r.at[i]:]
+		if size := wire.Width[v[0]]; v[0]&0xe0 == wire.FixStr {
+			return Hash(v[1:size])
+		} else if size != 0 { // a number, or another value whose first byte has its size
+			return Hash(v[:size])
 		}
 	}
 	return Hash(r.Content(i))

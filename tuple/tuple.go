@@ -114,6 +114,13 @@ func (t Tuple) String(i int) string { return string(t.Bytes(i)) }
 
 // Int returns an integer field.
 func (t Tuple) Int(i int) int64 {
+	if c := t.c; uint(i) < uint(c.n) {
+		if v := c.b[c.at[i]:]; len(v) >= 8 {
+			if n, ok := wire.GetUint32((*[8]byte)(v)); ok {
+				return int64(n)
+			}
+		}
+	}
 	v := t.c.field(i)
 	if v == nil {
 		return 0

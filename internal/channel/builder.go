@@ -35,9 +35,11 @@ func (b *Builder) Append(item []byte) {
 	b.count++
 	if p := len(b.raw); len(item) <= block && cap(item) >= block && p <= cap(b.raw)-block {
 		// A short item with room behind it, on both sides: copying a whole block is cheaper than copying its exact length.
-		raw := b.raw[:p+block]
-		*(*[block]byte)(raw[p:]) = *(*[block]byte)(item[:block])
-		b.raw = raw[:p+len(item)]
+		// In halves: for more than 16 bytes that might overlap the compiler calls memmove.
+		to, from := (*[block]byte)(b.raw[p:p+block]), (*[block]byte)(item[:block])
+		*(*[16]byte)(to[:16]) = *(*[16]byte)(from[:16])
+		*(*[16]byte)(to[16:]) = *(*[16]byte)(from[16:])
+		b.raw = b.raw[:p+len(item)]
 		return
 	}
 	b.raw = append(b.raw, item...)

@@ -3,7 +3,9 @@ package codec
 import (
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
+	"slices"
 	"sync"
 	"unsafe"
 
@@ -48,8 +50,14 @@ func deriveKey(t reflect.Type) (*KeyForm, error) {
 	return k, nil
 }
 
-// Append appends the bytes of the key at p to dst.
+// Append appends the bytes of the key at p to dst. It may overwrite the spare capacity of dst.
 func (k *KeyForm) Append(dst []byte, p unsafe.Pointer) []byte {
+	if at := len(dst); (k.kind == kindInt64 || k.kind == kindUint64) && *(*uint64)(p) <= math.MaxUint32 {
+		if at+8 > cap(dst) {
+			dst = slices.Grow(dst, 8)
+		}
+		return dst[:at+wire.PutUint32((*[8]byte)(dst[at:at+8]), uint32(*(*uint64)(p)))]
+	}
 	if k.text {
 		return appendText(dst, k.coder, p)
 	}

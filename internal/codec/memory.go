@@ -171,6 +171,18 @@ func (r *reader) read(t tuple.Tuple, p unsafe.Pointer) error {
 				src = src[1:]
 				continue
 			}
+			if b == wire.Uint32 {
+				*(*uint64)(p), src = uint64(binary.BigEndian.Uint32(src[1:])), src[5:]
+				continue
+			}
+			if b == wire.Uint16 {
+				*(*uint64)(p), src = uint64(binary.BigEndian.Uint16(src[1:])), src[3:]
+				continue
+			}
+			if b == wire.Uint64 && src[1] < 0x80 { // it fits an int64
+				*(*uint64)(p), src = binary.BigEndian.Uint64(src[1:]), src[9:]
+				continue
+			}
 		case kindInt32, kindUint32:
 			if b < wire.FixMap {
 				*(*uint32)(p) = uint32(b)

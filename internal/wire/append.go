@@ -3,8 +3,37 @@ package wire
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"time"
 )
+
+// A uintForm is the shortest form of the integers of some number of bits.
+type uintForm struct{ first, shift, size uint8 }
+
+// uintForms holds them by the number of bits, up to 32.
+var uintForms = func() (forms [33]uintForm) {
+	for n := range forms {
+		switch {
+		case n <= 7:
+			forms[n] = uintForm{0, 56, 1}
+		case n <= 8:
+			forms[n] = uintForm{Uint8, 48, 2}
+		case n <= 16:
+			forms[n] = uintForm{Uint16, 40, 3}
+		default:
+			forms[n] = uintForm{Uint32, 24, 5}
+		}
+	}
+	return forms
+}()
+
+// PutUint32 writes an integer, in the shortest form, and returns its size. It overwrites all eight bytes: one store without a
+// branch, since the sizes of keys follow no pattern that a processor could predict.
+func PutUint32(dst *[8]byte, n uint32) (size int) {
+	f := uintForms[bits.Len32(n)]
+	binary.BigEndian.PutUint64(dst[:], uint64(f.first)<<56|uint64(n)<<(f.shift&63))
+	return int(f.size)
+}
 
 // AppendUint appends an integer, in the shortest form.
 func AppendUint(dst []byte, n uint64) []byte {

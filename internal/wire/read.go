@@ -115,3 +115,21 @@ func Kind(v []byte) string {
 	}
 	return "an extension"
 }
+
+// uintCuts holds, by the first byte of a value, how many bits of its first eight bytes are before and beside an integer that
+// PutUint32 writes; beside is 0 for other values.
+var uintCuts = func() (cuts [256]struct{ before, beside uint8 }) {
+	for c := range FixMap {
+		cuts[c].beside = 56
+	}
+	for c, beside := range map[byte]uint8{Uint8: 56, Uint16: 48, Uint32: 32} {
+		cuts[c].before, cuts[c].beside = 8, beside
+	}
+	return cuts
+}()
+
+// GetUint32 reads the value that v begins with, without a branch, if it has a form of PutUint32.
+func GetUint32(v *[8]byte) (n uint64, ok bool) {
+	cut := uintCuts[v[0]]
+	return binary.BigEndian.Uint64(v[:]) << (cut.before & 63) >> (cut.beside & 63), cut.beside != 0
+}

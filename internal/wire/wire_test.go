@@ -151,3 +151,22 @@ func TestNotANumberHasOneForm(t *testing.T) {
 		t.Error("-0 is 0")
 	}
 }
+
+// The forms without a branch agree with the plain ones, at each bound and for each first byte.
+func TestUint32(t *testing.T) {
+	for shift := range 33 {
+		for _, n := range []uint32{1<<shift - 1, 1 << shift, 1<<shift + 1} {
+			var b [8]byte
+			if size, want := PutUint32(&b, n), AppendUint(nil, uint64(n)); string(b[:size]) != string(want) {
+				t.Errorf("%d is written as % x, want % x", n, b[:size], want)
+			}
+		}
+	}
+	for c := range 256 {
+		v := []byte{byte(c), 0xf1, 0xf2, 0xf3, 0xf4, 0xf5, 0xf6, 0xf7, 0xf8}
+		want, negative, integer := Integer(v)
+		if n, ok := GetUint32((*[8]byte)(v)); ok != (integer && !negative && c != Uint64) || ok && n != want {
+			t.Errorf("% x is read as %d, %v", v, n, ok)
+		}
+	}
+}
