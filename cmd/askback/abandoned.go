@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/askback/askback/internal/cluster/supervisor"
+	"github.com/askback/askback/internal/numeral"
 )
 
 // Names of a development cluster.
@@ -33,7 +34,7 @@ func endAbandoned(out io.Writer) {
 		if !abandoned {
 			continue
 		}
-		fmt.Fprintf(out, "an earlier \"askback dev\" was killed: its directory %s is removed, and its %s ended\n", dir, plural(ended, "worker"))
+		fmt.Fprintf(out, "an earlier \"askback dev\" was killed: its directory %s is removed, and its %s ended\n", dir, numeral.Plural(ended, "worker"))
 		if err := os.RemoveAll(dir); err != nil {
 			fmt.Fprintf(out, "%v\n", err)
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/internal/cluster/supervisor"
 	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/internal/interrupt"
+	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/internal/probe"
 )
 
@@ -212,7 +213,7 @@ Next, in another terminal:
 Programs that need passwords: submit --secrets-key %s --secret-file NAME=PATH
 
 Ctrl-C ends it all.
-`, url, plural(d.slots, "slot"), d.dir, page, where, filepath.Join(d.dir, auth.SealFile))
+`, url, numeral.Plural(d.slots, "slot"), d.dir, page, where, filepath.Join(d.dir, auth.SealFile))
 	if topologies > 0 {
 		fmt.Fprintf(d.out, "topologies of the last run on this directory: %d; \"askback list\" shows how they are\n", topologies)
 	}

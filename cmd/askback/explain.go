@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/numeral"
 )
 
 func explainCommand() *cobra.Command {
@@ -131,7 +132,7 @@ func (t *timeline) recovery(r *cluster.Recovery) {
 	if r.Missed != r.Replayed {
 		sign = "but"
 	}
-	line("missed %s %s replayed %s · reprocessed %s · duplicates dropped %s", grouped(r.Missed), sign, grouped(r.Replayed), reprocessed(r), grouped(r.Duplicates))
+	line("missed %s %s replayed %s · reprocessed %s · duplicates dropped %s", numeral.Grouped(r.Missed), sign, numeral.Grouped(r.Replayed), reprocessed(r), numeral.Grouped(r.Duplicates))
 	line("detect %s · start %s · load %s · replay %s", ms(r.Detect), ms(r.Start), ms(r.Load), ms(r.Replay))
 	t.recoveries++
 	t.missed += r.Missed
@@ -162,15 +163,15 @@ func (t *timeline) sum(r *cluster.ExplainReply) error {
 	if t.recoveries > 1 {
 		times = fmt.Sprintf("%d times", t.recoveries)
 	}
-	processed := grouped(t.processed)
+	processed := numeral.Grouped(t.processed)
 	if t.uncounted {
 		processed = "unknown (a process was lost)"
 		if t.processed > 0 {
-			processed = "at least " + grouped(t.processed)
+			processed = "at least " + numeral.Grouped(t.processed)
 		}
 	}
 	_, err := fmt.Fprintf(t.out, "recovered %s, at most in %s · missed %s, replayed %s, reprocessed %s\n",
-		times, ms(t.slowest), grouped(t.missed), grouped(t.replayed), processed)
+		times, ms(t.slowest), numeral.Grouped(t.missed), numeral.Grouped(t.replayed), processed)
 	return err
 }
 
@@ -179,7 +180,7 @@ func reprocessed(r *cluster.Recovery) string {
 	if r.Reprocessed == nil {
 		return "unknown"
 	}
-	return grouped(*r.Reprocessed)
+	return numeral.Grouped(*r.Reprocessed)
 }
 
 // ms writes milliseconds.

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/numeral"
 )
 
 func keysCommand() *cobra.Command {
@@ -37,7 +38,7 @@ func (s *session) printKeys(v *view.Keys) error {
 	case v.Sampled == 0:
 		return s.say("no tuples have come to %s by key yet", v.Operator)
 	case len(v.Keys) == 0:
-		return s.say("no key stands out among %s tuples that were looked at: each has less than 1 %% of its task's", grouped(v.Sampled))
+		return s.say("no key stands out among %s tuples that were looked at: each has less than 1 %% of its task's", numeral.Grouped(v.Sampled))
 	}
 	var rows [][]string
 	for _, k := range v.Keys {
@@ -46,5 +47,5 @@ func (s *session) printKeys(v *view.Keys) error {
 	if err := writeTable(s.out, []string{"OF ALL", "OF ITS TASK", "TASK", "KEY"}, rows); err != nil {
 		return err
 	}
-	return s.say("estimated from %s tuples", grouped(v.Sampled))
+	return s.say("estimated from %s tuples", numeral.Grouped(v.Sampled))
 }

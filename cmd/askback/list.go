@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/msgid"
 )
 
@@ -66,7 +67,7 @@ func writeList(s *session, list *cluster.ListReply) error {
 			well = "all done"
 		}
 		sum := cluster.SumLost(t.Lost)
-		rows = append(rows, []string{t.Name, string(t.Status), fmt.Sprint(t.Workers), well, grouped(sum.Dead), grouped(sum.Dropped), grouped(sum.Late), ago(t.Submitted), strings.Join(notes, " · ")})
+		rows = append(rows, []string{t.Name, string(t.Status), fmt.Sprint(t.Workers), well, numeral.Grouped(sum.Dead), numeral.Grouped(sum.Dropped), numeral.Grouped(sum.Late), ago(t.Submitted), strings.Join(notes, " · ")})
 	}
 	if len(rows) == 0 {
 		fmt.Fprintln(s.out, "no topology runs; \"askback submit\" submits one")
@@ -110,7 +111,7 @@ func problemText(all []health.Problem) string {
 	case 1:
 		return all[0].Text
 	}
-	return fmt.Sprintf("%s (and %s)", all[0].Text, plural(len(all)-1, "other problem"))
+	return fmt.Sprintf("%s (and %s)", all[0].Text, numeral.Plural(len(all)-1, "other problem"))
 }
 
 // logText describes how full a task log is.
@@ -151,7 +152,7 @@ func writeDescription(s *session, d *cluster.Description) error {
 	}
 	_ = s.say("%s", what)
 	_ = s.say("%s with strategy %s · durability %s · plan %s · program %.12s (%s)",
-		plural(len(r.Spec.Tasks()), "task"), r.Spec.Strategy, r.Durability, view.PlanID(r.Spec.Plan), r.Artefact.SHA256, size(r.Artefact.Size))
+		numeral.Plural(len(r.Spec.Tasks()), "task"), r.Spec.Strategy, r.Durability, view.PlanID(r.Spec.Plan), r.Artefact.SHA256, size(r.Artefact.Size))
 	writeFailure(s.out, "", r.Failure)
 	if lost := lostText(d.Lost); lost != "" {
 		_ = s.say("%s", lost)
@@ -234,7 +235,7 @@ func writeTotals(s *session, d *cluster.Description) error {
 		row := []string{o.Name, o.Kind, fmt.Sprint(o.Tasks), "", "", "", "", ""}
 		for i, n := range []*uint64{o.ConsumedTuples, o.EmittedTuples, o.DeadTuples, o.DroppedTuples, o.LateTuples} {
 			if n != nil {
-				row[3+i] = grouped(*n)
+				row[3+i] = numeral.Grouped(*n)
 			}
 		}
 		rows = append(rows, row)
@@ -272,8 +273,8 @@ func taskRows(w *cluster.WorkerStatus) (rows [][]string) {
 		}
 		c := &t.Counters
 		rows = append(rows, []string{
-			alias.String(), place(w.Slot), string(t.State), fmt.Sprint(t.Incarnation), grouped(t.Consumed), grouped(t.Emitted),
-			grouped(c.Missed), grouped(c.Replayed), grouped(t.Dead), grouped(t.Dropped), grouped(t.Late), size(int64(t.Retained)), taskNote(t),
+			alias.String(), place(w.Slot), string(t.State), fmt.Sprint(t.Incarnation), numeral.Grouped(t.Consumed), numeral.Grouped(t.Emitted),
+			numeral.Grouped(c.Missed), numeral.Grouped(c.Replayed), numeral.Grouped(t.Dead), numeral.Grouped(t.Dropped), numeral.Grouped(t.Late), size(int64(t.Retained)), taskNote(t),
 		})
 	}
 	return rows
@@ -285,10 +286,10 @@ func taskNote(t *cluster.Task) string {
 		notes = append(notes, fmt.Sprintf("%.0f %% read", 100*float64(t.Done)/float64(t.Total)))
 	}
 	if t.OpenWindows > 0 {
-		notes = append(notes, "open windows: "+grouped(t.OpenWindows))
+		notes = append(notes, "open windows: "+numeral.Grouped(t.OpenWindows))
 	}
 	if t.Lag != nil {
-		notes = append(notes, grouped(*t.Lag)+" behind its input")
+		notes = append(notes, numeral.Grouped(*t.Lag)+" behind its input")
 	}
 	switch {
 	case t.Problem != nil:
@@ -310,10 +311,10 @@ func lostText(all []cluster.LostTuples) string {
 	var lost, late, texts []string
 	for _, l := range all {
 		if l.Dead+l.Dropped > 0 {
-			lost = append(lost, fmt.Sprintf("%s %s dead and %s dropped", l.Operator, grouped(l.Dead), grouped(l.Dropped)))
+			lost = append(lost, fmt.Sprintf("%s %s dead and %s dropped", l.Operator, numeral.Grouped(l.Dead), numeral.Grouped(l.Dropped)))
 		}
 		if l.Late > 0 {
-			late = append(late, fmt.Sprintf("%s %s, %s", l.Operator, grouped(l.Late), lateText(l.Late, l.DroppedLate)))
+			late = append(late, fmt.Sprintf("%s %s, %s", l.Operator, numeral.Grouped(l.Late), lateText(l.Late, l.DroppedLate)))
 		}
 	}
 	if len(lost) > 0 {
@@ -333,7 +334,7 @@ func lateText(late, dropped uint64) string {
 	case late:
 		return "all dropped"
 	}
-	return grouped(dropped) + " dropped"
+	return numeral.Grouped(dropped) + " dropped"
 }
 
 // writeFailure prints the error of a task that has failed for good.

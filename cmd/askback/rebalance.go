@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/numeral"
 )
 
 func rebalanceCommand() *cobra.Command {
@@ -56,9 +57,9 @@ If it does not come to a standstill within half a minute, it goes on as it was.`
 				fmt.Fprintln(s.err, printable("short: "+r.Shortage))
 			}
 			if len(numbers) > 0 {
-				return s.say("%s has %s; \"askback describe %[1]s\" shows where", args[0], plural(len(r.Spec.Tasks()), "task"))
+				return s.say("%s has %s; \"askback describe %[1]s\" shows where", args[0], numeral.Plural(len(r.Spec.Tasks()), "task"))
 			}
-			has := plural(len(r.Placement), "worker")
+			has := numeral.Plural(len(r.Placement), "worker")
 			if len(r.Placement) < r.Workers {
 				has += fmt.Sprintf(", not over the %d that it asks for%s", r.Workers, fewer(r))
 			}
@@ -71,7 +72,7 @@ If it does not come to a standstill within half a minute, it goes on as it was.`
 // fewer explains why a topology has fewer workers than it asks for, as far as the record shows that.
 func fewer(r *cluster.Record) string {
 	if tasks := len(r.Spec.Tasks()); len(r.Placement) == tasks {
-		return fmt.Sprintf(": it has %s, and each worker has at least one", plural(tasks, "task"))
+		return fmt.Sprintf(": it has %s, and each worker has at least one", numeral.Plural(tasks, "task"))
 	}
 	return ": no more slots are free"
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/internal/settings"
 )
 
@@ -73,7 +74,7 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 					fmt.Fprintln(cmd.ErrOrStderr(), printable("short: "+r.Shortage))
 				}
 				return session.say("%s is %s with %s in %s; \"askback describe %s\" shows its workers and tasks", r.Instance, r.Status,
-					plural(len(r.Spec.Tasks()), "task"), plural(len(r.Placement), "worker"), r.Spec.Name)
+					numeral.Plural(len(r.Spec.Tasks()), "task"), numeral.Plural(len(r.Placement), "worker"), r.Spec.Name)
 			})
 		},
 	}

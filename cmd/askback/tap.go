@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/numeral"
 )
 
 func tapCommand() *cobra.Command {
@@ -58,13 +59,13 @@ is restored travel elsewhere, and do not appear.`,
 			return err
 		})
 		if n := result.Skipped; n > 0 {
-			fmt.Fprintf(s.err, "%s tuples came faster than they could be printed, and were skipped; a smaller --sample helps\n", grouped(n))
+			fmt.Fprintf(s.err, "%s tuples came faster than they could be printed, and were skipped; a smaller --sample helps\n", numeral.Grouped(n))
 		}
 		if n := result.Dropped; n > 0 {
-			fmt.Fprintf(s.err, "%s frames came faster than they could be read, and were dropped\n", grouped(n))
+			fmt.Fprintf(s.err, "%s frames came faster than they could be read, and were dropped\n", numeral.Grouped(n))
 		}
 		if n := result.Damaged; n > 0 {
-			fmt.Fprintf(s.err, "%s messages were no frames of this topology's plan\n", grouped(n))
+			fmt.Fprintf(s.err, "%s messages were no frames of this topology's plan\n", numeral.Grouped(n))
 		}
 		return err
 	}

@@ -67,15 +67,6 @@ func ago(t time.Time) string {
 // span writes a duration as people would.
 func span(d time.Duration) string { return eventtime.Span(d) }
 
-// grouped writes a number with a comma after each three digits.
-func grouped[N ~int | ~int64 | ~uint64](n N) string {
-	digits := strconv.FormatUint(uint64(n), 10)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
-}
-
 // size writes a number of bytes.
 func size(n int64) string {
 	switch {
@@ -87,12 +78,4 @@ func size(n int64) string {
 		return fmt.Sprintf("%d MiB", n>>20)
 	}
 	return fmt.Sprintf("%d GiB", n>>30)
-}
-
-// plural writes "1 task", "2 tasks".
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.Itoa(n) + " " + one + "s"
 }

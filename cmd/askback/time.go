@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/numeral"
 
 	"github.com/spf13/cobra"
 )
@@ -68,7 +69,7 @@ func writeTime(s *session, d *cluster.Description, now time.Time) error {
 			row[2] = span(o.Behind)
 		}
 		if l := late[o.Name]; l.Late > 0 {
-			row[3] = fmt.Sprintf("%s, %s", grouped(l.Late), lateText(l.Late, l.DroppedLate))
+			row[3] = fmt.Sprintf("%s, %s", numeral.Grouped(l.Late), lateText(l.Late, l.DroppedLate))
 		}
 		rows = append(rows, row)
 	}
@@ -86,7 +87,7 @@ func writeWindows(s *session, d *cluster.Description) error {
 	var texts []string
 	open := view.OpenWindows(d)
 	for _, operator := range slices.Sorted(maps.Keys(open)) {
-		texts = append(texts, operator+" "+grouped(open[operator]))
+		texts = append(texts, operator+" "+numeral.Grouped(open[operator]))
 	}
 	if len(texts) == 0 {
 		return nil
@@ -99,9 +100,9 @@ func writeClocks(s *session, operators []eventtime.Operator) error {
 	var clocks [][]string
 	for i := range operators {
 		if a := operators[i].Assigned; a != nil {
-			row := []string{a.Step, a.Bound.String(), grouped(a.Behind), "", "", ""}
+			row := []string{a.Step, a.Bound.String(), numeral.Grouped(a.Behind), "", "", ""}
 			if a.Ahead > 0 {
-				row = append(row, grouped(a.Ahead)+" more than two days ahead of all others: they did not move event time")
+				row = append(row, numeral.Grouped(a.Ahead)+" more than two days ahead of all others: they did not move event time")
 			}
 			if a.Behind > 0 {
 				row[3], row[4], row[5] = a.Catch99.String(), a.Catch999.String(), a.CatchAll.String()

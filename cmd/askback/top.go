@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/activity"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/numeral"
 )
 
 func topCommand() *cobra.Command {
@@ -200,7 +201,7 @@ func writeTop(w io.Writer, v *view.Top) error {
 			notes = []string{o.Problems[0].Text, notes[0]}
 		}
 		rows = append(rows, []string{
-			o.Topology, o.Operator, fmt.Sprint(o.Tasks), grouped(o.ConsumedPerSecond), grouped(o.EmittedPerSecond), fmt.Sprintf("%d %%", o.AwaitedPercent), strings.Join(notes, " · "),
+			o.Topology, o.Operator, fmt.Sprint(o.Tasks), numeral.Grouped(o.ConsumedPerSecond), numeral.Grouped(o.EmittedPerSecond), fmt.Sprintf("%d %%", o.AwaitedPercent), strings.Join(notes, " · "),
 		})
 	}
 	return writeTable(w, []string{"TOPOLOGY", "OPERATOR", "TASKS", "IN/S", "OUT/S", "AWAITED", "TIME OF ITS TASKS"}, rows)

@@ -10,29 +10,30 @@ import (
 	"unicode"
 
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/numeral"
 )
 
 // funcs are the functions of the templates.
 var funcs = template.FuncMap{
-	"grouped": grouped, "bytes": bytesText, "seconds": seconds, "ago": ago, "iso": iso, "utc": utc, "pathOf": pathOf, "doing": doing, "logsPath": logsPath, "tapPath": tapPath, "plural": plural,
+	"grouped": grouped, "bytes": bytesText, "seconds": seconds, "ago": ago, "iso": iso, "utc": utc, "pathOf": pathOf, "doing": doing, "logsPath": logsPath, "tapPath": tapPath, "plural": numeral.Plural,
 }
 
 // grouped writes a number, or a pointer to one, with a comma after each three digits; nil is unknown.
 func grouped(n any) string {
 	switch v := n.(type) {
+	case int:
+		return numeral.Grouped(v)
+	case uint64:
+		return numeral.Grouped(v)
 	case *int64:
-		n = *v
+		return numeral.Grouped(*v)
 	case *uint64:
 		if v == nil {
 			return "unknown"
 		}
-		n = *v
+		return numeral.Grouped(*v)
 	}
-	digits := fmt.Sprint(n)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
+	return fmt.Sprint(n)
 }
 
 // rateText writes a number of tuples a second with three digits.
@@ -108,11 +109,3 @@ func doing(verb, name string) string { return "/do/" + verb + "/" + url.PathEsca
 func logsPath(name string) string { return "/logs/" + url.PathEscape(name) }
 
 func tapPath(name string) string { return "/tap/" + url.PathEscape(name) }
-
-// plural writes "1 task", "2 tasks".
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return grouped(n) + " " + one + "s"
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/internal/web/layout"
 	"github.com/askback/askback/msgid"
 )
@@ -203,7 +204,7 @@ func nodeOf(m *moment, o *view.Operator) graphNode {
 	if n.Uses, doing = usesOf(o.Activity, pipStep*pipsInRow-(pipStep-pipSize)); len(n.Uses) > 0 {
 		n.Height += useHeight
 	}
-	words := []string{o.Name, plural(o.Tasks, "task")}
+	words := []string{o.Name, numeral.Plural(o.Tasks, "task")}
 	for _, t := range tones {
 		if t.Tone == n.Tone {
 			words = append(words, t.Text)
@@ -244,7 +245,7 @@ func pipsOf(tasks []*view.Task) (pips []pip) {
 		}
 		if n > 0 {
 			width := whole * float64(n) / float64(len(tasks))
-			pips = append(pips, pip{x, 0, width, of.Tone, plural(n, "task") + ": " + of.Text})
+			pips = append(pips, pip{x, 0, width, of.Tone, numeral.Plural(n, "task") + ": " + of.Text})
 			x += width
 		}
 	}

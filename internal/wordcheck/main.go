@@ -284,15 +284,6 @@ func ordinal(n int) string {
 	return fmt.Sprintf("%d%s", n, suffix)
 }
 
-// grouped returns a number with a comma between each three digits.
-func grouped[N int | int64 | uint64](n N) string {
-	s := fmt.Sprint(n)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
-
 // short cuts a word for display.
 func short(word string) string {
 	word = strings.ToValidUTF8(word, "?")

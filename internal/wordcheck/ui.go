@@ -15,6 +15,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
 )
@@ -40,7 +41,7 @@ func newUI(s *settings, plan *topology.Plan, files int, bytes int64) *ui {
 		where = "NATS at " + s.server
 	}
 	u.line("askback", "%s · %s: %d operators, %d tasks, %d channels · %s", where, plan.Name, len(plan.Operators), len(plan.Tasks), len(plan.Channels), s.strategy)
-	u.line("reading", "%s files, %s MB", grouped(files), grouped(bytes/1e6))
+	u.line("reading", "%s files, %s MB", numeral.Grouped(files), numeral.Grouped(bytes/1e6))
 	if term.IsTerminal(int(os.Stderr.Fd())) {
 		u.bar = progressbar.NewOptions64(max(bytes, 1),
 			progressbar.OptionSetWriter(os.Stderr), progressbar.OptionSetWidth(32), progressbar.OptionShowBytes(true),
@@ -62,7 +63,7 @@ func (u *ui) progress(p askback.Progress) {
 	defer u.mu.Unlock()
 	if !u.resumed && p.Total > 0 && slices.ContainsFunc(p.Tasks, func(t askback.TaskInfo) bool { return t.Total > 0 && t.Resumed }) {
 		u.resumed = true
-		u.line("resumed", "%d %% were read by an earlier run (%s of %s MB); going on from there", p.Resumed*100/p.Total, grouped(p.Resumed/1e6), grouped(p.Total/1e6))
+		u.line("resumed", "%d %% were read by an earlier run (%s of %s MB); going on from there", p.Resumed*100/p.Total, numeral.Grouped(p.Resumed/1e6), numeral.Grouped(p.Total/1e6))
 	}
 	u.waiting(&p)
 	if u.bar == nil {
@@ -116,7 +117,7 @@ func (u *ui) recovery(r askback.Recovery) {
 	}
 	u.line(what, "%v (%s incarnation)%s · restored in %d ms, caught up in %d ms · %s · missed %s %s replayed %s · reprocessed %s",
 		r.Alias, ordinal(int(r.Incarnation)), cause, (r.Start + r.Load).Milliseconds(), r.Took.Milliseconds(), asked,
-		grouped(r.Missed), sign, grouped(r.Replayed), grouped(r.Reprocessed))
+		numeral.Grouped(r.Missed), sign, numeral.Grouped(r.Replayed), numeral.Grouped(r.Reprocessed))
 }
 
 func (u *ui) event(e askback.Event) {
@@ -145,20 +146,20 @@ func (u *ui) result(o *Outcome, r *askback.Report, counts map[string]int64) {
 		if i%5 == 0 && i > 0 {
 			top.WriteString("\n          ")
 		}
-		fmt.Fprintf(&top, "%-14s %9s   ", short(w.word), grouped(w.n))
+		fmt.Fprintf(&top, "%-14s %9s   ", short(w.word), numeral.Grouped(w.n))
 	}
 	u.line("top 20", "%s", strings.TrimRight(top.String(), " "))
 	if o.Resumed {
-		u.line("counted", "%s words, with those of earlier runs; this one took %.2f s", grouped(o.Words), o.Seconds)
+		u.line("counted", "%s words, with those of earlier runs; this one took %.2f s", numeral.Grouped(o.Words), o.Seconds)
 	} else {
-		u.line("counted", "%s words in %.2f s · %.1f M words/s", grouped(o.Words), o.Seconds, o.WordsPerSecond/1e6)
+		u.line("counted", "%s words in %.2f s · %.1f M words/s", numeral.Grouped(o.Words), o.Seconds, o.WordsPerSecond/1e6)
 	}
-	story := fmt.Sprintf("%s words, %s distinct · %d kills, %d recoveries", grouped(o.Words), grouped(o.Distinct), o.Kills, o.Recoveries)
+	story := fmt.Sprintf("%s words, %s distinct · %d kills, %d recoveries", numeral.Grouped(o.Words), numeral.Grouped(o.Distinct), o.Kills, o.Recoveries)
 	switch {
 	case o.Lost == nil:
 		u.line("unchecked", "%s", story)
 	case o.wrong():
-		u.line("WRONG", "%s · lost %s · duplicated %s", story, grouped(*o.Lost), grouped(*o.Duplicated))
+		u.line("WRONG", "%s · lost %s · duplicated %s", story, numeral.Grouped(*o.Lost), numeral.Grouped(*o.Duplicated))
 	default:
 		verdict := "right" // this time: the strategy promises less
 		if o.Strategy.Guarantee() == strategy.ExactlyOnce {

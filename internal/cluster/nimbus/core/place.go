@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/schedule"
+	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/msgid"
 )
 
@@ -241,7 +242,7 @@ func describePlacement(all []cluster.Placement) string {
 			fmt.Fprintf(&b, " and %d more", len(all)-i)
 			break
 		}
-		fmt.Fprintf(&b, " %s (%s)", slot(&all[i]), plural(len(all[i].Tasks), "task"))
+		fmt.Fprintf(&b, " %s (%s)", slot(&all[i]), numeral.Plural(len(all[i].Tasks), "task"))
 	}
 	return b.String()
 }

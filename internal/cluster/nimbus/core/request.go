@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/schedule"
+	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/msgid"
 )
 
@@ -148,7 +149,7 @@ func (c *Core) Rebalance(now time.Time, q *cluster.RebalanceRequest) (*Write, *c
 		}
 	}
 	placed := asked.apply(now, asked.topologies[q.Name], &assignment, lost) // a Write, since next needs its result
-	text := fmt.Sprintf("rebalanced to %d of %s", len(placed.Record.Placement), plural(placed.Record.Workers, "worker"))
+	text := fmt.Sprintf("rebalanced to %d of %s", len(placed.Record.Placement), numeral.Plural(placed.Record.Workers, "worker"))
 	placed.Events = append([]cluster.Event{{At: wall(now), Kind: cluster.Assigned, Instance: next.Instance, Text: text}}, placed.Events...)
 	return placed, placed.Record, nil
 }

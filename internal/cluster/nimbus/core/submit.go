@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/numeral"
 )
 
 // A Submission is a program that is being prepared: for a topology that has no record yet, whose name is taken, or for
@@ -121,7 +122,7 @@ func (c *Core) Accept(now time.Time, s *Submission, by, durability string) (*Wri
 	if q.Inactive {
 		r.Status = cluster.Inactive
 	}
-	text := fmt.Sprintf("submitted with %s for %s", plural(len(q.Spec.Tasks()), "task"), plural(r.Workers, "worker"))
+	text := fmt.Sprintf("submitted with %s for %s", numeral.Plural(len(q.Spec.Tasks()), "task"), numeral.Plural(r.Workers, "worker"))
 	if by != "" {
 		text += " by " + by
 	}
@@ -172,12 +173,4 @@ func (c *Core) Reject(s *Submission) {
 	if name := s.Request.Spec.Name; c.pending[name] == s {
 		delete(c.pending, name)
 	}
-}
-
-// plural writes "1 task", "2 tasks".
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %ss", n, one)
 }
