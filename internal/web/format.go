@@ -74,12 +74,7 @@ func seconds(s float64) string {
 	return eventtime.Span(time.Duration(math.Round(s*1e6)) * time.Microsecond)
 }
 
-func ago(t time.Time) string {
-	if t.IsZero() {
-		return "never"
-	}
-	return eventtime.Span(time.Since(t)) + " ago"
-}
+func ago(t time.Time) string { return eventtime.Span(time.Since(t)) + " ago" }
 
 // iso writes a moment for programs; page.js shows it in the viewer's zone.
 func iso(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }

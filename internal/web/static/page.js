@@ -6,11 +6,15 @@ const live = document.getElementById("live")
 const clock = new Intl.DateTimeFormat(undefined, {dateStyle: "medium", timeStyle: "medium"})
 const short = new Intl.DateTimeFormat(undefined, {timeStyle: "medium"})
 
-// localise writes times in the viewer's zone; those of today without the date.
+// localise writes times in the viewer's zone; those of today without the date. An age keeps its text, and has the time as its tooltip.
 function localise(root) {
   const today = new Date().toDateString()
   for (const t of root.querySelectorAll("time")) {
     const at = new Date(t.dateTime)
+    if (t.className === "age") {
+      t.title = clock.format(at)
+      continue
+    }
     t.title = t.textContent
     t.textContent = (at.toDateString() === today ? short : clock).format(at)
   }
