@@ -189,7 +189,11 @@ func (w *watch) measure(m *moment) {
 	}
 	for i := range m.Tasks {
 		t := &m.Tasks[i]
-		now.tasks[t.Task] = count{heard[slot{t.Supervisor, t.Slot}], t.Consumed, t.Emitted}
+		at := heard[slot{t.Supervisor, t.Slot}]
+		// A task counts 0 until it has read its log. A rate since then would include its whole history.
+		if loading := (toneOf(t) == back || toneOf(t) == lost) && t.Consumed+t.Emitted == 0; !at.IsZero() && !loading {
+			now.tasks[t.Task] = count{at, t.Consumed, t.Emitted}
+		}
 	}
 	w.counts = slices.DeleteFunc(w.counts, func(c counts) bool { return c.instance != now.instance || m.at.Sub(c.at) > forgetAfter })
 	if len(w.counts) == 0 {
@@ -203,14 +207,14 @@ func (w *watch) measure(m *moment) {
 	w.note(m)
 }
 
-// ratesOf returns the rates of tasks since the oldest of earlier moments.
+// ratesOf returns the rate of each task since the oldest earlier moment that has its counts.
 func ratesOf(earlier []counts, now *counts) map[msgid.Alias]rate {
 	rates := map[msgid.Alias]rate{}
-	if len(earlier) == 0 {
-		return rates
-	}
 	for task, c := range now.tasks {
-		was, known := earlier[0].tasks[task]
+		was, known := count{}, false
+		for i := 0; i < len(earlier) && !known; i++ {
+			was, known = earlier[i].tasks[task]
+		}
 		seconds := c.at.Sub(was.at).Seconds()
 		if !known || seconds <= 0 {
 			continue

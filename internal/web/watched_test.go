@@ -1,0 +1,28 @@
+package web
+
+import (
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/msgid"
+)
+
+// The rate of a task begins with its first real counts, after its worker has started and its log is read.
+func TestRateAfterStart(t *testing.T) {
+	task, began := msgid.Alias{Operator: "count"}, time.Now()
+	var w watch
+	for i, c := range []struct {
+		state    string
+		consumed uint64
+		want     rate
+	}{{"unknown", 0, rate{}}, {"restoring", 0, rate{}}, {"running", 1_000_000, rate{}}, {"running", 1_000_500, rate{known: true, consumed: 500}}} {
+		m := &moment{at: began.Add(time.Duration(i) * time.Second), Description: &view.Description{Tasks: []view.Task{{Task: task, State: c.state, Consumed: c.consumed}}}}
+		if c.state != "unknown" {
+			m.Workers = []view.Worker{{LastHeartbeatAt: m.at}}
+		}
+		if w.measure(m); m.rates[task] != c.want {
+			t.Errorf("second %d: %+v, want %+v", i, m.rates[task], c.want)
+		}
+	}
+}
