@@ -59,6 +59,9 @@ func bytesText(n any) string {
 		size float64
 		name string
 	}{{1 << 30, "GiB"}, {1 << 20, "MiB"}, {1 << 10, "KiB"}} {
+		if v >= 999.5*unit.size { // three digits would need an exponent
+			return fmt.Sprintf("%.0f %s", v/unit.size, unit.name)
+		}
 		if v >= unit.size {
 			return fmt.Sprintf("%.3g %s", v/unit.size, unit.name)
 		}
