@@ -215,7 +215,7 @@ func nodeOf(m *moment, o *view.Operator) graphNode {
 		words = append(words, n.Rate)
 	}
 	for i := range m.time.Operators {
-		if its := &m.time.Operators[i]; its.Operator == o.Name && its.BehindSeconds > 0 {
+		if its := &m.time.Operators[i]; its.Operator == o.Name && its.BehindSeconds >= 1 { // less may be the gap between two heartbeats
 			n.Time = seconds(its.BehindSeconds) + " behind"
 			words = append(words, "event time "+n.Time)
 		}

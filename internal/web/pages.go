@@ -286,8 +286,8 @@ func holding(t *view.Task, time *view.TaskTime) string {
 	case t.CheckpointError != "":
 		text = t.CheckpointError
 	}
-	if time != nil && time.Text != "" {
-		text = strings.TrimPrefix(text+"; event time: "+time.Text, "; ")
+	if time != nil && time.Culprit != nil {
+		text = strings.TrimPrefix(text+"; event time: "+time.Culprit.String()+" "+time.Text, "; ")
 	}
 	return text
 }
