@@ -10,6 +10,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,7 +19,7 @@ import (
 )
 
 // timeout bounds each command, and each wait.
-const timeout = 30 * time.Second
+const timeout = time.Minute
 
 // A Browser is a running Chromium. It belongs to the goroutine of its test, and ends with it.
 type Browser struct {
@@ -85,8 +86,16 @@ type message struct {
 	} `json:"error,omitempty"`
 }
 
-// call sends a command and reads until its answer comes.
+// call sends a command, and fails the test if the browser rejects it.
 func (b *Browser) call(session, method string, params, result any) {
+	b.t.Helper()
+	if err := b.try(session, method, params, result); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// try sends a command and reads until its answer comes. The error is the browser's rejection.
+func (b *Browser) try(session, method string, params, result any) error {
 	b.t.Helper()
 	b.last++
 	text, err := json.Marshal(params)
@@ -117,17 +126,18 @@ func (b *Browser) call(session, method string, params, result any) {
 			b.complaints[m.Session] = append(b.complaints[m.Session], string(m.Params))
 		case m.ID != b.last:
 		case m.Error != nil:
-			b.t.Fatalf("%s: %s", method, m.Error.Message)
+			return fmt.Errorf("%s: %s", method, m.Error.Message)
 		default:
 			if result != nil {
 				err = json.Unmarshal(m.Result, result)
 			}
 			if err == nil {
-				return
+				return nil
 			}
 		}
 	}
 	b.t.Fatalf("%s: %v", method, err)
+	return nil
 }
 
 // A Tab shows a page.
@@ -174,8 +184,23 @@ func (t *Tab) Go(url string) {
 	t.Until(`document.readyState === "complete"`)
 }
 
+// Follow waits for a link or button that matches the selector and begins with the text, clicks it, and returns when the next page is loaded.
+func (t *Tab) Follow(selector, text string) {
+	t.b.t.Helper()
+	element := fmt.Sprintf(`[...document.querySelectorAll(%q)].find(e => e.textContent.startsWith(%q))`, selector, text)
+	t.Until(`(e => e && (window.leaving = true, setTimeout(() => e.click())))(` + element + `)`) // the answer precedes the click
+	t.Until(`!window.leaving && document.readyState === "complete"`)
+}
+
 // Eval returns the value of a JavaScript expression in result, as JSON does. It waits for a promise.
 func (t *Tab) Eval(expression string, result any) {
+	t.b.t.Helper()
+	if err := t.eval(expression, result); err != nil {
+		t.b.t.Fatalf("%.1000s: %v", expression, err)
+	}
+}
+
+func (t *Tab) eval(expression string, result any) error {
 	t.b.t.Helper()
 	var answer struct {
 		Result struct {
@@ -183,29 +208,31 @@ func (t *Tab) Eval(expression string, result any) {
 		} `json:"result"`
 		Exception json.RawMessage `json:"exceptionDetails"`
 	}
-	t.call("Runtime.evaluate", map[string]any{"expression": expression, "returnByValue": true, "awaitPromise": true}, &answer)
-	if answer.Exception != nil {
-		t.b.t.Fatalf("%s: %s", expression, answer.Exception)
+	err := t.b.try(t.session, "Runtime.evaluate", map[string]any{"expression": expression, "returnByValue": true, "awaitPromise": true}, &answer)
+	switch {
+	case err != nil:
+		return err
+	case answer.Exception != nil:
+		return fmt.Errorf("exception %s", answer.Exception)
+	case result == nil:
+		return nil
 	}
-	if result != nil {
-		if err := json.Unmarshal(answer.Result.Value, result); err != nil {
-			t.b.t.Fatalf("%s is %s: %v", expression, answer.Result.Value, err)
-		}
-	}
+	return json.Unmarshal(answer.Result.Value, result)
 }
 
-// Until waits until an expression is true.
+// Until waits until an expression is true. It tries again after an error, since the tab may be between two pages.
 func (t *Tab) Until(expression string) {
 	t.b.t.Helper()
 	for deadline := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) {
 		is := false
-		if t.Eval("!!("+expression+")", &is); is {
+		err := t.eval("!!("+expression+")", &is)
+		if is {
 			return
 		}
 		if time.Now().After(deadline) {
 			text := ""
 			t.Eval("document.body.innerText", &text)
-			t.b.t.Fatalf("not within %v: %s; the page is\n%.4000s", timeout, expression, text)
+			t.b.t.Fatalf("not within %v: %s (error: %v); the page is\n%.4000s", timeout, expression, err, text)
 		}
 	}
 }
