@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/activity"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/msgid"
 )
 
 // A Top is the operators of all topologies, what hurts first: askback top.
@@ -40,20 +41,18 @@ type Activity struct {
 func OfTop(before, now map[string]*cluster.Description, apart time.Duration) *Top {
 	v := &Top{Operators: []Load{}}
 	for name, d := range now {
-		was, is := counted(before[name]), counted(d)
+		grown := growth(counted(before[name]), counted(d))
 		uses := Activities(d.Workers)
 		for i := range d.Record.Spec.Operators {
 			o := &d.Record.Spec.Operators[i]
 			if o.System || len(d.Workers) == 0 {
 				continue
 			}
-			rate := func(before, now uint64) uint64 {
-				return uint64(math.Round(float64(max(now, before)-before) / max(apart.Seconds(), 1e-3)))
+			rate := func(tuples uint64) uint64 {
+				return uint64(math.Round(float64(tuples) / max(apart.Seconds(), 1e-3)))
 			}
 			l := Load{Topology: name, Operator: o.Name, Tasks: o.Parallel, Activity: ofActivity(uses[o.Name]), Problems: []Problem{}}
-			if from, there := was[o.Name]; there {
-				l.ConsumedPerSecond, l.EmittedPerSecond = rate(from[0], is[o.Name][0]), rate(from[1], is[o.Name][1])
-			}
+			l.ConsumedPerSecond, l.EmittedPerSecond = rate(grown[o.Name][0]), rate(grown[o.Name][1])
 			for _, others := range uses {
 				for _, u := range others {
 					if u.Of == o.Name {
@@ -88,11 +87,11 @@ func (l *Load) hurts() []int {
 	return []int{len(l.Problems), percent(activity.Restoring), l.AwaitedPercent * busy, busy}
 }
 
-// counted returns how many tuples the tasks of each operator have consumed and emitted.
-func counted(d *cluster.Description) map[string][2]uint64 {
-	sums := map[string][2]uint64{}
+// counted returns the tasks that have reported their counts. It leaves out a task that has yet to read them from its log.
+func counted(d *cluster.Description) map[msgid.Alias]*cluster.Task {
+	tasks := map[msgid.Alias]*cluster.Task{}
 	if d == nil {
-		return sums
+		return tasks
 	}
 	for i := range d.Workers {
 		w := &d.Workers[i]
@@ -100,10 +99,23 @@ func counted(d *cluster.Description) map[string][2]uint64 {
 			continue
 		}
 		for j := range w.Heartbeat.Tasks {
-			if t := &w.Heartbeat.Tasks[j]; slices.Contains(w.Tasks, t.Alias) {
-				sum := sums[t.Alias.Operator]
-				sums[t.Alias.Operator] = [2]uint64{sum[0] + t.Consumed, sum[1] + t.Emitted}
+			t := &w.Heartbeat.Tasks[j]
+			loading := (t.State == "starting" || t.State == "restoring" || t.State == "restarting") && t.Consumed+t.Emitted == 0
+			if !loading && slices.Contains(w.Tasks, t.Alias) {
+				tasks[t.Alias] = t
 			}
+		}
+	}
+	return tasks
+}
+
+// growth returns how many tuples each operator has consumed and emitted between two moments, in the tasks that both have.
+func growth(before, now map[msgid.Alias]*cluster.Task) map[string][2]uint64 {
+	sums := map[string][2]uint64{}
+	for alias, t := range now {
+		if was := before[alias]; was != nil {
+			sum := sums[alias.Operator]
+			sums[alias.Operator] = [2]uint64{sum[0] + t.Consumed - min(t.Consumed, was.Consumed), sum[1] + t.Emitted - min(t.Emitted, was.Emitted)}
 		}
 	}
 	return sums
