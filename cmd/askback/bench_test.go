@@ -28,6 +28,9 @@ func TestMain(m *testing.M) {
 			if len(args) > 0 && faulty[args[0]] != nil {
 				return faulty[args[0]](), nil
 			}
+			if len(args) == 2 && args[0] == "visits" {
+				return visits(args[1]), nil
+			}
 			b := numbers(slices.Contains(args, "bad"))
 			if slices.Contains(args, "secret") { // the topology depends on it: it must be the same here and in workers
 				password, err := askback.Secret("password")

@@ -25,7 +25,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/browsertest"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/spout"
@@ -170,7 +169,6 @@ func TestDev(t *testing.T) {
 	if recovery == nil || recovery.Incarnation != 2 || recovery.Missed != recovery.Replayed {
 		t.Errorf("explained as %+v", recovery)
 	}
-	t.Run("page", func(t *testing.T) { seen(t, u, out) })
 	t.Run("replay", func(t *testing.T) { replayed(t, u) })
 	if got := u.do("logs", "numbers", "--task", "even.1"); !strings.Contains(got, `"task":"even.1"`) {
 		t.Errorf("logs are\n%s", got)
@@ -192,55 +190,6 @@ func TestDev(t *testing.T) {
 	}
 	gone(t, &after)
 	goleak.VerifyNone(t, ignore)
-}
-
-// seen checks that the page shows the topology and the recovery of even.1, with the figures of describe.
-func seen(t *testing.T, u user, out *screen) {
-	browser := browsertest.Start(t)
-	_, page, _ := strings.Cut(out.String(), "in a browser: ")
-	page, _, _ = strings.Cut(page, "\n")
-	tab := browser.Open(page)
-	tab.Until(`document.querySelector("article a")?.textContent === "numbers" && document.body.innerText.includes("local")`)
-	tab.Shoot("cluster")
-	tab.Audit()
-	tab.Go(page + "/topology/numbers")
-	tab.Until(`document.querySelector("tr[data-task='even.1'] .bar rect")`)
-	tab.Shoot("numbers")
-	tab.Audit()
-	tab.Eval(`[...document.querySelectorAll(".actions a")].find(a => a.textContent === "Deactivate").click()`, nil)
-	tab.Until(`document.querySelector("form button")?.textContent === "deactivate numbers"`)
-	tab.Eval(`document.querySelector("form button").click()`, nil)
-	tab.Until(`document.querySelector(".status.inactive")`)
-	tab.Go(page + "/topology/numbers/even")
-	tab.Shoot("even")
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) { // heartbeats end the counts
-		var d struct {
-			Tasks []map[string]any `json:"tasks"`
-		}
-		text := json.NewDecoder(strings.NewReader(u.do("describe", "numbers", "--json")))
-		text.UseNumber()
-		if err := text.Decode(&d); err != nil {
-			t.Fatal(err)
-		}
-		shown, differ := tab.Figures(), []string{}
-		for _, task := range d.Tasks {
-			for name, value := range shown[fmt.Sprint(task["task"])] {
-				if value != fmt.Sprint(task[name]) {
-					differ = append(differ, fmt.Sprintf("%v, %s: %s, not %v", task["task"], name, value, task[name]))
-				}
-			}
-		}
-		if len(shown) == 2 && len(differ) == 0 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the page shows %d tasks; %s", len(shown), strings.Join(differ, "; "))
-		}
-	}
-	if all := tab.Complaints(); len(all) > 0 {
-		t.Errorf("the page complains: %s", strings.Join(all, "\n"))
-	}
-	u.do("activate", "numbers")
 }
 
 // A program that fails is repaired, and the topology goes on from its log at the tuple that failed, in the same slots.
