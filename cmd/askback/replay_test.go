@@ -15,7 +15,29 @@ import (
 // each number is in one of them.
 func replayed(t *testing.T, u user) {
 	t.Helper()
-	count, first, last := map[int64]int{}, int64(0), int64(1)<<62
+	count, first, last := replayBoth(t, u)
+	for deadline := time.Now().Add(time.Minute); first >= last && time.Now().Before(deadline); { // snapshots may fall between the two
+		count, first, last = replayBoth(t, u)
+	}
+	if first >= last {
+		t.Fatalf("the replays do not overlap: %d, %d", first, last)
+	}
+	for n := first; n <= last; n++ {
+		if count[n] != 1 {
+			t.Fatalf("number %d was consumed %d times, between %d and %d", n, count[n], first, last)
+		}
+	}
+	for _, wrong := range [][2]string{{"even.7", "has no task even.7"}, {"last.0", "has no output"}} {
+		if _, err := u.try("replay", "numbers", wrong[0], "--output", filepath.Join(t.TempDir(), "none")); err == nil || !strings.Contains(err.Error(), wrong[1]) {
+			t.Errorf("%s: %v", wrong[0], err)
+		}
+	}
+}
+
+// replayBoth replays both tasks of even. It returns how often each number was consumed, and the range that both replays cover.
+func replayBoth(t *testing.T, u user) (count map[int64]int, first, last int64) {
+	t.Helper()
+	count, first, last = map[int64]int{}, int64(0), int64(1)<<62
 	for _, task := range []string{"even.0", "even.1"} {
 		var numbersOf []int64
 		for deadline := time.Now().Add(30 * time.Second); len(numbersOf) < 100; {
@@ -43,17 +65,5 @@ func replayed(t *testing.T, u user) {
 			count[n]++
 		}
 	}
-	if first >= last {
-		t.Fatalf("the replays do not overlap: %d, %d", first, last)
-	}
-	for n := first; n <= last; n++ {
-		if count[n] != 1 {
-			t.Fatalf("number %d was consumed %d times, between %d and %d", n, count[n], first, last)
-		}
-	}
-	for _, wrong := range [][2]string{{"even.7", "has no task even.7"}, {"last.0", "has no output"}} {
-		if _, err := u.try("replay", "numbers", wrong[0], "--output", filepath.Join(t.TempDir(), "none")); err == nil || !strings.Contains(err.Error(), wrong[1]) {
-			t.Errorf("%s: %v", wrong[0], err)
-		}
-	}
+	return count, first, last
 }
