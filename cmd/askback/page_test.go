@@ -199,7 +199,7 @@ func (v viewer) confirm(link, value string) {
 	v.t.Helper()
 	verb := strings.ToLower(link)
 	v.Follow("main a", link)
-	v.inspect(verb)
+	v.Shoot("cluster-" + verb) // TestOperations of package web audits the forms
 	if value != "" {
 		v.Eval(fmt.Sprintf(`document.querySelector("form input").value = %q`, value), nil)
 	}
