@@ -10,29 +10,30 @@ import (
 	"unicode"
 
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/numeral"
 )
 
 // funcs are the functions of the templates.
 var funcs = template.FuncMap{
-	"grouped": grouped, "bytes": bytesText, "seconds": seconds, "ago": ago, "iso": iso, "utc": utc, "pathOf": pathOf, "doing": doing, "logsPath": logsPath, "tapPath": tapPath, "plural": plural,
+	"grouped": grouped, "bytes": bytesText, "seconds": seconds, "ago": ago, "iso": iso, "utc": utc, "pathOf": pathOf, "doing": doing, "logsPath": logsPath, "tapPath": tapPath, "plural": numeral.Plural,
 }
 
 // grouped writes a number, or a pointer to one, with a comma after each three digits; nil is unknown.
 func grouped(n any) string {
 	switch v := n.(type) {
+	case int:
+		return numeral.Grouped(v)
+	case uint64:
+		return numeral.Grouped(v)
 	case *int64:
-		n = *v
+		return numeral.Grouped(*v)
 	case *uint64:
 		if v == nil {
 			return "unknown"
 		}
-		n = *v
+		return numeral.Grouped(*v)
 	}
-	digits := fmt.Sprint(n)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
+	return fmt.Sprint(n)
 }
 
 // rateText writes a number of tuples a second with three digits.
@@ -58,6 +59,9 @@ func bytesText(n any) string {
 		size float64
 		name string
 	}{{1 << 30, "GiB"}, {1 << 20, "MiB"}, {1 << 10, "KiB"}} {
+		if v >= 999.5*unit.size { // three digits would need an exponent
+			return fmt.Sprintf("%.0f %s", v/unit.size, unit.name)
+		}
 		if v >= unit.size {
 			return fmt.Sprintf("%.3g %s", v/unit.size, unit.name)
 		}
@@ -73,12 +77,7 @@ func seconds(s float64) string {
 	return eventtime.Span(time.Duration(math.Round(s*1e6)) * time.Microsecond)
 }
 
-func ago(t time.Time) string {
-	if t.IsZero() {
-		return "never"
-	}
-	return eventtime.Span(time.Since(t)) + " ago"
-}
+func ago(t time.Time) string { return eventtime.Span(time.Since(t)) + " ago" }
 
 // iso writes a moment for programs; page.js shows it in the viewer's zone.
 func iso(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
@@ -108,11 +107,3 @@ func doing(verb, name string) string { return "/do/" + verb + "/" + url.PathEsca
 func logsPath(name string) string { return "/logs/" + url.PathEscape(name) }
 
 func tapPath(name string) string { return "/tap/" + url.PathEscape(name) }
-
-// plural writes "1 task", "2 tasks".
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return grouped(n) + " " + one + "s"
-}
