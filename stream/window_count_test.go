@@ -49,6 +49,8 @@ func TestCountWindowsRefused(t *testing.T) {
 		"Merge of its aggregation is nil":      func(k keyed) { stream.AggregateLast(k, "last", 3, 1, unmerged) },
 		"Add of its aggregation is nil":        func(k keyed) { stream.AggregateLast(k, "last", 3, 3, stream.Fold[int64](nil, all.Merge)) },
 		"leave out Combine, Every":             func(k keyed) { stream.AggregateLast(k.Every(time.Second), "last", 3, 3, all) },
+		"leave out Combine":                    func(k keyed) { stream.AggregateLast(k.Combine(), "last", 3, 3, all) },
+		"Every and ExpireAfter":                func(k keyed) { stream.AggregateLast(k.ExpireAfter(time.Second), "last", 3, 3, all) },
 	} {
 		of := stream.New("refused")
 		declare(byTens(stream.From(of, "numbers", stream.Slice[int64](1))))

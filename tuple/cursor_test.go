@@ -500,3 +500,18 @@ func same(a, b any) bool {
 	}
 	return reflect.DeepEqual(a, b) || fmt.Sprint(a) == fmt.Sprint(b)
 }
+
+// Int reads eight bytes at once where the payload has as many left.
+func TestIntNearTheEnd(t *testing.T) {
+	for _, n := range []int64{1, -1, 200, 300, 1<<32 - 1, 1 << 32} {
+		for behind := range 9 {
+			v, err := New(fields(t, "n", "rest"), n, strings.Repeat("x", behind))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := v.Int(0); got != n {
+				t.Errorf("before a text of %d bytes: %d, want %d", behind, got, n)
+			}
+		}
+	}
+}

@@ -398,3 +398,14 @@ func TestRowTuple(t *testing.T) {
 		}
 	}
 }
+
+// A key goes to the same task whatever values are beside it.
+func TestRowHashesOneValue(t *testing.T) {
+	row := NewRow(fields(t, "before", "key", "after"), new(keeper))
+	for _, key := range []any{nil, true, 1, -1, 200, -200, 70_000, int64(1 << 40), 0.5, "", "a", strings.Repeat("a", 32), []byte{1}, []int{1}, time.Unix(1, 1)} {
+		row.Begin().Int(1).Any(key).Int(2)
+		if got, want := row.Hash(1), Hash(row.Content(1)); got != want {
+			t.Errorf("%#v: %#x, want %#x", key, got, want)
+		}
+	}
+}

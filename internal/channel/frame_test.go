@@ -382,3 +382,14 @@ func BenchmarkFrameDecode(b *testing.B) {
 		}
 	}
 }
+
+// A short item with room behind it is copied as a block: all of it arrives, and nothing of that room.
+func TestItemsWithRoomBehind(t *testing.T) {
+	const text = "abcdefghijklmnopqrstuvwxyz0123456789ABCD"
+	for n := 1; n <= len(text); n++ {
+		it := []byte(text)[:n]
+		if got, want := string(build(t, newBuilder(), it, it).Raw[channel.HeaderSize:]), text[:n]+text[:n]; got != want {
+			t.Errorf("items of %d bytes: %q, want %q", n, got, want)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/wire"
 	"github.com/askback/askback/tuple"
 )
 
@@ -219,5 +220,19 @@ func TestKeysAllocateNothing(t *testing.T) {
 		}
 	}); n != 0 {
 		t.Errorf("Decode allocates %v times", n)
+	}
+}
+
+// An integer key has the bytes of a row's value, on both sides of each change of form and with any room behind dst.
+func TestIntegerKeysAtTheirBounds(t *testing.T) {
+	key := must.Get(KeyOf[int64]())
+	for _, bound := range []int64{0, 1 << 7, 1 << 8, 1 << 16, 1 << 32} {
+		for _, n := range []int64{bound - 1, bound} {
+			for room := range 10 {
+				if got, want := key.Append(make([]byte, 1, 1+room), &n), wire.AppendInt([]byte{0}, n); !bytes.Equal(got, want) {
+					t.Errorf("%d with room for %d bytes: % x, want % x", n, room, got, want)
+				}
+			}
+		}
 	}
 }

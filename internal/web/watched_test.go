@@ -26,3 +26,19 @@ func TestRateAfterStart(t *testing.T) {
 		}
 	}
 }
+
+// A task that has read its log has a rate while it still recovers.
+func TestRateWhileRestoring(t *testing.T) {
+	task, began := msgid.Alias{Operator: "count"}, time.Now()
+	var w watch
+	for i, want := range []rate{{}, {known: true, consumed: 500}} {
+		at := began.Add(time.Duration(i) * time.Second)
+		m := &moment{at: at, Description: &view.Description{
+			Tasks:   []view.Task{{Task: task, State: "restoring", Consumed: 1000 + 500*uint64(i)}},
+			Workers: []view.Worker{{LastHeartbeatAt: at}},
+		}}
+		if w.measure(m); m.rates[task] != want {
+			t.Errorf("second %d: %+v, want %+v", i, m.rates[task], want)
+		}
+	}
+}
