@@ -423,6 +423,13 @@ func (o *operator) declare(b *topology.Builder) {
 	case topology.Drop:
 		n.Drop()
 	}
+	var semantics []string
+	for _, node := range o.nodes {
+		if node.semantics != "" {
+			semantics = append(semantics, node.semantics)
+		}
+	}
+	n.Semantics(strings.Join(semantics, "; "))
 	if len(o.nodes) > 1 {
 		names := make([]string, len(o.nodes))
 		for i, node := range o.nodes {

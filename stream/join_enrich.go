@@ -57,6 +57,9 @@ func (e Enriched[K, L, R]) Left(name string) Stream[Pair[L, R]] { return e.join(
 
 func (e Enriched[K, L, R]) join(name string, outer bool) Stream[Pair[L, R]] {
 	n, joined := e.sides.add(name)
+	if e.valid != forever {
+		n.semantics = "versions expire after " + e.valid.String()
+	}
 	n.make = func(x *instance) []push {
 		t, err := e.task(x, n, outer)
 		if err != nil {

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"fmt"
 	"time"
 	"unsafe"
 
@@ -10,6 +11,7 @@ import (
 // join adds the step. With left or right, values of that side come without partner, too.
 func (j Joined[K, L, R]) join(name string, left, right bool) Stream[Pair[L, R]] {
 	n, joined := j.sides.add(name)
+	n.semantics = j.within.semantics(left, right)
 	n.make = func(x *instance) []push {
 		l, r, err := j.task(x, n, left, right)
 		if err != nil {
@@ -18,6 +20,23 @@ func (j Joined[K, L, R]) join(name string, left, right bool) Stream[Pair[L, R]] 
 		return []push{inPlace(l.take), inPlace(r.take)}
 	}
 	return joined
+}
+
+// semantics describes the settings that decide which values a snapshot holds, and whether it marks those with a partner.
+func (i Interval) semantics(left, right bool) string {
+	kind := "inner"
+	switch {
+	case left && right:
+		kind = "full"
+	case left:
+		kind = "left"
+	case right:
+		kind = "right"
+	}
+	if i.size > 0 {
+		return fmt.Sprintf("%s join in windows of %v", kind, i.size)
+	}
+	return fmt.Sprintf("%s join from %v to %v", kind, i.lower, i.upper)
 }
 
 // task makes the join of one task.

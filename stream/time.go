@@ -16,8 +16,8 @@ import (
 // the zero time.Time.
 //
 // Watermarks follow from the values alone. So a value that comes too late for its window is the same one whatever fails. A single value that is
-// more than two days ahead of all before it does not move event time, as its clock is more likely wrong; the next one that agrees does. It
-// is counted, and keeps its window open until event time gets there.
+// more than two days ahead of all before it does not move event time, as its clock is more likely wrong; it
+// is counted, and keeps its window open until event time gets there. If the next value is as far ahead or further, event time moves: the source has been silent.
 func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late time.Duration) Stream[T] {
 	n := in.t.reader(name, step, in.from, typeOf[T](), of != nil)
 	n.keeps, n.small, n.assigns = true, true, true

@@ -103,6 +103,7 @@ type node struct {
 	assigns   bool          // it assigns event time
 	timed     bool          // it goes by the event time of its input: it has windows, or may have timers or keys that expire
 	clocked   bool          // it goes by processing time instead
+	semantics string        // see topology.Node.Semantics
 	closeIdle bool          // these are closed when all sources are idle
 	late      []*output     // of the values that come when their window is closed, or, of a join, when their partners may be forgotten
 	dropsLate bool

@@ -205,6 +205,7 @@ func (s *windowStep) add(name string) *output {
 // finish declares the outputs of the step, and what makes its tasks.
 func (s *windowStep) finish(n *node) *output {
 	n.keeps, n.timed, n.dropsLate, n.closeIdle = true, true, s.drop || s.windows.all() || s.clocked, s.idle
+	n.semantics = s.semantics()
 	if s.clocked {
 		n.goByClock(max(time.Millisecond, s.clockedBy()))
 	}
@@ -233,6 +234,27 @@ func (s *windowStep) finish(n *node) *output {
 		return []push{s.take(f)}
 	}
 	return out
+}
+
+// semantics describes the settings by which the windows of a snapshot are read.
+func (w *windowed) semantics() (text string) {
+	switch of := w.windows; {
+	case of.all():
+		text = "one window of all time"
+	case of.sessions():
+		text = fmt.Sprintf("sessions with a gap of %v", of.size)
+	case of.size == of.every:
+		text = fmt.Sprintf("windows of %v", of.size)
+	default:
+		text = fmt.Sprintf("windows of %v every %v", of.size, of.every)
+	}
+	if w.lateness > 0 {
+		text += fmt.Sprintf(", lateness %v", w.lateness)
+	}
+	if w.early > 0 {
+		text += fmt.Sprintf(", early every %v", w.early)
+	}
+	return text
 }
 
 // task makes the windowing of a task.

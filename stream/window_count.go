@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
@@ -51,7 +52,7 @@ const maxCountSlices = 10_000
 // countWindows adds the step of AggregateLast.
 func (g *grouped) countWindows(name string, values *valueType, size, every int, merges bool) *node {
 	n := declared(g.t, name).add(name, step, g.port(values))
-	n.keeps = true
+	n.keeps, n.semantics = true, fmt.Sprintf("windows of %d values every %d", size, every)
 	switch {
 	case size < 1:
 		g.t.reject(name, "a window of %d values: take 1 or more", size)

@@ -96,6 +96,7 @@ type Node struct {
 	restart     RestartPolicy
 	cpu, memory int64
 	note        string
+	semantics   string
 }
 
 // stream is a stream as declared, input a subscription as declared: neither is checked yet.
@@ -170,6 +171,13 @@ func (n *Node) Keyed(from string) *Node { return n.read(input{from: from, groupi
 // when the function changes. See PickFunc for its duties.
 func (n *Node) Custom(from, name string, pick PickFunc) *Node {
 	return n.read(input{from: from, grouping: Custom, name: name, pick: pick})
+}
+
+// Semantics declares the settings that give the operator's state its meaning, such as the size of its windows. The text is printed with
+// the plan and is part of its version, so a program with other settings is refused where it would misread a log.
+func (n *Node) Semantics(settings string) *Node {
+	n.semantics = settings
+	return n
 }
 
 // Note adds a remark that the printed plan shows with the operator.

@@ -101,6 +101,7 @@ func (c *compiler) operator(n *Node) {
 		CPU:       n.cpu,
 		Memory:    n.memory,
 		Note:      n.note,
+		Semantics: n.semantics,
 	}
 	c.plan.Operators = append(c.plan.Operators, o)
 	at := Error{Operator: n.name}

@@ -30,6 +30,7 @@ type Operator struct {
 	Restart   RestartPolicy
 	CloseIdle bool          // the bolt is called when all its sources are idle
 	IdleAfter time.Duration // a spout without a tuple for that long does not hold event time back; 0: it always does. Not in the plan's version
+	Semantics string        // the settings that give its state its meaning
 	Note      string        // a remark for people; not in the plan's version
 	System    bool          // it belongs to the recovery strategy, not to the user: see Extension
 

@@ -102,6 +102,9 @@ func (o *Operator) notes() (notes []string) {
 	if o.Note != "" {
 		notes = append(notes, o.Note)
 	}
+	if o.Semantics != "" {
+		notes = append(notes, o.Semantics)
+	}
 	if o.CPU > 0 {
 		notes = append(notes, fmt.Sprintf("cpu %d %%", o.CPU))
 	}

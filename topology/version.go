@@ -24,6 +24,9 @@ func canonical(p *Plan) string {
 		if o.CloseIdle {
 			b.WriteString("close idle\n")
 		}
+		if o.Semantics != "" {
+			fmt.Fprintf(&b, "semantics %q\n", o.Semantics)
+		}
 		for _, s := range o.Streams {
 			fmt.Fprintf(&b, "stream %s: %s\n", s.Name, strings.Join(s.Fields.Names(), " "))
 		}

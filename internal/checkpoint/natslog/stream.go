@@ -31,7 +31,7 @@ type PlanError struct {
 }
 
 func (e *PlanError) Error() string {
-	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: strategy, operators, streams, groupings and numbers of tasks "+
+	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: strategy, operators, streams, groupings, windows and numbers of tasks "+
 		"must be the same to go on from a log (--plan prints the operators; a policy such as Drop may split a fused step off); run the program that made it, "+
 		"or begin anew in another directory or under another name", e.Topology, e.Made, e.Mine)
 }
