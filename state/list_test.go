@@ -30,7 +30,7 @@ func TestListsComeBack(t *testing.T) {
 	roundTrip(t, [][]byte{nil, {}, {1}})
 	roundTrip(t, [2][]string{{"a"}, {"b", "c"}})
 	roundTrip(t, []struct{}{{}, {}})
-	roundTrip(t, struct{ hidden []int }{[]int{1}})
+	roundTrip(t, []struct{ hidden []int }{{[]int{1}}})
 }
 
 func TestElementsGainFields(t *testing.T) {

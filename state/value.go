@@ -141,7 +141,7 @@ func flatten(t reflect.Type, at uintptr, fields []field, name *strings.Builder) 
 	}
 	switch t.Kind() {
 	case reflect.Slice:
-		if checkMsgpack(t, nil) != nil { // it may contain itself
+		if endless(t, nil) {
 			return nil, false
 		}
 		name.WriteString("[]")
