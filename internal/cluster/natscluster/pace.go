@@ -24,7 +24,7 @@ type pace struct {
 	since time.Time             // when the first of the late requests in a row was sent; zero: the last answer was in time
 	sub   *nats.Subscription    // for routes, while answers are late
 	route atomic.Pointer[route] // the first one since then, or since the last remedy
-	tried route                 // the route of the last remedy
+	tried route                 // the route of the last remedy, if that only changed the leader
 	next  time.Time             // of the next remedy: not before
 	wait  time.Duration         // between two remedies, which doubles: all servers may be slow
 }
@@ -62,8 +62,11 @@ func (p *pace) note(sent time.Time, err error) {
 	case r == nil:
 		p.requestRoute()
 	case sent.After(r.seen):
-		p.apply(r.remedy(p.tried))
-		p.tried = *r
+		do := r.remedy(p.tried)
+		if p.tried = *r; do.reconnect { // there may be no other server to connect to: the next remedy is another leader
+			p.tried = route{}
+		}
+		p.apply(do)
 	}
 }
 
@@ -140,8 +143,7 @@ func (p *pace) apply(r remedy) {
 		_ = nc.PublishRequest("$JS.API.STREAM.LEADER.STEPDOWN."+p.b.stream(), nc.NewInbox(), request)
 	}
 	if r.reconnect {
-		_ = nc.FlushTimeout(p.limit) // the request goes first
-		_ = nc.ForceReconnect()
+		_ = nc.ForceReconnect() // it sends the request first
 	}
 }
 
