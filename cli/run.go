@@ -223,7 +223,7 @@ func (s *story) recovery(r askback.Recovery) {
 func (s *story) resumed(p askback.Progress) {
 	if !s.told && slices.ContainsFunc(p.Tasks, func(t askback.TaskInfo) bool { return t.Resumed }) {
 		s.told = true
-		s.line("resumed", "from the log of an earlier run, at %d of %d", p.Resumed, p.Total)
+		s.line("resumed", "from the log of an earlier run")
 	}
 }
 

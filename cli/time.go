@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/internal/numeral"
 )
 
 // An eventTime is how far event time has come in an operator, as --json prints it.
@@ -58,7 +59,7 @@ func (s *story) eventTime(r *askback.Report) {
 				l.Step, l.Behind, l.Bound, l.Catch99, l.Catch999, l.CatchAll)
 		}
 		if l := o.Lateness; l != nil && l.Ahead > 0 {
-			s.line("time", "%s: %d values were more than two days ahead of all others, and did not move event time", l.Step, l.Ahead)
+			s.line("time", "%s: %s more than two days ahead of all others did not move event time", l.Step, numeral.Plural(int(l.Ahead), "value"))
 		}
 	}
 }
