@@ -110,7 +110,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	page, close, err := d.page(n, connection)
+	page, close, err := d.page(n, s, connection)
 	if err != nil {
 		return usage(fmt.Errorf("--http: %w", err))
 	}
@@ -119,11 +119,12 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 }
 
 // page serves the page of the cluster until close is called. If the usual port is taken it takes another one.
-func (d *devCluster) page(n *nimbus.Nimbus, c natscluster.Connection) (at string, close func(), err error) {
+func (d *devCluster) page(n *nimbus.Nimbus, s *supervisor.Supervisor, c natscluster.Connection) (at string, close func(), err error) {
 	if d.http == "" {
 		return "", func() {}, nil
 	}
 	answers, end := daemon.Answers(n, c)
+	answers.Metrics = daemon.DevMetrics(n, s)
 	at, stop, err := probe.Serve(probe.Address{Listen: d.http}, answers)
 	if errors.Is(err, syscall.EADDRINUSE) && !d.httpGiven {
 		at, stop, err = probe.Serve(probe.Address{Listen: "127.0.0.1:0"}, answers)

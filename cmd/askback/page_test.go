@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/browsertest"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/metrics/metricstest"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )
@@ -71,6 +72,12 @@ func TestEveryPage(t *testing.T) {
 	v.losesWorker(gate)
 	v.readsTuplesAndOutput()
 	v.comparesNumbers()
+	scrape := metricstest.Get(t, home+"/metrics")
+	for _, name := range []string{"askback_nimbus_leader", "askback_task_seconds_total"} { // of nimbus, and of the supervisor
+		if _, n := scrape.Sum(name); n == 0 {
+			t.Errorf("/metrics has no %s", name)
+		}
+	}
 	v.operates()
 
 	unanswered := func(complaint string) bool { return strings.Contains(complaint, "status of 503") } // on a busy machine; the page retries

@@ -57,10 +57,19 @@ func nimbusReady(n *nimbus.Nimbus) http.HandlerFunc {
 }
 
 func nimbusMetrics(n *nimbus.Nimbus) http.Handler {
-	return metrics.Handler(metrics.Nimbus(func() metrics.Cluster {
+	return metrics.Handler(metrics.Nimbus(clusterOf(n)), nil)
+}
+
+// DevMetrics returns the metrics of a process that is nimbus and supervisor.
+func DevMetrics(n *nimbus.Nimbus, s *supervisor.Supervisor) http.Handler {
+	return metrics.Handler(metrics.Dev(clusterOf(n), hostOf(s)), metrics.Channels(s.Channels))
+}
+
+func clusterOf(n *nimbus.Nimbus) func() metrics.Cluster {
+	return func() metrics.Cluster {
 		h := n.Health(context.Background()) // it bounds its time
 		return metrics.Cluster{Ready: h.Reason == "", List: h.List, NATS: h.NATS}
-	}), nil)
+	}
 }
 
 // well reports whether askback list shows nothing that keeps a topology from its work.
@@ -69,10 +78,14 @@ func well(t view.Summary) bool {
 }
 
 func supervisorMetrics(s *supervisor.Supervisor) http.Handler {
-	return metrics.Handler(metrics.Supervisor(func() metrics.Host {
+	return metrics.Handler(metrics.Supervisor(hostOf(s)), metrics.Channels(s.Channels))
+}
+
+func hostOf(s *supervisor.Supervisor) func() metrics.Host {
+	return func() metrics.Host {
 		h := s.Health()
 		return metrics.Host{Ready: h.Reason == "", Slots: h.Host.Host.Slots, Workers: h.Workers, NATS: h.NATS}
-	}), metrics.Channels(s.Channels))
+	}
 }
 
 // A supervisorHealth is the answer of a supervisor to /readyz.

@@ -84,7 +84,34 @@ func (s *supervisor) Describe(to chan<- *prometheus.Desc) {
 func (s *supervisor) Collect(to chan<- prometheus.Metric) {
 	h := s.state()
 	process{h.Ready, h.NATS}.collect(to)
-	hosts.collect(to, &h)
+	s.collectHost(to, &h)
+}
+
+// Dev returns the metrics of a process that is nimbus and supervisor. Its readiness and its connection are those of nimbus.
+func Dev(cluster func() Cluster, host func() Host) prometheus.Collector {
+	return &dev{nimbus(cluster), supervisor{state: host}}
+}
+
+type dev struct {
+	nimbus     nimbus
+	supervisor supervisor
+}
+
+// Describe implements prometheus.Collector, which allows a description twice.
+func (d *dev) Describe(to chan<- *prometheus.Desc) {
+	d.nimbus.Describe(to)
+	d.supervisor.Describe(to)
+}
+
+// Collect implements prometheus.Collector.
+func (d *dev) Collect(to chan<- prometheus.Metric) {
+	d.nimbus.Collect(to)
+	h := d.supervisor.state()
+	d.supervisor.collectHost(to, &h)
+}
+
+func (s *supervisor) collectHost(to chan<- prometheus.Metric, h *Host) {
+	hosts.collect(to, h)
 	var all []taskProcess
 	for _, w := range distinct(h.Workers) {
 		p := taskProcess{topology: w.Slot.Instance.Name(), worker: workerName(w.Slot), instance: string(w.Slot.Instance), tasks: w.Tasks}
