@@ -150,6 +150,19 @@ func readBytes(src []byte) (b, rest []byte, ok bool) {
 	return src[:n:n], src[n:], true
 }
 
+// varint is binary.Varint. It reads the nine bytes of a time in nanoseconds, of which windows have millions, without a loop.
+func varint(src []byte) (n int64, width int) {
+	const more = 0x8080808080808080
+	if len(src) < 9 || src[8] >= 0x80 || binary.LittleEndian.Uint64(src)&more != more {
+		return binary.Varint(src)
+	}
+	x := binary.LittleEndian.Uint64(src)
+	x = x&0x007f007f007f007f | x&0x7f007f007f007f00>>1
+	x = x&0x00003fff00003fff | x&0x3fff00003fff0000>>2
+	x = x&0x000000000fffffff | x&0x0fffffff00000000>>4 | uint64(src[8])<<56
+	return int64(x>>1) ^ -int64(x&1), 9
+}
+
 // A spool gathers records in chunks: one growing slice would be copied again and again, tens of megabytes at
 // a time.
 type spool struct {

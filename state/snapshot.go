@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 	"unsafe"
 )
 
@@ -121,7 +122,7 @@ func (s *Store) Take() []byte {
 	if s.phase != done {
 		return nil
 	}
-	data := s.join.out
+	data := unsafe.Slice(unsafe.StringData(s.join.out.String()), s.join.out.Len()) // no string of it is kept
 	s.taken = s.stored.add(s.join.header, len(data))
 	s.join = joiner{}
 	s.phase = taken
@@ -177,7 +178,7 @@ type joiner struct {
 	header
 	parts [][]byte
 	size  int
-	out   []byte
+	out   strings.Builder // it alone grows without clearing its memory, which for a million entries would pause the task for up to 30 ms
 	sum   uint32
 }
 
@@ -190,21 +191,21 @@ func (j *joiner) add(part []byte) {
 const bytesPerEntry = 128
 
 func (j *joiner) step(budget int) (used int, complete bool) {
-	if j.out == nil {
-		j.out = make([]byte, 0, j.size+crc32.Size)
+	if j.out.Cap() == 0 {
+		j.out.Grow(j.size + crc32.Size)
 	}
 	for i, part := range j.parts {
 		if used >= budget {
 			j.parts = j.parts[i:]
 			return used, false
 		}
-		j.out = append(j.out, part...)
+		j.out.Write(part)
 		j.sum = crc32.Update(j.sum, castagnoli, part)
 		j.parts[i] = nil
 		used += 1 + len(part)/bytesPerEntry
 	}
 	j.parts = nil
-	j.out = binary.LittleEndian.AppendUint32(j.out, j.sum)
+	j.out.Write(binary.LittleEndian.AppendUint32(nil, j.sum))
 	return used, true
 }
 

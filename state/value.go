@@ -297,7 +297,7 @@ func (f field) write(dst []byte, p unsafe.Pointer) []byte {
 func (f field) read(src []byte, p unsafe.Pointer) ([]byte, bool) {
 	switch f.kind {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		n, width := binary.Varint(src)
+		n, width := varint(src)
 		return src[max(0, width):], width > 0 && setInt(f.kind, p, n)
 	case reflect.Uint8:
 		if len(src) < 1 {

@@ -163,3 +163,12 @@ func TestValueThatCannotBeEncoded(t *testing.T) {
 		snap(t, s, false)
 	}
 }
+
+func TestIntegersOfEveryWidth(t *testing.T) {
+	var all []int64
+	for shift := range 64 {
+		n := int64(0x5a3c_96e1_7b2d_48f5) >> shift
+		all = append(all, n, -n, 1<<shift, 1<<shift-1, -1<<shift)
+	}
+	roundTrip(t, all) // in a list, so that others follow each
+}

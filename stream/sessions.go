@@ -71,7 +71,7 @@ func (s *sessions) find() {
 	s.ready = true
 	s.clock.read()
 	s.revisions.read()
-	s.older = make(map[string][]span)
+	s.older, s.due = make(map[string][]span), make(calendar, 0, s.open.Len())
 	for number, key, o := s.from(0); o != nil; number, key, o = s.from(number + 1) {
 		s.due.add(due{o.Last + s.gap, number})
 		s.revisions.found(due{o.Last + s.gap, number})
