@@ -9,16 +9,16 @@ import (
 
 // Q0 passes the bids on.
 func Q0(events stream.Stream[nexmark.Event]) stream.Stream[nexmark.Bid] {
-	return bids(events, func(b *nexmark.Bid) nexmark.Bid { return *b })
+	return stream.FlatMap(events, "bids", func(e nexmark.Event, out func(nexmark.Bid)) {
+		if e.Bid != nil {
+			out(*e.Bid)
+		}
+	})
 }
 
 // Q1 converts the prices of bids from dollars to euros.
 func Q1(events stream.Stream[nexmark.Event]) stream.Stream[nexmark.Bid] {
-	return bids(events, func(b *nexmark.Bid) nexmark.Bid {
-		euros := *b
-		euros.Price = b.Price * 89 / 100
-		return euros
-	})
+	return stream.Update(Q0(events), "euros", func(b *nexmark.Bid) { b.Price = b.Price * 89 / 100 })
 }
 
 // Q2 selects the bids on every 123rd auction.
