@@ -10,8 +10,8 @@ type Builder struct {
 	raw   []byte
 	count uint32
 	size  int
-	spare [][]byte // buffers to be used again
-	head  Header   // of the open frame; Count and After are filled in by Seal
+	spare *pool
+	head  Header // of the open frame; Count and After are filled in by Seal
 }
 
 // firstBuffer is the size of an unused channel's buffer, in bytes: a plan may have thousands of channels and few that are
@@ -23,9 +23,10 @@ const firstBuffer = 512
 func NewBuilder(plan uint64, channel uint32, inc msgid.Incarnation, next msgid.Seq, sum uint32, size int) *Builder {
 	size = max(size, firstBuffer)
 	return &Builder{
-		raw:  make([]byte, HeaderSize, firstBuffer),
-		size: size,
-		head: Header{Plan: plan, Channel: channel, Incarnation: inc, First: next, Before: sum},
+		raw:   make([]byte, HeaderSize, firstBuffer),
+		size:  size,
+		spare: poolOf(size),
+		head:  Header{Plan: plan, Channel: channel, Incarnation: inc, First: next, Before: sum},
 	}
 }
 
@@ -119,29 +120,12 @@ func (b *Builder) Seal() Frame {
 		b.raw = b.raw[:HeaderSize]
 	} else {
 		f.Raw = b.raw
-		b.raw = b.buffer(min(cap(f.Raw), b.size))
+		b.raw = b.spare.get(min(cap(f.Raw), b.size))
 	}
 	f.Header.put(f.Raw)
 	b.head.First, b.head.Before, b.head.Birth, b.count = f.Last()+1, f.After, 0, 0
 	return f
 }
 
-// buffer returns an empty frame's buffer.
-func (b *Builder) buffer(size int) []byte {
-	if n := len(b.spare); n > 0 {
-		raw := b.spare[n-1]
-		b.spare = b.spare[:n-1]
-		return raw[:HeaderSize]
-	}
-	return make([]byte, HeaderSize, size)
-}
-
-// maxSpare is how many buffers a builder keeps: as many as a busy channel trims at once, and little memory when it is idle.
-const maxSpare = 64
-
-// Recycle takes back the buffer of a frame that Seal returned and that is not referred to any more.
-func (b *Builder) Recycle(raw []byte) {
-	if cap(raw) == b.size && len(b.spare) < maxSpare {
-		b.spare = append(b.spare, raw)
-	}
-}
+// Recycle takes back the buffer of a frame that Seal returned and that is not referred to any more. Another goroutine may overwrite it at once.
+func (b *Builder) Recycle(raw []byte) { b.spare.put(raw) }

@@ -294,9 +294,11 @@ func (c *Core) end() {
 // It reports whether there are any.
 func (c *Core) called() (sealed bool) {
 	c.outputs.call++
-	if len(c.outputs.sealed) == 0 {
-		return false
-	}
+	return len(c.outputs.sealed) > 0 && c.reportSealed()
+}
+
+// reportSealed is the rare part of called, which is inlined without it.
+func (c *Core) reportSealed() bool {
 	c.queueSealed()
 	c.drain()
 	return true

@@ -30,6 +30,9 @@ const (
 	// The bound of one subscription's buffer, beyond which it drops the newest. Flow control keeps far below.
 	pendingMessages = 512 << 10
 	pendingBytes    = 64 << 20
+
+	// syncQueue is how many entries of a task log may wait for their reader. The client's default takes 512 KiB for each reading.
+	syncQueue = 2048
 )
 
 // A Transport carries the messages of one topology over NATS. Make it with Dial. Its methods may be called from
@@ -84,6 +87,7 @@ func (c *Config) connectOptions(name string) []nats.Option {
 		nats.FlusherTimeout(writeTimeout),
 		nats.ReconnectOnFlusherError(),
 		nats.MaxReconnects(-1),
+		nats.SyncQueueLen(syncQueue),
 		nats.ReconnectWait(reconnectWait),
 		nats.ReconnectJitter(reconnectSpray, reconnectSpray),
 		nats.IgnoreAuthErrorAbort(), // credentials that are refused now may be accepted again

@@ -36,7 +36,7 @@ func (l *Log) read(ctx context.Context, subject string, next, to uint64, yield f
 	}
 	for size, fruitless := firstBatch, 0; direct && next <= to; size = min(4*size, lastBatch) {
 		before := next
-		count := int(min(to-next, batchCount-1)) + 1
+		count := int(min(to-next, l.batchCount()-1)) + 1
 		more, err := l.readBatch(ctx, getRequest{Seq: next, NextFor: subject, Batch: count, MaxBytes: size}, take)
 		if err != nil {
 			return err
@@ -100,8 +100,10 @@ type getRequest struct {
 const (
 	firstBatch = 512 << 10
 	lastBatch  = 16 << 20
-	batchCount = 16 << 10
 )
+
+// batchCount returns how many entries a batch has at most: fewer than the queue of a subscription holds.
+func (l *Log) batchCount() uint64 { return uint64(min(16<<10, max(1, l.nc.Opts.SubChanLen/2))) }
 
 // readBatch asks for a batch of entries, and reports whether there may be more. It also ends, with more, when an
 // entry of the batch was dropped on the way.
