@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -321,7 +322,7 @@ func (m *scorer) times(o *scores.Measurement) (warmup, duration time.Duration) {
 
 // measure makes one measurement. Errors are in the run.
 func (m *scorer) measure(ctx context.Context, o *scores.Measurement, round int, rate float64) *report.Run {
-	s := bench.Spec{Workload: o.Workload, Parallel: max(2, o.Parallel), Hops: 4, Seed: uint64(round), Rate: max(rate, o.Rate), Kills: o.Kills}
+	s := bench.Spec{Workload: o.Workload, Parallel: cmp.Or(o.Parallel, 2), Hops: 4, Seed: uint64(round), Rate: max(rate, o.Rate), Kills: o.Kills}
 	s.Warmup, s.Duration = m.times(o)
 	if o.Of != "" && rate == 0 {
 		return &report.Run{Error: "it needs the speed of " + o.Of}
