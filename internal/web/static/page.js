@@ -49,7 +49,7 @@ function update(old, now) {
   }
 }
 
-// refresh runs again after a pause that is six times as long as its work and the drawing, so that a large page takes a seventh of a
+// refresh runs again after a pause that is three times as long as its work and the drawing, so that a large page takes at most a quarter of a
 // processor at most.
 const pause = 500
 let failed = 0
@@ -66,7 +66,7 @@ async function refresh() {
     show("live", "")
     failed = 0
     await new Promise(drawn => requestAnimationFrame(() => setTimeout(drawn)))
-    wait = Math.max(pause, 6 * (performance.now() - began))
+    wait = Math.max(pause, 3 * (performance.now() - began))
   } catch (e) {
     failed = failed || Date.now()
     show("no answer since " + short.format(failed), e.message)
