@@ -172,7 +172,7 @@ func WithStrategy(s strategy.Strategy) Option { return func(c *config) { c.strat
 func WithDurability(d Durability) Option { return func(c *config) { c.durability = d } }
 
 // WithTransport sets the way that tuples take from task to task. Default Memory, which is faster. Over NATS, the tuples of a
-// channel travel on the subject "<prefix>.<topology>.data.<source task>.<target task>", as they do in a cluster.
+// channel travel on the subject "<prefix>.<topology>.data.<source task>.<target task>", as they do between the workers of a cluster.
 func WithTransport(t Transport) Option { return func(c *config) { c.transport = t } }
 
 // WithSnapshotEvery sets the interval at which sinks start a wave of snapshots, or at which strategy.Barrier takes

@@ -22,10 +22,13 @@ func tapCommand() *cobra.Command {
 	o := &oneTopology{
 		use: "tap NAME SOURCE>TARGET", short: "Print tuples as they pass, without redeploying",
 		long: `Tap listens to the tuples that one operator sends to another, and prints them as JSON, one a line, with the names of
-their fields. The topology does not notice. All tuples pass at full speed, so take a sample of a busy stream: 1/100
+their fields. All tuples pass at full speed, so take a sample of a busy stream: 1/100
 prints each tuple whose sequence number is a multiple of 100, hence the same ones if they are sent again. Tuples that
 come faster than they can be printed are skipped, and the end says how many. Tuples that are sent again to a task that
-is restored travel elsewhere, and do not appear.`,
+is restored travel elsewhere, and do not appear.
+
+Tuples between two tasks of one worker stay in its memory. While a tap listens, and for 15 s after it, the worker
+publishes those of the edge on their NATS subjects as well.`,
 		example: `  askback tap wordcount 'split>count' --sample 1/1000
   askback tap wordcount 'split.0>count.1' --count 10
   askback tap wordcount 'split:errors>dead' --for 1m`,
@@ -54,6 +57,7 @@ is restored travel elsewhere, and do not appear.`,
 		}
 		query.Topology = args[0]
 		query.OnListening = func(i cluster.Instance) { fmt.Fprintf(s.err, "listening to %v of %s\n", query.Route, i) }
+		query.OnPartial = func(err error) { fmt.Fprintln(s.err, printable(err.Error())) }
 		result, err := s.Tap(ctx, query, func(line []byte) error {
 			_, err := s.out.Write(line)
 			return err

@@ -36,6 +36,7 @@ func (s *stage) listening(t *testing.T, pour func(publish func(subject string, r
 func TestTap(t *testing.T) {
 	s := newStage(t)
 	s.Answer("askback.api.view.describe", standin.Description())
+	s.Answer("askback.api.operate.mirror", struct{}{})
 	all := func(publish func(string, []byte)) {
 		publish("split.0.count.1", standin.Frame(t, 4711, 3, 5))
 		publish("split.0.count.0", []byte("what is this"))

@@ -69,7 +69,7 @@ func (f *Frame) Len() int { return len(f.Raw) }
 // Decode reads the frame that is the whole of raw, and keeps raw. It verifies header and payload against their checksums;
 // it does not look into the items, which tuple.Cursor validates as it reads them.
 func Decode(raw []byte) (Frame, error) {
-	if len(raw) < 2 || raw[0] != 'A' || raw[1] != 'F' {
+	if !IsFrame(raw) {
 		return Frame{}, fmt.Errorf("%w: %d bytes without a frame's magic", ErrForeign, len(raw))
 	}
 	if len(raw) < HeaderSize {

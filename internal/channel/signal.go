@@ -104,6 +104,9 @@ const (
 	signalTail  = 4  // the checksum
 )
 
+// IsFrame reports whether b claims to be a frame.
+func IsFrame(b []byte) bool { return len(b) >= 2 && b[0] == 'A' && b[1] == 'F' }
+
 // IsSignal reports whether b claims to be a signal. On Data, frames and high-water marks share a subject.
 func IsSignal(b []byte) bool { return len(b) >= 2 && b[0] == 'A' && b[1] == 'S' }
 

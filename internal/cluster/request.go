@@ -24,6 +24,7 @@ const (
 	VerbTaskLog    = "task-log"   // Operate: TaskLogRequest, Record
 	VerbProfile    = "profile"    // Operate: ProfileRequest, ProfileReply. Nimbus passes it on to the worker of the task
 	VerbKeys       = "keys"       // Operate: KeysRequest, KeysReply. Nimbus passes it on likewise
+	VerbMirror     = "mirror"     // Operate: MirrorRequest, an empty object. Nimbus passes it on likewise
 	VerbReadLog    = "read-log"   // Operate: ReadLogRequest, ReadLogReply
 	VerbPrograms   = "programs"   // Operate: ProgramsRequest, ProgramsReply
 	VerbList       = "list"       // View: no request, ListReply
@@ -227,6 +228,17 @@ type KeysRequest struct {
 	Name string      `json:"name"`
 	Task msgid.Alias `json:"task"`
 }
+
+// A MirrorRequest has the worker of a task publish the frames from that task's operator to another operator for MirrorFor, though their
+// targets run in the same worker.
+type MirrorRequest struct {
+	Name string      `json:"name"`
+	Task msgid.Alias `json:"task"`
+	To   string      `json:"to"`
+}
+
+// MirrorFor is how long a MirrorRequest lasts. A tap repeats it, so a mirror ends soon after its tap, however that has ended.
+const MirrorFor = 15 * time.Second
 
 // MostKeys bounds the keys of a KeysReply.
 const MostKeys = 10

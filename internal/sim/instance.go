@@ -8,7 +8,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/channel"
-	"github.com/askback/askback/internal/channel/memchan"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task"
@@ -23,8 +22,10 @@ type instance struct {
 	task     *topology.Task
 	inc      msgid.Incarnation
 	core     *task.Core
-	endpoint *memchan.Endpoint
-	began    uint64 // ms of the world's time
+	endpoint channel.Endpoint
+	inlets   inlets
+	process  *process // nil without Settings.Memory
+	began    uint64   // ms of the world's time
 
 	writer  *task.LogWriter // nil without a log
 	answers []task.Answer
@@ -60,6 +61,9 @@ func (in *instance) Send(kind channel.Kind, to msgid.Alias, payload []byte) {
 	in.w.log(line{what: "send " + kind.String(), who: in.task.Alias, inc: in.inc, to: to, payload: append([]byte(nil), payload...)})
 	if err := in.endpoint.Send(kind, to, payload); err != nil && !errors.Is(err, channel.ErrClosed) {
 		in.w.violate("I2", "%v cannot send: %v", in.task.Alias, err)
+	}
+	if in.process != nil {
+		in.process.count(in.w.result)
 	}
 }
 

@@ -37,6 +37,8 @@ type Tally struct {
 	Dropped    uint64            `json:"dropped"`
 	Idle       uint64            `json:"idle"`
 	Aligned    uint64            `json:"aligned"`
+	Local      uint64            `json:"local"`
+	Contested  uint64            `json:"contested"`
 	Counters   recovery.Counters `json:"counters"`
 }
 
@@ -79,6 +81,8 @@ func (t *Tally) add(x *Result) {
 	t.Dropped += x.Lost.Dropped
 	t.Idle += x.Idle
 	t.Aligned += x.Aligned
+	t.Local += x.Local
+	t.Contested += x.Contested
 	t.Zombies += x.Zombies
 	t.Fenced += x.Fenced
 	t.Cuts += x.Cuts

@@ -28,6 +28,9 @@ type Result struct {
 	Idle    uint64 `json:"idle"`    // how often event time went on without an input
 	Aligned uint64 `json:"aligned"` // how often an input that was ahead waited for the others
 
+	Local     uint64 `json:"local"`     // frames that went through the memory of a worker
+	Contested uint64 `json:"contested"` // those of them that went over the network too, to a rival of their target
+
 	Counters recovery.Counters `json:"counters"` // of all incarnations
 	Lost     task.Lost         `json:"lost"`     // tuples given up, as the last incarnations count them
 	Consumed uint64            `json:"consumed"` // tuples by the last incarnations

@@ -58,6 +58,8 @@ type Settings struct {
 	SmallState int `json:"small_state"`      // bytes; see task.Config
 	Linger     int `json:"linger,omitempty"` // ms; see task.Config
 
+	Memory bool `json:"memory,omitempty"` // tasks in one place exchange frames in memory; see package workerchan
+
 	// See recovery.Config: bytes, and milliseconds.
 	Window         int `json:"window"`
 	SoftBound      int `json:"soft_bound"`
@@ -167,6 +169,7 @@ func (s Scenario) Chosen() Scenario {
 	if r := rand.New(rand.NewPCG(s.Seed, 11)); r.IntN(4) == 0 { // many tasks and little processor time
 		s.Settings.Linger = spread(r, 1, 1000)
 	}
+	s.Settings.Memory = rand.New(rand.NewPCG(s.Seed, 53)).IntN(2) == 0
 	switch s.Strategy {
 	case "ack":
 		s.Settings.AckWindow = []int{1, 1, 3, 20, 1000}[r.IntN(5)]

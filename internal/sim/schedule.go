@@ -193,7 +193,7 @@ func (w *World) undead() {
 	if z := w.some(func(in *instance) bool { return in.zombie && in.paused }); z != nil && w.chance(2) {
 		w.event("back", z.task.Alias, z.inc, "it was paused")
 		z.paused = false
-		z.endpoint.Resume()
+		z.inlets.resume()
 		return
 	}
 	in := w.victim()
@@ -207,7 +207,7 @@ func (w *World) undead() {
 	} else {
 		w.event("zombie", in.task.Alias, in.inc, "paused")
 		in.paused = true
-		in.endpoint.Pause()
+		in.inlets.pause()
 	}
 	s := w.slots[in.task.Number]
 	s.current, s.restartAt = nil, w.now
@@ -278,7 +278,7 @@ func (w *World) heal() {
 		in.slow = 0
 		if in.paused {
 			in.paused = false
-			in.endpoint.Resume()
+			in.inlets.resume()
 		}
 	}
 	for _, s := range w.slots {

@@ -36,7 +36,7 @@ func TestSweep(t *testing.T) {
 		t.Errorf("%d violations", report.Total.Violations)
 	}
 	c := report.Total
-	if c.Crashes == 0 || c.Zombies == 0 || c.Fenced == 0 || c.Cuts == 0 || c.Losses == 0 || c.Refused == 0 || c.Counters.Replayed == 0 || c.Outages == 0 || c.Dead == 0 || c.Dropped == 0 || c.Idle == 0 || c.Aligned == 0 {
+	if c.Crashes == 0 || c.Zombies == 0 || c.Fenced == 0 || c.Cuts == 0 || c.Losses == 0 || c.Refused == 0 || c.Counters.Replayed == 0 || c.Outages == 0 || c.Dead == 0 || c.Dropped == 0 || c.Idle == 0 || c.Aligned == 0 || c.Local == 0 || c.Contested == 0 {
 		t.Errorf("some fault did not happen at all: %+v", c)
 	}
 }

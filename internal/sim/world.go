@@ -41,14 +41,15 @@ type World struct {
 	skew   int64  // ms by which the wall clock is wrong
 	step   uint64
 
-	net    *memchan.Transport
-	store  *store
-	slots  []*slot     // by task number
-	alive  []*instance // every instance that is not dead, zombies too
-	faulty bool
-	depth  int // of steps that happen while another waits for the log
-	power  int // how many times it has failed
-	writer uint64
+	net       *memchan.Transport
+	processes [workers]*process // nil without Settings.Memory
+	store     *store
+	slots     []*slot     // by task number
+	alive     []*instance // every instance that is not dead, zombies too
+	faulty    bool
+	depth     int // of steps that happen while another waits for the log
+	power     int // how many times it has failed
+	writer    uint64
 
 	fullUntil uint64
 	kinds     []Faults // those that the schedule decides
@@ -171,6 +172,11 @@ func (w *World) typed() bool { return w.scenario.Form != Rows }
 // connect makes a new network; messages on their way in the old one are lost.
 func (w *World) connect() {
 	w.net = memchan.New(memchan.Config{Rand: rand.New(rand.NewPCG(w.scenario.Seed, 5+uint64(w.power)))})
+	if w.scenario.Settings.Memory {
+		for i := range w.processes {
+			w.processes[i] = newProcess(w.net, i+1)
+		}
+	}
 	if w.faulty {
 		w.net.SetFaults(w.networkFaults())
 	}
@@ -291,11 +297,10 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 			}
 		}
 	}
-	ep, err := w.net.Join(s.task.Alias, in.receive)
-	if err != nil {
+	if err := w.join(in); err != nil {
 		return nil, err
 	}
-	in.endpoint, in.began = ep.(*memchan.Endpoint), w.now
+	in.began = w.now
 	s.current = in
 	w.alive = append(w.alive, in)
 	return in, nil

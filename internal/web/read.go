@@ -215,6 +215,7 @@ func (h *Page) tap(w http.ResponseWriter, r *http.Request) {
 	}
 	f, err := h.feeds.look(fmt.Sprintf("tap %s %v %d", name, route, p.Every), func(ctx context.Context, c *client.Client, f *feed) error {
 		q := client.TapQuery{Topology: name, Route: route, Every: p.Every, OnListening: func(cluster.Instance) { f.began() }}
+		q.OnPartial = func(err error) { f.add("", err.Error()) }
 		_, err := c.Tap(ctx, q, func(line []byte) error {
 			f.add("", string(line))
 			return nil

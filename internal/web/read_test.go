@@ -44,6 +44,7 @@ func TestOutput(t *testing.T) {
 func TestTuples(t *testing.T) {
 	browser := browsertest.Start(t)
 	c, page := staged(t)
+	c.Answer("askback.api.operate.mirror", struct{}{})
 	tab := browser.Open(page + "/tap/words?edge=split%3Ecount")
 	tab.Until(`location.search === "?edge=split%3Ecount&sample=100"`) // for 1,000 a second
 	tab.Go(page + "/tap/words?edge=split%3Ecount&sample=2")

@@ -11,6 +11,7 @@ import (
 // An Endpoint is a task's place in the network.
 type Endpoint struct {
 	t            *Transport
+	side         side
 	self         msgid.Alias
 	deliver      func(channel.Message)
 	paused, left bool // guarded by t.mu
@@ -36,17 +37,17 @@ func (e *Endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 	if t.ways[from] == nil {
 		t.ways[from] = new(way)
 	}
-	p := parcel{Message: channel.Message{Kind: kind, From: e.self, Payload: payload}, to: to, way: t.ways[from]}
-	switch {
+	p := parcel{Message: channel.Message{Kind: kind, From: e.self, Payload: payload}, to: to, side: e.side, way: t.ways[from]}
+	switch reached := t.reached(&p); {
 	case t.severed[from]:
 		t.stats.Lost++
 	case t.isLate(&p):
 		t.stats.Late++
 		t.post(p)
-	case len(t.endpoints[to]) == 0:
+	case len(reached) == 0:
 		t.stats.Lost++
 	default:
-		for _, p.ep = range t.endpoints[to] {
+		for _, p.ep = range reached {
 			t.post(p)
 		}
 	}

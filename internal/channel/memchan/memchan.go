@@ -54,10 +54,11 @@ type way struct {
 // arrives.
 type parcel struct {
 	channel.Message
-	to  msgid.Alias
-	way *way
-	ep  *Endpoint
-	due uint64
+	to   msgid.Alias
+	side side // of the sender
+	way  *way
+	ep   *Endpoint
+	due  uint64
 }
 
 // New returns an empty network.
@@ -70,6 +71,10 @@ func New(cfg Config) *Transport {
 
 // Join implements channel.Transport. The result is an *Endpoint.
 func (t *Transport) Join(self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error) {
+	return t.join(side{}, self, deliver)
+}
+
+func (t *Transport) join(s side, self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
@@ -78,7 +83,7 @@ func (t *Transport) Join(self msgid.Alias, deliver func(channel.Message)) (chann
 	if err := channel.CheckAddress(self); err != nil {
 		return nil, fmt.Errorf("join %s: %w", self, err)
 	}
-	e := &Endpoint{t: t, self: self, deliver: deliver}
+	e := &Endpoint{t: t, side: s, self: self, deliver: deliver}
 	t.endpoints[self] = append(t.endpoints[self], e)
 	return e, nil
 }
@@ -142,7 +147,7 @@ func (t *Transport) Deliver(i int) bool {
 	t.remove(i)
 	to := []*Endpoint{p.ep}
 	if p.ep == nil {
-		to = append([]*Endpoint(nil), t.endpoints[p.to]...)
+		to = t.reached(&p)
 	}
 	severed := t.severed[pair{p.From, p.to}]
 	if severed || len(to) == 0 {

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
@@ -26,6 +28,9 @@ type TapQuery struct {
 
 	// OnListening is called when the tap has begun, with the instance that it listens to. It may be nil.
 	OnListening func(cluster.Instance)
+	// OnPartial is called when a worker cannot be asked for the tuples that stay in its memory, perhaps on another goroutine. The tap goes on,
+	// and asks again. It may be nil.
+	OnPartial func(error)
 }
 
 // A TapResult counts the tuples that a tap has not shown.
@@ -39,8 +44,9 @@ type TapResult struct {
 // is always read at full speed: a slow reader would make the servers delay the sender.
 const tapQueue = 1024
 
-// Tap calls f for each tuple that the query selects, as a line of JSON: {"id":"split.0>count.1#42","fields":{…}}. The
-// topology does not notice. Tuples that are resent to a restored task travel elsewhere, and do not appear. Tap returns when
+// Tap calls f for each tuple that the query selects, as a line of JSON: {"id":"split.0>count.1#42","fields":{…}}. Meanwhile
+// workers publish the route's frames that would stay in their memory.
+// Tuples that are resent to a restored task travel elsewhere, and do not appear. Tap returns when
 // Count is reached, the context ends (with a nil error), or f returns an error.
 func (c *Client) Tap(ctx context.Context, q TapQuery, f func(line []byte) error) (TapResult, error) {
 	d, err := c.Describe(ctx, q.Topology)
@@ -60,10 +66,20 @@ func (c *Client) Tap(ctx context.Context, q TapQuery, f func(line []byte) error)
 	if err := c.nc.FlushTimeout(c.opt.Timeout); err != nil {
 		return TapResult{}, fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
+	if err := c.nc.LastError(); errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), subject) { // it comes before the answer to the flush
+		return TapResult{}, denied("tap", cluster.Operate, err)
+	}
+	m := &mirror{client: c, query: &q}
+	m.report(ctx, m.request(ctx, d))
 	if q.OnListening != nil {
 		q.OnListening(d.Record.Instance)
 	}
+	renewing, stop := context.WithCancel(ctx)
+	var renewer sync.WaitGroup
+	renewer.Go(func() { m.renew(renewing) })
 	err = c.tapped(ctx, t, q.Count, f)
+	stop()
+	renewer.Wait()
 	dropped, _ := sub.Dropped()
 	return TapResult{Skipped: t.skipped.Load(), Dropped: uint64(dropped), Damaged: t.damaged.Load()}, err
 }

@@ -24,6 +24,7 @@ func tapped(t *testing.T, q TapQuery, frames map[string][][]byte) (lines []strin
 	t.Helper()
 	s := standin.Start(t)
 	s.Answer("askback.api.view.describe", standin.Description())
+	s.Answer("askback.api.operate.mirror", struct{}{})
 	c := dial(t, s, nil)
 	q.Topology = "words"
 	q.OnListening = func(i cluster.Instance) {

@@ -97,6 +97,11 @@ func (t *term) keys(ctx context.Context, _ sender, q *cluster.KeysRequest, r rep
 	askWorker(ctx, t, q.Name, q.Task, cluster.VerbKeys, q, r, func(_ *cluster.Record, k cluster.KeysReply) any { return k })
 }
 
+// mirror passes the request of a tap on to the worker of a task.
+func (t *term) mirror(ctx context.Context, _ sender, q *cluster.MirrorRequest, r reply) {
+	askWorker(ctx, t, q.Name, q.Task, cluster.VerbMirror, q, r, func(_ *cluster.Record, done struct{}) any { return done })
+}
+
 // askWorker sends a question to the worker of a task, and replies with what answer makes of the worker's answer. A worker that does not
 // answer is a refusal.
 func askWorker[Answer any](ctx context.Context, t *term, name string, task msgid.Alias, verb string, question any, r reply, answer func(*cluster.Record, Answer) any) {

@@ -67,7 +67,7 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 		}
 	}
 	if len(b.Tasks) > 0 { // so the transport is there
-		s := w.transport.Stats()
+		s := w.network.Stats()
 		for _, k := range s.Kinds {
 			b.Sent += k.Sent
 		}

@@ -97,7 +97,7 @@ func (w *worker) refresh() {
 		return
 	}
 	w.reconnectDue = false
-	if err := w.transport.Reconnect(); err != nil {
+	if err := w.network.Reconnect(); err != nil {
 		w.log.Warn("reconnect for new permissions", zap.Error(err))
 	}
 }

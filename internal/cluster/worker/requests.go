@@ -19,7 +19,10 @@ import (
 
 // listen subscribes to the worker's subjects.
 func (w *worker) listen() error {
-	for verb, f := range map[string]nats.MsgHandler{cluster.VerbAssign: w.onAssignment, cluster.VerbCrash: w.onCrash, cluster.VerbSpec: w.onSpec, cluster.VerbProfile: w.onProfile, cluster.VerbKeys: w.onKeys} {
+	for verb, f := range map[string]nats.MsgHandler{
+		cluster.VerbAssign: w.onAssignment, cluster.VerbCrash: w.onCrash, cluster.VerbSpec: w.onSpec,
+		cluster.VerbProfile: w.onProfile, cluster.VerbKeys: w.onKeys, cluster.VerbMirror: w.onMirror,
+	} {
 		_, err := w.nc.Subscribe(w.subjects.Worker(w.launch.Slot, verb), func(m *nats.Msg) {
 			if !natscluster.FromStream(m) {
 				f(m)

@@ -16,7 +16,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/internal/channel/localchan"
 	"github.com/askback/askback/internal/channel/natschan"
+	"github.com/askback/askback/internal/channel/workerchan"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
@@ -82,7 +84,9 @@ type worker struct {
 
 	nc        *nats.Conn
 	events    *natscluster.EventQueue
-	transport *natschan.Transport
+	network   *natschan.Transport
+	transport *workerchan.Transport // memory, and the network
+	mirrors   mirrors
 	tasklog   checkpoint.Log // nil: the strategy has none
 	logLimit  int64          // of its bytes; 0: none
 	origin    checkpoint.Log // of launch.From
@@ -248,14 +252,18 @@ func (w *worker) open(ctx context.Context) error {
 	}
 	instance := string(w.launch.Slot.Instance)
 	err = w.retry(ctx, "connect for tuples", func() (err error) {
-		w.transport, err = natschan.Dial(natschan.Config{
+		w.network, err = natschan.Dial(natschan.Config{
 			URL: w.launch.Servers, Prefix: string(w.subjects), Topology: instance,
-			Name: "askback " + w.launch.Slot.String(), Options: options, OnEvent: w.onEvent,
+			Name: "askback " + w.launch.Slot.String(), Options: append(options, nats.NoEcho()), OnEvent: w.onEvent,
 		})
 		return err
 	})
-	if err != nil || w.transport == nil || w.strategy.Log == nil {
+	if err != nil || w.network == nil {
 		return err
+	}
+	w.transport = workerchan.New(workerchan.Config{Memory: localchan.New(w.network.MaxPayload()), Network: w.network, Mirror: w.mirrors.wanted})
+	if w.strategy.Log == nil {
+		return nil
 	}
 	if w.launch.From != nil {
 		if w.origin, err = w.openLog(ctx, string(w.launch.From.Instance)); err != nil {
@@ -269,7 +277,7 @@ func (w *worker) open(ctx context.Context) error {
 // openLog opens the log of an instance. It returns nil if ctx ends first.
 func (w *worker) openLog(ctx context.Context, instance string) (log checkpoint.Log, err error) {
 	err = w.retry(ctx, "open the log", func() error {
-		opened, err := natslog.Open(ctx, w.transport.Control(), natslog.Options{
+		opened, err := natslog.Open(ctx, w.network.Control(), natslog.Options{
 			Prefix: string(w.subjects), Topology: instance, Durability: natslog.Durability(w.launch.Durability), Attach: true,
 		})
 		if err == nil {

@@ -1,0 +1,71 @@
+package sim
+
+import (
+	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/internal/channel/memchan"
+	"github.com/askback/askback/internal/channel/workerchan"
+	"github.com/askback/askback/msgid"
+)
+
+// A process is the transport of one place, as a worker has it. Its memory is a part of the simulated network, so the schedule chooses when a
+// task takes a message from its inbox, and faults hit that way too.
+type process struct {
+	*workerchan.Transport
+	joined  inlets // of the task that joins
+	counted workerchan.Stats
+}
+
+func newProcess(net *memchan.Transport, number int) *process {
+	p := &process{}
+	p.Transport = workerchan.New(workerchan.Config{Memory: noted{net.Within(number), &p.joined}, Network: noted{net.Between(number), &p.joined}})
+	return p
+}
+
+// count adds the frames since the last call to a result.
+func (p *process) count(r *Result) {
+	now := p.Stats()
+	r.Local += now.Local - p.counted.Local
+	r.Contested += now.Contested - p.counted.Contested
+	p.counted = now
+}
+
+// join attaches an incarnation to the network, in its place.
+func (w *World) join(in *instance) (err error) {
+	p := w.processes[w.place[in.task.Number]]
+	if p == nil {
+		in.endpoint, err = noted{w.net, &in.inlets}.Join(in.task.Alias, in.receive)
+		return err
+	}
+	in.endpoint, err = p.Join(in.task.Alias, in.receive)
+	in.process, in.inlets, p.joined = p, p.joined, nil
+	return err
+}
+
+// inlets are the endpoints of an incarnation in the simulated network.
+type inlets []*memchan.Endpoint
+
+func (all inlets) pause() {
+	for _, e := range all {
+		e.Pause()
+	}
+}
+
+func (all inlets) resume() {
+	for _, e := range all {
+		e.Resume()
+	}
+}
+
+// noted is the simulated network, or a part of it, that notes who joins.
+type noted struct {
+	channel.Transport
+	joined *inlets
+}
+
+func (n noted) Join(self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error) {
+	e, err := n.Transport.Join(self, deliver)
+	if err == nil {
+		*n.joined = append(*n.joined, e.(*memchan.Endpoint))
+	}
+	return e, err
+}
