@@ -15,11 +15,11 @@ func TestMirrorEnds(t *testing.T) {
 		split, count := msgid.Alias{Operator: "split", Index: 1}, msgid.Alias{Operator: "count", Index: 2}
 		for range 3 {
 			m.renew("split", "count")
-			if time.Sleep(cluster.MirrorFor - 1); !m.wanted(split, count) {
+			if time.Sleep(cluster.MirrorFor - time.Millisecond); !m.wanted(split, count) {
 				t.Error("a mirror has ended early")
 			}
 		}
-		if time.Sleep(1); m.wanted(split, count) {
+		if time.Sleep(time.Millisecond); m.wanted(split, count) {
 			t.Error("a mirror lasts without its tap")
 		}
 	})
