@@ -24,8 +24,7 @@ type instance struct {
 	core     *task.Core
 	endpoint channel.Endpoint
 	inlets   inlets
-	process  *process // nil without Settings.Memory
-	began    uint64   // ms of the world's time
+	began    uint64 // ms of the world's time
 
 	writer  *task.LogWriter // nil without a log
 	answers []task.Answer
@@ -61,9 +60,6 @@ func (in *instance) Send(kind channel.Kind, to msgid.Alias, payload []byte) {
 	in.w.log(line{what: "send " + kind.String(), who: in.task.Alias, inc: in.inc, to: to, payload: append([]byte(nil), payload...)})
 	if err := in.endpoint.Send(kind, to, payload); err != nil && !errors.Is(err, channel.ErrClosed) {
 		in.w.violate("I2", "%v cannot send: %v", in.task.Alias, err)
-	}
-	if in.process != nil {
-		in.process.count(in.w.result)
 	}
 }
 

@@ -11,8 +11,7 @@ import (
 // task takes a message from its inbox, and faults hit that way too.
 type process struct {
 	*workerchan.Transport
-	joined  inlets // of the task that joins
-	counted workerchan.Stats
+	joined inlets // of the task that joins
 }
 
 func newProcess(net *memchan.Transport, number int) *process {
@@ -21,12 +20,15 @@ func newProcess(net *memchan.Transport, number int) *process {
 	return p
 }
 
-// count adds the frames since the last call to a result.
-func (p *process) count(r *Result) {
-	now := p.Stats()
-	r.Local += now.Local - p.counted.Local
-	r.Contested += now.Contested - p.counted.Contested
-	p.counted = now
+// countFrames adds the frames of the processes to the result, when the processes end.
+func (w *World) countFrames() {
+	for _, p := range w.processes {
+		if p != nil {
+			frames := p.Stats()
+			w.result.Local += frames.Local
+			w.result.Contested += frames.Contested
+		}
+	}
 }
 
 // join attaches an incarnation to the network, in its place.
@@ -37,7 +39,7 @@ func (w *World) join(in *instance) (err error) {
 		return err
 	}
 	in.endpoint, err = p.Join(in.task.Alias, in.receive)
-	in.process, in.inlets, p.joined = p, p.joined, nil
+	in.inlets, p.joined = p.joined, nil
 	return err
 }
 

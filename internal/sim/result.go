@@ -73,6 +73,7 @@ func (r *Result) finish(w *World) {
 			r.Lost.Dropped += lost.Dropped
 		}
 	}
+	w.countFrames()
 	r.Steps, r.Time, r.Hash = w.step, w.now, w.trace.hash
 	if r.Violation != "" {
 		r.Trace = w.trace.last(traceLines)

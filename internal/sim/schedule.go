@@ -224,6 +224,7 @@ func (w *World) cut() {
 	w.forgotten()
 	w.event("cut", msgid.Alias{}, 0, fmt.Sprintf("the power fails, the log loses %d records", n))
 	w.result.Cuts++
+	w.countFrames()
 	w.connect()
 	for _, s := range w.slots {
 		s.current, s.last = nil, 0

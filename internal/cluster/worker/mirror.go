@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"encoding/json"
 	"fmt"
 	"sync"
 	"time"
@@ -35,15 +34,11 @@ func (m *mirrors) wanted(from, to msgid.Alias) bool {
 }
 
 // onMirror begins or renews a mirror.
-func (w *worker) onMirror(m *nats.Msg) {
-	var ask cluster.MirrorRequest
-	switch {
-	case json.Unmarshal(m.Data, &ask) != nil:
-		w.refuse(m, cluster.CodeBadRequest, "the request is not JSON as it should be")
-	case w.plan.Task(ask.Task) == nil || w.plan.Task(msgid.Alias{Operator: ask.To}) == nil:
+func (w *worker) onMirror(m *nats.Msg, ask cluster.MirrorRequest) {
+	if w.plan.Task(ask.Task) == nil || w.plan.Operator(ask.To) == nil {
 		w.refuse(m, cluster.CodeNotFound, fmt.Sprintf("topology %s has no task %.80s, or no operator %.80q", w.plan.Name, ask.Task, ask.To))
-	default:
-		w.mirrors.renew(ask.Task.Operator, ask.To)
-		w.answer(m, nats.Header{}, "{}")
+		return
 	}
+	w.mirrors.renew(ask.Task.Operator, ask.To)
+	w.answer(m, nats.Header{}, "{}")
 }

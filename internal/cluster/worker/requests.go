@@ -20,8 +20,8 @@ import (
 // listen subscribes to the worker's subjects.
 func (w *worker) listen() error {
 	for verb, f := range map[string]nats.MsgHandler{
-		cluster.VerbAssign: w.onAssignment, cluster.VerbCrash: w.onCrash, cluster.VerbSpec: w.onSpec,
-		cluster.VerbProfile: w.onProfile, cluster.VerbKeys: w.onKeys, cluster.VerbMirror: w.onMirror,
+		cluster.VerbAssign: w.onAssignment, cluster.VerbCrash: decoded(w, w.onCrash), cluster.VerbSpec: decoded(w, w.onSpec),
+		cluster.VerbProfile: decoded(w, w.onProfile), cluster.VerbKeys: decoded(w, w.onKeys), cluster.VerbMirror: decoded(w, w.onMirror),
 	} {
 		_, err := w.nc.Subscribe(w.subjects.Worker(w.launch.Slot, verb), func(m *nats.Msg) {
 			if !natscluster.FromStream(m) {
@@ -33,6 +33,18 @@ func (w *worker) listen() error {
 		}
 	}
 	return nil
+}
+
+// decoded returns a handler that decodes a request for f, and refuses one that it cannot decode.
+func decoded[Request any](w *worker, f func(*nats.Msg, Request)) nats.MsgHandler {
+	return func(m *nats.Msg) {
+		var ask Request
+		if err := json.Unmarshal(m.Data, &ask); err != nil {
+			w.refuse(m, cluster.CodeBadRequest, "the request is not JSON as it should be")
+			return
+		}
+		f(m, ask)
+	}
 }
 
 // onAssignment puts an assignment into the mail. The newest of those waiting counts.
@@ -59,12 +71,7 @@ func (w *worker) onAssignment(m *nats.Msg) {
 }
 
 // onCrash ends a task as a crash would.
-func (w *worker) onCrash(m *nats.Msg) {
-	var ask cluster.TaskRequest
-	if err := json.Unmarshal(m.Data, &ask); err != nil {
-		w.refuse(m, cluster.CodeBadRequest, "the request is not JSON as it should be")
-		return
-	}
+func (w *worker) onCrash(m *nats.Msg, ask cluster.TaskRequest) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch member := w.members[ask.Task]; {
@@ -99,12 +106,7 @@ func (w *worker) endWith(alias msgid.Alias, m *member) {
 }
 
 // onSpec answers with the program's Spec at other numbers of tasks.
-func (w *worker) onSpec(m *nats.Msg) {
-	var ask cluster.SpecRequest
-	if err := json.Unmarshal(m.Data, &ask); err != nil {
-		w.refuse(m, cluster.CodeBadRequest, "the request is not JSON as it should be")
-		return
-	}
+func (w *worker) onSpec(m *nats.Msg, ask cluster.SpecRequest) {
 	is := &w.launch.Spec
 	spec, err := Describe(w.builder.Override(ask.Parallel), is.Strategy, configOf(&is.Settings), is.FrameSize)
 	if err != nil {
@@ -121,12 +123,7 @@ func (w *worker) onSpec(m *nats.Msg) {
 }
 
 // onProfile answers with a profile of this process, or with none while it is being taken.
-func (w *worker) onProfile(m *nats.Msg) {
-	var ask cluster.ProfileRequest
-	if err := json.Unmarshal(m.Data, &ask); err != nil {
-		w.refuse(m, cluster.CodeBadRequest, "the request is not JSON as it should be")
-		return
-	}
+func (w *worker) onProfile(m *nats.Msg, ask cluster.ProfileRequest) {
 	data, err := w.profiles.Ask(ask.Nonce, profile.Query{Kind: ask.Kind, Duration: ask.Duration})
 	reply := nats.NewMsg("")
 	if err == nil {
@@ -148,12 +145,7 @@ func (w *worker) onProfile(m *nats.Msg) {
 }
 
 // onKeys answers with the most frequent keys of a task.
-func (w *worker) onKeys(m *nats.Msg) {
-	var ask cluster.KeysRequest
-	if err := json.Unmarshal(m.Data, &ask); err != nil {
-		w.refuse(m, cluster.CodeBadRequest, "the request is not JSON as it should be")
-		return
-	}
+func (w *worker) onKeys(m *nats.Msg, ask cluster.KeysRequest) {
 	w.mu.Lock()
 	member := w.members[ask.Task]
 	w.mu.Unlock()

@@ -49,7 +49,7 @@ function update(old, now) {
   }
 }
 
-// refresh runs again after a pause that is three times as long as its work and the drawing, so that a large page takes at most a quarter of a
+// refresh runs again after a pause that is three times as long as its work and the drawing, so that a large page takes a quarter of a
 // processor at most.
 const pause = 500
 let failed = 0
