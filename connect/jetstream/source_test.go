@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
+	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/spout"
 )
@@ -330,7 +331,11 @@ func TestMissing(t *testing.T) {
 	if err := js.DeleteStream(t.Context(), "s"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "s", Subjects: []string{"s.>"}}); err != nil {
+	err = natscheck.Create(t.Context(), func() error {
+		_, err := js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "s", Subjects: []string{"s.>"}})
+		return err
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
 	publish(t, js, "s.a", 1, 200)
