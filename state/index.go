@@ -55,15 +55,12 @@ func (x *index) insert(slot uint64) {
 	s.put(slot)
 }
 
-// tagged reports whether some entry's hash has the same top 32 bits.
-func (x *index) tagged(slot uint64) bool {
+// tagged returns the place of the first entry whose hash has the same top 32 bits; 0: there is none.
+func (x *index) tagged(slot uint64) place {
 	s, tag := x.dir[slot>>(x.shift&63)], tagOf(slot)
 	for i := tag; ; i++ {
-		switch other := s.slots[i%segmentSlots]; {
-		case other == 0:
-			return false
-		case tagOf(other) == tag:
-			return true
+		if other := s.slots[i%segmentSlots]; tagOf(other) == tag || other == 0 {
+			return place(other)
 		}
 	}
 }

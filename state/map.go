@@ -23,6 +23,35 @@ func (m *Map[K, V]) At(key []byte) *V { return (*V)(m.t.atText(key)) }
 // Entry is At for a typed key.
 func (m *Map[K, V]) Entry(k K) *V { return (*V)(m.t.at(m.t.probe(unsafe.Pointer(&k)))) }
 
+// AtEach yields At of each key in turn, with the key's index. It is faster than calls of At for a map that is larger than the processor's
+// cache, since it waits for the memory of many keys at once. The loop may change the map, but not the keys.
+func (m *Map[K, V]) AtEach(keys [][]byte) iter.Seq2[int, *V] {
+	return func(yield func(int, *V) bool) {
+		var g group
+		for first := 0; first < len(keys); first += groupSize {
+			for i := range m.t.groupText(&g, keys[first:]) {
+				if !yield(first+i, (*V)(m.t.member(&g, i))) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// EntryEach is AtEach for typed keys.
+func (m *Map[K, V]) EntryEach(keys []K) iter.Seq2[int, *V] {
+	return func(yield func(int, *V) bool) {
+		var g group
+		for first := 0; first < len(keys); first += groupSize {
+			for i := range m.t.groupKeys(&g, unsafe.Pointer(&keys[first]), len(keys)-first, unsafe.Sizeof(keys[0])) {
+				if !yield(first+i, (*V)(m.t.member(&g, i))) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // Get returns the value of k, and whether there is one. It is for reading: the value must not be changed
 // through pointers, slices or maps that it holds.
 func (m *Map[K, V]) Get(k K) (v V, ok bool) {

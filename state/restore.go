@@ -217,7 +217,7 @@ func (m *table) loadNew(inserts []insertion, records []byte, value *valueKind) e
 		slots[i] = slotOf(q.hash, at)
 	}
 	for _, slot := range m.index.grouped(slots) {
-		if m.index.tagged(slot) { // seldom true of different keys
+		if m.index.tagged(slot) != 0 { // seldom true of different keys
 			if _, old := m.find(m.probeOf(m.cell(place(slot)))); old != nil {
 				return fmt.Errorf("%w: a key is there twice", ErrCorrupt)
 			}

@@ -1,0 +1,58 @@
+package state
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/askback/askback/internal/must"
+)
+
+// AtEach and EntryEach do what At and Entry do, also when their loop deletes entries, and increments hold their changes.
+func TestEach(t *testing.T) {
+	for seed := range uint64(10) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			r, s := rand.New(rand.NewPCG(seed, 0)), NewStore()
+			texts, numbers := must.Get(Open[string, int](s, "texts")), must.Get(Open[int32, int](s, "numbers"))
+			wantTexts, wantNumbers := newTwin[string, int](), newTwin[int32, int]()
+			chain := [][]byte{snap(t, s, true)}
+			for range 30 {
+				var keys []int32
+				var words [][]byte
+				for range r.IntN(4 * groupSize) {
+					k := r.Int32N(4<<seed) - 2
+					// Keys that differ in the zeros at their end have the same hash.
+					keys, words = append(keys, k), append(words, append(fmt.Append(nil, k), make([]byte, r.IntN(10))...))
+				}
+				yielded := 0
+				for i, v := range texts.AtEach(words) {
+					*v += i
+					wantTexts.put(string(words[i]), wantTexts.vals[string(words[i])]+i)
+					yielded++
+				}
+				for i, v := range numbers.EntryEach(keys) {
+					*v += i
+					wantNumbers.put(keys[i], wantNumbers.vals[keys[i]]+i)
+					if yielded++; r.IntN(20) == 0 {
+						next := keys[(i+1)%len(keys)]
+						numbers.Delete(next)
+						wantNumbers.delete(next)
+					}
+				}
+				if yielded != 2*len(keys) {
+					t.Fatalf("%d values for twice %d keys", yielded, len(keys))
+				}
+				chain = append(chain, snap(t, s, false))
+			}
+			for range texts.AtEach([][]byte{[]byte("first"), []byte("second")}) {
+				wantTexts.put("first", 0)
+				break
+			}
+			same(t, texts, wantTexts)
+			same(t, numbers, wantNumbers)
+			again := restore(t, append(chain, snap(t, s, false))...)
+			same(t, must.Get(Open[string, int](again, "texts")), wantTexts)
+			same(t, must.Get(Open[int32, int](again, "numbers")), wantNumbers)
+		})
+	}
+}
