@@ -115,7 +115,8 @@ func (b *Builder) Seal() Frame {
 	}
 	f := Frame{Header: b.head}
 	f.Count, f.After = b.count, b.Sum()
-	if len(b.raw) < cap(b.raw)/2 { // a retained frame must not hold a buffer that is mostly empty
+	// A retained frame must not hold a buffer that is mostly empty. A buffer below the frame size stays as well: the pool has no other for it.
+	if len(b.raw) < cap(b.raw)/2 || cap(b.raw) < b.size {
 		f.Raw = append(make([]byte, 0, len(b.raw)), b.raw...)
 		b.raw = b.raw[:HeaderSize]
 	} else {

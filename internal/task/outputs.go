@@ -45,7 +45,8 @@ type stream struct {
 	name   string
 	row    *tuple.Row
 	routes []route
-	roots  bool // its tuples are roots of trees, which the tracker follows
+	only   *route // the one route, if it picks one target from the row alone and no tracker follows the tuples
+	roots  bool   // its tuples are roots of trees, which the tracker follows
 }
 
 type route struct {
@@ -104,6 +105,9 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 			}
 			st.routes = append(st.routes, rt)
 		}
+		if len(st.routes) == 1 && !st.routes[0].stateful && s.Edges[0].Grouping != topology.All {
+			st.only = &st.routes[0]
+		}
 		o.streams = append(o.streams, st)
 	}
 	o.main = o.on("")
@@ -119,6 +123,7 @@ func (o *outputs) follow(t *topology.Task, inc msgid.Incarnation, tracker *track
 		o.channels[i].salt = tracking.EdgeSalt(ch.Number, inc)
 	}
 	for _, s := range o.streams {
+		s.only = nil
 		s.roots = t.Operator.Spout != nil && s.name != tracking.Stream
 	}
 }
@@ -157,6 +162,18 @@ func (s *stream) Take(r *tuple.Row) error {
 	item := r.Encoded()
 	if len(item) > o.most {
 		return o.refuse(s.tooLarge(len(item)))
+	}
+	if rt := s.only; rt != nil {
+		k, err := rt.router.Pick(r)
+		if err != nil {
+			return o.refuse(err)
+		}
+		if ch := rt.outs[k]; ch.call == o.call && ch.opened && ch.builder.Fits(len(item)) {
+			ch.builder.Append(item)
+		} else {
+			o.put(ch, item)
+		}
+		return nil
 	}
 	if s.roots {
 		o.tracker.Begin()
