@@ -44,6 +44,20 @@ type Bolt interface {
 	Execute(ctx context.Context, t tuple.Tuple, out Emitter) error
 }
 
+// A FrameExecutor takes many tuples in one call, so that it can look up their keys together (state.Map's AtEach) or make one request
+// for all of them. It takes at least one tuple of the batch; those that it leaves come again in the next call.
+//
+// ExecuteFrame must emit the same tuples, ask its Context for the same and reach the same state as calls of Execute would: a restored task
+// gets the same tuples in other batches. The runtime calls Execute instead where it handles each tuple by itself: for an operator
+// with retries or a policy for errors, for a step of a Chain, and under strategy acker. An error of ExecuteFrame fails the topology, unless
+// Outage has made it.
+//
+// A type that embeds a FrameExecutor and has its own Execute needs its own ExecuteFrame as well.
+type FrameExecutor interface {
+	Bolt
+	ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out Emitter) error
+}
+
 // A bolt that implements io.Closer is closed when its task ends or is killed, whatever happened before: Prepare or Restore
 // may have failed.
 

@@ -147,6 +147,8 @@ func newOperator(w *World, l *logic) bolt.Bolt {
 	switch {
 	case l.commit:
 		return committing{snapshotting{o}}
+	case l.keyed && w.scenario.Seed%3 != 0:
+		return batching{finishing{o}}
 	case l.keyed:
 		return finishing{o}
 	default:
@@ -229,6 +231,18 @@ func (o *operator) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) e
 		return o.staging.stage(moment{kind: tupleMoment, port: port, seq: seq})
 	}
 	return nil
+}
+
+// batching adds ExecuteFrame to an operator with keyed state.
+type batching struct{ finishing }
+
+// ExecuteFrame implements bolt.FrameExecutor. Each incarnation cuts its batches in other places.
+func (b batching) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bolt.Emitter) (err error) {
+	most := 2 + int((b.world.scenario.Seed+uint64(b.ctx.Task().Incarnation))%11)
+	for err == nil && tuples.Taken() < most && tuples.Next() {
+		err = b.Execute(ctx, tuples.Tuple(), out)
+	}
+	return err
 }
 
 // portOf returns by which input a tuple has come.

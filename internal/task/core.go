@@ -57,6 +57,7 @@ type Core struct {
 	work   recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
 	call   call
 	cursor tuple.Cursor // over the frame of a Deliver
+	batch  tuple.Batch  // of the call of ExecuteFrame that runs or has failed
 	retry  struct {
 		waits bool // the cursor is on a tuple that is to be tried again
 		tries int

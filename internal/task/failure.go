@@ -62,7 +62,7 @@ func (c *Core) tupleError(t tuple.Tuple, err error) *bolt.TupleError {
 	}
 	e.Alias, e.ID = c.cfg.Task.Alias, t.ID()
 	if e.Tuple == "" {
-		e.Tuple = t.Summary(maxTupleText)
+		e.Tuple = t.Summary(maxTupleText) + c.inBatch()
 	}
 	return e
 }

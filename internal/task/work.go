@@ -104,7 +104,7 @@ func (c *Core) openFrame() {
 // executeFrame runs the bolt over the tuples of a frame, one after another. It returns early when a tuple is to be tried
 // again after a pause, and continues with that tuple at the next call; and when the incarnation has been stopped.
 func (c *Core) executeFrame() {
-	b, outputs, cur := c.bolt, c.outputs, &c.cursor
+	b, batches, outputs, cur := c.bolt, c.frameExecutor(), c.outputs, &c.cursor
 	c.eventTime.active(c.work.Input)
 	c.align(c.work.Input)
 	for c.err == nil && !c.stopping.Load() {
@@ -138,7 +138,12 @@ func (c *Core) executeFrame() {
 		}
 		c.retry.waits = false
 		t := cur.Tuple()
-		err := b.Execute(c.ctx, t, outputs.main)
+		var err error
+		if batches != nil {
+			err = c.executeBatch(batches)
+		} else {
+			err = b.Execute(c.ctx, t, outputs.main)
+		}
 		if err == nil {
 			err = outputs.err
 		}
