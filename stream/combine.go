@@ -66,8 +66,7 @@ func (g *grouped) aggregateCombined(name string, f foldSpec) *output {
 		p := x.part(n)
 		p.writer, p.finish = c, c.flush
 		p.tick = func(time.Time) { c.flush() }
-		return []push{{at: func(v unsafe.Pointer) {
-			text := key.text(v)
+		add := func(text []byte, v unsafe.Pointer) {
 			if s := c.slot(text); s != nil {
 				if !s.used {
 					s.begin(text)
@@ -76,12 +75,24 @@ func (g *grouped) aggregateCombined(name string, f foldSpec) *output {
 				return
 			}
 			c.alone(text, 0, func(state unsafe.Pointer) { f.add(state, v) })
-		}}}
+		}
+		in := push{at: func(v unsafe.Pointer) { add(key.text(v), v) }}
+		if bytes := key.bytes; bytes != nil {
+			own := new([]byte)
+			in.of = func(v []byte) {
+				*own = v
+				add(bytes(v), unsafe.Pointer(own))
+			}
+		}
+		return []push{in}
 	}
 	final := g.combined(out)
 	f.values = form.valueType
 	join := f.join
 	f.take = func(to *folding) push {
+		if to.counts {
+			return push{at: func(v unsafe.Pointer) { to.count(*(*[]byte)(v), *(*int64)(unsafe.Add(v, form.value))) }}
+		}
 		return push{at: func(v unsafe.Pointer) { join(to.state(*(*[]byte)(v)), unsafe.Add(v, form.value)) }}
 	}
 	return final.aggregate(name, f)

@@ -77,6 +77,7 @@ type foldSpec struct {
 	at              uintptr                       // where that part is
 	add, join       func(state, v unsafe.Pointer) // add a value, or the result of others; for Combine
 	take            func(f *folding) push         // nil: the function is missing
+	counts          bool                          // it is a Count
 }
 
 // aggregate adds the step.
@@ -112,6 +113,9 @@ func (g *grouped) aggregate(name string, f foldSpec) *output {
 		if t.changes {
 			p.tick = func(time.Time) { t.flush() }
 		}
+		if f.counts && t.plain && x.op.nodes[0] == n {
+			x.count = t
+		}
 		return []push{f.take(t)}
 	}
 	return out
@@ -140,6 +144,7 @@ type folding struct {
 	marks   *state.Map[string, bool] // the keys that have changed since the last flush
 	expiry  *expiry                  // nil: keys are kept for good
 	buf     []byte
+	tally   tally
 }
 
 func (f *folding) open(ctx bolt.Context) (err error) {

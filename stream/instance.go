@@ -28,6 +28,7 @@ type instance struct {
 	emits []*emitting
 	at    *place     // where user code runs, as far as it is known; after a panic the culprit
 	ids   Identifier // the sink that is the operator, if it needs message ids
+	count *folding   // the first step, if it is a Count that may gather its keys; see tallying
 
 	ports map[*node][]push // for each port
 	parts []*part          // of the operator's steps, by their place there

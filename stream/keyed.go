@@ -80,13 +80,13 @@ func (k Keyed[K, T]) Count(name string) Stream[Entry[K, int64]] {
 }
 
 func (g *grouped) count(name string, values, entries *valueType) *output {
-	f := foldSpec{values: values, entries: entries, states: typeOf[int64](), results: typeOf[int64](),
+	f := foldSpec{values: values, entries: entries, states: typeOf[int64](), results: typeOf[int64](), counts: true,
 		add:  func(n, _ unsafe.Pointer) { *(*int64)(n)++ },
 		join: func(n, other unsafe.Pointer) { *(*int64)(n) += *(*int64)(other) },
 		take: func(f *folding) push {
-			p := push{at: func(v unsafe.Pointer) { *(*int64)(f.state(f.key.text(v)))++ }}
+			p := push{at: func(v unsafe.Pointer) { f.count(f.key.text(v), 1) }}
 			if bytes := f.key.bytes; bytes != nil {
-				p.of = func(v []byte) { *(*int64)(f.state(bytes(v)))++ }
+				p.of = func(v []byte) { f.count(bytes(v), 1) }
 			}
 			return p
 		},

@@ -138,5 +138,8 @@ func (x *instance) bolt() bolt.Bolt {
 	case snaps > 0:
 		return snapshotting{x}
 	}
+	if x.count != nil {
+		return tallying{x}
+	}
 	return x
 }
