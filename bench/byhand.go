@@ -17,7 +17,7 @@ const ByHand = "by-hand"
 // wordsByHand starts the goroutines, which end with ctx. A call of the loop has one of them split the lines, and returns how many
 // words were counted since the last call.
 func wordsByHand(ctx context.Context, s *Spec) (loop, error) {
-	text, err := GoSource(s.TextLimit)
+	text, err := s.text()
 	if err != nil {
 		return nil, err
 	}

@@ -64,6 +64,7 @@ func zipf(seed uint64, n int) []uint32 {
 // A keySink counts by key.
 type keySink struct {
 	sink
+	batch   []int64
 	sums    *state.Map[int64, int64]
 	results []map[int64]int64
 	task    int
@@ -83,6 +84,22 @@ func (k *keySink) Execute(_ context.Context, t tuple.Tuple, _ bolt.Emitter) erro
 	k.tick()
 	if n := t.Int(1); k.m.sampled(n) {
 		k.time(n)
+	}
+	return nil
+}
+
+func (k *keySink) ExecuteFrame(_ context.Context, tuples *tuple.Batch, _ bolt.Emitter) error {
+	k.batch = k.batch[:0]
+	for len(k.batch) < batchSize && tuples.Next() {
+		t := tuples.Tuple()
+		k.batch = append(k.batch, t.Int(0))
+		if n := t.Int(1); k.m.sampled(n) {
+			k.time(n)
+		}
+	}
+	for _, sum := range k.sums.EntryEach(k.batch) {
+		*sum++
+		k.tick()
 	}
 	return nil
 }

@@ -267,9 +267,11 @@ func (m *measurement) sample(now time.Time) *Sample {
 	for i := range m.sources {
 		s.Sources = append(s.Sources, m.sources[i].n.Load())
 	}
-	for _, i := range m.control.Tasks() {
-		s.Work = append(s.Work, i.Counters.Consumed+i.Counters.Emitted)
-		s.Restarts = append(s.Restarts, i.Restarts)
+	if m.spec.Fault.Kind != "" || m.spec.Resume != nil { // only a fault's analysis reads them, and with 500 tasks they cost 5 % of the processors
+		for _, i := range m.control.Tasks() {
+			s.Work = append(s.Work, i.Counters.Consumed+i.Counters.Emitted)
+			s.Restarts = append(s.Restarts, i.Restarts)
+		}
 	}
 	s.Timed, s.P50, s.P99, s.Most = m.latencies()
 	return s

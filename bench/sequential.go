@@ -85,7 +85,7 @@ func relayLoop(s *Spec) (loop, error) {
 
 // wordLoop counts words in a Go map.
 func wordLoop(s *Spec) (loop, error) {
-	text, err := GoSource(s.TextLimit)
+	text, err := s.text()
 	if err != nil {
 		return nil, err
 	}

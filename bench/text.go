@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/askback/askback/internal/words"
@@ -59,6 +60,24 @@ func GoSource(limit int64) (*Text, error) {
 	})
 	return t, err
 }
+
+// text returns the input of the word counts.
+func (s *Spec) text() (*Text, error) {
+	if s.TextLimit > 0 {
+		return GoSource(s.TextLimit)
+	}
+	return wholeText()
+}
+
+// wholeText keeps its lines outside the heap, as a file's are. The collector lets garbage grow to the size of the live heap: with 88 MB of text
+// there, the runtime would collect less often, and take more memory, than in a user's program.
+var wholeText = sync.OnceValues(func() (*Text, error) {
+	t, err := GoSource(0)
+	if err == nil {
+		t.data, err = offHeap(t.data)
+	}
+	return t, err
+})
 
 // TextOf returns a text that WriteTo has written to a file.
 func TextOf(data []byte) *Text {

@@ -40,3 +40,9 @@ func resident() int64 {
 	}
 	return int64(u.Maxrss) << 10
 }
+
+// offHeap returns a copy that the garbage collector does not know, and that is never freed.
+func offHeap(data []byte) ([]byte, error) {
+	mapped, err := syscall.Mmap(-1, 0, max(1, len(data)), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	return mapped[:copy(mapped, data)], os.NewSyscallError("mmap", err)
+}

@@ -78,7 +78,7 @@ type wordCounter struct {
 
 // wordJob begins a job whose results are compared with the words of the lines that its sources have emitted.
 func wordJob(s *Spec, restores bool, sources int) (*wordCounter, *Text, error) {
-	text, err := GoSource(s.TextLimit)
+	text, err := s.text()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -146,6 +146,7 @@ func splitOrPass(ctx context.Context, t tuple.Tuple, out bolt.Emitter) error {
 type wordSink struct {
 	sink
 	words.Count
+	batch   [][]byte
 	results []map[string]int64
 	task    int
 }
@@ -168,6 +169,25 @@ func (w *wordSink) Execute(_ context.Context, t tuple.Tuple, _ bolt.Emitter) err
 	w.tick()
 	return nil
 }
+
+func (w *wordSink) ExecuteFrame(_ context.Context, tuples *tuple.Batch, _ bolt.Emitter) error {
+	w.batch = w.batch[:0]
+	for len(w.batch) < batchSize && tuples.Next() {
+		if word := tuples.Tuple().Bytes(0); isProbe(word) {
+			w.time(int64(binary.BigEndian.Uint64(word[1:])))
+		} else {
+			w.batch = append(w.batch, word)
+		}
+	}
+	for _, n := range w.N.AtEach(w.batch) {
+		*n++
+		w.tick()
+	}
+	return nil
+}
+
+// batchSize is how many tuples a sink takes in a call: their keys stay in the first-level cache.
+const batchSize = 256
 
 // Finish hands the counts over.
 func (w *wordSink) Finish(ctx context.Context, out bolt.Emitter) error {
