@@ -50,13 +50,27 @@ func connect(t testing.TB, s *server.Server) *nats.Conn {
 	return nc
 }
 
+// open opens a log, which may take longer than its Timeout. A log without a Timeout is patient.
 func open(t testing.TB, nc *nats.Conn, opt natslog.Options) *natslog.Log {
 	t.Helper()
-	l, err := natslog.Open(context.Background(), nc, opt)
+	opening, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	l, err := natslog.Open(opening, nc, opt)
 	if err != nil {
 		t.Fatal(err)
 	}
+	if opt.Timeout == 0 {
+		l.BePatient()
+	}
 	return l
+}
+
+// A patientLog stays patient however much is appended.
+type patientLog struct{ *natslog.Log }
+
+func (l patientLog) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.Pos, data []byte) (checkpoint.Pos, error) {
+	l.BePatient()
+	return l.Log.Append(ctx, alias, expect, data)
 }
 
 func TestConformance(t *testing.T) {
@@ -67,7 +81,7 @@ func TestConformance(t *testing.T) {
 		name := strings.NewReplacer("/", "-", " ", "_").Replace(t.Name())
 		name = name[max(len(name)-msgid.MaxName, 0):]
 		l := open(t, nc, natslog.Options{Topology: name})
-		return checkpointtest.Subject{Log: l, Vanish: func() {
+		return checkpointtest.Subject{Log: patientLog{l}, Vanish: func() {
 			if err := natslog.Delete(context.Background(), nc, "", name); err != nil {
 				t.Fatal(err)
 			}
@@ -240,7 +254,10 @@ func TestSilence(t *testing.T) {
 	s := serve(t)
 	nc := connect(t, s)
 	l := open(t, nc, natslog.Options{Topology: "words", Timeout: 50 * time.Millisecond})
-	pos, err := l.Append(ctx, alias, 0, []byte("a"))
+	l.BePatient()
+	answered, cancel := context.WithTimeout(ctx, 30*time.Second) // the Timeout is for the requests without a server
+	defer cancel()
+	pos, err := l.Append(answered, alias, 0, []byte("a"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,9 +14,17 @@ import (
 // What is synced is known in spite of reconnects, and of restarts of the process.
 func TestSynced(t *testing.T) {
 	s := serve(t)
-	opt := natslog.Options{Topology: "synced", SyncInterval: 300 * time.Millisecond}
+	const interval = 300 * time.Millisecond
+	opt := natslog.Options{Topology: "synced", SyncInterval: interval}
+	var now time.Time // of the logs; the server stamps entries with the real time
+	clocked := func(nc *nats.Conn, opt natslog.Options) *natslog.Log {
+		t.Helper()
+		l := open(t, nc, opt)
+		l.UseClock(func() time.Time { return now })
+		return l
+	}
 	nc := connect(t, s)
-	l := open(t, nc, opt)
+	l := clocked(nc, opt)
 	put := func(l *natslog.Log, expect checkpoint.Pos) checkpoint.Pos {
 		t.Helper()
 		pos, err := l.Append(ctx, alias, expect, []byte("entry"))
@@ -31,37 +39,42 @@ func TestSynced(t *testing.T) {
 			t.Errorf("%s: position %d is synced: %v, %v, want %v", when, at, got, err, want)
 		}
 	}
+	beforeFirst := time.Now()
+	now = beforeFirst
 	first := put(l, 0)
+	afterFirst := time.Now()
 	check("at once", l, first, false)
-	other := open(t, connect(t, s), opt)
+	other := clocked(connect(t, s), opt)
 	check("in another process at once", other, first, false)
 	check("an entry that is not there", l, first+100, false)
-	time.Sleep(700 * time.Millisecond)
+	now = afterFirst.Add(2 * interval)
 	if err := nc.ForceReconnect(); err != nil {
 		t.Fatal(err)
 	}
 	check("after two intervals and a reconnect", l, first, true)
 	check("in another process after two intervals", other, first, true)
 
-	attached := open(t, nc, natslog.Options{Topology: "synced", Attach: true})
+	attached := clocked(nc, natslog.Options{Topology: "synced", Attach: true})
 	check("with the interval of the stream", attached, first, true)
-	check("with another interval", open(t, nc, natslog.Options{Topology: "synced", SyncInterval: time.Hour}), first, false)
+	check("with another interval", clocked(nc, natslog.Options{Topology: "synced", SyncInterval: time.Hour}), first, false)
 
+	time.Sleep(interval) // the next entries are younger by that much, or more
 	last := first
 	for range 20 {
 		last = put(l, last)
 	}
 	settled := func(want checkpoint.Pos) {
 		t.Helper()
-		if got, err := open(t, nc, opt).Settled(ctx, alias); err != nil || got != want {
+		if got, err := clocked(nc, opt).Settled(ctx, alias); err != nil || got != want {
 			t.Errorf("settled up to %d, %v, want %d", got, err, want)
 		}
 	}
+	now = beforeFirst.Add(5 * interval / 2)
 	settled(0) // the oldest is not old enough for a sweep to be worth while
-	time.Sleep(400 * time.Millisecond)
+	now = afterFirst.Add(3 * interval)
 	settled(first)
 	old := last
-	time.Sleep(400 * time.Millisecond)
+	now = time.Now().Add(2 * interval)
 	for range 20 {
 		last = put(l, last)
 	}
