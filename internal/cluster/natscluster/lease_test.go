@@ -19,7 +19,11 @@ import (
 	"github.com/askback/askback/internal/retry"
 )
 
-const shortTTL = 300 * time.Millisecond
+const (
+	shortTTL   = 300 * time.Millisecond // of a lease that is to expire: a busy machine may fail to renew it
+	renewedTTL = 3 * time.Second        // of one that is to be renewed
+	longTTL    = lease.MaxTTL           // of one that outlasts its test
+)
 
 // One of several candidates leads; when it steps down, another does at once, with the next epoch.
 func TestOneLeads(t *testing.T) {
@@ -31,7 +35,7 @@ func TestOneLeads(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range 5 {
 		all.Go(func() {
-			l, err := Campaign(ctx, nc, prefix, fmt.Sprint("n", i), shortTTL)
+			l, err := Campaign(ctx, nc, prefix, fmt.Sprint("n", i), longTTL)
 			if err != nil {
 				t.Error(err)
 				return
@@ -40,7 +44,7 @@ func TestOneLeads(t *testing.T) {
 			mu.Lock()
 			epochs = append(epochs, l.Epoch())
 			mu.Unlock()
-			_ = retry.Sleep(ctx, 2*shortTTL) // longer than a lease that is not renewed
+			_ = retry.Sleep(ctx, 50*time.Millisecond) // the others wait meanwhile
 			if err := l.Err(); err != nil {
 				t.Error(err)
 			}
@@ -56,21 +60,39 @@ func TestOneLeads(t *testing.T) {
 	if most.Load() != 1 || fmt.Sprint(epochs) != "[1 2 3 4 5]" {
 		t.Errorf("%d led at once, epochs %v", most.Load(), epochs)
 	}
-	if took := time.Since(began); took > 5*2*shortTTL+5*shortTTL {
+	if took := time.Since(began); took > longTTL/4 { // by themselves they look after a third of it
 		t.Errorf("it took %v: the waiting candidates did not notice", took)
 	}
 }
 
-// A leader that ends without releasing its lease is replaced after its TTL, and not before.
+// A leader that renews its lease leads for longer than its TTL, though a candidate waits.
+func TestLeaseIsRenewed(t *testing.T) {
+	t.Parallel()
+	nc := serveOne(t)
+	l := lead(t, nc, "a", renewedTTL)
+	ctx, cancel := context.WithTimeout(limit(t), renewedTTL*3/2)
+	defer cancel()
+	if next, err := Campaign(ctx, nc, prefix, "b", renewedTTL); err == nil {
+		_ = next.Close()
+		t.Error("two lead")
+	} else if !errors.Is(err, context.DeadlineExceeded) {
+		t.Error(err)
+	}
+	if err := l.Err(); err != nil {
+		t.Error(err)
+	}
+}
+
+// A leader that ends without releasing its lease is replaced after its TTL, and not before. Package lease tests the exact moment.
 func TestLeaseExpires(t *testing.T) {
 	nc := serveOne(t)
 	for _, ttl := range []time.Duration{shortTTL, LeaseTTL} {
+		began := time.Now()
 		l := lead(t, nc, "a", ttl)
 		l.end(errors.New("killed"))
 		l.renewing.Wait()
-		began := time.Now()
 		next := lead(t, nc, "b", ttl)
-		if took := time.Since(began); took < ttl/2 || took > ttl+500*time.Millisecond {
+		if took := time.Since(began); took < ttl/2 || took > ttl+5*time.Second {
 			t.Errorf("a lease of %v was taken after %v", ttl, took)
 		}
 		_, err := l.write(context.Background(), nats.NewMsg(l.subject("topology.x")))
@@ -122,10 +144,11 @@ func TestCannotRenew(t *testing.T) {
 
 // A lease that the server has expired too early, since its clock leapt, is taken again by the leader that has it.
 func TestLeaseVanishes(t *testing.T) {
+	t.Parallel()
 	nc := serveOne(t)
-	l := lead(t, nc, "a", 3*shortTTL)
+	l := lead(t, nc, "a", renewedTTL)
 	purge(t, nc, l.subject(leaseKey))
-	_ = retry.Sleep(limit(t), 4*shortTTL)
+	_ = retry.Sleep(limit(t), renewedTTL*4/3)
 	if l.Err() != nil {
 		t.Error(l.Err())
 	}
@@ -147,7 +170,7 @@ func TestBucketLost(t *testing.T) {
 	if _, err := l.PutRecord(limit(t), record("x", 2)); !errors.Is(err, cluster.ErrDeposed) {
 		t.Errorf("a write: %v, want ErrDeposed", err)
 	}
-	next := lead(t, nc, "b", shortTTL)
+	next := lead(t, nc, "b", longTTL)
 	if records, err := next.Records(limit(t)); err != nil || len(records) != 0 || next.Epoch() != 1 {
 		t.Errorf("epoch %d, records %v, %v", next.Epoch(), records, err)
 	}

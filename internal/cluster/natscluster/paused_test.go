@@ -29,7 +29,7 @@ func TestPausedLeader(t *testing.T) {
 		if err := paused.Process.Signal(syscall.SIGSTOP); err != nil {
 			t.Fatal(err)
 		}
-		l := lead(t, nc, "next", shortTTL)
+		l := lead(t, nc, "next", longTTL)
 		revision := put(t, l, record("x", -1))
 		if err := paused.Process.Signal(syscall.SIGCONT); err != nil {
 			t.Fatal(err)

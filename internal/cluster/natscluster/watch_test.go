@@ -175,7 +175,7 @@ func TestWatchAudits(t *testing.T) {
 // The same holds for a bucket that was lost and made anew, whose revisions are lower.
 func TestWatchOfLostBucket(t *testing.T) {
 	nc := serveOne(t)
-	l := lead(t, nc, "a", shortTTL)
+	l := lead(t, nc, "a", longTTL)
 	for i := range 30 {
 		put(t, l, record("x", i))
 	}
@@ -188,7 +188,7 @@ func TestWatchOfLostBucket(t *testing.T) {
 	if err := Setup(limit(t), nc, prefix, 0); err != nil {
 		t.Fatal(err)
 	}
-	next := lead(t, nc, "b", shortTTL)
+	next := lead(t, nc, "b", longTTL)
 	put(t, next, record("y", 3))
 	put(t, next, record("z", 4))
 	w.sees(t, map[string]int{"y": 3, "z": 4})
