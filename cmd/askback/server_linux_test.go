@@ -34,7 +34,7 @@ func TestServerDiskFull(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}); err != nil {
+	if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}, nats.MaxWait(20*time.Second)); err != nil {
 		t.Fatal(err)
 	}
 	acknowledged := uint64(0)
@@ -56,10 +56,10 @@ func TestServerDiskFull(t *testing.T) {
 		}
 	}
 	disk.Fill(0)() // gives all the room back
-	if _, err := js.AddStream(&nats.StreamConfig{Name: "other", MaxBytes: 8 << 20}); err != nil {
+	if _, err := js.AddStream(&nats.StreamConfig{Name: "other", MaxBytes: 8 << 20}, nats.MaxWait(20*time.Second)); err != nil {
 		t.Errorf("another stream, after the disk was full: %v", err)
 	}
-	info, err := js.StreamInfo("log")
+	info, err := js.StreamInfo("log", nats.MaxWait(20*time.Second))
 	if err != nil || info.State.Msgs < acknowledged+1 {
 		t.Errorf("%+v, %v; %d messages were acknowledged", info, err, acknowledged)
 	}

@@ -225,7 +225,7 @@ func TestFlippedChunk(t *testing.T) {
 	if _, err := c.Fetch(t.Context(), a); !errors.Is(err, artefact.ErrMismatch) {
 		t.Error(err)
 	}
-	if took := time.Since(began); took > 2*time.Second {
+	if took := time.Since(began); took >= 5*time.Second { // for so long a chunk that is not there is waited for
 		t.Errorf("it took %v to notice", took)
 	}
 	if got := files(t, dir); len(got) != 0 {

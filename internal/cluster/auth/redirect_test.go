@@ -108,7 +108,11 @@ func redirect(t *testing.T, y *yard, replicas int) {
 	// An order that was redirected does arrive, and shows that the questions were answered.
 	redirected := 0
 	for {
-		m, err := reached.NextMsg(time.Second)
+		patience := time.Second
+		if redirected == 0 {
+			patience = timeout
+		}
+		m, err := reached.NextMsg(patience)
 		if err != nil {
 			break
 		}

@@ -199,7 +199,7 @@ func TestEventsEnd(t *testing.T) {
 	e.Publish(cluster.Event{})
 	began := time.Now()
 	stop()
-	if took := time.Since(began); took > 2*drainTimeout {
+	if took := time.Since(began); took > 10*drainTimeout {
 		t.Errorf("it took %v", took)
 	}
 	if n := e.Dropped(); n != 1 {

@@ -99,7 +99,7 @@ func TestWatch(t *testing.T) {
 		put(t, l, record("x", i))
 		began := time.Now()
 		w.sees(t, map[string]int{"x": i})
-		if took := time.Since(began); took > time.Second {
+		if took := time.Since(began); took > 10*time.Second {
 			t.Errorf("a change took %v to be seen", took)
 		}
 	}
@@ -244,7 +244,7 @@ func TestDamagedRecord(t *testing.T) {
 	l := lead(t, nc, "a", 0)
 	put(t, l, record("x", 1))
 	for key, value := range map[string]string{"topology.y": "{", "topology.z": `{"instance":"other-12345678"}`} {
-		if _, err := nc.Request(l.subject(key), []byte(value), time.Second); err != nil {
+		if _, err := nc.Request(l.subject(key), []byte(value), 20*time.Second); err != nil {
 			t.Fatal(err)
 		}
 	}

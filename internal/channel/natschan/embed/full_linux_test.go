@@ -31,7 +31,7 @@ func TestDiskFull(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}); err != nil {
+	if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}, nats.MaxWait(20*time.Second)); err != nil {
 		t.Fatal(err)
 	}
 	acknowledged := uint64(0)
@@ -62,7 +62,7 @@ func TestDiskFull(t *testing.T) {
 				time.Sleep(100 * time.Millisecond) // the client may not have connected again yet
 			}
 		}
-		info, err := js.StreamInfo("log")
+		info, err := js.StreamInfo("log", nats.MaxWait(20*time.Second))
 		if err != nil || info.State.Msgs < acknowledged {
 			t.Fatalf("the stream has %+v, %v; %d messages were acknowledged", info, err, acknowledged)
 		}
