@@ -206,12 +206,18 @@ func TestMemberKilled(t *testing.T) {
 		began := time.Now()
 		for ctx := limit(t); ; { // as a nimbus does
 			if l.Err() != nil {
-				if l, err = Campaign(ctx, nc, prefix, "a", 0); err != nil {
+				next, err := Campaign(ctx, nc, prefix, "a", 0)
+				if errors.Is(err, ErrNoLeader) && ctx.Err() == nil { // NATS needs a second election
+					continue
+				}
+				if err != nil {
 					t.Fatal(err)
 				}
+				l = next
 				defer func() { _ = l.Close() }()
 				records, err := l.Records(ctx)
-				if err != nil || len(records) != 1 || records[0].Record.Workers != -want {
+				// The write that the end of the leadership has interrupted may be stored.
+				if err != nil || len(records) != 1 || records[0].Record.Workers != -want && records[0].Record.Workers != want {
 					t.Fatalf("a write is lost: %+v, %v", records, err)
 				}
 			}
