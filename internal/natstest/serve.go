@@ -1,6 +1,8 @@
 package natstest
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"testing"
@@ -46,21 +48,26 @@ func Ready(t testing.TB, servers ...*server.Server) {
 	}
 }
 
-// given are the ports that FreePort has returned in this process: the system may offer a port again as soon as it is free.
+// given are the ports that FreePort has tried in this process.
 var given sync.Map
 
-// FreePort returns a port of 127.0.0.1 that was free a moment ago, and that it has not returned before.
+// FreePort returns a port of 127.0.0.1 that was free a moment ago, and that it has not returned before. The port is below those that
+// the system gives to connections and to listeners on port 0, so none of them takes it while its server is down.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	for {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
+	const lowest, ephemeral = 20000, 32768
+	var err error
+	for range 1000 {
+		port := lowest + rand.IntN(ephemeral-lowest)
+		if _, again := given.LoadOrStore(port, true); again {
+			continue
 		}
-		port := l.Addr().(*net.TCPAddr).Port
-		_ = l.Close()
-		if _, again := given.LoadOrStore(port, true); !again {
+		var l net.Listener
+		if l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+			_ = l.Close()
 			return port
 		}
 	}
+	t.Fatalf("no port is free: %v", err)
+	return 0
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/msgid"
 )
 
@@ -48,7 +49,7 @@ func newSite(t *testing.T) *site { return newSiteOf(t, 0) }
 func newSiteOf(t *testing.T, limit int64) *site {
 	t.Parallel()
 	s := &site{T: t, dir: t.TempDir(), p: natscluster.DefaultPrefix, limit: limit}
-	s.start("127.0.0.1:0")
+	s.start(fmt.Sprintf("127.0.0.1:%d", natstest.FreePort(t))) // no other site gets it when the server is stopped
 	s.urls = s.server.URL()
 	s.address = strings.TrimPrefix(s.urls, "nats://")
 	t.Cleanup(func() { _ = s.server.Stop() })

@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/msgid"
 )
 
@@ -55,7 +56,7 @@ func newSite(t *testing.T) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(s.dir) })
-	s.serve("127.0.0.1:0")
+	s.serve("127.0.0.1:" + strconv.Itoa(natstest.FreePort(t))) // no other site gets it when the server is stopped
 	t.Cleanup(func() { _ = s.server.Stop() })
 	if s.nc, err = s.connection().Connect("test", &natscluster.User{}); err != nil {
 		t.Fatal(err)
