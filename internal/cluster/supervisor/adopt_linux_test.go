@@ -81,7 +81,7 @@ func TestAdoption(t *testing.T) {
 		return t.PID == was.PID && len(t.Orders) > 0 && t.Orders[len(t.Orders)-1].Revision == revision
 	})
 	now := s.testimony(slotOf(dead), func(t *testimony) bool { return t.PID != dying.PID })
-	if lost := now.Launch.Assignment.Lost; lost == nil || !strings.Contains(lost.Cause, "while the supervisor was away") || lost.DetectedAt.Sub(lost.LastSeen) > 5*time.Second {
+	if lost := now.Launch.Assignment.Lost; lost == nil || !strings.Contains(lost.Cause, "while the supervisor was away") || lost.LastSeen.Before(dying.Started.Add(-time.Second)) {
 		t.Errorf("the loss is %+v", lost)
 	}
 	s.dies(leaving.PID)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -230,7 +231,9 @@ func TestOutputThatCannotBeWritten(t *testing.T) {
 }
 
 // A disk that stands still stops the worker for a moment only; what is dropped then is counted.
-func TestSlowDisk(t *testing.T) {
+func TestSlowDisk(t *testing.T) { synctest.Test(t, slowDisk) }
+
+func slowDisk(t *testing.T) {
 	queue := make(chan chunkOf, 1)
 	began := time.Now()
 	if !enqueue(queue, chunkOf{}, false) || enqueue(queue, chunkOf{}, false) {

@@ -72,7 +72,7 @@ func newSite(t *testing.T) *site {
 	if s.program, err = artefact.Put(t.Context(), s.nc, s.p, self, nil); err != nil {
 		t.Fatal(err)
 	}
-	if s.leader, err = natscluster.Campaign(t.Context(), s.nc, s.p, "nimbus", 0); err != nil {
+	if s.leader, err = natscluster.Campaign(t.Context(), s.nc, s.p, "nimbus", time.Minute); err != nil { // nothing campaigns again if a stall ends the lease
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.leader.Close() })
