@@ -62,12 +62,12 @@ func TestLife(t *testing.T) {
 // Rows 11 and 12: the next leader knows the decisions, and goes on.
 func TestFailover(t *testing.T) {
 	s := newSite(t)
-	stop := s.nimbus("n-1", nil)
+	stop := s.nimbus("n-1", leaseOf(5*time.Second))
 	s.host("a")
 	b := s.host("b")
 	s.untilHosts(2)
 	before := s.submit("words")
-	s.nimbus("n-2", nil)
+	s.nimbus("n-2", leaseOf(5*time.Second))
 	stop()
 	b.halt()
 	began := time.Now()

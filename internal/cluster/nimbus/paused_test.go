@@ -38,7 +38,7 @@ func TestLeaderPaused(t *testing.T) {
 	}
 	signal(syscall.SIGSTOP)
 	defer func() { _ = child.Signal(syscall.SIGCONT) }()
-	s.nimbus("other", nil)
+	s.nimbus("other", leaseOf(2*time.Second))
 	began := time.Now()
 	more := s.submit("more") // the child is asked as well
 	t.Logf("answered after %v", time.Since(began))

@@ -82,6 +82,12 @@ func (s *site) start(listen string) {
 
 func (s *site) connection() natscluster.Connection { return natscluster.Connection{Servers: s.urls} }
 
+// leaseOf gives a nimbus a longer lease, for tests that count epochs: one that a busy machine lets run out begins another epoch.
+// Logs are deleted only after two leases.
+func leaseOf(d time.Duration) func(*nimbus.Config) {
+	return func(c *nimbus.Config) { c.Lease = d }
+}
+
 // nimbus runs one until the returned function is called, which waits.
 func (s *site) nimbus(name string, change func(*nimbus.Config)) (stop func()) {
 	s.Helper()
