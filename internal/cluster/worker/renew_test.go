@@ -2,6 +2,7 @@ package worker_test
 
 import (
 	"encoding/json"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,7 +34,9 @@ func TestRenew(t *testing.T) {
 	l := s.launch(0, "lines", "split", "count", "out")
 	l.Login = cluster.Login{JWT: until(time.Now().Add(4 * time.Second)), Seed: string(seed)}
 	began, renewed := time.Now(), time.Now().Add(time.Hour).Truncate(time.Second)
+	var asked atomic.Int64 // how long after the beginning, for the first time
 	_, err = s.nc.Subscribe(s.subjects.WorkerAPI(l.Slot, cluster.VerbRenew), func(m *nats.Msg) {
+		asked.CompareAndSwap(0, int64(time.Since(began)))
 		var ask cluster.LoginRequest
 		if err := json.Unmarshal(m.Data, &ask); err != nil || ask.Key != key || ask.Slot != l.Slot {
 			t.Errorf("asked with %s", m.Data)
@@ -44,7 +47,7 @@ func TestRenew(t *testing.T) {
 	check(t, err)
 	s.start(l)
 	s.until("it has a new one", func() bool { return s.heartbeat(0).JWT.Equal(renewed) })
-	if after := time.Since(began); after < time.Second || after > 4*time.Second {
+	if after := time.Duration(asked.Load()); after < time.Second || after > 4*time.Second {
 		t.Errorf("it was renewed after %v", after)
 	}
 

@@ -146,10 +146,11 @@ func TestOrders(t *testing.T) {
 		t.Errorf("the worker ended: %v", a.err)
 	default:
 	}
-	moved := s.happened(cluster.TaskRecovered)
-	if len(moved) < 5 { // count.0, count.1 and split.1, and two of them back
-		t.Errorf("%d tasks report that they were moved", len(moved))
-	}
+	var moved []cluster.Event
+	s.until("five tasks report that they were moved", func() bool { // count.0, count.1 and split.1, and two of them back
+		moved = s.happened(cluster.TaskRecovered)
+		return len(moved) >= 5
+	})
 	for _, e := range moved {
 		// Replayed need not equal missed here: sources move as well, while those before them live and answer too, and
 		// the new output of a source comes by itself.
