@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -71,9 +70,7 @@ func TestExplain(t *testing.T) {
 	}
 
 	// Without a name it is about the cluster; with --follow each event is printed once.
-	ctx, stop := context.WithTimeout(t.Context(), 1500*time.Millisecond)
-	defer stop()
-	out, _, err = s.run(ctx, "explain", "--follow", "--json")
+	out, err = s.follow(t, "\n", 1500*time.Millisecond, "explain", "--json")
 	if err != nil || strings.Count(out, "\n") != 4 || standin.Question[cluster.ExplainRequest](s.Cluster).Name != "" {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -8,7 +8,31 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/daemon"
 )
+
+// follow runs a command line with --follow, and interrupts it a while after it has printed a text. It must not end before.
+func (s *stage) follow(t *testing.T, text string, while time.Duration, args ...string) (string, error) {
+	t.Helper()
+	ctx, stop := context.WithTimeout(t.Context(), 30*time.Second)
+	defer stop()
+	out, c := &screen{}, root()
+	c.SetArgs(append(args, "--follow", "--server", s.URL()))
+	c.SetOut(out)
+	c.SetErr(&screen{})
+	ended := make(chan error, 1)
+	go func() { ended <- daemon.Execute(ctx, c) }()
+	for len(ended) == 0 && !strings.Contains(out.String(), text) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	time.Sleep(while)
+	if len(ended) > 0 {
+		t.Errorf("%v has ended before it was interrupted", args)
+	}
+	stop()
+	err := <-ended
+	return out.String(), err
+}
 
 // Logs come from the supervisors of all workers, or of the one that has the task.
 func TestLogs(t *testing.T) {
@@ -36,10 +60,8 @@ func TestLogs(t *testing.T) {
 	if _, _, err = s.run(t.Context(), "logs", "words", "--task", "count.3"); err == nil || !strings.Contains(err.Error(), "no task count.3") {
 		t.Error(err)
 	}
-	ctx, stop := context.WithTimeout(t.Context(), time.Second)
-	defer stop()
-	out, _, err = s.run(ctx, "logs", "words", "--follow")
-	if err != nil || !strings.Contains(out, "three") || ctx.Err() == nil {
+	out, err = s.follow(t, "three", time.Second, "logs", "words")
+	if err != nil || !strings.Contains(out, "three") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // listening runs a tap, and pours frames once it listens, until it ends.
 func (s *stage) listening(t *testing.T, pour func(publish func(subject string, raw []byte)), args ...string) (out, notes string, err error) {
 	t.Helper()
-	ctx, stop := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, stop := context.WithTimeout(t.Context(), 30*time.Second)
 	defer stop()
 	ended := make(chan struct{})
 	go func() {
@@ -48,11 +48,11 @@ func TestTap(t *testing.T) {
 	if err != nil || out != want || !strings.Contains(notes, "listening to split>count of "+string(standin.Instance)) {
 		t.Errorf("%v\n%s%s", err, out, notes)
 	}
-	out, notes, err = s.listening(t, all, "split.1>count", "--for", "300ms")
+	out, notes, err = s.listening(t, all, "split.1>count", "--for", "1s")
 	if err != nil || out != "" || strings.Contains(notes, "no frames") {
 		t.Errorf("of another task: %v\n%s%s", err, out, notes)
 	}
-	out, notes, err = s.listening(t, all, "split.0>count.0", "--for", "300ms")
+	out, notes, err = s.listening(t, all, "split.0>count.0", "--for", "1s")
 	if err != nil || out != "" || !strings.Contains(notes, "were no frames of this topology's plan") {
 		t.Errorf("%v\n%s%s", err, out, notes)
 	}

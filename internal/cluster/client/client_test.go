@@ -133,6 +133,7 @@ func TestSubmitRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	what.Timeout = 20 * time.Second // from here on there are answers
 	var refused *cluster.RequestError
 	if _, err := client.Submit(t.Context(), conn, what); !errors.As(err, &refused) || refused.Code != cluster.CodeConflict || !strings.Contains(err.Error(), "exists: words") {
 		t.Errorf("%v", err)

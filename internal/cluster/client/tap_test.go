@@ -19,8 +19,9 @@ var splitToCount = Route{from: "split", to: "count", source: -1, target: -1}
 
 func message(data []byte) *nats.Msg { return &nats.Msg{Data: data} }
 
-// tapped runs a tap on the stand-in, which publishes frames as soon as the tap listens.
-func tapped(t *testing.T, q TapQuery, frames map[string][][]byte) (lines []string, result TapResult, err error) {
+// tapped runs a tap on the stand-in, which publishes frames as soon as the tap listens. It ends a while after the expected
+// number of lines.
+func tapped(t *testing.T, q TapQuery, frames map[string][][]byte, expected int) (lines []string, result TapResult, err error) {
 	t.Helper()
 	s := standin.Start(t)
 	s.Answer("askback.api.view.describe", standin.Description())
@@ -36,10 +37,12 @@ func tapped(t *testing.T, q TapQuery, frames map[string][][]byte) (lines []strin
 			}
 		}
 	}
-	ctx, stop := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	ctx, stop := context.WithTimeout(t.Context(), 30*time.Second)
 	defer stop()
 	result, err = c.Tap(ctx, q, func(line []byte) error {
-		lines = append(lines, string(line))
+		if lines = append(lines, string(line)); len(lines) == expected {
+			time.AfterFunc(500*time.Millisecond, stop)
+		}
 		return nil
 	})
 	slices.Sort(lines)
@@ -63,7 +66,7 @@ func TestTap(t *testing.T) {
 		}
 		return r
 	}
-	lines, result, err := tapped(t, TapQuery{Route: parse("split>count"), Every: 2}, frames)
+	lines, result, err := tapped(t, TapQuery{Route: parse("split>count"), Every: 2}, frames, 4)
 	want := `{"id":"split.0>count.1#2","fields":{"word":"word<2>","at":1}}
 {"id":"split.0>count.1#4","fields":{"word":"word<4>","at":3}}
 {"id":"split.1>count.2#2","fields":{"word":"word<2>","at":1}}
@@ -72,13 +75,13 @@ func TestTap(t *testing.T) {
 	if got := strings.Join(lines, ""); err != nil || got != want || result != (TapResult{Damaged: 2}) {
 		t.Errorf("%v, %+v\n%s\nwant\n%s", err, result, got, want)
 	}
-	if lines, _, err := tapped(t, TapQuery{Route: parse("split.1>count")}, frames); err != nil || len(lines) != 5 {
+	if lines, _, err := tapped(t, TapQuery{Route: parse("split.1>count")}, frames, 5); err != nil || len(lines) != 5 {
 		t.Errorf("%v, %q", err, lines)
 	}
-	if lines, _, err := tapped(t, TapQuery{Route: parse("split.0>count"), Count: 3}, frames); err != nil || len(lines) != 3 {
+	if lines, _, err := tapped(t, TapQuery{Route: parse("split.0>count"), Count: 3}, frames, 3); err != nil || len(lines) != 3 {
 		t.Errorf("%v, %q", err, lines)
 	}
-	if lines, _, err := tapped(t, TapQuery{Route: parse("split.0>count.2")}, frames); err != nil || len(lines) != 1 {
+	if lines, _, err := tapped(t, TapQuery{Route: parse("split.0>count.2")}, frames, 1); err != nil || len(lines) != 1 {
 		t.Errorf("a frame with one tuple: %v, %q", err, lines)
 	}
 	for route, want := range map[string]string{
@@ -86,7 +89,7 @@ func TestTap(t *testing.T) {
 		"split.2>count":          "no channel split.2>count",
 		"split.0:errors>count.1": "no channel split.0:errors>count.1",
 	} {
-		if _, _, err := tapped(t, TapQuery{Route: parse(route)}, nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := tapped(t, TapQuery{Route: parse(route)}, nil, 0); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want something with %q", route, err, want)
 		}
 	}
