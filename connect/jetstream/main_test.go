@@ -100,11 +100,18 @@ func read(t testing.TB, s spout.Spout, out *bolttest.Emitter, n int) error {
 	return nil
 }
 
-// idle calls Next until the spout's position is the stream's end.
-func idle(t testing.TB, s spout.Spout, d time.Duration) {
+// idle calls Next until the spout's position is past that many messages of the stream.
+func idle(t testing.TB, s spout.Spout, messages int64) {
 	t.Helper()
 	out := bolttest.NewEmitter("data")
-	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
+		done, _ := s.(spout.Progresser).Progress()
+		if done >= messages {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("the position is past %d messages, want %d", done, messages)
+		}
 		if err := s.Next(context.Background(), out); err != nil && !errors.Is(err, spout.ErrIdle) {
 			t.Fatal(err)
 		}

@@ -139,7 +139,7 @@ func TestSink(t *testing.T) {
 
 	t.Run("a full stream is waited for, and then named", func(t *testing.T) {
 		c := newStream(t, nc, js, func(s *jetstream.StreamConfig) { s.MaxMsgs, s.Discard = 2, jetstream.DiscardNew })
-		c.Timeout = 300 * time.Millisecond
+		c.Timeout = time.Second
 		s := begin(t, c, 1)
 		for i := range 3 {
 			publish(t, s, i+1, fmt.Sprint(i))
@@ -189,7 +189,7 @@ func TestSink(t *testing.T) {
 
 	t.Run("a subject that no stream has, and one that another has", func(t *testing.T) {
 		c, other := newStream(t, nc, js, nil), newStream(t, nc, js, nil)
-		c.Subject, c.Timeout = "", 300*time.Millisecond
+		c.Subject, c.Timeout = "", time.Second
 		for subject, says := range map[string]string{"nobody": "add it to the stream's subjects", other.Subject: "another stream's"} {
 			s := beginWith(t, c, func(tuple.Tuple) Message { return Message{Subject: subject} }, 1)
 			publish(t, s, 1, "a")
@@ -290,11 +290,11 @@ func TestServerGone(t *testing.T) {
 	server := natstest.Start(t)
 	nc, js := server.Connect()
 	c := newStream(t, nc, js, nil)
-	c.Timeout = 300 * time.Millisecond
 	s := begin(t, c, 1)
 	publish(t, s, 1, "a")
 	check(t, s.flush(t.Context()))
 	server.Kill()
+	s.Timeout = 300 * time.Millisecond
 	publish(t, s, 2, "b")
 	start := time.Now()
 	if _, err := s.Snapshot(); err == nil || !strings.Contains(err.Error(), "given up after 300ms") {

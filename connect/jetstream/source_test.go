@@ -374,7 +374,7 @@ func TestQuietSubject(t *testing.T) {
 		t.Fatal(err)
 	}
 	publish(t, js, "s.b", 1, 1000)
-	idle(t, s, 3*time.Second)
+	idle(t, s, 1001)
 	again := open(t, source(), 0, 1)
 	if err := again.Seek(s.Position(nil)); err != nil {
 		t.Fatal(err)

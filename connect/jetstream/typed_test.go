@@ -166,9 +166,10 @@ func TestOutage(t *testing.T) {
 	server := natstest.Start(t)
 	nc, js := server.Connect()
 	c := newStream(t, nc, js, nil)
-	c.Timeout, c.InFlight = 200*time.Millisecond, 1
+	c.InFlight = 1
 	s := begin(t, c, 1)
 	publish(t, s, 1, "a")
+	c.Timeout, s.Timeout = 200*time.Millisecond, 200*time.Millisecond
 	server.Kill()
 	if err := s.Execute(context.Background(), numbered(t, 2, "b"), nil); !bolt.IsOutage(err) {
 		t.Errorf("a tuple while the server is away: error %v, want an outage", err)

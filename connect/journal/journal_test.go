@@ -378,7 +378,9 @@ func TestServeDrains(t *testing.T) {
 			}
 		}()
 	}
-	time.Sleep(100 * time.Millisecond)
+	for end := time.Now().Add(20 * time.Second); j.Stats().Written < 100 && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)

@@ -98,7 +98,9 @@ func open(t testing.TB, nc *nats.Conn, opt journal.Options) *journal.Journal {
 	if opt.Stream == "" {
 		opt.Stream = "lines"
 	}
-	j, err := journal.Open(t.Context(), nc, opt)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // making the stream may take longer than a short opt.Timeout
+	defer cancel()
+	j, err := journal.Open(ctx, nc, opt)
 	if err != nil {
 		t.Fatal(err)
 	}
