@@ -46,7 +46,8 @@ func TestProblemCall(t *testing.T) {
 	h.until("both have a problem", func() bool {
 		all := h.problems()
 		source, sink = all["numbers.0"], all["sink.0"]
-		return source != nil && sink != nil
+		// On a busy machine a slow start, or a slow call of the spout, is a problem for a moment too.
+		return source != nil && source.WaitsFor != nil && sink != nil && strings.Contains(sink.Text, "in Execute")
 	})
 	if sink.Kind != health.Call || sink.WaitsFor != nil || !strings.Contains(sink.Text, `operator "sink", task sink.0 has been in Execute for 0 s, with tuples numbers.0>sink.0#1 to #`) {
 		t.Errorf("the sink's problem: %+v", sink)
@@ -67,7 +68,10 @@ func TestProblemNext(t *testing.T) {
 	b.Spout("numbers", spout.Generate(0, func(int64, spout.Emitter) error { <-hold; return spout.ErrIdle })).Fields("n")
 	b.Bolt("sink", bolt.Func(pass)).Global("numbers")
 	h := open(t, b, memlog.Options{}, soon)
-	h.until("it is a problem", func() bool { return h.problems()["numbers.0"] != nil })
+	h.until("it is a problem", func() bool {
+		p := h.problems()["numbers.0"]
+		return p != nil && strings.Contains(p.Text, "in Next") // and not a slow start
+	})
 	if p := h.problems()["numbers.0"]; p.Kind != health.Call || !strings.HasSuffix(p.Text, "task numbers.0 has been in Next for 0 s") {
 		t.Errorf("%+v", p)
 	}
@@ -233,7 +237,11 @@ func TestSinkStalls(t *testing.T) {
 	})).Global("middle")
 	h := open(t, b, memlog.Options{}, func(o *executor.Options) { soon(o); o.Config.Settings.Window = window })
 	emitted := func() uint64 { return h.tasks["numbers.0"].Info().Counters.Emitted }
-	h.until("the source waits", func() bool { return h.problems()["numbers.0"] != nil && h.problems()["sink.0"] != nil })
+	h.until("the source waits", func() bool { // for good, and not for a task that is slow for a moment
+		all := h.problems()
+		source, middle, sink := all["numbers.0"], all["middle.0"], all["sink.0"]
+		return source != nil && source.WaitsFor != nil && middle != nil && middle.WaitsFor != nil && sink != nil && strings.Contains(sink.Text, "in Execute")
+	})
 	stopped := emitted()
 	for range 100 {
 		time.Sleep(5 * time.Millisecond)
