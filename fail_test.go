@@ -59,12 +59,14 @@ func TestRepaired(t *testing.T) {
 				b.Bolt("sink", sink.New).Global("square")
 				return askback.Run(ctx, b, askback.WithDir(dir), askback.WithStopTimeout(500*time.Millisecond))
 			}
-			ctx, cancel := t.Context(), func() {}
-			if name == "blocked" {
-				ctx, cancel = context.WithTimeout(ctx, 2*time.Second)
-			}
+			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			r, err := run(ctx, bug.f, bolt.NewCollector())
+			r, err := run(ctx, func(ctx context.Context, in tuple.Tuple) error {
+				if name == "blocked" {
+					time.AfterFunc(time.Second, cancel)
+				}
+				return bug.f(ctx, in)
+			}, bolt.NewCollector())
 			if err == nil || r == nil {
 				t.Fatalf("%v, %v", r, err)
 			}
