@@ -98,7 +98,7 @@ func TestConformanceByLeader(t *testing.T) {
 		name = name[max(len(name)-msgid.MaxName, 0):]
 		l := open(t, nc, natslog.Options{Topology: name})
 		edit(t, nc, l.Stream(), func(c *jetstream.StreamConfig) { c.AllowDirect = false })
-		return checkpointtest.Subject{Log: open(t, nc, natslog.Options{Topology: name})}
+		return checkpointtest.Subject{Log: patientLog{open(t, nc, natslog.Options{Topology: name})}}
 	})
 }
 
