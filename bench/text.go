@@ -81,7 +81,7 @@ var wholeText = sync.OnceValues(func() (*Text, error) {
 
 // TextOf returns a text that WriteTo has written to a file.
 func TextOf(data []byte) *Text {
-	t := &Text{ends: []uint32{0}}
+	t := &Text{data: make([]byte, 0, len(data)), ends: []uint32{0}}
 	t.add(data)
 	return t
 }

@@ -56,8 +56,9 @@ var Measurements = slices.Concat(
 		{Name: "relay at half", Workload: "relay", Strategy: "backtrack", Share: 0.5, Of: "relay backtrack"},
 		// A pass over the text takes 8 s at this rate, a tenth of full load. Then the counts have all their keys.
 		{Name: "kills", Workload: "wordcount", Strategy: "backtrack", Rate: 300_000, Warmup: 8 * time.Second, Duration: 12 * time.Second, Kills: 200},
-		{Name: "1 worker", Workload: "wordcount", System: Cluster, Workers: 1, Duration: 5 * time.Second},
-		{Name: "2 workers", Workload: "wordcount", System: Cluster, Workers: 2, Duration: 5 * time.Second},
+		// The supervisor starts a spare worker when the others run. It reads the text, too, and must be done before the measurement.
+		{Name: "1 worker", Workload: "wordcount", System: Cluster, Workers: 1, Warmup: 4 * time.Second, Duration: 5 * time.Second},
+		{Name: "2 workers", Workload: "wordcount", System: Cluster, Workers: 2, Warmup: 4 * time.Second, Duration: 5 * time.Second},
 	},
 	ours("visits", "backtrack"), ours("visits-timed", "backtrack"), ours("visits-tumbling", "backtrack"),
 	[]*Measurement{
