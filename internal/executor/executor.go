@@ -35,6 +35,10 @@ type Options struct {
 	From      *migrate.Origin    // the log of another plan that the task continues from; nil: none
 	Linger    *linger.Linger     // of all tasks of the process; nil: open frames do not wait
 
+	// Incarnations takes the begin records of a task without a Log, and so numbers its incarnations across processes. Its neighbours
+	// know by that number that its sequence numbers begin anew. Nil: the task never runs in another process.
+	Incarnations checkpoint.Log
+
 	// StuckAfter is how long a task may be in one call of its operator, or wait for one channel without any progress, before
 	// that is a problem. Default 10 s.
 	StuckAfter time.Duration
@@ -233,13 +237,18 @@ func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Wri
 	cfg = e.opt.Config
 	cfg.Poison = e.panics.Poison()
 	info := e.Info()
-	if e.opt.Log == nil {
-		cfg.Lost = info.Lost
-		return cfg, nil, &checkpoint.History{Incarnation: msgid.Incarnation(info.Restarts + 1)}, nil
-	}
 	opt := e.opt.LogOption
 	opt.AtLeast = max(opt.AtLeast, info.Incarnation+1) // a log that went back has lost some
-	w, h, cfg.Seed, err = migrate.Open(ctx, e.opt.Log, cfg, e.opt.Base, e.opt.From, opt)
+	switch {
+	case e.opt.Log != nil:
+		w, h, cfg.Seed, err = migrate.Open(ctx, e.opt.Log, cfg, e.opt.Base, e.opt.From, opt)
+	case e.opt.Incarnations != nil:
+		if _, h, err = checkpoint.Open(ctx, e.opt.Incarnations, cfg.Task.Alias, opt); err == nil {
+			cfg.Lost, h = info.Lost, &checkpoint.History{Incarnation: h.Incarnation}
+		}
+	default:
+		cfg.Lost, h = info.Lost, &checkpoint.History{Incarnation: msgid.Incarnation(info.Restarts + 1)}
+	}
 	if err == nil {
 		e.refusal.clear()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -181,4 +182,51 @@ func TestKillBlocked(t *testing.T) {
 		events := s.happened(cluster.TaskStuck)
 		return len(events) > 0 && strings.Contains(events[0].Text, "the process ends")
 	})
+}
+
+// A task without a log has the next incarnation in its next worker, so its targets do not take its new tuples for duplicates.
+func TestNextWorkerWithoutLog(t *testing.T) {
+	for _, strategy := range []string{"none", "acker"} {
+		t.Run(strategy, func(t *testing.T) {
+			s := newSite(t, 0)
+			var arrived atomic.Int64
+			build := func() *topology.Builder {
+				b := topology.New("relay")
+				b.Spout("numbers", spout.Generate(1<<30, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(500)).Fields("n")
+				b.Bolt("middle", bolt.Func(func(_ context.Context, in tuple.Tuple, out bolt.Emitter) error {
+					return out.Row().Tuple(in).Emit()
+				})).Shuffle("numbers").Fields("n")
+				b.Bolt("sink", bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { arrived.Add(1); return nil })).Global("middle")
+				return b
+			}
+			var err error
+			s.spec, err = worker.Describe(build(), strategy, recovery.Config{MessageTimeout: 1000}, 0)
+			check(t, err)
+			var others []string
+			for _, o := range s.spec.Operators {
+				if o.Name != "middle" {
+					others = append(others, o.Name)
+				}
+			}
+			s.run(build(), s.launch(0, others...))
+			for slot := 1; slot <= 2; slot++ {
+				before := arrived.Load()
+				middle := s.run(build(), s.launch(slot, "middle"))
+				s.until("tuples pass", func() bool {
+					tasks := s.heartbeat(slot).Tasks
+					return arrived.Load() > before+100 && len(tasks) == 1 && tasks[0].Counters.Emitted > 0
+				})
+				if task := s.heartbeat(slot).Tasks[0]; int(task.Incarnation) != slot {
+					t.Errorf("incarnation %d in worker %d", task.Incarnation, slot)
+				}
+				middle.stop()
+				check(t, middle.ends(cluster.ExitDone))
+			}
+			for _, task := range s.heartbeat(0).Tasks {
+				if task.Counters.Duplicates > 0 {
+					t.Errorf("%v has dropped %d tuples as duplicates", task.Alias, task.Counters.Duplicates)
+				}
+			}
+		})
+	}
 }

@@ -85,11 +85,12 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 				w.log.Warn("unsaved state?", zap.Stringer("task", alias), zap.Stringer("field", f))
 			},
 		},
-		Transport:  w.transport,
-		Linger:     w.linger,
-		Base:       w.strategy.Base,
-		Lost:       w.loss(),
-		OnRecovery: w.onRecovery,
+		Transport:    w.transport,
+		Incarnations: w.tasklog,
+		Linger:       w.linger,
+		Base:         w.strategy.Base,
+		Lost:         w.loss(),
+		OnRecovery:   w.onRecovery,
 		OnFailure: func(err error) {
 			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + oneLine(err)})
 		},

@@ -267,13 +267,16 @@ type running struct {
 }
 
 // start runs a worker in this process.
-func (s *site) start(l *cluster.Launch) *running {
+func (s *site) start(l *cluster.Launch) *running { return s.run(counting(s.dir, s.n), l) }
+
+// run is start for any topology.
+func (s *site) run(b *topology.Builder, l *cluster.Launch) *running {
 	s.t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	r := &running{s: s, slot: l.Slot.Number, stop: stop, done: make(chan struct{})}
 	go func() {
 		defer close(r.done)
-		r.exit, r.err = worker.Run(ctx, counting(s.dir, s.n), encode(s.t, l))
+		r.exit, r.err = worker.Run(ctx, b, encode(s.t, l))
 	}()
 	s.t.Cleanup(func() { stop(); <-r.done })
 	return r

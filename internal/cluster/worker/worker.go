@@ -87,7 +87,7 @@ type worker struct {
 	network   *natschan.Transport
 	transport *workerchan.Transport // memory, and the network
 	mirrors   mirrors
-	tasklog   checkpoint.Log // nil: the strategy has none
+	tasklog   checkpoint.Log
 	logLimit  int64          // of its bytes; 0: none
 	origin    checkpoint.Log // of launch.From
 
@@ -262,9 +262,6 @@ func (w *worker) open(ctx context.Context) error {
 		return err
 	}
 	w.transport = workerchan.New(workerchan.Config{Memory: localchan.New(w.network.MaxPayload()), Network: w.network, Mirror: w.mirrors.wanted})
-	if w.strategy.Log == nil {
-		return nil
-	}
 	if w.launch.From != nil {
 		if w.origin, err = w.openLog(ctx, string(w.launch.From.Instance)); err != nil {
 			return err
