@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -25,7 +27,9 @@ type mirror struct {
 }
 
 // request asks each worker that runs both ends of a channel of the route.
-func (m *mirror) request(ctx context.Context, d *cluster.Description) (failed error) {
+func (m *mirror) request(ctx context.Context, d *cluster.Description) error {
+	var asked sync.WaitGroup
+	errs := make([]error, len(d.Workers))
 	r := m.query.Route
 	for i := range d.Workers {
 		tasks := d.Workers[i].Tasks
@@ -33,11 +37,14 @@ func (m *mirror) request(ctx context.Context, d *cluster.Description) (failed er
 		if source < 0 || indexOfEnd(tasks, r.to, r.target) < 0 {
 			continue
 		}
-		if err := m.ask(ctx, tasks[source]); err != nil && failed == nil {
-			failed = fmt.Errorf("ask worker %v: %w", d.Workers[i].Slot, err)
-		}
+		asked.Go(func() {
+			if err := m.ask(ctx, tasks[source]); err != nil {
+				errs[i] = fmt.Errorf("ask worker %v: %w", d.Workers[i].Slot, err)
+			}
+		})
 	}
-	return failed
+	asked.Wait()
+	return cmp.Or(errs...)
 }
 
 // ask asks the worker of a task. It gives up soon, so that a lost worker does not let the mirrors of the others end.
