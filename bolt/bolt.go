@@ -50,7 +50,8 @@ type Bolt interface {
 // ExecuteFrame must emit the same tuples, ask its Context for the same and reach the same state as calls of Execute would: a restored task
 // gets the same tuples in other batches. The runtime calls Execute instead where it handles each tuple by itself: for an operator
 // with retries or a policy for errors, for a step of a Chain, and under strategy acker. An error of ExecuteFrame fails the topology, unless
-// Outage has made it.
+// Outage has made it. Its message id is that of the last tuple taken. So a panic may restart the task more than once, up to its
+// topology.RestartPolicy. Problems name a running call Execute.
 //
 // A type that embeds a FrameExecutor and has its own Execute needs its own ExecuteFrame as well.
 type FrameExecutor interface {

@@ -36,7 +36,7 @@
 //
 //  1. Prepare, if it is a Preparer, first.
 //  2. Restore, in a restored task that has a snapshot, and then Commit if it is a Committer.
-//  3. Execute and Tick as tuples and time come; Finish once, when all inputs have ended.
+//  3. Execute (or ExecuteFrame) and Tick as tuples and time come; Finish once, when all inputs have ended.
 //  4. Snapshot between two of those calls; Commit when that snapshot is durable, before the next Snapshot.
 //  5. Close, if it is an io.Closer, when the task ends or is killed, whatever happened: it may be that Prepare failed.
 //

@@ -324,7 +324,7 @@ func (c *Core) Wake() recovery.Tick {
 	return wake
 }
 
-// Stop makes Work return before the next tuple. The end of ctx does the same a moment later. It may be called from any goroutine.
+// Stop makes Work return before the next tuple or batch. The end of ctx does the same a moment later. It may be called from any goroutine.
 func (c *Core) Stop() { c.stopping.Store(true) }
 
 // Err returns the error that stopped the core for good, or nil.

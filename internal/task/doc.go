@@ -36,6 +36,7 @@
 //
 //	Execute returns an error   its emissions are taken back; it is retried as often as the operator declares; then the
 //	                           tuple is dropped or emitted as a dead letter, if that is declared, or the task fails
+//	ExecuteFrame does          the task fails; an operator that declares retries or a policy gets calls of Execute
 //	Next, Tick or Finish does  the task fails
 //	a panic                    the task fails; at the same tuple twice, for good
 //
