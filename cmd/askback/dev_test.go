@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -465,7 +466,7 @@ func guarded(t *testing.T, nimbus string, ui []string) {
 func seeds(t *testing.T, path string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	if err != nil || bytes.Contains(text, []byte("SUA")) || bytes.Contains(text, []byte("SAA")) {
+	if err != nil || regexp.MustCompile(`S[UA]A[A-Z2-7]{55}`).Match(text) { // longer than a public key, which may hold SUA
 		t.Errorf("the server's log: %v", err)
 	}
 }
