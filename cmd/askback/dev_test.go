@@ -164,7 +164,9 @@ func TestDev(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, e := range reply.Events {
-			recovery = e.Recovery
+			if e.Recovery != nil { // other events may follow it
+				recovery = e.Recovery
+			}
 		}
 	}
 	if recovery == nil || recovery.Incarnation != 2 || recovery.Missed != recovery.Replayed {
