@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -28,6 +27,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/daemon"
+	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -264,17 +264,6 @@ func gone(t *testing.T, d *view.Description) {
 	}
 }
 
-// freePort returns a port that was free a moment ago.
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 // running runs a daemon until the returned function is called.
 func running(t *testing.T, c *cobra.Command, args ...string) (stop func()) {
 	t.Helper()
@@ -304,7 +293,7 @@ func TestSecured(t *testing.T) {
 		t.Fatal(err)
 	}
 	keys := filepath.Join(dir, "keys")
-	port := freePort(t)
+	port := natstest.FreePort(t)
 	made, _, err := compared(t.Context(), "auth", "init", keys, "--servers", fmt.Sprintf("127.0.0.1:%d", port), "--supervisors", "s1")
 	if err != nil || !strings.Contains(made, "supervisor-s1.creds") {
 		t.Fatal(made, err)
@@ -324,7 +313,7 @@ func TestSecured(t *testing.T) {
 		return []string{"--server", fmt.Sprintf("tls://127.0.0.1:%d", port), "--ca", filepath.Join(keys, "ca.pem"), "--creds", filepath.Join(keys, creds)}
 	}
 	trust := []string{"--trust", filepath.Join(keys, "trust")}
-	health := fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	health := fmt.Sprintf("127.0.0.1:%d", natstest.FreePort(t))
 	stopNimbus := running(t, daemon.NimbusCommand(), append(append(with("nimbus.creds"), trust...), "--issuer", filepath.Join(keys, "issuer.json"), "--http", health)...)
 	stopSupervisor := running(t, daemon.SupervisorCommand(), append(append(with("supervisor-s1.creds"), trust...),
 		"--name", "s1", "--dir", filepath.Join(dir, "s1"), "--slots", "2", "--stop-workers", "--secrets-key", filepath.Join(keys, "secrets.seed"))...)

@@ -3,7 +3,6 @@ package clustertest
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/natstest"
 )
 
 const (
@@ -48,8 +49,8 @@ func TestGuide(t *testing.T) {
 
 	script := strings.ReplaceAll(shellBlocks(string(page), guideSection), guideDir, dir)
 	var ports []string
-	for i, port := range freePorts(t, 6) {
-		ports = append(ports, []string{":4222", ":4223", ":4224", ":6222", ":6223", ":6224"}[i], ":"+port)
+	for _, port := range []string{":4222", ":4223", ":4224", ":6222", ":6223", ":6224"} {
+		ports = append(ports, port, ":"+strconv.Itoa(natstest.FreePort(t)))
 	}
 	script = strings.NewReplacer(ports...).Replace(script) // all at once: a port may look like the beginning of another
 	for _, promised := range []string{"auth init", "submit", "kill -9", "cmp - want"} {
@@ -105,21 +106,6 @@ func shellBlocks(page, section string) string {
 		}
 	}
 	return script.String()
-}
-
-// freePorts returns ports of which each is free, and no two are the same.
-func freePorts(t *testing.T, n int) (ports []string) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = l.Close() }() // all at the end
-		_, port, _ := net.SplitHostPort(l.Addr().String())
-		ports = append(ports, port)
-	}
-	return ports
 }
 
 // reap ends all processes whose program is in a directory. Workers are in no process group of ours.
