@@ -87,7 +87,12 @@ func TestMetrics(t *testing.T) {
 		return s[`askback_topology_status{status="active",topology="numbers"}`] == 1 && s[`askback_topology_running_workers{topology="numbers"}`] == 2 &&
 			s[`askback_topology_healthy_tasks{topology="numbers"}`] == 4
 	})
-	if table := u.do("top"); !regexp.MustCompile(`(?m)^numbers +even +2 +[1-9],?\d* +[1-9],?\d* .*(idle|busy) \d+ %`).MatchString(table) || strings.Contains(table, "\x1b") {
+	flows := regexp.MustCompile(`(?m)^numbers +even +2 +[1-9],?\d* +[1-9],?\d* .*(idle|busy) \d+ %`)
+	table := u.do("top") // its rates are 0 if no heartbeat has come in its second
+	for deadline := time.Now().Add(30 * time.Second); !flows.MatchString(table) && time.Now().Before(deadline); {
+		table = u.do("top")
+	}
+	if !flows.MatchString(table) || strings.Contains(table, "\x1b") {
 		t.Errorf("top: %q", table)
 	}
 	u.do("deactivate", "numbers")
