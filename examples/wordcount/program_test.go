@@ -286,10 +286,11 @@ func TestWithoutRecovery(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "counts")
 	start(t, args("-strategy", "none", "-kill", 0, "-out", out, dir)...).exactly(0, out, want)
 
-	o, story := start(t, args("-strategy", "none", "-kill", 6, "-seed", seed, dir)...).result(1)
+	// Only the kill of a counting task surely does harm. They are two of five: six kills miss them with one seed in twenty.
+	o, story := start(t, args("-strategy", "none", "-kill", 20, "-seed", seed, dir)...).result(1)
 	// Which of the two it is depends on the tasks that are killed.
 	if o.Lost == nil || o.Duplicated == nil || *o.Lost+*o.Duplicated == 0 || !strings.Contains(story, "\nWRONG ") {
-		t.Errorf("killed six times, and nothing is said to be lost or counted twice:\n%s%+v", story, o)
+		t.Errorf("killed twenty times, and nothing is said to be lost or counted twice:\n%s%+v", story, o)
 	}
 }
 
