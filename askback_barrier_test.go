@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,7 +121,9 @@ func (k *till) Commit() error {
 func TestBarrierResume(t *testing.T) {
 	const n = 40_000
 	dir := t.TempDir()
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var committed atomic.Bool // a checkpoint that covers some numbers
 	options := []askback.Option{askback.WithStrategy(strategy.Barrier), askback.WithDir(dir), askback.WithSnapshotEvery(20 * time.Millisecond)}
 	make := func(slow bool) (*topology.Builder, *bolt.Collector) {
 		b, sink := topology.New("resumed"), bolt.NewCollector()
@@ -129,6 +132,9 @@ func TestBarrierResume(t *testing.T) {
 				time.Sleep(time.Millisecond)
 			}
 			if slow && i == n/2 {
+				if !committed.Load() {
+					return spout.ErrIdle
+				}
 				cancel()
 			}
 			return out.Row().Int(i).Emit()
@@ -141,7 +147,16 @@ func TestBarrierResume(t *testing.T) {
 		return b, sink
 	}
 	b, _ := make(true)
-	if _, err := askback.Run(ctx, b, options...); !errors.Is(err, context.Canceled) {
+	var enough uint64
+	watch := askback.OnProgress(func(p askback.Progress) {
+		source := p.Tasks[0]
+		if enough == 0 && source.Done > 0 {
+			// The next snapshot may be under way. The second has numbers, and is committed before the third begins.
+			enough = source.Counts.Snapshots + 3
+		}
+		committed.Store(enough > 0 && source.Counts.Snapshots >= enough)
+	})
+	if _, err := askback.Run(ctx, b, append(options, watch)...); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	b, sink := make(false)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -46,16 +47,31 @@ func (s *summing) Finish(context.Context, bolt.Emitter) error {
 func TestOtherPlan(t *testing.T) {
 	dir, sum := t.TempDir(), int64(0)
 	const n = 20_000
+	var saved atomic.Bool // the sum has a snapshot: the bad number waits for that
+	watch := askback.OnProgress(func(p askback.Progress) {
+		for _, i := range p.Tasks {
+			if i.Alias.Operator == "sum" && i.Counts.Consumed > 0 && i.Counts.Snapshots > 0 {
+				saved.Store(true)
+			}
+		}
+	})
 	build := func(name string, bad int64, parallel int) *topology.Builder {
 		b := topology.New("sums")
-		b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Emit(i) }).Rate(50_000)).Fields("n")
+		b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error {
+			if i == bad && !saved.Load() {
+				return spout.ErrIdle
+			}
+			return out.Emit(i)
+		}).Rate(50_000)).Fields("n")
 		b.Bolt("pass", bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error { return out.Row().Tuple(t).Emit() })).
 			Parallel(parallel).Shuffle("numbers").Fields("n")
 		b.Bolt("sum", func() bolt.Bolt { return &summing{name: name, bad: bad, last: func(v int64) { sum = v }} }).Global("pass")
 		return b
 	}
 	run := func(b *topology.Builder) error {
-		_, err := askback.Run(t.Context(), b, askback.WithDir(dir), askback.WithSnapshotEvery(5*time.Millisecond))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := askback.Run(ctx, b, askback.WithDir(dir), askback.WithSnapshotEvery(5*time.Millisecond), watch)
 		return err
 	}
 	var failed *bolt.TupleError
