@@ -43,6 +43,10 @@ func TestRepaired(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
+			stopTimeout := 10 * time.Second
+			if name == "blocked" { // only its first run is to exceed it
+				stopTimeout = 500 * time.Millisecond
+			}
 			run := func(ctx context.Context, square func(context.Context, tuple.Tuple) error, sink *bolt.Collector) (*askback.Report, error) {
 				b := topology.New("squares")
 				b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error {
@@ -57,7 +61,7 @@ func TestRepaired(t *testing.T) {
 					return out.Row().Int(t.Int(0) * t.Int(0)).Emit()
 				})).Parallel(2).Shuffle("numbers").Fields("square")
 				b.Bolt("sink", sink.New).Global("square")
-				return askback.Run(ctx, b, askback.WithDir(dir), askback.WithStopTimeout(500*time.Millisecond))
+				return askback.Run(ctx, b, askback.WithDir(dir), askback.WithStopTimeout(stopTimeout))
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -80,6 +84,7 @@ func TestRepaired(t *testing.T) {
 					t.Errorf("%v was restarted %d times for what is deterministic", task.Alias, task.Restarts)
 				}
 			}
+			stopTimeout = 10 * time.Second
 			sink := bolt.NewCollector()
 			if _, err := run(t.Context(), func(context.Context, tuple.Tuple) error { return nil }, sink); err != nil {
 				t.Fatal(err)
