@@ -51,11 +51,15 @@ func compared(t *testing.T, ctx context.Context, s *Spec, strategies ...string) 
 	return r
 }
 
+// faultWarmup lets the tasks start before a fault: the clock of a measurement runs while its server starts.
+const faultWarmup = 500 * time.Millisecond
+
 // Each fault is done, and backtrack loses and duplicates nothing.
 func TestFaults(t *testing.T) {
 	for _, fault := range []string{"task@400ms", "tasks@400ms", "worker@400ms", "nats@400ms", "freeze-sink@400ms:400ms"} {
 		t.Run(fault, func(t *testing.T) {
 			s := short("relay", "backtrack")
+			s.Warmup = faultWarmup
 			s.Duration, s.Rate = 1200*time.Millisecond, 50_000
 			if fault == "nats@400ms" { // clients take a while to come back
 				s.Duration *= 2
@@ -92,6 +96,7 @@ func TestFaults(t *testing.T) {
 // A strategy that keeps nothing begins anew when its process is killed, and leaves nothing behind.
 func TestWorkerKilledWithoutLog(t *testing.T) {
 	s := short("relay", "none")
+	s.Warmup = faultWarmup
 	s.Duration, s.Rate, s.Fault = 800*time.Millisecond, 20_000, Fault{Kind: KillWorker, At: 400 * time.Millisecond}
 	run := compared(t, t.Context(), s, "none").Runs[0]
 	if out := run.Outcome; run.Error != "" || out == nil || !out.Checked || out.Expected < 16_000 {

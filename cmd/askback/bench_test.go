@@ -67,7 +67,7 @@ func TestBench(t *testing.T) {
 	dir := t.TempDir()
 	json, html := filepath.Join(dir, "report.json"), filepath.Join(dir, "report.html")
 	out, progress, err := compared(t.Context(), "bench", "--workload", "relay", "--strategies", "none,backtrack", "--rate", "20000",
-		"--warmup", "100ms", "--duration", "600ms", "--fault", "task@300ms", "--repeat", "2", "--json-file", json, "--html", html)
+		"--warmup", "500ms", "--duration", "600ms", "--fault", "task@300ms", "--repeat", "2", "--json-file", json, "--html", html)
 	if err != nil {
 		t.Fatal(err, progress)
 	}
@@ -158,7 +158,7 @@ func TestBenchErrors(t *testing.T) {
 // With --json the figures are printed in place of the table.
 func TestBenchJSON(t *testing.T) {
 	out, progress, err := compared(t.Context(), "bench", "--workload", "relay", "--strategies", "none", "--rate", "20000",
-		"--warmup", "100ms", "--duration", "300ms", "--json")
+		"--warmup", "500ms", "--duration", "300ms", "--json")
 	if err != nil {
 		t.Fatal(err, progress)
 	}
