@@ -59,6 +59,10 @@ func TestSQL(t *testing.T) {
 				Hold:  test.hold,
 			}), pg, askback.WithStrategy(test.strategy), askback.WithSnapshotEvery(200*time.Millisecond))
 
+			// The last kill may have come after the last row: then the database is still starting.
+			for deadline := time.Now().Add(30 * time.Second); db.Ping() != nil && time.Now().Before(deadline); {
+				time.Sleep(10 * time.Millisecond)
+			}
 			var got string
 			err = db.QueryRow("SELECT format('%s %s %s %s', count(*), count(DISTINCT n), sum(n), count(*) FILTER (WHERE square <> n * n)) FROM squares").Scan(&got)
 			must.Do(t, err)
