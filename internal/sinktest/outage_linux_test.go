@@ -260,7 +260,7 @@ func TestOutages(t *testing.T) {
 		nc, js := server.Connect()
 		fillSquares(t, js)
 		dir := t.TempDir()
-		outlive(t, copied(nc, filepath.Join(dir, "out")), outside{away: server.Kill, back: server.Again, shown: "not connected", patient: true},
+		outlive(t, copied(t, nc, filepath.Join(dir, "out")), outside{away: server.Kill, back: server.Again, shown: "not connected", patient: true},
 			append(every, askback.WithWindow(8<<10))...)
 		linesOnce(t, dir)
 	})
@@ -269,7 +269,7 @@ func TestOutages(t *testing.T) {
 		_, js, nc, forbid := limited(t)
 		fillSquares(t, js)
 		dir := t.TempDir()
-		outlive(t, copied(nc, filepath.Join(dir, "out")), outside{away: func() { forbid("$JS.API.CONSUMER.>") }, back: func() { forbid() }, shown: "has not answered for 5s", patient: true},
+		outlive(t, copied(t, nc, filepath.Join(dir, "out")), outside{away: func() { forbid("$JS.API.CONSUMER.>") }, back: func() { forbid() }, shown: "has not answered for 5s", patient: true},
 			append(every, askback.WithWindow(8<<10))...)
 		linesOnce(t, dir)
 	})
@@ -369,7 +369,7 @@ func paced(sink func(*topology.Builder) *topology.Node) topology.Topology {
 }
 
 // A lasting topology has numbers left to emit during the last outage, and some after it, however long the outages take on a busy
-// machine: its source is idle from upTo on.
+// machine: its source is idle, or its sink waits, from upTo on.
 type lasting struct {
 	topology.Topology
 	upTo *atomic.Int64
@@ -383,8 +383,10 @@ func pacedMessages(c jetstream.SinkConfig) topology.Topology {
 }
 
 // copied reads the numbers of the stream, and writes them with their squares to files.
-func copied(nc *nats.Conn, path string) topology.Topology {
-	lines := 0
+// Three quarters are left for the last outage, however long the others take.
+func copied(t *testing.T, nc *nats.Conn, path string) topology.Topology {
+	ctx, lines, upTo := t.Context(), 0, &atomic.Int64{}
+	upTo.Store(outageNumbers / 4)
 	b := topology.New("squares")
 	b.Spout("numbers", jetstream.Spout(nc, "squares", jetstream.Data).Ends()).Fields("n")
 	b.Bolt("out", files.Bolt(path, files.Format(func(dst []byte, t tuple.Tuple) []byte {
@@ -392,9 +394,12 @@ func copied(nc *nats.Conn, path string) topology.Topology {
 			time.Sleep(4 * time.Millisecond) // the outages come before the end
 		}
 		n, _ := strconv.ParseInt(string(t.Bytes(0)), 10, 64)
+		for n >= upTo.Load() && ctx.Err() == nil {
+			time.Sleep(10 * time.Millisecond)
+		}
 		return fmt.Appendf(dst, "%d\t%d", n, n*n)
 	}))).Shuffle("numbers")
-	return b
+	return lasting{b, upTo}
 }
 
 // limited starts a server with a user, and returns a function that forbids the user to publish to some subjects.
