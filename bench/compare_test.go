@@ -73,7 +73,7 @@ func TestFaults(t *testing.T) {
 			if run.Error != "" || rec == nil || out == nil {
 				t.Fatalf("%+v", run)
 			}
-			if !out.Checked || out.Lost != 0 || out.Duplicated != 0 || out.Expected < 60_000 {
+			if !out.Checked || out.Lost != 0 || out.Duplicated != 0 || out.Expected < 82_500 {
 				t.Errorf("outcome %+v", out)
 			}
 			if s.Fault.Kind == FreezeSink && rec.Resent != 0 {
@@ -99,7 +99,7 @@ func TestWorkerKilledWithoutLog(t *testing.T) {
 	s.Warmup = faultWarmup
 	s.Duration, s.Rate, s.Fault = 800*time.Millisecond, 20_000, Fault{Kind: KillWorker, At: 400 * time.Millisecond}
 	run := compared(t, t.Context(), s, "none").Runs[0]
-	if out := run.Outcome; run.Error != "" || out == nil || !out.Checked || out.Expected < 16_000 {
+	if out := run.Outcome; run.Error != "" || out == nil || !out.Checked || out.Expected < 25_000 {
 		t.Errorf("%+v %+v", run, out)
 	}
 }

@@ -50,7 +50,7 @@ func TestProblemCall(t *testing.T) {
 		// On a busy machine a slow start, or a slow call of the spout, is a problem for a moment too.
 		return source != nil && source.WaitsFor != nil && sink != nil && strings.Contains(sink.Text, "in Execute")
 	})
-	if sink.Kind != health.Call || sink.WaitsFor != nil || !regexp.MustCompile(`operator "sink", task sink\.0 has been in Execute for \d\d? s, with tuples numbers\.0>sink\.0#1 to #`).MatchString(sink.Text) {
+	if sink.Kind != health.Call || sink.WaitsFor != nil || !regexp.MustCompile(`operator "sink", task sink\.0 has been in Execute for \d s, with tuples numbers\.0>sink\.0#1 to #`).MatchString(sink.Text) {
 		t.Errorf("the sink's problem: %+v", sink)
 	}
 	if source.Kind != health.Credit || source.WaitsFor == nil || *source.WaitsFor != (msgid.Alias{Operator: "sink"}) {
@@ -73,7 +73,7 @@ func TestProblemNext(t *testing.T) {
 		p := h.problems()["numbers.0"]
 		return p != nil && strings.Contains(p.Text, "in Next") // and not a slow start
 	})
-	if p := h.problems()["numbers.0"]; p.Kind != health.Call || !regexp.MustCompile(`task numbers\.0 has been in Next for \d\d? s$`).MatchString(p.Text) {
+	if p := h.problems()["numbers.0"]; p.Kind != health.Call || !regexp.MustCompile(`task numbers\.0 has been in Next for \d s$`).MatchString(p.Text) {
 		t.Errorf("%+v", p)
 	}
 }
