@@ -21,7 +21,7 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// emitting are the outputs of a bolt task with two streams and edges of every grouping, and the frames that they have sealed.
+// emitting are the outputs of a bolt task with two streams that have edges of every grouping and two that have one edge, and the frames that they have sealed.
 type emitting struct {
 	*outputs
 	tracker *tracking.Tracker
@@ -33,7 +33,9 @@ func newEmitting(t *testing.T, under strategy.Strategy) *emitting {
 	nothing := bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { return nil })
 	b := topology.New("emitting")
 	b.Spout("in", spout.Slice("a")).Fields("text")
-	b.Bolt("x", nothing).Shuffle("in").Fields("n", "text").Stream("side", "n", "text")
+	b.Bolt("x", nothing).Shuffle("in").Fields("n", "text").Stream("side", "n", "text").Stream("grouped", "n", "text").Stream("dealt", "n", "text")
+	b.Bolt("only-group", nothing).Parallel(2).GroupBy("x:grouped", "n")
+	b.Bolt("only-shuffle", nothing).Parallel(3).Shuffle("x:dealt")
 	for _, from := range []string{"x", "x:side"} {
 		name := func(grouping string) string { return fmt.Sprintf("%s-%d", grouping, len(from)) }
 		b.Bolt(name("shuffle"), nothing).Parallel(3).Shuffle(from)
@@ -134,7 +136,7 @@ func TestFailedCallsLeaveNoTrace(t *testing.T) {
 					var all []draft
 					for range r.IntN(5) {
 						text := bytes.Repeat([]byte{'x'}, []int{0, 20, 200, 500, 900}[r.IntN(5)])
-						all = append(all, draft{[]string{"", "side"}[r.IntN(2)], r.Int64N(5), text})
+						all = append(all, draft{[]string{"", "side", "grouped", "dealt"}[r.IntN(4)], r.Int64N(5), text})
 					}
 					got.emit(t, all)
 					if r.IntN(2) == 0 {

@@ -1,0 +1,50 @@
+package stream_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/stream/streamtest"
+)
+
+// Counts are right under kills when a frame has more keys, or more bytes of them, than a batch; also of keys that are a part of their value.
+func TestCountInBatches(t *testing.T) {
+	type line struct{ Text []byte }
+	seeds := 1000
+	if testing.Short() {
+		seeds = 40
+	}
+	for seed := range uint64(seeds) {
+		r, h := rand.New(rand.NewPCG(seed, 2)), streamtest.New(t)
+		width := []int{1, 12, 60}[r.IntN(3)]
+		lines := func(w Word, out func(line)) {
+			for i := range 300 {
+				out(line{fmt.Appendf(nil, "%d%s%*d", i%7, w.Text, width, i%41)})
+			}
+		}
+		in := streamtest.In[Word](h, "words")
+		keyed := stream.KeyBy(stream.FlatMap(in.Stream(), "lines", lines), func(l line) []byte { return l.Text[1:] })
+		if r.IntN(2) == 0 {
+			keyed = keyed.Combine()
+		}
+		out := streamtest.Out(h, "out", keyed.Count("count").Parallel(1+r.IntN(2)).Global())
+		for range 1 + r.IntN(3) {
+			h.KillAt(r.IntN(40), []string{"words", "count"}[r.IntN(2)])
+		}
+		got, want := make(map[string]int64), make(map[string]int64)
+		for _, w := range []Word{{Text: "a"}, {Text: "b"}, {Text: "a"}} {
+			in.Send(w)
+			lines(w, func(l line) { want[string(l.Text[1:])]++ })
+		}
+		h.Finish()
+		for _, e := range out.Values() {
+			got[string(e.Key)] += e.Value
+		}
+		if !maps.Equal(got, want) {
+			t.Fatalf("seed %d: got %v, want %v", seed, got, want)
+		}
+	}
+}
