@@ -78,31 +78,29 @@ func (f *benchFlags) rivals(ctx context.Context, progress *ticker) (all []*rival
 
 // peerSpec returns how a peer is measured beside us.
 func peerSpec(s *bench.Spec, system, mode, input string) peers.Spec {
-	best := stormBest[s.Workload]
-	return peers.Spec{
+	spec := peers.Spec{
 		System: system, Mode: mode, Workload: s.Workload, Input: input, Parallel: s.Parallel, Duration: s.Duration,
-		Warmup: max(s.Warmup, javaWarmup), Sample: 100 * time.Millisecond, Rate: s.Rate, Seed: int64(s.Seed),
-		KillAt: s.Fault.At, Spouts: sources(s), Ackers: best.ackers, MaxPending: best.pending, Batch: best.batch,
+		Warmup: max(s.Warmup, peerWarmup[system]), Sample: 100 * time.Millisecond, Rate: s.Rate, Seed: int64(s.Seed), KillAt: s.Fault.At,
 	}
+	if system == peers.Storm {
+		best := stormBest[s.Workload]
+		spec.Spouts, spec.Ackers, spec.MaxPending, spec.Batch = 1, 1, best.pending, best.batch
+	}
+	if system == peers.Storm || s.Workload == "wordcount" { // Flink's relay and keyed were faster with G1, the default
+		spec.JVM = []string{"-XX:+UseParallelGC"}
+	}
+	return spec
 }
 
 // stormBest are the settings with which Storm was fastest on two cores, acknowledged: docs/benchmarks.md has the others.
-var stormBest = map[string]struct{ ackers, pending, batch int }{
-	"wordcount": {ackers: 1, pending: 1000, batch: 100},
-	"keyed":     {ackers: 1, pending: 1000, batch: 100},
-	"relay":     {ackers: 1, pending: 20_000, batch: 1000},
+var stormBest = map[string]struct{ pending, batch int }{
+	"wordcount": {pending: 2000, batch: 100},
+	"keyed":     {pending: 2000, batch: 100},
+	"relay":     {pending: 5000, batch: 1000},
 }
 
-// javaWarmup is how long Java needs until it has compiled the code that runs often.
-const javaWarmup = 10 * time.Second
-
-// sources is how many sources our own workload has.
-func sources(s *bench.Spec) int {
-	if s.Workload == "wordcount" {
-		return 1
-	}
-	return s.Parallel
-}
+// peerWarmup is how long a peer's throughput rises on two cores, while Java compiles the code that runs often.
+var peerWarmup = map[string]time.Duration{peers.Storm: 18 * time.Second, peers.Flink: 10 * time.Second}
 
 // inputFile writes the text that our own word count reads, or the recording that our own sources play, to a file.
 func inputFile(s *bench.Spec) (name string, err error) {

@@ -312,7 +312,7 @@ var around = map[string]time.Duration{"": 2 * time.Second, scores.Cluster: 8 * t
 func (m *scorer) times(o *scores.Measurement) (warmup, duration time.Duration) {
 	warmup, duration = max(time.Second, o.Warmup), max(m.flags.duration, o.Duration)
 	if o.Peer() {
-		warmup = javaWarmup
+		warmup = peerWarmup[o.System]
 	}
 	if m.flags.quick {
 		return warmup / 4, max(m.flags.duration, o.Duration/4)

@@ -97,7 +97,9 @@ func flink(workload string) []*Measurement {
 }
 
 func storm(workload string) []*Measurement {
-	return []*Measurement{peer(Storm, "acked", workload, false)}
+	m := peer(Storm, "acked", workload, false)
+	m.Parallel = 1 // with the spout and the acker Storm already has more threads than two cores can run
+	return []*Measurement{m}
 }
 
 // queries are those of Nexmark that the table is about.
