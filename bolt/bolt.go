@@ -45,13 +45,14 @@ type Bolt interface {
 }
 
 // A FrameExecutor takes many tuples in one call, so that it can look up their keys together (state.Map's AtEach) or make one request
-// for all of them. It takes at least one tuple of the batch; those that it leaves come again in the next call.
+// for all of them. It takes at least one tuple of the batch; those that it leaves come again in the next call. A tuple is taken
+// as soon as Next returns true: to stop early, decide before calling Next.
 //
 // ExecuteFrame must emit the same tuples, ask its Context for the same and reach the same state as calls of Execute would: a restored task
 // gets the same tuples in other batches. The runtime calls Execute instead where it handles each tuple by itself: for an operator
 // with retries or a policy for errors, for a step of a Chain, and under strategy acker. An error of ExecuteFrame fails the topology, unless
 // Outage has made it. Its message id is that of the last tuple taken. So a panic may restart the task more than once, up to its
-// topology.RestartPolicy. Problems name a running call Execute.
+// topology.RestartPolicy. To learn which tuple is at fault, declare a retry. Problems name a running call Execute.
 //
 // A type that embeds a FrameExecutor and has its own Execute needs its own ExecuteFrame as well.
 type FrameExecutor interface {

@@ -60,6 +60,7 @@
 // acknowledged and not lost: the repaired program continues from the log at that very value. Drop and DeadLetters declare
 // otherwise, for one step, and are counted. An error made by bolt.Outage is the outside's: the task is restarted until it
 // is over. At a panic the task is restarted and tries the value once more; IncludePanics extends the step's policy to that.
+// The panic of a key function counts as one of the step before it; in a source's task it is retried by the restart policy.
 //
 // # The user's duties
 //

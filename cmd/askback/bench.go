@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -197,9 +199,12 @@ func (f *benchFlags) parse() (err error) {
 
 // writable finds out whether files can be written, before minutes are spent. A name may be empty.
 func writable(names ...string) error {
-	for _, name := range names {
+	for i, name := range names {
 		if name == "" {
 			continue
+		}
+		if slices.ContainsFunc(names[:i], func(other string) bool { return filepath.Clean(other) == filepath.Clean(name) }) {
+			return usage(fmt.Errorf("--json-file and --html both name %s: each needs a file of its own", name))
 		}
 		file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
 		if err != nil {

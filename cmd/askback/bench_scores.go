@@ -44,6 +44,8 @@ changes from hour to hour. Nothing else should run meanwhile. Ctrl-C ends it, an
 
 With --json-file the results are saved after every round, and --continue measures what they lack: rounds, or other rows.
 
+The exit status is 1 if a measurement failed or the results could not be saved. A row that falls short does not change it.
+
 Groups of rows: ` + strings.Join(scores.Groups, ", ") + `.`,
 		Example: `  askback bench scores --json-file scores.json --html scores.html
   askback bench scores --json-file scores.json --html scores.html --continue    after an interruption
@@ -94,9 +96,10 @@ func (f *scoresFlags) run(ctx context.Context, out, progress io.Writer) error {
 	m := &scorer{flags: f, results: results, rows: rows, progress: progress, inputs: map[string]string{}}
 	defer m.clean()
 	m.choosePeers(ctx)
-	failed := m.measureAll(ctx)
-	if err := errors.Join(failed, f.save(results, rows)); err != nil {
-		return err
+	earlier := len(results.Runs)
+	unsaved := m.measureAll(ctx) // the table is printed all the same
+	if unsaved == nil {
+		unsaved = f.save(results, rows)
 	}
 	rows = results.Measured(rows)
 	if f.json {
@@ -104,10 +107,15 @@ func (f *scoresFlags) run(ctx context.Context, out, progress io.Writer) error {
 	} else {
 		err = results.WriteTable(out, rows)
 	}
-	if err == nil && ctx.Err() != nil {
-		err = fmt.Errorf("interrupted: %w", errIncomplete)
+	switch {
+	case unsaved != nil || err != nil:
+		return errors.Join(unsaved, err)
+	case ctx.Err() != nil:
+		return fmt.Errorf("interrupted: %w", errIncomplete)
+	case slices.ContainsFunc(results.Runs[earlier:], func(r *scores.Run) bool { return r.Error != "" }):
+		return errIncomplete
 	}
-	return err
+	return nil
 }
 
 func (f *scoresFlags) check() error {
@@ -124,7 +132,7 @@ func (f *scoresFlags) check() error {
 	}
 	for _, p := range f.peers {
 		if !slices.Contains(peers.Systems, p) {
-			return fmt.Errorf(`--peers %s: there are storm and flink, or "none"`, p)
+			return fmt.Errorf(`--peers %s: there are storm and flink, or "none" alone`, p)
 		}
 	}
 	return nil
@@ -169,6 +177,7 @@ func (f *scoresFlags) save(r *scores.Results, rows []*scores.Row) error {
 			return nil
 		}
 		if err := save(name+".new", write); err != nil {
+			_ = os.Remove(name + ".new")
 			return err
 		}
 		return os.Rename(name+".new", name)

@@ -191,3 +191,30 @@ func TestBenchScores(t *testing.T) {
 		t.Errorf("nothing is missing, but: %v\n%s\n%s", err, progress, again)
 	}
 }
+
+func TestBenchScoresFails(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "scores.json")
+	args := []string{"bench", "scores", "--only", "latency", "--quick", "--duration", "200ms"}
+	t.Setenv("TMPDIR", filepath.Join(dir, "missing")) // no measurement can make its log
+
+	if out, _, err := compared(t.Context(), args...); !errors.Is(err, errIncomplete) || !strings.Contains(out, "2 not measured") {
+		t.Errorf("failed measurements: %v\n%s", err, out)
+	}
+	args = append(args, "--json-file", file)
+	if _, _, err := compared(t.Context(), append(args, "--html", file)...); err == nil || !strings.Contains(err.Error(), "a file of its own") {
+		t.Errorf("the page in place of the results: %v", err)
+	}
+	if err := os.Mkdir(file+".new", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if out, _, err := compared(t.Context(), args...); err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(out, "two hops") {
+		t.Errorf("results that cannot be saved: %v\n%s", err, out)
+	}
+	if err := os.WriteFile(file, []byte(`{"format":1,"runs":[null]}`), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := compared(t.Context(), append(args, "--continue")...); err == nil || !strings.Contains(err.Error(), "without figures") {
+		t.Errorf("damaged results: %v", err)
+	}
+}

@@ -61,9 +61,9 @@ func Decode(r io.Reader) (*Results, error) {
 	if all.Format != Format {
 		return nil, fmt.Errorf("the format of the results is %d, and this program reads %d: measure anew", all.Format, Format)
 	}
-	for _, r := range all.Runs {
-		if r.Run == nil {
-			return nil, fmt.Errorf("the results have a run of %q without figures: measure anew", r.Measurement)
+	for i, r := range all.Runs {
+		if r == nil || r.Run == nil {
+			return nil, fmt.Errorf("run %d of the results is without figures: measure anew", i+1)
 		}
 	}
 	return all, nil
