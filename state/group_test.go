@@ -56,3 +56,26 @@ func TestEach(t *testing.T) {
 		})
 	}
 }
+
+// A snapshot within the loop moves entries without a deletion.
+func TestEachWhileSwept(t *testing.T) {
+	s := NewStore()
+	m := must.Get(Open[int, int](s, "m"))
+	for k := range 3 * int(pageSize) {
+		*m.Entry(k) = k
+	}
+	snap(t, s, true)
+	for k := 4; k < 3*int(pageSize)-1; k++ {
+		m.Delete(k)
+	}
+	moves := m.t.moves
+	for i, v := range m.EntryEach([]int{0, 1, 2, 3}) {
+		if *v != i {
+			t.Errorf("key %d has %d", i, *v)
+		}
+		snap(t, s, false)
+	}
+	if m.t.moves == moves {
+		t.Error("nothing has moved")
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -47,4 +48,42 @@ func TestCountInBatches(t *testing.T) {
 			t.Fatalf("seed %d: got %v, want %v", seed, got, want)
 		}
 	}
+}
+
+// Keys that are encoded into one buffer stay apart in a batch.
+func TestCountEncodedKeys(t *testing.T) {
+	h := streamtest.New(t)
+	in := streamtest.In[Word](h, "words")
+	three := stream.FlatMap(in.Stream(), "three", func(_ Word, out func(Word)) {
+		for _, text := range []string{"a", "bb", "c"} {
+			out(Word{Text: text})
+		}
+	})
+	out := streamtest.Out(h, "out", stream.KeyBy(three, func(w Word) int { return len(w.Text) }).Count("count").Parallel(1).Global())
+	in.Send(Word{})
+	h.Finish()
+	var got []string
+	for _, e := range out.Values() {
+		got = append(got, fmt.Sprint(e.Key, e.Value))
+	}
+	compare(t, "counts", got, []string{"1 2", "2 1"})
+}
+
+// Counts expire also in an operator without a sink.
+func TestCountExpiresAlone(t *testing.T) {
+	type hit struct {
+		Key string
+		At  int64
+	}
+	h := streamtest.New(t)
+	in := streamtest.In[hit](h, "hits")
+	timed := stream.AssignTime(in.Stream(), "clock", func(v hit) time.Time { return time.Unix(v.At, 0) }, 0)
+	out := streamtest.Out(h, "out", stream.KeyBy(timed, func(v hit) string { return v.Key }).ExpireAfter(time.Second).Count("count").Global())
+	in.Send(hit{"a", 10}, hit{"b", 20}, hit{"c", 30}, hit{"a", 40})
+	h.Finish()
+	var got []string
+	for _, e := range out.Values() {
+		got = append(got, fmt.Sprint(e.Key, e.Value))
+	}
+	compare(t, "counts", got, []string{"a1", "b1", "c1", "a1"})
 }

@@ -22,6 +22,11 @@ import (
 // A task without a log counts each tuple that it gives up and each retry once, through all of its incarnations: also what it did just
 // before it ended, and of which nothing was published yet.
 func TestCountsWithoutLog(t *testing.T) {
+	t.Run("local run", func(t *testing.T) { countsWithoutLog(t, nil) })
+	t.Run("worker", func(t *testing.T) { countsWithoutLog(t, memlog.New(memlog.Options{})) })
+}
+
+func countsWithoutLog(t *testing.T, incarnations checkpoint.Log) {
 	const outages = 4
 	var tries atomic.Uint64 // that failed and were repeated
 	var away atomic.Int64
@@ -44,7 +49,7 @@ func TestCountsWithoutLog(t *testing.T) {
 		}
 		return nil
 	})).Retry(1, 0).Drop().Shuffle("numbers")
-	h := open(t, b, memlog.Options{}, func(o *executor.Options) { o.Log, o.Config.Strategy = nil, none.New })
+	h := open(t, b, memlog.Options{}, func(o *executor.Options) { o.Incarnations, o.Log, o.Config.Strategy = incarnations, nil, none.New })
 	h.until("the task has come back and counts everything", func() bool {
 		i := h.tasks["middle.0"].Info()
 		h.mu.Lock()
