@@ -46,7 +46,7 @@ type Bolt interface {
 
 // A FrameExecutor takes many tuples in one call, so that it can look up their keys together (state.Map's AtEach) or make one request
 // for all of them. It takes at least one tuple of the batch; those that it leaves come again in the next call. A tuple is taken
-// as soon as Next returns true: to stop early, decide before calling Next.
+// as soon as Next or Take has gone to it: to stop early, decide before calling them.
 //
 // ExecuteFrame must emit the same tuples, ask its Context for the same and reach the same state as calls of Execute would: a restored task
 // gets the same tuples in other batches. The runtime calls Execute instead where it handles each tuple by itself: for an operator

@@ -104,6 +104,17 @@ func (r *Router) Pick(row *tuple.Row) (target int, err error) {
 	return 0, nil // Global
 }
 
+// Field returns the field whose hash alone picks the target; -1 if there is none. A row of the edge's stream may hash it ahead.
+func (r *Router) Field() int {
+	if r.grouping != GroupBy {
+		return -1
+	}
+	return r.field
+}
+
+// OfHash is Pick for a row whose Field has that hash, or, on a Keyed edge, whose key has. The compiler inlines it.
+func (r *Router) OfHash(hash uint64) (target int) { return int(reduce(hash, r.n)) }
+
 // hash returns the hash of the row's key.
 func (r *Router) hash(row *tuple.Row) uint64 {
 	if r.field >= 0 {

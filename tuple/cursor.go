@@ -169,6 +169,11 @@ func (c *Cursor) slow() (Item, error) {
 	return Data, nil
 }
 
+// moveTo makes a tuple that was checked the current item. At holds where it begins, and where each of its fields does.
+func (c *Cursor) moveTo(at []uint32, end int, seq msgid.Seq) {
+	c.start, c.end, c.n, c.seq = int(at[0]), end, copy(c.at, at[1:]), seq
+}
+
 // stop leaves no current item.
 func (c *Cursor) stop() (Item, error) {
 	c.start, c.n = c.end, 0

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math"
 	"time"
+	"unsafe"
 
+	"github.com/askback/askback/internal/short"
 	"github.com/askback/askback/internal/wire"
 )
 
@@ -48,17 +50,27 @@ type Row struct {
 	head   int      // length of the array header, which is the same for every tuple
 	task   int
 	key    uint64
-	direct bool // task was set
-	keyed  bool // key was set
+	ahead  int    // the field that is hashed as it is appended; -1: none
+	hash   uint64 // of that field
+	has    rowFlags
 	err    error
 	broken error
 	fields *Fields
 	sink   Sink
 }
 
+// rowFlags are the optional parts that a row has since Begin.
+type rowFlags uint8
+
+const (
+	hasTask rowFlags = 1 << iota
+	hasKey
+	hasHash
+)
+
 // NewRow returns a row for tuples with these fields, emitted to s.
 func NewRow(f *Fields, s Sink) *Row {
-	r := &Row{fields: f, sink: s, at: make([]uint32, f.Len()), buf: make([]byte, 0, 128)}
+	r := &Row{fields: f, sink: s, ahead: -1, at: make([]uint32, f.Len()), buf: make([]byte, 0, 128)}
 	if n := f.Len(); n < 16 {
 		r.buf = append(r.buf, wire.FixArray|byte(n))
 	} else {
@@ -79,7 +91,7 @@ func NewBrokenRow(err error, s Sink) *Row {
 // Begin begins a new tuple, and forgets the one before.
 func (r *Row) Begin() *Row {
 	r.buf = r.buf[:r.head]
-	r.n, r.direct, r.keyed = 0, false, false
+	r.n, r.has = 0, 0
 	if r.err != nil {
 		r.err = r.broken
 	}
@@ -96,28 +108,51 @@ func (r *Row) Emit() error {
 
 // To names the task of the target operator that receives the tuple. It is for streams that are grouped directly.
 func (r *Row) To(task int) *Row {
-	r.task, r.direct = task, true
+	r.task, r.has = task, r.has|hasTask
 	return r
 }
 
 // Key sets the hash by which the tuple is routed, in place of one of its fields' hashes. It is for streams that are
 // grouped by a key that the emitter computes.
 func (r *Row) Key(hash uint64) *Row {
-	r.key, r.keyed = hash, true
+	r.key, r.has = hash, r.has|hasKey
 	return r
 }
 
 // Bytes appends a string value. It need not be UTF-8. Bytes(b) and String(string(b)) give the same tuple.
 func (r *Row) Bytes(b []byte) *Row {
-	if p := len(r.buf); len(b) < 32 && r.n < len(r.at) && p < cap(r.buf)-32 {
-		// Words and the like: no growing, and no calls but the copy.
-		r.at[r.n] = uint32(p)
-		r.n++
-		r.buf = r.buf[:p+1+len(b)]
-		r.buf[p] = wire.FixStr | byte(len(b))
-		copy(r.buf[p+1:], b)
-		return r
+	p, i, n := len(r.buf), r.n, len(b)
+	if n > short.Max || uint(i) >= uint(len(r.at)) || cap(r.buf)-p <= short.Max {
+		return r.text(b)
 	}
+	// Words and the like: no growing and no call.
+	r.at[i], r.n = uint32(p), i+1
+	to := (*[1 + short.Max]byte)(r.buf[p : p+1+short.Max])
+	r.buf = r.buf[:p+1+n]
+	to[0] = wire.FixStr | byte(n)
+	var lo, hi uint64 // as short.Halves
+	switch {
+	case n >= 8:
+		lo, hi = binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[n-8:])
+		binary.LittleEndian.PutUint64(to[1:], lo)
+		binary.LittleEndian.PutUint64(to[n-7:], hi)
+	case n >= 4:
+		lo, hi = uint64(binary.LittleEndian.Uint32(b)), uint64(binary.LittleEndian.Uint32(b[n-4:]))
+		binary.LittleEndian.PutUint32(to[1:], uint32(lo))
+		binary.LittleEndian.PutUint32(to[n-3:], uint32(hi))
+	case n > 0:
+		first, middle, last := b[0], b[n>>1], b[n-1]
+		to[1], to[1+n>>1], to[n] = first, middle, last
+		lo = uint64(first)<<16 | uint64(middle)<<8 | uint64(last)
+	}
+	if i == r.ahead {
+		r.hash, r.has = short.Hash(lo, hi, n), r.has|hasHash
+	}
+	return r
+}
+
+// text is Bytes for a value of any length.
+func (r *Row) text(b []byte) *Row {
 	if r.begin() {
 		r.buf = append(wire.AppendStr(r.buf, len(b)), b...)
 		r.fits()
@@ -126,13 +161,7 @@ func (r *Row) Bytes(b []byte) *Row {
 }
 
 // String appends a string value.
-func (r *Row) String(s string) *Row {
-	if r.begin() {
-		r.buf = append(wire.AppendStr(r.buf, len(s)), s...)
-		r.fits()
-	}
-	return r
-}
+func (r *Row) String(s string) *Row { return r.Bytes(unsafe.Slice(unsafe.StringData(s), len(s))) }
 
 // Binary appends a binary value: like Bytes, but marked as not being text for readers in other languages.
 func (r *Row) Binary(b []byte) *Row {
@@ -145,11 +174,20 @@ func (r *Row) Binary(b []byte) *Row {
 
 // Int appends an integer value.
 func (r *Row) Int(n int64) *Row {
-	if p, i := len(r.buf), r.n; uint64(n) <= math.MaxUint32 && uint(i) < uint(len(r.at)) && p+8 <= cap(r.buf) {
-		r.at[i], r.n = uint32(p), i+1
-		r.buf = r.buf[:p+wire.PutUint32((*[8]byte)(r.buf[p:p+8]), uint32(n))]
-	} else if r.begin() {
-		r.buf = wire.AppendInt(r.buf, n)
+	p, i := len(r.buf), r.n
+	if uint64(n) > math.MaxUint32 || uint(i) >= uint(len(r.at)) || cap(r.buf)-p < 8 {
+		if r.begin() {
+			r.buf = wire.AppendInt(r.buf, n)
+		}
+		return r
+	}
+	r.at[i], r.n = uint32(p), i+1
+	form, size := wire.FormOfUint32(uint32(n))
+	binary.BigEndian.PutUint64(r.buf[p:p+8], form)
+	r.buf = r.buf[:p+size]
+	if i == r.ahead {
+		lo, hi := short.WordHalves(form, size)
+		r.hash, r.has = short.Hash(lo, hi, size), r.has|hasHash
 	}
 	return r
 }
@@ -279,10 +317,16 @@ func (r *Row) Hash(i int) uint64 {
 }
 
 // Direct returns the task that To named; ok is false if it named none.
-func (r *Row) Direct() (task int, ok bool) { return r.task, r.direct }
+func (r *Row) Direct() (task int, ok bool) { return r.task, r.has&hasTask != 0 }
 
 // KeyHash returns the hash that Key set; ok is false if it set none.
-func (r *Row) KeyHash() (hash uint64, ok bool) { return r.key, r.keyed }
+func (r *Row) KeyHash() (hash uint64, ok bool) { return r.key, r.has&hasKey != 0 }
+
+// HashAhead has the row hash the short values of a field as they are appended, while they are in registers. It is for sinks that group by that field.
+func (r *Row) HashAhead(field int) { r.ahead = field }
+
+// Hashed returns Hash of the field that HashAhead has named; ok is false if the row has not computed it.
+func (r *Row) Hashed() (hash uint64, ok bool) { return r.hash, r.has&hasHash != 0 }
 
 // Fields returns the fields of the row's stream.
 func (r *Row) Fields() *Fields { return r.fields }

@@ -409,3 +409,29 @@ func TestRowHashesOneValue(t *testing.T) {
 		}
 	}
 }
+
+// The hash that a row computes ahead is that of its field: tasks that route in either way agree.
+func TestRowHashesAhead(t *testing.T) {
+	row := NewRow(fields(t, "before", "key", "after"), new(keeper))
+	row.HashAhead(1)
+	check := func(key any, ahead bool) {
+		t.Helper()
+		row.Begin().Int(1).Values(key).Bytes([]byte("x"))
+		if got, ok := row.Hashed(); ok != ahead || ok && got != Hash(row.Content(1)) {
+			t.Errorf("%#v: %#x, %t; want %#x, %t", key, got, ok, Hash(row.Content(1)), ahead)
+		}
+	}
+	const text = "abcdefghijklmnopqrstuvwxyz"
+	for n := range len(text) {
+		if check(text[:n], n <= 16); string(row.Content(1)) != text[:n] {
+			t.Errorf("%q was written as %q", text[:n], row.Content(1))
+		}
+	}
+	for bit := range 34 {
+		for _, n := range []int64{1<<bit - 1, 1 << bit, 0x3a5c7e9b1 >> (33 - bit)} {
+			check(n, n < 1<<32)
+		}
+	}
+	check(-1, false)
+	check(0.5, false)
+}

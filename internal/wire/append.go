@@ -27,12 +27,18 @@ var uintForms = func() (forms [33]uintForm) {
 	return forms
 }()
 
-// PutUint32 writes an integer, in the shortest form, and returns its size. It overwrites all eight bytes: one store without a
+// FormOfUint32 returns the shortest form of an integer, from the highest byte of form down, and its size. It has no
 // branch, since the sizes of keys follow no pattern that a processor could predict.
-func PutUint32(dst *[8]byte, n uint32) (size int) {
+func FormOfUint32(n uint32) (form uint64, size int) {
 	f := uintForms[bits.Len32(n)]
-	binary.BigEndian.PutUint64(dst[:], uint64(f.first)<<56|uint64(n)<<(f.shift&63))
-	return int(f.size)
+	return uint64(f.first)<<56 | uint64(n)<<(f.shift&63), int(f.size)
+}
+
+// PutUint32 writes that form, and returns its size. It overwrites all eight bytes, in one store.
+func PutUint32(dst *[8]byte, n uint32) (size int) {
+	form, size := FormOfUint32(n)
+	binary.BigEndian.PutUint64(dst[:], form)
+	return size
 }
 
 // AppendUint appends an integer, in the shortest form.
