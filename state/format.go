@@ -142,6 +142,10 @@ func (r *reader) bytes() []byte {
 
 // readBytes reads a length and as many bytes, and returns what follows.
 func readBytes(src []byte) (b, rest []byte, ok bool) {
+	if len(src) > 0 && src[0] < 0x80 && int(src[0]) < len(src) {
+		end := 1 + int(src[0])
+		return src[1:end:end], src[end:], true
+	}
 	n, width := binary.Uvarint(src)
 	if width <= 0 || n > uint64(len(src)-width) {
 		return nil, nil, false

@@ -6,70 +6,104 @@ import "unsafe"
 // stage do not depend on each other, so the processor waits for many cache misses at once. This is group prefetching (Chen, Ailamaki, Gibbons
 // and Mowry, "Improving Hash Join Performance through Prefetching", ICDE 2004), with plain loads.
 type group struct {
-	probes [groupSize]probe
-	places [groupSize]place // of the first entry with the key's tag; 0: there was none
-	layout layout           // for which the places hold
+	keys   keyArray
+	hashes [groupSize]uint64
+	heads  [groupSize]uint64
+	cells  [groupSize]*cell // of the keys; nil: the key is new, or shares its tag with another one
+	left   uint64           // table.left, for which the cells hold
 	sum    uint64           // of what was loaded, or the compiler would leave the loads out
 }
 
 const groupSize = 64
 
-// A layout differs from an earlier one of its table if an entry has left its place since.
-type layout struct {
-	deleted uint64
-	moves   int
+// A keyArray is keys of a map's type in memory. A []byte begins like a string, and so is one here.
+type keyArray struct {
+	first  unsafe.Pointer
+	stride uintptr
 }
 
-func (m *table) layout() layout { return layout{m.nextSeq - uint64(m.len), m.moves} }
+func (a keyArray) at(i int) unsafe.Pointer { return unsafe.Add(a.first, uintptr(i)*a.stride) }
+func (a keyArray) text(i int) string       { return *(*string)(a.at(i)) }
 
-// groupText prefetches the first keys, and returns how many.
-func (m *table) groupText(g *group, keys [][]byte) int {
-	m.wantText("AtEach", "EntryEach")
-	n := min(len(keys), groupSize)
-	for i, key := range keys[:n] {
-		g.probes[i] = probeText(&m.kind, unsafe.String(unsafe.SliceData(key), len(key)))
-	}
-	m.prefetch(g, n)
-	return n
-}
-
-// groupKeys is groupText for an array of n keys of the map's type, which have size bytes each.
-func (m *table) groupKeys(g *group, keys unsafe.Pointer, n int, size uintptr) int {
+// lookUp makes a group of the first of n keys, and returns how many these are.
+func (m *table) lookUp(g *group, keys keyArray, n int) int {
 	n = min(n, groupSize)
-	for i := range n {
-		g.probes[i] = m.probe(unsafe.Add(keys, uintptr(i)*size))
-	}
-	m.prefetch(g, n)
+	g.keys, g.left = keys, m.left
+	m.hashAll(g, n)
+	m.locateAll(g, n)
+	m.compareAll(g, n)
 	return n
 }
 
-func (m *table) prefetch(g *group, n int) {
+func (m *table) hashAll(g *group, n int) {
+	kind, keys, hashes, heads := &m.kind, g.keys, g.hashes[:n], g.heads[:n]
+	if !kind.text {
+		for i := range hashes {
+			head := kind.load(keys.at(i))
+			hashes[i], heads[i] = hashNumber(kind, head), head
+		}
+		return
+	}
+	for i := range hashes {
+		if key := keys.text(i); len(key) <= 8 { // probeText, without its call
+			head := headOf(bytesOf(key))
+			hashes[i], heads[i] = hashNumber(kind, head), head
+		} else {
+			q := probeText(kind, key)
+			hashes[i], heads[i] = q.hash, q.head
+		}
+	}
+}
+
+// locateAll finds the first cell with the tag of each key.
+func (m *table) locateAll(g *group, n int) {
 	var sum uint64
-	probes, dir, shift := g.probes[:n], m.dir, m.shift&63
-	for i := range probes {
-		hash := probes[i].hash
+	hashes, cells, dir, shift := g.hashes[:n], g.cells[:n], m.dir, m.shift&63
+	for _, hash := range hashes {
 		sum += dir[hash>>shift].slots[tagOf(hash)%segmentSlots]
 	}
-	for i := range probes {
-		g.places[i] = m.tagged(probes[i].hash)
-	}
-	for _, at := range g.places[:n] {
-		if at != 0 {
-			sum += m.cell(at).head
+	for i, hash := range hashes {
+		cells[i] = nil
+		if at := dir[hash>>shift].tagged(hash); at != 0 {
+			cells[i] = m.cell(at)
 		}
 	}
-	g.sum, g.layout = sum, m.layout()
+	for _, c := range cells {
+		if c != nil {
+			sum += c.head
+		}
+	}
+	g.sum = sum
 }
 
-// member is at for a key of a group. The map may have changed since the group was prefetched.
-func (m *table) member(g *group, i int) unsafe.Pointer {
-	if at := g.places[i]; at != 0 && g.layout == m.layout() {
-		if c := m.cell(at); c.is(g.probes[i]) {
-			if c.mark != m.epoch {
-				m.touch(at, c)
-			}
-			return c.value()
+// compareAll forgets the cells that have other keys.
+func (m *table) compareAll(g *group, n int) {
+	cells, heads, text := g.cells[:n], g.heads[:n], m.kind.text
+	for i, c := range cells {
+		q := probe{head: heads[i]}
+		if text {
+			q.text = g.keys.text(i)
+		}
+		if c != nil && !c.is(q) {
+			cells[i] = nil
 		}
 	}
-	return m.at(g.probes[i])
+}
+
+// marked returns the value of a key of a group if its entry is marked changed already, else nil. The map may have changed since the group was
+// made. The compiler inlines it.
+func (m *table) marked(g *group, i int) unsafe.Pointer {
+	if c := g.cells[i]; c != nil && g.left == m.left && c.mark == m.epoch {
+		return c.value()
+	}
+	return nil
+}
+
+// member is at for a key of a group.
+func (m *table) member(g *group, i int) unsafe.Pointer {
+	q := probe{hash: g.hashes[i], head: g.heads[i]}
+	if m.kind.text {
+		q.text = g.keys.text(i)
+	}
+	return m.at(q)
 }

@@ -79,3 +79,19 @@ func TestEachWhileSwept(t *testing.T) {
 		t.Error("nothing has moved")
 	}
 }
+
+// A new key moves the page of a small map, with the entries that its group has found.
+func TestEachWhileGrowing(t *testing.T) {
+	m := must.Get(Open[int, int](NewStore(), "m"))
+	m.Put(0, 0)
+	var keys []int
+	for k := range groupSize / 2 {
+		keys = append(keys, k+1, 0)
+	}
+	for _, v := range m.EntryEach(keys) {
+		*v++
+	}
+	if got, _ := m.Get(0); got != groupSize/2 {
+		t.Errorf("key 0 was counted %d times, want %d", got, groupSize/2)
+	}
+}

@@ -56,8 +56,10 @@ func (x *index) insert(slot uint64) {
 }
 
 // tagged returns the place of the first entry whose hash has the same top 32 bits; 0: there is none.
-func (x *index) tagged(slot uint64) place {
-	s, tag := x.dir[slot>>(x.shift&63)], tagOf(slot)
+func (x *index) tagged(slot uint64) place { return x.dir[slot>>(x.shift&63)].tagged(slot) }
+
+func (s *segment) tagged(slot uint64) place {
+	tag := tagOf(slot)
 	for i := tag; ; i++ {
 		if other := s.slots[i%segmentSlots]; tagOf(other) == tag || other == 0 {
 			return place(other)

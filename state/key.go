@@ -7,6 +7,8 @@ import (
 	"math/bits"
 	"reflect"
 	"unsafe"
+
+	"github.com/askback/askback/internal/short"
 )
 
 // Key is what may key a map: text or an integer.
@@ -68,13 +70,19 @@ func hashNumber(kind *keyKind, n uint64) uint64 {
 
 // probeText hashes a short key by its head. Up to nine keys share one: those that differ in the zeros at their end.
 func probeText(kind *keyKind, s string) probe {
-	b := unsafe.Slice(unsafe.StringData(s), len(s))
-	if len(b) > 8 {
+	b := bytesOf(s)
+	if len(b) > short.Max {
 		return probe{hash: maphash.Bytes(kind.seed, b), head: binary.LittleEndian.Uint64(b), text: s}
+	}
+	if len(b) > 8 {
+		head, tail := short.Halves(b)
+		return probe{hash: hashNumber(kind, hashNumber(kind, head)+uint64(len(b))^tail), head: head, text: s}
 	}
 	head := headOf(b)
 	return probe{hash: hashNumber(kind, head), head: head, text: s}
 }
+
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
 // headOf returns the bytes of a key of at most 8: with the length, these are the whole key.
 func headOf(b []byte) uint64 {

@@ -27,10 +27,15 @@ func (m *Map[K, V]) Entry(k K) *V { return (*V)(m.t.at(m.t.probe(unsafe.Pointer(
 // cache, since it waits for the memory of many keys at once. The loop may change the map, but not the keys.
 func (m *Map[K, V]) AtEach(keys [][]byte) iter.Seq2[int, *V] {
 	return func(yield func(int, *V) bool) {
+		m.t.wantText("AtEach", "EntryEach")
 		var g group
 		for first := 0; first < len(keys); first += groupSize {
-			for i := range m.t.groupText(&g, keys[first:]) {
-				if !yield(first+i, (*V)(m.t.member(&g, i))) {
+			for i := range m.t.lookUp(&g, keyArray{unsafe.Pointer(&keys[first]), unsafe.Sizeof(keys[0])}, len(keys)-first) {
+				v := m.t.marked(&g, i)
+				if v == nil {
+					v = m.t.member(&g, i)
+				}
+				if !yield(first+i, (*V)(v)) {
 					return
 				}
 			}
@@ -43,8 +48,12 @@ func (m *Map[K, V]) EntryEach(keys []K) iter.Seq2[int, *V] {
 	return func(yield func(int, *V) bool) {
 		var g group
 		for first := 0; first < len(keys); first += groupSize {
-			for i := range m.t.groupKeys(&g, unsafe.Pointer(&keys[first]), len(keys)-first, unsafe.Sizeof(keys[0])) {
-				if !yield(first+i, (*V)(m.t.member(&g, i))) {
+			for i := range m.t.lookUp(&g, keyArray{unsafe.Pointer(&keys[first]), unsafe.Sizeof(keys[0])}, len(keys)-first) {
+				v := m.t.marked(&g, i)
+				if v == nil {
+					v = m.t.member(&g, i)
+				}
+				if !yield(first+i, (*V)(v)) {
 					return
 				}
 			}

@@ -66,7 +66,7 @@ func (s *Store) applySection(sec *section) error {
 // reset makes the map an empty one.
 func (m *table) reset(epoch uint32) {
 	*m = table{
-		name: m.name, kind: m.kind, value: m.value, memory: m.memory, stride: m.memory.entry.Size(), moves: m.moves + 1, epoch: epoch,
+		name: m.name, kind: m.kind, value: m.value, memory: m.memory, stride: m.memory.entry.Size(), moves: m.moves + 1, left: m.left + 1, epoch: epoch,
 		index: newIndex(0), pages: make([]*page, 1), rows: make([]unsafe.Pointer, 1), // numbers begin at 1
 	}
 }
@@ -155,7 +155,9 @@ func (m *table) loadKnown(seq uint64, body []byte, deleted bool, value *valueKin
 	case c == nil:
 		return errors.New("no entry has its number")
 	case !deleted:
-		m.memory.zero(c.value())
+		if !value.count || !m.value.count { // else the value is overwritten whole
+			m.memory.zero(c.value())
+		}
 		return m.readValue(value, body, c.value())
 	case len(body) > 0:
 		return errValue
@@ -227,14 +229,27 @@ func (m *table) loadNew(inserts []insertion, records []byte, value *valueKind) e
 	return nil
 }
 
-func (m *table) readValue(value *valueKind, src []byte, v unsafe.Pointer) (err error) {
-	if value.foreign {
-		defer func() {
-			if r := recover(); r != nil {
-				err = fmt.Errorf("%v panicked: %v", m.memory.value, r)
-			}
-		}()
+func (m *table) readValue(value *valueKind, src []byte, v unsafe.Pointer) error {
+	switch {
+	case value.count:
+		n, width := varint(src)
+		if width <= 0 || width != len(src) {
+			return errValue
+		}
+		*(*int64)(v) = n
+		return nil
+	case value.foreign:
+		return m.readForeign(value, src, v)
 	}
+	return value.read(src, v)
+}
+
+func (m *table) readForeign(value *valueKind, src []byte, v unsafe.Pointer) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("%v panicked: %v", m.memory.value, r)
+		}
+	}()
 	return value.read(src, v)
 }
 

@@ -276,9 +276,12 @@ func (m *table) encodeEntry(c *cell, seq uint64, live bool) {
 	if !known {
 		b = m.appendKey(b, c)
 	}
-	if live {
-		b, s.err = m.writeValue(b, c.value())
-		if s.err != nil {
+	switch {
+	case !live:
+	case m.value.count:
+		b = binary.AppendVarint(b, *(*int64)(c.value()))
+	default:
+		if b, s.err = m.writeValue(b, c.value()); s.err != nil {
 			return
 		}
 	}

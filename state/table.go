@@ -24,9 +24,10 @@ type table struct {
 	keys    arena
 	len     int
 	nextSeq uint64
-	moves   int // goes up when entries move
-	text    int // bytes of text keys
-	near    int // the place in order of the page that numbered looked at last
+	moves   int    // goes up when entries move
+	left    uint64 // goes up when an entry leaves its cell: it is deleted, or it or its page is moved
+	text    int    // bytes of text keys
+	near    int    // the place in order of the page that numbered looked at last
 
 	// The order of insertion numbers the entries, and so determines which of them a snapshot holds.
 	// Invariant: storedSeq <= frozenSeq <= nextSeq.
@@ -223,6 +224,7 @@ func (m *table) delete(q probe) bool {
 	m.touch(at, c)
 	m.index.remove(q.hash, at)
 	m.len--
+	m.left++
 	m.text -= int(c.size)
 	m.memory.zero(c.value())
 	p, i := m.pages[at/pageSize], at%pageSize

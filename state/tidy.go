@@ -21,6 +21,7 @@ func (m *table) lastPage() uint32 {
 		row := m.memory.make(size)
 		m.memory.copyRow(row, m.rows[id], len(p.seqs))
 		m.rows[id] = row
+		m.left++
 		p.seqs = append(make([]uint64, 0, size), p.seqs...)
 	}
 	return id
@@ -57,6 +58,7 @@ func (m *table) tidy(k int) (moved int, again bool) {
 	case used == 0 && last:
 		*p = page{seqs: p.seqs[:0]} // its entries are zero but for heads and marks, which append sets
 		m.moves++
+		m.left++
 		return 0, false
 	case used == 0:
 		m.drop(k)
@@ -90,6 +92,7 @@ func (m *table) drop(k int) {
 	m.rows[id], m.pages[id] = nil, nil
 	m.unused = append(m.unused, id)
 	m.moves++
+	m.left++
 }
 
 // join moves what is live or needed on two neighbouring pages to a new one. Their keys go to a new part of the

@@ -25,6 +25,8 @@ type valueKind struct {
 	older func(name string) (valueKind, error)
 	// foreign means that write and read call code of the user's, or of msgpack, which might panic.
 	foreign bool
+	// count means that the value is one int64, stored as a varint. Most are, and they are written and read without a call.
+	count bool
 	// write appends the value at p.
 	write func(dst []byte, p unsafe.Pointer) ([]byte, error)
 	// read reads the value that is the whole of src into the zero value at p, and shares nothing with src.
@@ -222,6 +224,7 @@ func marshals(t reflect.Type) bool {
 func plainKind(name string, fields []field) valueKind {
 	return valueKind{
 		name:  name,
+		count: len(fields) == 1 && fields[0] == field{kind: reflect.Int64},
 		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return writeFields(dst, fields, p), nil },
 		read: func(src []byte, p unsafe.Pointer) error {
 			if rest, ok := readFields(src, fields, p); !ok || len(rest) > 0 {
