@@ -18,7 +18,7 @@ const (
 	// my state covers. Have and Sum are as in an ACK.
 	Hello SignalKind = iota + 1
 	// Mark, from the source, is the high-water mark: Seq is the highest sequence number released so far. For is the
-	// incarnation of the target if the mark answers its hello, 0 if it answers none.
+	// incarnation of the target if the mark answers its hello, 0 if it answers none. For Have see Urge.
 	Mark
 	// Ack, from the target: Seq is stable (a durable snapshot covers it), all items up to Have have arrived and have the
 	// running checksum Sum, all up to Consumed have been consumed (for flow control). Wave is the snapshot wave it belongs
@@ -50,7 +50,7 @@ type SignalFlags uint8
 const (
 	// Greet, on a mark: the source is new and does not know its target yet; answer with an ACK.
 	Greet SignalFlags = 1 << iota
-	// Urge, on a mark: the source retains much; checkpoint soon.
+	// Urge, on a mark: the source, or one of its own, retains much; take a snapshot soon, which covers the channel up to Have if it can.
 	Urge
 	// Ended, on a mark: Seq is the last that there will ever be.
 	Ended
@@ -184,6 +184,9 @@ func (s *Signal) Describe(c msgid.Channel) string {
 		fmt.Fprintf(&b, "#%d", s.Seq)
 		if s.For != 0 {
 			fmt.Fprintf(&b, " for incarnation %d", s.For)
+		}
+		if s.Flags&Urge != 0 && s.Have != 0 {
+			fmt.Fprintf(&b, " to cover #%d", s.Have)
 		}
 	case Ack:
 		fmt.Fprintf(&b, " stable #%d have #%d consumed #%d", s.Seq, s.Have, s.Consumed)
