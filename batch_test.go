@@ -96,9 +96,11 @@ func TestExecuteFrameFails(t *testing.T) {
 		bolt        *batchSquares
 		tuple, says string
 	}{
-		"error":    {&batchSquares{most: 7, bug: func(tuple.Tuple) error { return errors.New("no square") }}, last, "no square"},
-		"panic":    {&batchSquares{most: 7, bug: func(tuple.Tuple) error { panic("out of order") }}, last, "out of order"},
-		"field 7":  {&batchSquares{most: 7, bug: func(t tuple.Tuple) error { t.Int(7); return nil }}, "{n: 10}", "no such field"},
+		"error":   {&batchSquares{most: 7, bug: func(tuple.Tuple) error { return errors.New("no square") }}, last, "no square"},
+		"panic":   {&batchSquares{most: 7, bug: func(tuple.Tuple) error { panic("out of order") }}, last, "out of order"},
+		"field 7": {&batchSquares{most: 7, bug: func(t tuple.Tuple) error { t.Int(7); return nil }}, "{n: 10}", "no such field"},
+		"the consequence of field 7": {&batchSquares{most: 7, bug: func(t tuple.Tuple) error { t.Int(7); return errors.New("zero") }},
+			last + " (tuple: field #7: want one of 1, got no such field)", "zero"},
 		"no tuple": {&batchSquares{}, "{n: 0}", "at least one tuple"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,6 +1,10 @@
 package channel
 
-import "github.com/askback/askback/msgid"
+import (
+	"unsafe"
+
+	"github.com/askback/askback/msgid"
+)
 
 // A Builder is the open frame of one channel: items are appended, and Seal makes a Frame of them and begins the
 // next. It belongs to one goroutine. Make it with NewBuilder.
@@ -10,7 +14,6 @@ type Builder struct {
 	raw   []byte
 	count uint32
 	size  int
-	spare *pool
 	head  Header // of the open frame; Count and After are filled in by Seal
 }
 
@@ -23,28 +26,38 @@ const firstBuffer = 512
 func NewBuilder(plan uint64, channel uint32, inc msgid.Incarnation, next msgid.Seq, sum uint32, size int) *Builder {
 	size = max(size, firstBuffer)
 	return &Builder{
-		raw:   make([]byte, HeaderSize, firstBuffer),
-		size:  size,
-		spare: poolOf(size),
-		head:  Header{Plan: plan, Channel: channel, Incarnation: inc, First: next, Before: sum},
+		raw:  make([]byte, HeaderSize, firstBuffer),
+		size: size,
+		head: Header{Plan: plan, Channel: channel, Incarnation: inc, First: next, Before: sum},
 	}
 }
 
 // Append copies one encoded item, which gets the sequence number Next, into the open frame. An item that Fits
 // does not have room for is appended all the same: seal first if the frame is not empty.
 func (b *Builder) Append(item []byte) {
-	b.count++
-	if p := len(b.raw); len(item) <= block && cap(item) >= block && p <= cap(b.raw)-block {
-		// A short item with room behind it, on both sides: copying a whole block is cheaper than copying its exact length.
-		// In halves: for more than 16 bytes that might overlap the compiler calls memmove.
-		to, from := (*[block]byte)(b.raw[p:p+block]), (*[block]byte)(item[:block])
-		*(*[16]byte)(to[:16]) = *(*[16]byte)(from[:16])
-		*(*[16]byte)(to[16:]) = *(*[16]byte)(from[16:])
-		b.raw = b.raw[:p+len(item)]
-		return
+	if !b.AppendShort(item) {
+		b.raw = append(b.raw, item...)
+		b.count++
 	}
-	b.raw = append(b.raw, item...)
 }
+
+// AppendShort is Append for a short item that fits, with room behind it on both sides: copying a whole block is cheaper than copying
+// its exact length. It reports false, without a change, for any other item. The compiler inlines it.
+func (b *Builder) AppendShort(item []byte) bool {
+	p := len(b.raw)
+	if len(item) > block || cap(item) < block || p+block > min(cap(b.raw), b.size) {
+		return false
+	}
+	// In halves: for more than 16 bytes that might overlap the compiler calls memmove.
+	to, from := (*halves)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(b.raw)), p)), (*halves)(unsafe.Pointer(unsafe.SliceData(item)))
+	to.front = from.front
+	to.back = from.back
+	b.raw = b.raw[:p+len(item)]
+	b.count++
+	return true
+}
+
+type halves struct{ front, back [block / 2]byte }
 
 // block is how many bytes Append copies at once. Bytes behind an item are its owner's and are overwritten by the
 // next item.
@@ -107,7 +120,8 @@ func (b *Builder) Reopen(first Frame, to Place) {
 	b.head.First, b.head.Before, b.head.Birth = first.First, first.Before, to.birth
 }
 
-// Seal returns the open frame and begins the next one. The frame is the caller's: the builder keeps no reference to it.
+// Seal returns the open frame and begins the next one. The frame is the caller's: the builder keeps no reference to it,
+// and Recycle takes its buffer back.
 // Sealing an empty frame returns a frame without Raw.
 func (b *Builder) Seal() Frame {
 	if b.Empty() {
@@ -121,12 +135,9 @@ func (b *Builder) Seal() Frame {
 		b.raw = b.raw[:HeaderSize]
 	} else {
 		f.Raw = b.raw
-		b.raw = b.spare.get(min(cap(f.Raw), b.size))
+		b.raw = buffer(b.size)[:HeaderSize]
 	}
 	f.Header.put(f.Raw)
 	b.head.First, b.head.Before, b.head.Birth, b.count = f.Last()+1, f.After, 0, 0
 	return f
 }
-
-// Recycle takes back the buffer of a frame that Seal returned and that is not referred to any more. Another goroutine may overwrite it at once.
-func (b *Builder) Recycle(raw []byte) { b.spare.put(raw) }

@@ -1,39 +1,40 @@
 package channel
 
 import (
+	"math/bits"
 	"sync"
 	"unsafe"
 )
 
-// A pool holds the unused buffers of full frames of one size, for all builders of the process: with spare buffers for each channel,
-// memory grew with the number of channels. The garbage collector takes those that stay unused.
-type pool struct {
-	size    int
-	buffers sync.Pool // the address of the first byte, which unlike a slice is put there without an allocation
-}
+// Buffers whose capacity is a power of two between these are used again, in bytes.
+const (
+	leastPooled = 1 << 9
+	mostPooled  = 1 << 20
+)
 
-var pools sync.Map // by size
+// pools hold the unused buffers of the process, by the logarithm of their capacity: with spare buffers for each channel, memory grew with
+// the number of channels. A pool has the address of the first byte, which unlike a slice is put there without an allocation. The garbage
+// collector takes the buffers that stay unused.
+var pools [21]sync.Pool
 
-func poolOf(size int) *pool {
-	p, ok := pools.Load(size)
-	if !ok {
-		p, _ = pools.LoadOrStore(size, &pool{size: size})
+// buffer returns an empty buffer with room for at least size bytes.
+func buffer(size int) []byte {
+	if size < leastPooled || size > mostPooled {
+		return make([]byte, 0, size)
 	}
-	return p.(*pool)
-}
-
-// get returns a buffer with room for size bytes, whose length is that of a header.
-func (p *pool) get(size int) []byte {
-	if size == p.size {
-		if first, ok := p.buffers.Get().(*byte); ok {
-			return unsafe.Slice(first, size)[:HeaderSize]
-		}
+	class := bits.Len(uint(size - 1))
+	if first, ok := pools[class].Get().(*byte); ok {
+		return unsafe.Slice(first, 1<<class)[:0]
 	}
-	return make([]byte, HeaderSize, size)
+	return make([]byte, 0, 1<<class)
 }
 
-func (p *pool) put(raw []byte) {
-	if cap(raw) == p.size {
-		p.buffers.Put(unsafe.SliceData(raw))
+// Copy returns a copy of a message for its receiver, in a buffer that was recycled if there is one: that is still in the processor's cache.
+func Copy(message []byte) []byte { return append(buffer(len(message)), message...) }
+
+// Recycle takes the buffer of a frame that is not referred to any more, up to its capacity. Any goroutine may overwrite it at once.
+func Recycle(raw []byte) {
+	if size := cap(raw); size >= leastPooled && size <= mostPooled && size&(size-1) == 0 {
+		pools[bits.Len(uint(size-1))].Put(unsafe.SliceData(raw))
 	}
 }

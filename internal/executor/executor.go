@@ -98,7 +98,7 @@ type Executor struct {
 func New(opt Options) *Executor {
 	opt.applyDefaults()
 	e := &Executor{opt: opt, changed: make(chan struct{}), first: true}
-	e.opt.Config.Keys = &e.keys
+	e.opt.Config.Keys, e.opt.Config.Recycle = &e.keys, channel.Recycle
 	if e.opt.LogOption.Pause == nil {
 		e.opt.LogOption.Pause = e.pause
 	}

@@ -272,7 +272,8 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.factory()), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
 		Now:  w.clock,
 		Rand: w.luck.Uint64, Poison: s.panics.Poison(),
-		Linger: func(int) recovery.Tick { return recovery.Tick(set.Linger) },
+		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
+		Linger:  func(int) recovery.Tick { return recovery.Tick(set.Linger) },
 		OnLost: func(d task.GivenUp) {
 			w.outside.dead[d.ID] = true
 		},

@@ -6,22 +6,19 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/topology"
-	"github.com/askback/askback/tuple"
 )
 
 // frameExecutor returns the bolt if it takes the delivered frame in batches, else nil. It does only where no tuple is followed, tried again or
 // given up by itself. So an error ends the incarnation, and with it the state that a part of the batch has changed.
 func (c *Core) frameExecutor() bolt.FrameExecutor {
-	op := c.cfg.Task.Operator
-	if c.tracker != nil || op.Retry.Times > 0 || op.OnError != topology.Fail || len(c.work.GivenUp) > 0 {
+	if c.tracker != nil || survivesErrors(c.cfg.Task.Operator) || len(c.work.GivenUp) > 0 {
 		return nil
 	}
 	b, _ := c.bolt.(bolt.FrameExecutor)
 	return b
 }
 
-var errNoneTaken = errors.New("ExecuteFrame has returned without a call of Next: it must take at least one tuple")
+var errNoneTaken = errors.New("ExecuteFrame has returned without having taken any: it must take at least one tuple, by Next or Take")
 
 // executeBatch runs the bolt over the cursor's tuple and those that follow it.
 func (c *Core) executeBatch(b bolt.FrameExecutor) error {
@@ -33,14 +30,19 @@ func (c *Core) executeBatch(b bolt.FrameExecutor) error {
 	if c.batch.Taken() == 0 {
 		return errNoneTaken
 	}
-	c.batch = tuple.Batch{}
+	c.batch.Reset(&c.cursor) // none is taken
 	return nil
 }
 
-// inBatch returns what the text of the cursor's tuple lacks in an error: the cause may be an earlier tuple of the running batch.
-func (c *Core) inBatch() string {
-	if n := c.batch.Taken(); n > 1 {
-		return fmt.Sprintf(", the last of %d that ExecuteFrame had taken", n)
+// inBatch returns what the text of the cursor's tuple lacks in an error: the cause may be an earlier tuple of the running batch, or a value
+// that could not be read.
+func (c *Core) inBatch(err error) (text string) {
+	n, unread := c.batch.Taken(), c.cursor.Tuple().Err()
+	if n > 1 {
+		text = fmt.Sprintf(", the last of %d that ExecuteFrame had taken", n)
 	}
-	return ""
+	if n > 0 && unread != nil && !errors.Is(err, unread) {
+		text += fmt.Sprintf(" (%v)", unread)
+	}
+	return text
 }

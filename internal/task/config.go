@@ -27,7 +27,7 @@ type Config struct {
 	// before that since the last call, and is called at each tick, from all tasks' goroutines. Default: 0, so that an idle
 	// task seals its frames at once, and a busy one within a millisecond.
 	Linger func(sealed int) recovery.Tick
-	// SmallState is the size of keyed state, in bytes, below which every snapshot is full. Default 256 KiB; a
+	// SmallState is the size of keyed state, in bytes, below which every snapshot is full. Default 64 KiB; a
 	// negative one never is.
 	SmallState int
 
@@ -54,6 +54,9 @@ type Config struct {
 
 	Lost Lost  // the tuples given up by earlier incarnations of a task that keeps no log
 	Seed *Seed // the state that the task begins with, unless its history has a snapshot; nil: none
+
+	// Recycle gets the bytes of each frame that the bolt has consumed. Nothing refers to them any more, so it may overwrite them. Default: it does nothing.
+	Recycle func(raw []byte)
 
 	// OnLost is called for each tuple that is dropped or becomes a dead letter, also when a restored task repeats
 	// that. It is called on the task's goroutine.
@@ -82,8 +85,11 @@ func (cfg *Config) applyDefaults() {
 	if cfg.Linger == nil {
 		cfg.Linger = func(int) recovery.Tick { return 0 }
 	}
+	if cfg.Recycle == nil {
+		cfg.Recycle = func([]byte) {}
+	}
 	if cfg.SmallState == 0 {
-		cfg.SmallState = 256 << 10
+		cfg.SmallState = 64 << 10
 	}
 	if cfg.Local == nil {
 		cfg.Local = func(msgid.Alias) bool { return true }

@@ -50,7 +50,6 @@ type Core struct {
 
 	// The event loop; see handle.
 	events  []recovery.Event // that the machine is still to handle
-	actions recovery.Actions // of the event that it handles
 	scratch []byte           // for signals
 
 	// The operator's work; see Work.

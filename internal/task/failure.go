@@ -17,6 +17,11 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
+// survivesErrors reports whether an incarnation of the operator's tasks may go on after a call of Execute has failed.
+func survivesErrors(op *topology.Operator) bool {
+	return op.Retry.Times > 0 || op.OnError != topology.Fail
+}
+
 // failed takes back the output of a failed call of Execute. The tuple is tried again, given up if the operator's policy
 // declares that, or fails the task. It reports whether the frame is to be left: for a pause, or for good.
 func (c *Core) failed(t tuple.Tuple, err error) (leave bool) {
@@ -62,7 +67,7 @@ func (c *Core) tupleError(t tuple.Tuple, err error) *bolt.TupleError {
 	}
 	e.Alias, e.ID = c.cfg.Task.Alias, t.ID()
 	if e.Tuple == "" {
-		e.Tuple = t.Summary(maxTupleText) + c.inBatch()
+		e.Tuple = t.Summary(maxTupleText) + c.inBatch(err)
 	}
 	return e
 }

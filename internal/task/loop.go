@@ -3,6 +3,7 @@ package task
 import (
 	"errors"
 	"strings"
+	"sync"
 
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/recovery"
@@ -25,16 +26,25 @@ func (c *Core) handle(ev recovery.Event) {
 }
 
 func (c *Core) drain() {
-	for i := 0; i < len(c.events) && c.err == nil; i++ {
-		c.machine.Step(c.events[i], &c.actions)
-		for k := range c.actions.List {
-			c.perform(&c.actions.List[k])
-		}
-		c.actions.Reset()
+	if len(c.events) == 0 {
+		return
 	}
+	actions := actionLists.Get().(*recovery.Actions)
+	for i := 0; i < len(c.events) && c.err == nil; i++ {
+		c.machine.Step(c.events[i], actions)
+		for k := range actions.List {
+			c.perform(&actions.List[k])
+		}
+		actions.Reset()
+	}
+	actionLists.Put(actions)
 	clear(c.events)
 	c.events = c.events[:0]
 }
+
+// actionLists holds the empty lists of actions of all tasks. A list grows with its task's channels, and few tasks run at a time: lists of their
+// own took 45 MB with 500 tasks, and were never in the processor's cache.
+var actionLists = sync.Pool{New: func() any { return new(recovery.Actions) }}
 
 // queueSealed queues the frames that were sealed since the last time.
 func (c *Core) queueSealed() {
@@ -67,7 +77,7 @@ func (c *Core) perform(a *recovery.Action) {
 	case recovery.Signal:
 		c.signal(a)
 	case recovery.Free:
-		c.outputs.channels[a.Output].builder.Recycle(a.Frame.Raw)
+		channel.Recycle(a.Frame.Raw)
 	case recovery.Append:
 		c.env.Append(c.era, a.Data)
 	case recovery.Freeze:

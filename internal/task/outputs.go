@@ -14,8 +14,9 @@ import (
 // outputs are where a task's tuples become frames. They know neither the machine nor the core: the core takes the
 // frames that they have sealed, and reports them.
 //
-// All outputs of a call of the operator can be taken back until the call has ended: the first output of a call on a channel
-// marks the position in the open frame, and a frame that fills up within the call stays in sealed until its end.
+// No output of a call of the operator leaves the task until the call has ended: a frame that fills up within the call stays in sealed
+// until then. Where the task goes on after a call that has failed, its outputs are taken back: the first output of a call on a channel
+// marks the position in the open frame. Elsewhere they end with the incarnation, and all its calls count as one.
 type outputs struct {
 	operator string  // its name, for errors
 	main     *stream // the default stream
@@ -26,6 +27,7 @@ type outputs struct {
 	sealed   []sealedFrame    // and not taken by the core, in order
 	early    int              // frames sealed before they were full, since the core has looked
 
+	undo  bool   // the outputs of a call may have to be taken back
 	call  uint64 // the number of the running call
 	most  int    // bytes of the largest tuple that fits into a message
 	limit string // the setting that bounds it
@@ -45,21 +47,23 @@ type stream struct {
 	name   string
 	row    *tuple.Row
 	routes []route
-	only   *route // the one route, if it picks one target from the row alone and no tracker follows the tuples
+	only   *route // the one route, if it is plain and no tracker follows the tuples
 	roots  bool   // its tuples are roots of trees, which the tracker follows
 }
 
 type route struct {
 	router   *topology.Router
 	outs     []*outputChannel
+	keyed    bool   // by the hash that the emitter gives
 	stateful bool   // the router must remember its state at the beginning of the running call
 	call     uint64 // in which it has done so last
 }
 
 // An outputChannel is the open frame of one output channel.
 type outputChannel struct {
+	appends  uint64 // the call in which items need only be appended: the frame is marked, in outputs.open and not empty; 0: none
+	builder  channel.Builder
 	number   recovery.Output
-	builder  *channel.Builder
 	openedAt recovery.Tick
 	opened   bool   // it is in outputs.open
 	call     uint64 // in which mark was set last
@@ -83,7 +87,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 	t := cfg.Task
 	o := &outputs{
 		operator: t.Operator.Name, call: 1, most: cfg.MaxPayload - channel.HeaderSize, channels: make([]outputChannel, len(t.Out)),
-		limit: "the server's max_payload",
+		limit: "the server's max_payload", undo: survivesErrors(t.Operator),
 	}
 	if cfg.MaxPayload == cfg.mostReceived() {
 		o.limit = "the hard bound or the window of the topology's settings"
@@ -91,7 +95,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 	for i, ch := range t.Out {
 		o.channels[i] = outputChannel{
 			number:  recovery.Output(i),
-			builder: channel.NewBuilder(cfg.Plan.Version, ch.Number, inc, at[i].Seq+1, at[i].Sum, cfg.FrameSize),
+			builder: *channel.NewBuilder(cfg.Plan.Version, ch.Number, inc, at[i].Seq+1, at[i].Sum, cfg.FrameSize),
 		}
 	}
 	for _, s := range t.Operator.Streams {
@@ -99,19 +103,25 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 		st.row = tuple.NewRow(s.Fields, st)
 		for _, edge := range s.Edges {
 			r := topology.NewRouter(edge, t)
-			rt := route{router: r, stateful: r.Stateful()}
+			rt := route{router: r, stateful: r.Stateful(), keyed: edge.Grouping == topology.Keyed}
 			for _, ch := range r.Outs() {
 				rt.outs = append(rt.outs, &o.channels[ch.Out])
 			}
 			st.routes = append(st.routes, rt)
 		}
-		if len(st.routes) == 1 && !st.routes[0].stateful && s.Edges[0].Grouping != topology.All {
+		if len(st.routes) == 1 && o.plain(s.Edges[0], &st.routes[0]) {
 			st.only = &st.routes[0]
+			st.row.HashAhead(st.only.router.Field())
 		}
 		o.streams = append(o.streams, st)
 	}
 	o.main = o.on("")
 	return o
+}
+
+// plain reports whether a route picks one target without a mark or a determinant before.
+func (o *outputs) plain(e *topology.Edge, rt *route) bool {
+	return e.Grouping != topology.All && (!rt.stateful || !o.undo && e.Grouping != topology.LocalOrShuffle)
 }
 
 // follow has the tracker follow a task's outputs, except those for the strategy itself.
@@ -163,18 +173,30 @@ func (s *stream) Take(r *tuple.Row) error {
 	if len(item) > o.most {
 		return o.refuse(s.tooLarge(len(item)))
 	}
-	if rt := s.only; rt != nil {
-		k, err := rt.router.Pick(r)
-		if err != nil {
+	rt := s.only
+	if rt == nil {
+		return s.route(r)
+	}
+	var k int
+	if hash, ok := r.Hashed(); ok {
+		k = rt.router.OfHash(hash)
+	} else if hash, ok := r.KeyHash(); ok && rt.keyed {
+		k = rt.router.OfHash(hash)
+	} else {
+		var err error
+		if k, err = rt.router.Pick(r); err != nil {
 			return o.refuse(err)
 		}
-		if ch := rt.outs[k]; ch.call == o.call && ch.opened && ch.builder.Fits(len(item)) {
-			ch.builder.Append(item)
-		} else {
-			o.put(ch, item)
-		}
-		return nil
 	}
+	if ch := rt.outs[k]; ch.appends != o.call || !ch.builder.AppendShort(item) {
+		o.put(ch, item)
+	}
+	return nil
+}
+
+// route is Take for a stream with any routes.
+func (s *stream) route(r *tuple.Row) error {
+	o, item := s.to, r.Encoded()
 	if s.roots {
 		o.tracker.Begin()
 	}
@@ -218,10 +240,10 @@ func (o *outputs) put(ch *outputChannel, item []byte) {
 		ch.call = o.call
 		ch.mark = ch.builder.Mark()
 		ch.markRoot = ch.root
-		if ch.builder.Empty() {
-			ch.openedAt = o.now
-			ch.builder.SetBirth(o.birth)
-		}
+	}
+	if ch.builder.Empty() {
+		ch.openedAt = o.now
+		ch.builder.SetBirth(o.birth)
 	}
 	if ch.followed {
 		o.anchor(ch, len(item))
@@ -229,6 +251,7 @@ func (o *outputs) put(ch *outputChannel, item []byte) {
 		o.sealChannel(ch)
 	}
 	ch.builder.Append(item)
+	ch.appends = o.call
 	if !ch.opened {
 		ch.opened = true
 		if len(o.open) == 0 {
@@ -282,6 +305,19 @@ func (o *outputs) sealChannel(ch *outputChannel) {
 
 // rollback takes back all outputs of the running call.
 func (o *outputs) rollback() {
+	if o.undo {
+		o.restoreMarks()
+	}
+	o.taken()
+	o.err = nil
+	if o.tracker != nil {
+		o.tracker.TakenBack()
+	}
+	o.call++
+}
+
+// restoreMarks returns the open frames and the routers to where the running call has found them.
+func (o *outputs) restoreMarks() {
 	for i := range o.channels {
 		ch := &o.channels[i]
 		if ch.call != o.call {
@@ -301,12 +337,6 @@ func (o *outputs) rollback() {
 			}
 		}
 	}
-	o.taken()
-	o.err = nil
-	if o.tracker != nil {
-		o.tracker.TakenBack()
-	}
-	o.call++
 }
 
 // firstSealed returns the first frame of a channel that the running call has sealed.
@@ -338,7 +368,7 @@ func (o *outputs) seal(age recovery.Tick) {
 			o.oldest = min(o.oldest, ch.openedAt)
 			continue
 		}
-		ch.opened = false
+		ch.opened, ch.appends = false, 0
 		if !ch.builder.Empty() {
 			o.sealed = append(o.sealed, sealedFrame{ch.number, ch.builder.Seal()})
 			ch.root = 0

@@ -33,7 +33,7 @@ func newEmitting(t *testing.T, under strategy.Strategy) *emitting {
 	nothing := bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { return nil })
 	b := topology.New("emitting")
 	b.Spout("in", spout.Slice("a")).Fields("text")
-	b.Bolt("x", nothing).Shuffle("in").Fields("n", "text").Stream("side", "n", "text").Stream("grouped", "n", "text").Stream("dealt", "n", "text")
+	b.Bolt("x", nothing).Shuffle("in").Retry(1, 0).Fields("n", "text").Stream("side", "n", "text").Stream("grouped", "n", "text").Stream("dealt", "n", "text")
 	b.Bolt("only-group", nothing).Parallel(2).GroupBy("x:grouped", "n")
 	b.Bolt("only-shuffle", nothing).Parallel(3).Shuffle("x:dealt")
 	for _, from := range []string{"x", "x:side"} {
@@ -186,4 +186,77 @@ func headers(frames []channel.Frame) (text string) {
 		text += fmt.Sprintf("\n%d..%d, %d bytes, born %d, sums %x %x", f.First, f.Last(), len(f.Raw), f.Birth, f.Before, f.After)
 	}
 	return text
+}
+
+// newSingle returns the outputs of a bolt task "x" with one edge, to three tasks. The function declares that edge, and the error policy of x.
+func newSingle(t *testing.T, declare func(x, target *topology.Node)) *emitting {
+	t.Helper()
+	nothing := bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { return nil })
+	b := topology.New("single")
+	b.Spout("in", spout.Slice("a")).Fields("text")
+	declare(b.Bolt("x", nothing).Shuffle("in").Fields("n", "text"), b.Bolt("target", nothing).Parallel(3))
+	plan, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], FrameSize: 600}
+	cfg.applyDefaults()
+	return &emitting{outputs: newOutputs(&cfg, 1, make([]recovery.Position, len(cfg.Task.Out))), sent: map[recovery.Output][]channel.Frame{}}
+}
+
+// counts seals the open frames, and returns how many tuples each output has sent so far.
+func (e *emitting) counts() []uint32 {
+	e.seal(0)
+	e.take()
+	counts := make([]uint32, len(e.channels))
+	for output, frames := range e.sent {
+		for i := range frames {
+			counts[output] += frames[i].Count
+		}
+	}
+	return counts
+}
+
+// Only a Keyed edge routes by the key of a row: a Shuffle edge deals rows with one key to all its targets.
+func TestShuffleIgnoresKey(t *testing.T) {
+	e := newSingle(t, func(_, target *topology.Node) { target.Shuffle("x") })
+	for range 3 {
+		if err := e.main.Row().Key(7).Int(1).String("a").Emit(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := e.counts(); !slices.Equal(got, []uint32{1, 1, 1}) {
+		t.Errorf("the targets have got %v tuples, want one each", got)
+	}
+}
+
+// All calls of a task without an error policy count as one. A tuple after a sealed frame opens the next frame all the same.
+func TestFrameOpensAgainWithinCall(t *testing.T) {
+	e := newSingle(t, func(_, target *topology.Node) { target.Shuffle("x") })
+	for n := uint32(1); n <= 2; n++ {
+		e.emit(t, make([]draft, 3))
+		if got := e.counts(); !slices.Equal(got, []uint32{n, n, n}) {
+			t.Fatalf("the targets have got %v tuples, want %d each", got, n)
+		}
+	}
+}
+
+// The router of a LocalOrShuffle edge learns which targets are local, also where that is the one edge of a task without an error policy.
+func TestOnlyEdgePrefersLocalTarget(t *testing.T) {
+	e := newSingle(t, func(_, target *topology.Node) { target.LocalOrShuffle("x") })
+	e.settle = func(r *topology.Router) { r.Prefer([]uint64{0b010}, 2) }
+	e.emit(t, make([]draft, 6))
+	if got := e.counts(); !slices.Equal(got, []uint32{0, 6, 0}) {
+		t.Errorf("the targets have got %v tuples, want all at the second", got)
+	}
+}
+
+// A task that drops the tuple of a failed call takes the outputs of that call back, also without Retry.
+func TestDropTakesOutputsBack(t *testing.T) {
+	e := newSingle(t, func(x, target *topology.Node) { x.Drop(); target.Shuffle("x") })
+	e.emit(t, make([]draft, 3))
+	e.rollback()
+	if got := e.counts(); !slices.Equal(got, []uint32{0, 0, 0}) {
+		t.Errorf("the targets have got %v tuples of a failed call", got)
+	}
 }

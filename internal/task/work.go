@@ -172,7 +172,9 @@ func (c *Core) frameDone() {
 	if c.cfg.OnLatency != nil && c.cfg.Task.Sink() && c.work.Frame.Birth != 0 {
 		c.cfg.OnLatency(time.Duration(c.cfg.Now().UnixNano() - c.work.Frame.Birth))
 	}
+	raw := c.work.Frame.Raw
 	c.consumed()
+	c.cfg.Recycle(raw)
 }
 
 // pollCalls is how often a spout is called at the most before the task takes its messages again.
@@ -298,7 +300,9 @@ func (c *Core) end() {
 // called ends a call of the operator that has succeeded: its outputs stay, and the frames that it filled go to the machine.
 // It reports whether there are any.
 func (c *Core) called() (sealed bool) {
-	c.outputs.call++
+	if c.outputs.undo {
+		c.outputs.call++
+	}
 	return len(c.outputs.sealed) > 0 && c.reportSealed()
 }
 

@@ -93,7 +93,7 @@ func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 	}
 	e.t.meter.Sent(kind, len(payload))
 	for _, target := range targets {
-		target.take(channel.Message{Kind: kind, From: e.self, Payload: slices.Clone(payload)})
+		target.take(channel.Message{Kind: kind, From: e.self, Payload: channel.Copy(payload)})
 	}
 	return nil
 }
