@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/short"
 	"github.com/askback/askback/tuple"
 )
 
@@ -87,7 +88,7 @@ func (g *grouped) aggregateCombined(name string, f foldSpec) *output {
 		return []push{in}
 	}
 	final := g.combined(out)
-	f.values = form.valueType
+	f.values, f.combined = form.valueType, true
 	join := f.join
 	f.take = func(to *folding) push {
 		if to.counts {
@@ -134,14 +135,15 @@ func newCombiner(states, results *valueType, part uintptr, join func(state, valu
 }
 
 const (
-	combinedKeys = 4096 // a power of two; with a count each, 160 KiB
+	combinedKeys = 4096 // a power of two; with a count each, 224 KiB
 	combinedKey  = 20   // bytes of the longest key that is combined
 	combinedAge  = 7    // how many other keys a key survives at the most
 )
 
 // A combined is the place of a key. Its state follows it in memory.
 type combined struct {
-	at     int64 // the beginning of the slice, of windows
+	at     int64  // the beginning of the slice, of windows
+	lo, hi uint64 // the halves of a short key
 	used   bool
 	age    uint8 // how many other keys it survives now
 	length uint8
@@ -150,6 +152,7 @@ type combined struct {
 
 func (s *combined) begin(key []byte) {
 	s.used, s.age, s.length = true, 0, uint8(copy(s.key[:], key))
+	s.lo, s.hi = short.Halves(key)
 }
 
 func (s *combined) text() []byte { return s.key[:s.length] }
@@ -175,10 +178,10 @@ func (c *combiner) slot(key []byte) *combined {
 	if c.slots == nil {
 		c.fill()
 	}
-	s := c.place(tuple.Hash(key) >> 32 % combinedKeys)
+	s, same := c.find(key)
 	switch {
 	case !s.used:
-	case string(s.text()) == string(key):
+	case same:
 		s.age = min(s.age+1, combinedAge)
 	case s.age > 0:
 		s.age--
@@ -187,6 +190,17 @@ func (c *combiner) slot(key []byte) *combined {
 		c.release(s)
 	}
 	return s
+}
+
+// find returns the place of a key, and whether the last key there was the same.
+func (c *combiner) find(key []byte) (s *combined, same bool) {
+	if len(key) > short.Max {
+		s = c.place(tuple.Hash(key) >> 32 % combinedKeys)
+		return s, string(s.text()) == string(key)
+	}
+	lo, hi := short.Halves(key)
+	s = c.place(short.Hash(lo, hi, len(key)) >> 32 % combinedKeys)
+	return s, (s.lo^lo)|(s.hi^hi)|uint64(int(s.length)^len(key)) == 0
 }
 
 // all yields the places in use, with their numbers.

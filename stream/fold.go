@@ -78,6 +78,7 @@ type foldSpec struct {
 	add, join       func(state, v unsafe.Pointer) // add a value, or the result of others; for Combine
 	take            func(f *folding) push         // nil: the function is missing
 	counts          bool                          // it is a Count
+	combined        bool                          // its values are those that Combine emits
 }
 
 // aggregate adds the step.

@@ -29,8 +29,32 @@ func (f *folding) count(key []byte, n int64) {
 		*(*int64)(f.state(key)) += n
 		return
 	}
+	t.keys, t.amounts = append(t.keys, t.own(key)), append(t.amounts, n)
+}
+
+// own returns a copy of a key.
+func (t *tally) own(key []byte) []byte {
 	t.text = append(t.text, key...) // if it moves, the keys before keep the old array
-	t.keys, t.amounts = append(t.keys, t.text[len(t.text)-len(key):]), append(t.amounts, n)
+	return t.text[len(t.text)-len(key):]
+}
+
+// readBytes gathers a batch of values that are one []byte each. A key that is its value, as a word is, stays in the frame.
+func (t *tally) readBytes(tuples *tuple.Batch, keyOf func([]byte) []byte) {
+	t.keys = tuples.AppendBytes(t.keys, 0)
+	for i, v := range t.keys {
+		if len(v) == 0 { // nil and empty are the same, and read as nil
+			v = nil
+		}
+		if key := keyOf(v); len(key) != len(v) || unsafe.SliceData(key) != unsafe.SliceData(v) {
+			t.keys[i] = t.own(key)
+		}
+		t.amounts = append(t.amounts, 1)
+	}
+}
+
+// readCombined gathers a batch of what Combine emits: keys and their counts.
+func (t *tally) readCombined(tuples *tuple.Batch) {
+	t.keys, t.amounts = tuples.AppendBytes(t.keys, 0), tuples.AppendInts(t.amounts, 1)
 }
 
 // tallying is the bolt of an operator that begins with a Count, whose totals no step reads before the input has ended.
@@ -40,12 +64,27 @@ type tallying struct{ *instance }
 func (x tallying) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bolt.Emitter) (err error) {
 	t := &x.count.tally
 	*t = tally{open: true, text: t.text[:0], keys: t.keys[:0], amounts: t.amounts[:0]}
-	for err == nil && len(t.keys) < tallyKeys && len(t.text) < tallyBytes && tuples.Next() {
-		err = x.Execute(ctx, tuples.Tuple(), out)
+	switch first := tuples.Tuple(); {
+	case x.count.combined && x.onlyCounts(first):
+		tuples.Take(tallyKeys)
+		t.readCombined(tuples)
+	case x.count.key.bytes != nil && first.Len() == 1 && x.onlyCounts(first):
+		tuples.Take(tallyKeys)
+		t.readBytes(tuples, x.count.key.bytes)
+	default:
+		for err == nil && len(t.keys) < tallyKeys && len(t.text) < tallyBytes && tuples.Next() {
+			err = x.Execute(ctx, tuples.Tuple(), out)
+		}
 	}
 	t.open = false
 	for i, total := range x.count.kept.AtEach(t.keys) {
 		*(*int64)(unsafe.Pointer(total)) += t.amounts[i]
 	}
 	return err
+}
+
+// onlyCounts reports whether the Count is the one step that reads a tuple's input, so that no value need be made of the tuple.
+func (x tallying) onlyCounts(t tuple.Tuple) bool {
+	in := x.op.input(t.Source().Operator, t.Stream())
+	return in != nil && len(in.readers) == 1 && in.readers[0].node == x.op.nodes[0]
 }

@@ -1,9 +1,11 @@
 package stream_test
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -86,4 +88,45 @@ func TestCountExpiresAlone(t *testing.T) {
 		got = append(got, fmt.Sprint(e.Key, e.Value))
 	}
 	compare(t, "counts", got, []string{"a1", "b1", "c1", "a1"})
+}
+
+// A batch of words is read from its frame at once. Its keys may be the words, or be made in one buffer; and another step may read the words too.
+func TestCountWords(t *testing.T) {
+	var made []byte
+	for name, key := range map[string]func([]byte) []byte{
+		"itself": func(w []byte) []byte { return w },
+		"front":  func(w []byte) []byte { return w[:min(1, len(w))] },
+		"made":   func(w []byte) []byte { made = append(made[:0], bytes.ToUpper(w)...); return made },
+	} {
+		for _, twice := range []bool{false, true} {
+			h := streamtest.New(t)
+			in := streamtest.In[Word](h, "lines")
+			line := Word{Text: "a bb  a bc " + strings.Repeat("long", 10) + " A"}
+			words := stream.FlatMap(in.Stream(), "split", func(l Word, out func([]byte)) {
+				for w := range bytes.SplitSeq([]byte(l.Text), []byte(" ")) {
+					out(w)
+				}
+			})
+			keyed := stream.KeyBy(words, key)
+			counts := keyed.Count("count")
+			if twice {
+				counts = stream.Merge(counts, keyed.Count("again"))
+			}
+			out := streamtest.Out(h, "out", counts.Global())
+			in.Send(line)
+			h.Finish()
+			got, want := map[string]int64{}, map[string]int64{}
+			for _, e := range out.Values() {
+				got[string(e.Key)] += e.Value
+			}
+			for w := range strings.SplitSeq(line.Text, " ") {
+				if want[string(key([]byte(w)))]++; twice {
+					want[string(key([]byte(w)))]++
+				}
+			}
+			if !maps.Equal(got, want) {
+				t.Errorf("%s, twice %t: got %v, want %v", name, twice, got, want)
+			}
+		}
+	}
 }
