@@ -89,18 +89,18 @@ func (k *keySink) Execute(_ context.Context, t tuple.Tuple, _ bolt.Emitter) erro
 }
 
 func (k *keySink) ExecuteFrame(_ context.Context, tuples *tuple.Batch, _ bolt.Emitter) error {
-	k.batch = k.batch[:0]
-	for len(k.batch) < batchSize && tuples.Next() {
-		t := tuples.Tuple()
-		k.batch = append(k.batch, t.Int(0))
-		if n := t.Int(1); k.m.sampled(n) {
+	tuples.Take(batchSize)
+	k.batch = tuples.AppendInts(k.batch[:0], 1)
+	for _, n := range k.batch {
+		if k.m.sampled(n) {
 			k.time(n)
 		}
 	}
+	k.batch = tuples.AppendInts(k.batch[:0], 0)
 	for _, sum := range k.sums.EntryEach(k.batch) {
 		*sum++
-		k.tick()
 	}
+	k.ticks(len(k.batch))
 	return nil
 }
 

@@ -217,6 +217,15 @@ func (a *arrivals) tick() {
 	}
 }
 
+// ticks is tick for the n tuples of a batch.
+func (a *arrivals) ticks(n int) {
+	a.wait()
+	if a.count += uint64(n); a.count > a.distinct {
+		a.distinct = a.count
+		a.show(a.distinct)
+	}
+}
+
 // time times a number that did not arrive by arrive. A number that a restored task receives again is not timed again.
 func (a *arrivals) time(n int64) {
 	if a.count >= a.distinct {

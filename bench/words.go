@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/words"
@@ -171,18 +172,17 @@ func (w *wordSink) Execute(_ context.Context, t tuple.Tuple, _ bolt.Emitter) err
 }
 
 func (w *wordSink) ExecuteFrame(_ context.Context, tuples *tuple.Batch, _ bolt.Emitter) error {
-	w.batch = w.batch[:0]
-	for len(w.batch) < batchSize && tuples.Next() {
-		if word := tuples.Tuple().Bytes(0); isProbe(word) {
+	tuples.Take(batchSize)
+	w.batch = slices.DeleteFunc(tuples.AppendBytes(w.batch[:0], 0), func(word []byte) bool {
+		if isProbe(word) {
 			w.time(int64(binary.BigEndian.Uint64(word[1:])))
-		} else {
-			w.batch = append(w.batch, word)
 		}
-	}
+		return isProbe(word)
+	})
 	for _, n := range w.N.AtEach(w.batch) {
 		*n++
-		w.tick()
 	}
+	w.ticks(len(w.batch))
 	return nil
 }
 

@@ -37,7 +37,8 @@ func scoresCommand() *cobra.Command {
 		Use:   "scores",
 		Short: "Measure all that Askback is to reach, row by row",
 		Long: `Scores measures each row of the table of what Askback is to reach: against plain programs, Storm and Flink, under
-kills, with many tasks. It prints the median of all rounds, its spread, and whether it is enough.
+kills, with many tasks. It prints the median of all rounds, its spread, and whether it is enough:
+"must" is the least that Askback is to reach, "goal" what it aims at.
 
 In each round the measurements of a group of rows follow each other, and only they are compared, since the speed of a machine
 changes from hour to hour. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the rounds so far.
