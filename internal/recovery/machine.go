@@ -62,7 +62,7 @@ type Config struct {
 	// Window is the credit of a channel: how many bytes a source may be ahead of its target's consumed position. Default 1
 	// MiB.
 	Window int
-	// SoftBound is how many retained bytes make a task urge its targets to take a snapshot. Default 2 MiB, or 128 KiB for each
+	// SoftBound is how many retained bytes make a task urge its targets to take a snapshot. Default 1 MiB, or 64 KiB for each
 	// output, if that is more: all of them would answer.
 	SoftBound int
 	// HardBound is how many retained bytes make a task stop consuming. Default 64 MiB, or four times SoftBound, if that is more.
@@ -100,7 +100,7 @@ func (c Config) Defaulted() Config {
 		}
 	}
 	def(&c.Window, 1<<20)
-	def(&c.SoftBound, max(2<<20, 128<<10*len(c.Outputs)))
+	def(&c.SoftBound, max(1<<20, 64<<10*len(c.Outputs)))
 	def(&c.HardBound, max(64<<20, 4*c.SoftBound))
 	def(&c.AckWindow, 1)
 	tick(&c.SnapshotEvery, max(1000, Crowd(len(c.Inputs)), Crowd(len(c.Outputs))))

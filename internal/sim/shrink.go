@@ -22,7 +22,7 @@ func Shrink(failed *Result, runs int) *Result {
 		plain(func(s *Settings) *int { return &s.SyncLag }, 0),
 		plain(func(s *Settings) *int { return &s.SmallState }, 0),
 		plain(func(s *Settings) *int { return &s.Window }, 1<<20),
-		plain(func(s *Settings) *int { return &s.SoftBound }, 2<<20),
+		plain(func(s *Settings) *int { return &s.SoftBound }, 1<<20),
 		plain(func(s *Settings) *int { return &s.HardBound }, 64<<20),
 	)
 	return search.Shrink(failed, runs)

@@ -44,7 +44,7 @@ func TestRetainedFitsLog(t *testing.T) {
 		soft, hard int
 	}{
 		{128 << 20, 6, 932067, 3728270},
-		{4 << 30, 6, 2 << 20, 64 << 20}, // the defaults
+		{4 << 30, 6, 1 << 20, 64 << 20}, // the defaults
 		{1 << 20, 100, 64 << 10, 256 << 10},
 	} {
 		if c := fit(recovery.Config{}, test.limit, test.tasks); c.SoftBound != test.soft || c.HardBound != test.hard {

@@ -109,6 +109,8 @@
 //   - C3: snapshots run as a wave against the stream: sinks begin, a task follows its targets. So nearly all that a
 //     task has emitted is stable by then, and its snapshot stays small.
 //   - C4: a snapshot may be an increment to the one before. (Of keyed state: package state.)
+//   - C5: an urge runs with the stream: a task that is urged freezes, and urges its targets to cover what it has emitted by then. It
+//     uploads when they have. (urge.go)
 //
 // Restore (restore.go):
 //

@@ -47,6 +47,8 @@ type input struct {
 	capturingEnd bool
 	recorded     msgid.Seq // recorded turns go up to here: the credit that a replaying task grants
 	unacked      int       // bytes consumed since the last ACK
+	urged        bool      // its source has urged since the last snapshot began
+	urgedTo      msgid.Seq // for a snapshot up to here, which is not consumed yet; 0: none
 	overflowed   bool      // a frame was dropped since the last ASK
 }
 
@@ -267,13 +269,14 @@ func (m *Machine) onMark(in *input, sig *channel.Signal) {
 	if sig.For == m.cfg.Incarnation && !in.answered {
 		in.answered, in.goal = true, sig.Seq
 	}
-	if sig.Flags&channel.Urge != 0 {
-		m.snap.onUrge()
+	urges := sig.Flags&channel.Urge != 0
+	if urges {
+		m.onUrge(in, sig.Have)
 	}
 	in.proven = max(in.proven, sig.Seq)
 	m.askForHoles(in)
 	m.checkCaughtUp()
-	if sig.For == 0 {
+	if sig.For == 0 && !urges { // the ACK of the next snapshot answers an urge
 		m.ack(in)
 	}
 }

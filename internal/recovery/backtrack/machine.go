@@ -27,6 +27,7 @@ type Machine struct {
 	served        *input // the operator's last frame came from it
 	debt          debt
 	retainedBytes int           // of all frames kept for resending
+	urgeAt        recovery.Tick // no output is urged for it before
 	due           recovery.Tick // no channel has work of its own before; 0: none has any
 	until         []msgid.Seq   // where a replay for a debugger halts; nil: nowhere. See Until
 	status        recovery.Status
@@ -143,6 +144,9 @@ func (m *Machine) tickChannels() {
 		m.tickOutput(&m.out[o])
 		m.dueAt(m.out[o].markAt)
 	}
+	if m.atHardBound() {
+		m.urgeTargets()
+	}
 }
 
 // dueAt notes that a channel has work at a moment; 0: never.
@@ -210,6 +214,7 @@ func (m *Machine) deliver(in *input, f channel.Frame) {
 	in.consumed, in.sum = f.Last(), f.After
 	m.status.Inputs[in.index] = recovery.Position{Seq: in.consumed, Sum: in.sum}
 	in.unacked += f.Len()
+	m.snap.urge.reach(in)
 	m.served = in
 	m.status.Counters.Consumed += uint64(f.Count)
 	if m.determinants.turns && !m.replaying() {

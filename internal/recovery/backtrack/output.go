@@ -44,7 +44,7 @@ type output struct {
 
 	markAt    recovery.Tick // when the high-water mark is repeated; 0: never
 	markDelay recovery.Tick
-	urgedAt   recovery.Tick
+	urgeAt    recovery.Tick // no urge for its own retention goes before
 	wave      uint64
 	fresh     bool // the target has reported a new wave since the last snapshot of this task
 	standing  standing
@@ -71,7 +71,7 @@ func (m *Machine) onSealed(out *output, f channel.Frame) {
 	m.retainedBytes += f.Len()
 	m.pump(out)
 	m.appendDeterminants(false)
-	m.urge()
+	m.urgeTargets()
 }
 
 // pump releases all releasable frames in order, then answers the ASK.
@@ -142,6 +142,9 @@ func (m *Machine) onHello(out *output, sig *channel.Signal) {
 		m.openAt(out, max(sig.Have, sig.Seq))
 	}
 	m.signalTarget(out, channel.Signal{Kind: channel.Mark, Seq: out.released, For: sig.Incarnation})
+	if m.snap.Phase() == recovery.SnapshotFrozen && m.snap.forwarded {
+		m.forwardTo(out) // its predecessor may have taken the urge with it
+	}
 	m.pump(out)
 }
 
@@ -244,7 +247,7 @@ func (m *Machine) onAck(out *output, sig *channel.Signal) {
 		out.markDelay = m.cfg.MarkEvery
 	}
 	if sig.Seq > out.stable {
-		out.stableInc = sig.Incarnation
+		out.stableInc, out.urgeAt = sig.Incarnation, m.now+m.urgeEvery()
 		m.trim(out, sig.Seq)
 	} else if sig.Seq == out.stable {
 		out.stableInc = sig.Incarnation
@@ -310,14 +313,15 @@ func (m *Machine) greet(out *output) {
 }
 
 // mark reports to the target, in order with the data, how far the channel is released (S3).
-func (m *Machine) mark(out *output, flags channel.SignalFlags) {
+func (m *Machine) mark(out *output, sig channel.Signal) {
 	if m.bug == NoMark {
 		return
 	}
 	if m.stage.Finished() && out.released >= out.emitted {
-		flags |= channel.Ended
+		sig.Flags |= channel.Ended
 	}
-	m.signalTarget(out, channel.Signal{Kind: channel.Mark, Flags: flags, Seq: out.released})
+	sig.Kind, sig.Seq = channel.Mark, out.released
+	m.signalTarget(out, sig)
 }
 
 // markLater has the mark of a channel repeated after its present delay.
@@ -339,25 +343,9 @@ func (m *Machine) tickOutput(out *output) {
 	default:
 		m.markLater(out)
 		out.markDelay = recovery.Backoff(out.markDelay, 0, m.cfg.MarkMax)
-		m.mark(out, 0)
+		m.mark(out, channel.Signal{})
 	}
 }
-
-// urge asks the targets for a snapshot when much is retained (S1).
-func (m *Machine) urge() {
-	if m.retainedBytes < m.cfg.SoftBound {
-		return
-	}
-	for o := range m.out {
-		out := &m.out[o]
-		if out.open && out.retained.Len() > 0 && m.now >= out.urgedAt {
-			out.urgedAt = m.now + m.urgeEvery()
-			m.mark(out, channel.Urge)
-		}
-	}
-}
-
-func (m *Machine) urgeEvery() recovery.Tick { return max(1, m.cfg.SnapshotEvery/10) }
 
 // A debt is the tuples that a target, or a target of that, has consumed before and this task has not regenerated yet.
 type debt struct {
@@ -397,7 +385,7 @@ func (m *Machine) tickDebt() {
 // blocked returns the output that keeps the task from consuming: one without credit, or, at the hard bound of
 // retention, the one that retains most. It returns NoOutput if there is none, or if the task is in debt.
 func (m *Machine) blocked() recovery.Output {
-	if m.standings.full == 0 && m.retainedBytes < m.cfg.HardBound || m.inDebt() {
+	if m.standings.full == 0 && !m.atHardBound() || m.inDebt() {
 		return recovery.NoOutput
 	}
 	return recovery.Blocked(m.out, m.cfg.Window, m.cfg.HardBound, func(out *output) (ahead, retained uint64) {

@@ -18,27 +18,13 @@ type snapshots struct {
 	recovery.Snapshots
 	wave    uint64
 	urge    urge
-	urgedAt recovery.Tick
 	ackedAt recovery.Tick // when a durable snapshot was last reported to the sources
 
-	// The current snapshot:
+	// The current snapshot, or the last one:
+	urged        bool // a source has asked for it
+	forwarded    bool // and the targets were urged to cover it
 	capturedWave uint64
 	capturedLast uint64 // the number of the newest entry of the determinant log that it covers
-}
-
-// An urge is the request of a source that retains much.
-type urge uint8
-
-const (
-	noUrge        urge = iota
-	urged              // a source wants a snapshot
-	urgeForwarded      // and the targets were urged too, since without their snapshots one of this task would help little
-)
-
-func (s *snapshots) onUrge() {
-	if s.urge == noUrge {
-		s.urge = urged
-	}
 }
 
 // considerSnapshot takes a snapshot if one is due and may be taken now: not while the operator runs, and not
@@ -48,9 +34,6 @@ func (m *Machine) considerSnapshot() {
 	if m.stage == recovery.StageRunning || m.stage == recovery.StageFailed || m.replaying() {
 		return
 	}
-	if s.urge == urged {
-		m.forwardUrge()
-	}
 	if s.Phase() != recovery.NoSnapshot {
 		m.considerUpload()
 		return
@@ -58,21 +41,12 @@ func (m *Machine) considerSnapshot() {
 	if at := m.snapshotAt(); at == 0 || m.now < at {
 		return
 	}
-	s.urge = noUrge
+	s.urged, s.forwarded = m.forgetUrge(), false
 	if !s.Dirty() {
 		m.passWave()
 		return
 	}
 	s.Begin(m.do)
-}
-
-func (m *Machine) forwardUrge() {
-	m.snap.urge, m.snap.urgedAt = urgeForwarded, m.now
-	for o := range m.out {
-		if out := &m.out[o]; out.open && out.stable < out.released {
-			m.mark(out, channel.Urge)
-		}
-	}
 }
 
 // snapshotAt returns the moment from which a snapshot is due; 0: never, in the present state.
@@ -89,12 +63,12 @@ func (m *Machine) snapshotAt() recovery.Tick {
 	}
 	settled, fresh := m.standings.unstable == 0, m.standings.unheard == 0
 	switch {
-	case settled && s.urge != noUrge, !settled && fresh:
-		return m.soonest()
-	case settled:
+	case s.urge.inputs > 0:
+		return m.urgedAt()
+	case settled, fresh && s.urged: // that wave was the answer to its own urge
 		return s.After(m.cfg.SnapshotEvery)
-	case s.urge != noUrge:
-		return max(m.soonest(), s.urgedAt+m.urgeEvery())
+	case fresh:
+		return m.soonest()
 	}
 	return s.After(3 * m.cfg.SnapshotEvery)
 }
@@ -126,8 +100,12 @@ func (m *Machine) onFrozen() {
 // any frame. At full load the frames on their way are a quarter of the traffic, and writing them to the log cost more than
 // all other work of recovery.
 func (m *Machine) considerUpload() {
-	if s := &m.snap; s.Phase() == recovery.SnapshotFrozen && (m.now >= m.uploadAt() || m.standings.uncovered == 0) {
+	switch s := &m.snap; {
+	case s.Phase() != recovery.SnapshotFrozen:
+	case m.now >= m.uploadAt() || m.standings.uncovered == 0:
 		s.Upload(m.do)
+	case !s.forwarded && (s.urged || s.urge.inputs > 0):
+		m.forwardUrge()
 	}
 }
 
@@ -135,6 +113,9 @@ func (m *Machine) considerUpload() {
 func (m *Machine) uploadAt() recovery.Tick {
 	if m.cfg.Pessimism != recovery.Optimistic {
 		return m.now // frames wait for it
+	}
+	if len(m.in) == 0 && m.snap.urged { // the ACKs come through the whole graph, and no source waits for this snapshot
+		return m.snap.UploadAt(2 * m.cfg.SnapshotEvery)
 	}
 	return m.snap.UploadAt(m.cfg.SnapshotEvery)
 }

@@ -214,6 +214,8 @@ func (s *script) perform(verb string, args []string) {
 		s.operators[arg(0)] = s.operator(args[1:])
 	case "tasks":
 		s.start(args)
+	case "freezing":
+		w.Freezes = true
 	case "emit":
 		for _, frame := range args[1:] {
 			first, last, several := strings.Cut(frame, "..")

@@ -298,7 +298,7 @@ func (x *instance) send(l *link, kind channel.Kind, raw []byte) {
 }
 
 // freeze takes a snapshot: full at first and when it must be, then an increment, every fourth full again. In a world with a
-// coordinator the machine's part is captured when it asks for the upload, as by the task core; else at once, so that each
+// coordinator, or one that Freezes, the machine's part is captured when it asks for the upload, as by the task core; else at once, so that each
 // story has one step less.
 func (x *instance) freeze(full bool) {
 	x.sealAll()
@@ -315,7 +315,7 @@ func (x *instance) freeze(full bool) {
 	}
 	x.closed = x.position()
 	x.t.w.trace(x.t, "takes %s%s", kind, x.closed)
-	if x.t.w.base != nil {
+	if x.t.w.base != nil || x.t.w.Freezes {
 		x.step(recovery.Event{Kind: recovery.Frozen})
 	} else {
 		x.upload(false)
@@ -330,6 +330,9 @@ func (x *instance) upload(tentative bool) {
 	}
 	s.machine, s.tentative = x.machine.Capture(nil, s.full), tentative
 	x.frozen, x.uploading = nil, s
+	if x.t.w.Freezes {
+		x.t.w.trace(x.t, "begins to upload it")
+	}
 	if describe := x.t.w.Snapshot; describe != nil {
 		if text := describe(s.machine); text != "" {
 			x.t.w.trace(x.t, "stores %s with it", text)

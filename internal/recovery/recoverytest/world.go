@@ -24,6 +24,8 @@ type World struct {
 	Signal func(sig *channel.Signal, of msgid.Channel) string
 	// SpoutsGoOn lets a restarted spout continue at the position of the lost one, like a spout without a log.
 	SpoutsGoOn bool
+	// Freezes lets a snapshot wait until the machine asks for its upload, as the task core does.
+	Freezes bool
 
 	t        testing.TB
 	factory  recovery.Factory
