@@ -25,3 +25,12 @@ func Outage(short time.Duration) time.Duration {
 
 // Long reports whether outages are long, and so other tests may be.
 func Long() bool { return os.Getenv(Variable) != "" }
+
+// Pick returns long in the nightly run, and short otherwise. It is for tests that repeat one
+// check over seeds, rounds or sizes.
+func Pick[T any](short, long T) T {
+	if Long() {
+		return long
+	}
+	return short
+}
