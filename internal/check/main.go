@@ -1,10 +1,11 @@
 // Check runs everything that a change must pass, step by step, and stops at the first that fails:
 //
-//	go run ./internal/check           all of it
-//	go run ./internal/check -quick    without the race detector, tests with -short
-//	go run ./internal/check -skip test,race
-//	go run ./internal/check -nightly  what takes hours, and nothing else: outages of a minute, long soaks, 50,000 schedules of each simulator
-//	go run ./internal/check -all      a step that cannot run here is a failure
+//	go run ./internal/check               all of it
+//	go run ./internal/check -quick        format, vet, lint, and the quick suite with -short
+//	go run ./internal/check -only system  the system suite (see package suite)
+//	go run ./internal/check -skip race,fuzz
+//	go run ./internal/check -nightly      both suites at full length, and 50,000 schedules of each simulator: hours
+//	go run ./internal/check -all          a step that cannot run here is a failure
 //
 // The step vuln reads the database of known vulnerabilities at https://vuln.go.dev, or where the environment variable GOVULNDB
 // says: a mirror, or a copy, file:///path. A step that cannot run is named in the last line.
@@ -42,7 +43,13 @@ type step struct {
 	// needs is called first, and may return why the step cannot run here.
 	needs func(context.Context) string
 	do    func(context.Context) error // in place of args
-	env   []string
+	guard bool                        // a process that it leaves behind is a failure
+}
+
+// raced are the packages that start goroutines. The machines and the simulator have one each.
+var raced = []string{
+	".", "./internal/task/...", "./internal/executor/...", "./internal/channel/...", "./internal/checkpoint/...", "./bolt/...", "./spout/...",
+	"./connect/...", "./internal/cluster/...", "./examples/...",
 }
 
 func steps(quick bool) []step {
@@ -50,6 +57,8 @@ func steps(quick bool) []step {
 	if quick {
 		test = []string{"go", "test", "-short", "./..."}
 	}
+	system := &testRun{out: os.Stdout, flags: []string{"-timeout=20m"}}
+	race := &testRun{out: os.Stdout, flags: []string{"-timeout=20m", "-race", "-short"}, packages: raced}
 	return []step{
 		{name: "fmt", args: []string{"gofmt", "-l", "."}, silent: "these files are not formatted; run gofmt -w on them"},
 		{name: "mod", args: []string{"go", "mod", "verify"}},
@@ -58,28 +67,21 @@ func steps(quick bool) []step {
 		{name: "staticcheck", args: []string{"go", "tool", "staticcheck", "./..."}},
 		{name: "notice", args: []string{"go", "run", "./internal/notices", "-check"}},
 		{name: "vuln", slow: true, needs: vulnerabilities, args: []string{"go", "tool", "govulncheck", "-db", database(), "./..."}},
-		{name: "test", args: test},
-		// Those packages that start goroutines. The machines and the simulator have one each.
-		{name: "race", slow: true, needs: compiler, args: []string{"go", "test", "-race", "-short",
-			".", "./internal/task/...", "./internal/executor/...", "./internal/channel/...", "./internal/checkpoint/...", "./bolt/...", "./spout/...", "./connect/...", "./internal/cluster/...", "./examples/..."}},
+		{name: "test", args: test, guard: true},
+		{name: "system", slow: true, do: system.run},
+		{name: "race", slow: true, needs: compiler, do: race.run},
 		{name: "fuzz", slow: true, do: fuzz},
 	}
 }
 
 // nights are the steps of -nightly.
 func nights() []step {
-	long := []string{nightly.Variable + "=1m"}
-	test := func(name, run string, packages ...string) step {
-		return step{name: name, env: long, args: append([]string{"go", "test", "-count=1", "-timeout=2h", "-run", run}, packages...)}
-	}
+	long := &testRun{out: os.Stdout, flags: []string{"-timeout=3h"}, env: []string{nightly.Variable + "=1m"}, packages: []string{"./..."}}
 	sweep := func(name, simulator string) step {
 		return step{name: name, args: []string{"go", "test", "-count=1", "-timeout=8h", simulator, "-run", "^TestSweep$", "-seeds", "50000"}}
 	}
 	return []step{
-		test("outages", "^TestOutages$", "./internal/sinktest"),
-		test("disk", "^TestDiskFull$", ".", "./internal/channel/natschan/embed"),
-		test("journal", "^TestKilled$", "./connect/journal"),
-		test("growth", "^(TestNoGrowth|TestBoundedUnderRestarts)$", ".", "./internal/checkpoint/natslog"),
+		{name: "long", do: long.run},
 		sweep("sim", "./internal/sim"),
 		sweep("clustersim", "./internal/clustersim"),
 	}
@@ -87,9 +89,10 @@ func nights() []step {
 
 func main() {
 	all := flag.Bool("all", false, "fail if a step cannot run here")
-	quick := flag.Bool("quick", false, "leave out the race detector, and run tests with -short")
+	quick := flag.Bool("quick", false, "leave out the system suite, the race detector and fuzzing, and run tests with -short")
 	night := flag.Bool("nightly", false, "run only the steps that take hours")
 	skip := flag.String("skip", "", "names of steps to leave out, separated by commas")
+	only := flag.String("only", "", "names of the only steps to run, separated by commas")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -97,29 +100,48 @@ func main() {
 	if *night {
 		list = nights()
 	}
-	if err := check(ctx, list, *quick, *all, strings.Split(*skip, ",")); err != nil {
+	list, err := choose(list, *quick, *only, *skip)
+	if err == nil && flag.NArg() > 0 {
+		err = fmt.Errorf("unexpected argument %q: name steps with -only", flag.Arg(0))
+	}
+	if err == nil {
+		err = check(ctx, list, *all)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "check:", err)
 		os.Exit(1)
 	}
 }
 
+// choose returns the steps that the flags select.
+func choose(all []step, quick bool, only, skip string) ([]step, error) {
+	var known []string
+	for _, s := range all {
+		known = append(known, s.name)
+	}
+	split := func(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }
+	for _, name := range split(only + "," + skip) {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("there is no step %q: the steps are %s", name, strings.Join(known, ", "))
+		}
+	}
+	all = slices.DeleteFunc(all, func(s step) bool {
+		return slices.Contains(split(skip), s.name) || quick && s.slow || only != "" && !slices.Contains(split(only), s.name)
+	})
+	if len(all) == 0 {
+		return nil, errors.New("these flags leave no step to run")
+	}
+	return all, nil
+}
+
 // check runs the steps from the module's root.
-func check(ctx context.Context, all []step, quick, needAll bool, skip []string) error {
+func check(ctx context.Context, all []step, needAll bool) error {
 	if err := toRoot(ctx); err != nil {
 		return err
-	}
-	for _, name := range skip {
-		if name != "" && !slices.ContainsFunc(all, func(s step) bool { return s.name == name }) {
-			return fmt.Errorf("-skip %s: there is no such step", name)
-		}
 	}
 	began := time.Now()
 	var missed []string
 	for _, s := range all {
-		if slices.Contains(skip, s.name) || quick && s.slow {
-			fmt.Printf("--- %-12s left out\n", s.name)
-			continue
-		}
 		if s.needs != nil {
 			if why := s.needs(ctx); why != "" {
 				fmt.Printf("--- %-12s NOT RUN: %s\n", s.name, why)
@@ -150,10 +172,10 @@ func (s step) run(ctx context.Context) error {
 	if s.do != nil {
 		return s.do(ctx)
 	}
-	cmd := exec.CommandContext(ctx, s.args[0], s.args[1:]...)
-	cmd.Env = append(os.Environ(), s.env...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay = 10 * time.Second
+	cmd := command(ctx, s.args)
+	if s.guard {
+		cmd = guarded(ctx, s.args)
+	}
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = io.MultiWriter(os.Stdout, &said), os.Stderr
 	if s.silent == "" {
@@ -166,6 +188,14 @@ func (s step) run(ctx context.Context) error {
 		return errors.New(s.silent)
 	}
 	return nil
+}
+
+// command returns a command that is interrupted, not killed, when ctx ends.
+func command(ctx context.Context, args []string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = 30 * time.Second
+	return cmd
 }
 
 // compiler returns why the race detector cannot be built, or "".

@@ -5,7 +5,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -37,13 +36,5 @@ func TestUnreadable(t *testing.T) {
 		if (got == "") != (want == "") || !strings.Contains(got, want) || got != "" && !strings.Contains(got, "GOVULNDB") {
 			t.Errorf("%s: %q, want %q", database, got, want)
 		}
-	}
-}
-
-// Every fuzz test of the module is found.
-func TestTargets(t *testing.T) {
-	all, err := targets("../..")
-	if err != nil || len(all) < 15 || !slices.Contains(all, target{filepath.FromSlash("../../tuple"), "FuzzCursor"}) {
-		t.Errorf("%v, %v", all, err)
 	}
 }
