@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	natsd "github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"go.uber.org/goleak"
@@ -17,6 +18,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -28,8 +30,7 @@ func TestMain(m *testing.M) {
 
 // TestSink runs the cases of one sink on one server.
 func TestSink(t *testing.T) {
-	server := natstest.Start(t)
-	nc, js := server.Connect()
+	nc, js := embedded(t)
 
 	t.Run("a replay leaves no trace", func(t *testing.T) {
 		c := newStream(t, nc, js, nil)
@@ -202,7 +203,7 @@ func TestSink(t *testing.T) {
 }
 
 func TestPrepareRefuses(t *testing.T) {
-	nc, js := natstest.Start(t).Connect()
+	nc, js := embedded(t)
 	good := newStream(t, nc, js, nil)
 	short := newStream(t, nc, js, func(s *jetstream.StreamConfig) { s.Duplicates = time.Second })
 	for says, edit := range map[string]func(*SinkConfig){
@@ -253,6 +254,7 @@ func (f future) Err() <-chan error            { return f.errs }
 
 // The server is killed again and again while messages are in flight, and each is there once.
 func TestServerKilled(t *testing.T) {
+	suite.System(t)
 	for _, inFlight := range []int{1, 100} {
 		t.Run(fmt.Sprint(inFlight), func(t *testing.T) {
 			server := natstest.Start(t)
@@ -287,6 +289,7 @@ func TestServerKilled(t *testing.T) {
 
 // A server that stays away is given up, and what was not acknowledged is not covered.
 func TestServerGone(t *testing.T) {
+	suite.System(t)
 	server := natstest.Start(t)
 	nc, js := server.Connect()
 	c := newStream(t, nc, js, nil)
@@ -308,6 +311,19 @@ func TestServerGone(t *testing.T) {
 	publish(t, s, 2, "b")
 	check(t, s.Finish(context.Background(), nil))
 	has(t, js, c, "a", "b")
+}
+
+// embedded starts a server in this process, and returns a connection to it.
+func embedded(t *testing.T) (*nats.Conn, jetstream.JetStream) {
+	t.Helper()
+	s := natstest.Serve(t, &natsd.Options{Host: "127.0.0.1", Port: natsd.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir()})
+	natstest.Ready(t, s)
+	nc, err := nats.Connect(s.ClientURL(), nats.Timeout(time.Minute))
+	check(t, err)
+	t.Cleanup(nc.Close)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(time.Minute))
+	check(t, err)
+	return nc, js
 }
 
 var streams int

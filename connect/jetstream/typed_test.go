@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
@@ -23,7 +24,7 @@ import (
 
 // TestMessages reads a stream with the typed source: the fields of a message, and where a restored task goes on.
 func TestMessages(t *testing.T) {
-	nc, js := natstest.Start(t).Connect()
+	nc, js := embedded(t)
 	c := newStream(t, nc, js, nil)
 	before := time.Now().Add(-time.Minute)
 	for i := range 10 {
@@ -84,7 +85,7 @@ func TestMessages(t *testing.T) {
 
 // TestTypedSink runs the cases of one typed sink on one server.
 func TestTypedSink(t *testing.T) {
-	nc, js := natstest.Start(t).Connect()
+	nc, js := embedded(t)
 	type order struct{ id, text string }
 	begin := func(t *testing.T, c SinkConfig, incarnation msgid.Incarnation) *writer[order] {
 		t.Helper()
@@ -163,6 +164,7 @@ func TestTypedSink(t *testing.T) {
 
 // An outage costs no tuple: the sink goes on trying, and then its task is restarted.
 func TestOutage(t *testing.T) {
+	suite.System(t)
 	server := natstest.Start(t)
 	nc, js := server.Connect()
 	c := newStream(t, nc, js, nil)
@@ -193,7 +195,7 @@ func TestOutage(t *testing.T) {
 }
 
 func TestVerify(t *testing.T) {
-	nc, js := natstest.Start(t).Connect()
+	nc, js := embedded(t)
 	c := newStream(t, nc, js, nil)
 	refused := func(v any, s bolt.Strategy, says string) {
 		t.Helper()

@@ -25,6 +25,7 @@ import (
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
 	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/spout"
 )
 
@@ -81,6 +82,7 @@ func freeAddr(t *testing.T) string {
 // again and again until it is acknowledged. Every line that was acknowledged is there, once. A spout that follows
 // the stream meanwhile emits what is there, in its order.
 func TestKilled(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("takes some seconds")
 	}

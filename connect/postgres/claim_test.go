@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
 
@@ -24,6 +25,7 @@ func contextOfRun(run uint64, incarnation msgid.Incarnation) bolt.Context {
 // two, before any snapshot. Whichever incarnation gets further, the old positions are refused, and no row is taken for written.
 // A run that begins where none was takes its own positions over in the same way, and writes each row once.
 func TestClaimKilled(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t)
 	for _, hold := range []bool{false, true} {
 		for _, old := range []bool{true, false} {

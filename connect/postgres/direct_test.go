@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/pgtest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -24,6 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // TestSink runs the cases of one sink on one server.
 func TestSink(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t)
 
 	t.Run("a restored task skips what is written", func(t *testing.T) {
@@ -298,6 +300,7 @@ func TestSink(t *testing.T) {
 // TestServerDown: a server that is away for a moment is waited for, one that stays away makes the task fail, and its
 // successor goes on. Committed rows are not written again.
 func TestServerDown(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t)
 	c := w.table(t, "n bigint, word text")
 	one := w.task(t, c, 1)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
 
@@ -16,6 +17,7 @@ import (
 // statement and each commit, in each of these ways. Rows after a rollback come in another order and are marked with the
 // incarnation, so a row that is taken for another is seen.
 func TestHeldCrashes(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t)
 	for name, end := range map[string]func(*play, *heldBolt){
 		// The process dies. Its transaction is rolled back.

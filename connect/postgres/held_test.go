@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
 
 // TestHeld runs the cases of one sink that holds its rows.
 func TestHeld(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t)
 
 	t.Run("rows appear when their snapshot is committed", func(t *testing.T) {
@@ -277,6 +279,7 @@ func TestHeld(t *testing.T) {
 
 // TestHeldServerDown: as TestServerDown, around Snapshot and Commit.
 func TestHeldServerDown(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t)
 	c := w.table(t, "n bigint, word text")
 	s := w.held(t, c, 1)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
 
@@ -23,6 +24,7 @@ type word struct {
 
 // TestTypedSink runs the cases of one typed sink on one server.
 func TestTypedSink(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t)
 	begin := func(t *testing.T, c Config, incarnation msgid.Incarnation) *directWriter[word] {
 		t.Helper()

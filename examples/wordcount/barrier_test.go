@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestBarriersAndServerKilled: tasks are killed and all go back, and the server is killed on the way, with what it had
 // in its hands.
 func TestBarriersAndServerKilled(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	dir, want := text(t, seed, 2<<20, 4)
 	out := filepath.Join(t.TempDir(), "counts")

@@ -17,10 +17,12 @@ import (
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // The program is asked what it is, and is then a worker: the counts appear in the directory that it was submitted with.
 func TestInCluster(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	dir, want := text(t, seed, 1<<20, 2)
 	out, server := t.TempDir(), natstest.Start(t)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/internal/wordcheck"
 )
 
@@ -200,6 +201,7 @@ func args(a ...any) (s []string) {
 }
 
 func TestKilled(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	dir, want := text(t, seed, 2<<20, 2)
 	out := filepath.Join(t.TempDir(), "counts")
@@ -210,6 +212,7 @@ func TestKilled(t *testing.T) {
 }
 
 func TestPairsKilled(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	dir, want := text(t, seed, 2<<20, 1)
 	out := filepath.Join(t.TempDir(), "counts")
@@ -218,6 +221,7 @@ func TestPairsKilled(t *testing.T) {
 }
 
 func TestServerKilled(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	dir, want := text(t, seed, 2<<20, 2)
 	out := filepath.Join(t.TempDir(), "counts")
@@ -237,6 +241,7 @@ func TestServerKilled(t *testing.T) {
 }
 
 func TestProgramKilled(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	passes := 160
 	if testing.Short() { // with the race detector it reads a tenth as fast
@@ -265,6 +270,7 @@ func TestProgramKilled(t *testing.T) {
 }
 
 func TestInterrupted(t *testing.T) {
+	suite.System(t)
 	dir, _ := text(t, newSeed(t), 1<<20, 1)
 	p := start(t, args("-passes", 100_000, "-kill", 1000, dir)...)
 	if !p.until(1) {
@@ -281,6 +287,7 @@ func TestInterrupted(t *testing.T) {
 }
 
 func TestWithoutRecovery(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	dir, want := text(t, seed, 2<<20, 1)
 	out := filepath.Join(t.TempDir(), "counts")
@@ -296,6 +303,7 @@ func TestWithoutRecovery(t *testing.T) {
 
 // The words of any bytes are counted.
 func TestAnyBytes(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	r := rand.New(rand.NewPCG(seed, 2))
 	noise := make([]byte, 1<<20)
@@ -327,6 +335,7 @@ func TestAnyBytes(t *testing.T) {
 
 // A command that cannot be carried out ends with one line that names the reason.
 func TestRefused(t *testing.T) {
+	suite.System(t)
 	dir := t.TempDir()
 	file := write(t, filepath.Join(dir, "a.txt"), []byte("a word"))
 	empty := t.TempDir()
@@ -366,6 +375,7 @@ func TestRefused(t *testing.T) {
 }
 
 func TestDirectoryInUse(t *testing.T) {
+	suite.System(t)
 	dir, _ := text(t, newSeed(t), 1<<20, 1)
 	log := t.TempDir()
 	first := start(t, args("-dir", log, "-passes", 100_000, "-kill", 1000, dir)...)
@@ -379,6 +389,7 @@ func TestDirectoryInUse(t *testing.T) {
 }
 
 func TestOtherInputInTheSameDirectory(t *testing.T) {
+	suite.System(t)
 	seed := newSeed(t)
 	dir, want := text(t, seed, 1<<20, 1)
 	log, out := t.TempDir(), filepath.Join(t.TempDir(), "counts")
@@ -391,6 +402,7 @@ func TestOtherInputInTheSameDirectory(t *testing.T) {
 }
 
 func TestHelp(t *testing.T) {
+	suite.System(t)
 	p := start(t, "-help")
 	status, story := p.end()
 	if help := p.out.String(); status != 0 || !strings.Contains(help, "Usage: wordcount") || !strings.Contains(help, "-strategy") {

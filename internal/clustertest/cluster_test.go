@@ -21,12 +21,16 @@ import (
 	"github.com/askback/askback/internal/netlab"
 )
 
+// built is the directory of programs, if a test has asked for them.
+var built string
+
 // programs builds the binaries once, and returns where they are.
 var programs = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "askback-programs-")
 	if err != nil {
 		return "", err
 	}
+	built = dir
 	build := exec.Command("go", "build", "-o", dir+string(filepath.Separator),
 		"./cmd/askback", "./cmd/nimbus", "./cmd/supervisor", "./examples/wordcount",
 		"./internal/clustertest/hostile", "./internal/clustertest/pulse")
@@ -39,18 +43,10 @@ var programs = sync.OnceValues(func() (string, error) {
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if dir, _ := programs(); dir != "" {
-		_ = os.RemoveAll(dir)
+	if built != "" {
+		_ = os.RemoveAll(built)
 	}
 	os.Exit(code)
-}
-
-// unlessCI skips a test that takes minutes, unless it runs where that does not matter.
-func unlessCI(t testing.TB) {
-	t.Helper()
-	if os.Getenv("CI") == "" || testing.Short() {
-		t.Skip("it takes minutes, and root; CI=1 and no -short run it")
-	}
 }
 
 // A fixture is a cluster of real processes.

@@ -16,11 +16,12 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/netlab"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestFaults hurts a cluster in the ways of the table of faults, one after another. The numbers are the table's.
 func TestFaults(t *testing.T) {
-	unlessCI(t)
+	suite.System(t)
 	parts(t, start, []part{
 		{"03 worker killed", (*fixture).workerKilled},
 		{"04 worker paused, its tasks restored elsewhere", (*fixture).workerPaused},

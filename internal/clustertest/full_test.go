@@ -8,12 +8,13 @@ import (
 
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/disktest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestFullLog has a topology fill its log: it stops, is named, and goes on with more room, and each word is counted once. A second one
 // is killed while its log is full.
 func TestFullLog(t *testing.T) {
-	unlessCI(t)
+	suite.System(t)
 	f := develop(t, 4)
 	r := f.newRun("small")
 	operate[view.Topology](f, "submit", f.program("wordcount"), "--name", r.name, "--task-log-size", "1MiB", "--",
@@ -38,7 +39,7 @@ func TestFullLog(t *testing.T) {
 // TestDiskFull fills the disk of all three NATS servers under a running topology. The command line says so, and everything goes on by itself
 // when there is room: each word is counted once.
 func TestDiskFull(t *testing.T) {
-	unlessCI(t)
+	suite.System(t)
 	disk := disktest.Mount(t, 2<<30)
 	f := startOn(t, disk.Dir)
 	r := f.begin("starved", 2, "-rate", "60000", filepath.Join(text, "**", "*.go"))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 // TestGuide types the commands of docs/cluster.md into a shell, in a directory and with ports of the test's own. The
 // page ends with a comparison of the counts, so a shell that ends well has counted right.
 func TestGuide(t *testing.T) {
-	unlessCI(t)
+	suite.System(t)
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)

@@ -10,12 +10,13 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/netlab"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
 
 // TestOperate does to a topology under load what operators do.
 func TestOperate(t *testing.T) {
-	unlessCI(t)
+	suite.System(t)
 	parts(t, start, []part{
 		{"rebalance from one worker to three", (*fixture).rebalanced},
 		{"deactivate and activate", (*fixture).deactivated},

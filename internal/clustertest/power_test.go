@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestPowerCut is row 16: all NATS servers lose what they have acknowledged in the last seconds, as a power cut has it
 // where durability is "process".
 func TestPowerCut(t *testing.T) {
-	unlessCI(t)
+	suite.System(t)
 	parts(t, start, []part{
 		{"the workers live", (*fixture).powerCut},
 		{"a worker dies too", (*fixture).powerCutForAll},

@@ -16,12 +16,13 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestSecurity has programs that harm, users who lack a role, and stores with replaced content. The numbers are those
 // of the table of faults. All workers' permissions hold for ten seconds only.
 func TestSecurity(t *testing.T) {
-	unlessCI(t)
+	suite.System(t)
 	group := cgroup(t) // before the hosts, since it must outlive their processes
 	begin := func(t testing.TB) *fixture {
 		f := start(t)

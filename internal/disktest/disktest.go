@@ -7,7 +7,7 @@
 //	free()                 // there is room again
 //	disk.Forbid(true)      // no file can be made, renamed or removed
 //
-// It needs root, for it mounts a tmpfs. Without root the test is skipped, but fails if the environment variable CI is set.
+// It is for system tests (package suite), and needs root, for it mounts a tmpfs.
 package disktest
 
 import (
@@ -19,6 +19,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // A Disk is a file system of its own. Its methods belong to the test's goroutine.
@@ -31,12 +33,9 @@ type Disk struct {
 // Mount makes a file system of so many bytes that ends with the test.
 func Mount(t testing.TB, bytes int64) *Disk {
 	t.Helper()
+	suite.Uses(t, "a file system of its own")
 	if os.Getuid() != 0 {
-		const missing = "only root can mount a small file system: run this test as root"
-		if os.Getenv("CI") != "" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
+		suite.Lacks(t, "only root can mount a small file system: run this test as root")
 	}
 	// Not t.TempDir: other users must get there, such as a database's.
 	dir, err := os.MkdirTemp("", "askback-disk-")

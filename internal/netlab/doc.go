@@ -7,6 +7,6 @@
 //	a.Down()         // its packets go nowhere, in either direction
 //	server.Signal(syscall.SIGSTOP)
 //
-// It needs Linux, root and the command ip of iproute2. A test that has them not is skipped with that word, but fails
-// where CI is set. Everything ends with the test: processes with their groups, namespaces, links.
+// It is for system tests (package suite), and needs Linux, root and the command ip of iproute2.
+// Everything ends with the test: processes with their groups, namespaces, links.
 package netlab

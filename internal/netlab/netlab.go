@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // A Lab is a network of hosts. Its methods are for the test's goroutine.
@@ -32,17 +34,12 @@ var labs atomic.Int64
 // New makes an empty network.
 func New(t testing.TB) *Lab {
 	t.Helper()
-	missing := ""
+	suite.Uses(t, "network namespaces")
 	if os.Geteuid() != 0 {
-		missing = "root"
-	} else if _, err := exec.LookPath("ip"); err != nil {
-		missing = "the command ip (Debian's package iproute2)"
+		suite.Lacks(t, "only root can make network namespaces: run this test as root")
 	}
-	if missing != "" {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("network namespaces need %s", missing)
-		}
-		t.Skipf("network namespaces need %s", missing)
+	if _, err := exec.LookPath("ip"); err != nil {
+		suite.Lacks(t, "network namespaces need the command ip: install Debian's package iproute2")
 	}
 	l := &Lab{t: t, id: fmt.Sprintf("ab%d-%d", os.Getpid(), labs.Add(1)), dir: t.TempDir()}
 	l.hub = l.id + "-hub"

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/netlab"
+	"github.com/askback/askback/internal/suite"
 )
 
 // Two hosts reach each other until a link is pulled.
 func TestLink(t *testing.T) {
+	suite.System(t)
 	lab := netlab.New(t)
 	a, b := lab.Host("a"), lab.Host("b")
 	connected := func() bool {
@@ -48,6 +50,7 @@ func TestLink(t *testing.T) {
 
 // A process ends when it is killed, and what it printed is there.
 func TestProcess(t *testing.T) {
+	suite.System(t)
 	lab := netlab.New(t)
 	h := lab.Host("a")
 	p := h.Start("sleeper", "sh", "-c", "echo hello; sleep 1000")
@@ -70,6 +73,7 @@ func TestProcess(t *testing.T) {
 
 // A failure of the network within a subtest ends that subtest, and no other.
 func TestFor(t *testing.T) {
+	suite.System(t)
 	l := netlab.New(t)
 	h := l.Host("a")
 	of := &recorder{TB: t}

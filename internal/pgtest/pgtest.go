@@ -7,9 +7,9 @@
 //	pg.Kill()  // as kill -9 does
 //	pg.Again()
 //
-// It needs initdb and postgres, from the PATH or from where Debian's package postgresql puts them. Without them
-// the test is skipped, but fails if the environment variable CI is set. Since PostgreSQL refuses to run as root, root runs
-// it as the user postgres or nobody.
+// It is for system tests (package suite). It needs initdb and postgres, from the PATH or from where
+// Debian's package postgresql puts them. Since PostgreSQL refuses to run as root, root runs it as
+// the user postgres or nobody.
 package pgtest
 
 import (
@@ -24,6 +24,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // A Server is a PostgreSQL that a test has started.
@@ -40,13 +42,10 @@ type Server struct {
 // Start makes a cluster and runs it until the test ends.
 func Start(t testing.TB) *Server {
 	t.Helper()
+	suite.Uses(t, "PostgreSQL")
 	s := &Server{t: t, bin: find()}
 	if s.bin == "" {
-		const missing = "there is no PostgreSQL (initdb, postgres) on this machine: install Debian's package postgresql"
-		if os.Getenv("CI") != "" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
+		suite.Lacks(t, "there is no PostgreSQL (initdb, postgres) on this machine: install Debian's package postgresql")
 	}
 	// Not t.TempDir: its path is too long for a socket, and below directories that are root's only.
 	dir, err := os.MkdirTemp("", "askback-pg-")

@@ -8,10 +8,12 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/askback/askback/internal/pgtest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // Committed rows are there after kill -9.
 func TestKill(t *testing.T) {
+	suite.System(t)
 	pg := pgtest.Start(t)
 	db, err := sql.Open("pgx", pg.DSN())
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/connect/jetstream"
 	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -19,6 +20,7 @@ import (
 // Tasks and the NATS server are killed while a topology runs. At the end the stream has every message; once, where a
 // message id always means the same tuple.
 func TestJetStream(t *testing.T) {
+	suite.System(t)
 	once := func(t *testing.T, of squaring) {
 		if n := published(t, 30_000, jetstream.SinkConfig{InFlight: 100}, of, askback.WithStrategy(strategy.Backtrack)); n != 30_000 {
 			t.Errorf("%d messages of %d numbers: some are there twice", n, 30_000)

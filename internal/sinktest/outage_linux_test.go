@@ -27,6 +27,7 @@ import (
 	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/pgtest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -166,6 +167,7 @@ func linesOnce(t *testing.T, dir string) {
 
 // No outage of the outside costs a value or writes one twice: it is never the tuple's fault.
 func TestOutages(t *testing.T) {
+	suite.System(t)
 	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 		if s == strategy.Barrier && testing.Short() {
 			continue

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/pgtest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -20,6 +21,7 @@ import (
 // Tasks and the database are killed while a topology runs, and at the end the table has each row once. Under barrier
 // that takes a sink that holds its rows; under backtrack it may.
 func TestSQL(t *testing.T) {
+	suite.System(t)
 	of := map[string]func(numbers int64, c postgres.Config) topology.Topology{
 		"rows": func(numbers int64, c postgres.Config) topology.Topology {
 			c.Columns = postgres.Columns("n", "square")
@@ -83,6 +85,7 @@ func TestSQL(t *testing.T) {
 // A table is emptied, and the positions of the run that filled it are kept: another run would take each row for written. It
 // is refused, and so is each that goes on from its log, until the positions are deleted.
 func TestSQLAfresh(t *testing.T) {
+	suite.System(t)
 	pg := pgtest.Start(t)
 	db, err := sql.Open("pgx", pg.DSN())
 	must.Do(t, err)
