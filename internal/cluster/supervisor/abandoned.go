@@ -1,6 +1,8 @@
 package supervisor
 
-import "path/filepath"
+import (
+	"github.com/askback/askback/internal/filelock"
+)
 
 // EndAbandoned kills the workers that a supervisor has left behind in its directory when it was killed, with all that they have forked. It
 // returns how many there were, and found whether any had been started there. While a supervisor runs in the directory, none is found.
@@ -10,7 +12,7 @@ func EndAbandoned(path, name string) (ended int, found bool) {
 	if len(all) == 0 {
 		return 0, false
 	}
-	lock, err := lockFile(filepath.Join(path, lockName))
+	lock, err := d.lock(filelock.Try)
 	if err != nil {
 		return 0, false
 	}

@@ -7,12 +7,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // child runs a supervisor as a process of its own. It is killed by the returned function.
@@ -42,6 +46,7 @@ func (s *site) child(change ...func(*Config)) (kill func()) {
 
 // Row 9: the supervisor dies, and its workers live on.
 func TestAdoption(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	seedFile, public := keys(t)
 	withKey := func(c *Config) { c.SecretsKey = seedFile }
@@ -106,6 +111,7 @@ func TestAdoption(t *testing.T) {
 
 // Without NATS and nimbus an adopted worker lives on.
 func TestAdoptionWithoutNATS(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	stop := s.supervise(func(c *Config) { c.StopWorkers = false })
 	r := s.record("words", "beat")
@@ -126,6 +132,7 @@ func TestAdoptionWithoutNATS(t *testing.T) {
 
 // A process that has reused a dead worker's number is left alone; files that the worker left behind are removed.
 func TestAdoptionOfTheDead(t *testing.T) {
+	suite.System(t)
 	bystander := exec.Command("/proc/self/exe", "child")
 	bystander.Env = []string{cluster.RoleVariable + "=worker"}
 	bystander.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -180,9 +187,10 @@ func TestAdoptionOfNobody(t *testing.T) {
 }
 
 func TestOneSupervisorForEachDirectory(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
-	s.within(10*time.Second, "a beat", func() bool { return s.last().Name == host })
+	s.within("a beat", func() bool { return s.last().Name == host })
 	other, err := New(s.config())
 	if err != nil {
 		t.Fatal(err)
@@ -190,4 +198,29 @@ func TestOneSupervisorForEachDirectory(t *testing.T) {
 	if err := other.Run(context.Background()); !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), filepath.Base(s.dir)) {
 		t.Errorf("the second returns %v", err)
 	}
+}
+
+// A child that the supervisor has forked has its lock's descriptor until it executes. The next
+// supervisor starts all the same.
+func TestLockInForkedChild(t *testing.T) {
+	suite.System(t)
+	s := newSite(t)
+	stop := s.supervise(nil)
+	s.within("a beat", func() bool { return s.last().Name == host })
+	held := -1
+	descriptors, _ := filepath.Glob("/proc/self/fd/*")
+	for _, path := range descriptors {
+		if file, _ := os.Readlink(path); file == filepath.Join(s.dir, lockName) {
+			held, _ = strconv.Atoi(filepath.Base(path))
+		}
+	}
+	inChild, err := unix.FcntlInt(uintptr(held), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = unix.Close(inChild) }()
+	stop()
+	first := s.last().Started
+	s.supervise(nil)
+	s.within("a beat of the next one", func() bool { return s.last().Started.After(first) })
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/filelock"
 )
 
 // A dir is where a supervisor keeps things: see the package's documentation. The parts of its paths are names that have
@@ -52,6 +53,13 @@ const (
 
 // lockName is the file of the directory that a running supervisor holds.
 const lockName = "lock"
+
+// lock locks the directory by filelock.Take or Try. The system frees it when the supervisor ends,
+// however it ends.
+func (d dir) lock(by func(path string, held error) (*filelock.Lock, error)) (*filelock.Lock, error) {
+	path := filepath.Join(string(d), lockName)
+	return by(path, fmt.Errorf("%w: %s", ErrInUse, path))
+}
 
 // pipe is the path of the named pipe that a slot's process writes its output to.
 func (d dir) pipe(s cluster.WorkerSlot) string { return filepath.Join(d.of("slots", s), pipeFile) }

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
 
 func TestLife(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	r := s.record("words", "beat", "--flag=of the user's")
@@ -76,7 +78,7 @@ func TestLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.dies(was.PID)
-	s.within(10*time.Second, "no worker", func() bool { return len(s.last().Workers) == 0 })
+	s.within("no worker", func() bool { return len(s.last().Workers) == 0 })
 	for kind, want := range map[string]bool{"workers": false, "slots": false, "logs": true} {
 		if _, err := os.Stat(dir(s.dir).of(kind, slot)); (err == nil) != want {
 			t.Errorf("%s of the slot: %v", kind, err)
@@ -89,6 +91,7 @@ func TestLife(t *testing.T) {
 // A topology that goes on with another program, or with other arguments, has its worker's process replaced at once: that is
 // neither a failure nor a restart. The same program and arguments in a new order keep the process.
 func TestReplacedProgram(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	r := s.record("words", "beat", "first")
@@ -114,6 +117,7 @@ func TestReplacedProgram(t *testing.T) {
 }
 
 func TestCompletedAndMovedAway(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	done, moved, again := s.record("done", "beat"), s.record("moved", "beat"), s.record("again", "beat")
@@ -130,13 +134,14 @@ func TestCompletedAndMovedAway(t *testing.T) {
 		s.put(r)
 	}
 	s.shows(slotOf(again), cluster.ProcessRunning, nil)
-	s.within(10*time.Second, "only the new instance's worker", func() bool {
+	s.within("only the new instance's worker", func() bool {
 		return len(s.last().Workers) == 1 && s.last().Workers[0].Slot != old
 	})
 }
 
 // Row 3, as far as the supervisor is concerned.
 func TestKilledWorkerIsStartedAtOnce(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	r := s.record("words", "beat")
@@ -161,6 +166,7 @@ func TestKilledWorkerIsStartedAtOnce(t *testing.T) {
 }
 
 func TestBackoff(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	r := s.record("words", "exit", "1")
@@ -176,6 +182,7 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestFinalExits(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	for slot, test := range []struct {
@@ -208,6 +215,7 @@ func TestFinalExits(t *testing.T) {
 // Row 47: a worker that stops when ordered to and one that must be killed both leave no forked process behind, also
 // where there are no cgroups.
 func TestWorkersChildren(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(func(c *Config) { c.Cgroup = "none" })
 	for _, kind := range []string{"stubborn", "messy"} {
@@ -221,12 +229,13 @@ func TestWorkersChildren(t *testing.T) {
 		for _, pid := range family {
 			s.dies(pid)
 		}
-		s.within(10*time.Second, "no worker", func() bool { return len(s.last().Workers) == 0 })
+		s.within("no worker", func() bool { return len(s.last().Workers) == 0 })
 	}
 }
 
 // Row 47: a worker that is killed because it is hung leaves no forked process behind either, also where there are no cgroups.
 func TestHungWorkersChildren(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(func(c *Config) { c.Cgroup = "none" })
 	r := s.record("words", "messy")
@@ -244,7 +253,7 @@ func TestHungWorkersChildren(t *testing.T) {
 // family returns a worker and its three children.
 func (s *site) family(worker int) (family []int) {
 	s.Helper()
-	s.within(10*time.Second, "three children", func() bool {
+	s.within("three children", func() bool {
 		family = []int{worker}
 		for pid, child := range everybody() {
 			if child.parent == worker {
@@ -258,6 +267,7 @@ func (s *site) family(worker int) (family []int) {
 
 // A worker that is stopped is killed and started again; one that has just begun is not.
 func TestHungWorker(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	r := s.record("words", "beat")
@@ -278,6 +288,7 @@ func TestHungWorker(t *testing.T) {
 
 // Without NATS a worker that dies is started again.
 func TestWithoutNATS(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	r := s.record("words", "beat")
@@ -303,11 +314,12 @@ func TestWithoutNATS(t *testing.T) {
 		defer s.mu.Unlock()
 		return s.asked[cluster.VerbJoin]
 	}
-	s.within(10*time.Second, "it joins again", func() bool { return joins() > 1 })
+	s.within("it joins again", func() bool { return joins() > 1 })
 }
 
 // Row 43: a program that is not the one submitted is not run.
 func TestRefusedArtefact(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	r := s.record("words", "beat")
@@ -321,6 +333,7 @@ func TestRefusedArtefact(t *testing.T) {
 }
 
 func TestNothingIsStartedBeforeJoining(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	admit := make(chan struct{})
 	s.answers(func(string, []byte) any {
@@ -334,7 +347,7 @@ func TestNothingIsStartedBeforeJoining(t *testing.T) {
 	s.supervise(nil)
 	r := s.record("words", "beat")
 	s.put(r)
-	s.within(10*time.Second, "three beats", func() bool {
+	s.within("three beats", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return len(s.heartbeats) >= 3

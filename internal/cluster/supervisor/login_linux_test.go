@@ -13,11 +13,13 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
 
 // A worker's login is asked of nimbus, follows its tasks, outlives nimbus, and shows nowhere.
 func TestLogin(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	pair, err := nkeys.CreateUser()
 	if err != nil {
@@ -105,6 +107,7 @@ func TestLogin(t *testing.T) {
 // A login that nimbus has issued for other tasks, since the record has changed meanwhile, is no login of these: it is asked
 // for again, though the record may be as it was by then.
 func TestLoginOfOtherTasks(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	pair, err := nkeys.CreateUser()
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // A reading is a request for logs that is being answered.
@@ -80,6 +81,7 @@ func (r *reading) all() ([]string, error) {
 }
 
 func TestLogs(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(nil)
 	r := s.record("words", "beat")
@@ -87,7 +89,7 @@ func TestLogs(t *testing.T) {
 	slot := slotOf(r)
 	s.shows(slot, cluster.ProcessRunning, nil)
 	q := cluster.LogsRequest{Instance: slot.Instance, Slot: slot.Number}
-	s.within(10*time.Second, "twenty lines", func() bool {
+	s.within("twenty lines", func() bool {
 		lines, err := s.ask(q).all()
 		return err == nil && len(lines) >= 20
 	})
@@ -141,7 +143,7 @@ func TestLogs(t *testing.T) {
 		}
 		_ = f.sub.Unsubscribe()
 	}
-	s.within(10*time.Second, "room", func() bool {
+	s.within("room", func() bool {
 		f := s.ask(q)
 		_, err := f.next()
 		_ = f.sub.Unsubscribe()
@@ -332,6 +334,7 @@ func TestPruneLogs(t *testing.T) {
 
 // The output of a worker that has written nothing for long stays, unlike that of one that has ended.
 func TestOutputOfQuietWorkerStays(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	quiet, ended := s.record("a", "beat"), s.record("b", "beat") // they are looked at in that order
 	for _, r := range []*cluster.Record{quiet, ended} {
@@ -345,7 +348,7 @@ func TestOutputOfQuietWorkerStays(t *testing.T) {
 	}
 	s.put(quiet)
 	s.supervise(func(c *Config) { c.KeepLogs = time.Minute })
-	s.within(20*time.Second, "old output is removed", func() bool {
+	s.within("old output is removed", func() bool {
 		_, err := os.Stat(dir(s.dir).output(slotOf(ended)))
 		return errors.Is(err, os.ErrNotExist)
 	})

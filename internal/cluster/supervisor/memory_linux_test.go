@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // Row 35. The race detector maps more than any limit.
 func TestOutOfMemory(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(func(c *Config) { c.Cgroup = "none" })
 	r := s.record("words", "hog")
@@ -33,8 +35,9 @@ func TestOutOfMemory(t *testing.T) {
 // Row 35, where a cgroup limits memory: the system kills the worker with all that it has forked, and the cause is known by the
 // cgroup's count.
 func TestOutOfMemoryInCgroup(t *testing.T) {
+	suite.System(t)
 	if os.Geteuid() != 0 {
-		t.Skip("needs root, for cgroups")
+		suite.Lacks(t, "cgroups need root: run this test as root")
 	}
 	if groups, err := openCgroups(""); err != nil || !groups.limits {
 		t.Skipf("no cgroup limits memory here: %v", err)

@@ -14,10 +14,12 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // A supervisor on a NATS server without JetStream logs that, with the remedy, and one on a server that is too old ends.
 func TestLacking(t *testing.T) {
+	suite.System(t)
 	off := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT})
 	natstest.Ready(t, off)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

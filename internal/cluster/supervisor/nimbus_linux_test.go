@@ -11,10 +11,12 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/suite"
 )
 
 // A supervisor and a real nimbus understand each other.
 func TestWithNimbus(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	if err := s.leader.Close(); err != nil {
 		t.Fatal(err)
@@ -57,17 +59,17 @@ func TestWithNimbus(t *testing.T) {
 		}
 		return &b
 	}
-	s.within(20*time.Second, "two workers", func() bool { return up() != nil })
+	s.within("two workers", func() bool { return up() != nil })
 	was := up().Workers[0]
 	if err := syscall.Kill(was.PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	s.within(20*time.Second, "two workers again, in the same slots", func() bool {
+	s.within("two workers again, in the same slots", func() bool {
 		b := up()
 		return b != nil && b.Workers[0].Restarts == 1 && b.Workers[0].Slot == was.Slot
 	})
 	if _, err := natscluster.Request[cluster.Record](limit, s.nc, s.p.API(cluster.Operate, cluster.VerbKill), cluster.KillRequest{Name: "words"}); err != nil {
 		t.Fatal(err)
 	}
-	s.within(20*time.Second, "no worker", func() bool { return len(s.last().Workers) == 0 })
+	s.within("no worker", func() bool { return len(s.last().Workers) == 0 })
 }

@@ -8,11 +8,11 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // shell returns a program that writes a file, which forks a process for it.
@@ -28,6 +28,7 @@ func shell(t *testing.T, file string) *program {
 
 // A program is held before its first instruction until it has been limited: it cannot fork a process that is not.
 func TestHeldUntilPrepared(t *testing.T) {
+	suite.System(t)
 	file := filepath.Join(t.TempDir(), "ran")
 	p, err := start(shell(t, file), func(p *process) error {
 		s, there := statOf(p.pid)
@@ -59,6 +60,7 @@ func TestHeldUntilPrepared(t *testing.T) {
 
 // A program that cannot be limited, or written down, never runs.
 func TestNotPrepared(t *testing.T) {
+	suite.System(t)
 	file, wrong, pid := filepath.Join(t.TempDir(), "ran"), errors.New("no cgroup"), 0
 	p, err := start(shell(t, file), func(p *process) error { pid = p.pid; return wrong })
 	if p != nil || !errors.Is(err, wrong) {
@@ -74,6 +76,7 @@ func TestNotPrepared(t *testing.T) {
 
 // A process that is held when the supervisor ends is killed: it would be unlimited, and unknown to the next run.
 func TestHeldByTheDead(t *testing.T) {
+	suite.System(t)
 	file, held := filepath.Join(t.TempDir(), "ran"), make(chan *process, 1)
 	var hold func()
 	hold = func() {
@@ -111,18 +114,19 @@ func TestHeldByTheDead(t *testing.T) {
 // Row 47: a process that a worker has forked, and that no session or parent connects with it, is in the worker's cgroup, and
 // is killed with the worker, however that ends.
 func TestOrphansInCgroup(t *testing.T) {
+	suite.System(t)
 	if os.Geteuid() != 0 {
-		t.Skip("needs root, for cgroups")
+		suite.Lacks(t, "cgroups need root: run this test as root")
 	}
 	groups, err := openCgroups("")
 	if err != nil {
-		t.Skip(err)
+		suite.Lacks(t, fmt.Sprintf("mount cgroup v2, writable, on Linux 5.14 or later: %v", err))
 	}
 	s := newSite(t)
 	s.supervise(nil)
 	const mark = "86401"
 	orphan := func(slot cluster.WorkerSlot) (found int) {
-		s.within(10*time.Second, "an orphan in "+groups.of(slot), func() bool {
+		s.within("an orphan in "+groups.of(slot), func() bool {
 			text, _ := os.ReadFile(filepath.Join(groups.of(slot), "cgroup.procs"))
 			for pid := range strings.FieldsSeq(string(text)) {
 				line, _ := os.ReadFile(filepath.Join("/proc", pid, "cmdline"))
@@ -152,7 +156,7 @@ func TestOrphansInCgroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.dies(second)
-	s.within(10*time.Second, "no cgroup", func() bool {
+	s.within("no cgroup", func() bool {
 		_, err := os.Stat(groups.of(slot))
 		return errors.Is(err, os.ErrNotExist)
 	})

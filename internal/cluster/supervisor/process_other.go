@@ -58,4 +58,3 @@ func limitMemory(int, int64, *owner) error                   { return ErrSystem 
 func harden(int, uint64, *owner) error                       { return ErrSystem }
 func mostProcesses() uint64                                  { return 0 }
 func isCgroup2(path string) bool                             { return false }
-func lockFile(path string) (*os.File, error)                 { return nil, ErrSystem }

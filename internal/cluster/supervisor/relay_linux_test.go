@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // outputSize is the length of all files of a slot's output.
@@ -27,6 +28,7 @@ func (s *site) outputSize(slot cluster.WorkerSlot) (all int64) {
 
 // A worker cannot change the length of the file with its output, and the file is rotated while it writes.
 func TestWorkerCannotTouchItsOutput(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(func(c *Config) { c.MaxLog, c.LogFiles = 100<<10, 2 })
 	vandal := s.record("vandal", "vandal")
@@ -37,7 +39,7 @@ func TestWorkerCannotTouchItsOutput(t *testing.T) {
 	s.put(r)
 	slot := slotOf(r)
 	s.shows(slot, cluster.ProcessRunning, nil)
-	s.within(20*time.Second, "three files", func() bool {
+	s.within("three files", func() bool {
 		_, err := os.Stat(dir(s.dir).output(slot) + ".2")
 		return err == nil
 	})
@@ -55,6 +57,7 @@ func TestWorkerCannotTouchItsOutput(t *testing.T) {
 
 // The last words of a worker that has ended are those of that worker, however much it has written before.
 func TestLastWords(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(func(c *Config) { c.MaxLog = 50 << 10 })
 	r := s.record("words", "wordy", "3")
@@ -70,6 +73,7 @@ func TestLastWords(t *testing.T) {
 // A worker goes on, and its output is kept, while its supervisor is away. If the relay of its output is gone, too, it waits
 // when the pipe is full, and goes on with the next run of the supervisor.
 func TestOutputWithoutSupervisor(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	kill := s.child()
 	r := s.record("words", "loud")
@@ -83,8 +87,8 @@ func TestOutputWithoutSupervisor(t *testing.T) {
 	}
 	const enough = 4 * (64 << 10) / loud // heartbeats: the output between them would fill the pipe
 	before := s.outputSize(slot)
-	s.within(20*time.Second, "it goes on without a supervisor", func() bool { return heard.Load() > enough })
-	s.within(20*time.Second, "its output is kept", func() bool { return s.outputSize(slot) > before+enough*loud/2 })
+	s.within("it goes on without a supervisor", func() bool { return heard.Load() > enough })
+	s.within("its output is kept", func() bool { return s.outputSize(slot) > before+enough*loud/2 })
 
 	var saved savedProcess
 	if !dir(s.dir).get(slot, processFile, &saved) {
@@ -97,7 +101,7 @@ func TestOutputWithoutSupervisor(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.dies(saved.Relay)
-	s.within(20*time.Second, "it waits", func() bool {
+	s.within("it waits", func() bool {
 		was := heard.Load()
 		time.Sleep(300 * time.Millisecond)
 		return heard.Load() == was
@@ -107,7 +111,7 @@ func TestOutputWithoutSupervisor(t *testing.T) {
 	}
 	waiting := heard.Load()
 	s.supervise(nil)
-	s.within(20*time.Second, "it goes on", func() bool { return heard.Load() > waiting+enough })
+	s.within("it goes on", func() bool { return heard.Load() > waiting+enough })
 	if p := s.shows(slot, cluster.ProcessRunning, nil); p.PID != was.PID || p.Restarts != 0 {
 		t.Errorf("it is %+v, was %+v", p, was)
 	}

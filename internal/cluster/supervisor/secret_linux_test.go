@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/secret"
+	"github.com/askback/askback/internal/suite"
 )
 
 // keys makes the keys of the cluster's secrets.
@@ -41,6 +41,7 @@ func (s *site) seal(r *cluster.Record, public, value string) {
 // A worker gets the secrets of its topology by descriptor. They are in no file, argument, environment, event or heartbeat, and
 // a record with a box that was copied from another one is not run.
 func TestSecrets(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	seedFile, public := keys(t)
 	stop := s.supervise(func(c *Config) { c.SecretsKey = seedFile })
@@ -73,7 +74,7 @@ func TestSecrets(t *testing.T) {
 		t.Errorf("a box that was copied from another record: %+v", p)
 	}
 	stop()
-	s.within(10*time.Second, "nothing holds the secret", func() bool { return len(s.holding(value)) == 0 })
+	s.within("nothing holds the secret", func() bool { return len(s.holding(value)) == 0 })
 	for _, e := range s.published() {
 		if strings.Contains(e.Text, value) {
 			t.Errorf("an event shows the secret: %s", e.Text)

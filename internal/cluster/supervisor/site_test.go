@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -21,8 +22,12 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
+
+// limit is how long anything may take.
+const limit = time.Minute
 
 // host is the supervisor's name.
 const host = "host-1"
@@ -46,6 +51,7 @@ type site struct {
 
 // newSite starts one. Its tests mostly wait, so they do so side by side.
 func newSite(t *testing.T) *site {
+	suite.Uses(t, "processes and cgroups")
 	t.Parallel()
 	s := &site{T: t, store: t.TempDir(), p: natscluster.DefaultPrefix, asked: map[string]int{}}
 	var err error
@@ -55,7 +61,7 @@ func newSite(t *testing.T) *site {
 	if err := os.Chmod(s.dir, 0o711); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(s.dir) })
+	t.Cleanup(s.clear)
 	s.serve("127.0.0.1:" + strconv.Itoa(natstest.FreePort(t))) // no other site gets it when the server is stopped
 	t.Cleanup(func() { _ = s.server.Stop() })
 	if s.nc, err = s.connection().Connect("test", &natscluster.User{}); err != nil {
@@ -78,6 +84,32 @@ func newSite(t *testing.T) *site {
 	t.Cleanup(func() { _ = s.leader.Close() })
 	s.listen()
 	return s
+}
+
+// clear ends the processes that supervisors have left, also in a test that has failed, and removes
+// their cgroups and files. All supervisors have ended before.
+func (s *site) clear() {
+	defer func() { _ = os.RemoveAll(s.dir) }()
+	// Not by the slots' files: a supervisor may have been killed before it wrote one. Workers work
+	// in the directory, and relays have it in their arguments.
+	s.within("no process is left", func() bool {
+		none := true
+		for pid, stat := range everybody() {
+			work, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid))
+			args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+			if strings.HasPrefix(work, s.dir+"/") || strings.HasPrefix(string(args), "/proc/self/exe\x00"+s.dir+"/") {
+				strays{pid: stat.born}.kill()
+				none = false
+			}
+		}
+		return none
+	})
+	groups, _ := openCgroups("")
+	for _, slot := range dir(s.dir).slots(host) {
+		for _, other := range []bool{false, true} {
+			groups.remove((&savedProcess{Other: other}).group(slot))
+		}
+	}
 }
 
 func (s *site) serve(listen string) {
@@ -179,7 +211,7 @@ func (s *site) supervise(change func(*Config)) (stop func()) {
 				if err != nil {
 					s.Errorf("Run: %v", err)
 				}
-			case <-time.After(30 * time.Second):
+			case <-time.After(limit):
 				s.Error("Run does not end")
 			}
 		})
@@ -212,7 +244,7 @@ func (s *site) put(r *cluster.Record) (revision uint64) {
 func slotOf(r *cluster.Record) cluster.WorkerSlot { return r.WorkerSlot(&r.Placement[0]) }
 
 // within waits until something is so.
-func (s *site) within(limit time.Duration, what string, so func() bool) {
+func (s *site) within(what string, so func() bool) {
 	s.Helper()
 	for end := time.Now().Add(limit); !so(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
@@ -240,7 +272,7 @@ func (s *site) published() []cluster.Event {
 // happened waits for an event, and returns it.
 func (s *site) happened(kind cluster.EventKind, text string) (found cluster.Event) {
 	s.Helper()
-	s.within(20*time.Second, "event "+string(kind)+" "+text, func() bool {
+	s.within("event "+string(kind)+" "+text, func() bool {
 		for _, e := range s.published() {
 			if e.Kind == kind && strings.Contains(e.Text, text) {
 				found = e
@@ -255,7 +287,7 @@ func (s *site) happened(kind cluster.EventKind, text string) (found cluster.Even
 // shows waits until the supervisor reports that a worker is in a state, and as the function requires.
 func (s *site) shows(slot cluster.WorkerSlot, state cluster.ProcessState, and func(cluster.Process) bool) (found cluster.Process) {
 	s.Helper()
-	s.within(20*time.Second, "worker "+slot.String()+" is "+string(state), func() bool {
+	s.within("worker "+slot.String()+" is "+string(state), func() bool {
 		for _, p := range s.last().Workers {
 			if p.Slot == slot && p.State == state && (and == nil || and(p)) {
 				found = p
@@ -276,7 +308,7 @@ func (s *site) work(slot cluster.WorkerSlot) string {
 func (s *site) testimony(slot cluster.WorkerSlot, and func(*testimony) bool) *testimony {
 	s.Helper()
 	var t testimony
-	s.within(20*time.Second, "testimony of "+slot.String(), func() bool {
+	s.within("testimony of "+slot.String(), func() bool {
 		t = testimony{}
 		text, err := os.ReadFile(filepath.Join(s.work(slot), "testimony"))
 		return err == nil && json.Unmarshal(text, &t) == nil && (and == nil || and(&t))
@@ -287,7 +319,7 @@ func (s *site) testimony(slot cluster.WorkerSlot, and func(*testimony) bool) *te
 // dies waits until a process is no more.
 func (s *site) dies(pid int) {
 	s.Helper()
-	s.within(10*time.Second, "a process dies", func() bool {
+	s.within("a process dies", func() bool {
 		stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 		return errors.Is(err, os.ErrNotExist) || strings.Contains(string(stat), ") Z ")
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 func spares(c *Config) { c.Spares = true }
@@ -15,7 +16,7 @@ func spares(c *Config) { c.Spares = true }
 // spareOf waits for a spare process of a slot other than those.
 func (s *site) spareOf(slot cluster.WorkerSlot, not ...int) (pid int) {
 	s.Helper()
-	s.within(10*time.Second, "a spare process", func() bool {
+	s.within("a spare process", func() bool {
 		var saved savedProcess
 		if !dir(s.dir).get(slot, spareFile, &saved) {
 			return false
@@ -33,6 +34,7 @@ func (s *site) spareOf(slot cluster.WorkerSlot, not ...int) (pid int) {
 
 // When a worker is killed its spare process is the next one, with a launch of its own, and another is started beside it.
 func TestSpareIsTheNextWorker(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(spares)
 	r := s.record("words", "live")
@@ -59,7 +61,7 @@ func TestSpareIsTheNextWorker(t *testing.T) {
 	}
 	s.dies(pid)
 	s.dies(last)
-	s.within(10*time.Second, "its files are gone", func() bool {
+	s.within("its files are gone", func() bool {
 		_, err := os.Stat(dir(s.dir).of("slots", slot))
 		return errors.Is(err, os.ErrNotExist)
 	})
@@ -67,6 +69,7 @@ func TestSpareIsTheNextWorker(t *testing.T) {
 
 // A topology that goes on with other arguments gets another spare process.
 func TestSpareOfAnotherProgram(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(spares)
 	r := s.record("words", "live", "1")
@@ -84,6 +87,7 @@ func TestSpareOfAnotherProgram(t *testing.T) {
 
 // A program that ends at once has no spare process.
 func TestNoSpareForOneThatDies(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	s.supervise(spares)
 	r := s.record("words", "exit", "1")
@@ -96,6 +100,7 @@ func TestNoSpareForOneThatDies(t *testing.T) {
 
 // A spare process ends with its supervisor, however that ends, and the next run makes another beside the worker that it adopts.
 func TestSpareEndsWithItsSupervisor(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	kill := s.child(spares)
 	r := s.record("words", "live")

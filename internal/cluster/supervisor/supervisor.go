@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/secret"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
+	"github.com/askback/askback/internal/filelock"
 	"github.com/askback/askback/internal/natscheck"
 )
 
@@ -91,7 +91,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if err := s.dir.make(); err != nil {
 		return err
 	}
-	lock, err := lockFile(filepath.Join(s.cfg.Dir, lockName))
+	lock, err := s.dir.lock(filelock.Take)
 	if err != nil {
 		return fmt.Errorf("start: %w", err)
 	}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/askback/askback/internal/filelock"
 )
 
 // abandonedAfter is how old a temporary store must be to count as abandoned: a new one has its lock a moment after its directory.
@@ -12,7 +14,7 @@ const abandonedAfter = time.Minute
 // removeAbandoned removes the temporary stores of processes that were killed. Their locks are free, since those end with the
 // process. What cannot be removed, such as another user's, stays.
 func removeAbandoned(dir string) {
-	if !locksEnd {
+	if !filelock.Supported {
 		return
 	}
 	stores, _ := filepath.Glob(filepath.Join(dir, temporary+"*"))
@@ -21,9 +23,9 @@ func removeAbandoned(dir string) {
 		if i, err := os.Lstat(held); err != nil || !i.Mode().IsRegular() || time.Since(i.ModTime()) < abandonedAfter {
 			continue
 		}
-		if l, err := lock(held); err == nil {
+		if l, err := filelock.Try(held, ErrLocked); err == nil {
 			_ = os.RemoveAll(store)
-			_ = unlock(l)
+			_ = l.Close()
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/filelock"
 )
 
 // Errors of Start.
@@ -58,7 +58,7 @@ const startTimeout = 30 * time.Second
 type Server struct {
 	opts Options
 	dir  string
-	lock *os.File
+	lock *filelock.Lock
 	temp bool
 	stop sync.Once
 	err  error // of stop
@@ -136,7 +136,7 @@ func (s *Server) Stop() error {
 			s.keeper.Wait()
 		}
 		s.end()
-		s.err = unlock(s.lock)
+		s.err = s.lock.Close()
 		if s.temp {
 			s.err = errors.Join(s.err, os.RemoveAll(s.dir))
 		}
@@ -146,9 +146,6 @@ func (s *Server) Stop() error {
 	})
 	return s.err
 }
-
-// lockTimeout is how long Start waits for a store that is in use.
-const lockTimeout = 2 * time.Second
 
 // temporary begins the names of temporary stores, and lockName is the file by which the owner of a store holds it.
 const (
@@ -168,14 +165,7 @@ func (s *Server) openDir() (err error) {
 	}
 	// Two servers on one store damage it silently, so the server takes a lock first. The system releases the lock when the
 	// process dies, however it dies.
-	//
-	// A process that was killed a moment ago may not have ended yet.
-	locked := func(err error) bool { return errors.Is(err, ErrLocked) }
-	err = retry.Do(context.Background(), retry.Policy{Min: 20 * time.Millisecond, For: lockTimeout, Again: locked}, func() (err error) {
-		s.lock, err = lock(filepath.Join(s.dir, lockName))
-		return err
-	})
-	if err != nil {
+	if s.lock, err = filelock.Take(filepath.Join(s.dir, lockName), ErrLocked); err != nil {
 		err = fmt.Errorf("lock the store %s: %w", s.dir, err)
 		if s.temp {
 			err = errors.Join(err, os.RemoveAll(s.dir))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/askback/askback/internal/filelock"
 	"github.com/askback/askback/internal/retry"
 )
 
@@ -108,11 +109,11 @@ func (s *Server) remake() error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
-	l, err := lock(s.lock.Name())
+	l, err := filelock.Try(s.lock.Name(), ErrLocked)
 	if err != nil {
 		return err
 	}
-	_ = unlock(s.lock) // of a file that is gone
+	_ = s.lock.Close() // of a file that is gone
 	s.lock = l
 	return nil
 }
