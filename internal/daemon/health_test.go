@@ -19,6 +19,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // A daemonHealth is the answer of nimbus or supervisor.
@@ -85,6 +86,7 @@ func ready(h daemonHealth) bool { return h.status == http.StatusOK && h.Ready &&
 // Two nimbuses and a supervisor are ready while the server is there, and report its loss. The leading nimbus names the topology
 // that lacks room, as list does, and is ready all the same.
 func TestReady(t *testing.T) {
+	suite.System(t)
 	dir := t.TempDir()
 	server, err := embed.Start(embed.Options{Dir: dir, Listen: "127.0.0.1:0"})
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/suite"
 )
 
 // exposure bounds the score of systemd-analyze security, in tenths: 0 is the best, 100 the worst. The supervisor starts workers as
@@ -16,9 +17,10 @@ var exposure = map[string]string{"askback-server": "15", "askback-nimbus": "15",
 
 // The units for systemd are valid, and grant little.
 func TestUnits(t *testing.T) {
+	suite.System(t)
 	tool, err := exec.LookPath("systemd-analyze")
 	if err != nil {
-		t.Skip("there is no systemd-analyze")
+		suite.Lacks(t, "there is no systemd-analyze: install systemd")
 	}
 	dir := t.TempDir()
 	program := filepath.Join(dir, "program")
@@ -49,9 +51,10 @@ func TestUnits(t *testing.T) {
 
 // systemd makes the users that the units run as.
 func TestSysusers(t *testing.T) {
+	suite.System(t)
 	tool, err := exec.LookPath("systemd-sysusers")
 	if err != nil {
-		t.Skip("there is no systemd-sysusers")
+		suite.Lacks(t, "there is no systemd-sysusers: install systemd")
 	}
 	root := t.TempDir()
 	must.Do(t, os.Mkdir(filepath.Join(root, "etc"), 0o755))

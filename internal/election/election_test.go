@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // plainServers are the names of the servers without Watch.
@@ -59,6 +60,7 @@ func waitLong() { minElectionTimeout, maxElectionTimeout = time.Hour, 2*time.Hou
 // When the leader of some streams is killed, other servers lead them and the metadata, though these would not call an election by themselves;
 // also if one of the servers has no Watch. No acknowledged message is lost.
 func TestLeaderKilled(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("starts clusters of three servers")
 	}

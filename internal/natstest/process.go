@@ -13,6 +13,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // variable holds the member that a process is to be, as JSON.
@@ -72,6 +74,7 @@ func StartThree(t testing.TB) (all [3]*Server) {
 
 func startProcess(t testing.TB, m *member) *Server {
 	t.Helper()
+	suite.Uses(t, "a NATS server in a process of its own")
 	s := &Server{t: t, member: m}
 	s.Again()
 	t.Cleanup(s.Kill)

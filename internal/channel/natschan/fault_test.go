@@ -17,11 +17,13 @@ import (
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/channel/natschan"
 	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/suite"
 )
 
 // A killed server is replaced by another on the same port: the transport recovers by itself. Messages sent in between
 // are lost without an error, and counted where the loss is known.
 func TestServerKilled(t *testing.T) {
+	suite.System(t)
 	child, url := startChild(t, "127.0.0.1:0")
 	log := &events{}
 	cfg := natschan.Config{URL: url, Topology: "wc", OnEvent: log.add}
@@ -67,6 +69,7 @@ func TestServerKilled(t *testing.T) {
 
 // While there is no server, Send neither blocks nor buffers, and Join fails.
 func TestWithoutServer(t *testing.T) {
+	suite.System(t)
 	child, url := startChild(t, "127.0.0.1:0")
 	log := &events{}
 	tr := dial(t, natschan.Config{URL: url, Topology: "wc", OnEvent: log.add})

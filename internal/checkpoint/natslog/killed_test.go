@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestMain lets the test binary be a server: a process of its own can be killed.
@@ -23,6 +24,7 @@ func TestMain(m *testing.M) {
 // TestServerKilled kills the server while records are appended, again and again. No acknowledged record is lost, and none
 // is there twice.
 func TestServerKilled(t *testing.T) {
+	suite.System(t)
 	server := natstest.Start(t)
 	nc, err := nats.Connect(server.URL(), nats.ReconnectWait(10*time.Millisecond), nats.MaxReconnects(-1))
 	if err != nil {
@@ -83,6 +85,7 @@ func TestServerKilled(t *testing.T) {
 
 // TestServerDies: an append that is under way when the server dies does not wait for its time limit.
 func TestServerDies(t *testing.T) {
+	suite.System(t)
 	server := natstest.Start(t)
 	nc, err := nats.Connect(server.URL(), nats.ReconnectWait(10*time.Millisecond), nats.MaxReconnects(-1))
 	if err != nil {
@@ -115,6 +118,7 @@ func TestServerDies(t *testing.T) {
 // TestAnswerLost: an append whose answer never comes does not wait for its time limit, though the connection stays. So it is when
 // another server of a cluster dies.
 func TestAnswerLost(t *testing.T) {
+	suite.System(t)
 	server := natstest.Start(t)
 	nc, err := nats.Connect(server.URL())
 	if err != nil {

@@ -11,11 +11,13 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestReplicas: with three replicas, entries are read from any of them, and yet no acknowledged entry is missed; the log
 // outlives the server that leads it.
 func TestReplicas(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 func servers(hosts ...string) (all []auth.Server) {
@@ -222,6 +223,7 @@ func TestNoSeedIsPrinted(t *testing.T) {
 
 // Three servers find each other by TLS, and keep three replicas; permissions hold as with one server.
 func TestThreeServers(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}

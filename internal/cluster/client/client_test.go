@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/secret"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestMain lets the test binary be the programs that are submitted.
@@ -69,6 +70,7 @@ func TestMain(m *testing.M) {
 
 // Only a program that describes its topology can be submitted.
 func TestSpecOf(t *testing.T) {
+	suite.System(t)
 	self := os.Args[0]
 	spec, err := client.SpecOf(t.Context(), self, []string{"chatty"}, nil)
 	if err != nil || spec.Name != "words" || spec.Plan != 7 || len(spec.Tasks()) != 2 {
@@ -101,6 +103,7 @@ func TestSpecOf(t *testing.T) {
 
 // A refusal of nimbus is passed on with its code and text; the error names a missing nimbus.
 func TestSubmitRefused(t *testing.T) {
+	suite.System(t)
 	server, err := embed.Start(embed.Options{Listen: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
@@ -163,6 +166,7 @@ func TestSubmitRefused(t *testing.T) {
 
 // Secrets reach the program that is described, and the cluster in a sealed form only.
 func TestSubmitSecrets(t *testing.T) {
+	suite.System(t)
 	c := standin.Start(t)
 	if err := natscluster.Setup(t.Context(), c.Conn(), natscluster.DefaultPrefix, 1); err != nil {
 		t.Fatal(err)

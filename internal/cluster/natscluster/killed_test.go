@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/suite"
 )
 
 // childLeader makes the test binary a nimbus that leads. Its value is the server's URL.
@@ -120,6 +121,7 @@ func dial(t *testing.T, url string) *nats.Conn {
 // The server is killed again and again while a leader writes and another process's watch follows. No acknowledged write is
 // lost; the watch converges; the leader goes on if it can renew its lease in time.
 func TestServerKilled(t *testing.T) {
+	suite.System(t)
 	server := natstest.Start(t)
 	nc, other := dial(t, server.URL()), dial(t, server.URL())
 	if err := Setup(limit(t), nc, prefix, 0); err != nil {
@@ -165,6 +167,7 @@ func TestServerKilled(t *testing.T) {
 // In a cluster of three, the server that leads the bucket is killed, again and again. Nimbus leads again as soon as NATS has
 // elected another; no acknowledged write is lost; a watch sees them all, also through the server that was killed.
 func TestMemberKilled(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("starts three servers, and waits for elections")
 	}

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/suite"
 )
 
 // The leader is stopped in the midst of its writes; after its lease another leads; then the first goes on. Its writes are
 // rejected.
 func TestPausedLeader(t *testing.T) {
+	suite.System(t)
 	s, err := embed.Start(embed.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)

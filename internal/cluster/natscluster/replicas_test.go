@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // dialFrom connects to one of the servers, and to the others when it is gone.
@@ -67,6 +68,7 @@ func TestSetupAlone(t *testing.T) {
 // In a cluster of three, several nimbuses set up at once; all streams get three replicas, also older ones. Then servers die
 // and lose their stores, one after another, while a leader writes and others watch: it goes on, and all see the same.
 func TestReplicas(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}
@@ -185,6 +187,7 @@ func settled(t *testing.T, js jetstream.JetStream) {
 
 // With three replicas, and a stream leader that changes under way, the older leader's writes are rejected too.
 func TestInterleavingsOfReplicas(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}

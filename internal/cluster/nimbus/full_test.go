@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // smallStore is the room of the server's store in the tests of this file, in bytes.
@@ -127,6 +128,7 @@ func (s *site) foreign(replicas int, tags ...string) jetstream.Stream {
 // Of three servers whose stores fill, one and then all, list shows which. The cluster decides as long as two have room, and
 // goes on by itself when there is room again.
 func TestFullServers(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 func (s *site) untilLeads(name string) cluster.ListReply {
@@ -25,6 +26,7 @@ func (s *site) untilLeads(name string) cluster.ListReply {
 // Row 13: a leader that is paused past its lease finds, when it goes on, that another leads. Its decisions on requests
 // that arrived meanwhile are not written, and streams that it made for them are deleted.
 func TestLeaderPaused(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	child := s.child()
 	s.untilLeads("child")
@@ -64,6 +66,7 @@ func TestLeaderPaused(t *testing.T) {
 
 // Row 11: a leader that is killed is followed by another as soon as its lease is over, and nothing that ran has moved.
 func TestLeaderKilled(t *testing.T) {
+	suite.System(t)
 	s := newSite(t)
 	child := s.child()
 	s.untilLeads("child")

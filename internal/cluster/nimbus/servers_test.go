@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // newSiteOn starts a site on three servers, with a nimbus and two hosts.
@@ -41,6 +42,7 @@ func newSiteOn(t *testing.T, servers *natstest.Cluster) *site {
 
 // Logs have three replicas where there are three servers; one of them may die.
 func TestThreeServers(t *testing.T) {
+	suite.System(t)
 	t.Parallel()
 	servers := natstest.ServeThree(t)
 	s := newSiteOn(t, servers)

@@ -8,10 +8,12 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // The server that leads the bucket's stream becomes slow. Nimbus has another lead it, goes on leading, and answers.
 func TestSlowServer(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // still orders two workers to stand still, and returns where their tasks do.
@@ -44,6 +45,7 @@ var halves = [][]string{{"lines", "split.0", "count.1", "split.2"}, {"split.1", 
 // Two workers come to a standstill in the middle. Those of another instance, whose program has other numbers of tasks,
 // go on from there, though one of them is killed as soon as it has begun.
 func TestRescale(t *testing.T) {
+	suite.System(t)
 	s := newSite(t, 12_000)
 	for slot, tasks := range halves {
 		s.start(s.launch(slot, tasks...))

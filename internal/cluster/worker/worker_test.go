@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // Two workers share a topology, over TCP.
@@ -40,6 +41,7 @@ func TestTwoWorkers(t *testing.T) {
 
 // A worker is killed, and another one in its place restores its tasks: faults, row 3.
 func TestWorkerKilled(t *testing.T) {
+	suite.System(t)
 	s := newSite(t, 12_000)
 	first := s.startProcess(s.launch(0, "split.0", "count"))
 	s.start(s.launch(1, "lines", "split.1", "out"))
@@ -83,6 +85,7 @@ func TestWorkerKilled(t *testing.T) {
 
 // A worker is paused, its tasks are restored elsewhere, and it wakes up: it commits nothing and ends. Faults, row 4.
 func TestFenced(t *testing.T) {
+	suite.System(t)
 	s := newSite(t, 12_000)
 	paused := s.startProcess(s.launch(0, "split.0", "count"))
 	s.start(s.launch(1, "lines", "split.1", "out"))

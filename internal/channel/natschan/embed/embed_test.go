@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/suite"
 )
 
 // childStore makes the test binary a process that holds the store named by it.
@@ -149,7 +150,13 @@ func TestLocked(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
+	start(t, embed.Options{Dir: dir})
+}
 
+func TestLockedByAnotherProcess(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	dir := t.TempDir()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), childStore+"="+dir)
 	in, err := cmd.StdinPipe()
@@ -163,6 +170,7 @@ func TestLocked(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
 	said := make([]byte, 100)
 	if n, err := out.Read(said); string(said[:n]) != "ready\n" {
 		t.Fatalf("other process printed %q, %v", said[:n], err)

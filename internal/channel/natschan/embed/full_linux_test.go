@@ -12,11 +12,13 @@ import (
 	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/disktest"
 	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/internal/suite"
 )
 
 // A server whose disk is full reports that with its directory. When there is room it writes again by itself, also beyond the
 // space that was free at its start: what it acknowledged is there, and clients connect again.
 func TestDiskFull(t *testing.T) {
+	suite.System(t)
 	disk := disktest.Mount(t, 32<<20)
 	states := make(chan error, 100)
 	release := disk.Fill(1 << 20)
