@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/disktest"
 	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"
@@ -46,6 +47,7 @@ func (c *tally) Finish(context.Context, bolt.Emitter) error {
 // A run whose disk is full reports which directory that is, in an event and for each task, waits, and goes on by itself when
 // there is room, also when more is needed than was free at the beginning. Nothing is lost or counted twice.
 func TestDiskFull(t *testing.T) {
+	suite.System(t)
 	const n = 400_000
 	disk := disktest.Mount(t, 256<<20)
 	release := disk.Fill(256 << 10) // less than the last snapshots alone take
@@ -98,6 +100,7 @@ func TestDiskFull(t *testing.T) {
 
 // A run that finds its disk full when it starts reports the directory and the reason at once.
 func TestDiskFullAtStart(t *testing.T) {
+	suite.System(t)
 	disk := disktest.Mount(t, 4<<20)
 	disk.Fill(0)
 	b := topology.New("full")

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/browsertest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -34,6 +35,7 @@ func shopping() *topology.Builder {
 
 // A running topology is seen in a browser; when a task is killed its recovery appears, with the figures of the report.
 func TestPage(t *testing.T) {
+	suite.System(t)
 	browser := browsertest.Start(t)
 	var h askback.Health
 	server := httptest.NewServer(h.Page())

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // Programs import at most so many packages.
@@ -60,6 +62,7 @@ func public(t *testing.T) (dirs []string) {
 
 // Importing the runtime brings no command-line framework.
 func TestNoCommandLine(t *testing.T) {
+	suite.System(t)
 	var patterns []string
 	for _, dir := range public(t) {
 		if dir != "cli" {
@@ -77,6 +80,7 @@ func TestNoCommandLine(t *testing.T) {
 
 // No exported identifier of a package for programs mentions a type of a package that they cannot import.
 func TestPublicAPI(t *testing.T) {
+	suite.System(t)
 	dirs := public(t)
 	if len(dirs) > mostPublic {
 		t.Errorf("programs may import %d packages, want %d at most: %v", len(dirs), mostPublic, dirs)

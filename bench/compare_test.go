@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/report"
+	"github.com/askback/askback/internal/suite"
 )
 
 // TestMain lets the test binary be the processes that a comparison starts.
@@ -56,6 +57,7 @@ const faultWarmup = 500 * time.Millisecond
 
 // Each fault is done, and backtrack loses and duplicates nothing.
 func TestFaults(t *testing.T) {
+	suite.System(t)
 	for _, fault := range []string{"task@400ms", "tasks@400ms", "worker@400ms", "nats@400ms", "freeze-sink@400ms:400ms"} {
 		t.Run(fault, func(t *testing.T) {
 			s := short("relay", "backtrack")
@@ -95,6 +97,7 @@ func TestFaults(t *testing.T) {
 
 // A strategy that keeps nothing begins anew when its process is killed, and leaves nothing behind.
 func TestWorkerKilledWithoutLog(t *testing.T) {
+	suite.System(t)
 	s := short("relay", "none")
 	s.Warmup = faultWarmup
 	s.Duration, s.Rate, s.Fault = 800*time.Millisecond, 20_000, Fault{Kind: KillWorker, At: 400 * time.Millisecond}
@@ -106,6 +109,7 @@ func TestWorkerKilledWithoutLog(t *testing.T) {
 
 // Tasks are killed one after another, and each is reported when it has caught up.
 func TestKills(t *testing.T) {
+	suite.System(t)
 	s := short("wordcount", "backtrack")
 	s.Duration, s.Rate, s.Kills = 1500*time.Millisecond, 20_000, 5
 	run := compared(t, t.Context(), s, "backtrack").Runs[0]

@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/internal/words"
 )
 
 // A plain loop does all the work of its inputs, and reports it as a strategy does.
 func TestSequential(t *testing.T) {
+	suite.System(t)
 	for _, w := range Workloads {
 		s := short(w.Name, Sequential)
 		s.Rate = 0
@@ -55,6 +57,7 @@ func TestSequential(t *testing.T) {
 
 // The program by hand counts each word once, and reports it as a strategy does.
 func TestByHand(t *testing.T) {
+	suite.System(t)
 	s := short("wordcount", ByHand)
 	text, err := GoSource(s.TextLimit)
 	if err != nil {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // short is a measurement that takes half a second.
@@ -43,6 +45,7 @@ func measured(t testing.TB, s *Spec) (told []message, last end) {
 
 // Every workload, as fast as can be and at a rate, brings each result once.
 func TestWorkloads(t *testing.T) {
+	suite.System(t)
 	for _, w := range Workloads {
 		nexmark := strings.HasPrefix(w.Name, "nexmark-") || w.Name == "relay-fused" // the results of Nexmark are checked by package queries
 		for name, rate := range map[string]float64{"max": 0, "paced": 20_000} {
@@ -82,6 +85,7 @@ func TestWorkloads(t *testing.T) {
 
 // Without a fault every strategy brings each result once.
 func TestContenders(t *testing.T) {
+	suite.System(t)
 	for _, name := range Contenders() {
 		if plain(name) {
 			continue
@@ -99,6 +103,7 @@ func TestContenders(t *testing.T) {
 
 // A run at a rate that is too high ends a while after its time, and is judged by the tuples that were emitted.
 func TestRateTooHigh(t *testing.T) {
+	suite.System(t)
 	s := short("relay", "backtrack")
 	s.Rate, s.Duration = 50e6, 100*time.Millisecond
 	began := time.Now()

@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/cli"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -135,6 +136,7 @@ func as(role string, args ...string) *exec.Cmd {
 }
 
 func TestMainCommand(t *testing.T) {
+	suite.System(t)
 	for _, c := range []struct {
 		program, args string
 		status        int
@@ -205,6 +207,7 @@ func TestMainCommand(t *testing.T) {
 
 // The JSON is one line on standard output, in one naming style, with the figures of each operator.
 func TestJSON(t *testing.T) {
+	suite.System(t)
 	c := program(t, "own", "--json", "--kill", "3", "--seed", "5", "--drop")
 	var out, story bytes.Buffer
 	c.Stdout, c.Stderr = &out, &story
@@ -238,6 +241,7 @@ func TestJSON(t *testing.T) {
 
 // A tuple that cannot be processed ends the program with an error that names it, and with what can be done.
 func TestFails(t *testing.T) {
+	suite.System(t)
 	c := program(t, "buggy", "--json", "--dir", filepath.Join(t.TempDir(), "store"))
 	var out, complaints bytes.Buffer
 	c.Stdout, c.Stderr = &out, &complaints
@@ -254,6 +258,7 @@ func TestFails(t *testing.T) {
 
 // A run that the user interrupts ends with a hint how to go on.
 func TestInterrupted(t *testing.T) {
+	suite.System(t)
 	if got := interrupted(t, "endless"); got != "endless: interrupted; run the same command again to go on from here\n" {
 		t.Error(got)
 	}
@@ -261,6 +266,7 @@ func TestInterrupted(t *testing.T) {
 
 // If an operator does not return when the run is interrupted, its name comes with that.
 func TestInterruptedWhileStuck(t *testing.T) {
+	suite.System(t)
 	if got := interrupted(t, "stuck"); !strings.HasPrefix(got, "stuck: interrupted; ") || !strings.Contains(got, `operator "waits"`) {
 		t.Error(got)
 	}
@@ -292,6 +298,7 @@ func interrupted(t *testing.T, name string) string {
 
 // A run of a topology that is complete already says so, and does nothing.
 func TestCompleteAlready(t *testing.T) {
+	suite.System(t)
 	dir := t.TempDir()
 	for i, want := range []string{"complete  squares in ", "complete  squares was complete already: an earlier run has ended it"} {
 		out, err := program(t, "squares", "--dir", dir).CombinedOutput()

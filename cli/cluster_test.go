@@ -22,10 +22,12 @@ import (
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/suite"
 )
 
 // A program describes its topology as its arguments make it.
 func TestDescribe(t *testing.T) {
+	suite.System(t)
 	for _, args := range [][]string{nil, {"--strategy", "barrier"}} {
 		out, err := as("describe", args...).Output()
 		if err != nil {
@@ -51,6 +53,7 @@ func TestDescribe(t *testing.T) {
 
 // A program that a supervisor has not started is no worker.
 func TestNoWorker(t *testing.T) {
+	suite.System(t)
 	for _, role := range []string{"worker", "king"} {
 		out, err := as(role).CombinedOutput()
 		if err == nil || !strings.HasPrefix(string(out), "squares: ") || !strings.Contains(string(out), "supervisor") {
@@ -61,6 +64,7 @@ func TestNoWorker(t *testing.T) {
 
 // A program is a worker, by the launch on its file descriptor, until SIGTERM.
 func TestWorker(t *testing.T) {
+	suite.System(t)
 	server, nc := connected(t)
 	b := squares(20_000)
 	spec, err := worker.Describe(b, "backtrack", recovery.Config{}, 0)
@@ -125,6 +129,7 @@ func TestWorker(t *testing.T) {
 
 // A program submits itself: it is in the object store, and nimbus is asked to run it.
 func TestSubmit(t *testing.T) {
+	suite.System(t)
 	server, nc := connected(t)
 	subjects := natscluster.Subjects("askback")
 	if err := natscluster.Setup(t.Context(), nc, subjects, 1); err != nil {
@@ -193,6 +198,7 @@ func TestSubmit(t *testing.T) {
 
 // Submit warns of a password in the value of a flag, too.
 func TestSubmitWarns(t *testing.T) {
+	suite.System(t)
 	text, _ := program(t, "own", "submit", "--server", "nats://127.0.0.1:1", "--", "--region=postgres://app:pw@db/app").CombinedOutput()
 	if !strings.Contains(string(text), "warning: an argument holds a URL with a password") {
 		t.Errorf("%s", text)

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/suite"
 )
 
 // Secrets of a local run come from files, and of a cluster by descriptor; --secret-env sets a variable to one. None is in the
 // arguments.
 func TestSecrets(t *testing.T) {
+	suite.System(t)
 	file := filepath.Join(t.TempDir(), "zone")
 	if err := os.WriteFile(file, []byte("hush\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -11,23 +11,24 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/internal/words"
 )
 
 // Both programs compile, from the sources in the binary, and a second build has nothing to do.
 func TestBuild(t *testing.T) {
+	suite.System(t)
 	if _, err := exec.LookPath("mvn"); err != nil {
-		t.Skip("NOT COMPILED: the programs for Storm and Flink need Maven, which is not installed")
+		suite.Lacks(t, "the programs for Storm and Flink need Java 17 and Maven: install the Debian package maven")
 	}
-	inCI := os.Getenv("CI") != ""
-	if testing.Short() && !inCI {
+	if testing.Short() {
 		t.Skip("-short: Maven takes half a minute, and longer when it must download")
 	}
 	dir := t.TempDir()
 	for _, system := range Systems {
 		if err := Build(t.Context(), system, dir); err != nil {
-			if offline(err) && !inCI {
-				t.Skipf("NOT COMPILED: Maven reached no repository: %v", err)
+			if offline(err) {
+				suite.Lacks(t, "Maven reached no repository: "+err.Error())
 			}
 			t.Fatal(err)
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bench/nexmark"
+	"github.com/askback/askback/internal/suite"
 )
 
 // rows writes results as Flink writes tuples: their fields in brackets. Elements of an array are fields with numbers.
@@ -38,16 +39,17 @@ func rows[T any](results []T, fields ...string) (all []string) {
 
 // Flink's queries have the results of the plain ones.
 func TestNexmarkInFlink(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("-short: each query starts Flink, which takes seconds")
 	}
 	if _, err := exec.LookPath("mvn"); err != nil {
-		t.Skip("NOT COMPARED: Flink needs Maven, which is not installed")
+		suite.Lacks(t, "Flink needs Java 17 and Maven: install the Debian package maven")
 	}
 	dir := os.Getenv("ASKBACK_PEERS") // a folder in which they are built
 	if err := Build(t.Context(), Flink, dir); err != nil {
 		if offline(err) {
-			t.Skipf("NOT COMPARED: Maven reached no repository: %v", err)
+			suite.Lacks(t, "Maven reached no repository: "+err.Error())
 		}
 		t.Fatal(err)
 	}

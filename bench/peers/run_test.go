@@ -11,12 +11,15 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // Lines that the program prints become samples and a result; figures that it does not print stay nil.
 func TestRun(t *testing.T) {
+	suite.System(t)
 	dir := fake(t, Storm, `
 echo '{"t":0.000,"tuples":0,"reprocessed":0,"cpu_ms":0}'
 echo '{"t":1.002,"tuples":4174626,"reprocessed":7,"cpu_ms":1970}'
@@ -62,6 +65,7 @@ func TestRunArguments(t *testing.T) {
 
 // An error names the missing part or the last output of the program, and so the remedy.
 func TestRunErrors(t *testing.T) {
+	suite.System(t)
 	for _, test := range []struct{ name, script, want string }{
 		{"no number", `echo 'Picked up options'`, `it printed "Picked up options"`},
 		{"fails", `echo 'no option --x' >&2; exit 1`, "exit status 1\nno option --x"},
@@ -96,6 +100,7 @@ func TestRunErrors(t *testing.T) {
 
 // A run that is cancelled ends its program and leaves no file.
 func TestRunCancelled(t *testing.T) {
+	suite.System(t)
 	dir := fake(t, Storm, `echo '{"t":0}'; exec sleep 100`)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)

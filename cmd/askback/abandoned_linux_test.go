@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // The workers of a development cluster that was killed end when the next one starts, and its directory goes.
 func TestDevKilled(t *testing.T) {
+	suite.System(t)
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

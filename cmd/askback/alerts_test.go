@@ -25,6 +25,7 @@ import (
 	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/internal/metrics/metricstest"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
@@ -239,11 +240,9 @@ func (p *prometheus) fire(names ...string) {
 
 // Each alert fires by a fault in real processes, and not before. Then each query of the dashboard returns something.
 func TestAlertsFire(t *testing.T) {
+	suite.System(t)
 	if _, err := exec.LookPath("prometheus"); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("there is no prometheus to try the alerts with: install the Debian package prometheus")
-		}
-		t.Skip("there is no prometheus to try the alerts with: install the Debian package prometheus")
+		suite.Lacks(t, "there is no prometheus to try the alerts with: install the Debian package prometheus")
 	}
 	program, err := os.Executable()
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/cli"
 	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/internal/report"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -64,6 +65,7 @@ func compared(ctx context.Context, args ...string) (out, progress string, err er
 
 // A comparison prints a table, and writes the report as JSON and as a page.
 func TestBench(t *testing.T) {
+	suite.System(t)
 	dir := t.TempDir()
 	json, html := filepath.Join(dir, "report.json"), filepath.Join(dir, "report.html")
 	out, progress, err := compared(t.Context(), "bench", "--workload", "relay", "--strategies", "none,backtrack", "--rate", "20000",
@@ -108,6 +110,7 @@ func TestBench(t *testing.T) {
 
 // Ctrl-C ends a comparison, and prints the measurements so far.
 func TestBenchInterrupted(t *testing.T) {
+	suite.System(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(time.Second, cancel)
 	began := time.Now()
@@ -157,6 +160,7 @@ func TestBenchErrors(t *testing.T) {
 
 // With --json the figures are printed in place of the table.
 func TestBenchJSON(t *testing.T) {
+	suite.System(t)
 	out, progress, err := compared(t.Context(), "bench", "--workload", "relay", "--strategies", "none", "--rate", "20000",
 		"--warmup", "500ms", "--duration", "300ms", "--json")
 	if err != nil {
@@ -169,6 +173,7 @@ func TestBenchJSON(t *testing.T) {
 
 // Scores are measured, saved, and gone on with.
 func TestBenchScores(t *testing.T) {
+	suite.System(t)
 	file := filepath.Join(t.TempDir(), "scores.json")
 	args := []string{"bench", "scores", "--only", "latency", "--quick", "--duration", "200ms", "--json-file", file}
 	out, progress, err := compared(t.Context(), args...)
@@ -193,6 +198,7 @@ func TestBenchScores(t *testing.T) {
 }
 
 func TestBenchScoresFails(t *testing.T) {
+	suite.System(t)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "scores.json")
 	args := []string{"bench", "scores", "--only", "latency", "--quick", "--duration", "200ms"}

@@ -28,6 +28,7 @@ import (
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -122,6 +123,7 @@ func (u user) described(tasks int) (d view.Description) {
 
 // With fewer slots than workers asked for, submit names the number of workers that the topology has.
 func TestSubmitShort(t *testing.T) {
+	suite.System(t)
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -139,6 +141,7 @@ func TestSubmitShort(t *testing.T) {
 // One command runs a whole cluster: programs are submitted, watched, restarted and explained, and Ctrl-C ends it all. On
 // the same directory they go on.
 func TestDev(t *testing.T) {
+	suite.System(t)
 	ignore, dir := goleak.IgnoreCurrent(), openDir(t)
 	program, err := os.Executable()
 	if err != nil {
@@ -197,6 +200,7 @@ func TestDev(t *testing.T) {
 
 // A program that fails is repaired, and the topology goes on from its log at the tuple that failed, in the same slots.
 func TestResume(t *testing.T) {
+	suite.System(t)
 	ignore, dir := goleak.IgnoreCurrent(), openDir(t)
 	program, err := os.Executable()
 	if err != nil {
@@ -287,6 +291,7 @@ func running(t *testing.T, c *cobra.Command, args ...string) (stop func()) {
 
 // With auth init's files, the same programs make a cluster in which each may do what its credentials allow.
 func TestSecured(t *testing.T) {
+	suite.System(t)
 	ignore, dir := goleak.IgnoreCurrent(), openDir(t)
 	program, err := os.Executable()
 	if err != nil {

@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // The manual pages have each command with its flags, and are free of errors; the completions are scripts that bash reads.
 func TestManuals(t *testing.T) {
+	suite.System(t)
 	dir := t.TempDir()
 	if _, _, err := compared(t.Context(), "manuals", dir); err != nil {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/internal/metrics/metricstest"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // A scraped is a daemon with --http.
@@ -66,6 +67,7 @@ func (s scraped) until(what string, as func(metricstest.Scrape) bool) metricstes
 // A supervisor has the metrics of its workers' tasks, which equal those of describe --json once the spout rests. They go on when a
 // worker is killed. Nimbus has those of the topology, and none of tasks.
 func TestMetrics(t *testing.T) {
+	suite.System(t)
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

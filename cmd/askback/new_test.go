@@ -7,10 +7,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // A new module builds, passes its test, and is a topology program.
 func TestNew(t *testing.T) {
+	suite.System(t)
 	dir := filepath.Join(t.TempDir(), "word-stream")
 	out, _, err := compared(t.Context(), "new", dir)
 	if err != nil || !strings.Contains(out, "go run . --kill 3") {

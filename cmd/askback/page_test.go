@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/browsertest"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/metrics/metricstest"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )
@@ -54,6 +55,7 @@ type viewer struct {
 // A browser opens every page of a running cluster, shows the loss and the recovery of a worker, and performs every operation. The numbers
 // on the pages equal those of --json.
 func TestEveryPage(t *testing.T) {
+	suite.System(t)
 	browser, gate := browsertest.Start(t), filepath.Join(openDir(t), "gate")
 	program, err := os.Executable()
 	if err != nil {

@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/suite"
 )
 
 // Two builds with -trimpath from two directories are the same, byte for byte.
 func TestReproducible(t *testing.T) {
+	suite.System(t)
 	if testing.Short() {
 		t.Skip("it builds the program twice")
 	}

@@ -12,11 +12,13 @@ import (
 
 	"github.com/askback/askback/internal/disktest"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // Row 28: a configured server whose disk is full takes writes again by itself when there is room, at the same address. What was free when it
 // started again is not its limit.
 func TestServerDiskFull(t *testing.T) {
+	suite.System(t)
 	disk := disktest.Mount(t, 32<<20)
 	port := natstest.FreePort(t)
 	file := filepath.Join(t.TempDir(), "nats.conf")

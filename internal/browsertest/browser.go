@@ -16,6 +16,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // timeout bounds each command, and each wait.
@@ -35,12 +37,11 @@ type Browser struct {
 // Start starts Chromium. Without one the test is skipped, unless it runs in CI.
 func Start(t *testing.T) *Browser {
 	t.Helper()
+	suite.Uses(t, "a browser")
 	path, err := exec.LookPath("chromium")
 	switch {
-	case err != nil && os.Getenv("CI") != "":
-		t.Fatal("there is no chromium to open the page with: install the Debian package chromium")
 	case err != nil:
-		t.Skip("there is no chromium to open the page with")
+		suite.Lacks(t, "there is no chromium to open the page with: install the Debian package chromium")
 	case testing.Short():
 		t.Skip("a browser takes seconds")
 	}

@@ -43,7 +43,6 @@ type step struct {
 	// needs is called first, and may return why the step cannot run here.
 	needs func(context.Context) string
 	do    func(context.Context) error // in place of args
-	guard bool                        // a process that it leaves behind is a failure
 }
 
 // raced are the packages that start goroutines. The machines and the simulator have one each.
@@ -67,7 +66,7 @@ func steps(quick bool) []step {
 		{name: "staticcheck", args: []string{"go", "tool", "staticcheck", "./..."}},
 		{name: "notice", args: []string{"go", "run", "./internal/notices", "-check"}},
 		{name: "vuln", slow: true, needs: vulnerabilities, args: []string{"go", "tool", "govulncheck", "-db", database(), "./..."}},
-		{name: "test", args: test, guard: true},
+		{name: "test", args: test},
 		{name: "system", slow: true, do: system.run},
 		{name: "race", slow: true, needs: compiler, do: race.run},
 		{name: "fuzz", slow: true, do: fuzz},
@@ -173,9 +172,6 @@ func (s step) run(ctx context.Context) error {
 		return s.do(ctx)
 	}
 	cmd := command(ctx, s.args)
-	if s.guard {
-		cmd = guarded(ctx, s.args)
-	}
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = io.MultiWriter(os.Stdout, &said), os.Stderr
 	if s.silent == "" {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -37,58 +38,63 @@ func endless(b *topology.Builder) {
 
 // An operator that does not return is to blame, and its source, which waits for it, is not.
 func TestProblemCall(t *testing.T) {
-	hold := make(chan struct{})
-	b := topology.New("blocked")
-	endless(b)
-	b.Bolt("sink", bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { <-hold; return nil })).Global("numbers")
-	h := open(t, b, memlog.Options{}, func(o *executor.Options) { soon(o); o.Config.Settings.Window = 64 << 10 })
-	defer close(hold)
-	var source, sink *health.Problem
-	h.until("both have a problem", func() bool {
-		all := h.problems()
-		source, sink = all["numbers.0"], all["sink.0"]
-		// On a busy machine a slow start, or a slow call of the spout, is a problem for a moment too.
-		return source != nil && source.WaitsFor != nil && sink != nil && strings.Contains(sink.Text, "in Execute")
+	synctest.Test(t, func(t *testing.T) {
+		hold := make(chan struct{})
+		b := topology.New("blocked")
+		endless(b)
+		b.Bolt("sink", bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { <-hold; return nil })).Global("numbers")
+		h := open(t, b, memlog.Options{}, func(o *executor.Options) { soon(o); o.Config.Settings.Window = 64 << 10 })
+		defer close(hold)
+		var source, sink *health.Problem
+		h.until("both have a problem", func() bool {
+			all := h.problems()
+			source, sink = all["numbers.0"], all["sink.0"]
+			return source != nil && source.WaitsFor != nil && sink != nil && strings.Contains(sink.Text, "in Execute")
+		})
+		if sink.Kind != health.Call || sink.WaitsFor != nil || !regexp.MustCompile(`operator "sink", task sink\.0 has been in Execute for \d s, with tuples numbers\.0>sink\.0#1 to #`).MatchString(sink.Text) {
+			t.Errorf("the sink's problem: %+v", sink)
+		}
+		if source.Kind != health.Credit || source.WaitsFor == nil || *source.WaitsFor != (msgid.Alias{Operator: "sink"}) {
+			t.Errorf("the source's problem: %+v", source)
+		}
+		if causes := health.Causes([]health.Problem{*source, *sink}); len(causes) != 1 || causes[0].Task.Operator != "sink" {
+			t.Errorf("causes %+v", causes)
+		}
 	})
-	if sink.Kind != health.Call || sink.WaitsFor != nil || !regexp.MustCompile(`operator "sink", task sink\.0 has been in Execute for \d s, with tuples numbers\.0>sink\.0#1 to #`).MatchString(sink.Text) {
-		t.Errorf("the sink's problem: %+v", sink)
-	}
-	if source.Kind != health.Credit || source.WaitsFor == nil || *source.WaitsFor != (msgid.Alias{Operator: "sink"}) {
-		t.Errorf("the source's problem: %+v", source)
-	}
-	if causes := health.Causes([]health.Problem{*source, *sink}); len(causes) != 1 || causes[0].Task.Operator != "sink" {
-		t.Errorf("causes %+v", causes)
-	}
 }
 
 // A spout that does not return is named with its method, and has no tuples to name.
 func TestProblemNext(t *testing.T) {
-	hold := make(chan struct{})
-	defer close(hold)
-	b := topology.New("blocked")
-	b.Spout("numbers", spout.Generate(0, func(int64, spout.Emitter) error { <-hold; return spout.ErrIdle })).Fields("n")
-	b.Bolt("sink", bolt.Func(pass)).Global("numbers")
-	h := open(t, b, memlog.Options{}, soon)
-	h.until("it is a problem", func() bool {
-		p := h.problems()["numbers.0"]
-		return p != nil && strings.Contains(p.Text, "in Next") // and not a slow start
+	synctest.Test(t, func(t *testing.T) {
+		hold := make(chan struct{})
+		defer close(hold)
+		b := topology.New("blocked")
+		b.Spout("numbers", spout.Generate(0, func(int64, spout.Emitter) error { <-hold; return spout.ErrIdle })).Fields("n")
+		b.Bolt("sink", bolt.Func(pass)).Global("numbers")
+		h := open(t, b, memlog.Options{}, soon)
+		h.until("it is a problem", func() bool {
+			p := h.problems()["numbers.0"]
+			return p != nil && strings.Contains(p.Text, "in Next") // and not a slow start
+		})
+		if p := h.problems()["numbers.0"]; p.Kind != health.Call || !regexp.MustCompile(`task numbers\.0 has been in Next for \d s$`).MatchString(p.Text) {
+			t.Errorf("%+v", p)
+		}
 	})
-	if p := h.problems()["numbers.0"]; p.Kind != health.Call || !regexp.MustCompile(`task numbers\.0 has been in Next for \d s$`).MatchString(p.Text) {
-		t.Errorf("%+v", p)
-	}
 }
 
 // A task that sleeps since it has nothing to do has no problem.
 func TestNoProblem(t *testing.T) {
-	b, _, _ := chain(100, bolt.Func(pass))
-	h := open(t, b, memlog.Options{}, soon)
-	h.complete()
-	time.Sleep(200 * time.Millisecond)
-	for alias, p := range h.problems() {
-		if p != nil {
-			t.Errorf("%s has a problem: %+v", alias, p)
+	synctest.Test(t, func(t *testing.T) {
+		b, _, _ := chain(100, bolt.Func(pass))
+		h := open(t, b, memlog.Options{}, soon)
+		h.complete()
+		time.Sleep(200 * time.Millisecond)
+		for alias, p := range h.problems() {
+			if p != nil {
+				t.Errorf("%s has a problem: %+v", alias, p)
+			}
 		}
-	}
+	})
 }
 
 // An operator that does not return from Prepare, or from Commit.
@@ -223,49 +229,51 @@ func (c *counted) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter) 
 
 // A sink that stalls stops the spout within the bounds of memory, is named, and gets every tuple once when it goes on. Faults, row 25.
 func TestSinkStalls(t *testing.T) {
-	const n, window = 400_000, 64 << 10
-	hold := make(chan struct{})
-	release := sync.OnceFunc(func() { close(hold) })
-	defer release()
-	got := make(map[int64]int)
-	b := topology.New("stalls")
-	b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
-	b.Bolt("middle", bolt.Func(pass)).Shuffle("numbers").Fields("n")
-	b.Bolt("sink", bolt.Func(func(_ context.Context, t tuple.Tuple, _ bolt.Emitter) error {
-		<-hold
-		got[t.Int(0)]++
-		return nil
-	})).Global("middle")
-	h := open(t, b, memlog.Options{}, func(o *executor.Options) { soon(o); o.Config.Settings.Window = window })
-	emitted := func() uint64 { return h.tasks["numbers.0"].Info().Counters.Emitted }
-	h.until("the source waits", func() bool { // for good, and not for a task that is slow for a moment
-		all := h.problems()
-		source, middle, sink := all["numbers.0"], all["middle.0"], all["sink.0"]
-		return source != nil && source.WaitsFor != nil && middle != nil && middle.WaitsFor != nil && sink != nil && strings.Contains(sink.Text, "in Execute")
-	})
-	stopped := emitted()
-	for range 100 {
-		time.Sleep(5 * time.Millisecond)
-		for alias, e := range h.tasks {
-			if i := e.Info(); i.Retained > 3*window {
-				t.Fatalf("%s retains %d bytes, the window is %d", alias, i.Retained, window)
+	synctest.Test(t, func(t *testing.T) {
+		const n, window = 400_000, 64 << 10
+		hold := make(chan struct{})
+		release := sync.OnceFunc(func() { close(hold) })
+		defer release()
+		got := make(map[int64]int)
+		b := topology.New("stalls")
+		b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
+		b.Bolt("middle", bolt.Func(pass)).Shuffle("numbers").Fields("n")
+		b.Bolt("sink", bolt.Func(func(_ context.Context, t tuple.Tuple, _ bolt.Emitter) error {
+			<-hold
+			got[t.Int(0)]++
+			return nil
+		})).Global("middle")
+		h := open(t, b, memlog.Options{}, func(o *executor.Options) { soon(o); o.Config.Settings.Window = window })
+		emitted := func() uint64 { return h.tasks["numbers.0"].Info().Counters.Emitted }
+		h.until("the source waits", func() bool { // for good, and not for a task that is slow for a moment
+			all := h.problems()
+			source, middle, sink := all["numbers.0"], all["middle.0"], all["sink.0"]
+			return source != nil && source.WaitsFor != nil && middle != nil && middle.WaitsFor != nil && sink != nil && strings.Contains(sink.Text, "in Execute")
+		})
+		stopped := emitted()
+		for range 100 {
+			time.Sleep(5 * time.Millisecond)
+			for alias, e := range h.tasks {
+				if i := e.Info(); i.Retained > 3*window {
+					t.Fatalf("%s retains %d bytes, the window is %d", alias, i.Retained, window)
+				}
 			}
 		}
-	}
-	if now := emitted(); now != stopped || now == n {
-		t.Errorf("the source emits on: %d, then %d of %d", stopped, now, n)
-	}
-	if p := h.problems()["sink.0"]; p == nil || p.Kind != health.Call || p.WaitsFor != nil {
-		t.Errorf("the sink's problem: %+v", p)
-	}
-	release()
-	h.complete()
-	if len(got) != n {
-		t.Fatalf("the sink has %d tuples, want %d", len(got), n)
-	}
-	for i, times := range got {
-		if times != 1 {
-			t.Fatalf("the sink has %d %d times", i, times)
+		if now := emitted(); now != stopped || now == n {
+			t.Errorf("the source emits on: %d, then %d of %d", stopped, now, n)
 		}
-	}
+		if p := h.problems()["sink.0"]; p == nil || p.Kind != health.Call || p.WaitsFor != nil {
+			t.Errorf("the sink's problem: %+v", p)
+		}
+		release()
+		h.complete()
+		if len(got) != n {
+			t.Fatalf("the sink has %d tuples, want %d", len(got), n)
+		}
+		for i, times := range got {
+			if times != 1 {
+				t.Fatalf("the sink has %d %d times", i, times)
+			}
+		}
+	})
 }

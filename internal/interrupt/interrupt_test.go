@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/interrupt"
 	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/suite"
 )
 
 // As a program of its own, the test prints how far it is, and goes on at each line of its input.
@@ -67,6 +68,7 @@ func (p *program) says(t *testing.T, want string) {
 
 // Signals that follow the first at once do not keep a program from cleaning up.
 func TestSignalsOfOneInterruption(t *testing.T) {
+	suite.System(t)
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 		t.Run(s.String(), func(t *testing.T) {
 			p := start(t, "program")
@@ -84,6 +86,7 @@ func TestSignalsOfOneInterruption(t *testing.T) {
 
 // A program that nohup has started outlives its terminal.
 func TestNohup(t *testing.T) {
+	suite.System(t)
 	p := start(t, "nohup")
 	must.Do(t, p.Process.Signal(syscall.SIGHUP))
 	fmt.Fprintln(p.in)

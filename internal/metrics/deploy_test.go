@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 const deploy = "../../deploy"
@@ -122,12 +124,10 @@ func TestDashboard(t *testing.T) {
 
 // Prometheus takes the configuration, the rules and the dashboard's queries, and each alert fires when it is to.
 func TestPromtool(t *testing.T) {
+	suite.System(t)
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("there is no promtool to check the alert rules with: install the Debian package prometheus")
-		}
-		t.Skip("there is no promtool to check the alert rules with")
+		suite.Lacks(t, "there is no promtool to check the alert rules with: install the Debian package prometheus")
 	}
 	var rules strings.Builder
 	rules.WriteString("groups:\n- name: dashboard\n  rules:\n")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/browsertest"
+	"github.com/askback/askback/internal/suite"
 )
 
 // drawn is a report with three strategies, of which one was run twice and one failed.
@@ -125,6 +126,7 @@ func TestCount(t *testing.T) {
 
 // The page draws in a real browser, with everything it needs in it.
 func TestPage(t *testing.T) {
+	suite.System(t)
 	var b bytes.Buffer
 	if err := drawn().WriteHTML(&b); err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/internal/web"
 )
 
@@ -48,6 +49,7 @@ func staged(t *testing.T) (c *standin.Cluster, page string) {
 // A user kills, deactivates and rebalances a topology and restarts a task by clicks, after a question that names it. A refusal is shown with its
 // reason, and the form stays.
 func TestOperations(t *testing.T) {
+	suite.System(t)
 	browser := browsertest.Start(t)
 	c, page := staged(t)
 	tab := browser.Open(page)
@@ -91,6 +93,7 @@ func TestOperations(t *testing.T) {
 // Another site, also one on another port of this machine, cannot have a browser send an operation, not even with the key. Nor does a request
 // without the key reach a page.
 func TestFromAnotherSite(t *testing.T) {
+	suite.System(t)
 	browser := browsertest.Start(t)
 	c, page := staged(t)
 	var mu sync.Mutex

@@ -11,10 +11,12 @@ import (
 	"github.com/askback/askback/internal/browsertest"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/suite"
 )
 
 // Output is shown as it comes, with every character of it as text, and can be searched.
 func TestOutput(t *testing.T) {
+	suite.System(t)
 	browser := browsertest.Start(t)
 	c, page := staged(t)
 	c.Output("host-1", "\x1b[31mplain\x1b[0m "+hostile, `{"level":"error","ts":"2026-01-02T03:04:05Z","msg":"no <b>disk</b>","task":"count.0","path":"/tmp"}`)
@@ -42,6 +44,7 @@ func TestOutput(t *testing.T) {
 
 // Tuples are shown as they pass, by their fields.
 func TestTuples(t *testing.T) {
+	suite.System(t)
 	browser := browsertest.Start(t)
 	c, page := staged(t)
 	c.Answer("askback.api.operate.mirror", struct{}{})
@@ -76,6 +79,7 @@ func TestTuples(t *testing.T) {
 
 // The hottest keys of an operator are shown as text when they are asked for, with the tasks that they burden.
 func TestHotKeys(t *testing.T) {
+	suite.System(t)
 	browser := browsertest.Start(t)
 	c, page := staged(t)
 	c.AnswerEach("askback.api.operate.keys", func() any {

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/internal/web"
 	"github.com/askback/askback/msgid"
 )
@@ -78,6 +79,7 @@ func fill(v reflect.Value) {
 
 // A topology whose every word is hostile runs no script in a browser, loads nothing, and leads nowhere else. Its words are shown.
 func TestHostile(t *testing.T) {
+	suite.System(t)
 	browser := browsertest.Start(t)
 	s := &source{}
 	fill(reflect.ValueOf(s).Elem().Field(0).Addr().Elem())
@@ -139,6 +141,7 @@ func big(tasks int) *source {
 
 // Every count of a task on the page is the one in the JSON of describe.
 func TestSameAsJSON(t *testing.T) {
+	suite.System(t)
 	browser := browsertest.Start(t)
 	s := big(5)
 	server := httptest.NewServer(web.New(s))
