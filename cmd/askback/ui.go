@@ -58,14 +58,17 @@ the command ends. "askback dev" has the page already.`,
 	return cmd
 }
 
+// A uiHealth is the answer of "askback ui" to /readyz.
+type uiHealth struct {
+	Ready bool `json:"ready"`
+}
+
 // reachable answers whether the cluster does.
 func reachable(s *session) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), s.timeout)
 		defer cancel()
 		_, err := s.List(ctx)
-		probe.Answer(w, err == nil, struct {
-			Ready bool `json:"ready"`
-		}{err == nil})
+		probe.Answer(w, err == nil, uiHealth{err == nil})
 	}
 }

@@ -52,6 +52,19 @@ type Handlers struct {
 	Page    http.Handler // / and all other paths; may be nil
 }
 
+// routes returns all handlers by their patterns.
+func (h Handlers) routes() map[string]http.Handler {
+	lives := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) })
+	all := map[string]http.Handler{
+		"/readyz": h.Ready, "/metrics": h.Metrics, "/livez": lives, "/healthz": lives,
+		"GET " + Profiles: http.HandlerFunc(answerProfile),
+	}
+	if h.Page != nil {
+		all["/"] = h.Page
+	}
+	return all
+}
+
 // writeTimeout is how long an answer may take, besides the duration of a profile.
 const writeTimeout = 10 * time.Second
 
@@ -75,16 +88,10 @@ func Serve(a Address, h Handlers) (at string, close func(), err error) {
 			},
 		})
 	}
-	lives := func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) }
 	mux := http.NewServeMux()
-	mux.Handle("/readyz", h.Ready)
-	mux.Handle("/metrics", h.Metrics)
-	if h.Page != nil {
-		mux.Handle("/", h.Page)
+	for pattern, handler := range h.routes() {
+		mux.Handle(pattern, handler)
 	}
-	mux.HandleFunc("/livez", lives)
-	mux.HandleFunc("/healthz", lives)
-	mux.HandleFunc("GET "+Profiles, answerProfile)
 	server := &http.Server{Handler: ownName(mux), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 5 * time.Second, WriteTimeout: writeTimeout, MaxHeaderBytes: 16 << 10}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(listener) }) // it returns when close is called

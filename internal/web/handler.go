@@ -59,25 +59,35 @@ func NewOperable(s Source, connect func() (*client.Client, error), key string) *
 	own := template.FuncMap{"link": h.link, "operable": func() bool { return connect != nil }}
 	maps.Copy(own, funcs)
 	h.pages = template.Must(template.New("").Funcs(own).ParseFS(files, "templates/*.html"))
-	h.mux.HandleFunc("GET /{$}", h.list)
-	h.mux.HandleFunc("GET /topology/{name}", h.topology)
-	h.mux.HandleFunc("GET /topology/{name}/{operator}", h.operator)
-	if connect != nil {
-		h.mux.HandleFunc("GET /do/{verb}/{name}", h.confirm)
-		h.mux.HandleFunc("POST /do/{verb}/{name}", h.operate)
-		h.mux.HandleFunc("GET /logs/{name}", h.logs)
-		h.mux.HandleFunc("GET /tap/{name}", h.tap)
+	for pattern, handler := range h.routes() {
+		h.mux.Handle(pattern, handler)
+	}
+	return h
+}
+
+// routes returns all handlers by their patterns.
+func (h *Page) routes() map[string]http.HandlerFunc {
+	all := map[string]http.HandlerFunc{
+		"GET /{$}":                        h.list,
+		"GET /topology/{name}":            h.topology,
+		"GET /topology/{name}/{operator}": h.operator,
+	}
+	if h.connect != nil {
+		all["GET /do/{verb}/{name}"] = h.confirm
+		all["POST /do/{verb}/{name}"] = h.operate
+		all["GET /logs/{name}"] = h.logs
+		all["GET /tap/{name}"] = h.tap
 	}
 	for name, text := range map[string]string{"style.css": look.Style + style, "page.js": script, "icon.svg": look.Icon} {
-		h.mux.HandleFunc("GET /"+name, func(w http.ResponseWriter, r *http.Request) {
+		all["GET /"+name] = func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Cache-Control", "no-cache")
 			http.ServeContent(w, r, name, time.Time{}, strings.NewReader(text))
-		})
+		}
 	}
-	h.mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+	all["/"] = func(w http.ResponseWriter, _ *http.Request) {
 		h.fail(w, &cluster.RequestError{Code: cluster.CodeNotFound, Text: "there is no such page"})
-	})
-	return h
+	}
+	return all
 }
 
 // Close ends what is read for the pages.

@@ -78,31 +78,38 @@ func Main(count Topology) {
 		err = run(ctx, count, s)
 		stop()
 	}
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-	case errors.Is(err, errWrong):
-		os.Exit(1)
-	case errors.Is(err, context.Canceled):
-		if s.dir != "" {
-			fmt.Fprintln(os.Stderr, "wordcount: interrupted; run the same command again to go on from here")
-		} else {
-			fmt.Fprintln(os.Stderr, "wordcount: interrupted")
-		}
-		os.Exit(130)
-	case err != nil:
-		fmt.Fprintln(os.Stderr, "wordcount:", err)
-		os.Exit(2)
+	if status := s.exitStatus(err, os.Stderr); status != 0 {
+		os.Exit(status)
 	}
 }
 
-func parse(args []string) (*settings, error) {
-	s := &settings{}
-	f := flag.NewFlagSet("wordcount", flag.ContinueOnError)
+// exitStatus returns the exit status of an error, and prints what the user does not know yet.
+func (s *settings) exitStatus(err error, complaints io.Writer) int {
+	switch {
+	case err == nil, errors.Is(err, flag.ErrHelp):
+		return 0
+	case errors.Is(err, errWrong):
+		return 1
+	case errors.Is(err, context.Canceled):
+		if s.dir != "" {
+			fmt.Fprintln(complaints, "wordcount: interrupted; run the same command again to go on from here")
+		} else {
+			fmt.Fprintln(complaints, "wordcount: interrupted")
+		}
+		return 130
+	}
+	fmt.Fprintln(complaints, "wordcount:", err)
+	return 2
+}
+
+// flags declares the flags. Two of them have values that parse turns into settings.
+func (s *settings) flags() (f *flag.FlagSet, chosen *string, noVerify *bool) {
+	f = flag.NewFlagSet("wordcount", flag.ContinueOnError)
 	f.SetOutput(io.Discard) // Main prints the error
 	f.IntVar(&s.kills, "kill", 3, "how many running tasks to kill, spread over the input")
 	f.BoolVar(&s.pairs, "pairs", false, "kill a task together with one of its sources, each time")
 	f.Uint64Var(&s.seed, "seed", 0, "seed that chooses the tasks to kill (default: the time)")
-	chosen := f.String("strategy", s.strategy.String(), "recovery strategy: "+strings.Join(strategy.Names(), ", ")+" (only backtrack and barrier lose nothing that was counted)")
+	chosen = f.String("strategy", s.strategy.String(), "recovery strategy: "+strings.Join(strategy.Names(), ", ")+" (only backtrack and barrier lose nothing that was counted)")
 	f.IntVar(&s.parallel, "parallel", 2, "tasks of split and of count, each")
 	f.IntVar(&s.passes, "passes", 1, "how many times to read the input")
 	f.StringVar(&s.out, "out", "", "file to write the counts to, word<TAB>count, sorted by bytes; of a directory, its file counts")
@@ -110,10 +117,16 @@ func parse(args []string) (*settings, error) {
 	f.StringVar(&s.server, "server", "", "URL of a NATS server with JetStream, such as nats://127.0.0.1:4222 (default: one in this process)")
 	f.StringVar(&s.dir, "dir", "", "directory that keeps the log: after a kill -9 the same command goes on where it was")
 	f.BoolVar(&s.json, "json", false, "end with one line of JSON, and print nothing else to standard output")
-	noVerify := f.Bool("no-verify", false, "do not check against a sequential count")
+	noVerify = f.Bool("no-verify", false, "do not check against a sequential count")
 	f.StringVar(&s.profile, "cpuprofile", "", "file to write a CPU profile of the run to")
 	f.StringVar(&s.transport, "transport", string(askback.Memory), "how tuples travel from task to task: memory, or nats (over the server, where others can watch them)")
 	f.IntVar(&s.frameSize, "frame", 0, "bytes of a full frame (default 16384)")
+	return f, chosen, noVerify
+}
+
+func parse(args []string) (*settings, error) {
+	s := &settings{}
+	f, chosen, noVerify := s.flags()
 	switch err := f.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		f.SetOutput(os.Stdout)

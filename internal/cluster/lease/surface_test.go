@@ -1,0 +1,14 @@
+package lease
+
+import (
+	"testing"
+
+	"github.com/askback/askback/internal/surface"
+)
+
+func TestSurface(t *testing.T) {
+	l := surface.New(t)
+	l.JSON("claim of the lease", Claim{})
+	l.Covers(".")
+	l.Check()
+}

@@ -1,0 +1,17 @@
+package secret
+
+import (
+	"flag"
+	"testing"
+
+	"github.com/askback/askback/internal/surface"
+)
+
+var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
+
+func TestSurface(t *testing.T) {
+	l := surface.New(t)
+	l.JSON("sealed secrets", content{})
+	l.Covers(".")
+	l.Check()
+}

@@ -1,0 +1,51 @@
+package cluster
+
+import (
+	"flag"
+	"testing"
+
+	"github.com/askback/askback/internal/surface"
+)
+
+var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
+
+// A cluster is upgraded one process at a time, and a submitted program keeps its Askback for as
+// long as it runs. So older processes read all of this, and write it.
+func TestSurface(t *testing.T) {
+	l := surface.New(t)
+	for name, message := range map[string]any{
+		"record": Record{}, "host": Host{}, "spec": Spec{}, "event": Event{}, "error": RequestError{},
+		"launch": Launch{}, "assignment": Assignment{},
+		"heartbeat": Heartbeat{}, "host heartbeat": HostHeartbeat{}, "channels": []Channel{},
+
+		"request by name":   NameRequest{},
+		"request submit":    SubmitRequest{},
+		"request kill":      KillRequest{},
+		"request rebalance": RebalanceRequest{},
+		"request restart":   RestartRequest{},
+		"request level":     LevelRequest{},
+		"request task-log":  TaskLogRequest{},
+		"request mirror":    MirrorRequest{},
+		"request logs":      LogsRequest{},
+		"request crash":     TaskRequest{},
+		"request spec":      SpecRequest{},
+
+		"request profile": ProfileRequest{}, "reply profile": ProfileReply{},
+		"request keys": KeysRequest{}, "reply keys": KeysReply{},
+		"request read-log": ReadLogRequest{}, "reply read-log": ReadLogReply{},
+		"request programs": ProgramsRequest{}, "reply programs": ProgramsReply{},
+		"request explain": ExplainRequest{}, "reply explain": ExplainReply{},
+		"request login": LoginRequest{}, "reply login": LoginReply{},
+		"reply list": ListReply{}, "reply describe": Description{}, "reply join": JoinReply{},
+	} {
+		l.JSON(name, message)
+	}
+	l.Covers(".")
+	l.Words(".")
+	for meaning, status := range map[string]int{
+		"done": ExitDone, "failed": ExitError, "fenced": ExitFenced, "refused": ExitRefused,
+	} {
+		l.Add("exit worker: %s: %d", meaning, status)
+	}
+	l.Check()
+}

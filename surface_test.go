@@ -1,0 +1,16 @@
+package askback
+
+import (
+	"flag"
+	"testing"
+
+	"github.com/askback/askback/internal/surface"
+)
+
+var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
+
+func TestSurface(t *testing.T) {
+	l := surface.New(t)
+	l.JSON("/readyz of a topology program", healthAnswer{})
+	l.Check()
+}
