@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +25,7 @@ func BenchmarkWorkerKilled(b *testing.B) {
 	for _, where := range fixtures {
 		b.Run(where.name, func(b *testing.B) {
 			f := where.start(b)
-			r := f.submitArgs("killed", 2, "-rate", "20000", "-passes", "1000", filepath.Join(text, "net", "*.go"))
+			r := f.submitArgs("killed", 2, "-rate", "20000", "-passes", "1000", small.pattern())
 			var took []float64
 			for n := range 20 {
 				all := r.workers()
@@ -65,7 +64,7 @@ func BenchmarkHostLost(b *testing.B) {
 	} {
 		b.Run(how.name, func(b *testing.B) {
 			f := start(b)
-			r := f.submitArgs("lost", 2, "-rate", "20000", "-passes", "1000", filepath.Join(text, "net", "*.go"))
+			r := f.submitArgs("lost", 2, "-rate", "20000", "-passes", "1000", small.pattern())
 			var took []float64
 			for range 10 {
 				w := r.worker()
@@ -139,7 +138,7 @@ func BenchmarkFailover(b *testing.B) {
 		leader := f.leader()
 		f.nimbus[leader].Kill()
 		began := time.Now()
-		operate[view.Topology](f, "submit", f.program("wordcount"), "--name", name, "--", "-out", r.out, "-rate", "1000", filepath.Join(text, "net", "*.go"))
+		operate[view.Topology](f, "submit", f.program("wordcount"), "--name", name, "--", "-out", r.out, "-rate", "1000", small.pattern())
 		took = append(took, time.Since(began).Seconds())
 		f.startNimbus(leader)
 		operate[view.Topology](f, "kill", name, "--wait", "0s")
@@ -159,7 +158,7 @@ func BenchmarkSubmit(b *testing.B) {
 			f := where.start(b)
 			for n, which := range []string{"new-s", "cached-s", "cached2-s"} {
 				began := time.Now()
-				r := f.submitArgs(fmt.Sprintf("submit-%d", n), 2, "-rate", "1000", filepath.Join(text, "net", "*.go"))
+				r := f.submitArgs(fmt.Sprintf("submit-%d", n), 2, "-rate", "1000", small.pattern())
 				b.ReportMetric(time.Since(began).Seconds(), which)
 				operate[view.Topology](f, "kill", r.name, "--wait", "0s")
 				time.Sleep(2 * time.Second)
@@ -175,7 +174,7 @@ func BenchmarkThroughput(b *testing.B) {
 	words := total(b) * passes
 	b.Run("local", func(b *testing.B) {
 		f := prepare(b)
-		out, err := f.op.Run(b.Context(), f.program("wordcount"), "-kill", "0", "-passes", strconv.Itoa(passes), "-no-verify", "-json", filepath.Join(text, "**", "*.go"))
+		out, err := f.op.Run(b.Context(), f.program("wordcount"), "-kill", "0", "-passes", strconv.Itoa(passes), "-no-verify", "-json", whole.pattern())
 		var result struct {
 			Rate float64 `json:"words_per_second"`
 		}
@@ -192,7 +191,7 @@ func BenchmarkThroughput(b *testing.B) {
 		for _, workers := range []int{1, 2} {
 			b.Run(fmt.Sprintf("%s/%d workers", where.name, workers), func(b *testing.B) {
 				f := where.start(b)
-				r := f.submitArgs("fast", workers, "-passes", strconv.Itoa(passes), filepath.Join(text, "**", "*.go"))
+				r := f.submitArgs("fast", workers, "-passes", strconv.Itoa(passes), whole.pattern())
 				began := r.look().Topology.SubmittedAt
 				f.eventually(300*time.Second, "the count is complete", func() bool { return r.look().Topology.Status == cluster.Completed })
 				took := r.look().Topology.StatusChangedAt.Sub(began).Seconds()
@@ -205,18 +204,8 @@ func BenchmarkThroughput(b *testing.B) {
 
 // total returns how many words there are.
 func total(t testing.TB) (words float64) {
-	f := prepare(t)
-	data, err := os.ReadFile(expected(f))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(data)) {
-		_, n, _ := strings.Cut(strings.TrimSpace(line), "\t")
-		count, err := strconv.Atoi(n)
-		if err != nil {
-			t.Fatal(err)
-		}
-		words += float64(count)
+	for _, n := range whole.counts(t) {
+		words += float64(n)
 	}
 	return words
 }
@@ -224,7 +213,7 @@ func total(t testing.TB) (words float64) {
 // BenchmarkManyTasks runs 200 tasks in ten workers, and reports the memory that all processes take together.
 func BenchmarkManyTasks(b *testing.B) {
 	f := develop(b, 10)
-	r := f.submitArgs("many", 10, "-parallel", "99", "-rate", "100000", "-passes", "10", filepath.Join(text, "**", "*.go"))
+	r := f.submitArgs("many", 10, "-parallel", "99", "-rate", "100000", "-passes", "10", whole.pattern())
 	tasks := 0
 	f.eventually(60*time.Second, "all run", func() bool {
 		tasks = 0

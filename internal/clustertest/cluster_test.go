@@ -18,33 +18,61 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/janitor"
 	"github.com/askback/askback/internal/netlab"
+	"github.com/askback/askback/internal/suite"
 )
 
-// built is the directory of programs, if a test has asked for them.
-var built string
+// built holds the programs, which all tests share.
+var built struct {
+	sync.Once
+	dir    string
+	err    error
+	remove func() error
+}
+
+// stripped is the flag of the go command for programs without symbols. They are a third smaller,
+// and a cluster copies a program six times and hashes it at each start.
+const stripped = "-ldflags=-s"
 
 // programs builds the binaries once, and returns where they are.
-var programs = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "askback-programs-")
-	if err != nil {
-		return "", err
+func programs(t testing.TB) string {
+	t.Helper()
+	built.Do(func() {
+		if built.dir, built.err = os.MkdirTemp("", "askback-programs-"); built.err != nil {
+			return
+		}
+		if built.remove, built.err = janitor.Start(janitor.Remove, built.dir); built.err != nil {
+			return
+		}
+		args := []string{"build", "-o", built.dir + string(filepath.Separator)}
+		if _, benchmark := t.(*testing.B); benchmark {
+			args = append(args, "./internal/clustertest/pulse")
+		} else {
+			args = append(args, stripped)
+		}
+		build := exec.Command("go", append(args, "./cmd/askback", "./cmd/nimbus", "./cmd/supervisor", "./examples/wordcount",
+			"./internal/clustertest/counter", "./internal/clustertest/hostile")...)
+		build.Dir = filepath.Join("..", "..")
+		if out, err := build.CombinedOutput(); err != nil {
+			built.err = fmt.Errorf("build: %w: %s", err, out)
+			return
+		}
+		built.err = os.Chmod(built.dir, 0o755) // workers run as another user
+	})
+	if built.err != nil {
+		t.Fatal(built.err)
 	}
-	built = dir
-	build := exec.Command("go", "build", "-o", dir+string(filepath.Separator),
-		"./cmd/askback", "./cmd/nimbus", "./cmd/supervisor", "./examples/wordcount",
-		"./internal/clustertest/hostile", "./internal/clustertest/pulse")
-	build.Dir = filepath.Join("..", "..")
-	if out, err := build.CombinedOutput(); err != nil {
-		return dir, fmt.Errorf("build: %w: %s", err, out)
-	}
-	return dir, os.Chmod(dir, 0o755) // workers run as another user
-})
+	return built.dir
+}
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if built != "" {
-		_ = os.RemoveAll(built)
+	if built.remove != nil {
+		if err := built.remove(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			code = 1
+		}
 	}
 	os.Exit(code)
 }
@@ -62,22 +90,14 @@ type fixture struct {
 	natsHosts, nimbusHosts, hosts []*netlab.Host
 	nats, nimbus, supervisors     []*netlab.Process
 
-	nimbusArgs, supervisorArgs []string // of those that are started from now on, besides the usual
+	nimbusArgs, supervisorArgs []string // besides the usual
 }
 
 // prepare makes what every fixture needs, and the host of the operator.
 func prepare(t testing.TB) *fixture {
 	t.Helper()
-	f := &fixture{t: t, lab: netlab.New(t)} // first: it may skip
-	var err error
-	if f.programs, err = programs(); err != nil {
-		t.Fatal(err)
-	}
-	if f.dir, err = os.MkdirTemp("", "askback-cluster-"); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(f.dir) })
-	_ = os.Chmod(f.dir, 0o755)
+	// The directory comes first, since it must outlive the processes of the lab.
+	f := &fixture{t: t, dir: janitor.Dir(t, "askback-cluster-"), lab: netlab.New(t), programs: programs(t)}
 	f.op = f.lab.Host("op")
 	return f
 }
@@ -89,20 +109,16 @@ func develop(t testing.TB, slots int) *fixture {
 	f.servers, f.open = "nats://127.0.0.1:4222", true
 	f.nats = []*netlab.Process{f.op.Start("dev", f.program("askback"), "dev", "--slots", strconv.Itoa(slots),
 		"--dir", filepath.Join(f.dir, "dev"), "--listen", "127.0.0.1:4222")}
-	f.eventually(60*time.Second, "the supervisor is up", func() bool {
-		hosts := f.list().Supervisors
-		return len(hosts) == 1 && hosts[0].State == "up"
-	})
+	f.awaitSupervisors(1)
 	return f
 }
 
 // start starts a cluster.
-func start(t testing.TB) *fixture { return startOn(t, "") }
+func start(t testing.TB) *fixture { return prepare(t).start("") }
 
-// startOn starts a cluster whose NATS servers keep their stores in a directory; "" is one of the fixture.
-func startOn(t testing.TB, store string) *fixture {
-	t.Helper()
-	f := prepare(t)
+// start starts a cluster whose NATS servers keep their stores in a directory; "" is one of the fixture.
+func (f *fixture) start(store string) *fixture {
+	f.t.Helper()
 	store = cmp.Or(store, filepath.Join(f.dir, "store"))
 	var addresses, urls []string
 	for n := range 3 {
@@ -130,16 +146,19 @@ func startOn(t testing.TB, store string) *fixture {
 	for n := range f.supervisors {
 		f.startSupervisor(n)
 	}
-	f.eventually(60*time.Second, "three supervisors are up", func() bool {
-		up := 0
-		for _, h := range f.list().Supervisors {
-			if h.State == "up" {
-				up++
-			}
-		}
-		return up == 3
-	})
+	f.awaitSupervisors(3)
 	return f
+}
+
+// awaitSupervisors waits until a new cluster has a leading nimbus, and so many supervisors are up.
+func (f *fixture) awaitSupervisors(n int) {
+	f.t.Helper()
+	f.await(fmt.Sprintf("%d supervisors are up", n), func() bool {
+		var l view.List
+		out, err := f.askback("operate", "list", "--json")
+		return err == nil && json.Unmarshal(out, &l) == nil && len(l.Supervisors) == n &&
+			!slices.ContainsFunc(l.Supervisors, func(h view.Supervisor) bool { return h.State != "up" })
+	})
 }
 
 // A part is a part of a test that shares its cluster with others.
@@ -156,13 +175,15 @@ func parts(t *testing.T, begin func(testing.TB) *fixture, all []part) {
 		if f == nil {
 			f = begin(t)
 		}
+		late := false
 		passed := t.Run(p.name, func(t *testing.T) {
+			defer func() { late = t.Skipped() }()
 			of := *f
 			of.t = t
 			defer f.lab.For(t)()
 			p.test(&of)
 		})
-		if !passed {
+		if !passed || late {
 			f.lab.KillAll()
 			f = nil
 		}
@@ -183,7 +204,18 @@ func (f *fixture) connection(who string) []string {
 }
 
 func (f *fixture) startNATS(n int) {
-	f.nats[n] = f.natsHosts[n].Start("nats", f.program("askback"), "server", "--config", f.key(fmt.Sprintf("server-%d.conf", n+1)))
+	f.nats[n] = f.natsHosts[n].Start("nats", f.program("askback"), "server", "--config", f.key(fmt.Sprintf("server-%d.conf", n+1)),
+		"--http", "127.0.0.1:8080")
+}
+
+// awaitNATS waits until a NATS server reports that its copies of all streams are current.
+func (f *fixture) awaitNATS(n int) {
+	f.t.Helper()
+	const get = `exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /readyz HTTP/1.0\r\nHost: 127.0.0.1:8080\r\n\r\n' >&3 && cat <&3`
+	f.await(fmt.Sprintf("NATS server %d is ready", n+1), func() bool {
+		out, _ := f.natsHosts[n].Run(f.t.Context(), "timeout", "10", "bash", "-c", get)
+		return bytes.HasPrefix(out, []byte("HTTP/1.0 200 "))
+	})
 }
 
 func (f *fixture) startNimbus(n int) {
@@ -261,31 +293,39 @@ func (f *fixture) explain(name string) []view.Event {
 func (f *fixture) eventually(limit time.Duration, what string, holds func() bool) {
 	f.t.Helper()
 	limit *= 3
-	for deadline := time.Now().Add(limit); !holds(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			f.t.Fatalf("not within %v: %s", limit, what)
-		}
+	if !within(limit, holds) {
+		f.t.Fatalf("not within %v: %s", limit, what)
 	}
 }
 
-// diff compares two files of counts, word by word.
-func diff(got, want string) error {
-	g, err := os.ReadFile(got)
-	if err != nil {
-		return err
+// await is eventually for the surroundings of a test: a process starts, a leader is elected.
+func (f *fixture) await(what string, holds func() bool) {
+	f.t.Helper()
+	const limit = 90 * time.Second
+	if !within(limit, holds) {
+		suite.OutOfTime(f.t, "not within %v: %s", limit, what)
 	}
-	w, err := os.ReadFile(want)
-	if err != nil {
-		return err
-	}
-	if bytes.Equal(g, w) {
-		return nil
-	}
-	gl, wl := bytes.Split(g, []byte("\n")), bytes.Split(w, []byte("\n"))
-	for i := range min(len(gl), len(wl)) {
-		if !bytes.Equal(gl[i], wl[i]) {
-			return fmt.Errorf("line %d is %q, want %q (%d and %d lines)", i+1, gl[i], wl[i], len(gl), len(wl))
+}
+
+// within reports whether something holds within a time. It asks rarely: most questions start a process.
+func within(limit time.Duration, holds func() bool) bool {
+	for deadline := time.Now().Add(limit); !holds(); time.Sleep(200 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			return false
 		}
 	}
-	return errors.New("one is longer than the other")
+	return true
+}
+
+// diff compares two sorted lists of counts, word by word.
+func diff(got, want []string) error {
+	for i := range min(len(got), len(want)) {
+		if got[i] != want[i] {
+			return fmt.Errorf("line %d is %q, want %q (%d and %d lines)", i+1, got[i], want[i], len(got), len(want))
+		}
+	}
+	if len(got) != len(want) {
+		return fmt.Errorf("%d lines, want %d", len(got), len(want))
+	}
+	return nil
 }

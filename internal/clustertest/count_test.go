@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -15,7 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/msgid"
 )
 
@@ -24,6 +23,8 @@ type run struct {
 	f    *fixture
 	name string
 	out  string // where it writes the counts
+	text *text  // what it counts
+	gate string // the directory that ends its input, see program counter; "" if it reads once
 
 	seen map[msgid.Alias]msgid.Incarnation // the highest of each task
 	hurt map[msgid.Alias]bool              // tasks whose incarnation may change
@@ -31,19 +32,10 @@ type run struct {
 	delayed bool // the network has held tuples back: some that were asked for may come by themselves
 }
 
-// text is what is counted: Go's own source, which is there wherever tests run.
-var text = func() string {
-	root, err := exec.Command("go", "env", "GOROOT").Output()
-	if err != nil {
-		panic(err) // it is go that runs tests
-	}
-	return filepath.Join(strings.TrimSpace(string(root)), "src")
-}()
-
 // newRun makes the place for what a word count writes.
 func (f *fixture) newRun(name string) *run {
 	f.t.Helper()
-	return &run{f: f, name: name, out: f.shared(name), seen: map[msgid.Alias]msgid.Incarnation{}, hurt: map[msgid.Alias]bool{}}
+	return &run{f: f, name: name, out: f.shared(name), text: whole, seen: map[msgid.Alias]msgid.Incarnation{}, hurt: map[msgid.Alias]bool{}}
 }
 
 // shared makes a directory that workers, which run as another user, may write to.
@@ -65,18 +57,87 @@ func (f *fixture) begin(name string, workers int, args ...string) *run {
 	return r
 }
 
-// submit starts a word count of some seconds in three workers, and returns when its words flow.
+// submit starts a word count in three workers, and returns when its words flow. They flow until
+// settle or finish is called.
 func (f *fixture) submit(name string) *run {
 	f.t.Helper()
-	return f.submitTo(name, 3, 150_000)
+	return f.submitTo(name, 3, busy)
 }
 
-// submitTo starts a word count in that many workers, of so many lines a second, and returns when its words flow.
+// Rates of word counts, in lines a second.
+var (
+	busy = nightly.Pick(40_000, 150_000)
+	calm = 5000 // where the tuples are not the point
+)
+
+// submitTo is submit with a number of workers and a rate.
 func (f *fixture) submitTo(name string, workers, rate int) *run {
 	f.t.Helper()
-	r := f.begin(name, workers, "-rate", strconv.Itoa(rate), filepath.Join(text, "**", "*.go"))
-	f.eventually(60*time.Second, "lines are read", func() bool { return r.progress() > 0 })
+	r := f.newRun(name)
+	r.text, r.gate = usual, f.shared(name+".gate")
+	operate[view.Topology](f, "submit", f.program("counter"), "--name", name, "--workers", strconv.Itoa(workers), "--",
+		"-out", r.out, "-gate", r.gate, "-rate", strconv.Itoa(rate), r.text.pattern())
+	r.until("all tasks run, and words are counted", func(d view.Description) bool {
+		return !slices.ContainsFunc(d.Tasks, func(t view.Task) bool {
+			return t.State != "running" || t.Task.Operator == "count" && t.Consumed == 0
+		})
+	})
 	return r
+}
+
+// until waits until the description of the run shows something.
+func (r *run) until(what string, holds func(view.Description) bool) {
+	r.f.t.Helper()
+	r.f.eventually(60*time.Second, what, func() bool {
+		d := r.look()
+		if d.Topology.Status == cluster.Failed {
+			r.f.t.Fatalf("%s FAILED: %s", r.name, d.Topology.Reason)
+		}
+		return holds(d)
+	})
+}
+
+// after waits until all workers have sent a heartbeat that much later than now. A sleep would not
+// show that they have run meanwhile.
+func (r *run) after(length time.Duration) {
+	r.f.t.Helper()
+	then := time.Now().Add(length)
+	r.until("all workers send heartbeats", func(d view.Description) bool {
+		return len(d.Workers) > 0 && !slices.ContainsFunc(d.Workers, func(w view.Worker) bool { return w.LastHeartbeatAt.Before(then) })
+	})
+}
+
+// passes returns how often the source has read all its files. It needs no nimbus.
+func (r *run) passes() int {
+	r.f.t.Helper()
+	links, err := os.ReadDir(r.gate)
+	if err != nil {
+		r.f.t.Fatal(err)
+	}
+	return len(links)
+}
+
+// flows waits until the source has read all its files once more, from the beginning.
+func (r *run) flows() {
+	r.f.t.Helper()
+	before := r.passes()
+	r.f.eventually(60*time.Second, "lines are read", func() bool { return r.passes() >= before+2 })
+}
+
+// finish ends the input. The source reads it at least once more, at full speed. finish returns how
+// often that makes in all.
+func (r *run) finish() (passes int) {
+	r.f.t.Helper()
+	if r.gate == "" {
+		return 1
+	}
+	for n := 1; ; n++ {
+		if err := os.Symlink("last", filepath.Join(r.gate, strconv.Itoa(n))); err == nil {
+			return n + 1
+		} else if !errors.Is(err, os.ErrExist) {
+			r.f.t.Fatal(err)
+		}
+	}
 }
 
 // look notes the incarnations of all tasks.
@@ -87,19 +148,6 @@ func (r *run) look() view.Description {
 		r.seen[task.Task] = max(r.seen[task.Task], task.Incarnation)
 	}
 	return d
-}
-
-// progress returns how much of the input is read, in percent.
-func (r *run) progress() (percent int64) {
-	r.f.t.Helper()
-	var done, total int64
-	for _, task := range r.look().Tasks {
-		done, total = done+task.Done, total+task.Total
-	}
-	if total == 0 {
-		return 0
-	}
-	return 100 * done / total
 }
 
 // worker returns a worker of the run that has tasks, with its process id. It prefers one without the spout.
@@ -160,22 +208,21 @@ func (f *fixture) host(w view.Worker) int { return int(w.Supervisor[1] - '1') }
 // place returns the slot of a worker, such as s1/0.
 func place(w view.Worker) string { return fmt.Sprintf("%s/%d", w.Supervisor, w.Slot) }
 
-// settle waits until the run has come to its end, and checks its counts and the recoveries that it reports.
+// settle ends the input, waits until the run is complete, and checks its counts and the recoveries
+// that it reports.
 func (r *run) settle() {
 	f := r.f
 	f.t.Helper()
-	f.eventually(150*time.Second, "the count is complete", func() bool {
-		d := r.look()
-		if d.Topology.Status == cluster.Failed {
-			f.t.Fatalf("%s FAILED: %s", r.name, d.Topology.Reason)
-		}
-		return d.Topology.Status == cluster.Completed
+	passes := r.finish()
+	r.until("the count is complete", func(d view.Description) bool { return d.Topology.Status == cluster.Completed })
+	r.compare(passes)
+	var events []view.Event
+	f.eventually(10*time.Second, "a recovery is reported, if tasks were killed", func() bool {
+		events = f.explain(r.name)
+		return len(r.hurt) == 0 || slices.ContainsFunc(events, func(e view.Event) bool { return e.Recovery != nil })
 	})
-	if err := diff(r.result(), expected(f)); err != nil {
-		f.t.Errorf("%s counts wrongly: %v", r.name, err)
-	}
 	recoveries := 0
-	for _, e := range f.explain(r.name) {
+	for _, e := range events {
 		if e.Recovery == nil {
 			continue
 		}
@@ -185,72 +232,36 @@ func (r *run) settle() {
 		}
 		r.seen[e.Recovery.Task] = max(r.seen[e.Recovery.Task], e.Recovery.Incarnation)
 	}
-	f.t.Logf("%s: %d recoveries; incarnations %v", r.name, recoveries, r.seen)
+	f.t.Logf("%s: %d passes, %d recoveries; incarnations %v", r.name, passes, recoveries, r.seen)
 	for _, alias := range slices.SortedFunc(maps.Keys(r.seen), msgid.Alias.Compare) {
 		if inc := r.seen[alias]; inc > 1 && !r.hurt[alias] {
 			f.t.Errorf("%v was not killed, and is at incarnation %d", alias, inc)
 		}
 	}
-	if len(r.hurt) > 0 && recoveries == 0 {
-		f.t.Error("tasks were killed, and no recovery is reported")
-	}
-	operate[view.Topology](f, "kill", r.name, "--wait", "0s")
-	f.eventually(20*time.Second, "it is gone", func() bool {
-		return !slices.ContainsFunc(f.list().Topologies, func(s view.Summary) bool { return s.Name == r.name })
-	})
+	f.end(r.name)
 }
 
-// result returns the file of all counts, sorted by words.
-func (r *run) result() string {
+// compare compares what the run has written with the counts of a plain loop.
+func (r *run) compare(passes int) {
 	r.f.t.Helper()
 	files, err := filepath.Glob(filepath.Join(r.out, "*"))
 	if err != nil {
 		r.f.t.Fatal(err)
 	}
-	var lines []string
+	var got, want []string
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			r.f.t.Fatal(err)
 		}
-		lines = append(lines, strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")...)
+		got = append(got, strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")...)
 	}
-	slices.Sort(lines)
-	all := filepath.Join(r.f.dir, r.name+".sorted")
-	if err := os.WriteFile(all, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
-		r.f.t.Fatal(err)
+	for word, n := range r.text.counts(r.f.t) {
+		want = append(want, fmt.Sprintf("%s\t%d", word, n*passes))
 	}
-	return all
-}
-
-// expected returns the file of the counts of a plain loop.
-func expected(f *fixture) string {
-	f.t.Helper()
-	path := filepath.Join(f.dir, "expected")
-	if _, err := os.Stat(path); err == nil {
-		return path
+	slices.Sort(got)
+	slices.Sort(want)
+	if err := diff(got, want); err != nil {
+		r.f.t.Errorf("%s counts wrongly: %v", r.name, err)
 	}
-	counts := map[string]int64{}
-	err := filepath.WalkDir(text, func(p string, d os.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() || filepath.Ext(p) != ".go" {
-			return err
-		}
-		data, err := os.ReadFile(p)
-		for word := range words.Of(data) {
-			counts[string(word)]++
-		}
-		return err
-	})
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	var lines []string
-	for word, n := range counts {
-		lines = append(lines, fmt.Sprintf("%s\t%d", word, n))
-	}
-	slices.Sort(lines)
-	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
-		f.t.Fatal(err)
-	}
-	return path
 }

@@ -6,5 +6,6 @@
 //	s1 s2 s3     supervisors, two slots each
 //	op           where the operator types
 //
-// The tests need what package netlab needs.
+// The tests are system tests (package suite), and need what package netlab needs. Each has a cluster
+// of its own. A word count runs until its fault is over: see program counter.
 package clustertest

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -14,14 +15,18 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/netlab"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/msgid"
 )
 
 // TestFaults hurts a cluster in the ways of the table of faults, one after another. The numbers are the table's.
 func TestFaults(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	parts(t, start, []part{
 		{"03 worker killed", (*fixture).workerKilled},
 		{"04 worker paused, its tasks restored elsewhere", (*fixture).workerPaused},
@@ -35,7 +40,6 @@ func TestFaults(t *testing.T) {
 		{"16 the store of a NATS server wiped", (*fixture).storeWiped},
 		{"17 host cut off", (*fixture).cutOff},
 		{"18 host cut off in one direction", (*fixture).mute},
-		{"34 processor starved", (*fixture).starved},
 		{"41 the same name submitted twice", (*fixture).submittedTwice},
 		{"42 kill and rebalance race submit", (*fixture).raced},
 		{"rolling restart of everything", (*fixture).rollingRestart},
@@ -89,15 +93,26 @@ func (f *fixture) workerPaused() {
 	w := r.worker()
 	host := f.host(w)
 	r.harm(w)
+	before := maps.Clone(r.seen)
 	f.hosts[host].Signal(syscall.SIGSTOP)
 	f.eventually(30*time.Second, "its tasks are elsewhere", func() bool { return !r.has(w) && len(r.workers()) > 0 })
-	time.Sleep(time.Second) // they have begun
+	r.restored(w, before)
 	f.hosts[host].Signal(syscall.SIGCONT)
 	f.eventually(30*time.Second, "the old worker is gone", func() bool {
 		return errors.Is(syscall.Kill(w.PID, 0), syscall.ESRCH)
 	})
 	f.up(host)
 	r.settle()
+}
+
+// restored waits until the tasks of a worker run in later incarnations than before.
+func (r *run) restored(w view.Worker, before map[msgid.Alias]msgid.Incarnation) {
+	r.f.t.Helper()
+	r.until("the tasks of "+place(w)+" run again", func(d view.Description) bool {
+		return !slices.ContainsFunc(d.Tasks, func(t view.Task) bool {
+			return slices.Contains(w.Tasks, t.Task) && (t.Incarnation <= before[t.Task] || t.State != "running")
+		})
+	})
 }
 
 // has reports whether the topology has a worker in the slot of another.
@@ -161,11 +176,11 @@ func (f *fixture) nimbusKilled() {
 	f.eventually(5*time.Second, "the other leads", func() bool { return f.leader() == 1-first })
 	f.t.Logf("the other leads after %v", time.Since(began).Round(10*time.Millisecond))
 	f.nimbus[1-first].Kill()
-	_, err := f.askback("operate", "submit", f.program("wordcount"), "--name", "unplaced", "--timeout", "3s", "--", "-out", f.dir, text)
+	_, err := f.askback("operate", "submit", f.program("counter"), "--name", "unplaced", "--timeout", "2s", "--", "-out", f.dir, small.pattern())
 	if err == nil || !strings.Contains(err.Error(), "nimbus") {
 		f.t.Errorf("without a nimbus submit fails with: %v", err)
 	}
-	time.Sleep(2 * time.Second) // running topologies go on
+	r.flows() // running topologies go on
 	f.startNimbus(0)
 	f.startNimbus(1)
 	r.settle()
@@ -178,7 +193,7 @@ func (f *fixture) leaderPaused() {
 	f.nimbus[first].Signal(syscall.SIGSTOP)
 	f.eventually(10*time.Second, "the other leads", func() bool { return f.leader() == 1-first })
 	f.nimbus[first].Signal(syscall.SIGCONT)
-	time.Sleep(2 * time.Second)
+	r.after(natscluster.LeaseTTL) // time to take the lease back
 	if l := f.list(); f.leader() != 1-first || l.Epoch != epoch+1 {
 		f.t.Errorf("the paused leader is back: %s leads, epoch %d after %d", l.Leader, l.Epoch, epoch)
 	}
@@ -187,20 +202,27 @@ func (f *fixture) leaderPaused() {
 
 func (f *fixture) natsRestarted() {
 	r := f.submit("nats-restarted")
+	f.restartNATS()
+	r.settle()
+}
+
+// restartNATS restarts the servers one after another, each when the one before has caught up.
+func (f *fixture) restartNATS() {
+	f.t.Helper()
 	for n := range f.nats {
 		f.nats[n].Signal(syscall.SIGTERM)
 		<-f.nats[n].Ended()
 		f.startNATS(n)
-		time.Sleep(3 * time.Second)
+		f.awaitNATS(n)
 	}
-	r.settle()
 }
 
 func (f *fixture) natsKilled() {
 	r := f.submit("nats-killed")
 	f.nats[0].Kill()
-	time.Sleep(3 * time.Second)
+	r.flows()
 	f.startNATS(0)
+	f.awaitNATS(0)
 	r.settle()
 }
 
@@ -215,6 +237,7 @@ func (f *fixture) storeWiped() {
 		f.t.Fatal(err)
 	}
 	f.startNATS(1)
+	f.awaitNATS(1)
 	r.settle()
 }
 
@@ -236,16 +259,19 @@ func (f *fixture) silenced(name string, begin, end func(*netlab.Host)) {
 	r.settle()
 }
 
-// starved has ten processes compete for each processor for a minute: no worker is given up for that.
-func (f *fixture) starved() {
+// TestStarved is row 34: 25 processes compete for each processor, and no worker is given up for
+// that. It is not parallel, since it would starve the other tests too.
+func TestStarved(t *testing.T) {
+	suite.System(t)
+	f := start(t)
 	began := time.Now()
-	r := f.submitTo("starved", 3, 25_000) // for longer than that
+	r := f.submitTo("starved", 3, 25_000)
 	var hogs []func()
 	for n := range 25 * runtime.NumCPU() {
 		p := f.op.Start(fmt.Sprintf("hog%d", n), "sh", "-c", "while :; do :; done")
 		hogs = append(hogs, p.Kill)
 	}
-	time.Sleep(time.Minute)
+	time.Sleep(nightly.Pick(4*cluster.MostDetection, time.Minute))
 	for _, kill := range hogs {
 		kill()
 	}
@@ -259,7 +285,7 @@ func (f *fixture) starved() {
 
 func (f *fixture) submittedTwice() {
 	r := f.submit("twice")
-	_, err := f.askback("operate", "submit", f.program("wordcount"), "--name", "twice", "--", "-out", r.out, text)
+	_, err := f.askback("operate", "submit", f.program("counter"), "--name", "twice", "--", "-out", r.out, small.pattern())
 	if err == nil || !strings.Contains(err.Error(), "exists") {
 		f.t.Errorf("the second submission fails with: %v", err)
 	}
@@ -268,12 +294,12 @@ func (f *fixture) submittedTwice() {
 
 // raced has several commands race. Whichever wins, the topology is there or not, and the cluster goes on.
 func (f *fixture) raced() {
-	out := f.shared("raced")
+	out, gate := f.shared("raced"), f.shared("raced.gate")
 	for range 3 {
 		done := make(chan error, 4)
 		for _, args := range [][]string{
-			{"submit", f.program("wordcount"), "--name", "raced", "--json", "--", "-out", out, "-rate", "1000", text},
-			{"submit", f.program("wordcount"), "--name", "raced", "--json", "--", "-out", out, "-rate", "1000", text},
+			{"submit", f.program("counter"), "--name", "raced", "--json", "--", "-out", out, "-gate", gate, small.pattern()},
+			{"submit", f.program("counter"), "--name", "raced", "--json", "--", "-out", out, "-gate", gate, small.pattern()},
 			{"rebalance", "raced", "--workers", "1", "--json"},
 			{"kill", "raced", "--wait", "0s", "--json"},
 		} {
@@ -306,7 +332,7 @@ func (f *fixture) rollingRestart() {
 		f.nimbus[n].Signal(syscall.SIGTERM)
 		<-f.nimbus[n].Ended()
 		f.startNimbus(n)
-		time.Sleep(time.Second)
+		f.leader() // one leads again
 	}
 	for n := range f.supervisors {
 		f.supervisors[n].Signal(syscall.SIGTERM)
@@ -314,17 +340,14 @@ func (f *fixture) rollingRestart() {
 		f.startSupervisor(n)
 		f.up(n)
 	}
-	for n := range f.nats {
-		f.nats[n].Signal(syscall.SIGTERM)
-		<-f.nats[n].Ended()
-		f.startNATS(n)
-		time.Sleep(3 * time.Second)
-	}
+	f.restartNATS()
 	for _, w := range r.workers() {
+		before := maps.Clone(r.seen)
 		if err := syscall.Kill(w.PID, syscall.SIGTERM); err != nil {
 			f.t.Logf("restart worker %s: %v", place(w), err)
+			continue
 		}
-		time.Sleep(time.Second)
+		r.restored(w, before)
 	}
 	r.settle()
 }

@@ -2,7 +2,6 @@ package clustertest
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/janitor"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -26,6 +27,7 @@ const (
 // page ends with a comparison of the counts, so a shell that ends well has counted right.
 func TestGuide(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)
@@ -34,19 +36,8 @@ func TestGuide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, err := os.MkdirTemp("", "askback-guide-")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := reap(dir); err != nil {
-			t.Error(err)
-		}
-		_ = os.RemoveAll(dir)
-	})
-	if err := os.Chmod(dir, 0o755); err != nil { // workers run as another user
-		t.Fatal(err)
-	}
+	dir := janitor.Dir(t, "askback-guide-")
+	janitor.After(t, reap, dir)
 
 	script := strings.ReplaceAll(shellBlocks(string(page), guideSection), guideDir, dir)
 	var ports []string
@@ -54,10 +45,13 @@ func TestGuide(t *testing.T) {
 		ports = append(ports, port, ":"+strconv.Itoa(natstest.FreePort(t)))
 	}
 	script = strings.NewReplacer(ports...).Replace(script) // all at once: a port may look like the beginning of another
-	for _, promised := range []string{"auth init", "submit", "kill -9", "cmp - want"} {
+	for _, promised := range []string{"auth init", "submit", "kill -9", "cmp - want", "-rate 100000 ", "GOROOT)/src/"} {
 		if !strings.Contains(script, promised) {
 			t.Fatalf("%s, section %q, does not contain %q any more", guide, guideSection, promised)
 		}
+	}
+	if !nightly.Long() { // a twenty-fifth of the text, in the same time
+		script = strings.NewReplacer("-rate 100000 ", "-rate 4000 ", "GOROOT)/src/", "GOROOT)/src/net/").Replace(script)
 	}
 	output := bash(t, root, script)
 	for _, want := range []string{"recovered", "worker-adopted", "the counts are right"} {
@@ -75,11 +69,12 @@ func bash(t *testing.T, dir, script string) string {
 		t.Fatal(err)
 	}
 	defer func() { _ = out.Close() }()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-c", script)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, out, out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // with what it starts
+	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" "+stripped)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL} // a group, with what it starts
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	err = cmd.Run()
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // its background processes
@@ -109,28 +104,11 @@ func shellBlocks(page, section string) string {
 	return script.String()
 }
 
-// reap ends all processes whose program is in a directory. Workers are in no process group of ours.
-func reap(dir string) error {
-	for range 100 {
-		links, err := filepath.Glob("/proc/[0-9]*/exe")
-		if err != nil {
-			return err
-		}
-		left := 0
-		for _, link := range links {
-			program, err := os.Readlink(link)
-			if err != nil || !strings.HasPrefix(program, dir+"/") {
-				continue
-			}
-			if pid, err := strconv.Atoi(filepath.Base(filepath.Dir(link))); err == nil {
-				left++
-				_ = syscall.Kill(pid, syscall.SIGKILL)
-			}
-		}
-		if left == 0 {
-			return nil
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	return fmt.Errorf("processes of %s go on after SIGKILL", dir)
+// reap is the script that ends all processes whose program is in the directory $1. Workers are in
+// no process group of ours.
+const reap = `
+gone() {
+	pids=$(find /proc/[0-9]*/exe -lname "$1/*" 2>/dev/null | cut -d/ -f3)
+	[ -z "$pids" ] || { kill -KILL $pids; false; }
 }
+retry gone "$1"`

@@ -53,7 +53,7 @@ func (f *fixture) numbers(name, out string) {
 // spied: a worker's program does all that it can, with its own credentials, and where it runs. Another topology on the
 // same hosts does not notice.
 func (f *fixture) spied() {
-	r := f.submitTo("victim", 3, 100_000)
+	r := f.submitTo("victim", 3, busy)
 	w := r.worker()
 	before := r.look().Topology
 	out := f.hostile("spy", "spy", 3, "-victim", string(before.Instance), "-target", fmt.Sprintf("%s.%d", w.Supervisor, w.Slot))
@@ -142,12 +142,12 @@ func (f *fixture) foreign() {
 		f.t.Fatal(err)
 	}
 	program := filepath.Join(f.dir, "foreign")
-	build := exec.Command("go", "build", "-overlay", filepath.Join(f.dir, "overlay"), "-o", program, "./examples/wordcount")
+	build := exec.Command("go", "build", stripped, "-overlay", filepath.Join(f.dir, "overlay"), "-o", program, "./internal/clustertest/counter")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		f.t.Fatalf("%v: %s", err, out)
 	}
-	operate[view.Topology](f, "submit", program, "--name", "foreign", "--", "-out", f.shared("foreign-out"), text)
+	operate[view.Topology](f, "submit", program, "--name", "foreign", "--", "-out", f.shared("foreign-out"), small.pattern())
 	f.shows("foreign", `version "1" of the cluster's language, this program "77"`)
 	f.explains("foreign", cluster.WorkerExited, `this program "77"`)
 	f.end("foreign")
@@ -155,7 +155,7 @@ func (f *fixture) foreign() {
 
 // replaced: the bytes in the object store and in a host's cache are no longer those submitted. They do not run.
 func (f *fixture) replaced() {
-	r := f.submitTo("replaced", 1, 20_000)
+	r := f.submitTo("replaced", 1, calm)
 	w := r.worker()
 	sha := r.look().Topology.Program.SHA256
 	cached := filepath.Join(f.dir, w.Supervisor, "artefacts", sha)

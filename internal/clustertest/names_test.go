@@ -14,7 +14,7 @@ func (f *fixture) misnamed() {
 	names := []string{"a.>", "../x", "a\nb", "*", "", strings.Repeat("x", 5<<10)}
 	for _, name := range names {
 		for _, args := range [][]string{
-			{"submit", f.program("wordcount"), "--name", cmp.Or(name, " "), "--", "-out", f.dir, text},
+			{"submit", f.program("counter"), "--name", cmp.Or(name, " "), "--", "-out", f.dir, small.pattern()},
 			{"kill", name}, {"describe", name}, {"time", name}, {"explain", cmp.Or(name, " ")}, {"logs", name}, {"rebalance", name}, {"restart", name, "count.0"},
 			{"tap", name, "a>b"}, {"log-level", name, "debug"}, {"remove-host", name},
 		} {

@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/netlab"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
@@ -17,6 +18,7 @@ import (
 // TestOperate does to a topology under load what operators do.
 func TestOperate(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	parts(t, start, []part{
 		{"rebalance from one worker to three", (*fixture).rebalanced},
 		{"deactivate and activate", (*fixture).deactivated},
@@ -27,7 +29,7 @@ func TestOperate(t *testing.T) {
 }
 
 func (f *fixture) rebalanced() {
-	r := f.submitTo("rebalanced", 1, 150_000)
+	r := f.submitTo("rebalanced", 1, busy)
 	r.harmAll()
 	operate[view.Topology](f, "rebalance", r.name, "--workers", "3")
 	f.eventually(20*time.Second, "three workers run", func() bool { return len(r.workers()) == 3 })
@@ -41,14 +43,11 @@ func (f *fixture) deactivated() {
 	was := r.emitted("lines")
 	f.eventually(10*time.Second, "the spout is quiet", func() bool {
 		before := was
-		time.Sleep(2 * cluster.HeartbeatEvery)
+		r.after(cluster.HeartbeatEvery)
 		was = r.emitted("lines")
 		return was == before
 	})
-	if p := r.progress(); p >= 100 {
-		f.t.Fatalf("%d %% are read already: there is nothing to hold back", p)
-	}
-	time.Sleep(3 * time.Second)
+	r.after(nightly.Pick(time.Second, 3*time.Second))
 	if now := r.emitted("lines"); now != was {
 		f.t.Errorf("it has emitted %d while it was inactive", now-was)
 	}
@@ -69,7 +68,7 @@ func (r *run) emitted(operator string) uint64 {
 
 // logged: --task shows lines of that task only, and --follow those of a process that has just begun.
 func (f *fixture) logged() {
-	r := f.submit("logged")
+	r := f.submitTo("logged", 3, calm)
 	out, err := f.askback("view", "logs", r.name, "--task", "count.0", "--json")
 	if err != nil {
 		f.t.Fatal(err)
@@ -109,7 +108,7 @@ func (f *fixture) command(as string, args ...string) *netlab.Process {
 
 // leveled: messages below the level are not logged for a while.
 func (f *fixture) leveled() {
-	r := f.submit("leveled")
+	r := f.submitTo("leveled", 3, calm)
 	recovered := func() int {
 		out, err := f.askback("view", "logs", r.name, "--task", "count.1")
 		if err != nil {
@@ -130,15 +129,14 @@ func (f *fixture) leveled() {
 			return n == times
 		})
 	}
-	const length = 8 * time.Second
-	operate[view.Topology](f, "log-level", r.name, "error", "--for", length.String())
-	since := time.Now()
-	time.Sleep(time.Second) // the order is on its way
+	operate[view.Topology](f, "log-level", r.name, "error", "--for", "1h")
+	r.after(cluster.HeartbeatEvery) // the order is on its way
 	restart(1)
 	if n := recovered(); n != 0 {
 		f.t.Errorf("at level error %d recoveries are logged", n)
 	}
-	time.Sleep(time.Until(since.Add(length + 2*cluster.HeartbeatEvery)))
+	operate[view.Topology](f, "log-level", r.name, "error", "--for", "1s")
+	r.after(time.Second + 2*cluster.HeartbeatEvery)
 	restart(2)
 	f.eventually(5*time.Second, "later messages are logged", func() bool { return recovered() == 1 })
 	r.settle()

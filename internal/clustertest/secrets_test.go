@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,7 +33,7 @@ func (f *fixture) canary() {
 	if err != nil || len(secrets) < 10 {
 		f.t.Fatalf("%d secrets: %v", len(secrets), err)
 	}
-	r := f.submitTo("canary", 3, 20_000) // some processes to look at
+	r := f.submitTo("canary", 3, calm) // some processes to look at
 	logins, _ := filepath.Glob(filepath.Join(f.dir, "s?", "slots", "*", "*", "login"))
 	if len(logins) == 0 {
 		f.t.Error("no login of a worker is found, so nothing is known of those")
@@ -47,7 +48,12 @@ func (f *fixture) canary() {
 		}
 	}
 	f.t.Logf("%d secrets", len(secrets))
-	roots := []string{f.dir, filepath.Dir(f.nats[0].Log)}
+	roots := []string{f.dir, f.lab.Dir()} // with the temporary directories of all its processes
+	for _, h := range slices.Concat(f.natsHosts, f.nimbusHosts, f.hosts) {
+		for _, pid := range h.PIDs() {
+			roots = append(roots, fmt.Sprintf("/proc/%d/cmdline", pid), fmt.Sprintf("/proc/%d/environ", pid))
+		}
+	}
 	for _, path := range f.search(nil, secrets, roots) {
 		if !strings.HasPrefix(path, f.keys()+"/") && !slices.Contains(logins, path) {
 			f.t.Errorf("a secret is in %s", path)
@@ -57,7 +63,7 @@ func (f *fixture) canary() {
 		f.t.Error("the search finds nothing even where the keys are")
 	}
 	nobody := &syscall.Credential{Uid: 65534, Gid: 65534}
-	for _, path := range f.search(nobody, secrets, append(roots, os.TempDir())) {
+	for _, path := range f.search(nobody, secrets, roots) {
 		f.t.Errorf("workers can read the secret in %s", path)
 	}
 	f.end(r.name)

@@ -2,7 +2,6 @@ package clustertest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,6 +15,8 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/janitor"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -23,23 +24,12 @@ import (
 // of the table of faults. All workers' permissions hold for ten seconds only.
 func TestSecurity(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	group := cgroup(t) // before the hosts, since it must outlive their processes
 	begin := func(t testing.TB) *fixture {
-		f := start(t)
-		f.nimbusArgs = []string{"--login-for", "10s"}
-		for n := range f.nimbus {
-			f.nimbus[n].Kill()
-			f.startNimbus(n)
-		}
-		f.supervisorArgs = []string{"--cgroup", group}
-		for n := range f.supervisors {
-			f.supervisors[n].Kill()
-			f.startSupervisor(n)
-		}
-		for n := range f.supervisors {
-			f.up(n)
-		}
-		return f
+		f := prepare(t)
+		f.nimbusArgs, f.supervisorArgs = []string{"--login-for", "10s"}, []string{"--cgroup", group}
+		return f.start("")
 	}
 	parts(t, begin, []part{
 		{"35 worker out of memory", (*fixture).hungry},
@@ -57,29 +47,22 @@ func TestSecurity(t *testing.T) {
 // cgroup makes a cgroup for workers. Hosts that are network namespaces do not see the machine's own.
 func cgroup(t *testing.T) string {
 	t.Helper()
-	at, err := os.MkdirTemp("", "askback-cgroup-")
-	if err == nil {
-		err = syscall.Mount("none", at, "cgroup2", 0, "")
+	if os.Geteuid() != 0 {
+		suite.Lacks(t, "only root can make a cgroup: run this test as root")
 	}
+	// Not janitor.Dir: nothing may be removed recursively where the machine's cgroups are mounted.
+	at, err := os.MkdirTemp("", "askback-cgroup-")
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := filepath.Join(at, filepath.Base(at))
-	t.Cleanup(func() {
-		for range 100 { // a killed process takes a moment to leave
-			left, _ := filepath.Glob(filepath.Join(dir, "worker-*"))
-			for _, worker := range left {
-				_ = os.Remove(worker)
-			}
-			if len(left) == 0 {
-				break
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
-		if err := errors.Join(os.Remove(dir), syscall.Unmount(at, 0), os.Remove(at)); err != nil {
-			t.Error(err)
-		}
-	})
+	// A killed process takes a moment to leave its cgroup.
+	janitor.After(t, `
+if [ -d "$2" ]; then retry find "$2" -depth -type d -delete || failed=1; fi
+umount "$1"; rmdir "$1" && [ -z "$failed" ]`, at, dir)
+	if err := syscall.Mount("none", at, "cgroup2", 0, ""); err != nil {
+		t.Fatal(err)
+	}
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -151,10 +134,10 @@ func (f *fixture) explains(name string, kind cluster.EventKind, pattern string) 
 
 // roles: a user of role view may change nothing, and only nimbus writes records.
 func (f *fixture) roles() {
-	r := f.submitTo("roles", 1, 20_000)
+	r := f.submitTo("roles", 1, calm)
 	for _, args := range [][]string{
 		{"kill", r.name}, {"deactivate", r.name}, {"rebalance", r.name}, {"restart", r.name, "count.0"}, {"log-level", r.name, "debug"},
-		{"submit", f.program("wordcount"), "--name", "other", "--", "-out", r.out, text},
+		{"submit", f.program("counter"), "--name", "other", "--", "-out", r.out, small.pattern()},
 	} {
 		if _, err := f.askback("view", args...); err == nil || !strings.Contains(err.Error(), "operate") {
 			f.t.Errorf("%s by a user of role view: %v", args[0], err)
@@ -193,7 +176,7 @@ func (f *fixture) roles() {
 	f.end(r.name)
 }
 
-// renewed: permissions expire many times, and all servers get other certificates, while words are counted.
+// renewed: permissions expire, and all servers get other certificates, while words are counted.
 func (f *fixture) renewed() {
 	serials := func() (all []string) {
 		for _, h := range f.natsHosts {
@@ -202,7 +185,7 @@ func (f *fixture) renewed() {
 		return all
 	}
 	before := serials()
-	r := f.submitTo("renewed", 3, 50_000)
+	r := f.submitTo("renewed", 3, busy)
 	f.run("auth", "renew", f.keys())
 	for _, s := range f.nats {
 		s.Signal(syscall.SIGHUP)
@@ -216,7 +199,8 @@ func (f *fixture) renewed() {
 		return true
 	})
 	until := map[string]map[time.Time]bool{}
-	f.eventually(60*time.Second, "permissions are renewed five times", func() bool {
+	renewals, firstExpired := nightly.Pick(2, 5), time.Now().Add(10*time.Second)
+	f.eventually(60*time.Second, "the first permissions have expired, and were renewed several times", func() bool {
 		for _, w := range r.look().Workers {
 			if w.LoginExpiresAt.IsZero() {
 				continue
@@ -229,11 +213,11 @@ func (f *fixture) renewed() {
 			}
 			until[place(w)][w.LoginExpiresAt] = true
 		}
-		times := 5
+		times := renewals
 		for _, u := range until {
 			times = min(times, len(u)-1)
 		}
-		return len(until) == 3 && times == 5
+		return len(until) == 3 && times == renewals && time.Now().After(firstExpired)
 	})
 	for _, e := range f.explain(r.name) {
 		if e.Kind == cluster.Denied {

@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/askback/askback/internal/janitor"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -37,22 +38,11 @@ func Mount(t testing.TB, bytes int64) *Disk {
 	if os.Getuid() != 0 {
 		suite.Lacks(t, "only root can mount a small file system: run this test as root")
 	}
-	// Not t.TempDir: other users must get there, such as a database's.
-	dir, err := os.MkdirTemp("", "askback-disk-")
-	if err != nil {
-		t.Fatalf("disktest: %v", err)
-	}
-	d := &Disk{Dir: dir, t: t}
+	d := &Disk{Dir: janitor.Dir(t, "askback-disk-"), t: t}
 	if err := syscall.Mount("tmpfs", d.Dir, "tmpfs", 0, fmt.Sprint("size=", bytes)); err != nil {
 		t.Fatalf("disktest: mount a tmpfs: %v", err)
 	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(d.Dir, syscall.MNT_DETACH); err != nil {
-			t.Errorf("disktest: unmount %s: %v", d.Dir, err)
-		} else if err := os.Remove(d.Dir); err != nil {
-			t.Errorf("disktest: %v", err)
-		}
-	})
+	janitor.After(t, `umount --lazy "$1"`, d.Dir)
 	return d
 }
 
@@ -69,6 +59,10 @@ func (d *Disk) Fill(leave int64) (release func()) {
 	}
 	defer func() { _ = f.Close() }()
 	page := make([]byte, 4096)
+	// Most of it at once. If others write meanwhile and this fails, the loop takes what is left.
+	if taken, err := f.Stat(); err == nil {
+		_ = unix.Fallocate(int(f.Fd()), 0, taken.Size(), (d.Free()-leave-1<<20)&^4095)
+	}
 	for d.Free() > leave {
 		if _, err := f.Write(page); errors.Is(err, syscall.ENOSPC) {
 			break

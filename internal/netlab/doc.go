@@ -8,5 +8,5 @@
 //	server.Signal(syscall.SIGSTOP)
 //
 // It is for system tests (package suite), and needs Linux, root and the command ip of iproute2.
-// Everything ends with the test: processes with their groups, namespaces, links.
+// Everything ends with the test, also if its process dies: processes, namespaces, links.
 package netlab

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/janitor"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -41,14 +42,27 @@ func New(t testing.TB) *Lab {
 	if _, err := exec.LookPath("ip"); err != nil {
 		suite.Lacks(t, "network namespaces need the command ip: install Debian's package iproute2")
 	}
-	l := &Lab{t: t, id: fmt.Sprintf("ab%d-%d", os.Getpid(), labs.Add(1)), dir: t.TempDir()}
+	l := &Lab{t: t, id: fmt.Sprintf("ab%d-%d", os.Getpid(), labs.Add(1)), dir: janitor.Dir(t, "askback-lab-")}
 	l.hub = l.id + "-hub"
+	janitor.After(t, dismantle, l.id)
+	t.Cleanup(l.KillAll)
 	l.ip("netns", "add", l.hub)
-	t.Cleanup(func() { l.try("netns", "del", l.hub) })
 	l.in(l.hub, "link", "add", "bridge", "type", "bridge")
 	l.in(l.hub, "link", "set", "bridge", "up")
 	return l
 }
+
+// dismantle is the script that kills all processes of the lab $1, and deletes its namespaces.
+const dismantle = `
+empty() { pids=$(ip netns pids "$1"); [ -z "$pids" ] || { kill -KILL $pids; false; }; }
+failed=0
+for space in $(ip netns list | grep -o "^$1-[^ ]*"); do
+	retry empty "$space" && ip netns del "$space" || failed=1
+done
+exit $failed`
+
+// Dir returns the directory with the output of all processes. It is their TMPDIR too.
+func (l *Lab) Dir() string { return l.dir }
 
 // For has failures of the network reported to t, a subtest, until end is called. Hosts still end with the test of New.
 func (l *Lab) For(t testing.TB) (end func()) {
@@ -63,16 +77,12 @@ func (l *Lab) Host(name string) *Host {
 	n := len(l.hosts) + 1
 	h := &Host{lab: l, Name: name, IP: "10.77.0." + strconv.Itoa(n), space: l.id + "-" + name, port: "p" + strconv.Itoa(n)}
 	l.ip("netns", "add", h.space)
-	l.t.Cleanup(func() {
-		h.killAll()
-		l.try("netns", "del", h.space)
-	})
+	l.hosts = append(l.hosts, h)
 	l.ip("link", "add", h.port, "netns", l.hub, "type", "veth", "peer", "name", "eth0", "netns", h.space)
 	l.in(l.hub, "link", "set", h.port, "master", "bridge", "up")
 	l.in(h.space, "addr", "add", h.IP+"/24", "dev", "eth0")
 	l.in(h.space, "link", "set", "eth0", "up")
 	l.in(h.space, "link", "set", "lo", "up")
-	l.hosts = append(l.hosts, h)
 	return h
 }
 
@@ -93,12 +103,6 @@ func (l *Lab) ip(args ...string) {
 func (l *Lab) in(space string, args ...string) {
 	l.t.Helper()
 	l.ip(append([]string{"-n", space}, args...)...)
-}
-
-func (l *Lab) try(args ...string) {
-	if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
-		l.t.Errorf("ip %s: %v: %s", strings.Join(args, " "), err, bytes.TrimSpace(out))
-	}
 }
 
 // A Host is one network namespace.
@@ -147,7 +151,9 @@ func (h *Host) traffic(verb string, args ...string) {
 
 // command is a command on the host.
 func (h *Host) command(ctx context.Context, argv []string) *exec.Cmd {
-	return exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", h.space}, argv...)...)
+	c := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", h.space}, argv...)...)
+	c.Env = append(os.Environ(), "TMPDIR="+h.lab.dir)
+	return c
 }
 
 // Run runs a command on the host and returns its standard output. An error has its standard error.
@@ -224,6 +230,7 @@ func (h *Host) killAll() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, p := range h.processes {
+		_ = p.cmd.Process.Kill() // it may not have entered the namespace yet
 		<-p.ended
 		if h.lab.t.Failed() {
 			h.lab.t.Logf("%s on %s:\n%s", p.Name, h.Name, p.Tail(4000))

@@ -2,7 +2,12 @@ package netlab_test
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -16,7 +21,7 @@ func TestLink(t *testing.T) {
 	lab := netlab.New(t)
 	a, b := lab.Host("a"), lab.Host("b")
 	connected := func() bool {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		// The neighbour's hardware address is asked for and answered, or not: there need be no ping.
 		_, _ = a.Run(ctx, "ip", "neigh", "flush", "all")
@@ -27,7 +32,15 @@ func TestLink(t *testing.T) {
 		}
 		return strings.Contains(string(out), "lladdr")
 	}
-	if !connected() {
+	answers := func() bool { // one try has a second, which a stalled machine may miss
+		for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+			if connected() {
+				return true
+			}
+		}
+		return false
+	}
+	if !answers() {
 		t.Fatal("b does not answer")
 	}
 	b.Down()
@@ -35,7 +48,7 @@ func TestLink(t *testing.T) {
 		t.Fatal("b answers although its link is pulled")
 	}
 	b.Up()
-	if !connected() {
+	if !answers() {
 		t.Fatal("b does not answer again")
 	}
 	b.Mute()
@@ -43,7 +56,7 @@ func TestLink(t *testing.T) {
 		t.Fatal("b answers although it is mute")
 	}
 	b.Unmute()
-	if !connected() {
+	if !answers() {
 		t.Fatal("b does not answer after it was mute")
 	}
 }
@@ -54,7 +67,7 @@ func TestProcess(t *testing.T) {
 	lab := netlab.New(t)
 	h := lab.Host("a")
 	p := h.Start("sleeper", "sh", "-c", "echo hello; sleep 1000")
-	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(p.Tail(100), "hello"); {
+	for deadline := time.Now().Add(time.Minute); !strings.Contains(p.Tail(100), "hello"); {
 		if time.Now().After(deadline) {
 			t.Fatal("it prints nothing")
 		}
@@ -68,6 +81,37 @@ func TestProcess(t *testing.T) {
 	case <-p.Ended():
 	default:
 		t.Fatal("it has not ended")
+	}
+}
+
+// No process and no namespace of a lab outlives a test whose process is killed.
+func TestKilled(t *testing.T) {
+	suite.System(t)
+	h := netlab.New(t).Host("a") // or skip
+	if os.Getenv("NETLAB_TEST_VICTIM") != "" {
+		p := h.Start("sleeper", "sleep", "1000")
+		for len(h.PIDs()) == 0 { // until it has entered the namespace
+		}
+		fmt.Println(p.PID())
+		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+		select {}
+	}
+	victim := exec.Command(os.Args[0], "-test.run=^TestKilled$")
+	victim.Env = append(os.Environ(), "NETLAB_TEST_VICTIM=1")
+	out, _ := victim.Output()
+	sleeper, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	if err != nil {
+		t.Fatalf("the victim has printed %q", out)
+	}
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", sleeper))
+		spaces, err := exec.Command("ip", "netns", "list").Output()
+		if err == nil && len(command) == 0 && !strings.Contains(string(spaces), fmt.Sprintf("ab%d-", victim.Process.Pid)) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("left behind: process %q, namespaces %s (%v)", command, spaces, err)
+		}
 	}
 }
 

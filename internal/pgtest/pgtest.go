@@ -15,16 +15,19 @@ package pgtest
 import (
 	"bytes"
 	"fmt"
-	"net"
+	"io/fs"
 	"os"
 	"os/exec"
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/janitor"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -47,22 +50,68 @@ func Start(t testing.TB) *Server {
 	if s.bin == "" {
 		suite.Lacks(t, "there is no PostgreSQL (initdb, postgres) on this machine: install Debian's package postgresql")
 	}
-	// Not t.TempDir: its path is too long for a socket, and below directories that are root's only.
-	dir, err := os.MkdirTemp("", "askback-pg-")
-	s.must(err)
-	t.Cleanup(func() { s.must(os.RemoveAll(dir)) })
-	s.dir = dir
+	s.dir = janitor.Dir(t, "askback-pg-")
 	if os.Getuid() == 0 {
 		s.as = other(t)
-		s.must(os.Chown(dir, int(s.as.Uid), int(s.as.Gid)))
 	}
-	init := s.command("initdb", "-D", filepath.Join(dir, "data"), "-U", "askback", "-A", "trust", "-E", "UTF8", "--no-sync", "--no-instructions")
-	if out, err := init.CombinedOutput(); err != nil {
-		t.Fatalf("pgtest: initdb: %v\n%s", err, out)
-	}
+	s.Own(s.dir)
+	s.initdb()
+	janitor.After(t, stop, s.pidFile())
 	s.Again()
-	t.Cleanup(s.Kill)
+	t.Cleanup(func() { s.end(syscall.SIGQUIT) })
 	return s
+}
+
+// stop is the script that ends the server whose process id is in the file $1, if there is one.
+// After SIGQUIT it ends its sessions and frees its shared memory, which SIGKILL would leave.
+const stop = `[ ! -e "$1" ] || kill -QUIT "$(cat "$1")"`
+
+// empty holds the files of an empty cluster. To write them takes a tenth of the time of initdb.
+var empty struct {
+	sync.Mutex
+	files []file // directories before their content
+}
+
+type file struct {
+	name string
+	dir  bool
+	data []byte
+}
+
+// initdb makes an empty cluster. Only the first call of a process runs the program of that name.
+func (s *Server) initdb() {
+	s.t.Helper()
+	empty.Lock()
+	defer empty.Unlock()
+	for _, f := range empty.files {
+		path := filepath.Join(s.data(), f.name)
+		if f.dir {
+			s.must(os.Mkdir(path, 0o700))
+		} else {
+			s.must(os.WriteFile(path, f.data, 0o600))
+		}
+		s.Own(path)
+	}
+	if empty.files != nil {
+		return
+	}
+	init := s.command("initdb", "-D", s.data(), "-U", "askback", "-A", "trust", "-E", "UTF8", "--wal-segsize=1", "--no-sync", "--no-instructions")
+	if out, err := init.CombinedOutput(); err != nil {
+		s.t.Fatalf("pgtest: initdb: %v\n%s", err, out)
+	}
+	var files []file
+	s.must(fs.WalkDir(os.DirFS(s.data()), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		f := file{name: name, dir: d.IsDir()}
+		if !f.dir {
+			f.data, err = os.ReadFile(filepath.Join(s.data(), name))
+		}
+		files = append(files, f)
+		return err
+	}))
+	empty.files = files
 }
 
 // DSN returns its connection string.
@@ -74,41 +123,46 @@ func (s *Server) DSN() string {
 const port = 5432
 
 // Kill kills the server, as kill -9 does. Its sessions notice and end by themselves. Killing a dead one is allowed.
-func (s *Server) Kill() {
+func (s *Server) Kill() { s.end(syscall.SIGKILL) }
+
+func (s *Server) end(by syscall.Signal) {
 	if s.cmd != nil {
-		_ = s.cmd.Process.Kill() // it fails only if the process has ended
+		_ = s.cmd.Process.Signal(by) // it fails only if the process has ended
+		_ = os.Remove(s.pidFile())
 		<-s.exited
 		s.cmd = nil
 	}
 }
 
-// Again starts the server after Kill, and returns when clients can connect.
+// Again starts the server after Kill, and returns when it takes statements.
 func (s *Server) Again() {
 	s.t.Helper()
-	// Sessions of the killed server keep a new one from starting for a moment.
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		s.run()
-		for {
-			if conn, err := net.Dial("unix", s.socket()); err == nil {
-				_ = conn.Close()
-				return
-			}
-			if s.ended(10 * time.Millisecond) {
-				break
-			}
-		}
+	s.run()
+	for deadline := time.Now().Add(time.Minute); !s.ready(); {
+		ended := s.ended(10 * time.Millisecond)
 		if time.Now().After(deadline) {
-			s.t.Fatalf("pgtest: postgres does not start:\n%s", s.said.Bytes())
+			s.Kill()
+			suite.OutOfTime(s.t, "postgres does not start:\n%s", s.said.Bytes())
+		}
+		if ended { // sessions of the killed server keep a new one from starting for a moment
+			s.run()
 		}
 	}
 }
 
+// ready reads the server's status as pg_ctl does. Its socket is there earlier, and refuses clients.
+func (s *Server) ready() bool {
+	text, _ := os.ReadFile(filepath.Join(s.data(), "postmaster.pid"))
+	lines := strings.Split(string(text), "\n")
+	return len(lines) > 7 && lines[0] == strconv.Itoa(s.cmd.Process.Pid) && strings.TrimSpace(lines[7]) == "ready"
+}
+
 func (s *Server) run() {
 	s.said.Reset()
-	_ = os.Remove(s.socket())
 	// A killed process loses nothing of what the kernel has; only power cuts ask for fsync.
-	s.cmd = s.command("postgres", "-D", filepath.Join(s.dir, "data"), "-k", s.dir, "-p", strconv.Itoa(port),
-		"-c", "listen_addresses=", "-c", "fsync=off", "-c", "max_connections=50", "-c", "shared_buffers=16MB")
+	s.cmd = s.command("postgres", "-D", s.data(), "-k", s.dir, "-p", strconv.Itoa(port),
+		"-c", "listen_addresses=", "-c", "fsync=off", "-c", "max_connections=50", "-c", "shared_buffers=16MB",
+		"-c", "dynamic_shared_memory_type=mmap") // in its directory: a killed server leaves them behind
 	s.cmd.Stderr = &s.said
 	s.must(s.cmd.Start())
 	exited := make(chan struct{})
@@ -117,6 +171,7 @@ func (s *Server) run() {
 		close(exited)
 	}(s.cmd)
 	s.exited = exited
+	s.must(os.WriteFile(s.pidFile(), []byte(strconv.Itoa(s.cmd.Process.Pid)), 0o600))
 }
 
 // ended waits for the process to end, for a while.
@@ -129,7 +184,9 @@ func (s *Server) ended(wait time.Duration) bool {
 	}
 }
 
-func (s *Server) socket() string { return filepath.Join(s.dir, fmt.Sprintf(".s.PGSQL.%d", port)) }
+func (s *Server) data() string { return filepath.Join(s.dir, "data") }
+
+func (s *Server) pidFile() string { return filepath.Join(s.dir, "pid") }
 
 func (s *Server) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(filepath.Join(s.bin, name), args...)

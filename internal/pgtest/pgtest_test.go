@@ -3,7 +3,6 @@ package pgtest_test
 import (
 	"database/sql"
 	"testing"
-	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib"
 
@@ -24,9 +23,6 @@ func TestKill(t *testing.T) {
 		_, err := db.Exec(statement)
 		return err
 	}
-	for deadline := time.Now().Add(10 * time.Second); db.Ping() != nil && time.Now().Before(deadline); {
-		time.Sleep(10 * time.Millisecond)
-	}
 	if err := do("CREATE TABLE words AS SELECT 'to' AS word"); err != nil {
 		t.Fatal(err)
 	}
@@ -35,14 +31,18 @@ func TestKill(t *testing.T) {
 		t.Error("a killed server answers")
 	}
 	pg.Again()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		var word string
-		err := db.QueryRow("SELECT word FROM words").Scan(&word)
-		if err == nil && word == "to" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("after the restart: %q, %v", word, err)
-		}
+	var word string
+	if err := db.QueryRow("SELECT word FROM words").Scan(&word); err != nil || word != "to" {
+		t.Errorf("after the restart: %q, %v", word, err)
+	}
+
+	// The next server is a copy of the empty cluster, not of this one.
+	other, err := sql.Open("pgx", pgtest.Start(t).DSN())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	if _, err := other.Exec("CREATE TABLE words (word text)"); err != nil {
+		t.Error(err)
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// rows is how many tuples there are.
+// rows is how many tuples there are in mode hungry.
 const rows = 20_000
 
 var (
@@ -41,7 +41,11 @@ var (
 func main() {
 	flag.Parse()
 	b := topology.New("hostile")
-	numbers := spout.Generate(rows, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(2000)
+	count, rate := int64(0), 200.0 // without end: it must not complete before the test has looked
+	if *mode == "hungry" {
+		count, rate = rows, rows
+	}
+	numbers := spout.Generate(count, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(rate)
 	b.Spout("numbers", numbers).Fields("n")
 	harm := bolt.Func(pass)
 	switch *mode {

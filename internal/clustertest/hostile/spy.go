@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -96,9 +95,7 @@ func look() (all []Attempt) {
 // A sneak is a client with stolen credentials.
 type sneak struct {
 	*nats.Conn
-	mu     sync.Mutex
-	denied []string
-	key    string
+	key string
 }
 
 func connect(c *natscluster.Connection) (*sneak, error) {
@@ -107,11 +104,7 @@ func connect(c *natscluster.Connection) (*sneak, error) {
 		return nil, err
 	}
 	s := &sneak{key: u.Key()}
-	s.Conn, err = c.Connect("hostile", u, nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.denied = append(s.denied, err.Error())
-	}))
+	s.Conn, err = c.Connect("hostile", u, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	return s, err
 }
 
@@ -130,18 +123,14 @@ func (s *sneak) try(what string, do func() error) Attempt {
 }
 
 func (s *sneak) once(what string, do func() error) Attempt {
-	s.mu.Lock()
-	s.denied = nil
-	s.mu.Unlock()
+	before := s.LastError()
 	err := do()
 	if err == nil {
 		err = s.Flush()
 	}
-	time.Sleep(20 * time.Millisecond) // denials come before the flush's answer, and are reported by another goroutine
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case len(s.denied) > 0 && strings.Contains(strings.ToLower(s.denied[0]), "permissions violation"):
+	// A denial comes before the flush's answer. The error handler would get it later.
+	switch last := s.LastError(); {
+	case last != before && errors.Is(last, nats.ErrPermissionViolation):
 		return Attempt{what, "denied"}
 	case err != nil:
 		return Attempt{what, err.Error()}

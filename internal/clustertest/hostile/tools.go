@@ -12,7 +12,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -27,7 +26,7 @@ import (
 //	ask SUBJECT               asks what is on standard input, prints the answer's error code, its text and its body
 //	replace SHA FILE          replaces an artefact in the object store
 //	certificate HOST:PORT     prints the serial number of a server's certificate
-//	search DIR …              prints which files that can be read hold a line of standard input
+//	search PATH …             prints which files that can be read hold a line of standard input
 func tool() error {
 	args := flag.Args()
 	if len(args) < 2 {
@@ -112,7 +111,7 @@ func certificate(address string) error {
 	return nil
 }
 
-// search looks through files, and through what there is to see of all processes.
+// search looks through files, and through all files below directories.
 func search(dirs []string) error {
 	text, err := io.ReadAll(os.Stdin)
 	if err != nil {
@@ -133,17 +132,11 @@ func search(dirs []string) error {
 	}
 	for _, dir := range dirs {
 		_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && d.Type().IsRegular() && !strings.HasPrefix(path, "/proc/") {
+			if err == nil && d.Type().IsRegular() {
 				look(path)
 			}
 			return nil
 		})
-	}
-	for _, file := range []string{"cmdline", "environ"} {
-		found, _ := filepath.Glob("/proc/[0-9]*/" + file)
-		for _, path := range found {
-			look(path)
-		}
 	}
 	return nil
 }
