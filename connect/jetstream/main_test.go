@@ -30,12 +30,12 @@ func serve(t testing.TB, dir string, port int) (url string, stop func()) {
 
 func connect(t testing.TB, url string) (*nats.Conn, natsjs.JetStream) {
 	t.Helper()
-	nc, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
+	nc, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond), nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	js, err := natsjs.New(nc, natsjs.WithPublishAsyncMaxPending(1<<20))
+	js, err := natsjs.New(nc, natsjs.WithPublishAsyncMaxPending(1<<20), natsjs.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func publish(t testing.TB, js natsjs.JetStream, subject string, from, to int) {
 	}
 	select {
 	case <-js.PublishAsyncComplete():
-	case <-time.After(30 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("publishing takes too long")
 	}
 }
@@ -85,7 +85,7 @@ func open(t testing.TB, s spout.Source, index, parallel int) spout.Spout {
 // read calls Next until there are n rows or more, or the input ends; n < 0 means until it ends.
 func read(t testing.TB, s spout.Spout, out *bolttest.Emitter, n int) error {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); n < 0 || len(out.Encoded("")) < n; {
+	for deadline := time.Now().Add(time.Minute); n < 0 || len(out.Encoded("")) < n; {
 		err := s.Next(context.Background(), out)
 		switch {
 		case errors.Is(err, spout.ErrIdle):
@@ -94,7 +94,7 @@ func read(t testing.TB, s spout.Spout, out *bolttest.Emitter, n int) error {
 			return err
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%d rows within 20 s, want %d", len(out.Encoded("")), n)
+			t.Fatalf("%d rows within a minute, want %d", len(out.Encoded("")), n)
 		}
 	}
 	return nil
@@ -104,7 +104,7 @@ func read(t testing.TB, s spout.Spout, out *bolttest.Emitter, n int) error {
 func idle(t testing.TB, s spout.Spout, messages int64) {
 	t.Helper()
 	out := bolttest.NewEmitter("data")
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
 		done, _ := s.(spout.Progresser).Progress()
 		if done >= messages {
 			return

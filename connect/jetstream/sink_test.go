@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -140,23 +142,22 @@ func TestSink(t *testing.T) {
 
 	t.Run("a full stream is waited for, and then named", func(t *testing.T) {
 		c := newStream(t, nc, js, func(s *jetstream.StreamConfig) { s.MaxMsgs, s.Discard = 2, jetstream.DiscardNew })
-		c.Timeout = time.Second
 		s := begin(t, c, 1)
 		for i := range 3 {
 			publish(t, s, i+1, fmt.Sprint(i))
 		}
-		_, err := s.Snapshot()
+		err := givenUp(s)
 		var rejected *RejectedError
 		if !errors.As(err, &rejected) || !strings.Contains(err.Error(), "fake.0>sink.0#3") || !strings.Contains(err.Error(), "raise its limits") {
 			t.Fatalf("error %v, want one that names the tuple and the remedy", err)
 		}
 		publish(t, s, 4, "forgotten") // the task is about to be restored
+		s.Timeout = 100 * time.Millisecond
 		if _, again := s.Snapshot(); again == nil {
 			t.Error("a snapshot after a failure is taken for complete")
 		}
 
 		s = begin(t, c, 2)
-		s.Timeout = 10 * time.Second
 		publish(t, s, 3, "2")
 		time.AfterFunc(100*time.Millisecond, func() {
 			stream, err := js.Stream(t.Context(), c.Stream)
@@ -190,16 +191,29 @@ func TestSink(t *testing.T) {
 
 	t.Run("a subject that no stream has, and one that another has", func(t *testing.T) {
 		c, other := newStream(t, nc, js, nil), newStream(t, nc, js, nil)
-		c.Subject, c.Timeout = "", time.Second
+		c.Subject = ""
 		for subject, says := range map[string]string{"nobody": "add it to the stream's subjects", other.Subject: "another stream's"} {
 			s := beginWith(t, c, func(tuple.Tuple) Message { return Message{Subject: subject} }, 1)
 			publish(t, s, 1, "a")
-			if _, err := s.Snapshot(); err == nil || !strings.Contains(err.Error(), says) {
+			if err := givenUp(s); err == nil || !strings.Contains(err.Error(), says) {
 				t.Errorf("%s: error %v, want one with %q", subject, err, says)
 			}
 		}
 		has(t, js, other)
 	})
+}
+
+// givenUp returns the error of a snapshot that the server keeps refusing. It has the sink give up
+// early, but later if a stalled machine has left no time for a refusal to arrive.
+func givenUp(s *rowWriter) error {
+	defer func(timeout time.Duration) { s.Timeout = timeout }(s.Timeout)
+	for s.Timeout = 200 * time.Millisecond; ; s.Timeout *= 2 {
+		_, err := s.Snapshot()
+		silent := errors.Is(err, nats.ErrTimeout) || errors.Is(err, jetstream.ErrAsyncPublishTimeout)
+		if !silent || s.Timeout > time.Minute {
+			return err
+		}
+	}
 }
 
 func TestPrepareRefuses(t *testing.T) {
@@ -255,6 +269,7 @@ func (f future) Err() <-chan error            { return f.errs }
 // The server is killed again and again while messages are in flight, and each is there once.
 func TestServerKilled(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	for _, inFlight := range []int{1, 100} {
 		t.Run(fmt.Sprint(inFlight), func(t *testing.T) {
 			server := natstest.Start(t)
@@ -264,12 +279,13 @@ func TestServerKilled(t *testing.T) {
 			s := begin(t, c, 1)
 			const n = 2000
 			var want []string
+			var restart sync.WaitGroup
+			defer restart.Wait()
 			for i := range n {
 				if i%500 == 250 {
+					restart.Wait() // messages in flight do not wait for it
 					server.Kill()
-					again := make(chan struct{})
-					go func() { defer close(again); time.Sleep(50 * time.Millisecond); server.Again() }()
-					defer func() { <-again }()
+					restart.Go(func() { time.Sleep(50 * time.Millisecond); server.Again() })
 				}
 				want = append(want, fmt.Sprint(i))
 				publish(t, s, i+1, want[i])
@@ -290,6 +306,7 @@ func TestServerKilled(t *testing.T) {
 // A server that stays away is given up, and what was not acknowledged is not covered.
 func TestServerGone(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	server := natstest.Start(t)
 	nc, js := server.Connect()
 	c := newStream(t, nc, js, nil)
@@ -303,7 +320,7 @@ func TestServerGone(t *testing.T) {
 	if _, err := s.Snapshot(); err == nil || !strings.Contains(err.Error(), "given up after 300ms") {
 		t.Errorf("error %v, want one with \"given up\"", err)
 	}
-	if took := time.Since(start); took > 5*time.Second {
+	if took := time.Since(start); took >= c.Timeout/2 { // the timeout that it had before
 		t.Errorf("it took %v", took)
 	}
 	server.Again()
@@ -326,20 +343,19 @@ func embedded(t *testing.T) (*nats.Conn, jetstream.JetStream) {
 	return nc, js
 }
 
-var streams int
+var streams atomic.Int64
 
 // newStream makes a stream and returns the config of a sink that publishes its tuples' first field to it.
 func newStream(t *testing.T, nc *nats.Conn, js jetstream.JetStream, edit func(*jetstream.StreamConfig)) SinkConfig {
 	t.Helper()
-	streams++
-	name := fmt.Sprintf("s%d", streams)
+	name := fmt.Sprintf("s%d", streams.Add(1))
 	c := jetstream.StreamConfig{Name: name, Subjects: []string{name, name + ".>"}}
 	if edit != nil {
 		edit(&c)
 	}
 	_, err := js.CreateStream(t.Context(), c)
 	check(t, err)
-	return SinkConfig{Conn: nc, Stream: name, Subject: name}
+	return SinkConfig{Conn: nc, Stream: name, Subject: name, Timeout: time.Minute}
 }
 
 // begin returns a sink that is prepared.

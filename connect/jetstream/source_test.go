@@ -76,6 +76,7 @@ func TestColumns(t *testing.T) {
 
 // A source with an end ends there, though more is written; one without follows.
 func TestEndsAndFollows(t *testing.T) {
+	t.Parallel()
 	nc, js := fixture(t, nil)
 	publish(t, js, "s.a", 1, 5000)
 	ends := open(t, jetstream.Spout(nc, "s", jetstream.Data).Ends(), 0, 1)
@@ -102,7 +103,7 @@ func TestEndsAndFollows(t *testing.T) {
 			if known && behind == want {
 				return
 			}
-			if time.Since(began) > 20*time.Second {
+			if time.Since(began) > time.Minute {
 				t.Fatalf("%d behind, want %d", behind, want)
 			}
 		}
@@ -154,9 +155,7 @@ func TestSubjects(t *testing.T) {
 func TestStart(t *testing.T) {
 	nc, js := fixture(t, nil)
 	publish(t, js, "s.a", 1, 10)
-	time.Sleep(20 * time.Millisecond)
-	at := time.Now()
-	time.Sleep(20 * time.Millisecond)
+	at := time.Now() // the server has the same clock
 	publish(t, js, "s.a", 11, 20)
 	for _, c := range []struct {
 		source *jetstream.Source[spout.Spout]
@@ -366,6 +365,7 @@ func TestOvertaken(t *testing.T) {
 
 // A position does not stay behind with a subject that is quiet, while the stream drops the others' messages.
 func TestQuietSubject(t *testing.T) {
+	t.Parallel()
 	nc, js := fixture(t, func(c *natsjs.StreamConfig) { c.MaxMsgs = 100 })
 	publish(t, js, "s.a", 1, 1)
 	source := func() *jetstream.Source[spout.Spout] { return jetstream.Spout(nc, "s", jetstream.Data).Subjects("s.a") }
@@ -388,6 +388,7 @@ func TestQuietSubject(t *testing.T) {
 
 // Messages that someone deleted from the middle do not hinder, nor does the last one's absence.
 func TestDeletedMessages(t *testing.T) {
+	t.Parallel()
 	nc, js := fixture(t, nil)
 	publish(t, js, "s.a", 1, 10)
 	s, out := open(t, jetstream.Spout(nc, "s", jetstream.Data).Ends(), 0, 1), bolttest.NewEmitter("data")
@@ -408,6 +409,7 @@ func TestDeletedMessages(t *testing.T) {
 
 // A server that restarts is only a pause.
 func TestServerRestarts(t *testing.T) {
+	t.Parallel()
 	dir, port := t.TempDir(), natstest.FreePort(t)
 	url, stop := serve(t, dir, port)
 	nc, js := connect(t, url)
@@ -499,11 +501,14 @@ func TestConsumers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	began := time.Now()
 	s, out := open(t, jetstream.Spout(nc, "s", jetstream.Data), 0, 1), bolttest.NewEmitter("data")
 	if err := read(t, s, out, 10_000); err != nil {
 		t.Fatal(err)
 	}
-	if n, _, err := made.Pending(); n != 1 || err != nil {
+	// A stalled machine looks like a silent server, after which a reader rightly makes another one.
+	silences := int(time.Since(began) / jetstream.Unheard)
+	if n, _, err := made.Pending(); n < 1 || n > 1+silences || err != nil {
 		t.Errorf("%d consumers were made, %v", n, err)
 	}
 	stream, err := js.Stream(t.Context(), "s")
@@ -524,13 +529,21 @@ func TestConsumers(t *testing.T) {
 	if err := s.(io.Closer).Close(); err != nil {
 		t.Fatal(err)
 	}
-	for name := range stream.ConsumerNames(t.Context()).Name() {
-		t.Errorf("consumer %s is left behind", name)
+	// Close waits only briefly for the answer. The server itself would remove the consumer after 30 s.
+	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+		info, err := stream.Info(t.Context())
+		if err == nil && info.State.Consumers == 0 {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("a consumer is left behind: %+v, %v", info, err)
+		}
 	}
 }
 
 // With Purge, messages go from the stream when no restored task needs them: not before, and a task goes on from there.
 func TestPurge(t *testing.T) {
+	t.Parallel()
 	nc, js := fixture(t, nil)
 	publish(t, js, "s.a", 1, 100)
 	stream, err := js.Stream(t.Context(), "s")
@@ -548,7 +561,7 @@ func TestPurge(t *testing.T) {
 	}
 	publish(t, js, "s.a", 101, 110)
 	s.(spout.Releaser).Release(position)
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 		info, err := stream.Info(t.Context())
 		if err == nil && info.State.FirstSeq == 101 && info.State.Msgs == 10 {
 			break

@@ -165,6 +165,7 @@ func TestTypedSink(t *testing.T) {
 // An outage costs no tuple: the sink goes on trying, and then its task is restarted.
 func TestOutage(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	server := natstest.Start(t)
 	nc, js := server.Connect()
 	c := newStream(t, nc, js, nil)

@@ -161,25 +161,16 @@ func TestBusy(t *testing.T) {
 	body, slow := io.Pipe()
 	var both sync.WaitGroup
 	both.Go(func() {
-		resp, err := http.Post(url, "", body) // of unknown length: 100 bytes are reserved
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		_ = resp.Body.Close()
-		if resp.StatusCode != 200 {
-			t.Errorf("the slow one: %s", resp.Status)
+		w := httptest.NewRecorder()
+		j.Handler().ServeHTTP(w, httptest.NewRequest("POST", "/", body)) // of unknown length: 100 bytes are reserved
+		_ = body.Close()
+		if w.Code != 200 {
+			t.Errorf("the slow one: %d %s", w.Code, w.Body)
 		}
 	})
-	_, _ = slow.Write([]byte("1\n"))
-	for end := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		resp, text := post(t, url, `"`+strings.Repeat("x", 60)+`"`)
-		if resp.StatusCode == 429 && resp.Header.Get("Retry-After") != "" {
-			break
-		}
-		if resp.StatusCode != 200 || time.Now().After(end) {
-			t.Fatalf("%s %s, want 429", resp.Status, text)
-		}
+	_, _ = slow.Write([]byte("1\n")) // it returns when the handler reads, so after it has reserved
+	if resp, text := post(t, url, `"`+strings.Repeat("x", 60)+`"`); resp.StatusCode != 429 || resp.Header.Get("Retry-After") == "" {
+		t.Errorf("%s %s, want 429", resp.Status, text)
 	}
 	if resp, _ := post(t, url, "2"); resp.StatusCode != 200 {
 		t.Errorf("a small one still fits: %s", resp.Status)
@@ -213,7 +204,7 @@ func TestListen(t *testing.T) {
 	if err := j.Listen("raw.>"); err != nil {
 		t.Fatal(err)
 	}
-	if m, err := nc.Request("raw.a", []byte("not JSON\x00"), 5*time.Second); err != nil || string(m.Data) != "+OK" {
+	if m, err := nc.Request("raw.a", []byte("not JSON\x00"), time.Minute); err != nil || string(m.Data) != "+OK" {
 		t.Fatalf("%v %v", m, err)
 	}
 	for range 1000 {
@@ -246,18 +237,18 @@ func TestListenFull(t *testing.T) {
 	if err := j.Listen("raw"); err != nil {
 		t.Fatal(err)
 	}
-	if m, err := nc.Request("raw", make([]byte, 3000), 5*time.Second); err != nil || !strings.HasPrefix(string(m.Data), "-ERR journal: stream is full") {
+	if m, err := nc.Request("raw", make([]byte, 3000), time.Minute); err != nil || !strings.HasPrefix(string(m.Data), "-ERR journal: stream is full") {
 		t.Errorf("%s %v", m.Data, err)
 	}
 	if err := nc.Publish("raw", make([]byte, 3000)); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(10 * time.Second); j.Stats().Lost != 1; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); j.Stats().Lost != 1; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%+v", j.Stats())
 		}
 	}
-	if m, err := nc.Request("raw", []byte("small"), 5*time.Second); err != nil || string(m.Data) != "+OK" {
+	if m, err := nc.Request("raw", []byte("small"), time.Minute); err != nil || string(m.Data) != "+OK" {
 		t.Errorf("%v %v", m, err)
 	}
 }
@@ -274,7 +265,7 @@ func TestListenWaits(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if m, err := nc.Request("raw", []byte("last"), 10*time.Second); err != nil || string(m.Data) != "+OK" {
+	if m, err := nc.Request("raw", []byte("last"), time.Minute); err != nil || string(m.Data) != "+OK" {
 		t.Fatalf("%v %v", m, err)
 	}
 	if n := len(contents(t, js, "lines")); n != 501 {
@@ -378,7 +369,7 @@ func TestServeDrains(t *testing.T) {
 			}
 		}()
 	}
-	for end := time.Now().Add(20 * time.Second); j.Stats().Written < 100 && time.Now().Before(end); {
+	for end := time.Now().Add(time.Minute); j.Stats().Written < 100 && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
 	stop()

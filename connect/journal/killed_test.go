@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,6 +23,7 @@ import (
 
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
+	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/spout"
@@ -69,12 +69,7 @@ func (p *process) kill() {
 
 func freeAddr(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
+	return fmt.Sprintf("127.0.0.1:%d", natstest.FreePort(t))
 }
 
 // TestKilled kills the journal and the NATS server with kill -9 at random moments, while senders push numbered
@@ -109,6 +104,18 @@ func TestKilled(t *testing.T) {
 		return untilAccepted(func() bool { return request(nc, body, key) })
 	})
 	reader := follow(t, nc)
+	defer senders.Wait() // also if the test fails
+	defer stop.Store(true)
+	// served waits until each sender has had a further request acknowledged.
+	served := func() {
+		for _, s := range []*sender{&once, &keyed, &raw} {
+			before := s.requests.Load()
+			if !untilAccepted(func() bool { return s.requests.Load() > before }) {
+				t.Fatalf("%s: nothing is acknowledged", s.name)
+			}
+		}
+	}
+	served()
 	for range 6 {
 		time.Sleep(time.Duration(50+random.IntN(300)) * time.Millisecond)
 		if random.IntN(3) == 0 {
@@ -122,7 +129,7 @@ func TestKilled(t *testing.T) {
 	server.kill()
 	time.Sleep(nightly.Outage(4 * time.Second))
 	startServer()
-	time.Sleep(200 * time.Millisecond)
+	served()
 	stop.Store(true)
 	senders.Wait()
 
@@ -139,9 +146,6 @@ func TestKilled(t *testing.T) {
 		}
 	}
 	for _, s := range []*sender{&once, &keyed, &raw} {
-		if len(s.acknowledged) == 0 {
-			t.Errorf("%s: nothing was acknowledged", s.name)
-		}
 		for _, line := range s.acknowledged {
 			if times[line] != 1 {
 				t.Errorf("seed %d: %s: %s was acknowledged and is there %d times", seed, s.name, line, times[line])
@@ -159,6 +163,7 @@ type sender struct {
 	name         string
 	sent         int
 	acknowledged []string
+	requests     atomic.Int64 // that were acknowledged
 }
 
 func (s *sender) start(group *sync.WaitGroup, stop *atomic.Bool, name string, push func(body []byte, key string) bool) {
@@ -172,6 +177,7 @@ func (s *sender) start(group *sync.WaitGroup, stop *atomic.Bool, name string, pu
 			}
 			if push([]byte(strings.Join(lines, "\n")), strconv.Itoa(request)) {
 				s.acknowledged = append(s.acknowledged, lines...)
+				s.requests.Add(1)
 			} else {
 				time.Sleep(5 * time.Millisecond)
 			}
@@ -179,9 +185,9 @@ func (s *sender) start(group *sync.WaitGroup, stop *atomic.Bool, name string, pu
 	})
 }
 
-// insist tries until it succeeds, for half a minute.
+// untilAccepted tries until it succeeds, for a minute longer than the outage.
 func untilAccepted(try func() bool) bool {
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(nightly.Outage(0) + time.Minute); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		if try() {
 			return true
 		}
@@ -255,7 +261,7 @@ func follow(t *testing.T, nc *nats.Conn) *follower {
 			}
 			select {
 			case want = <-f.want:
-				end = time.Now().Add(20 * time.Second)
+				end = time.Now().Add(time.Minute)
 			case <-time.After(time.Millisecond):
 			}
 			if want >= 0 && (len(f.out.Encoded("")) >= want || time.Now().After(end)) {

@@ -1,6 +1,7 @@
 package journal_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -56,7 +57,7 @@ func serveJournal(url, addr string) error {
 		time.Sleep(time.Millisecond)
 	}
 	j, err := journal.Open(ctx, nc, journal.Options{Stream: "lines", Timeout: 500 * time.Millisecond})
-	for end := time.Now().Add(10 * time.Second); err != nil && time.Now().Before(end); { // the server may be killed just now
+	for end := time.Now().Add(time.Minute); err != nil && time.Now().Before(end); { // the server may be killed just now
 		j, err = journal.Open(context.Background(), nc, journal.Options{Stream: "lines", Timeout: 500 * time.Millisecond})
 	}
 	if err != nil {
@@ -81,12 +82,12 @@ func fixture(t testing.TB) (*nats.Conn, jetstream.JetStream) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Stop() })
-	nc, err := nats.Connect("", nats.InProcessServer(s.InProcess()), nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
+	nc, err := nats.Connect("", nats.InProcessServer(s.InProcess()), nats.Timeout(time.Minute), nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,8 @@ func open(t testing.TB, nc *nats.Conn, opt journal.Options) *journal.Journal {
 	if opt.Stream == "" {
 		opt.Stream = "lines"
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // making the stream may take longer than a short opt.Timeout
+	opt.Timeout = cmp.Or(opt.Timeout, time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // making the stream may take longer than a short opt.Timeout
 	defer cancel()
 	j, err := journal.Open(ctx, nc, opt)
 	if err != nil {

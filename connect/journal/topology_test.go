@@ -26,7 +26,7 @@ func TestTopology(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = server.Stop() })
-	nc, err := nats.Connect(server.URL(), nats.MaxReconnects(-1))
+	nc, err := nats.Connect(server.URL(), nats.MaxReconnects(-1), nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,6 +26,7 @@ func contextOfRun(run uint64, incarnation msgid.Incarnation) bolt.Context {
 // A run that begins where none was takes its own positions over in the same way, and writes each row once.
 func TestClaimKilled(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	w := newWorld(t)
 	for _, hold := range []bool{false, true} {
 		for _, old := range []bool{true, false} {

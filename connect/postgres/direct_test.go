@@ -26,6 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // TestSink runs the cases of one sink on one server.
 func TestSink(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	w := newWorld(t)
 
 	t.Run("a restored task skips what is written", func(t *testing.T) {
@@ -135,7 +136,7 @@ func TestSink(t *testing.T) {
 				}
 				claimed <- s
 			}()
-			time.Sleep(50 * time.Millisecond)
+			w.until(t, "SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event_type = 'Lock'")
 			return tx.exec(one.insert(1), one.values...)
 		})
 		check(t, err)
@@ -301,6 +302,7 @@ func TestSink(t *testing.T) {
 // successor goes on. Committed rows are not written again.
 func TestServerDown(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	w := newWorld(t)
 	c := w.table(t, "n bigint, word text")
 	one := w.task(t, c, 1)
@@ -312,7 +314,6 @@ func TestServerDown(t *testing.T) {
 	back := make(chan struct{})
 	go func() {
 		defer close(back)
-		time.Sleep(100 * time.Millisecond)
 		w.pg.Again()
 	}()
 	check(t, one.Tick(context.Background(), time.Time{}, nil))
@@ -401,16 +402,23 @@ func (w *world) table(t *testing.T, columns string) Config {
 		Table:     fmt.Sprintf("Story %d", w.n),
 		Columns:   []Column{{"n", "a"}, {"word", "b"}},
 		Positions: fmt.Sprintf("positions_%d", w.n),
+		Timeout:   time.Minute,
 	}
-	var err error
-	for range 100 { // the server may still be starting
-		if _, err = w.db.Exec("CREATE TABLE " + quote(c.Table) + " (" + columns + ")"); err == nil {
-			break
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	check(t, err)
+	w.exec(t, "CREATE TABLE "+quote(c.Table)+" ("+columns+")")
 	return c
+}
+
+// until repeats a query until its answer is true.
+func (w *world) until(t *testing.T, query string) {
+	t.Helper()
+	for deadline, so := time.Now().Add(time.Minute), false; ; time.Sleep(time.Millisecond) {
+		if check(t, w.db.QueryRow(query).Scan(&so)); so {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("not within a minute: %s", query)
+		}
+	}
 }
 
 // has expects the rows of a table, in the order of their first column.

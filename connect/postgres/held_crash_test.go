@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
@@ -18,16 +19,20 @@ import (
 // incarnation, so a row that is taken for another is seen.
 func TestHeldCrashes(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	w := newWorld(t)
 	for name, end := range map[string]func(*play, *heldBolt){
 		// The process dies. Its transaction is rolled back.
 		"process": func(*play, *heldBolt) { panic(died{}) },
 		// The server ends the session. The sink tries again.
 		"session": func(p *play, _ *heldBolt) {
-			p.w.exec(p.t, "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE application_name = 'held'")
+			p.w.until(p.t, "SELECT count(pg_terminate_backend(pid)) = 0 FROM pg_stat_activity WHERE application_name = 'held'")
 		},
 		// The process is paused, its successor runs to the end, and then it goes on, until it dies.
-		"pause": func(p *play, _ *heldBolt) {
+		"pause": func(p *play, s *heldBolt) {
+			if !nightly.Long() {
+				p.hastenTimeout(s)
+			}
 			for p.run() {
 			}
 		},
@@ -39,7 +44,7 @@ func TestHeldCrashes(t *testing.T) {
 						end(p, s)
 					}
 				})
-				if name == "pause" {
+				if name == "pause" && nightly.Long() {
 					p.c.Timeout = 3 * time.Second // its successor may wait for half of that
 				}
 				for p.run() {
@@ -89,9 +94,22 @@ type play struct {
 
 func newPlay(t *testing.T, w *world, seed uint64, at func(*play, *heldBolt, int)) *play {
 	c := holding(w.table(t, "n bigint, word text"))
-	c.Batch, c.Timeout = 2, 2*time.Second
+	c.Batch = 2
 	c.Open = func() (*sql.DB, error) { return sql.Open("pgx", w.pg.DSN()+" application_name=held") }
 	return &play{t: t, w: w, c: c, at: at, chance: rand.New(rand.NewPCG(seed, 2))}
+}
+
+// hastenTimeout checks that the server would end a transaction of a paused sink after half the
+// sink's Timeout, and has it do so at once. The nightly run waits for it instead.
+func (p *play) hastenTimeout(s *heldBolt) {
+	const setting = "idle_in_transaction_session_timeout"
+	var limit string
+	check(p.t, s.db.conn.QueryRowContext(p.t.Context(), "SHOW "+setting).Scan(&limit))
+	if want := (p.c.Timeout / 2).String(); limit != want {
+		p.t.Fatalf("%s is %s, want %s", setting, limit, want)
+	}
+	_, err := s.db.conn.ExecContext(p.t.Context(), "SET "+setting+" = 10")
+	check(p.t, err)
 }
 
 // run is the life of one incarnation. It reports whether there must be another.

@@ -16,6 +16,7 @@ import (
 // TestHeld runs the cases of one sink that holds its rows.
 func TestHeld(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	w := newWorld(t)
 
 	t.Run("rows appear when their snapshot is committed", func(t *testing.T) {
@@ -280,6 +281,7 @@ func TestHeld(t *testing.T) {
 // TestHeldServerDown: as TestServerDown, around Snapshot and Commit.
 func TestHeldServerDown(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	w := newWorld(t)
 	c := w.table(t, "n bigint, word text")
 	s := w.held(t, c, 1)
@@ -288,7 +290,6 @@ func TestHeldServerDown(t *testing.T) {
 		back = make(chan struct{})
 		go func() {
 			defer close(back)
-			time.Sleep(100 * time.Millisecond)
 			w.pg.Again()
 		}()
 		return back

@@ -25,6 +25,7 @@ type word struct {
 // TestTypedSink runs the cases of one typed sink on one server.
 func TestTypedSink(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	w := newWorld(t)
 	begin := func(t *testing.T, c Config, incarnation msgid.Incarnation) *directWriter[word] {
 		t.Helper()

@@ -13,11 +13,12 @@ import (
 // in its hands.
 func TestBarriersAndServerKilled(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	seed := newSeed(t)
 	dir, want := text(t, seed, 2<<20, 4)
 	out := filepath.Join(t.TempDir(), "counts")
 	server := natstest.Start(t)
-	p := start(t, args("-strategy", "barrier", "-server", server.URL(), "-kill", 6, "-seed", seed, "-passes", 4, "-out", out, dir)...)
+	p := start(t, args("-strategy", "barrier", "-server", server.URL(), "-rate", 2*paced, "-kill", 6, "-seed", seed, "-passes", 4, "-out", out, dir)...)
 	for range 2 {
 		if !p.until(2) {
 			break

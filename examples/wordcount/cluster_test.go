@@ -61,6 +61,7 @@ func TestInCluster(t *testing.T) {
 	check(t, err)
 	worker := exec.Command(os.Args[0], command...)
 	worker.Env = append(os.Environ(), cluster.RoleVariable+"=worker")
+	tie(t, worker)
 	worker.ExtraFiles = []*os.File{ours}
 	var said strings.Builder
 	worker.Stderr = &said
@@ -72,7 +73,7 @@ func TestInCluster(t *testing.T) {
 	check(t, theirs.Close())
 	select {
 	case <-complete:
-	case <-time.After(30 * time.Second):
+	case <-time.After(3 * time.Minute):
 		_ = worker.Process.Kill()
 		_ = worker.Wait()
 		t.Fatalf("it does not complete:\n%s", said.String())

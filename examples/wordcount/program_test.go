@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -25,10 +26,24 @@ import (
 func TestMain(m *testing.M) {
 	natstest.Main()
 	if os.Getenv("WORDCOUNT_TEST_PROGRAM") != "" {
+		if os.Getenv("WORDCOUNT_TEST_TIED") != "" {
+			go func() {
+				_, _ = io.Copy(io.Discard, os.Stdin) // until the test has gone
+				os.Exit(3)
+			}()
+		}
 		main()
 		return
 	}
 	os.Exit(m.Run())
+}
+
+// tie has a program end with the test's process, even if that dies.
+func tie(t *testing.T, program *exec.Cmd) {
+	t.Helper()
+	program.Env = append(program.Env, "WORDCOUNT_TEST_TIED=1")
+	_, err := program.StdinPipe() // Wait closes it
+	check(t, err)
 }
 
 // A program is one run of the word count.
@@ -49,6 +64,7 @@ func start(t *testing.T, args ...string) *program {
 		lines: make(chan string, 1000), done: make(chan struct{}), temp: t.TempDir()}
 	p.Env = append(os.Environ(), "WORDCOUNT_TEST_PROGRAM=1", "TMPDIR="+p.temp)
 	p.Stdout = &p.out
+	tie(t, p.Cmd)
 	errors, err := p.StderrPipe()
 	check(t, err)
 	check(t, p.Start())
@@ -79,7 +95,7 @@ func (p *program) end() (status int, story string) {
 	p.t.Helper()
 	select {
 	case <-p.done:
-	case <-time.After(time.Minute):
+	case <-time.After(3 * time.Minute):
 		p.kill()
 		p.t.Fatalf("still running:\n%s", p.story.String())
 	}
@@ -220,13 +236,17 @@ func TestPairsKilled(t *testing.T) {
 	start(t, args("-pairs", "-kill", 4, "-seed", seed, "-out", out, dir)...).exactly(8, out, want)
 }
 
+// paced is a rate at which 4 MiB of text last some seconds, so that the test has time to kill a server.
+const paced = 40_000
+
 func TestServerKilled(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	seed := newSeed(t)
 	dir, want := text(t, seed, 2<<20, 2)
 	out := filepath.Join(t.TempDir(), "counts")
 	server := natstest.Start(t)
-	p := start(t, args("-server", server.URL(), "-kill", 9, "-seed", seed, "-passes", 2, "-out", out, dir)...)
+	p := start(t, args("-server", server.URL(), "-rate", paced, "-kill", 9, "-seed", seed, "-passes", 2, "-out", out, dir)...)
 	for range 2 {
 		if !p.until(3) {
 			break
@@ -271,8 +291,9 @@ func TestProgramKilled(t *testing.T) {
 
 func TestInterrupted(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	dir, _ := text(t, newSeed(t), 1<<20, 1)
-	p := start(t, args("-passes", 100_000, "-kill", 1000, dir)...)
+	p := start(t, args("-passes", 1000, "-rate", 5*paced, "-kill", 1000, dir)...)
 	if !p.until(1) {
 		t.Fatalf("it does not run:\n%s", p.story.String())
 	}
@@ -376,9 +397,10 @@ func TestRefused(t *testing.T) {
 
 func TestDirectoryInUse(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	dir, _ := text(t, newSeed(t), 1<<20, 1)
 	log := t.TempDir()
-	first := start(t, args("-dir", log, "-passes", 100_000, "-kill", 1000, dir)...)
+	first := start(t, args("-dir", log, "-passes", 1000, "-rate", 5*paced, "-kill", 1000, dir)...)
 	if !first.until(1) {
 		t.Fatalf("it does not run:\n%s", first.story.String())
 	}

@@ -26,6 +26,7 @@ func TestFiles(t *testing.T) {
 	} {
 		for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 			t.Run(fmt.Sprintf("%v, %s", s, name), func(t *testing.T) {
+				t.Parallel()
 				dir := t.TempDir()
 				kill(t, of(filepath.Join(dir, "out")), disk{}, askback.WithStrategy(s), askback.WithSnapshotEvery(100*time.Millisecond))
 				parts, err := os.ReadDir(dir)

@@ -57,6 +57,7 @@ func message(n, square int64) jetstream.Message {
 
 // published publishes the squares of numbers. It checks that none is missing or wrong, and returns how many messages there are.
 func published(t *testing.T, numbers int64, c jetstream.SinkConfig, of squaring, opts ...askback.Option) (messages int64) {
+	t.Parallel()
 	server := natstest.Start(t)
 	nc, js := server.Connect()
 	stream, err := js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "squares", Subjects: []string{"squares.>"}})

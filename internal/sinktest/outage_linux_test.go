@@ -168,13 +168,23 @@ func linesOnce(t *testing.T, dir string) {
 // No outage of the outside costs a value or writes one twice: it is never the tuple's fault.
 func TestOutages(t *testing.T) {
 	suite.System(t)
+	// The cases mostly wait, and t.Parallel would run only one for each processor.
+	var cases sync.WaitGroup
+	defer cases.Wait()
+	slots := make(chan struct{}, 6)
+	beside := func(name string, test func(*testing.T)) {
+		slots <- struct{}{}
+		cases.Go(func() {
+			defer func() { <-slots }()
+			t.Run(name, test)
+		})
+	}
 	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 		if s == strategy.Barrier && testing.Short() {
 			continue
 		}
 		every := []askback.Option{askback.WithStrategy(s), askback.WithSnapshotEvery(100 * time.Millisecond)}
-		t.Run("files, disk full, "+s.String(), func(t *testing.T) {
-			t.Parallel()
+		beside("files, disk full, "+s.String(), func(t *testing.T) {
 			disk := disktest.Mount(t, 64<<20)
 			var release func()
 			outlive(t, paced(func(b *topology.Builder) *topology.Node {
@@ -183,8 +193,7 @@ func TestOutages(t *testing.T) {
 				outside{away: func() { release = disk.Fill(0) }, back: func() { release() }, shown: "no space left on device"}, every...)
 			linesOnce(t, disk.Dir)
 		})
-		t.Run("files, permission lost, "+s.String(), func(t *testing.T) {
-			t.Parallel()
+		beside("files, permission lost, "+s.String(), func(t *testing.T) {
 			disk := disktest.Mount(t, 64<<20)
 			outlive(t, paced(func(b *topology.Builder) *topology.Node {
 				return b.Bolt("out", files.Bolt(filepath.Join(disk.Dir, "out")))
@@ -200,16 +209,14 @@ func TestOutages(t *testing.T) {
 				if hold && kind != "permission lost" && testing.Short() {
 					continue
 				}
-				t.Run(fmt.Sprintf("postgres, hold %v, %s, %v", hold, kind, s), func(t *testing.T) {
-					t.Parallel()
+				beside(fmt.Sprintf("postgres, hold %v, %s, %v", hold, kind, s), func(t *testing.T) {
 					pgOutages(t, hold, kind, every)
 				})
 			}
 		}
 	}
 	every := []askback.Option{askback.WithSnapshotEvery(100 * time.Millisecond)}
-	t.Run("jetstream sink, server killed", func(t *testing.T) {
-		t.Parallel()
+	beside("jetstream sink, server killed", func(t *testing.T) {
 		server := natstest.Start(t)
 		nc, js := server.Connect()
 		published := squaresStream(t, js)
@@ -217,8 +224,7 @@ func TestOutages(t *testing.T) {
 		outlive(t, pacedMessages(c), outside{away: server.Kill, back: server.Again, shown: "given up after 1s"}, every...)
 		published()
 	})
-	t.Run("jetstream sink, stream full", func(t *testing.T) {
-		t.Parallel()
+	beside("jetstream sink, stream full", func(t *testing.T) {
 		_, js, nc, _ := limited(t)
 		published := squaresStream(t, js)
 		limit := func(bytes int64) func() {
@@ -231,16 +237,14 @@ func TestOutages(t *testing.T) {
 		outlive(t, pacedMessages(c), outside{away: limit(1), back: limit(-1), shown: "maximum bytes exceeded"}, every...)
 		published()
 	})
-	t.Run("jetstream sink, permission lost", func(t *testing.T) {
-		t.Parallel()
+	beside("jetstream sink, permission lost", func(t *testing.T) {
 		_, js, nc, forbid := limited(t)
 		published := squaresStream(t, js)
 		c := jetstream.SinkConfig{Conn: nc, Stream: "squares", InFlight: 100, Timeout: time.Second}
 		outlive(t, pacedMessages(c), outside{away: func() { forbid("squares.>") }, back: func() { forbid() }, shown: "given up after 1s"}, every...)
 		published()
 	})
-	t.Run("task log, permission lost", func(t *testing.T) {
-		t.Parallel()
+	beside("task log, permission lost", func(t *testing.T) {
 		server, _, _, forbid := limited(t)
 		dir := t.TempDir()
 		of := paced(func(b *topology.Builder) *topology.Node { return b.Bolt("out", files.Bolt(filepath.Join(dir, "out"))) })
@@ -248,16 +252,14 @@ func TestOutages(t *testing.T) {
 			append(every, askback.WithServer(server.ClientURL()))...)
 		linesOnce(t, dir)
 	})
-	t.Run("task log, server killed", func(t *testing.T) {
-		t.Parallel()
+	beside("task log, server killed", func(t *testing.T) {
 		server := natstest.Start(t)
 		dir := t.TempDir()
 		of := paced(func(b *topology.Builder) *topology.Node { return b.Bolt("out", files.Bolt(filepath.Join(dir, "out"))) })
 		outlive(t, of, outside{away: server.Kill, back: server.Again, shown: "the log does not answer"}, append(every, askback.WithServer(server.URL()))...)
 		linesOnce(t, dir)
 	})
-	t.Run("jetstream source, server killed", func(t *testing.T) {
-		t.Parallel()
+	beside("jetstream source, server killed", func(t *testing.T) {
 		server := natstest.Start(t)
 		nc, js := server.Connect()
 		fillSquares(t, js)
@@ -266,8 +268,7 @@ func TestOutages(t *testing.T) {
 			append(every, askback.WithWindow(8<<10))...)
 		linesOnce(t, dir)
 	})
-	t.Run("jetstream source, permission lost", func(t *testing.T) {
-		t.Parallel()
+	beside("jetstream source, permission lost", func(t *testing.T) {
 		_, js, nc, forbid := limited(t)
 		fillSquares(t, js)
 		dir := t.TempDir()
@@ -283,14 +284,10 @@ func pgOutages(t *testing.T, hold bool, kind string, opts []askback.Option) {
 	db, err := sql.Open("pgx", pg.DSN())
 	must.Do(t, err)
 	defer func() { _ = db.Close() }()
+	db.SetMaxIdleConns(0) // the server may be killed between two statements
 	exec := func(statement string) {
 		t.Helper()
-		err := error(nil)
-		for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-			if _, err = db.Exec(statement); err == nil {
-				return
-			}
-		}
+		_, err := db.Exec(statement)
 		must.Do(t, err)
 	}
 	exec("CREATE ROLE writer LOGIN")
@@ -417,10 +414,10 @@ func limited(t *testing.T) (*natsd.Server, natsjs.JetStream, *nats.Conn, func(su
 	}
 	s := natstest.Serve(t, options(nil))
 	natstest.Ready(t, s)
-	nc, err := nats.Connect(s.ClientURL(), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
+	nc, err := nats.Connect(s.ClientURL(), nats.Timeout(time.Minute), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
 	must.Do(t, err)
 	t.Cleanup(nc.Close)
-	js, err := natsjs.New(nc)
+	js, err := natsjs.New(nc, natsjs.WithDefaultTimeout(time.Minute))
 	must.Do(t, err)
 	return s, js, nc, func(subjects ...string) { must.Do(t, s.ReloadOptions(options(subjects))) }
 }

@@ -42,15 +42,12 @@ func TestSQL(t *testing.T) {
 		{strategy.Backtrack, false, "typed"}, {strategy.Backtrack, true, "typed"}, {strategy.Barrier, true, "typed"},
 	} {
 		t.Run(fmt.Sprintf("%s, hold %v, %s", test.strategy, test.hold, test.form), func(t *testing.T) {
+			t.Parallel()
 			pg := pgtest.Start(t)
 			db, err := sql.Open("pgx", pg.DSN())
 			must.Do(t, err)
 			defer db.Close()
-			for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-				if _, err = db.Exec("CREATE TABLE squares (n bigint, square bigint)"); err == nil || time.Now().After(deadline) {
-					break
-				}
-			}
+			_, err = db.Exec("CREATE TABLE squares (n bigint, square bigint)")
 			must.Do(t, err)
 
 			const numbers = 30_000
@@ -61,10 +58,7 @@ func TestSQL(t *testing.T) {
 				Hold:  test.hold,
 			}), pg, askback.WithStrategy(test.strategy), askback.WithSnapshotEvery(200*time.Millisecond))
 
-			// The last kill may have come after the last row: then the database is still starting.
-			for deadline := time.Now().Add(30 * time.Second); db.Ping() != nil && time.Now().Before(deadline); {
-				time.Sleep(10 * time.Millisecond)
-			}
+			db.SetMaxIdleConns(0) // its connection is to a server that was killed
 			var got string
 			err = db.QueryRow("SELECT format('%s %s %s %s', count(*), count(DISTINCT n), sum(n), count(*) FILTER (WHERE square <> n * n)) FROM squares").Scan(&got)
 			must.Do(t, err)
@@ -90,11 +84,7 @@ func TestSQLAfresh(t *testing.T) {
 	db, err := sql.Open("pgx", pg.DSN())
 	must.Do(t, err)
 	defer db.Close()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		if _, err = db.Exec("CREATE TABLE squares (n bigint)"); err == nil || time.Now().After(deadline) {
-			break
-		}
-	}
+	_, err = db.Exec("CREATE TABLE squares (n bigint)")
 	must.Do(t, err)
 	run := func(dir string) error {
 		b := topology.New("squares")

@@ -3,6 +3,7 @@ package sinktest_test
 import (
 	"context"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -43,7 +44,7 @@ type Square struct {
 // rows returns a topology of two spouts, two bolts and two sinks, which squares the numbers from 0. Two inputs merge in each
 // bolt, in whatever order.
 func rows(numbers int64, sink func(*topology.Builder) *topology.Node) topology.Topology {
-	pause := slow()
+	pause, release := slow(numbers)
 	b := topology.New("squares")
 	b.Spout("numbers", spout.Generate(numbers, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).
 		Parallel(2).Fields("n")
@@ -52,12 +53,12 @@ func rows(numbers int64, sink func(*topology.Builder) *topology.Node) topology.T
 		return out.Row().Int(t.Int(0)).Int(t.Int(0) * t.Int(0)).Emit()
 	})).Parallel(2).Shuffle("numbers").Fields("n", "square")
 	sink(b).Parallel(2).Shuffle("square")
-	return b
+	return held{b, release}
 }
 
 // typed returns the same in typed steps. The sink is fused with the step before it unless it needs message ids.
 func typed(numbers int64, sink stream.Sink[Square]) topology.Topology {
-	pause := slow()
+	pause, release := slow(numbers)
 	t := stream.New("squares")
 	from := stream.From(t, "numbers", stream.Generate(numbers, func(i int64) int64 { return i })).Parallel(2)
 	squares := stream.Map(from.Rebalance(), "square", func(n int64) Square {
@@ -65,23 +66,37 @@ func typed(numbers int64, sink stream.Sink[Square]) topology.Topology {
 		return Square{n, n * n}
 	})
 	stream.To(squares, "out", sink)
-	return t
+	return held{t, release}
 }
 
-// slow returns a function that takes its time now and then, so that the server is killed in the middle.
-func slow() func() {
+// A held topology stops half-way until release is called, so it cannot end before a server is killed.
+type held struct {
+	topology.Topology
+	release func()
+}
+
+// slow returns a function that takes its time now and then, so that the server is killed in the
+// middle. After half of so many calls it waits for release.
+func slow(numbers int64) (pause, release func()) {
 	var calls atomic.Int64
+	released := make(chan struct{})
 	return func() {
-		if calls.Add(1)%100 == 0 {
+		n := calls.Add(1)
+		if n%100 == 0 {
 			time.Sleep(5 * time.Millisecond)
 		}
-	}
+		if n > numbers/2 {
+			<-released
+		}
+	}, sync.OnceFunc(func() { close(released) })
 }
 
 // kill runs a topology, and kills six tasks and the server meanwhile.
 func kill(t *testing.T, of topology.Topology, to server, opts ...askback.Option) {
 	t.Helper()
 	seed, chance := chanceOf(t)
+	release := of.(held).release
+	defer release()
 	ended := make(chan error, 1)
 	var report *askback.Report
 	go func() {
@@ -99,6 +114,7 @@ func kill(t *testing.T, of topology.Topology, to server, opts ...askback.Option)
 			if kills < 3 {
 				kills++
 				to.Kill()
+				release()
 				to.Again()
 			}
 		}
