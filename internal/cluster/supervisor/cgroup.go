@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -185,14 +186,15 @@ func (g *cgroups) oomKills(s cluster.WorkerSlot) (n uint64) {
 	return n
 }
 
-// remove removes the cgroup of a slot. Killed processes need a moment to be gone.
+// remove removes the cgroup of a slot. Killed processes need a moment to be gone, and seconds on a
+// busy machine.
 func (g *cgroups) remove(s cluster.WorkerSlot) {
 	if g == nil {
 		return
 	}
 	g.kill(s)
-	for range 20 {
-		if err := os.Remove(g.of(s)); err == nil || os.IsNotExist(err) {
+	for range 1000 {
+		if err := os.Remove(g.of(s)); !errors.Is(err, syscall.EBUSY) {
 			return
 		}
 		time.Sleep(5 * time.Millisecond)

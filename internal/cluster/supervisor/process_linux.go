@@ -43,7 +43,7 @@ type process struct {
 func start(p *program, prepare func(*process) error) (proc *process, err error) {
 	for try := 0; ; try++ {
 		proc, err = startOnce(p, prepare)
-		if !errors.Is(err, unix.ETXTBSY) || try == 10 {
+		if !errors.Is(err, unix.ETXTBSY) || try == 200 {
 			return proc, err
 		}
 		time.Sleep(10 * time.Millisecond)

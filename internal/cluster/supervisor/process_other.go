@@ -28,6 +28,7 @@ type strays struct{}
 
 type relay struct {
 	*process
+	pipe  string
 	ended chan struct{}
 }
 

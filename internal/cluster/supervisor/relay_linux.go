@@ -81,26 +81,54 @@ func (p *process) end() bool {
 // A relay is the process that copies a worker's output to files.
 type relay struct {
 	*process
+	pipe  string        // that it reads
 	ended chan struct{} // closed when it has
 }
 
-// relayTime is how long a relay may take to write what is left when its worker has ended.
-const relayTime = 500 * time.Millisecond
+const (
+	// relayTime is how long a relay may go on when its worker has ended, and another process still
+	// writes to the pipe.
+	relayTime = 500 * time.Millisecond
+	// relayPatience is how much longer it may take when none does: on a busy machine it may not even
+	// have begun, and the worker's last words are still in the pipe.
+	relayPatience = 10 * time.Second
+)
 
 // settle waits until the relay has written everything. One that goes on, since an escaped process has the pipe open, is
 // killed.
 func (r *relay) settle() {
-	if r == nil {
+	if r == nil || r.endsWithin(relayTime) || writerless(r.pipe) && r.endsWithin(relayPatience) {
 		return
 	}
-	limit := time.NewTimer(relayTime)
-	defer limit.Stop()
+	_ = unix.Kill(r.pid, unix.SIGKILL)
+	<-r.ended
+}
+
+func (r *relay) endsWithin(limit time.Duration) bool {
 	select {
 	case <-r.ended:
-	case <-limit.C:
-		_ = unix.Kill(r.pid, unix.SIGKILL)
-		<-r.ended
+		return true
+	case <-time.After(limit):
+		return false
 	}
+}
+
+// writerless reports whether no process has a named pipe open for writing.
+func writerless(path string) bool {
+	in, err := unix.Open(path, unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = unix.Close(in) }()
+	// A reader is told that the last writer has gone only if one has come since it opened the pipe.
+	syscall.ForkLock.RLock() // a child would stay a writer until it executes
+	if out, err := unix.Open(path, unix.O_WRONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0); err == nil {
+		_ = unix.Close(out)
+	}
+	syscall.ForkLock.RUnlock()
+	polled := []unix.PollFd{{Fd: int32(in)}}
+	_, err = unix.Poll(polled, 0)
+	return err == nil && polled[0].Revents&unix.POLLHUP != 0
 }
 
 // over reports whether it has ended.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -114,5 +115,34 @@ func TestOutputWithoutSupervisor(t *testing.T) {
 	s.within("it goes on", func() bool { return heard.Load() > waiting+enough })
 	if p := s.shows(slot, cluster.ProcessRunning, nil); p.PID != was.PID || p.Restarts != 0 {
 		t.Errorf("it is %+v, was %+v", p, was)
+	}
+}
+
+// A relay that a busy machine holds up is waited for, so that the worker's last words are kept.
+// One that an escaped process keeps going is killed.
+func TestLateRelay(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	for _, escaped := range []bool{false, true} {
+		pipe, o := filepath.Join(t.TempDir(), pipeFile), &output{path: filepath.Join(t.TempDir(), "output"), most: 1 << 20}
+		worker := must.Get(makePipe(pipe))
+		defer func() { _ = worker.Close() }()
+		r := &relay{process: must.Get(startRelay(pipe, o)), pipe: pipe, ended: make(chan struct{})}
+		defer r.close()
+		go func() { r.end(); close(r.ended) }()
+		r.signal(unix.SIGSTOP)
+		resume := time.AfterFunc(3*relayTime, func() { r.signal(unix.SIGCONT) })
+		must.Get(worker.WriteString("the last words\n"))
+		if !escaped {
+			must.Do(t, worker.Close())
+		}
+		r.settle() // it returns although the pipe may be open
+		resume.Stop()
+		if text, err := os.ReadFile(o.path); !escaped && string(text) != "the last words\n" {
+			t.Errorf("the output is %q, %v", text, err)
+		}
+		if !escaped != writerless(pipe) {
+			t.Errorf("the pipe is open: %v, and writerless reports the same", escaped)
+		}
 	}
 }

@@ -70,7 +70,7 @@ func (m *workerManager) currentRelay() *relay { return m.relay.Load() }
 
 // follow takes a relay into the manager's care: its end is noticed.
 func (m *workerManager) follow(p *process) {
-	r := &relay{process: p, ended: make(chan struct{})}
+	r := &relay{process: p, pipe: m.dir.pipe(m.slot), ended: make(chan struct{})}
 	m.relay.Store(r)
 	m.helpers.Go(func() {
 		r.end()
