@@ -3,7 +3,6 @@ package daemon_test
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -40,7 +39,7 @@ type probed struct {
 // probe runs a program until the test ends.
 func probe(t *testing.T, c *cobra.Command, args ...string) *probed {
 	t.Helper()
-	p := &probed{t, fmt.Sprintf("127.0.0.1:%d", natstest.FreePort(t))}
+	p := &probed{t, natstest.FreeAddress(t)}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- run(ctx, c, append(args, "--http", p.address, "--log-level", "error")...) }()
@@ -88,7 +87,7 @@ func ready(h daemonHealth) bool { return h.status == http.StatusOK && h.Ready &&
 func TestReady(t *testing.T) {
 	suite.System(t)
 	dir := t.TempDir()
-	server, err := embed.Start(embed.Options{Dir: dir, Listen: "127.0.0.1:0"})
+	server, err := embed.Start(embed.Options{Dir: dir, Listen: natstest.FreeAddress(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -90,7 +91,7 @@ func leaderKilled(t *testing.T) {
 	}
 	const streams = 6
 	messages := 0
-	for round := range 4 {
+	for round := range nightly.Pick(2, 4) {
 		create(t, js, fmt.Sprint("new", round)) // the metadata has a leader
 		for i := range streams {
 			name := fmt.Sprint("stream", i)
@@ -158,7 +159,7 @@ func synced(t *testing.T, js jetstream.JetStream, streams int) {
 // try repeats a request until it succeeds.
 func try(t *testing.T, request func(context.Context) error) {
 	t.Helper()
-	for until := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	for until := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		err := request(ctx)
 		cancel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/nightly"
 )
 
 // A stream that is made right after the account's last one was deleted meets the server's removal of the account's directories.
@@ -23,7 +24,7 @@ func TestCreate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 1000 {
+	for range nightly.Pick(200, 1000) {
 		err := natscheck.Create(t.Context(), func() error {
 			_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "s", Subjects: []string{"s"}})
 			return err

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // A member is one server: of a cluster, if it has routes. It is also the JSON that a process of Start receives.
@@ -78,14 +80,14 @@ func ServeThreeOf(t testing.TB, limit int64) *Cluster {
 	for _, m := range c.members {
 		m.Limit = limit
 	}
-	for i := range c.Servers {
-		c.Start(i)
-	}
 	t.Cleanup(func() {
 		for i := range c.Servers {
 			c.Stop(i)
 		}
 	})
+	for i := range c.Servers {
+		c.Start(i)
+	}
 	return c
 }
 
@@ -143,6 +145,6 @@ func (c *Cluster) Leader(stream string) int {
 			}
 		}
 	}
-	c.t.Fatalf("no server leads stream %s", stream)
+	suite.OutOfTime(c.t, "no server leads stream %s", stream)
 	return 0
 }

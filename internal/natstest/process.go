@@ -104,6 +104,7 @@ func (s *Server) Again() {
 		s.t.Fatal(err)
 	}
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "ready\n" {
+		s.Kill()
 		s.t.Fatalf("the server printed %q: %v", line, err)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/suite"
 )
 
 // ServeSlow is ServeThree with a far away server: s0, whose connections to the two others and to the clients of URL are delayed
@@ -31,8 +33,10 @@ func ServeSlow(t testing.TB) (*Cluster, *Link) {
 	c.members[0].Routes, c.members[1].Routes, c.members[2].Routes = fronts[1:], near, near
 	link.url = fmt.Sprintf("nats://127.0.0.1:%d", link.forward(c.members[0].Port))
 	for _, i := range []int{1, 2, 0} { // the near ones find each other without the link
-		if i == 0 {
-			time.Sleep(500 * time.Millisecond)
+		for end := time.Now().Add(startTimeout); i == 0 && c.Servers[1].NumRemotes() == 0; time.Sleep(5 * time.Millisecond) {
+			if time.Now().After(end) {
+				suite.OutOfTime(t, "the near servers do not find each other")
+			}
 		}
 		c.launch(i)
 	}

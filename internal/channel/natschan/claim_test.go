@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/internal/channel/natschan"
 	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/natstest"
 )
 
 // A topology has one run at a time on a server. The others learn which process has it, and the next one gets it when that
@@ -40,57 +41,61 @@ func TestClaim(t *testing.T) {
 	if _, err := natschan.NewClaim(natschan.Config{InProcess: s.InProcess(), Topology: "a.>"}); err == nil {
 		t.Error("a bad name is claimed")
 	}
-	if _, err := natschan.NewClaim(natschan.Config{URL: "nats://127.0.0.1:1", Topology: "wc"}); !errors.Is(err, natschan.ErrConnect) {
+	if _, err := natschan.NewClaim(natschan.Config{URL: "nats://" + natstest.FreeAddress(t), Topology: "wc"}); !errors.Is(err, natschan.ErrConnect) {
 		t.Errorf("without a server: %v", err)
 	}
 }
 
 // If several claim a topology at the same moment, exactly one gets it.
 func TestClaimAtOnce(t *testing.T) {
-	s := startServer(t, embed.Options{})
-	for round := range 30 {
-		var all sync.WaitGroup
-		claims := make([]*natschan.Claim, 4)
-		for i := range claims {
-			all.Go(func() {
-				var err error
-				claims[i], err = natschan.NewClaim(natschan.Config{InProcess: s.InProcess(), Topology: "wc"})
-				var claimed *natschan.ClaimedError
-				if err != nil && !errors.As(err, &claimed) {
-					t.Error(err)
+	natstest.Bubble(t, func(t *testing.T) {
+		s := startServer(t, embed.Options{})
+		for round := range 30 {
+			var all sync.WaitGroup
+			claims := make([]*natschan.Claim, 4)
+			for i := range claims {
+				all.Go(func() {
+					var err error
+					claims[i], err = natschan.NewClaim(natschan.Config{InProcess: s.InProcess(), Topology: "wc"})
+					var claimed *natschan.ClaimedError
+					if err != nil && !errors.As(err, &claimed) {
+						t.Error(err)
+					}
+				})
+			}
+			all.Wait()
+			held := 0
+			for _, c := range claims {
+				if c != nil {
+					held++
+					c.Close()
 				}
-			})
-		}
-		all.Wait()
-		held := 0
-		for _, c := range claims {
-			if c != nil {
-				held++
-				c.Close()
+			}
+			if held != 1 {
+				t.Fatalf("round %d: %d of %d claims are held", round, held, len(claims))
 			}
 		}
-		if held != 1 {
-			t.Fatalf("round %d: %d of %d claims are held", round, held, len(claims))
-		}
-	}
+	})
 }
 
 // A run that is connected and does not answer, such as one that is stopped, keeps its claim.
 func TestClaimUnanswered(t *testing.T) {
-	s := startServer(t, embed.Options{})
-	nc, err := nats.Connect("", nats.InProcessServer(s.InProcess()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
-	if _, err := nc.Subscribe("askback.wc.claim", func(*nats.Msg) {}); err != nil {
-		t.Fatal(err)
-	}
-	if err := nc.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	var claimed *natschan.ClaimedError
-	if _, err := natschan.NewClaim(natschan.Config{InProcess: s.InProcess(), Topology: "wc"}); !errors.As(err, &claimed) || !strings.Contains(err.Error(), "does not answer") {
-		t.Error(err)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		s := startServer(t, embed.Options{})
+		nc, err := nats.Connect("", nats.InProcessServer(s.InProcess()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer nc.Close()
+		if _, err := nc.Subscribe("askback.wc.claim", func(*nats.Msg) {}); err != nil {
+			t.Fatal(err)
+		}
+		if err := nc.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		var claimed *natschan.ClaimedError
+		if _, err := natschan.NewClaim(natschan.Config{InProcess: s.InProcess(), Topology: "wc"}); !errors.As(err, &claimed) || !strings.Contains(err.Error(), "does not answer") {
+			t.Error(err)
+		}
+	})
 }

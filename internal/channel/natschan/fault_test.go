@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/channel/natschan"
 	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -24,7 +25,8 @@ import (
 // are lost without an error, and counted where the loss is known.
 func TestServerKilled(t *testing.T) {
 	suite.System(t)
-	child, url := startChild(t, "127.0.0.1:0")
+	t.Parallel()
+	child, url := startChild(t, natstest.FreeAddress(t))
 	log := &events{}
 	cfg := natschan.Config{URL: url, Topology: "wc", OnEvent: log.add}
 	a, b := dial(t, cfg), dial(t, cfg)
@@ -70,7 +72,8 @@ func TestServerKilled(t *testing.T) {
 // While there is no server, Send neither blocks nor buffers, and Join fails.
 func TestWithoutServer(t *testing.T) {
 	suite.System(t)
-	child, url := startChild(t, "127.0.0.1:0")
+	t.Parallel()
+	child, url := startChild(t, natstest.FreeAddress(t))
 	log := &events{}
 	tr := dial(t, natschan.Config{URL: url, Topology: "wc", OnEvent: log.add})
 	from := join(t, tr, split1)
@@ -81,9 +84,11 @@ func TestWithoutServer(t *testing.T) {
 		}
 	}
 	lost := tr.Stats().Lost
-	payload := string(make([]byte, 1<<20))
+	payload := make([]byte, 1<<20)
 	for range 2000 { // 2 GB, if it were kept
-		from.send(t, channel.Data, count3, payload)
+		if err := from.Send(channel.Data, count3, payload); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if got := tr.Stats().Lost - lost; got != 2000 {
 		t.Errorf("%d of 2000 counted as lost", got)
@@ -96,6 +101,7 @@ func TestWithoutServer(t *testing.T) {
 // A connection that is cut off silently (no FIN, no RST) is noticed by pings, on the idle side too, and replaced once the
 // way is free.
 func TestBlackhole(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, embed.Options{Listen: "127.0.0.1:0"})
 	p := startProxy(t, strings.TrimPrefix(s.URL(), "nats://"))
 	log := &events{}
@@ -124,6 +130,7 @@ func TestBlackhole(t *testing.T) {
 
 // A sender whose connection accepts no more bytes is blocked for a bounded time, and then continues.
 func TestBlockedWrite(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, embed.Options{Listen: "127.0.0.1:0"})
 	p := startProxy(t, strings.TrimPrefix(s.URL(), "nats://"))
 	log := &events{}
@@ -134,11 +141,13 @@ func TestBlockedWrite(t *testing.T) {
 	to.wait(t, 1)
 
 	p.stall()
-	payload := string(make([]byte, 256<<10))
+	payload := make([]byte, 256<<10)
 	begin, longest := time.Now(), time.Duration(0)
 	for end := begin.Add(timeout); log.count(natschan.Disconnected) < 2; {
 		one := time.Now()
-		from.send(t, channel.Data, count3, payload)
+		if err := from.Send(channel.Data, count3, payload); err != nil {
+			t.Fatal(err)
+		}
 		longest = max(longest, time.Since(one))
 		if time.Now().After(end) {
 			t.Fatal("blocked writes were not noticed")

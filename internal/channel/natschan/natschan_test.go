@@ -3,7 +3,6 @@ package natschan_test
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"strings"
 	"sync"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/channel/channeltest"
@@ -28,7 +26,7 @@ func TestMain(m *testing.M) {
 	if addr := os.Getenv(childAddress); addr != "" {
 		os.Exit(serve(addr))
 	}
-	goleak.VerifyTestMain(m)
+	natstest.Run(m)
 }
 
 var (
@@ -61,54 +59,58 @@ func TestConformance(t *testing.T) {
 }
 
 func TestStats(t *testing.T) {
-	s := startServer(t, embed.Options{})
-	tr := dial(t, natschan.Config{InProcess: s.InProcess(), Topology: "wc"})
-	a, b := join(t, tr, split1), join(t, tr, count3)
-	for range 10 {
-		a.send(t, channel.Data, count3, "1234")
-	}
-	a.send(t, channel.Replay, count3, "12")
-	b.wait(t, 11)
-	got := tr.Stats()
-	if want := (channel.Traffic{Sent: 10, SentBytes: 40, Received: 10, ReceivedBytes: 40}); got.Kinds[channel.Data] != want {
-		t.Errorf("data: %+v, want %+v", got.Kinds[channel.Data], want)
-	}
-	if want := (channel.Traffic{Sent: 1, SentBytes: 2, Received: 1, ReceivedBytes: 2}); got.Kinds[channel.Replay] != want {
-		t.Errorf("replay: %+v, want %+v", got.Kinds[channel.Replay], want)
-	}
-	if got.Lost+got.Dropped+got.Denied+got.Foreign+got.Reconnects != 0 {
-		t.Errorf("a quiet network has %+v", got)
-	}
-	if tr.Control().Status() != nats.CONNECTED {
-		t.Errorf("control connection is %v", tr.Control().Status())
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		s := startServer(t, embed.Options{})
+		tr := dial(t, natschan.Config{InProcess: s.InProcess(), Topology: "wc"})
+		a, b := join(t, tr, split1), join(t, tr, count3)
+		for range 10 {
+			a.send(t, channel.Data, count3, "1234")
+		}
+		a.send(t, channel.Replay, count3, "12")
+		b.wait(t, 11)
+		got := tr.Stats()
+		if want := (channel.Traffic{Sent: 10, SentBytes: 40, Received: 10, ReceivedBytes: 40}); got.Kinds[channel.Data] != want {
+			t.Errorf("data: %+v, want %+v", got.Kinds[channel.Data], want)
+		}
+		if want := (channel.Traffic{Sent: 1, SentBytes: 2, Received: 1, ReceivedBytes: 2}); got.Kinds[channel.Replay] != want {
+			t.Errorf("replay: %+v, want %+v", got.Kinds[channel.Replay], want)
+		}
+		if got.Lost+got.Dropped+got.Denied+got.Foreign+got.Reconnects != 0 {
+			t.Errorf("a quiet network has %+v", got)
+		}
+		if tr.Control().Status() != nats.CONNECTED {
+			t.Errorf("control connection is %v", tr.Control().Status())
+		}
+	})
 }
 
 // Messages that other clients publish on the topology's subjects do not reach a task under a false name.
 func TestForeign(t *testing.T) {
-	s := startServer(t, embed.Options{})
-	log := &events{}
-	tr := dial(t, natschan.Config{InProcess: s.InProcess(), Topology: "wc", OnEvent: log.add})
-	to := join(t, tr, count3)
-	for _, from := range []string{"split.x", "split.-1", "split.01", "spl*t.1", "a:b.1", ">.1", strings.Repeat("x", 65) + ".1"} {
-		if err := tr.Control().Publish("askback.wc.ctl."+from+".count.3", []byte("?")); err != nil {
-			t.Logf("%s: %v", from, err) // the client refuses some itself
+	natstest.Bubble(t, func(t *testing.T) {
+		s := startServer(t, embed.Options{})
+		log := &events{}
+		tr := dial(t, natschan.Config{InProcess: s.InProcess(), Topology: "wc", OnEvent: log.add})
+		to := join(t, tr, count3)
+		for _, from := range []string{"split.x", "split.-1", "split.01", "spl*t.1", "a:b.1", ">.1", strings.Repeat("x", 65) + ".1"} {
+			if err := tr.Control().Publish("askback.wc.ctl."+from+".count.3", []byte("?")); err != nil {
+				t.Logf("%s: %v", from, err) // the client refuses some itself
+			}
 		}
-	}
-	redirected := nats.Msg{Subject: "askback.wc.ctl.split.1.count.3", Header: nats.Header{"Nats-Stream": {"theirs"}}, Data: []byte("?")}
-	if err := tr.Control().PublishMsg(&redirected); err != nil {
-		t.Error(err)
-	}
-	from := join(t, tr, split1)
-	from.send(t, channel.Control, count3, "!")
-	to.wait(t, 1)
-	if got := to.text(); got != "!" {
-		t.Errorf("received %q", got)
-	}
-	if n := tr.Stats().Foreign; n < 4 {
-		t.Errorf("%d foreign messages counted", n)
-	}
-	log.wait(t, natschan.Foreign)
+		redirected := nats.Msg{Subject: "askback.wc.ctl.split.1.count.3", Header: nats.Header{"Nats-Stream": {"theirs"}}, Data: []byte("?")}
+		if err := tr.Control().PublishMsg(&redirected); err != nil {
+			t.Error(err)
+		}
+		from := join(t, tr, split1)
+		from.send(t, channel.Control, count3, "!")
+		to.wait(t, 1)
+		if got := to.text(); got != "!" {
+			t.Errorf("received %q", got)
+		}
+		if n := tr.Stats().Foreign; n < 4 {
+			t.Errorf("%d foreign messages counted", n)
+		}
+		log.wait(t, natschan.Foreign)
+	})
 }
 
 // A task may join while the transport connects anew, as a worker does for new permissions: that is no closed transport.
@@ -143,20 +145,22 @@ func TestJoinWhileReconnecting(t *testing.T) {
 
 // A transport that connects anew works as before.
 func TestReconnect(t *testing.T) {
-	s := startServer(t, embed.Options{})
-	log := &events{}
-	tr := dial(t, natschan.Config{InProcess: s.InProcess(), Topology: "wc", OnEvent: log.add})
-	from, to := join(t, tr, split1), join(t, tr, count3)
-	if err := tr.Reconnect(); err != nil {
-		t.Fatal(err)
-	}
-	log.wait(t, natschan.Reconnected)
-	for began := time.Now(); to.text() == ""; time.Sleep(10 * time.Millisecond) {
-		from.send(t, channel.Data, count3, "!") // messages sent while there is no connection are lost
-		if time.Since(began) > 10*time.Second {
-			t.Fatal("no message arrives any more")
+	natstest.Bubble(t, func(t *testing.T) {
+		s := startServer(t, embed.Options{})
+		log := &events{}
+		tr := dial(t, natschan.Config{InProcess: s.InProcess(), Topology: "wc", OnEvent: log.add})
+		from, to := join(t, tr, split1), join(t, tr, count3)
+		if err := tr.Reconnect(); err != nil {
+			t.Fatal(err)
 		}
-	}
+		log.wait(t, natschan.Reconnected)
+		for began := time.Now(); to.text() == ""; time.Sleep(10 * time.Millisecond) {
+			from.send(t, channel.Data, count3, "!") // messages sent while there is no connection are lost
+			if time.Since(began) > 10*time.Second {
+				t.Fatal("no message arrives any more")
+			}
+		}
+	})
 }
 
 // A task that does not take its messages loses the newest, counted, and does not stop the others.
@@ -235,6 +239,7 @@ func (d *doorman) Check(c server.ClientAuthentication) bool {
 
 // Credentials that are refused for a while, again and again, end no connection for good.
 func TestRefusedForAWhile(t *testing.T) {
+	t.Parallel()
 	door, log := &doorman{}, &events{}
 	s := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, CustomClientAuthentication: door})
 	natstest.Ready(t, s)
@@ -257,12 +262,7 @@ func TestRefusedForAWhile(t *testing.T) {
 }
 
 func TestDialErrors(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	free := l.Addr().String()
-	l.Close()
+	free := natstest.FreeAddress(t)
 	for _, c := range []struct {
 		name string
 		cfg  natschan.Config
@@ -296,7 +296,7 @@ func TestOptions(t *testing.T) {
 	if n := log.count(natschan.Closed); n != 2 {
 		t.Errorf("%d connections closed, want 2", n)
 	}
-	if tr, err := natschan.Dial(natschan.Config{URL: "nats://127.0.0.1:1", Topology: "wc", Options: opts[:1]}); !errors.Is(err, natschan.ErrConnect) {
+	if tr, err := natschan.Dial(natschan.Config{URL: "nats://" + natstest.FreeAddress(t), Topology: "wc", Options: opts[:1]}); !errors.Is(err, natschan.ErrConnect) {
 		t.Errorf("no server there: %v, want ErrConnect", err)
 		if err == nil {
 			tr.Close()

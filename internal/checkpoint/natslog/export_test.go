@@ -1,10 +1,12 @@
 package natslog
 
-import "time"
+import (
+	"time"
+)
 
-// BePatient makes the next three hundred requests wait for their answers until their time limit. Tests call the log without a
+// BePatient makes all requests wait for their answers until their time limit. Tests call the log without a
 // checkpoint.Writer, which would repeat a request that a busy machine has not answered within firstPatience.
-func (l *Log) BePatient() { l.patience.d.Store(1 << 61) }
+func (l *Log) BePatient() { l.patience.least = time.Hour }
 
 // UseClock replaces the log's reading of the server's clock.
 func (l *Log) UseClock(now func() time.Time) {

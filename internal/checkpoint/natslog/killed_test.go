@@ -3,11 +3,11 @@ package natslog_test
 import (
 	"errors"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
@@ -18,7 +18,7 @@ import (
 // TestMain lets the test binary be a server: a process of its own can be killed.
 func TestMain(m *testing.M) {
 	natstest.Main()
-	goleak.VerifyTestMain(m)
+	natstest.Run(m)
 }
 
 // TestServerKilled kills the server while records are appended, again and again. No acknowledged record is lost, and none
@@ -38,6 +38,12 @@ func TestServerKilled(t *testing.T) {
 	}
 	acked := make(chan int, 1)
 	stop := make(chan struct{})
+	var appended atomic.Int64
+	appends := func() { // waits for some more
+		for enough := appended.Load() + 50; appended.Load() < enough && len(acked) == 0; {
+			time.Sleep(time.Millisecond)
+		}
+	}
 	go func() {
 		n := 0
 		defer func() { acked <- n }()
@@ -52,14 +58,15 @@ func TestServerKilled(t *testing.T) {
 				return
 			}
 			n++
+			appended.Add(1)
 		}
 	}()
 	for range 4 {
-		time.Sleep(100 * time.Millisecond)
+		appends()
 		server.Kill()
 		server.Again()
 	}
-	time.Sleep(100 * time.Millisecond)
+	appends()
 	close(stop)
 	n := <-acked
 

@@ -3,7 +3,6 @@ package natslog_test
 import (
 	"context"
 	"errors"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/checkpointtest"
 	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/msgid"
 )
 
@@ -29,20 +29,25 @@ func serve(t testing.TB, edit ...func(*server.Options)) *server.Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go s.Start()
-	if !s.ReadyForConnections(10 * time.Second) {
-		t.Fatal("the server does not start")
-	}
+	s.Start()
 	t.Cleanup(func() {
 		s.Shutdown()
 		s.WaitForShutdown()
 	})
+	natstest.Ready(t, s)
 	return s
 }
 
+// unlistening makes a server fit for a bubble.
+func unlistening(o *server.Options) { o.DontListen = true }
+
 func connect(t testing.TB, s *server.Server) *nats.Conn {
 	t.Helper()
-	nc, err := nats.Connect(s.ClientURL(), nats.ReconnectWait(20*time.Millisecond), nats.MaxReconnects(-1))
+	options := []nats.Option{nats.ReconnectWait(20 * time.Millisecond), nats.MaxReconnects(-1), nats.Timeout(time.Minute)}
+	if s.Addr() == nil {
+		options = append(options, nats.InProcessServer(s))
+	}
+	nc, err := nats.Connect(s.ClientURL(), options...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,22 +60,18 @@ func open(t testing.TB, nc *nats.Conn, opt natslog.Options) *natslog.Log {
 	t.Helper()
 	opening, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
+	patient := opt.Timeout == 0
+	if patient {
+		opt.Timeout = time.Minute
+	}
 	l, err := natslog.Open(opening, nc, opt)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if opt.Timeout == 0 {
+	if patient {
 		l.BePatient()
 	}
 	return l
-}
-
-// A patientLog stays patient however much is appended.
-type patientLog struct{ *natslog.Log }
-
-func (l patientLog) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.Pos, data []byte) (checkpoint.Pos, error) {
-	l.BePatient()
-	return l.Log.Append(ctx, alias, expect, data)
 }
 
 func TestConformance(t *testing.T) {
@@ -81,7 +82,7 @@ func TestConformance(t *testing.T) {
 		name := strings.NewReplacer("/", "-", " ", "_").Replace(t.Name())
 		name = name[max(len(name)-msgid.MaxName, 0):]
 		l := open(t, nc, natslog.Options{Topology: name})
-		return checkpointtest.Subject{Log: patientLog{l}, Vanish: func() {
+		return checkpointtest.Subject{Log: l, Vanish: func() {
 			if err := natslog.Delete(context.Background(), nc, "", name); err != nil {
 				t.Fatal(err)
 			}
@@ -98,7 +99,7 @@ func TestConformanceByLeader(t *testing.T) {
 		name = name[max(len(name)-msgid.MaxName, 0):]
 		l := open(t, nc, natslog.Options{Topology: name})
 		edit(t, nc, l.Stream(), func(c *jetstream.StreamConfig) { c.AllowDirect = false })
-		return checkpointtest.Subject{Log: patientLog{open(t, nc, natslog.Options{Topology: name})}}
+		return checkpointtest.Subject{Log: open(t, nc, natslog.Options{Topology: name})}
 	})
 }
 
@@ -285,8 +286,8 @@ func TestSilence(t *testing.T) {
 // TestRestartUnnoticed: the epoch changes with a restart of the server that no request has noticed, since that may have lost entries.
 func TestRestartUnnoticed(t *testing.T) {
 	dir := t.TempDir()
-	s := serve(t, func(o *server.Options) { o.StoreDir = dir })
-	port := s.Addr().(*net.TCPAddr).Port
+	port := natstest.FreePort(t)
+	s := serve(t, func(o *server.Options) { o.StoreDir, o.Port = dir, port })
 	nc := connect(t, s)
 	l := open(t, nc, natslog.Options{Topology: "words"})
 	if _, err := l.Append(ctx, alias, 0, []byte("a")); err != nil {
@@ -296,7 +297,7 @@ func TestRestartUnnoticed(t *testing.T) {
 	s.Shutdown()
 	s.WaitForShutdown()
 	serve(t, func(o *server.Options) { o.StoreDir, o.Port = dir, port })
-	for end := time.Now().Add(10 * time.Second); nc.Stats().Reconnects == 0; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); nc.Stats().Reconnects == 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("no reconnect")
 		}

@@ -15,9 +15,12 @@ const firstPatience = 250 * time.Millisecond
 // received, and a client of another server is not told: until the request counts as lost, the task's output stands still. So the
 // patience is short at first, and follows the answers of a slow server: a request that counts as lost too soon costs the log a
 // reading and a second append, which it refuses.
-type patience struct{ d atomic.Int64 }
+type patience struct {
+	d     atomic.Int64
+	least time.Duration // tests raise it
+}
 
-func (p *patience) get() time.Duration { return max(time.Duration(p.d.Load()), firstPatience) }
+func (p *patience) get() time.Duration { return max(time.Duration(p.d.Load()), firstPatience, p.least) }
 
 // note notes how long an answer took. The patience is four times as long, and forgets slow answers within some dozen.
 func (p *patience) note(took time.Duration) {

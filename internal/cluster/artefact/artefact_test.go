@@ -18,19 +18,15 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/natstest"
 )
 
-// Putting a small object quickly makes the client library leave a goroutine behind: the publisher is cleaned up before
-// the goroutine has begun. Each upload leaks at most one, in a process that does nothing else.
-func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/nats-io/nats.go/jetstream.(*jetStream).resetPendingAcksOnReconnect"))
-}
+func TestMain(m *testing.M) { natstest.Run(m) }
 
 const p = natscluster.Subjects("askback")
 
@@ -121,116 +117,119 @@ func files(t *testing.T, dir string) (names []string) {
 
 // Fetched bytes equal those put, executable by everybody; the second put uploads nothing.
 func TestPutFetch(t *testing.T) {
-	nc, _ := store(t)
-	path := program(t, 5<<20+17)
-	var reported []int64
-	a, err := artefact.Put(t.Context(), nc, p, path, func(done, all int64) {
-		if all != 5<<20+17 {
-			t.Errorf("%d bytes in all", all)
+	natstest.Bubble(t, func(t *testing.T) {
+		nc, _ := store(t)
+		path := program(t, 5<<20+17)
+		var reported []int64
+		a, err := artefact.Put(t.Context(), nc, p, path, func(done, all int64) {
+			if all != 5<<20+17 {
+				t.Errorf("%d bytes in all", all)
+			}
+			reported = append(reported, done)
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		reported = append(reported, done)
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(reported) < 4 || reported[len(reported)-1] != a.Size {
-		t.Errorf("progress was reported as %v", reported)
-	}
-	reported = nil
-	sent := nc.Stats().OutBytes
-	if again, err := artefact.Put(t.Context(), nc, p, path, nil); err != nil || again.SHA256 != a.SHA256 {
-		t.Fatal(again, err)
-	}
-	if sent = nc.Stats().OutBytes - sent; sent > 4096 {
-		t.Errorf("the second put sent %d bytes", sent)
-	}
+		if len(reported) < 4 || reported[len(reported)-1] != a.Size {
+			t.Errorf("progress was reported as %v", reported)
+		}
+		reported = nil
+		sent := nc.Stats().OutBytes
+		if again, err := artefact.Put(t.Context(), nc, p, path, nil); err != nil || again.SHA256 != a.SHA256 {
+			t.Fatal(again, err)
+		}
+		if sent = nc.Stats().OutBytes - sent; sent > 4096 {
+			t.Errorf("the second put sent %d bytes", sent)
+		}
 
-	c, dir := cache(t, nc)
-	got, err := c.Fetch(t.Context(), a)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want, _ := os.ReadFile(path)
-	if b, err := os.ReadFile(got); err != nil || !bytes.Equal(b, want) {
-		t.Fatalf("%d bytes, %v", len(b), err)
-	}
-	if info, _ := os.Stat(got); info.Mode() != 0o511 {
-		t.Errorf("mode %v", info.Mode())
-	}
-	if got := files(t, dir); len(got) != 1 || got[0] != a.SHA256 {
-		t.Errorf("the cache holds %v", got)
-	}
-	if err := artefact.Get(t.Context(), nc, p, a, &bytes.Buffer{}); err != nil {
-		t.Error(err)
-	}
+		c, dir := cache(t, nc)
+		got, err := c.Fetch(t.Context(), a)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, _ := os.ReadFile(path)
+		if b, err := os.ReadFile(got); err != nil || !bytes.Equal(b, want) {
+			t.Fatalf("%d bytes, %v", len(b), err)
+		}
+		if info, _ := os.Stat(got); info.Mode() != 0o511 {
+			t.Errorf("mode %v", info.Mode())
+		}
+		if got := files(t, dir); len(got) != 1 || got[0] != a.SHA256 {
+			t.Errorf("the cache holds %v", got)
+		}
+		if err := artefact.Get(t.Context(), nc, p, a, &bytes.Buffer{}); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // Row 43: bytes that are not those that were submitted are refused, and nothing that could be executed is left behind.
 func TestMismatch(t *testing.T) {
-	nc, o := store(t)
-	a, err := artefact.Put(t.Context(), nc, p, program(t, 300<<10), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, content := range map[string][]byte{
-		"same size": bytes.Repeat([]byte("x"), int(a.Size)),
-		"shorter":   []byte("x"),
-		"longer":    bytes.Repeat([]byte("x"), int(a.Size)+1),
-	} {
+	const size = 300 << 10
+	for name, length := range map[string]int{"same size": size, "shorter": 1, "longer": size + 1} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := o.PutBytes(t.Context(), a.SHA256, content); err != nil {
-				t.Fatal(err)
-			}
-			c, dir := cache(t, nc)
-			if path, err := c.Fetch(t.Context(), a); !errors.Is(err, artefact.ErrMismatch) || path != "" {
-				t.Errorf("%q, %v", path, err)
-			}
-			if got := files(t, dir); len(got) != 0 {
-				t.Errorf("left behind: %v", got)
-			}
+			natstest.Bubble(t, func(t *testing.T) {
+				nc, o := store(t)
+				a, err := artefact.Put(t.Context(), nc, p, program(t, size), nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if _, err := o.PutBytes(t.Context(), a.SHA256, bytes.Repeat([]byte("x"), length)); err != nil {
+					t.Fatal(err)
+				}
+				c, dir := cache(t, nc)
+				if path, err := c.Fetch(t.Context(), a); !errors.Is(err, artefact.ErrMismatch) || path != "" {
+					t.Errorf("%q, %v", path, err)
+				}
+				if got := files(t, dir); len(got) != 0 {
+					t.Errorf("left behind: %v", got)
+				}
+			})
 		})
 	}
 }
 
 // A byte that was flipped in the store, below the object store's own digest, is found too.
 func TestFlippedChunk(t *testing.T) {
-	nc, o := store(t)
-	a, err := artefact.Put(t.Context(), nc, p, program(t, 300<<10), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	info, err := o.GetInfo(t.Context(), a.SHA256)
-	if err != nil {
-		t.Fatal(err)
-	}
-	js, _ := jetstream.New(nc)
-	s, err := js.Stream(t.Context(), "OBJ_"+p.Artefacts())
-	if err != nil {
-		t.Fatal(err)
-	}
-	subject := "$O." + p.Artefacts() + ".C." + info.NUID
-	m, err := s.GetLastMsgForSubject(t.Context(), subject)
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.Data[0] ^= 1
-	if err := s.DeleteMsg(t.Context(), m.Sequence); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := js.Publish(t.Context(), subject, m.Data); err != nil {
-		t.Fatal(err)
-	}
-	c, dir := cache(t, nc)
-	began := time.Now()
-	if _, err := c.Fetch(t.Context(), a); !errors.Is(err, artefact.ErrMismatch) {
-		t.Error(err)
-	}
-	if took := time.Since(began); took >= 5*time.Second { // for so long a chunk that is not there is waited for
-		t.Errorf("it took %v to notice", took)
-	}
-	if got := files(t, dir); len(got) != 0 {
-		t.Errorf("left behind: %v", got)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		nc, o := store(t)
+		a, err := artefact.Put(t.Context(), nc, p, program(t, 300<<10), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		info, err := o.GetInfo(t.Context(), a.SHA256)
+		if err != nil {
+			t.Fatal(err)
+		}
+		js, _ := jetstream.New(nc)
+		s, err := js.Stream(t.Context(), "OBJ_"+p.Artefacts())
+		if err != nil {
+			t.Fatal(err)
+		}
+		subject := "$O." + p.Artefacts() + ".C." + info.NUID
+		m, err := s.GetLastMsgForSubject(t.Context(), subject)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.Data[0] ^= 1
+		if err := s.DeleteMsg(t.Context(), m.Sequence); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := js.Publish(t.Context(), subject, m.Data); err != nil {
+			t.Fatal(err)
+		}
+		c, dir := cache(t, nc)
+		began := time.Now()
+		if _, err := c.Fetch(t.Context(), a); !errors.Is(err, artefact.ErrMismatch) {
+			t.Error(err)
+		}
+		if took := time.Since(began); took >= 5*time.Second { // for so long a chunk that is not there is waited for
+			t.Errorf("it took %v to notice", took)
+		}
+		if got := files(t, dir); len(got) != 0 {
+			t.Errorf("left behind: %v", got)
+		}
+	})
 }
 
 // A cached file that was changed, replaced by a link or made writable is not used, but fetched again.
@@ -274,125 +273,135 @@ func TestCacheIsNotTrusted(t *testing.T) {
 
 // Concurrent fetches of one artefact share one download.
 func TestFetchTogether(t *testing.T) {
-	nc, _ := store(t)
-	a, err := artefact.Put(t.Context(), nc, p, program(t, 2<<20), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, _ := cache(t, nc)
-	before := nc.Stats().InBytes
-	var wait sync.WaitGroup
-	for range 20 {
+	natstest.Bubble(t, func(t *testing.T) {
+		nc, _ := store(t)
+		a, err := artefact.Put(t.Context(), nc, p, program(t, 2<<20), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, _ := cache(t, nc)
+		before := nc.Stats().InBytes
+		var wait sync.WaitGroup
+		for range 20 {
+			wait.Go(func() {
+				if _, err := c.Fetch(t.Context(), a); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		wait.Wait()
+		if got := nc.Stats().InBytes - before; got > 3<<20 {
+			t.Errorf("%d bytes came for %d", got, a.Size)
+		}
+	})
+}
+
+// Cancelling one fetch does not cancel the others that wait for the same download.
+func TestFetchCancelled(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		nc, _ := store(t)
+		a, err := artefact.Put(t.Context(), nc, p, program(t, 1<<20), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, dir := cache(t, nc)
+		hasty, cancel := context.WithCancel(t.Context())
+		cancel()
+		var wait sync.WaitGroup
+		wait.Go(func() {
+			if _, err := c.Fetch(hasty, a); err == nil && len(files(t, dir)) == 0 {
+				t.Error("fetched nothing, and no error")
+			}
+		})
 		wait.Go(func() {
 			if _, err := c.Fetch(t.Context(), a); err != nil {
 				t.Error(err)
 			}
 		})
-	}
-	wait.Wait()
-	if got := nc.Stats().InBytes - before; got > 3<<20 {
-		t.Errorf("%d bytes came for %d", got, a.Size)
-	}
-}
-
-// Cancelling one fetch does not cancel the others that wait for the same download.
-func TestFetchCancelled(t *testing.T) {
-	nc, _ := store(t)
-	a, err := artefact.Put(t.Context(), nc, p, program(t, 1<<20), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, dir := cache(t, nc)
-	hasty, cancel := context.WithCancel(t.Context())
-	cancel()
-	var wait sync.WaitGroup
-	wait.Go(func() {
-		if _, err := c.Fetch(hasty, a); err == nil && len(files(t, dir)) == 0 {
-			t.Error("fetched nothing, and no error")
+		wait.Wait()
+		if got := files(t, dir); len(got) != 1 {
+			t.Errorf("the cache holds %v", got)
 		}
 	})
-	wait.Go(func() {
-		if _, err := c.Fetch(t.Context(), a); err != nil {
-			t.Error(err)
-		}
-	})
-	wait.Wait()
-	if got := files(t, dir); len(got) != 1 {
-		t.Errorf("the cache holds %v", got)
-	}
 }
 
 // A replica that is behind may lack an artefact that has just been stored.
 func TestLate(t *testing.T) {
-	nc, _ := store(t)
-	path := program(t, 1000)
-	sha, size, err := artefact.Sum(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var wait sync.WaitGroup
-	wait.Go(func() {
-		time.Sleep(200 * time.Millisecond)
-		if _, err := artefact.Put(t.Context(), nc, p, path, nil); err != nil {
+	natstest.Bubble(t, func(t *testing.T) {
+		nc, _ := store(t)
+		path := program(t, 1000)
+		sha, size, err := artefact.Sum(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var wait sync.WaitGroup
+		wait.Go(func() {
+			time.Sleep(200 * time.Millisecond)
+			if _, err := artefact.Put(t.Context(), nc, p, path, nil); err != nil {
+				t.Error(err)
+			}
+		})
+		if err := artefact.Get(t.Context(), nc, p, cluster.Artefact{SHA256: sha, Size: size}, io.Discard); err != nil {
 			t.Error(err)
 		}
+		wait.Wait()
 	})
-	if err := artefact.Get(t.Context(), nc, p, cluster.Artefact{SHA256: sha, Size: size}, io.Discard); err != nil {
-		t.Error(err)
-	}
-	wait.Wait()
 }
 
 func TestMissing(t *testing.T) {
-	nc, _ := store(t)
-	c, _ := cache(t, nc)
-	a := cluster.Artefact{SHA256: strings.Repeat("ab", 32), Size: 5}
-	var wait sync.WaitGroup
-	for range 2 { // the second one waits for the first one's download
-		wait.Go(func() {
-			if path, err := c.Fetch(t.Context(), a); !errors.Is(err, artefact.ErrMissing) {
-				t.Errorf("fetched as %q, %v", path, err)
-			}
-		})
-	}
-	wait.Wait()
-	for _, bad := range []cluster.Artefact{
-		{SHA256: "../../etc/passwd", Size: 5}, {SHA256: strings.Repeat("A", 64), Size: 5}, {SHA256: strings.Repeat("a", 5000), Size: 5},
-		{SHA256: strings.Repeat("a", 63) + "\n", Size: 5}, {SHA256: a.SHA256}, {SHA256: a.SHA256, Size: artefact.Largest + 1},
-	} {
-		if _, err := c.Fetch(t.Context(), bad); !errors.Is(err, artefact.ErrDigest) || len(err.Error()) > 300 {
-			t.Error(err)
+	natstest.Bubble(t, func(t *testing.T) {
+		nc, _ := store(t)
+		c, _ := cache(t, nc)
+		a := cluster.Artefact{SHA256: strings.Repeat("ab", 32), Size: 5}
+		var wait sync.WaitGroup
+		for range 2 { // the second one waits for the first one's download
+			wait.Go(func() {
+				if path, err := c.Fetch(t.Context(), a); !errors.Is(err, artefact.ErrMissing) {
+					t.Errorf("fetched as %q, %v", path, err)
+				}
+			})
 		}
-	}
+		wait.Wait()
+		for _, bad := range []cluster.Artefact{
+			{SHA256: "../../etc/passwd", Size: 5}, {SHA256: strings.Repeat("A", 64), Size: 5}, {SHA256: strings.Repeat("a", 5000), Size: 5},
+			{SHA256: strings.Repeat("a", 63) + "\n", Size: 5}, {SHA256: a.SHA256}, {SHA256: a.SHA256, Size: artefact.Largest + 1},
+		} {
+			if _, err := c.Fetch(t.Context(), bad); !errors.Is(err, artefact.ErrDigest) || len(err.Error()) > 300 {
+				t.Error(err)
+			}
+		}
+	})
 }
 
 // Pruning removes unused files, and half-written files of an earlier process go when a cache is made.
 func TestPrune(t *testing.T) {
-	nc, _ := store(t)
-	c, dir := cache(t, nc)
-	var all []cluster.Artefact
-	for i := range 3 {
-		a, err := artefact.Put(t.Context(), nc, p, program(t, 1000+i), nil)
-		if err != nil {
+	natstest.Bubble(t, func(t *testing.T) {
+		nc, _ := store(t)
+		c, dir := cache(t, nc)
+		var all []cluster.Artefact
+		for i := range 3 {
+			a, err := artefact.Put(t.Context(), nc, p, program(t, 1000+i), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := c.Fetch(t.Context(), a); err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, a)
+		}
+		if err := c.Prune(map[string]bool{all[1].SHA256: true}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Fetch(t.Context(), a); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, ".partial-1"), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, a)
-	}
-	if err := c.Prune(map[string]bool{all[1].SHA256: true}); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, ".partial-1"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := artefact.NewCache(dir, nc, p); err != nil {
-		t.Fatal(err)
-	}
-	if got := fmt.Sprint(files(t, dir)); got != fmt.Sprint([]string{all[1].SHA256}) {
-		t.Errorf("the cache holds %v", got)
-	}
+		if _, err := artefact.NewCache(dir, nc, p); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(files(t, dir)); got != fmt.Sprint([]string{all[1].SHA256}) {
+			t.Errorf("the cache holds %v", got)
+		}
+	})
 }
 
 // A lossy connection loses one request for a stream: it sends that to another subject, where nobody answers.
@@ -411,19 +420,21 @@ func (c lossy) Write(b []byte) (int, error) {
 
 // An answer that is lost with a server does not hold up a submission until its time is over.
 func TestLostAnswer(t *testing.T) {
-	var loses atomic.Bool
-	nc, _ := storeBehind(t, func(c net.Conn) net.Conn { return lossy{c, &loses} })
-	if _, err := nc.Subscribe("xxx.>", func(*nats.Msg) {}); err != nil {
-		t.Fatal(err)
-	}
-	a, err := artefact.Put(t.Context(), nc, p, program(t, 100), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	loses.Store(true)
-	if _, err := artefact.Find(ctx, nc, p, a); err != nil || loses.Load() {
-		t.Errorf("%v; still to be lost: %v", err, loses.Load())
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		var loses atomic.Bool
+		nc, _ := storeBehind(t, func(c net.Conn) net.Conn { return lossy{c, &loses} })
+		if _, err := nc.Subscribe("xxx.>", func(*nats.Msg) {}); err != nil {
+			t.Fatal(err)
+		}
+		a, err := artefact.Put(t.Context(), nc, p, program(t, 100), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		loses.Store(true)
+		if _, err := artefact.Find(ctx, nc, p, a); err != nil || loses.Load() {
+			t.Errorf("%v; still to be lost: %v", err, loses.Load())
+		}
+	})
 }

@@ -17,6 +17,7 @@ import (
 
 // People of role operate upload and sign, nimbus and supervisors verify and fetch; all others are refused.
 func TestArtefacts(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	nimbus, operate, view, host := y.as(t, "nimbus"), y.as(t, "operate"), y.as(t, "view"), y.as(t, "supervisor-host-1")
 	setup(t, nimbus, 1)

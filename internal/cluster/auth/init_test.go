@@ -72,6 +72,7 @@ func TestInitFiles(t *testing.T) {
 
 // A supervisor and a person are added later, while servers run.
 func TestAdd(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	if f, err := auth.AddSupervisor(y.dir, p, "host-9", 0); err != nil || f.Path != "supervisor-host-9.creds" {
 		t.Fatal(f, err)

@@ -25,6 +25,7 @@ func elsewhere(t *testing.T) cluster.Instance {
 // A worker has the server push its log's records at another worker's subjects: at one of its own account they arrive, and at one of
 // another topology's none does, so that it cannot be made a slow consumer.
 func TestTopologiesAreApart(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	nimbus := y.as(t, "nimbus")
 	logOf(t, nimbus, words)
@@ -66,7 +67,11 @@ func TestTopologiesAreApart(t *testing.T) {
 			t.Fatal(err)
 		}
 		for n, sub := range reached {
-			if _, err := sub.NextMsg(time.Second); (err == nil) != c.reach {
+			patience := time.Second
+			if c.reach {
+				patience = timeout
+			}
+			if _, err := sub.NextMsg(patience); (err == nil) != c.reach {
 				t.Errorf("%s of account %d, attacked from account %d: reached %v, want %v", subjects[n], c.victim.Account(), words.Account(), err == nil, c.reach)
 			}
 		}

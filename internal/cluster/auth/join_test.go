@@ -18,6 +18,7 @@ import (
 
 // Messages between workers and the others pass the accounts, both ways.
 func TestAcrossAccounts(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	across(t, y, 1)
 }
@@ -110,6 +111,7 @@ func across(t *testing.T, y *yard, replicas int) {
 
 // Row 31: a worker whose log is gone receives an error, and goes on when nimbus has made the log again.
 func TestLogGone(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	nimbus := y.as(t, "nimbus")
 	logOf(t, nimbus, words)

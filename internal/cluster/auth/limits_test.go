@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/cluster/auth"
+	"github.com/askback/askback/internal/nightly"
 )
 
 // stranger connects without credentials, up to the point where these would be sent.
@@ -46,6 +47,7 @@ func (y *yard) stranger(t *testing.T) (net.Conn, error) {
 
 // A client that has not been identified cannot have the server keep more than a control line for it.
 func TestUnfinishedConnection(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	c, err := y.stranger(t)
 	if err != nil {
@@ -107,12 +109,13 @@ func TestUnfinishedConnectionsMemory(t *testing.T) {
 
 // Strangers and workers take up no more connections than there are for them.
 func TestConnectionsAreBounded(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1, func(o *auth.Options) { o.MaxConnections = 16 })
 	refused := 0
 	for n := range 40 { // more than three quarters of 16
 		u := y.worker(t, first, time.Hour, "split.0")
 		c := y.connection()
-		nc, err := c.Connect(fmt.Sprint("worker ", n), u)
+		nc, err := c.Connect(fmt.Sprint("worker ", n), u, nats.Timeout(timeout), nats.PingInterval(timeout))
 		if err != nil {
 			refused++
 			continue
@@ -134,6 +137,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 
 // A user cannot make subscriptions without end.
 func TestSubscriptionsAreBounded(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	for name, c := range map[string]*client{
 		"worker": y.connect(t, y.worker(t, first, time.Hour, "split.0")), "view": y.as(t, "view"), "supervisor": y.as(t, "supervisor-host-1"),
@@ -191,7 +195,7 @@ func TestUnansweredHeartbeats(t *testing.T) {
 	c := y.connect(t, y.worker(t, first, time.Hour, "split.0"))
 	inbox := c.NewInbox()
 	before, peak, memory := heap(), 0, uint64(0)
-	for n := range 300_000 {
+	for n := range nightly.Pick(100_000, 300_000) {
 		for c.PublishRequest(p.WorkerHeartbeat(first), fmt.Sprintf("%s.%d", inbox, n), nil) != nil {
 			c.flush(t) // a ping that waits behind many messages looks like a dead server: the client connects again
 		}

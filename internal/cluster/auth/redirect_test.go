@@ -18,6 +18,7 @@ import (
 // own: the answers stay in it, and do not pass on to what it imports. There they reach other workers only, which
 // recognize them: see natscluster.FromStream.
 func TestAnswersAreNotRedirected(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	redirect(t, y, 1)
 }
@@ -27,7 +28,7 @@ func redirect(t *testing.T, y *yard, replicas int) {
 	setup(t, nimbus, replicas)
 	logOf(t, nimbus, words)
 	logOf(t, nimbus, other)
-	leader, err := natscluster.Campaign(t.Context(), nimbus.Conn, p, "n1", 0)
+	leader, err := natscluster.Campaign(t.Context(), nimbus.Conn, p, "n1", timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,6 +148,7 @@ func redirect(t *testing.T, y *yard, replicas int) {
 
 // Answers that a worker directs to another's tasks have headers, and tuples have none.
 func TestRedirectedTuplesShow(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	logOf(t, y.as(t, "nimbus"), words)
 	victim := y.connect(t, y.worker(t, cluster.WorkerSlot{Instance: other, Supervisor: "host-2"}, time.Hour, "a.0"))

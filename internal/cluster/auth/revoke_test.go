@@ -57,6 +57,7 @@ func (y *yard) refused(t *testing.T, who string) bool {
 // Revoked credentials are of no use: servers close their connections and refuse others, and what their user has signed is not run.
 // All other credentials hold, and so do new ones for the same person.
 func TestRevoke(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	for _, name := range []string{"alice", "bob"} {
 		if _, err := auth.AddUser(y.dir, p, name, cluster.Operate, 0); err != nil {
@@ -137,6 +138,7 @@ func TestRevoke(t *testing.T) {
 // Credentials end after a year unless asked otherwise. Renewed ones have the same key, and a connection takes them over by itself; those
 // that were revoked are not renewed.
 func TestCredentialsEnd(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1, func(o *auth.Options) { o.UserValidity = time.Hour })
 	connection := y.of("operate")
 	u, err := connection.User()

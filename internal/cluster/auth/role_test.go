@@ -12,6 +12,7 @@ import (
 
 // Supervisors, nimbus and people may publish and read what their roles allow, and nothing else.
 func TestRolesMay(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	worker := y.worker(t, first, time.Hour, "count.1")
 	inboxOf := func(u *natscluster.User) string { return natscluster.InboxPrefix(u.Key()) + ".abc" }
@@ -137,12 +138,13 @@ func TestRolesMay(t *testing.T) {
 
 // Nimbus makes the streams and leads; a supervisor receives its decisions.
 func TestSupervisorReads(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	nimbus, host := y.as(t, "nimbus"), y.as(t, "supervisor-host-1")
 	if err := natscluster.Setup(t.Context(), nimbus.Conn, p, 1); err != nil {
 		t.Fatal(err)
 	}
-	leader, err := natscluster.Campaign(t.Context(), nimbus.Conn, p, "n1", 0)
+	leader, err := natscluster.Campaign(t.Context(), nimbus.Conn, p, "n1", timeout)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,18 +18,28 @@ import (
 // Row 46: a JWT's time is over. The server ends the connection; the client, which was given a new JWT, is back by
 // itself. One that was not given any is back when it is.
 func TestExpiredJWT(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	for name, late := range map[string]bool{"renewed in time": false, "renewed late": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := y.worker(t, first, 2*time.Second, "count.1")
-			if left := time.Until(u.Expires()); left <= 0 || left > 2*time.Second {
-				t.Fatalf("it holds for %v", left)
-			}
 			lost, back := make(chan struct{}, 10), make(chan struct{}, 10)
-			c := y.connect(t, u,
-				nats.DisconnectErrHandler(func(*nats.Conn, error) { lost <- struct{}{} }),
-				nats.ReconnectHandler(func(*nats.Conn) { back <- struct{}{} }))
+			var u *natscluster.User
+			var c *client
+			for c == nil { // again, if a stall of the machine outlasts the JWT
+				issued := time.Now()
+				u = y.worker(t, first, 2*time.Second, "count.1")
+				if !u.Expires().After(issued) || time.Until(u.Expires()) > 2*time.Second {
+					t.Fatalf("issued at %v, it holds until %v", issued, u.Expires())
+				}
+				var err error
+				c, err = y.try(t, u,
+					nats.DisconnectErrHandler(func(*nats.Conn, error) { lost <- struct{}{} }),
+					nats.ReconnectHandler(func(*nats.Conn) { back <- struct{}{} }))
+				if err != nil && time.Now().Before(u.Expires()) {
+					t.Fatal(err)
+				}
+			}
 			renew := func() {
 				token, err := y.issuer(t).IssueWorker(u.Key(), first, aliases(t, "count.1", "count.2"), "", time.Hour)
 				if err != nil {
@@ -63,6 +73,7 @@ func TestExpiredJWT(t *testing.T) {
 // Row 46: certificates are renewed. The server takes the new ones when it reloads, connections stay, and both old and
 // new clients know it.
 func TestRenewedCertificate(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	lost := make(chan struct{}, 10)
 	old := y.connect(t, y.worker(t, first, time.Hour), nats.DisconnectErrHandler(func(*nats.Conn, error) { lost <- struct{}{} }))
@@ -134,6 +145,7 @@ func wait(t *testing.T, c <-chan struct{}, otherwise string) {
 
 // A connection without TLS, with another authority or without credentials is refused.
 func TestNobodyElse(t *testing.T) {
+	t.Parallel()
 	y, stranger := newYard(t, 1), newYard(t, 1)
 	for name, c := range map[string]natscluster.Connection{
 		"no TLS":               {Servers: strings.Replace(y.summary.Servers, "tls:", "nats:", 1), Creds: filepath.Join(y.dir, "admin.creds")},

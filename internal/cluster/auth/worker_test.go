@@ -41,6 +41,7 @@ func logOf(t *testing.T, nimbus *client, i cluster.Instance) {
 
 // Two workers exchange tuples and signals and keep their logs, with nothing more than they are permitted.
 func TestWorkersWork(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	logOf(t, y.as(t, "nimbus"), words)
 	split, count := y.worker(t, first, time.Hour, "split.0"), y.worker(t, second, time.Hour, "count.0", "count.1")
@@ -134,6 +135,7 @@ func TestWorkersWork(t *testing.T) {
 
 // A worker whose topology was another instance may read that one's log, and do nothing else to it.
 func TestWorkerReadsOrigin(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	before := cluster.Instance("words-ijklmnop")
 	pair, err := nkeys.CreateUser()
@@ -169,6 +171,7 @@ func TestWorkerReadsOrigin(t *testing.T) {
 
 // Row 45: a worker may publish and subscribe to its own subjects, and to no others. Each denial is reported.
 func TestWorkerMay(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	nimbus := y.as(t, "nimbus")
 	w := y.connect(t, y.worker(t, first, time.Hour, "count.1"))
@@ -289,6 +292,7 @@ func table(t *testing.T, c *client, rows []may) {
 // A worker of many tasks gets in: its JWT names them all. That of a worker of very many names their operators, since servers take
 // no longer one.
 func TestManyTasks(t *testing.T) {
+	t.Parallel()
 	y := newYard(t, 1)
 	const long = "an-operator-with-a-rather-long-name"
 	for _, c := range []struct {

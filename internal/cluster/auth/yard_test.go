@@ -10,7 +10,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
@@ -19,12 +18,12 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { natstest.Run(m) }
 
 const p = natscluster.Subjects(natscluster.DefaultPrefix)
 
 // timeout is how long anything may take here.
-const timeout = 20 * time.Second
+const timeout = time.Minute
 
 // A yard is a secured cluster: the files of Init, and its servers.
 type yard struct {
@@ -83,22 +82,29 @@ func (y *yard) as(t *testing.T, who string) *client {
 
 func (y *yard) connect(t *testing.T, u *natscluster.User, more ...nats.Option) *client {
 	t.Helper()
-	c, from := &client{user: u, errors: make(chan error, 1000)}, y.connection()
-	closed := make(chan struct{})
-	more = append(more,
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { c.errors <- err }),
-		nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
-	var err error
 	for deadline := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
-		if c.Conn, err = from.Connect(t.Name(), u, more...); err == nil {
-			break
+		c, err := y.try(t, u, more...)
+		if err == nil {
+			return c
 		}
 		if time.Now().After(deadline) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// try connects once. The client does not take a server for dead because the machine stalls.
+func (y *yard) try(t *testing.T, u *natscluster.User, more ...nats.Option) (_ *client, err error) {
+	c, from := &client{user: u, errors: make(chan error, 1000)}, y.connection()
+	closed := make(chan struct{})
+	more = append(more, nats.Timeout(timeout), nats.PingInterval(timeout), nats.FlusherTimeout(timeout),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { c.errors <- err }),
+		nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
+	if c.Conn, err = from.Connect(t.Name(), u, more...); err != nil {
+		return nil, err
+	}
 	t.Cleanup(func() { c.Close(); <-closed })
-	return c
+	return c, nil
 }
 
 // flush returns when the server has processed all that was sent before. On a busy machine the client may take the server for dead and

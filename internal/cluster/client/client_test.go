@@ -185,7 +185,7 @@ func TestSubmitSecrets(t *testing.T) {
 	}
 	conn := &natscluster.Connection{Servers: c.URL()}
 	what := client.Submission{
-		Path: os.Args[0], Args: []string{"secretive"}, Timeout: 5 * time.Second,
+		Path: os.Args[0], Args: []string{"secretive"}, Timeout: time.Minute,
 		Secrets: map[string]string{"db": filepath.Join(dir, "password")}, SecretsKey: filepath.Join(dir, "public"),
 	}
 	var refused *cluster.RequestError

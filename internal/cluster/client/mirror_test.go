@@ -12,31 +12,34 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/natstest"
 )
 
 // A tap asks the workers that run both ends of its route, again and again, and says once that one does not answer.
 func TestTapRenewsMirrors(t *testing.T) {
-	s := standin.Start(t)
-	s.Answer("askback.api.view.describe", standin.Description())
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	defer stop()
-	var asked atomic.Int32
-	s.Handle("askback.api.operate.mirror", func(m *nats.Msg) {
-		var q cluster.MirrorRequest
-		if err := json.Unmarshal(m.Data, &q); err != nil || q.Name != "words" || q.Task.String() != "split.1" || q.To != "count" {
-			t.Errorf("the request is %s", m.Data)
+	natstest.Bubble(t, func(t *testing.T) {
+		s := standin.StartInProcess(t)
+		s.Answer("askback.api.view.describe", standin.Description())
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		var asked atomic.Int32
+		s.Handle("askback.api.operate.mirror", func(m *nats.Msg) {
+			var q cluster.MirrorRequest
+			if err := json.Unmarshal(m.Data, &q); err != nil || q.Name != "words" || q.Task.String() != "split.1" || q.To != "count" {
+				t.Errorf("the request is %s", m.Data)
+			}
+			if asked.Add(1) == 3 {
+				stop()
+			}
+			_ = m.RespondMsg(standin.Reply(m, &cluster.RequestError{Code: cluster.CodeInternal, Text: "the worker does not answer"}))
+		})
+		var notes []string
+		q := TapQuery{Topology: "words", Route: Route{from: "split", to: "count", source: -1, target: 2}, OnPartial: func(err error) { notes = append(notes, err.Error()) }}
+		if _, err := dial(t, s, nil).Tap(ctx, q, func([]byte) error { return nil }); err != nil {
+			t.Fatal(err)
 		}
-		if asked.Add(1) == 3 {
-			stop()
+		if asked.Load() < 3 || len(notes) != 1 || !strings.Contains(notes[0], "may be missing") || !strings.Contains(notes[0], "does not answer") {
+			t.Errorf("%d requests, and the notes %q", asked.Load(), notes)
 		}
-		_ = m.RespondMsg(standin.Reply(m, &cluster.RequestError{Code: cluster.CodeInternal, Text: "the worker does not answer"}))
 	})
-	var notes []string
-	q := TapQuery{Topology: "words", Route: Route{from: "split", to: "count", source: -1, target: 2}, OnPartial: func(err error) { notes = append(notes, err.Error()) }}
-	if _, err := dial(t, s, nil).Tap(ctx, q, func([]byte) error { return nil }); err != nil {
-		t.Fatal(err)
-	}
-	if asked.Load() < 3 || len(notes) != 1 || !strings.Contains(notes[0], "may be missing") || !strings.Contains(notes[0], "does not answer") {
-		t.Errorf("%d requests, and the notes %q", asked.Load(), notes)
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/natstest"
 )
 
 var splitToCount = Route{from: "split", to: "count", source: -1, target: -1}
@@ -23,7 +24,7 @@ func message(data []byte) *nats.Msg { return &nats.Msg{Data: data} }
 // number of lines.
 func tapped(t *testing.T, q TapQuery, frames map[string][][]byte, expected int) (lines []string, result TapResult, err error) {
 	t.Helper()
-	s := standin.Start(t)
+	s := standin.StartInProcess(t)
 	s.Answer("askback.api.view.describe", standin.Description())
 	s.Answer("askback.api.operate.mirror", struct{}{})
 	c := dial(t, s, nil)
@@ -51,48 +52,50 @@ func tapped(t *testing.T, q TapQuery, frames map[string][][]byte, expected int) 
 
 // Tap decodes the tuples of the channels that the route selects, with the names of their fields, and each nth of them.
 func TestTap(t *testing.T) {
-	frames := map[string][][]byte{
-		"split.0.count.1": {standin.Frame(t, 4711, 3, 5)},                             // split.0>count.1
-		"split.0.count.2": {standin.Frame(t, 4711, 4, 1)},                             // split.0>count.2
-		"split.1.count.0": {standin.Frame(t, 4711, 9, 1)},                             // split.1:errors>count.0
-		"split.1.count.2": {standin.Frame(t, 4711, 7, 5)},                             // split.1>count.2
-		"split.0.count.0": {standin.Frame(t, 4712, 2, 1), []byte("this is no frame")}, // of another plan, and damaged
-		"lines.0.split.0": {standin.Frame(t, 4711, 0, 5)},                             // another edge
-	}
-	parse := func(text string) Route {
-		r, err := ParseRoute(text)
-		if err != nil {
-			t.Fatal(err)
+	natstest.Bubble(t, func(t *testing.T) {
+		frames := map[string][][]byte{
+			"split.0.count.1": {standin.Frame(t, 4711, 3, 5)},                             // split.0>count.1
+			"split.0.count.2": {standin.Frame(t, 4711, 4, 1)},                             // split.0>count.2
+			"split.1.count.0": {standin.Frame(t, 4711, 9, 1)},                             // split.1:errors>count.0
+			"split.1.count.2": {standin.Frame(t, 4711, 7, 5)},                             // split.1>count.2
+			"split.0.count.0": {standin.Frame(t, 4712, 2, 1), []byte("this is no frame")}, // of another plan, and damaged
+			"lines.0.split.0": {standin.Frame(t, 4711, 0, 5)},                             // another edge
 		}
-		return r
-	}
-	lines, result, err := tapped(t, TapQuery{Route: parse("split>count"), Every: 2}, frames, 4)
-	want := `{"id":"split.0>count.1#2","fields":{"word":"word<2>","at":1}}
+		parse := func(text string) Route {
+			r, err := ParseRoute(text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return r
+		}
+		lines, result, err := tapped(t, TapQuery{Route: parse("split>count"), Every: 2}, frames, 4)
+		want := `{"id":"split.0>count.1#2","fields":{"word":"word<2>","at":1}}
 {"id":"split.0>count.1#4","fields":{"word":"word<4>","at":3}}
 {"id":"split.1>count.2#2","fields":{"word":"word<2>","at":1}}
 {"id":"split.1>count.2#4","fields":{"word":"word<4>","at":3}}
 `
-	if got := strings.Join(lines, ""); err != nil || got != want || result != (TapResult{Damaged: 2}) {
-		t.Errorf("%v, %+v\n%s\nwant\n%s", err, result, got, want)
-	}
-	if lines, _, err := tapped(t, TapQuery{Route: parse("split.1>count")}, frames, 5); err != nil || len(lines) != 5 {
-		t.Errorf("%v, %q", err, lines)
-	}
-	if lines, _, err := tapped(t, TapQuery{Route: parse("split.0>count"), Count: 3}, frames, 3); err != nil || len(lines) != 3 {
-		t.Errorf("%v, %q", err, lines)
-	}
-	if lines, _, err := tapped(t, TapQuery{Route: parse("split.0>count.2")}, frames, 1); err != nil || len(lines) != 1 {
-		t.Errorf("a frame with one tuple: %v, %q", err, lines)
-	}
-	for route, want := range map[string]string{
-		"split>lines":            "no edge split>lines: there are lines>split split>count split:errors>count",
-		"split.2>count":          "no channel split.2>count",
-		"split.0:errors>count.1": "no channel split.0:errors>count.1",
-	} {
-		if _, _, err := tapped(t, TapQuery{Route: parse(route)}, nil, 0); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want something with %q", route, err, want)
+		if got := strings.Join(lines, ""); err != nil || got != want || result != (TapResult{Damaged: 2}) {
+			t.Errorf("%v, %+v\n%s\nwant\n%s", err, result, got, want)
 		}
-	}
+		if lines, _, err := tapped(t, TapQuery{Route: parse("split.1>count")}, frames, 5); err != nil || len(lines) != 5 {
+			t.Errorf("%v, %q", err, lines)
+		}
+		if lines, _, err := tapped(t, TapQuery{Route: parse("split.0>count"), Count: 3}, frames, 3); err != nil || len(lines) != 3 {
+			t.Errorf("%v, %q", err, lines)
+		}
+		if lines, _, err := tapped(t, TapQuery{Route: parse("split.0>count.2")}, frames, 1); err != nil || len(lines) != 1 {
+			t.Errorf("a frame with one tuple: %v, %q", err, lines)
+		}
+		for route, want := range map[string]string{
+			"split>lines":            "no edge split>lines: there are lines>split split>count split:errors>count",
+			"split.2>count":          "no channel split.2>count",
+			"split.0:errors>count.1": "no channel split.0:errors>count.1",
+		} {
+			if _, _, err := tapped(t, TapQuery{Route: parse(route)}, nil, 0); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v, want something with %q", route, err, want)
+			}
+		}
+	})
 }
 
 // Tuples that come faster than they are read are skipped and counted; the connection is read all the same.

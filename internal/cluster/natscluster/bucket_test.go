@@ -10,7 +10,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/cluster"
@@ -22,7 +21,7 @@ func TestMain(m *testing.M) {
 	if child() {
 		return
 	}
-	goleak.VerifyTestMain(m)
+	natstest.Run(m)
 }
 
 const prefix = Subjects("test")
@@ -74,7 +73,7 @@ func purge(t *testing.T, nc *nats.Conn, subject string) {
 
 // limit returns a context for operations that must not take long.
 func limit(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -104,67 +103,71 @@ func put(t *testing.T, w cluster.Writer, r *cluster.Record) uint64 {
 
 // A leader's writes are read, and its deletions too.
 func TestWriteAndRead(t *testing.T) {
-	nc := serveOne(t)
-	l := lead(t, nc, "a", 0)
-	if l.Epoch() != 1 {
-		t.Errorf("epoch %d, want 1", l.Epoch())
-	}
-	for i := range 3 {
-		r := record(fmt.Sprint("t", i), i)
-		put(t, l, r)
-		if r.Epoch != 1 {
-			t.Errorf("record's epoch %d", r.Epoch)
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		l := lead(t, nc, "a", 0)
+		if l.Epoch() != 1 {
+			t.Errorf("epoch %d, want 1", l.Epoch())
 		}
-		if err := l.PutHost(limit(t), &cluster.Host{Name: fmt.Sprint("h", i)}); err != nil {
+		for i := range 3 {
+			r := record(fmt.Sprint("t", i), i)
+			put(t, l, r)
+			if r.Epoch != 1 {
+				t.Errorf("record's epoch %d", r.Epoch)
+			}
+			if err := l.PutHost(limit(t), &cluster.Host{Name: fmt.Sprint("h", i)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		last := put(t, l, record("t0", 7))
+		if err := l.DeleteRecord(limit(t), "t1"); err != nil {
 			t.Fatal(err)
 		}
-	}
-	last := put(t, l, record("t0", 7))
-	if err := l.DeleteRecord(limit(t), "t1"); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.DeleteHost(limit(t), "h2"); err != nil {
-		t.Fatal(err)
-	}
-	for what, r := range map[string]cluster.Reader{"leader": l, "reader": OpenReader(nc, prefix)} {
-		records, err := r.Records(limit(t))
-		if err != nil || len(records) != 2 || records[0].Name != "t2" || records[1].Name != "t0" || records[1].Revision != last || records[1].Record.Workers != 7 {
-			t.Errorf("%s: records %+v, %v", what, records, err)
+		if err := l.DeleteHost(limit(t), "h2"); err != nil {
+			t.Fatal(err)
 		}
-		hosts, err := r.Hosts(limit(t))
-		if err != nil || len(hosts) != 2 || hosts[0].Name != "h0" || hosts[1].Name != "h1" {
-			t.Errorf("%s: hosts %+v, %v", what, hosts, err)
+		for what, r := range map[string]cluster.Reader{"leader": l, "reader": OpenReader(nc, prefix)} {
+			records, err := r.Records(limit(t))
+			if err != nil || len(records) != 2 || records[0].Name != "t2" || records[1].Name != "t0" || records[1].Revision != last || records[1].Record.Workers != 7 {
+				t.Errorf("%s: records %+v, %v", what, records, err)
+			}
+			hosts, err := r.Hosts(limit(t))
+			if err != nil || len(hosts) != 2 || hosts[0].Name != "h0" || hosts[1].Name != "h1" {
+				t.Errorf("%s: hosts %+v, %v", what, hosts, err)
+			}
 		}
-	}
-	if _, err := l.PutRecord(limit(t), &cluster.Record{Instance: "a.>-12345678"}); !errors.Is(err, cluster.ErrName) {
-		t.Errorf("bad instance: %v", err)
-	}
-	for _, name := range []string{"", "a.b", ">", "*"} {
-		if err := errors.Join(l.DeleteRecord(limit(t), name)); !errors.Is(err, cluster.ErrName) {
-			t.Errorf("delete %q: %v", name, err)
+		if _, err := l.PutRecord(limit(t), &cluster.Record{Instance: "a.>-12345678"}); !errors.Is(err, cluster.ErrName) {
+			t.Errorf("bad instance: %v", err)
 		}
-		if err := l.DeleteHost(limit(t), name); !errors.Is(err, cluster.ErrName) {
-			t.Errorf("delete host %q: %v", name, err)
+		for _, name := range []string{"", "a.b", ">", "*"} {
+			if err := errors.Join(l.DeleteRecord(limit(t), name)); !errors.Is(err, cluster.ErrName) {
+				t.Errorf("delete %q: %v", name, err)
+			}
+			if err := l.DeleteHost(limit(t), name); !errors.Is(err, cluster.ErrName) {
+				t.Errorf("delete host %q: %v", name, err)
+			}
 		}
-	}
+	})
 }
 
 // A leader does not take a reading for complete that lacks its epoch or its own newest write: a replica that lags behind may lead
 // the stream after a loss of power.
 func TestLeaderReadsItsWrites(t *testing.T) {
-	nc := serveOne(t)
-	for what, key := range map[string]string{"its epoch": epochKey, "its own write": recordKey + "x"} {
-		l := usurp(t, OpenReader(nc, prefix), "a")
-		if key != epochKey {
-			put(t, l, record("x", 1))
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		for what, key := range map[string]string{"its epoch": epochKey, "its own write": recordKey + "x"} {
+			l := usurp(t, OpenReader(nc, prefix), "a")
+			if key != epochKey {
+				put(t, l, record("x", 1))
+			}
+			purge(t, nc, l.subject(key))
+			ctx, cancel := context.WithTimeout(limit(t), 200*time.Millisecond)
+			if records, err := l.Records(ctx); err == nil {
+				t.Errorf("without %s it reads %d records", what, len(records))
+			}
+			cancel()
 		}
-		purge(t, nc, l.subject(key))
-		ctx, cancel := context.WithTimeout(limit(t), 200*time.Millisecond)
-		if records, err := l.Records(ctx); err == nil {
-			t.Errorf("without %s it reads %d records", what, len(records))
-		}
-		cancel()
-	}
+	})
 }
 
 // rights of a user, whose password is its name.
@@ -185,8 +188,6 @@ func serveUsers(t *testing.T, users map[string]rights) (url string) {
 	}
 	go s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(10 * time.Second) {
-		t.Fatal("the server does not start")
-	}
+	natstest.Ready(t, s)
 	return s.ClientURL()
 }

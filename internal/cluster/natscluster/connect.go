@@ -41,6 +41,9 @@ type Connection struct {
 	// CAPEM and Login replace CA and Creds when these are empty.
 	CAPEM []byte
 	Login cluster.Login
+
+	// InProcess is a server in this process, which is connected in place of Servers; default none.
+	InProcess nats.InProcessConnProvider `json:"-"`
 }
 
 // A User is the identity of a connection. Its JWT may be replaced at any time, and takes effect with the next connection.
@@ -185,6 +188,9 @@ func (c *Connection) Options(u *User) ([]nats.Option, error) {
 		return nil, fmt.Errorf("%w: %s", ErrInsecure, c.servers())
 	}
 	var options []nats.Option
+	if c.InProcess != nil {
+		options = append(options, nats.InProcessServer(c.InProcess))
+	}
 	if secure {
 		config := &tls.Config{MinVersion: tls.VersionTLS12}
 		if len(pem) > 0 {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,9 +45,13 @@ func leadAndWrite(url string) error {
 	if err != nil {
 		return err
 	}
-	l, err := Campaign(context.Background(), nc, prefix, "paused", shortTTL)
-	if err != nil {
-		return err
+	var l *Leadership
+	for wrote := false; !wrote; { // a busy machine may end so short a lease before the first write
+		if l, err = Campaign(context.Background(), nc, prefix, "paused", shortTTL); err != nil {
+			return err
+		}
+		_, err = l.PutRecord(context.Background(), record("x", 0))
+		wrote = err == nil
 	}
 	fmt.Println("leads")
 	go func() {
@@ -122,14 +127,23 @@ func dial(t *testing.T, url string) *nats.Conn {
 // lost; the watch converges; the leader goes on if it can renew its lease in time.
 func TestServerKilled(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	server := natstest.Start(t)
 	nc, other := dial(t, server.URL()), dial(t, server.URL())
 	if err := Setup(limit(t), nc, prefix, 0); err != nil {
 		t.Fatal(err)
 	}
-	l := lead(t, nc, "a", 10*time.Second)
+	l := lead(t, nc, "a", longTTL)
 	w := watching(t, OpenReader(other, prefix))
-	last := 0
+	var last atomic.Int64
+	writes := func(done <-chan error) { // waits for some more
+		t.Helper()
+		for enough := last.Load() + 20; last.Load() < enough; time.Sleep(time.Millisecond) {
+			if len(done) > 0 {
+				t.Fatal(<-done)
+			}
+		}
+	}
 	for range 5 {
 		stop := make(chan struct{})
 		done := make(chan error, 1)
@@ -141,33 +155,34 @@ func TestServerKilled(t *testing.T) {
 					return
 				default:
 				}
-				if _, err := l.PutRecord(limit(t), record("x", last+1)); err != nil {
+				if _, err := l.PutRecord(limit(t), record("x", int(last.Load())+1)); err != nil {
 					done <- err
 					return
 				}
-				last++
+				last.Add(1)
 			}
 		}()
-		time.Sleep(100 * time.Millisecond)
+		writes(done)
 		server.Kill()
 		server.Again()
-		time.Sleep(200 * time.Millisecond)
+		writes(done)
 		close(stop)
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
-		w.sees(t, map[string]int{"x": last})
+		w.sees(t, map[string]int{"x": int(last.Load())})
 	}
 	if l.Err() != nil {
 		t.Error(l.Err())
 	}
-	t.Logf("%d writes", last)
+	t.Logf("%d writes", last.Load())
 }
 
 // In a cluster of three, the server that leads the bucket is killed, again and again. Nimbus leads again as soon as NATS has
 // elected another; no acknowledged write is lost; a watch sees them all, also through the server that was killed.
 func TestMemberKilled(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts three servers, and waits for elections")
 	}
@@ -183,7 +198,7 @@ func TestMemberKilled(t *testing.T) {
 	}
 	for ctx := limit(t); Setup(ctx, nc, prefix, 3) != nil; {
 		if retry.Sleep(ctx, 50*time.Millisecond) != nil {
-			t.Fatal("the cluster does not start")
+			suite.OutOfTime(t, "the cluster does not start")
 		}
 	}
 	var watchers [3]*watcher

@@ -16,6 +16,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/lease"
+	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/retry"
 )
 
@@ -27,212 +29,225 @@ const (
 
 // One of several candidates leads; when it steps down, another does at once, with the next epoch.
 func TestOneLeads(t *testing.T) {
-	nc := serveOne(t)
-	ctx, stop := context.WithCancel(limit(t))
-	var leading, most atomic.Int32
-	var mu sync.Mutex
-	var epochs []uint64
-	var all sync.WaitGroup
-	for i := range 5 {
-		all.Go(func() {
-			l, err := Campaign(ctx, nc, prefix, fmt.Sprint("n", i), longTTL)
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			most.Store(max(most.Load(), leading.Add(1)))
-			mu.Lock()
-			epochs = append(epochs, l.Epoch())
-			mu.Unlock()
-			_ = retry.Sleep(ctx, 50*time.Millisecond) // the others wait meanwhile
-			if err := l.Err(); err != nil {
-				t.Error(err)
-			}
-			leading.Add(-1)
-			if err := l.Close(); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	began := time.Now()
-	all.Wait()
-	stop()
-	if most.Load() != 1 || fmt.Sprint(epochs) != "[1 2 3 4 5]" {
-		t.Errorf("%d led at once, epochs %v", most.Load(), epochs)
-	}
-	if took := time.Since(began); took > longTTL/4 { // by themselves they look after a third of it
-		t.Errorf("it took %v: the waiting candidates did not notice", took)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		ctx, stop := context.WithCancel(limit(t))
+		var leading, most atomic.Int32
+		var mu sync.Mutex
+		var epochs []uint64
+		var all sync.WaitGroup
+		for i := range 5 {
+			all.Go(func() {
+				l, err := Campaign(ctx, nc, prefix, fmt.Sprint("n", i), longTTL)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				most.Store(max(most.Load(), leading.Add(1)))
+				mu.Lock()
+				epochs = append(epochs, l.Epoch())
+				mu.Unlock()
+				_ = retry.Sleep(ctx, 50*time.Millisecond) // the others wait meanwhile
+				if err := l.Err(); err != nil {
+					t.Error(err)
+				}
+				leading.Add(-1)
+				if err := l.Close(); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		began := time.Now()
+		all.Wait()
+		stop()
+		if most.Load() != 1 || fmt.Sprint(epochs) != "[1 2 3 4 5]" {
+			t.Errorf("%d led at once, epochs %v", most.Load(), epochs)
+		}
+		if took := time.Since(began); took > longTTL/4 { // by themselves they look after a third of it
+			t.Errorf("it took %v: the waiting candidates did not notice", took)
+		}
+	})
 }
 
 // A leader that renews its lease leads for longer than its TTL, though a candidate waits.
 func TestLeaseIsRenewed(t *testing.T) {
-	t.Parallel()
-	nc := serveOne(t)
-	l := lead(t, nc, "a", renewedTTL)
-	ctx, cancel := context.WithTimeout(limit(t), renewedTTL*3/2)
-	defer cancel()
-	if next, err := Campaign(ctx, nc, prefix, "b", renewedTTL); err == nil {
-		_ = next.Close()
-		t.Error("two lead")
-	} else if !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
-	}
-	if err := l.Err(); err != nil {
-		t.Error(err)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		l := lead(t, nc, "a", renewedTTL)
+		ctx, cancel := context.WithTimeout(limit(t), renewedTTL*3/2)
+		defer cancel()
+		if next, err := Campaign(ctx, nc, prefix, "b", renewedTTL); err == nil {
+			_ = next.Close()
+			t.Error("two lead")
+		} else if !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+		if err := l.Err(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A leader that ends without releasing its lease is replaced after its TTL, and not before. Package lease tests the exact moment.
 func TestLeaseExpires(t *testing.T) {
-	nc := serveOne(t)
-	for _, ttl := range []time.Duration{shortTTL, LeaseTTL} {
-		began := time.Now()
-		l := lead(t, nc, "a", ttl)
-		l.end(errors.New("killed"))
-		l.renewing.Wait()
-		next := lead(t, nc, "b", ttl)
-		if took := time.Since(began); took < ttl/2 || took > ttl+5*time.Second {
-			t.Errorf("a lease of %v was taken after %v", ttl, took)
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		for _, ttl := range []time.Duration{shortTTL, LeaseTTL} {
+			began := time.Now()
+			l := lead(t, nc, "a", ttl)
+			l.end(errors.New("killed"))
+			l.renewing.Wait()
+			next := lead(t, nc, "b", ttl)
+			if took := time.Since(began); took < ttl/2 || took > ttl+5*time.Second {
+				t.Errorf("a lease of %v was taken after %v", ttl, took)
+			}
+			_, err := l.write(context.Background(), nats.NewMsg(l.subject("topology.x")))
+			if err == nil {
+				t.Error("a leader that has ended writes")
+			}
+			if err := next.Close(); err != nil {
+				t.Error(err)
+			}
 		}
-		_, err := l.write(context.Background(), nats.NewMsg(l.subject("topology.x")))
-		if err == nil {
-			t.Error("a leader that has ended writes")
-		}
-		if err := next.Close(); err != nil {
-			t.Error(err)
-		}
-	}
+	})
 }
 
 // A leader that is closed gives its lease up: no candidate waits until it expires.
 func TestCloseReleasesLease(t *testing.T) {
-	nc := serveOne(t)
-	l := lead(t, nc, "a", 0)
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if name, _, err := OpenReader(nc, prefix).Leader(limit(t)); name != "" || err != nil {
-		t.Errorf("%q holds the lease, %v", name, err)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		l := lead(t, nc, "a", 0)
+		if err := l.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if name, _, err := OpenReader(nc, prefix).Leader(limit(t)); name != "" || err != nil {
+			t.Errorf("%q holds the lease, %v", name, err)
+		}
+	})
 }
 
 // A leader that cannot renew its lease ends before another leads, and reports why.
 func TestCannotRenew(t *testing.T) {
-	nc := serveOne(t)
-	own, err := nats.Connect("", nats.InProcessServer(inProcess(t)), nats.NoReconnect())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer own.Close()
-	l, err := Campaign(limit(t), own, prefix, "a", shortTTL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	own.Close()
-	next := lead(t, nc, "b", shortTTL)
-	select {
-	case <-l.Done():
-	default:
-		t.Error("two lead")
-	}
-	if l.Err() == nil || next.Epoch() != l.Epoch()+1 {
-		t.Errorf("error %v, epochs %d and %d", l.Err(), l.Epoch(), next.Epoch())
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		own, err := nats.Connect("", nats.InProcessServer(inProcess(t)), nats.NoReconnect())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer own.Close()
+		l, err := Campaign(limit(t), own, prefix, "a", shortTTL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = l.Close() }()
+		own.Close()
+		next := lead(t, nc, "b", shortTTL)
+		select {
+		case <-l.Done():
+		default:
+			t.Error("two lead")
+		}
+		if l.Err() == nil || next.Epoch() != l.Epoch()+1 {
+			t.Errorf("error %v, epochs %d and %d", l.Err(), l.Epoch(), next.Epoch())
+		}
+	})
 }
 
 // A lease that the server has expired too early, since its clock leapt, is taken again by the leader that has it.
 func TestLeaseVanishes(t *testing.T) {
-	t.Parallel()
-	nc := serveOne(t)
-	l := lead(t, nc, "a", renewedTTL)
-	purge(t, nc, l.subject(leaseKey))
-	_ = retry.Sleep(limit(t), renewedTTL*4/3)
-	if l.Err() != nil {
-		t.Error(l.Err())
-	}
-	put(t, l, record("x", 1))
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		l := lead(t, nc, "a", renewedTTL)
+		purge(t, nc, l.subject(leaseKey))
+		_ = retry.Sleep(limit(t), renewedTTL*4/3)
+		if l.Err() != nil {
+			t.Error(l.Err())
+		}
+		put(t, l, record("x", 1))
+	})
 }
 
 // If the bucket is lost and made anew, the leader is deposed.
 func TestBucketLost(t *testing.T) {
-	nc := serveOne(t)
-	lead(t, nc, "a", 0)
-	l := usurp(t, OpenReader(nc, prefix), "usurper")
-	put(t, l, record("x", 1))
-	if err := deleteBucket(nc); err != nil {
-		t.Fatal(err)
-	}
-	if err := Setup(limit(t), nc, prefix, 0); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := l.PutRecord(limit(t), record("x", 2)); !errors.Is(err, cluster.ErrDeposed) {
-		t.Errorf("a write: %v, want ErrDeposed", err)
-	}
-	next := lead(t, nc, "b", longTTL)
-	if records, err := next.Records(limit(t)); err != nil || len(records) != 0 || next.Epoch() != 1 {
-		t.Errorf("epoch %d, records %v, %v", next.Epoch(), records, err)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		lead(t, nc, "a", 0)
+		l := usurp(t, OpenReader(nc, prefix), "usurper")
+		put(t, l, record("x", 1))
+		if err := deleteBucket(nc); err != nil {
+			t.Fatal(err)
+		}
+		if err := Setup(limit(t), nc, prefix, 0); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := l.PutRecord(limit(t), record("x", 2)); !errors.Is(err, cluster.ErrDeposed) {
+			t.Errorf("a write: %v, want ErrDeposed", err)
+		}
+		next := lead(t, nc, "b", longTTL)
+		if records, err := next.Records(limit(t)); err != nil || len(records) != 0 || next.Epoch() != 1 {
+			t.Errorf("epoch %d, records %v, %v", next.Epoch(), records, err)
+		}
+	})
 }
 
 // A missing bucket ends a campaign with ErrNotSetUp, also if it vanishes meanwhile.
 func TestCampaignWithoutBucket(t *testing.T) {
-	nc := serveOne(t)
-	lead(t, nc, "a", 0)
-	go func() {
-		time.Sleep(shortTTL / 2)
-		_ = deleteBucket(nc)
-	}()
-	if _, err := Campaign(limit(t), nc, prefix, "b", shortTTL); !errors.Is(err, ErrNotSetUp) {
-		t.Errorf("%v, want ErrNotSetUp", err)
-	}
-	if _, err := Campaign(limit(t), nc, prefix, "b c", 0); !errors.Is(err, cluster.ErrName) {
-		t.Errorf("%v, want ErrName", err)
-	}
-	ctx, cancel := context.WithTimeout(limit(t), 10*time.Millisecond)
-	defer cancel()
-	if err := Setup(limit(t), nc, prefix, 0); err != nil {
-		t.Fatal(err)
-	}
-	lead(t, nc, "c", 0)
-	if _, err := Campaign(ctx, nc, prefix, "b", 0); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("%v, want the context's error", err)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		nc := serveOne(t)
+		lead(t, nc, "a", 0)
+		go func() {
+			time.Sleep(shortTTL / 2)
+			_ = deleteBucket(nc)
+		}()
+		if _, err := Campaign(limit(t), nc, prefix, "b", shortTTL); !errors.Is(err, ErrNotSetUp) {
+			t.Errorf("%v, want ErrNotSetUp", err)
+		}
+		if _, err := Campaign(limit(t), nc, prefix, "b c", 0); !errors.Is(err, cluster.ErrName) {
+			t.Errorf("%v, want ErrName", err)
+		}
+		ctx, cancel := context.WithTimeout(limit(t), 10*time.Millisecond)
+		defer cancel()
+		if err := Setup(limit(t), nc, prefix, 0); err != nil {
+			t.Fatal(err)
+		}
+		lead(t, nc, "c", 0)
+		if _, err := Campaign(ctx, nc, prefix, "b", 0); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%v, want the context's error", err)
+		}
+	})
 }
 
 // A bucket that answers reads and no writes, as after a write error on a full disk, ends a campaign with ErrNoLeader: nimbus
 // then reports the reason.
 func TestCampaignWithoutWrites(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes ten seconds")
-	}
-	s, err := server.NewServer(&server.Options{
-		DontListen: true, NoSigs: true, NoLog: true, JetStream: true, StoreDir: t.TempDir(),
-		Users: []*server.User{
-			{Username: "writer", Password: "x"},
-			{Username: "reader", Password: "x", Permissions: &server.Permissions{Publish: &server.SubjectPermission{Deny: []string{"$KV.>"}}}},
-		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Start()
-	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	connect := func(user string) *nats.Conn {
-		nc, err := nats.Connect("", nats.InProcessServer(s), nats.UserInfo(user, "x"), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+	natstest.Bubble(t, func(t *testing.T) {
+		s, err := server.NewServer(&server.Options{
+			DontListen: true, NoSigs: true, NoLog: true, JetStream: true, StoreDir: t.TempDir(),
+			Users: []*server.User{
+				{Username: "writer", Password: "x"},
+				{Username: "reader", Password: "x", Permissions: &server.Permissions{Publish: &server.SubjectPermission{Deny: []string{"$KV.>"}}}},
+			},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(nc.Close)
-		return nc
-	}
-	if err := Setup(limit(t), connect("writer"), prefix, 0); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Campaign(limit(t), connect("reader"), prefix, "a", shortTTL); !errors.Is(err, ErrNoLeader) {
-		t.Errorf("%v, want ErrNoLeader", err)
-	}
+		s.Start()
+		t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+		connect := func(user string) *nats.Conn {
+			nc, err := nats.Connect("", nats.InProcessServer(s), nats.UserInfo(user, "x"), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(nc.Close)
+			return nc
+		}
+		if err := Setup(limit(t), connect("writer"), prefix, 0); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Campaign(limit(t), connect("reader"), prefix, "a", shortTTL); !errors.Is(err, ErrNoLeader) {
+			t.Errorf("%v, want ErrNoLeader", err)
+		}
+	})
 }
 
 // usurp writes the next epoch without asking for the lease: as a leader would that was paused in between.
@@ -257,11 +272,7 @@ func usurp(t *testing.T, b *Bucket, name string) *Leadership {
 // even while the older leader takes itself for the leader.
 func TestInterleavings(t *testing.T) {
 	nc := serveOne(t)
-	rounds := 1500
-	if testing.Short() {
-		rounds = 200
-	}
-	interleave(t, func() *Bucket { return OpenReader(nc, prefix) }, rounds, func(int) {})
+	interleave(t, func() *Bucket { return OpenReader(nc, prefix) }, nightly.Pick(200, 1500), func(int) {})
 }
 
 func interleave(t *testing.T, open func() *Bucket, rounds int, disturb func(round int)) {

@@ -27,27 +27,32 @@ func TestTooOld(t *testing.T) {
 
 // Without JetStream neither Setup nor a reader of the bucket is left without a reason.
 func TestWithoutJetStream(t *testing.T) {
-	off := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT})
-	accounts := &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoAuthUser: "a"}
-	account := server.NewAccount("A") // JetStream is on in no account
-	accounts.Accounts = []*server.Account{account}
-	accounts.Users = []*server.User{{Username: "a", Password: "a", Account: account}}
-	without := natstest.Serve(t, accounts)
-	natstest.Ready(t, off, without)
-	for name, c := range map[string]struct{ url, remedy string }{
-		"server": {off.ClientURL(), "start the server with -js"}, "account": {without.ClientURL(), "enable it for the account"},
-	} {
-		nc, err := nats.Connect(c.url)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer nc.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-		defer cancel()
-		for what, err := range map[string]error{"Setup": Setup(ctx, nc, prefix, 0), "Check": OpenReader(nc, prefix).Check(t.Context())} {
-			if !errors.Is(err, natscheck.ErrNoJetStream) || !strings.Contains(err.Error(), c.remedy) {
-				t.Errorf("%s, %s: %v, want %q", name, what, err, c.remedy)
+	natstest.Bubble(t, func(t *testing.T) {
+		off := natstest.Serve(t, &server.Options{DontListen: true})
+		accounts := &server.Options{DontListen: true, JetStream: true, StoreDir: t.TempDir(), NoAuthUser: "a"}
+		account := server.NewAccount("A") // JetStream is on in no account
+		accounts.Accounts = []*server.Account{account}
+		accounts.Users = []*server.User{{Username: "a", Password: "a", Account: account}}
+		without := natstest.Serve(t, accounts)
+		natstest.Ready(t, off, without)
+		for name, c := range map[string]struct {
+			server *server.Server
+			remedy string
+		}{
+			"server": {off, "start the server with -js"}, "account": {without, "enable it for the account"},
+		} {
+			nc, err := nats.Connect("", nats.InProcessServer(c.server))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer nc.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+			defer cancel()
+			for what, err := range map[string]error{"Setup": Setup(ctx, nc, prefix, 0), "Check": OpenReader(nc, prefix).Check(t.Context())} {
+				if !errors.Is(err, natscheck.ErrNoJetStream) || !strings.Contains(err.Error(), c.remedy) {
+					t.Errorf("%s, %s: %v, want %q", name, what, err, c.remedy)
+				}
 			}
 		}
-	}
+	})
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/suite"
@@ -16,6 +15,7 @@ import (
 // rejected.
 func TestPausedLeader(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	s, err := embed.Start(embed.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +27,6 @@ func TestPausedLeader(t *testing.T) {
 	}
 	for range 5 {
 		paused := run(t, childLeader, s.URL(), "leads")
-		time.Sleep(50 * time.Millisecond)
 		if err := paused.Process.Signal(syscall.SIGSTOP); err != nil {
 			t.Fatal(err)
 		}

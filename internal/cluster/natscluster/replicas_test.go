@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -69,6 +70,7 @@ func TestSetupAlone(t *testing.T) {
 // and lose their stores, one after another, while a leader writes and others watch: it goes on, and all see the same.
 func TestReplicas(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}
@@ -77,7 +79,7 @@ func TestReplicas(t *testing.T) {
 	for i := range conns {
 		conns[i] = dialFrom(t, c, i)
 	}
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		err := Setup(limit(t), conns[0], prefix, 1)
 		if err == nil {
 			break
@@ -105,7 +107,7 @@ func TestReplicas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := lead(t, conns[0], "a", 10*time.Second) // longer than a new stream leader takes
+	l := lead(t, conns[0], "a", longTTL) // longer than a new stream leader takes
 	var watchers [3]*watcher
 	for i := range watchers {
 		b := OpenReader(conns[i], prefix)
@@ -166,7 +168,7 @@ func TestReplicas(t *testing.T) {
 // settled waits until all replicas of the bucket have everything: two of three must, before one may go.
 func settled(t *testing.T, js jetstream.JetStream) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		s, err := js.Stream(limit(t), "KV_"+prefix.Bucket())
 		if err == nil && len(s.CachedInfo().Cluster.Replicas) == 2 {
 			current := 0
@@ -180,7 +182,7 @@ func settled(t *testing.T, js jetstream.JetStream) {
 			}
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("the replicas do not catch up: %v", err)
+			suite.OutOfTime(t, "the replicas do not catch up: %v", err)
 		}
 	}
 }
@@ -188,6 +190,7 @@ func settled(t *testing.T, js jetstream.JetStream) {
 // With three replicas, and a stream leader that changes under way, the older leader's writes are rejected too.
 func TestInterleavingsOfReplicas(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}
@@ -196,7 +199,7 @@ func TestInterleavingsOfReplicas(t *testing.T) {
 	if err := Setup(limit(t), conns[0], prefix, 3); err != nil {
 		t.Fatal(err)
 	}
-	interleave(t, func() *Bucket { return OpenReader(conns[rand.IntN(3)], prefix) }, 400, func(round int) {
+	interleave(t, func() *Bucket { return OpenReader(conns[rand.IntN(3)], prefix) }, nightly.Pick(150, 400), func(round int) {
 		if round%50 == 49 {
 			_, _ = conns[0].Request("$JS.API.STREAM.LEADER.STEPDOWN.KV_"+prefix.Bucket(), nil, time.Second)
 		}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/natstest"
 )
 
 // A mute JetStream does what it is asked for, and its answer is lost.
@@ -24,21 +26,23 @@ func (m mute) CreateStream(ctx context.Context, c jetstream.StreamConfig) (jetst
 
 // No stream is left when the answer to Reserve is lost: its room would be lost with it.
 func TestReserveLeavesNoStream(t *testing.T) {
-	js, err := jetstream.New(serveOne(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, err := js.AccountInfo(limit(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	lost := errors.New("the answer is lost")
-	if _, err := Reserve(limit(t), mute{js, lost}, prefix, 1, Share{Part: 4, Least: 1 << 20, Most: 4 << 20}); !errors.Is(err, lost) {
-		t.Errorf("Reserve: %v, want %v", err, lost)
-	}
-	if after, err := js.AccountInfo(limit(t)); err != nil || after.Streams != before.Streams {
-		t.Errorf("%d streams, %v; before there were %d", after.Streams, err, before.Streams)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		js, err := jetstream.New(serveOne(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		before, err := js.AccountInfo(limit(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		lost := errors.New("the answer is lost")
+		if _, err := Reserve(limit(t), mute{js, lost}, prefix, 1, Share{Part: 4, Least: 1 << 20, Most: 4 << 20}); !errors.Is(err, lost) {
+			t.Errorf("Reserve: %v, want %v", err, lost)
+		}
+		if after, err := js.AccountInfo(limit(t)); err != nil || after.Streams != before.Streams {
+			t.Errorf("%d streams, %v; before there were %d", after.Streams, err, before.Streams)
+		}
+	})
 }
 
 // What Reserve could not delete is known by its subject, after a while.

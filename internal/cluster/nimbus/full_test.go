@@ -16,11 +16,15 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 )
 
 // smallStore is the room of the server's store in the tests of this file, in bytes.
 const smallStore = 320 << 20
+
+// filledStore is the room in tests that fill all of it.
+var filledStore = nightly.Pick[int64](128<<20, smallStore)
 
 // fill publishes to a stream until the server refuses that, and returns the refusal.
 func (s *site) fill(subject string) string {
@@ -61,54 +65,56 @@ func (s *site) list() (cluster.ListReply, error) {
 // Rows 27 and 28: a topology that fills its log takes no room from nimbus and from other topologies. It is named, and can be
 // killed.
 func TestFullLog(t *testing.T) {
-	s := newSiteOf(t, smallStore)
-	s.nimbus("n-1", nil)
-	s.host("a")
-	s.host("b")
-	s.untilHosts(2)
-	greedy := s.submit("greedy")
-	s.fillLog(&greedy)
-	other := s.submit("other")
-	s.until("list names the full log", func() bool {
-		l, err := s.list()
-		return err == nil && len(l.Topologies) == 2 && l.Topologies[0].Log.Full() && !l.Topologies[1].Log.Full()
-	})
-	d, err := s.describe("greedy")
-	if err != nil || !d.Log.Full() || d.Log.Bytes == 0 || d.Log.Bytes > d.Log.Limit {
-		t.Errorf("described: %+v, %v", d.Log, err)
-	}
-	s.until("explain names it", func() bool {
-		e, err := ask[cluster.ExplainReply](s, cluster.View, cluster.VerbExplain, cluster.ExplainRequest{Name: "greedy"})
-		for _, event := range e.Events {
-			if event.Kind == cluster.CheckpointError && strings.Contains(event.Text, "the task log is full") {
-				return true
-			}
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSiteOf(t, smallStore)
+		s.nimbus("n-1", nil)
+		s.host("a")
+		s.host("b")
+		s.untilHosts(2)
+		greedy := s.submit("greedy")
+		s.fillLog(&greedy)
+		other := s.submit("other")
+		s.until("list names the full log", func() bool {
+			l, err := s.list()
+			return err == nil && len(l.Topologies) == 2 && l.Topologies[0].Log.Full() && !l.Topologies[1].Log.Full()
+		})
+		d, err := s.describe("greedy")
+		if err != nil || !d.Log.Full() || d.Log.Bytes == 0 || d.Log.Bytes > d.Log.Limit {
+			t.Errorf("described: %+v, %v", d.Log, err)
 		}
-		return err != nil
+		s.until("explain names it", func() bool {
+			e, err := ask[cluster.ExplainReply](s, cluster.View, cluster.VerbExplain, cluster.ExplainRequest{Name: "greedy"})
+			for _, event := range e.Events {
+				if event.Kind == cluster.CheckpointError && strings.Contains(event.Text, "the task log is full") {
+					return true
+				}
+			}
+			return err != nil
+		})
+		if r, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbTaskLog, cluster.TaskLogRequest{Name: "greedy", Size: 64 << 20}); err != nil || r.TaskLogSize != 64<<20 {
+			t.Errorf("more room: %v", err)
+		}
+		s.until("it is full no more", func() bool {
+			l, err := s.list()
+			return err == nil && !l.Topologies[0].Log.Full() && l.Topologies[0].Log.Limit == 64<<20
+		})
+		if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbTaskLog, cluster.TaskLogRequest{Name: "greedy", Size: 5}); code(err) != cluster.CodeBadRequest {
+			t.Errorf("no room: %v", err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err = natscluster.Request[cluster.Record](ctx, s.nc, s.p.API(cluster.Operate, cluster.VerbTaskLog), cluster.TaskLogRequest{Name: "greedy", Size: 2 * smallStore})
+		if code(err) != cluster.CodeUnavailable || !strings.Contains(err.Error(), "most is reserved by") {
+			t.Errorf("more than there is: %v", err)
+		}
+		if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: "greedy", Wait: 300 * time.Millisecond}); err != nil {
+			t.Fatalf("kill: %v", err)
+		}
+		s.until("its log is gone", func() bool { return !s.logExists(greedy.Instance) })
+		if !s.logExists(other.Instance) {
+			t.Error("the other topology's log is gone")
+		}
 	})
-	if r, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbTaskLog, cluster.TaskLogRequest{Name: "greedy", Size: 64 << 20}); err != nil || r.TaskLogSize != 64<<20 {
-		t.Errorf("more room: %v", err)
-	}
-	s.until("it is full no more", func() bool {
-		l, err := s.list()
-		return err == nil && !l.Topologies[0].Log.Full() && l.Topologies[0].Log.Limit == 64<<20
-	})
-	if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbTaskLog, cluster.TaskLogRequest{Name: "greedy", Size: 5}); code(err) != cluster.CodeBadRequest {
-		t.Errorf("no room: %v", err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	_, err = natscluster.Request[cluster.Record](ctx, s.nc, s.p.API(cluster.Operate, cluster.VerbTaskLog), cluster.TaskLogRequest{Name: "greedy", Size: 2 * smallStore})
-	if code(err) != cluster.CodeUnavailable || !strings.Contains(err.Error(), "most is reserved by") {
-		t.Errorf("more than there is: %v", err)
-	}
-	if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: "greedy", Wait: 300 * time.Millisecond}); err != nil {
-		t.Fatalf("kill: %v", err)
-	}
-	s.until("its log is gone", func() bool { return !s.logExists(greedy.Instance) })
-	if !s.logExists(other.Instance) {
-		t.Error("the other topology's log is gone")
-	}
 }
 
 // foreign makes a stream of others, without a limit, on the servers of a tag.
@@ -133,7 +139,7 @@ func TestFullServers(t *testing.T) {
 		t.Skip("starts three servers")
 	}
 	t.Parallel()
-	s := newSiteOn(t, natstest.ServeThreeOf(t, smallStore))
+	s := newSiteOn(t, natstest.ServeThreeOf(t, filledStore))
 	words := s.submit("words")
 	one := s.foreign(1, "s1")
 	s.fill("foreign")
@@ -174,72 +180,78 @@ func TestFullServers(t *testing.T) {
 // A server that others have filled takes no write of nimbus. It goes on leading, answers, reports the full store, and a
 // kill makes room by deleting the log first.
 func TestFullStore(t *testing.T) {
-	s := newSiteOf(t, smallStore)
-	s.nimbus("n-1", func(c *nimbus.Config) { c.Lease = 5 * time.Second }) // on a busy machine a shorter one may end, and none can be taken
-	s.host("a")
-	s.host("b")
-	s.untilHosts(2)
-	words := s.submit("words")
-	if _, err := s.nc.Request(string(s.p)+"."+string(words.Instance)+".log.count.0", make([]byte, 600<<10), timeout); err != nil {
-		t.Fatal(err)
-	}
-	s.foreign(1)
-	s.fill("foreign")
-	time.Sleep(6 * time.Second) // longer than the lease
-	s.until("list reports the full store", func() bool {
-		l, err := s.list()
-		return err == nil && l.Epoch == 1 && strings.Contains(l.Store.Full, "FOREIGN")
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSiteOf(t, filledStore)
+		s.nimbus("n-1", func(c *nimbus.Config) { c.Lease = 5 * time.Second })
+		s.host("a")
+		s.host("b")
+		s.untilHosts(2)
+		words := s.submit("words")
+		if _, err := s.nc.Request(string(s.p)+"."+string(words.Instance)+".log.count.0", make([]byte, 600<<10), timeout); err != nil {
+			t.Fatal(err)
+		}
+		s.foreign(1)
+		s.fill("foreign")
+		time.Sleep(6 * time.Second) // longer than the lease
+		s.until("list reports the full store", func() bool {
+			l, err := s.list()
+			return err == nil && l.Epoch == 1 && strings.Contains(l.Store.Full, "FOREIGN")
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err := natscluster.Request[cluster.Record](ctx, s.nc, s.p.API(cluster.Operate, cluster.VerbDeactivate), cluster.NameRequest{Name: "words"})
+		if err == nil || !strings.Contains(err.Error(), "FOREIGN") {
+			t.Errorf("deactivate on a full store: %v", err)
+		}
+		if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: "words"}); err != nil {
+			t.Fatalf("kill: %v", err)
+		}
+		s.until("it is gone", func() bool { _, err := s.describe("words"); return code(err) == cluster.CodeNotFound })
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	_, err := natscluster.Request[cluster.Record](ctx, s.nc, s.p.API(cluster.Operate, cluster.VerbDeactivate), cluster.NameRequest{Name: "words"})
-	if err == nil || !strings.Contains(err.Error(), "FOREIGN") {
-		t.Errorf("deactivate on a full store: %v", err)
-	}
-	if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: "words"}); err != nil {
-		t.Fatalf("kill: %v", err)
-	}
-	s.until("it is gone", func() bool { _, err := s.describe("words"); return code(err) == cluster.CodeNotFound })
 }
 
 // A nimbus goes on by itself when a full store has room again.
 func TestFullStoreHeals(t *testing.T) {
-	s := newSiteOf(t, smallStore)
-	s.host("a")
-	foreign := s.foreign(1)
-	s.fill("foreign")
-	s.nimbus("n-1", nil)
-	time.Sleep(3 * time.Second)
-	if err := foreign.Purge(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	s.untilHosts(1)
-	s.submit("words")
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSiteOf(t, filledStore)
+		s.host("a")
+		foreign := s.foreign(1)
+		s.fill("foreign")
+		s.nimbus("n-1", nil)
+		time.Sleep(3 * time.Second)
+		if err := foreign.Purge(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s.untilHosts(1)
+		s.submit("words")
+	})
 }
 
 // A topology that has no room for its log is refused, and the refusal names the logs that take the room.
 func TestNoRoomForLog(t *testing.T) {
-	s := newSiteOf(t, smallStore)
-	s.nimbus("n-1", func(c *nimbus.Config) { c.TaskLogSize = 100 << 20 })
-	s.host("a")
-	s.host("b")
-	s.untilHosts(2)
-	first := s.submit("first")
-	stream, err := s.jetStream().Stream(t.Context(), natslog.StreamName(string(s.p), string(first.Instance)))
-	if err != nil || stream.CachedInfo().Config.MaxBytes != 100<<20 {
-		t.Fatalf("the log's stream: %v", err)
-	}
-	q := s.request("second", "n-second")
-	q.TaskLogSize = 16 << 20
-	if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, q); err != nil {
-		t.Fatal(err)
-	}
-	q = s.request("third", "n-third")
-	q.TaskLogSize = 300 << 20
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-	defer cancel()
-	_, err = natscluster.Request[cluster.Record](ctx, s.nc, s.p.API(cluster.Operate, cluster.VerbSubmit), q)
-	if code(err) != cluster.CodeUnavailable || !strings.Contains(err.Error(), string(s.p)+"-"+string(first.Instance)+" 100 MiB") || !strings.Contains(err.Error(), "--task-log-size") {
-		t.Errorf("a submission without room: %v", err)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSiteOf(t, smallStore)
+		s.nimbus("n-1", func(c *nimbus.Config) { c.TaskLogSize = 100 << 20 })
+		s.host("a")
+		s.host("b")
+		s.untilHosts(2)
+		first := s.submit("first")
+		stream, err := s.jetStream().Stream(t.Context(), natslog.StreamName(string(s.p), string(first.Instance)))
+		if err != nil || stream.CachedInfo().Config.MaxBytes != 100<<20 {
+			t.Fatalf("the log's stream: %v", err)
+		}
+		q := s.request("second", "n-second")
+		q.TaskLogSize = 16 << 20
+		if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, q); err != nil {
+			t.Fatal(err)
+		}
+		q = s.request("third", "n-third")
+		q.TaskLogSize = 300 << 20
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		_, err = natscluster.Request[cluster.Record](ctx, s.nc, s.p.API(cluster.Operate, cluster.VerbSubmit), q)
+		if code(err) != cluster.CodeUnavailable || !strings.Contains(err.Error(), string(s.p)+"-"+string(first.Instance)+" 100 MiB") || !strings.Contains(err.Error(), "--task-log-size") {
+			t.Errorf("a submission without room: %v", err)
+		}
+	})
 }

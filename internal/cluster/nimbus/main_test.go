@@ -9,10 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/natstest"
 )
 
 // childOf is the variable that makes the test's program a nimbus on a server, until its standard input ends.
@@ -22,7 +21,7 @@ func TestMain(m *testing.M) {
 	if url := os.Getenv(childOf); url != "" {
 		os.Exit(child(url))
 	}
-	goleak.VerifyTestMain(m)
+	natstest.Run(m)
 }
 
 func child(url string) int {

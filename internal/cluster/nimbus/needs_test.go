@@ -17,6 +17,7 @@ import (
 
 // A nimbus on NATS servers that lack what it needs waits, and logs what that is and the remedy; the same reason once.
 func TestLacking(t *testing.T) {
+	t.Parallel()
 	off := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT})
 	natstest.Ready(t, off)
 	for want, url := range map[string]string{

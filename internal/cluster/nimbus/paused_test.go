@@ -27,7 +27,7 @@ func (s *site) untilLeads(name string) cluster.ListReply {
 // that arrived meanwhile are not written, and streams that it made for them are deleted.
 func TestLeaderPaused(t *testing.T) {
 	suite.System(t)
-	s := newSite(t)
+	s := newListeningSite(t)
 	child := s.child()
 	s.untilLeads("child")
 	s.host("a")
@@ -67,7 +67,7 @@ func TestLeaderPaused(t *testing.T) {
 // Row 11: a leader that is killed is followed by another as soon as its lease is over, and nothing that ran has moved.
 func TestLeaderKilled(t *testing.T) {
 	suite.System(t)
-	s := newSite(t)
+	s := newListeningSite(t)
 	child := s.child()
 	s.untilLeads("child")
 	s.host("a")

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +18,8 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/nightly"
 )
 
 // stored returns whether the object store has a program.
@@ -28,54 +32,58 @@ func (s *site) stored(a cluster.Artefact) bool {
 // A program that no topology has, and the rest of an upload that was broken off, are removed after a while. One that a topology has
 // stays, also when that is complete.
 func TestUnusedPrograms(t *testing.T) {
-	s := newSite(t)
-	path := filepath.Join(s.dir, "other")
-	if err := os.WriteFile(path, []byte(strings.Repeat("another program", 100_000)), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	unused, err := artefact.Put(t.Context(), s.nc, s.p, path, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	chunk := "$O." + s.p.Artefacts() + ".C.brokenoff"
-	if _, err := s.jetStream().Publish(t.Context(), chunk, []byte("a part")); err != nil {
-		t.Fatal(err)
-	}
-	s.nimbus("n-1", func(c *nimbus.Config) { c.KeepPrograms = 3 * time.Second })
-	a := s.host("a")
-	s.untilHosts(1)
-	s.submit("words")
-	a.become("complete")
-	s.until("the unused program is gone", func() bool { return !s.stored(unused) })
-	stream, err := s.jetStream().Stream(t.Context(), "OBJ_"+s.p.Artefacts())
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.until("only the chunks of the program are left", func() bool {
-		info, err := stream.Info(t.Context(), jetstream.WithSubjectFilter("$O."+s.p.Artefacts()+".C.>"))
-		return err == nil && len(info.State.Subjects) == 1 && info.State.Subjects[chunk] == 0
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSite(t)
+		path := filepath.Join(s.dir, "other")
+		if err := os.WriteFile(path, []byte(strings.Repeat("another program", 100_000)), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		unused, err := artefact.Put(t.Context(), s.nc, s.p, path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		chunk := "$O." + s.p.Artefacts() + ".C.brokenoff"
+		if _, err := s.jetStream().Publish(t.Context(), chunk, []byte("a part")); err != nil {
+			t.Fatal(err)
+		}
+		s.nimbus("n-1", func(c *nimbus.Config) { c.KeepPrograms = 3 * time.Second })
+		a := s.host("a")
+		s.untilHosts(1)
+		s.submit("words")
+		a.become("complete")
+		s.until("the unused program is gone", func() bool { return !s.stored(unused) })
+		stream, err := s.jetStream().Stream(t.Context(), "OBJ_"+s.p.Artefacts())
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.until("only the chunks of the program are left", func() bool {
+			info, err := stream.Info(t.Context(), jetstream.WithSubjectFilter("$O."+s.p.Artefacts()+".C.>"))
+			return err == nil && len(info.State.Subjects) == 1 && info.State.Subjects[chunk] == 0
+		})
+		if !s.stored(s.program) {
+			t.Error("the topology's program is gone")
+		}
+		if _, err := artefact.Put(t.Context(), s.nc, s.p, path, nil); err != nil || !s.stored(unused) {
+			t.Errorf("it cannot be uploaded again: %v", err)
+		}
 	})
-	if !s.stored(s.program) {
-		t.Error("the topology's program is gone")
-	}
-	if _, err := artefact.Put(t.Context(), s.nc, s.p, path, nil); err != nil || !s.stored(unused) {
-		t.Errorf("it cannot be uploaded again: %v", err)
-	}
 }
 
 // Unused programs are removed on request, and submitted at the same time, again and again: a submission that nimbus takes has its program, until it is
 // killed, and one whose program was just removed is told so.
 func TestProgramsRemovedWhileSubmitted(t *testing.T) {
-	s := newSite(t)
-	s.nimbus("n-1", nil)
+	s := newListeningSite(t)
+	s.nimbus("n-1", unhurried)
 	a := s.host("a")
 	defer a.halt()
 	s.untilHosts(1)
 	path := filepath.Join(s.dir, "program")
 	ctx, stop := context.WithCancel(t.Context())
-	removed := make(chan int, 1)
-	go func() {
-		n := 0
+	var removed atomic.Int64
+	var removing sync.WaitGroup
+	defer removing.Wait()
+	defer stop()
+	removing.Go(func() {
 		for ctx.Err() == nil {
 			r, err := ask[cluster.ProgramsReply](s, cluster.Operate, cluster.VerbPrograms, cluster.ProgramsRequest{Unused: true, Remove: true})
 			if err != nil {
@@ -84,14 +92,13 @@ func TestProgramsRemovedWhileSubmitted(t *testing.T) {
 			}
 			for _, p := range r.Programs {
 				if p.Removed {
-					n++
+					removed.Add(1)
 				}
 			}
 		}
-		removed <- n
-	}()
+	})
 	missing := 0
-	for i := 0; i < 12; i++ {
+	for i := range nightly.Pick(4, 12) {
 		name := fmt.Sprintf("words-%d", i)
 		for {
 			if _, err := artefact.Put(t.Context(), s.nc, s.p, path, nil); err != nil {
@@ -118,12 +125,8 @@ func TestProgramsRemovedWhileSubmitted(t *testing.T) {
 		}
 		s.until(name+" is gone", func() bool { _, err := s.describe(name); return code(err) == cluster.CodeNotFound })
 	}
-	stop()
-	n := <-removed
-	t.Logf("%d programs were removed, and %d submissions found theirs missing", n, missing)
-	if n == 0 {
-		t.Error("no program was removed, so this has tested nothing")
-	}
+	s.until("a program is removed", func() bool { return removed.Load() > 0 }) // or this has tested nothing
+	t.Logf("%d programs were removed, and %d submissions found theirs missing", removed.Load(), missing)
 }
 
 // The list names the user who has uploaded a program, and whoever writes another's name into an object is not believed.

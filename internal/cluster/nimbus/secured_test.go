@@ -46,6 +46,7 @@ func secured(t *testing.T) *site {
 		t.Fatal(err)
 	}
 	s.nimbus("n-1", func(c *nimbus.Config) {
+		unhurried(c)
 		c.Connection = s.as("nimbus")
 		c.Issuer, c.Trust = issuer, artefact.Trust{Accounts: accounts}
 	})
@@ -110,7 +111,7 @@ func TestSecured(t *testing.T) {
 	seed, _ := pair.Seed()
 	slot := r.WorkerSlot(&r.Placement[0])
 	supervisor, _ := s.client(s.as("supervisor-host-1"))
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	login, err := natscluster.Request[cluster.LoginReply](ctx, supervisor, s.p.HostAPI("host-1", cluster.VerbLogin), cluster.LoginRequest{Slot: slot, Key: key})
 	if err != nil {
@@ -195,35 +196,37 @@ func TestWhoAsks(t *testing.T) {
 
 // A worker that floods wrong renewals pushes out no events of others, and others are answered meanwhile.
 func TestWrongRenewals(t *testing.T) {
-	s := newSite(t)
-	s.nimbus("n-1", nil)
-	s.host("a")
-	s.untilHosts(1)
-	slot := cluster.WorkerSlot{Instance: "words-abcdefgh", Supervisor: "a", Number: 1}
-	wrong, _ := json.Marshal(cluster.LoginRequest{Slot: cluster.WorkerSlot{Instance: "other-abcdefgh", Supervisor: "a"}})
-	for range 5000 {
-		if err := s.nc.PublishRequest(s.p.WorkerAPI(slot, cluster.VerbRenew), s.nc.NewInbox(), wrong); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := s.list(); err != nil {
-		t.Error(err)
-	}
-	denied := 0
-	s.until("the denial is published", func() bool {
-		e, err := ask[cluster.ExplainReply](s, cluster.View, cluster.VerbExplain, cluster.ExplainRequest{})
-		denied = 0
-		for _, event := range e.Events {
-			if event.Kind == cluster.Denied {
-				denied++
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSite(t)
+		s.nimbus("n-1", nil)
+		s.host("a")
+		s.untilHosts(1)
+		slot := cluster.WorkerSlot{Instance: "words-abcdefgh", Supervisor: "a", Number: 1}
+		wrong, _ := json.Marshal(cluster.LoginRequest{Slot: cluster.WorkerSlot{Instance: "other-abcdefgh", Supervisor: "a"}})
+		for range 5000 {
+			if err := s.nc.PublishRequest(s.p.WorkerAPI(slot, cluster.VerbRenew), s.nc.NewInbox(), wrong); err != nil {
+				t.Fatal(err)
 			}
 		}
-		return err == nil && denied > 0
+		if _, err := s.list(); err != nil {
+			t.Error(err)
+		}
+		denied := 0
+		s.until("the denial is published", func() bool {
+			e, err := ask[cluster.ExplainReply](s, cluster.View, cluster.VerbExplain, cluster.ExplainRequest{})
+			denied = 0
+			for _, event := range e.Events {
+				if event.Kind == cluster.Denied {
+					denied++
+				}
+			}
+			return err == nil && denied > 0
+		})
+		time.Sleep(500 * time.Millisecond)
+		if e, err := ask[cluster.ExplainReply](s, cluster.View, cluster.VerbExplain, cluster.ExplainRequest{}); err != nil || len(e.Events) > 30 {
+			t.Errorf("%d events, %v", len(e.Events), err)
+		}
 	})
-	time.Sleep(500 * time.Millisecond)
-	if e, err := ask[cluster.ExplainReply](s, cluster.View, cluster.VerbExplain, cluster.ExplainRequest{}); err != nil || len(e.Events) > 30 {
-		t.Errorf("%d events, %v", len(e.Events), err)
-	}
 }
 
 // Nimbus may write the bucket, and users of role view may not: not by naming the bucket as reply subject, either.

@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,9 +34,10 @@ type site struct {
 	*testing.T
 	dir     string
 	server  *embed.Server
-	address string
-	urls    string // of the servers
-	keys    string // directory of credentials, if it is secured
+	running atomic.Pointer[embed.Server] // the same, for other goroutines
+	address string                       // "": it does not listen
+	urls    string                       // of the servers
+	keys    string                       // directory of credentials, if it is secured
 	nc      *nats.Conn
 	p       natscluster.Subjects
 	program cluster.Artefact
@@ -42,16 +45,23 @@ type site struct {
 	user    *natscluster.User // of nc
 }
 
-// newSite starts one. Its tests mostly wait, so they do so side by side.
+// newSite starts one for a test in a bubble: see natstest.Bubble.
 func newSite(t *testing.T) *site { return newSiteOf(t, 0) }
 
-// newSiteOf starts one whose store has room for that many bytes.
-func newSiteOf(t *testing.T, limit int64) *site {
+// newSiteOf is newSite with a store that has room for that many bytes.
+func newSiteOf(t *testing.T, limit int64) *site { return startSite(t, "", limit) }
+
+// newListeningSite starts one on the real clock, for races and for other processes. Its tests
+// mostly wait, so they do so side by side.
+func newListeningSite(t *testing.T) *site {
 	t.Parallel()
-	s := &site{T: t, dir: t.TempDir(), p: natscluster.DefaultPrefix, limit: limit}
-	s.start(fmt.Sprintf("127.0.0.1:%d", natstest.FreePort(t))) // no other site gets it when the server is stopped
+	return startSite(t, natstest.FreeAddress(t), 0)
+}
+
+func startSite(t *testing.T, listen string, limit int64) *site {
+	s := &site{T: t, dir: t.TempDir(), p: natscluster.DefaultPrefix, address: listen, limit: limit}
+	s.start()
 	s.urls = s.server.URL()
-	s.address = strings.TrimPrefix(s.urls, "nats://")
 	t.Cleanup(func() { _ = s.server.Stop() })
 	var err error
 	connection := s.connection()
@@ -72,15 +82,28 @@ func newSiteOf(t *testing.T, limit int64) *site {
 	return s
 }
 
-func (s *site) start(listen string) {
+func (s *site) start() {
 	s.Helper()
 	var err error
-	if s.server, err = embed.Start(embed.Options{Dir: filepath.Join(s.dir, "store"), Listen: listen, StoreLimit: s.limit}); err != nil {
+	if s.server, err = embed.Start(embed.Options{Dir: filepath.Join(s.dir, "store"), Listen: s.address, StoreLimit: s.limit}); err != nil {
 		s.Fatal(err)
 	}
+	s.running.Store(s.server)
 }
 
-func (s *site) connection() natscluster.Connection { return natscluster.Connection{Servers: s.urls} }
+// InProcessConn connects to the server that was started last.
+func (s *site) InProcessConn() (net.Conn, error) { return s.running.Load().InProcess().InProcessConn() }
+
+func (s *site) connection() natscluster.Connection {
+	if s.urls == "" {
+		return natscluster.Connection{InProcess: s}
+	}
+	return natscluster.Connection{Servers: s.urls}
+}
+
+// unhurried is for tests on the real clock in which nothing fails: no stall of the machine ends a
+// term, or loses a supervisor.
+func unhurried(c *nimbus.Config) { c.Lease, c.Detection = timeout/2, timeout/2 }
 
 // leaseOf gives a nimbus a longer lease, for tests that count epochs: one that a busy machine lets run out begins another epoch.
 // Logs are deleted only after two leases.
@@ -216,7 +239,7 @@ func say(nc *nats.Conn, subject string, what any) {
 }
 
 // timeout is how long anything may take: NATS servers elect a leader of a stream within nine seconds.
-const timeout = 30 * time.Second
+const timeout = time.Minute
 
 // ask asks nimbus as a user.
 func ask[A any](s *site, role cluster.Role, verb string, q any) (A, error) {

@@ -30,23 +30,37 @@ type Cluster struct {
 func Start(t testing.TB) *Cluster {
 	t.Helper()
 	ignore := goleak.IgnoreCurrent()
-	s, err := embed.Start(embed.Options{Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	nc, err := nats.Connect(s.URL())
+	t.Cleanup(func() { goleak.VerifyNone(t, ignore) })
+	return start(t, "127.0.0.1:0")
+}
+
+// StartInProcess starts one without a URL, for a test in natstest.Bubble.
+func StartInProcess(t testing.TB) *Cluster {
+	t.Helper()
+	return start(t, "")
+}
+
+func start(t testing.TB, listen string) *Cluster {
+	t.Helper()
+	s, err := embed.Start(embed.Options{Listen: listen})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		nc.Close()
 		if err := s.Stop(); err != nil {
 			t.Error(err)
 		}
-		goleak.VerifyNone(t, ignore)
 	})
+	nc, err := nats.Connect("", nats.InProcessServer(s.InProcess()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(nc.Close)
 	return &Cluster{t: t, url: s.URL(), nc: nc}
 }
+
+// InProcess connects clients without a socket.
+func (c *Cluster) InProcess() nats.InProcessConnProvider { return c.nc.Opts.InProcessServer }
 
 // URL returns the server's URL.
 func (c *Cluster) URL() string { return c.url }

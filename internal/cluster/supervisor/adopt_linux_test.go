@@ -74,7 +74,7 @@ func TestAdoption(t *testing.T) {
 	}
 	r.Status = cluster.Inactive
 	revision := s.put(r)
-	time.Sleep(200 * time.Millisecond)
+	s.dies(dying.PID)
 	kill = s.child(withKey)
 
 	p := s.shows(slot, cluster.ProcessRunning, func(p cluster.Process) bool { return p.Adopted })

@@ -34,7 +34,7 @@ func Example() {
 		panic(err)
 	}
 
-	s, err := supervisor.New(supervisor.Config{Connection: connection, Name: "host-1", Dir: dir, Slots: 2})
+	s, err := supervisor.New(supervisor.Config{Connection: connection, Name: "host-1", Dir: dir, Slots: 2, Cgroup: "none"})
 	if err != nil {
 		panic(err)
 	}

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"encoding/json"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -91,6 +92,9 @@ func TestLogin(t *testing.T) {
 		text, err := os.ReadFile(path)
 		if strings.Contains(string(text), secret) {
 			found = append(found, path)
+		}
+		if errors.Is(err, fs.ErrNotExist) { // renamed meanwhile
+			return nil
 		}
 		return err
 	})

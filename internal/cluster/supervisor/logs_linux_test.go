@@ -45,7 +45,7 @@ func (s *site) ask(q cluster.LogsRequest) *reading {
 func (r *reading) next() (bool, error) {
 	r.s.Helper()
 	for {
-		m, err := r.sub.NextMsg(10 * time.Second)
+		m, err := r.sub.NextMsg(limit)
 		if err != nil {
 			r.s.Fatal(err)
 		}

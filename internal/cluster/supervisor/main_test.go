@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"go.uber.org/goleak"
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/natstest"
 )
 
 // TestMain lets the test binary be a worker's program, or a supervisor that can be killed.
@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 		beSupervisor(os.Getenv("SUPERVISOR_TEST_CONFIG"))
 	default:
 		_ = os.Setenv("SUPERVISORS_SECRET", "canary") // no worker may inherit it
-		goleak.VerifyTestMain(m)
+		natstest.Run(m)
 	}
 }
 

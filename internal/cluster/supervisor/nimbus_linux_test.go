@@ -4,7 +4,6 @@ import (
 	"context"
 	"syscall"
 	"testing"
-	"time"
 
 	"go.uber.org/zap"
 
@@ -22,7 +21,7 @@ func TestWithNimbus(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.answers(func(string, []byte) any { return nil })
-	n, err := nimbus.New(nimbus.Config{Connection: *s.connection(), Name: "real", Detection: 2 * time.Second, Log: zap.NewNop()})
+	n, err := nimbus.New(nimbus.Config{Connection: *s.connection(), Name: "real", Detection: limit / 4, Log: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,10 +37,10 @@ func TestWithNimbus(t *testing.T) {
 	s.supervise(nil)
 	s.happened(cluster.HostJoined, host)
 
-	limit, stop := context.WithTimeout(t.Context(), 20*time.Second)
+	limited, stop := context.WithTimeout(t.Context(), 3*limit)
 	defer stop()
 	spec := s.record("words").Spec
-	r, err := natscluster.Request[cluster.Record](limit, s.nc, s.p.API(cluster.Operate, cluster.VerbSubmit), cluster.SubmitRequest{
+	r, err := natscluster.Request[cluster.Record](limited, s.nc, s.p.API(cluster.Operate, cluster.VerbSubmit), cluster.SubmitRequest{
 		Spec: spec, Artefact: s.program, Args: []string{"beat"}, Workers: 2, Nonce: "once",
 	})
 	if err != nil {
@@ -59,8 +58,9 @@ func TestWithNimbus(t *testing.T) {
 		}
 		return &b
 	}
-	s.within("two workers", func() bool { return up() != nil })
-	was := up().Workers[0]
+	var both *cluster.HostHeartbeat
+	s.within("two workers", func() bool { both = up(); return both != nil })
+	was := both.Workers[0]
 	if err := syscall.Kill(was.PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestWithNimbus(t *testing.T) {
 		b := up()
 		return b != nil && b.Workers[0].Restarts == 1 && b.Workers[0].Slot == was.Slot
 	})
-	if _, err := natscluster.Request[cluster.Record](limit, s.nc, s.p.API(cluster.Operate, cluster.VerbKill), cluster.KillRequest{Name: "words"}); err != nil {
+	if _, err := natscluster.Request[cluster.Record](limited, s.nc, s.p.API(cluster.Operate, cluster.VerbKill), cluster.KillRequest{Name: "words"}); err != nil {
 		t.Fatal(err)
 	}
 	s.within("no worker", func() bool { return len(s.last().Workers) == 0 })

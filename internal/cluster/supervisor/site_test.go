@@ -62,7 +62,7 @@ func newSite(t *testing.T) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.clear)
-	s.serve("127.0.0.1:" + strconv.Itoa(natstest.FreePort(t))) // no other site gets it when the server is stopped
+	s.serve(natstest.FreeAddress(t)) // no other site gets it when the server is stopped
 	t.Cleanup(func() { _ = s.server.Stop() })
 	if s.nc, err = s.connection().Connect("test", &natscluster.User{}); err != nil {
 		t.Fatal(err)

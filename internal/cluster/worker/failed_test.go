@@ -20,7 +20,7 @@ import (
 
 // A task that panics at the same tuple twice has FAILED: that is reported with its reason, and takes no other task with it. Faults, row 2.
 func TestTaskFailed(t *testing.T) {
-	s := newSite(t, 0)
+	s := newSite(t)
 	good := bolt.NewCollector()
 	b := topology.New("failing")
 	b.Spout("numbers", spout.Generate(100, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
@@ -56,7 +56,7 @@ func TestTaskFailed(t *testing.T) {
 
 // A tuple that cannot be processed fails its task at once, and the heartbeat names the tuple. Declared losses are counted.
 func TestTupleError(t *testing.T) {
-	s := newSite(t, 0)
+	s := newSite(t)
 	b := topology.New("failing")
 	b.Spout("numbers", spout.Generate(100, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
 	b.Bolt("picky", bolt.Func(func(_ context.Context, in tuple.Tuple, _ bolt.Emitter) error {
@@ -105,7 +105,7 @@ func TestTupleError(t *testing.T) {
 
 // A worker that is ordered to stop names the task and the call that keep it from ending.
 func TestStuck(t *testing.T) {
-	s := newSite(t, 0)
+	s := newSite(t)
 	blocked, release := make(chan struct{}), make(chan struct{})
 	b := topology.New("stuck")
 	b.Spout("numbers", spout.Generate(1, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
@@ -147,7 +147,7 @@ func TestStuck(t *testing.T) {
 // A task that is killed while a call of its operator does not return can only start again in another process: the worker
 // ends, and says why. Heartbeats have told the problem before.
 func TestKillBlocked(t *testing.T) {
-	s := newSite(t, 0)
+	s := newSite(t)
 	blocked, release := make(chan struct{}), make(chan struct{})
 	b := topology.New("blocked")
 	b.Spout("numbers", spout.Generate(1, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
@@ -186,9 +186,10 @@ func TestKillBlocked(t *testing.T) {
 
 // A task without a log has the next incarnation in its next worker, so its targets do not take its new tuples for duplicates.
 func TestNextWorkerWithoutLog(t *testing.T) {
+	t.Parallel()
 	for _, strategy := range []string{"none", "acker"} {
 		t.Run(strategy, func(t *testing.T) {
-			s := newSite(t, 0)
+			s := newSite(t)
 			var arrived atomic.Int64
 			build := func() *topology.Builder {
 				b := topology.New("relay")

@@ -13,7 +13,7 @@ import (
 
 // Frames within a worker reach NATS only on the edge that a tap asks for, and its tasks get none twice. Signals always reach NATS.
 func TestMirror(t *testing.T) {
-	s := newSite(t, 1<<40)
+	s := newSite(t)
 	watch := func(subject string, is func([]byte) bool) *atomic.Int64 {
 		n := new(atomic.Int64)
 		_, err := s.nc.Subscribe("askback."+string(s.instance)+subject, func(m *nats.Msg) {

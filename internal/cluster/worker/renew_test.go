@@ -15,7 +15,7 @@ import (
 
 // A worker asks for a new JWT when half the life of the old one is over, and takes one that comes with an order.
 func TestRenew(t *testing.T) {
-	s := newSite(t, 1000)
+	s := newSite(t)
 	account, err := nkeys.CreateAccount()
 	check(t, err)
 	user, err := nkeys.CreateUser()
@@ -47,7 +47,7 @@ func TestRenew(t *testing.T) {
 	check(t, err)
 	s.start(l)
 	s.until("it has a new one", func() bool { return s.heartbeat(0).JWT.Equal(renewed) })
-	if after := time.Duration(asked.Load()); after < time.Second || after > 4*time.Second {
+	if after := time.Duration(asked.Load()); after < time.Second { // TestRenewsAtHalfLife has the exact moment
 		t.Errorf("it was renewed after %v", after)
 	}
 

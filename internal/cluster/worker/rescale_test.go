@@ -5,7 +5,6 @@ import (
 	"maps"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
@@ -46,7 +45,7 @@ var halves = [][]string{{"lines", "split.0", "count.1", "split.2"}, {"split.1", 
 // go on from there, though one of them is killed as soon as it has begun.
 func TestRescale(t *testing.T) {
 	suite.System(t)
-	s := newSite(t, 12_000)
+	s := newSite(t)
 	for slot, tasks := range halves {
 		s.start(s.launch(slot, tasks...))
 	}
@@ -61,7 +60,7 @@ func TestRescale(t *testing.T) {
 		}
 	}
 
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	where := s.subjects.Worker(s.launch(0).Slot, cluster.VerbSpec)
 	_, err := natscluster.Request[cluster.Spec](ctx, s.nc, where, cluster.SpecRequest{Parallel: map[string]int{"none": 4}})
@@ -88,6 +87,7 @@ func TestRescale(t *testing.T) {
 		l.Parallel, l.From = parallel, from
 		return l
 	}
+	s.lines.fix()
 	s.start(launch(1))
 	first := s.startProcess(launch(0))
 	s.until("the first one sends a heartbeat", func() bool { return s.heartbeat(0).PID != 0 })

@@ -20,6 +20,7 @@ import (
 // In a secured cluster workers do with the permissions that follow from their tasks, and an order that brings a task
 // brings the JWT for it.
 func TestSecured(t *testing.T) {
+	t.Parallel()
 	port := natstest.FreePort(t)
 	keys := filepath.Join(t.TempDir(), "keys")
 	summary, err := auth.Init(keys, auth.Options{
@@ -35,9 +36,9 @@ func TestSecured(t *testing.T) {
 	nc, err := conn.Connect("nimbus", user)
 	check(t, err)
 	t.Cleanup(nc.Close)
-	s := &site{t: t, nc: nc, subjects: conn.Subjects(), instance: cluster.NewInstance("words"), dir: t.TempDir(), n: 6000,
+	s := &site{t: t, nc: nc, subjects: conn.Subjects(), instance: cluster.NewInstance("words"), dir: t.TempDir(),
 		heartbeats: map[cluster.WorkerSlot]cluster.Heartbeat{}, servers: summary.Servers}
-	s.spec, err = worker.Describe(counting(s.dir, s.n), "backtrack", settings, 0)
+	s.spec, err = worker.Describe(counting(s.dir, 0), "backtrack", settings, 0)
 	check(t, err)
 	s.until("JetStream is ready", func() bool {
 		_, err := natslog.Open(context.Background(), nc, natslog.Options{Topology: string(s.instance)})

@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files"
@@ -31,7 +30,10 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/worker"
+	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/internal/words"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -41,7 +43,7 @@ import (
 // TestMain lets the test binary be a topology program, whose workers can be killed and paused.
 func TestMain(m *testing.M) {
 	if os.Getenv(cluster.RoleVariable) != "worker" {
-		goleak.VerifyTestMain(m)
+		natstest.Run(m)
 		return
 	}
 	n, _ := strconv.ParseInt(os.Args[2], 10, 64)
@@ -54,6 +56,9 @@ func TestMain(m *testing.M) {
 	os.Exit(exit)
 }
 
+// timeout is how long anything may take.
+const timeout = time.Minute
+
 // rate is how many lines a second there are, so that there is time for the test's events.
 const rate = 4000
 
@@ -61,9 +66,41 @@ const rate = 4000
 func line(i int64) string { return fmt.Sprintf("w%d w%d common", i%97, i*i%89) }
 
 // counting is a topology that counts the words of n lines, and writes the counts to a file in a directory.
-func counting(dir string, n int64) *topology.Builder {
+func counting(dir string, n int64) *topology.Builder { return countingOf(dir, &input{end: n}) }
+
+// An input is the lines of a test. It goes on until the test has done everything, however slow the
+// machine is.
+type input struct {
+	mu      sync.Mutex
+	reached int64
+	end     int64 // 0: not fixed yet
+}
+
+func (in *input) emit(i int64, out spout.Emitter) error {
+	in.mu.Lock()
+	over := in.end > 0 && i >= in.end
+	in.reached = max(in.reached, i)
+	in.mu.Unlock()
+	if over {
+		return io.EOF
+	}
+	return out.Row().String(line(i)).Emit()
+}
+
+// fix ends the input after some more lines, if it has no end yet, and returns its length.
+func (in *input) fix() int64 {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.end == 0 {
+		in.end = in.reached + nightly.Pick[int64](1000, 10_000)
+	}
+	return in.end
+}
+
+// countingOf is counting of any input.
+func countingOf(dir string, in *input) *topology.Builder {
 	b := topology.New("counting")
-	b.Spout("lines", spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Row().String(line(i)).Emit() }).Rate(rate)).Fields("line")
+	b.Spout("lines", spout.Generate(0, in.emit).Rate(rate)).Fields("line")
 	b.Bolt("split", func() bolt.Bolt { return words.Split{} }).Parallel(2).Shuffle("lines").Fields("word")
 	b.Bolt("count", func() bolt.Bolt { return &words.Count{} }).Parallel(2).GroupBy("split", "word").Fields("word", "n").CPU(50)
 	b.Bolt("out", files.Bolt(filepath.Join(dir, "counts"), files.Single())).Global("count")
@@ -93,7 +130,7 @@ type site struct {
 	subjects natscluster.Subjects
 	instance cluster.Instance
 	dir      string // for the topology's output
-	n        int64  // lines
+	lines    input
 	spec     *cluster.Spec
 
 	mu         sync.Mutex
@@ -103,17 +140,19 @@ type site struct {
 // settings make snapshots frequent.
 var settings = recovery.Config{SnapshotEvery: 100}
 
-func newSite(t *testing.T, n int64) *site {
+// newSite starts one. Its tests mostly wait, so they do so side by side.
+func newSite(t *testing.T) *site {
 	t.Helper()
+	t.Parallel()
 	server, err := embed.Start(embed.Options{Listen: "127.0.0.1:0"})
 	check(t, err)
 	t.Cleanup(func() { check(t, server.Stop()) })
-	nc, err := nats.Connect(server.URL())
+	nc, err := nats.Connect(server.URL(), nats.Timeout(timeout))
 	check(t, err)
 	t.Cleanup(nc.Close)
-	s := &site{t: t, servers: server.URL(), nc: nc, subjects: "askback", instance: cluster.NewInstance("words"), dir: t.TempDir(), n: n,
+	s := &site{t: t, servers: server.URL(), nc: nc, subjects: "askback", instance: cluster.NewInstance("words"), dir: t.TempDir(),
 		heartbeats: map[cluster.WorkerSlot]cluster.Heartbeat{}}
-	s.spec, err = worker.Describe(counting(s.dir, n), "backtrack", settings, 0)
+	s.spec, err = worker.Describe(counting(s.dir, 0), "backtrack", settings, 0)
 	check(t, err)
 	s.spec.Name = "submitted" // by submit --name, and not by the program
 	check(t, natscluster.Setup(t.Context(), nc, s.subjects, 1))
@@ -201,20 +240,21 @@ func (s *site) events() []cluster.Event {
 func (s *site) until(what string, is func() bool) {
 	s.t.Helper()
 	for began := time.Now(); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
+		if time.Since(began) > timeout {
 			s.mu.Lock()
-			defer s.mu.Unlock()
 			for slot, b := range s.heartbeats {
 				s.t.Logf("%s: %+v", slot, b)
 			}
+			s.mu.Unlock()
 			s.t.Fatalf("in vain waited until %s; events: %+v", what, s.events())
 		}
 	}
 }
 
-// done waits until the workers of these slots report that all their tasks are complete, and checks the result.
+// done ends the input, waits until the workers of these slots report that all their tasks are complete, and checks the result.
 func (s *site) done(slots ...int) {
 	s.t.Helper()
+	s.lines.fix()
 	s.until("all is complete", func() bool {
 		for _, slot := range slots {
 			for _, t := range s.heartbeat(slot).Tasks {
@@ -238,8 +278,8 @@ func (s *site) right() {
 	check(s.t, err)
 	lines := strings.SplitAfter(string(text), "\n")
 	slices.Sort(lines)
-	if got := strings.Join(lines, ""); got != counts(s.n) {
-		s.t.Errorf("the counts are wrong:\n%s\nwant:\n%s", got, counts(s.n))
+	if got := strings.Join(lines, ""); got != counts(s.lines.fix()) {
+		s.t.Errorf("the counts are wrong:\n%s\nwant:\n%s", got, counts(s.lines.fix()))
 	}
 }
 
@@ -267,7 +307,7 @@ type running struct {
 }
 
 // start runs a worker in this process.
-func (s *site) start(l *cluster.Launch) *running { return s.run(counting(s.dir, s.n), l) }
+func (s *site) start(l *cluster.Launch) *running { return s.run(countingOf(s.dir, &s.lines), l) }
 
 // run is start for any topology.
 func (s *site) run(b *topology.Builder, l *cluster.Launch) *running {
@@ -287,7 +327,7 @@ func (r *running) ends(exit int) error {
 	r.s.t.Helper()
 	select {
 	case <-r.done:
-	case <-time.After(30 * time.Second):
+	case <-time.After(timeout):
 		r.s.t.Fatalf("the worker of slot %d does not end", r.slot)
 	}
 	if r.exit != exit {
@@ -303,9 +343,11 @@ type process struct {
 	out bytes.Buffer
 }
 
+// startProcess starts one. If it runs the spout, the input must be fixed before.
 func (s *site) startProcess(l *cluster.Launch) *process {
 	s.t.Helper()
-	p := &process{Cmd: exec.Command(os.Args[0], s.dir, fmt.Sprint(s.n)), s: s}
+	suite.Uses(s.t, "a worker in a process of its own")
+	p := &process{Cmd: exec.Command(os.Args[0], s.dir, fmt.Sprint(s.lines.end)), s: s}
 	p.Env = append(os.Environ(), cluster.RoleVariable+"=worker")
 	p.Stderr, p.Stdout = &p.out, &p.out
 	ours, theirs, err := os.Pipe()

@@ -16,7 +16,7 @@ import (
 
 // Two workers share a topology, over TCP.
 func TestTwoWorkers(t *testing.T) {
-	s := newSite(t, 5000)
+	s := newSite(t)
 	a := s.start(s.launch(0, "lines", "split.0", "count.1"))
 	b := s.start(s.launch(1, "split.1", "count.0", "out"))
 	s.done(0, 1)
@@ -42,7 +42,7 @@ func TestTwoWorkers(t *testing.T) {
 // A worker is killed, and another one in its place restores its tasks: faults, row 3.
 func TestWorkerKilled(t *testing.T) {
 	suite.System(t)
-	s := newSite(t, 12_000)
+	s := newSite(t)
 	first := s.startProcess(s.launch(0, "split.0", "count"))
 	s.start(s.launch(1, "lines", "split.1", "out"))
 	s.under(0, "count.1")
@@ -73,8 +73,8 @@ func TestWorkerKilled(t *testing.T) {
 			total += task.Consumed
 		}
 	}
-	if total != 12_000+2 {
-		t.Errorf("split has consumed %d tuples and marks in all processes, want each of 12,000 once and the end of each task's input", total)
+	if want := uint64(s.lines.fix()); total != want+2 {
+		t.Errorf("split has consumed %d tuples and marks in all processes, want each of %d once and the end of each task's input", total, want)
 	}
 	for _, task := range s.heartbeat(1).Tasks {
 		if task.Incarnation != 1 || task.Restarts != 0 {
@@ -86,7 +86,7 @@ func TestWorkerKilled(t *testing.T) {
 // A worker is paused, its tasks are restored elsewhere, and it wakes up: it commits nothing and ends. Faults, row 4.
 func TestFenced(t *testing.T) {
 	suite.System(t)
-	s := newSite(t, 12_000)
+	s := newSite(t)
 	paused := s.startProcess(s.launch(0, "split.0", "count"))
 	s.start(s.launch(1, "lines", "split.1", "out"))
 	s.under(0, "count.1")
@@ -117,7 +117,7 @@ func TestFenced(t *testing.T) {
 // Assignments move tasks from one worker to another and back. A worker that loses a task which runs elsewhere already
 // lets it go.
 func TestOrders(t *testing.T) {
-	s := newSite(t, 12_000)
+	s := newSite(t)
 	a := s.start(s.launch(0, "lines", "split", "count", "out"))
 	s.start(s.launch(1))
 	s.under(0, "count.1")
@@ -165,7 +165,7 @@ func TestOrders(t *testing.T) {
 
 // Spouts emit nothing while the topology is inactive.
 func TestInactive(t *testing.T) {
-	s := newSite(t, 2000)
+	s := newSite(t)
 	l := s.launch(0, "lines", "split", "count", "out")
 	l.Assignment.Active = false
 	s.start(l)
@@ -198,7 +198,7 @@ func TestInactive(t *testing.T) {
 
 // The log vanishes while the workers live, and is made again by another: they write it anew and go on. Faults, row 31.
 func TestLogVanishes(t *testing.T) {
-	s := newSite(t, 8000)
+	s := newSite(t)
 	s.start(s.launch(0, "lines", "split.0", "count.1"))
 	s.start(s.launch(1, "split.1", "count.0", "out"))
 	s.under(1, "count.0")
@@ -223,7 +223,7 @@ func TestLogVanishes(t *testing.T) {
 
 // A worker that is started before there is a log waits for it, and receives assignments meanwhile.
 func TestLogIsLate(t *testing.T) {
-	s := newSite(t, 1000)
+	s := newSite(t)
 	check(t, natslog.Delete(context.Background(), s.nc, string(s.subjects), string(s.instance)))
 	a := s.start(s.launch(0, "lines", "split", "count", "out"))
 	b := s.start(s.launch(1, "out"))
@@ -244,12 +244,12 @@ func TestLogIsLate(t *testing.T) {
 
 // A task is ended on request as by a crash, once.
 func TestCrash(t *testing.T) {
-	s := newSite(t, 8000)
+	s := newSite(t)
 	slot := s.launch(0).Slot
 	s.start(s.launch(0, "lines", "split", "count", "out"))
 	s.under(0, "count.1")
 	ask := func(operator string, index int) error {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		_, err := natscluster.Request[struct{}](ctx, s.nc, s.subjects.Worker(slot, cluster.VerbCrash), cluster.TaskRequest{Task: alias(operator, index), Nonce: "once"})
 		return err

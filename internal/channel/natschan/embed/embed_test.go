@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -142,15 +143,17 @@ func TestListen(t *testing.T) {
 }
 
 func TestLocked(t *testing.T) {
-	dir := t.TempDir()
-	s := start(t, embed.Options{Dir: dir})
-	if _, err := embed.Start(embed.Options{Dir: dir}); !errors.Is(err, embed.ErrLocked) || !strings.Contains(err.Error(), dir) {
-		t.Errorf("second server in this process: %v, want ErrLocked with the directory", err)
-	}
-	if err := s.Stop(); err != nil {
-		t.Fatal(err)
-	}
-	start(t, embed.Options{Dir: dir})
+	natstest.Bubble(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s := start(t, embed.Options{Dir: dir})
+		if _, err := embed.Start(embed.Options{Dir: dir}); !errors.Is(err, embed.ErrLocked) || !strings.Contains(err.Error(), dir) {
+			t.Errorf("second server in this process: %v, want ErrLocked with the directory", err)
+		}
+		if err := s.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		start(t, embed.Options{Dir: dir})
+	})
 }
 
 func TestLockedByAnotherProcess(t *testing.T) {
@@ -186,27 +189,29 @@ func TestLockedByAnotherProcess(t *testing.T) {
 
 // A server whose store is removed, as cleaners of /tmp do, reports that and goes on with an empty one, which is locked.
 func TestStoreRemoved(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "store")
-	states := make(chan error, 100)
-	s := start(t, embed.Options{Dir: dir, OnStore: func(err error) { states <- err }})
-	if err := os.RemoveAll(dir); err != nil {
-		t.Fatal(err)
-	}
-	var removed *embed.StoreError
-	if err := <-states; !errors.As(err, &removed) || !strings.Contains(err.Error(), dir) {
-		t.Fatalf("a removed store is reported as %v", err)
-	}
-	if err := <-states; err != nil {
-		t.Fatalf("after the restart: %v", err)
-	}
-	js, done := stream(t, s)
-	defer done()
-	if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}); err != nil {
-		t.Error(err)
-	}
-	if _, err := embed.Start(embed.Options{Dir: dir}); !errors.Is(err, embed.ErrLocked) {
-		t.Errorf("second server on the new store: %v, want ErrLocked", err)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "store")
+		states := make(chan error, 100)
+		s := start(t, embed.Options{Dir: dir, OnStore: func(err error) { states <- err }})
+		if err := os.RemoveAll(dir); err != nil {
+			t.Fatal(err)
+		}
+		var removed *embed.StoreError
+		if err := <-states; !errors.As(err, &removed) || !strings.Contains(err.Error(), dir) {
+			t.Fatalf("a removed store is reported as %v", err)
+		}
+		if err := <-states; err != nil {
+			t.Fatalf("after the restart: %v", err)
+		}
+		js, done := stream(t, s)
+		defer done()
+		if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}); err != nil {
+			t.Error(err)
+		}
+		if _, err := embed.Start(embed.Options{Dir: dir}); !errors.Is(err, embed.ErrLocked) {
+			t.Errorf("second server on the new store: %v, want ErrLocked", err)
+		}
+	})
 }
 
 // A temporary store that a killed process has left behind is removed by the next one, and no other directory is.
@@ -276,7 +281,7 @@ func TestStoreLimit(t *testing.T) {
 }
 
 func TestListenerIsFreeAfterStop(t *testing.T) {
-	s := start(t, embed.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0"})
+	s := start(t, embed.Options{Dir: t.TempDir(), Listen: natstest.FreeAddress(t)})
 	addr := strings.TrimPrefix(s.URL(), "nats://")
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/disktest"
+	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
 )
@@ -19,10 +20,11 @@ import (
 // space that was free at its start: what it acknowledged is there, and clients connect again.
 func TestDiskFull(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	disk := disktest.Mount(t, 32<<20)
 	states := make(chan error, 100)
 	release := disk.Fill(1 << 20)
-	s := start(t, embed.Options{Dir: disk.Dir, Listen: "127.0.0.1:0", OnStore: func(err error) { states <- err }})
+	s := start(t, embed.Options{Dir: disk.Dir, Listen: natstest.FreeAddress(t), OnStore: func(err error) { states <- err }})
 	address := s.URL()
 	c, err := nats.Connect(address, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
 	if err != nil {
@@ -77,20 +79,22 @@ func TestDiskFull(t *testing.T) {
 
 // A server whose JetStream has ended, as it does after a denied permission, is started again.
 func TestJetStreamEnds(t *testing.T) {
-	states := make(chan error, 100)
-	s := start(t, embed.Options{Dir: t.TempDir(), OnStore: func(err error) { states <- err }})
-	if err := embed.EndJetStream(s); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-states; err == nil {
-		t.Fatal("the end of JetStream is not reported")
-	}
-	if err := <-states; err != nil {
-		t.Fatalf("after the restart: %v", err)
-	}
-	js, done := stream(t, s)
-	defer done()
-	if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}); err != nil {
-		t.Error(err)
-	}
+	natstest.Bubble(t, func(t *testing.T) {
+		states := make(chan error, 100)
+		s := start(t, embed.Options{Dir: t.TempDir(), OnStore: func(err error) { states <- err }})
+		if err := embed.EndJetStream(s); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-states; err == nil {
+			t.Fatal("the end of JetStream is not reported")
+		}
+		if err := <-states; err != nil {
+			t.Fatalf("after the restart: %v", err)
+		}
+		js, done := stream(t, s)
+		defer done()
+		if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}); err != nil {
+			t.Error(err)
+		}
+	})
 }

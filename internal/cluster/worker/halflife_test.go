@@ -1,0 +1,46 @@
+package worker
+
+import (
+	"bytes"
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/natstest"
+)
+
+func TestRenewsAtHalfLife(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		const life = 4 * time.Second
+		nc, err := nats.Connect("", nats.InProcessServer(natstest.Serve(t, &server.Options{DontListen: true})))
+		must.Do(t, err)
+		defer nc.Close()
+		began := time.Now()
+		claims := jwt.NewUserClaims(must.Get(must.Get(nkeys.CreateUser()).PublicKey()))
+		claims.Expires = began.Add(life).Unix()
+		slot := cluster.WorkerSlot{Instance: "words-aaaaaaaa", Supervisor: "here"}
+		w := &worker{launch: &cluster.Launch{Slot: slot}, log: newLogger(&bytes.Buffer{}), nc: nc, subjects: "askback", user: &natscluster.User{}}
+		w.user.SetJWT(must.Get(claims.Encode(must.Get(nkeys.CreateAccount()))))
+		requests, err := nc.SubscribeSync(w.subjects.WorkerAPI(slot, cluster.VerbRenew))
+		must.Do(t, err)
+
+		ctx, stop := context.WithCancel(t.Context())
+		var renewing sync.WaitGroup
+		renewing.Go(func() { w.renew(ctx) })
+		defer renewing.Wait()
+		defer stop()
+		_, err = requests.NextMsg(life)
+		if after := time.Since(began); err != nil || after < life/2 || after > life/2+life/20 {
+			t.Errorf("a JWT for %v is renewed after %v: %v", life, after, err)
+		}
+	})
+}

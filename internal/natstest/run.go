@@ -1,0 +1,22 @@
+package natstest
+
+import (
+	"flag"
+	"testing"
+
+	"go.uber.org/goleak"
+)
+
+// uploadLeak is a goroutine of the client library. It waits for ever if an upload to an object
+// store ends before it was first scheduled, as happens on a busy machine.
+var uploadLeak = goleak.IgnoreAnyFunction("github.com/nats-io/nats.go/jetstream.(*jetStream).resetPendingAcksOnReconnect")
+
+// Run is the end of a TestMain: it runs the tests, fails if goroutines are left, and exits. Tests
+// with servers mostly wait, so six run side by side whatever the number of processors, unless
+// -parallel is given.
+func Run(m *testing.M) {
+	if err := flag.Set("test.parallel", "6"); err != nil {
+		panic(err)
+	}
+	goleak.VerifyTestMain(m, uploadLeak)
+}
