@@ -150,7 +150,12 @@ func (r *run) open(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if r.log, err = natslog.Open(ctx, r.nats.Control(), opt); err != nil && r.server != nil {
+	log, err := natslog.Open(ctx, r.nats.Control(), opt)
+	if err == nil {
+		r.log = log
+		return r.checkFormat0(ctx, log)
+	}
+	if r.server != nil {
 		if store := r.server.Check(); store != nil { // a better reason than the server's answer
 			return fmt.Errorf("askback: %w; make room there or remove the cause, and start again (%w)", store, err)
 		}

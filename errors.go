@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored"
 )
 
 // Errors of Run, found by errors.Is. The message of the error itself names task, channel and position.
@@ -31,6 +32,9 @@ var (
 	// ErrOtherPlan occurs when the log that the run is to go on from was made by a program with another plan. The log stays
 	// untouched.
 	ErrOtherPlan = errors.New("askback: the log is of another plan")
+	// ErrNewerFormat occurs when a later release of Askback has written the directory, the log, a
+	// journal or a sink's table. The data stays untouched. Build the program with that release.
+	ErrNewerFormat = stored.ErrNewer
 	// ErrSuperseded occurs when another run of the same topology on the same log has taken over.
 	ErrSuperseded = errors.New("askback: superseded by another run")
 )
@@ -51,8 +55,8 @@ func classify(err error) error {
 	var claimed *natschan.ClaimedError
 	var plan *natslog.PlanError
 	switch {
-	case err == nil:
-		return nil
+	case err == nil, errors.Is(err, ErrNewerFormat):
+		return err
 	case errors.Is(err, natschan.ErrConnect):
 		return classified{err, ErrConnect}
 	case errors.Is(err, natscheck.ErrTooOld), errors.Is(err, natscheck.ErrNoJetStream):

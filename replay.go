@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/slogzap"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -102,6 +103,9 @@ func openCopy(t topology.Topology, c *config) (topology.Topology, *logCopy, erro
 	}
 	defer func() { _ = file.Close() }()
 	h, log, err := logfile.Read(bufio.NewReader(file))
+	if errors.Is(err, stored.ErrNewer) {
+		return nil, nil, fmt.Errorf("askback: task log %s: %w", c.taskLog, err)
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("askback: task log %s: %w; copy it again with \"askback replay\"", c.taskLog, err)
 	}

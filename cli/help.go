@@ -35,7 +35,8 @@ func (p *Program) help(out io.Writer) error {
 		list(&b, own)
 	}
 	b.WriteString("\nFlags of every topology program:\n")
-	list(&b, (&line{}).ours())
+	l := &line{}
+	list(&b, l.withVersion(l.ours(), p.own()))
 	b.WriteString("\nExamples:\n")
 	for _, e := range examples {
 		fmt.Fprintf(&b, "  %s %-39s %s\n", p.Name, e[0], e[1])

@@ -23,7 +23,7 @@ type line struct {
 	args []string // arguments of the program
 
 	server, dir, strategy, durability, transport, http, replay, taskLog string
-	keep, json, plan, dot                                               bool
+	keep, json, plan, dot, version                                      bool
 	kills                                                               int
 	seed                                                                uint64
 	env                                                                 environment
@@ -32,6 +32,15 @@ type line struct {
 
 	given  map[string]bool // flags of every program that were given
 	chosen strategy.Strategy
+}
+
+// withVersion adds --version to the flags of every program, unless the program has a flag of that
+// name: programs written before it existed may.
+func (l *line) withVersion(ours, own *flag.FlagSet) *flag.FlagSet {
+	if own.Lookup("version") == nil {
+		ours.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
+	}
+	return ours
 }
 
 // ours declares the flags of every program.
@@ -106,7 +115,7 @@ func (p *Program) parseOnce(args []string) (*line, error) {
 		return nil, fmt.Errorf("cli: the program declares %s, which every topology program has: give its flag another name", strings.Join(taken, ", "))
 	}
 	var err error
-	if l.args, err = read(args, ours, own); err != nil {
+	if l.args, err = read(args, l.withVersion(ours, own), own); err != nil {
 		return nil, err
 	}
 	ours.Visit(func(f *flag.Flag) { l.given[f.Name] = true })

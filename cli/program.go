@@ -12,7 +12,10 @@ import (
 	"syscall"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/interrupt"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/topology"
 )
 
@@ -102,6 +105,9 @@ func (p *Program) dispatch(ctx context.Context, args []string, out, complaints i
 		return err
 	case inCluster:
 		return p.work(l)
+	case l.version:
+		_, err := fmt.Fprintf(out, "askback %v, runtime %s, format %d\n", build.Current(), cluster.Runtime, stored.Format)
+		return err
 	case l.plan || l.dot:
 		return p.print(l, out)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored"
 )
 
 // errInterrupted is why a run ended that the user ended.
@@ -87,7 +88,8 @@ func stuckIn(err error) error {
 // A result is what --json prints.
 type result struct {
 	Topology   string           `json:"topology"`
-	Plan       string           `json:"plan"` // version, hexadecimal
+	Plan       string           `json:"plan"`   // version, hexadecimal
+	Format     int              `json:"format"` // of stored data
 	Strategy   string           `json:"strategy"`
 	Seconds    float64          `json:"seconds"`
 	Resumed    bool             `json:"resumed"`
@@ -132,7 +134,7 @@ func countsOf(c askback.Counts) counts {
 func resultOf(name string, r *askback.Report, seed uint64, err error) result {
 	res := result{
 		Topology: name, Plan: fmt.Sprintf("%016x", r.Plan.Version), Strategy: r.Strategy.String(), Seconds: r.Elapsed.Seconds(),
-		Resumed: r.Resumed, Kills: r.Kills, Seed: seed, Recoveries: len(r.Recoveries),
+		Format: stored.Format, Resumed: r.Resumed, Kills: r.Kills, Seed: seed, Recoveries: len(r.Recoveries),
 		LostOnWay: r.LostMessages, Reconnects: r.Reconnects, counts: countsOf(r.Totals()),
 	}
 	if err != nil {

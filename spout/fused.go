@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/position"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -159,7 +160,7 @@ func (x *fused) Unsaved(yield func(step string, part any)) {
 
 // form begins a position: the rows that the source has emitted, the chain's snapshot after its length, and the source's own
 // position follow.
-var form = []byte("through1")
+var form = fmt.Append(nil, "through", stored.ThroughPosition)
 
 // Position implements Spout.
 func (x *fused) Position(dst []byte) []byte {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/askback/askback/internal/stored"
 )
 
 // A snapshot is, with all numbers as varints but for the checksum:
@@ -26,7 +28,7 @@ import (
 //
 // A full snapshot may hold several sections of one name: those of a map that was never opened, as they came.
 const (
-	formatVersion = 2
+	formatVersion = stored.State
 
 	opUpdate = 1
 	opDelete = 2

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strings"
+
+	"github.com/askback/askback/internal/stored"
 )
 
 // version hashes the plan's canonical text.
@@ -18,7 +20,7 @@ func version(p *Plan) uint64 {
 // tasks are left out: they may be tuned while logs live on.
 func canonical(p *Plan) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "askback plan 1\ntopology %s\n", p.Name)
+	fmt.Fprintf(&b, "askback plan %d\ntopology %s\n", stored.Plan, p.Name)
 	for _, o := range p.Operators {
 		fmt.Fprintf(&b, "%s %s %d %d %d\n", o.kind(), o.Name, o.Parallel, o.Pessimism, o.Tick)
 		if o.CloseIdle {

@@ -23,6 +23,7 @@ import (
 	"github.com/askback/askback/internal/interrupt"
 	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A devCluster is a whole cluster in one process; its workers are processes of their own.
@@ -87,6 +88,10 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 			return err
 		}
 	} else if err := os.MkdirAll(d.dir, 0o711); err != nil {
+		return err
+	}
+	// The server checks its own directory, but would write there before the supervisor checks its.
+	if err := stored.CheckDir(filepath.Join(d.dir, supervisorDir)); err != nil {
 		return err
 	}
 	server, err := startServer(d.listen, filepath.Join(d.dir, "nats"), storeStory(d.err))

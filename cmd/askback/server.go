@@ -22,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/election"
 	"github.com/askback/askback/internal/interrupt"
 	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/stored"
 )
 
 func serverCommand() *cobra.Command {
@@ -202,6 +203,13 @@ func (c *configured) start() error {
 		}
 	}
 	o.NoSigs, c.dir = true, o.StoreDir // signals are ours
+	if c.dir != "" {
+		// The NATS server would make the directory with this mode, too, and reports it if it cannot.
+		_ = os.MkdirAll(c.dir, 0o700)
+		if err := stored.StampDir(c.dir); err != nil {
+			return err
+		}
+	}
 	if o.JetStreamMaxStore == 0 {
 		// Without a limit of its own a NATS server takes three quarters of what is free when it starts. That is next to nothing if it starts again
 		// as soon as its full disk takes a megabyte, and its streams would have no room for good.

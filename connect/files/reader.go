@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/position"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/spout"
 )
 
@@ -238,7 +239,7 @@ func (r *reader) Progress() (done, total int64) {
 	return done, r.total
 }
 
-const positionForm = 1 // the version of the form below
+const positionForm = stored.FilesPosition // the version of the form below
 
 // Position appends: version, parallelism, the list's fingerprint, number of files and bytes; then the file's
 // number, its own fingerprint, the offset in it, before compression, and the number of line feeds before that.
@@ -274,7 +275,11 @@ func (r *reader) seek(at []byte) error {
 	number := p.Uvarint()
 	var filePrint, offset, above uint64
 	if number < files {
-		filePrint, offset, above = p.Uint64(), p.Uvarint(), p.Uvarint()
+		filePrint, offset = p.Uint64(), p.Uvarint()
+	}
+	counted := len(p.B) > 0 // a position of format 0 ends here
+	if counted && number < files {
+		above = p.Uvarint()
 	}
 	if p.Bad || len(p.B) > 0 || version != positionForm {
 		return fmt.Errorf("%w: %.40x", spout.ErrPosition, at)
@@ -301,6 +306,9 @@ func (r *reader) seek(at []byte) error {
 	}
 	err := r.open(int64(offset))
 	r.above = int64(above)
+	if err == nil && !counted {
+		r.above, err = r.list.files[number].lineFeeds(int64(offset))
+	}
 	return err
 }
 

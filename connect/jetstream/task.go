@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
 )
@@ -186,7 +187,7 @@ func (t *task) Close() error {
 	return nil
 }
 
-const positionForm = 1 // the version of the form below
+const positionForm = stored.JetStreamPosition // the version of the form below
 
 // Position appends: version, parallelism, the identity of source and stream, the span, where Next goes on.
 func (t *task) Position(dst []byte) []byte {

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/stored"
 )
 
 // Limits of a stream that Options do not give.
@@ -36,6 +37,9 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt *Options) error
 		return fmt.Errorf("journal: open stream %s: %w", opt.Stream, err)
 	}
 	c := s.CachedInfo().Config
+	if err := stored.CheckStamp("journal: stream "+opt.Stream, c.Metadata[stored.Key]); err != nil {
+		return err
+	}
 	if err := checkConfig(c); err != nil {
 		return err
 	}
@@ -59,6 +63,7 @@ func config(opt *Options) jetstream.StreamConfig {
 	c := jetstream.StreamConfig{
 		Name:        opt.Stream,
 		Description: "Askback: journal of pushed messages",
+		Metadata:    stored.Metadata(),
 		Subjects:    []string{subjects(opt.Stream)},
 		Storage:     jetstream.FileStorage,
 		Retention:   jetstream.LimitsPolicy,

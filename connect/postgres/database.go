@@ -94,6 +94,9 @@ func (d *database) claim(ctx context.Context, restored bool) (position string, e
 		"PRIMARY KEY (topology, task)"); err != nil {
 		return "", err
 	}
+	if err := d.checkFormat(ctx); err != nil {
+		return "", err
+	}
 	d.doing("claim")
 	run := int64(d.task.Run) // 0: it has a snapshot
 	err = d.conn.QueryRowContext(ctx, "INSERT INTO "+d.positions+" AS p (topology, task, run, incarnation, position) VALUES ($1, $2, $3, $4, '') "+

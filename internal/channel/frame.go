@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"math"
 
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -15,7 +16,7 @@ import (
 const HeaderSize = 56
 
 // version is that of frames and of signals. A reader refuses any other: a topology's workers run one build.
-const version = 1
+const version = stored.Frame
 
 // Errors of Decode and DecodeSignal; also of Frame.Cut. They are wrapped with the details.
 var (

@@ -43,6 +43,7 @@ type scan struct {
 	last    base // the last entry
 	line    line
 	damaged int
+	refused error // why the log must not be used, whatever else it holds
 
 	started      bool     // a record was accepted
 	origin       uint64   // writer of the first one
@@ -120,6 +121,10 @@ func newScan(alias msgid.Alias, opt *Options, partial bool) *scan {
 func (s *scan) add(e Entry) {
 	r, err := parseRecord(s.seed, e.Data)
 	s.last = base{e.Pos, r.id}
+	if err == errNewer {
+		s.refused = err
+		return
+	}
 	if err == errHead {
 		s.damaged++
 		s.unsure = e.Pos
@@ -147,6 +152,7 @@ func (s *scan) add(e Entry) {
 	}
 	switch r.kind {
 	case kindDeterminants:
+		s.check(s.opt.CheckDeterminants, r.body)
 		s.count++
 		s.determinants = append(s.determinants, r.body)
 		s.needed = r.id
@@ -154,6 +160,12 @@ func (s *scan) add(e Entry) {
 		s.onChunk(e.Pos, r)
 	case kindCommit:
 		s.onCommit(e.Pos, r)
+	}
+}
+
+func (s *scan) check(f func([]byte) error, data []byte) {
+	if f != nil && s.refused == nil {
+		s.refused = f(data)
 	}
 }
 
@@ -218,6 +230,7 @@ func (s *scan) onCommit(pos Pos, r record) {
 		s.damaged++
 		return
 	}
+	s.check(s.opt.CheckSnapshot, data)
 	switch {
 	case s.opt.Accept != nil && !s.opt.Accept(data):
 		return
@@ -305,8 +318,12 @@ func (s *scan) newest() *snap {
 	return &s.snaps[len(s.snaps)-1]
 }
 
-// history returns the history of the entries. It fails with a DamagedError.
+// history returns the history of the entries. It fails with a DamagedError, with stored.ErrNewer, and
+// with the error of a check of Options.
 func (s *scan) history() (*History, error) {
+	if s.refused != nil {
+		return nil, s.refused
+	}
 	after, near := uint64(0), Pos(0)
 	h := &History{Damaged: s.damaged, Restarted: s.last.pos != 0, Later: s.later}
 	if n := s.newest(); n != nil {

@@ -26,6 +26,10 @@ type Options struct {
 	// older one or for none. Default: every one. To accept one is to decide that all snapshots before the newest
 	// one of a writer are good, and never to go back behind it.
 	Accept func(snapshot []byte) bool
+	// CheckSnapshot and CheckDeterminants see each snapshot and each determinant record that is
+	// read and whose checksum is right. An error refuses the log, and no record is appended.
+	// Default: no check.
+	CheckSnapshot, CheckDeterminants func(data []byte) error
 	// Until is the position behind which a restore begins at no snapshot: the task then repeats all that it has done since. Default: no
 	// such position. See Reach.
 	Until Pos
@@ -39,7 +43,8 @@ const maxTries = 20
 // entry. When it returns, no earlier incarnation can append any more.
 //
 // It fails with ErrDamaged when the history has a hole that matters, in which case no record is appended; with ErrUnknown
-// when ctx ends or Pause fails before the log answers; and with ErrGone and ErrFull.
+// when ctx ends or Pause fails before the log answers; and with ErrGone and ErrFull. With stored.ErrNewer
+// no record is appended either.
 func Open(ctx context.Context, log Log, alias msgid.Alias, opt Options) (*Writer, *History, error) {
 	w := newWriter(log, alias, opt)
 	for try := 1; ; try++ {
@@ -101,6 +106,8 @@ func Reach(ctx context.Context, log Log, alias msgid.Alias, snapshot bool) (Pos,
 	switch {
 	case err != nil:
 		return 0, fmt.Errorf("read task log of %s: %w", alias, err)
+	case s.refused != nil:
+		return 0, fmt.Errorf("read task log of %s: %w", alias, s.refused)
 	case len(s.fulls) == 0 || !snapshot && s.whole && !s.broken && s.damaged == 0:
 		return 1, nil
 	}
@@ -186,7 +193,7 @@ func (w *Writer) loadPart(ctx context.Context, from, to Pos) (*scan, error) {
 			return nil
 		})
 	})
-	if err == nil && (s.damaged > 0 || s.newest() == nil) {
+	if err == nil && (s.damaged > 0 || s.refused != nil || s.newest() == nil) {
 		err = errMore
 	}
 	return s, err

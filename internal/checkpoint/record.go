@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -42,7 +43,7 @@ const (
 )
 
 const (
-	recordVersion = 1
+	recordVersion = stored.Record
 	headSize      = 1 + 1 + 4 + 4*8 + 4
 	overhead      = headSize + 4
 )
@@ -71,16 +72,20 @@ func appendRecord(dst []byte, seed uint32, r record, body ...[]byte) []byte {
 }
 
 var (
-	errHead = errors.New("unreadable record")
-	errBody = errors.New("record with an unreadable body")
+	errHead  = errors.New("unreadable record")
+	errBody  = errors.New("record with an unreadable body")
+	errNewer = &stored.NewerError{What: "an entry"}
 )
 
-// parseRecord reads a record. With errBody all but the body is good; with errHead no field is. The body is a part of data.
+// parseRecord reads a record. With errBody all but the body is good; with errHead and errNewer no field is. The body is a part of data.
 func parseRecord(seed uint32, data []byte) (r record, err error) {
-	if len(data) < overhead || data[0] != recordVersion {
+	if len(data) < overhead || data[0] == 0 {
 		return r, errHead
 	}
 	sum := crc32.Update(seed, castagnoli, data[:headSize-4])
+	if data[0] > recordVersion && sum == binary.LittleEndian.Uint32(data[headSize-4:]) {
+		return r, errNewer
+	}
 	r = record{
 		kind:        kind(data[1]),
 		incarnation: msgid.Incarnation(binary.LittleEndian.Uint32(data[2:])),

@@ -326,6 +326,9 @@ func (w *Writer) settle(ctx context.Context, want record, body [][]byte) (found 
 	unmoved := known.id == recordID{} || w.log.Epoch() == w.epoch // an unreadable entry is still the same entry
 	err = w.log.Read(ctx, w.alias, known.pos, End, func(e Entry) error {
 		r, perr := parseRecord(w.seed, e.Data)
+		if perr == errNewer {
+			return fmt.Errorf("task log of %s: %w", w.alias, perr)
+		}
 		readable := perr != errHead
 		if e.Pos == known.pos && (readable && r.id == known.id || !readable && unmoved) {
 			based = true

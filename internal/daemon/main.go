@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/settings"
+	"github.com/askback/askback/internal/stored"
 )
 
 // Main runs a command until it ends, or until SIGTERM or Ctrl-C ends it.
@@ -101,7 +102,7 @@ func Tables() []*settings.Table {
 
 // Version describes this build, and the versions of the formats that it shares with others.
 func Version() string {
-	return fmt.Sprintf("%v, runtime %s", build.Current(), cluster.Runtime)
+	return fmt.Sprintf("%v, runtime %s, format %d", build.Current(), cluster.Runtime, stored.Format)
 }
 
 // command completes a command with the parts that both have in common.

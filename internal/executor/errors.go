@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 )
@@ -28,7 +29,8 @@ func permanent(err error) bool {
 	var replay *recovery.ReplayError
 	var back *recovery.WentBackError
 	return errors.As(err, &diverged) || errors.As(err, &replay) || errors.As(err, &back) ||
-		errors.Is(err, checkpoint.ErrFenced) || errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, task.ErrSnapshot)
+		errors.Is(err, checkpoint.ErrFenced) || errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, task.ErrSnapshot) ||
+		errors.Is(err, stored.ErrNewer)
 }
 
 // poisoned reports whether an incarnation has ended with a panic at a tuple which the operator's policy includes. That is no

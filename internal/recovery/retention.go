@@ -108,6 +108,17 @@ func (r *Retention) Append(dst []byte, from, to int) []byte {
 	return dst
 }
 
+// OfPlan returns an error if a restored frame belongs to another plan: its target would drop it
+// each time that it is sent. Only a log of format 0 can be opened with another plan.
+func OfPlan(frames []channel.Frame, plan uint64) error {
+	for _, f := range frames {
+		if f.Plan != plan {
+			return fmt.Errorf("a frame is of plan %016x, not of %016x", f.Plan, plan)
+		}
+	}
+	return nil
+}
+
 // Frames reads the result of Retention.Append. The frames are copies.
 func (d *Decoder) Frames() (frames []channel.Frame, err error) {
 	for range d.Uvarint() {

@@ -15,6 +15,7 @@ import (
 // the one that a base decides on, if there is a base. It fails as checkpoint.Open does, and with checkpoint.ErrDamaged when
 // the chosen snapshot is not there.
 func Open(ctx context.Context, log checkpoint.Log, alias msgid.Alias, base *recovery.Base, opt checkpoint.Options) (*checkpoint.Writer, *checkpoint.History, error) {
+	opt.CheckSnapshot, opt.CheckDeterminants = checkSnapshot, checkDeterminants
 	if base == nil || alias.Operator == base.Coordinator {
 		return checkpoint.Open(ctx, log, alias, opt)
 	}

@@ -26,7 +26,7 @@ func ReadSeed(cfg Config, h *checkpoint.History) (*Seed, *recovery.Status, error
 		return nil, nil, err
 	}
 	seed := &Seed{keyed: keyed}
-	if own, err = seed.lost.decode(own); err == nil {
+	if own, err = seed.lost.decode(fromFormat0(own)); err == nil {
 		own, err = seed.eventTime.decode(own)
 	}
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A capture is a snapshot on its way to the log. The operator's own state is captured at once; keyed state is frozen, and
@@ -93,7 +94,7 @@ func (c *Core) commit() {
 	}
 }
 
-const coreVersion = 3
+const coreVersion = stored.Core
 
 // encode returns the core's own part of a snapshot: counts, routing cursors, and from at on the operator's position or state.
 func (c *Core) encode() (b []byte, at int, err error) {
@@ -168,6 +169,9 @@ func (c *Core) restore(h *checkpoint.History) error {
 
 // restoreMachine makes the machine of a history. It also returns the newest core's part of its snapshots, and the keyed state of all of them.
 func (c *Core) restoreMachine(h *checkpoint.History) (m recovery.Machine, own []byte, keyed [][]byte, err error) {
+	if err := checkHistory(h); err != nil { // a replay and a migration read it without Open
+		return nil, nil, nil, err
+	}
 	mh := recovery.History{Incarnation: h.Incarnation, Determinants: h.Determinants}
 	for _, snapshot := range h.Chain {
 		part, machine, state, err := cutSnapshot(snapshot)
@@ -205,7 +209,7 @@ func (c *Core) follow() {
 
 // decode reads the result of encode.
 func (c *Core) decode(b []byte) error {
-	b, err := c.lost.decode(b)
+	b, err := c.lost.decode(fromFormat0(b))
 	if err == nil {
 		b, err = c.eventTime.decode(b)
 	}

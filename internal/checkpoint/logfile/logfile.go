@@ -17,6 +17,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -25,15 +26,13 @@ var ErrFile = errors.New("not a copy of a task log, or cut short")
 
 // A Header describes the topology of a log.
 type Header struct {
-	Format    int // see format
+	Format    int // stored.Format of its writer
 	Topology  string
 	Plan      uint64         // version of its plan
 	Parallel  map[string]int // numbers of tasks that differ from the program's own, by operator
 	FrameSize int            // bytes; 0 is the default
 	Task      string         // the one that can be executed again
 }
-
-const format = 1
 
 // An item is one step in the making of the copy.
 type item struct {
@@ -57,7 +56,7 @@ type Writer struct{ out *gob.Encoder }
 // NewWriter begins a file.
 func NewWriter(out io.Writer, h Header) (*Writer, error) {
 	w := &Writer{gob.NewEncoder(out)}
-	h.Format = format
+	h.Format = stored.Format
 	return w, w.out.Encode(h)
 }
 
@@ -76,14 +75,17 @@ func (w *Writer) Close(cut checkpoint.Pos) error {
 	return w.out.Encode(item{Kind: end, Pos: uint64(cut)})
 }
 
-// Read reads a file. It fails with ErrFile.
+// Read reads a file. It fails with ErrFile and stored.ErrNewer.
 func Read(in io.Reader) (h Header, log *memlog.Log, err error) {
 	d := gob.NewDecoder(in)
 	if err := d.Decode(&h); err != nil {
 		return h, nil, fmt.Errorf("%w: %w", ErrFile, err)
 	}
-	if h.Format != format {
-		return h, nil, fmt.Errorf("%w: its format is %d, this program reads %d", ErrFile, h.Format, format)
+	if err := stored.Check("the file", h.Format); err != nil {
+		return h, nil, err
+	}
+	if h.Format < 1 {
+		return h, nil, fmt.Errorf("%w: it names no format", ErrFile)
 	}
 	entries := map[msgid.Alias][]checkpoint.Entry{}
 	for {

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A ConfigError occurs in Open when a stream of the log's name exists that would lose or hide entries.
@@ -48,6 +49,8 @@ type streamFacts struct {
 	direct   bool // entries can be read without asking the leader
 	replicas int
 	limit    int64 // of its bytes; 0: none
+
+	unplanned bool // see Log.Unplanned
 }
 
 func (f *streamFacts) get() (direct bool, replicas int) {
@@ -74,6 +77,9 @@ func (l *Log) Reopen(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("open stream %s: %w", l.name, apiFailure(err))
 	}
+	if err := l.checkFormat(s); err != nil {
+		return err
+	}
 	l.sync.setClock(s.CachedInfo().TimeStamp)
 	c := s.CachedInfo().Config
 	l.sync.setInterval(c.Metadata[syncKey])
@@ -86,7 +92,13 @@ func (l *Log) Reopen(ctx context.Context) error {
 	l.stream.Lock()
 	defer l.stream.Unlock()
 	l.stream.direct, l.stream.replicas, l.stream.limit = c.AllowDirect, c.Replicas, max(0, c.MaxBytes)
+	l.stream.unplanned = c.Metadata[planKey] == ""
 	return nil
+}
+
+// checkFormat refuses a stream that a later release has stamped.
+func (l *Log) checkFormat(s jetstream.Stream) error {
+	return stored.CheckStamp("the task log in stream "+l.name, s.CachedInfo().Config.Metadata[stored.Key])
 }
 
 // Limit returns how many bytes the log may have, as it was when it was opened; 0: it has no limit of its own.
@@ -110,7 +122,7 @@ func (l *Log) config() jetstream.StreamConfig {
 	if maxBytes <= 0 {
 		maxBytes = -1
 	}
-	metadata := map[string]string{}
+	metadata := stored.Metadata()
 	if plan := l.plan(); plan != "" {
 		metadata[planKey] = plan
 	}
@@ -190,6 +202,7 @@ func Exists(ctx context.Context, nc *nats.Conn, prefix, topology string) (bool, 
 }
 
 // Delete deletes the topology's log with all that is in it. It is no error if there is none.
+// A log of a newer format stays: stored.ErrNewer.
 func Delete(ctx context.Context, nc *nats.Conn, prefix, topology string) error {
 	l, cancel, ctx, err := attach(ctx, nc, prefix, topology)
 	if err != nil {
@@ -199,6 +212,9 @@ func Delete(ctx context.Context, nc *nats.Conn, prefix, topology string) error {
 	// The server removes the files of a deleted stream in the background. While it does, it cannot remove those of the next stream of
 	// that name, and the one after that would begin with their entries. So there are none in them.
 	if s, err := l.js.Stream(ctx, l.name); err == nil {
+		if err := l.checkFormat(s); err != nil {
+			return err
+		}
 		purging, done := context.WithTimeout(ctx, time.Second)
 		_ = s.Purge(purging) // a store that is full or damaged may refuse it or not answer, and is to be deleted all the same
 		done()

@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster/follow"
 	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -149,6 +150,9 @@ func (b *Bucket) Hosts(ctx context.Context) ([]cluster.Host, error) {
 	}
 	hosts := make([]cluster.Host, len(entries))
 	for i, e := range entries {
+		if err := e.checkFormat(); err != nil {
+			return nil, err
+		}
 		err := json.Unmarshal(e.data, &hosts[i])
 		if err == nil && hosts[i].Name != strings.TrimPrefix(e.key, hostKey) {
 			err = fmt.Errorf("it names supervisor %.80q", hosts[i].Name)
@@ -169,6 +173,9 @@ func change(e entry) (cluster.Change, error) {
 	if e.gone {
 		return c, nil
 	}
+	if err := e.checkFormat(); err != nil {
+		return cluster.Change{}, err
+	}
 	c.Record = &cluster.Record{}
 	if err := json.Unmarshal(e.data, c.Record); err != nil {
 		return cluster.Change{}, damaged(e.key, err)
@@ -177,6 +184,16 @@ func change(e entry) (cluster.Change, error) {
 		return cluster.Change{}, damaged(e.key, err)
 	}
 	return c, nil
+}
+
+// checkFormat refuses a value that a later release has written. Such a value has the field
+// "format", since supervisors may not read the stamp of the bucket.
+func (e entry) checkFormat() error {
+	var stamp struct {
+		Format int `json:"format"`
+	}
+	_ = json.Unmarshal(e.data, &stamp) // the caller reports a value that is no JSON
+	return stored.Check("key "+e.key+" of the cluster's bucket", stamp.Format)
 }
 
 // ErrDamaged occurs when a key of the bucket holds a value that cannot be read. Only nimbus should write there.

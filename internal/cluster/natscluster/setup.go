@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/stored"
 )
 
 // Bounds of the stream of events and of the bucket.
@@ -32,6 +33,7 @@ const bestReplicas = 3
 // Setup makes the bucket of records, the object store of artefacts and the stream of events, unless they exist. They get
 // that many replicas; 0 is three if the NATS cluster has room for them, and one otherwise. A stream with fewer gets more
 // when that is possible, so Setup may be repeated. It waits for a cluster that is not ready yet until ctx ends.
+// It fails at once with stored.ErrNewer.
 func Setup(ctx context.Context, nc *nats.Conn, p Subjects, replicas int) error {
 	if err := cluster.CheckName("prefix", string(p), maxPrefix); err != nil {
 		return err
@@ -67,6 +69,7 @@ func streamConfigs(js jetstream.JetStream, p Subjects) []streamConfig {
 			_, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{
 				Bucket:         p.Bucket(),
 				Description:    "Askback: topologies, supervisors, and the leader",
+				Metadata:       stored.Metadata(),
 				History:        1,
 				Storage:        jetstream.FileStorage,
 				Replicas:       replicas,
@@ -80,6 +83,7 @@ func streamConfigs(js jetstream.JetStream, p Subjects) []streamConfig {
 			_, err := js.CreateObjectStore(ctx, jetstream.ObjectStoreConfig{
 				Bucket:      p.Artefacts(),
 				Description: "Askback: programs of topologies, by their SHA-256",
+				Metadata:    stored.Metadata(),
 				Storage:     jetstream.FileStorage,
 				Replicas:    replicas,
 				MaxBytes:    bytes,
@@ -90,6 +94,7 @@ func streamConfigs(js jetstream.JetStream, p Subjects) []streamConfig {
 			_, err := js.CreateStream(ctx, jetstream.StreamConfig{
 				Name:              p.Events(),
 				Description:       "Askback: events",
+				Metadata:          stored.Metadata(),
 				Subjects:          []string{p.Event("*")},
 				Storage:           jetstream.FileStorage,
 				Replicas:          replicas,
@@ -131,6 +136,9 @@ func (k streamConfig) attempt(ctx context.Context, js jetstream.JetStream, repli
 		return err
 	}
 	if err != nil {
+		return err
+	}
+	if err := stored.CheckStamp("the cluster's store", s.CachedInfo().Config.Metadata[stored.Key]); err != nil {
 		return err
 	}
 	return k.update(ctx, js, s.CachedInfo(), want, replicas == 0)
@@ -197,5 +205,5 @@ func transient(err error) bool {
 	if errors.As(err, &e) && e.APIError() != nil {
 		return e.APIError().Code == 503
 	}
-	return !closed(err)
+	return !closed(err) && !errors.Is(err, stored.ErrNewer)
 }

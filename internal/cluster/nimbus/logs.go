@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/stored"
 )
 
 // Only nimbus makes and deletes task logs; workers lack the permission. A log that vanishes, because a store was wiped, is
@@ -243,6 +244,9 @@ func (t *term) logOf(s *jetstream.StreamInfo) cluster.Instance {
 	if !ok || s.Config.Metadata[logOwnerKey] != string(t.subjects) || cluster.Instance(i).Check() != nil {
 		return ""
 	}
+	if errors.Is(stored.CheckStamp(i, s.Config.Metadata[stored.Key]), stored.ErrNewer) {
+		return "" // it is no orphan to delete
+	}
 	return cluster.Instance(i)
 }
 
@@ -250,7 +254,9 @@ func (t *term) logOf(s *jetstream.StreamInfo) cluster.Instance {
 func (t *term) deleteLog(ctx context.Context, i cluster.Instance) {
 	limited, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
-	if err := natslog.Delete(limited, t.nc, string(t.subjects), string(i)); err != nil {
+	if err := natslog.Delete(limited, t.nc, string(t.subjects), string(i)); errors.Is(err, stored.ErrNewer) {
+		t.log.Warn("a task log is not deleted", zap.String("instance", string(i)), zap.Error(err))
+	} else if err != nil {
 		t.log.Warn("a task log cannot be deleted, will try again", zap.String("instance", string(i)), zap.Error(err))
 		return
 	}

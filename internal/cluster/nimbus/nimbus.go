@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A Nimbus leads the cluster, or waits to.
@@ -42,7 +43,8 @@ func New(cfg Config) (*Nimbus, error) {
 func (n *Nimbus) Name() string { return n.cfg.Name }
 
 // Run leads whenever no other does, until ctx ends (it returns nil). All its goroutines have ended when it returns; running
-// topologies go on. It waits for NATS for as long as it takes; invalid credentials are an error.
+// topologies go on. It waits for NATS for as long as it takes; invalid credentials are an error, and so is a
+// store of a newer format (stored.ErrNewer).
 func (n *Nimbus) Run(ctx context.Context) error {
 	user, err := n.cfg.Connection.User()
 	if err != nil {
@@ -69,6 +71,9 @@ func (n *Nimbus) Run(ctx context.Context) error {
 		err := n.lead(ctx, nc, js, events)
 		if err == nil || ctx.Err() != nil {
 			continue
+		}
+		if errors.Is(err, stored.ErrNewer) {
+			return err
 		}
 		if !nc.IsConnected() {
 			said.log(n.log, "not leading, will try again", errNotConnected)

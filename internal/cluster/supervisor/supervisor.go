@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/internal/cluster/supervisor/core"
 	"github.com/askback/askback/internal/filelock"
 	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A Supervisor runs the workers of one host. Make it with New.
@@ -88,6 +89,9 @@ func (s *Supervisor) detection() time.Duration { return time.Duration(s.detects.
 
 // Run supervises until ctx ends. Workers live on, unless Config has them stopped. A Supervisor runs once.
 func (s *Supervisor) Run(ctx context.Context) error {
+	if err := stored.CheckDir(s.cfg.Dir); err != nil {
+		return fmt.Errorf("start: %w", err)
+	}
 	if err := s.dir.make(); err != nil {
 		return err
 	}
@@ -96,6 +100,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		return fmt.Errorf("start: %w", err)
 	}
 	defer func() { _ = lock.Close() }()
+	if err := stored.StampDir(s.cfg.Dir); err != nil {
+		return fmt.Errorf("start: %w", err)
+	}
 	groups, err := openCgroups(s.cfg.Cgroup)
 	if err != nil && s.cfg.Cgroup != "" && s.cfg.Cgroup != "none" {
 		return err

@@ -38,6 +38,7 @@ func (b Build) String() string { return build.Build(b).String() }
 type Version struct {
 	Build    Build  `json:"build"`
 	Runtime  string `json:"runtime"`  // version of the messages of a cluster: programs whose runtime differs refuse each other
+	Format   int    `json:"format"`   // of stored data: the program writes this one, and reads all up to it
 	Platform string `json:"platform"` // operating system and processor
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/askback/askback/internal/linger"
 	"github.com/askback/askback/internal/profile"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/strategies"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -289,7 +290,8 @@ func (w *worker) openLog(ctx context.Context, instance string) (log checkpoint.L
 func (w *worker) retry(ctx context.Context, what string, do func() error) error {
 	permanent := func(err error) bool {
 		var config *natslog.ConfigError
-		return errors.Is(err, natscluster.ErrInsecure) || errors.Is(err, natscluster.ErrCredentials) || errors.Is(err, channel.ErrAddress) || errors.As(err, &config)
+		return errors.Is(err, natscluster.ErrInsecure) || errors.Is(err, natscluster.ErrCredentials) || errors.Is(err, channel.ErrAddress) || errors.As(err, &config) ||
+			errors.Is(err, stored.ErrNewer)
 	}
 	err := retry.Do(ctx, retry.Policy{
 		Min: 50 * time.Millisecond, Max: 2 * time.Second,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -131,7 +132,7 @@ func (m *Machine) onLogLost() {
 	m.considerSnapshot()
 }
 
-const snapshotVersion = 1
+const snapshotVersion = stored.Ack
 
 // Capture implements recovery.Machine. It holds the machine's positions at the last Frozen (or now, if there was none), and
 // the frames up to then that are not stable yet. An increment would be hardly smaller, so each snapshot is full.
@@ -220,6 +221,9 @@ func (m *Machine) restoreOutput(d *recovery.Decoder, out *output) error {
 	out.stable, out.stableInc = msgid.Seq(d.Uvarint()), msgid.Incarnation(d.Uvarint())
 	out.begun, out.floor, out.acked, out.sent = out.emitted, out.stable, out.stable, out.stable
 	frames, err := d.Frames()
+	if err == nil {
+		err = recovery.OfPlan(frames, m.cfg.Plan)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: retained frames of %v: %w", errSnapshot, out.port.ID, err)
 	}

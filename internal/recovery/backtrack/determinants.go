@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -345,7 +346,14 @@ func (l *determinantLog) appendCovered(dst []byte, number uint64) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(record))), record...)
 }
 
-const determinantVersion = 2
+const determinantVersion = stored.Determinants
+
+// Format 0 recorded no reason for a tuple given up. Each of its dead letters had the same text,
+// which a replay must emit again.
+const (
+	determinants0 = 1
+	reason0       = "execute failed"
+)
 
 var errDeterminants = fmt.Errorf("backtrack: determinants: %w", checkpoint.ErrDamaged)
 
@@ -391,14 +399,19 @@ func encodeDeterminants(last uint64, entries []entry) []byte {
 // decodeDeterminants returns the entries of a record and the number of the first.
 func decodeDeterminants(b []byte, inputs int) (first uint64, entries []entry, err error) {
 	d := recovery.Decode(b)
-	if d.Byte() != determinantVersion {
+	version := d.Byte()
+	if version != determinantVersion && version != determinants0 {
 		return 0, nil, errDeterminants
 	}
 	first = d.Uvarint()
 	n := d.Uvarint()
 	for range n {
 		e := entry{kind: entryKind(d.Byte()), input: recovery.Input(min(d.Uvarint(), 1<<30)), value: d.Uvarint()}
-		if e.kind == givenUpKind {
+		switch {
+		case e.kind != givenUpKind:
+		case version == determinants0:
+			e.reason = reason0
+		default:
 			e.reason = string(d.Bytes(d.Uvarint()))
 		}
 		known := e.kind >= turn && e.kind <= lastKind && e.kind != requested

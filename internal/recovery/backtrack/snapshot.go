@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -190,7 +191,7 @@ func (m *Machine) onLogLost() {
 }
 
 const (
-	snapshotVersion = 2
+	snapshotVersion = stored.Backtrack
 	snapshotOrdered = 2 // from this version on a snapshot has the determinants that no record holds
 )
 
@@ -329,6 +330,9 @@ func (m *Machine) applyOutput(d *recovery.Decoder, out *output) ([]channel.Frame
 	out.stable = msgid.Seq(d.Uvarint())
 	out.stableInc = msgid.Incarnation(d.Uvarint())
 	frames, err := d.Frames()
+	if err == nil {
+		err = recovery.OfPlan(frames, m.cfg.Plan)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: retained frames of %v: %w", errSnapshot, out.port.ID, err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -80,7 +81,7 @@ func (m *Task) onUploaded() {
 }
 
 const (
-	snapshotVersion = 1
+	snapshotVersion = stored.Barrier
 	ofTask          = 0
 	ofCoordinator   = 1
 )

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/filelock"
+	"github.com/askback/askback/internal/stored"
 )
 
 // Errors of Start.
@@ -75,10 +76,22 @@ type Server struct {
 // process: an error that ends a stand-alone server is returned.
 func Start(opts Options) (*Server, error) {
 	s := &Server{opts: opts, dir: opts.Dir, temp: opts.Dir == ""}
+	if !s.temp { // before the lock's file is made, and before the server repairs or expires anything
+		if err := stored.CheckDir(s.dir); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.openDir(); err != nil {
 		return nil, err
 	}
-	if err := s.run(); err != nil {
+	var err error
+	if !s.temp {
+		err = stored.StampDir(s.dir)
+	}
+	if err == nil {
+		err = s.run()
+	}
+	if err != nil {
 		_ = s.Stop()
 		return nil, err
 	}

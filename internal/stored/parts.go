@@ -1,0 +1,33 @@
+package stored
+
+// The versions of the encodings that make up Format. Each stands at the front of its data. To
+// change an encoding, raise its version and Format, and keep a reader of the old one:
+// TestPartsBelongToFormat fails until the new format is listed there.
+const (
+	// Record is that of an entry of a task log. Later versions keep the checksum of the head where
+	// it is, so that this one can tell them from damage.
+	Record = 1
+	// Core is that of the task's own part of a snapshot. That part holds the position of a source or
+	// the state of a sink, whose reader cannot tell a newer version from the bytes of another
+	// operator. So raise Core with any of theirs.
+	Core = 3
+	// State is that of keyed state.
+	State = 2
+	// Backtrack, Ack and Barrier are those of the machines' parts of a snapshot. A snapshot does not
+	// name its strategy, so a new version of any of them must be above all three.
+	Backtrack = 2
+	Ack       = 1
+	Barrier   = 1
+	// Determinants is that of a record of determinants.
+	Determinants = 2
+	// Frame is that of frames, which snapshots retain, and of signals.
+	Frame = 1
+	// Plan is that of the text whose hash names a plan.
+	Plan = 1
+
+	// FilesPosition and JetStreamPosition are those of the sources' positions, ThroughPosition that
+	// of a source with bolts.
+	FilesPosition     = 1
+	JetStreamPosition = 1
+	ThroughPosition   = 1
+)

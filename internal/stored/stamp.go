@@ -1,0 +1,85 @@
+package stored
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// Key names a stamp: in the metadata of a stream, as a file of a directory, and in the comment of
+// a table. The stamp is the format in decimal; a later release may add text after a space.
+const Key = "askback.format"
+
+// unstamped is the newest format that a store without a stamp can have.
+const unstamped = 1
+
+// Metadata returns the metadata of a new stream: its stamp.
+func Metadata() map[string]string { return map[string]string{Key: strconv.Itoa(Format)} }
+
+// CheckStamp returns a NewerError if the stamp of what names a newer format. "" is no stamp.
+func CheckStamp(what, stamp string) error {
+	words := strings.Fields(stamp)
+	if len(words) == 0 {
+		return nil
+	}
+	format, err := strconv.Atoi(words[0])
+	if err != nil {
+		return fmt.Errorf("%s: its stamp %s is %.40q: set it to the format that \"askback version\" "+
+			"shows for the release that wrote the data", what, Key, stamp)
+	}
+	return Check(what, format)
+}
+
+// CheckDir returns a NewerError if a directory has a newer format. It writes nothing, and a
+// directory that does not exist passes.
+func CheckDir(dir string) error {
+	_, err := readDir(dir)
+	return err
+}
+
+func readDir(dir string) (stamp string, err error) {
+	text, err := os.ReadFile(filepath.Join(dir, Key))
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+		return "", nil
+	case err != nil:
+		return "", fmt.Errorf("read the format of directory %s: %w", dir, err)
+	}
+	return strings.TrimSpace(string(text)), CheckStamp("directory "+dir, string(text))
+}
+
+// StampDir checks a directory as CheckDir does, and stamps it. The caller holds the directory's
+// lock, and calls CheckDir before it makes the lock's file.
+func StampDir(dir string) error {
+	stamp, err := readDir(dir)
+	if err != nil || stamp == strconv.Itoa(Format) {
+		return err
+	}
+	path := filepath.Join(dir, Key)
+	err = write(path+".new", fmt.Appendln(nil, Format))
+	if err == nil {
+		err = os.Rename(path+".new", path)
+	}
+	if err == nil {
+		return nil
+	}
+	_ = os.Remove(path + ".new")
+	if Format == unstamped { // no stamp means the same, so a full disk need not stop the start
+		return nil
+	}
+	return fmt.Errorf("note the format of directory %s: %w", dir, err)
+}
+
+func write(path string, text []byte) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	return errors.Join(err, f.Sync(), f.Close())
+}
