@@ -55,6 +55,9 @@ func TestWrite(t *testing.T) {
 				dsn := pgtest.Start(t).DSN()
 				db, cmd.Env = get(sql.Open("pgx", dsn)), append(cmd.Env, "DSN="+dsn)
 				defer db.Close()
+				for db.Ping() != nil { // the server is starting up
+					time.Sleep(50 * time.Millisecond)
+				}
 				get(db.Exec("CREATE TABLE numbers (n bigint)"))
 			}
 			if out, err := cmd.CombinedOutput(); fmt.Sprint(err) != "signal: killed" {
