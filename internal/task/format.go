@@ -15,7 +15,7 @@ import (
 func checkSnapshot(snapshot []byte) error {
 	own, machine, keyed, err := cutSnapshot(snapshot)
 	switch {
-	case err != nil:
+	case err != nil, len(own) == 0:
 		return nil // the restore reports it, if it needs this snapshot
 	case versionAt(own, 0) > stored.Core,
 		versionAt(machine, 0) > max(stored.Backtrack, stored.Ack, stored.Barrier),
