@@ -27,7 +27,7 @@ var house = []string{
 	"internal/cluster/schedule", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret", "internal/cluster/auth",
 	"internal/cluster/nimbus/core", "internal/cluster/nimbus/loop", "internal/cluster/nimbus", "internal/cluster/supervisor/core", "internal/cluster/supervisor", "internal/cluster/worker/core", "internal/cluster/worker", "internal/clustersim",
 	"internal/cluster/client", "internal/cluster/view", "internal/web/layout", "internal/web", "internal/metrics", "internal/inject", "internal/slogzap", ".", "faults", "cli", "connect/journal",
-	"internal/settings", "internal", "internal/scores", "bench/nexmark", "bench/nexmark/queries", "bench", "cmd", "examples",
+	"internal/settings", "internal/compat/scenario", "internal", "internal/scores", "bench/nexmark", "bench/nexmark/queries", "bench", "cmd", "examples",
 }
 
 // machines decide and do not act: time reaches them as a tick, chance as a seed, and the rest as an event. Their
@@ -45,7 +45,7 @@ var natsUsers = []string{
 	"internal/channel/natschan", "internal/checkpoint/natslog", "connect/jetstream", "connect/journal", "bench",
 	"internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret", "internal/cluster/auth", "internal/cluster/nimbus",
 	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client", "internal/cluster/standin", "cmd", "internal/natstest", "internal/natscheck",
-	"internal/clustertest/hostile", "internal/election", "internal/metrics",
+	"internal/clustertest/hostile", "internal/compat/scenario", "internal/election", "internal/metrics",
 }
 
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are

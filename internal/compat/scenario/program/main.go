@@ -1,0 +1,53 @@
+// Program runs a scenario slowly in the working directory, and kills itself half-way with SIGKILL.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"log"
+	"os"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/internal/compat/scenario"
+)
+
+func main() {
+	e := &scenario.Env{Size: scenario.Size, Pauses: true}
+	flag.StringVar(&e.DSN, "dsn", "", "connection string of PostgreSQL")
+	server := flag.String("server", "", "URL of the NATS server")
+	flag.Parse()
+	log.Fatal(runHalf(e, flag.Arg(0), *server))
+}
+
+// runHalf returns only if the process was not killed.
+func runHalf(e *scenario.Env, name, server string) error {
+	s, err := scenario.Named(name)
+	if err != nil {
+		return err
+	}
+	self, err := os.FindProcess(os.Getpid())
+	if err != nil {
+		return err
+	}
+	e.Read = func(_ string, n int64) {
+		if time.Sleep(time.Millisecond); n >= e.Size/2 {
+			_ = self.Kill() // if it fails, the run ends and says so
+		}
+	}
+	if s.Outside == scenario.NATS {
+		if e.NATS, err = nats.Connect(server); err != nil {
+			return err
+		}
+	}
+	if s.Prepare != nil {
+		if err := s.Prepare(e); err != nil {
+			return err
+		}
+	}
+	_, err = askback.Run(context.Background(), s.Build(e), s.Options(e)...)
+	return errors.Join(errors.New("the run ended before it was killed"), err)
+}

@@ -1,0 +1,132 @@
+package compat
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/askback/askback/internal/compat/scenario"
+	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/pgtest"
+	"github.com/askback/askback/internal/suite"
+)
+
+var commit = flag.String("commit", "", "the commit whose fixtures TestWriteFixtures writes")
+
+// TestWriteFixtures writes the fixtures that the format of a commit lacks. It keeps only those
+// that the present code can resume.
+func TestWriteFixtures(t *testing.T) {
+	suite.System(t)
+	if *commit == "" {
+		t.Skip("a command, not a check: it needs -commit")
+	}
+	bin, format := buildCommit(t, *commit)
+	pg := pgtest.Start(t)
+	lacking := 0
+	for _, s := range scenario.All {
+		path := must.Get(filepath.Abs(fixturePath(format, s.Name())))
+		if _, err := os.Stat(path); err == nil {
+			continue
+		}
+		lacking++
+		t.Run(s.Name(), func(t *testing.T) {
+			fixture := runHalf(t, bin, s, pg)
+			if resume(t, s, fixture, pg); !t.Failed() {
+				must.Do(t, os.MkdirAll(filepath.Dir(path), 0o755))
+				must.Do(t, os.WriteFile(path, fixture, 0o644))
+			}
+		})
+	}
+	if lacking == 0 {
+		t.Fatalf("format %d has all its fixtures, and none is replaced: raise stored.Format for a new one", format)
+	}
+	note := filepath.Join(filepath.Dir(fixturePath(format, "")), "COMMIT")
+	known, _ := os.ReadFile(note) // missing for a new format
+	if id := output(t, ".", "git", "rev-parse", *commit+"^{commit}"); !bytes.Contains(known, id) {
+		must.Do(t, os.WriteFile(note, append(known, id...), 0o644))
+	}
+}
+
+// buildCommit builds the programs of a commit, and today's scenarios against it. It returns their
+// directory, and the format that they write.
+func buildCommit(t *testing.T, commit string) (bin string, format int) {
+	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		suite.Lacks(t, "this checkout lacks commit "+commit+": use a git clone, or run git fetch --unshallow")
+	}
+	tree := unpack(t, output(t, "../..", "git", "archive", "--format=tar.gz", commit))
+	scenarios := filepath.Join(tree, "internal/compat/scenario")
+	must.Do(t, os.RemoveAll(scenarios))
+	must.Do(t, os.CopyFS(scenarios, os.DirFS("scenario")))
+	format = 1 // release 0.1 has no package stored
+	if source, err := os.ReadFile(filepath.Join(tree, "internal/stored/stored.go")); err == nil {
+		format = must.Get(strconv.Atoi(string(regexp.MustCompile(`const Format = (\d+)`).FindSubmatch(source)[1])))
+	}
+	return buildTree(t, tree, format), format
+}
+
+// buildTree builds the programs of a source tree. With -trimpath, Go's cache serves any directory.
+func buildTree(t *testing.T, tree string, format int) (bin string) {
+	bin = t.TempDir()
+	output(t, tree, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", fmt.Sprint("-tags=format", format),
+		"-o", bin, "./cmd/...", "./internal/compat/scenario/program")
+	return bin
+}
+
+// runHalf returns what a scenario leaves when it is killed.
+func runHalf(t *testing.T, bin string, s scenario.Scenario, pg *pgtest.Server) []byte {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	dir := t.TempDir()
+	must.Do(t, os.Mkdir(filepath.Join(dir, "out"), 0o755))
+	run := exec.CommandContext(ctx, filepath.Join(bin, "program"))
+	after := func() {}
+	switch s.Outside {
+	case scenario.NATS:
+		server := exec.CommandContext(ctx, filepath.Join(bin, "askback"), "server", "--listen", "127.0.0.1:0", "--dir", "store")
+		server.Dir = dir
+		said := bufio.NewReader(must.Get(server.StdoutPipe()))
+		must.Do(t, server.Start())
+		after = func() { _, _ = server.Process.Kill(), server.Wait() } // both fail once it is dead
+		defer after()
+		run.Args = append(run.Args, "-server", regexp.MustCompile(`nats://[\d.:]+`).FindString(must.Get(said.ReadString('\n'))))
+	case scenario.Postgres:
+		run.Args = append(run.Args, "-dsn", emptied(t, pg))
+		after = func() { must.Do(t, os.WriteFile(filepath.Join(dir, "tables.sql"), dump(t, pg), 0o644)) }
+	}
+	run.Dir, run.Args = dir, append(run.Args, s.Name())
+	if said, err := run.CombinedOutput(); ctx.Err() != nil || fmt.Sprint(err) != "signal: killed" {
+		t.Fatalf("the program did not kill itself: %v\n%s", err, said)
+	}
+	after()
+	return pack(t, dir)
+}
+
+// dump returns the statements that make all tables, without what depends on PostgreSQL's version.
+func dump(t *testing.T, pg *pgtest.Server) []byte {
+	e := scenario.Env{DSN: pg.DSN()}
+	bin := must.Get(e.Query("SELECT setting FROM pg_config WHERE name = 'BINDIR'"))[0]
+	text := output(t, ".", filepath.Join(bin, "pg_dump"), "--inserts", "--no-owner", "--no-privileges", e.DSN)
+	return regexp.MustCompile(`(?m)^(--|\\|SET |SELECT pg_catalog.set_config|COMMENT ON SCHEMA).*\n`).ReplaceAll(text, nil)
+}
+
+// output runs a command in a directory, and returns what it prints.
+func output(t *testing.T, dir string, args ...string) []byte {
+	t.Helper()
+	var complaints bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+	cmd.Dir, cmd.Stderr = dir, &complaints
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, &complaints)
+	}
+	return out
+}
