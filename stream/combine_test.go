@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -77,7 +78,7 @@ func TestCombine(t *testing.T) {
 // Sums are right whichever tasks are killed, and whenever, under both strategies that promise it; and the combined values of a
 // source's task reach no other task twice.
 func TestCombineUnderKills(t *testing.T) {
-	seeds := 400
+	seeds := nightly.Pick(100, 400)
 	if testing.Short() {
 		seeds = 40
 	}

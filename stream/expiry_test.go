@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -103,7 +104,7 @@ func (s *tally) take(_ *stream.Context, a Act, out func(string)) error {
 
 // Keys that are not written disappear when event time says so, as in a plain program, whatever is killed.
 func TestExpiry(t *testing.T) {
-	seeds := uint64(40)
+	seeds := nightly.Pick[uint64](13, 40)
 	if testing.Short() {
 		seeds = 5
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -106,7 +107,7 @@ func TestEnrichKilledEverywhere(t *testing.T) {
 }
 
 func TestEnrichUnderKills(t *testing.T) {
-	seeds := uint64(200)
+	seeds := nightly.Pick[uint64](66, 200)
 	if testing.Short() {
 		seeds = 20
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -257,7 +258,7 @@ func TestJoinKilledEverywhere(t *testing.T) {
 
 // A join is that of a plain program under every strategy, and under any kills.
 func TestJoinUnderKills(t *testing.T) {
-	seeds := uint64(300)
+	seeds := nightly.Pick[uint64](100, 300)
 	if testing.Short() {
 		seeds = 30
 	}

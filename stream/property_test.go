@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -270,7 +271,7 @@ func merging(k int64) stage {
 // Random pipelines, with tasks killed at random points, emit the same values as the same functions over slices, each as
 // often.
 func TestRandomPipelines(t *testing.T) {
-	seed, runs := uint64(time.Now().UnixNano()), 3000
+	seed, runs := uint64(time.Now().UnixNano()), nightly.Pick(1000, 3000)
 	if testing.Short() {
 		runs = 300
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -241,7 +242,7 @@ func (p plainTable) topology(t testing.TB, h *streamtest.Harness, all []Act) (go
 
 // What is told of windows before they are final, what is final, and what is late are that of a plain program, whatever is killed.
 func TestRevisions(t *testing.T) {
-	seeds := uint64(60)
+	seeds := nightly.Pick[uint64](20, 60)
 	if testing.Short() {
 		seeds = 6
 	}

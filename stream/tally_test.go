@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
 )
@@ -16,7 +17,7 @@ import (
 // Counts are right under kills when a frame has more keys, or more bytes of them, than a batch; also of keys that are a part of their value.
 func TestCountInBatches(t *testing.T) {
 	type line struct{ Text []byte }
-	seeds := 1000
+	seeds := nightly.Pick(250, 1000)
 	if testing.Short() {
 		seeds = 40
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -93,7 +94,7 @@ func TestTumbling(t *testing.T) {
 
 // The same values are late under every strategy, and under any kills.
 func TestLateUnderKills(t *testing.T) {
-	seeds := uint64(200)
+	seeds := nightly.Pick[uint64](66, 200)
 	if testing.Short() {
 		seeds = 20
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -238,7 +239,7 @@ func (d division) check(t testing.TB, results []stream.Result[string, string], t
 
 // Windows of each kind hold what a plain program finds, in an order that no kill changes.
 func TestWindows(t *testing.T) {
-	seeds := uint64(150)
+	seeds := nightly.Pick[uint64](50, 150)
 	if testing.Short() {
 		seeds = 12
 	}

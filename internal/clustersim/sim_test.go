@@ -7,10 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/nightly"
 )
 
 var (
-	schedules = flag.Uint64("seeds", 3000, "schedules of TestSweep")
+	schedules = flag.Uint64("seeds", nightly.Pick[uint64](600, 3000), "schedules of TestSweep")
 	origin    = flag.Uint64("first", 1, "first seed of TestSweep")
 )
 
@@ -18,7 +20,7 @@ var (
 func TestSweep(t *testing.T) {
 	n := *schedules
 	if testing.Short() {
-		n = min(n, 1000)
+		n = min(n, 300)
 	}
 	report, err := Sweep(*origin, n, 1, ScenarioOf, nil)
 	if err != nil {
@@ -62,7 +64,7 @@ func TestReplay(t *testing.T) {
 
 // Without faults every worker starts once, no worker is given up, and no request waits for long.
 func TestNoFaults(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range nightly.Pick[uint64](50, 200) {
 		s := ScenarioOf(seed)
 		s.Faults = 0
 		r, err := Run(s)

@@ -6,10 +6,12 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/askback/askback/internal/nightly"
 )
 
 var (
-	schedules = flag.Uint64("seeds", 1900, "schedules of TestSweep")
+	schedules = flag.Uint64("seeds", nightly.Pick[uint64](600, 1900), "schedules of TestSweep")
 	origin    = flag.Uint64("first", 1, "first seed of TestSweep")
 )
 
@@ -63,12 +65,12 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// scaled returns n, or less if the tests are to be short.
+// scaled returns n in the nightly run, and less otherwise.
 func scaled(n uint64) uint64 {
 	if testing.Short() {
 		return n / 8
 	}
-	return n
+	return nightly.Pick(n/4, n)
 }
 
 // When one task crashes and the network loses no other message, exactly the missed tuples are replayed, and no other task
