@@ -176,6 +176,9 @@ func change(e entry) (cluster.Change, error) {
 	if err := e.checkFormat(); err != nil {
 		return cluster.Change{}, err
 	}
+	if err := checkRecord0(c.Name, e.data); err != nil {
+		return cluster.Change{}, err
+	}
 	c.Record = &cluster.Record{}
 	if err := json.Unmarshal(e.data, c.Record); err != nil {
 		return cluster.Change{}, damaged(e.key, err)

@@ -33,7 +33,7 @@ const bestReplicas = 3
 // Setup makes the bucket of records, the object store of artefacts and the stream of events, unless they exist. They get
 // that many replicas; 0 is three if the NATS cluster has room for them, and one otherwise. A stream with fewer gets more
 // when that is possible, so Setup may be repeated. It waits for a cluster that is not ready yet until ctx ends.
-// It fails at once with stored.ErrNewer.
+// It fails at once with stored.ErrNewer and ErrFormat0.
 func Setup(ctx context.Context, nc *nats.Conn, p Subjects, replicas int) error {
 	if err := cluster.CheckName("prefix", string(p), maxPrefix); err != nil {
 		return err
@@ -141,6 +141,9 @@ func (k streamConfig) attempt(ctx context.Context, js jetstream.JetStream, repli
 	if err := stored.CheckStamp("the cluster's store", s.CachedInfo().Config.Metadata[stored.Key]); err != nil {
 		return err
 	}
+	if err := checkBucket0(ctx, js, k.p, s); err != nil {
+		return err
+	}
 	return k.update(ctx, js, s.CachedInfo(), want, replicas == 0)
 }
 
@@ -205,5 +208,5 @@ func transient(err error) bool {
 	if errors.As(err, &e) && e.APIError() != nil {
 		return e.APIError().Code == 503
 	}
-	return !closed(err) && !errors.Is(err, stored.ErrNewer)
+	return !closed(err) && !OtherFormat(err)
 }

@@ -2,7 +2,6 @@ package natscluster
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/follow"
-	"github.com/askback/askback/internal/stored"
 )
 
 // A watch is one run of Watch. Package follow decides.
@@ -25,8 +23,8 @@ type watch struct {
 }
 
 // Watch implements cluster.Reader. Removals without a message, such as those of a bucket that was lost, are detected within
-// a minute or so. A record that cannot be read leaves the previous one in force. One of a newer format
-// ends the watch with stored.ErrNewer: to pass over it would stop the workers of its topology.
+// a minute or so. A record that cannot be read leaves the previous one in force. One of another format
+// ends the watch (see OtherFormat): to pass over it would stop the workers of its topology.
 func (b *Bucket) Watch(ctx context.Context, f func(cluster.Change), caughtUp func()) error {
 	w := &watch{Follower: follow.New(time.Now(), b.times), b: b, f: f, wake: make(chan struct{}, 1)}
 	sub, err := b.nc.Subscribe(b.p.Changed(recordKey+"*"), w.hint)
@@ -35,7 +33,7 @@ func (b *Bucket) Watch(ctx context.Context, f func(cluster.Change), caughtUp fun
 	}
 	defer func() { _ = sub.Unsubscribe() }()
 	for told := false; ctx.Err() == nil; {
-		if err := w.step(ctx); closed(err) || errors.Is(err, stored.ErrNewer) {
+		if err := w.step(ctx); closed(err) || OtherFormat(err) {
 			return err
 		}
 		if !told && w.CaughtUp() {
@@ -90,7 +88,7 @@ func (w *watch) takeHint() {
 func (w *watch) onEntry(e entry) error {
 	if strings.HasPrefix(e.key, recordKey) {
 		c, err := change(e)
-		if errors.Is(err, stored.ErrNewer) {
+		if OtherFormat(err) {
 			return err
 		}
 		if w.Entry(follow.Entry{Key: e.key, Revision: e.revision, Gone: e.gone}, err == nil) {
@@ -111,7 +109,7 @@ func (w *watch) readKey(ctx context.Context, key string) error {
 		e.key, e.gone = key, true
 	}
 	c, damage := change(e)
-	if errors.Is(damage, stored.ErrNewer) {
+	if OtherFormat(damage) {
 		return damage
 	}
 	if w.Key(time.Now(), follow.Entry{Key: key, Revision: e.revision, Gone: e.gone}, damage == nil, nil) {

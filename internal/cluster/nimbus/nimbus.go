@@ -15,7 +15,6 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/retry"
-	"github.com/askback/askback/internal/stored"
 )
 
 // A Nimbus leads the cluster, or waits to.
@@ -44,7 +43,7 @@ func (n *Nimbus) Name() string { return n.cfg.Name }
 
 // Run leads whenever no other does, until ctx ends (it returns nil). All its goroutines have ended when it returns; running
 // topologies go on. It waits for NATS for as long as it takes; invalid credentials are an error, and so is a
-// store of a newer format (stored.ErrNewer).
+// store of another format (natscluster.OtherFormat).
 func (n *Nimbus) Run(ctx context.Context) error {
 	user, err := n.cfg.Connection.User()
 	if err != nil {
@@ -72,7 +71,7 @@ func (n *Nimbus) Run(ctx context.Context) error {
 		if err == nil || ctx.Err() != nil {
 			continue
 		}
-		if errors.Is(err, stored.ErrNewer) {
+		if natscluster.OtherFormat(err) {
 			return err
 		}
 		if !nc.IsConnected() {

@@ -1,0 +1,75 @@
+package nimbus_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/stored"
+)
+
+// record0 is a record as commit 3665355 encodes it, with a place for its status.
+const record0 = `{"instance":"words-0a1b2c3d","spec":{"name":"words","plan":"0","strategy":"backtrack",
+"settings":{"Self":{"Operator":"","Index":0},"Incarnation":0,"Plan":0,"Inputs":null,"Outputs":null,
+"Spout":false,"Timers":false,"Pessimism":0,"Window":0,"SoftBound":0,"HardBound":0,"SnapshotEvery":0,
+"RetryEvery":0,"RetryMax":0,"AckWindow":0,"MarkEvery":0,"MarkMax":0,"MaxPending":0,"MessageTimeout":0},
+"operators":null,"edges":null},"artefact":{"sha256":"","size":0,"signer":"","signature":null},
+"durability":"","workers":0,"submitted":"0001-01-01T00:00:00Z","status":%q,
+"since":"0001-01-01T00:00:00Z","epoch":0}`
+
+func TestBucketsOfOtherFormats(t *testing.T) {
+	next := fmt.Sprint(stored.Format + 1)
+	newer := func(c *jetstream.StreamConfig) { c.Metadata = map[string]string{stored.Key: next} }
+	format0 := func(c *jetstream.StreamConfig) {
+		c.Description, c.Metadata, c.MaxBytes = "Askback: topologies, supervisors, and who leads", nil, -1
+	}
+	record1 := `{"instance":"words-0a1b2c3d","status":"active","spec":{"name":"words","settings":{"soft_bound_bytes":1}}}`
+	for name, c := range map[string]struct {
+		bucket  func(*jetstream.StreamConfig)
+		record  string
+		want    error // nil: it leads
+		says    string
+		touched bool // it has taken the lease
+	}{
+		"newer bucket":       {newer, record1, stored.ErrNewer, "format " + next, false},
+		"newer record":       {func(*jetstream.StreamConfig) {}, `{"format":` + next + `}`, stored.ErrNewer, "topology.words", true},
+		"format 0":           {format0, fmt.Sprintf(record0, "active"), natscluster.ErrFormat0, "topology words", false},
+		"format 0 completed": {format0, fmt.Sprintf(record0, "completed"), nil, "", true},
+		"taken over by 0.1":  {format0, record1, nil, "", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			natstest.Bubble(t, func(t *testing.T) {
+				s, ctx := newSite(t), t.Context()
+				js := must.Get(jetstream.New(s.nc))
+				bucket := must.Get(js.Stream(ctx, "KV_"+s.p.Bucket()))
+				config := bucket.CachedInfo().Config
+				c.bucket(&config)
+				must.Get(js.UpdateStream(ctx, config))
+				must.Get(js.Publish(ctx, "$KV."+s.p.Bucket()+".topology.words", []byte(c.record)))
+				before := *must.Get(bucket.Info(ctx))
+
+				running, stop := context.WithTimeout(ctx, 5*time.Second) // of the bubble's clock
+				defer stop()
+				err := must.Get(nimbus.New(nimbus.Config{Connection: s.connection(), Name: "a"})).Run(running)
+				if !errors.Is(err, c.want) || !strings.Contains(fmt.Sprint(err), c.says) || errors.Is(err, natscluster.ErrDamaged) {
+					t.Errorf("Run: %v; want %v with %q", err, c.want, c.says)
+				}
+				after := must.Get(bucket.Info(ctx))
+				same := after.State.LastSeq == before.State.LastSeq && reflect.DeepEqual(after.Config, before.Config)
+				if same == c.touched {
+					t.Errorf("the bucket was %+v, and is %+v", before, after)
+				}
+			})
+		})
+	}
+}
