@@ -18,7 +18,7 @@ var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
 // name no longer starts.
 func TestSurface(t *testing.T) {
 	l := surface.New(t)
-	l.Flags("PROGRAM", new(line).ours())
+	l.Flags("PROGRAM", new(line).withVersion(new(line).ours(), newFlagSet()))
 	l.Flags("PROGRAM submit", new(submission).flags(""))
 
 	for _, name := range []string{
@@ -38,6 +38,7 @@ func TestSurface(t *testing.T) {
 		l.Add("exit PROGRAM: %s: %d", meaning, p.main(t.Context(), args, io.Discard, io.Discard))
 	}
 	exit("--help", nil, "--help")
+	exit("--version", nil, "--version")
 	exit("-h", nil, "-h")
 	exit("submit --workers 1 --help", nil, "submit", "--workers", "1", "--help")
 	exit("wrong command line", nil, "--no-such-flag")

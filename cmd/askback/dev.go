@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -91,7 +92,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 		return err
 	}
 	// The server checks its own directory, but would write there before the supervisor checks its.
-	if err := stored.CheckDir(filepath.Join(d.dir, supervisorDir)); err != nil {
+	if err := cmp.Or(stored.CheckDir(d.dir), stored.CheckDir(filepath.Join(d.dir, supervisorDir))); err != nil {
 		return err
 	}
 	server, err := startServer(d.listen, filepath.Join(d.dir, "nats"), storeStory(d.err))

@@ -76,7 +76,7 @@ func StampDir(dir string) error {
 }
 
 func write(path string, text []byte) error {
-	f, err := os.Create(path)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
 		return err
 	}
