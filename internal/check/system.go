@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -32,6 +33,10 @@ type testRun struct {
 // atOnce is how many packages run side by side. System tests mostly wait.
 const atOnce = 3
 
+// longest is the package that takes longest, and so begins first. Its test greedy starves the
+// machine on purpose, and so runs last and alone.
+const longest, greedy = "internal/clustertest", "TestStarved"
+
 func (r *testRun) run(ctx context.Context) error {
 	tests, err := findTests(".")
 	if err != nil {
@@ -43,8 +48,13 @@ func (r *testRun) run(ctx context.Context) error {
 			return err
 		}
 	}
-	// The longest packages must not begin last.
-	slices.SortStableFunc(dirs, func(a, b string) int { return cmp.Compare(len(tests.system[b]), len(tests.system[a])) })
+	weight := func(dir string) int {
+		if dir == longest {
+			return math.MaxInt
+		}
+		return len(tests.system[dir])
+	}
+	slices.SortStableFunc(dirs, func(a, b string) int { return cmp.Compare(weight(b), weight(a)) })
 
 	errs, slots := make([]error, len(dirs)), make(chan struct{}, atOnce)
 	var group sync.WaitGroup
@@ -52,10 +62,13 @@ func (r *testRun) run(ctx context.Context) error {
 		slots <- struct{}{}
 		group.Go(func() {
 			defer func() { <-slots }()
-			errs[n] = r.runPackage(ctx, dir, tests.system[dir])
+			errs[n] = r.runPackage(ctx, dir, tests.system[dir], false)
 		})
 	}
 	group.Wait()
+	if slices.Contains(dirs, longest) {
+		errs = append(errs, r.runPackage(ctx, longest, []string{greedy}, true))
+	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -69,10 +82,10 @@ func (r *testRun) run(ctx context.Context) error {
 	return errors.New("no test has run")
 }
 
-// runPackage tests the package in dir, which has these system tests.
-func (r *testRun) runPackage(ctx context.Context, dir string, system []string) error {
+// runPackage tests the package in dir, which has these system tests. Alone, it runs only those.
+func (r *testRun) runPackage(ctx context.Context, dir string, system []string, alone bool) error {
 	began, selected := time.Now(), system
-	if r.packages != nil {
+	if r.packages != nil && !alone {
 		selected = nil
 	}
 	o, err := r.goTest(ctx, dir, selected, suite.FirstTry)
@@ -117,6 +130,9 @@ func (r *testRun) goTest(ctx context.Context, dir string, tests []string, try st
 	args := slices.Concat([]string{"go", "test", "-json", "-count=1", "-vet=off"}, r.flags)
 	if tests != nil {
 		args = append(args, "-run", "^("+strings.Join(tests, "|")+")$")
+	}
+	if dir == longest && !slices.Equal(tests, []string{greedy}) {
+		args = append(args, "-skip", "^"+greedy+"$")
 	}
 	cmd := guarded(ctx, append(args, "./"+dir))
 	cmd.Env = slices.Concat(os.Environ(), r.env, []string{suite.Variable + "=" + try})

@@ -22,7 +22,7 @@ func sample(t *testing.T, test string) (r *testRun, wrote, printed string, err e
 	var out strings.Builder
 	file := filepath.Join(t.TempDir(), "tries")
 	r = &testRun{out: &out, env: []string{"TRIES=" + file}}
-	err = r.runPackage(t.Context(), "testdata/sample", []string{test})
+	err = r.runPackage(t.Context(), "testdata/sample", []string{test}, false)
 	return r, string(must.Get(os.ReadFile(file))), out.String(), err
 }
 
