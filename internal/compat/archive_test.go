@@ -42,11 +42,16 @@ func pack(t *testing.T, dir string) []byte {
 // unpack returns a temporary directory with the files of a compressed archive.
 func unpack(t *testing.T, archive []byte) string {
 	dir := t.TempDir()
+	unpackTo(t, archive, dir)
+	return dir
+}
+
+func unpackTo(t *testing.T, archive []byte, dir string) {
 	r := tar.NewReader(must.Get(gzip.NewReader(bytes.NewReader(archive))))
 	for {
 		h, err := r.Next()
 		if err == io.EOF {
-			return dir
+			return
 		}
 		must.Do(t, err)
 		switch path, mode := filepath.Join(dir, h.Name), h.FileInfo().Mode().Perm(); h.Typeflag {

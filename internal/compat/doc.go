@@ -3,6 +3,8 @@
 // A fixture is what a run of package scenario left when it was killed half-way with SIGKILL. Each
 // format has a directory of them in testdata, whose file COMMIT names the commit that wrote them.
 // The tests resume each fixture with the present code, and compare with a sequential result.
+// The fixture "cluster" is a whole cluster, with a copy of a task log by "askback replay".
+// TestUpgrade needs none: it builds release 0.1 from the history, and upgrades a running cluster.
 //
 // This command writes the fixtures that the format of a commit lacks. It replaces none:
 //

@@ -32,9 +32,17 @@ func fixturePath(format int, name string) string {
 	return filepath.Join("testdata", fmt.Sprint("format", format), name+".tar.gz")
 }
 
-func TestPresentFormatHasFixtures(t *testing.T) {
+// fixtureNames returns the names of the fixtures that a format must have.
+func fixtureNames() (names []string) {
 	for _, s := range scenario.All {
-		if _, err := os.Stat(fixturePath(stored.Format, s.Name())); err != nil {
+		names = append(names, s.Name())
+	}
+	return append(names, clusterFixture)
+}
+
+func TestPresentFormatHasFixtures(t *testing.T) {
+	for _, name := range fixtureNames() {
+		if _, err := os.Stat(fixturePath(stored.Format, name)); err != nil {
 			t.Errorf("%v: commit your change, and run the command in doc.go", err)
 		}
 	}

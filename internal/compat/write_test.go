@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/compat/scenario"
 	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/pgtest"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -32,15 +33,24 @@ func TestWriteFixtures(t *testing.T) {
 	bin, format := buildCommit(t, *commit)
 	pg := pgtest.Start(t)
 	lacking := 0
-	for _, s := range scenario.All {
-		path := must.Get(filepath.Abs(fixturePath(format, s.Name())))
+	for _, name := range fixtureNames() {
+		path := must.Get(filepath.Abs(fixturePath(format, name)))
 		if _, err := os.Stat(path); err == nil {
 			continue
 		}
 		lacking++
-		t.Run(s.Name(), func(t *testing.T) {
-			fixture := runHalf(t, bin, s, pg)
-			if resume(t, s, fixture, pg); !t.Failed() {
+		t.Run(name, func(t *testing.T) {
+			var fixture []byte
+			if name == clusterFixture {
+				fixture = runClusterHalf(t, bin)
+				resumeCluster(t, buildPresent(t), fixture)
+				replayCopy(t, fixture)
+			} else {
+				s := must.Get(scenario.Named(name))
+				fixture = runHalf(t, bin, s, pg)
+				resume(t, s, fixture, pg)
+			}
+			if !t.Failed() {
 				must.Do(t, os.MkdirAll(filepath.Dir(path), 0o755))
 				must.Do(t, os.WriteFile(path, fixture, 0o644))
 			}
@@ -72,6 +82,9 @@ func buildCommit(t *testing.T, commit string) (bin string, format int) {
 	}
 	return buildTree(t, tree, format), format
 }
+
+// buildPresent builds the programs of this tree.
+func buildPresent(t *testing.T) (bin string) { return buildTree(t, "../..", stored.Format) }
 
 // buildTree builds the programs of a source tree. With -trimpath, Go's cache serves any directory.
 func buildTree(t *testing.T, tree string, format int) (bin string) {

@@ -30,20 +30,26 @@ func pausing[T any](e *Env, from stream.Source[T]) stream.Source[T] {
 	if !e.Pauses {
 		return from
 	}
-	return pausingSource[T]{from}
+	return pausingSource[T]{from, e.Hurries}
 }
 
-type pausingSource[T any] struct{ stream.Source[T] }
+type pausingSource[T any] struct {
+	stream.Source[T]
+	hurries func() bool
+}
 
-func (s pausingSource[T]) New() stream.Reader[T] { return &pausingReader[T]{Reader: s.Source.New()} }
+func (s pausingSource[T]) New() stream.Reader[T] {
+	return &pausingReader[T]{Reader: s.Source.New(), hurries: s.hurries}
+}
 
 type pausingReader[T any] struct {
 	stream.Reader[T]
-	values int // since the last pause
+	hurries func() bool
+	values  int // since the last pause
 }
 
 func (r *pausingReader[T]) Next(ctx context.Context, out func(T)) error {
-	if r.values >= pauseEvery {
+	if r.values >= pauseEvery && (r.hurries == nil || !r.hurries()) {
 		r.values = 0
 		return spout.ErrIdle
 	}

@@ -108,6 +108,12 @@ type Env struct {
 	Read func(source string, n int64)
 	// Pauses is set in the run that writes a fixture; see pauseEvery.
 	Pauses bool
+
+	// The rest is for Cluster.
+	Dir     string            // holds the files in place of the working directory
+	Word    string            // the secret
+	Hurries func() bool       // reports whether the pauses are over; may be nil
+	Stamped func(line string) // is called for each line on its way to the sink; may be nil
 }
 
 // write ends a typed topology in one file sink.
@@ -115,7 +121,7 @@ func (e *Env) write(lines ...stream.Stream[string]) {
 	stream.To(stream.Merge(lines...).Global(), "out", files.Sink[string](e.out("lines")))
 }
 
-func (e *Env) out(name string) string { return filepath.Join("out", name) }
+func (e *Env) out(name string) string { return filepath.Join(e.Dir, "out", name) }
 
 // Published returns the lines of the files in "out", without those of staged files.
 func Published(e *Env) (lines []string, err error) {

@@ -1,4 +1,5 @@
 // Program runs a scenario slowly in the working directory, and kills itself half-way with SIGKILL.
+// Submitted to a cluster, it runs scenario.Cluster.
 package main
 
 import (
@@ -16,6 +17,9 @@ import (
 )
 
 func main() {
+	if askback.InCluster() {
+		work(os.Args)
+	}
 	e := &scenario.Env{Size: scenario.Size, Pauses: true}
 	flag.StringVar(&e.DSN, "dsn", "", "connection string of PostgreSQL")
 	server := flag.String("server", "", "URL of the NATS server")
