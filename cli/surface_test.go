@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
+var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")
 
 // Think twice before you record a flag of every program: a program that has its own flag of that
 // name no longer starts.

@@ -11,7 +11,7 @@ import (
 	"github.com/askback/askback/internal/surface"
 )
 
-var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
+var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")
 
 // The journal has no mux and no type for its answers, so the list holds what it does with requests.
 func TestSurface(t *testing.T) {

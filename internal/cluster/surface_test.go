@@ -7,7 +7,7 @@ import (
 	"github.com/askback/askback/internal/surface"
 )
 
-var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
+var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")
 
 // A cluster is upgraded one process at a time, and a submitted program keeps its Askback for as
 // long as it runs. So older processes read all of this, and write it.

@@ -10,7 +10,7 @@ import (
 	"github.com/askback/askback/internal/surface"
 )
 
-var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
+var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")
 
 // The flags and settings of nimbus and supervisor are in the list of cmd/askback.
 func TestSurface(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/internal/surface"
 )
 
-var _ = flag.Bool("update", false, "add new lines to testdata/surface.txt")
+var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")
 
 func TestSurface(t *testing.T) {
 	l := surface.New(t)

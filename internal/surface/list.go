@@ -2,7 +2,7 @@
 // commands, flags, exit statuses, routes, metrics and JSON fields. A list may only grow.
 //
 // A package's TestSurface derives the lines from its code, and compares them with the package's
-// testdata/surface.txt:
+// testdata/surface.list:
 //
 //	l := surface.New(t)
 //	l.Flags("wordcount", flags)
@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	file = "testdata/surface.txt"
+	file = "testdata/surface.list"
 	head = "# Users rely on each line: never change or remove one. TestSurface adds lines with -update.\n"
 )
 
