@@ -73,3 +73,26 @@ func TestBucketsOfOtherFormats(t *testing.T) {
 		})
 	}
 }
+
+// During an upgrade a nimbus may stand by while a later release stamps the bucket.
+func TestBucketStampedWhileStandingBy(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s, ctx := newSite(t), t.Context()
+		leader := must.Get(natscluster.Campaign(ctx, s.nc, s.p, "later", time.Second))
+		running, stop := context.WithTimeout(ctx, time.Minute)
+		defer stop()
+		n := must.Get(nimbus.New(nimbus.Config{Connection: s.connection(), Name: "a"}))
+		ended := make(chan error, 1)
+		go func() { ended <- n.Run(running) }()
+		time.Sleep(5 * time.Second) // of the bubble's clock: it stands by
+
+		js := must.Get(jetstream.New(s.nc))
+		config := must.Get(js.Stream(ctx, "KV_"+s.p.Bucket())).CachedInfo().Config
+		config.Metadata[stored.Key] = fmt.Sprint(stored.Format + 1)
+		must.Get(js.UpdateStream(ctx, config))
+		must.Do(t, leader.Close())
+		if err := <-ended; !errors.Is(err, stored.ErrNewer) {
+			t.Errorf("Run: %v", err)
+		}
+	})
+}

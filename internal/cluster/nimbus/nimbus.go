@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A Nimbus leads the cluster, or waits to.
@@ -157,6 +158,18 @@ func (n *Nimbus) standBy(ctx context.Context, nc *nats.Conn) {
 	}
 }
 
+// checkStamp refuses a bucket that a later release has stamped while this nimbus stood by. A bucket
+// that does not answer soon passes: the takeover must not wait, and newer records are refused too.
+func (n *Nimbus) checkStamp(ctx context.Context, js jetstream.JetStream) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	bucket, err := js.Stream(ctx, "KV_"+n.subjects.Bucket())
+	if err != nil {
+		return nil
+	}
+	return stored.CheckStamp("the cluster's store", bucket.CachedInfo().Config.Metadata[stored.Key])
+}
+
 // lead waits for the lease, and leads until its term ends.
 func (n *Nimbus) lead(ctx context.Context, nc *nats.Conn, js jetstream.JetStream, events *natscluster.EventQueue) error {
 	if err := n.setUp(ctx, nc); err != nil {
@@ -168,6 +181,9 @@ func (n *Nimbus) lead(ctx context.Context, nc *nats.Conn, js jetstream.JetStream
 		return err
 	}
 	defer func() { _ = won.Close() }()
+	if err := n.checkStamp(ctx, js); err != nil {
+		return err
+	}
 	t := newTerm(n, nc, js, won, won.Full, events)
 	n.leading.Store(t)
 	defer n.leading.Store(nil)
