@@ -203,6 +203,9 @@ func TestStoreRemoved(t *testing.T) {
 		if err := <-states; err != nil {
 			t.Fatalf("after the restart: %v", err)
 		}
+		if _, err := os.Stat(filepath.Join(dir, "askback.format")); err != nil {
+			t.Errorf("the new store has no stamp: %v", err)
+		}
 		js, done := stream(t, s)
 		defer done()
 		if _, err := js.AddStream(&nats.StreamConfig{Name: "log", Subjects: []string{"log.>"}}); err != nil {

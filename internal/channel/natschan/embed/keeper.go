@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/filelock"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A StoreError reports that the store takes no writes. The server is up, and starts again by itself when its directory can
@@ -114,8 +115,10 @@ func (s *Server) remake() error {
 		return err
 	}
 	_ = s.lock.Close() // of a file that is gone
-	s.lock = l
-	return nil
+	if s.lock = l; s.temp {
+		return nil
+	}
+	return stored.StampDir(s.dir)
 }
 
 // failure returns why the NATS server has given up its store or a stream of it; nil if it has not.
