@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/askback/askback/bolt"
@@ -29,6 +30,9 @@ func (d *database) checkFormat(ctx context.Context) error {
 	// Format 0 did not name the run of a position. With 0, only a task that is restored from a
 	// snapshot takes the position for its own. The default lets programs of format 0 go on.
 	d.doing("alter " + d.positions)
-	_, err = d.conn.ExecContext(ctx, "ALTER TABLE "+d.positions+" ADD COLUMN IF NOT EXISTS run bigint NOT NULL DEFAULT 0")
+	alter := "ALTER TABLE " + d.positions + " ADD COLUMN IF NOT EXISTS run bigint NOT NULL DEFAULT 0"
+	if _, err = d.conn.ExecContext(ctx, alter); sqlState(err) == "42501" { // no GRANT allows it
+		return fmt.Errorf("table %s has format 0, and only its owner can change it: have the owner run %s: %w", d.positions, alter, err)
+	}
 	return err
 }
