@@ -266,6 +266,12 @@ func TestAlertsFire(t *testing.T) {
 	u.described(4)
 	p := observe(t, nimbus, other, lasting, lost)
 	p.until("it has scraped all for some time", func() bool {
+		// A busy machine misses scrapes, which have a fraction of a second here. Alerts rightly
+		// fire then, so the time in which all is well begins anew.
+		if len(p.ask("min_over_time(up[3s]) == 0 or min_over_time(askback_ready[3s]) == 0")) > 0 {
+			p.began = time.Now()
+			return false
+		}
 		ready := p.ask("askback_ready == 1")
 		return len(ready) == 4 && !slices.ContainsFunc(ready, func(s sample) bool { return len(s.Values) < 4 })
 	})

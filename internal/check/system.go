@@ -30,8 +30,8 @@ type testRun struct {
 	flaky                   []string
 }
 
-// atOnce is how many packages run side by side. System tests mostly wait.
-const atOnce = 3
+// atOnce is how many packages run side by side. With more, two cores starve the clusters.
+const atOnce = 2
 
 // longest is the package that takes longest, and so begins first. Its test greedy starves the
 // machine on purpose, and so runs last and alone.
