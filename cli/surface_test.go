@@ -4,6 +4,8 @@ import (
 	"errors"
 	"flag"
 	"io"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/askback/askback/internal/cluster/client"
@@ -14,8 +16,22 @@ import (
 
 var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")
 
-// Think twice before you record a flag of every program: a program that has its own flag of that
-// name no longer starts.
+// A program of release 0.1 may have a flag of any name that 0.1 did not take, and must still start.
+func TestLaterFlagsGiveWay(t *testing.T) {
+	taken := strings.Fields(`server keep dir strategy durability transport kill seed env secret-file
+		secret-env http replay task-log json plan dot`)
+	new(line).withVersion(new(line).ours(), newFlagSet()).VisitAll(func(f *flag.Flag) {
+		if slices.Contains(taken, f.Name) {
+			return
+		}
+		var got string
+		p := Program{Flags: func(own *flag.FlagSet) { own.StringVar(&got, f.Name, "", "") }}
+		if _, err := p.parse([]string{"--" + f.Name, "mine"}); err != nil || got != "mine" {
+			t.Errorf("a program's own --%s gets %q, %v: declare ours in withVersion", f.Name, got, err)
+		}
+	})
+}
+
 func TestSurface(t *testing.T) {
 	l := surface.New(t)
 	l.Flags("PROGRAM", new(line).withVersion(new(line).ours(), newFlagSet()))

@@ -23,14 +23,14 @@ func Metadata() map[string]string { return map[string]string{Key: strconv.Itoa(F
 
 // CheckStamp returns a NewerError if the stamp of what names a newer format. "" is no stamp.
 func CheckStamp(what, stamp string) error {
-	words := strings.Fields(stamp)
-	if len(words) == 0 {
+	number, _, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(stamp, "\ufeff")), " ")
+	if number == "" {
 		return nil
 	}
-	format, err := strconv.Atoi(words[0])
-	if err != nil {
-		return fmt.Errorf("%s: its stamp %s is %.40q: set it to the format that \"askback version\" "+
-			"shows for the release that wrote the data", what, Key, stamp)
+	format, err := strconv.Atoi(number)
+	if err != nil || format < 0 {
+		return fmt.Errorf("%s: its stamp %s is %.40q, want one number: the format that \"askback version\" "+
+			"shows for the release that wrote the data, or 1 for release 0.1", what, Key, stamp)
 	}
 	return Check(what, format)
 }
