@@ -81,7 +81,7 @@ func bash(t *testing.T, dir, script string) string {
 	output, _ := os.ReadFile(out.Name())
 	if err != nil {
 		// The page's commands wait five seconds, which an upload to a busy machine can exceed.
-		if text := string(output); strings.Contains(text, "no nimbus answered") && !strings.Contains(text, "submitted") {
+		if text := string(output); strings.Contains(text, "no nimbus answered") && !strings.Contains(text, "b/0") {
 			suite.OutOfTime(t, "the guide's cluster has not answered before its topology ran: %v\n%s", err, output)
 		}
 		t.Fatalf("the guide's commands: %v\n%s", err, output)
