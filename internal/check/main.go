@@ -4,7 +4,7 @@
 //	go run ./internal/check -quick        format, vet, lint, and the quick suite with -short
 //	go run ./internal/check -only system  the system suite (see package suite)
 //	go run ./internal/check -skip race,fuzz
-//	go run ./internal/check -nightly      both suites at full length, and 50,000 schedules of each simulator: hours
+//	go run ./internal/check -nightly      both suites at full length and with the race detector, 50,000 schedules of each simulator: hours
 //	go run ./internal/check -all          a step that cannot run here is a failure
 //
 // The step vuln reads the database of known vulnerabilities at https://vuln.go.dev, or where the environment variable GOVULNDB
@@ -57,7 +57,6 @@ func steps(quick bool) []step {
 		test = []string{"go", "test", "-short", "./..."}
 	}
 	system := &testRun{out: os.Stdout, flags: []string{"-timeout=20m"}}
-	race := &testRun{out: os.Stdout, flags: []string{"-timeout=20m", "-race", "-short"}, packages: raced}
 	return []step{
 		{name: "fmt", args: []string{"gofmt", "-l", "."}, silent: "these files are not formatted; run gofmt -w on them"},
 		{name: "mod", args: []string{"go", "mod", "verify"}},
@@ -68,7 +67,7 @@ func steps(quick bool) []step {
 		{name: "vuln", slow: true, needs: vulnerabilities, args: []string{"go", "tool", "govulncheck", "-db", database(), "./..."}},
 		{name: "test", args: test},
 		{name: "system", slow: true, do: system.run},
-		{name: "race", slow: true, needs: compiler, do: race.run},
+		{name: "race", slow: true, needs: compiler, args: append([]string{"go", "test", "-race", "-short", "-vet=off"}, raced...)},
 		{name: "fuzz", slow: true, do: fuzz},
 	}
 }
@@ -76,11 +75,13 @@ func steps(quick bool) []step {
 // nights are the steps of -nightly.
 func nights() []step {
 	long := &testRun{out: os.Stdout, flags: []string{"-timeout=3h"}, env: []string{nightly.Variable + "=1m"}, packages: []string{"./..."}}
+	race := &testRun{out: os.Stdout, flags: []string{"-timeout=1h", "-race", "-short"}, packages: raced} // with their system tests
 	sweep := func(name, simulator string) step {
 		return step{name: name, args: []string{"go", "test", "-count=1", "-timeout=8h", simulator, "-run", "^TestSweep$", "-seeds", "50000"}}
 	}
 	return []step{
 		{name: "long", do: long.run},
+		{name: "race", needs: compiler, do: race.run},
 		sweep("sim", "./internal/sim"),
 		sweep("clustersim", "./internal/clustersim"),
 	}

@@ -90,6 +90,15 @@ func newSite(t *testing.T) *site {
 // their cgroups and files. All supervisors have ended before.
 func (s *site) clear() {
 	defer func() { _ = os.RemoveAll(s.dir) }()
+	if s.Failed() { // why a worker has ended is in its output
+		_ = filepath.WalkDir(s.dir, func(path string, _ os.DirEntry, _ error) error {
+			if strings.HasSuffix(path, ".log") {
+				text, _ := os.ReadFile(path)
+				s.Logf("%s:\n%.4000s", path, text)
+			}
+			return nil
+		})
+	}
 	// Not by the slots' files: a supervisor may have been killed before it wrote one. Workers work
 	// in the directory, and relays have it in their arguments.
 	s.within("no process is left", func() bool {
