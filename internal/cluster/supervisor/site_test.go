@@ -92,7 +92,7 @@ func (s *site) clear() {
 	defer func() { _ = os.RemoveAll(s.dir) }()
 	if s.Failed() { // why a worker has ended is in its output
 		_ = filepath.WalkDir(s.dir, func(path string, _ os.DirEntry, _ error) error {
-			if strings.HasSuffix(path, ".log") {
+			if filepath.Base(path) == "output" {
 				text, _ := os.ReadFile(path)
 				s.Logf("%s:\n%.4000s", path, text)
 			}
