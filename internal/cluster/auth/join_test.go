@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/must"
 )
 
 // Messages between workers and the others pass the accounts, both ways.
@@ -116,26 +117,23 @@ func TestLogGone(t *testing.T) {
 	nimbus := y.as(t, "nimbus")
 	logOf(t, nimbus, words)
 	w := y.connect(t, y.worker(t, first, time.Hour, "split.0"))
-	log, err := natslog.Open(t.Context(), w.Conn, natslog.Options{Topology: string(words), Timeout: 2 * time.Second})
-	if err != nil {
-		t.Fatal(err)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	log, err := natslog.Open(ctx, w.Conn, natslog.Options{Topology: string(words), Attach: true})
+	must.Do(t, err)
+	// The log alone gives up on an answer that is a little late. A writer settles it, as in a task.
+	writer, _, err := checkpoint.Open(ctx, log, aliases(t, "split.0")[0], checkpoint.Options{})
+	must.Do(t, err)
+	must.Do(t, writer.Append(ctx, []byte("1")))
+
+	must.Do(t, natslog.Delete(ctx, nimbus.Conn, string(p), string(words)))
+	if err := writer.Append(ctx, []byte("2")); !errors.Is(err, checkpoint.ErrGone) {
+		t.Errorf("append to a log that is gone: %v", err)
 	}
-	task := aliases(t, "split.0")[0]
-	if _, err := log.Append(t.Context(), task, 0, []byte("1")); err != nil {
-		t.Fatal(err)
-	}
-	if err := natslog.Delete(t.Context(), nimbus.Conn, string(p), string(words)); err != nil {
-		t.Fatal(err)
-	}
-	began := time.Now()
-	if _, err := log.Append(t.Context(), task, 1, []byte("2")); !errors.Is(err, checkpoint.ErrGone) {
-		t.Error(err)
-	}
-	t.Logf("known to be gone after %v", time.Since(began))
+
 	logOf(t, nimbus, words)
-	if _, err := log.Append(t.Context(), task, 0, []byte("1")); err != nil {
-		t.Error(err)
-	}
+	must.Do(t, writer.Rebegin(ctx))
+	must.Do(t, writer.Append(ctx, []byte("3")))
 }
 
 // setup makes the streams of a cluster. A cluster of servers needs a moment until it can.

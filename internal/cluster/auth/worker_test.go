@@ -92,7 +92,7 @@ func TestWorkersWork(t *testing.T) {
 		}
 	}
 
-	log, err := natslog.Open(t.Context(), b.Control(), natslog.Options{Topology: string(words)})
+	log, err := natslog.Open(t.Context(), b.Control(), natslog.Options{Topology: string(words), Timeout: timeout})
 	if err != nil {
 		t.Fatal(err)
 	}
