@@ -25,6 +25,8 @@ type Options struct {
 	// MaxBytes limits the stream when it is made; default: no limit. An append without room fails with ErrFull; no entry is
 	// dropped to make room.
 	MaxBytes int64
+	// Metadata are added to those of the stream when it is made.
+	Metadata map[string]string
 	// Attach leaves the making of the stream to another party: Open and Reopen fail with checkpoint.ErrGone while there is
 	// none.
 	Attach bool

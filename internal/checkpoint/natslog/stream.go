@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -123,6 +124,7 @@ func (l *Log) config() jetstream.StreamConfig {
 		maxBytes = -1
 	}
 	metadata := stored.Metadata()
+	maps.Copy(metadata, l.opt.Metadata)
 	if plan := l.plan(); plan != "" {
 		metadata[planKey] = plan
 	}

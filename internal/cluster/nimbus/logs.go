@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"strings"
 	"time"
 
@@ -142,21 +141,9 @@ func (t *term) makeLog(ctx context.Context, i cluster.Instance, d natslog.Durabi
 	}
 	if _, err := natslog.Open(ctx, t.nc, natslog.Options{
 		Prefix: string(t.subjects), Topology: string(i), Durability: d, SyncInterval: t.cfg.SyncInterval, Replicas: replicas, MaxBytes: size,
+		Metadata: map[string]string{logOwnerKey: string(t.subjects)}, // in one request: the term may end before a second
 	}); err != nil {
 		return t.noRoom(ctx, size, err)
-	}
-	stream, err := t.js.Stream(ctx, natslog.StreamName(string(t.subjects), string(i)))
-	if err != nil {
-		return fmt.Errorf("mark the log of %s: %w", i, err)
-	}
-	config := stream.CachedInfo().Config
-	config.Metadata = maps.Clone(config.Metadata)
-	if config.Metadata == nil {
-		config.Metadata = map[string]string{}
-	}
-	config.Metadata[logOwnerKey] = string(t.subjects)
-	if _, err := t.js.UpdateStream(ctx, config); err != nil {
-		return fmt.Errorf("mark the log of %s: %w", i, err)
 	}
 	return nil
 }

@@ -1,11 +1,15 @@
 package nimbus_test
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/natstest"
 )
 
@@ -68,6 +72,30 @@ func TestCompletes(t *testing.T) {
 		_, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, s.request("words", "other"))
 		if code(err) != cluster.CodeConflict || !strings.Contains(err.Error(), "words has been complete since") {
 			t.Error(err)
+		}
+	})
+}
+
+// A term may end after any request. A log that had no mark until a second one would then stay for ever.
+func TestLogIsMadeWithItsMark(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSite(t)
+		s.nimbus("n-1", nil)
+		s.host("a")
+		s.untilHosts(1)
+		requests, err := s.nc.SubscribeSync("$JS.API.STREAM.CREATE.*")
+		must.Do(t, err)
+		must.Do(t, s.nc.Flush())
+		name := natslog.StreamName(string(s.p), string(s.submit("words").Instance))
+		var made jetstream.StreamConfig
+		for made.Name != name {
+			m, err := requests.NextMsg(timeout)
+			must.Do(t, err)
+			made = jetstream.StreamConfig{}
+			must.Do(t, json.Unmarshal(m.Data, &made))
+		}
+		if made.Metadata["askback.cluster"] != string(s.p) {
+			t.Errorf("the log is made with the metadata %v", made.Metadata)
 		}
 	})
 }
