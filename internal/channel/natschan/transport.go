@@ -27,6 +27,9 @@ const (
 	reconnectWait  = 50 * time.Millisecond  // and up to
 	reconnectSpray = 150 * time.Millisecond // more, so that workers do not all reconnect at once
 
+	// A server in this process is late only if the machine stalls, and there is no other to try.
+	inProcessTimeout = 30 * time.Second
+
 	// The bound of one subscription's buffer, beyond which it drops the newest. Flow control keeps far below.
 	pendingMessages = 512 << 10
 	pendingBytes    = 64 << 20
@@ -94,7 +97,7 @@ func (c *Config) connectOptions(name string) []nats.Option {
 		nats.ReconnectBufSize(-1),   // messages sent without a connection are lost, and asked for later
 	}
 	if c.InProcess != nil {
-		opts = append(opts, nats.InProcessServer(c.InProcess))
+		opts = append(opts, nats.InProcessServer(c.InProcess), nats.Timeout(inProcessTimeout))
 	}
 	opts = append(opts, c.Options...)
 	// Dial reports at once that it cannot connect, and Close waits for the last handler.
