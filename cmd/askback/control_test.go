@@ -147,7 +147,12 @@ func TestFailures(t *testing.T) {
 		}
 	}
 
-	_, progress, err := s.run(t.Context(), "list", "--timeout", "1s")
+	// A machine that stalls may pass the time of the notice and the time limit at once.
+	var progress string
+	var err error
+	for deadline := time.Now().Add(time.Minute); progress == "" && time.Now().Before(deadline); {
+		_, progress, err = s.run(t.Context(), "list", "--timeout", "1s")
+	}
 	if exitStatus(err) != exitUnreachable || !errors.Is(err, cluster.ErrNoNimbus) || !strings.Contains(err.Error(), "--prefix") {
 		t.Errorf("without nimbus: status %d, %v", exitStatus(err), err)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
 	"github.com/askback/askback/internal/channel"
@@ -51,6 +52,7 @@ func TestWorkersWork(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		options = append(options, nats.Timeout(timeout), nats.PingInterval(timeout), nats.FlusherTimeout(timeout))
 		tr, err := natschan.Dial(natschan.Config{URL: y.summary.Servers, Topology: string(words), Options: options, OnEvent: func(e natschan.Event) {
 			if e.Kind == natschan.Denied || e.Kind == natschan.Failed {
 				t.Errorf("%v: %v", e.Kind, e.Err)
