@@ -54,7 +54,7 @@ func TestSubmitTwiceAtOnce(t *testing.T) {
 // Row 42: a race of any kill and submit ends in one final state, and the loser leaves nothing behind.
 func TestKillRacesSubmit(t *testing.T) {
 	s := newListeningSite(t)
-	s.nimbus("n-1", nil)
+	s.nimbus("n-1", leaseOf(5*time.Second)) // a term that ends refuses what is under way
 	s.host("a")
 	s.untilHosts(1)
 	for round := range 10 {
@@ -79,7 +79,9 @@ func TestKillRacesSubmit(t *testing.T) {
 		if there := err == nil; there && d.Record.Instance != submitted.Instance || !there && code(err) != cluster.CodeNotFound {
 			t.Fatalf("round %d: %v, %v", round, d.Record.Instance, err)
 		}
-		_, _ = ask[cluster.Record](s, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: "words"})
+		if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: "words"}); err != nil && code(err) != cluster.CodeNotFound {
+			t.Fatalf("round %d: the last kill: %v", round, err)
+		}
 	}
 	s.until("all logs are gone", func() bool { return len(s.logs()) == 0 })
 }
