@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
+	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/natstest"
 )
 
@@ -47,6 +48,32 @@ func TestSubmitTwiceAtOnce(t *testing.T) {
 		}
 		if d, err := s.describe("words"); err != nil || d.Record.Instance != winner {
 			t.Errorf("runs %v, %v", d.Record.Instance, err)
+		}
+	})
+}
+
+// A request without an answer is sent again, and a kill may overtake the copy.
+func TestSubmitRepeatedAfterKill(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSite(t)
+		s.nimbus("n-1", nil)
+		s.host("a")
+		s.untilHosts(1)
+		q := s.request("words", "once")
+		first, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, q)
+		must.Do(t, err)
+		_, err = ask[cluster.Record](s, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: "words"})
+		must.Do(t, err)
+
+		again, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, q)
+		if err != nil || again.Instance != first.Instance {
+			t.Errorf("the copy is answered with %s, %v, want %s", again.Instance, err, first.Instance)
+		}
+		if d, err := s.describe("words"); code(err) != cluster.CodeNotFound {
+			t.Fatalf("the killed topology runs again as %s, %v", d.Record.Instance, err)
+		}
+		if next := s.submit("words"); next.Instance == first.Instance {
+			t.Error("another submission is taken for a copy")
 		}
 	})
 }

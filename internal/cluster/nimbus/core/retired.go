@@ -22,6 +22,16 @@ func (c *Core) retireLog(r *cluster.Record) {
 	}
 }
 
+// ended returns the record that a submission made, if its topology ended a moment ago.
+func (c *Core) ended(name, nonce string) *cluster.Record {
+	for _, i := range slices.Sorted(maps.Keys(c.retired)) {
+		if r := c.retired[i].record; r != nil && i.Name() == name && r.Nonce == nonce {
+			return r
+		}
+	}
+	return nil
+}
+
 // LogsFound records which logs exist. Logs without a topology are left of submissions and kills that a nimbus did not
 // finish.
 func (c *Core) LogsFound(logs []cluster.Instance) {

@@ -34,6 +34,9 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 			return nil, false, nil, err
 		}
 	}
+	if r := c.ended(name, q.Nonce); r != nil { // a copy of the request, which a kill has overtaken
+		return nil, false, r, nil
+	}
 	if s := c.pending[name]; s != nil {
 		if s.Request.Nonce == q.Nonce {
 			return s, false, nil, nil

@@ -228,7 +228,12 @@ func request(name string, workers int) *cluster.SubmitRequest {
 
 func (w *world) submit(name string, workers int) *cluster.Record {
 	w.Helper()
-	s, _, _, err := w.core.Admit(request(name, workers))
+	q := request(name, workers)
+	s, _, earlier, err := w.core.Admit(q)
+	for earlier != nil { // this is another submission of the name, not a copy
+		q.Nonce += "-next"
+		s, _, earlier, err = w.core.Admit(q)
+	}
 	if err != nil {
 		w.Fatalf("submit %s: %v", name, err)
 	}
