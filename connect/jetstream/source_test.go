@@ -373,8 +373,11 @@ func TestQuietSubject(t *testing.T) {
 	if err := read(t, s, out, 1); err != nil {
 		t.Fatal(err)
 	}
-	publish(t, js, "s.b", 1, 1000)
-	idle(t, s, 1001)
+	// In steps that the stream can hold: a reader that is overtaken cannot know what it has missed.
+	publish(t, js, "s.b", 1, 90)
+	idle(t, s, 91)
+	publish(t, js, "s.b", 91, 180)
+	idle(t, s, 181)
 	again := open(t, source(), 0, 1)
 	if err := again.Seek(s.Position(nil)); err != nil {
 		t.Fatal(err)

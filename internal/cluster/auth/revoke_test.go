@@ -47,7 +47,7 @@ func (y *yard) refused(t *testing.T, who string) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := c.Connect("test", u)
+	nc, err := c.Connect("test", u, nats.Timeout(timeout))
 	if err == nil {
 		nc.Close()
 	}
@@ -77,7 +77,7 @@ func TestRevoke(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := connection.Connect("alice", alice, nats.DisconnectErrHandler(func(*nats.Conn, error) {
+	nc, err := connection.Connect("alice", alice, nats.Timeout(timeout), nats.PingInterval(timeout), nats.DisconnectErrHandler(func(*nats.Conn, error) {
 		select {
 		case closed <- struct{}{}:
 		default:
@@ -156,7 +156,7 @@ func TestCredentialsEnd(t *testing.T) {
 	if left := time.Until(alice.Expires()); err != nil || left > auth.UserValidity || left < auth.UserValidity-time.Hour {
 		t.Errorf("hers hold for %v, %v", left, err)
 	}
-	nc, err := connection.Connect("test", u)
+	nc, err := connection.Connect("test", u, nats.Timeout(timeout))
 	if err != nil {
 		t.Fatal(err)
 	}

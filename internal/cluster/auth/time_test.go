@@ -124,7 +124,7 @@ func (y *yard) certificate(t *testing.T) (shown *x509.Certificate) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	// The server sends its certificate before it asks for the client's.
-	_, err = nats.Connect(y.summary.Servers, nats.Name(u.String()), nats.Secure(&tls.Config{RootCAs: roots, VerifyConnection: func(s tls.ConnectionState) error {
+	_, err = nats.Connect(y.summary.Servers, nats.Name(u.String()), nats.Timeout(timeout), nats.Secure(&tls.Config{RootCAs: roots, VerifyConnection: func(s tls.ConnectionState) error {
 		shown = s.PeerCertificates[0]
 		return nil
 	}}))
