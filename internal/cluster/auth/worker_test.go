@@ -276,7 +276,7 @@ type may struct {
 }
 
 // own stands for the client's public key in a subject of a table.
-const own = "OWN"
+const own = "{own}" // no key holds this text
 
 func table(t *testing.T, c *client, rows []may) {
 	t.Helper()
