@@ -438,3 +438,19 @@ func TestLostAnswer(t *testing.T) {
 		}
 	})
 }
+
+// No server answers for a stream while its leader is elected, which takes up to 9 s a round.
+func TestPutDuringElection(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		var loses atomic.Bool
+		nc, _ := storeBehind(t, func(c net.Conn) net.Conn { return lossy{c, &loses} })
+		elected := time.Now().Add(18 * time.Second)
+		if _, err := nc.Subscribe("xxx.>", func(*nats.Msg) { loses.Store(time.Now().Before(elected)) }); err != nil {
+			t.Fatal(err)
+		}
+		loses.Store(true)
+		if _, err := artefact.Put(t.Context(), nc, p, program(t, 100), nil); err != nil || time.Now().Before(elected) {
+			t.Errorf("%v, %v before the election has ended", err, time.Until(elected))
+		}
+	})
+}

@@ -67,10 +67,10 @@ func Get(ctx context.Context, nc *nats.Conn, p natscluster.Subjects, a cluster.A
 // ends takes some answers with it.
 const answerTimeout = time.Second
 
-// answered asks until there is an answer, for a few seconds.
+// answered asks until there is an answer. It outlasts the election of a stream's leader, which takes up to 9 s a round.
 func answered[A any](ctx context.Context, ask func(context.Context) (A, error)) (answer A, err error) {
 	late := func(err error) bool { return errors.Is(err, context.DeadlineExceeded) }
-	err = retry.Do(ctx, retry.Policy{Min: 10 * time.Millisecond, For: lagTimeout, Again: late}, func() (err error) {
+	err = retry.Do(ctx, retry.Policy{Min: 10 * time.Millisecond, For: patience, Again: late}, func() (err error) {
 		one, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
 		answer, err = ask(one)
