@@ -28,7 +28,7 @@ import (
 //
 // Make a new one for each run.
 func Bolt(c SinkConfig, message func(t tuple.Tuple) Message) func() bolt.Bolt {
-	run := &run{}
+	run := newRun()
 	return func() bolt.Bolt { return &rowWriter{sink: sink{SinkConfig: c, run: run}, message: message} }
 }
 
@@ -52,7 +52,7 @@ func Field(name string) func(t tuple.Tuple) Message {
 //
 // Make a new one for each run.
 func Sink[T any](c SinkConfig, message func(v T) Message) stream.Sink[T] {
-	return &typedSink[T]{SinkConfig: c, run: &run{}, message: message}
+	return &typedSink[T]{SinkConfig: c, run: newRun(), message: message}
 }
 
 type typedSink[T any] struct {
@@ -139,6 +139,8 @@ type outgoing struct {
 
 // A run is what the tasks of one factory, and all their incarnations in this process, share.
 type run struct {
+	resendAfter time.Duration // an acknowledgement that has not come by then may be lost
+
 	mu sync.Mutex
 	// js has a goroutine, which ends with the connection. The client library's way to end it sooner
 	// (CleanupPublisher) may leave it behind for ever if it comes soon after the first message.
@@ -148,13 +150,15 @@ type run struct {
 	refused map[msgid.Alias]error
 }
 
+func newRun() *run { return &run{resendAfter: 2 * time.Second} }
+
 func (r *run) publisher(nc *nats.Conn) (js jetstream.JetStream, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.js == nil {
 		// The sinks bound what is in flight themselves; the client forgets a message some time after a sink has given
 		// it up.
-		r.js, err = jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(1<<30), jetstream.WithPublishAsyncTimeout(2*resendAfter))
+		r.js, err = jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(1<<30), jetstream.WithPublishAsyncTimeout(2*r.resendAfter))
 	}
 	return r.js, err
 }
@@ -173,11 +177,6 @@ func (r *run) refuse(a msgid.Alias, err error) {
 	}
 	r.refused[a] = err
 }
-
-// Delays.
-const (
-	resendAfter = 2 * time.Second // an acknowledgement that has not come by then may be lost
-)
 
 var errMessage = errors.New("jetstream: the function that makes messages is nil: give one")
 
@@ -380,7 +379,7 @@ func (s *sink) next(ctx context.Context, wait bool) (acked bool, err error) {
 	if !wait {
 		return false, nil
 	}
-	timer := time.NewTimer(min(resendAfter, s.Timeout))
+	timer := time.NewTimer(min(s.run.resendAfter, s.Timeout))
 	defer timer.Stop()
 	select {
 	case ack := <-m.ack:

@@ -30,9 +30,29 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// TestSink runs the cases of one sink on one server.
+// The server's answer to a message may come after the sink has first looked for it, or before.
 func TestSink(t *testing.T) {
+	t.Run("answers as they come", func(t *testing.T) { testSink(t, false) })
+	t.Run("answers at once", func(t *testing.T) { testSink(t, true) })
+}
+
+// testSink runs the cases of one sink on one server.
+func testSink(t *testing.T, atOnce bool) {
 	nc, js := embedded(t)
+	beginWith := func(t *testing.T, c SinkConfig, message func(tuple.Tuple) Message, incarnation msgid.Incarnation) *rowWriter {
+		t.Helper()
+		s := Bolt(c, message)().(*rowWriter)
+		s.run.resendAfter = c.Timeout // this server loses no answer
+		check(t, s.Prepare(taskContext(incarnation)))
+		if atOnce {
+			s.js = answered{s.js}
+		}
+		return s
+	}
+	begin := func(t *testing.T, c SinkConfig, incarnation msgid.Incarnation) *rowWriter {
+		t.Helper()
+		return beginWith(t, c, Field("a"), incarnation)
+	}
 
 	t.Run("a replay leaves no trace", func(t *testing.T) {
 		c := newStream(t, nc, js, nil)
@@ -69,7 +89,7 @@ func TestSink(t *testing.T) {
 
 	t.Run("a slow stream that fails once is not given up", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &sink{SinkConfig: SinkConfig{Conn: nc, Timeout: time.Second}, js: &slow{}}
+			s := &sink{SinkConfig: SinkConfig{Conn: nc, Timeout: time.Second}, run: newRun(), js: &slow{}}
 			for range 5 {
 				m := outgoing{Msg: nats.NewMsg("x")}
 				s.send(&m)
@@ -128,14 +148,12 @@ func TestSink(t *testing.T) {
 		publish(t, s, 1, "a")
 		check(t, s.Finish(context.Background(), nil))
 
-		factory := Bolt(c, Field("a"))
-		s = factory().(*rowWriter)
-		check(t, s.Prepare(taskContext(1)))
-		publish(t, s, 1, "a")
-		if _, err := s.Snapshot(); !errors.Is(err, bolt.ErrOutputExists) || !strings.Contains(err.Error(), "wait until its duplicate window") {
+		s = begin(t, c, 1)
+		if err := refusal(t, s, 1, "a"); !errors.Is(err, bolt.ErrOutputExists) || !strings.Contains(err.Error(), "wait until its duplicate window") {
 			t.Errorf("error %v, want %v", err, bolt.ErrOutputExists)
 		}
-		if err := factory().(*rowWriter).Prepare(taskContext(2)); !errors.Is(err, bolt.ErrOutputExists) {
+		next := &rowWriter{sink: sink{SinkConfig: c, run: s.run}, message: s.message}
+		if err := next.Prepare(taskContext(2)); !errors.Is(err, bolt.ErrOutputExists) {
 			t.Errorf("the next incarnation: error %v, want %v", err, bolt.ErrOutputExists)
 		}
 	})
@@ -143,10 +161,9 @@ func TestSink(t *testing.T) {
 	t.Run("a full stream is waited for, and then named", func(t *testing.T) {
 		c := newStream(t, nc, js, func(s *jetstream.StreamConfig) { s.MaxMsgs, s.Discard = 2, jetstream.DiscardNew })
 		s := begin(t, c, 1)
-		for i := range 3 {
-			publish(t, s, i+1, fmt.Sprint(i))
-		}
-		err := givenUp(s)
+		publish(t, s, 1, "0")
+		publish(t, s, 2, "1")
+		err := refusal(t, s, 3, "2")
 		var rejected *RejectedError
 		if !errors.As(err, &rejected) || !strings.Contains(err.Error(), "fake.0>sink.0#3") || !strings.Contains(err.Error(), "raise its limits") {
 			t.Fatalf("error %v, want one that names the tuple and the remedy", err)
@@ -157,14 +174,18 @@ func TestSink(t *testing.T) {
 			t.Error("a snapshot after a failure is taken for complete")
 		}
 
+		// The stream answers in order, so after this nothing of the first incarnation is on its way.
+		if _, err := js.Publish(t.Context(), c.Subject, nil); err == nil {
+			t.Fatal("the stream is not full")
+		}
 		s = begin(t, c, 2)
-		publish(t, s, 3, "2")
 		time.AfterFunc(100*time.Millisecond, func() {
 			stream, err := js.Stream(t.Context(), c.Stream)
 			if err == nil {
 				_ = stream.DeleteMsg(t.Context(), 1)
 			}
 		})
+		publish(t, s, 3, "2")
 		check(t, s.Finish(context.Background(), nil))
 		has(t, js, c, "1", "2")
 	})
@@ -194,8 +215,7 @@ func TestSink(t *testing.T) {
 		c.Subject = ""
 		for subject, says := range map[string]string{"nobody": "add it to the stream's subjects", other.Subject: "another stream's"} {
 			s := beginWith(t, c, func(tuple.Tuple) Message { return Message{Subject: subject} }, 1)
-			publish(t, s, 1, "a")
-			if err := givenUp(s); err == nil || !strings.Contains(err.Error(), says) {
+			if err := refusal(t, s, 1, "a"); err == nil || !strings.Contains(err.Error(), says) {
 				t.Errorf("%s: error %v, want one with %q", subject, err, says)
 			}
 		}
@@ -203,14 +223,18 @@ func TestSink(t *testing.T) {
 	})
 }
 
-// givenUp returns the error of a snapshot that the server keeps refusing. It has the sink give up
-// early, but later if a stalled machine has left no time for a refusal to arrive.
-func givenUp(s *rowWriter) error {
+// refusal publishes a value that the server does not take, and returns the sink's error: that of the tuple if the answer
+// is there at once, or else that of the next snapshot. It has the sink give up early, but later if a stalled machine has
+// left no time for the answer to arrive.
+func refusal(t *testing.T, s *rowWriter, seq int, value string) error {
+	t.Helper()
 	defer func(timeout time.Duration) { s.Timeout = timeout }(s.Timeout)
-	for s.Timeout = 200 * time.Millisecond; ; s.Timeout *= 2 {
-		_, err := s.Snapshot()
-		silent := errors.Is(err, nats.ErrTimeout) || errors.Is(err, jetstream.ErrAsyncPublishTimeout)
-		if !silent || s.Timeout > time.Minute {
+	s.Timeout = 200 * time.Millisecond
+	if err := s.Execute(context.Background(), numbered(t, seq, value), nil); err != nil {
+		return err
+	}
+	for ; ; s.Timeout *= 2 {
+		if _, err := s.Snapshot(); !errors.Is(err, nats.ErrTimeout) || s.Timeout > time.Minute {
 			return err
 		}
 	}
@@ -253,6 +277,24 @@ func (s *slow) PublishMsgAsync(*nats.Msg, ...jetstream.PublishOpt) (jetstream.Pu
 		time.AfterFunc(2*time.Second, func() { f.errs <- nats.ErrNoResponders })
 	} else {
 		time.AfterFunc(time.Duration(s.sent%5)*400*time.Millisecond, func() { f.acks <- &jetstream.PubAck{} })
+	}
+	return f, nil
+}
+
+// answered returns from publishing only when the server's answer is there.
+type answered struct{ jetstream.JetStream }
+
+func (a answered) PublishMsgAsync(m *nats.Msg, opts ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
+	sent, err := a.JetStream.PublishMsgAsync(m, opts...)
+	if err != nil {
+		return nil, err
+	}
+	f := future{acks: make(chan *jetstream.PubAck, 1), errs: make(chan error, 1)}
+	select {
+	case ack := <-sent.Ok():
+		f.acks <- ack
+	case err := <-sent.Err():
+		f.errs <- err
 	}
 	return f, nil
 }
@@ -361,13 +403,7 @@ func newStream(t *testing.T, nc *nats.Conn, js jetstream.JetStream, edit func(*j
 // begin returns a sink that is prepared.
 func begin(t *testing.T, c SinkConfig, incarnation msgid.Incarnation) *rowWriter {
 	t.Helper()
-	return beginWith(t, c, Field("a"), incarnation)
-}
-
-// beginWith is begin with another function that makes messages.
-func beginWith(t *testing.T, c SinkConfig, message func(tuple.Tuple) Message, incarnation msgid.Incarnation) *rowWriter {
-	t.Helper()
-	s := Bolt(c, message)().(*rowWriter)
+	s := Bolt(c, Field("a"))().(*rowWriter)
 	check(t, s.Prepare(taskContext(incarnation)))
 	return s
 }

@@ -90,6 +90,7 @@ func TestTypedSink(t *testing.T) {
 	begin := func(t *testing.T, c SinkConfig, incarnation msgid.Incarnation) *writer[order] {
 		t.Helper()
 		s := Sink(c, func(o order) Message { return Message{Data: []byte(o.text), ID: o.id} }).New().(*writer[order])
+		s.run.resendAfter = c.Timeout // this server loses no answer
 		check(t, s.Prepare(taskContext(incarnation)))
 		return s
 	}
