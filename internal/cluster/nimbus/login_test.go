@@ -79,7 +79,7 @@ func TestJoin(t *testing.T) {
 		}
 		for what, err := range map[string]error{
 			`supervisor "b" has runtime "2", and this nimbus has "1"`: join("b", cluster.Host{Name: "b", Runtime: "2"}),
-			"run by another process already":                          join("a", cluster.Host{Name: "a", Slots: 1, Runtime: cluster.Runtime, Started: time.Now()}),
+			"run by another process already":                          join("a", cluster.Host{Name: "a", Slots: 1, Runtime: cluster.Runtime, Started: a.started.Add(time.Second)}),
 			"each asks for itself":                                    join("b", cluster.Host{Name: "a", Runtime: cluster.Runtime}),
 		} {
 			if code(err) != cluster.CodeConflict || !strings.Contains(err.Error(), what) {
