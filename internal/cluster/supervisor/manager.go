@@ -116,6 +116,9 @@ func (m *workerManager) manage(ctx context.Context) {
 			m.onExit(e, time.Now())
 		case m.spare = <-m.spares:
 			m.sparing, m.spareless = false, m.spare == nil
+			if m.spare != nil {
+				m.log.Debug("the spare process can take over", zap.Int("pid", m.spare.pid))
+			}
 		case <-timer.C:
 		case <-ctx.Done():
 			m.leave()

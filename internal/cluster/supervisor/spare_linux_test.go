@@ -1,3 +1,5 @@
+//go:build !race
+
 package supervisor
 
 import (
@@ -7,10 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/suite"
 )
 
+// spares turns spare processes on. The race detector maps more memory than one may have, so these tests do not run under it.
 func spares(c *Config) { c.Spares = true }
 
 // spareOf waits for a spare process of a slot other than those.
@@ -36,13 +42,18 @@ func (s *site) spareOf(slot cluster.WorkerSlot, not ...int) (pid int) {
 func TestSpareIsTheNextWorker(t *testing.T) {
 	suite.System(t)
 	s := newSite(t)
-	s.supervise(spares)
+	recorded, logs := observer.New(zap.DebugLevel)
+	s.supervise(func(c *Config) { c.Spares, c.Log = true, zap.New(recorded) })
 	r := s.record("words", "live")
 	s.put(r)
 	slot := slotOf(r)
 	pid := s.shows(slot, cluster.ProcessRunning, nil).PID
 	for range 3 { // so each of the slot's cgroups has had both
 		spare := s.spareOf(slot, pid)
+		// Its file is there before it has begun, and a worker that dies then is followed by a new process.
+		s.within("the spare process can take over", func() bool {
+			return logs.FilterMessage("the spare process can take over").FilterField(zap.Int("pid", spare)).Len() > 0
+		})
 		killed := time.Now()
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
