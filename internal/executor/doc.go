@@ -34,7 +34,7 @@
 // # One restart
 //
 //	the core's error, a panic, Kill ──► the context of the operator's calls ends, the logger ends, the operator is closed
-//	pause                           ──► none after Kill and after a rollback; else it doubles
+//	pause                           ──► none after Kill, a rollback, or a checkpoint that was outdated meanwhile; else it doubles
 //	task.Open                       ──► a begin record fences the incarnation before; snapshot and determinants are read
 //	task.NewCore                    ──► operator and machine stand where the log ends
 //	Join, Core.Start                ──► messages come; the machine asks its sources for the rest

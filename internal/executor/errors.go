@@ -18,6 +18,10 @@ var ErrKilled = errors.New("killed")
 // errJoin is the end of an incarnation that could not join the transport.
 var errJoin = errors.New("join the transport")
 
+// errOutdated is the end of an incarnation that began while the coordinator decided on a newer checkpoint. That is no failure
+// of the task. It cannot repeat without end, for each time takes a new decision.
+var errOutdated = errors.New("a newer checkpoint was committed while the task was restored")
+
 // permanent reports whether a restart cannot cure an error.
 func permanent(err error) bool {
 	var tuple *bolt.TupleError
@@ -52,4 +56,10 @@ func isOutage(err error) bool {
 func rolledBack(err error) bool {
 	var back *recovery.RollbackError
 	return errors.As(err, &back) && !back.Stale
+}
+
+// stale reports whether a task has found that it began with an older checkpoint than the others.
+func stale(err error) bool {
+	var back *recovery.RollbackError
+	return errors.As(err, &back) && back.Stale
 }

@@ -145,7 +145,7 @@ func (e *Executor) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if errors.Is(err, ErrKilled) || rolledBack(err) {
+		if errors.Is(err, ErrKilled) || errors.Is(err, errOutdated) || rolledBack(err) {
 			e.set(func(i *Info) { i.State = Restarting; i.Restarts++ })
 			continue
 		}
@@ -212,10 +212,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	})
 	if err != nil {
 		in.closeOperator()
-		if old := task.Outdated(ctx, e.opt.Log, cfg.Task.Alias, e.opt.Base, history, e.opt.LogOption); old != nil {
-			err = fmt.Errorf("%w; restored from there it failed: %v", old, err)
-		}
-		return false, e.ended(nil, err)
+		return false, e.ended(nil, e.excuse(ctx, history, err))
 	}
 	e.begun(in, history)
 	if err = in.start(ctx, e.opt.Transport, writer); err == nil {
@@ -227,8 +224,20 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	e.activity.Begin(time.Now(), activity.Restoring, "")
 	in.stop()
 	in.closeOperator()
+	if stale(err) {
+		err = e.excuse(ctx, history, err)
+	}
 	caughtUp = e.caughtUp(in)
 	return caughtUp, e.ended(in, err)
+}
+
+// excuse marks the error of an incarnation with errOutdated if the coordinator has decided on a newer checkpoint than the
+// one that it began with.
+func (e *Executor) excuse(ctx context.Context, h *checkpoint.History, err error) error {
+	if task.Outdated(ctx, e.opt.Log, e.opt.Config.Task.Alias, e.opt.Base, h, e.opt.LogOption) {
+		return fmt.Errorf("%w: %v", errOutdated, err)
+	}
+	return err
 }
 
 // open begins an incarnation in the log, and returns the history of its core: without a log, the one that the last

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
@@ -83,6 +84,78 @@ func TestRollback(t *testing.T) {
 	}
 }
 
+// A task that has missed the newest decision has not failed if it finds it on reading again. If it does not, the
+// coordinator's log has lost it, and restarts must come to an end.
+func TestDecisionMissed(t *testing.T) {
+	for name, lost := range map[string]bool{"read too early": false, "lost": true} {
+		t.Run(name, func(t *testing.T) {
+			s, err := strategies.Named("barrier")
+			if err != nil {
+				t.Fatal(err)
+			}
+			var all atomic.Bool
+			b, sink := topology.New("chain"), bolt.NewCollector()
+			b.Spout("numbers", spout.Generate(3000, func(i int64, out spout.Emitter) error {
+				if i == 2000 && !all.Load() {
+					return spout.ErrIdle
+				}
+				return out.Row().Int(i).Emit()
+			})).Fields("n")
+			b.Bolt("sink", sink.New).Global("numbers")
+			plan, err := b.BuildWith(s.Extension, s.Described())
+			if err != nil {
+				t.Fatal(err)
+			}
+			log := &lateLog{}
+			h := openPlan(t, plan, memlog.Options{}, func(o *executor.Options) {
+				attempts(o, 1)
+				o.Config.Strategy, o.Base = s.New, s.Base
+				if o.Config.Task.Alias.Operator == "sink" {
+					log.Log, o.Log = o.Log, log
+				}
+			})
+			h.until("a checkpoint is decided", func() bool {
+				return task.Outdated(t.Context(), h.log, msgid.Alias{Operator: "sink"}, s.Base, &checkpoint.History{}, checkpoint.Options{})
+			})
+			if log.misses.Store(1); lost {
+				log.misses.Store(1 << 30)
+			}
+			h.tasks["sink.0"].Kill()
+			if lost {
+				var stale *recovery.RollbackError
+				select {
+				case err := <-h.ended:
+					if !errors.As(err, &stale) || !stale.Stale {
+						t.Errorf("error %v, want that of an old checkpoint", err)
+					}
+				case <-time.After(time.Minute):
+					t.Error("the sink does not fail")
+				}
+				return
+			}
+			h.until("the sink has begun again twice", func() bool { return h.tasks["sink.0"].Info().Restarts >= 2 })
+			all.Store(true)
+			h.complete()
+			has(t, sink, 3000)
+		})
+	}
+}
+
+// A lateLog does not show the coordinator's log to its next readers. It purges nothing, so a task can begin anew.
+type lateLog struct {
+	checkpoint.Log
+	misses atomic.Int64
+}
+
+func (l *lateLog) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, error) {
+	if alias.Operator == barrier.Operator && l.misses.Add(-1) >= 0 {
+		return checkpoint.Entry{}, checkpoint.ErrGone
+	}
+	return l.Log.Last(ctx, alias)
+}
+
+func (*lateLog) Purge(context.Context, msgid.Alias, checkpoint.Pos) error { return nil }
+
 // A task without its snapshot of the decided checkpoint must not begin anew, as if there were no decision.
 func TestOpenWithoutSnapshot(t *testing.T) {
 	ctx, log := context.Background(), memlog.New(memlog.Options{})
@@ -144,13 +217,12 @@ func TestDecisionReadTooEarly(t *testing.T) {
 	if err != nil || len(h.Chain) != 1 {
 		t.Fatalf("the decision has changed meanwhile: %v, %v", h, err)
 	}
-	if err := task.Outdated(ctx, log, counts, base, h, checkpoint.Options{}); err != nil {
-		t.Errorf("the newest decision is out of date: %v", err)
+	if task.Outdated(ctx, log, counts, base, h, checkpoint.Options{}) {
+		t.Error("the newest decision is out of date")
 	}
 	put(boss, "9")
-	var old *recovery.RollbackError
-	if err := task.Outdated(ctx, log, counts, base, h, checkpoint.Options{}); !errors.As(err, &old) || !old.Stale {
-		t.Errorf("the decision has changed since: %v", err)
+	if !task.Outdated(ctx, log, counts, base, h, checkpoint.Options{}) {
+		t.Error("a decision that has changed since is not out of date")
 	}
 }
 
@@ -192,7 +264,10 @@ func TestRestoreOfAnOldCheckpoint(t *testing.T) {
 	base := &recovery.Base{Coordinator: "boss", Accepts: func([]byte, []byte) bool {
 		return !old.Load() || h.tasks["sink.0"].Info().Restarts > 1 // until the sink has been restarted for it; other tasks ask too
 	}}
-	h = openPlan(t, plan, memlog.Options{}, func(o *executor.Options) { o.Config.Strategy, o.Base = s.New, base })
+	h = openPlan(t, plan, memlog.Options{}, func(o *executor.Options) {
+		attempts(o, 1)
+		o.Config.Strategy, o.Base = s.New, base
+	})
 	h.until("the sink has a snapshot", func() bool { return h.tasks["sink.0"].Info().HasSnapshot })
 	h.tasks["sink.0"].Kill()
 	h.complete()

@@ -285,8 +285,8 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 	w.changeTime(s.task, history)
 	core, err := task.NewCore(context.Background(), cfg, history, in)
 	if err != nil {
-		if old := task.Outdated(context.Background(), w.store, s.task.Alias, w.strategy.Base, history, checkpoint.Options{}); old != nil {
-			err = old
+		if task.Outdated(context.Background(), w.store, s.task.Alias, w.strategy.Base, history, checkpoint.Options{}) {
+			err = &recovery.RollbackError{Alias: s.task.Alias, To: "the newest checkpoint", Stale: true}
 		}
 		return nil, err
 	}

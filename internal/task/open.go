@@ -65,19 +65,17 @@ func decided(ctx context.Context, log checkpoint.Log, alias msgid.Alias, base *r
 	return decision, nil
 }
 
-// Outdated is called when an operator could not be restored from a history. It returns a stale *recovery.RollbackError if the
-// coordinator has decided on a newer checkpoint since the history was read: then the last incarnation may have finished that
-// one outside, and what the history counts on is gone for good reason. Otherwise it returns nil, also if the log does not answer.
-func Outdated(ctx context.Context, log checkpoint.Log, alias msgid.Alias, base *recovery.Base, h *checkpoint.History, opt checkpoint.Options) error {
+// Outdated reports whether the coordinator has decided on a newer checkpoint since a history was read. Then the last
+// incarnation may have finished that one outside, and what the history counts on is gone for good reason. It reports false
+// if the log does not answer.
+func Outdated(ctx context.Context, log checkpoint.Log, alias msgid.Alias, base *recovery.Base, h *checkpoint.History, opt checkpoint.Options) bool {
 	if log == nil || base == nil || alias.Operator == base.Coordinator {
-		return nil
+		return false
 	}
 	var machine []byte
 	if n := len(h.Chain); n > 0 {
 		_, machine, _, _ = cutSnapshot(h.Chain[n-1])
 	}
-	if decision, err := decided(ctx, log, alias, base, opt); err != nil || base.Accepts(decision, machine) {
-		return nil
-	}
-	return &recovery.RollbackError{Alias: alias, To: "the newest checkpoint", Stale: true}
+	decision, err := decided(ctx, log, alias, base, opt)
+	return err == nil && !base.Accepts(decision, machine)
 }
