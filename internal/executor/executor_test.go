@@ -253,6 +253,9 @@ func TestRetry(t *testing.T) {
 			hasty.Add(1)
 		}
 		if tries[n] < 4 {
+			if n == 70 {
+				time.Sleep(10 * time.Millisecond) // a call that fails slowly has its pause, too
+			}
 			failed = time.Now()
 			return errors.New("not yet") // the outputs are taken back
 		}

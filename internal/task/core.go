@@ -61,6 +61,7 @@ type Core struct {
 		waits bool // the cursor is on a tuple that is to be tried again
 		tries int
 		at    recovery.Tick
+		pause recovery.Tick // the backoff, until a Tick has begun it
 	}
 	keyAt        recovery.Tick // see sampleKey
 	sampled      tuple.Cursor  // over the frame of a sampled tuple
@@ -266,6 +267,9 @@ func (c *Core) logLost() {
 // Tick sets the time, in milliseconds since the task began.
 func (c *Core) Tick(now recovery.Tick) {
 	c.now, c.outputs.now = now, now
+	if c.retry.pause > 0 {
+		c.retry.at, c.retry.pause = now+c.retry.pause, 0
+	}
 	c.handle(recovery.Event{Kind: recovery.Ticked, Now: now})
 	c.linger = c.cfg.Linger(c.outputs.early)
 	c.outputs.early = 0

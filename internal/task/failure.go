@@ -42,7 +42,9 @@ func (c *Core) failed(t tuple.Tuple, err error) (leave bool) {
 		c.counters.Retries++
 		c.determinants.again()
 		c.retry.tries++
-		c.retry.waits, c.retry.at = true, c.now+recovery.Tick(op.Retry.Backoff.Milliseconds())
+		// The call may have taken long, so c.now is old: the pause begins with the next Tick.
+		c.retry.waits, c.retry.pause = true, recovery.Tick(op.Retry.Backoff.Milliseconds())
+		c.retry.at = c.now + min(c.retry.pause, 1)
 		return c.retry.at > c.now
 	}
 	c.retry.tries = 0
