@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
@@ -22,6 +21,16 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
+// heldNumbers emits 0 to 2999, but the last thousand only once all is set: after its end there would be no rollback.
+func heldNumbers(all *atomic.Bool) spout.Source {
+	return spout.Generate(3000, func(i int64, out spout.Emitter) error {
+		if i == 2000 && !all.Load() {
+			return spout.ErrIdle
+		}
+		return out.Row().Int(i).Emit()
+	})
+}
+
 // A task that is rolled back has not failed: it starts again at once, as often as it takes, and names the task that caused
 // the rollback.
 func TestRollback(t *testing.T) {
@@ -31,12 +40,7 @@ func TestRollback(t *testing.T) {
 	}
 	var all atomic.Bool
 	b, sink := topology.New("chain"), bolt.NewCollector()
-	b.Spout("numbers", spout.Generate(3000, func(i int64, out spout.Emitter) error {
-		if i == 2000 && !all.Load() {
-			return spout.ErrIdle // after its end there would be no rollback
-		}
-		return out.Row().Int(i).Emit()
-	})).Fields("n")
+	b.Spout("numbers", heldNumbers(&all)).Fields("n")
 	b.Bolt("middle", bolt.Func(pass)).Shuffle("numbers").Fields("n")
 	b.Bolt("sink", sink.New).Global("middle")
 	plan, err := b.BuildWith(s.Extension, s.Described())
@@ -95,12 +99,7 @@ func TestDecisionMissed(t *testing.T) {
 			}
 			var all atomic.Bool
 			b, sink := topology.New("chain"), bolt.NewCollector()
-			b.Spout("numbers", spout.Generate(3000, func(i int64, out spout.Emitter) error {
-				if i == 2000 && !all.Load() {
-					return spout.ErrIdle
-				}
-				return out.Row().Int(i).Emit()
-			})).Fields("n")
+			b.Spout("numbers", heldNumbers(&all)).Fields("n")
 			b.Bolt("sink", sink.New).Global("numbers")
 			plan, err := b.BuildWith(s.Extension, s.Described())
 			if err != nil {
@@ -123,13 +122,8 @@ func TestDecisionMissed(t *testing.T) {
 			h.tasks["sink.0"].Kill()
 			if lost {
 				var stale *recovery.RollbackError
-				select {
-				case err := <-h.ended:
-					if !errors.As(err, &stale) || !stale.Stale {
-						t.Errorf("error %v, want that of an old checkpoint", err)
-					}
-				case <-time.After(time.Minute):
-					t.Error("the sink does not fail")
+				if err := h.fails(); !errors.As(err, &stale) || !stale.Stale {
+					t.Errorf("error %v, want that of an old checkpoint", err)
 				}
 				return
 			}
