@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -195,4 +196,7 @@ type Task struct {
 	// Run names the run of the topology for a sink that keeps its progress outside: it is the same for all incarnations until one is
 	// restored from a snapshot (Snapshotter), and no other run has it. 0 for a task with a snapshot.
 	Run uint64
+	// Rules is for Askback's own steps and connectors: it is not zero while the task goes on from the log of an earlier
+	// release, under that release's rules.
+	Rules rules.Rules
 }

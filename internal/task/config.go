@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/hotkeys"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/unsaved"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -18,6 +19,9 @@ type Config struct {
 	Task     *topology.Task
 	Strategy recovery.Factory
 	Settings recovery.Config // bounds and delays of the strategy; the task's part of the plan is filled in
+
+	// Rules are those of the topology's log. Default: the latest.
+	Rules rules.Rules
 
 	// FrameSize is the length, in bytes, at which a frame is full. Default 16 KiB.
 	FrameSize int
