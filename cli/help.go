@@ -36,7 +36,7 @@ func (p *Program) help(out io.Writer) error {
 	}
 	b.WriteString("\nFlags of every topology program:\n")
 	l := &line{}
-	list(&b, l.withVersion(l.ours(), p.own()))
+	list(&b, l.withLater(l.ours(), p.own()))
 	b.WriteString("\nExamples:\n")
 	for _, e := range examples {
 		fmt.Fprintf(&b, "  %s %-39s %s\n", p.Name, e[0], e[1])

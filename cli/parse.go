@@ -23,7 +23,7 @@ type line struct {
 	args []string // arguments of the program
 
 	server, dir, strategy, durability, transport, http, replay, taskLog string
-	keep, json, plan, dot, version                                      bool
+	keep, json, plan, dot, version, drain                               bool
 	kills                                                               int
 	seed                                                                uint64
 	env                                                                 environment
@@ -34,16 +34,26 @@ type line struct {
 	chosen strategy.Strategy
 }
 
-// withVersion adds --version to the flags of every program, unless the program has a flag of that
-// name: programs written before it existed may.
-func (l *line) withVersion(ours, own *flag.FlagSet) *flag.FlagSet {
-	if own.Lookup("version") == nil {
-		ours.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
-	}
+// later declares the flags of every program that came after programs could have flags of their own. Each gives way
+// to a program's own flag of its name, so a new flag belongs here.
+func (l *line) later() *flag.FlagSet {
+	f := newFlagSet()
+	f.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
+	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: no new input is read, and afterwards any function of the program may change")
+	return f
+}
+
+// withLater adds to ours those of the later flags whose names the program does not use.
+func (l *line) withLater(ours, own *flag.FlagSet) *flag.FlagSet {
+	l.later().VisitAll(func(f *flag.Flag) {
+		if own.Lookup(f.Name) == nil {
+			ours.Var(f.Value, f.Name, f.Usage)
+		}
+	})
 	return ours
 }
 
-// ours declares the flags of every program.
+// ours declares the flags of every program whose names no program may use. The list is closed: see later.
 func (l *line) ours() *flag.FlagSet {
 	f := newFlagSet()
 	f.StringVar(&l.server, "server", "", "`URL` of a NATS server with JetStream (default: one in this process)")
@@ -115,7 +125,7 @@ func (p *Program) parseOnce(args []string) (*line, error) {
 		return nil, fmt.Errorf("cli: the program declares %s, which every topology program has: give its flag another name", strings.Join(taken, ", "))
 	}
 	var err error
-	if l.args, err = read(args, l.withVersion(ours, own), own); err != nil {
+	if l.args, err = read(args, l.withLater(ours, own), own); err != nil {
 		return nil, err
 	}
 	ours.Visit(func(f *flag.Flag) { l.given[f.Name] = true })
