@@ -81,6 +81,8 @@ type Assignment struct {
 	Quiesce  bool          `json:"quiesce,omitempty"` // timers do not fire either, so that the topology comes to a standstill
 	Stop     bool          `json:"stop"`              // the worker is to end
 	Level    Level         `json:"level,omitzero"`
+	// Revivals is that of the Record. When it changes, the tasks that have failed are restored.
+	Revivals int `json:"revivals,omitempty"`
 	// Lost is the reason why the tasks have left their previous worker.
 	Lost *Loss `json:"lost,omitempty"`
 	// JWT replaces the one of the Login when it is not empty: permissions follow the tasks.

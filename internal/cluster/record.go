@@ -65,6 +65,8 @@ type Record struct {
 	KillAt      time.Time `json:"kill_at,omitzero"`
 	Reason      string    `json:"reason,omitempty"`  // of the status, in words
 	Failure     *Failure  `json:"failure,omitempty"` // the task's error, if a task has failed
+	// Revivals counts how often it became active after it had failed. Each has its failed tasks restored.
+	Revivals int `json:"revivals,omitempty"`
 	// LostTuples are those that no task counts any more: of operators whose number of tasks has changed, and all of a
 	// completed topology.
 	LostTuples []LostTuples `json:"lost_tuples,omitempty"`

@@ -201,7 +201,7 @@ func (o *oracle) moved(was, r *cluster.Record) {
 	if was != nil && was.Instance != r.Instance {
 		was = nil
 	}
-	replaced := was != nil && (was.Artefact.SHA256 != r.Artefact.SHA256 || !slices.Equal(was.Args, r.Args))
+	replaced := was != nil && (was.Artefact.SHA256 != r.Artefact.SHA256 || !slices.Equal(was.Args, r.Args) || was.Revivals != r.Revivals)
 	for _, alias := range r.Spec.Tasks() {
 		from, to := placeOf(was, alias), placeOf(r, alias)
 		if to != "" && (from != to || replaced) {

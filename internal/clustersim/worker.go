@@ -253,6 +253,8 @@ func (wk workerEnv) Start(alias msgid.Alias) {
 	wk.worker.beginTask(m)
 }
 
+func (wk workerEnv) Revive(alias msgid.Alias) { wk.Start(alias) }
+
 func (wk workerEnv) Leave(alias msgid.Alias) {
 	m := wk.members[alias]
 	wk.after(wk.w.between(time.Millisecond, 60*time.Millisecond), func() { wk.worker.over(m, false) })

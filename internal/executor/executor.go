@@ -182,6 +182,20 @@ func (e *Executor) run(ctx context.Context) error {
 	}
 }
 
+// Revive prepares the executor of a task that has FAILED for another Run. The time for which it was left failed does not
+// count as part of its recovery, and neither do its failures in a row.
+func (e *Executor) Revive() {
+	e.set(func(i *Info) {
+		i.State, i.Err = Restarting, nil
+		i.Restarts++
+		e.streak = streak{}
+		if !e.lost.at.IsZero() {
+			e.lost.detect, e.lost.at = 0, time.Now()
+		}
+	})
+	e.activity.Begin(time.Now(), activity.Restoring, "")
+}
+
 // failed notes a failure, after progress or not, which counts or not. It returns how many count in a row.
 func (e *Executor) failed(err error, progress, counts bool) int {
 	e.mu.Lock()

@@ -143,6 +143,14 @@ func (w env) Start(alias msgid.Alias) {
 	w.log.Info("task begins", zap.Stringer("task", alias))
 }
 
+// Revive implements core.Env.
+func (w env) Revive(alias msgid.Alias) {
+	e := w.members[alias].Executor
+	e.Revive()
+	w.members[alias] = w.runMember(w.starting, alias, e)
+	w.log.Info("task begins again", zap.Stringer("task", alias))
+}
+
 // Leave implements core.Env.
 func (w env) Leave(alias msgid.Alias) { w.members[alias].cancel() }
 

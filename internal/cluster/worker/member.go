@@ -51,9 +51,13 @@ func (m *member) stuckText() string {
 
 // start starts a member. The assignment says how its last incarnation was lost.
 func (w *worker) start(ctx context.Context, alias msgid.Alias) *member {
-	m := &member{alias: alias, done: make(chan struct{})}
+	return w.runMember(ctx, alias, executor.New(w.options(alias)))
+}
+
+// runMember runs an executor on a goroutine of the worker.
+func (w *worker) runMember(ctx context.Context, alias msgid.Alias, e *executor.Executor) *member {
+	m := &member{Executor: e, alias: alias, done: make(chan struct{})}
 	ctx, m.cancel = context.WithCancel(ctx)
-	m.Executor = executor.New(w.options(alias))
 	w.group.Go(func() {
 		m.err = m.Run(ctx)
 		m.overAt = time.Now()

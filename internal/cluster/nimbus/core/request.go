@@ -113,8 +113,16 @@ func (c *Core) Activate(now time.Time, name string, active bool) (*Write, *clust
 		return nil, nil, conflict("%s: it cannot become %s", statusSince(t.record), to)
 	}
 	next := t.change()
-	next.Status, next.Since, next.Reason, next.Failure = to, wall(now), "", nil
+	become(next, to, wall(now))
 	return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: string(to)}), next, nil
+}
+
+// become makes a record active or inactive. If it had failed, its workers restore the tasks that have.
+func become(r *cluster.Record, to cluster.Status, at time.Time) {
+	if r.Status == cluster.Failed {
+		r.Revivals++
+	}
+	r.Status, r.Since, r.Reason, r.Failure = to, at, "", nil
 }
 
 // Rebalance decides how a topology is placed afresh.

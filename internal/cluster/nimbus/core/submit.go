@@ -145,7 +145,7 @@ func (c *Core) resume(at time.Time, s *Submission, by string) (*Write, error) {
 	next := t.change()
 	next.Spec, next.Artefact, next.Args, next.Sealed, next.By, next.Nonce = q.Spec, q.Artefact, q.Args, q.Sealed, by, q.Nonce
 	if next.Status == cluster.Failed {
-		next.Status, next.Since, next.Reason, next.Failure = cluster.Active, at, "", nil
+		become(next, cluster.Active, at)
 	}
 	text := fmt.Sprintf("goes on with program %.12s", q.Artefact.SHA256)
 	if by != "" {

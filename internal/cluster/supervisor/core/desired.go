@@ -41,7 +41,7 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	}
 	return &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
-		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil, Level: r.Level, Lost: lost,
+		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil, Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
 }
 

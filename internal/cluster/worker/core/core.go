@@ -26,6 +26,8 @@ type Env interface {
 	Apply(*cluster.Assignment)
 	// Start starts a task; Over must follow when it has ended.
 	Start(msgid.Alias)
+	// Revive starts a task again that has failed; Over must follow likewise.
+	Revive(msgid.Alias)
 	// Leave orders a task to end.
 	Leave(msgid.Alias)
 	// Left forgets a task that has ended as ordered.
@@ -48,6 +50,7 @@ type Core struct {
 	members    map[msgid.Alias]*member
 	ready      bool
 	revision   uint64 // of the last assignment that was followed to its end
+	revivals   int    // of the last assignment that was reconciled
 }
 
 // A member is one task that the worker runs.
@@ -135,7 +138,8 @@ func (c *Core) inOrder() []msgid.Alias {
 }
 
 func (c *Core) reconcile(now time.Time) {
-	settled := true
+	settled, revive := true, c.revivals != c.assignment.Revivals
+	c.revivals = c.assignment.Revivals
 	for _, alias := range c.inOrder() {
 		switch m := c.members[alias]; {
 		case m.over && (m.leaving || !c.wanted[alias]):
@@ -146,6 +150,9 @@ func (c *Core) reconcile(now time.Time) {
 			c.leave(now, alias, m)
 		case m.leaving: // it is wanted again, and starts anew when it has left
 			settled = false
+		case m.over && !m.fenced && revive:
+			*m = member{}
+			c.env.Revive(alias)
 		case m.over && !m.fenced && !m.reported:
 			m.reported = true
 			c.env.Failed(alias)

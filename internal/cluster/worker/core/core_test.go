@@ -32,6 +32,7 @@ func (f *fakeEnv) Check(*cluster.Assignment) error {
 }
 func (f *fakeEnv) Apply(a *cluster.Assignment) { f.note("apply %d", a.Revision) }
 func (f *fakeEnv) Start(a msgid.Alias)         { f.note("start %s", a.Operator) }
+func (f *fakeEnv) Revive(a msgid.Alias)        { f.note("revive %s", a.Operator) }
 func (f *fakeEnv) Leave(a msgid.Alias)         { f.note("leave %s", a.Operator) }
 func (f *fakeEnv) Left(a msgid.Alias)          { f.note("left %s", a.Operator) }
 func (f *fakeEnv) Failed(a msgid.Alias)        { f.note("failed %s", a.Operator) }

@@ -23,8 +23,11 @@ func (s *site) perform(verb string, args []string) []string {
 	switch verb {
 	case "ready":
 		s.Ready()
-	case "assign", "stop":
-		a := &cluster.Assignment{Stop: verb == "stop"}
+	case "assign", "stop", "activate":
+		a := &cluster.Assignment{Stop: verb == "stop", Revivals: s.Assignment().Revivals}
+		if verb == "activate" {
+			a.Revivals++
+		}
 		if _, err := fmt.Sscan(args[0], &a.Revision); err != nil {
 			return []string{err.Error()}
 		}
