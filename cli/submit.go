@@ -109,6 +109,8 @@ func (p *Program) submit(ctx context.Context, args []string, out, complaints io.
 	}
 	record, err := client.Submit(ctx, &s.conn, s.what)
 	switch {
+	case errors.As(err, new(*client.UnknownError)):
+		return err
 	case errors.Is(err, cluster.ErrNoNimbus):
 		return fmt.Errorf("%w; is one running there? --timeout waits longer than %v", err, cmp.Or(s.what.Timeout, 10*time.Second))
 	case err != nil:

@@ -95,6 +95,8 @@ func remedy(err error, waited time.Duration) error {
 		return fmt.Errorf("%w; --creds names a file of yours that \"askback auth init\" has made", err)
 	case errors.Is(err, client.ErrDenied):
 		return fmt.Errorf("%w: use the --creds of a user who has it", err)
+	case errors.As(err, new(*client.UnknownError)) && !errors.Is(err, context.Canceled):
+		return fmt.Errorf("%w; --timeout waits longer than %v", err, waited)
 	case errors.Is(err, client.ErrUnreachable):
 		return fmt.Errorf("%w; is it running, and is --server right? \"askback dev\" starts a cluster on this machine", err)
 	case errors.Is(err, cluster.ErrNoNimbus) && !errors.Is(err, context.Canceled):

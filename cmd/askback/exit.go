@@ -27,8 +27,8 @@ const (
 )
 
 const exitHelp = `Exit statuses: 0 it was done, 1 it failed, 2 the command line or a name is wrong, 3 there is no such topology, 4 it
-exists or is not in a state for this, 5 no nimbus answers or there is no room (try later), 6 it is not
-permitted.`
+exists or is not in a state for this, 5 no nimbus answers or there is no room (try later; the error says if the request may
+have been carried out), 6 it is not permitted.`
 
 func usage(err error) error { return daemon.Usage(err) }
 
@@ -60,6 +60,15 @@ func exitStatus(err error) int {
 		}
 	}
 	return exitError
+}
+
+// interrupted returns the words for a command that Ctrl-C has ended. It does not take back a request that was sent.
+func interrupted(err error) error {
+	stopped := errors.New("interrupted")
+	if sent := (*client.UnknownError)(nil); errors.As(err, &sent) {
+		return &client.UnknownError{Check: sent.Check, Err: stopped}
+	}
+	return stopped
 }
 
 // exactly is cobra.ExactArgs with an error that shows the usage.

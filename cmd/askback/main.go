@@ -3,7 +3,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -22,7 +21,7 @@ func main() {
 	if err := daemon.Execute(ctx, c); err != nil {
 		status := exitStatus(err)
 		if status == exitInterrupted {
-			err = errors.New("interrupted")
+			err = interrupted(err)
 		}
 		for line := range strings.SplitSeq(err.Error(), "\n") { // of several errors each has one
 			fmt.Fprintln(os.Stderr, "askback:", printable(line))

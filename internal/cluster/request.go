@@ -96,6 +96,13 @@ func (e *RequestError) Error() string { return e.Text }
 // ErrNoNimbus occurs when no answer comes: no nimbus runs or leads, or NATS is down. Running topologies go on.
 var ErrNoNimbus = errors.New("no nimbus answers")
 
+// ErrMayBeDone is part of an error when a request may have been carried out all the same: a copy of it was not answered, or
+// the answer was that of a nimbus which could not tell.
+var ErrMayBeDone = errors.New("the outcome is unknown")
+
+// ErrOver is the refusal of a leader that cannot decide any more. Its last write may be in force.
+var ErrOver = &RequestError{Code: CodeUnavailable, Text: "this nimbus no longer leads: another will answer"}
+
 // A SubmitRequest asks to run a program, which is in the object store.
 type SubmitRequest struct {
 	Spec     Spec     `json:"spec"` // Spec.Name is the name of the submission

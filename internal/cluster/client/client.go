@@ -127,10 +127,18 @@ func (c *Client) guarded(ctx context.Context, role cluster.Role, verb string, f 
 	cause := context.Cause(guarded)
 	cancel(nil)
 	<-watched
-	if err != nil && cause != nil {
-		return cause
+	switch {
+	case err == nil || cause == nil:
+		return err
+	case errors.Is(cause, context.DeadlineExceeded) && unavailable(err): // it says why the time has run out
+		return err
+	case errors.Is(cause, context.Canceled) && errors.Is(err, cluster.ErrMayBeDone):
+		if errors.Is(err, cause) {
+			return err
+		}
+		return fmt.Errorf("%w: %w", cause, err)
 	}
-	return err
+	return cause
 }
 
 func denied(verb string, role cluster.Role, err error) error {
@@ -149,47 +157,52 @@ func (c *Client) Describe(ctx context.Context, name string) (*cluster.Descriptio
 
 // Kill ends a topology: its spouts at once, its workers and its log after wait.
 func (c *Client) Kill(ctx context.Context, name string, wait time.Duration) (*cluster.Record, error) {
-	return ask[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: name, Wait: wait})
+	return c.change(ctx, cluster.VerbKill, name, cluster.KillRequest{Name: name, Wait: wait})
 }
 
 // Activate lets the spouts of a topology emit, also those of one that has failed.
 func (c *Client) Activate(ctx context.Context, name string) (*cluster.Record, error) {
-	return ask[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbActivate, cluster.NameRequest{Name: name})
+	return c.change(ctx, cluster.VerbActivate, name, cluster.NameRequest{Name: name})
 }
 
 // Deactivate keeps the spouts of a topology from emitting.
 func (c *Client) Deactivate(ctx context.Context, name string) (*cluster.Record, error) {
-	return ask[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbDeactivate, cluster.NameRequest{Name: name})
+	return c.change(ctx, cluster.VerbDeactivate, name, cluster.NameRequest{Name: name})
 }
 
 // Restart ends one task as by a crash. It is restored.
 func (c *Client) Restart(ctx context.Context, name string, task msgid.Alias) (*cluster.Record, error) {
-	return ask[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbRestart, cluster.RestartRequest{Name: name, Task: task, Nonce: rand.Text()})
+	return c.change(ctx, cluster.VerbRestart, name, cluster.RestartRequest{Name: name, Task: task, Nonce: rand.Text()})
 }
 
 // SetTaskLog gives the log of a topology room for that many bytes.
 func (c *Client) SetTaskLog(ctx context.Context, name string, size int64) (*cluster.Record, error) {
-	return ask[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbTaskLog, cluster.TaskLogRequest{Name: name, Size: size})
+	return c.change(ctx, cluster.VerbTaskLog, name, cluster.TaskLogRequest{Name: name, Size: size})
 }
 
 // SetLogLevel changes for a while how much the workers of a topology log.
 func (c *Client) SetLogLevel(ctx context.Context, name, level string, length time.Duration) (*cluster.Record, error) {
-	return ask[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbLevel, cluster.LevelRequest{Name: name, Level: level, For: length})
+	return c.change(ctx, cluster.VerbLevel, name, cluster.LevelRequest{Name: name, Level: level, For: length})
 }
 
 // RemoveHost makes nimbus forget a supervisor that is gone.
 func (c *Client) RemoveHost(ctx context.Context, name string) (*cluster.Host, error) {
-	return ask[*cluster.Host](ctx, c, cluster.Admin, cluster.VerbRemove, cluster.NameRequest{Name: name})
+	host, err := ask[*cluster.Host](ctx, c, cluster.Admin, cluster.VerbRemove, cluster.NameRequest{Name: name})
+	return host, unknown(err, "askback list")
 }
 
 // Programs returns the programs in the object store, and removes those that no topology has if that is asked for.
 func (c *Client) Programs(ctx context.Context, q cluster.ProgramsRequest) (*cluster.ProgramsReply, error) {
-	return ask[*cluster.ProgramsReply](ctx, c, cluster.Operate, cluster.VerbPrograms, q)
+	reply, err := ask[*cluster.ProgramsReply](ctx, c, cluster.Operate, cluster.VerbPrograms, q)
+	if q.Remove {
+		err = unknown(err, "askback programs")
+	}
+	return reply, err
 }
 
 // Rebalance places a topology afresh on a number of workers; 0 is as many as before.
 func (c *Client) Rebalance(ctx context.Context, name string, workers int) (*cluster.Record, error) {
-	return ask[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbRebalance, cluster.RebalanceRequest{Name: name, Workers: workers})
+	return c.change(ctx, cluster.VerbRebalance, name, cluster.RebalanceRequest{Name: name, Workers: workers})
 }
 
 // rescaleEvery is how often the progress of a Rescale is read.
@@ -199,7 +212,7 @@ const rescaleEvery = 200 * time.Millisecond
 // the change has begun. If the topology does not quiesce in time, it goes on as before, and the error is a
 // *cluster.RequestError of CodeConflict.
 func (c *Client) Rescale(ctx context.Context, name string, parallel map[string]int, quiescing func()) (*cluster.Record, error) {
-	begun, err := ask[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbRebalance, cluster.RebalanceRequest{Name: name, Parallel: parallel})
+	begun, err := c.change(ctx, cluster.VerbRebalance, name, cluster.RebalanceRequest{Name: name, Parallel: parallel})
 	if err != nil || begun.Rescale == nil {
 		return begun, err
 	}
@@ -207,11 +220,13 @@ func (c *Client) Rescale(ctx context.Context, name string, parallel map[string]i
 	for {
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return nil, &UnknownError{Check: "askback describe " + name, Err: ctx.Err()}
 		case <-time.After(rescaleEvery):
 		}
 		d, err := c.Describe(ctx, name)
-		if err != nil {
+		if unavailable(err) || errors.Is(err, context.Canceled) {
+			return nil, &UnknownError{Check: "askback describe " + name, Err: err}
+		} else if err != nil {
 			return nil, err
 		}
 		switch r := &d.Record; {

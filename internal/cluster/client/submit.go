@@ -192,7 +192,7 @@ func (c *Client) requestSubmit(ctx context.Context, s Submission, spec *cluster.
 		Spec: *spec, Artefact: a, Args: s.Args, Sealed: sealed, Workers: cmp.Or(s.Workers, 1), Tags: s.Tags, Inactive: s.Inactive, Resume: s.Resume, TaskLogSize: s.TaskLogSize, Nonce: nonce,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("submit %s: %w", spec.Name, err)
+		return nil, fmt.Errorf("submit %s: %w", spec.Name, unknown(err, "askback describe "+spec.Name))
 	}
 	return record, nil
 }

@@ -22,7 +22,8 @@ const (
 
 // Request sends a request and returns its answer. Without an answer it sends again until ctx ends (then the error is
 // cluster.ErrNoNimbus): a new leader may be on its way. So requests must be idempotent; the first answer counts. A refusal
-// is a cluster.RequestError; one of CodeUnavailable is repeated too.
+// is a cluster.RequestError; one of CodeUnavailable is repeated too. If it gives up on a request that a nimbus may have
+// received, the error is also cluster.ErrMayBeDone.
 func Request[Answer any](ctx context.Context, nc *nats.Conn, subject string, question any) (answer Answer, err error) {
 	return RequestAs[Answer](ctx, nc, &User{}, subject, question)
 }
@@ -43,6 +44,7 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 	}
 	defer func() { _ = answers.Unsubscribe() }()
 	var refused *cluster.RequestError // the last refusal, of a nimbus that may not answer any more: it has the reason
+	open := 0                         // copies of which the outcome is not known
 	timeout := minReplyTimeout
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, minReplyTimeout) {
 		m := &nats.Msg{Subject: subject, Reply: inbox, Data: body}
@@ -55,9 +57,12 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 		}
 		next := time.Now().Add(pause)
 		if err == nil {
+			open++
 			var reply *nats.Msg
 			if reply, err = awaitReply(ctx, answers, timeout); errors.Is(err, context.DeadlineExceeded) {
 				timeout = min(2*timeout, maxReplyTimeout)
+			} else if errors.Is(err, nats.ErrNoResponders) {
+				open--
 			} else if err == nil {
 				if err = ReplyError(reply); err == nil {
 					answer, err = ReadReply[Answer](reply)
@@ -69,18 +74,31 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 				if errors.As(err, &refused) && refused.Code != cluster.CodeUnavailable {
 					return answer, err
 				}
+				if *refused != *cluster.ErrOver {
+					open--
+				}
 			}
 		}
 		select {
 		case <-ctx.Done():
-			if refused != nil {
-				return answer, refused
-			}
-			return answer, fmt.Errorf("%w on %s: %w", cluster.ErrNoNimbus, subject, err)
 		case <-time.After(time.Until(next)):
+		}
+		if ctx.Err() != nil {
+			if err = fmt.Errorf("%w on %s: %w", cluster.ErrNoNimbus, subject, err); refused != nil {
+				err = refused
+			}
+			if open > 0 {
+				err = mayBeDone{err}
+			}
+			return answer, err
 		}
 	}
 }
+
+// A mayBeDone is an error that is cluster.ErrMayBeDone, too. Its text is the same: of a request that only reads there is no more to say.
+type mayBeDone struct{ error }
+
+func (e mayBeDone) Unwrap() []error { return []error{e.error, cluster.ErrMayBeDone} }
 
 // awaitReply waits for an answer. If there is no subscriber, the server answers so.
 func awaitReply(ctx context.Context, answers *nats.Subscription, limit time.Duration) (*nats.Msg, error) {

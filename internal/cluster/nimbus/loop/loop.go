@@ -48,7 +48,7 @@ var (
 	// ErrLeaseOver occurs when the lease was not renewed in time, as after the process, or the whole machine, was stopped.
 	ErrLeaseOver = errors.New("the lease has ended")
 	// ErrOver occurs when this leader cannot decide any more. The next leader will.
-	ErrOver = &cluster.RequestError{Code: cluster.CodeUnavailable, Text: "this nimbus no longer leads: another will answer"}
+	ErrOver = cluster.ErrOver
 	// ErrBusy occurs when too many requests wait.
 	ErrBusy = &cluster.RequestError{Code: cluster.CodeUnavailable, Text: "nimbus is busy: try again in a moment"}
 )
