@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/internal/short"
 	"github.com/askback/askback/tuple"
 )
@@ -103,6 +104,7 @@ func (g *grouped) aggregateCombined(name string, f foldSpec) *output {
 func (g *grouped) combining(name string, values *valueType) *node {
 	n := g.t.add(name, step, port{edges: regrouped(g.from, forward), typ: values})
 	n.keeps, n.small, n.combines = true, true, true
+	n.state.Kind = meaning.Combine
 	return n
 }
 

@@ -62,6 +62,30 @@
 // is over. At a panic the task is restarted and tries the value once more; IncludePanics extends the step's policy to that.
 // The panic of a key function counts as one of the step before it; in a source's task it is retried by the restart policy.
 //
+// # Changing a program
+//
+// A program goes on from a log if its plan has the version that the log names; --plan prints it. Another plan is
+// refused with askback.ErrOtherPlan, and the log stays as it is. These must stay the same:
+//
+//   - the strategy, the operators with their numbers of tasks, and which reads which by which grouping;
+//   - the names, kinds and order of the steps with state, among them AssignTime, Combine and sinks with a snapshot;
+//   - the layout of keys: their kinds, and the names and order of their fields (a tag keeps the name of a renamed field);
+//   - the kind and size of windows, Lateness, Early and CloseIdle; the kind and bounds of Join; Expire of Enrich;
+//   - whether a step goes by processing time, and whether it has Every or ExpireAfter.
+//
+// All else may change: functions, the fields of values, the intervals of Every, ExpireAfter and ticks, the bound of
+// AssignTime, a sink's batch size, and Retry, Drop and Restart where the operators stay the same. Steps that only compute may
+// be added, removed and renamed wherever they are fused behind another step. The first step of an operator gives the
+// operator its name, and must stay. So must the step before an Identifier, if its operator emits several streams: it
+// names the stream, and so the message ids.
+//
+// Drain the run before a change of what a step emits, or of the fields of values that travel between operators. A log
+// that is not drained holds work to repeat and tuples to read, and these need the program that wrote them.
+//
+// Values in state are stored with the names of their fields, so their types may gain fields; see package state. No plan
+// shows what a key function computes, nor the type of the keys that a Process gives to OpenState and OpenTimers. Keep
+// both: with other keys a step does not find its state.
+//
 // # The user's duties
 //
 // Functions are deterministic, since a restored task repeats them: time and chance come from a Process's Context. They do

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/state"
 )
 
@@ -72,6 +73,7 @@ func (k *keyer) append(dst []byte, v unsafe.Pointer) []byte {
 
 // A foldSpec is an aggregation of the values of each key, to code that is not compiled for its types.
 type foldSpec struct {
+	kind            meaning.Kind
 	values, entries *valueType                    // what comes and what is emitted
 	states, results *valueType                    // what is kept of a key, and the part of that which is its result
 	at              uintptr                       // where that part is
@@ -89,6 +91,7 @@ func (g *grouped) aggregate(name string, f foldSpec) *output {
 	}
 	n := g.t.add(name, step, g.port(f.values))
 	n.keeps, n.tick, n.timed = true, g.every, g.expire > 0
+	n.state = meaning.Step{Kind: f.kind, Changes: g.every > 0, Expires: g.expire > 0}
 	if g.expire > 0 && g.port(nil).clocked() {
 		n.goByClock(cmp.Or(g.every, hundredth(g.expire)))
 	}

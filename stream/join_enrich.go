@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
 )
 
 // An Enriched is a stream that is to be joined to a table whose rows change in time.
@@ -57,8 +58,9 @@ func (e Enriched[K, L, R]) Left(name string) Stream[Pair[L, R]] { return e.join(
 
 func (e Enriched[K, L, R]) join(name string, outer bool) Stream[Pair[L, R]] {
 	n, joined := e.sides.add(name)
+	n.state.Kind = meaning.Enrich
 	if e.valid != forever {
-		n.semantics = "versions expire after " + e.valid.String()
+		n.state.Size, n.semantics = e.valid, "versions expire after "+e.valid.String()
 	}
 	n.make = func(x *instance) []push {
 		t, err := e.task(x, n, outer)

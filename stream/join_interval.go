@@ -6,11 +6,14 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
 )
 
 // join adds the step. With left or right, values of that side come without partner, too.
 func (j Joined[K, L, R]) join(name string, left, right bool) Stream[Pair[L, R]] {
 	n, joined := j.sides.add(name)
+	// These decide which values a snapshot holds, and whether it marks those with a partner.
+	n.state = meaning.Step{Kind: meaning.Join, Size: j.within.size, Lower: j.within.lower, Upper: j.within.upper, Left: left, Right: right}
 	n.semantics = j.within.semantics(left, right)
 	n.make = func(x *instance) []push {
 		l, r, err := j.task(x, n, left, right)
@@ -22,7 +25,7 @@ func (j Joined[K, L, R]) join(name string, left, right bool) Stream[Pair[L, R]] 
 	return joined
 }
 
-// semantics describes the settings that decide which values a snapshot holds, and whether it marks those with a partner.
+// semantics describes the join for the printed plan.
 func (i Interval) semantics(left, right bool) string {
 	kind := "inner"
 	switch {

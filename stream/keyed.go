@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/meaning"
 )
 
 // A Keyed is a stream by key: the values with equal keys come to the same task of the step that reads it.
@@ -80,7 +81,7 @@ func (k Keyed[K, T]) Count(name string) Stream[Entry[K, int64]] {
 }
 
 func (g *grouped) count(name string, values, entries *valueType) *output {
-	f := foldSpec{values: values, entries: entries, states: typeOf[int64](), results: typeOf[int64](), counts: true,
+	f := foldSpec{kind: meaning.Count, values: values, entries: entries, states: typeOf[int64](), results: typeOf[int64](), counts: true,
 		add:  func(n, _ unsafe.Pointer) { *(*int64)(n)++ },
 		join: func(n, other unsafe.Pointer) { *(*int64)(n) += *(*int64)(other) },
 		take: func(f *folding) push {
@@ -105,7 +106,7 @@ func Reduce[K, T any](k Keyed[K, T], name string, f func(sum, v T) T) Stream[Ent
 		sum.Value = f(sum.Value, *v)
 	}
 	t := typeOf[T]()
-	return streamOf[Entry[K, T]](k.g.reduce(name, foldSpec{values: t, entries: typeOf[Entry[K, T]](), states: typeOf[reduced[T]](), results: t,
+	return streamOf[Entry[K, T]](k.g.reduce(name, foldSpec{kind: meaning.Reduce, values: t, entries: typeOf[Entry[K, T]](), states: typeOf[reduced[T]](), results: t,
 		add: *(*func(sum, v unsafe.Pointer))(unsafe.Pointer(&add))}, f != nil))
 }
 
@@ -132,7 +133,7 @@ type reduced[T any] struct {
 // deterministic. It must copy a []byte of v that it keeps. A must be a type that package state can store. See Count for
 // when results are emitted.
 func Aggregate[K, T, A any](k Keyed[K, T], name string, add func(acc *A, v T)) Stream[Entry[K, A]] {
-	f := foldSpec{values: typeOf[T](), entries: typeOf[Entry[K, A]](), states: typeOf[A](), results: typeOf[A]()}
+	f := foldSpec{kind: meaning.Aggregate, values: typeOf[T](), entries: typeOf[Entry[K, A]](), states: typeOf[A](), results: typeOf[A]()}
 	if add != nil {
 		f.take = func(f *folding) push {
 			return inPlace(func(v *T) { add((*A)(f.state(f.key.text(unsafe.Pointer(v)))), *v) })

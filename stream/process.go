@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/state"
 )
 
@@ -44,7 +45,7 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 		panic("stream: Process " + name + " reads no stream: give it an input, such as On")
 	}
 	n := t.add(name, step)
-	n.keeps, n.timed = true, true
+	n.keeps, n.timed, n.state.Kind = true, true, meaning.Process
 	out := n.output(typeOf[Out]())
 	s := streamOf[Out](out)
 	var takes []func(x *instance, c *Context, p P, next func(Out)) push // each makes the push of a port

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
@@ -17,6 +18,8 @@ type State[K, V any] struct {
 	values *state.Map[string, V]
 	keys   *stateKeys
 	key    *K
+	x      *instance
+	name   string
 }
 
 // A stateKeys encodes the keys of a State.
@@ -37,7 +40,7 @@ func OpenState[K, V any](ctx *Context, name string) (*State[K, V], error) {
 	if err != nil {
 		return nil, err
 	}
-	return &State[K, V]{values, keys, new(K)}, nil
+	return &State[K, V]{values, keys, new(K), ctx.x, name}, nil
 }
 
 func openKeys(name string, t reflect.Type) (*stateKeys, error) {
@@ -100,13 +103,18 @@ func (s *State[K, V]) Delete(k K) bool {
 func (s *State[K, V]) Len() int { return s.values.Len() }
 
 // All returns the entries, in the order in which they were inserted: the same order in a replay and after a restore.
+// A stored key that is not a K ends the iteration and fails the task.
 func (s *State[K, V]) All() func(yield func(K, V) bool) {
 	return func(yield func(K, V) bool) {
 		var buf []byte
 		for text, v := range s.values.All() {
 			buf = append(buf[:0], text...)
 			var k K
-			if err := s.keys.form.Decode(buf, unsafe.Pointer(&k)); err != nil || !yield(k, v) {
+			if err := s.keys.form.Decode(buf, unsafe.Pointer(&k)); err != nil {
+				s.x.setErr(bolt.Permanent(fmt.Errorf("state %q holds a key of another type: open it with the type that it was written with: %w", s.name, err)))
+				return
+			}
+			if !yield(k, v) {
 				return
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/tuple"
 )
 
@@ -21,6 +22,7 @@ import (
 func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late time.Duration) Stream[T] {
 	n := in.t.reader(name, step, in.from, typeOf[T](), of != nil)
 	n.keeps, n.small, n.assigns = true, true, true
+	n.state.Kind = meaning.AssignTime
 	if late < 0 || late > maxWindow {
 		n.t.reject(name, "AssignTime: values come %v late: take 0 to %v", late, maxWindow)
 	}

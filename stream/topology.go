@@ -6,6 +6,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -103,7 +104,8 @@ type node struct {
 	assigns   bool          // it assigns event time
 	timed     bool          // it goes by the event time of its input: it has windows, or may have timers or keys that expire
 	clocked   bool          // it goes by processing time instead
-	semantics string        // see topology.Node.Semantics
+	state     meaning.Step  // the kind and the settings of its state, for the plan's version; every step with state sets it
+	semantics string        // these settings in words, for the printed plan
 	closeIdle bool          // these are closed when all sources are idle
 	late      []*output     // of the values that come when their window is closed, or, of a join, when their partners may be forgotten
 	dropsLate bool

@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
 )
 
 // Windows tell how event time is divided. Tumbling, Hopping, Sessions and AllTime make them.
@@ -205,7 +206,7 @@ func (s *windowStep) add(name string) *output {
 // finish declares the outputs of the step, and what makes its tasks.
 func (s *windowStep) finish(n *node) *output {
 	n.keeps, n.timed, n.dropsLate, n.closeIdle = true, true, s.drop || s.windows.all() || s.clocked, s.idle
-	n.semantics = s.semantics()
+	n.state, n.semantics = s.state(), s.semantics()
 	if s.clocked {
 		n.goByClock(max(time.Millisecond, s.clockedBy()))
 	}
@@ -236,7 +237,19 @@ func (s *windowStep) finish(n *node) *output {
 	return out
 }
 
-// semantics describes the settings by which the windows of a snapshot are read.
+// state returns the settings by which the windows of a snapshot are read.
+func (w *windowed) state() meaning.Step {
+	s := meaning.Step{Kind: meaning.Windows, Size: w.windows.size, Every: w.windows.every, Lateness: w.lateness, Early: w.early}
+	switch {
+	case w.windows.all():
+		s.Kind, s.Size, s.Every = meaning.AllTime, 0, 0
+	case w.windows.sessions():
+		s.Kind = meaning.Sessions
+	}
+	return s
+}
+
+// semantics describes the windows for the printed plan.
 func (w *windowed) semantics() (text string) {
 	switch of := w.windows; {
 	case of.all():

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
 )
 
 // AggregateLast aggregates the values of each key in count windows: after every so many values of a key it emits the result of the
@@ -53,6 +54,7 @@ const maxCountSlices = 10_000
 func (g *grouped) countWindows(name string, values *valueType, size, every int, merges bool) *node {
 	n := declared(g.t, name).add(name, step, g.port(values))
 	n.keeps, n.semantics = true, fmt.Sprintf("windows of %d values every %d", size, every)
+	n.state = meaning.Step{Kind: meaning.LastValues, Values: size, Stride: every}
 	switch {
 	case size < 1:
 		g.t.reject(name, "a window of %d values: take 1 or more", size)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
@@ -48,7 +50,7 @@ func (b *Builder) BuildWith(x *Extension, s bolt.Strategy) (*Plan, error) {
 		return nil, errors.Join(c.errs...)
 	}
 	c.plan.number()
-	c.plan.Version = version(c.plan)
+	c.plan.Version = c.plan.VersionUnder(rules.Latest)
 	return c.plan, nil
 }
 
@@ -168,8 +170,12 @@ type fused struct {
 	steps    []string
 }
 
-// compose reports the errors of an operator that is composed of several bolts, and notes its steps.
+// compose notes the steps of an operator that is composed of several, and reports their errors.
 func (c *compiler) compose(at Error, made any) {
+	o := c.plan.Operators[len(c.plan.Operators)-1]
+	if typed, ok := made.(meaning.Describer); ok {
+		o.typed = typed.Meaning()
+	}
 	of, ok := made.(bolt.Composition)
 	if !ok {
 		return
@@ -181,7 +187,6 @@ func (c *compiler) compose(at Error, made any) {
 	for _, err := range problems {
 		c.fail(at, "%v", err)
 	}
-	o := c.plan.Operators[len(c.plan.Operators)-1]
 	steps := of.Steps()
 	c.fused = append(c.fused, fused{o, steps})
 	if o.Spout != nil {

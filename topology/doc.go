@@ -39,9 +39,18 @@
 //
 // A plan numbers its tasks and channels in the order of declaration, and messages carry these numbers together with the
 // plan's version. So every process of a running topology must declare it in the same way: build it from constants and
-// arguments, not by ranging over a map. The version covers all that gives messages, logs or snapshots their meaning: names,
-// order, parallelism, streams and fields, groupings and keys, ticks, pessimism. Retry, Restart and the tasks' needs (CPU, Memory)
-// are not, and may be tuned. A custom grouping is in it by name only: a function with other picks needs a new one.
+// arguments, not by ranging over a map.
+//
+// The version covers what gives messages, logs and snapshots their meaning, and a log opens only for a plan of its version:
+//
+//   - the strategy;
+//   - the names, order and parallelism of operators;
+//   - streams and their fields, groupings and their keys;
+//   - pessimism, CloseIdle, the text of Semantics, and whether a bolt has a tick.
+//
+// All else may change between deploys: the code of spouts and bolts, the interval of a tick, Retry, Drop, Restart, IdleAfter,
+// MaxDrift, notes and the tasks' needs (CPU, Memory). A custom grouping is in the version by name only: a function with
+// other picks needs a new one. Package stream has its own list for typed topologies.
 //
 // # Routing
 //

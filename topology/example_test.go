@@ -42,7 +42,7 @@ func Example() {
 		fmt.Println(c.Number, c.ID)
 	}
 	// Output:
-	// wordcount  4 operators, 6 tasks, 8 channels, version b8cae6b78fa6e732
+	// wordcount  4 operators, 6 tasks, 8 channels, version 651b796cf68bfb0d
 	//
 	// operator  kind   tasks  reads                channels  emits
 	// lines     spout  1                                     line

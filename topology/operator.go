@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/spout"
 )
 
@@ -21,7 +22,7 @@ type Operator struct {
 	Streams []*Stream // its output, in the order declared
 	Inputs  []*Edge   // its input, in the order declared
 
-	Tick      time.Duration // the interval of bolt.Ticker; 0 is never
+	Tick      time.Duration // the interval of bolt.Ticker; 0 is never. The plan's version covers only whether it is 0
 	Aligned   bool          // Tick comes on the multiples of its interval since 1970. Not in the plan's version
 	Pessimism Pessimism
 	Retry     Retry
@@ -39,6 +40,8 @@ type Operator struct {
 	Memory int64 // bytes
 
 	Tasks []*Task // by index of their alias
+
+	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields
 }
 
 // Stream returns the operator's stream of that name ("" is the default stream), or nil if it has none.

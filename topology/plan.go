@@ -18,7 +18,7 @@ type Plan struct {
 	Version   uint64        // a hash of all that gives messages and logs their meaning; never 0
 	Operators []*Operator   // in the order declared
 	Tasks     []*Task       // by number: operator by operator
-	Strategy  bolt.Strategy // under which it runs; not in the version
+	Strategy  bolt.Strategy // under which it runs; its name is in the version
 	MaxDrift  time.Duration // how far ahead of the others an input of a task may be in event time; 0: as it likes. Not in the version
 	Channels  []*Channel    // by number: operator by operator, stream by stream, source by source, target by target
 }

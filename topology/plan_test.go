@@ -310,12 +310,12 @@ func TestVersion(t *testing.T) {
 		"pessimism":    variant(func(_, x, _ *Node) { x.Nondeterministic(PerFrame) }),
 		"per tuple":    variant(func(_, x, _ *Node) { x.Nondeterministic(PerTuple) }),
 		"tick":         variant(func(_, x, _ *Node) { x.Tick(time.Second) }),
-		"tick slower":  variant(func(_, x, _ *Node) { x.Tick(time.Minute) }),
+		"semantics":    variant(func(_, x, _ *Node) { x.Semantics("by the hour") }),
 		"dead letters": variant(func(_, x, y *Node) { x.DeadLetter(); y.Shuffle("x:" + DeadStream) }),
 	}
 	want := build(t, base()).Version
 	// It stays the same from release to release, or no log could be read any more. Change it knowingly.
-	const pinned = uint64(0xa0bda7dae2cb28b5)
+	const pinned = uint64(0xdbc856ae218d47d1)
 	if want != pinned {
 		t.Errorf("version %#x, want %#x", want, pinned)
 	}
@@ -323,6 +323,9 @@ func TestVersion(t *testing.T) {
 		if got := build(t, b).Version; got != want {
 			t.Errorf("%s: version changed from %x to %x", name, want, got)
 		}
+	}
+	if slower := variant(func(_, x, _ *Node) { x.Tick(time.Minute) }); build(t, slower).Version != build(t, other["tick"]).Version {
+		t.Error("the interval of a tick changes the version")
 	}
 	seen := map[uint64]string{want: "base"}
 	for name, b := range other {

@@ -11,7 +11,7 @@ import (
 
 // String returns the plan as a table for people:
 //
-//	wordcount  4 operators, 6 tasks, 8 channels, version b8cae6b78fa6e732
+//	wordcount  4 operators, 6 tasks, 8 channels, version 651b796cf68bfb0d
 //
 //	operator  kind   tasks  reads                channels  emits
 //	lines     spout  1                                     line

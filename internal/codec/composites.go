@@ -150,6 +150,7 @@ type member struct {
 	name   string
 	head   []byte // the name as a msgpack string
 	offset uintptr
+	typ    reflect.Type
 	*coder
 }
 

@@ -248,7 +248,7 @@ func (d *deriver) collect(t reflect.Type, path string, offset uintptr, members *
 			continue
 		}
 		*members = append(*members, member{
-			name: name, head: append(wire.AppendStr(nil, len(name)), name...), offset: offset + f.Offset, coder: d.derive(f.Type, at),
+			name: name, head: append(wire.AppendStr(nil, len(name)), name...), offset: offset + f.Offset, typ: f.Type, coder: d.derive(f.Type, at),
 		})
 	}
 	return all

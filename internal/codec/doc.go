@@ -42,7 +42,8 @@
 // A stream is read by the names of its fields, and a nested struct by those in the map. A field that is not there is
 // read as its zero value, and one that the type does not have is ignored; so a type may gain, lose and reorder fields,
 // and integers may change their width as long as the values fit. Renaming a field is losing one and gaining another:
-// keep the old name in a tag.
+// keep the old name in a tag. A tuple does not hold the names of its own fields, so it must be read with those that it was
+// written with; [Form.Layout] tells whether two types agree in them.
 //
 // # The same value always gives the same bytes
 //

@@ -23,7 +23,7 @@ const (
 	// Frame is that of frames, which snapshots retain, and of signals.
 	Frame = 1
 	// Plan is that of the text whose hash names a plan.
-	Plan = 1
+	Plan = 2
 
 	// FilesPosition and JetStreamPosition are those of the sources' positions, ThroughPosition that
 	// of a source with bolts.

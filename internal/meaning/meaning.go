@@ -1,0 +1,59 @@
+// Package meaning describes what gives the log of a typed operator its meaning. Package stream fills
+// the description in, and package topology hashes it into the plan's version.
+//
+// The description holds values and no prose, so the printed plan may be reworded. It has no step that
+// only computes, so a program may gain and lose those.
+package meaning
+
+import "time"
+
+// A Describer is a bolt or a source of package stream.
+type Describer interface{ Meaning() *Operator }
+
+// An Operator describes the steps that are fused to one operator.
+type Operator struct {
+	Steps      []Step   // those with state, in the order in which a snapshot holds them
+	Values     []string // for each declared stream the layout of its values; see codec.Form.Layout
+	Identifies bool     // it is a sink that stores message ids outside, and these name its streams
+}
+
+// A Step describes the state of one step. A setting that its kind does not have is zero.
+type Step struct {
+	Name string // its keyed state is stored under that
+	Kind Kind
+	Keys []string // for each input by key the layout of the key; see codec.KeyForm.Layout
+
+	Clocked bool // the times in its state are processing time
+	Changes bool // it marks the keys that have changed since its last tick
+	Expires bool // it keeps the time of each key's last value
+
+	Size     time.Duration // of a window; of Sessions the gap; of Enrich how long a version is valid
+	Every    time.Duration // from the start of a window to that of the next
+	Lateness time.Duration
+	Early    time.Duration
+
+	Values, Stride int // of LastValues: the size of a window, and the distance to the next
+
+	Lower, Upper time.Duration // the bounds of a Join that has no Size
+	Left, Right  bool          // a Join emits values of that side without a partner
+}
+
+// A Kind is a kind of state. The texts are hashed: never change one.
+type Kind string
+
+// The kinds.
+const (
+	Count      Kind = "count"
+	Reduce     Kind = "reduce"
+	Aggregate  Kind = "aggregate"
+	Combine    Kind = "combine"
+	AssignTime Kind = "assign-time"
+	Windows    Kind = "windows"
+	Sessions   Kind = "sessions"
+	AllTime    Kind = "all-time"
+	LastValues Kind = "last-values"
+	Join       Kind = "join"
+	Enrich     Kind = "enrich"
+	Process    Kind = "process"
+	Sink       Kind = "sink" // with a snapshot
+)
