@@ -35,6 +35,7 @@ func TestPlantedBugs(t *testing.T) {
 		{FencedStays, 2000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Stubborn|Late|WorkerCrash, 4, 1 }},
 		{PauseIsSilence, 500, func(s *Scenario) { s.Faults = NimbusPause }},
 		{GapsForgotten, 500, func(s *Scenario) { s.Faults = Starvation }},
+		{FreezeIsSilence, 500, func(s *Scenario) { s.Faults = ServerFreeze }},
 	} {
 		t.Run(string(c.bug), func(t *testing.T) {
 			mustCatch(t, c.bug, c.within, func(seed uint64) Scenario {

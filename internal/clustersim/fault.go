@@ -39,19 +39,21 @@ const (
 	LostLog                            // a task log is gone while its tasks live
 	PowerCut                           // the power fails: NATS loses its newest writes, and all processes start again
 	Starvation                         // the processes of a host run late, and later and later
+	ServerFreeze                       // one NATS server of three stands still, with its connections open
 	AllFaults       Faults = 1<<iota - 1
 )
 
 var faultNames = seeds.Names{"nimbus_crash", "nimbus_pause", "nimbus_cut", "worker_crash", "worker_pause", "worker_cut", "supervisor_crash",
 	"supervisor_pause", "supervisor_cut", "host_crash", "host_cut", "loss", "duplicate", "reorder", "late", "slow_bucket", "no_bucket", "lost_answer",
-	"lagging_watch", "clock_jump", "stubborn", "start_error", "full_bucket", "lost_log", "power_cut", "starvation"}
+	"lagging_watch", "clock_jump", "stubborn", "start_error", "full_bucket", "lost_log", "power_cut", "starvation", "server_freeze"}
 
 // scheduled faults happen at random moments; the others befall single messages, requests or starts.
 const scheduled = NimbusCrash | NimbusPause | NimbusCut | WorkerCrash | WorkerPause | WorkerCut | SupervisorCrash | SupervisorPause | SupervisorCut |
-	HostCrash | HostCut | SlowBucket | NoBucket | FullBucket | ClockJump | LostLog | PowerCut | Starvation
+	HostCrash | HostCut | SlowBucket | NoBucket | FullBucket | ClockJump | LostLog | PowerCut | Starvation | ServerFreeze
 
 // gentle faults hurt no worker: under them none may be given up or started again.
-const gentle = NimbusCrash | NimbusPause | NimbusCut | SupervisorCrash | SlowBucket | NoBucket | LostAnswer | LaggingWatch | ClockJump | Starvation
+const gentle = NimbusCrash | NimbusPause | NimbusCut | SupervisorCrash | SlowBucket | NoBucket | LostAnswer | LaggingWatch | ClockJump | Starvation |
+	ServerFreeze
 
 // String returns the names of the faults, "host_crash,loss", or "none".
 func (f Faults) String() string { return faultNames.Text(uint64(f)) }
@@ -145,6 +147,8 @@ func (w *World) fault(kind Faults) {
 	case Starvation:
 		w.log(h.name, "is starved for %v", 3*time.Second+d)
 		h.node.starved = starvation{w.now, w.now + 3*time.Second + d}
+	case ServerFreeze:
+		w.serverFreezes(d)
 	default:
 		w.workerFault(kind, h, d)
 	}

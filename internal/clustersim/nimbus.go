@@ -269,6 +269,7 @@ func (t *term) run() {
 		return
 	}
 	t.serving, t.heard = true, t.clock()
+	t.hearServers(t.w.knownServers())
 	t.ask()
 	t.keep()
 	for t.ctx.Err() == nil {
@@ -333,7 +334,9 @@ func (t *term) ask() {
 		}
 		t.ask()
 		t.w.send(t.node, nil, func() {
+			heard := t.w.heardServers()
 			t.w.send(nil, t.node, t.entry(func() {
+				t.hearServers(heard)
 				t.answered = true
 				t.wakeUp()
 			}))

@@ -22,6 +22,7 @@ type World struct {
 	links    map[[2]*node]time.Duration
 
 	bucket   *bucket
+	frozen   freeze // the last one
 	logs     map[cluster.Instance]*taskLog
 	nimbuses []*nimbus
 	hosts    []*host

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -37,6 +38,7 @@ func TestFaults(t *testing.T) {
 		{"12 13 leader paused past its lease", (*fixture).leaderPaused},
 		{"14 NATS restarts cleanly, one server after another", (*fixture).natsRestarted},
 		{"15 NATS server killed", (*fixture).natsKilled},
+		{"15 the leading NATS server frozen", (*fixture).natsFrozen},
 		{"16 the store of a NATS server wiped", (*fixture).storeWiped},
 		{"17 host cut off", (*fixture).cutOff},
 		{"18 host cut off in one direction", (*fixture).mute},
@@ -224,6 +226,28 @@ func (f *fixture) natsKilled() {
 	f.startNATS(0)
 	f.awaitNATS(0)
 	r.settle()
+}
+
+// natsFrozen stops the server that leads the bucket until all its clients have left it. Before that one supervisor and its
+// workers are connected to it, so that there is a host to give up.
+func (f *fixture) natsFrozen() {
+	victim := f.streamLeader("KV_askback-cluster")
+	all := f.servers
+	f.supervisors[0].Kill()
+	f.eventually(30*time.Second, "s1 is silent", func() bool { return f.list().Supervisors[0].State != "up" })
+	f.servers = strings.Split(all, ",")[victim] // it learns the others from this one
+	f.startSupervisor(0)
+	f.servers = all
+	f.up(0)
+	r := f.submitTo("nats-frozen", 3, calm)
+	r.delayed = true
+	f.nats[victim].Signal(syscall.SIGSTOP)
+	thaw := sync.OnceFunc(func() { f.nats[victim].Signal(syscall.SIGCONT) })
+	defer thaw()
+	r.after(nightly.Pick(8*time.Second, 20*time.Second))
+	thaw()
+	f.awaitNATS(victim)
+	r.settle() // no task has another incarnation
 }
 
 func (f *fixture) storeWiped() {

@@ -117,6 +117,7 @@ func (t *term) run(ctx context.Context, over <-chan struct{}, why func() error) 
 	defer stopServing()
 	t.group.Go(func() { t.keepLogs(ctx) })
 	t.group.Go(func() { t.hear(ctx) })
+	t.group.Go(func() { t.hearServers(ctx) })
 	t.follow(ctx)
 	return t.cause(ctx)
 }

@@ -67,7 +67,7 @@ func New(cfg Config) *Core {
 		cfg.NewInstance = cluster.NewInstance
 	}
 	return &Core{
-		cfg: cfg, topologies: map[string]*topology{}, hosts: map[string]*host{},
+		cfg: cfg, clock: clock{servers: map[string]*server{}}, topologies: map[string]*topology{}, hosts: map[string]*host{},
 		pending: map[string]*Submission{}, retired: map[cluster.Instance]*retiredLog{},
 	}
 }

@@ -15,7 +15,8 @@
 //  3. Put each Write into the bucket, and only then call Stored. A Write that fails changes nothing; one whose outcome
 //     is not known is settled by loading again.
 //  4. Call Decide now and then and after each request, until it has nothing to write. See Core.Decide.
-//  5. Say Listening when messages may have been missed: silence before does not count.
+//  5. Call RestartDetection when messages may have been missed: silence before does not count.
+//  6. Where there are several NATS servers, call ServerHeard and ServerClosed: a server's silence is not its clients'.
 //
 // All methods belong to one goroutine. Records that it gives are shared: they are replaced, never changed.
 package core

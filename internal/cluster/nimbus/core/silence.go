@@ -6,13 +6,15 @@ import (
 	"github.com/askback/askback/internal/cluster"
 )
 
-// A clock measures the silence of others. It goes on only with the answers of nimbus's own NATS server, and by at most one
-// cluster.KeepaliveEvery with each. So a pause of nimbus or of that server, or a machine on which all are slow, is not taken
-// for the silence of others.
+// A clock measures the silence of others. It goes on only with the answers of nimbus's own NATS server, when a message has
+// come through each of the other servers too, and by at most one cluster.KeepaliveEvery with each. So a pause of nimbus or of
+// any server, or a machine on which all are slow, is not taken for the silence of others.
 type clock struct {
 	now      moment
-	answered time.Time // when it went on last
-	deaf     moment    // until then heartbeats may not have arrived
+	answered time.Time // when nimbus's server answered last
+	due      moment    // by which it goes on when all servers are heard
+	servers  map[string]*server
+	deaf     moment // until then heartbeats may not have arrived
 }
 
 // A moment is the reading of a clock: the time since nimbus began to lead.
@@ -21,12 +23,18 @@ type moment time.Duration
 // Answered must be called for each answer of nimbus's NATS server, after the heartbeats that came before it. Detection is as
 // exact as the answers are frequent.
 func (c *Core) Answered(now time.Time) {
-	c.clock.now += moment(min(max(0, now.Sub(c.clock.answered)), cluster.KeepaliveEvery))
-	c.clock.answered = now
+	passed := min(max(0, now.Sub(c.clock.answered)), cluster.KeepaliveEvery)
+	c.clock.answered, c.clock.due = now, min(c.clock.due+moment(passed), moment(cluster.KeepaliveEvery))
+	if c.heardServers(passed) {
+		c.clock.now, c.clock.due = c.clock.now+c.clock.due, 0
+	}
 }
 
 // RestartDetection must be called when messages may not have arrived until now.
-func (c *Core) RestartDetection() { c.clock.deaf = c.clock.now }
+func (c *Core) RestartDetection() {
+	c.clock.now++ // it may have stood still since the last signs of life, which must count as earlier
+	c.clock.deaf = c.clock.now
+}
 
 // Bounds of what is learned about a sender.
 const (

@@ -32,6 +32,7 @@ func TestStories(t *testing.T) {
 		"room":     room,
 		"again":    again,
 		"moments":  moments,
+		"frozen":   frozen,
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)

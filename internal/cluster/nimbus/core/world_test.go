@@ -36,6 +36,7 @@ type world struct {
 	records   map[string]cluster.Change
 	hosts     map[string]cluster.Host
 	silent    map[string]bool                   // hosts, with their workers
+	servers   map[string]bool                   // NATS servers that are heard
 	apart     bool                              // hosts send heartbeats at different moments
 	state     map[msgid.Alias]cluster.TaskState // of tasks; "" is running
 	problem   map[msgid.Alias]string            // errors of tasks
@@ -101,6 +102,9 @@ func (w *world) pass(d time.Duration) {
 			w.core.Answered(w.now)
 		}
 		w.now = w.now.Add(100 * time.Millisecond)
+		for name := range w.servers {
+			w.core.ServerHeard(name)
+		}
 		w.core.Answered(w.now)
 		for name := range w.hosts {
 			phase := int64(0)
