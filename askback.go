@@ -116,7 +116,8 @@ type run struct {
 
 // open connects to a server, or starts one, and opens the topology's log.
 func (r *run) open(ctx context.Context) (err error) {
-	dial := natschan.Config{URL: r.opt.server, Prefix: r.opt.prefix, Topology: r.plan.Name, OnEvent: r.onEvent}
+	dial := r.opt.dial(r.plan.Name)
+	dial.OnEvent = r.onEvent
 	if r.opt.server == "" {
 		r.server, err = embed.Start(embed.Options{
 			Dir: r.opt.dir, SyncAlways: r.opt.durability == Power, SyncInterval: syncInterval, MaxPayload: r.opt.maxPayload,
@@ -142,11 +143,12 @@ func (r *run) open(ctx context.Context) (err error) {
 		return nil
 	}
 	opt := natslog.Options{Prefix: r.opt.prefix, Topology: r.plan.Name, Plan: r.plan.Version, Durability: natslog.Durability(r.opt.durability)}
+	opt.Domain, opt.Probe = r.opt.domain, true
 	if r.server != nil {
 		opt.SyncInterval = syncInterval
 	}
 	if r.shared() {
-		if err := natslog.Delete(ctx, r.nats.Control(), r.opt.prefix, r.plan.Name); err != nil {
+		if err := natslog.DeleteIn(ctx, r.nats.Control(), r.opt.domain, r.opt.prefix, r.plan.Name); err != nil {
 			return err
 		}
 	}
@@ -177,7 +179,7 @@ func (r *run) close() error {
 	if r.nats != nil {
 		if r.shared() && r.log != nil {
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-			errs = append(errs, natslog.Delete(ctx, r.nats.Control(), r.opt.prefix, r.plan.Name))
+			errs = append(errs, natslog.DeleteIn(ctx, r.nats.Control(), r.opt.domain, r.opt.prefix, r.plan.Name))
 			cancel()
 		}
 		if r.transport != nil {

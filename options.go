@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/inject"
+	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/strategy"
 )
@@ -35,6 +36,8 @@ const (
 // config is what options set. Sizes and times are as given; 0 stands for the default.
 type config struct {
 	server     string
+	creds, ca  string // files
+	domain     string
 	dir        string
 	keep       bool
 	taskLog    string // file
@@ -88,8 +91,9 @@ func (c *config) check() error {
 		wrong("WithTransport(%.80q): there are %q and %q", string(c.transport), Memory, NATS)
 	}
 	if c.server != "" && c.dir != "" {
-		wrong("a server (%s) keeps its own store, so a directory (%s) cannot be given with it", c.server, c.dir)
+		wrong("a server (%s) keeps its own store, so a directory (%s) cannot be given with it", natscheck.Redact(c.server), c.dir)
 	}
+	c.checkServer(wrong)
 	if c.keep && c.server == "" {
 		wrong("WithKeep is for WithServer; the server in this process keeps its log with WithDir")
 	}
@@ -148,7 +152,8 @@ func (c *config) settings() recovery.Config {
 	return s
 }
 
-// WithServer runs on the NATS server at a URL, which needs JetStream, instead of an embedded one.
+// WithServer runs on the NATS server at a URL, which needs JetStream, instead of an embedded one. See also
+// WithCredentials, WithCA and WithDomain.
 func WithServer(url string) Option { return func(c *config) { c.server = url } }
 
 // WithDir keeps the embedded server's store in a directory, which is made if need be: the same topology run there again
@@ -168,7 +173,8 @@ func WithPrefix(prefix string) Option { return func(c *config) { c.prefix = pref
 // WithStrategy sets the recovery strategy. Default strategy.Backtrack.
 func WithStrategy(s strategy.Strategy) Option { return func(c *config) { c.strategy = s } }
 
-// WithDurability sets what the log survives. Default Process.
+// WithDurability sets what the log survives. Default Process. With WithServer, Power holds only if that server has
+// "sync_interval: always" in its jetstream block, which a client cannot find out.
 func WithDurability(d Durability) Option { return func(c *config) { c.durability = d } }
 
 // WithTransport sets the way that tuples take from task to task. Default Memory, which is faster. Over NATS, the tuples of a

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/logfile"
 	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/slogzap"
 	"github.com/askback/askback/internal/stored"
@@ -128,7 +129,7 @@ func (l *logCopy) fits(p *topology.Plan, task msgid.Alias) error {
 
 // openRecord opens the log that a run has left.
 func openRecord(ctx context.Context, p *topology.Plan, c *config) (log checkpoint.Log, end func() error, err error) {
-	dial := natschan.Config{URL: c.server, Prefix: c.prefix, Topology: p.Name}
+	dial := c.dial(p.Name)
 	end = func() error { return nil }
 	if c.server == "" {
 		if _, err := os.Stat(c.dir); err != nil { // the server would make it
@@ -146,9 +147,9 @@ func openRecord(ctx context.Context, p *topology.Plan, c *config) (log checkpoin
 	}
 	stop := end
 	end = func() error { return errors.Join(transport.Close(), stop()) }
-	log, err = natslog.Open(ctx, transport.Control(), natslog.Options{Prefix: c.prefix, Topology: p.Name, Plan: p.Version, Attach: true})
+	log, err = natslog.Open(ctx, transport.Control(), natslog.Options{Domain: c.domain, Prefix: c.prefix, Topology: p.Name, Plan: p.Version, Attach: true})
 	if errors.Is(err, checkpoint.ErrGone) {
-		err = fmt.Errorf("askback: there is no log of topology %q in %s%s: only a run with a directory, or one that keeps its log on a server, leaves one", p.Name, c.dir, c.server)
+		err = fmt.Errorf("askback: there is no log of topology %q in %s%s: only a run with a directory, or one that keeps its log on a server, leaves one", p.Name, c.dir, natscheck.Redact(c.server))
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, end())

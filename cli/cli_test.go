@@ -156,7 +156,7 @@ func TestMainCommand(t *testing.T) {
 		{"squares", "--durability hope", 2, "hope"},
 		{"squares", "--transport nats --kill 1", 0, "restored"},
 		{"squares", "--transport pigeon", 2, "pigeon"},
-		{"squares", "--nonsense", 2, "unknown flag --nonsense: there are --dir, --dot, --durability"},
+		{"squares", "--nonsense", 2, "unknown flag --nonsense: there are --ca, --creds, --dir"},
 		{"squares", "--nonsense=secret", 2, "unknown flag --nonsense:"},
 		{"squares", "--dir", 2, "needs a value"},
 		{"squares", "--dir=", 2, "--dir is empty"},

@@ -23,6 +23,7 @@ type line struct {
 	args []string // arguments of the program
 
 	server, dir, strategy, durability, transport, http, replay, taskLog string
+	creds, ca, domain                                                   string
 	keep, json, plan, dot, version, drain                               bool
 	kills                                                               int
 	seed                                                                uint64
@@ -40,6 +41,9 @@ func (l *line) later() *flag.FlagSet {
 	f := newFlagSet()
 	f.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
 	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: no new input is read, and afterwards any function of the program may change")
+	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
+	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")
+	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
 	return f
 }
 
@@ -209,6 +213,14 @@ func names(sets []*flag.FlagSet) string {
 
 // check finds values that make no sense.
 func (l *line) check() (err error) {
+	for _, f := range [][2]string{{"creds", l.creds}, {"ca", l.ca}, {"domain", l.domain}} {
+		switch {
+		case l.given[f[0]] && f[1] == "":
+			return wrong("--%s is empty: give it a value, or leave the flag out", f[0])
+		case l.given[f[0]] && !l.given["server"]:
+			return wrong("--%s is for --server; the server in this process needs none", f[0])
+		}
+	}
 	d := askback.Durability(l.durability)
 	switch {
 	case l.given["durability"] && d != askback.Process && d != askback.Power:
@@ -262,6 +274,7 @@ func (l *line) options() []askback.Option {
 	}{
 		{"server", askback.WithServer(l.server)}, {"dir", askback.WithDir(l.dir)}, {"task-log", askback.WithTaskLog(l.taskLog)},
 		{"durability", askback.WithDurability(askback.Durability(l.durability))}, {"kill", faults.Kill(l.kills, l.seed)},
+		{"creds", askback.WithCredentials(l.creds)}, {"ca", askback.WithCA(l.ca)}, {"domain", askback.WithDomain(l.domain)},
 		{"transport", askback.WithTransport(askback.Transport(l.transport))},
 	} {
 		if l.given[o.flag] {

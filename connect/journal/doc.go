@@ -62,7 +62,7 @@
 // # What it survives
 //
 // An acknowledged request survives the death of any process, kill -9 of the NATS server included. A power cut loses
-// writes that the server has not synced (sync_interval, 2 minutes) unless it runs with sync_always or has replicas.
+// writes that the server has not synced (sync_interval, 2 minutes) unless it runs with "sync_interval: always" or has replicas.
 //
 // # The caller's duties
 //

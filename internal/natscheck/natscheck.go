@@ -1,4 +1,5 @@
-// Package natscheck names what a NATS server lacks for the runtime, with the remedy: its version, JetStream, room.
+// Package natscheck names what a NATS server lacks for the runtime, with the remedy: its version, JetStream, room, the
+// settings of a stream, and what it takes to log in.
 //
 //	nc, err := nats.Connect(url)
 //	if err := natscheck.Version(nc); err != nil { … }   // the server is too old
@@ -48,7 +49,7 @@ func Version(nc *nats.Conn) error {
 	if major > leastMajor || major == leastMajor && minor >= leastMinor {
 		return nil
 	}
-	return fmt.Errorf("%w: %s has version %.40s; replace it by %d.%d or newer", ErrTooOld, nc.ConnectedUrlRedacted(), version, leastMajor, leastMinor)
+	return fmt.Errorf("%w: %s has version %.40s; replace it by %d.%d or newer", ErrTooOld, Redact(nc.ConnectedUrl()), version, leastMajor, leastMinor)
 }
 
 // A lack is a reason why JetStream refuses.

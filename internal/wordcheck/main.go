@@ -48,6 +48,8 @@ type settings struct {
 	rate      float64
 	out       string
 	server    string
+	creds, ca string
+	domain    string
 	dir       string
 	json      bool
 	verify    bool
@@ -115,6 +117,9 @@ func (s *settings) flags() (f *flag.FlagSet, chosen *string, noVerify *bool) {
 	f.StringVar(&s.out, "out", "", "file to write the counts to, word<TAB>count, sorted by bytes; of a directory, its file counts")
 	f.Float64Var(&s.rate, "rate", 0, "lines to read in a second (default: as many as can be)")
 	f.StringVar(&s.server, "server", "", "URL of a NATS server with JetStream, such as nats://127.0.0.1:4222 (default: one in this process)")
+	f.StringVar(&s.creds, "creds", "", "with -server, a file with a user's JWT and seed (.creds)")
+	f.StringVar(&s.ca, "ca", "", "with -server, a file with the certificate of the server's authority")
+	f.StringVar(&s.domain, "domain", "", "with -server, the JetStream domain that keeps the log (default: the server's own)")
 	f.StringVar(&s.dir, "dir", "", "directory that keeps the log: after a kill -9 the same command goes on where it was")
 	f.BoolVar(&s.json, "json", false, "end with one line of JSON, and print nothing else to standard output")
 	noVerify = f.Bool("no-verify", false, "do not check against a sequential count")
@@ -203,7 +208,7 @@ func run(ctx context.Context, count Topology, s *settings) error {
 	options := []askback.Option{
 		askback.WithStrategy(s.strategy), faults.Kill(s.kills, s.seed),
 		askback.WithMaxPayload(payload), askback.WithFrameSize(s.frameSize), askback.WithTransport(askback.Transport(s.transport)),
-		askback.WithServer(s.server), askback.WithDir(s.dir),
+		askback.WithServer(s.server), askback.WithCredentials(s.creds), askback.WithCA(s.ca), askback.WithDomain(s.domain), askback.WithDir(s.dir),
 		askback.OnProgress(ui.progress), askback.OnRecovery(ui.recovery), askback.OnEvent(ui.event),
 	}
 	if s.pairs {

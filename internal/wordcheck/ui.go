@@ -15,6 +15,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -38,7 +39,7 @@ func newUI(s *settings, plan *topology.Plan, files int, bytes int64) *ui {
 	}
 	where := "embedded NATS"
 	if s.server != "" {
-		where = "NATS at " + s.server
+		where = "NATS at " + natscheck.Redact(s.server)
 	}
 	u.line("askback", "%s · %s: %d operators, %d tasks, %d channels · %s", where, plan.Name, len(plan.Operators), len(plan.Tasks), len(plan.Channels), s.strategy)
 	u.line("reading", "%s files, %s MB", numeral.Grouped(files), numeral.Grouped(bytes/1e6))

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/askback/askback/internal/natscheck"
 )
 
 // A Claim is the right of one run to use the subjects and the log of a topology. Two runs at once would mix their frames
@@ -75,10 +77,11 @@ func NewClaim(cfg Config) (*Claim, error) {
 		closed: make(chan struct{}), rank: rand.Text(),
 		self: Claimant{Host: cmp.Or(host, "unknown"), PID: os.Getpid(), Since: time.Now().Round(time.Second)},
 	}
-	opts := append(cfg.connectOptions("claim"), nats.NoEcho(), nats.ClosedHandler(func(*nats.Conn) { close(c.closed) }))
+	opts := append(cfg.connectOptions("claim"), nats.NoEcho(), nats.ClosedHandler(func(*nats.Conn) { close(c.closed) }),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // the default prints; ask looks for denials
 	var err error
 	if c.nc, err = nats.Connect(cfg.URL, opts...); err != nil {
-		return nil, fmt.Errorf("%w: claim connection to %s: %w", ErrConnect, cfg.where(), err)
+		return nil, cfg.refused("claim", err)
 	}
 	if err := c.ask(cfg.Prefix+"."+cfg.Topology+".claim", cfg.Topology); err != nil {
 		c.Close()
@@ -103,7 +106,9 @@ func (c *Claim) ask(subject, topology string) error {
 	for wait := claimTimeout; err == nil; {
 		var m *nats.Msg
 		m, err = inbox.NextMsg(wait)
-		switch {
+		switch denied := natscheck.Denied(c.nc); {
+		case denied != nil: // without the subscription, too, other runs would not find this one
+			err = denied
 		case err == nil:
 			c.compare(m.Data, topology)
 			if lost := c.loss(); lost != nil {

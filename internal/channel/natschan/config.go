@@ -18,6 +18,11 @@ var ErrConnect = errors.New("cannot connect to NATS")
 type Config struct {
 	// URL of the server or servers, "nats://host:4222", separated by commas. Default nats://127.0.0.1:4222.
 	URL string
+	// Creds is a file with a user's JWT and seed, which is read for each connection. Default: none.
+	Creds string
+	// CA is a PEM file of the authorities that the server's certificate is checked against; TLS is required then.
+	// Default: those of the system.
+	CA string
 	// InProcess connects to a server in this process, without a socket, in place of URL; see package embed.
 	InProcess nats.InProcessConnProvider
 	// Prefix of all subjects: names separated by dots. Default "askback".

@@ -99,6 +99,12 @@ func (c *Config) connectOptions(name string) []nats.Option {
 	if c.InProcess != nil {
 		opts = append(opts, nats.InProcessServer(c.InProcess), nats.Timeout(inProcessTimeout))
 	}
+	if c.Creds != "" {
+		opts = append(opts, credentials(c.Creds))
+	}
+	if c.CA != "" {
+		opts = append(opts, nats.RootCAs(c.CA))
+	}
 	opts = append(opts, c.Options...)
 	// Dial reports at once that it cannot connect, and Close waits for the last handler.
 	return append(opts, func(o *nats.Options) error {
@@ -112,7 +118,25 @@ func (c *Config) where() string {
 	if c.InProcess != nil {
 		return "the server in this process"
 	}
-	return c.URL
+	return natscheck.Redact(c.URL)
+}
+
+// refused returns the error of a connection that could not be made.
+func (c *Config) refused(name string, err error) error {
+	if errors.Is(err, nats.ErrAuthorization) && c.Creds == "" {
+		err = fmt.Errorf("%w; name a credentials file (--creds), or correct the user in the URL", err)
+	}
+	return fmt.Errorf("%w: %s connection to %s: %w", ErrConnect, name, c.where(), natscheck.Refusal(c.URL, err))
+}
+
+// credentials logs in with a file, if that is a credentials file.
+func credentials(file string) nats.Option {
+	return func(o *nats.Options) error {
+		if _, _, err := natscheck.ReadCredentials(file); err != nil {
+			return fmt.Errorf("credentials: %w", err)
+		}
+		return nats.UserCredentials(file)(o)
+	}
 }
 
 func (t *Transport) connect(cfg *Config, name string) (*link, error) {
@@ -131,7 +155,7 @@ func (t *Transport) connect(cfg *Config, name string) (*link, error) {
 	)
 	var err error
 	if l.Conn, err = nats.Connect(cfg.URL, opts...); err != nil {
-		return nil, fmt.Errorf("%w: %s connection to %s: %w", ErrConnect, name, cfg.where(), err)
+		return nil, cfg.refused(name, err)
 	}
 	if err = natscheck.Version(l.Conn); err != nil {
 		l.end()

@@ -16,13 +16,13 @@
 //
 // # Durability
 //
-//	durability  server setting      process killed  server kill -9  power cut
-//	process     (default)           all             all             all but the last sync_interval (2 min)
-//	power       sync_always: true   all             all             all
+//	durability  server setting         process killed  server kill -9  power cut
+//	process     (default)              all             all             all but the last sync_interval (2 min)
+//	power       sync_interval: always  all             all             all
 //
-// JetStream acknowledges before it syncs to disk unless sync_always is set, which is a setting of the server: a client can
+// JetStream acknowledges before it syncs to disk unless sync_interval is "always", which is a setting of the server: a client can
 // neither choose it for a stream nor ask for it. So Options.Durability states the operator's configuration, and decides one
-// thing only: how soon old snapshots may be purged. With Power stated for a server without sync_always, a power cut may
+// thing only: how soon old snapshots may be purged. With Power stated for a server without that setting, a power cut may
 // take the only snapshot that purging has left.
 //
 // # The caller's duties
@@ -35,5 +35,5 @@
 //
 // A denied publish gets no answer, so missing permissions show as ErrUnknown here and as an asynchronous error of the
 // connection. A log needs to publish to prefix.topology.log.> and to $JS.API.STREAM.INFO, .CREATE, .PURGE, .MSG.GET and
-// $JS.API.DIRECT.GET of its stream, and to receive on its inbox.
+// $JS.API.DIRECT.GET of its stream, and to receive on its inbox. In a domain these begin with $JS.domain.API.
 package natslog

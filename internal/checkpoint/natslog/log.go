@@ -37,7 +37,7 @@ func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Log, error) {
 	if err := opt.check(); err != nil {
 		return nil, err
 	}
-	js, err := jetstream.New(nc)
+	js, err := jetStream(nc, opt.Domain)
 	if err != nil {
 		return nil, fmt.Errorf("open the task log: %w", err)
 	}
@@ -105,7 +105,7 @@ func (l *Log) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.Pos
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	body, _ := json.Marshal(map[string]any{"filter": l.subject(alias), "seq": uint64(below)})
-	reply, err := l.nc.RequestWithContext(ctx, "$JS.API.STREAM.PURGE."+l.name, body)
+	reply, err := l.nc.RequestWithContext(ctx, l.api("STREAM.PURGE"), body)
 	if err != nil {
 		return fmt.Errorf("purge task log %s: %w", l.name, l.noAnswer(ctx, err))
 	}

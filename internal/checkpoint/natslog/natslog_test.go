@@ -174,48 +174,6 @@ func TestDeleteAgainAndAgain(t *testing.T) {
 	}
 }
 
-// TestConfig: a stream that would lose entries is refused, and the setting named.
-func TestConfig(t *testing.T) {
-	nc := connect(t, serve(t))
-	js, err := jetstream.New(nc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for want, c := range map[string]jetstream.StreamConfig{
-		"subjects":             {Subjects: []string{"askback.words.other.>"}},
-		"storage":              {Storage: jetstream.MemoryStorage},
-		"retention":            {Retention: jetstream.InterestPolicy},
-		"discard":              {MaxBytes: 1 << 20},
-		"max_msgs_per_subject": {MaxMsgsPerSubject: 10},
-		"max_age":              {MaxAge: time.Hour},
-		"no_ack":               {NoAck: true},
-		"deny_purge":           {DenyPurge: true},
-		"persist_mode":         {PersistMode: jetstream.AsyncPersistMode},
-	} {
-		c.Name = "askback-words"
-		if c.Subjects == nil {
-			c.Subjects = []string{"askback.words.log.>"}
-		}
-		c.Name += "-" + strings.ReplaceAll(want, "_", "-")
-		for i := range c.Subjects {
-			c.Subjects[i] = strings.Replace(c.Subjects[i], "words", c.Name[len("askback-"):], 1)
-		}
-		if _, err := js.CreateStream(ctx, c); err != nil {
-			t.Fatalf("%s: %v", want, err)
-		}
-		_, err := natslog.Open(ctx, nc, natslog.Options{Topology: c.Name[len("askback-"):]})
-		var bad *natslog.ConfigError
-		if !errors.As(err, &bad) || !strings.Contains(bad.What, want) || bad.Stream != c.Name {
-			t.Errorf("%s: %v", want, err)
-		}
-	}
-	// The operator's own choices are no error.
-	if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "askback-words", Subjects: []string{"askback.words.log.>"}, Discard: jetstream.DiscardNew, MaxBytes: 1 << 20, Compression: jetstream.S2Compression}); err != nil {
-		t.Fatal(err)
-	}
-	open(t, nc, natslog.Options{Topology: "words"})
-}
-
 func TestFull(t *testing.T) {
 	nc := connect(t, serve(t))
 	l := open(t, nc, natslog.Options{Topology: "words", MaxBytes: 100 << 10})

@@ -13,6 +13,11 @@ type Options struct {
 	Prefix string
 	// Topology is the topology's name.
 	Topology string
+	// Domain is the JetStream domain of the stream; default: the JetStream of the connection's server.
+	Domain string
+	// Probe makes Open ask, before it makes the stream, whether one in another domain has its subjects. That takes the
+	// permission to append.
+	Probe bool
 	// Plan is the version of the topology's plan, which the stream keeps. A stream of another plan is rejected. Default: none.
 	Plan uint64
 	// Durability is the guarantee of the server's disk settings; default Process. It does not change them.
@@ -20,7 +25,7 @@ type Options struct {
 	// SyncInterval is the server's sync_interval; default: that with which the stream was made, else 2 minutes, which is
 	// the server's default. It matters under Process only: an entry counts as safe from a power cut after twice that time.
 	SyncInterval time.Duration
-	// Replicas of the stream when it is made; default 1.
+	// Replicas of the stream; default 1. One that exists with fewer gets more.
 	Replicas int
 	// MaxBytes limits the stream when it is made; default: no limit. An append without room fails with ErrFull; no entry is
 	// dropped to make room.
@@ -35,14 +40,14 @@ type Options struct {
 }
 
 // A Durability is the set of failures that an acknowledged entry survives. It is a property of the server's configuration
-// (jetstream.sync_always), which a client can neither set nor read, so natslog trusts its caller.
+// (jetstream.sync_interval), which a client can neither set nor read, so natslog trusts its caller.
 type Durability string
 
 const (
 	// Process survives any crash of processes, kill -9 of the server included. A power cut or a crash of the
 	// machine takes the newest entries, up to sync_interval (2 minutes by default) of them.
 	Process Durability = "process"
-	// Power survives a power cut too. It needs "sync_always: true" in the server's jetstream block; an append
+	// Power survives a power cut too. It needs "sync_interval: always" in the server's jetstream block; an append
 	// then takes some 300 µs instead of some 20.
 	Power Durability = "power"
 )

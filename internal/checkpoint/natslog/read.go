@@ -15,8 +15,8 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// Read implements checkpoint.Log. It asks for entries in batches, which any replica may serve; then, if there are
-// several replicas, it asks the leader for those that the one that served may not have yet.
+// Read implements checkpoint.Log. It asks for entries in batches, which any replica may serve, and any mirror of the
+// stream; then, unless the only replica has served the last, it asks the leader for those that may be missing.
 func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.Pos, yield func(checkpoint.Entry) error) error {
 	err := l.read(ctx, l.subject(alias), max(uint64(from), 1), uint64(to), yield)
 	if err == nil || errors.Is(err, checkpoint.ErrStop) {
@@ -34,25 +34,33 @@ func (l *Log) read(ctx context.Context, subject string, next, to uint64, yield f
 		next = uint64(e.Pos) + 1
 		return yield(e)
 	}
+	sure := false // that the stream itself has said where it ends
 	for size, fruitless := firstBatch, 0; direct && next <= to; size = min(4*size, lastBatch) {
 		before := next
 		count := int(min(to-next, l.batchCount()-1)) + 1
 		more, err := l.readBatch(ctx, getRequest{Seq: next, NextFor: subject, Batch: count, MaxBytes: size}, take)
+		if errors.Is(err, errMirror) {
+			if fruitless++; fruitless < 3 {
+				continue
+			}
+			break
+		}
 		if err != nil {
 			return err
 		}
 		if !more {
+			sure = next != before // an answer without an entry does not name its stream
 			break
 		}
 		if fruitless++; next != before {
 			fruitless = 0
 		}
-		if fruitless == 3 {
+		if fruitless >= 3 {
 			return l.readError(fmt.Errorf("%w: a batch was empty", checkpoint.ErrUnknown))
 		}
 	}
-	for next <= to && (!direct || replicas > 1) {
-		e, err := l.fromLeader(ctx, getRequest{Seq: next, NextFor: subject})
+	for next <= to && (!sure || replicas > 1) {
+		e, err := l.reading(ctx, getRequest{Seq: next, NextFor: subject})
 		if err != nil {
 			return l.readError(err)
 		}
@@ -73,9 +81,10 @@ func (l *Log) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, er
 	var err error
 	if direct && replicas == 1 {
 		e, err = l.lastDirect(ctx, l.subject(alias))
-	} else {
+	}
+	if err == nil && e.Pos == 0 {
 		var last entry
-		last, err = l.fromLeader(ctx, getRequest{LastFor: l.subject(alias)})
+		last, err = l.reading(ctx, getRequest{LastFor: l.subject(alias)})
 		e = last.Entry
 	}
 	if err != nil {
@@ -83,6 +92,9 @@ func (l *Log) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, er
 	}
 	return e, nil
 }
+
+// errMirror is an answer of a mirror, which may lag, or have the entries of an earlier log of the same name.
+var errMirror = errors.New("a mirror has answered")
 
 func (l *Log) readError(err error) error { return fmt.Errorf("read task log %s: %w", l.name, err) }
 
@@ -117,7 +129,7 @@ func (l *Log) readBatch(ctx context.Context, ask getRequest, take func(checkpoin
 	}
 	defer func() { _ = sub.Unsubscribe() }()
 	req, _ := json.Marshal(ask)
-	if err := l.nc.PublishRequest("$JS.API.DIRECT.GET."+l.name, inbox, req); err != nil {
+	if err := l.nc.PublishRequest(l.api("DIRECT.GET"), inbox, req); err != nil {
 		return false, l.readError(unanswered(err))
 	}
 	for last := uint64(0); ; {
@@ -136,6 +148,9 @@ func (l *Log) readBatch(ctx context.Context, ask getRequest, take func(checkpoin
 		default:
 			return false, l.readError(refused(m))
 		}
+		if m.Header.Get("Nats-Stream") != l.name {
+			return false, errMirror
+		}
 		seq, err := strconv.ParseUint(m.Header.Get("Nats-Sequence"), 10, 64)
 		if err != nil || seq < ask.Seq {
 			return false, l.readError(fmt.Errorf("%w: unreadable answer", checkpoint.ErrUnknown))
@@ -150,11 +165,11 @@ func (l *Log) readBatch(ctx context.Context, ask getRequest, take func(checkpoin
 	}
 }
 
-// lastDirect asks any server for the last entry of a subject.
+// lastDirect asks any server for the last entry of a subject. Its Pos is 0 if there is none, or a mirror has answered.
 func (l *Log) lastDirect(ctx context.Context, subject string) (checkpoint.Entry, error) {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
-	m, err := l.nc.RequestWithContext(ctx, "$JS.API.DIRECT.GET."+l.name+"."+subject, nil)
+	m, err := l.nc.RequestWithContext(ctx, l.api("DIRECT.GET")+"."+subject, nil)
 	if err != nil {
 		return checkpoint.Entry{}, l.unheard(ctx, err)
 	}
@@ -164,6 +179,9 @@ func (l *Log) lastDirect(ctx context.Context, subject string) (checkpoint.Entry,
 		return checkpoint.Entry{}, nil
 	default:
 		return checkpoint.Entry{}, refused(m)
+	}
+	if m.Header.Get("Nats-Stream") != l.name {
+		return checkpoint.Entry{}, nil
 	}
 	seq, err := strconv.ParseUint(m.Header.Get("Nats-Sequence"), 10, 64)
 	if err != nil {
@@ -190,10 +208,23 @@ type entry struct {
 
 // fromLeader asks the stream's leader for one entry. Its Pos is 0 if there is none.
 func (l *Log) fromLeader(ctx context.Context, req getRequest) (entry, error) {
+	return l.get(ctx, req, l.request)
+}
+
+// reading is fromLeader as a part of a reading. With one replica it waits as long as for a batch: no other server would
+// answer a second request sooner.
+func (l *Log) reading(ctx context.Context, req getRequest) (entry, error) {
+	if _, replicas := l.stream.get(); replicas > 1 {
+		return l.fromLeader(ctx, req)
+	}
+	return l.get(ctx, req, l.nc.RequestMsgWithContext)
+}
+
+func (l *Log) get(ctx context.Context, req getRequest, request func(context.Context, *nats.Msg) (*nats.Msg, error)) (entry, error) {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	body, _ := json.Marshal(req)
-	m, err := l.request(ctx, &nats.Msg{Subject: "$JS.API.STREAM.MSG.GET." + l.name, Data: body})
+	m, err := request(ctx, &nats.Msg{Subject: l.api("STREAM.MSG.GET"), Data: body})
 	if err != nil {
 		return entry{}, l.unheard(ctx, err)
 	}

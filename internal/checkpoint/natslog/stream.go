@@ -15,16 +15,6 @@ import (
 	"github.com/askback/askback/internal/stored"
 )
 
-// A ConfigError occurs in Open when a stream of the log's name exists that would lose or hide entries.
-type ConfigError struct {
-	Stream string
-	What   string // the setting, its value and the required one
-}
-
-func (e *ConfigError) Error() string {
-	return fmt.Sprintf("stream %s cannot be a task log: %s; correct it with nats stream edit, or delete the stream", e.Stream, e.What)
-}
-
 // A PlanError occurs in Open when the log was made by a program with another plan: its snapshots and records mean something
 // else, and a task that wrote to it would spoil it for the right program.
 type PlanError struct {
@@ -67,6 +57,9 @@ func (l *Log) Reopen(ctx context.Context) error {
 	defer cancel()
 	s, err := l.js.Stream(ctx, l.name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) && !l.opt.Attach {
+		if err := l.checkAlone(ctx); err != nil {
+			return err
+		}
 		err = natscheck.Create(ctx, func() (err error) {
 			s, err = l.js.CreateStream(ctx, l.config())
 			return err
@@ -76,7 +69,7 @@ func (l *Log) Reopen(ctx context.Context) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("open stream %s: %w", l.name, apiFailure(err))
+		return fmt.Errorf("open stream %s: %w", l.name, l.failure(err))
 	}
 	if err := l.checkFormat(s); err != nil {
 		return err
@@ -89,6 +82,9 @@ func (l *Log) Reopen(ctx context.Context) error {
 	}
 	if made, mine := c.Metadata[planKey], l.plan(); made != "" && mine != "" && made != mine {
 		return &PlanError{Topology: l.opt.Topology, Made: made, Mine: mine}
+	}
+	if err := l.replicate(ctx, &c); err != nil {
+		return err
 	}
 	l.stream.Lock()
 	defer l.stream.Unlock()
@@ -155,41 +151,9 @@ func (l *Log) config() jetstream.StreamConfig {
 // subjects returns the subjects of all aliases.
 func (l *Log) subjects() string { return l.opt.Prefix + "." + l.opt.Topology + ".log.>" }
 
-// checkConfig refuses settings that would lose or hide entries. Other settings are the operator's choice.
-func (l *Log) checkConfig(c jetstream.StreamConfig) error {
-	bad := func(format string, args ...any) error {
-		return &ConfigError{Stream: l.name, What: fmt.Sprintf(format, args...)}
-	}
-	switch {
-	case len(c.Subjects) != 1 || c.Subjects[0] != l.subjects():
-		return bad("its subjects are %.200q, want %q (another prefix and topology may have the same stream name)", c.Subjects, l.subjects())
-	case c.Storage != jetstream.FileStorage:
-		return bad("storage is memory, want file")
-	case c.Retention != jetstream.LimitsPolicy:
-		return bad("retention is %s, want limits", c.Retention)
-	case c.Discard != jetstream.DiscardNew && (c.MaxBytes > 0 || c.MaxMsgs > 0):
-		return bad("it discards old entries when it is full, want discard new")
-	case c.MaxMsgsPerSubject > 0:
-		return bad("max_msgs_per_subject is %d, want no limit", c.MaxMsgsPerSubject)
-	case c.MaxAge > 0:
-		return bad("max_age is %s, want no limit", c.MaxAge)
-	case c.NoAck:
-		return bad("no_ack is set")
-	case c.Sealed:
-		return bad("it is sealed")
-	case c.DenyPurge:
-		return bad("deny_purge is set, but old entries must be purged")
-	case c.PersistMode != jetstream.DefaultPersistMode:
-		return bad("persist_mode is %s, which loses acknowledged entries when the server is killed", c.PersistMode)
-	case c.SubjectTransform != nil:
-		return bad("it has a subject transform")
-	}
-	return nil
-}
-
 // Exists reports whether the topology has a log.
 func Exists(ctx context.Context, nc *nats.Conn, prefix, topology string) (bool, error) {
-	l, cancel, ctx, err := attach(ctx, nc, prefix, topology)
+	l, cancel, ctx, err := attach(ctx, nc, "", prefix, topology)
 	if err != nil {
 		return false, err
 	}
@@ -198,15 +162,20 @@ func Exists(ctx context.Context, nc *nats.Conn, prefix, topology string) (bool, 
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return false, nil
 	} else if err != nil {
-		return false, fmt.Errorf("look for stream %s: %w", l.name, apiFailure(err))
+		return false, fmt.Errorf("look for stream %s: %w", l.name, l.failure(err))
 	}
 	return true, nil
 }
 
 // Delete deletes the topology's log with all that is in it. It is no error if there is none.
-// A log of a newer format stays: stored.ErrNewer.
+// A log of a newer format stays: stored.ErrNewer. So does a stream that has only its name: *ConfigError.
 func Delete(ctx context.Context, nc *nats.Conn, prefix, topology string) error {
-	l, cancel, ctx, err := attach(ctx, nc, prefix, topology)
+	return DeleteIn(ctx, nc, "", prefix, topology)
+}
+
+// DeleteIn is Delete in a JetStream domain.
+func DeleteIn(ctx context.Context, nc *nats.Conn, domain, prefix, topology string) error {
+	l, cancel, ctx, err := attach(ctx, nc, domain, prefix, topology)
 	if err != nil {
 		return err
 	}
@@ -217,24 +186,27 @@ func Delete(ctx context.Context, nc *nats.Conn, prefix, topology string) error {
 		if err := l.checkFormat(s); err != nil {
 			return err
 		}
+		if err := l.checkOurs(s.CachedInfo().Config); err != nil {
+			return err
+		}
 		purging, done := context.WithTimeout(ctx, time.Second)
 		_ = s.Purge(purging) // a store that is full or damaged may refuse it or not answer, and is to be deleted all the same
 		done()
 	}
 	err = l.js.DeleteStream(ctx, l.name)
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
-		return fmt.Errorf("delete stream %s: %w", l.name, apiFailure(err))
+		return fmt.Errorf("delete stream %s: %w", l.name, l.failure(err))
 	}
 	return nil
 }
 
 // attach returns a log whose stream need not exist.
-func attach(ctx context.Context, nc *nats.Conn, prefix, topology string) (*Log, context.CancelFunc, context.Context, error) {
-	opt := Options{Prefix: prefix, Topology: topology}
+func attach(ctx context.Context, nc *nats.Conn, domain, prefix, topology string) (*Log, context.CancelFunc, context.Context, error) {
+	opt := Options{Domain: domain, Prefix: prefix, Topology: topology}
 	if err := opt.check(); err != nil {
 		return nil, nil, nil, err
 	}
-	js, err := jetstream.New(nc)
+	js, err := jetStream(nc, domain)
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("task log: %w", err)
 	}

@@ -122,25 +122,11 @@ func (c *Connection) User() (*User, error) {
 	if c.Creds == "" {
 		return NewUser(c.Login)
 	}
-	text, err := os.ReadFile(c.Creds)
+	token, seed, err := natscheck.ReadCredentials(c.Creds)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCredentials, err)
 	}
-	var l cluster.Login
-	if l.JWT, err = nkeys.ParseDecoratedJWT(text); err != nil {
-		return nil, fmt.Errorf("%w: %s has no JWT: %w", ErrCredentials, c.Creds, err)
-	}
-	pair, err := nkeys.ParseDecoratedUserNKey(text)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s has no user's key: %w", ErrCredentials, c.Creds, err)
-	}
-	defer pair.Wipe()
-	seed, err := pair.Seed()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrCredentials, c.Creds, err)
-	}
-	l.Seed = string(seed)
-	return NewUser(l)
+	return NewUser(cluster.Login{JWT: token, Seed: seed})
 }
 
 // reread takes over the JWT of the credentials file, which may have been renewed, for the same key.
@@ -170,14 +156,14 @@ func (c *Connection) Options(u *User) ([]nats.Option, error) {
 	if err != nil {
 		return nil, err
 	}
+	if strings.Contains(c.servers(), "@") {
+		return nil, fmt.Errorf("%w %.200s: secrets do not belong into addresses; use a credentials file", ErrAddress, natscheck.Redact(c.servers()))
+	}
 	open, secure := true, len(pem) > 0
 	for server := range strings.SplitSeq(c.servers(), ",") {
 		at, err := url.Parse(strings.TrimSpace(server))
 		if err != nil || at.Host == "" {
 			return nil, fmt.Errorf("%w %.200q: want nats://host:port or tls://host:port", ErrAddress, server)
-		}
-		if at.User != nil {
-			return nil, fmt.Errorf("%w %s: secrets do not belong into addresses; use a credentials file", ErrAddress, at.Redacted())
 		}
 		secure = secure || at.Scheme == "tls"
 		if !Loopback(at.Hostname()) {
@@ -271,7 +257,7 @@ func (c *Connection) Connect(name string, u *User, more ...nats.Option) (*nats.C
 	}, options...)
 	nc, err := nats.Connect(c.servers(), append(options, more...)...)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", c.servers(), err)
+		return nil, fmt.Errorf("connect to %s: %w", c.servers(), natscheck.Refusal(c.servers(), err))
 	}
 	if err := natscheck.Version(nc); err != nil {
 		nc.Close()

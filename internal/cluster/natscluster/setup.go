@@ -33,7 +33,7 @@ const bestReplicas = 3
 // Setup makes the bucket of records, the object store of artefacts and the stream of events, unless they exist. They get
 // that many replicas; 0 is three if the NATS cluster has room for them, and one otherwise. A stream with fewer gets more
 // when that is possible, so Setup may be repeated. It waits for a cluster that is not ready yet until ctx ends.
-// It fails at once with stored.ErrNewer and ErrFormat0.
+// It fails at once with stored.ErrNewer, ErrFormat0, and a *natscheck.ConfigError for a stream that would lose data.
 func Setup(ctx context.Context, nc *nats.Conn, p Subjects, replicas int) error {
 	if err := cluster.CheckName("prefix", string(p), maxPrefix); err != nil {
 		return err
@@ -57,6 +57,7 @@ const maxPrefix = 64
 type streamConfig struct {
 	p      Subjects
 	name   string
+	want   jetstream.StreamConfig // what it needs of one that exists; see natscheck.Config
 	share  Share
 	room   *room // which all of them share
 	create func(ctx context.Context, replicas int, bytes int64) error
@@ -64,8 +65,17 @@ type streamConfig struct {
 
 func streamConfigs(js jetstream.JetStream, p Subjects) []streamConfig {
 	r := &room{}
+	bucket := jetstream.StreamConfig{
+		Subjects: []string{"$KV." + p.Bucket() + ".>"}, Discard: jetstream.DiscardNew, MaxMsgsPerSubject: 1,
+		AllowDirect: true, AllowMsgTTL: true, SubjectDeleteMarkerTTL: markerTTL,
+	}
+	artefacts := jetstream.StreamConfig{
+		Subjects: []string{"$O." + p.Artefacts() + ".C.>", "$O." + p.Artefacts() + ".M.>"}, Discard: jetstream.DiscardNew,
+		AllowDirect: true, AllowRollup: true,
+	}
+	events := jetstream.StreamConfig{Subjects: []string{p.Event("*")}, MaxMsgsPerSubject: eventsEach, AllowDirect: true}
 	return []streamConfig{
-		{p, "KV_" + p.Bucket(), bucketShare, r, func(ctx context.Context, replicas int, bytes int64) error {
+		{p, "KV_" + p.Bucket(), bucket, bucketShare, r, func(ctx context.Context, replicas int, bytes int64) error {
 			_, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{
 				Bucket:         p.Bucket(),
 				Description:    "Askback: topologies, supervisors, and the leader",
@@ -79,7 +89,7 @@ func streamConfigs(js jetstream.JetStream, p Subjects) []streamConfig {
 			})
 			return err
 		}},
-		{p, "OBJ_" + p.Artefacts(), artefactShare, r, func(ctx context.Context, replicas int, bytes int64) error {
+		{p, "OBJ_" + p.Artefacts(), artefacts, artefactShare, r, func(ctx context.Context, replicas int, bytes int64) error {
 			_, err := js.CreateObjectStore(ctx, jetstream.ObjectStoreConfig{
 				Bucket:      p.Artefacts(),
 				Description: "Askback: programs of topologies, by their SHA-256",
@@ -90,7 +100,7 @@ func streamConfigs(js jetstream.JetStream, p Subjects) []streamConfig {
 			})
 			return err
 		}},
-		{p, p.Events(), eventsShare, r, func(ctx context.Context, replicas int, bytes int64) error {
+		{p, p.Events(), events, eventsShare, r, func(ctx context.Context, replicas int, bytes int64) error {
 			_, err := js.CreateStream(ctx, jetstream.StreamConfig{
 				Name:              p.Events(),
 				Description:       "Askback: events",
@@ -142,6 +152,9 @@ func (k streamConfig) attempt(ctx context.Context, js jetstream.JetStream, repli
 		return err
 	}
 	if err := checkBucket0(ctx, js, k.p, s); err != nil {
+		return err
+	}
+	if err := natscheck.Config(s.CachedInfo().Config, k.want); err != nil {
 		return err
 	}
 	return k.update(ctx, js, s.CachedInfo(), want, replicas == 0)
@@ -208,5 +221,6 @@ func transient(err error) bool {
 	if errors.As(err, &e) && e.APIError() != nil {
 		return e.APIError().Code == 503
 	}
-	return !closed(err) && !OtherFormat(err)
+	var config *natscheck.ConfigError
+	return !closed(err) && !OtherFormat(err) && !errors.As(err, &config)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/retry"
 )
 
@@ -20,7 +21,10 @@ var errNoStreams = errors.New("JetStream does not answer for the streams of the 
 
 // obstacle returns why no nimbus can lead now, with the remedy, or "" if another attempt may succeed at once.
 func (n *Nimbus) obstacle(ctx context.Context, js jetstream.JetStream, err error) string {
+	var config *natscheck.ConfigError
 	switch {
+	case errors.As(err, &config):
+		return config.Error()
 	case errors.Is(err, cluster.ErrFull):
 		return n.fullStore(ctx, js)
 	case errors.Is(err, errNoStreams), errors.Is(err, natscluster.ErrNoLeader):
