@@ -132,7 +132,7 @@ type Status struct {
 	Unlogged   bool       // the operator may not run, and only since the log has not made a record durable yet
 	ReplayDebt bool       // it regenerates tuples that its targets have consumed before, beyond its bounds if need be
 	Finished   bool       // the operator has finished
-	Clean      bool       // no message is on its way to it or from it, and a durable snapshot covers all; not every strategy reports it
+	Clean      bool       // it has no work, a durable snapshot covers all that it has done, and its targets' cover its output; only strategies with snapshots of bolts report it
 	Inputs     []Position // consumed, for each input
 	Outputs    []Position // emitted, for each output
 	Tentative  bool       // its work since the last checkpoint may be rolled back, by a strategy that does so

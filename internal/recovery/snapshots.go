@@ -24,6 +24,7 @@ func (p SnapshotPhase) Noted() bool { return p == SnapshotFrozen || p == Snapsho
 //   - After a loss of the log the next one is full, taken at once, and replaces all earlier ones.
 //   - When the operator has finished the last one is taken at once. There is none after it.
 //   - One is frozen first, and uploaded when it need not hold any frame, or after half an interval.
+//   - In a drain one is due as soon as the task has no input left.
 //
 // When the others are due is the strategy's own rule. The zero Snapshots is that of a new task.
 type Snapshots struct {
@@ -34,6 +35,7 @@ type Snapshots struct {
 	closing  bool // the current one is the last
 	final    bool // the last one is durable
 	lost     bool // the log was lost, and no snapshot since is durable
+	draining bool
 }
 
 // Restore makes s that of a task that was restored from a snapshot, or from none, and had finished or not.
@@ -76,6 +78,26 @@ func (s *Snapshots) After(delay Tick) Tick { return s.lastAt + delay }
 
 // Soon returns the moment after the least pause between two snapshots, however much they are urged.
 func (s *Snapshots) Soon(every Tick) Tick { return s.lastAt + max(1, every/50) }
+
+// Drain begins a drain, or ends it.
+func (s *Snapshots) Drain(on bool) { s.draining = on }
+
+// drainPause is the least pause between two snapshots of a drain: more input may be on its way.
+const drainPause Tick = 10
+
+// DrainAt returns the moment from which a drain makes a snapshot of a task with these inputs due; 0: it makes none due. Ready reports whether an
+// input has tuples for the operator.
+func DrainAt[T any](s *Snapshots, inputs []T, ready func(*T) bool) Tick {
+	if !s.draining || !s.dirty || !all(inputs, func(in *T) bool { return !ready(in) }) {
+		return 0
+	}
+	return s.After(max(drainPause, Crowd(len(inputs))/4))
+}
+
+// Covers reports whether a durable snapshot covers all that an operator has done, and it is not about to finish.
+func (s *Snapshots) Covers(stage Stage, inputsEnded bool) bool {
+	return !s.dirty && s.phase == NoSnapshot && stage.Rests(inputsEnded)
+}
 
 // Skip ends an interval without a snapshot, since there is no change to store.
 func (s *Snapshots) Skip(now Tick) { s.lastAt = now }

@@ -18,6 +18,9 @@ const (
 // Finished reports whether the operator has finished.
 func (s Stage) Finished() bool { return s == StageFinished || s == StageDone }
 
+// Rests reports whether the operator has nothing to do without more input.
+func (s Stage) Rests(inputsEnded bool) bool { return s.Finished() || s == StageWaiting && !inputsEnded }
+
 // Run lets a waiting operator run: a is a Deliver, Poll, RunTimer or Finish.
 func (s *Stage) Run(do *Actions, a Action) {
 	*s = StageRunning

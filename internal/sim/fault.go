@@ -33,18 +33,19 @@ const (
 	Clock                         // the wall clock jumps
 	Outage                        // steps of typed shapes report an outage
 	Again                         // a loss of the log (Vanish, Regress) is followed by another, while tasks recover from it
+	Drain                         // the topology is drained and stopped, and a changed program goes on; see deploy
 	AllFaults  Faults = 1<<iota - 1
 )
 
 var faultNames = seeds.Names{"drop", "duplicate", "reorder", "corrupt", "late", "crash", "pair", "restoring", "zombie",
-	"lost_answer", "cut", "damage", "vanish", "regress", "full", "partition", "slow", "poison", "panic", "clock", "outage", "again"}
+	"lost_answer", "cut", "damage", "vanish", "regress", "full", "partition", "slow", "poison", "panic", "clock", "outage", "again", "drain"}
 
 // destructive faults take records from the log that it has acknowledged as safe. A task that needs them may refuse to continue; see
 // memory.
 const destructive = Damage | Vanish | Regress | Again
 
 // scheduled faults happen at random steps; the others befall single messages, appends or calls.
-const scheduled = Crash | Pair | Zombie | Cut | Damage | Vanish | Regress | Full | Partition | Slow | Clock
+const scheduled = Crash | Pair | Zombie | Cut | Damage | Vanish | Regress | Full | Partition | Slow | Clock | Drain
 
 // String returns the names of the faults, "drop,crash", or "none".
 func (f Faults) String() string { return faultNames.Text(uint64(f)) }

@@ -30,6 +30,7 @@ const (
 	luckMoment                 // an unrecorded source of chance returned value
 	watermarkMoment            // HandleWatermark was called; value: Unix ns
 	idleMoment                 // HandleIdle was called
+	editMoment                 // the program that processed the tuple before it; value: its edit
 )
 
 var errHistory = errors.New("sim: damaged history")

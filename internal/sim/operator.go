@@ -61,6 +61,7 @@ type input struct {
 type chance struct {
 	now, rand func() uint64 // recorded determinants
 	luck      func() uint64 // unrecorded chance
+	edit      func() uint64 // how the running program differs from the first; nil in a world without deploys
 }
 
 // A halfway output takes a few tuples only: those that a call emits before it fails.
@@ -133,6 +134,7 @@ type operator struct {
 	ctx   bolt.Context
 	alias msgid.Alias
 	plan  *topology.Task
+	edit  edit
 
 	fold fold
 	past history
@@ -143,7 +145,7 @@ type operator struct {
 
 // newOperator returns the bolt of one task, with the optional methods that its logic has.
 func newOperator(w *World, l *logic) bolt.Bolt {
-	o := &operator{world: w, logic: l}
+	o := &operator{world: w, logic: l, edit: w.deploy.making}
 	switch {
 	case l.commit:
 		return committing{snapshotting{o}}
@@ -218,7 +220,7 @@ func (o *operator) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) e
 	if poison {
 		to = o.world.failing(to)
 	}
-	o.logic.tuple(&o.fold, in, to)
+	o.logic.run(&o.fold, in, to)
 	if poison { // it fails late: its outputs and draws must leave no trace; it restores its state itself
 		o.past, o.fold = o.past[:met-1], before
 		return o.world.poisoned(t.ID(), in.root, o.plan.Operator)
@@ -260,6 +262,7 @@ func (o *operator) chance() chance {
 		now:  func() uint64 { return o.note(nowMoment, uint64(o.ctx.Now().UnixNano())) },
 		rand: func() uint64 { return o.note(randMoment, o.ctx.Rand()) },
 		luck: func() uint64 { return o.note(luckMoment, o.world.luck.Uint64()) },
+		edit: o.world.noting(o.edit, o.note),
 	}
 }
 
@@ -470,7 +473,9 @@ func (m *maps) history() (h history) {
 // source is the spout of one task: it emits its roots in order, each with a value that follows from its number.
 type source struct {
 	world *World
-	logic func(alias msgid.Alias, n uint64, out tuple.Emitter)
+	logic func(alias msgid.Alias, n uint64, e edit, out tuple.Emitter)
+	edit  edit
+	edits edits // under which its roots were emitted
 	alias msgid.Alias
 	next  uint64
 	begun bool // it has read
@@ -496,7 +501,7 @@ func (s *source) Next(_ context.Context, out spout.Emitter) error {
 	if s.world.lulls(s.alias) {
 		return spout.ErrIdle
 	}
-	s.logic(s.alias, s.next, out)
+	s.logic(s.alias, s.next, s.editNext(), out)
 	s.next++
 	s.world.emitted(s.alias, s.next)
 	return nil
@@ -506,7 +511,7 @@ func (s *source) Position(dst []byte) []byte {
 	if s.world.scenario.Bug == PositionAhead {
 		return binary.AppendUvarint(dst, s.next+1)
 	}
-	return binary.AppendUvarint(dst, s.next)
+	return s.edits.append(binary.AppendUvarint(dst, s.next))
 }
 
 // Release implements spout.Releaser.
@@ -523,6 +528,6 @@ func (s *source) Seek(position []byte) error {
 	if k <= 0 {
 		return fmt.Errorf("sim: position %x", position)
 	}
-	s.next = n
+	s.next, s.edits = n, readEdits(position[k:])
 	return nil
 }

@@ -63,7 +63,7 @@ func (w *World) judgeRetained() {
 
 // judgeRoots checks how often each root reached the sinks: between least and most times the copies that the shape makes.
 func (w *World) judgeRoots(least, most int, count map[string]int) {
-	if w.shape.copies == 0 {
+	if w.shape.copies == 0 || w.deploy.filtered {
 		return
 	}
 	for _, s := range w.slots {
@@ -145,10 +145,16 @@ type draws struct {
 	past history
 	at   int // the moment that is being folded
 	err  error
+
+	edits bool // the history says which program has processed each tuple
 }
 
 func (d *draws) chance() chance {
-	return chance{now: d.of(nowMoment), rand: d.of(randMoment), luck: d.of(luckMoment)}
+	c := chance{now: d.of(nowMoment), rand: d.of(randMoment), luck: d.of(luckMoment)}
+	if d.edits {
+		c.edit = d.of(editMoment)
+	}
+	return c
 }
 
 // of returns a function that returns the next determinant, which must be of that kind.
@@ -170,7 +176,7 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 		return t.end(s)
 	}
 	past := historyOf(s.current)
-	d := &draws{past: past}
+	d := &draws{past: past, edits: w.deploys()}
 	var f folder
 	if w.typed() {
 		f = w.newGroupFold(s.task, t, d)
@@ -253,17 +259,19 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 
 // repeat emits a spout's tuples again.
 func (w *World) repeat(s *slot, t *twin) {
-	n := w.emittedBy(s)
+	n, edits := w.emittedBy(s), sourceOf(s.current).edits
 	if !w.typed() {
 		for i := range n {
-			w.kit.sources[s.task.Operator.Name](s.task.Alias, i, t)
+			w.kit.sources[s.task.Operator.Name](s.task.Alias, i, edits.at(i), t)
 		}
 		return
 	}
 	f := w.newGroupFold(s.task, t, nil)
 	from := f.steps()[0].main
 	for i := range n {
-		f.emit(from, value{item: firstOf(s.task.Alias, i)})
+		if v, kept := firstOf(s.task.Alias, i, edits.at(i)); kept {
+			f.emit(from, value{item: v})
+		}
 	}
 	if t.err == nil {
 		t.err = f.err
@@ -292,7 +300,7 @@ func (f *rowFold) tuple(_ *topology.Channel, data []byte) error {
 			return fmt.Errorf("it has processed %s, which cannot be", in.root)
 		}
 	}
-	f.logic.tuple(&f.fold, in, f.out)
+	f.logic.run(&f.fold, in, f.out)
 	return nil
 }
 

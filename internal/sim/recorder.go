@@ -21,6 +21,7 @@ type recorder struct {
 	parts map[*step]any // the state of the steps
 	alias msgid.Alias
 	plan  *topology.Task
+	edit  edit
 
 	id   msgid.ID // of the running call
 	call history  // of the running call: it counts when the call has succeeded
@@ -30,7 +31,7 @@ type recorder struct {
 }
 
 func newRecorder(k *typed, b bolt.Bolt, parts map[*step]any) *recorder {
-	return &recorder{k: k, inner: b, parts: parts}
+	return &recorder{k: k, inner: b, parts: parts, edit: k.w.deploy.making}
 }
 
 // bolt returns the recorder with the optional interfaces of its operator.

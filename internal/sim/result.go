@@ -34,6 +34,8 @@ type Result struct {
 	Counters recovery.Counters `json:"counters"` // of all incarnations
 	Lost     task.Lost         `json:"lost"`     // tuples given up, as the last incarnations count them
 	Consumed uint64            `json:"consumed"` // tuples by the last incarnations
+
+	deploys deploys
 }
 
 // over reports whether the run has come to an end before its time.

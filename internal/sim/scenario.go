@@ -170,6 +170,9 @@ func (s Scenario) Chosen() Scenario {
 		s.Settings.Linger = spread(r, 1, 1000)
 	}
 	s.Settings.Memory = rand.New(rand.NewPCG(s.Seed, 53)).IntN(2) == 0
+	if r := rand.New(rand.NewPCG(s.Seed, 59)); r.IntN(5) == 0 && s.Faults&forgets == 0 {
+		s.Faults |= Drain
+	}
 	switch s.Strategy {
 	case "ack":
 		s.Settings.AckWindow = []int{1, 1, 3, 20, 1000}[r.IntN(5)]

@@ -48,7 +48,7 @@ func (w *World) once() {
 	if w.step == w.againAt {
 		w.loseAgain()
 	}
-	if w.depth == 0 && w.fault() {
+	if w.depth == 0 && (w.advanceDeploy() || w.fault()) {
 		return
 	}
 	switch r := w.rand.IntN(100); {
@@ -166,6 +166,8 @@ func (w *World) fault() bool {
 			in.slow = w.now + uint64(w.rand.IntN(100))
 			w.event("slow", in.task.Alias, in.inc, "")
 		}
+	case Drain:
+		w.beginDrain()
 	case Clock:
 		w.skew = int64(w.rand.IntN(7200_000)) - 3600_000
 		w.event("clock", msgid.Alias{}, 0, fmt.Sprintf("the wall clock is %d ms off", w.skew))
@@ -286,6 +288,7 @@ func (w *World) heal() {
 		s.restartAt = min(s.restartAt, w.now)
 	}
 	w.event("quiet", msgid.Alias{}, 0, "all faults end")
+	w.deploy.quietAt = w.now
 }
 
 // The quiet phase must end within these bounds. Delays of the protocol are at most a few seconds.
@@ -321,6 +324,7 @@ func (w *World) settle() {
 
 // stir does one round of all steps that are possible now, and reports whether there was any.
 func (w *World) stir() (any bool) {
+	any = w.advanceDeploy()
 	for _, s := range w.slots {
 		if w.open(s) {
 			any = true
@@ -374,6 +378,9 @@ func (w *World) wake() (at uint64) {
 
 // complete reports whether every task has come to its end, or, if spouts do not end, has caught up.
 func (w *World) complete() bool {
+	if w.deploy.underWay() {
+		return false
+	}
 	for _, s := range w.slots {
 		if s.current == nil {
 			return false

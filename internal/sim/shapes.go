@@ -32,7 +32,7 @@ type kit struct {
 	b *topology.Builder
 	// The oracle computes logics and sources again, by operator.
 	logics  map[string]*logic
-	sources map[string]func(alias msgid.Alias, n uint64, out tuple.Emitter)
+	sources map[string]func(alias msgid.Alias, n uint64, e edit, out tuple.Emitter)
 	grouped *grouped // of a typed shape: its steps
 }
 
@@ -48,21 +48,15 @@ func (w *World) builder() *topology.Builder {
 
 // spout declares a spout that emits its roots.
 func (k *kit) spout(name string) *topology.Node {
-	return k.spoutOf(name, func(alias msgid.Alias, n uint64, out tuple.Emitter) {
+	f := func(alias msgid.Alias, n uint64, e edit, out tuple.Emitter) {
 		root := rootOf(alias, n)
-		emit(out, root, hashOf(root))
-	})
-}
-
-func (k *kit) spoutOf(name string, roots func(alias msgid.Alias, n uint64, out tuple.Emitter)) *topology.Node {
-	f := func(alias msgid.Alias, n uint64, out tuple.Emitter) {
-		roots(alias, n, out)
+		e.of(rows{out}).emit(root, hashOf(root))
 		if n%3 == 1 && !k.w.strategy.Described().Reemits {
 			_ = out.(tuple.WatermarkEmitter).EmitWatermark(time.UnixMilli(int64(n)).Add(time.Duration(alias.Index)))
 		}
 	}
 	k.sources[name] = f
-	n := k.b.Spout(name, spout.Func(func() spout.Spout { return &source{world: k.w, logic: f} })).Fields(fields...)
+	n := k.b.Spout(name, spout.Func(func() spout.Spout { return &source{world: k.w, logic: f, edit: k.w.deploy.making} })).Fields(fields...)
 	if after := k.w.scenario.idleAfter(); after > 0 {
 		n.IdleAfter(after)
 	}

@@ -20,7 +20,7 @@ type rootSource struct {
 }
 
 func (s rootSource) New() stream.Reader[item] {
-	r := &rootReader{source: source{world: s.k.w}}
+	r := &rootReader{source: source{world: s.k.w, edit: s.k.w.deploy.making}}
 	s.k.made(s.step, r)
 	return r
 }
@@ -41,16 +41,19 @@ func (r *rootReader) Next(_ context.Context, out func(item)) error {
 		return spout.ErrIdle
 	}
 	for most := min(limit, r.next+1+hashOf(rootOf(r.alias, r.next))%6); r.next < most; r.next++ {
-		out(firstOf(r.alias, r.next))
+		if v, kept := firstOf(r.alias, r.next, r.editNext()); kept {
+			out(v)
+		}
 	}
 	r.world.emitted(r.alias, r.next)
 	return nil
 }
 
-// firstOf is the n-th item of a source.
-func firstOf(alias msgid.Alias, n uint64) item {
+// firstOf is the n-th item of a source, unless its program filters that out.
+func firstOf(alias msgid.Alias, n uint64, e edit) (v item, kept bool) {
 	root := rootOf(alias, n)
-	return itemOf(root, hashOf(root))
+	value, kept := e.apply(root, hashOf(root))
+	return itemOf(root, value), kept
 }
 
 // A stepper runs a logic in one task of a step.
@@ -95,7 +98,7 @@ func (p *stepper) take(c *stream.Context, v item, out func(item)) error {
 	if poison {
 		to = w.failing(to)
 	}
-	p.logic.tuple(&p.fold, input{root: v.Root, value: v.Value, chance: p.chance(c)}, to)
+	p.logic.run(&p.fold, input{root: v.Root, value: v.Value, chance: p.chance(c)}, to)
 	if poison { // it fails late: its output is taken back, and its state it takes back itself
 		p.fold = before
 		return p.k.w.poisoned(p.k.running.id, v.Root, p.k.running.plan.Operator)
@@ -109,6 +112,7 @@ func (p *stepper) chance(c *stream.Context) chance {
 		now:  func() uint64 { return uint64(c.Now().UnixNano()) },
 		rand: c.Rand,
 		luck: func() uint64 { return p.k.running.note(luckMoment, p.k.w.luck.Uint64()) },
+		edit: p.k.w.noting(p.k.running.edit, p.k.running.note),
 	}
 }
 

@@ -125,7 +125,7 @@ func newLogicFold(st *step, l *logic, self msgid.Alias) *logicFold {
 
 func (f *logicFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
 	in := input{root: v.item.Root, value: v.item.Value, chance: d.chance()}
-	f.logic.tuple(&f.fold, in, outputs{f.step.main, emit})
+	f.logic.run(&f.fold, in, outputs{f.step.main, emit})
 	return nil
 }
 

@@ -59,6 +59,7 @@ type World struct {
 	damaged bool     // a destructive fault has happened
 	againAt uint64   // the step of another one
 	memory  []memory // by task number: what the log has forgotten
+	deploy  deploy
 	trace   trace
 	result  *Result
 	outside
@@ -79,6 +80,8 @@ type slot struct {
 	position  []byte // of a spout without a log
 	totals    recovery.Counters
 	panics    task.Panics
+	program   program   // that its next incarnation runs
+	drained   *standing // where a drain has left it, until it is restored
 }
 
 // outside is the state of the operators beyond the runtime.
@@ -147,7 +150,7 @@ func (w *World) clock() time.Time { return time.UnixMilli(1e12 + int64(w.now) + 
 
 // build builds the shape.
 func (w *World) build() (err error) {
-	w.kit = &kit{w: w, b: w.builder(), logics: map[string]*logic{}, sources: map[string]func(msgid.Alias, uint64, tuple.Emitter){}}
+	w.kit = &kit{w: w, b: w.builder(), logics: map[string]*logic{}, sources: map[string]func(msgid.Alias, uint64, edit, tuple.Emitter){}}
 	x, s := broken(w.strategy.Extension, w.scenario.Bug), w.strategy.Described()
 	if !w.typed() {
 		w.shape.build(w.kit)
@@ -237,6 +240,7 @@ func (w *World) open(s *slot) bool {
 // incarnate restores a task from its log and joins it to the network.
 func (w *World) incarnate(s *slot) (*instance, error) {
 	in := &instance{w: w, task: s.task}
+	edit := s.program.editOf(s.task.Operator)
 	history := &checkpoint.History{Incarnation: s.last + 1}
 	if w.strategy.Keeps(s.task.Operator) {
 		w.writer++
@@ -270,7 +274,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 	set := w.scenario.Settings
 	cfg := task.Config{
 		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.factory()), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
-		Now:  w.clock,
+		Now: w.clock, Quiesce: func() uint64 { return w.deploy.quiesce },
 		Rand: w.luck.Uint64, Poison: s.panics.Poison(),
 		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
 		Linger:  func(int) recovery.Tick { return recovery.Tick(set.Linger) },
@@ -283,6 +287,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		forgetLost(history)
 	}
 	w.changeTime(s.task, history)
+	w.deploy.making = edit
 	core, err := task.NewCore(context.Background(), cfg, history, in)
 	if err != nil {
 		if task.Outdated(context.Background(), w.store, s.task.Alias, w.strategy.Base, history, checkpoint.Options{}) {
@@ -301,6 +306,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 	if err := w.join(in); err != nil {
 		return nil, err
 	}
+	w.resumed(in)
 	in.began = w.now
 	s.current = in
 	w.alive = append(w.alive, in)

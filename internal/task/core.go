@@ -79,6 +79,7 @@ type Core struct {
 	pollAt    recovery.Tick // an idle spout is asked again
 	hurried   bool          // the spout was asked to hurry
 	unhurried bool          // it need not hurry any more
+	draining  bool          // as the machine knows it; see heed
 
 	tracker   *tracking.Tracker // nil unless the strategy follows tuples
 	capture   *capture          // the snapshot under way
@@ -273,6 +274,7 @@ func (c *Core) Tick(now recovery.Tick) {
 	c.handle(recovery.Event{Kind: recovery.Ticked, Now: now})
 	c.linger = c.cfg.Linger(c.outputs.early)
 	c.outputs.early = 0
+	c.heed()
 	if c.quiesce() != 0 {
 		c.linger = 0
 	}
@@ -283,6 +285,9 @@ func (c *Core) Tick(now recovery.Tick) {
 // Idle seals the open frames that need not linger, so that no tuple waits for more input. The caller calls it when Work has reported false
 // and no message waits. It reports whether there is work now.
 func (c *Core) Idle() (work bool) {
+	if c.heed(); c.draining {
+		c.linger = 0
+	}
 	c.seal(c.linger)
 	c.drain()
 	c.handle(recovery.Event{Kind: recovery.Idle})

@@ -1,6 +1,14 @@
 package task
 
-import "github.com/askback/askback/bolt"
+import (
+	"math"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/recovery"
+)
+
+// Hold is a number for Config.Quiesce that keeps spouts and timers from running and begins no drain: snapshots keep their interval.
+const Hold = math.MaxUint64
 
 // A StateKind is the kind of state that an operator keeps from tuple to tuple.
 type StateKind string
@@ -36,7 +44,7 @@ func (c *Core) KeepsState() StateKind {
 }
 
 // Quiesced reports whether the task stands still as Config.Quiesce asks, and for which number: it has no work, and none of
-// its messages is on its way.
+// its messages is on its way. A task that has finished stands still too, once its end is durable.
 func (c *Core) Quiesced() (number uint64, is bool) {
 	number = c.quiesce()
 	return number, number != 0 && c.work.Kind == 0 && !c.Lingers() && c.capture == nil && c.err == nil && c.machine.Status().Clean
@@ -51,4 +59,17 @@ func (c *Core) quiesce() uint64 {
 		return 0
 	}
 	return c.cfg.Quiesce()
+}
+
+// heed tells the machine when a drain begins or ends.
+func (c *Core) heed() {
+	number := c.quiesce()
+	if draining := number != 0 && number != Hold; draining != c.draining {
+		c.draining = draining
+		ev := recovery.Event{Kind: recovery.Drain}
+		if draining {
+			ev.Value = 1
+		}
+		c.handle(ev)
+	}
 }

@@ -60,7 +60,7 @@ func (c *Core) nextWork() {
 	if c.tickEvery > 0 && c.now >= c.dueAt && c.quiesce() == 0 {
 		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: uint64(c.cfg.Now().UnixNano())})
 	}
-	if c.idleness.due && c.work.Kind == 0 {
+	if c.idleness.due && c.work.Kind == 0 && !c.draining {
 		c.idleness.due = false
 		c.handle(recovery.Event{Kind: recovery.TimerDue}) // refused, it comes again with the next hint
 	}

@@ -113,7 +113,7 @@ func (in *instance) quiesce() uint64 {
 		hold = !in.ticks
 	}
 	if hold {
-		return 1
+		return task.Hold
 	}
 	return 0
 }

@@ -51,6 +51,7 @@
 //   - A6: a target follows a new incarnation of its source from the common position. (output.go, common)
 //   - A7: an end mark waits for the last snapshot. (output.go, limit)
 //   - A8: a task whose log is older than its reported positions is refused, target or source. (output.go, admitTarget)
+//   - A9: in a drain a task takes a snapshot as soon as it has no input left. When all tasks are clean, no tuple counts again. (snapshot.go)
 //
 // # Limits
 //

@@ -93,6 +93,9 @@ func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
 		m.onUploaded()
 	case recovery.LogLost:
 		m.onLogLost()
+	case recovery.Drain:
+		m.snap.Drain(ev.Value != 0)
+		m.considerSnapshot()
 	}
 	m.do = nil
 }
@@ -242,9 +245,11 @@ func (m *Machine) Status() *recovery.Status {
 	s.Blocked, s.Starved, s.Finished = m.blocked(), recovery.NoInput, m.stage.Finished()
 	s.Retained, s.Queued = m.retainedBytes, 0
 	s.Wake = m.snapshotWake()
+	s.Clean = m.snap.Covers(m.stage, m.inputsEnded()) // A9
 	for i := range m.in {
 		in := &m.in[i]
 		s.Queued += in.queued
+		s.Clean = s.Clean && in.answered && in.queued == 0
 		s.Inputs[i] = recovery.Position{Seq: in.consumed, Sum: in.sum}
 		if !in.answered {
 			s.Wake = recovery.Sooner(s.Wake, in.helloAt)
@@ -253,6 +258,7 @@ func (m *Machine) Status() *recovery.Status {
 	for o := range m.out {
 		s.Outputs[o] = recovery.Position{Seq: m.out[o].emitted, Sum: m.out[o].sum}
 		s.Wake = recovery.Sooner(s.Wake, m.out[o].at)
+		s.Clean = s.Clean && m.out[o].open && m.out[o].stable >= m.out[o].emitted
 	}
 	return s
 }

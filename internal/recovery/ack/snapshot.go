@@ -40,6 +40,13 @@ func (m *Machine) snapshotAt() recovery.Tick {
 	if at, forced := s.Forced(m.now, m.stage.Finished()); forced {
 		return at
 	}
+	drain := recovery.DrainAt(&s.Snapshots, m.in, func(in *input) bool { return in.ready.Len() > 0 }) // A9
+	return recovery.Sooner(drain, m.intervalAt())
+}
+
+// intervalAt returns the moment from which the interval or an urge makes a snapshot due; 0: never.
+func (m *Machine) intervalAt() recovery.Tick {
+	s := &m.snap
 	switch {
 	case !s.Dirty():
 		return 0

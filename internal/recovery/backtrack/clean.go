@@ -1,7 +1,5 @@
 package backtrack
 
-import "github.com/askback/askback/internal/recovery"
-
 // clean reports whether this task has no work and could crash without a replay: durable snapshots, its own and its
 // targets', cover all tuples that it has consumed and emitted. Once all tasks are clean at one moment, and no spout emits
 // and no timer runs, they stay clean.
@@ -9,7 +7,7 @@ import "github.com/askback/askback/internal/recovery"
 // Positions of inputs need no look: what was received and not consumed, or asked for, is not stable at its source, which is
 // not clean then. Before a target has answered, it may have more than this task has regenerated.
 func (m *Machine) clean() bool {
-	if m.stage != recovery.StageWaiting || m.replaying() || m.snap.Dirty() || m.snap.Phase() != recovery.NoSnapshot {
+	if m.replaying() || !m.snap.Covers(m.stage, m.inputsEnded()) {
 		return false
 	}
 	for o := range m.out {

@@ -111,6 +111,7 @@
 //   - C4: a snapshot may be an increment to the one before. (Of keyed state: package state.)
 //   - C5: an urge runs with the stream: a task that is urged freezes, and urges its targets to cover what it has emitted by then. It
 //     uploads when they have. (urge.go)
+//   - C6: in a drain a task takes a snapshot as soon as it has no input left. When all tasks are clean, nothing is left to replay. (clean.go)
 //
 // Restore (restore.go):
 //

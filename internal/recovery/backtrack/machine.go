@@ -106,6 +106,9 @@ func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
 		m.onUploaded()
 	case recovery.LogLost:
 		m.onLogLost()
+	case recovery.Drain:
+		m.snap.Drain(ev.Value != 0)
+		m.considerSnapshot()
 	}
 	m.do = nil
 }

@@ -56,6 +56,13 @@ func (m *Machine) snapshotAt() recovery.Tick {
 	if at, forced := s.Forced(m.now, m.stage.Finished()); forced {
 		return at
 	}
+	drain := recovery.DrainAt(&s.Snapshots, m.in, func(in *input) bool { return in.ready.Len() > 0 }) // C6
+	return recovery.Sooner(drain, m.waveAt())
+}
+
+// waveAt returns the moment from which the wave, an urge or a waiting frame makes a snapshot due; 0: never.
+func (m *Machine) waveAt() recovery.Tick {
+	s := &m.snap
 	switch {
 	case m.cfg.Pessimism != recovery.Optimistic && m.gated():
 		return max(1, m.now)

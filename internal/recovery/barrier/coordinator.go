@@ -31,6 +31,7 @@ type Coordinator struct {
 	notifyAt recovery.Tick
 	delay    recovery.Tick
 	beginAt  recovery.Tick
+	draining bool // checkpoints begin only when a task wants one (B8)
 	done     bool
 	status   recovery.Status
 }
@@ -52,6 +53,7 @@ type member struct {
 	committed   bool // it has confirmed the commit of stored
 	finished    bool // its operator has finished
 	ended       bool // before the barrier of stored
+	wants       bool // a checkpoint, for its drain
 	at          recovery.Position
 }
 
@@ -86,6 +88,8 @@ func (m *Coordinator) Step(ev recovery.Event, do *recovery.Actions) {
 		m.do.Add(recovery.Action{Kind: recovery.Upload})
 	case recovery.Uploaded:
 		m.onUploaded()
+	case recovery.Drain:
+		m.draining = ev.Value != 0
 	case recovery.LogLost:
 		// The log does not hold its decisions any more. Its next incarnation continues from those that are there.
 		m.do.Add(recovery.Action{Kind: recovery.Fail, Err: &recovery.RollbackError{
@@ -150,7 +154,7 @@ func (m *Coordinator) onUploaded() {
 }
 
 func (m *Coordinator) onTick() {
-	if m.phase == running && !m.final && !m.deciding && !m.pending() && m.now >= m.beginAt {
+	if m.phase == running && !m.final && !m.deciding && !m.pending() && !m.draining && m.now >= m.beginAt {
 		m.begin()
 	}
 	if m.phase != opening && m.now >= m.notifyAt {
@@ -200,13 +204,14 @@ func (m *Coordinator) onReport(i int, sig *channel.Signal) {
 	x.incarnation = sig.Incarnation
 	x.stored, x.committed = w, sig.Flags&channel.Committed != 0
 	x.finished, x.ended = sig.Flags&channel.Urge != 0, sig.Flags&channel.Ended != 0
+	x.wants = sig.Flags&channel.Starving != 0
 	switch {
 	case m.phase != running || m.deciding:
 	case m.final:
 		m.finish()
 	case m.pending() && m.answered():
 		m.decide()
-	case !m.pending() && m.finished():
+	case !m.pending() && m.due():
 		m.begin()
 	}
 }
@@ -355,7 +360,8 @@ func (m *Coordinator) Status() *recovery.Status {
 			sooner(m.notifyAt)
 		}
 	}
-	if m.phase == running && !m.final && !m.pending() && !m.deciding {
+	s.Clean = m.phase == running && !m.pending() && !m.deciding
+	if s.Clean && !m.final && !m.draining {
 		sooner(max(m.beginAt, m.notifyAt))
 		if m.answered() {
 			s.Wake = max(m.beginAt, m.now+1)

@@ -45,6 +45,8 @@
 //     snapshot is durable: that one may yet be rolled back.
 //   - B7: the last checkpoint is the one that all tasks have taken after their ends. No task is done before: until
 //     then a finished one may have to run again.
+//   - B8: in a drain a checkpoint begins at once when a task wants one, since its operator has run after the last barrier, and
+//     otherwise none does. (drain.go)
 //
 // Epochs:
 //

@@ -56,6 +56,7 @@ func (m *Task) freeze() {
 	m.forwarding = true
 	m.passed++
 	m.uncommitted, m.dirty = m.uncommitted || m.dirty, false
+	m.drain.uncommitted, m.drain.ran = m.drain.uncommitted || m.drain.ran, false
 	c := &m.captured
 	c.wave, c.ended = m.passed, m.stage.Finished()
 	for i := range m.in {

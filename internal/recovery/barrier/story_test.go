@@ -43,6 +43,9 @@ func describe(sig *channel.Signal, of msgid.Channel) string {
 		} else if has(channel.Urge) {
 			text += ", ended since"
 		}
+		if has(channel.Starving) {
+			text += ", wants another"
+		}
 		return text
 	case sig.Kind == channel.Hello:
 		return fmt.Sprintf("%s gathers epoch %d from %v", name, w.epoch(), wave(sig.Seq))

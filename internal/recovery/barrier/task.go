@@ -40,6 +40,7 @@ type Task struct {
 	forwarding  bool // the marks of the barrier are to be sent
 	dirty       bool // tuples have been consumed or emitted since the last barrier
 	uncommitted bool // and before it, since the one that is committed
+	drain       drain
 
 	reportAt recovery.Tick
 	delay    recovery.Tick
@@ -113,6 +114,11 @@ func (m *Task) Step(ev recovery.Event, do *recovery.Actions) {
 		m.onFrozen()
 	case recovery.Uploaded:
 		m.onUploaded()
+	case recovery.Drain:
+		m.drain.on, m.drain.askAt = ev.Value != 0, 0
+		m.askForCheckpoint()
+	case recovery.Idle:
+		m.askForCheckpoint()
 	case recovery.LogLost:
 		m.rollback(m.committed, 1+m.control.port.Number)
 	}
@@ -134,6 +140,7 @@ func (m *Task) onTick(now recovery.Tick) {
 	for o := range m.out {
 		m.tickOutput(&m.out[o])
 	}
+	m.askForCheckpoint()
 }
 
 // onSignal: signals on the channel to the coordinator are its notices; all others must be of this task's epoch (E3).
@@ -218,6 +225,7 @@ func (m *Task) join(epoch uint32) {
 func (m *Task) onCommitted(w wave, final bool) {
 	if m.joined && w == m.stored && w > m.committed {
 		m.committed, m.uncommitted = w, false
+		m.drain.uncommitted = false
 		m.do.Add(recovery.Action{Kind: recovery.Commit})
 		for o := range m.out {
 			m.trim(&m.out[o], m.captured.outputs[o].Seq)
@@ -228,7 +236,8 @@ func (m *Task) onCommitted(w wave, final bool) {
 }
 
 // report sends the coordinator the state of this task: its newest durable snapshot, or, with Greet, the one that this fresh
-// task was restored from. Urge means that it only waits for a last checkpoint, Ended that the snapshot is one.
+// task was restored from. Urge means that it only waits for a last checkpoint, Ended that the snapshot is one, Starving
+// that its drain waits for one.
 func (m *Task) report() {
 	sig := channel.Signal{Kind: channel.Mark, Wave: uint64(m.stored), Seq: m.control.emitted, Sum: m.control.sum}
 	switch {
@@ -242,6 +251,10 @@ func (m *Task) report() {
 	}
 	if m.stage.Finished() {
 		sig.Flags |= channel.Urge
+	}
+	if m.wantsCheckpoint() {
+		sig.Flags |= channel.Starving
+		m.drain.askAt = m.now + m.cfg.RetryEvery
 	}
 	if m.captured.ended && m.snapshot <= recovery.SnapshotFreezing { // else it is another snapshot than the stored one
 		sig.Flags |= channel.Ended
@@ -287,6 +300,7 @@ func (m *Task) onReady() {
 
 func (m *Task) onConsumed() {
 	m.stage.Consumed()
+	m.drain.ran = true
 	for i := range m.in {
 		if in := &m.in[i]; in.unacked >= m.cfg.Window/3 {
 			m.ack(in)
@@ -297,7 +311,7 @@ func (m *Task) onConsumed() {
 
 func (m *Task) onEnded() {
 	m.stage.Finish()
-	m.dirty = true
+	m.dirty, m.drain.ran = true, true
 	for i := range m.in {
 		m.ack(&m.in[i])
 	}
@@ -364,5 +378,9 @@ func (m *Task) Status() *recovery.Status {
 			sooner(out.markAt)
 		}
 	}
+	if m.wantsCheckpoint() {
+		sooner(m.drain.askAt)
+	}
+	s.Clean = m.clean()
 	return s
 }

@@ -12,7 +12,7 @@ import (
 // consumed again. Tasks that have nothing left to do become clean.
 func (s suite) clean(t *testing.T) {
 	if s.AtLeastOnce || s.AtMostOnce || s.Base != nil {
-		t.Skip("the strategy does not report it")
+		t.Skip("the simulator checks the drains of the other strategies")
 	}
 	early := 0 // how often all were clean before the world had settled
 	for seed := range uint64(600) {
@@ -64,8 +64,8 @@ func (s suite) clean(t *testing.T) {
 	end(w, "a")
 	w.Settle()
 	w.rest()
-	if w.Status("a").Clean || w.Status("b").Clean {
-		t.Error("a task that has finished is clean: it could not go on")
+	if !w.Status("a").Clean || !w.Status("b").Clean {
+		t.Error("a task that is done is not clean: a drain would wait for it")
 	}
 	if early < 20 {
 		t.Errorf("all tasks were clean in only %d worlds that had not settled", early)

@@ -236,11 +236,11 @@ func (s *script) perform(verb string, args []string) {
 		w.Delay(arg(0), arg(1))
 	case "arrive":
 		w.Arrive(arg(0))
-	case "crash", "restart", "pause", "resume", "stick", "unstick", "timer", "upload":
+	case "crash", "restart", "pause", "resume", "stick", "unstick", "timer", "upload", "drain":
 		for _, task := range args {
 			map[string]func(string){
 				"crash": w.Crash, "restart": w.Restart, "pause": w.Pause, "resume": w.Resume,
-				"stick": w.Stick, "unstick": w.Unstick, "timer": w.Timer, "upload": w.Upload,
+				"stick": w.Stick, "unstick": w.Unstick, "timer": w.Timer, "upload": w.Upload, "drain": w.Drain,
 			}[verb](task)
 		}
 	case "append":

@@ -58,6 +58,14 @@ func (w *World) Timer(task string) {
 	x.t.live.work()
 }
 
+// Drain reports to a task that a drain begins.
+func (w *World) Drain(task string) {
+	w.t.Helper()
+	x := w.running(task)
+	x.step(recovery.Event{Kind: recovery.Drain, Value: 1})
+	x.work()
+}
+
 // Stick keeps a task from running its operator, and Unstick lets it again.
 func (w *World) Stick(task string) {
 	w.t.Helper()
