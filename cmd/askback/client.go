@@ -100,7 +100,7 @@ func remedy(err error, waited time.Duration) error {
 	case errors.Is(err, client.ErrUnreachable):
 		return fmt.Errorf("%w; is it running, and is --server right? \"askback dev\" starts a cluster on this machine", err)
 	case errors.Is(err, cluster.ErrNoNimbus) && !errors.Is(err, context.Canceled):
-		return fmt.Errorf("no nimbus answered within %v: running topologies go on without; start one (see \"nimbus --help\"), and check --server and --prefix; one that runs cannot lead while the NATS servers take no writes, such as on a full disk: %w", waited, err)
+		return fmt.Errorf("no nimbus answered within %v: running topologies go on without, as long as the NATS servers take their logs; start one (see \"nimbus --help\"), and check --server and --prefix; one that runs cannot lead while the NATS servers take no writes, such as on a full disk: %w", waited, err)
 	}
 	return err
 }

@@ -181,6 +181,8 @@ func (h *Page) fail(w http.ResponseWriter, err error) {
 	status, title := statusOf(err), "No answer"
 	if status == http.StatusNotFound {
 		title = "Not found"
+	} else if errors.As(err, new(*cluster.RequestError)) {
+		title = "The cluster cannot show this now"
 	}
 	h.show(w, status, "error.html", struct {
 		head

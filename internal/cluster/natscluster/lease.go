@@ -19,6 +19,9 @@ import (
 // LeaseTTL is how long a lease lasts unless it is renewed.
 const LeaseTTL = 2 * time.Second
 
+// LeaseChanged is the subject on which each write of the lease is announced.
+func (p Subjects) LeaseChanged() string { return p.Changed(leaseKey) }
+
 // Campaign waits until it holds the lease, then takes over: it writes the next epoch, and returns the Leadership of it.
 // It goes on through losses of the connection until ctx ends. It ends with ErrNotSetUp if there is no bucket, or not any
 // more: call Setup and try again; with cluster.ErrFull if the store has no room for the lease; and with ErrNoLeader. A TTL of 0 is
@@ -34,7 +37,7 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 		return nil, fmt.Errorf("lease of %v: want %v to %v", ttl, lease.MinTTL, lease.MaxTTL)
 	}
 	wake := make(chan struct{}, 1)
-	sub, err := nc.Subscribe(p.Changed(leaseKey), func(*nats.Msg) {
+	sub, err := nc.Subscribe(p.LeaseChanged(), func(*nats.Msg) {
 		select {
 		case wake <- struct{}{}:
 		default:

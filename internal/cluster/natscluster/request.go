@@ -75,7 +75,7 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 					return answer, err
 				}
 				if *refused != *cluster.ErrOver {
-					open--
+					open = max(0, open-1) // several that cannot lead may refuse one copy
 				}
 			}
 		}

@@ -67,8 +67,10 @@ func (n *Nimbus) Run(ctx context.Context) error {
 	defer group.Wait()
 	defer stop()
 	var said complaint
+	endRefusal := func() {}
+	defer func() { endRefusal() }()
 	for ctx.Err() == nil {
-		err := n.lead(ctx, nc, js, events)
+		err := n.lead(ctx, nc, js, events, endRefusal)
 		if err == nil || ctx.Err() != nil {
 			continue
 		}
@@ -76,16 +78,21 @@ func (n *Nimbus) Run(ctx context.Context) error {
 			return err
 		}
 		if !nc.IsConnected() {
+			endRefusal()
 			said.log(n.log, "not leading, will try again", errNotConnected)
 			_ = retry.Sleep(ctx, 200*time.Millisecond)
 			continue
 		}
 		if reason := n.obstacle(ctx, js, err); reason != "" {
+			endLast := endRefusal
+			endRefusal = n.refuse(nc, reason)
+			endLast()
 			said.log(n.log, "cannot lead, will try again: "+reason, err)
 			n.noteBarred(ctx, nc, reason)
-			n.refuse(ctx, nc, reason)
+			_ = retry.Sleep(ctx, refusePause)
 			continue
 		}
+		endRefusal()
 		said.log(n.log, "not leading, will try again", err)
 		_ = retry.Sleep(ctx, 200*time.Millisecond)
 	}
@@ -170,8 +177,8 @@ func (n *Nimbus) checkStamp(ctx context.Context, js jetstream.JetStream) error {
 	return stored.CheckStamp("the cluster's store", bucket.CachedInfo().Config.Metadata[stored.Key])
 }
 
-// lead waits for the lease, and leads until its term ends.
-func (n *Nimbus) lead(ctx context.Context, nc *nats.Conn, js jetstream.JetStream, events *natscluster.EventQueue) error {
+// lead waits for the lease, and leads until its term ends. It calls onLease when it has that.
+func (n *Nimbus) lead(ctx context.Context, nc *nats.Conn, js jetstream.JetStream, events *natscluster.EventQueue, onLease func()) error {
 	if err := n.setUp(ctx, nc); err != nil {
 		return err
 	}
@@ -181,6 +188,7 @@ func (n *Nimbus) lead(ctx context.Context, nc *nats.Conn, js jetstream.JetStream
 		return err
 	}
 	defer func() { _ = won.Close() }()
+	onLease()
 	if err := n.checkStamp(ctx, js); err != nil {
 		return err
 	}

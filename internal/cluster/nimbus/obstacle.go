@@ -13,7 +13,6 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/retry"
 )
 
 // errNoStreams occurs when JetStream answers no request about the streams of the cluster.
@@ -34,11 +33,13 @@ func (n *Nimbus) obstacle(ctx context.Context, js jetstream.JetStream, err error
 	return ""
 }
 
-// refusePause is how long requests are refused before the next attempt to lead.
+// refusePause is the pause before the next attempt to lead, after an obstacle.
 const refusePause = 2 * time.Second
 
-// refuse answers the requests of users with the reason for which no nimbus can lead.
-func (n *Nimbus) refuse(ctx context.Context, nc *nats.Conn, reason string) {
+// refuse answers the requests of users with the reason for which no nimbus can lead, until the lease is written or stop
+// is called. The next attempt to lead may take ten seconds to fail, and users must get the reason meanwhile, too.
+func (n *Nimbus) refuse(nc *nats.Conn, reason string) (stop func()) {
+	var subs []*nats.Subscription
 	answer := func(m *nats.Msg) {
 		if !natscluster.ValidReply(m.Reply) || natscluster.FromStream(m) {
 			return
@@ -58,7 +59,16 @@ func (n *Nimbus) refuse(ctx context.Context, nc *nats.Conn, reason string) {
 			n.log.Warn("requests are not answered", zap.Error(err))
 			break
 		}
-		defer func() { _ = sub.Unsubscribe() }()
+		subs = append(subs, sub)
 	}
-	_ = retry.Sleep(ctx, refusePause)
+	lift := func() {
+		for _, sub := range subs {
+			_ = sub.Unsubscribe()
+		}
+	}
+	written, err := nc.Subscribe(n.subjects.LeaseChanged(), func(*nats.Msg) { lift() })
+	if err != nil { // the connection is closed
+		return lift
+	}
+	return func() { lift(); _ = written.Unsubscribe() }
 }
