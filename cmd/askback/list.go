@@ -161,6 +161,10 @@ func writeDescription(s *session, d *cluster.Description) error {
 		_ = s.say("short: %s", r.Shortage)
 	}
 	for _, p := range d.Problems {
+		if p.Since.IsZero() { // of an older nimbus
+			_ = s.say("problem: %s", p.Text)
+			continue
+		}
 		_ = s.say("problem: %s · for %s", p.Text, span(time.Since(p.Since)))
 	}
 	if r.By != "" {

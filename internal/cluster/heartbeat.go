@@ -171,6 +171,14 @@ type Process struct {
 	Fenced   bool         `json:"fenced,omitempty"`  // it ended since its tasks run elsewhere
 	Limits   string       `json:"limits"`            // how its memory and CPU are limited, in words
 	Adopted  bool         `json:"adopted,omitempty"` // started by an earlier run of the supervisor
+	Remedy   string       `json:"remedy,omitempty"`  // if it ends with Error again and again
+	OOM      OOM          `json:"oom,omitzero"`
+}
+
+// An OOM counts the processes of a slot that have run out of memory, one after another, up to the last one that has ended.
+type OOM struct {
+	Times int           `json:"times"`
+	After time.Duration `json:"after"` // the last of them had run for so long
 }
 
 // A ProcessState is the state of a worker for its supervisor.

@@ -65,6 +65,8 @@ func TestAdoption(t *testing.T) {
 	s.put(gone)
 	leaving := s.shows(slotOf(gone), cluster.ProcessRunning, nil)
 	kill()
+	away, silent := time.Now(), &output{path: dir(s.dir).output(slotOf(dead))}
+	s.within("a worker that writes nothing is seen to live", func() bool { return silent.lived(away).After(away) })
 
 	if err := syscall.Kill(dying.PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -86,7 +88,7 @@ func TestAdoption(t *testing.T) {
 		return t.PID == was.PID && len(t.Orders) > 0 && t.Orders[len(t.Orders)-1].Revision == revision
 	})
 	now := s.testimony(slotOf(dead), func(t *testimony) bool { return t.PID != dying.PID })
-	if lost := now.Launch.Assignment.Lost; lost == nil || !strings.Contains(lost.Cause, "while the supervisor was away") || lost.LastSeen.Before(dying.Started.Add(-time.Second)) {
+	if lost := now.Launch.Assignment.Lost; lost == nil || !strings.Contains(lost.Cause, "while the supervisor was away") || lost.LastSeen.Before(away) {
 		t.Errorf("the loss is %+v", lost)
 	}
 	s.dies(leaving.PID)

@@ -39,7 +39,8 @@ type ending struct {
 	exit
 	hung   string // why it was killed: "" if it was not
 	oom    bool   // for want of memory
-	limit  string // of its memory, in words
+	limit  string // of its memory, in words; "": it has none
+	shared bool   // that limit is the host's default: no operator declares its memory
 	limits string // all of them, in words
 	report report // its last words on standard error
 }
@@ -49,6 +50,8 @@ func (e *ending) cause() string {
 	switch {
 	case e.hung != "":
 		return e.hung
+	case e.oom && e.limit == "":
+		return "OOM-killed: the host has no memory left"
 	case e.oom:
 		return "OOM-killed, limit " + e.limit
 	case e.report.noThread:
@@ -61,6 +64,29 @@ func (e *ending) cause() string {
 		return e.exit.String() + ": " + e.report.line
 	}
 	return e.exit.String() + `; last output: "` + e.report.line + `"` // the program may have written it long before, about anything
+}
+
+// remedy returns what helps if it ends so again and again; "" if that is not known.
+func (e *ending) remedy() string {
+	const resume = `, and submit the program with --resume`
+	memory := "raise Memory of its operators" + resume
+	switch {
+	case e.limit == "":
+		memory = `spread its tasks over more hosts with "askback rebalance --workers", or give the host more memory`
+	case e.shared:
+		memory = `spread its tasks with "askback rebalance --workers"; or start its supervisor with more --worker-memory; or declare Memory of its operators` + resume
+	}
+	switch {
+	case e.hung != "":
+		return ""
+	case e.oom:
+		return memory
+	case e.report.noThread:
+		return "raise --worker-processes of its supervisor if it needs so many threads; else " + memory
+	case e.known && e.signal == syscall.SIGKILL:
+		return "if nobody kills it, the kernel does for want of memory (see dmesg): " + memory
+	}
+	return ""
 }
 
 // stopped returns how a worker ended that was ordered to stop, if it did not simply exit.

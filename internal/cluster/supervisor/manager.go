@@ -73,6 +73,7 @@ func (s *Supervisor) newManager(slot cluster.WorkerSlot) *workerManager {
 		m.login, covers = l, &l.Login
 	}
 	m.core = core.NewManager(slotEnv{m}, slot, s.cfg.StopWait, s.user == nil || s.open(), covers)
+	m.core.LivedUntil(m.out.lived(time.Time{}))
 	return m
 }
 
@@ -166,12 +167,15 @@ func (m *workerManager) onExit(e exit, now time.Time) {
 	m.limits.groups.kill(group)
 	r.forked.kill()
 	m.dir.drop(m.slot, processFile)
-	end := &ending{exit: e, hung: hung, limit: size(r.saved.Need.Memory), limits: r.saved.Limits, report: m.out.report(r.began)}
+	end := &ending{exit: e, hung: hung, shared: r.saved.Need.Undeclared, limits: r.saved.Limits, report: m.out.report(r.began)}
 	r.began.close()
-	end.oom = r.saved.Need.Memory > 0 && (end.report.oom || m.limits.groups.oomKills(group) > r.oomKills)
+	if r.saved.Need.Memory > 0 {
+		end.limit = size(r.saved.Need.Memory)
+	}
+	end.oom = end.limit != "" && end.report.oom || m.limits.groups.oomKills(group) > r.oomKills
 	m.run = nil
 	m.core.Exited(now, core.End{
-		Cause: end.cause(), Stopped: end.stopped(), Fenced: e.is(cluster.ExitFenced), Report: end.report.line,
+		Cause: end.cause(), Remedy: end.remedy(), OOM: end.oom, Stopped: end.stopped(), Fenced: e.is(cluster.ExitFenced), Report: end.report.line,
 		Permanent: end.permanent(), ByOthers: end.killedByOthers(),
 	})
 }

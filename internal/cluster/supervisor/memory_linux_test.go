@@ -25,6 +25,9 @@ func TestOutOfMemory(t *testing.T) {
 	if p.Error != "OOM-killed, limit 128 MiB" && p.Error != "exit status 2: it got no further thread; its limits: memory 128 MiB by RLIMIT_DATA" {
 		t.Errorf("the error is %q", p.Error)
 	}
+	if !strings.Contains(p.Remedy, "raise Memory of its operators") {
+		t.Errorf("the remedy is %q", p.Remedy)
+	}
 	s.happened(cluster.WorkerExited, p.Error)
 	launched := s.testimony(slot, nil)
 	if env := strings.Join(launched.Env, " "); !strings.Contains(env, "GOMEMLIMIT=") {

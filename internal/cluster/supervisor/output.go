@@ -41,8 +41,26 @@ func (o *output) size() int64 {
 	return info.Size()
 }
 
-// written returns when something was written last; not before a moment.
-func (o *output) written(earliest time.Time) time.Time {
+// touchEvery is how exactly the end of a worker is known that no supervisor has seen.
+const touchEvery = time.Second
+
+// touch has the time of the file follow the clock, until stop is closed. A relay does so, and ends with its worker. So the
+// next supervisor knows until when that lived, however long ago it wrote its last line.
+func (o *output) touch(stop <-chan struct{}) {
+	tick := time.NewTicker(touchEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-stop:
+			return
+		case now := <-tick.C:
+			_ = os.Chtimes(o.path, time.Time{}, now) // a file that is missing is made with the next line
+		}
+	}
+}
+
+// lived returns until when a worker lived; not before a moment.
+func (o *output) lived(earliest time.Time) time.Time {
 	if info, err := os.Stat(o.path); err == nil && info.ModTime().After(earliest) {
 		return info.ModTime()
 	}

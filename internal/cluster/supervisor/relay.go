@@ -36,7 +36,9 @@ func beRelay(args []string) int {
 	if err1 != nil || err2 != nil {
 		return cluster.ExitError
 	}
-	relayAll(os.Stdin, &relayed{output: &output{path: args[0], most: most, files: files}})
+	out := &output{path: args[0], most: most, files: files}
+	go out.touch(nil) // until the process ends
+	relayAll(os.Stdin, &relayed{output: out})
 	return cluster.ExitDone
 }
 

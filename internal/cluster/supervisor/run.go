@@ -254,8 +254,11 @@ func (m *workerManager) adopt(now time.Time) error {
 		return err
 	}
 	var state savedProcess
-	if !m.dir.get(m.slot, processFile, &state) || state.Boot != m.boot || state.PID < 2 {
+	if known := m.dir.get(m.slot, processFile, &state) && state.PID >= 2; !known || state.Boot != m.boot {
 		m.dir.drop(m.slot, processFile)
+		if known { // it has ended with the machine
+			m.core.AdoptEnded(now, m.out.lived(state.Started), state.PID, state.Restarts)
+		}
 		return nil
 	}
 	p, err := find(state.PID, state.Born)
@@ -265,7 +268,7 @@ func (m *workerManager) adopt(now time.Time) error {
 	if p == nil {
 		m.limits.groups.kill(state.group(m.slot))
 		m.dir.drop(m.slot, processFile)
-		m.core.AdoptEnded(now, m.out.written(state.Started), state.PID, state.Restarts)
+		m.core.AdoptEnded(now, m.out.lived(state.Started), state.PID, state.Restarts)
 		return nil
 	}
 	m.other = state.Other

@@ -51,7 +51,7 @@ func (c *Core) healthy(now time.Time, t *topology) (n int) {
 	for i := range t.record.Placement {
 		p := &t.record.Placement[i]
 		w := t.workers[slot(p)]
-		if !c.responsive(w) || c.workerProblem(now, w, "") != nil {
+		if !c.responsive(w) || c.workerProblem(now, p, w) != nil {
 			continue
 		}
 		for _, its := range w.heartbeat.Tasks {
@@ -69,7 +69,7 @@ func (c *Core) problems(now time.Time, t *topology) []health.Problem {
 	for i := range t.record.Placement {
 		p := &t.record.Placement[i]
 		w := t.workers[slot(p)]
-		if of := c.workerProblem(now, w, fmt.Sprintf("%s/%d", p.Supervisor, p.Slot)); of != nil {
+		if of := c.workerProblem(now, p, w); of != nil {
 			all = append(all, *of)
 			continue
 		}
@@ -92,13 +92,39 @@ const (
 	recentExit = 30 * time.Second
 )
 
+// A worker may take long to fill its memory. After that has happened twice in a row, the next process has to live twice as long
+// as the last one to count as well, and recentOOM at most.
+const (
+	manyOOMs  = 2
+	recentOOM = time.Hour
+)
+
 func endsAgain(now time.Time, p *cluster.Process) bool {
-	return p.Restarts >= manyExits && p.Error != "" && (p.State != cluster.ProcessRunning || now.Sub(p.Started) < recentExit)
+	recent := recentExit
+	if p.OOM.Times >= manyOOMs {
+		recent = max(recent, min(2*p.OOM.After, recentOOM))
+	} else if p.Restarts < manyExits {
+		return false
+	}
+	return p.Error != "" && (p.State != cluster.ProcessRunning || now.Sub(p.Started) < recent)
+}
+
+// slowStart is how long a worker may take for its program and its first heartbeat before that is a problem.
+const slowStart = 30 * time.Second
+
+// starting reports whether a supervisor that is up is about to start a worker that has not been heard yet, without an error.
+func (c *Core) starting(p *cluster.Placement, w *worker) bool {
+	h := c.hosts[p.Supervisor]
+	return w.heartbeat == nil && w.process != nil && w.process.Error == "" && w.process.State != cluster.ProcessRunning && h != nil && c.up(h)
 }
 
 // workerProblem returns what keeps all tasks of a worker from their work; nil if nothing does.
-func (c *Core) workerProblem(now time.Time, w *worker, name string) *health.Problem {
+func (c *Core) workerProblem(now time.Time, place *cluster.Placement, w *worker) *health.Problem {
+	name := slot(place).String()
 	p := &health.Problem{Worker: name, Since: w.lastHeartbeat}
+	if p.Since.IsZero() {
+		p.Since = w.since
+	}
 	its := w.process
 	switch {
 	case its != nil && its.State == cluster.ProcessFailed:
@@ -106,6 +132,14 @@ func (c *Core) workerProblem(now time.Time, w *worker, name string) *health.Prob
 	case its != nil && endsAgain(now, its):
 		p.Since = w.endsSince
 		p.Kind, p.Text = health.Exits, fmt.Sprintf("worker %s has ended %d times, last: %s", name, its.Restarts, its.Error)
+		if its.Remedy != "" {
+			p.Text += "; " + its.Remedy
+		}
+	case c.starting(place, w):
+		if c.silence(w.placed, &w.signs) < slowStart {
+			return nil
+		}
+		p.Kind, p.Text = health.Silent, fmt.Sprintf("worker %s has not started yet: it is %s", name, its.State)
 	case !c.responsive(w) && c.silence(w.placed, &w.signs) >= c.cfg.MostDetection:
 		p.Kind, p.Text = health.Silent, fmt.Sprintf("worker %s sends no heartbeats", name)
 		if its != nil && its.State != cluster.ProcessRunning && its.Error != "" {

@@ -59,7 +59,10 @@ type Manager struct {
 	exitError   string // how the last process ended
 	fenced      bool   // exitError is that its tasks run elsewhere
 	startError  string // why none can be started
+	remedy      string // for exitError
 	loss        *cluster.Loss
+	lived       time.Time // until when the slot had a process, before this manager
+	oom         cluster.OOM
 }
 
 // A Run is one process of a slot.
@@ -101,13 +104,26 @@ func (m *Manager) Adopt(r Run, restarts int) {
 	m.env.Event(cluster.WorkerAdopted, fmt.Sprintf("worker %s, process %d, lives on under the supervisor's new run", m.slot, r.PID))
 }
 
-// AdoptEnded notes that the process which an earlier run of the supervisor has left has ended since. Written is when it
+// AdoptEnded notes that the process which an earlier run of the supervisor has left has ended since. Lived is when it
 // showed last that it lived.
-func (m *Manager) AdoptEnded(now, written time.Time, pid, restarts int) {
+func (m *Manager) AdoptEnded(now, lived time.Time, pid, restarts int) {
 	m.restarts = restarts
 	m.exitError = "it ended while the supervisor was away"
-	m.loss = &cluster.Loss{Cause: fmt.Sprintf("worker %s: %s", m.slot, m.exitError), LastSeen: written, DetectedAt: now.Round(0)}
+	m.loss = &cluster.Loss{Cause: fmt.Sprintf("worker %s: %s", m.slot, m.exitError), LastSeen: lived, DetectedAt: now.Round(0)}
 	m.env.Event(cluster.WorkerExited, fmt.Sprintf("worker %s, process %d, ended while its supervisor was away", m.slot, pid))
+}
+
+// LivedUntil notes until when the slot had a process before.
+func (m *Manager) LivedUntil(t time.Time) { m.lived = t }
+
+// assignment returns the desired one. A record keeps the loss by which tasks came here. That of tasks which have run here
+// since is left out, or their next recovery would count from it.
+func (m *Manager) assignment() *cluster.Assignment {
+	a := m.desired.Assignment(m.loss)
+	if a.Lost != nil && a.Lost != m.loss && a.Lost.DetectedAt.Before(m.lived) {
+		a.Lost = m.loss
+	}
+	return a
 }
 
 // Run returns the process of the slot, or nil.
@@ -266,7 +282,7 @@ func (m *Manager) backOff(now time.Time) {
 // start starts a process. Its program has just been checked.
 func (m *Manager) start(now time.Time) {
 	m.program = "" // it is checked again for the next
-	a := m.desired.Assignment(m.loss)
+	a := m.assignment()
 	r, err := m.env.Start(m.desired, a)
 	if err != nil {
 		_, permanent := err.(PermanentError)
@@ -295,6 +311,8 @@ func (m *Manager) stop(now time.Time) {
 // An End is how a process ended.
 type End struct {
 	Cause     string // in words
+	Remedy    string // if it ends so again and again; "": none is known
+	OOM       bool   // it has run out of memory
 	Stopped   string // how it ended, when it was asked to; "" if it simply exited
 	Fenced    bool   // its tasks run elsewhere; Report is what it wrote about that
 	Report    string
@@ -319,7 +337,10 @@ func (m *Manager) Exited(now time.Time, e End) {
 		return
 	}
 	m.restarts++
-	m.exitError = e.Cause
+	m.exitError, m.remedy = e.Cause, e.Remedy
+	if m.oom = (cluster.OOM{Times: m.oom.Times + 1, After: now.Sub(r.Since)}); !e.OOM {
+		m.oom = cluster.OOM{}
+	}
 	if m.retry = now; !e.ByOthers || now.Sub(r.Since) < shortRun {
 		m.backOff(now)
 	}
@@ -343,7 +364,7 @@ func (m *Manager) Exited(now time.Time, e End) {
 // replaced notes that a process has ended because the topology goes on with another program, which is started at once.
 func (m *Manager) replaced(now time.Time, e End) {
 	m.delay, m.retry, m.blockedUpTo = 0, now, 0
-	m.exitError, m.fenced = "", false
+	m.exitError, m.fenced, m.remedy, m.oom = "", false, "", cluster.OOM{}
 	m.loss = &cluster.Loss{Cause: "the program was replaced", LastSeen: now.Round(0), DetectedAt: now.Round(0)}
 	m.env.Log("replaced"+e.Stopped, nil)
 	m.env.Event(cluster.WorkerExited, fmt.Sprintf("worker %s was stopped%s: the topology goes on with another program", m.slot, e.Stopped))
@@ -374,6 +395,9 @@ func (m *Manager) Worker() cluster.WorkerStatus {
 // Status returns the state of the slot, without Limits.
 func (m *Manager) Status() cluster.Process {
 	p := cluster.Process{Slot: m.slot, Restarts: m.restarts, Error: cmp.Or(m.startError, m.exitError), Fenced: m.fenced && m.startError == ""}
+	if m.startError == "" {
+		p.Remedy, p.OOM = m.remedy, m.oom
+	}
 	switch r := m.run; {
 	case r != nil:
 		p.PID, p.Started, p.Adopted = r.PID, r.Started, r.Adopted
@@ -407,7 +431,7 @@ func (m *Manager) assign(now time.Time) {
 		if !m.mayRun(now) {
 			return
 		}
-		r.assignment, r.assignedAt = m.desired.Assignment(m.loss), time.Time{}
+		r.assignment, r.assignedAt = m.assignment(), time.Time{}
 		r.withLogin = !m.open && r.Adopted || r.loginRevision > r.revision // an earlier run may not have been able to send its newest
 	}
 	if r.revision >= r.assignment.Revision || now.Sub(r.assignedAt) < cluster.HeartbeatEvery {
