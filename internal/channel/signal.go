@@ -54,7 +54,7 @@ const (
 	Urge
 	// Ended, on a mark: Seq is the last that there will ever be.
 	Ended
-	// Starving, on a mark: the source waits for the target's credit.
+	// Starving, on a mark to the coordinator of checkpoints: a drain waits for the next one.
 	Starving
 	// Full, on a mark: the source is at the hard bound of retention and has stopped consuming.
 	Full
@@ -63,9 +63,11 @@ const (
 	ReplayDebt
 	// Committed, of a checkpoint: Wave is one that all tasks have, and no rollback goes before it.
 	Committed
+	// Trial: the sender is on the trial that Wave numbers. With Ended, on a mark: Seq is the last that it can repeat.
+	Trial
 )
 
-var flagNames = [...]string{"greet", "urge", "ended", "starving", "full", "replay debt", "committed"}
+var flagNames = [...]string{"greet", "urge", "ended", "starving", "full", "replay debt", "committed", "trial"}
 
 // String returns the names of the flags that are set, "greet,urge".
 func (f SignalFlags) String() string {

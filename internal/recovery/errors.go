@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/askback/askback/msgid"
@@ -24,12 +25,17 @@ func (e *DivergedError) Error() string {
 type ReplayError struct {
 	Alias msgid.Alias
 	What  string
-	Steps string // see DivergedError
+	// Source is the operator that is at fault if that is not the task's own: it did not emit the recorded input again.
+	Source string
+	Steps  string // see DivergedError
 }
+
+// Operator returns the operator that is at fault.
+func (e *ReplayError) Operator() string { return cmp.Or(e.Source, e.Alias.Operator) }
 
 func (e *ReplayError) Error() string {
 	return fmt.Sprintf("operator %q is not deterministic%s: while %v repeated its recorded order, %s; declare the operator Nondeterministic, or repair it",
-		e.Alias.Operator, among(e.Steps), e.Alias, e.What)
+		e.Operator(), among(e.Steps), e.Alias, e.What)
 }
 
 // among says that the fault is in one of several steps.

@@ -59,6 +59,11 @@ type Config struct {
 	Held        func(in int) bool // see Turns
 	Pessimism   Pessimism         // Optimistic unless the operator is declared nondeterministic
 
+	// Trial is the number of the trial on which all tasks begin when their program may have changed; 0: none. A strategy that repeats work
+	// then makes nothing durable before Passed. Emitted returns the last item that the operator has emitted on an output, in an open frame too.
+	Trial   uint64
+	Emitted func(out int) msgid.Seq
+
 	// Window is the credit of a channel: how many bytes a source may be ahead of its target's consumed position. Default 1
 	// MiB.
 	Window int
@@ -133,6 +138,7 @@ type Status struct {
 	ReplayDebt bool       // it regenerates tuples that its targets have consumed before, beyond its bounds if need be
 	Finished   bool       // the operator has finished
 	Clean      bool       // it has no work, a durable snapshot covers all that it has done, and its targets' cover its output; only strategies with snapshots of bolts report it
+	Unproven   bool       // it is on trial, and has not yet repeated all that the log holds of its work
 	Inputs     []Position // consumed, for each input
 	Outputs    []Position // emitted, for each output
 	Tentative  bool       // its work since the last checkpoint may be rolled back, by a strategy that does so

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	gomaps "maps"
 	"slices"
 
 	"github.com/askback/askback/internal/recovery"
@@ -16,19 +17,23 @@ const forgets = Cut | destructive
 // A deploy is the change of a world's program, while all other faults go on.
 //
 // With the fault Drain all tasks quiesce until they stand still, and are stopped. A changed program then goes on: each task must be
-// restored exactly where it stood, so the topology switches at one input, as a sequential program would.
+// restored exactly where it stood, so the topology switches at one input, as a sequential program would. For the fault Change see trial.
 type deploy struct {
+	program program // that the log belongs to
+	trial   *trial  // under way
+
 	quiesce  uint64 // see task.Config
 	begunAt  uint64 // ms
 	quietAt  uint64 // when the faults ended
+	rejected []edit // of programs that have diverged
 	making   edit   // of the operator that is being made
-	filtered bool   // some program has a Filter, so roots cannot be counted
+	filtered bool   // some program that went on has a Filter, so roots cannot be counted
 }
 
 // deploys counts those of a run.
 type deploys struct {
-	drained int
-	longest uint64 // ms that a drain took after the faults had ended
+	drained, passed, rejected int
+	longest                   uint64 // ms that a drain took after the faults had ended
 }
 
 // A standing is where a task stands after a drain.
@@ -47,9 +52,9 @@ func standingOf(in *instance) *standing {
 }
 
 // deploys reports whether the program may change in this world.
-func (w *World) deploys() bool { return w.has(Drain) && !w.has(forgets) && w.remembers() }
+func (w *World) deploys() bool { return w.has(Drain|Change) && !w.has(forgets) && w.remembers() }
 
-func (d *deploy) underWay() bool { return d.quiesce != 0 }
+func (d *deploy) underWay() bool { return d.quiesce != 0 || d.trial != nil }
 
 func (w *World) beginDrain() {
 	if w.deploys() && !w.deploy.underWay() {
@@ -60,6 +65,9 @@ func (w *World) beginDrain() {
 
 // advanceDeploy takes the next step of a deploy, and reports whether there was one.
 func (w *World) advanceDeploy() bool {
+	if w.deploy.trial != nil {
+		return w.advanceTrial()
+	}
 	if w.deploy.quiesce == 0 || !w.every(func(in *instance) bool { _, is := in.core.Quiesced(); return is }) {
 		return false
 	}
@@ -92,13 +100,8 @@ func (w *World) drained() {
 		}
 	}
 	w.deploy.quiesce = 0
-	next := w.changed(w.slots[0].program)
-	for _, s := range w.slots {
-		s.program = next
-	}
-	for len(w.alive) > 0 {
-		w.kill(w.alive[0], "drained")
-	}
+	w.deploy.program = w.changed(w.deploy.program)
+	w.start(w.deploy.program, false, true)
 }
 
 // judgeCommitted checks that the transactional sinks of a drained task have made all visible that they have closed.
@@ -140,16 +143,14 @@ func (w *World) resumed(in *instance) {
 // changed returns a program in which the function of one operator, or those of a few, differ from those of another.
 func (w *World) changed(from program) program {
 	p := program{edits: map[string]edit{}}
-	for name, e := range from.edits {
-		p.edits[name] = e
-	}
-	for range 1 + w.rand.IntN(2) {
-		op, e := w.plan.Tasks[w.rand.IntN(len(w.plan.Tasks))].Operator, edit(w.step<<3|w.rand.Uint64N(8))
+	gomaps.Copy(p.edits, from.edits)
+	for range min(1+w.rand.IntN(2), len(w.plan.Channels)) {
+		ch := w.plan.Channels[w.rand.IntN(len(w.plan.Channels))]
+		op, e := ch.Source.Operator, edit(w.step<<3|w.rand.Uint64N(8))
 		if w.strategy.Guarantee() != strategy.ExactlyOnce {
 			e &^= 1 // only the count of roots judges these strategies
 		}
 		p.edits[op.Name] = e
-		w.deploy.filtered = w.deploy.filtered || e.filters()
 		w.event("edit", msgid.Alias{Operator: op.Name}, 0, fmt.Sprint(e))
 	}
 	return p

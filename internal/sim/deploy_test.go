@@ -18,6 +18,8 @@ func deploying(t *testing.T, n uint64, with Faults, choose func(seed uint64) Sce
 			t.Errorf("%v", r)
 		}
 		all.drained += r.deploys.drained
+		all.passed += r.deploys.passed
+		all.rejected += r.deploys.rejected
 		all.longest = max(all.longest, r.deploys.longest)
 	}
 	t.Logf("%+v", all)
@@ -51,4 +53,34 @@ func TestDrainIsQuick(t *testing.T) {
 			}
 		})
 	}
+}
+
+// changing returns a scenario in which the log holds much when the program changes.
+func changing(seed uint64) Scenario {
+	s := under("backtrack", seed)
+	s.Steps, s.Tuples = 4000, 2*s.Tuples
+	s.Settings.SnapshotEvery = min(s.Settings.SnapshotEvery, 30)
+	return s
+}
+
+// A changed program that starts without a drain goes on, or diverges; then the one before goes on.
+func TestChange(t *testing.T) {
+	n := *schedules / 12
+	got := deploying(t, n, Change, changing)
+	if got.passed < int(n/10) || got.rejected < int(n/10) {
+		t.Errorf("%d programs went on and %d diverged in %d runs", got.passed, got.rejected, n)
+	}
+	for _, strategy := range []string{"ack", "barrier"} {
+		if got := deploying(t, n/5, Change, func(seed uint64) Scenario { return under(strategy, seed) }); got.passed == 0 || got.rejected > 0 {
+			t.Errorf("%s repeats nothing, and %d programs went on, %d diverged", strategy, got.passed, got.rejected)
+		}
+	}
+}
+
+func TestChangeNeedsItsTrial(t *testing.T) {
+	mustCatch(t, NoTrial, 200, func(seed uint64) Scenario {
+		s := changing(seed)
+		s.Shape, s.Form, s.Faults = "diamond", Rows, Change
+		return s
+	})
 }

@@ -28,7 +28,8 @@
 //	I10 the log holds the whole order in which each task consumed, under the default strategy
 //	I11 no restored spout reads input that was released
 //
-// and a deploy must keep its promise (deploy.go): after a drain no task repeats anything, and sinks have committed all;
+// and a deploy must keep its promise: after a drain no task repeats anything, and sinks have committed all (deploy.go); a changed
+// program that diverges leaves no trace, and the one before goes on (trial.go);
 //
 // or a refusal: a task stops and reports that the log has lost records. The oracle knows what the log has lost of each task
 // (memory): a refusal by a task that could be restored from the rest, and whose sources could, violates I8. It also keeps the books of

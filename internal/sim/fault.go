@@ -34,18 +34,19 @@ const (
 	Outage                        // steps of typed shapes report an outage
 	Again                         // a loss of the log (Vanish, Regress) is followed by another, while tasks recover from it
 	Drain                         // the topology is drained and stopped, and a changed program goes on; see deploy
+	Change                        // a changed program starts without a drain; if it diverges, the one before goes on
 	AllFaults  Faults = 1<<iota - 1
 )
 
 var faultNames = seeds.Names{"drop", "duplicate", "reorder", "corrupt", "late", "crash", "pair", "restoring", "zombie",
-	"lost_answer", "cut", "damage", "vanish", "regress", "full", "partition", "slow", "poison", "panic", "clock", "outage", "again", "drain"}
+	"lost_answer", "cut", "damage", "vanish", "regress", "full", "partition", "slow", "poison", "panic", "clock", "outage", "again", "drain", "change"}
 
 // destructive faults take records from the log that it has acknowledged as safe. A task that needs them may refuse to continue; see
 // memory.
 const destructive = Damage | Vanish | Regress | Again
 
 // scheduled faults happen at random steps; the others befall single messages, appends or calls.
-const scheduled = Crash | Pair | Zombie | Cut | Damage | Vanish | Regress | Full | Partition | Slow | Clock | Drain
+const scheduled = Crash | Pair | Zombie | Cut | Damage | Vanish | Regress | Full | Partition | Slow | Clock | Drain | Change
 
 // String returns the names of the faults, "drop,crash", or "none".
 func (f Faults) String() string { return faultNames.Text(uint64(f)) }

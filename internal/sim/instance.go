@@ -34,6 +34,8 @@ type instance struct {
 	storing snapshot // that the writer took last
 	era     int      // of the writer
 
+	trial *trial // on which its program has begun; nil: none
+
 	dead   bool
 	zombie bool // another incarnation has begun, or will
 	paused bool
@@ -66,6 +68,7 @@ func (in *instance) Send(kind channel.Kind, to msgid.Alias, payload []byte) {
 // Append implements task.Env.
 func (in *instance) Append(era int, record []byte) {
 	in.w.log(line{what: "append", who: in.task.Alias, inc: in.inc, a: uint64(len(record))})
+	in.w.writes(in)
 	if in.box.record != nil && in.box.era == era {
 		in.w.violate("I9", "%v appends a record while another one waits", in.task.Alias)
 	}
@@ -83,6 +86,7 @@ func (in *instance) Store(era int, parts [][]byte, full bool) {
 		note = "full"
 	}
 	in.w.log(line{what: "store", who: in.task.Alias, inc: in.inc, a: uint64(size), note: note})
+	in.w.writes(in)
 	if in.box.snapshot != nil && in.box.snapshot.era == era {
 		in.w.violate("I9", "%v stores a snapshot while another one waits", in.task.Alias)
 	}

@@ -42,6 +42,7 @@ func (w *World) judge() {
 		}
 	}
 	w.judgeChannels(items)
+	w.judgeEdits()
 	w.judgeDead()
 	w.judgeRoots(1, 1, w.consumed())
 	w.judgeRetained()

@@ -40,7 +40,7 @@ const (
 )
 
 // Bugs lists all bugs that can be planted.
-var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, backtrack.Bugs, bugs(ack.Bugs), AckerBugs, bugs(barrier.Bugs))
+var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, backtrack.Bugs, bugs(ack.Bugs), AckerBugs, bugs(barrier.Bugs))
 
 func bugs[B ~string](of []B) (list []Bug) {
 	for _, b := range of {
@@ -171,7 +171,7 @@ func (s Scenario) Chosen() Scenario {
 	}
 	s.Settings.Memory = rand.New(rand.NewPCG(s.Seed, 53)).IntN(2) == 0
 	if r := rand.New(rand.NewPCG(s.Seed, 59)); r.IntN(5) == 0 && s.Faults&forgets == 0 {
-		s.Faults |= Drain
+		s.Faults |= []Faults{Drain, Change, Drain | Change}[r.IntN(3)]
 	}
 	switch s.Strategy {
 	case "ack":

@@ -168,6 +168,8 @@ func (w *World) fault() bool {
 		}
 	case Drain:
 		w.beginDrain()
+	case Change:
+		w.beginChange()
 	case Clock:
 		w.skew = int64(w.rand.IntN(7200_000)) - 3600_000
 		w.event("clock", msgid.Alias{}, 0, fmt.Sprintf("the wall clock is %d ms off", w.skew))
@@ -367,6 +369,9 @@ func (w *World) wake() (at uint64) {
 		if t := in.core.Wake(); t != 0 {
 			sooner(in.began + uint64(t))
 		}
+	}
+	if w.deploy.trial != nil && w.deploy.quietAt+stuckAfter > w.now {
+		sooner(w.deploy.quietAt + stuckAfter)
 	}
 	for _, s := range w.slots {
 		if s.current == nil {

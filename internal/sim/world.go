@@ -81,6 +81,7 @@ type slot struct {
 	totals    recovery.Counters
 	panics    task.Panics
 	program   program   // that its next incarnation runs
+	trial     *trial    // on which that begins, unless it is passed
 	drained   *standing // where a drain has left it, until it is restored
 }
 
@@ -239,7 +240,7 @@ func (w *World) open(s *slot) bool {
 
 // incarnate restores a task from its log and joins it to the network.
 func (w *World) incarnate(s *slot) (*instance, error) {
-	in := &instance{w: w, task: s.task}
+	in := &instance{w: w, task: s.task, trial: s.trial}
 	edit := s.program.editOf(s.task.Operator)
 	history := &checkpoint.History{Incarnation: s.last + 1}
 	if w.strategy.Keeps(s.task.Operator) {
@@ -274,7 +275,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 	set := w.scenario.Settings
 	cfg := task.Config{
 		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.factory()), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
-		Now: w.clock, Quiesce: func() uint64 { return w.deploy.quiesce },
+		Now: w.clock, Quiesce: func() uint64 { return w.deploy.quiesce }, Trial: in.onTrial,
 		Rand: w.luck.Uint64, Poison: s.panics.Poison(),
 		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
 		Linger:  func(int) recovery.Tick { return recovery.Tick(set.Linger) },
@@ -411,6 +412,8 @@ func (w *World) ended(in *instance, err error) {
 	var back *recovery.RollbackError
 	var panicked *bolt.PanicError
 	switch {
+	case w.rejects(in, err):
+		w.kill(in, err.Error())
 	case errors.Is(err, errGone), errors.As(err, &back):
 		w.kill(in, err.Error())
 	case errors.Is(err, checkpoint.ErrFenced):

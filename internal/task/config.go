@@ -45,6 +45,9 @@ type Config struct {
 	// comes to a standstill. A quiescent task reports the number; see Info. It is called often, from all tasks' goroutines.
 	// Default: the topology always runs.
 	Quiesce func() uint64
+	// Trial returns a number other than 0 while the topology is on trial; see Proven. It is called often, from all tasks' goroutines.
+	// Default: there is none.
+	Trial func() uint64
 
 	Now  func() time.Time // the wall clock; default time.Now
 	Rand func() uint64    // source of ctx.Rand's fresh values; default: a generator seeded by the system

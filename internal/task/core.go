@@ -39,6 +39,7 @@ type Core struct {
 	machine     recovery.Machine
 	incarnation msgid.Incarnation
 	run         uint64 // see checkpoint.History
+	trial       uint64 // see Proven; 0: none, or it is over
 	away        error  // see Away
 	now         recovery.Tick
 
@@ -159,6 +160,10 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 	m := c.cfg.Settings
 	t := c.cfg.Task
 	m.Self, m.Incarnation, m.Plan = t.Alias, inc, c.cfg.Plan.Version
+	if c.cfg.Trial != nil {
+		c.trial = c.cfg.Trial()
+	}
+	m.Trial, m.Emitted = c.trial, c.emitted
 	m.Spout = t.Operator.Spout != nil
 	m.Timers = t.Operator.Tick > 0 || t.Operator.CloseIdle
 	if c.cfg.Plan.MaxDrift > 0 && len(t.In) > 1 {

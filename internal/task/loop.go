@@ -108,7 +108,7 @@ func (c *Core) complete(err error) {
 	case errors.As(err, &diverged):
 		diverged.Steps = stepsOf(c.cfg.Plan.Operator(diverged.ID.Channel.Source.Operator))
 	case errors.As(err, &replay):
-		replay.Steps = stepsOf(c.cfg.Task.Operator)
+		replay.Steps = stepsOf(c.cfg.Plan.Operator(replay.Operator()))
 	}
 }
 

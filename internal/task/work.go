@@ -14,6 +14,9 @@ import (
 
 // Work runs the operator once: over one frame, or for one poll of the spout. It reports whether there was work.
 func (c *Core) Work() (busy bool) {
+	if c.trial != 0 {
+		c.heedTrial()
+	}
 	busy = c.encodeSome()
 	switch {
 	case c.work.Kind == 0:

@@ -7,7 +7,7 @@ package backtrack
 // Positions of inputs need no look: what was received and not consumed, or asked for, is not stable at its source, which is
 // not clean then. Before a target has answered, it may have more than this task has regenerated.
 func (m *Machine) clean() bool {
-	if m.replaying() || !m.snap.Covers(m.stage, m.inputsEnded()) {
+	if m.replaying() || m.trial.on() || !m.snap.Covers(m.stage, m.inputsEnded()) {
 		return false
 	}
 	for o := range m.out {

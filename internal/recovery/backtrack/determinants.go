@@ -94,6 +94,9 @@ func (m *Machine) onDeterminant(fresh entry) {
 			if fresh.kind == givenUpKind {
 				m.determinants.dropCalls()
 			}
+			if m.trial.on() {
+				m.noteFresh()
+			}
 			m.determinants.add(fresh)
 		}
 	}
@@ -242,7 +245,7 @@ func (m *Machine) starved() recovery.Input {
 
 // onTimerDue runs a timer, unless the task repeats the record, which holds when timers run.
 func (m *Machine) onTimerDue(at uint64) {
-	if m.stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput || m.replaying() || m.inputsEnded() || m.halted() {
+	if m.stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput || m.replaying() || m.inputsEnded() || m.halted() || m.trial.on() {
 		return
 	}
 	if m.determinants.turns {
@@ -283,7 +286,7 @@ func (m *Machine) appendDeterminants(idle bool) {
 	if l.inFlight || len(l.pending) == 0 || m.cfg.Pessimism != recovery.Optimistic || m.snap.Lost() {
 		return // after a loss of the log, entries before the pending ones are missing: only a snapshot replaces them
 	}
-	if !l.many() && (!idle && m.now <= l.appendedAt || !m.gated()) {
+	if m.trial.on() || !l.many() && (!idle && m.now <= l.appendedAt || !m.gated()) {
 		return
 	}
 	n := fitting(l.pending)

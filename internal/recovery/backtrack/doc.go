@@ -25,6 +25,7 @@
 //     before it emits.
 //   - An ASK names the tuples that the target is missing. The answer comes on the replay subject, beside the live traffic.
 //   - A task is in replay debt while it has not yet regenerated tuples that its targets, or theirs, have consumed before.
+//   - A trial is the time in which a program shows that it can go on from the log, before it may change anything.
 //
 // # How a tuple travels
 //
@@ -122,6 +123,17 @@
 //   - R4: it consumes in the recorded turns until those are exhausted; regenerated frames that a target has are not
 //     sent. (determinants.go, output.go)
 //   - R5: no other task stops, rolls back or restarts.
+//
+// Trial, when all tasks start with a program that may have changed (trial.go):
+//
+//   - P1: a task on trial writes nothing to its log: no determinant, no snapshot. So nothing is acknowledged as stable, trimmed,
+//     purged or committed. It is proven when it has repeated its record, and each target's checksum is the one that it has
+//     regenerated. The caller ends the trial when every task is proven; if one diverges, the log is as the earlier program left it.
+//   - P2: it hears only tasks of the same trial. So tasks may be replaced one after another, in both directions.
+//   - P3: its operator runs only as far as a proof needs: its own, or that of a task which it sends to. Timers do not fire, and a
+//     task without outputs consumes nothing. What follows from the record is released, also from a frame that goes beyond it.
+//   - P4: a task that can repeat no more says so to a target that needs more. A task that then lacks recorded input, or output
+//     that a target holds, has diverged.
 //
 // # Why it is right
 //

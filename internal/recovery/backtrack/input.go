@@ -50,6 +50,9 @@ type input struct {
 	urged        bool      // its source has urged since the last snapshot began
 	urgedTo      msgid.Seq // for a snapshot up to here, which is not consumed yet; 0: none
 	overflowed   bool      // a frame was dropped since the last ASK
+
+	limited bool // on trial: its source can repeat the channel only up to limit
+	limit   msgid.Seq
 }
 
 // hello reports to the source where this incarnation was restored (R3). It is repeated much sooner than an ASK: the answer is
@@ -66,6 +69,9 @@ func (m *Machine) hello(in *input) {
 func (m *Machine) onFrame(in *input, f channel.Frame, replay bool) {
 	if f.Incarnation < in.source && m.bug != NoFence { // T4: a paused old incarnation may still send
 		m.status.Counters.Rejected += uint64(f.Count)
+		return
+	}
+	if !m.trial.takes(in, &f) { // it is asked for, if its source is of this trial
 		return
 	}
 	in.source = f.Incarnation
@@ -269,6 +275,9 @@ func (m *Machine) onMark(in *input, sig *channel.Signal) {
 	if sig.For == m.cfg.Incarnation && !in.answered {
 		in.answered, in.goal = true, sig.Seq
 	}
+	if sig.Flags&channel.Ended != 0 {
+		in.limited, in.limit = true, sig.Seq
+	}
 	urges := sig.Flags&channel.Urge != 0
 	if urges {
 		m.onUrge(in, sig.Have)
@@ -296,7 +305,7 @@ func (m *Machine) onRefuse(in *input, sig *channel.Signal) {
 func (m *Machine) ack(in *input) {
 	in.unacked = 0
 	var flags channel.SignalFlags
-	if m.debt.reported {
+	if m.debt.reported && !(m.trial.on() && m.determinants.turns) { // on trial the credit says exactly what the record needs
 		flags = channel.ReplayDebt
 	}
 	m.signalSource(in, channel.Signal{

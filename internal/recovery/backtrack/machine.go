@@ -21,6 +21,7 @@ type Machine struct {
 	standings    standings // of out
 	determinants determinantLog
 	snap         snapshots
+	trial        trial
 
 	stage         recovery.Stage
 	turns         recovery.Turns
@@ -40,7 +41,7 @@ func New(cfg recovery.Config, history recovery.History) (recovery.Machine, error
 }
 
 func newMachine(cfg recovery.Config, history recovery.History, bug Bug) (recovery.Machine, error) {
-	m := &Machine{cfg: cfg.Defaulted(), bug: bug}
+	m := &Machine{cfg: cfg.Defaulted(), bug: bug, trial: trial{number: cfg.Trial}}
 	m.turns.Held = cfg.Held
 	m.cfg.Incarnation = history.Incarnation
 	m.in = make([]input, len(cfg.Inputs))
@@ -106,6 +107,8 @@ func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
 		m.onUploaded()
 	case recovery.LogLost:
 		m.onLogLost()
+	case recovery.Passed:
+		m.onPassed()
 	case recovery.Drain:
 		m.snap.Drain(ev.Value != 0)
 		m.considerSnapshot()
@@ -164,6 +167,9 @@ func (m *Machine) onSignal(ev *recovery.Event) {
 		m.stage.Fail(m.do, &checkpoint.FencedError{Alias: m.cfg.Self, Mine: m.cfg.Incarnation, By: sig.For})
 		return
 	}
+	if !m.trial.hears(sig) {
+		return
+	}
 	switch sig.Kind {
 	case channel.Mark:
 		m.onMark(&m.in[ev.Input], sig)
@@ -187,6 +193,7 @@ func (m *Machine) onSignal(ev *recovery.Event) {
 func (m *Machine) onReady() {
 	switch {
 	case m.stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput:
+	case m.trial.on() && !m.needed():
 	case m.cfg.Pessimism == recovery.PerTuple && m.gated():
 		// One tuple, one record: the next waits until the effects of this one are durable.
 	case m.cfg.Spout:
@@ -264,6 +271,9 @@ func (m *Machine) onEnded() {
 }
 
 func (m *Machine) onIdle() {
+	if m.trial.on() {
+		m.tryProof()
+	}
 	m.appendDeterminants(true)
 	m.considerSnapshot()
 }
@@ -280,7 +290,7 @@ func (m *Machine) checkDone() {
 // checkCaughtUp closes the account of a recovery: the task has consumed, in the recorded turns and then freely, all that
 // its sources had released when they answered its hello.
 func (m *Machine) checkCaughtUp() {
-	if !m.status.Recovery.Open() || m.replaying() {
+	if !m.status.Recovery.Open() || m.replaying() || m.trial.on() {
 		return
 	}
 	for i := range m.in {
@@ -305,11 +315,13 @@ func (m *Machine) failReplay(what string) {
 
 // signalSource sends a signal to the source of a channel.
 func (m *Machine) signalSource(in *input, sig channel.Signal) {
+	m.trial.stamp(&sig)
 	m.do.Add(m.cfg.ToSource(in.index, sig))
 }
 
 // signalTarget sends a signal to the target of a channel.
 func (m *Machine) signalTarget(out *output, sig channel.Signal) {
+	m.trial.stamp(&sig)
 	m.do.Add(m.cfg.ToTarget(out.index, sig))
 }
 
@@ -327,6 +339,7 @@ func (m *Machine) Status() *recovery.Status {
 	s.Unlogged = m.unlogged(s.Blocked)
 	s.Finished = m.stage.Finished()
 	s.Clean = m.clean()
+	s.Unproven = m.unproven()
 	s.Retained = m.retainedBytes
 	s.Wake = m.wake()
 	s.Queued, s.Waiting = 0, 0
@@ -343,7 +356,7 @@ func (m *Machine) Status() *recovery.Status {
 // wake returns the earliest moment with work that no event announces.
 func (m *Machine) wake() recovery.Tick {
 	at := recovery.Sooner(m.due, recovery.Sooner(m.debt.reportAt, m.snapshotWake()))
-	if !m.determinants.inFlight && (m.determinants.many() || m.gated()) {
+	if !m.determinants.inFlight && !m.trial.on() && (m.determinants.many() || m.gated()) {
 		at = recovery.Sooner(at, m.now+1)
 	}
 	return at

@@ -48,6 +48,9 @@ type output struct {
 	wave      uint64
 	fresh     bool // the target has reported a new wave since the last snapshot of this task
 	standing  standing
+
+	sure msgid.Seq // on trial, after a fresh determinant: up to here the output follows from the record
+	told bool      // on trial: the target was told since its last ACK that no more can be repeated
 }
 
 // onSealed retains a new frame, and releases all releasable ones.
@@ -67,8 +70,11 @@ func (m *Machine) onSealed(out *output, f channel.Frame) {
 		m.do.Add(recovery.Action{Kind: recovery.Free, Output: out.index, Frame: f})
 		return
 	}
-	out.retained.Push(f, m.determinants.last)
+	out.retained.Push(f, m.gateOf(out, &f))
 	m.retainedBytes += f.Len()
+	if m.trial.on() {
+		m.checkRunaway()
+	}
 	m.pump(out)
 	m.appendDeterminants(false)
 	m.urgeTargets()
@@ -76,28 +82,33 @@ func (m *Machine) onSealed(out *output, f channel.Frame) {
 
 // pump releases all releasable frames in order, then answers the ASK.
 func (m *Machine) pump(out *output) {
-	if !out.open {
+	if !out.open || m.stage == recovery.StageFailed { // frames that have diverged would fail the target too
 		return
 	}
 	for out.sent < out.retained.Len() {
 		r := out.retained.At(out.sent)
 		if r.Gate > m.determinants.durable && m.bug != EarlyRelease { // D2
+			m.releaseSure(out, r)
 			break
 		}
 		if r.Frame.Last() > out.released {
 			if r.Offset >= out.credit+uint64(m.cfg.Window) && m.bug != NoCredit {
 				break
 			}
-			out.released = r.Frame.Last()
-			out.markDelay = m.cfg.MarkEvery
-			m.markLater(out)
-			m.do.Add(recovery.Action{Kind: recovery.Publish, Output: out.index, Frame: r.Frame})
+			m.release(out, r.Frame)
 		}
 		out.sent++
 	}
 	if len(out.wanted) > 0 {
 		m.resend(out)
 	}
+}
+
+func (m *Machine) release(out *output, f channel.Frame) {
+	out.released = f.Last()
+	out.markDelay = m.cfg.MarkEvery
+	m.markLater(out)
+	m.do.Add(recovery.Action{Kind: recovery.Publish, Output: out.index, Frame: f})
 }
 
 // resend answers an ASK with exactly the tuples that it names, as far as they are released, and no further above the
@@ -107,7 +118,10 @@ func (m *Machine) resend(out *output) {
 		want := out.wanted[0]
 		k := out.retained.Find(want.First)
 		if k >= out.sent {
-			return // not regenerated yet
+			if k == out.retained.Len() || want.First > out.sure {
+				return // not regenerated yet
+			}
+			want.Last = min(want.Last, out.sure) // see releaseSure
 		}
 		r := out.retained.At(k)
 		if want.First < r.Frame.First { // below the retained frames: overtaken by an ACK
@@ -138,6 +152,7 @@ func (m *Machine) onHello(out *output, sig *channel.Signal) {
 	if !m.admitTarget(out, sig, sig.Seq) {
 		return
 	}
+	m.verifyTarget(out, sig)
 	if !out.open {
 		m.openAt(out, max(sig.Have, sig.Seq))
 	}
@@ -177,9 +192,9 @@ func (m *Machine) admitTarget(out *output, sig *channel.Signal, restored msgid.S
 
 // verifyTarget takes the position that the target reports, the first time it answers this incarnation. Up to there the
 // target must have the same tuples as this task has emitted or will have regenerated (T5). The target itself would find a
-// difference only in the next frame, and there may be none.
+// difference only in the next frame, and there may be none. On trial any report will do, since the target's log stands still.
 func (m *Machine) verifyTarget(out *output, sig *channel.Signal) {
-	if out.verified || sig.For != m.cfg.Incarnation {
+	if out.verified || sig.For != m.cfg.Incarnation && !m.trial.on() {
 		return
 	}
 	out.verified = true
@@ -255,7 +270,7 @@ func (m *Machine) onAck(out *output, sig *channel.Signal) {
 	if sig.Wave != out.wave {
 		out.wave, out.fresh = sig.Wave, true
 	}
-	out.targetInDebt = sig.Flags&channel.ReplayDebt != 0
+	out.targetInDebt, out.told = sig.Flags&channel.ReplayDebt != 0, false
 	if out.open && out.markAt != 0 && sig.Have >= out.released { // S3: no frame is missing; a mark can only make up for a lost ACK
 		out.markDelay = m.cfg.MarkMax
 		m.markLater(out)
@@ -358,17 +373,20 @@ type debt struct {
 // places than the first time, and other frames are retained, so windows and bounds that sufficed then may not now: this
 // task could wait for the credit of one target, which waits for the turn of another, which waits for this task. The output
 // beyond the bounds is bounded by the output before the failure.
-func (m *Machine) inDebt() bool { return m.standings.owed > 0 }
+func (m *Machine) inDebt() bool { return m.standings.owed > 0 || m.trial.on() && m.replaying() }
 
 // watchDebt updates whether this task is in debt. A replay of the record counts as a debt: it cannot stop halfway either.
-// The sources get a report if this task receives no input for a while, so in an ordinary recovery there is none.
+// The sources get a report if this task receives no input for a while, so in an ordinary recovery there is none. On trial they get it at once, since they
+// wait for it (P3); but a task that records turns needs no input beyond its record.
 func (m *Machine) watchDebt() {
-	switch in := m.inDebt() || m.replaying(); {
+	switch in := m.replaying() || m.inDebt() && !(m.trial.on() && m.recordEnds()); {
 	case !in && m.debt.reported:
 		m.debt = debt{}
 		m.ackAll()
 	case !in:
 		m.debt.reportAt = 0
+	case m.trial.on() && !m.debt.reported:
+		m.reportDebt()
 	case m.debt.reportAt == 0:
 		m.debt.reportAt = m.now + m.cfg.RetryEvery
 	}
@@ -377,9 +395,13 @@ func (m *Machine) watchDebt() {
 // tickDebt reports the debt to the sources, again and again, since an ACK may be lost.
 func (m *Machine) tickDebt() {
 	if m.debt.reportAt != 0 && m.now >= m.debt.reportAt {
-		m.debt = debt{reported: true, reportAt: m.now + m.cfg.RetryEvery}
-		m.ackAll()
+		m.reportDebt()
 	}
+}
+
+func (m *Machine) reportDebt() {
+	m.debt = debt{reported: true, reportAt: m.now + m.cfg.RetryEvery}
+	m.ackAll()
 }
 
 // blocked returns the output that keeps the task from consuming: one without credit, or, at the hard bound of

@@ -29,10 +29,10 @@ type snapshots struct {
 }
 
 // considerSnapshot takes a snapshot if one is due and may be taken now: not while the operator runs, and not
-// while recorded determinants are repeated (C1).
+// while recorded determinants are repeated (C1), nor on trial (P1).
 func (m *Machine) considerSnapshot() {
 	s := &m.snap
-	if m.stage == recovery.StageRunning || m.stage == recovery.StageFailed || m.replaying() {
+	if m.stage == recovery.StageRunning || m.stage == recovery.StageFailed || m.replaying() || m.trial.on() {
 		return
 	}
 	if s.Phase() != recovery.NoSnapshot {
@@ -90,7 +90,7 @@ func (m *Machine) soonest() recovery.Tick {
 // snapshotWake returns when a snapshot may become due, or may be uploaded, without an event.
 func (m *Machine) snapshotWake() recovery.Tick {
 	due := recovery.Tick(0)
-	if !m.replaying() {
+	if !m.replaying() && !m.trial.on() {
 		due = m.snapshotAt()
 	}
 	return m.snap.Wake(m.now, due, m.uploadAt())

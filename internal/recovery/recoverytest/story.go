@@ -236,11 +236,11 @@ func (s *script) perform(verb string, args []string) {
 		w.Delay(arg(0), arg(1))
 	case "arrive":
 		w.Arrive(arg(0))
-	case "crash", "restart", "pause", "resume", "stick", "unstick", "timer", "upload", "drain":
+	case "crash", "restart", "pause", "resume", "stick", "unstick", "timer", "upload", "drain", "pass":
 		for _, task := range args {
 			map[string]func(string){
 				"crash": w.Crash, "restart": w.Restart, "pause": w.Pause, "resume": w.Resume,
-				"stick": w.Stick, "unstick": w.Unstick, "timer": w.Timer, "upload": w.Upload, "drain": w.Drain,
+				"stick": w.Stick, "unstick": w.Unstick, "timer": w.Timer, "upload": w.Upload, "drain": w.Drain, "pass": w.Pass,
 			}[verb](task)
 		}
 	case "append":
@@ -249,6 +249,10 @@ func (s *script) perform(verb string, args []string) {
 		w.Forget(arg(0), s.number(arg(1)))
 	case "lose-log":
 		w.LoseLog(arg(0))
+	case "trial":
+		w.Trial(uint64(s.number(arg(0))))
+	case "change":
+		w.Change(arg(0), args[1:]...)
 	case "poison":
 		w.Poison(arg(0), arg(1))
 	case "tick":

@@ -27,6 +27,7 @@ type task struct {
 	w       *World
 	alias   msgid.Alias
 	op      Operator
+	without []string // see World.Change
 	in, out []*link
 
 	feed   [][]string // of a spout: its input, a frame each
@@ -107,6 +108,7 @@ func (t *task) start() {
 	cfg := t.w.settings
 	cfg.Self, cfg.Incarnation, cfg.Plan = t.alias, t.incarnation, plan
 	cfg.Spout, cfg.Timers, cfg.Pessimism = len(t.in) == 0, t.op.Timers, t.op.Pessimism
+	cfg.Emitted = func(o int) msgid.Seq { return x.open[o].Next() - 1 }
 	for _, l := range t.in {
 		cfg.Inputs = append(cfg.Inputs, recovery.Port{Number: l.number, ID: l.id})
 	}
@@ -490,6 +492,9 @@ func (x *instance) choose(fresh recovery.Event) uint64 {
 
 // emit appends a tuple to every output but the one to a coordinator.
 func (x *instance) emit(text string) {
+	if slices.ContainsFunc(x.t.without, func(front string) bool { return strings.HasPrefix(text, front) }) {
+		return
+	}
 	for o, b := range x.open {
 		if base := x.t.w.base; base != nil && x.t.out[o].target.alias.Operator == base.Coordinator {
 			continue

@@ -66,6 +66,23 @@ func (w *World) Drain(task string) {
 	x.work()
 }
 
+// Trial makes the tasks that start from now on begin on the trial of that number; 0: on none.
+func (w *World) Trial(number uint64) { w.settings.Trial = number }
+
+// Pass reports to a task that its trial is over.
+func (w *World) Pass(task string) {
+	w.t.Helper()
+	x := w.running(task)
+	x.step(recovery.Event{Kind: recovery.Passed})
+	x.work()
+}
+
+// Change gives a task another function, which leaves out the tuples that begin so; with none it has its first one again.
+func (w *World) Change(task string, without ...string) {
+	w.t.Helper()
+	w.task(task).without = without
+}
+
 // Stick keeps a task from running its operator, and Unstick lets it again.
 func (w *World) Stick(task string) {
 	w.t.Helper()
