@@ -45,25 +45,46 @@
 // # Reading: the end
 //
 // A source follows its stream for ever, unless Ends is given: then its input ends with the last message that there was
-// when the first task opened. The end is decided once. It is part of the position, so a task that is restored, in this
+// when the first task opened, as the stream's leader knows it. The end is decided once. It is part of the position, so a task that is restored, in this
 // process or another, ends at the same place, whatever has been written meanwhile.
 //
 // # Reading: several tasks
 //
 // With n tasks, task i takes the messages whose sequence number leaves the remainder i when divided by n. With
-// BySubject a subject's messages all go to one task, and keep their order. Either way each task is sent the whole of
-// the stream and drops the messages of others: more tasks spread the work of emitting, not of reading.
+// BySubject a subject's messages all go to one task, and keep their order. Either way each task is sent all that
+// is read and drops the messages of others: more tasks spread the work of emitting, not of reading.
 //
-// # Reading: messages that come again
+// # Reading: messages that are gone
 //
-// A restored task must emit the same messages again, so the stream must still hold those that came after its snapshot. If
-// its limits (max_age, max_bytes, max_msgs) or a purge have taken messages that have not been read yet, the topology
-// fails with a MissingError; a source never skips them silently. A stream that loses messages by design (a work queue,
-// interest retention, max_msgs_per_subject) is refused with ErrUnfit. So is one that was deleted and made again, or
-// went back: ErrChanged.
+// A source reads every message that the stream had when the source began, and every later one. A restored task must emit
+// the same messages again, so the stream must also hold those that came after its snapshot. If one of them has expired
+// (max_age, max_bytes, max_msgs), was purged or was deleted, the topology fails with a MissingError. The subject of a
+// message that is gone is unknown, so this holds for the messages of all subjects, also with Subjects. Messages that were gone
+// before the source began are no loss.
+//
+// A stream that loses messages by design is refused with ErrUnfit: one with max_msgs_per_subject (unless it discards new
+// messages per subject), allow_msg_ttl or allow_rollup_hdrs, a work queue, one with interest retention.
+//
+// AllowGaps accepts all these losses and streams, but for the last two. It is also the way on after a MissingError.
+//
+// A stream that was deleted, was made anew or has lost its end is an error in any case: ErrChanged. The source knows its
+// stream by the time of the newest message that it has seen. So the stream may be edited, moved, or restored from a backup
+// that has this message.
 //
 // With Purge the source removes messages from the stream when no restored task needs them again, so that its limits concern only what was not
 // read.
+//
+// # Reading: what the server must allow
+//
+// Each task has a consumer of its own, without acknowledgements, on any replica. It keeps to max_request_batch and to the
+// stream's consumer_limits, and waits while max_consumers is reached. The user must be allowed to publish to these subjects
+// below $JS.API, each followed by the stream's name: STREAM.INFO, STREAM.MSG.GET, CONSUMER.CREATE, CONSUMER.INFO,
+// CONSUMER.MSG.NEXT, CONSUMER.DELETE, and with Purge STREAM.PURGE. The source makes no direct get, which a mirror may answer.
+//
+// The server applies Subjects only while the source can prove that what it leaves out is not lost. Otherwise the server sends
+// all subjects, and the task selects. That is so with Purge; for a stream that has holes, a max_age below two minutes, or a
+// limit on its size and no message older than a minute; and for several subjects on a server before 2.15. With AllowGaps only
+// the last holds.
 //
 // # Publishing: the guarantee
 //
@@ -97,7 +118,7 @@
 //
 // # Failures
 //
-// A source waits for a server that is away; after five seconds its task shows that as a problem (spout.Away), and is not restarted.
+// A source waits for a server that is away or refuses to deliver; after five seconds its task shows that as a problem (spout.Away), and is not restarted.
 // A sink sends again, with the same ids and growing pauses, until
 // SinkConfig.Timeout has passed without an acknowledgement, as it does when the stream is full. Then the error is an
 // outage (bolt.Outage): the task is restarted until the outage is over, and no tuple is given up. A full stream whose
@@ -119,10 +140,18 @@
 //
 // # Caveats
 //
-// A message deleted from the middle of the stream between a task's death and its restoration is noticed by the
-// receiving tasks only, as a divergence. With subjects given, "missing" is judged by the stream's first sequence
-// number, since the subject of a message that is gone is unknown. A process that dies before its tasks'
-// first snapshots decides the start and the end again.
+// A process that dies before its tasks' first snapshots decides the start and the end again. Tasks in different processes
+// decide them each for itself.
+//
+// Of the holes that a stream had when the source began only the number is kept. A message that is lost among them is
+// noticed at the last of them, after later messages were emitted. If there are more than a million, and From or Since begins
+// behind the stream's first message, each hole is a MissingError.
+//
+// A mirror with a filter has holes for what it leaves out. A message that the mirror takes after the source began, and that is
+// deleted from its middle, is taken for such a hole; and a hole at its front is taken for a loss. Read its origin with Subjects.
+//
+// A server before 2.15 may change the time at which a stream was made. On such a server a stream that was made anew is
+// taken for the old one if all its messages have higher numbers than those that the source knew.
 //
 // If the first incarnation of a sink dies before it has found the messages of an earlier run, its successor takes equal ones
 // for its own.

@@ -17,16 +17,19 @@ var (
 )
 
 // A MissingError occurs in Next when the stream no longer holds messages that were not read yet, or must be read
-// again.
+// again. The subject of a message that is gone is unknown, so it occurs for those of any subject.
 type MissingError struct {
-	Stream   string
-	From, To uint64 // sequence numbers, both included
+	Stream string
+	// From and To are sequence numbers, both included. If the stream had holes when the source began, the messages that
+	// are gone lie among these; else they are these.
+	From, To uint64
 }
 
 // Error names the stream, the messages and the remedy.
 func (e *MissingError) Error() string {
-	return fmt.Sprintf("jetstream: stream %s no longer holds messages %d to %d, which must be read; raise its limits (max_age, max_bytes, max_msgs), "+
-		"or begin the topology anew without its log", e.Stream, e.From, e.To)
+	return fmt.Sprintf("jetstream: stream %s no longer holds all of messages %d to %d, which must be read: they have expired, or were purged or deleted; "+
+		"to go on without them give the source AllowGaps, or begin the topology anew without its log; "+
+		"to keep messages longer raise its limits (max_age, max_bytes, max_msgs)", e.Stream, e.From, e.To)
 }
 
 // A RejectedError names the message that the stream does not take.

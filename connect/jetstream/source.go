@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/spout"
@@ -56,7 +55,7 @@ type Source[R any] struct {
 func Messages(nc *nats.Conn, name string) *Source[stream.Reader[Message]] {
 	return &Source[stream.Reader[Message]]{
 		input: input{nc: nc, stream: name},
-		task:  func(in *input) stream.Reader[Message] { return &messageReader{task{input: in}} },
+		task:  func(in *input) stream.Reader[Message] { return &messageReader{task: task{input: in}} },
 	}
 }
 
@@ -76,16 +75,27 @@ func Spout(nc *nats.Conn, name string, columns ...Column) *Source[spout.Spout] {
 }
 
 // Subjects restricts what is read to some subjects, in which "*" stands for a token and a final ">" for the rest.
-// They must not overlap.
+// A message that several of them select is read once.
 func (s *Source[R]) Subjects(filters ...string) *Source[R] {
 	s.subjects = slices.Clone(filters)
 	return s
 }
 
+// Domain names the JetStream domain of the stream. The default is that of the server to which the connection leads.
+func (s *Source[R]) Domain(name string) *Source[R] { s.domain = name; return s }
+
+// AllowGaps declares that messages may be lost: those that expire, are purged or are deleted before they are read are passed
+// over, and a stream with max_msgs_per_subject, allow_msg_ttl or allow_rollup_hdrs is accepted. It may be added to a topology
+// that has failed with a MissingError, which then goes on from its log.
+//
+// A restored task must still emit again what it emitted after its snapshot. If such a message is gone, tasks that have
+// received it report a divergence.
+func (s *Source[R]) AllowGaps() *Source[R] { s.gaps = true; return s }
+
 // From begins with a sequence number.
 func (s *Source[R]) From(seq uint64) *Source[R] { s.from = seq; return s }
 
-// Since begins with the first message that the stream took at t or later.
+// Since leaves out the messages that the stream took before t. A restored task keeps the time that it had.
 func (s *Source[R]) Since(t time.Time) *Source[R] { s.since = t; return s }
 
 // Ends ends the input with the last message that there is when the first task opens.
@@ -96,9 +106,13 @@ func (s *Source[R]) BySubject() *Source[R] { s.bySubject = true; return s }
 
 // Lines emits a message, or a tuple, for each line of a message's data, without its line feed. Empty lines are skipped. The
 // default is one for each message.
+//
+// If a message has an ID, that of a line is the same with "#" and the offset of the line's first byte, such as "k#0" and "k#12".
+// Its Header has no Nats-Msg-Id. So a stream to which the lines are published keeps them all.
 func (s *Source[R]) Lines() *Source[R] { s.lines = true; return s }
 
-// Purge removes from the stream the messages that have been read and that no restored task needs again: those of the subjects that are read. Without it the
+// Purge removes from the stream the messages that have been read and that no restored task needs again: those of the subjects that are read, also
+// before From or Since. Without it the
 // stream is emptied by its own limits only, and is full, or forgets messages that were not read. The messages go some minutes after they were read, on a server that syncs its disk
 // late. One task reads then, which must be the stream's only reader. It needs a strategy that keeps a log of spouts: none is refused.
 func (s *Source[R]) Purge() *Source[R] { s.purges = true; return s }
@@ -112,6 +126,7 @@ func (s *Source[R]) New() R { return s.task(&s.input) }
 // input is what the tasks of a source share.
 type input struct {
 	nc       *nats.Conn
+	domain   string
 	stream   string
 	subjects []string
 	from     uint64    // 0: not given
@@ -119,17 +134,11 @@ type input struct {
 	ends     bool
 
 	bySubject, lines bool
-	purges           bool
+	purges, gaps     bool
 	columns          []Column // of rows
 
 	mu   sync.Mutex
 	span *span // decided once: all tasks, and all incarnations in this process, share it
-}
-
-// A span is the part of a stream that is read.
-type span struct {
-	created    time.Time // of the stream; another of the same name is not the same
-	start, end uint64    // sequence numbers, both included; end matters only with Ends
 }
 
 // openTimeout limits what Open asks of the server.
@@ -150,10 +159,10 @@ func (in *input) open() (span, error) {
 	decided, err := in.decide(ctx)
 	if err != nil {
 		err = fmt.Errorf("jetstream: open stream %s: %w", in.stream, err)
-		if again(err) && !errors.Is(err, ErrUnfit) {
-			return span{}, bolt.Outage(err)
+		if final(err) {
+			return span{}, bolt.Permanent(err)
 		}
-		return span{}, bolt.Permanent(err)
+		return span{}, bolt.Outage(err)
 	}
 	in.span = &decided
 	return decided, nil
@@ -174,6 +183,9 @@ func (in *input) check() error {
 	}
 	if in.stream == "" || strings.ContainsAny(in.stream, " .*>/\\\t\r\n") {
 		return fmt.Errorf("jetstream: %.80q is not the name of a stream", in.stream)
+	}
+	if strings.ContainsAny(in.domain, " .*>\t\r\n") {
+		return fmt.Errorf("jetstream: %.80q is not the name of a domain", in.domain)
 	}
 	if in.from > 0 && !in.since.IsZero() {
 		return errors.New("jetstream: From and Since are both given: choose one")
@@ -204,77 +216,24 @@ func validFilter(filter string) bool {
 	return true
 }
 
-// decide asks the stream where the reading begins and ends.
-func (in *input) decide(ctx context.Context) (span, error) {
-	js, err := jetstream.New(in.nc)
-	if err != nil {
-		return span{}, err
-	}
-	stream, err := js.Stream(ctx, in.stream)
-	if err != nil {
-		return span{}, err
-	}
-	info := stream.CachedInfo()
-	if err := fit(info.Config); err != nil {
-		return span{}, err
-	}
-	d := span{created: info.Created, start: max(info.State.FirstSeq, 1)}
-	switch {
-	case in.from > 0:
-		d.start = in.from
-	case !in.since.IsZero():
-		if d.start, err = firstSince(ctx, stream, in.since); err != nil {
-			return span{}, err
-		}
-	}
-	if in.ends {
-		d.end, err = in.last(ctx, stream)
-	}
-	return d, err
+// selects reports whether one of the source's subjects selects a subject.
+func (in *input) selects(subject string) bool {
+	return len(in.subjects) == 0 || slices.ContainsFunc(in.subjects, func(filter string) bool { return filterSelects(filter, subject) })
 }
 
-// fit refuses a stream that forgets messages for other reasons than its age and size.
-func fit(c jetstream.StreamConfig) error {
-	switch {
-	case c.Retention != jetstream.LimitsPolicy:
-		return fmt.Errorf("%w: its retention is %s, so messages vanish when others have read them; want limits", ErrUnfit, c.Retention)
-	case c.MaxMsgsPerSubject > 0:
-		return fmt.Errorf("%w: max_msgs_per_subject is %d, so newer messages remove older ones; want no limit", ErrUnfit, c.MaxMsgsPerSubject)
-	}
-	return nil
-}
-
-// firstSince finds the first message of a time or later. A consumer that begins there knows it; there is no
-// question for just that which older servers answer.
-func firstSince(ctx context.Context, stream jetstream.Stream, t time.Time) (uint64, error) {
-	c, err := stream.CreateConsumer(ctx, jetstream.ConsumerConfig{
-		DeliverPolicy: jetstream.DeliverByStartTimePolicy, OptStartTime: &t, AckPolicy: jetstream.AckNonePolicy,
-		MemoryStorage: true, InactiveThreshold: openTimeout,
-	})
-	if err != nil {
-		return 0, err
-	}
-	first := c.CachedInfo().Delivered.Stream + 1
-	return first, stream.DeleteConsumer(ctx, c.CachedInfo().Name)
-}
-
-// last finds the last message that will be read: one that exists, so that reading it proves that the end is reached.
-func (in *input) last(ctx context.Context, stream jetstream.Stream) (end uint64, err error) {
-	filters := in.subjects
-	if len(filters) == 0 {
-		filters = []string{">"}
-	}
-	for _, filter := range filters {
-		m, err := stream.GetLastMsgForSubject(ctx, filter)
-		if errors.Is(err, jetstream.ErrMsgNotFound) {
-			continue
+func filterSelects(filter, subject string) bool {
+	for filter != ">" {
+		want, filterRest, filterMore := strings.Cut(filter, ".")
+		got, subjectRest, subjectMore := strings.Cut(subject, ".")
+		if want != "*" && want != got || filterMore != subjectMore {
+			return false
 		}
-		if err != nil {
-			return 0, err
+		if !filterMore {
+			break
 		}
-		end = max(end, m.Sequence)
+		filter, subject = filterRest, subjectRest
 	}
-	return end, nil
+	return true
 }
 
 // mine reports whether a message belongs to one of several tasks. A restored task must decide alike, so the hash is

@@ -142,7 +142,7 @@ func TestSubjects(t *testing.T) {
 			want = append(want, i)
 		}
 	}
-	for _, subjects := range [][]string{{"s.a", "s.b.*"}, {"s.b.*", "s.a"}} {
+	for _, subjects := range [][]string{{"s.a", "s.b.*"}, {"s.b.*", "s.a"}, {"s.a", "*.a", "s.*.>", "s.c.>", "s"}} {
 		out := bolttest.NewEmitter("data")
 		s := open(t, jetstream.Spout(nc, "s", jetstream.Data).Subjects(subjects...).Ends(), 0, 1)
 		if err := read(t, s, out, -1); err != io.EOF {
@@ -389,27 +389,6 @@ func TestQuietSubject(t *testing.T) {
 	wantNumbers(t, out, []int{1, 2})
 }
 
-// Messages that someone deleted from the middle do not hinder, nor does the last one's absence.
-func TestDeletedMessages(t *testing.T) {
-	t.Parallel()
-	nc, js := fixture(t, nil)
-	publish(t, js, "s.a", 1, 10)
-	s, out := open(t, jetstream.Spout(nc, "s", jetstream.Data).Ends(), 0, 1), bolttest.NewEmitter("data")
-	stream, err := js.Stream(t.Context(), "s")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, seq := range []uint64{4, 5, 10} { // 10 is the end
-		if err := stream.DeleteMsg(t.Context(), seq); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := read(t, s, out, -1); err != io.EOF {
-		t.Fatal(err)
-	}
-	wantNumbers(t, out, []int{1, 2, 3, 6, 7, 8, 9})
-}
-
 // A server that restarts is only a pause.
 func TestServerRestarts(t *testing.T) {
 	t.Parallel()
@@ -467,6 +446,9 @@ func TestOpenRefuses(t *testing.T) {
 	for _, c := range []natsjs.StreamConfig{
 		{Name: "queue", Subjects: []string{"q"}, Retention: natsjs.WorkQueuePolicy},
 		{Name: "newest", Subjects: []string{"n.*"}, MaxMsgsPerSubject: 1},
+		{Name: "ttl", Subjects: []string{"t"}, AllowMsgTTL: true},
+		{Name: "rolled", Subjects: []string{"r"}, AllowRollup: true},
+		{Name: "kept", Subjects: []string{"k"}, DenyPurge: true},
 	} {
 		if _, err := js.CreateStream(t.Context(), c); err != nil {
 			t.Fatal(err)
@@ -478,6 +460,11 @@ func TestOpenRefuses(t *testing.T) {
 		"stream not found":     jetstream.Spout(nc, "nothing"),
 		"workqueue":            jetstream.Spout(nc, "queue"),
 		"max_msgs_per_subject": jetstream.Spout(nc, "newest"),
+		"allow_msg_ttl":        jetstream.Spout(nc, "ttl"),
+		"allow_rollup_hdrs":    jetstream.Spout(nc, "rolled"),
+		"deny_purge":           jetstream.Spout(nc, "kept").Purge(),
+		"retention":            jetstream.Spout(nc, "queue").AllowGaps(),
+		"name of a domain":     jetstream.Spout(nc, "s").Domain("a.b"),
 		"subject":              jetstream.Spout(nc, "s").Subjects("a.>.b"),
 		"choose one":           jetstream.Spout(nc, "s").From(1).Since(time.Now()),
 		"no column 9":          jetstream.Spout(nc, "s", 9),
@@ -489,10 +476,8 @@ func TestOpenRefuses(t *testing.T) {
 		}
 		_ = task.(io.Closer).Close()
 	}
-	// A filter that only the server finds invalid fails the first Next.
-	s := open(t, jetstream.Spout(nc, "s").Subjects("s.a", "s.*"), 0, 1)
-	if err := read(t, s, bolttest.NewEmitter("data"), 1); err == nil || !strings.Contains(err.Error(), "overlap") {
-		t.Error(err)
+	for _, name := range []string{"newest", "ttl", "rolled"} {
+		open(t, jetstream.Spout(nc, name).AllowGaps(), 0, 1)
 	}
 }
 

@@ -3,18 +3,17 @@ package jetstream
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"time"
+	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/spout"
-	"github.com/askback/askback/tuple"
 )
 
 // task reads one task's part of the input. It is the core of the typed source and of the spout. Messages reach it through its
@@ -22,10 +21,10 @@ import (
 type task struct {
 	*input
 	index, parallel int
+	rules           rules.Rules
 	span            span
 
-	next   uint64 // the sequence number of the message that Next goes on with
-	offset int    // where in its data, with Lines
+	cursor
 	reader *reader
 	batch  batch // its messages before next have been emitted
 
@@ -50,7 +49,10 @@ func (t *task) Open(ctx bolt.Context) (err error) {
 	if t.span, err = t.input.open(); err != nil {
 		return err
 	}
-	t.next = t.span.start
+	t.rules, t.next = ctx.Task().Rules, t.span.start
+	if !t.rules.SinceDropsEarlier() {
+		t.span.since = 0
+	}
 	return nil
 }
 
@@ -80,6 +82,7 @@ func (t *task) scan() bool {
 			return false
 		}
 		m := &t.batch.messages[0]
+		t.next, t.passed = m.seq, m.passed
 		switch rest := m.data[t.offset:]; {
 		case !t.mine(m, t.index, t.parallel):
 			t.pass(m)
@@ -128,10 +131,10 @@ func (t *task) load() error {
 		return errors.New("jetstream: Next before Open")
 	}
 	if t.reader == nil && !t.ended() {
-		t.reader = startReader(t.input, t.span, t.next)
+		t.reader = startReader(t.input, t.span, t.next, t.passed)
 	}
 	if t.batch.upTo >= t.next {
-		t.next, t.offset, t.batch.upTo = t.batch.upTo+1, 0, 0
+		t.next, t.passed, t.batch.upTo = t.batch.upTo+1, t.batch.passed, 0
 	}
 	if t.ended() {
 		return io.EOF
@@ -147,9 +150,30 @@ func (t *task) load() error {
 	if t.batch.err != nil {
 		return bolt.Permanent(t.batch.err)
 	}
-	if t.offset > 0 && (len(t.batch.messages) == 0 || t.batch.messages[0].seq != t.next || t.offset > len(t.batch.messages[0].data)) {
-		return bolt.Permanent(&MissingError{Stream: t.stream, From: t.next, To: t.next}) // it was in the middle of that message
+	t.span = t.batch.span
+	if t.offset > 0 && t.batch.upTo >= t.next {
+		return t.resume()
 	}
+	return nil
+}
+
+// resume finds the message in the middle of which a restored task goes on. It is the first of the batch.
+func (t *task) resume() error {
+	if len(t.batch.messages) == 0 && t.loose {
+		return nil
+	}
+	if len(t.batch.messages) > 0 {
+		m := &t.batch.messages[0]
+		if (m.seq == t.next || t.loose) && (t.offset == len(m.data) || t.offset < len(m.data) && m.data[t.offset-1] == '\n') {
+			t.next, t.passed, t.loose = m.seq, m.passed, false
+			return nil
+		}
+	}
+	if !t.gaps {
+		t.batch = batch{}
+		return bolt.Permanent(&MissingError{Stream: t.stream, From: t.next, To: t.next})
+	}
+	t.offset, t.loose = 0, false
 	return nil
 }
 
@@ -187,75 +211,6 @@ func (t *task) Close() error {
 	return nil
 }
 
-const positionForm = stored.JetStreamPosition // the version of the form below
-
-// Position appends: version, parallelism, the identity of source and stream, the span, where Next goes on.
-func (t *task) Position(dst []byte) []byte {
-	dst = append(dst, positionForm)
-	dst = binary.BigEndian.AppendUint64(dst, t.print())
-	dst = binary.BigEndian.AppendUint64(dst, uint64(t.span.created.UnixNano()))
-	for _, n := range []uint64{uint64(t.parallel), t.span.start, t.span.end, t.next, uint64(t.offset)} {
-		dst = binary.AppendUvarint(dst, n)
-	}
-	return dst
-}
-
-// print is a fingerprint of what decides which tuples follow a position.
-func (t *task) print() uint64 {
-	text := fmt.Appendf(nil, "%q %q %v %v %v %v", t.stream, t.subjects, t.columns, t.ends, t.bySubject, t.lines)
-	return tuple.Hash(text)
-}
-
-// Release implements spout.Releaser. The reader removes the messages, when it asks the server next.
-func (t *task) Release(position []byte) {
-	if _, next, _, err := t.parse(position); err == nil && t.purges && t.reader != nil {
-		t.reader.needed.Store(next)
-	}
-}
-
-// Seek goes to a position. The start and the end are those of it, whatever the stream holds by now.
-func (t *task) Seek(position []byte) error {
-	if t.parallel == 0 {
-		return errors.New("jetstream: Seek before Open")
-	}
-	span, next, offset, err := t.parse(position)
-	if err != nil {
-		return err
-	}
-	t.span, t.next, t.offset, t.batch = span, next, offset, batch{}
-	return t.Close() // a reader that went on from elsewhere
-}
-
-// parse reads a position.
-func (t *task) parse(position []byte) (of span, next uint64, offset int, err error) {
-	bad := func(format string, args ...any) (span, uint64, int, error) {
-		return span{}, 0, 0, fmt.Errorf("%w: %s", spout.ErrPosition, fmt.Sprintf(format, args...))
-	}
-	if len(position) < 17 || position[0] != positionForm {
-		return bad("%.40x", position)
-	}
-	print, created := binary.BigEndian.Uint64(position[1:]), binary.BigEndian.Uint64(position[9:])
-	var numbers [5]uint64 // in the order of Position
-	rest := position[17:]
-	for i := range numbers {
-		n, size := binary.Uvarint(rest)
-		if size <= 0 {
-			return bad("%.80x", position)
-		}
-		numbers[i], rest = n, rest[size:]
-	}
-	parallel, start, end, next, at := numbers[0], numbers[1], numbers[2], numbers[3], numbers[4]
-	switch {
-	case len(rest) > 0 || start == 0 || next < start || end == 1<<64-1 || at > 1<<31 || at > 0 && !t.lines:
-		return bad("%.80x", position)
-	case print != t.print():
-		return bad("the stream's name, subjects or columns, or what is read of it, were others")
-	case parallel != uint64(t.parallel):
-		return bad("it was made by one of %d tasks, and there are %d now", parallel, t.parallel)
-	}
-	return span{created: time.Unix(0, int64(created)), start: start, end: end}, next, int(at), nil
-}
-
 var (
 	_ spout.Opener     = (*task)(nil)
 	_ spout.Progresser = (*task)(nil)
@@ -264,16 +219,49 @@ var (
 )
 
 // messageReader is a task's reader of typed messages.
-type messageReader struct{ task }
+type messageReader struct {
+	task
+
+	of  uint64          // the message whose lines are emitted
+	id  string          // its id
+	ids strings.Builder // the ids of lines are cut from it, so that one allocation serves many
+}
 
 // Next emits what has come and belongs to this task.
 func (r *messageReader) Next(_ context.Context, out func(Message)) error {
 	r.begin()
 	for r.scan() {
 		m := &r.batch.messages[0]
-		out(Message{Subject: m.subject, Data: r.text, Header: m.header, ID: m.header.Get(nats.MsgIdHdr), Seq: m.seq, Time: m.time})
+		id := m.header.Get(nats.MsgIdHdr)
+		if r.lines && r.rules.LinesHaveIDs() {
+			id = r.lineID(m, id)
+		}
+		out(Message{Subject: m.subject, Data: r.text, Header: m.header, ID: id, Seq: m.seq, Time: m.time})
 	}
 	return r.why
+}
+
+// lineID returns the id of the line that scan has found. At the first line it takes the message's id out of the header.
+func (r *messageReader) lineID(m *message, inHeader string) string {
+	if r.of != m.seq || inHeader != "" {
+		r.of, r.id = m.seq, inHeader
+		if delete(m.header, nats.MsgIdHdr); len(m.header) == 0 {
+			m.header = nil
+		}
+	}
+	if r.id == "" {
+		return ""
+	}
+	var digits [20]byte
+	if size := len(r.id) + 1 + len(digits); r.ids.Cap()-r.ids.Len() < size {
+		r.ids.Reset()
+		r.ids.Grow(max(size, 8<<10))
+	}
+	at := r.ids.Len()
+	r.ids.WriteString(r.id)
+	r.ids.WriteByte('#')
+	r.ids.Write(strconv.AppendInt(digits[:0], int64(r.offset), 10))
+	return r.ids.String()[at:]
 }
 
 // rowReader is a task's spout of rows.

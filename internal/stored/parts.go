@@ -28,6 +28,6 @@ const (
 	// FilesPosition and JetStreamPosition are those of the sources' positions, ThroughPosition that
 	// of a source with bolts.
 	FilesPosition     = 1
-	JetStreamPosition = 1
+	JetStreamPosition = 2
 	ThroughPosition   = 1
 )

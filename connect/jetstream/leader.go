@@ -1,0 +1,178 @@
+package jetstream
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// askTimeout limits one question of a reader. It is short, since a question is lost when a server or a leader goes.
+const askTimeout = 2 * time.Second
+
+// forQuestion returns the context of one question. A caller with a deadline of its own keeps that.
+func forQuestion(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, limited := ctx.Deadline(); limited {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, askTimeout)
+}
+
+// A streamLeader asks the server that leads a stream. Only its answers tell what the stream holds. A consumer may live on
+// a replica that is behind, its count of pending messages is updated late, and a direct get, which the client library
+// prefers, may be answered by any replica or by a mirror.
+type streamLeader struct {
+	nc     *nats.Conn
+	js     jetstream.JetStream
+	prefix string // of the subjects of JetStream's API
+	stream string
+}
+
+func newStreamLeader(in *input) (*streamLeader, error) {
+	l := &streamLeader{nc: in.nc, prefix: jetstream.DefaultAPIPrefix, stream: in.stream}
+	if in.domain != "" {
+		l.prefix = "$JS." + in.domain + ".API."
+	}
+	var err error
+	l.js, err = jetstream.NewWithAPIPrefix(in.nc, l.prefix)
+	return l, err
+}
+
+var errLeaderless = errors.New("the stream has no leader")
+
+// info returns the stream's settings and state.
+func (l *streamLeader) info(ctx context.Context) (*jetstream.StreamInfo, error) {
+	return l.describe(ctx, struct{}{})
+}
+
+// infoWithHoles is info with State.Deleted.
+func (l *streamLeader) infoWithHoles(ctx context.Context) (*jetstream.StreamInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	return l.describe(ctx, map[string]bool{"deleted_details": true})
+}
+
+func (l *streamLeader) describe(ctx context.Context, request any) (*jetstream.StreamInfo, error) {
+	var info jetstream.StreamInfo
+	if err := l.ask(ctx, "STREAM.INFO.", request, &info); err != nil {
+		return nil, err
+	}
+	if info.Cluster != nil && info.Cluster.Leader == "" { // then every replica answers, with what it has
+		return nil, errLeaderless
+	}
+	return &info, nil
+}
+
+// A stamp tells one message from all others, also from that with the same number in another stream.
+type stamp struct {
+	seq  uint64 // 0: there is no such message
+	time int64  // when the stream took it, in nanoseconds
+}
+
+// at finds the message with a sequence number.
+func (l *streamLeader) at(ctx context.Context, seq uint64) (stamp, error) {
+	if seq == 0 {
+		return stamp{}, nil
+	}
+	return l.get(ctx, map[string]any{"seq": seq})
+}
+
+// next finds the first message from a sequence number on that one of the filters selects. Without any, all do.
+func (l *streamLeader) next(ctx context.Context, from uint64, filters []string) (first stamp, err error) {
+	for _, filter := range orAll(filters) {
+		m, err := l.get(ctx, map[string]any{"seq": from, "next_by_subj": filter})
+		if err != nil {
+			return stamp{}, err
+		}
+		if m.seq != 0 && (first.seq == 0 || m.seq < first.seq) {
+			first = m
+		}
+	}
+	return first, nil
+}
+
+// last returns the stamp of the last message that a stream took, whether or not it still holds it.
+func (l *streamLeader) last(ctx context.Context, state jetstream.StreamState) (stamp, error) {
+	m, err := l.at(ctx, state.LastSeq)
+	if m.seq == 0 {
+		m = stamp{state.LastSeq, nanosOf(state.LastTime)}
+	}
+	return m, err
+}
+
+func (l *streamLeader) get(ctx context.Context, request any) (stamp, error) {
+	var answer struct {
+		Message struct {
+			Seq  uint64
+			Time time.Time
+		}
+	}
+	err := l.ask(ctx, "STREAM.MSG.GET.", request, &answer)
+	if errors.Is(err, jetstream.ErrMsgNotFound) {
+		return stamp{}, nil
+	}
+	return stamp{answer.Message.Seq, nanosOf(answer.Message.Time)}, err
+}
+
+// purge removes the messages of a filter before a sequence number.
+func (l *streamLeader) purge(ctx context.Context, filter string, before uint64) error {
+	return l.ask(ctx, "STREAM.PURGE.", jetstream.StreamPurgeRequest{Subject: filter, Sequence: before}, &struct{}{})
+}
+
+// ask sends a request about the stream. An error without an answer names the subject, since a user who may not publish
+// to it gets none.
+func (l *streamLeader) ask(ctx context.Context, verb string, request, answer any) error {
+	ctx, cancel := forQuestion(ctx)
+	defer cancel()
+	data, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	subject := l.prefix + verb + l.stream
+	m, err := l.nc.RequestWithContext(ctx, subject, data)
+	if err != nil {
+		return fmt.Errorf("ask %s: %w", subject, err)
+	}
+	var refusal struct{ Error *jetstream.APIError }
+	switch err := json.Unmarshal(m.Data, &refusal); {
+	case err != nil:
+		return fmt.Errorf("ask %s: %w", subject, err)
+	case refusal.Error == nil:
+		return json.Unmarshal(m.Data, answer)
+	case refusal.Error.ErrorCode == jetstream.JSErrCodeStreamNotFound:
+		return jetstream.ErrStreamNotFound
+	}
+	return refusal.Error
+}
+
+// orAll returns filters that select what these do, where none means all.
+func orAll(filters []string) []string {
+	if len(filters) == 0 {
+		return []string{">"}
+	}
+	return filters
+}
+
+// nanosOf returns a time as positions hold it, within what they can hold. One before 1970, such as the zero time, is 0.
+func nanosOf(t time.Time) int64 { return max(int64(t.Sub(time.Unix(0, 0))), 0) }
+
+// replicated reports whether more than one server holds the stream.
+func replicated(info *jetstream.StreamInfo) bool {
+	return info.Cluster != nil && (len(info.Cluster.Replicas) > 0 || info.Config.Replicas > 1)
+}
+
+// onLeader reports whether a consumer reads from the store that info describes.
+func onLeader(consumer *jetstream.ClusterInfo, info *jetstream.StreamInfo) bool {
+	return !replicated(info) || consumer != nil && consumer.Leader == info.Cluster.Leader
+}
+
+// before215 reports whether the stream's server is older than 2.15, or does not tell.
+func before215(info *jetstream.StreamInfo) bool {
+	var major, minor int
+	_, _ = fmt.Sscanf(info.Config.Metadata["_nats.ver"], "%d.%d", &major, &minor)
+	return major < 2 || major == 2 && minor < 15
+}

@@ -1,0 +1,130 @@
+package jetstream
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/spout"
+	"github.com/askback/askback/tuple"
+)
+
+// A cursor is where in its span a task goes on.
+type cursor struct {
+	next   uint64 // the sequence number of the message that Next goes on with
+	offset int    // where in its data, with Lines
+	passed uint64 // how many of the span's holes lie before it
+	// loose means that offset is in the first selected message from next on. A position of the first form may name any
+	// number between the message before and that one.
+	loose bool
+}
+
+// The forms of a position. The first ends with the offset.
+const (
+	firstForm    = 1
+	positionForm = stored.JetStreamPosition
+)
+
+// Flags of a position.
+const (
+	flagCounted = 1 << iota
+	flagLoose
+)
+
+// Position appends: version, the identity of source and stream, parallelism, the span, where Next goes on.
+func (t *task) Position(dst []byte) []byte {
+	var flags uint64
+	if t.span.counted {
+		flags |= flagCounted
+	}
+	if t.loose {
+		flags |= flagLoose
+	}
+	form, numbers := byte(positionForm), []uint64{
+		uint64(t.parallel), t.span.start, t.span.end, t.next, uint64(t.offset),
+		flags, uint64(t.span.since), t.span.witness.seq, uint64(t.span.witness.time), t.span.base, t.span.holes, t.passed,
+	}
+	if !t.rules.StreamHasWitness() {
+		form, numbers = firstForm, numbers[:5]
+	}
+	dst = append(dst, form)
+	dst = binary.BigEndian.AppendUint64(dst, t.print())
+	dst = binary.BigEndian.AppendUint64(dst, uint64(t.span.created))
+	for _, n := range numbers {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
+}
+
+// print is a fingerprint of what decides which tuples follow a position.
+func (t *task) print() uint64 {
+	text := fmt.Appendf(nil, "%q %q %v %v %v %v", t.stream, t.subjects, t.columns, t.ends, t.bySubject, t.lines)
+	return tuple.Hash(text)
+}
+
+// Release implements spout.Releaser. The reader removes the messages, when it asks the server next.
+func (t *task) Release(position []byte) {
+	// Before anything is read there is nothing to remove, and older servers take "before 1" for "all".
+	if of, at, err := t.parse(position); err == nil && t.purges && t.reader != nil && at.next > of.start {
+		t.reader.needed.Store(at.next)
+	}
+}
+
+// Seek goes to a position. The start and the end are those of it, whatever the stream holds by now.
+func (t *task) Seek(position []byte) error {
+	if t.parallel == 0 {
+		return errors.New("jetstream: Seek before Open")
+	}
+	of, at, err := t.parse(position)
+	if err != nil {
+		return err
+	}
+	t.span, t.cursor, t.batch = of, at, batch{}
+	return t.Close() // a reader that went on from elsewhere
+}
+
+// parse reads a position of either form.
+func (t *task) parse(position []byte) (span, cursor, error) {
+	bad := func(format string, args ...any) (span, cursor, error) {
+		return span{}, cursor{}, fmt.Errorf("%w: %s", spout.ErrPosition, fmt.Sprintf(format, args...))
+	}
+	if len(position) < 17 || position[0] != firstForm && position[0] != positionForm {
+		return bad("%.40x", position)
+	}
+	print, created := binary.BigEndian.Uint64(position[1:]), binary.BigEndian.Uint64(position[9:])
+	var (
+		of                                   = span{created: int64(created)}
+		at                                   cursor
+		parallel, offset, flags, since, when uint64
+	)
+	numbers := []*uint64{ // in the order of Position
+		&parallel, &of.start, &of.end, &at.next, &offset,
+		&flags, &since, &of.witness.seq, &when, &of.base, &of.holes, &at.passed,
+	}
+	if position[0] == firstForm {
+		numbers = numbers[:5]
+	}
+	rest := position[17:]
+	for _, number := range numbers {
+		n, size := binary.Uvarint(rest)
+		if size <= 0 {
+			return bad("%.80x", position)
+		}
+		*number, rest = n, rest[size:]
+	}
+	switch {
+	case len(rest) > 0 || of.start == 0 || at.next < of.start || of.end == math.MaxUint64 || offset > math.MaxInt32 || offset > 0 && !t.lines,
+		flags > flagCounted|flagLoose || at.passed > of.holes:
+		return bad("%.80x", position)
+	case print != t.print():
+		return bad("the stream's name, subjects or columns, or what is read of it, were others")
+	case parallel != uint64(t.parallel):
+		return bad("it was made by one of %d tasks, and there are %d now", parallel, t.parallel)
+	}
+	of.since, of.witness.time, of.counted = int64(since), int64(when), flags&flagCounted != 0
+	at.offset = int(offset)
+	at.loose = flags&flagLoose != 0 || position[0] == firstForm && offset > 0 && len(t.subjects) > 0
+	return of, at, nil
+}

@@ -1,0 +1,14 @@
+package rules
+
+// LinesHaveIDs reports whether each line of a JetStream message has an id of its own. Release 0.1
+// gave every line the id and the header Nats-Msg-Id of its message, so a sink kept one of them.
+func (r Rules) LinesHaveIDs() bool { return r != First }
+
+// SinceDropsEarlier reports whether a JetStream source with Since leaves out all messages of an
+// earlier time. Release 0.1 only chose where to begin, so with a time in the future it emitted
+// whatever came after it had opened.
+func (r Rules) SinceDropsEarlier() bool { return r != First }
+
+// StreamHasWitness reports whether the position of a JetStream source holds a message by which the
+// stream is recognized, and the number of holes that it had. In release 0.1 it held neither.
+func (r Rules) StreamHasWitness() bool { return r != First }
