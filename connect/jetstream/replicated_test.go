@@ -174,7 +174,7 @@ func TestReplicatedStream(t *testing.T) {
 		untilSource(t, "messages are written", func() bool { return written.Load() >= more })
 		untilSource(t, "the stream is healthy", healthy)
 		leader := info.Cluster.Leader
-		if changes%10 == 9 {
+		if changes%5 == 1 {
 			s := servers[leader[1]-'0']
 			s.Kill()
 			more = written.Load() + 100
