@@ -40,7 +40,7 @@
 //	403  from a web page: browsers have no business here
 //	404  the path is not a topic, which has 1 to 64 of A-Z a-z 0-9 _ -
 //	405  not a POST
-//	413  the body is larger than MaxBody, which is told
+//	413  the body is larger than MaxBody, which is told, or than the stream takes
 //	415  the body is compressed
 //	429  more than MaxPending bytes are on their way; Retry-After says when to come again
 //	503  JetStream cannot be reached or did not answer in time; Retry-After
@@ -68,5 +68,6 @@
 //
 // Let the topology remove what it has read, with jetstream.Source.Purge, or size the stream: it is full when MaxBytes are in it, and forgets messages older than MaxAge,
 // read or not. A topology that is behind by more than that fails with an error that gives the reason. Stop the HTTP server before Close:
-// NewServer's does when its ctx ends. The connection remains the caller's.
+// NewServer's does when its ctx ends. The connection remains the caller's, and has the credentials and the CA
+// (nats.UserCredentials, nats.RootCAs). Options.Domain names a JetStream domain.
 package journal

@@ -169,6 +169,9 @@ func (j *Journal) refuse(w http.ResponseWriter, err error) {
 		j.stats.refused.Add(1)
 		http.Error(w, bad.why, bad.status)
 		return
+	case errors.Is(err, errTooLarge):
+		http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
+		return
 	case errors.Is(err, ErrBusy):
 		status = http.StatusTooManyRequests
 	case errors.Is(err, ErrFull):

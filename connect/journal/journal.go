@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,21 +32,25 @@ type Options struct {
 	// Stream is the stream's name, 1 to 64 of A-Z a-z 0-9 _ -. Its subjects are journal.STREAM.>.
 	Stream string
 	// MaxBytes bounds the stream; when it is full, writing fails with ErrFull until old messages have gone. Default 1
-	// GiB. Given, it also changes a stream that exists.
+	// GiB. Given, it also changes a stream that exists, unless that holds more.
 	MaxBytes int64
 	// MaxAge is how long a line is kept, read or not; default 7 days. Given, it also changes a stream that exists.
 	MaxAge time.Duration
-	// Window is how long an Idempotency-Key is remembered; default 10 minutes. The server holds the keys in memory.
+	// Window is how long an Idempotency-Key is remembered; default 10 minutes. Given, it also changes a stream that exists.
+	// The server holds the keys in memory.
 	Window time.Duration
-	// Replicas of the stream when it is made; default 1.
+	// Replicas of the stream; default 1. A stream that exists with fewer is refused.
 	Replicas int
-	// MaxBody bounds one request in bytes; default 512 KiB. It must fit the server's max_payload.
+	// MaxBody bounds one request in bytes; default 512 KiB. It must fit the server's max_payload and the stream's
+	// max_msg_size; the default gives way to them.
 	MaxBody int
 	// MaxPending bounds the messages on their way, in bytes: bodies that are being read, and messages that JetStream
 	// has not acknowledged. Default 16 MiB.
 	MaxPending int64
 	// Timeout is how long JetStream may take to acknowledge; default 5 s.
 	Timeout time.Duration
+	// Domain is the JetStream domain of the stream. Default: that of the server to which the connection leads.
+	Domain string
 }
 
 // headroom is the headers' share of the server's max_payload, generously.
@@ -68,6 +73,8 @@ func (o *Options) check(maxPayload int64) error {
 	switch {
 	case !msgid.ValidName(o.Stream):
 		return fmt.Errorf("journal: stream %.80q: want 1 to %d of A-Z a-z 0-9 _ -", o.Stream, msgid.MaxName)
+	case strings.ContainsAny(o.Domain, " .*>\t\r\n"):
+		return fmt.Errorf("journal: Domain: %.80q is not the name of a domain", o.Domain)
 	case o.MaxBody < 0 || int64(o.MaxBody) > maxPayload-headroom:
 		return fmt.Errorf("journal: MaxBody of %d bytes: want at most %d, or raise the server's max_payload", o.MaxBody, maxPayload-headroom)
 	case o.MaxPending < int64(o.MaxBody):
@@ -113,10 +120,14 @@ type Stats struct {
 // Open opens a journal. It makes its stream if there is none, and otherwise checks that the stream would neither
 // lose nor refuse lines unnoticed.
 func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Journal, error) {
+	given := opt
 	if err := opt.check(nc.MaxPayload()); err != nil {
 		return nil, err
 	}
 	js, err := jetstream.New(nc)
+	if opt.Domain != "" {
+		js, err = jetstream.NewWithDomain(nc, opt.Domain)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("journal: open: %w", err)
 	}
@@ -125,11 +136,11 @@ func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Journal, error) {
 		ctx, cancel = context.WithTimeout(ctx, opt.Timeout)
 		defer cancel()
 	}
-	if err := openStream(ctx, js, &opt); err != nil {
+	if err := openStream(ctx, js, &opt, &given); err != nil {
 		return nil, err
 	}
 	j := &Journal{opt: opt, nc: nc}
-	j.writer, err = newWriter(nc, opt.Stream, opt.MaxPending, opt.Timeout, &j.stats)
+	j.writer, err = newWriter(nc, &opt, &j.stats)
 	if err != nil {
 		return nil, fmt.Errorf("journal: open: %w", err)
 	}
@@ -166,8 +177,12 @@ func (j *Journal) Close() error {
 	j.closed = true
 	var errs []error
 	for _, sub := range j.listeners {
+		if n, err := sub.Dropped(); err == nil { // a subscription that has ended does not tell
+			j.stats.unanswerable.Add(uint64(n))
+		}
 		errs = append(errs, drain(sub, j.opt.Timeout))
 	}
+	j.listeners = nil
 	errs = append(errs, j.writer.close())
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("journal: close: %w", err)

@@ -403,9 +403,12 @@ func TestHandlerAfterClose(t *testing.T) {
 func TestOpenRefuses(t *testing.T) {
 	nc, js := fixture(t)
 	for name, c := range map[string]jetstream.StreamConfig{
-		"old": {Subjects: []string{"journal.old.>"}},
-		"mem": {Subjects: []string{"journal.mem.>"}, Discard: jetstream.DiscardNew, Storage: jetstream.MemoryStorage},
-		"sub": {Subjects: []string{"other.>"}, Discard: jetstream.DiscardNew},
+		"old":   {Subjects: []string{"journal.old.>"}},
+		"mem":   {Subjects: []string{"journal.mem.>"}, Discard: jetstream.DiscardNew, Storage: jetstream.MemoryStorage},
+		"roll":  {Subjects: []string{"journal.roll.>"}, Discard: jetstream.DiscardNew, AllowRollup: true},
+		"ttl":   {Subjects: []string{"journal.ttl.>"}, Discard: jetstream.DiscardNew, AllowMsgTTL: true},
+		"small": {Subjects: []string{"journal.small.>"}, Discard: jetstream.DiscardNew, MaxMsgSize: 2000},
+		"sub":   {Subjects: []string{"other.>"}, Discard: jetstream.DiscardNew},
 	} {
 		c.Name = name
 		if _, err := js.CreateStream(t.Context(), c); err != nil {
@@ -413,14 +416,19 @@ func TestOpenRefuses(t *testing.T) {
 		}
 	}
 	for text, opt := range map[string]journal.Options{
-		"want 1 to 64":     {Stream: "a.b"},
-		"discard new":      {Stream: "old"},
-		"storage":          {Stream: "mem"},
-		"subjects":         {Stream: "sub"},
-		"max_payload":      {Stream: "s", MaxBody: 2 << 20},
-		"less than MaxBod": {Stream: "s", MaxPending: 10},
-		"less than Window": {Stream: "s", MaxAge: time.Second},
-		"MaxBytes -1":      {Stream: "s", MaxBytes: -1},
+		"want 1 to 64":           {Stream: "a.b"},
+		"discard new":            {Stream: "old"},
+		"storage":                {Stream: "mem"},
+		"subjects":               {Stream: "sub"},
+		"allow_rollup":           {Stream: "roll"},
+		"allow_msg_ttl":          {Stream: "ttl"},
+		"raise its max_msg_size": {Stream: "small", MaxBody: 5000},
+		"1 of the 3 Replicas":    {Stream: "small", Replicas: 3},
+		"name of a domain":       {Stream: "s", Domain: "a.b"},
+		"max_payload":            {Stream: "s", MaxBody: 2 << 20},
+		"less than MaxBod":       {Stream: "s", MaxPending: 10},
+		"less than Window":       {Stream: "s", MaxAge: time.Second},
+		"MaxBytes -1":            {Stream: "s", MaxBytes: -1},
 	} {
 		if _, err := journal.Open(t.Context(), nc, opt); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("want an error with %q: %v", text, err)

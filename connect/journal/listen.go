@@ -26,6 +26,7 @@ func (j *Journal) Listen(subject string) error {
 	if j.closed {
 		return ErrClosed
 	}
+	before := j.nc.LastError()
 	sub, err := j.nc.QueueSubscribe(subject, "journal-"+j.opt.Stream, j.onMessage)
 	if err != nil {
 		return fmt.Errorf("journal: listen to %s: %w", subject, err)
@@ -33,6 +34,14 @@ func (j *Journal) Listen(subject string) error {
 	err = sub.SetPendingLimits(listenMessages, listenBytes)
 	if err == nil {
 		err = j.nc.FlushTimeout(j.opt.Timeout) // from here on the server knows of it
+	}
+	if refusal := j.nc.LastError(); err == nil && refusal != before {
+		switch {
+		case errors.Is(refusal, nats.ErrPermissionViolation) && strings.Contains(refusal.Error(), `Subscription to "`+subject+`"`):
+			err = fmt.Errorf("%w: permit the user to subscribe to it", refusal)
+		case errors.Is(refusal, nats.ErrMaxSubscriptionsExceeded):
+			err = fmt.Errorf("%w: raise the server's max_subscriptions", refusal)
+		}
 	}
 	if err != nil {
 		_ = sub.Unsubscribe()
@@ -44,6 +53,9 @@ func (j *Journal) Listen(subject string) error {
 
 // checkSubject refuses a subject that would close the client, or have the journal listen to itself.
 func (j *Journal) checkSubject(subject string) error {
+	if len(subject) > maxSubject {
+		return fmt.Errorf("journal: subject %.80q: want at most %d bytes", subject, maxSubject)
+	}
 	tokens := strings.Split(subject, ".")
 	for i, token := range tokens {
 		if token == "" || strings.ContainsAny(token, " \t\r\n") || token == ">" && i < len(tokens)-1 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/natscheck"
@@ -21,8 +22,8 @@ const (
 // subjects returns the subjects of a journal's stream.
 func subjects(stream string) string { return "journal." + stream + ".>" }
 
-// openStream makes the stream, or checks it and sets the limits that opt gives.
-func openStream(ctx context.Context, js jetstream.JetStream, opt *Options) error {
+// openStream makes the stream, or checks it and sets the limits that are given. Opt has the defaults too.
+func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options) error {
 	s, err := js.Stream(ctx, opt.Stream)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		err = natscheck.Create(ctx, func() (err error) {
@@ -33,8 +34,10 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt *Options) error
 			s, err = js.Stream(ctx, opt.Stream)
 		}
 	}
-	if err != nil {
-		return fmt.Errorf("journal: open stream %s: %w", opt.Stream, err)
+	if opt.Domain != "" && errors.Is(err, nats.ErrNoResponders) {
+		return fmt.Errorf("journal: open stream %s: %w: no server of domain %s can be reached; is that its name?", opt.Stream, err, opt.Domain)
+	} else if err != nil {
+		return fmt.Errorf("journal: open stream %s: %w", opt.Stream, natscheck.Explain(err))
 	}
 	c := s.CachedInfo().Config
 	if err := stored.CheckStamp("journal: stream "+opt.Stream, c.Metadata[stored.Key]); err != nil {
@@ -43,7 +46,16 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt *Options) error
 	if err := checkConfig(c); err != nil {
 		return err
 	}
+	if room := int(c.MaxMsgSize) - headroom; given.MaxBody == 0 && room > 0 {
+		opt.MaxBody = min(opt.MaxBody, room)
+	}
+	if err := checkOptions(s.CachedInfo(), opt); err != nil {
+		return err
+	}
 	changed := false
+	if given.Window > 0 && c.Duplicates != opt.Window {
+		c.Duplicates, changed = opt.Window, true
+	}
 	if opt.MaxBytes > 0 && c.MaxBytes != opt.MaxBytes {
 		c.MaxBytes, changed = opt.MaxBytes, true
 	}
@@ -85,10 +97,24 @@ func config(opt *Options) jetstream.StreamConfig {
 	return c
 }
 
+// checkOptions refuses a stream with which the journal cannot do what the options say.
+func checkOptions(info *jetstream.StreamInfo, opt *Options) error {
+	switch c := &info.Config; {
+	case c.Replicas < opt.Replicas:
+		return fmt.Errorf("journal: stream %s has %d of the %d Replicas asked for: add them with nats stream edit --replicas, or ask for fewer", c.Name, c.Replicas, opt.Replicas)
+	case c.MaxMsgSize > 0 && int(c.MaxMsgSize) < opt.MaxBody+headroom:
+		return fmt.Errorf("journal: stream %s takes messages of %d bytes, too few for MaxBody: raise its max_msg_size to %d", c.Name, c.MaxMsgSize, opt.MaxBody+headroom)
+	case opt.MaxBytes > 0 && opt.MaxBytes != c.MaxBytes && uint64(opt.MaxBytes) < info.State.Bytes:
+		return fmt.Errorf("journal: stream %s holds %d bytes, so with MaxBytes of %d the server would remove its oldest lines, read or not: "+
+			"lower MaxBytes when it holds less", c.Name, info.State.Bytes, opt.MaxBytes)
+	}
+	return nil
+}
+
 // checkConfig refuses settings that would lose lines. Other settings are the operator's choice.
 func checkConfig(c jetstream.StreamConfig) error {
 	bad := func(format string, args ...any) error {
-		return fmt.Errorf("journal: stream %s cannot be a journal: %s; correct it with nats stream edit, or choose another name", c.Name, fmt.Sprintf(format, args...))
+		return fmt.Errorf("journal: stream %s cannot be a journal: %s; correct it with nats stream edit if the server allows that, or choose another name", c.Name, fmt.Sprintf(format, args...))
 	}
 	switch {
 	case len(c.Subjects) != 1 || c.Subjects[0] != subjects(c.Name):
@@ -107,6 +133,12 @@ func checkConfig(c jetstream.StreamConfig) error {
 		return bad("it is sealed")
 	case c.PersistMode != jetstream.DefaultPersistMode:
 		return bad("persist_mode is %s, which loses acknowledged lines when the server is killed", c.PersistMode)
+	case c.AllowRollup:
+		return bad("allow_rollup_hdrs is set, so any publisher can remove lines")
+	case c.AllowMsgTTL:
+		return bad("allow_msg_ttl is set, so messages may expire one by one")
+	case c.AllowMsgCounter:
+		return bad("it holds counters (allow_msg_counter)")
 	case c.SubjectTransform != nil:
 		return bad("it has a subject transform")
 	}

@@ -23,6 +23,7 @@ type ack struct {
 type writer struct {
 	nc      *nats.Conn
 	stream  string
+	domain  string
 	limit   int64
 	timeout time.Duration
 	stats   *stats
@@ -40,6 +41,13 @@ type writer struct {
 	done chan struct{} // expire has ended
 }
 
+// errTooLarge occurs for a message that will never be written, so its sender need not try again.
+var errTooLarge = errors.New("journal: the message is too large")
+
+// maxSubject leaves room for the rest of a line of the protocol. A server closes the connection at
+// a line above its max_control_line, 4096 bytes by default.
+const maxSubject = 4000
+
 // A write is a message that is not answered yet.
 type write struct {
 	size   int64 // reserved
@@ -48,9 +56,9 @@ type write struct {
 	report func(ack, error)
 }
 
-func newWriter(nc *nats.Conn, stream string, limit int64, timeout time.Duration, stats *stats) (*writer, error) {
+func newWriter(nc *nats.Conn, opt *Options, stats *stats) (*writer, error) {
 	w := &writer{
-		nc: nc, stream: stream, limit: limit, timeout: timeout, stats: stats, inbox: nc.NewInbox(),
+		nc: nc, stream: opt.Stream, domain: opt.Domain, limit: opt.MaxPending, timeout: opt.Timeout, stats: stats, inbox: nc.NewInbox(),
 		waiting: make(map[uint64]write), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	w.room.L = &w.mu
@@ -103,6 +111,10 @@ func (w *writer) release(n int64) {
 // the outcome once, from any goroutine; report must not block.
 func (w *writer) write(m *nats.Msg, size int64, report func(ack, error)) {
 	this := write{size: size, bytes: len(m.Data), due: time.Now().Add(w.timeout), report: report}
+	if len(m.Subject) > maxSubject {
+		w.finish(this, ack{}, fmt.Errorf("%w: its subject would have %d bytes, want at most %d", errTooLarge, len(m.Subject), maxSubject))
+		return
+	}
 	// While the connection is away the client would keep the message until its sender no longer waits for it.
 	if !w.nc.IsConnected() {
 		w.finish(this, ack{}, fmt.Errorf("%w: not connected", ErrUnknown))
@@ -120,8 +132,12 @@ func (w *writer) write(m *nats.Msg, size int64, report func(ack, error)) {
 	w.mu.Unlock()
 	m.Reply = w.inbox + "." + strconv.FormatUint(number, 36)
 	if err := w.nc.PublishMsg(m); err != nil {
+		kind := ErrUnknown
+		if errors.Is(err, nats.ErrMaxPayload) {
+			kind = errTooLarge
+		}
 		if wrote, ok := w.answered(number); ok {
-			w.finish(wrote, ack{}, fmt.Errorf("%w: %w", ErrUnknown, err))
+			w.finish(wrote, ack{}, fmt.Errorf("%w: %w", kind, err))
 		}
 	}
 }
@@ -138,6 +154,8 @@ func (w *writer) answered(number uint64) (write, bool) {
 // finish reports the outcome of a write.
 func (w *writer) finish(wrote write, a ack, err error) {
 	switch {
+	case errors.Is(err, errTooLarge):
+		w.stats.refused.Add(1)
 	case err != nil:
 		w.stats.failed.Add(1)
 	default:
@@ -170,8 +188,11 @@ var full = map[int]string{
 	10077: "raise MaxBytes, or lower MaxAge; if the disk is full, free space and restart the server",
 }
 
-// codeTooMany is JetStream's own backpressure.
-const codeTooMany = 10167
+// More of JetStream's error codes.
+const (
+	codeTooMany  = 10167 // its own backpressure
+	codeTooLarge = 10054 // above the stream's max_msg_size
+)
 
 // understand reads an answer.
 func (w *writer) understand(m *nats.Msg) (ack, error) {
@@ -184,6 +205,7 @@ func (w *writer) understand(m *nats.Msg) (ack, error) {
 			Description string `json:"description"`
 		} `json:"error"`
 		Stream    string `json:"stream"`
+		Domain    string `json:"domain"`
 		Seq       uint64 `json:"seq"`
 		Duplicate bool   `json:"duplicate"`
 	}
@@ -194,6 +216,9 @@ func (w *writer) understand(m *nats.Msg) (ack, error) {
 		if remedy, ok := full[e.Code]; ok {
 			return ack{}, fmt.Errorf("%w: %s; %s", ErrFull, e.Description, remedy)
 		}
+		if e.Code == codeTooLarge {
+			return ack{}, fmt.Errorf("%w for the max_msg_size of stream %s: send less at a time", errTooLarge, w.stream)
+		}
 		if e.Code == codeTooMany {
 			return ack{}, fmt.Errorf("%w: JetStream: %s", ErrBusy, e.Description)
 		}
@@ -201,6 +226,9 @@ func (w *writer) understand(m *nats.Msg) (ack, error) {
 	}
 	if answer.Stream != w.stream || answer.Seq == 0 {
 		return ack{}, fmt.Errorf("%w: stream %q took the message, want %q: another stream has these subjects too", ErrUnknown, answer.Stream, w.stream)
+	}
+	if w.domain != "" && answer.Domain != w.domain {
+		return ack{}, fmt.Errorf("%w: a stream %s in domain %q took the message too: give each journal its own name", ErrUnknown, w.stream, answer.Domain)
 	}
 	return ack{answer.Seq, answer.Duplicate}, nil
 }
