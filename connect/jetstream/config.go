@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/natscheck"
 )
 
 // A SinkConfig describes where messages go. It is validated when the topology is built, and when a task begins.
@@ -24,11 +26,17 @@ type SinkConfig struct {
 	// Timeout is how long the sink goes without any acknowledgement, trying again, until the task gives up and begins
 	// again. The task does nothing else meanwhile. Default 10 s.
 	Timeout time.Duration
-	// Window is the shortest duplicate window that the stream may have. Default 2 min, which is JetStream's default too.
+	// Window is the shortest duplicate window that the stream may have. Half of the stream's window is the time that a
+	// message may be on its way, and that a recovery may take where the stream cannot be read back. Default 2 min,
+	// which is JetStream's default too.
 	Window time.Duration
 	// AtLeastOnce publishes one message at a time, with no id but its own. It is for strategies that take no snapshots; see
 	// the package's comment.
 	AtLeastOnce bool
+	// Domain is the JetStream domain of the stream. Default: that of the server to which Conn leads.
+	Domain string
+	// RiskDuplicates publishes a message where the sink would fail with ErrUnsure. It may then be in the stream twice.
+	RiskDuplicates bool
 }
 
 // normalize applies the defaults and validates.
@@ -50,8 +58,10 @@ func (c *SinkConfig) normalize() error {
 		return errors.New("jetstream: SinkConfig.Conn is missing: give it a connection of nats.Connect")
 	case c.Stream == "" || strings.ContainsAny(c.Stream, " .*>/\\\t\r\n"):
 		return fmt.Errorf("jetstream: SinkConfig.Stream: %.80q is not the name of a stream", c.Stream)
-	case !publishable(c.Subject) && c.Subject != "":
-		return fmt.Errorf("jetstream: stream %s: SinkConfig.Subject: nothing can be published to %.80q", c.Stream, c.Subject)
+	case c.Domain != "" && !natscheck.ValidDomain(c.Domain):
+		return fmt.Errorf("jetstream: SinkConfig.Domain: %.80q is not the name of a domain", c.Domain)
+	case c.Subject != "" && checkSubject(c.Subject) != nil:
+		return fmt.Errorf("jetstream: stream %s: SinkConfig.Subject: nothing can be published to %.80q: %w", c.Stream, c.Subject, checkSubject(c.Subject))
 	case c.InFlight < 0 || c.Timeout < 0 || c.Window < 0:
 		return fmt.Errorf("jetstream: stream %s: InFlight %d, Timeout %v, Window %v: none may be negative", c.Stream, c.InFlight, c.Timeout, c.Window)
 	}
@@ -74,7 +84,21 @@ func (c SinkConfig) verify(s bolt.Strategy) error {
 	return nil
 }
 
-// publishable reports whether messages can be published to a subject.
-func publishable(subject string) bool {
-	return subject != "" && !strings.ContainsAny(subject, "*> \t\r\n")
+// fits refuses a stream that would lose, double or never acknowledge messages.
+func (c *SinkConfig) fits(has *jetstream.StreamConfig) error {
+	switch {
+	case has.Mirror != nil:
+		return fmt.Errorf("%w: it is a mirror of stream %s, and takes no other messages: publish to that one", ErrUnfit, has.Mirror.Name)
+	case has.Sealed:
+		return fmt.Errorf("%w: it is sealed: publish to another stream", ErrUnfit)
+	case has.NoAck:
+		return fmt.Errorf("%w: it acknowledges nothing: unset no_ack", ErrUnfit)
+	case has.AllowMsgCounter:
+		return fmt.Errorf("%w: it holds counters (allow_msg_counter): publish to another stream", ErrUnfit)
+	case has.PersistMode != jetstream.DefaultPersistMode:
+		return fmt.Errorf("%w: with persist_mode async it loses acknowledged messages when the server is killed: publish to a stream without it", ErrUnfit)
+	case has.Duplicates < c.Window && !c.AtLeastOnce:
+		return fmt.Errorf("%w: its duplicate window is %v: raise it (duplicate_window) to %v, or lower SinkConfig.Window", ErrUnfit, has.Duplicates, c.Window)
+	}
+	return nil
 }

@@ -1,5 +1,5 @@
 // Package jetstream reads JetStream streams, each message exactly once by its sequence number, and publishes messages to one,
-// exactly once within the stream's duplicate window.
+// each tuple exactly once.
 //
 // Beside the package of the same name in nats.go, one of the two is imported under another name:
 //
@@ -14,12 +14,14 @@
 //
 // A sink publishes a Message for each value or tuple. Sink makes a typed one, and Bolt one of rows; both publish alike. A
 // message is published as soon as its tuple comes, and is in flight until the stream has acknowledged it. A snapshot
-// waits until nothing is in flight, so messages that a snapshot covers are in the stream, and others are published again when
-// the task is restored.
+// waits until nothing is in flight, so messages that a snapshot covers are in the stream.
+//
+// The header Askback-Tuple of a message names its run and its tuple. A task that is restored reads back what the stream has
+// taken since its snapshot, and does not publish the tuples that it finds.
 //
 // The message id (the header Nats-Msg-Id) is made of the topology's name, the tuple's id and a hash of the content
-// ("words/split.0>out.1#42/…"). A stream drops a message whose id it took within its duplicate window. So a replay leaves
-// no trace. A message of a typed sink may have an ID of its own.
+// ("words/split.0>out.1#42/…"), unless the message has an ID of its own. A stream drops a message whose id it took within its
+// duplicate window. That covers the messages that are on their way while a task reads.
 //
 // # A complete example
 //
@@ -90,12 +92,15 @@
 //
 // Nothing is lost: a task's snapshot never covers a message that the stream has not acknowledged.
 //
-// Nothing is twice in the stream, whatever process is killed when, the server included, on two conditions. From a
-// message's first publishing to its last, the duplicate window must not pass: that is the time between two snapshots
-// plus the time a recovery takes, outages included. The default is two minutes; a stream with less than
-// SinkConfig.Window is refused with ErrUnfit. And the same message id must mean the same tuple. An ID that the message
-// itself has meets that, under the strategy backtrack, and under any strategy with snapshots if all operators before
-// the sink are deterministic and have one input each.
+// No tuple is twice in the stream, whatever process is killed when, the server included, and however long a recovery or an
+// outage takes. Other tasks and other programs may publish to the same stream. A task reads the stream back when it is
+// restored, before it sends anything again, and after it was silent for half the duplicate window, since it may have been
+// replaced meanwhile. It asks the stream's leader for each message since its snapshot, of any publisher
+// ($JS.API.STREAM.MSG.GET), so the cost does not grow with the stream.
+//
+// One condition remains: a message that the sink has handed to its connection reaches the stream within half the duplicate
+// window, or never. A process that is frozen for longer, and replaced, may double the messages that were in its buffers, at most
+// SinkConfig.InFlight. A stream with a window below SinkConfig.Window, two minutes by default, is refused with ErrUnfit.
 //
 // Under a global rollback (barrier) a restored task may merge its inputs in another order, and a message cannot be held back
 // until the checkpoint that covers it: one that was published and not covered may be there twice. So that strategy is refused
@@ -108,11 +113,23 @@
 // A stream must keep the messages that it acknowledges. A server that syncs its disk late (sync_interval) and is not
 // replicated may lose the last messages in a power cut; they are not published again.
 //
+// # Publishing: streams that cannot be read back
+//
+// Messages may be gone before a task reads them back: from a work queue, under interest retention, by limits or a purge. Or the
+// user may lack the permission to read. A task that restarts within its process still knows what it has published. Otherwise,
+// if the messages that it cannot see may be its own, it has only the duplicate window. It counts on half of that, from its last
+// snapshot on. It does not if the messages are gone and the server has restarted, or the stream's leader has changed. A tuple
+// that comes later, and is not known to be new, fails the topology with ErrUnsure. SinkConfig.RiskDuplicates is the way on.
+//
+// The messages of other publishers that are gone count too, since nobody can tell whose they were. A tuple is known to be new
+// when the stream has taken an earlier one from the same task upstream for new. So give such a stream one publishing task, or
+// a duplicate window of twice the longest stop. If it has several publishers, a task that was replaced cannot find that out from it.
+//
 // # Publishing: order
 //
 // Messages of a task are published in the order of its tuples, and stored so while the connection lasts. When one
-// fails, everything in flight is sent again in order, but later ones may have been stored already, in particular those
-// that the client gathered while it reconnected: around an outage, messages that were in flight together may be swapped.
+// fails, everything in flight that is not in the stream is sent again in order, but later ones may have been stored already:
+// around an outage, messages that were in flight together may be swapped.
 // With an InFlight of 1 they never are. A replay is in order too, and messages that it does not find in the stream come behind
 // those that it finds.
 //
@@ -124,10 +141,19 @@
 // outage (bolt.Outage): the task is restarted until the outage is over, and no tuple is given up. A full stream whose
 // readers make room is thus only slow.
 //
-// A tuple without the field, with a subject that is none, or larger than the server's max_payload fails by itself: the
-// operator's retries and its error policy decide. A message that the stream refuses, such as one above its max_msg_size, is
-// found when the answer comes, which is too late for the tuple alone to fail: the topology does, with a
-// RejectedError. Nothing is skipped. With an InFlight of 1 the tuple itself fails.
+// The same holds for a subject that the stream does not have, a missing permission, and a header of a feature that the stream
+// does not allow: these may be the stream's fault, so no policy drops a tuple for them.
+//
+// A tuple fails by itself, and the operator's retries and its error policy decide, if
+//   - it lacks the field;
+//   - its subject has white space, a wildcard, an empty token, NUL, DEL or more than 4000 bytes, is not UTF-8, or begins with
+//     $JS. or $SYS.;
+//   - a header's name is invalid, its value or the ID has a line end, or the ID has white space around it;
+//   - its message is above the server's max_payload or the stream's max_msg_size, to which the sink's headers add about 200 bytes;
+//   - the server finds one of its Nats- headers malformed, or an expectation in it false. The first of these restarts the task,
+//     and from then on messages with such headers are published one at a time.
+//
+// A sink refuses with ErrUnfit a mirror, a sealed stream, and one with no_ack, allow_msg_counter or persist_mode async.
 //
 // # The caller's duties
 //
@@ -135,8 +161,11 @@
 // server which restarts is only a pause. Make a new Source or sink for each run. Give each topology that writes to a stream a
 // name of its own.
 //
-// Let the duplicate window pass between two runs that begin afresh under one name. A first incarnation that finds its
-// message there already fails with bolt.ErrOutputExists. Messages that have an ID of their own are not concerned.
+// Credentials and a CA are options of the connection (nats.UserCredentials, nats.RootCAs). Source.Domain and SinkConfig.Domain
+// name a JetStream domain.
+//
+// Let the duplicate window pass between two runs that begin afresh under one name. A sink that meets the same message of an
+// earlier run fails with bolt.ErrOutputExists. Messages that have an ID of their own are not concerned.
 //
 // # Caveats
 //
@@ -153,8 +182,11 @@
 // A server before 2.15 may change the time at which a stream was made. On such a server a stream that was made anew is
 // taken for the old one if all its messages have higher numbers than those that the source knew.
 //
-// If the first incarnation of a sink dies before it has found the messages of an earlier run, its successor takes equal ones
-// for its own.
+// A sink that loses its process before its first snapshot finds where its run began by the clock, to which it allows a minute of
+// error. If it cannot read the stream back, it does not notice an earlier run's messages, nor a server's restart.
+//
+// A message that the stream has dropped for its own ID leaves nothing to read back. A replay after the duplicate window
+// publishes it.
 //
 // The stream is checked when a task begins, not when somebody changes it.
 package jetstream

@@ -73,23 +73,23 @@ func testSink(t *testing.T, atOnce bool) {
 		has(t, js, c, "to", "be", "or", "not")
 	})
 
-	t.Run("another tuple with an old id is not dropped", func(t *testing.T) {
+	t.Run("a tuple is published once, though a repair has changed its message", func(t *testing.T) {
 		c := newStream(t, nc, js, nil)
 		one := begin(t, c, 1)
 		publish(t, one, 1, "a")
 		publish(t, one, 2, "b")
 		check(t, one.Finish(context.Background(), nil))
-		two := begin(t, c, 2) // after a rollback, as under barrier
-		publish(t, two, 1, "b")
-		publish(t, two, 2, "a")
+		two := begin(t, c, 2)
+		publish(t, two, 1, "A")
+		publish(t, two, 2, "B")
 		publish(t, two, 3, "c")
 		check(t, two.Finish(context.Background(), nil))
-		has(t, js, c, "a", "b", "b", "a", "c")
+		has(t, js, c, "a", "b", "c")
 	})
 
 	t.Run("a slow stream that fails once is not given up", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &sink{SinkConfig: SinkConfig{Conn: nc, Timeout: time.Second}, run: newRun(), js: &slow{}}
+			s := &sink{SinkConfig: SinkConfig{Conn: nc, Timeout: time.Second, AtLeastOnce: true}, run: newRun(), js: &slow{}, ledger: &ledger{}}
 			for range 5 {
 				m := outgoing{Msg: nats.NewMsg("x")}
 				s.send(&m)
@@ -152,8 +152,10 @@ func testSink(t *testing.T, atOnce bool) {
 		if err := refusal(t, s, 1, "a"); !errors.Is(err, bolt.ErrOutputExists) || !strings.Contains(err.Error(), "wait until its duplicate window") {
 			t.Errorf("error %v, want %v", err, bolt.ErrOutputExists)
 		}
+		check(t, s.Close())
 		next := &rowWriter{sink: sink{SinkConfig: c, run: s.run}, message: s.message}
-		if err := next.Prepare(taskContext(2)); !errors.Is(err, bolt.ErrOutputExists) {
+		check(t, next.Prepare(taskContext(2)))
+		if err := refusal(t, next, 1, "a"); !errors.Is(err, bolt.ErrOutputExists) {
 			t.Errorf("the next incarnation: error %v, want %v", err, bolt.ErrOutputExists)
 		}
 	})
@@ -168,7 +170,6 @@ func testSink(t *testing.T, atOnce bool) {
 		if !errors.As(err, &rejected) || !strings.Contains(err.Error(), "fake.0>sink.0#3") || !strings.Contains(err.Error(), "raise its limits") {
 			t.Fatalf("error %v, want one that names the tuple and the remedy", err)
 		}
-		publish(t, s, 4, "forgotten") // the task is about to be restored
 		s.Timeout = 100 * time.Millisecond
 		if _, again := s.Snapshot(); again == nil {
 			t.Error("a snapshot after a failure is taken for complete")
@@ -196,14 +197,9 @@ func testSink(t *testing.T, atOnce bool) {
 		if err := s.Execute(context.Background(), numbered(t, 1, strings.Repeat("x", 2<<20)), nil); !errors.Is(err, nats.ErrMaxPayload) {
 			t.Errorf("for the server: error %v, want %v", err, nats.ErrMaxPayload)
 		}
-		publish(t, s, 2, strings.Repeat("x", 2000))
-		if _, err := s.Snapshot(); err == nil || !strings.Contains(err.Error(), "#2") || !strings.Contains(err.Error(), "raise max_msg_size") {
-			t.Errorf("for the stream: error %v", err)
-		}
-		c.InFlight = 1
-		s = begin(t, c, 2)
-		if err := s.Execute(context.Background(), numbered(t, 2, strings.Repeat("x", 2000)), nil); err == nil {
-			t.Error("one in flight: want the tuple to fail")
+		err := s.Execute(context.Background(), numbered(t, 2, strings.Repeat("x", 2000)), nil)
+		if err == nil || bolt.IsOutage(err) || bolt.IsPermanent(err) || !strings.Contains(err.Error(), "#2") || !strings.Contains(err.Error(), "raise max_msg_size") {
+			t.Errorf("for the stream: error %v, want the tuple to fail", err)
 		}
 		publish(t, s, 3, "small")
 		check(t, s.Finish(context.Background(), nil))
@@ -215,8 +211,8 @@ func testSink(t *testing.T, atOnce bool) {
 		c.Subject = ""
 		for subject, says := range map[string]string{"nobody": "add it to the stream's subjects", other.Subject: "another stream's"} {
 			s := beginWith(t, c, func(tuple.Tuple) Message { return Message{Subject: subject} }, 1)
-			if err := refusal(t, s, 1, "a"); err == nil || !strings.Contains(err.Error(), says) {
-				t.Errorf("%s: error %v, want one with %q", subject, err, says)
+			if err := refusal(t, s, 1, "a"); !bolt.IsOutage(err) || !strings.Contains(err.Error(), says) {
+				t.Errorf("%s: error %v, want an outage with %q", subject, err, says)
 			}
 		}
 		has(t, js, other)
@@ -244,7 +240,18 @@ func TestPrepareRefuses(t *testing.T) {
 	nc, js := embedded(t)
 	good := newStream(t, nc, js, nil)
 	short := newStream(t, nc, js, func(s *jetstream.StreamConfig) { s.Duplicates = time.Second })
+	with := func(edit func(*jetstream.StreamConfig)) func(*SinkConfig) {
+		return func(c *SinkConfig) { *c = newStream(t, nc, js, edit) }
+	}
 	for says, edit := range map[string]func(*SinkConfig){
+		"unset no_ack":       with(func(s *jetstream.StreamConfig) { s.NoAck = true }),
+		"holds counters":     with(func(s *jetstream.StreamConfig) { s.AllowMsgCounter = true }),
+		"persist_mode async": with(func(s *jetstream.StreamConfig) { s.PersistMode = jetstream.AsyncPersistMode }),
+		"it is a mirror": with(func(s *jetstream.StreamConfig) {
+			s.Subjects, s.Mirror = nil, &jetstream.StreamSource{Name: good.Stream}
+		}),
+		"name of a domain":                  func(c *SinkConfig) { c.Domain = "a.b" },
+		"empty token":                       func(c *SinkConfig) { c.Subject = "words." },
 		"Conn is missing":                   func(c *SinkConfig) { c.Conn = nil },
 		"is not the name of a stream":       func(c *SinkConfig) { c.Stream = "a.b" },
 		"nothing can be published":          func(c *SinkConfig) { c.Subject = "words.*" },
@@ -354,10 +361,10 @@ func TestServerGone(t *testing.T) {
 	c := newStream(t, nc, js, nil)
 	s := begin(t, c, 1)
 	publish(t, s, 1, "a")
-	check(t, s.flush(t.Context()))
+	check(t, s.settle(t.Context(), 0))
 	server.Kill()
 	s.Timeout = 300 * time.Millisecond
-	publish(t, s, 2, "b")
+	_ = s.Execute(t.Context(), numbered(t, 2, "b"), nil) // it fails too if the client has noticed
 	start := time.Now()
 	if _, err := s.Snapshot(); err == nil || !strings.Contains(err.Error(), "given up after 300ms") {
 		t.Errorf("error %v, want one with \"given up\"", err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/msgid"
 )
 
@@ -73,7 +73,7 @@ func (o *Options) check(maxPayload int64) error {
 	switch {
 	case !msgid.ValidName(o.Stream):
 		return fmt.Errorf("journal: stream %.80q: want 1 to %d of A-Z a-z 0-9 _ -", o.Stream, msgid.MaxName)
-	case strings.ContainsAny(o.Domain, " .*>\t\r\n"):
+	case o.Domain != "" && !natscheck.ValidDomain(o.Domain):
 		return fmt.Errorf("journal: Domain: %.80q is not the name of a domain", o.Domain)
 	case o.MaxBody < 0 || int64(o.MaxBody) > maxPayload-headroom:
 		return fmt.Errorf("journal: MaxBody of %d bytes: want at most %d, or raise the server's max_payload", o.MaxBody, maxPayload-headroom)

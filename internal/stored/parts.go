@@ -30,4 +30,7 @@ const (
 	FilesPosition     = 1
 	JetStreamPosition = 2
 	ThroughPosition   = 1
+
+	// JetStreamSink is that of the state of the JetStream sink. In format 1 it had none.
+	JetStreamSink = 1
 )

@@ -1,0 +1,257 @@
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/msgid"
+)
+
+// publish publishes the message of a tuple, and waits while too much is without an acknowledgement.
+func (s *sink) publish(ctx context.Context, id msgid.ID, msg Message) error {
+	s.begin(false)
+	if !s.AtLeastOnce {
+		s.ledger.taken.Advance(id.Channel, id.Seq)
+	}
+	m, err := s.compose(id, msg) // first, so that a bad tuple is one on a replay too
+	if err != nil {
+		return fmt.Errorf("jetstream: stream %s: tuple %v: %w", s.Stream, id, err)
+	}
+	most := s.InFlight - 1
+	if m.alone {
+		if most = 0; len(s.pending) > 0 {
+			if err := s.settle(ctx, 0); err != nil {
+				return err
+			}
+		}
+	}
+	if !s.AtLeastOnce {
+		start := s.ledger.Start
+		if send, err := s.admit(ctx, &m); !send {
+			return err
+		}
+		if s.ledger.Start != start {
+			s.label(&m, msg.ID)
+		}
+	}
+	if s.send(&m); faultOfMessage(m.err) {
+		return s.rejected(&m, m.err) // nothing was sent
+	}
+	s.pending = append(s.pending, m)
+	return s.settle(ctx, most)
+}
+
+// once leaves the tries to the sink, which keeps the order.
+var once = jetstream.WithRetryAttempts(0)
+
+// send publishes a message. A connection that is away would keep it, for however long.
+func (s *sink) send(m *outgoing) {
+	m.ack, m.fail, m.left, m.sent = nil, nil, false, s.now()
+	if s.Conn.IsReconnecting() {
+		m.err = errAway
+		return
+	}
+	future, err := s.js.PublishMsgAsync(m.Msg, once)
+	if m.err = err; err == nil {
+		m.ack, m.fail, m.left = future.Ok(), future.Err(), true
+	}
+}
+
+// settle takes acknowledgements, in order, and waits until at most so many messages are without. A failure, or
+// silence, has all that is pending sent again, after a pause. It returns an outage when Timeout has passed, and ctx's error
+// when that has ended.
+func (s *sink) settle(ctx context.Context, most int) error {
+	s.heard = time.Now()
+	pauses := newPauses()
+	for len(s.pending) > 0 {
+		m := &s.pending[0]
+		ack, err := s.answer(ctx, m, len(s.pending) > most)
+		if ack != nil {
+			if err = s.acknowledged(m, ack); err == nil {
+				s.pending[0] = outgoing{}
+				s.pending = s.pending[1:]
+				pauses.Reset()
+				continue
+			}
+			m.err = err
+		}
+		switch {
+		case err == nil:
+			return nil
+		case faultOfMessage(err) && m.alone:
+			err = s.rejected(m, err)
+			s.pending = s.pending[:0]
+			return err
+		case faultOfMessage(err):
+			// It is too late for the tuple to fail by itself. The next incarnation sends it alone.
+			s.run.headersRefused.Store(true)
+			return bolt.Outage(s.rejected(m, err))
+		}
+		for err != nil { // while it is, something is pending
+			if hopeless(err) || time.Since(s.heard) > s.Timeout || pauses.Wait(ctx) != nil {
+				return s.failure(ctx, &s.pending[0], err)
+			}
+			err = s.resend(ctx)
+		}
+	}
+	return nil
+}
+
+// answer returns the stream's answer to a message, and waits for it if it must. Without one it returns nil twice.
+func (s *sink) answer(ctx context.Context, m *outgoing, wait bool) (*jetstream.PubAck, error) {
+	if m.err != nil {
+		return nil, m.err
+	}
+	select {
+	case ack := <-m.ack:
+		return ack, nil
+	case m.err = <-m.fail:
+		return nil, m.err
+	default:
+	}
+	if !wait {
+		return nil, nil
+	}
+	timer := time.NewTimer(min(s.run.resendAfter, s.Timeout))
+	defer timer.Stop()
+	select {
+	case ack := <-m.ack:
+		return ack, nil
+	case m.err = <-m.fail:
+		return nil, m.err
+	case <-timer.C:
+		return nil, nats.ErrTimeout
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// acknowledged takes an acknowledgement, unless it shows that the sink must not go on.
+func (s *sink) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
+	switch {
+	case s.Domain != "" && ack.Domain != s.Domain:
+		return fmt.Errorf("%w: a stream of the same name in domain %q takes the subject too: give each its own subjects", ErrUnfit, ack.Domain)
+	case s.AtLeastOnce:
+	case ack.Duplicate && !m.given && ack.Sequence <= s.ledger.Start:
+		return fmt.Errorf("%w: the stream has the same message of an earlier run of %s: wait until its duplicate window has passed, or choose another name",
+			bolt.ErrOutputExists, s.task.Topology)
+	default:
+		s.ledger.acknowledged(m, ack, s.remembers(m.sent))
+	}
+	s.heard = time.Now()
+	return nil
+}
+
+// harvest takes the answers that have come, and stops waiting for the others.
+func (s *sink) harvest() (fatal error) {
+	left := s.pending[:0]
+	for _, m := range s.pending {
+		ack, err := s.answer(context.Background(), &m, false)
+		var api *jetstream.APIError
+		switch refused := errors.As(err, &api) && api.ErrorCode != codeInProcess || errors.Is(err, jetstream.ErrNoStreamResponse); {
+		case ack != nil:
+			if m.err = s.acknowledged(&m, ack); m.err == nil {
+				continue
+			}
+			fatal = m.err
+		case m.left && !refused && !s.AtLeastOnce:
+			s.ledger.unanswered(&m)
+		case m.left && api != nil && api.ErrorCode == codeStoreFailed: // a full stream looks for a duplicate first
+			s.ledger.absent(m.id)
+		}
+		if m.left = false; m.err == nil {
+			m.err = nats.ErrTimeout
+		}
+		left = append(left, m)
+	}
+	clear(s.pending[len(left):])
+	s.pending = left
+	return fatal
+}
+
+// resend sends again, in order, what is pending and is not in the stream.
+func (s *sink) resend(ctx context.Context) error {
+	if err := s.harvest(); err != nil || len(s.pending) == 0 {
+		return err
+	}
+	if !s.AtLeastOnce {
+		heard := s.heard // reading others' messages is no progress
+		err := s.look(ctx)
+		if s.heard = heard; err != nil {
+			return err
+		}
+		left := s.pending[:0]
+		for _, m := range s.pending {
+			if s.ledger.Stored.Contains(m.id) {
+				s.heard = time.Now()
+			} else {
+				left = append(left, m)
+			}
+		}
+		clear(s.pending[len(left):])
+		s.pending = left
+	}
+	for i := range s.pending {
+		m := &s.pending[i]
+		if err := s.vouch(m); err != nil {
+			m.err = err
+			return nil
+		}
+		if s.send(m); m.err != nil {
+			return nil // the others keep their errors: not before those that come first
+		}
+	}
+	return nil
+}
+
+// patiently calls f until it succeeds, there is no hope, or Timeout has passed without progress.
+func (s *sink) patiently(ctx context.Context, f func() error) error {
+	s.heard = time.Now()
+	for pauses := newPauses(); ; {
+		err := f()
+		if err == nil || hopeless(err) || time.Since(s.heard) > s.Timeout || pauses.Wait(ctx) != nil {
+			return err
+		}
+	}
+}
+
+// hopeless reports whether this incarnation need not try again.
+func hopeless(err error) bool {
+	return errors.Is(err, bolt.ErrOutputExists) || errors.Is(err, ErrUnsure) || errors.Is(err, ErrUnfit) || errors.Is(err, errRival) ||
+		errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, jetstream.ErrStreamNotFound)
+}
+
+// failure is the error for a message that the sink gives up, through no fault of its tuple.
+func (s *sink) failure(ctx context.Context, m *outgoing, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, nats.ErrConnectionClosed) && s.Conn.LastError() != nil:
+		return bolt.Permanent(s.rejected(m, fmt.Errorf("%w (its last error: %v)", err, s.Conn.LastError())))
+	case errors.Is(err, jetstream.ErrStreamNotFound), errors.Is(err, errRival): // the next incarnation finds out
+		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w", s.Stream, err))
+	case errors.Is(err, ErrUnsure):
+		return bolt.Permanent(fmt.Errorf("stream %s: tuple %v: %w", s.Stream, m.id, err))
+	case hopeless(err):
+		return bolt.Permanent(s.rejected(m, err))
+	}
+	return bolt.Outage(s.rejected(m, fmt.Errorf("given up after %v: %w", s.Timeout, s.forbidden(err, m.Subject))))
+}
+
+// forbidden adds to an error that the connection may not publish to a subject, if that is so.
+func (s *sink) forbidden(err error, subject string) error {
+	if denies(s.Conn.LastError(), subject) {
+		return fmt.Errorf("%w: the server has refused subject %s: permit the user to publish to it", err, subject)
+	}
+	return err
+}
+
+func (s *sink) rejected(m *outgoing, err error) error {
+	return &RejectedError{Stream: s.Stream, Subject: m.Subject, ID: fmt.Sprintf("tuple %v", m.id), Err: err}
+}

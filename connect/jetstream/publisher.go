@@ -1,0 +1,279 @@
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
+)
+
+// sink publishes the messages of one task. It is the core of both forms. This file has its life,
+// flight.go the messages on their way, readback.go how it learns what the stream has, and ledger.go
+// what it has learnt.
+//
+// Invariant: a message that was taken and is not pending is in the stream, or its tuple has failed.
+type sink struct {
+	SinkConfig
+	run  *run
+	task bolt.Task
+
+	leader  *streamLeader
+	js      jetstream.JetStream
+	pending []outgoing // in the order of their tuples
+	heard   time.Time  // when the sink began to wait, or last got on: Timeout counts from here
+
+	ledger    *ledger
+	signature uint64 // see mark
+	begun     bool   // it is decided which ledger counts
+	unmarked  *unmarked
+	rivalled  time.Time // until when the incarnation before may publish without having noticed this one
+
+	// What the server has said last.
+	ahead   instant       // how far its clock is
+	window  time.Duration // the stream's duplicate window
+	maxSize int           // the stream's max_msg_size
+	server  string        // its id
+	denied  bool          // the stream must not be read
+}
+
+// A run is what the tasks of one factory, and all their incarnations in this process, share.
+type run struct {
+	resendAfter time.Duration // an acknowledgement that has not come by then may be lost
+	// headersRefused is set when the stream has refused a message among others. From then on those with
+	// headers that the server acts on go alone.
+	headersRefused atomic.Bool
+
+	mu sync.Mutex
+	// js has a goroutine, which ends with the connection. The client library's way to end it sooner
+	// (CleanupPublisher) may leave it behind for ever if it comes soon after the first message.
+	js jetstream.JetStream
+	// ended has the ledger of each task's last incarnation. With it the next one knows what was
+	// published even where the stream has not kept it.
+	ended map[msgid.Alias]bequest
+	end   sighting // of the stream, when the first task began
+}
+
+type bequest struct {
+	from   msgid.Incarnation
+	ledger *ledger
+}
+
+func newRun() *run { return &run{resendAfter: 2 * time.Second, ended: map[msgid.Alias]bequest{}} }
+
+func (r *run) publisher(of *streamLeader) (js jetstream.JetStream, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.js == nil {
+		// The sinks bound what is in flight themselves; the client forgets a message some time after a sink has given
+		// it up.
+		r.js, err = jetstream.NewWithAPIPrefix(of.nc, of.prefix,
+			jetstream.WithPublishAsyncMaxPending(1<<30), jetstream.WithPublishAsyncTimeout(2*r.resendAfter))
+	}
+	return r.js, err
+}
+
+// firstEnd returns where the stream ended when it was first asked.
+func (r *run) firstEnd(now *jetstream.StreamInfo) sighting {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.end.at == 0 {
+		r.end = sighting{seq: now.State.LastSeq, at: instantOf(now.TimeStamp)}
+	}
+	return r.end
+}
+
+// inherit returns the ledger of the incarnation just before a task's, if that has ended here, or else an empty one.
+func (r *run) inherit(t bolt.Task) *ledger {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := r.ended[t.Alias]
+	delete(r.ended, t.Alias)
+	if b.ledger != nil && b.from+1 == t.Incarnation && b.ledger.Topology == t.Topology {
+		return b.ledger
+	}
+	return newLedger(t)
+}
+
+func newLedger(t bolt.Task) *ledger {
+	first := t.Incarnation <= 1
+	return &ledger{Topology: t.Topology, Run: t.Run, first: first, stale: !first, blind: !first}
+}
+
+var errMessage = errors.New("jetstream: the function that makes messages is nil: give one")
+
+// verify is for Verify; made reports whether there is a function that makes messages.
+func (s *sink) verify(of bolt.Strategy, made bool) error {
+	if !made {
+		return errMessage
+	}
+	return s.SinkConfig.verify(of)
+}
+
+// prepare checks that the stream is there and fit.
+func (s *sink) prepare(ctx bolt.Context, made bool) (err error) {
+	if !made {
+		return bolt.Permanent(errMessage)
+	}
+	if err := s.normalize(); err != nil {
+		return bolt.Permanent(err)
+	}
+	s.task = ctx.Task()
+	s.ledger = s.run.inherit(s.task)
+	if s.leader, err = newStreamLeader(&input{nc: s.Conn, domain: s.Domain, stream: s.Stream}); err == nil {
+		s.js, err = s.run.publisher(s.leader)
+	}
+	if err != nil {
+		return fmt.Errorf("jetstream: stream %s: %w", s.Stream, err)
+	}
+	switch err := s.patiently(context.Background(), s.check); {
+	case err == nil:
+		return nil
+	case errors.Is(err, jetstream.ErrStreamNotFound):
+		return bolt.Permanent(fmt.Errorf("jetstream: stream %s: %w: create it first", s.Stream, err))
+	case hopeless(err):
+		return bolt.Permanent(fmt.Errorf("jetstream: stream %s: %w%s", s.Stream, err, remedy(err)))
+	case s.Domain != "" && errors.Is(err, nats.ErrNoResponders):
+		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w: no server of domain %s can be reached; is that its name?", s.Stream, err, s.Domain))
+	default:
+		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w", s.Stream, natscheck.Explain(s.forbidden(err, s.leader.prefix+"STREAM.INFO."+s.Stream))))
+	}
+}
+
+// check asks the server about the stream.
+func (s *sink) check() error {
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	defer cancel()
+	info, err := s.describe(ctx)
+	if err != nil {
+		return err
+	}
+	s.run.firstEnd(info)
+	if l := s.ledger; l.first && !l.Placed {
+		l.Placed, l.Start, l.Seen, l.Sure, l.Server = true, info.State.LastSeq, info.State.LastSeq, instantOf(info.TimeStamp), s.memoryOf(info)
+		s.server = s.Conn.ConnectedServerId()
+	}
+	if s.Subject == "" {
+		return nil
+	}
+	name, err := s.js.StreamNameBySubject(ctx, s.Subject)
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return fmt.Errorf("%w: subject %s is not one of its subjects %q: add it", ErrUnfit, s.Subject, info.Config.Subjects)
+	} else if err == nil && name != s.Stream {
+		return fmt.Errorf("%w: subject %s is stream %s's", ErrUnfit, s.Subject, name)
+	}
+	return err
+}
+
+// Restore takes the ledger of a snapshot, or the inherited one if that knows as much, and reads the stream back from
+// where it ends.
+func (s *sink) Restore(data []byte) error {
+	if s.AtLeastOnce {
+		return nil
+	}
+	if len(data) == 0 { // of release 0.1
+		s.begin(true)
+	} else if l, err := decodeLedger(data); err != nil {
+		return bolt.Permanent(fmt.Errorf("jetstream: stream %s: %w", s.Stream, err))
+	} else if l.Topology != s.task.Topology || s.task.Run != 0 && s.task.Run != l.Run {
+		s.begin(false) // of the plan before a change, whose channels have ended
+	} else {
+		if !s.ledger.Placed || s.task.Incarnation <= 1 || s.ledger.Run != l.Run || !s.ledger.rewind(l.Snapshots) {
+			s.ledger = l
+		}
+		s.adopt(false)
+	}
+	// Now, since the stream may remove messages until a tuple comes. What is left is read then, in a
+	// call that can be ended.
+	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
+	defer cancel()
+	if s.ledger.stale {
+		_ = s.look(ctx)
+	}
+	return nil
+}
+
+// begin goes on without the ledger of a snapshot. Unmarked reports whether there is one of release 0.1.
+func (s *sink) begin(unmarked bool) {
+	if s.begun {
+		return
+	}
+	if s.task.Incarnation > 1 && !s.ledger.rewind(0) || s.task.Incarnation <= 1 && unmarked {
+		s.ledger = newLedger(s.task)
+		s.ledger.first, s.ledger.stale = false, true
+	}
+	s.adopt(unmarked)
+}
+
+// adopt makes the ledger the one that counts.
+func (s *sink) adopt(searches bool) {
+	s.begun = true
+	s.signature = s.ledger.Run ^ tuple.Hash([]byte(s.task.Topology+"/"+s.task.Alias.String()))
+	if searches || !s.task.Rules.MarksMessages() && s.task.Incarnation > 1 {
+		s.unmarked = &unmarked{searched: map[msgid.Channel]bool{}, ids: map[uint64]bool{}}
+	}
+	if !s.ledger.first {
+		s.rivalled = time.Now().Add(s.window)
+	}
+}
+
+// Snapshot waits until everything that it covers is acknowledged: that is not consumed again. It keeps the ledger.
+func (s *sink) Snapshot() ([]byte, error) {
+	if err := s.settle(context.Background(), 0); err != nil || s.AtLeastOnce {
+		return nil, err
+	}
+	s.begin(false)
+	if s.ledger.stale && !s.ledger.Placed {
+		ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
+		defer cancel()
+		_ = s.look(ctx) // else the first tuple has it done
+	}
+	s.ledger.cover()
+	return s.current().encode()
+}
+
+// current returns the ledger for a snapshot, as of now if the server answers.
+func (s *sink) current() *ledger {
+	if s.ledger.stale || len(s.ledger.Unanswered) > 0 {
+		return s.ledger
+	}
+	info, err := s.describe(context.Background())
+	if err != nil {
+		return s.ledger
+	}
+	if s.ledger.Doubt == nil {
+		s.ledger.Server, s.server = s.memoryOf(info), s.Conn.ConnectedServerId()
+	}
+	// A restored task need not read what others have published since this one's last message. This one
+	// must: it may have been replaced, and then its snapshot is not stored.
+	l := *s.ledger
+	if info.State.LastSeq == l.Seen || info.State.LastSeq > l.Seen && time.Now().After(s.rivalled) {
+		l.Seen, l.Sure = info.State.LastSeq, instantOf(info.TimeStamp)
+	}
+	return &l
+}
+
+// Finish waits for the last acknowledgements.
+func (s *sink) Finish(ctx context.Context, _ bolt.Emitter) error { return s.settle(ctx, 0) }
+
+// Close leaves the ledger to the next incarnation.
+func (s *sink) Close() error {
+	if s.ledger == nil || s.AtLeastOnce || s.js == nil {
+		return nil
+	}
+	_ = s.harvest() // the next incarnation gets the same answer
+	s.run.mu.Lock()
+	defer s.run.mu.Unlock()
+	s.run.ended[s.task.Alias] = bequest{s.task.Incarnation, s.ledger}
+	s.js = nil
+	return nil
+}

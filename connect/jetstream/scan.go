@@ -1,0 +1,149 @@
+package jetstream
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/msgid"
+)
+
+// A sighting is a message that a sink has read back.
+type sighting struct {
+	seq    uint64
+	at     instant
+	header nats.Header
+}
+
+// A block of messages is read in stripes side by side, each one message after another.
+const (
+	stripeLength = 32
+	blockLength  = 16 * stripeLength
+)
+
+// errDenied occurs when the server does not permit the sink to read the stream back.
+var errDenied = errors.New("reading is not permitted")
+
+// getSubject is where a stream's leader answers for single messages. A consumer would be faster.
+// But a replica that lags may serve it, a work queue allows no second one, and under interest
+// retention it decides what is kept.
+func (s *sink) getSubject() string { return s.leader.prefix + "STREAM.MSG.GET." + s.Stream }
+
+// next returns the first message on a subject from a sequence number on; one with number 0 if there is none.
+func (s *sink) next(ctx context.Context, subject string, from uint64) (sighting, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	var answer struct {
+		Message struct {
+			Seq  uint64
+			Time time.Time
+			Hdrs []byte
+		}
+	}
+	before := s.Conn.LastError()
+	err := s.leader.ask(ctx, "STREAM.MSG.GET.", map[string]any{"seq": from, "next_by_subj": subject}, &answer)
+	if errors.Is(err, jetstream.ErrMsgNotFound) {
+		return sighting{}, nil
+	} else if err != nil {
+		if last := s.Conn.LastError(); last != before && denies(last, s.getSubject()) {
+			return sighting{}, errDenied
+		}
+		return sighting{}, fmt.Errorf("read message %d back: %w", from, err)
+	}
+	m := sighting{seq: answer.Message.Seq, at: instantOf(answer.Message.Time)}
+	if len(answer.Message.Hdrs) > 0 {
+		m.header, _ = nats.DecodeHeadersMsg(answer.Message.Hdrs) // what cannot be read is not the sink's
+	}
+	return m, nil
+}
+
+// denies reports whether an error of a connection refuses a subject. A request to it only goes unanswered.
+func denies(err error, subject string) bool {
+	return errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), `"`+subject+`"`)
+}
+
+// block returns the messages on a subject from one sequence number to another, in order.
+func (s *sink) block(ctx context.Context, subject string, from, to uint64) ([]sighting, error) {
+	stripes := make([][]sighting, (to-from)/stripeLength+1)
+	errs := make([]error, len(stripes))
+	var wg sync.WaitGroup
+	for i := range stripes {
+		wg.Go(func() {
+			first := from + uint64(i)*stripeLength
+			for seq, last := first, min(first+stripeLength-1, to); seq <= last; {
+				var m sighting
+				if m, errs[i] = s.next(ctx, subject, seq); m.seq < seq || m.seq > last {
+					return
+				}
+				stripes[i], seq = append(stripes[i], m), m.seq+1
+			}
+		})
+	}
+	wg.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
+	s.heard = time.Now()
+	return slices.Concat(stripes...), nil
+}
+
+// forward reads the messages on a subject after one sequence number up to another. It yields them
+// block by block, each with the last number of the block and those in it that it has not found.
+func (s *sink) forward(ctx context.Context, subject string, after, to uint64, yield func(found []sighting, last uint64, holes msgid.Ranges)) error {
+	for after < to {
+		first, err := s.next(ctx, subject, after+1)
+		if err != nil {
+			return err
+		}
+		var found []sighting
+		last := to
+		if first.seq > after && first.seq <= to {
+			last = min(first.seq+blockLength-1, to)
+			if found, err = s.block(ctx, subject, first.seq, last); err != nil {
+				return err
+			}
+		}
+		holes := between(after, last)
+		for _, m := range found {
+			holes.Remove(msgid.Range{First: msgid.Seq(m.seq), Last: msgid.Seq(m.seq)})
+		}
+		yield(found, last, holes)
+		after = last
+	}
+	return nil
+}
+
+// between returns the sequence numbers after one up to another.
+func between(after, to uint64) (r msgid.Ranges) {
+	r.Add(msgid.Range{First: msgid.Seq(after + 1), Last: msgid.Seq(to)})
+	return r
+}
+
+// backward returns the newest message that is wanted; one with number 0 if there is none.
+func (s *sink) backward(ctx context.Context, state *jetstream.StreamState, wanted func(sighting) bool) (sighting, error) {
+	// Steps grow, so that a stream which is mostly holes is passed quickly.
+	for to, step := state.LastSeq, uint64(stripeLength); to > 0 && to >= state.FirstSeq; step *= 2 {
+		var newest sighting
+		after := to - min(to, step)
+		err := s.forward(ctx, ">", after, to, func(found []sighting, _ uint64, _ msgid.Ranges) {
+			for _, m := range found {
+				if wanted(m) {
+					newest = m
+				}
+			}
+		})
+		if err != nil || newest.seq != 0 {
+			return newest, err
+		}
+		to = after
+	}
+	return sighting{}, nil
+}
