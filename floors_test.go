@@ -20,7 +20,7 @@ const module = "github.com/askback/askback"
 // house is the order of the packages: each may import those before it. A package below one of them, such as
 // internal/channel/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
-	"internal/suite", "internal/build", "internal/stored", "internal/rules", "internal/meaning", "internal/numeral", "internal/profile", "msgid", "strategy", "internal/wire", "internal/short", "internal/retry", "internal/filelock", "internal/interrupt", "internal/unsaved", "internal/hotkeys", "internal/linger", "internal/must", "internal/surface", "internal/health", "internal/activity", "internal/eventtime", "internal/seeds", "tuple", "state", "internal/natstest", "internal/browsertest", "internal/look", "internal/probe", "internal/janitor", "internal/pgtest", "internal/disktest", "internal/nightly", "internal/natscheck", "internal/position", "bolt",
+	"internal/suite", "internal/build", "internal/stored", "internal/rules", "internal/meaning", "internal/numeral", "internal/profile", "msgid", "strategy", "internal/wire", "internal/short", "internal/retry", "internal/filelock", "internal/interrupt", "internal/unsaved", "internal/hotkeys", "internal/linger", "internal/must", "internal/surface", "internal/health", "internal/activity", "internal/eventtime", "internal/seeds", "tuple", "state", "internal/natstest", "internal/browsertest", "internal/look", "internal/probe", "internal/janitor", "internal/pgtest", "internal/disktest", "internal/nightly", "internal/natscheck", "internal/position", "internal/plaintext", "bolt",
 	"internal/words", "spout", "topology", "internal/codec", "stream", "connect",
 	"internal/channel", "internal/checkpoint", "internal/checkpoint/logfile", "internal/recovery", "internal/recovery/acker/tracking", "internal/recovery/acker", "internal/strategies",
 	"internal/task", "internal/task/migrate", "internal/executor", "internal/replay", "internal/sim", "stream/streamtest",
@@ -68,7 +68,7 @@ var pure = map[string][]string{
 
 // testKits are for tests, which may import them from any floor. Other code may not, but for the places in
 // usesTestKits.
-var testKits = []string{"faults", "cli", "internal/surface", "internal/must", "internal/browsertest", "bolt/bolttest", "internal/cluster/standin", "internal/storytest", "internal/metrics/metricstest", "stream/streamtest"}
+var testKits = []string{"faults", "cli", "internal/surface", "internal/must", "internal/browsertest", "bolt/bolttest", "internal/cluster/standin", "internal/storytest", "internal/metrics/metricstest", "stream/streamtest", "internal/plaintext/savedtest"}
 
 // usesTestKits are the programs and examples that show faults.
 var usesTestKits = []string{"cli", "examples", "internal/wordcheck"}

@@ -1,0 +1,101 @@
+// Package plaintext turns the bytes of a file into its text, in UTF-8. The content decides how, never the name.
+//
+//	text, err := plaintext.Decode(file)
+//
+// It takes off gzip, zstd and bzip2, also one within another, and recodes UTF-16 and UTF-32 that begin with a byte order
+// mark. The mark stays at the front of the text, as Mark. An archive of another kind is refused by its name. All other
+// bytes pass as they are.
+//
+// What comes before an error follows from the content alone, however it is divided among reads. A checksum stands behind
+// what it covers, so some of that may be wrong.
+package plaintext
+
+import (
+	"bufio"
+	"compress/bzip2"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// Mark is the byte order mark in UTF-8.
+const Mark = "\uFEFF"
+
+// maxLayers bounds compression within compression: there are archives that hold themselves.
+const maxLayers = 4
+
+// An ArchiveError reports an archive that is recognised and not supported.
+type ArchiveError struct{ Kind string }
+
+func (e *ArchiveError) Error() string { return "the format " + e.Kind + " is not supported" }
+
+// Verbatim reports whether Decode passes a content as it is. Head is its first 512 bytes or more, or all of it.
+func Verbatim(head []byte) bool { return kindOf(head) == "" }
+
+// Decode returns the text of a content. Errors of src come back wrapped, or as damage. Nothing is to be closed.
+func Decode(src io.Reader) (io.Reader, error) {
+	src = &layer{Reader: src}
+	for range maxLayers + 1 {
+		b := bufio.NewReaderSize(src, 32<<10)
+		head, _ := b.Peek(headBytes) // an error comes again, in its place
+		var err error
+		kind := kindOf(head)
+		switch kind {
+		case "":
+			return b, nil
+		case utf16LE, utf16BE, utf32LE, utf32BE:
+			return &layer{Reader: newWide(b, kind), kind: kind}, nil
+		case "gzip":
+			src, err = gzip.NewReader(b)
+		case "zstd":
+			src, err = zstd.NewReader(b, zstd.WithDecoderConcurrency(1)) // so it starts no goroutine
+		case "bzip2":
+			src = trusted{bzip2.NewReader(b)}
+		default:
+			return nil, &ArchiveError{kind}
+		}
+		if err != nil {
+			return nil, damaged(kind, err)
+		}
+		src = &layer{Reader: src, kind: kind}
+	}
+	return nil, fmt.Errorf("it is compressed more than %d times over", maxLayers)
+}
+
+// A layer names the format in the error of its reader, and repeats that error: not every decoder does.
+type layer struct {
+	io.Reader
+	kind string // "": the error needs no name
+	err  error
+}
+
+func (l *layer) Read(p []byte) (n int, _ error) {
+	if l.err == nil {
+		n, l.err = l.Reader.Read(p)
+		if l.err != nil && l.err != io.EOF && l.kind != "" {
+			l.err = damaged(l.kind, l.err)
+		}
+	}
+	return n, l.err
+}
+
+func damaged(kind string, err error) error {
+	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%s is cut short", kind)
+	}
+	return fmt.Errorf("decode %s: %w", kind, err)
+}
+
+// trusted drops bytes that come with an error: package bzip2 completes a block that is cut short with zero bits.
+type trusted struct{ io.Reader }
+
+func (t trusted) Read(p []byte) (int, error) {
+	n, err := t.Reader.Read(p)
+	if err != nil && err != io.EOF {
+		n = 0
+	}
+	return n, err
+}
