@@ -24,6 +24,21 @@
 //	b.Bolt("errors", bolt.Func(errors)).Shuffle("lines").Fields("line")
 //	b.Bolt("out", files.Bolt("out/errors")).Shuffle("errors")
 //
+// # What a restored source reads
+//
+// A position holds the list of files: of each its path, its length and a checksum. So a restored task reads what its
+// predecessor had listed, also from a copy at the same path on another host, and leaves alone what was added or appended
+// since. It never takes a rotated or rewritten file for the old one: that is ErrChanged.
+//
+//   - The checksums cover about 32 MiB together: a few files whole, up to 8 MiB each, and of larger or more files both ends,
+//     at least 1 KiB each. Of a file that is begun, all that was read is checked too; beyond 16 MiB only if its time of
+//     modification has changed. A change between the ends of a file, where nothing was read yet, is read as it is.
+//   - The list takes at most 24 KiB, which holds about a thousand files. A longer one is stored as a sketch of that size, and
+//     found again among the files that are there. Then none may be gone, even if it was read, and up to 300 may differ; files
+//     that were added with a later time than all on the list do not count.
+//   - The list is durable with a task's first snapshot, some seconds after the start. A task without one takes the list of
+//     another task in its process, or lists anew. So on a cluster add no file until all tasks of the source have a snapshot.
+//
 // # How a line becomes visible once
 //
 //	Write     buffered, then written to the staged file
@@ -39,12 +54,12 @@
 // # Failures
 //
 // A full disk, a missing permission, a file system that does not answer are outages (bolt.Outage): the task is restarted,
-// with growing pauses, until the outage is over, and no value is given up. An input that has changed, an output that exists
-// already, a staged file that is lost and settings that cannot work fail the topology, with an error that names the
+// with growing pauses, until the outage is over, and no value is given up. An input that has changed or is damaged, an output that
+// exists already, a staged file that is lost and settings that cannot work fail the topology, with an error that names the
 // file and the remedy.
 //
 // # The caller's duties
 //
-// Leave the input as it is while a topology reads it. Make the directory of the output, on a file system that all machines
-// share which may run the task. Give each sink a path of its own.
+// Let the input grow, but do not change, rename or remove it while a topology reads it. Make the directory of the output, on a
+// file system that all machines share which may run the task. Give each sink a path of its own.
 package files

@@ -11,14 +11,18 @@ import (
 	"syscall"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/spout"
 )
 
 var (
 	// ErrNoFiles is returned by Open and Total when a pattern names no regular file.
 	ErrNoFiles = errors.New("no files")
-	// ErrChanged is returned by Seek when the files are not those that the position was taken over, and by Next when a
-	// file has become shorter than it was. Such input cannot be replayed.
+	// ErrChanged is returned by Seek and by Next when a file that is still to be read is gone, has become shorter, or has
+	// other content than when it was listed. Such input cannot be replayed.
 	ErrChanged = errors.New("input files have changed")
+	// ErrContent is returned by Next for an archive of a format that is not supported, and for compressed or encoded text
+	// that is damaged or cut short.
+	ErrContent = errors.New("file cannot be read as text")
 	// ErrLongLine is returned by Next for a line longer than MaxLine, when Cut is not given.
 	ErrLongLine = errors.New("line is too long")
 	// ErrLongPiece is returned by Next when a line cannot be cut within MaxPiece bytes.
@@ -45,6 +49,11 @@ func outage(err error) error {
 	return bolt.Outage(err)
 }
 
+// absent reports whether an error says that a path leads to no file.
+func absent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.ELOOP)
+}
+
 // userName returns the name of the user of this process, or its number.
 func userName() string {
 	if u, err := user.Current(); err == nil {
@@ -56,7 +65,7 @@ func userName() string {
 // final marks an error of a source that no restart cures, which is any but an outage: a file that is not there does not come by
 // itself, and a line that is too long stays so.
 func final(err error) error {
-	if err == nil || err == io.EOF || bolt.IsOutage(err) {
+	if err == nil || err == io.EOF || err == spout.ErrIdle || bolt.IsOutage(err) {
 		return err
 	}
 	return bolt.Permanent(err)

@@ -1,252 +1,249 @@
 package files
 
 import (
-	"bytes"
-	"compress/gzip"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-
-	"github.com/bmatcuk/doublestar/v4"
+	"sync"
+	"sync/atomic"
 
 	"github.com/askback/askback/tuple"
 )
 
-// A fileList is the regular files that some patterns name, sorted, each once.
+// A fileList is the regular files that some patterns name, sorted, each once. It does not change once it is made.
 type fileList struct {
-	files []inputFile
-	bytes int64
-	print uint64 // fingerprint of all names and lengths
+	files  []inputFile
+	sample int64 // how many bytes of a file its mark covers
+	byName bool  // it was made under rules.Rules.FilesByName: a file is on it once for each of its names
+
+	bytes    int64
+	names    uint64 // fingerprint of the paths
+	print    uint64 // fingerprint of all that is known of the files
+	print1   uint64 // if byName: that of format 1
+	manifest []byte // the list in a position; see manifest.go
 }
 
 // An inputFile is read up to size, whatever is written to it later, so that a replay reads the same.
+//
+// Size and mark are its identity. They follow from the content, so they hold for a copy on another host, and for a file
+// that has grown; an inode number or a time of modification would not.
 type inputFile struct {
-	path  string
-	size  int64  // bytes on disk
-	print uint64 // fingerprint of name and length
+	path string
+	size int64  // bytes on disk
+	mark uint32 // see markOf; 0: it could not be read when it was listed
 }
 
-func expand(patterns, match []string) (*fileList, error) {
-	if len(patterns) == 0 {
-		return nil, fmt.Errorf("%w: Files was given no pattern", ErrNoFiles)
-	}
-	for _, m := range match {
-		if !doublestar.ValidatePattern(m) {
-			return nil, fmt.Errorf("Match(%q) is not a glob", m)
-		}
-	}
-	found := make(map[string]inputFile) // by absolute path
-	for _, p := range patterns {
-		paths, err := matches(p, match)
-		if err != nil {
-			return nil, err
-		}
-		regular := 0
-		for _, path := range paths {
-			info, err := os.Stat(path)
-			if errors.Is(err, fs.ErrNotExist) {
-				continue // a link to nowhere, or a file deleted since: the glob should not have found it
-			}
-			if err != nil {
-				return nil, outage(fmt.Errorf("%w", err))
-			}
-			if !info.Mode().IsRegular() {
-				continue
-			}
-			regular++
-			abs, err := filepath.Abs(path)
-			if err != nil {
-				return nil, fmt.Errorf("%w", err)
-			}
-			if _, twice := found[abs]; !twice {
-				found[abs] = inputFile{path: path, size: info.Size()}
-			}
-		}
-		if regular == 0 {
-			return nil, noFiles(p, match)
-		}
-	}
-
-	list := &fileList{files: make([]inputFile, 0, len(found))}
-	for _, f := range found {
-		list.files = append(list.files, f)
-	}
-	slices.SortFunc(list.files, func(a, b inputFile) int { return strings.Compare(a.path, b.path) })
-	var prints []byte
-	for i := range list.files {
-		f := &list.files[i]
-		f.print = tuple.Hash(fmt.Appendf(nil, "%d %s", f.size, f.path))
-		prints = strconv.AppendUint(append(prints, ' '), f.print, 16)
-		list.bytes += f.size
-	}
-	list.print = tuple.Hash(prints)
-	return list, nil
-}
-
-// matches returns the paths that one pattern names, directories and other things perhaps among them.
-func matches(pattern string, match []string) ([]string, error) {
-	info, err := os.Stat(pattern)
-	switch {
-	case err == nil && info.IsDir():
-		return below(pattern, match)
-	case err == nil:
-		return []string{filepath.Clean(pattern)}, nil
-	case !strings.ContainsAny(pattern, `*?[{\`):
-		return nil, outage(fmt.Errorf("%w", err))
-	}
-	// Without NoFollow a link to a directory above itself would be walked dozens of times.
-	paths, err := doublestar.FilepathGlob(pattern, doublestar.WithNoFollow(), doublestar.WithFailOnIOErrors())
-	if err != nil {
-		return nil, outage(fmt.Errorf("expand %q: %w", pattern, err))
-	}
-	return paths, nil
-}
-
-// below returns the files below a directory.
-func below(dir string, match []string) (paths []string, err error) {
-	root, err := filepath.EvalSymlinks(dir) // WalkDir does not enter a root that is a link
-	if err != nil {
-		return nil, outage(fmt.Errorf("%w", err))
-	}
-	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		rel, err := filepath.Rel(root, path)
-		if err != nil {
-			return err
-		}
-		wanted := func(m string) bool { return doublestar.MatchUnvalidated(m, filepath.ToSlash(rel)) }
-		if len(match) == 0 || slices.ContainsFunc(match, wanted) {
-			paths = append(paths, filepath.Join(dir, rel))
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, outage(fmt.Errorf("list %s: %w", dir, err))
-	}
-	return paths, nil
-}
-
-func noFiles(pattern string, match []string) error {
-	info, err := os.Stat(pattern)
-	switch {
-	case err != nil:
-		return fmt.Errorf("%w: no regular file matches %q", ErrNoFiles, pattern)
-	case !info.IsDir():
-		return fmt.Errorf("%w: %s is not a regular file", ErrNoFiles, pattern)
-	case len(match) > 0:
-		return fmt.Errorf("%w: no regular file below %s matches %q", ErrNoFiles, pattern, match)
-	}
-	return fmt.Errorf("%w: there is no regular file below %s", ErrNoFiles, pattern)
-}
-
-// An openedFile reads a file's content, decompressed, up to the length on the list.
-type openedFile struct {
+// A foundFile is a file with what holds only here and now.
+type foundFile struct {
 	inputFile
-	f    *os.File
-	disk io.LimitedReader // the compressed bytes left on disk
-	gzip *gzip.Reader     // nil: not compressed
+	regular  bool
+	link     bool // path is a symbolic link
+	inode    inode
+	modified int64 // Unix ns
 }
 
-// open opens a file at an offset in its content.
-func (f inputFile) open(offset int64) (*openedFile, error) {
-	file, err := os.Open(f.path)
+// An inode tells the files of one host apart; the zero value is unknown.
+type inode struct{ device, number uint64 }
+
+const (
+	// A list reads about sampleBudget bytes for its marks: few files are read whole, of many only both ends.
+	sampleBudget = 32 << 20
+	minSample    = 2 << 10
+	maxSample    = 8 << 20
+	probers      = 8 // files that are looked at together: a file system on the network answers late
+)
+
+// list lists the files that are there now.
+func (s selection) list(byName bool) (*fileList, error) {
+	if byName {
+		s.exclude = nil // the list must be the one that a position has the fingerprint of
+	}
+	found, sample, err := s.scan(0)
 	if err != nil {
-		return nil, outage(fmt.Errorf("%w", err))
+		return nil, err
 	}
-	o := &openedFile{inputFile: f, f: file}
-	if err := o.seek(offset); err != nil {
-		file.Close()
-		return nil, outage(fmt.Errorf("go to byte %d of %s: %w", offset, f.path, err))
+	if !byName {
+		found = distinct(found, sample)
 	}
-	return o, nil
+	if len(found) == 0 {
+		return nil, fmt.Errorf("%w: all that %q name are excluded, or are staged files of a sink", ErrNoFiles, s.patterns)
+	}
+	files, newest := make([]inputFile, len(found)), found[0].modified
+	for i, f := range found {
+		files[i], newest = f.inputFile, max(newest, f.modified)
+	}
+	l := newList(files, sample, byName)
+	l.manifest = l.encode(newest)
+	return l, nil
 }
 
-func (o *openedFile) seek(offset int64) (err error) {
-	o.disk = io.LimitedReader{R: o.f, N: o.size}
-	if !strings.HasSuffix(o.path, ".gz") {
-		if offset > o.size {
-			return fmt.Errorf("%w: it has only %d bytes", ErrChanged, o.size)
+// newList sums up files that are sorted. The manifest is left to the caller.
+func newList(files []inputFile, sample int64, byName bool) *fileList {
+	l := &fileList{files: files, sample: sample, byName: byName}
+	var names []byte
+	rest := fmt.Append(nil, sample, byName)
+	for _, f := range files {
+		l.bytes += f.size
+		names = append(append(names, f.path...), 0)
+		rest = binary.BigEndian.AppendUint32(binary.AppendVarint(rest, f.size), f.mark)
+	}
+	if byName {
+		l.print1 = print1(files)
+	}
+	l.names = tuple.Hash(names)
+	l.print = tuple.Hash(binary.BigEndian.AppendUint64(rest, l.names))
+	return l
+}
+
+// scan returns the regular files under each of their names, sorted. A sample of 0 is chosen by their number.
+func (s selection) scan(sample int64) (_ []foundFile, chosen int64, err error) {
+	if err := s.check(); err != nil {
+		return nil, 0, err
+	}
+	var found []foundFile
+	ends := make([]int, len(s.patterns))     // of each pattern's part of found
+	excused := make([]bool, len(s.patterns)) // something of it is excluded
+	for i, p := range s.patterns {
+		paths, err := s.find(p)
+		if err != nil {
+			return nil, 0, err
 		}
-		o.disk.N -= offset
-		_, err := o.f.Seek(offset, io.SeekStart)
-		return err
-	}
-	if o.gzip, err = gzip.NewReader(&o.disk); err != nil {
-		return unexpected(err)
-	}
-	n, err := io.CopyN(io.Discard, o.gzip, offset)
-	if err == io.EOF {
-		return fmt.Errorf("%w: it has only %d bytes", ErrChanged, n)
-	}
-	return err
-}
-
-// Read reads what is decompressed.
-func (o *openedFile) Read(p []byte) (int, error) {
-	if o.gzip != nil {
-		n, err := o.gzip.Read(p)
-		if err == io.EOF || err == nil {
-			return n, err
+		found = slices.Grow(found, len(paths))
+		for _, path := range paths {
+			if s.excludes(path) {
+				excused[i] = true
+			} else {
+				found = append(found, foundFile{inputFile: inputFile{path: path}})
+			}
 		}
-		return n, fmt.Errorf("decompress: %w", err)
+		ends[i] = len(found)
 	}
-	n, err := o.disk.Read(p)
-	if err == io.EOF && o.disk.N > 0 {
-		return n, fmt.Errorf("%w: it had %d bytes and is shorter now", ErrChanged, o.size)
+	if sample == 0 {
+		sample = min(max(int64(sampleBudget)>>bits.Len(uint(len(found))), minSample), maxSample)
 	}
-	return n, err
+	if err := probeAll(found, sample); err != nil {
+		return nil, 0, err
+	}
+	from := 0
+	for i, to := range ends {
+		if !excused[i] && !slices.ContainsFunc(found[from:to], func(f foundFile) bool { return f.regular }) {
+			return nil, 0, s.noFiles(s.patterns[i])
+		}
+		from = to
+	}
+	here, seen := sync.OnceValue(func() string { dir, _ := os.Getwd(); return dir }), make(map[string]bool, len(found))
+	found = slices.DeleteFunc(found, func(f foundFile) bool {
+		abs := f.path
+		if !filepath.IsAbs(abs) {
+			abs = filepath.Join(here(), abs)
+		}
+		twice := seen[abs]
+		seen[abs] = true
+		return twice || !f.regular
+	})
+	slices.SortFunc(found, func(a, b foundFile) int { return strings.Compare(a.path, b.path) })
+	return found, sample, nil
 }
 
-// taken returns how many bytes on disk stand behind an offset; for a compressed file, how many have been read.
-func (o *openedFile) taken(offset int64) int64 {
-	if o.gzip == nil {
-		return offset
+// probeAll fills in files of which the path is known.
+func probeAll(found []foundFile, sample int64) error {
+	var next atomic.Int64
+	var wg sync.WaitGroup
+	errs := make([]error, min(probers, len(found)))
+	for k := range errs {
+		wg.Go(func() {
+			buf := make([]byte, markBuffer)
+			for errs[k] == nil {
+				i := next.Add(1) - 1
+				if i >= int64(len(found)) {
+					return
+				}
+				errs[k] = found[i].probe(sample, buf)
+			}
+		})
 	}
-	return o.size - o.disk.N
-}
-
-// Close closes the file.
-func (o *openedFile) Close() error {
-	if err := o.f.Close(); err != nil {
-		return outage(fmt.Errorf("%w", err))
+	wg.Wait()
+	for _, err := range errs {
+		if err != nil {
+			return outage(err)
+		}
 	}
 	return nil
 }
 
-// measure returns the length of the line that begins at an offset, as far as it is sensible to read on.
-func (f inputFile) measure(offset int64) (length string, err error) {
-	o, err := f.open(offset)
-	if err != nil {
-		return "", err
+// probe looks at a file. One that may not be read stays without a mark: that is reported when its turn comes.
+func (f *foundFile) probe(sample int64, buf []byte) error {
+	info, err := os.Lstat(f.path)
+	if f.link = err == nil && info.Mode()&fs.ModeSymlink != 0; f.link {
+		info, err = os.Stat(f.path)
 	}
-	defer o.Close()
-	const far = 1 << 30
-	buf := make([]byte, readBytes)
-	for n := 0; n < far; {
-		k, err := o.Read(buf)
-		if i := bytes.IndexByte(buf[:k], '\n'); i >= 0 {
-			return strconv.Itoa(n + i), nil
+	if err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+		var file *os.File
+		if file, err = openFile(f.path); err == nil {
+			defer file.Close()
+			if info, err = file.Stat(); err == nil && info.Mode().IsRegular() { // the name may be another file's by now
+				f.mark, err = markOf(file, info.Size(), sample, buf)
+			}
 		}
-		n += k
-		if err != nil {
-			return strconv.Itoa(n), nil
+		if info != nil && (errors.Is(err, fs.ErrPermission) || err == io.EOF) {
+			err = nil
 		}
 	}
-	return "more than " + strconv.Itoa(far), nil
+	if absent(err) {
+		return nil // a link to nowhere, or a file deleted since
+	} else if err != nil {
+		return err
+	}
+	f.regular, f.size, f.inode, f.modified = info.Mode().IsRegular(), info.Size(), inodeOf(info), info.ModTime().UnixNano()
+	return nil
 }
 
-// unexpected makes an end of file where none may be an error that is not taken for the end of the input.
-func unexpected(err error) error {
-	if err == io.EOF {
-		return io.ErrUnexpectedEOF
+// distinct returns each file under one of its names: the first that is no symbolic link, or else the first. Staged files
+// of sinks are left out: their lines may never count, and come again in a part if they do.
+func distinct(found []foundFile, sample int64) []foundFile {
+	first, kept := make(map[inode]int, len(found)), make([]bool, len(found))
+	for _, links := range []bool{false, true} {
+		for i, f := range found {
+			if f.link != links || isStaged(filepath.Base(f.path)) {
+				continue
+			}
+			k, seen := first[f.inode]
+			if !seen {
+				first[f.inode] = i
+			}
+			kept[i] = !seen || f.inode == inode{} || !sameContent(found[k].inputFile, f.inputFile, sample)
+		}
 	}
-	return err
+	var files []foundFile
+	for i, f := range found {
+		if kept[i] {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+// sameContent reports whether two names can be those of one file, which may have grown between the looks at them. An
+// inode number alone is no proof: an export of several subvolumes has each number several times.
+func sameContent(a, b inputFile, sample int64) bool {
+	if a.size == b.size {
+		return a.mark == b.mark
+	}
+	if a.size > b.size {
+		a, b = b, a
+	}
+	file, err := openFile(b.path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	mark, err := markOf(file, a.size, sample, make([]byte, markBuffer))
+	return err == nil && mark == a.mark
 }

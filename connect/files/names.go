@@ -3,6 +3,7 @@ package files
 import (
 	"crypto/rand"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -53,7 +54,12 @@ func (n fileNames) staged(part int) string {
 	return fmt.Sprintf("%s%08d.%d-%s.tmp", n.stagedPrefix, part, n.incarnation, rand.Text()[:8])
 }
 
-// parseStaged reads such a name.
+// ofStaged is the end of the name of any sink's staged file or receipt.
+var ofStaged = regexp.MustCompile(`\.[\w-]+\.\d+\.(\d{8,}\.\d+-[A-Z2-7]{8}|published)\.tmp$`)
+
+func isStaged(name string) bool { return strings.HasSuffix(name, ".tmp") && ofStaged.MatchString(name) }
+
+// parseStaged reads the name of one of the task's staged files.
 func (n fileNames) parseStaged(name string) (part int, incarnation msgid.Incarnation, ok bool) {
 	rest, ok := strings.CutPrefix(name, n.stagedPrefix)
 	if !ok {

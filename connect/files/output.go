@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/askback/askback/bolt"
 )
@@ -25,11 +26,13 @@ import (
 // only append to a segment, behind the bytes that the snapshot covers.
 type output struct {
 	options
-	path   string
-	dir    string
-	names  fileNames
-	ready  bool  // leftovers are removed and the way is clear
-	broken error // a sync has failed: the content of the disk is unknown from then on
+	path     string
+	dir      string
+	names    fileNames
+	ready    bool   // leftovers are removed and the way is clear
+	leave    func() // see running
+	restored bool   // from a snapshot
+	broken   error  // a sync has failed: the content of the disk is unknown from then on
 
 	state   outputState
 	file    *os.File // nil: this incarnation has staged nothing
@@ -70,8 +73,13 @@ func (o *output) Prepare(ctx bolt.Context) error {
 	}
 	if info, err := os.Stat(o.path); err == nil && info.IsDir() {
 		return bolt.Permanent(fmt.Errorf("sink: %s is a directory: want the beginning of a file name", o.path))
+	} else if err == nil && !info.Mode().IsRegular() && o.single {
+		return bolt.Permanent(fmt.Errorf("sink: %s is a device, a pipe or a socket, and the output would take its place: give the path of a file", o.path))
 	}
-	return nil
+	if task := ctx.Task(); task.Strategy.Name != "" {
+		o.leave, err = writes{task.Topology, o.path, o.single, task.Alias.Operator}.enter()
+	}
+	return err
 }
 
 // Verify refuses a strategy under which nothing would ever be published, and a path at which no user would find it.
@@ -84,6 +92,10 @@ func (o *output) Verify(s bolt.Strategy) error {
 	}
 	if !s.Snapshots {
 		return fmt.Errorf("sink %s publishes its files together with snapshots, and strategy %q takes none of bolts: choose another strategy, or another sink", o.path, s.Name)
+	}
+	if s.InCluster { // a worker has one topology, and its sources must know of the sinks of other workers
+		_, err := writes{path: o.path, single: o.single}.enter()
+		return err
 	}
 	return nil
 }
@@ -160,8 +172,8 @@ func (o *output) Commit() error {
 	if len(o.state.Closed) == 0 {
 		return nil
 	}
-	for _, part := range o.state.Closed {
-		if err := o.publish(part); err != nil {
+	for i := range o.state.Closed {
+		if err := o.publish(o.state.Closed[i:]); err != nil {
 			return err
 		}
 	}
@@ -203,12 +215,19 @@ func (o *output) Restore(data []byte) error {
 			return o.lost(seg)
 		}
 	}
-	o.state, o.garbage, o.ready = state, state.Garbage, false
+	o.state, o.garbage, o.ready, o.restored = state, state.Garbage, false, true
 	return nil
 }
 
 // Close closes the file that is open. It commits nothing.
 func (o *output) Close() error {
+	if o.leave != nil {
+		o.leave()
+	}
+	return o.closeFile()
+}
+
+func (o *output) closeFile() error {
 	if o.file == nil {
 		return nil
 	}
@@ -237,6 +256,9 @@ func (o *output) begin() error {
 	}
 	for _, e := range entries {
 		if part, ok := o.names.parseFinal(e.Name()); ok && part >= o.state.Part {
+			if err := o.dropReceipt(); err != nil { // or to take the part away would not help
+				return err
+			}
 			return bolt.Permanent(fmt.Errorf("%w: %s, and the next to be written is part %d: take it away, or choose another path",
 				bolt.ErrOutputExists, filepath.Join(o.dir, e.Name()), o.state.Part))
 		}
@@ -248,6 +270,9 @@ func (o *output) begin() error {
 		if err := o.remove("remove leftover", e.Name()); err != nil {
 			return err
 		}
+	}
+	if err := o.checkReceipt(); err != nil {
+		return err
 	}
 	o.ready = true
 	return nil
@@ -309,7 +334,11 @@ func (o *output) syncDir() error {
 		return err
 	}
 	defer d.Close()
-	return o.sync(d)
+	if err := o.sync(d); !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	o.broken = nil // the file system has no such thing, as some of those on a network
+	return nil
 }
 
 // closePart completes the part. It is joined from its segments if earlier incarnations began it, even if there is
@@ -325,7 +354,7 @@ func (o *output) closePart(segments []stagedFile) error {
 			o.garbage = append(o.garbage, seg.Name)
 		}
 	}
-	if err := o.try("close", o.Close); err != nil {
+	if err := o.try("close", o.closeFile); err != nil {
 		return err
 	}
 	o.state.Closed = append(slices.Clip(o.state.Closed), whole)
@@ -366,23 +395,35 @@ func (o *output) copySegment(to *os.File, seg stagedFile) error {
 	return err
 }
 
-// publish gives a closed part its name. Once that has happened it does nothing; a paused predecessor may do the
-// same at the same time.
-func (o *output) publish(part stagedFile) error {
+// publish gives the first of some closed parts its name. Once that has happened it does nothing; a paused predecessor may
+// do the same at the same time.
+func (o *output) publish(parts []stagedFile) error {
+	part := parts[0]
 	staged, final := filepath.Join(o.dir, part.Name), filepath.Join(o.dir, o.names.final(part.Part))
-	if _, err := os.Stat(final); err == nil && !o.single {
-		if _, err := os.Stat(staged); err == nil {
-			return bolt.Permanent(fmt.Errorf("%w: %s: does another sink write to the same path?", bolt.ErrOutputExists, final))
-		}
-	}
-	err := o.try("rename", func() error { return os.Rename(staged, final) })
-	if errors.Is(err, fs.ErrNotExist) {
-		if info, err := os.Stat(final); err == nil && info.Size() == part.Size {
-			return nil
-		}
+	_, errFinal := os.Stat(final)
+	info, err := os.Stat(staged)
+	switch {
+	case err != nil:
+		err = outage(err)
+	case errFinal == nil && !o.single:
+		return bolt.Permanent(fmt.Errorf("%w: %s: does another sink write to the same path?", bolt.ErrOutputExists, final))
+	case info.Size() < part.Size:
 		return o.lost(part)
+	default:
+		if err = o.writeReceipt(part); err == nil {
+			err = o.try("rename", func() error { return os.Rename(staged, final) })
+		}
 	}
-	return err
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if info, err := os.Stat(final); err == nil && info.Size() == part.Size {
+		return nil
+	}
+	if taken, err := o.published(parts); taken || err != nil {
+		return err
+	}
+	return o.lost(part)
 }
 
 // complete reports whether a single file has been closed: nothing may follow.

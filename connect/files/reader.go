@@ -1,16 +1,17 @@
 package files
 
 import (
-	"encoding/binary"
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/position"
-	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/plaintext"
 	"github.com/askback/askback/spout"
 )
 
@@ -19,18 +20,29 @@ import (
 type reader struct {
 	lineOptions
 	input           *input
-	list            *fileList
+	task            bolt.Task
 	index, parallel int
+	byName          bool // see rules.Rules.FilesByName
+	lenient         bool // its faults become dead letters
+
+	list    *fileList
+	settled bool      // it keeps that list; see input
+	waited  time.Time // since when it waits for the other tasks
+	leave   func()    // see running
 
 	number int         // of the file that is read now or next; len(list.files) or more at the end
 	file   *openedFile // nil: not opened yet
+	space  []byte      // for the opened file
+	form   form
+	disk   *cursor // from which lines gets its text
 	lines  lines
-	above  int64 // line feeds before lines.offset() in the file
+	above  int64 // ends of lines before lines.offset() in the file
 	limit  int   // the longest line that is emitted whole
 	total  int64 // bytes on disk of this task's files
 	before int64 // those of them that are wholly read
 
 	// Fields of a call of Next; see scan.
+	ctx   context.Context
 	room  int    // bytes that it may still emit, about
 	found bool   // it has found a line
 	ended error  // why it ends
@@ -42,7 +54,7 @@ type reader struct {
 func newReader(in *input) *reader { return &reader{input: in, lineOptions: in.lineOptions} }
 
 // Open makes or shares the list of files.
-func (r *reader) Open(ctx bolt.Context) (err error) {
+func (r *reader) Open(ctx bolt.Context) error {
 	r.limit = r.maxLine
 	switch {
 	case r.cut && r.cutMax < 1:
@@ -57,20 +69,81 @@ func (r *reader) Open(ctx bolt.Context) (err error) {
 	if i := slices.IndexFunc(r.input.patterns, func(p string) bool { return !filepath.IsAbs(p) }); i >= 0 && ctx.Task().Strategy.InCluster {
 		return bolt.Permanent(fmt.Errorf("%w: %q is relative, and the working directory of a cluster's worker is empty: give an absolute path", ErrNoFiles, r.input.patterns[i]))
 	}
-	if r.list, err = r.input.expand(); err != nil {
+	r.task = ctx.Task()
+	r.index, r.parallel, r.byName = r.task.Alias.Index, max(r.task.Parallel, 1), r.task.Rules.FilesByName()
+	list, err := r.input.expand(r.byName)
+	if err != nil {
 		return err
 	}
-	r.index, r.parallel = ctx.Task().Alias.Index, max(ctx.Task().Parallel, 1)
-	for i := r.index; i < len(r.list.files); i += r.parallel {
-		r.total += r.list.files[i].size
-	}
+	r.adopt(list)
 	r.number = r.index
 	r.lines.keepCR = r.keepCR
+	if r.task.Run != 0 { // it has no snapshot
+		r.input.attend(r.index)
+	}
 	return nil
 }
 
+// adopt makes a list the reader's.
+func (r *reader) adopt(list *fileList) {
+	r.list = list
+	r.total = r.bytesBefore(len(list.files))
+}
+
+// bytesBefore returns the bytes on disk of this task's files with a lower number.
+func (r *reader) bytesBefore(number int) (n int64) {
+	for i := r.index; i < min(number, len(r.list.files)); i += r.parallel {
+		n += r.list.files[i].size
+	}
+	return n
+}
+
+// patience is how long a restarted task without a snapshot waits for the others to be restored. They may never be, as when one
+// task is executed again for a debugger.
+const patience = 5 * time.Second
+
+// settle finds the list of a task that has none from a position. It returns spout.ErrIdle while it waits for the others.
+func (r *reader) settle() error {
+	list, quorum := r.list, 0
+	if r.task.Incarnation > 1 && r.parallel > 1 && r.task.Strategy.Name != "" && !r.task.Strategy.InCluster {
+		if r.waited.IsZero() {
+			r.waited = time.Now()
+		}
+		if time.Since(r.waited) < patience {
+			quorum = r.parallel
+		}
+	}
+	if !r.byName {
+		r.input.attend(r.index)
+		if list = r.input.propose(r.index, list, quorum); list == nil {
+			return spout.ErrIdle
+		}
+	}
+	return r.settleOn(list)
+}
+
+// settleOn makes a list the reader's for good.
+func (r *reader) settleOn(list *fileList) (err error) {
+	if !r.byName {
+		if err := r.input.insist(r.index, list); err != nil {
+			return err
+		}
+	}
+	r.adopt(list)
+	if r.leave == nil && r.task.Strategy.Name != "" && !list.byName {
+		r.leave, err = reads{r.task.Topology, list, &r.input.selection}.enter()
+	}
+	r.settled = err == nil
+	return err
+}
+
 // begin prepares a call of Next, in which scan returns one line after the other.
-func (r *reader) begin() { r.room, r.found, r.ended, r.size = r.batch, false, nil, 0 }
+func (r *reader) begin(ctx context.Context) {
+	r.ctx, r.room, r.found, r.ended, r.size = ctx, r.batch, false, nil, 0
+	if r.file != nil {
+		r.file.ctx = ctx
+	}
+}
 
 // scan goes to the next line, which text and place then describe. It returns false when Next is to return r.ended: after
 // about a frame's worth, at the end of the input, or at an error.
@@ -81,16 +154,18 @@ func (r *reader) scan() bool {
 		r.pass()
 	}
 	for r.room > 0 {
-		if r.file == nil && !r.next() {
-			return false
+		if r.file == nil {
+			if !r.next() {
+				return false
+			}
+			continue
 		}
 		text, size, whole, err := r.lines.view(r.limit)
 		if !whole {
 			text, size, whole, err = r.beginning(text, err)
 		}
 		if err == nil && size == 0 {
-			r.room -= 1024 // a million empty files do not make one call
-			err = r.close()
+			err = r.nextFile()
 		}
 		if err != nil {
 			r.ended = err
@@ -118,18 +193,56 @@ func (r *reader) pass() {
 	r.size = 0
 }
 
-// next opens the next file. It returns false when there is none, or an error.
+// next opens the next file, or passes it. It returns false when there is none, or an error.
 func (r *reader) next() bool {
 	switch {
 	case r.list == nil:
 		r.ended = errors.New("Next before Open")
+	case !r.settled:
+		r.ended = r.settle()
 	case r.number < len(r.list.files):
-		r.ended = r.open(0)
-		return r.ended == nil
-	case !r.found:
+		r.ended = r.beginFile(r.list.files[r.number])
+	case r.found:
+		return false
+	default:
 		r.ended = io.EOF
 	}
-	return false
+	return r.ended == nil
+}
+
+// beginFile opens the file whose turn it is, or passes it.
+func (r *reader) beginFile(f inputFile) error {
+	switch {
+	case r.input.excludes(f.path): // since it was listed
+		return r.nextFile()
+	case f.size == 0:
+		if !r.byName {
+			if err := f.checkEmpty(); err != nil {
+				return err
+			}
+		}
+		return r.nextFile()
+	case f.mark == 0 && r.lenient:
+		return fmt.Errorf("%s %w", f.path, errUnread)
+	case r.byName:
+		return r.open(spot{form: formByName})
+	case r.raw:
+		return r.open(spot{form: formRaw})
+	}
+	if err := r.open(spot{form: formLF}); err != nil {
+		return err
+	}
+	has, err := r.file.hasLineFeed(&r.lines)
+	if err != nil {
+		return errors.Join(err, r.closeFile())
+	}
+	if !has {
+		r.form, r.lines.end = formCR, formCR.end()
+	}
+	if bytes.HasPrefix(r.lines.buf[:r.lines.to], []byte(plaintext.Mark)) {
+		r.lines.from = len(plaintext.Mark)
+	}
+	return nil
 }
 
 // place returns the line with its place.
@@ -185,43 +298,55 @@ func (r *reader) piece(b []byte) (text []byte, size int, whole bool, err error) 
 }
 
 // failed names the place where reading failed.
-func (r *reader) failed(err error) error {
-	return outage(fmt.Errorf("read %s at byte %d: %w", r.file.path, r.lines.offset(), err))
-}
+func (r *reader) failed(err error) error { return r.file.blame(err, r.above+1) }
 
-// tooLong describes the line at the present position. Its length is measured only now.
+// tooLong describes the line at the present position. Its length is measured only now, and only once in a run.
 func (r *reader) tooLong() error {
-	offset := r.lines.offset()
-	length, err := r.list.files[r.number].measure(offset)
-	if err != nil {
-		return fmt.Errorf("%w: %s:%d: over %d bytes, at byte %d", ErrLongLine, r.file.path, r.above+1, r.maxLine, offset)
+	const far = 1 << 30
+	offset, length := r.lines.offset(), fmt.Sprint("over ", r.maxLine)
+	if !r.lenient {
+		if n, _, err := r.file.measure(r.form, offset, far); err == nil && n < far {
+			length = fmt.Sprint(n)
+		}
 	}
 	return fmt.Errorf("%w: %s:%d: %s bytes, at byte %d; the limit is %d: raise MaxLine, or give Cut to emit it in pieces",
 		ErrLongLine, r.file.path, r.above+1, length, offset, r.maxLine)
 }
 
-// open opens the file that is next, at an offset.
-func (r *reader) open(offset int64) error {
-	f, err := r.list.files[r.number].open(offset)
+// open opens the file that is next, at a spot in it.
+func (r *reader) open(at spot) error {
+	if r.space == nil {
+		r.space = make([]byte, readBytes+markBuffer)
+	}
+	f, err := r.list.files[r.number].open(r.ctx, r.list.sample, r.space)
 	if err != nil {
 		return err
 	}
-	r.file, r.above = f, 0
-	r.lines.reset(f, offset)
+	if at.read.size > 0 { // a position of format 1 does not say what was read
+		err = f.resume(at.read)
+	}
+	var text io.Reader
+	if err == nil {
+		text, r.disk, err = f.text(at.form, at.offset)
+	}
+	if err != nil {
+		f.Close()
+		return err
+	}
+	r.file, r.form, r.above = f, at.form, at.above
+	r.lines.reset(text, at.offset, at.form.end())
 	return nil
 }
 
-// close ends the present file and goes to the next.
-func (r *reader) close() error {
-	err := r.file.Close()
-	r.file = nil
+// nextFile ends the present file and goes to the next.
+func (r *reader) nextFile() error {
+	r.room -= 1024 // a million empty files do not make one call
 	r.before += r.list.files[r.number].size
 	r.number += r.parallel
-	return err
+	return r.closeFile()
 }
 
-// Close closes the file that is open.
-func (r *reader) Close() error {
+func (r *reader) closeFile() error {
 	if r.file == nil {
 		return nil
 	}
@@ -230,96 +355,23 @@ func (r *reader) Close() error {
 	return err
 }
 
-// Progress is in bytes on disk.
+// Close closes the file that is open.
+func (r *reader) Close() error {
+	if r.leave != nil {
+		r.leave()
+	}
+	return r.closeFile()
+}
+
+// Progress is in bytes on disk. Of a file that is decoded it counts those that have been read.
 func (r *reader) Progress() (done, total int64) {
-	done = r.before
-	if r.file != nil {
-		done += r.file.taken(r.lines.offset())
+	switch {
+	case r.file == nil:
+		return r.before, r.total
+	case r.lines.src == r.disk:
+		return r.before + r.lines.offset(), r.total
 	}
-	return done, r.total
-}
-
-const positionForm = stored.FilesPosition // the version of the form below
-
-// Position appends: version, parallelism, the list's fingerprint, number of files and bytes; then the file's
-// number, its own fingerprint, the offset in it, before compression, and the number of line feeds before that.
-func (r *reader) Position(dst []byte) []byte {
-	dst = append(dst, positionForm)
-	dst = binary.AppendUvarint(dst, uint64(r.parallel))
-	dst = binary.BigEndian.AppendUint64(dst, r.list.print)
-	dst = binary.AppendUvarint(dst, uint64(len(r.list.files)))
-	dst = binary.AppendUvarint(dst, uint64(r.list.bytes))
-	dst = binary.AppendUvarint(dst, uint64(r.number))
-	if r.number >= len(r.list.files) {
-		return dst
-	}
-	dst = binary.BigEndian.AppendUint64(dst, r.list.files[r.number].print)
-	offset, above := int64(0), int64(0)
-	if r.file != nil {
-		offset, above = r.lines.offset(), r.above
-	}
-	dst = binary.AppendUvarint(dst, uint64(offset))
-	return binary.AppendUvarint(dst, uint64(above))
-}
-
-// Seek goes to a position, if the files are still the same.
-func (r *reader) Seek(at []byte) error { return final(r.seek(at)) }
-
-func (r *reader) seek(at []byte) error {
-	if r.list == nil {
-		return errors.New("Seek before Open")
-	}
-	p := position.Reader{B: at}
-	version, parallel := p.Byte(), p.Uvarint()
-	print, files, bytes := p.Uint64(), p.Uvarint(), p.Uvarint()
-	number := p.Uvarint()
-	var filePrint, offset, above uint64
-	if number < files {
-		filePrint, offset = p.Uint64(), p.Uvarint()
-	}
-	counted := len(p.B) > 0 // a position of format 0 ends here
-	if counted && number < files {
-		above = p.Uvarint()
-	}
-	if p.Bad || len(p.B) > 0 || version != positionForm {
-		return fmt.Errorf("%w: %.40x", spout.ErrPosition, at)
-	}
-	if parallel != uint64(r.parallel) {
-		return fmt.Errorf("%w: it was made by one of %d tasks, and there are %d now", spout.ErrPosition, parallel, r.parallel)
-	}
-	if print != r.list.print || files != uint64(len(r.list.files)) {
-		return r.changed(files, bytes, number, filePrint)
-	}
-	if number%parallel != uint64(r.index) || number >= files+parallel || offset > 1<<62 || above > offset {
-		return fmt.Errorf("%w: file number %d at byte %d, line %d", spout.ErrPosition, number, offset, above)
-	}
-
-	if err := r.Close(); err != nil {
-		return err
-	}
-	r.number, r.before = int(number), 0
-	for i := r.index; i < min(r.number, len(r.list.files)); i += r.parallel {
-		r.before += r.list.files[i].size
-	}
-	if number >= files || offset == 0 {
-		return nil
-	}
-	err := r.open(int64(offset))
-	r.above = int64(above)
-	if err == nil && !counted {
-		r.above, err = r.list.files[number].lineFeeds(int64(offset))
-	}
-	return err
-}
-
-// changed describes a change as far as it is known: the file that was being read, or only the sums.
-func (r *reader) changed(files, bytes, number, filePrint uint64) error {
-	was := fmt.Sprintf("the snapshot was taken over %d files with %d bytes, and there are %d files with %d bytes now",
-		files, bytes, len(r.list.files), r.list.bytes)
-	if number < files && number < uint64(len(r.list.files)) && r.list.files[number].print != filePrint {
-		was += fmt.Sprintf("; file number %d, being read, is not the present %s", number, r.list.files[number].path)
-	}
-	return fmt.Errorf("%w: %s: put the files back, or start the topology afresh", ErrChanged, was)
+	return r.before + r.disk.at, r.total
 }
 
 var (

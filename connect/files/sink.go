@@ -19,6 +19,7 @@ type options struct {
 	format any // a func(dst []byte, v V) []byte; nil: the default
 	buffer int // bytes that are gathered for one write
 	fsync  func(*os.File) error
+	noAttr bool                     // for tests: the directory takes no extended attributes
 	step   func(doing string) error // for tests; see try
 }
 
@@ -59,8 +60,9 @@ func Format[V any](f func(dst []byte, v V) []byte) Option {
 // under names that end in .tmp; a restored task removes those that its predecessors left there. A fresh run refuses to
 // add to the parts of an earlier one with bolt.ErrOutputExists. Two operators must not have the same path.
 //
-// A consumer may take a part away once the next has appeared, or when the run has ended: until then a restored
-// task may look for it.
+// A consumer may take a part away as soon as it has appeared, and must leave alone the files whose names end in .tmp. A task
+// notes which part it published last in an extended attribute of the directory; where there are none, in a file
+// path.out.0.published.tmp, which stays when the run has ended.
 func Sink[T any](path string, opts ...Option) stream.Sink[T] {
 	return &sink[T]{path: path, options: optionsOf(opts)}
 }

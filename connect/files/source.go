@@ -2,8 +2,9 @@ package files
 
 import (
 	"context"
+	"path"
+	"path/filepath"
 	"slices"
-	"sync"
 
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
@@ -19,7 +20,7 @@ type Line struct {
 	Text   []byte // without its end; a view that is valid during the call that receives it
 	File   string // path as the pattern found it; safe to keep
 	Number int64  // of the line in its file, from 1; empty lines count, and pieces of one line have the same
-	Offset int64  // of the first byte of Text in the file's content, after decompression
+	Offset int64  // of the first byte of Text in the file's text: decompressed, in UTF-8, its byte order mark counted
 }
 
 // A Source reads the lines of text files. Lines and Spout make one, its chained methods set it up, and it is not to be
@@ -37,15 +38,21 @@ type Source[R any] struct {
 // number of directories ("**/*.go"). A path that exists is taken as it is, whatever characters are in it. Hidden files
 // count; links to files are read, links to directories are followed only when a pattern names them.
 //
-// The patterns are expanded when the first task opens. The files are read in the order of their names, each once, up to
-// the length that it had at that moment. With n tasks, task i reads every n-th file, beginning with the i-th. A file
-// whose name ends in .gz is decompressed.
+// The files are listed when the first task opens. They are read in the order of their names, each up to the length that it
+// had at that moment. With n tasks, task i reads every n-th file, beginning with the i-th. A file with several links is read
+// once, under the first name that is no symbolic link. Staged files of sinks are left out, and a topology whose directory
+// or glob finds its own output is refused; see Exclude.
 //
-// A line is the bytes up to a line feed, whatever they are; the last one needs none. A carriage return before it
-// is taken away, and empty lines are skipped; see KeepCR and KeepEmpty.
+// The content decides how a file is read, not the name: gzip, zstd and bzip2 are decompressed; a byte order mark is taken
+// away, and UTF-16 and UTF-32 that begin with one become UTF-8. Other archives, such as xz, zip and tar, fail the topology
+// with ErrContent, as do damaged ones. All other bytes are read as they are; see Raw and DeadLetters.
 //
-// A restored task goes on where its snapshot ends. If the names or lengths of the files have changed since then,
-// it fails with ErrChanged. A change that leaves the length alone is noticed later, by the receiving tasks.
+// A line is the bytes up to a line feed; the last one needs none. A carriage return before it is taken away, and empty
+// lines are skipped; see KeepCR and KeepEmpty. In a text that has no line feed at all, a carriage return ends a line.
+//
+// A restored task goes on where its snapshot ends, with the files and lengths of its list, whatever was added or appended
+// since. A file that it needs and that is gone, shorter or replaced fails it with ErrChanged. The package's documentation
+// has the limits.
 func Lines(patterns ...string) *Source[stream.Reader[Line]] {
 	return newSource(patterns, func(in *input) stream.Reader[Line] { return &lineReader{newReader(in)} })
 }
@@ -60,7 +67,7 @@ func Spout(patterns ...string) *Source[spout.Spout] {
 func newSource[R any](patterns []string, task func(*input) R) *Source[R] {
 	return &Source[R]{
 		input: input{
-			patterns:    slices.Clone(patterns),
+			selection:   selection{patterns: slices.Clone(patterns)},
 			lineOptions: lineOptions{maxLine: defaultMaxLine, maxPiece: defaultMaxLine, batch: batchBytes},
 		},
 		task: task,
@@ -73,6 +80,18 @@ func (s *Source[R]) Match(pattern string) *Source[R] {
 	s.match = append(s.match, pattern)
 	return s
 }
+
+// Exclude leaves out the files, and all below the directories, that match pattern: by their whole path, or by its last
+// elements ("*.tmp", "lost+found", "old/*.log"). It may be given several times. A run that has stopped at a file goes on
+// behind it when it is resumed with that file excluded.
+func (s *Source[R]) Exclude(pattern string) *Source[R] {
+	s.exclude = append(s.exclude, path.Clean(filepath.ToSlash(pattern)))
+	return s
+}
+
+// Raw takes the bytes of files as they are: nothing is decompressed, recoded or refused, a byte order mark stays, and only a
+// line feed ends a line.
+func (s *Source[R]) Raw() *Source[R] { s.raw = true; return s }
 
 // Cut emits a line longer than max bytes in pieces. Each piece is cut where at allows it: at(b) returns the length
 // of the longest prefix of b after which the line may be cut, and 0 if there is none; then the piece grows, at most
@@ -102,10 +121,10 @@ func (s *Source[R]) KeepEmpty() *Source[R] { s.keepEmpty = true; return s }
 // KeepCR keeps the carriage return at the end of a line.
 func (s *Source[R]) KeepCR() *Source[R] { s.keepCR = true; return s }
 
-// Total returns how many files there are and how many bytes they hold on disk, without reading them. It may be
+// Total returns how many files there are and how many bytes they hold on disk. It lists them, if no task has. It may be
 // called from any goroutine.
 func (s *Source[R]) Total() (files int, bytes int64, err error) {
-	list, err := s.expand()
+	list, err := s.expand(false)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -115,46 +134,12 @@ func (s *Source[R]) Total() (files int, bytes int64, err error) {
 // New returns the reader of one task.
 func (s *Source[R]) New() R { return s.task(&s.input) }
 
-// input is what the tasks of a source share.
-type input struct {
-	lineOptions
-	patterns []string
-	match    []string
-
-	mu   sync.Mutex
-	list *fileList // made once: all tasks, and all incarnations in this process, share it
-}
-
-// lineOptions are the rules by which a file becomes lines.
-type lineOptions struct {
-	keepEmpty, keepCR bool
-	maxLine, maxPiece int
-	batch             int // bytes that one call of Next emits, about
-	cut               bool
-	cutMax            int
-	cutAt             func(b []byte) int
-}
-
-// expand makes the list of files, once. An error is not kept: the next incarnation tries again.
-func (in *input) expand() (*fileList, error) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if in.list != nil {
-		return in.list, nil
-	}
-	list, err := expand(in.patterns, in.match)
-	if err == nil {
-		in.list = list
-	}
-	return list, final(err)
-}
-
 // lineReader is a task's reader of typed lines.
 type lineReader struct{ *reader }
 
 // Next emits the next lines, about a frame's worth, so that the cost of a call vanishes.
-func (r *lineReader) Next(_ context.Context, out func(Line)) error {
-	r.begin()
+func (r *lineReader) Next(ctx context.Context, out func(Line)) error {
+	r.begin(ctx)
 	for r.scan() {
 		out(r.place())
 	}
@@ -165,8 +150,8 @@ func (r *lineReader) Next(_ context.Context, out func(Line)) error {
 type rowReader struct{ *reader }
 
 // Next emits the next lines, about a frame's worth, so that the cost of a call vanishes.
-func (r *rowReader) Next(_ context.Context, out spout.Emitter) error {
-	r.begin()
+func (r *rowReader) Next(ctx context.Context, out spout.Emitter) error {
+	r.begin(ctx)
 	for r.scan() {
 		if err := out.Row().Bytes(r.text).Emit(); err != nil {
 			return r.unemitted(err)

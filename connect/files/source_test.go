@@ -91,7 +91,15 @@ func twin(content []byte, cut int, empty, cr bool) (lines []string) {
 	if len(content) == 0 {
 		return nil
 	}
-	for _, line := range strings.Split(strings.TrimSuffix(string(content), "\n"), "\n") {
+	ended := strings.SplitAfter(string(content), "\n")
+	if len(ended) == 1 {
+		ended = strings.SplitAfter(string(content), "\r")
+	}
+	for _, line := range ended {
+		if line == "" { // behind the last end
+			continue
+		}
+		line = strings.TrimSuffix(line, "\n")
 		if !cr {
 			line = strings.TrimSuffix(line, "\r")
 		}
@@ -146,7 +154,8 @@ func TestFilesLargerThanTheBuffer(t *testing.T) {
 }
 
 func TestFilesExpand(t *testing.T) {
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "in")
+	must.Do(t, os.Mkdir(dir, 0o777))
 	t.Chdir(dir)
 	for _, path := range []string{"b.go", "a.go", "sub/c.go", "sub/deep/d.go", "sub/deep/e.txt", ".hidden.go", "br[ack]et*.go", "c"} {
 		write(t, path, []byte(path+"\n"))
@@ -154,7 +163,9 @@ func TestFilesExpand(t *testing.T) {
 	must.Do(t, os.MkdirAll("not_a_file.go/inner", 0o777))
 	write(t, "not_a_file.go/inner/f.go", []byte("f\n"))
 	must.Do(t, os.Symlink("nowhere", "dangling.go"))
-	must.Do(t, os.Symlink("a.go", "link.go"))
+	write(t, "../elsewhere", []byte("linked\n"))
+	must.Do(t, os.Symlink("../elsewhere", "link.go"))
+	must.Do(t, os.Symlink("circle.go", "circle.go"))
 	must.Do(t, os.Symlink("..", "sub/loop"))
 
 	everyGo := []string{".hidden.go", "a.go", "b.go", "br[ack]et*.go", "link.go", "not_a_file.go/inner/f.go", "sub/c.go", "sub/deep/d.go"}
@@ -175,7 +186,7 @@ func TestFilesExpand(t *testing.T) {
 		{Spout("{a,b}.go", "sub/../c"), []string{"a.go", "b.go", "c"}},
 	}
 	for _, tt := range tests {
-		list, err := tt.source.expand()
+		list, err := tt.source.expand(false)
 		if err != nil {
 			t.Errorf("%q: %v", tt.source.patterns, err)
 			continue
@@ -363,18 +374,17 @@ func TestFilesChange(t *testing.T) {
 			t.Errorf("read %q", got)
 		}
 	})
-	t.Run("grown since", func(t *testing.T) {
+	t.Run("grown since, and one more", func(t *testing.T) {
 		fresh()
 		write(t, a, []byte("one\ntwo\nthree\nmore\n"))
-		seekFails(t, opened(t, Spout(dir), 0, 1), position, ErrChanged,
-			"over 2 files with 19 bytes, and there are 2 files with 24 bytes now; file number 0, being read, is not the present "+a)
-	})
-	t.Run("one more", func(t *testing.T) {
-		fresh()
-		c := filepath.Join(dir, "c.txt")
-		write(t, c, nil)
+		c := filepath.Join(dir, "0.txt")
+		write(t, c, []byte("new\n"))
 		defer os.Remove(c)
-		seekFails(t, opened(t, Spout(dir), 0, 1), position, ErrChanged, "and there are 3 files with 19 bytes now")
+		s := opened(t, Spout(dir), 0, 1)
+		must.Do(t, s.Seek(position))
+		if got := all(t, s); !slices.Equal(got, []string{"two", "three", "four"}) {
+			t.Errorf("read %q", got)
+		}
 	})
 	t.Run("other parallelism", func(t *testing.T) {
 		fresh()
@@ -423,11 +433,11 @@ func TestFilesGzip(t *testing.T) {
 		t.Errorf("read %q", got)
 	}
 	for name, content := range map[string][]byte{
-		"empty": nil, "truncated": one[:len(one)-3], "no gzip": []byte("plain text, and long enough"), "garbage behind": append(slices.Clone(one), "garbage"...),
+		"truncated": one[:len(one)-3], "garbage behind": append(slices.Clone(one), "garbage"...),
 	} {
 		must.Do(t, os.WriteFile(path, content, 0o666))
 		_, err := rest(t, opened(t, Spout(path), 0, 1))
-		if err == nil || err == io.EOF || !strings.Contains(err.Error(), path) {
+		if !errors.Is(err, ErrContent) || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: error %v, want one that names %s", name, err, path)
 		}
 	}
@@ -441,7 +451,7 @@ func TestFilesGzip(t *testing.T) {
 	}
 	position := s.Position(nil)
 	s.Close()
-	size := source.list.files[0].size
+	size := s.list.files[0].size
 	must.Do(t, os.WriteFile(path, one, 0o666))
 	must.Do(t, os.Truncate(path, size)) // zeros behind the member are garbage
 	if err := opened(t, Spout(path), 0, 1).Seek(position); err == nil || !strings.Contains(err.Error(), path) {
@@ -454,7 +464,10 @@ func FuzzFilesSeek(f *testing.F) {
 	write(f, filepath.Join(dir, "a"), []byte("one\ntwo\n"))
 	write(f, filepath.Join(dir, "b.gz"), []byte("three\n"))
 	source := Spout(dir)
+	source.batch = 1
 	s := opened(f, source, 0, 1)
+	f.Add(s.Position(nil))
+	must.Get(next(f, s))
 	f.Add(s.Position(nil))
 	all(f, s)
 	f.Add(s.Position(nil))
@@ -559,10 +572,10 @@ func BenchmarkFiles(b *testing.B) {
 	b.Run("lines", func(b *testing.B) {
 		b.SetBytes(size)
 		for b.Loop() {
-			f, err := source.list.files[0].open(0)
+			f, err := os.Open(path)
 			must.Do(b, err)
 			var l lines
-			l.reset(f, 0)
+			l.reset(f, 0, '\n')
 			for {
 				_, size, _, _ := l.view(defaultMaxLine)
 				if size == 0 {

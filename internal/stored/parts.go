@@ -27,7 +27,7 @@ const (
 
 	// FilesPosition and JetStreamPosition are those of the sources' positions, ThroughPosition that
 	// of a source with bolts.
-	FilesPosition     = 1
+	FilesPosition     = 2
 	JetStreamPosition = 2
 	ThroughPosition   = 1
 

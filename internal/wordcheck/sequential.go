@@ -1,16 +1,18 @@
 package wordcheck
 
 import (
-	"compress/gzip"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+
+	"github.com/askback/askback/internal/plaintext"
 )
 
 // isWord holds the bytes that words are made of: a word is a maximal run of them.
@@ -43,11 +45,9 @@ func countFile(counts map[string]int64, path string, n int64) (err error) {
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	var r io.Reader = f
-	if strings.HasSuffix(path, ".gz") {
-		if r, err = gzip.NewReader(f); err != nil {
-			return fmt.Errorf("%s: %w", path, err)
-		}
+	r, err := plaintext.Decode(f)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
 	}
 	if err := countWords(counts, r, n); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
@@ -89,9 +89,10 @@ func countWords(counts map[string]int64, r io.Reader, n int64) error {
 	}
 }
 
-// inputFiles lists what the paths name.
+// inputFiles lists what the paths name, each file under one of its links.
 func inputFiles(paths []string) (map[string]bool, error) {
 	files := make(map[string]bool)
+	seen := make(map[int64][]fs.FileInfo) // by size
 	onlyGo := len(paths) == 0
 	if onlyGo {
 		root, err := goRoot()
@@ -119,8 +120,11 @@ func inputFiles(paths []string) (map[string]bool, error) {
 					return err
 				}
 				info, err := os.Stat(p)
-				if err == nil && info.Mode().IsRegular() && (!onlyGo || strings.HasSuffix(p, ".go")) {
-					files[p] = true
+				if err != nil || !info.Mode().IsRegular() || onlyGo && !strings.HasSuffix(p, ".go") {
+					return nil
+				}
+				if !slices.ContainsFunc(seen[info.Size()], func(other fs.FileInfo) bool { return os.SameFile(info, other) }) {
+					files[p], seen[info.Size()] = true, append(seen[info.Size()], info)
 				}
 				return nil
 			})

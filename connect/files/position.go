@@ -1,0 +1,103 @@
+package files
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/internal/position"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/spout"
+)
+
+// A spot is a place in a list of files.
+type spot struct {
+	number int   // of the file
+	offset int64 // in its text; at 0 the rest is zero too
+	above  int64 // ends of lines before that
+	form   form
+	read   extent
+}
+
+func (r *reader) spot() spot {
+	if r.file == nil || r.lines.offset() == 0 {
+		return spot{number: r.number}
+	}
+	return spot{r.number, r.lines.offset(), r.above, r.form, r.file.read}
+}
+
+// Position appends: version, parallelism, whether the task has settled on its list, the spot, and the list's manifest.
+func (r *reader) Position(dst []byte) []byte {
+	if r.byName {
+		return r.position1(dst)
+	}
+	at, settled := r.spot(), int64(0)
+	if r.settled {
+		settled = 1
+	}
+	dst = append(dst, stored.FilesPosition)
+	for _, n := range [...]int64{
+		int64(r.parallel), settled, int64(at.number), at.offset, at.above, int64(at.form), at.read.size, int64(at.read.sum), at.read.modified,
+	} {
+		dst = binary.AppendUvarint(dst, uint64(n))
+	}
+	return append(dst, r.list.manifest...)
+}
+
+// Seek goes to a position, in the files that were listed when it was taken.
+func (r *reader) Seek(at []byte) error { return final(r.seek(at)) }
+
+func (r *reader) seek(data []byte) error {
+	if r.list == nil {
+		return errors.New("Seek before Open")
+	}
+	p := &position.Reader{B: data}
+	version, parallel := p.Byte(), p.Uvarint()
+	switch {
+	case p.Bad || version != position1 && version != stored.FilesPosition:
+		return fmt.Errorf("%w: %.40x", spout.ErrPosition, data)
+	case parallel != uint64(r.parallel):
+		return fmt.Errorf("%w: it was made by one of %d tasks, and there are %d now", spout.ErrPosition, parallel, r.parallel)
+	case version == position1:
+		return r.seek1(p)
+	}
+	next := func() int64 { return int64(p.Uvarint()) }
+	settled := next() != 0
+	at := spot{int(next()), next(), next(), form(next()), extent{next(), uint32(next()), next()}}
+	if p.Bad || at.form > formCR || !settled && at.offset != 0 {
+		return fmt.Errorf("%w: %.40x", spout.ErrPosition, data)
+	}
+	r.byName = false // the task has been under later rules
+	if r.settled && !settled {
+		return r.goTo(at) // it reads its files once more, as for spout.Repeat: those that it has settled on since
+	}
+	list, err := r.input.restore(p.B)
+	if err != nil {
+		return err
+	}
+	if !settled {
+		r.adopt(list)
+		r.input.attend(r.index)
+	} else if err := r.settleOn(list); err != nil {
+		return err
+	}
+	return r.goTo(at)
+}
+
+// goTo goes to a spot in the reader's list.
+func (r *reader) goTo(at spot) error {
+	files := r.list.files
+	if at.number < 0 || at.number%r.parallel != r.index || at.number >= len(files)+r.parallel || at.above < 0 || at.above > at.offset {
+		return fmt.Errorf("%w: file number %d at byte %d, line %d", spout.ErrPosition, at.number, at.offset, at.above)
+	}
+	if err := r.closeFile(); err != nil {
+		return err
+	}
+	r.number, r.before = at.number, r.bytesBefore(at.number)
+	if at.number >= len(files) || at.offset == 0 || r.input.excludes(files[at.number].path) {
+		return nil
+	}
+	r.ctx = context.Background()
+	return r.open(at)
+}

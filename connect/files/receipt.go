@@ -1,0 +1,83 @@
+package files
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/askback/askback/bolt"
+)
+
+// A task's receipt names the staged file that it published last. A restored task commits its snapshot again; if a part is
+// there under neither name, the receipt tells one that a consumer took from one that is lost. It is written just before
+// the rename, when the staged file is known to be there. Names of staged files are never used twice, so the receipt of
+// another run, or in the directory of another host, proves nothing.
+//
+// It is an extended attribute of the directory, so that there is only output in it. Where that cannot be set, it is a file.
+
+func (o *output) receiptAttr() string { return "user.askback." + o.names.stagedPrefix + "published" }
+func (o *output) receiptFile() string { return o.names.stagedPrefix + "published.tmp" }
+
+// writeReceipt makes a part the last that was published. The attribute becomes durable with the directory.
+func (o *output) writeReceipt(part stagedFile) error {
+	return o.try("write receipt", func() error {
+		if !o.noAttr && setAttr(o.dir, o.receiptAttr(), part.Name) == nil {
+			return nil
+		}
+		f, err := os.OpenFile(filepath.Join(o.dir, o.receiptFile()), os.O_CREATE|os.O_WRONLY, 0o666)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if _, err := f.WriteString(part.Name + "\n"); err != nil { // over the last one: it is never empty again
+			return err
+		}
+		removeAttr(o.dir, o.receiptAttr())
+		return o.fsync(f)
+	})
+}
+
+// receipt returns the name in the receipt, "" if there is none, and the command that removes it.
+func (o *output) receipt() (name, removal string, err error) {
+	if name := getAttr(o.dir, o.receiptAttr()); name != "" {
+		return name, fmt.Sprintf("setfattr -x %q %q", o.receiptAttr(), o.dir), nil
+	}
+	path := filepath.Join(o.dir, o.receiptFile())
+	data, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", "", outage(fmt.Errorf("sink: read receipt: %w", err))
+	}
+	name, _, _ = strings.Cut(string(data), "\n")
+	return name, fmt.Sprintf("rm %q", path), nil
+}
+
+// dropReceipt removes the receipt.
+func (o *output) dropReceipt() error {
+	removeAttr(o.dir, o.receiptAttr())
+	return o.remove("remove receipt", o.receiptFile())
+}
+
+// published reports whether the first of some closed parts was published. They are in their order.
+func (o *output) published(parts []stagedFile) (bool, error) {
+	name, _, err := o.receipt()
+	return slices.ContainsFunc(parts, func(f stagedFile) bool { return f.Name == name }), err
+}
+
+// checkReceipt refuses to write parts again that were published and taken away: the log has gone back in time, and the
+// consumer would get their lines twice. A run that begins has nothing to do with the receipt of an earlier one.
+func (o *output) checkReceipt() error {
+	if !o.restored {
+		return o.dropReceipt()
+	}
+	name, removal, err := o.receipt()
+	if part, _, ok := o.names.parseStaged(name); ok && !o.single && part >= o.state.Part {
+		return bolt.Permanent(fmt.Errorf("%w: %s was published and taken away, and the next to be written is part %d: the log is older than the output: "+
+			"start the topology afresh, or have those lines written again after %s",
+			bolt.ErrOutputExists, filepath.Join(o.dir, o.names.final(part)), o.state.Part, removal))
+	}
+	return err
+}

@@ -1,0 +1,100 @@
+package files
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/askback/askback/internal/plaintext"
+)
+
+// A form says how the bytes of a file become lines. A position holds it: a file is read to its end as it was begun.
+type form byte
+
+const (
+	formByName form = iota // see rules.Rules.FilesByName
+	formRaw                // as they are
+	formLF                 // decoded by package plaintext
+	formCR                 // the same, and the text has no line feed
+)
+
+// end returns the byte that ends a line.
+func (f form) end() byte {
+	if f == formCR {
+		return '\r'
+	}
+	return '\n'
+}
+
+// text returns the text of a file from an offset in it, and the cursor from which that is made.
+func (o *openedFile) text(f form, offset int64) (text io.Reader, disk *cursor, err error) {
+	disk = &cursor{of: o}
+	switch {
+	case f == formByName && strings.HasSuffix(o.path, ".gz"):
+		text, err = gzip.NewReader(disk)
+	case f >= formLF && !plaintext.Verbatim(o.head):
+		text, err = plaintext.Decode(disk)
+	case offset > o.size:
+		return nil, nil, o.fail(errOther)
+	default:
+		disk.at = offset
+		return disk, disk, nil
+	}
+	if err == nil {
+		if _, err = io.CopyN(io.Discard, text, offset); err == io.EOF {
+			return nil, nil, o.fail(errOther)
+		}
+	}
+	if err != nil || o.failed != nil {
+		return nil, nil, o.blame(err, 0)
+	}
+	return text, disk, nil
+}
+
+// blame returns the cause of an error in the text, in a line if that is known: the file system, or else the content.
+func (o *openedFile) blame(err error, line int64) error {
+	if o.failed != nil {
+		return o.failed
+	}
+	place, remedy := o.path, "start afresh with a sound copy"
+	if line > 0 {
+		place = fmt.Sprintf("%s:%d", o.path, line)
+	}
+	if archive := new(plaintext.ArchiveError); errors.As(err, &archive) {
+		remedy = "start afresh with it unpacked"
+	}
+	return fmt.Errorf("%w: %s: %v: %s, leave it out with Exclude, or ask for its bytes with Raw", ErrContent, place, err, remedy)
+}
+
+// hasLineFeed reports whether the text has one. It looks at the beginning that l holds, and only then at the rest. A text that is
+// damaged counts as far as it can be read, so the answer follows from the content.
+func (o *openedFile) hasLineFeed(l *lines) (bool, error) {
+	for seen := 0; l.to < readBytes || seen < l.to; {
+		if bytes.IndexByte(l.buf[seen:l.to], '\n') >= 0 {
+			return true, nil
+		}
+		if seen = l.to; l.ended || l.to < readBytes && l.fill() != nil {
+			return false, o.failed
+		}
+	}
+	_, found, err := o.measure(formLF, int64(l.to), 1<<62)
+	return found, err
+}
+
+// measure returns how far it is from an offset to the end of a line, and whether there is one. It stops after about far bytes.
+func (o *openedFile) measure(f form, offset, far int64) (length int64, found bool, err error) {
+	text, _, err := o.text(f, offset)
+	buf := make([]byte, readBytes)
+	for err == nil && length < far {
+		var n int
+		n, err = text.Read(buf)
+		if i := bytes.IndexByte(buf[:n], f.end()); i >= 0 {
+			return length + int64(i), true, nil
+		}
+		length += int64(n)
+	}
+	return length, false, o.failed
+}

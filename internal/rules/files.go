@@ -1,0 +1,7 @@
+package rules
+
+// FilesByName reports whether the source of files knows a file by its name and length alone. Release 0.1 decompressed
+// a file if its name ended in .gz, and took all other bytes as they were: a byte order mark was part of the first line,
+// and only a line feed ended one. It read a file once for each of its links, and the staged files of sinks like any
+// others. Its position held no list of the files, only a fingerprint of their names and lengths.
+func (r Rules) FilesByName() bool { return r == First }
