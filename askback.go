@@ -100,6 +100,7 @@ type run struct {
 
 	began   time.Time
 	tasks   []*executor.Executor
+	trial   trial
 	chaos   *inject.Chaos
 	closing atomic.Bool
 
@@ -153,6 +154,9 @@ func (r *run) open(ctx context.Context) (err error) {
 		}
 	}
 	log, err := natslog.Open(ctx, r.nats.Control(), opt)
+	if err == nil {
+		err = r.beginTrial(ctx, log)
+	}
 	if err == nil {
 		r.log = log
 		return r.checkFormat0(ctx, log)
@@ -270,11 +274,13 @@ func (r *run) options(t *topology.Task) executor.Options {
 		Config: task.Config{
 			Plan: r.plan, Task: t, Settings: r.opt.settings(),
 			FrameSize: r.opt.frameSize, MaxPayload: r.transport.MaxPayload(), Log: r.zap,
+			Trial:     r.trial.number,
 			OnLatency: r.opt.onLatency,
 			Strategy:  r.strategy.New,
 		},
 		Transport:  r.transport,
 		Linger:     r.linger,
+		OnProven:   r.proven,
 		StuckAfter: r.opt.stuckAfter,
 		Base:       r.strategy.Base,
 		OnRecovery: r.onRecovery,

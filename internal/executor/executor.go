@@ -49,6 +49,9 @@ type Options struct {
 
 	OnRecovery func(Recovery)  // called for each recovery when the task has caught up
 	OnFailure  func(err error) // called for each failure that leads to a restart
+
+	// OnProven is called when Info.Proven has changed, on the task's goroutine.
+	OnProven func()
 }
 
 func (opt *Options) applyDefaults() {

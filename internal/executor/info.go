@@ -61,12 +61,14 @@ type Info struct {
 	KeepsState       task.StateKind   // the kind of its operator's state
 	Quiesced         uint64           // the number of Config.Quiesce when the task was found quiescent; 0: it is not
 	QuiescePositions uint64           // hash of its channel positions at that moment; see migrate.Positions
-	Blocked          string           // the channel without credit, if there is one
-	Starved          string           // the channel that recorded order waits for, if there is one
-	Recovering       bool             // the present incarnation was restored and has not caught up, even if it has finished again
-	Since            time.Time
-	LogError         error // why the log rejects appends just now
-	Err              error // its last failure
+
+	Proven     uint64 // the last number of Config.Trial for which the task was proven; see task.Core.Proven
+	Blocked    string // the channel without credit, if there is one
+	Starved    string // the channel that recorded order waits for, if there is one
+	Recovering bool   // the present incarnation was restored and has not caught up, even if it has finished again
+	Since      time.Time
+	LogError   error // why the log rejects appends just now
+	Err        error // its last failure
 }
 
 // Info returns the state of the task.
@@ -113,6 +115,7 @@ func (e *Executor) Changed() <-chan struct{} {
 // publish copies the state, on the task's goroutine.
 func (e *Executor) publish(in *incarnation) {
 	in.published = time.Now()
+	e.publishProven(in)
 	st := in.core.Status()
 	e.mu.Lock()
 	defer e.mu.Unlock()
