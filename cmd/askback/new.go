@@ -33,10 +33,10 @@ func newCommand() *cobra.Command {
 made; it must not have anything in it. Its name becomes that of the module and of the topology.
 
 Where askback itself was built from a checkout, or is called inside of one, the module uses that checkout; --replace
-names another.`,
+names another. Otherwise, as after "go install" of a version, it requires the version of this askback.`,
 		Example: "  askback new wordstream && cd wordstream && go test ./... && go run .",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			m, err := newModule(cmd.Context(), args[0], replace)
+			m, err := newModule(cmd.Context(), args[0], replace, ownOrigin())
 			if err != nil {
 				return err
 			}
@@ -71,7 +71,22 @@ type module struct {
 // errNotEmpty: there is something where the module is to be.
 var errNotEmpty = errors.New("is not empty: choose another directory, nothing was written")
 
-func newModule(ctx context.Context, dir, checkout string) (*module, error) {
+// An origin is what this program was built from.
+type origin struct {
+	debug.Module
+	source string // its directory; no absolute path if the program was built with -trimpath
+}
+
+func ownOrigin() origin {
+	_, file, _, _ := runtime.Caller(0)
+	o := origin{source: filepath.Dir(filepath.Dir(filepath.Dir(file)))}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		o.Module = info.Main
+	}
+	return o
+}
+
+func newModule(ctx context.Context, dir, checkout string, from origin) (*module, error) {
 	m := &module{dir: dir, Name: filepath.Base(filepath.Clean(dir)), Checkout: checkout}
 	if m.Name == "." || m.Name == ".." {
 		here, err := filepath.Abs(dir)
@@ -89,14 +104,14 @@ func newModule(ctx context.Context, dir, checkout string) (*module, error) {
 		return nil, err
 	}
 	if checkout == "" {
-		m.Checkout = findCheckout()
+		m.Checkout = findCheckout(from.source)
 	}
 	if m.Checkout == "" {
-		info, ok := debug.ReadBuildInfo()
-		if !ok || info.Main.Path != ourModule || info.Main.Version == "" || strings.HasPrefix(info.Main.Version, "(") {
+		// Neither a version with uncommitted changes nor that of a replaced module can be downloaded.
+		if from.Path != ourModule || !strings.HasPrefix(from.Version, "v") || strings.HasSuffix(from.Version, "+dirty") || from.Replace != nil {
 			return nil, errors.New("this askback does not know which version it is: name a directory with its source by --replace")
 		}
-		m.Version, m.Go = info.Main.Version, strings.TrimPrefix(runtime.Version(), "go")
+		m.Version, m.Go = from.Version, strings.TrimPrefix(runtime.Version(), "go")
 		return m, nil
 	}
 	var err error
@@ -107,16 +122,16 @@ func newModule(ctx context.Context, dir, checkout string) (*module, error) {
 }
 
 // findCheckout returns the checkout that this program was built from, or that it is called in; "" if there is none.
-func findCheckout() string {
-	_, file, _, _ := runtime.Caller(0) // "" or no path if built with -trimpath
-	candidates := []string{filepath.Dir(filepath.Dir(filepath.Dir(file)))}
+// A directory of the module cache, which is named askback@VERSION, is none: other machines do not have it.
+func findCheckout(source string) string {
+	candidates := []string{source}
 	if dir, err := os.Getwd(); err == nil {
 		for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 			candidates = append(candidates, dir)
 		}
 	}
 	for _, dir := range candidates {
-		if _, err := ourMod(dir); filepath.IsAbs(dir) && err == nil {
+		if _, err := ourMod(dir); filepath.IsAbs(dir) && err == nil && !strings.Contains(filepath.Base(dir), "@v") {
 			return dir
 		}
 	}

@@ -5,9 +5,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"strings"
 	"testing"
 
+	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/suite"
 )
 
@@ -54,6 +56,29 @@ func TestNew(t *testing.T) {
 	goes("vet", "./...")
 	if got := goes("test", "-v", "./..."); !regexp.MustCompile(`\d{2,} runs, all but the first with a kill`).MatchString(got) {
 		t.Errorf("no task was killed:\n%s", got)
+	}
+}
+
+// An askback that "go install" has built from the module cache requires its version.
+func TestNewOfInstalledVersion(t *testing.T) {
+	const version = "v0.1.1-0.20261224165749-cdf98fe543da"
+	t.Chdir(t.TempDir())
+	cached := filepath.Join(t.TempDir(), "askback@"+version)
+	must.Do(t, os.Mkdir(cached, 0o755))
+	must.Do(t, os.WriteFile(filepath.Join(cached, "go.mod"), []byte("module "+ourModule+"\n"), 0o600))
+	m, err := newModule(t.Context(), "words", "", origin{debug.Module{Path: ourModule, Version: version}, cached})
+	must.Do(t, err)
+	must.Do(t, m.write())
+	if mod := read(t, "words/go.mod"); !strings.Contains(mod, "require "+ourModule+" "+version+"\n") || strings.Contains(mod, "replace") {
+		t.Errorf("go.mod is\n%s", mod)
+	}
+	for _, unknown := range []debug.Module{
+		{Path: ourModule, Version: "(devel)"}, {Path: ourModule, Version: version + "+dirty"},
+		{Path: ourModule, Version: version, Replace: &debug.Module{Path: "example.org/fork", Version: version}},
+	} {
+		if _, err := newModule(t.Context(), "other", "", origin{unknown, cached}); err == nil || !strings.Contains(err.Error(), "--replace") {
+			t.Errorf("%+v: %v", unknown, err)
+		}
 	}
 }
 
