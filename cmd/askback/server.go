@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"os"
 	"os/signal"
@@ -97,12 +98,13 @@ func developmentServer(ctx context.Context, listen, dir string, http probe.Addre
 
 // storeStory prints that a server's store takes no writes, and why, or that it takes them again.
 func storeStory(out io.Writer) func(error) {
+	story := log.New(out, "", log.LstdFlags|log.Lmicroseconds) // as the NATS server writes the time
 	return func(err error) {
 		if err != nil {
-			fmt.Fprintf(out, "askback: %v; make room there or remove the cause, and it goes on by itself\n", err)
+			story.Printf("askback: %v; make room there or remove the cause, and it goes on by itself", err)
 			return
 		}
-		fmt.Fprintln(out, "askback: the store of the NATS server takes writes again")
+		story.Print("askback: the store of the NATS server takes writes again")
 	}
 }
 
@@ -151,11 +153,7 @@ func configuredServer(ctx context.Context, config string, http probe.Address, ou
 		case <-ctx.Done():
 			return nil
 		case <-hup:
-			_, err := readServer(config) // a file that opens the server does not come into force either
-			if err == nil {
-				err = c.s.Reload()
-			}
-			if err != nil {
+			if err := c.reload(); err != nil {
 				c.s.Errorf("SIGHUP: the changes are not in force: %v", err)
 			}
 		case <-checks.C:
@@ -234,6 +232,15 @@ func (c *configured) start() error {
 	return nil
 }
 
+// reload puts the file into force again, unless it opens the server.
+func (c *configured) reload() error {
+	o, err := readServer(c.config)
+	if err != nil {
+		return err
+	}
+	return c.s.ReloadOptions(o)
+}
+
 func (c *configured) end() {
 	if c.endElections != nil {
 		c.endElections()
@@ -271,8 +278,9 @@ func (c *configured) check() error {
 
 // readServer reads a configuration with which strangers cannot use the server.
 func readServer(config string) (*server.Options, error) {
-	o, err := server.ProcessConfigFile(config)
-	if err != nil {
+	o := &server.Options{Logtime: true}     // unless the file says otherwise; nats-server has that default from its flags
+	var found interface{ Errors() []error } // there may be warnings only
+	if err := o.ProcessConfigFile(config); err != nil && (!errors.As(err, &found) || len(found.Errors()) > 0) {
 		return nil, fmt.Errorf("configuration of the NATS server: %w", err)
 	}
 	if err := checkServer(o); err != nil {

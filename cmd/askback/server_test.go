@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/metrics/metricstest"
+	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/natstest"
 )
 
@@ -126,6 +128,32 @@ func TestServerHTTP(t *testing.T) {
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// Each line of a server's log has its time, also after SIGHUP, unless the configuration says otherwise.
+func TestServerLogsTime(t *testing.T) {
+	stamp := regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} `)
+	for more, want := range map[string]bool{"": true, "logtime: false": false} {
+		dir := t.TempDir()
+		file, log := filepath.Join(dir, "nats.conf"), filepath.Join(dir, "log")
+		must.Do(t, os.WriteFile(file, fmt.Appendf(nil, "listen: 127.0.0.1:-1\njetstream { store_dir: %q }\nlog_file: %q\n%s", dir, log, more), 0o600))
+		c := &configured{config: file}
+		must.Do(t, c.start())
+		err := c.reload()
+		c.end()
+		if text := read(t, log); err != nil || !strings.Contains(text, "Reloaded server configuration") {
+			t.Fatalf("%v\n%s", err, text)
+		}
+		for line := range strings.Lines(read(t, log)) {
+			if stamp.MatchString(line) != want {
+				t.Fatalf("with %q a line is %q", more, line)
+			}
+		}
+	}
+	var story strings.Builder
+	if storeStory(&story)(nil); !stamp.MatchString(story.String()) {
+		t.Errorf("a line about the store is %q", &story)
 	}
 }
 

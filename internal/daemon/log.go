@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -30,12 +31,11 @@ func NewLogger(least, format string, to io.Writer) (*zap.Logger, error) {
 	if err != nil || level > zapcore.ErrorLevel {
 		return nil, fmt.Errorf("log-level %.40q: want debug, info, warn or error", least)
 	}
-	if f, ok := to.(*os.File); format == "" {
-		format = "json"
-		if ok && term.IsTerminal(int(f.Fd())) {
-			format = "text"
-		}
+	usual, clock := "json", "2006-01-02 15:04:05.000" // a file is read on another day
+	if f, ok := to.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		usual, clock = "text", "15:04:05.000"
 	}
+	format = cmp.Or(format, usual)
 	c := zap.NewProductionEncoderConfig()
 	c.EncodeTime = zapcore.ISO8601TimeEncoder
 	c.EncodeDuration = zapcore.StringDurationEncoder
@@ -44,7 +44,7 @@ func NewLogger(least, format string, to io.Writer) (*zap.Logger, error) {
 	case "json":
 		encoder = zapcore.NewJSONEncoder(c)
 	case "text":
-		c.EncodeTime = zapcore.TimeEncoderOfLayout("15:04:05.000")
+		c.EncodeTime = zapcore.TimeEncoderOfLayout(clock)
 		c.EncodeLevel = zapcore.LowercaseLevelEncoder
 		c.ConsoleSeparator = "  "
 		encoder = zapcore.NewConsoleEncoder(c)
