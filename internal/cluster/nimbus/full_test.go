@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/suite"
@@ -60,6 +61,24 @@ func (s *site) fillLog(r *cluster.Record) {
 func (s *site) list() (cluster.ListReply, error) {
 	s.Helper()
 	return ask[cluster.ListReply](s, cluster.View, cluster.VerbList, nil)
+}
+
+// A nimbus does not lead with a bucket that would lose records, tells users why, and leads when that is corrected.
+func TestBucketThatWouldLoseRecords(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSite(t)
+		config := must.Get(s.jetStream().Stream(t.Context(), "KV_"+s.p.Bucket())).CachedInfo().Config
+		config.MaxAge = time.Hour
+		must.Get(s.jetStream().UpdateStream(t.Context(), config))
+		s.nimbus("n-1", nil)
+		s.until("users are told", func() bool {
+			_, err := s.list()
+			return err != nil && strings.Contains(err.Error(), "max_age is 1h")
+		})
+		config.MaxAge = 0
+		must.Get(s.jetStream().UpdateStream(t.Context(), config))
+		s.until("it leads", func() bool { _, err := s.list(); return err == nil })
+	})
 }
 
 // Rows 27 and 28: a topology that fills its log takes no room from nimbus and from other topologies. It is named, and can be
