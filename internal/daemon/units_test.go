@@ -13,7 +13,7 @@ import (
 
 // exposure bounds the score of systemd-analyze security, in tenths: 0 is the best, 100 the worst. The supervisor starts workers as
 // another user, which takes rights that the others do without.
-var exposure = map[string]string{"askback-server": "15", "askback-nimbus": "15", "askback-supervisor": "40"}
+var exposure = map[string]string{"askback-server": "15", "askback-nimbus": "15", "askback-supervisor": "40", "askback-workers": "25"}
 
 // The units for systemd are valid, and grant little.
 func TestUnits(t *testing.T) {
@@ -33,12 +33,14 @@ func TestUnits(t *testing.T) {
 		text, err := os.ReadFile(path)
 		must.Do(t, err)
 		// The programs need not be installed here.
-		unit := strings.NewReplacer("/usr/local/bin/askback", program, "/usr/local/bin/nimbus", program, "/usr/local/bin/supervisor", program).Replace(string(text))
+		unit := strings.NewReplacer("/usr/local/bin/askback", program, "/usr/local/bin/nimbus", program, "/usr/local/bin/supervisor", program, "/bin/sleep", program).Replace(string(text))
 		if strings.Count(unit, program) != 1 {
 			t.Errorf("%s starts another program than those of the release", path)
 		}
+		must.Do(t, os.WriteFile(filepath.Join(dir, filepath.Base(path)), []byte(unit), 0o644))
+	}
+	for _, path := range units { // when all are there, since one requires another
 		copied := filepath.Join(dir, filepath.Base(path))
-		must.Do(t, os.WriteFile(copied, []byte(unit), 0o644))
 		name := strings.TrimSuffix(filepath.Base(path), ".service")
 		for _, args := range [][]string{{"verify", "--man=no", copied}, {"security", "--offline=true", "--no-pager", "--threshold=" + exposure[name], copied}} {
 			out, err := exec.Command(tool, args...).CombinedOutput()

@@ -22,6 +22,8 @@ type cgroups struct {
 	base   string
 	limits bool // memory and CPU too; otherwise they only group the processes of a worker
 	pids   bool // they bound the number of processes
+
+	unlimited error // why they do not limit
 }
 
 // count reports whether the processes of a worker are counted.
@@ -30,36 +32,68 @@ func (g *cgroups) count() bool { return g != nil && g.pids }
 // errNoCgroups is the reason why limits are set otherwise.
 var errNoCgroups = errors.New("no cgroups")
 
-// leaf is where the supervisor moves itself: a cgroup that others are below may hold no process.
-const leaf = "supervisor"
+// leaf is where the supervisor moves itself, and idle where it moves the process of workersUnit: a cgroup that limits
+// those below it may hold no process.
+const (
+	leaf = "supervisor"
+	idle = "idle"
+)
+
+// workersUnit is the unit of systemd that has the cgroups of workers. The supervisor's own unit cannot have them: systemd
+// starts a service in the cgroup of its unit, which the kernel refuses as long as that limits workers. DelegateSubgroup= does not
+// help, since systemd 256 and later move the process there only after it has been made.
+const workersUnit = "askback-workers.service"
 
 // openCgroups returns the cgroups that a setting names, see Config.Cgroup, or why there are none.
 func openCgroups(setting string) (*cgroups, error) {
-	root := "/sys/fs/cgroup"
 	if setting == "none" {
 		return nil, fmt.Errorf("%w: by configuration", errNoCgroups)
 	}
-	base := setting
-	if base == "" {
-		if hybrid := filepath.Join(root, "unified"); !isCgroup2(root) && isCgroup2(hybrid) { // which has no controllers
-			root = hybrid
-		}
-		if !isCgroup2(root) {
-			return nil, fmt.Errorf("%w: %s is not cgroup v2", errNoCgroups, root)
-		}
-		text, err := os.ReadFile("/proc/self/cgroup")
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", errNoCgroups, err)
-		}
-		base = filepath.Join(root, ownCgroup(string(text)))
-		if filepath.Base(base) == leaf { // an earlier run, or the system, has moved it
-			base = filepath.Dir(base)
-		}
+	if setting != "" {
+		return cgroupsBelow(setting)
 	}
-	g := &cgroups{base: base, limits: true}
-	err := g.enable(os.Getpid(), setting == "")
-	if errors.Is(err, errNoController) && g.kills() {
-		g.limits, err = false, nil
+	root := "/sys/fs/cgroup"
+	if hybrid := filepath.Join(root, "unified"); !isCgroup2(root) && isCgroup2(hybrid) { // which has no controllers
+		root = hybrid
+	}
+	if !isCgroup2(root) {
+		return nil, fmt.Errorf("%w: %s is not cgroup v2", errNoCgroups, root)
+	}
+	text, err := os.ReadFile("/proc/self/cgroup")
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errNoCgroups, err)
+	}
+	return cgroupsNear(filepath.Join(root, ownCgroup(string(text))))
+}
+
+// cgroupsNear returns the cgroups of a supervisor that runs in the cgroup own.
+func cgroupsNear(own string) (*cgroups, error) {
+	if filepath.Base(own) == leaf { // an earlier run, or the system, has moved it
+		own = filepath.Dir(own)
+	}
+	if !strings.HasSuffix(own, ".service") {
+		return cgroupsBelow(own)
+	}
+	workers := filepath.Join(filepath.Dir(own), workersUnit)
+	if _, err := os.Stat(workers); err == nil {
+		return cgroupsBelow(workers)
+	}
+	g := &cgroups{base: own, unlimited: fmt.Errorf("%w: install and start it, in the slice of %s, and restart the supervisor", errNoWorkersUnit, filepath.Base(own))}
+	if !g.kills() {
+		return nil, fmt.Errorf("%w: %w", errNoCgroups, g.unlimited)
+	}
+	return g, nil
+}
+
+// errNoWorkersUnit: the supervisor is a service of systemd, and could not be restarted if its own cgroup limited workers.
+var errNoWorkersUnit = errors.New(workersUnit + " does not run")
+
+// cgroupsBelow returns the cgroups below a directory.
+func cgroupsBelow(base string) (*cgroups, error) {
+	g := &cgroups{base: base}
+	err := g.enable()
+	if g.limits = err == nil; errors.Is(err, errNoController) && g.kills() {
+		g.unlimited, err = err, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errNoCgroups, err)
@@ -91,8 +125,8 @@ func ownCgroup(text string) string {
 	return "/"
 }
 
-// enable lets cgroups below the base limit memory and CPU. A supervisor that is in the base itself moves.
-func (g *cgroups) enable(pid int, move bool) error {
+// enable lets cgroups below the base limit memory and CPU.
+func (g *cgroups) enable() error {
 	text, err := os.ReadFile(filepath.Join(g.base, "cgroup.controllers"))
 	if err != nil {
 		return err
@@ -102,26 +136,41 @@ func (g *cgroups) enable(pid int, move bool) error {
 			return fmt.Errorf("%w: %s lacks %s", errNoController, g.base, needed)
 		}
 	}
-	on := func() error {
-		g.pids = slices.Contains(strings.Fields(string(text)), "pids") &&
-			write(filepath.Join(g.base, "cgroup.subtree_control"), "+memory +cpu +pids") == nil
-		if g.pids {
-			return nil
+	if err := g.vacate(); err != nil {
+		return err
+	}
+	g.pids = slices.Contains(strings.Fields(string(text)), "pids") &&
+		write(filepath.Join(g.base, "cgroup.subtree_control"), "+memory +cpu +pids") == nil
+	if g.pids {
+		return nil
+	}
+	return write(filepath.Join(g.base, "cgroup.subtree_control"), "+memory +cpu")
+}
+
+// vacate moves the supervisor, or the process of workersUnit, out of the base. Other processes are not its to move.
+func (g *cgroups) vacate() error {
+	if _, err := os.Stat(filepath.Join(g.base, "cgroup.type")); err != nil {
+		return nil // it is the system's root, which may hold processes
+	}
+	text, err := os.ReadFile(filepath.Join(g.base, "cgroup.procs"))
+	if err != nil {
+		return err
+	}
+	for pid := range strings.FieldsSeq(string(text)) {
+		below := filepath.Join(g.base, leaf)
+		if filepath.Base(g.base) == workersUnit {
+			below = filepath.Join(g.base, idle)
+		} else if pid != strconv.Itoa(os.Getpid()) {
+			continue
 		}
-		return write(filepath.Join(g.base, "cgroup.subtree_control"), "+memory +cpu")
+		if err := os.Mkdir(below, 0o755); err != nil && !os.IsExist(err) {
+			return err
+		}
+		if err := write(filepath.Join(below, "cgroup.procs"), pid); err != nil {
+			return err
+		}
 	}
-	err = on()
-	if err == nil || !move {
-		return err
-	}
-	below := filepath.Join(g.base, leaf)
-	if err := os.Mkdir(below, 0o755); err != nil && !os.IsExist(err) {
-		return err
-	}
-	if err := write(filepath.Join(below, "cgroup.procs"), strconv.Itoa(pid)); err != nil {
-		return err
-	}
-	return on()
+	return nil
 }
 
 func write(path, text string) error { return os.WriteFile(path, []byte(text), 0o644) }

@@ -62,7 +62,8 @@ type Config struct {
 	// else nobody. A supervisor that is not root runs workers as its own user only; if it has credentials, RunAs must name
 	// that user, since workers can then read them.
 	RunAs string
-	// Cgroup is the cgroup v2 directory below which each worker has its own; default the supervisor's own cgroup. If that
+	// Cgroup is the cgroup v2 directory below which each worker has its own; default the supervisor's own cgroup, or
+	// that of askback-workers.service if the supervisor is a service of systemd. If that
 	// cannot be used, or lacks the controllers memory and cpu, limits are rlimits. "none" is no cgroups, and rlimits.
 	Cgroup string
 	// Trust decides whose artefacts may run; the zero value is an open cluster, which runs everybody's.

@@ -61,7 +61,8 @@
 // The kernel keeps processes from inspecting a worker, since the user it runs as cannot read its program. Workers of
 // one user can still send each other signals, and use up shared resources.
 //
-// A worker's limits are set by cgroup v2 where the supervisor may write to its own cgroup; else memory is limited by
+// A worker's limits are set by cgroup v2 where the supervisor may write to its own cgroup, or, if it is a service of
+// systemd, to that of the unit askback-workers.service; else memory is limited by
 // RLIMIT_DATA, with room for the reservations of the Go runtime, and the CPU by GOMAXPROCS. The memory limit is the
 // demand of its operators as soon as one of them has any: tasks without one are given 64 MiB each. Else it is WorkerMemory.
 // The CPU is limited only if all of its tasks have a demand. Processes and threads are limited by a cgroup with the

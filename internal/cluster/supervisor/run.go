@@ -271,6 +271,13 @@ func (m *workerManager) adopt(now time.Time) error {
 		m.core.AdoptEnded(now, m.out.lived(state.Started), state.PID, state.Restarts)
 		return nil
 	}
+	if m.limits.byCgroup() { // the last supervisor may have had its cgroups elsewhere
+		if words, err := m.limits.apply(state.group(m.slot), p.pid, state.Need); err != nil {
+			m.log.Warn("the adopted worker cannot be limited", zap.Error(err))
+		} else {
+			state.Limits = words
+		}
+	}
 	m.other = state.Other
 	m.run = &run{process: p, saved: state, began: m.out.mark(), oomKills: m.limits.groups.oomKills(state.group(m.slot))}
 	m.core.Adopt(core.Run{PID: p.pid, SHA256: state.SHA256, Args: state.Args, Secrets: state.Secrets, Started: state.Started, Since: now}, state.Restarts)

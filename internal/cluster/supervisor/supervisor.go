@@ -108,7 +108,14 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		return err
 	}
 	if s.limits = (&limiter{groups: groups, owner: s.owner, processes: s.cfg.Processes, workers: s.cfg.Slots}); !s.limits.byCgroup() {
-		s.cfg.Log.Info("limits are set by rlimit", zap.Bool("cgroups", groups != nil), zap.NamedError("because", err))
+		if groups != nil {
+			err = groups.unlimited
+		}
+		log := s.cfg.Log.Info
+		if errors.Is(err, errNoWorkersUnit) {
+			log = s.cfg.Log.Warn
+		}
+		log("limits are set by rlimit", zap.Bool("cgroups", groups != nil), zap.NamedError("because", err))
 	}
 	if err := s.connect(); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
+	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -151,6 +153,45 @@ func TestCgroups(t *testing.T) {
 	}
 	if got := ownCgroup("3:cpu:/x\n0::/system.slice/askback.service\n"); got != "/system.slice/askback.service" {
 		t.Errorf("own cgroup %q", got)
+	}
+}
+
+// A supervisor that is a service enables no controller in the cgroup of its unit: systemd could not start it there again.
+func TestCgroupsOfAService(t *testing.T) {
+	slice, self := t.TempDir(), strconv.Itoa(os.Getpid())
+	cgroup := func(name, procs string) string {
+		dir := filepath.Join(slice, name)
+		must.Do(t, os.Mkdir(dir, 0o755))
+		for file, text := range map[string]string{"controllers": "cpu memory pids", "type": "domain", "procs": procs, "subtree_control": ""} {
+			must.Do(t, write(filepath.Join(dir, "cgroup."+file), text))
+		}
+		return dir
+	}
+	read := func(path ...string) string {
+		text, _ := os.ReadFile(filepath.Join(path...))
+		return string(text)
+	}
+	own := cgroup("askback-supervisor.service", self)
+	if _, err := cgroupsNear(own); !errors.Is(err, errNoWorkersUnit) {
+		t.Errorf("without the workers' unit: %v", err)
+	}
+	workers := cgroup(workersUnit, "77\n")
+	for _, at := range []string{own, filepath.Join(own, leaf)} {
+		if g, err := cgroupsNear(at); err != nil || g.base != workers || !g.limits || read(workers, idle, "cgroup.procs") != "77" {
+			t.Errorf("in %s: %+v, %v", at, g, err)
+		}
+	}
+	if got := read(own, "cgroup.subtree_control"); got != "" {
+		t.Errorf("the supervisor's unit has the controllers %q", got)
+	}
+	// Elsewhere it uses its own cgroup, and moves no process but itself.
+	scope := cgroup("run.scope", self+"\n78\n")
+	if g, err := cgroupsNear(scope); err != nil || g.base != scope || !g.limits || read(scope, leaf, "cgroup.procs") != self {
+		t.Errorf("in a scope: %+v, %v", g, err)
+	}
+	unit, err := os.ReadFile("../../../deploy/systemd/askback-supervisor.service")
+	if must.Do(t, err); !strings.Contains(string(unit), "\nRequires="+workersUnit+"\n") {
+		t.Errorf("the supervisor's unit does not require %s", workersUnit)
 	}
 }
 
