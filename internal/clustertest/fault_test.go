@@ -38,7 +38,7 @@ func TestFaults(t *testing.T) {
 		{"12 13 leader paused past its lease", (*fixture).leaderPaused},
 		{"14 NATS restarts cleanly, one server after another", (*fixture).natsRestarted},
 		{"15 NATS server killed", (*fixture).natsKilled},
-		{"15 the leading NATS server frozen", (*fixture).natsFrozen},
+		{"15 NATS server frozen", (*fixture).natsFrozen},
 		{"16 the store of a NATS server wiped", (*fixture).storeWiped},
 		{"17 host cut off", (*fixture).cutOff},
 		{"18 host cut off in one direction", (*fixture).mute},
@@ -228,10 +228,17 @@ func (f *fixture) natsKilled() {
 	r.settle()
 }
 
-// natsFrozen stops the server that leads the bucket until all its clients have left it. Before that one supervisor and its
-// workers are connected to it, so that there is a host to give up.
+// natsFrozen stops a server that does not lead the bucket, so that nimbus could write a wrong decision at once; and at
+// night the one that leads it, too.
 func (f *fixture) natsFrozen() {
-	victim := f.streamLeader("KV_askback-cluster")
+	for _, next := range nightly.Pick([]int{1}, []int{1, 0}) {
+		f.freeze(fmt.Sprint("nats-frozen-", next), (f.streamLeader("KV_askback-cluster")+next)%len(f.nats))
+	}
+}
+
+// freeze stops a server until all its clients have left it. Before that one supervisor and its workers are connected to it,
+// so that there is a host to give up.
+func (f *fixture) freeze(name string, victim int) {
 	all := f.servers
 	f.supervisors[0].Kill()
 	f.eventually(30*time.Second, "s1 is silent", func() bool { return f.list().Supervisors[0].State != "up" })
@@ -239,7 +246,7 @@ func (f *fixture) natsFrozen() {
 	f.startSupervisor(0)
 	f.servers = all
 	f.up(0)
-	r := f.submitTo("nats-frozen", 3, calm)
+	r := f.submitTo(name, 3, calm)
 	r.delayed = true
 	f.nats[victim].Signal(syscall.SIGSTOP)
 	thaw := sync.OnceFunc(func() { f.nats[victim].Signal(syscall.SIGCONT) })

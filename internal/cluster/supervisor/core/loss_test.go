@@ -51,3 +51,12 @@ func TestOOMInARow(t *testing.T) {
 		}
 	}
 }
+
+// A worker learns from its assignment that the topology was activated after a failure.
+func TestRevivalsReachTheWorker(t *testing.T) {
+	w := desire(1, "a")
+	w.Record.Revivals = 2
+	if a := w.Assignment(nil); a.Revivals != 2 {
+		t.Errorf("the assignment has %d revivals", a.Revivals)
+	}
+}
