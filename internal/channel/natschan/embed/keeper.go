@@ -143,8 +143,10 @@ func Failure(n *server.Server) error {
 		return errEnded
 	}
 	for _, e := range n.Healthz(&server.HealthzOptions{Details: true}).Errors {
-		// A stream that is being made has no write error.
-		if e.Type == server.HealthzErrorStream && strings.Contains(e.Error, "write error") {
+		// A stream that is being made has no write error. In a cluster the metadata may have one, and then no stream is looked
+		// at. A full disk also shows as the write error "expected sequence does not match store": a flush has failed, and the
+		// store has gone back to what it had written.
+		if strings.Contains(e.Error, "write error") {
 			return errors.New(e.Error)
 		}
 	}
