@@ -94,8 +94,8 @@
 //
 // No tuple is twice in the stream, whatever process is killed when, the server included, and however long a recovery or an
 // outage takes. Other tasks and other programs may publish to the same stream. A task reads the stream back when it is
-// restored, before it sends anything again, and after it was silent for half the duplicate window, since it may have been
-// replaced meanwhile. It asks the stream's leader for each message since its snapshot, of any publisher
+// restored in a new process, and when half the duplicate window has passed since its last acknowledgement: answers may have been lost,
+// or it may have been replaced. It asks the stream's leader for each message since its snapshot, of any publisher
 // ($JS.API.STREAM.MSG.GET), so the cost does not grow with the stream.
 //
 // One condition remains: a message that the sink has handed to its connection reaches the stream within half the duplicate

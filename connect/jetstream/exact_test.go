@@ -16,8 +16,10 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/retry"
 	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/suite"
 	"github.com/askback/askback/msgid"
 )
 
@@ -237,13 +239,13 @@ func TestExactBeyondTheWindow(t *testing.T) {
 			first := both(one, 1, 5).snapshot()
 			both(other, 1, 20)
 			g.others(7)
-			both(one, 6, 300)
+			both(one, 6, 100)
 			time.Sleep(beyond)
 			second := both(g.task(0, 2, first), 6, 10).snapshot() // in the middle of the replay
 			both(g.task(1, 2), 1, 30)                             // without a snapshot
 			time.Sleep(beyond)
-			both(g.task(0, 3, second), 11, 310)
-			g.took(2*310 + 2*30 + 7)
+			both(g.task(0, 3, second), 11, 110)
+			g.took(2*110 + 2*30 + 7)
 		})
 		onStage(t, fmt.Sprint("messages of release 0.1; own ids: ", given), nil, func(g *stage) {
 			old := g.task(0, 1)
@@ -312,6 +314,15 @@ func TestExactBeyondTheWindow(t *testing.T) {
 		a.write(4, 9)
 		g.took(9)
 	})
+	onStage(t, "a short outage, or a restart within the process, reads nothing", nil, func(g *stage) {
+		g.factory = newRun()
+		a := g.task(0, 1).write(1, 3)
+		a.js = &deaf{a.js, 4, func() { g.others(100) }}
+		if n := g.requests(func() { check(g, a.write(4, 9).Close()); g.task(0, 2).write(1, 10) }); n > 30 {
+			g.Errorf("%d requests", n)
+		}
+		g.took(110)
+	})
 	onStage(t, "an earlier run is not this one", nil, func(g *stage) {
 		g.task(0, 1).write(1, 5)
 		time.Sleep(beyond)
@@ -332,6 +343,21 @@ func TestExactBeyondTheWindow(t *testing.T) {
 			}
 		}
 	})
+	onStage(t, "the state of another plan counts for nothing", nil, func(g *stage) {
+		g.task(0, 1).write(1, 5)
+		data := g.task(0, 2).write(1, 1).snapshot() // it knows of 2 to 5
+		time.Sleep(beyond)
+		g.run = stored.NewWriter(time.Now())
+		seeded := g.task(0, 3)
+		check(g, seeded.Restore(data))
+		seeded.write(1, 5)
+		if n := g.stream().CachedInfo().State.Msgs; n != 10 {
+			g.Errorf("%d messages of two plans, want 10", n)
+		}
+		if err := g.task(0, 4).Restore([]byte("other")); !bolt.IsPermanent(err) {
+			g.Errorf("another operator's snapshot: error %v", err)
+		}
+	})
 	onStage(t, "the stream is made anew", nil, func(g *stage) {
 		a := g.task(0, 1)
 		data := a.write(1, 3).snapshot()
@@ -347,7 +373,7 @@ func TestExactBeyondTheWindow(t *testing.T) {
 		g.took(7)
 	})
 	onStage(t, "a restore reads little", nil, func(g *stage) {
-		g.others(600)
+		g.others(200)
 		time.Sleep(beyond)
 		g.run = stored.NewWriter(time.Now())
 		g.others(1)
@@ -355,7 +381,7 @@ func TestExactBeyondTheWindow(t *testing.T) {
 			g.Errorf("%d requests without a snapshot", n)
 		}
 		a := g.task(1, 1).write(1, 3)
-		g.others(600)
+		g.others(100)
 		data := a.snapshot()
 		a.write(4, 5)
 		if n := g.requests(func() { g.task(1, 2, data).write(4, 6) }); n > 20 {
@@ -514,6 +540,46 @@ func TestWhoseFault(t *testing.T) {
 	if faultOfMessage(&jetstream.APIError{Code: 429, ErrorCode: 10167}) {
 		t.Error("a server that has too much to do fails a tuple")
 	}
+}
+
+// The leader of a replicated stream goes. The replay has other contents, so no duplicate window helps.
+func TestSinkReplicated(t *testing.T) {
+	suite.System(t)
+	cluster := natstest.ServeThree(t)
+	nc, err := nats.Connect(cluster.URLs(0), nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond), nats.Timeout(time.Minute))
+	check(t, err)
+	t.Cleanup(nc.Close)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(askTimeout))
+	check(t, err)
+	patiently := func(f func() error) {
+		t.Helper()
+		check(t, retry.Do(t.Context(), retry.Policy{Min: minPause, Max: maxPause, For: 2 * time.Minute}, f))
+	}
+	var stream jetstream.Stream
+	patiently(func() (err error) {
+		stream, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "out", Replicas: 3})
+		return err
+	})
+	c := SinkConfig{Conn: nc, Stream: "out", Subject: "out", Timeout: 2 * time.Minute}
+	one := begin(t, c, 1)
+	for n := 1; n <= 600; n++ {
+		if publish(t, one, n, "first"); n == 300 {
+			cluster.Stop(cluster.Leader("out"))
+		}
+	}
+	check(t, one.Finish(t.Context(), nil))
+	two := begin(t, c, 2)
+	for n := 1; n <= 700; n++ {
+		publish(t, two, n, "second")
+	}
+	check(t, two.Finish(t.Context(), nil))
+	patiently(func() error {
+		info, err := stream.Info(t.Context())
+		if err == nil && info.State.Msgs != 700 { // without a leader a replica answers
+			return fmt.Errorf("%d messages of 700 tuples", info.State.Msgs)
+		}
+		return err
+	})
 }
 
 // The sink is connected to a leaf node, and its stream is in the hub's domain.

@@ -148,11 +148,16 @@ func (l *ledger) found(id msgid.ID) {
 // acknowledged notes the stream's answer to a message. If it is not prompt, the message may have
 // been on its way for longer than the duplicate window.
 func (l *ledger) acknowledged(m *outgoing, ack *jetstream.PubAck, prompt bool) {
+	_, resent := l.Unanswered[tupleID(m.id)]
 	l.found(m.id)
 	seq := msgid.Range{First: msgid.Seq(ack.Sequence), Last: msgid.Seq(ack.Sequence)}
 	if ack.Duplicate {
 		l.explain(seq)
-		l.stale = l.stale || ack.Sequence > l.Seen && !m.given // another incarnation is at work
+		if ack.Sequence > l.Seen && resent {
+			l.know(seq)
+		} else if ack.Sequence > l.Seen && !m.given {
+			l.stale = true // another incarnation is at work
+		}
 		return
 	}
 	l.absent(m.id)
@@ -163,9 +168,29 @@ func (l *ledger) acknowledged(m *outgoing, ack *jetstream.PubAck, prompt bool) {
 	if ack.Sequence == l.Seen+1 || prompt && !l.stale && len(l.Unanswered) == 0 {
 		l.Shared = l.Shared || ack.Sequence > l.Seen+1
 		l.Seen, l.Sure = ack.Sequence, m.sent
-	} else {
-		l.known.Add(seq)
 	}
+	if l.Seen != ack.Sequence || !l.known.Empty() {
+		l.know(seq)
+	}
+}
+
+// know notes a sequence number that is the task's own.
+func (l *ledger) know(seq msgid.Range) {
+	l.known.Add(seq)
+	l.known.Remove(msgid.Range{First: 1, Last: msgid.Seq(l.Seen)})
+	if uint64(l.known.First()) == l.Seen+1 {
+		l.Seen, l.known = uint64(l.known[0].Last), l.known[1:]
+	}
+}
+
+// lossy reports whether a stream may have removed messages that the ledger is not sure of.
+func (l *ledger) lossy(state *jetstream.StreamState) bool {
+	for _, u := range l.Unanswered {
+		if u.Hidden && state.FirstSeq > 1 {
+			return true
+		}
+	}
+	return state.NumDeleted > 0 || state.FirstSeq > l.Seen+1 || l.Doubt != nil && msgid.Seq(state.FirstSeq) > l.Doubt.Holes.First()
 }
 
 // absent notes that the stream has taken a tuple's message for a new one. So are the next of its channel.
@@ -237,7 +262,7 @@ func (l *ledger) rewind(snapshots uint64) bool {
 	if snapshots != l.Snapshots {
 		l.Stored.Set = l.Stored.Union(l.covered)
 	}
-	l.Snapshots, l.taken, l.covered, l.twice, l.stale = snapshots, msgid.Set{}, msgid.Set{}, false, true
+	l.Snapshots, l.taken, l.covered, l.twice = snapshots, msgid.Set{}, msgid.Set{}, false
 	return true
 }
 

@@ -36,14 +36,16 @@ type sink struct {
 	signature uint64 // see mark
 	begun     bool   // it is decided which ledger counts
 	unmarked  *unmarked
+	adopted   instant   // when it was decided: this incarnation was the newest then
 	rivalled  time.Time // until when the incarnation before may publish without having noticed this one
 
 	// What the server has said last.
-	ahead   instant       // how far its clock is
-	window  time.Duration // the stream's duplicate window
-	maxSize int           // the stream's max_msg_size
-	server  string        // its id
-	denied  bool          // the stream must not be read
+	ahead       instant       // how far its clock is
+	window      time.Duration // the stream's duplicate window
+	maxSize     int           // the stream's max_msg_size
+	blockLength uint64        // see blockOf
+	server      string        // its id
+	denied      bool          // the stream must not be read
 }
 
 // A run is what the tasks of one factory, and all their incarnations in this process, share.
@@ -196,7 +198,7 @@ func (s *sink) Restore(data []byte) error {
 	// call that can be ended.
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	if s.ledger.stale {
+	if s.ledger.stale || len(s.ledger.Unanswered) > 0 {
 		_ = s.look(ctx)
 	}
 	return nil
@@ -216,7 +218,7 @@ func (s *sink) begin(unmarked bool) {
 
 // adopt makes the ledger the one that counts.
 func (s *sink) adopt(searches bool) {
-	s.begun = true
+	s.begun, s.adopted = true, s.now()
 	s.signature = s.ledger.Run ^ tuple.Hash([]byte(s.task.Topology+"/"+s.task.Alias.String()))
 	if searches || !s.task.Rules.MarksMessages() && s.task.Incarnation > 1 {
 		s.unmarked = &unmarked{searched: map[msgid.Channel]bool{}, ids: map[uint64]bool{}}

@@ -46,6 +46,7 @@ func (s *sink) describe(ctx context.Context) (*jetstream.StreamInfo, error) {
 		info.TimeStamp = asked
 	}
 	s.ahead, s.window, s.maxSize = instant(info.TimeStamp.UnixNano()-asked.UnixNano()), info.Config.Duplicates, int(info.Config.MaxMsgSize)
+	s.blockLength = blockOf(&info.State)
 	return info, s.fits(&info.Config)
 }
 
@@ -66,7 +67,8 @@ func (s *sink) memoryOf(info *jetstream.StreamInfo) string {
 func (s *sink) admit(ctx context.Context, m *outgoing) (send bool, err error) {
 	l := s.ledger
 	due := func() bool {
-		return l.stale || !s.remembers(l.Sure) || s.unmarked.lacks(m.id.Channel) || l.doubted(m.id) != 0 && s.Conn.ConnectedServerId() != s.server
+		return l.stale || !s.remembers(l.Sure) || s.unmarked.lacks(m.id.Channel) ||
+			(len(l.Unanswered) > 0 || l.doubted(m.id) != 0) && s.Conn.ConnectedServerId() != s.server
 	}
 	if !l.Stored.Contains(m.id) && due() {
 		if err := s.settle(ctx, 0); err != nil { // acknowledgements may spare the reading
@@ -115,7 +117,8 @@ func (s *sink) lookFor(ctx context.Context, m *outgoing) error {
 	}
 	// A task that was only idle, or paused, need not read what others have published meanwhile,
 	// unless its successor is among them. That one has given the tuple the same subject.
-	if l := s.ledger; l.Shared && !l.stale && l.doubted(m.id) == 0 && info.State.LastSeq > l.Seen && info.Config.SubjectTransform == nil && !s.denied {
+	if l := s.ledger; l.Shared && !l.stale && len(l.Unanswered) == 0 && l.doubted(m.id) == 0 &&
+		info.State.LastSeq > l.Seen && info.Config.SubjectTransform == nil && !s.denied {
 		err := s.forward(ctx, m.Subject, l.Seen, info.State.LastSeq, func(found []sighting, _ uint64, _ msgid.Ranges) {
 			l.stale = s.note(found) > 0 || l.stale
 		})
@@ -154,12 +157,17 @@ func (s *sink) readBack(ctx context.Context, info *jetstream.StreamInfo) error {
 	if err := s.reread(ctx); err != nil {
 		return err
 	}
-	lossy := state.NumDeleted > 0 || state.FirstSeq > l.Seen+1 || l.Doubt != nil && msgid.Seq(state.FirstSeq) > l.Doubt.Holes.First()
+	// After a short failure the window does, and is much faster.
+	lossy, memory := l.lossy(state), s.memoryOf(info)
+	if !l.stale && s.remembers(l.Sure) && (l.Server == memory || !lossy) {
+		l.Server, s.server = memory, server
+		return nil
+	}
 	// What lies above the end that another task has found is no older than that, and may be that task's.
 	if end := s.run.firstEnd(info); end.seq == l.Seen {
 		l.Sure = max(l.Sure, end.at)
 	}
-	silent, hidden := !l.Shared && !l.stale && !s.remembers(l.Sure), false
+	silent, hidden := !l.Shared && !l.stale && !s.remembers(max(l.Sure, s.adopted)), false
 	err := s.permitted(func() error {
 		return s.forward(ctx, ">", l.Seen, state.LastSeq, func(found []sighting, last uint64, holes msgid.Ranges) {
 			l.Shared = s.note(found) < len(found) || l.Shared
@@ -171,7 +179,7 @@ func (s *sink) readBack(ctx context.Context, info *jetstream.StreamInfo) error {
 		return err
 	}
 	hidden = l.read(state.LastSeq, between(l.Seen, state.LastSeq), true) || hidden // nothing, if reading is permitted
-	l.readAll(instantOf(info.TimeStamp), s.memoryOf(info), lossy || !s.denied && len(l.Unanswered) > 0)
+	l.readAll(instantOf(info.TimeStamp), memory, lossy)
 	if s.server = server; silent && hidden && !s.RiskDuplicates {
 		l.Shared = true
 		return errRival

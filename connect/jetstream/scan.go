@@ -25,9 +25,16 @@ type sighting struct {
 
 // A block of messages is read in stripes side by side, each one message after another.
 const (
-	stripeLength = 32
-	blockLength  = 16 * stripeLength
+	stripeLength = 8
+	maxStripes   = 64
+	stripesBytes = 4 << 20 // on their way at once, about: a server cuts off a client for which too much waits
 )
+
+// blockOf returns how many messages of a stream are a block.
+func blockOf(state *jetstream.StreamState) uint64 {
+	size := state.Bytes/max(state.Msgs, 1) + 1
+	return stripeLength * min(max(stripesBytes/size, 1), maxStripes)
+}
 
 // errDenied occurs when the server does not permit the sink to read the stream back.
 var errDenied = errors.New("reading is not permitted")
@@ -106,7 +113,7 @@ func (s *sink) forward(ctx context.Context, subject string, after, to uint64, yi
 		var found []sighting
 		last := to
 		if first.seq > after && first.seq <= to {
-			last = min(first.seq+blockLength-1, to)
+			last = min(first.seq+s.blockLength-1, to)
 			if found, err = s.block(ctx, subject, first.seq, last); err != nil {
 				return err
 			}
