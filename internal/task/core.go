@@ -58,6 +58,7 @@ type Core struct {
 	call   call
 	cursor tuple.Cursor // over the frame of a Deliver
 	batch  tuple.Batch  // of the call of ExecuteFrame that runs or has failed
+	group  group
 	retry  struct {
 		waits bool // the cursor is on a tuple that is to be tried again
 		tries int
@@ -165,7 +166,7 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 	}
 	m.Trial, m.Emitted = c.trial, c.emitted
 	m.Spout = t.Operator.Spout != nil
-	m.Timers = t.Operator.Tick > 0 || t.Operator.CloseIdle
+	m.Timers = t.Operator.TimedUnder(c.cfg.Rules)
 	if c.cfg.Plan.MaxDrift > 0 && len(t.In) > 1 {
 		m.Held = c.held
 	}

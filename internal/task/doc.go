@@ -37,6 +37,7 @@
 //	Execute returns an error   its emissions are taken back; it is retried as often as the operator declares; then the
 //	                           tuple is dropped or emitted as a dead letter, if that is declared, or the task fails
 //	ExecuteFrame does          the task fails; an operator that declares retries or a policy gets calls of Execute
+//	a sink refuses a group     its tuples are executed in smaller groups, until one fails alone; see package gather
 //	Next, Tick or Finish does  the task fails
 //	a panic                    the task fails; at the same tuple twice, for good
 //

@@ -87,6 +87,9 @@ func (c *Core) storeCapture() {
 
 // commit has a sink make the output visible that its last stored snapshot closed.
 func (c *Core) commit() {
+	if c.group.sink != nil {
+		c.group.sink.Stored()
+	}
 	if s, ok := c.bolt.(bolt.Committer); ok {
 		if err := s.Commit(); err != nil {
 			c.fail(fmt.Errorf("commit %v: %w", c.cfg.Task.Alias, err))
@@ -164,6 +167,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 			ErrSnapshot, names, c.cfg.Task.Operator.Name)
 	}
 	c.follow()
+	c.gather()
 	return nil
 }
 

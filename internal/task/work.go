@@ -21,7 +21,7 @@ func (c *Core) Work() (busy bool) {
 	switch {
 	case c.work.Kind == 0:
 		c.nextWork()
-		if op := c.cfg.Task.Operator; c.work.Kind == 0 && (op.Tick > 0 || op.CloseIdle) {
+		if c.work.Kind == 0 && c.cfg.Task.Operator.TimedUnder(c.cfg.Rules) {
 			c.nextWork() // a restored task may have come to the end of its record, and its timer is due before the next input
 		}
 	case c.retry.at > c.now:
@@ -91,7 +91,7 @@ const quietPoll = 10
 // openFrame puts the cursor before the first tuple of the frame that is delivered.
 func (c *Core) openFrame() {
 	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
-	c.cursor.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
+	c.resetCursor()
 	if c.tracker != nil {
 		c.tracker.Deliver(ch.Number, f.Incarnation)
 	}
@@ -102,6 +102,11 @@ func (c *Core) openFrame() {
 	if len(c.cfg.Poison) > 0 {
 		c.work.GivenUp = c.withPoison(c.work.GivenUp)
 	}
+}
+
+func (c *Core) resetCursor() {
+	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
+	c.cursor.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
 }
 
 // executeFrame runs the bolt over the tuples of a frame, one after another. It returns early when a tuple is to be tried
@@ -142,9 +147,14 @@ func (c *Core) executeFrame() {
 		c.retry.waits = false
 		t := cur.Tuple()
 		var err error
-		if batches != nil {
+		switch {
+		case batches != nil:
 			err = c.executeBatch(batches)
-		} else {
+		case c.group.sink != nil:
+			if err = c.executeGroup(); c.err != nil {
+				return
+			}
+		default:
 			err = b.Execute(c.ctx, t, outputs.main)
 		}
 		if err == nil {

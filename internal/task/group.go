@@ -1,0 +1,83 @@
+package task
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/askback/askback/internal/gather"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+)
+
+// A group is the tuples that a sink writes at once; see package gather.
+type group struct {
+	sink gather.Sink // nil: the operator is executed tuple by tuple
+	most int
+	size int // of the next one: halved by a refusal, doubled by a success
+}
+
+// gather takes over the writes of a sink whose tuples must be able to fail one by one.
+func (c *Core) gather() {
+	if s, ok := c.bolt.(gather.Sink); ok && c.tracker == nil && survivesErrors(c.cfg.Task.Operator) {
+		if most := s.Gather(); most > 0 {
+			c.group = group{sink: s, most: most, size: most}
+		}
+	}
+}
+
+// executeGroup has the sink write the cursor's tuple and some that follow it. An error is that of the tuple where the cursor
+// stands then, and all before that one are written. An error that is no tuple's fails the task.
+func (c *Core) executeGroup() error {
+	g, first := &c.group, c.cursor.Seq()
+	for {
+		n, failed := c.executeSome(first)
+		if n == 0 {
+			return failed
+		}
+		refused, err := g.sink.Flush(c.ctx)
+		switch {
+		case err == nil:
+			if n == g.size {
+				g.size = min(2*n, g.most)
+			}
+			return failed
+		case !refused:
+			c.failCall("write", err)
+			return nil
+		}
+		c.rewind(first)
+		if g.size = max(1, n/2); n == 1 {
+			return err
+		}
+	}
+}
+
+// executeSome executes the tuples of one group, and returns how many they are. It ends at a tuple that fails, with its
+// error, and before a mark or a tuple that the record gives up. A tuple that is tried again is a group by itself.
+func (c *Core) executeSome(first msgid.Seq) (n int, failed error) {
+	most := c.group.size
+	if c.retry.tries > 0 {
+		most = 1
+	}
+	givenUp := func(g recovery.GivenUp) bool { return g.Seq == first+msgid.Seq(n) }
+	c.batch.Reset(&c.cursor)
+	for n < most && !slices.ContainsFunc(c.work.GivenUp, givenUp) && c.batch.Next() {
+		t := c.cursor.Tuple()
+		failed = c.bolt.Execute(c.ctx, t, c.outputs.main)
+		if failed = cmp.Or(failed, c.outputs.err, t.Err()); failed != nil {
+			break
+		}
+		n++
+		c.batch.Reset(&c.cursor) // so that the error of a panic names one tuple
+		c.batch.Next()
+	}
+	c.batch.Reset(&c.cursor)
+	return n, failed
+}
+
+// rewind takes the cursor back to a tuple of the frame.
+func (c *Core) rewind(to msgid.Seq) {
+	for c.resetCursor(); c.cursor.Seq() != to; {
+		_, _ = c.cursor.Next() // it has come this way before
+	}
+}
