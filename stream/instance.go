@@ -30,6 +30,8 @@ type instance struct {
 	ids   Identifier // the sink that is the operator, if it needs message ids
 	count *folding   // the first step, if it is a Count that may gather its keys; see tallying
 
+	flattens bool // see emitExact
+
 	ports map[*node][]push // for each port
 	parts []*part          // of the operator's steps, by their place there
 
@@ -99,8 +101,12 @@ func (x *instance) push(o *output) push {
 		pushes = append(pushes, x.port(r.node)[r.port])
 	}
 	for _, s := range x.op.streams {
-		if s.from == o {
-			pushes = append(pushes, o.typ.emit(x, s))
+		switch {
+		case s.from != o:
+		case x.op.exact(s):
+			pushes = append(pushes, o.typ.emitExact(x, s))
+		default:
+			pushes = append(pushes, o.typ.emit(x, s, false))
 		}
 	}
 	return o.typ.fan(pushes)
@@ -193,12 +199,12 @@ func (x *instance) input(in *channelIn, f *tuple.Fields) (func(tuple.Tuple) erro
 		pushes = append(pushes, x.port(r.node)[r.port])
 	}
 	typ := in.stream.from.typ // that of dead letters has a form of its own
-	return typ.take(f, typ.fan(pushes))
+	return typ.take(f, typ.fan(pushes), in.exact())
 }
 
 // Prepare implements bolt.Preparer.
 func (x *instance) Prepare(ctx bolt.Context) error {
-	x.task = ctx
+	x.task, x.flattens = ctx, ctx.Task().Rules.FlattensValuesForSinks()
 	for _, p := range x.parts {
 		own := stepContext{ctx, p.node.name}
 		if p.prepare != nil {

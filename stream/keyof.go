@@ -41,7 +41,7 @@ func (x *instance) keyReader(t tuple.Tuple) func(tuple.Tuple) (string, bool) {
 		} else {
 			text = fmt.Sprint(key.Elem())
 		}
-	}})
+	}}, false)
 	if err != nil {
 		return nil
 	}

@@ -21,6 +21,7 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 	if every, ok := to.(interface{ Every() time.Duration }); ok {
 		n.tick = every.Every()
 	}
+	_, n.exact = to.(exactSink)
 	n.writer = func() any { return to.New() }
 	n.make = func(x *instance) []push {
 		w := to.New()

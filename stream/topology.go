@@ -99,6 +99,7 @@ type node struct {
 	restart   topology.RestartPolicy
 	idleAfter time.Duration // of a source; 0: event time always waits for it
 	keeps     bool          // state, or effects outside: it must not run twice for a tuple
+	exact     bool          // it is an exactSink
 	small     bool          // its state is small, and part of the position of a source that it is fused with
 	combines  bool          // it joins values to one
 	assigns   bool          // it assigns event time

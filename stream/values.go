@@ -118,8 +118,8 @@ func (e *emitting) bind(out tuple.Emitter) {
 }
 
 // emit makes a push that emits on a stream of the instance's operator.
-func (t *valueType) emit(x *instance, s *channelOut) push {
-	c, err := codec.For(t.Type)
+func (t *valueType) emit(x *instance, s *channelOut, exact bool) push {
+	c, err := t.form(exact)
 	if err != nil { // compile has checked this, so the step was made in another way
 		return push{at: func(unsafe.Pointer) { x.setErr(err) }}
 	}
@@ -160,11 +160,11 @@ func (t *valueType) emit(x *instance, s *channelOut) push {
 }
 
 // take makes the function that decodes tuples with these fields and pushes the values.
-func (t *valueType) take(f *tuple.Fields, to push) (func(tuple.Tuple) error, error) {
+func (t *valueType) take(f *tuple.Fields, to push, exact bool) (func(tuple.Tuple) error, error) {
 	if t.dead != nil {
 		return t.takeDead(f, to)
 	}
-	c, err := codec.For(t.Type)
+	c, err := t.form(exact)
 	if err != nil {
 		return nil, err
 	}

@@ -26,16 +26,18 @@ type Form struct {
 var forms sync.Map // reflect.Type → func() (*Form, error)
 
 // For returns a type's form. It derives it at the first call. The error is a *TypeError that lists all problems.
-func For(t reflect.Type) (*Form, error) {
+func For(t reflect.Type) (*Form, error) { return formIn(&forms, t, false) }
+
+func formIn(forms *sync.Map, t reflect.Type, exact bool) (*Form, error) {
 	f, ok := forms.Load(t)
 	if !ok {
-		f, _ = forms.LoadOrStore(t, sync.OnceValues(func() (*Form, error) { return derive(t) }))
+		f, _ = forms.LoadOrStore(t, sync.OnceValues(func() (*Form, error) { return derive(t, exact) }))
 	}
 	return f.(func() (*Form, error))()
 }
 
-func derive(t reflect.Type) (*Form, error) {
-	d := deriver{coders: map[reflect.Type]*coder{}}
+func derive(t reflect.Type, exact bool) (*Form, error) {
+	d := deriver{exact: exact, coders: map[reflect.Type]*coder{}}
 	c := &Form{typ: t, whole: true}
 	var fields []member
 	if t.Kind() == reflect.Struct && !isTime(t) && formOf(t) == noForm {

@@ -48,6 +48,7 @@ const maxElement = 64 << 10
 // A deriver derives the coders of one type and of what it consists of.
 type deriver struct {
 	key      bool // for keys
+	exact    bool // see Exact
 	coders   map[reflect.Type]*coder
 	above    []reflect.Type // that are being derived
 	problems []Problem
@@ -95,7 +96,7 @@ func (d *deriver) derive(t reflect.Type, path string) *coder {
 
 func (d *deriver) make(t reflect.Type, path string) *coder {
 	if isTime(t) {
-		return scalar(kindTime)
+		return d.scalar(kindTime)
 	}
 	if form := formOf(t); form != noForm {
 		if by := promoted(t); by != "" {
@@ -118,7 +119,7 @@ func (d *deriver) make(t reflect.Type, path string) *coder {
 	switch t.Kind() {
 	case reflect.Slice:
 		if isByte(t.Elem()) {
-			return scalar(kindBytes)
+			return d.scalar(kindBytes)
 		}
 		return d.slice(t, path)
 	case reflect.Array:

@@ -49,7 +49,7 @@
 //
 // Replay and grouping depend on it. Maps are written in order. Every NaN is written alike, and is read as math.NaN. -0 and 0
 // differ, as values; as keys they are the same, as in a Go map. A nil slice or map differs from an empty one, and is read as
-// nil. For []byte they are the same, and read as nil.
+// nil. For []byte they are the same, and read as nil. Exact has a form that keeps this difference, and the zone of a time.
 //
 // # Hostile bytes
 //

@@ -201,6 +201,9 @@ func readTime(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 	}
 	when, ok := wire.Timestamp(src)
 	if !ok {
+		when, _, ok = zoned(src)
+	}
+	if !ok {
 		return nil, wrong("timestamp", src)
 	}
 	*(*time.Time)(p) = when
