@@ -48,7 +48,7 @@ func (b *heldBolt) Prepare(ctx bolt.Context) error { return b.held.prepare(ctx) 
 
 // Execute gathers a row, and holds what is gathered when it is enough.
 func (b *heldBolt) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) error {
-	if err := b.fields.read(&b.rows, t, b.n+1); err != nil {
+	if err := b.fields.read(&b.rows, t); err != nil {
 		return err
 	}
 	return b.take(ctx, t.ID())

@@ -34,11 +34,14 @@ type Config struct {
 	// "askback_positions".
 	Positions string
 	// Batch is how many tuples go into one transaction at the most; with Hold, into one that writes to Held. Default 500.
-	// See the package's comment on 1.
+	// It may be changed between two starts from one log.
 	Batch int
 	// Timeout is how long a transaction is tried again, when the database cannot be reached or asks for that, until
 	// the task gives up and begins again. The task does nothing else meanwhile. Default 10 s.
 	Timeout time.Duration
+	// Location is the zone in which a time is taken for a column that has none: a date, a timestamp, a time of day. Default:
+	// the zone that the time has when it reaches the sink; see the package's comment.
+	Location *time.Location
 }
 
 // A Column takes a field of each tuple or value.
@@ -60,6 +63,9 @@ func Columns(names ...string) []Column {
 
 // maxParameters is how many values PostgreSQL takes in one statement.
 const maxParameters = 65535
+
+// maxName is how many bytes of a name PostgreSQL keeps.
+const maxName = 63
 
 // normalize applies the defaults and validates.
 func (c *Config) normalize() error {
@@ -84,6 +90,8 @@ func (c *Config) normalize() error {
 		return fmt.Errorf("postgres: table %s: Config.Columns is missing: name the columns and their fields", c.Table)
 	case c.Held == c.Table:
 		return fmt.Errorf("postgres: table %s: Config.Held is the same table: rows that are held need one of their own", c.Table)
+	case c.Hold && len(c.Table)-strings.LastIndex(c.Table, ".") > maxName && c.Held == c.Table+"_held":
+		return fmt.Errorf("postgres: table %s: PostgreSQL would cut the name %s back to it: set Config.Held", c.Table, c.Held)
 	case c.Batch < 0 || c.Timeout < 0:
 		return fmt.Errorf("postgres: table %s: Batch %d, Timeout %v: neither may be negative", c.Table, c.Batch, c.Timeout)
 	}

@@ -18,8 +18,9 @@ type database struct {
 	positions string // quoted
 	task      bolt.Task
 
-	db   *sql.DB
-	conn *sql.Conn // nil after an error
+	db      *sql.DB
+	conn    *sql.Conn // nil after an error
+	options []any     // for the driver, before the values of each statement
 
 	// refused is why this incarnation must not write, although the position was read: it is of an earlier run.
 	refused error
@@ -36,7 +37,7 @@ func (d *database) retry(ctx context.Context, f func(ctx context.Context) error)
 		if err == nil {
 			err = f(ctx)
 		}
-		if err != nil {
+		if err != nil && !refuses(err) {
 			d.disconnect()
 		}
 		return err
@@ -44,41 +45,6 @@ func (d *database) retry(ctx context.Context, f func(ctx context.Context) error)
 	if err != nil && again(err) {
 		return fmt.Errorf("given up after %v: %w", d.timeout, err)
 	}
-	return err
-}
-
-func (d *database) connect(ctx context.Context) (err error) {
-	if d.conn != nil {
-		return nil
-	}
-	if d.db == nil {
-		if d.db, err = d.open(); err != nil {
-			return fmt.Errorf("open: %w", err)
-		}
-	}
-	if d.conn, err = d.db.Conn(ctx); err != nil {
-		return fmt.Errorf("connect: %w", err)
-	}
-	// A transaction of a paused process holds its position's row. Its successor must not wait for it for long.
-	limit := fmt.Sprintf("SET idle_in_transaction_session_timeout = %d", max(1, d.timeout.Milliseconds()/2))
-	_, err = d.conn.ExecContext(ctx, limit)
-	return err
-}
-
-func (d *database) disconnect() {
-	if d.conn != nil {
-		_ = d.conn.Close() // it is given up because of an error already
-		d.conn = nil
-	}
-}
-
-func (d *database) close() error {
-	d.disconnect()
-	if d.db == nil {
-		return nil
-	}
-	err := d.db.Close()
-	d.db = nil
 	return err
 }
 
@@ -99,7 +65,7 @@ func (d *database) claim(ctx context.Context, restored bool) (position string, e
 	}
 	d.doing("claim")
 	run := int64(d.task.Run) // 0: it has a snapshot
-	err = d.conn.QueryRowContext(ctx, "INSERT INTO "+d.positions+" AS p (topology, task, run, incarnation, position) VALUES ($1, $2, $3, $4, '') "+
+	err = d.row(ctx, d.conn, "INSERT INTO "+d.positions+" AS p (topology, task, run, incarnation, position) VALUES ($1, $2, $3, $4, '') "+
 		"ON CONFLICT (topology, task) DO UPDATE SET run = EXCLUDED.run, incarnation = EXCLUDED.incarnation "+
 		"WHERE p.incarnation <= EXCLUDED.incarnation AND (p.position = '' OR $5 OR p.run = EXCLUDED.run AND p.run <> 0) RETURNING position",
 		d.task.Topology, d.task.Alias.String(), run, int64(d.task.Incarnation), restored).Scan(&position)
@@ -108,7 +74,7 @@ func (d *database) claim(ctx context.Context, restored bool) (position string, e
 		return position, err
 	}
 	var by, of int64
-	err = d.conn.QueryRowContext(ctx, "SELECT run, incarnation, position FROM "+d.positions+" WHERE topology = $1 AND task = $2",
+	err = d.row(ctx, d.conn, "SELECT run, incarnation, position FROM "+d.positions+" WHERE topology = $1 AND task = $2",
 		d.task.Topology, d.task.Alias.String()).Scan(&of, &by, &position)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
@@ -129,11 +95,11 @@ func (d *database) claim(ctx context.Context, restored bool) (position string, e
 // create creates a table unless it is there. Its name is quoted.
 func (d *database) create(ctx context.Context, name, columns string) error {
 	var there bool
-	if err := d.conn.QueryRowContext(ctx, "SELECT to_regclass($1) IS NOT NULL", name).Scan(&there); err != nil || there {
+	if err := d.row(ctx, d.conn, "SELECT to_regclass($1) IS NOT NULL", name).Scan(&there); err != nil || there {
 		return err
 	}
 	d.doing("create " + name)
-	_, err := d.conn.ExecContext(ctx, "CREATE TABLE IF NOT EXISTS "+name+" ("+columns+")")
+	err := d.exec(ctx, "CREATE TABLE IF NOT EXISTS "+name+" ("+columns+")")
 	switch sqlState(err) {
 	case "23505", "42P07", "42710":
 		return errAgain{err} // two tasks created it at the same time; PostgreSQL reports that to one of them, in one of three ways
@@ -141,39 +107,15 @@ func (d *database) create(ctx context.Context, name, columns string) error {
 	return err
 }
 
-// A transaction executes statements.
-type transaction struct {
-	ctx  context.Context
-	tx   *sql.Tx
-	step func(doing string)
-}
-
-func (t transaction) exec(statement string, values ...any) error {
-	_, err := t.count(statement, values...)
-	return err
-}
-
-// count executes a statement and returns how many rows it concerned.
-func (t transaction) count(statement string, values ...any) (int64, error) {
-	t.step(statement)
-	res, err := t.tx.ExecContext(t.ctx, statement, values...)
-	if err != nil {
-		return 0, err
-	}
-	return res.RowsAffected()
-}
-
 // advance moves the position, together with what also does. When the position is where it should go, an earlier try
 // was committed although its answer was lost, and there is nothing to do. From a position to itself it makes sure
 // that this incarnation is the newest one until the transaction ends.
 func (d *database) advance(ctx context.Context, from, to string, also func(transaction) error) error {
-	d.doing("begin")
-	sqltx, err := d.conn.BeginTx(ctx, nil)
+	tx, err := d.begin(ctx)
 	if err != nil {
-		return errAgain{err}
+		return err
 	}
-	defer func() { _ = sqltx.Rollback() }() // after a commit there is nothing to roll back
-	tx := transaction{ctx, sqltx, d.doing}
+	defer func() { _ = tx.tx.Rollback() }() // after a commit there is nothing to roll back
 	// The row is locked from here on, so a later incarnation waits, and reads the position that is true then.
 	n, err := tx.count("UPDATE "+d.positions+" SET position = $4 WHERE topology = $1 AND task = $2 AND incarnation = $3 AND position = $5",
 		d.task.Topology, d.task.Alias.String(), int64(d.task.Incarnation), to, from)
@@ -181,13 +123,13 @@ func (d *database) advance(ctx context.Context, from, to string, also func(trans
 	case err != nil:
 		return err
 	case n == 0:
-		return d.look(ctx, sqltx, from, to)
+		return d.look(ctx, tx.tx, from, to)
 	}
 	if err := also(tx); err != nil {
 		return err
 	}
 	d.doing("commit")
-	if err := sqltx.Commit(); err != nil {
+	if err := tx.tx.Commit(); err != nil {
 		return fmt.Errorf("commit: %w", err)
 	}
 	d.doing("committed")
@@ -198,7 +140,7 @@ func (d *database) advance(ctx context.Context, from, to string, also func(trans
 func (d *database) look(ctx context.Context, tx *sql.Tx, from, to string) error {
 	var by int64
 	var position string
-	err := tx.QueryRowContext(ctx, "SELECT incarnation, position FROM "+d.positions+" WHERE topology = $1 AND task = $2",
+	err := d.row(ctx, tx, "SELECT incarnation, position FROM "+d.positions+" WHERE topology = $1 AND task = $2",
 		d.task.Topology, d.task.Alias.String()).Scan(&by, &position)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):

@@ -12,22 +12,31 @@ import (
 
 // direct writes the rows of one task as they come. It is the core of both forms of the sink without Config.Hold.
 //
-// Invariant: rows up to position are written, rows up to seen are written or gathered, and the rows between are gathered.
+// Invariant: the table has each row up to the last one of its channel in the position, but for those in the gaps.
+//
+// A gap is a tuple that was refused and given up. Its row will never be written, yet later ones are, and they move the position past it
+// before the task's log knows of the refusal. So the position has a gap there, by which a restored task gives the tuple up
+// again. The gap is closed when a stored snapshot covers the tuple.
 type direct struct {
 	Config
 	rows
 	task bolt.Task
 
 	db       database
-	position string                      // as the database has it: the text of a msgid.Set
-	seen     map[msgid.Channel]msgid.Seq // the last row of each input, written or gathered
-
-	keys map[string]int // the rows gathered by their key, if there is one
-	key  []byte
+	position string // as the database has it: the text of a msgid.Set
+	inputs   map[msgid.Channel]*input
+	gaps     msgid.Set
+	covered  msgid.Set // the gaps before the last snapshot
 
 	// broken is why nothing can be written any more, through no fault of the row at hand. From then on rows are taken and
 	// forgotten: no snapshot covers them, since Snapshot fails, and the restored task gets them again.
 	broken error
+}
+
+// An input is how far one channel has come.
+type input struct {
+	written msgid.Seq // the last row in the position
+	taken   msgid.Seq // the tuple that this incarnation got last
 }
 
 // prepare opens the database and reads the position. It fences earlier incarnations that may still be about to write.
@@ -46,7 +55,7 @@ func (s *direct) claim(restored bool) error {
 		if s.position, err = s.db.claim(ctx, restored); err != nil {
 			return err
 		}
-		_, err = s.db.conn.ExecContext(ctx, s.probe())
+		s.types, err = s.db.describe(ctx, &s.Config)
 		return err
 	})
 	if err != nil {
@@ -56,13 +65,13 @@ func (s *direct) claim(restored bool) error {
 	if err != nil {
 		return bolt.Permanent(fmt.Errorf("postgres: table %s holds no position of %v: %w", s.Positions, s.task.Alias, err))
 	}
-	s.seen = make(map[msgid.Channel]msgid.Seq)
+	s.inputs = make(map[msgid.Channel]*input)
+	var all msgid.Set
 	for ch, ranges := range written.All() {
-		s.seen[ch] = ranges[len(ranges)-1].Last
+		s.inputs[ch] = &input{written: ranges[len(ranges)-1].Last}
+		all.Advance(ch, s.inputs[ch].written)
 	}
-	if len(s.Key) > 0 {
-		s.keys = make(map[string]int)
-	}
+	s.gaps = all.Minus(written)
 	return nil
 }
 
@@ -97,28 +106,70 @@ func (s *direct) take(ctx context.Context, id msgid.ID) error {
 	if s.db.refused != nil {
 		return s.db.refused
 	}
-	before := s.seen[id.Channel]
-	if s.broken != nil || id.Seq <= before {
-		return nil
+	in := s.inputs[id.Channel]
+	if in == nil {
+		in = new(input)
+		s.inputs[id.Channel] = in
 	}
-	s.gather(id)
-	s.seen[id.Channel] = id.Seq
-	if len(s.ids) < s.Batch {
+	in.taken = id.Seq
+	gap := !s.gaps.Empty() && s.gaps.Contains(id)
+	switch {
+	case s.broken != nil, id.Seq <= in.written && !gap:
+		return nil
+	case id.Seq <= in.written:
+		return s.refuseAgain(ctx, id)
+	case gap: // it is tried again
+		var one msgid.Set
+		one.AddID(id)
+		s.gaps = s.gaps.Minus(one)
+	}
+	if !s.add(id) {
 		return nil
 	}
 	err := s.flush(ctx)
-	var rejected *RejectedError
 	switch {
 	case err == nil || bolt.IsOutage(err) || ctx.Err() != nil:
 		return err
-	case errors.As(err, &rejected) && s.Batch == 1:
-		s.seen[id.Channel] = before
-		s.forget()
+	case refuses(err) && s.Batch == 1:
+		s.refuse()
 		return err
 	}
 	s.broken = s.whole(err)
 	return nil
 }
+
+// Flush implements gather.Sink.
+func (s *direct) Flush(ctx context.Context) (refused bool, err error) {
+	if err = s.flush(ctx); refuses(err) {
+		s.refuse()
+	}
+	return refuses(err), err
+}
+
+// refuse forgets the rows that are refused. One that was alone becomes a gap, unless it comes again.
+func (s *direct) refuse() {
+	if len(s.ids) == 1 {
+		s.gaps.AddID(s.ids[0])
+	}
+	s.clear()
+}
+
+var errRefusedBefore = errors.New("it was refused before the task was restarted, and later rows are written: it can only be given up")
+
+// refuseAgain returns the error of the row that was read, which is in a gap. It is not written even if it could be by now: it
+// might undo a later row with its key.
+func (s *direct) refuseAgain(ctx context.Context, id msgid.ID) error {
+	one := &rows{of: s.of, ids: []msgid.ID{id}, values: s.row}
+	if err := one.rehearse(ctx, &s.db, s.position); isRefusal(err) {
+		return one.rejected(0, errors.Unwrap(err))
+	} else if err != nil {
+		return bolt.Outage(s.in(s.task, err))
+	}
+	return one.rejected(0, errRefusedBefore)
+}
+
+// Stored implements gather.Sink.
+func (s *direct) Stored() { s.gaps, s.covered = s.gaps.Minus(s.covered), msgid.Set{} }
 
 // Tick writes what is gathered.
 func (s *direct) Tick(ctx context.Context, _ time.Time, _ bolt.Emitter) error {
@@ -133,33 +184,18 @@ func (s *direct) Snapshot() ([]byte, error) {
 	if err := s.whole(s.flush(context.Background())); err != nil {
 		return nil, err
 	}
+	var taken msgid.Set
+	for ch, in := range s.inputs {
+		if in.taken > 0 {
+			taken.Advance(ch, in.taken)
+		}
+	}
+	s.covered = s.gaps.Intersect(taken)
 	return []byte(s.position), nil
 }
 
 // Close lets go of the database. Rows that are gathered are dropped; a restored task gets them again.
 func (s *direct) Close() error { return s.db.close() }
-
-// gather adds the row. One statement cannot update a row twice, so of two rows with the same key the later stays.
-func (s *direct) gather(id msgid.ID) {
-	if s.keys != nil {
-		s.key = s.key[:0]
-		for _, name := range s.Key {
-			s.key = appendKey(s.key, s.row[s.column(name)])
-		}
-		if i, ok := s.keys[string(s.key)]; ok {
-			s.replace(i, id)
-			return
-		}
-		s.keys[string(s.key)] = len(s.ids)
-	}
-	s.add(id)
-}
-
-// forget drops what is gathered.
-func (s *direct) forget() {
-	s.rows.clear()
-	clear(s.keys)
-}
 
 // flush writes what is gathered, in one transaction with the position after it.
 func (s *direct) flush(ctx context.Context) error {
@@ -169,20 +205,34 @@ func (s *direct) flush(ctx context.Context) error {
 	case s.broken != nil || len(s.ids) == 0:
 		return s.broken
 	}
-	next := s.reached()
-	if err := s.write(ctx, &s.db, s.position, next, s.insert); err != nil {
+	next, together := s.reached(), &s.rows
+	if !s.grouped { // else each row must be judged, also one that a later row updates
+		together = s.latest()
+	}
+	err := s.write(ctx, &s.db, s.position, next, func(tx transaction) error { return together.insert(tx, together.all()) }, s.rows.insert)
+	if err != nil {
 		return s.in(s.task, err)
 	}
 	s.position = next
-	s.forget()
+	for _, id := range s.ids {
+		s.inputs[id.Channel].written = id.Seq
+	}
+	s.clear()
 	return nil
 }
 
 // reached returns the position after what is gathered.
 func (s *direct) reached() string {
 	var set msgid.Set
-	for ch, seq := range s.seen {
-		set.Advance(ch, seq)
+	for ch, in := range s.inputs {
+		if in.written > 0 {
+			set.Advance(ch, in.written)
+		}
 	}
-	return set.String()
+	for i, id := range s.ids {
+		if i+1 == len(s.ids) || s.ids[i+1].Channel != id.Channel {
+			set.Advance(id.Channel, id.Seq)
+		}
+	}
+	return set.Minus(s.gaps).String()
 }

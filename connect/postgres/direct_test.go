@@ -67,16 +67,10 @@ func TestSink(t *testing.T) {
 		c.Columns = Columns("a", "b", "c", "d", "e", "f", "g", "h")
 		s := w.task(t, c, 1)
 		row(t, s, 1, int64(-5), "it's", 1.5, true, time.Unix(0, 0), map[string]any{"x": []any{1, "y"}}, []byte("\x00\xff"), nil)
-		err := s.Finish(context.Background(), nil)
-		if err == nil || !strings.Contains(err.Error(), "fake.0>sink.0#1") {
-			t.Fatalf("bytes that are no text: error %v, want one that names the tuple", err)
-		}
-		s = w.task(t, c, 2)
-		row(t, s, 1, int64(-5), "it's", 1.5, true, time.Unix(0, 0), map[string]any{"x": []any{1, "y"}}, "bytes", nil)
 		check(t, s.Finish(context.Background(), nil))
 		var got string
-		check(t, w.db.QueryRow("SELECT row(a, b, c, d, extract(epoch FROM e)::int, f, convert_from(g, 'UTF8'), h)::text FROM "+table(c.Table)).Scan(&got))
-		if want := `(-5,it's,1.5,t,0,"{""x"": [1, ""y""]}",bytes,)`; got != want {
+		check(t, w.db.QueryRow("SELECT row(a, b, c, d, extract(epoch FROM e)::int, f, encode(g, 'hex'), h)::text FROM "+table(c.Table)).Scan(&got))
+		if want := `(-5,it's,1.5,t,0,"{""x"": [1, ""y""]}",00ff,)`; got != want {
 			t.Errorf("the row is %s, want %s", got, want)
 		}
 	})
@@ -137,7 +131,7 @@ func TestSink(t *testing.T) {
 				claimed <- s
 			}()
 			w.until(t, "SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event_type = 'Lock'")
-			return tx.exec(one.insert(1), one.values...)
+			return one.rows.insert(tx, one.all())
 		})
 		check(t, err)
 		two := <-claimed
@@ -152,7 +146,7 @@ func TestSink(t *testing.T) {
 		c := w.table(t, "n bigint, word text")
 		s := w.task(t, c, 1)
 		row(t, s, 1, int64(1), "once")
-		check(t, s.db.advance(t.Context(), "", s.reached(), func(tx transaction) error { return tx.exec(s.insert(1), s.values...) }))
+		check(t, s.db.advance(t.Context(), "", s.reached(), func(tx transaction) error { return s.rows.insert(tx, s.all()) }))
 		check(t, s.flush(t.Context())) // as if the answer had not come
 		row(t, s, 2, int64(2), "next")
 		check(t, s.Finish(context.Background(), nil))

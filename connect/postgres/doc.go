@@ -35,8 +35,31 @@
 //
 //	stream.To(totals, "out", postgres.Sink[Total](postgres.Config{Open: open, Table: "words", Key: []string{"word"}, Hold: true}))
 //
-// The statements are PostgreSQL's dialect. The driver is the caller's; it must pass on SQLSTATE by a method SQLState, as pgx
-// does.
+// The driver is the caller's. Take pgx: another one must pass on SQLSTATE by a method SQLState, and without the details
+// of pgx's errors the sink takes each error with a code of the list below for the row's.
+//
+// The sink leaves neither a setting nor a prepared statement in its session. So it works through PgBouncer in
+// transaction mode, with the driver's defaults.
+//
+// # Values
+//
+// The type of the column, as it is when the task begins, decides how a value is written.
+//
+//	nil; a nil pointer, slice or map   NULL
+//	string, []byte                     to bytea byte for byte; to other types as their text, to json as a document
+//	integers, floats, booleans         as they are; a fraction is refused by a column of integers
+//	time.Duration, integers            to interval as nanoseconds, cut to microseconds
+//	time.Time                          to date, timestamp and time as its zone has it, or Config.Location
+//	slices, arrays                     to an array, with each element by these rules; [16]byte to uuid
+//	driver.Valuer, TextMarshaler       what the method returns
+//	all others                         as pgx writes them to that type, such as a range; else as JSON
+//
+// A time in a tuple is in UTC. Only the last channel before a typed sink keeps the zone, and only if no step with state
+// is fused with the one that the sink reads. The same goes for the difference between an empty []byte and nil. So set
+// Config.Location where the day matters, unless the step before the sink makes the time. If that step makes times in
+// time.Local, all hosts must have the same zone: a restored task must emit what it emitted before.
+//
+// Of rows with the same Key the last one stays. The server decides which keys are the same.
 //
 // # What is guaranteed
 //
@@ -52,8 +75,8 @@
 // A topology whose strategy does not fit is refused when it is built. So is one whose strategy takes no snapshots of bolts
 // (none, acker).
 //
-// A commit must be durable when it is answered: leave synchronous_commit on. If the database is put back to an
-// older state, the restored task fails with ErrLost.
+// A commit must be durable when it is answered: the sink turns synchronous_commit on for its transactions where it is off.
+// If the database is put back to an older state, the restored task fails with ErrLost.
 //
 // Only the newest incarnation of a task writes. An earlier one, paused and back, finds that the position is not its own
 // any more and gets ErrFenced; its transaction is rolled back. With Hold that goes for the rows that it holds, too.
@@ -61,22 +84,36 @@
 // # Failures
 //
 // A connection that is lost, a server that restarts, a deadlock or a serialization failure: the transaction is tried
-// again, with growing pauses, for as long as Config.Timeout. Then, and when a permission is missing, the error is an outage
-// (bolt.Outage): the task is restarted until the outage is over, and no tuple is given up.
+// again, with growing pauses, for as long as Config.Timeout. Then the error is an outage (bolt.Outage): the task is restarted
+// until the outage is over, and no tuple is given up. So is each error of the server that is not a row's: a missing
+// permission, a broken trigger, a sequence that is used up.
 //
 // A table, a column or a key's index that does not exist fails the topology when the task begins.
 //
 // A tuple that has no such field, or a value that cannot be read, fails by itself: the operator's retries and its error
 // policy decide.
 //
-// A row that the database refuses is a RejectedError, which names the table, the tuple and the row. In a batch it is found
-// too late for the tuple alone to fail, so the topology does, and nothing is skipped. With a Batch of 1 the tuple itself
-// fails, and the operator's retries and its error policy decide.
+// # Rows that are refused
 //
-// With Hold the same holds for types, NOT NULL and CHECK, which the table of held rows has from the target. Refusals
-// that only the target can make (a unique index that is not Key, a foreign key, a trigger) come from Commit. Then the
-// checkpoint counts already, and the topology fails until the row in the way is corrected by hand; the error names the
-// place of the rows.
+// These errors are a row's, and no others:
+//
+//   - a value that its column cannot take (class 22), or that is too large for an index;
+//   - a constraint, deferred or not, on a column that the sink writes (class 23); a row for which there is no partition;
+//   - row security, if the role has a policy for inserts at all; the check option of a view;
+//   - RAISE EXCEPTION in a trigger, without a code or with one of these. Any other error within a trigger is an outage.
+//
+// The error is a RejectedError, which names the table, the tuple and the row. By default it fails the topology, and nothing is
+// skipped. The operator's retries, Drop and dead letters hold at any Config.Batch, and each tuple is a row or is given up,
+// once, whatever is killed. For that an operator that declares any of them writes before it takes the next frame, so
+// its transactions are as large as its frames at the most, and each refused row costs a few more. At the end of a
+// bolt.Chain each tuple is a transaction. Until a snapshot covers a tuple that was given up, the position has a gap there.
+//
+// With Hold, the table of held rows refuses by the types, NOT NULL and CHECK that the target had when it was made. An
+// operator with retries or a policy also tries each row on the target and takes it back, so triggers run twice, and
+// sequences skip numbers. What the target refuses later comes from Commit: without such a trial any refusal of its own (a
+// unique index that is not Key, a foreign key, a trigger), with it a conflict with another task's held row or with a
+// later change. Then the checkpoint counts already, and the topology fails until the row in the way is corrected by hand;
+// the error names the place of the rows. So group the input by a column that is unique.
 //
 // # The caller's duties
 //

@@ -8,7 +8,8 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/msgid"
@@ -41,20 +42,29 @@ func (e *RejectedError) Error() string {
 // Unwrap returns the database's answer.
 func (e *RejectedError) Unwrap() error { return e.Err }
 
-// in names where an error happened, and marks it as an outage or as permanent if it is one. A RejectedError stays as it is.
-func (c *Config) in(task bolt.Task, err error) error {
+// refuses reports whether rows are, or may be, to blame for an error.
+func refuses(err error) bool {
 	var rejected *RejectedError
-	if errors.As(err, &rejected) {
+	return errors.As(err, &rejected) || isRefusal(err)
+}
+
+// in names where an error happened, and marks it as an outage or as permanent if it is one. A refusal stays as it is.
+func (c *Config) in(task bolt.Task, err error) error {
+	if refuses(err) {
 		return err
 	}
 	err = fmt.Errorf("postgres: task %v, table %s: %w", task.Alias, c.Table, err)
 	switch {
-	case again(err), denied(err):
-		return bolt.Outage(err)
+	case bolt.IsOutage(err), bolt.IsPermanent(err):
+		return err
 	case errors.Is(err, bolt.ErrOutputExists), errors.Is(err, ErrLost):
 		return bolt.Permanent(err)
 	case missing(err):
 		return bolt.Permanent(fmt.Errorf("%w: create it, or correct the Config", err))
+	case unfit(err):
+		return bolt.Permanent(fmt.Errorf("%w: change the table, or correct the Config", err))
+	case again(err), sqlState(err) != "": // an administrator can mend it meanwhile
+		return bolt.Outage(err)
 	}
 	return err
 }
@@ -89,12 +99,13 @@ func again(err error) bool {
 	var network net.Error
 	switch {
 	case errors.As(err, &marked), errors.As(err, &network), errors.Is(err, driver.ErrBadConn), errors.Is(err, sql.ErrConnDone),
+		errors.Is(err, sql.ErrTxDone), errors.Is(err, pgconn.ErrConnClosed),
 		errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, context.DeadlineExceeded):
 		return true
 	}
 	code := sqlState(err)
 	if code == "" {
-		return false
+		return errors.As(err, new(*pgconn.ConnectError)) // such as: each of the hosts is a standby
 	}
 	switch code[:2] {
 	case "08", "40", "53", "57", "58": // connection, rollback, resources, intervention, system
@@ -103,20 +114,21 @@ func again(err error) bool {
 	return code == "55P03" || code == "25P03" || code == "25006" // lock not available; idle for too long; read-only
 }
 
-// denied reports whether a permission is missing, which an administrator may grant meanwhile.
-func denied(err error) bool {
-	code := sqlState(err)
-	return code == "42501" || strings.HasPrefix(code, "28")
-}
-
-// missing reports whether the database lacks what the Config names: the table, a column, the key's index, the database.
+// missing reports whether the database lacks what the Config names: the table, a column, the key's index, the database. What a
+// trigger lacks is not of the Config.
 func missing(err error) bool {
 	switch sqlState(err) {
 	case "42P01", "42703", "42P10", "3D000", "3F000":
-		return true
+		return details(err).Where == ""
 	}
 	return false
 }
 
-// notTheRow reports whether an error of a statement has nothing to do with the row that it writes.
-func notTheRow(err error) bool { return again(err) || denied(err) || missing(err) }
+// unfit reports whether the Config names what cannot be written: a column twice, a generated one, something that is no table.
+func unfit(err error) bool {
+	switch sqlState(err) {
+	case "42701", "428C9", "42809", "0A000":
+		return details(err).Where == ""
+	}
+	return false
+}

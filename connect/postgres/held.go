@@ -30,8 +30,9 @@ type held struct {
 	table  string // of the rows that are held, quoted
 	moved  int64  // the last batch in the target
 	closed batches
-	n      int64 // how many rows the open batch has, held or gathered; it is the one after closed
-	ready  bool  // rows that no snapshot covers are removed
+	n      int64  // how many rows the open batch has, held or gathered; it is the one after closed
+	rivals string // see findRivals
+	ready  bool   // rows that no snapshot covers are removed
 
 	broken error // as in direct
 }
@@ -67,7 +68,10 @@ func (s *held) claim(restored bool) error {
 		if position, err = s.db.claim(ctx, restored); err != nil {
 			return err
 		}
-		if _, err = s.db.conn.ExecContext(ctx, s.probe()); err != nil {
+		if s.types, err = s.db.describe(ctx, &s.Config); err != nil {
+			return err
+		}
+		if s.rivals, err = s.findRivals(ctx); err != nil {
 			return err
 		}
 		return s.db.create(ctx, s.table, s.definition())
@@ -167,24 +171,38 @@ func (s *held) take(ctx context.Context, id msgid.ID) error {
 		s.broken = err
 		return nil
 	}
-	s.add(id)
 	s.n++
-	if len(s.ids) < s.Batch {
+	if !s.add(id) {
 		return nil
 	}
 	err := s.flush(ctx)
-	var rejected *RejectedError
 	switch {
 	case err == nil || bolt.IsOutage(err) || ctx.Err() != nil:
 		return err
-	case errors.As(err, &rejected) && s.Batch == 1:
-		s.n--
-		s.rows.clear()
+	case refuses(err) && s.Batch == 1:
+		s.refuse()
 		return err
 	}
 	s.broken = s.whole(err)
 	return nil
 }
+
+// Flush implements gather.Sink.
+func (s *held) Flush(ctx context.Context) (refused bool, err error) {
+	if err = s.flush(ctx); refuses(err) {
+		s.refuse()
+	}
+	return refuses(err), err
+}
+
+// refuse forgets the rows that are refused.
+func (s *held) refuse() {
+	s.n -= int64(len(s.ids))
+	s.clear()
+}
+
+// Stored implements gather.Sink. A restored task holds and judges its rows anew, so there is nothing to forget.
+func (s *held) Stored() {}
 
 // Tick has nothing to do. It is there so that Config.Hold is all that changes in a topology.
 func (s *held) Tick(context.Context, time.Time, bolt.Emitter) error { return nil }
@@ -195,14 +213,45 @@ func (s *held) flush(ctx context.Context) error {
 	if s.broken != nil || len(s.ids) == 0 {
 		return s.broken
 	}
-	each := append([]string{heldNumber}, s.names()...)
-	into := func(n int) string { return insert(s.table, heldBy, each, n) + " ON CONFLICT DO NOTHING" }
-	err := s.write(ctx, &s.db, batch(s.moved), batch(s.moved), into, s.task.Topology, s.task.Alias.String(), s.closed.Last+1)
+	together := func(tx transaction) error {
+		_, err := s.hold(tx, s.all())
+		return err
+	}
+	if s.grouped {
+		together = s.holdTried
+	}
+	err := s.write(ctx, &s.db, batch(s.moved), batch(s.moved), together, func(tx transaction, part span) error {
+		_, err := s.hold(tx, part)
+		return err
+	})
 	if err != nil {
 		return s.in(s.task, err)
 	}
-	s.rows.clear()
+	s.clear()
 	return nil
+}
+
+// hold writes gathered rows to the table of held rows. It reports whether they are new there.
+func (s *held) hold(tx transaction, part span) (fresh bool, err error) {
+	each := append([]string{heldNumber}, s.names()...)
+	err = s.statements(part, false, func(part span) error {
+		values := s.owner(s.closed.Last + 1)
+		for i := part.from; i < part.to; i++ {
+			values = append(append(values, s.number(i)), s.at(i)...)
+		}
+		n, err := tx.count(insert(s.table, heldBy, each, part.to-part.from)+" ON CONFLICT DO NOTHING", values...)
+		fresh = n > 0
+		return err
+	})
+	return fresh, suspect(err)
+}
+
+// number returns the number of a gathered row in its batch.
+func (s *held) number(i int) int64 { return s.n - int64(len(s.ids)-1-i) }
+
+// owner returns the values of the condition of mine.
+func (s *held) owner(batch int64, more ...any) []any {
+	return append([]any{s.task.Topology, s.task.Alias.String(), batch}, more...)
 }
 
 // Snapshot closes the open batch, if there is anything in it.
@@ -237,24 +286,14 @@ func (s *held) Commit() error {
 	return nil
 }
 
-// move moves the batches that are closed. It keeps the last of several rows with the same key: one statement cannot
-// update a row twice.
+// move moves the batches that are closed.
 func (s *held) move(tx transaction) error {
-	columns := strings.Join(s.names(), ", ")
-	distinct, order := "", fmt.Sprintf("%s, %s", heldBy[2], heldNumber)
-	if len(s.Key) > 0 {
-		key := strings.Join(s.key(), ", ")
-		distinct, order = "DISTINCT ON ("+key+") ", fmt.Sprintf("%s, %s DESC, %s DESC", key, heldBy[2], heldNumber)
-	}
-	mine := s.mine("<=")
-	who := []any{s.task.Topology, s.task.Alias.String(), s.closed.Last}
-	err := tx.exec("INSERT INTO "+table(s.Table)+" ("+columns+") SELECT "+distinct+columns+" FROM "+s.table+mine+" ORDER BY "+order+s.update(), who...)
-	if err != nil {
-		if notTheRow(err) {
-			return err
-		}
+	mine, who := s.mine("<="), s.owner(s.closed.Last)
+	if err := s.copy(tx, mine, who); isRefusal(err) {
 		return bolt.Permanent(fmt.Errorf("it refuses rows that the checkpoint has: %w: they stand in %s, with %s = '%v' and %s <= %d: put right what is in their way, and start again",
-			err, s.table, heldBy[1], s.task.Alias, heldBy[2], s.closed.Last))
+			errors.Unwrap(err), s.table, heldBy[1], s.task.Alias, heldBy[2], s.closed.Last))
+	} else if err != nil {
+		return err
 	}
 	n, err := tx.count("DELETE FROM "+s.table+mine, who...)
 	if err == nil && n != s.closed.Rows {
@@ -262,6 +301,39 @@ func (s *held) move(tx transaction) error {
 			ErrLost, s.table, n, s.closed.After+1, s.closed.Last, s.closed.Rows)
 	}
 	return err
+}
+
+// copy writes the held rows that meet a condition to the target. One statement cannot update a row twice, so it keeps the last
+// of several rows with the same key. Where the key's index or a trigger finds more keys equal than the columns do, it writes
+// row by row.
+func (s *held) copy(tx transaction, where string, values []any) error {
+	columns, place := strings.Join(s.names(), ", "), heldBy[2]+", "+heldNumber
+	statement := func(distinct, where, order string) string {
+		return "INSERT INTO " + table(s.Table) + " (" + columns + ") SELECT " + distinct + columns + " FROM " + s.table + where + " ORDER BY " + order + s.update()
+	}
+	var err error
+	if len(s.Key) == 0 || len(s.Key) == len(s.Columns) {
+		err = suspect(tx.exec(statement("", where, place), values...))
+	} else {
+		key := strings.Join(s.key(), ", ")
+		key += fmt.Sprintf(", CASE WHEN num_nulls(%s) > 0 THEN ARRAY[%s] END", key, place) // NULL equals no other key
+		err = tx.attempt(true, func() error {
+			return suspect(tx.exec(statement("DISTINCT ON ("+key+") ", where, fmt.Sprintf("%s, %s DESC, %s DESC", key, heldBy[2], heldNumber)), values...))
+		})
+	}
+	if isRefusal(err) && sqlState(err) == twice && len(s.Key) > 0 {
+		var places [][2]int64
+		var at [2]int64
+		err = s.db.each(tx.ctx, tx.tx, "SELECT "+place+" FROM "+s.table+where+" ORDER BY "+place, values, []any{&at[0], &at[1]}, func() { places = append(places, at) })
+		one := statement("", s.mine("=")+" AND "+heldNumber+" = $4", place)
+		for i := 0; i < len(places) && err == nil; i++ {
+			err = suspect(tx.exec(one, s.owner(places[i][0], places[i][1])...))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return suspect(tx.exec(checkNow))
 }
 
 // mine returns the condition for this task's rows ($1, $2) in the batches that compare so with $3.

@@ -105,10 +105,14 @@ func (p *play) hastenTimeout(s *heldBolt) {
 	const setting = "idle_in_transaction_session_timeout"
 	var limit string
 	check(p.t, s.db.conn.QueryRowContext(p.t.Context(), "SHOW "+setting).Scan(&limit))
+	if limit == "0" {
+		p.w.until(p.t, "SELECT count(*) = 0 FROM pg_stat_activity WHERE application_name = 'held' AND state = 'idle in transaction'")
+		return // between two transactions
+	}
 	if want := (p.c.Timeout / 2).String(); limit != want {
 		p.t.Fatalf("%s is %s, want %s", setting, limit, want)
 	}
-	_, err := s.db.conn.ExecContext(p.t.Context(), "SET "+setting+" = 10")
+	_, err := s.db.conn.ExecContext(p.t.Context(), "SET LOCAL "+setting+" = 10")
 	check(p.t, err)
 }
 

@@ -135,7 +135,7 @@ func TestHeld(t *testing.T) {
 		s := w.held(t, c, 1)
 		row(t, s, 1, int64(1), "once")
 		check(t, s.flush(t.Context()))
-		s.ids, s.values = []msgid.ID{numbered(t, 1, int64(1), "once").ID()}, []any{int64(1), int64(1), "once"} // as if the answer had not come
+		s.ids, s.values = []msgid.ID{numbered(t, 1, int64(1), "once").ID()}, []any{int64(1), "once"} // as if the answer had not come
 		snapshot(t, s)
 		check(t, s.db.advance(t.Context(), batch(0), batch(1), s.move))
 		check(t, s.Commit()) // the same

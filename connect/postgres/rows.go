@@ -2,13 +2,11 @@ package postgres
 
 import (
 	"context"
-	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
+	"slices"
+	"strconv"
 	"strings"
-	"time"
 
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
@@ -17,89 +15,208 @@ import (
 // rows are what a task has gathered for one transaction.
 type rows struct {
 	of     *Config
+	types  []columnType
 	ids    []msgid.ID
-	values []any // row after row, all of one length
+	values []any // row after row, a value for each column
 	row    []any // that was read last
+
+	// grouped is set when the task says when to write, and finds a refused row itself; see package gather.
+	grouped bool
 }
 
 // fields are which field of a tuple goes to each column; nil: it is not known yet.
-type fields []int
+type fields struct {
+	of *tuple.Fields // inputs may have them in different orders
+	at []int
+}
 
-// read makes the row of r the values of a tuple, behind those in before.
-func (f *fields) read(r *rows, t tuple.Tuple, before ...any) error {
-	if *f == nil {
-		found := make(fields, len(r.of.Columns))
-		for i, col := range r.of.Columns {
+// read makes the row of r the values of a tuple.
+func (f *fields) read(r *rows, t tuple.Tuple) error {
+	if f.of == nil || f.of != t.Fields() {
+		f.of, f.at = nil, f.at[:0]
+		for _, col := range r.of.Columns {
 			name := col.Field
 			if name == "" {
 				name = col.Name
 			}
-			if found[i] = t.Fields().Index(name); found[i] < 0 {
+			i := t.Fields().Index(name)
+			if i < 0 {
 				return fmt.Errorf("postgres: table %s: column %q takes field %q, and there is none in (%v)", r.of.Table, col.Name, name, t.Fields())
 			}
+			f.at = append(f.at, i)
 		}
-		*f = found
+		f.of = t.Fields()
 	}
-	r.row = append(r.row[:0], before...)
-	for _, i := range *f {
-		v := t.Any(i)
-		switch v.(type) {
-		case []any, map[string]any:
-			b, err := json.Marshal(v)
-			if err != nil {
-				return fmt.Errorf("postgres: table %s: tuple %v: %w", r.of.Table, t.ID(), err)
-			}
-			v = string(b)
+	r.row = r.row[:0]
+	for k, i := range f.at {
+		v, err := r.types[k].parameter(t.Any(i))
+		if err != nil {
+			return fmt.Errorf("postgres: table %s: column %q: %w", r.of.Table, r.of.Columns[k].Name, err)
 		}
 		r.row = append(r.row, v)
 	}
 	return t.Err()
 }
 
-// add gathers the row that was read.
-func (r *rows) add(id msgid.ID) {
-	r.ids = append(r.ids, id)
-	r.values = append(r.values, r.row...)
+// Gather implements gather.Sink.
+func (r *rows) Gather() int {
+	r.grouped = true
+	return r.of.Batch
 }
 
-// replace puts the row that was read in the place of another.
-func (r *rows) replace(i int, id msgid.ID) {
-	copy(r.values[i*len(r.row):], r.row)
-	r.ids[i] = id
+// add gathers the row that was read. It reports whether it is time to write.
+func (r *rows) add(id msgid.ID) (full bool) {
+	r.ids = append(r.ids, id)
+	r.values = append(r.values, r.row...)
+	return !r.grouped && len(r.ids) >= r.of.Batch
 }
+
+func (r *rows) at(i int) []any { return r.values[i*len(r.of.Columns):][:len(r.of.Columns)] }
 
 func (r *rows) clear() {
 	clear(r.values)
 	r.ids, r.values = r.ids[:0], r.values[:0]
 }
 
-// write writes the rows in a transaction that d moves from one position to another; into returns the statement for n rows, with
-// the values that all of them share. Rows that are refused together are written one by one, to find the one that is to
-// blame. There may be none: the server may take keys for equal that differ as bytes.
-func (r *rows) write(ctx context.Context, d *database, from, to string, into func(n int) string, shared ...any) error {
-	together := func(tx transaction) error {
-		return tx.exec(into(len(r.ids)), append(shared[:len(shared):len(shared)], r.values...)...)
-	}
-	alone := func(tx transaction) error {
-		width := len(r.values) / len(r.ids)
-		for i, id := range r.ids {
-			row := r.values[i*width : (i+1)*width]
-			err := tx.exec(into(1), append(shared[:len(shared):len(shared)], row...)...)
-			switch {
-			case err != nil && notTheRow(err):
+// A span is the rows from one place to before another.
+type span struct{ from, to int }
+
+func (r *rows) all() span { return span{0, len(r.ids)} }
+
+// maxStatement is the number of bytes of values after which a statement ends. The protocol's limit is 1 GiB.
+const maxStatement = 16 << 20
+
+// statements calls f for parts of a span that each fit into one statement. With distinct no part has a key twice, as far
+// as its bytes tell.
+func (r *rows) statements(s span, distinct bool, f func(span) error) error {
+	keys, size := map[string]bool{}, 0
+	for i := s.from; i < s.to; i++ {
+		key := ""
+		if distinct {
+			key = r.keyOf(i)
+		}
+		if keys[key] || size > maxStatement || i-s.from == r.of.Batch {
+			if err := f(span{s.from, i}); err != nil {
 				return err
-			case err != nil:
-				return &RejectedError{Table: r.of.Table, ID: id, Row: summary(row[width-len(r.of.Columns):]), Err: err}
 			}
+			clear(keys)
+			s.from, size = i, 0
 		}
-		return nil
+		if key != "" {
+			keys[key] = true
+		}
+		for _, v := range r.at(i) {
+			text, _ := v.(string)
+			size += len(text)
+		}
 	}
-	return d.retry(ctx, func(ctx context.Context) error {
-		err := d.advance(ctx, from, to, together)
-		if err == nil || notTheRow(err) || errors.Is(err, ErrFenced) {
-			return err
+	return f(s)
+}
+
+// keyOf returns the key of a row so that different values differ; "" if it has none, or one with a NULL, which equals no other.
+func (r *rows) keyOf(i int) string {
+	var key []byte
+	for _, name := range r.of.Key {
+		switch v := r.at(i)[r.of.column(name)].(type) {
+		case nil:
+			return ""
+		case int64:
+			key = strconv.AppendInt(append(key, 'i'), v, 10)
+		case string:
+			key = append(append(strconv.AppendInt(append(key, 's'), int64(len(v)), 10), ':'), v...)
 		}
-		return d.advance(ctx, from, to, alone)
+	}
+	return string(key)
+}
+
+// latest returns the rows without those that a later one with the same key would update.
+func (r *rows) latest() *rows {
+	if len(r.of.Key) == 0 || len(r.of.Key) == len(r.of.Columns) {
+		return r
+	}
+	keys, last := make([]string, len(r.ids)), make(map[string]int)
+	for i := range keys {
+		keys[i] = r.keyOf(i)
+		last[keys[i]] = i
+	}
+	kept := &rows{of: r.of}
+	for i, key := range keys {
+		if key == "" || last[key] == i {
+			kept.row = r.at(i)
+			kept.add(r.ids[i])
+		}
+	}
+	return kept
+}
+
+// insert writes rows to the target, with the effect that they would have one after another. Deferred constraints are checked
+// too, so that Commit has nothing left to refuse.
+func (r *rows) insert(tx transaction, s span) error {
+	width := len(r.of.Columns)
+	err := r.statements(s, len(r.of.Key) > 0 && len(r.of.Key) < width, func(s span) error {
+		return tx.exec(r.of.insert(s.to-s.from), r.values[s.from*width:s.to*width]...)
+	})
+	if err == nil {
+		err = tx.exec(checkNow)
+	}
+	return suspect(err)
+}
+
+const checkNow = "SET CONSTRAINTS ALL IMMEDIATE"
+
+// write moves the position in a transaction with the work of together. If that is refused, it does the work part by part,
+// to find the row to blame. There may be none: the server may take keys for equal that differ as bytes. The error is a
+// *RejectedError for a row, and a refusal for a group.
+func (r *rows) write(ctx context.Context, d *database, from, to string, together func(transaction) error, part func(transaction, span) error) error {
+	return d.retry(ctx, func(ctx context.Context) error {
+		err, at := d.advance(ctx, from, to, together), 0
+		if isRefusal(err) && len(r.ids) > 1 {
+			if r.grouped {
+				return err
+			}
+			err = d.advance(ctx, from, to, func(tx transaction) (err error) {
+				at, err = search(tx, r.all(), part)
+				return err
+			})
+		}
+		if isRefusal(err) {
+			return r.reject(ctx, d, at, err)
+		}
+		return err
+	})
+}
+
+// search writes a span in halves, and in halves of those that are refused. It returns the place of a row that is refused alone.
+func search(tx transaction, s span, write func(transaction, span) error) (at int, err error) {
+	err = tx.attempt(true, func() error { return write(tx, s) })
+	if !isRefusal(err) || s.to-s.from == 1 {
+		return s.from, err
+	}
+	middle := (s.from + s.to) / 2
+	if at, err = search(tx, span{s.from, middle}, write); err != nil {
+		return at, err
+	}
+	return search(tx, span{middle, s.to}, write)
+}
+
+// reject returns the error of a row that is refused alone.
+func (r *rows) reject(ctx context.Context, d *database, i int, refused error) error {
+	if err := d.blame(ctx, r.of, refused); err != nil {
+		return err
+	}
+	return r.rejected(i, errors.Unwrap(refused))
+}
+
+func (r *rows) rejected(i int, err error) *RejectedError {
+	return &RejectedError{Table: r.of.Table, ID: r.ids[i], Row: summary(r.at(i)), Err: err}
+}
+
+// rehearse asks the target whether it would take the rows, and changes nothing. The position is where it is.
+func (r *rows) rehearse(ctx context.Context, d *database, position string) error {
+	return d.retry(ctx, func(ctx context.Context) error {
+		return d.advance(ctx, position, position, func(tx transaction) error {
+			return tx.attempt(false, func() error { return r.insert(tx, r.all()) })
+		})
 	})
 }
 
@@ -107,7 +224,7 @@ func (r *rows) write(ctx context.Context, d *database, from, to string, into fun
 // its first parameters, and to those in each their own.
 func insert(table string, shared, each []string, n int) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "INSERT INTO %s (%s) VALUES ", table, strings.Join(append(shared[:len(shared):len(shared)], each...), ", "))
+	fmt.Fprintf(&b, "INSERT INTO %s (%s) VALUES ", table, strings.Join(slices.Concat(shared, each), ", "))
 	next := len(shared)
 	for i := range n {
 		if i > 0 {
@@ -129,26 +246,6 @@ func insert(table string, shared, each []string, n int) string {
 	return b.String()
 }
 
-// appendKey appends one value of a key so that different values differ.
-func appendKey(dst []byte, v any) []byte {
-	switch v := v.(type) {
-	case string:
-		return append(binary.AppendUvarint(append(dst, 's'), uint64(len(v))), v...)
-	case []byte:
-		return append(binary.AppendUvarint(append(dst, 'b'), uint64(len(v))), v...)
-	case int64:
-		return binary.AppendVarint(append(dst, 'i'), v)
-	case uint64:
-		return binary.AppendUvarint(append(dst, 'u'), v)
-	case float64:
-		return binary.BigEndian.AppendUint64(append(dst, 'f'), math.Float64bits(v))
-	case time.Time:
-		return binary.BigEndian.AppendUint32(binary.AppendVarint(append(dst, 't'), v.Unix()), uint32(v.Nanosecond()))
-	}
-	text := fmt.Sprintf("%T %v", v, v)
-	return append(binary.AppendUvarint(append(dst, 'v'), uint64(len(text))), text...)
-}
-
 // maxSummary bounds a row in an error, and maxValue one value of it, in bytes.
 const (
 	maxSummary = 512
@@ -167,13 +264,12 @@ func summary(row []any) string {
 			break
 		}
 		switch v := v.(type) {
+		case nil:
+			b = append(b, "NULL"...)
 		case string:
 			b = fmt.Appendf(b, "%.*q", maxValue, v)
-		case []byte:
-			b = fmt.Appendf(b, "%.*q", maxValue, v)
 		default:
-			text := fmt.Sprint(v)
-			b = append(b, text[:min(len(text), maxValue)]...)
+			b = fmt.Append(b, v)
 		}
 	}
 	return string(append(b, ')'))

@@ -2,8 +2,6 @@ package postgres
 
 import (
 	"context"
-	"database/sql/driver"
-	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/gather"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 )
@@ -24,9 +23,8 @@ import (
 //
 // T is a struct. Each exported field goes to the column that its tag names (`db:"name"`; "-" leaves it out), by default to the
 // one that is called like the field in lower case, words separated by underlines (UserID is user_id); those of embedded
-// structs are among them. With Config.Columns only the columns that it names are written. Booleans, numbers, strings, bytes,
-// times, types with a method Value (driver.Valuer) or MarshalText, and pointers to them are written as they are, a nil pointer
-// as NULL, and all others as JSON.
+// structs are among them. With Config.Columns only the columns that it names are written. The package's comment says how
+// values are written.
 //
 // Without Config.Hold rows are written when a batch is full, before each snapshot, and every second; SinkStep.Tick sets another
 // interval.
@@ -47,6 +45,9 @@ func (s sink[T]) Every() time.Duration {
 	}
 	return flushEvery
 }
+
+// Exact asks package stream for times with their zones, and for empty bytes that are not nil.
+func (sink[T]) Exact() {}
 
 // New returns the writer of one task.
 func (s sink[T]) New() stream.Writer[T] {
@@ -105,9 +106,18 @@ func (w *heldWriter[T]) Prepare(ctx bolt.Context) error {
 // table.
 func (w *heldWriter[T]) Verify(s bolt.Strategy) error { return verifyType[T](w.Config, s) }
 
+// Flush implements gather.Sink. The values of a group that is refused come again, with the same numbers.
+func (w *heldWriter[T]) Flush(ctx context.Context) (refused bool, err error) {
+	n := len(w.ids)
+	if refused, err = w.held.Flush(ctx); refused && n > 1 {
+		w.count.n -= msgid.Seq(n)
+	}
+	return refused, err
+}
+
 // Write gathers a row, and holds what is gathered when it is enough.
 func (w *heldWriter[T]) Write(ctx context.Context, v T) error {
-	if err := w.values.read(&w.rows, v, w.n+1); err != nil {
+	if err := w.values.read(&w.rows, v); err != nil {
 		return err
 	}
 	id := w.count.next()
@@ -136,7 +146,7 @@ func verifyType[T any](c Config, s bolt.Strategy) error {
 // values makes rows of values of type T. A value is copied to one place whose fields the columns read.
 type values[T any] struct {
 	place   *T
-	columns []func() (any, error)
+	columns []reflect.Value
 }
 
 // derive finds the field of each column, and the columns if the Config names none.
@@ -156,7 +166,7 @@ func (f *values[T]) derive(c *Config) error {
 	if len(c.Columns) == 0 {
 		for _, col := range found {
 			c.Columns = append(c.Columns, Column{Name: col.name, Field: col.field})
-			f.columns = append(f.columns, col.get)
+			f.columns = append(f.columns, col.place)
 		}
 		if len(found) == 0 {
 			return refuse("it has no exported field")
@@ -175,17 +185,17 @@ func (f *values[T]) derive(c *Config) error {
 			return refuse("column %q is that of no exported field: name its field in Config.Columns, or in a tag `db:%q`", want.Name, want.Name)
 		}
 		c.Columns[i].Field = found[at].field
-		f.columns = append(f.columns, found[at].get)
+		f.columns = append(f.columns, found[at].place)
 	}
 	return nil
 }
 
-// read makes the row of r the fields of a value, behind those in before.
-func (f *values[T]) read(r *rows, v T, before ...any) error {
+// read makes the row of r the fields of a value.
+func (f *values[T]) read(r *rows, v T) error {
 	*f.place = v
-	r.row = append(r.row[:0], before...)
-	for i, get := range f.columns {
-		x, err := get()
+	r.row = r.row[:0]
+	for i, place := range f.columns {
+		x, err := r.types[i].value(place)
 		if err != nil {
 			return fmt.Errorf("postgres: table %s: column %q: %w", r.of.Table, r.of.Columns[i].Name, err)
 		}
@@ -197,7 +207,7 @@ func (f *values[T]) read(r *rows, v T, before ...any) error {
 // A typedColumn is a field of a struct.
 type typedColumn struct {
 	name, field string
-	get         func() (any, error) // may be kept: it copies bytes
+	place       reflect.Value
 }
 
 // columnsOf returns the columns of the struct at a place.
@@ -207,7 +217,7 @@ func columnsOf(v reflect.Value) (columns []typedColumn, err error) {
 		switch {
 		case tag == "-":
 			continue
-		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && valueOf(at) == nil:
+		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && !hasForm(at):
 			inner, err := columnsOf(at)
 			if err != nil {
 				return nil, err
@@ -219,95 +229,22 @@ func columnsOf(v reflect.Value) (columns []typedColumn, err error) {
 		case tag == "":
 			tag = snake(f.Name)
 		}
-		get := valueOf(at)
-		if get == nil {
-			if get, err = jsonOf(at); err != nil {
-				return nil, fmt.Errorf("field %s of type %v has neither a form of SQL nor of JSON: leave it out by the tag `db:\"-\"`", f.Name, f.Type)
-			}
+		if !writable(at) {
+			return nil, fmt.Errorf("field %s of type %v has neither a form of SQL nor of JSON: leave it out by the tag `db:\"-\"`", f.Name, f.Type)
 		}
-		columns = append(columns, typedColumn{name: tag, field: f.Name, get: get})
+		columns = append(columns, typedColumn{name: tag, field: f.Name, place: at})
 	}
 	return columns, nil
 }
 
-// valueOf returns a function that reads a value as a driver takes it, nil if drivers do not take its type.
-func valueOf(v reflect.Value) func() (any, error) {
-	if v.CanInterface() {
-		switch p := v.Addr().Interface().(type) {
-		case *time.Time:
-			return func() (any, error) { return *p, nil }
-		case driver.Valuer: // method of the value with such a method, or of a pointer to it
-			return func() (any, error) {
-				x, err := p.Value()
-				return keepable(x), err
-			}
-		case encoding.TextMarshaler:
-			return func() (any, error) {
-				b, err := p.MarshalText()
-				return string(b), err
-			}
-		}
-		if _, ok := v.Interface().(driver.Valuer); ok {
-			return func() (any, error) {
-				if v.IsNil() {
-					return nil, nil
-				}
-				x, err := v.Interface().(driver.Valuer).Value()
-				return keepable(x), err
-			}
-		}
-	}
-	switch v.Kind() {
-	case reflect.String:
-		return func() (any, error) { return v.String(), nil }
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return func() (any, error) { return v.Int(), nil }
-	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
-		return func() (any, error) { return v.Uint(), nil }
-	case reflect.Float32, reflect.Float64:
-		return func() (any, error) { return v.Float(), nil }
-	case reflect.Bool:
-		return func() (any, error) { return v.Bool(), nil }
-	case reflect.Slice:
-		if v.Type().Elem().Kind() == reflect.Uint8 {
-			return func() (any, error) { return slices.Clone(v.Bytes()), nil }
-		}
-	case reflect.Pointer:
-		place := reflect.New(v.Type().Elem()).Elem()
-		if get := valueOf(place); get != nil {
-			return func() (any, error) {
-				if v.IsNil() {
-					return nil, nil
-				}
-				place.Set(v.Elem())
-				return get()
-			}
-		}
-	}
-	return nil
-}
-
-// keepable copies bytes, which may be a view.
-func keepable(v driver.Value) any {
-	if b, ok := v.([]byte); ok {
-		return slices.Clone(b)
-	}
-	return v
-}
-
-// jsonOf returns a function that reads a value as JSON.
-func jsonOf(v reflect.Value) (func() (any, error), error) {
-	if !v.CanInterface() {
-		return nil, errors.New("not exported")
+// writable reports whether values of the type of a zero value can be written.
+func writable(zero reflect.Value) bool {
+	if hasForm(zero) {
+		return true
 	}
 	var unsupported *json.UnsupportedTypeError
-	if _, err := json.Marshal(reflect.Zero(v.Type()).Interface()); errors.As(err, &unsupported) {
-		return nil, err
-	}
-	return func() (any, error) {
-		b, err := json.Marshal(v.Interface())
-		return string(b), err
-	}, nil
+	_, err := json.Marshal(zero.Interface())
+	return !errors.As(err, &unsupported)
 }
 
 // snake returns a Go name in lower case with underlines between its words: UserID is user_id, HTTPCode http_code.
@@ -330,6 +267,9 @@ var (
 	_ bolt.Verifier    = (*directWriter[struct{}])(nil)
 
 	_ stream.Identifier = (*directWriter[struct{}])(nil)
+
+	_ gather.Sink = (*directWriter[struct{}])(nil)
+	_ gather.Sink = (*heldWriter[struct{}])(nil)
 
 	_ bolt.Committer = (*heldWriter[struct{}])(nil)
 	_ bolt.Verifier  = (*heldWriter[struct{}])(nil)

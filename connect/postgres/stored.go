@@ -14,7 +14,7 @@ import (
 func (d *database) checkFormat(ctx context.Context) error {
 	var comment string
 	var hasRun bool
-	err := d.conn.QueryRowContext(ctx, "SELECT coalesce(obj_description(to_regclass($1), 'pg_class'), ''), "+
+	err := d.row(ctx, d.conn, "SELECT coalesce(obj_description(to_regclass($1), 'pg_class'), ''), "+
 		"EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = 'run')", d.positions).Scan(&comment, &hasRun)
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func (d *database) checkFormat(ctx context.Context) error {
 	// snapshot takes the position for its own. The default lets programs of format 0 go on.
 	d.doing("alter " + d.positions)
 	alter := "ALTER TABLE " + d.positions + " ADD COLUMN IF NOT EXISTS run bigint NOT NULL DEFAULT 0"
-	if _, err = d.conn.ExecContext(ctx, alter); sqlState(err) == "42501" { // no GRANT allows it
+	if err = d.exec(ctx, alter); sqlState(err) == "42501" { // no GRANT allows it
 		return fmt.Errorf("table %s has format 0, and only its owner can change it: have the owner run %s: %w", d.positions, alter, err)
 	}
 	return err

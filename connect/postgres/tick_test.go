@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/stream"
+	"github.com/askback/askback/topology"
 )
 
 // A typed sink is ticked although its program does not ask for it, where rows could wait.
@@ -32,5 +34,23 @@ func TestTypedSinkTicks(t *testing.T) {
 		if got := plan.Operator("out").Tick; got != c.want {
 			t.Errorf("%s: ticked every %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+// The size of a batch changes neither the plan nor the form of the log.
+func TestPlanSurvivesBatch(t *testing.T) {
+	with := func(batch int) *topology.Plan {
+		top := stream.New("p")
+		stream.To(numbers(top, 1), "out", Sink[number](Config{Open: opener(""), Table: "t", Batch: batch})).Drop()
+		plan, err := top.Builder().Build()
+		check(t, err)
+		return plan
+	}
+	many, one := with(500), with(1)
+	if many.Version != one.Version {
+		t.Errorf("plan %x becomes %x", many.Version, one.Version)
+	}
+	if out := one.Operator("out"); !out.TimedUnder(rules.Latest) || out.TimedUnder(rules.First) {
+		t.Error("the log of batches of one has a place for timers, but for one of release 0.1")
 	}
 }

@@ -45,6 +45,22 @@ type Server struct {
 // Start makes a cluster and runs it until the test ends.
 func Start(t testing.TB) *Server {
 	t.Helper()
+	return start(t, (*Server).initdb)
+}
+
+// Copy runs a second server with the data that this one has now, as a replica does that is promoted later.
+func (s *Server) Copy() *Server {
+	s.t.Helper()
+	return start(s.t, func(to *Server) {
+		backup := to.command("pg_basebackup", "-d", s.DSN(), "-D", to.data(), "--checkpoint=fast", "--no-sync", "--no-manifest")
+		if out, err := backup.CombinedOutput(); err != nil {
+			s.t.Fatalf("pgtest: pg_basebackup: %v\n%s", err, out)
+		}
+	})
+}
+
+func start(t testing.TB, fill func(*Server)) *Server {
+	t.Helper()
 	suite.Uses(t, "PostgreSQL")
 	s := &Server{t: t, bin: find()}
 	if s.bin == "" {
@@ -55,10 +71,10 @@ func Start(t testing.TB) *Server {
 		s.as = other(t)
 	}
 	s.Own(s.dir)
-	s.initdb()
+	fill(s)
 	janitor.After(t, stop, s.pidFile())
 	s.Again()
-	t.Cleanup(func() { s.end(syscall.SIGQUIT) })
+	t.Cleanup(s.Stop)
 	return s
 }
 
@@ -115,8 +131,13 @@ func (s *Server) initdb() {
 }
 
 // DSN returns its connection string.
-func (s *Server) DSN() string {
-	return fmt.Sprintf("host=%s port=%d user=askback dbname=postgres sslmode=disable", s.dir, port)
+func (s *Server) DSN() string { return dsn(s.dir) }
+
+// DSNOr returns a connection string that leads to the other server while this one is away.
+func (s *Server) DSNOr(other *Server) string { return dsn(s.dir + "," + other.dir) }
+
+func dsn(host string) string {
+	return fmt.Sprintf("host=%s port=%d user=askback dbname=postgres sslmode=disable", host, port)
 }
 
 // port is part of the socket's name only.
@@ -124,6 +145,9 @@ const port = 5432
 
 // Kill kills the server, as kill -9 does. Its sessions notice and end by themselves. Killing a dead one is allowed.
 func (s *Server) Kill() { s.end(syscall.SIGKILL) }
+
+// Stop ends the server at once, and returns when its sessions have ended too.
+func (s *Server) Stop() { s.end(syscall.SIGQUIT) }
 
 func (s *Server) end(by syscall.Signal) {
 	if s.cmd != nil {

@@ -1,0 +1,278 @@
+package postgres
+
+import (
+	"context"
+	"database/sql/driver"
+	"encoding"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"math"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// A columnType turns Go values into parameters for one column: nil, an int64, or the text that the server reads as its type.
+// We do not leave that to the driver, which knows the type only of a statement that it has prepared, and whose errors
+// could not be told from those of the connection. The server judges the range of a value.
+type columnType struct {
+	oid      uint32 // below all domains; of an array that of its elements
+	textual  bool   // text, varchar, citext and the like
+	array    bool
+	location *time.Location
+	library  *pgtype.Map
+}
+
+// typesQuery follows the type of each column of the table $1 through domains and arrays.
+const typesQuery = `WITH RECURSIVE walk (name, type, list) AS (
+	SELECT attname, atttypid, false FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
+	UNION ALL
+	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd'
+	FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A' AND typelem <> 0
+) SELECT name::text, type::bigint, typcategory = 'S', list
+FROM walk JOIN pg_type t ON t.oid = type WHERE NOT (typtype = 'd' OR typcategory = 'A' AND typelem <> 0)`
+
+// describe makes sure that the table can be written, and returns the types of the Config's columns.
+func (d *database) describe(ctx context.Context, c *Config) ([]columnType, error) {
+	if err := d.exec(ctx, c.probe()); err != nil {
+		return nil, err
+	}
+	types, library := make([]columnType, len(c.Columns)), pgtype.NewMap()
+	var name string
+	t := columnType{location: c.Location, library: library}
+	for i := range types {
+		types[i] = t
+	}
+	err := d.each(ctx, d.conn, typesQuery, []any{table(c.Table)}, []any{&name, &t.oid, &t.textual, &t.array}, func() {
+		if i := c.column(name); i >= 0 {
+			types[i] = t
+		}
+	})
+	return types, err
+}
+
+func (c columnType) json() bool {
+	return !c.array && (c.oid == pgtype.JSONOID || c.oid == pgtype.JSONBOID)
+}
+
+func (c columnType) is(oid uint32) bool { return !c.array && c.oid == oid }
+
+// parameter returns the parameter for a field of a tuple.
+func (c columnType) parameter(v any) (any, error) {
+	switch v.(type) {
+	case string, int64:
+		if !c.is(pgtype.ByteaOID) && !c.is(pgtype.IntervalOID) {
+			return v, nil
+		}
+	}
+	return c.value(reflect.ValueOf(v))
+}
+
+var timeType = reflect.TypeFor[time.Time]()
+
+// value returns the parameter for a value. It shares no memory with the value.
+func (c columnType) value(v reflect.Value) (any, error) {
+	switch v.Kind() {
+	case reflect.Invalid:
+		return nil, nil
+	case reflect.Interface:
+		if c.json() && !v.IsNil() && v.Elem().Kind() == reflect.String {
+			return jsonOf(v) // one of the values that JSON has, and no document
+		}
+		return c.value(v.Elem())
+	case reflect.Pointer:
+		return c.value(v.Elem())
+	}
+	switch x := methodsOf(v).(type) {
+	case *time.Time:
+		return c.time(*x)
+	case time.Time:
+		return c.time(x)
+	case driver.Valuer:
+		y, err := x.Value()
+		if _, again := y.(driver.Valuer); again && reflect.Indirect(reflect.ValueOf(y)).Type() == v.Type() {
+			err = fmt.Errorf("the method Value of %v returns a value of the same type", v.Type())
+		}
+		if err != nil {
+			return nil, err
+		}
+		return c.value(reflect.ValueOf(y))
+	case encoding.TextMarshaler:
+		if isNil(v) || (v.CanInt() || v.CanUint()) && (c.is(pgtype.Int2OID) || c.is(pgtype.Int4OID) || c.is(pgtype.Int8OID)) {
+			break
+		}
+		b, err := x.MarshalText()
+		if err == nil && c.json() && !json.Valid(b) {
+			return jsonOf(v)
+		}
+		return c.text(string(b)), err
+	}
+	return c.plain(v)
+}
+
+// plain is value by the kind alone.
+func (c columnType) plain(v reflect.Value) (any, error) {
+	list := v.Kind() == reflect.Slice || v.Kind() == reflect.Array
+	switch {
+	case v.Kind() == reflect.String:
+		return c.text(v.String()), nil
+	case v.Kind() == reflect.Bool:
+		return strconv.FormatBool(v.Bool()), nil
+	case v.CanInt() && c.is(pgtype.IntervalOID): // a duration is nanoseconds in a tuple too
+		return strconv.FormatInt(v.Int()/1000, 10) + " microseconds", nil
+	case v.CanInt():
+		return v.Int(), nil
+	case v.CanUint() && v.Uint() <= math.MaxInt64:
+		return int64(v.Uint()), nil
+	case v.CanUint():
+		return strconv.FormatUint(v.Uint(), 10), nil
+	case v.CanFloat():
+		return c.float(v), nil
+	case isNil(v):
+		return nil, nil
+	case isBytes(v) && (c.is(pgtype.ByteaOID) || c.is(pgtype.UUIDOID) && v.Len() == 16):
+		if v.Kind() == reflect.Array && !v.CanAddr() { // Bytes needs its address
+			place := reflect.New(v.Type()).Elem()
+			place.Set(v)
+			v = place
+		}
+		if c.is(pgtype.UUIDOID) {
+			return hex.EncodeToString(v.Bytes()), nil
+		}
+		return `\x` + hex.EncodeToString(v.Bytes()), nil
+	case isBytes(v) && v.Kind() == reflect.Slice:
+		return string(v.Bytes()), nil
+	case list && c.array:
+		var b strings.Builder
+		err := c.appendArray(&b, v)
+		return b.String(), err
+	case v.Type().ConvertibleTo(timeType):
+		return c.time(v.Convert(timeType).Interface().(time.Time))
+	}
+	if text, ok := c.byLibrary(v.Interface()); ok { // such as a range or a network
+		return text, nil
+	}
+	return jsonOf(v)
+}
+
+// text keeps the server from reading escapes in bytes.
+func (c columnType) text(s string) string {
+	if !c.is(pgtype.ByteaOID) {
+		return s
+	}
+	return `\x` + hex.EncodeToString([]byte(s))
+}
+
+func (c columnType) float(v reflect.Value) string {
+	bits := v.Type().Bits() // so float32(0.1) is the numeric 0.1
+	if c.is(pgtype.Float8OID) {
+		bits = 64
+	}
+	switch f := v.Float(); {
+	case math.IsInf(f, 1):
+		return "Infinity"
+	case math.IsInf(f, -1):
+		return "-Infinity"
+	default:
+		return strconv.FormatFloat(f, 'f', -1, bits)
+	}
+}
+
+func (c columnType) time(t time.Time) (any, error) {
+	if c.location != nil {
+		t = t.In(c.location)
+	}
+	if c.json() {
+		return jsonOf(reflect.ValueOf(t))
+	}
+	if text, ok := c.byLibrary(t); ok {
+		return text, nil
+	}
+	if c.textual {
+		return t.Format(time.RFC3339Nano), nil
+	}
+	return t.Format("2006-01-02 15:04:05.999999Z07:00"), nil
+}
+
+// byLibrary returns the text that pgx has for a value in this column, if it has any.
+func (c columnType) byLibrary(v any) (text any, ok bool) {
+	if _, known := c.library.TypeForOID(c.oid); !known || c.array || c.textual || c.json() {
+		return nil, false
+	}
+	b, err := c.library.Encode(c.oid, pgtype.TextFormatCode, v, []byte{})
+	if b == nil {
+		return nil, err == nil
+	}
+	return string(b), err == nil
+}
+
+var arrayEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// appendArray appends the literal of an array. A list in the list is a further dimension, unless it is an element's form.
+func (c columnType) appendArray(b *strings.Builder, list reflect.Value) error {
+	element := c
+	element.array = false
+	b.WriteByte('{')
+	for i := range list.Len() {
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		v := list.Index(i)
+		if v.Kind() == reflect.Interface && !element.json() {
+			v = v.Elem()
+		}
+		if (v.Kind() == reflect.Slice || v.Kind() == reflect.Array) && !isBytes(v) && !hasForm(v) && !element.json() {
+			if err := c.appendArray(b, v); err != nil {
+				return err
+			}
+			continue
+		}
+		switch x, err := element.value(v); {
+		case err != nil:
+			return err
+		case x == nil:
+			b.WriteString("NULL")
+		default:
+			b.WriteString(`"` + arrayEscapes.Replace(fmt.Sprint(x)) + `"`)
+		}
+	}
+	b.WriteByte('}')
+	return nil
+}
+
+// methodsOf returns a value with all its methods: a pointer to it, if there can be one.
+func methodsOf(v reflect.Value) any {
+	if v.CanAddr() {
+		v = v.Addr()
+	}
+	return v.Interface()
+}
+
+// hasForm reports whether a value says itself how it is written. A time does.
+func hasForm(v reflect.Value) bool {
+	if !v.CanInterface() {
+		return false
+	}
+	switch methodsOf(v).(type) {
+	case driver.Valuer, encoding.TextMarshaler:
+		return true
+	}
+	return false
+}
+
+func isNil(v reflect.Value) bool {
+	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.IsNil()
+}
+
+func isBytes(v reflect.Value) bool {
+	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Array) && v.Type().Elem().Kind() == reflect.Uint8
+}
+
+func jsonOf(v reflect.Value) (any, error) {
+	b, err := json.Marshal(methodsOf(v))
+	return string(b), err
+}
