@@ -151,8 +151,11 @@ func (t tree) ReadDir(name string) ([]fs.DirEntry, error) {
 		return nil, nil
 	}
 	entries, err := os.ReadDir(t.path(name))
-	if errors.Is(err, fs.ErrNotExist) {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
+	case errors.Is(err, fs.ErrPermission) && name != ".":
+		return nil, fmt.Errorf("enter a directory that Exclude does not leave out: %w", err)
 	}
 	return entries, err
 }
