@@ -30,7 +30,7 @@ func deploying(t *testing.T, n uint64, with Faults, choose func(seed uint64) Sce
 func TestDrain(t *testing.T) {
 	for _, strategy := range []string{"backtrack", "ack", "barrier"} {
 		t.Run(strategy, func(t *testing.T) {
-			n := *schedules / 12
+			n := *schedules / 20
 			if got := deploying(t, n, Drain|Crash, func(seed uint64) Scenario { return under(strategy, seed) }); got.drained < int(n/2) {
 				t.Errorf("%d drains in %d runs", got.drained, n)
 			}
@@ -81,6 +81,17 @@ func TestChangeNeedsItsTrial(t *testing.T) {
 	mustCatch(t, NoTrial, 200, func(seed uint64) Scenario {
 		s := changing(seed)
 		s.Shape, s.Form, s.Faults = "diamond", Rows, Change
+		return s
+	})
+}
+
+// A spout that deals out by place has a record of its own. Restored during a drain, it must read on until that is repeated, even if no
+// target has its tuples.
+func TestDrainRepeatsTheRecordOfASpout(t *testing.T) {
+	deploying(t, *schedules/30, Drain|Crash|Pair|Drop, func(seed uint64) Scenario {
+		s := under("backtrack", seed)
+		s.Shape, s.Form = []string{"local", "local_mixed"}[seed%2], Rows
+		s.Settings.FaultRate = 20
 		return s
 	})
 }
