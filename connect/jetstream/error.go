@@ -72,16 +72,3 @@ func remedy(err error) string {
 	}
 	return ""
 }
-
-// again reports whether to try the same message again: no answer has come, or one that may change. A full stream
-// is such: its readers may make room.
-func again(err error) bool {
-	var api *jetstream.APIError
-	switch {
-	case errors.Is(err, nats.ErrConnectionClosed), errors.Is(err, nats.ErrMaxPayload), errors.Is(err, nats.ErrBadSubject):
-		return false
-	case errors.As(err, &api):
-		return api.Code >= 500 || api.ErrorCode == codeInProcess
-	}
-	return true
-}
