@@ -15,7 +15,6 @@ import (
 	"github.com/askback/askback/internal/channel/localchan"
 	"github.com/askback/askback/internal/channel/natschan"
 	"github.com/askback/askback/internal/channel/natschan/embed"
-	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
@@ -23,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/health"
 	"github.com/askback/askback/internal/inject"
 	"github.com/askback/askback/internal/linger"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/slogzap"
 	"github.com/askback/askback/internal/strategies"
 	"github.com/askback/askback/internal/task"
@@ -32,7 +32,7 @@ import (
 )
 
 // Run runs a topology in this process, on an embedded NATS server or on a given one, until it ends by itself (all its
-// spouts are finite), ctx ends, or a task has FAILED. The report is not nil once the topology has started, even if an
+// spouts are finite), it is drained (see WithDrain), ctx ends, or a task has FAILED. The report is not nil once the topology has started, even if an
 // error is returned with it; a run ended by ctx returns ctx's error. See the errors of this package for others.
 func Run(ctx context.Context, t topology.Topology, options ...Option) (*Report, error) {
 	r := &run{last: map[msgid.Alias]*Problem{}, opt: configured(options), linger: linger.New()}
@@ -95,7 +95,7 @@ type run struct {
 	nats      *natschan.Transport
 	transport channel.Transport // nats, or one within the process
 	claim     *natschan.Claim   // of the topology's name, on a server that others use
-	log       checkpoint.Log
+	log       *natslog.Log      // nil: the strategy keeps none
 	linger    *linger.Linger
 
 	began   time.Time
@@ -103,6 +103,16 @@ type run struct {
 	trial   trial
 	chaos   *inject.Chaos
 	closing atomic.Bool
+	failed  atomic.Bool // a task has FAILED
+
+	// See takeover.go.
+	found, own natslog.Label // the log's at the start, and this program's
+	signed     atomic.Bool   // this program has caught up with another's log, and drained it
+
+	// See drain.go.
+	quiesce atomic.Uint64 // task.Config.Quiesce
+	looks   uint64
+	drained bool
 
 	ended time.Time                // before the tasks were stopped, which may take long
 	last  map[msgid.Alias]*Problem // at that time
@@ -145,6 +155,7 @@ func (r *run) open(ctx context.Context) (err error) {
 	}
 	opt := natslog.Options{Prefix: r.opt.prefix, Topology: r.plan.Name, Plan: r.plan.Version, Durability: natslog.Durability(r.opt.durability)}
 	opt.Domain, opt.Probe = r.opt.domain, true
+	opt.PlanOf, opt.Layout, opt.Program = planOf(r.plan), r.plan.Layout(), r.program()
 	if r.server != nil {
 		opt.SyncInterval = syncInterval
 	}
@@ -159,7 +170,7 @@ func (r *run) open(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		r.log = log
-		return r.checkFormat0(ctx, log)
+		return r.follow(ctx)
 	}
 	if r.server != nil {
 		if store := r.server.Check(); store != nil { // a better reason than the server's answer
@@ -200,7 +211,7 @@ func (r *run) close() error {
 	return errors.Join(errs...)
 }
 
-// run runs every task until all are complete, one has failed, or ctx ends.
+// run runs every task until all are complete or drained, one has failed, or ctx ends.
 func (r *run) run(ctx context.Context) error {
 	r.began = time.Now()
 	ctx, stop := context.WithCancelCause(ctx)
@@ -208,6 +219,10 @@ func (r *run) run(ctx context.Context) error {
 	if r.opt.faults.Kills > 0 {
 		r.chaos = inject.NewChaos(r.opt.faults)
 		r.chaos.Gate(r.plan)
+	}
+	if r.drains() && (r.draining() || r.found != r.own) { // before any spout reads
+		r.looks++
+		r.quiesce.Store(r.looks)
 	}
 	var tasks crew
 	var group sync.WaitGroup
@@ -224,6 +239,7 @@ func (r *run) run(ctx context.Context) error {
 	for _, s := range r.tasks {
 		tasks.begin(s, func() {
 			if err := s.Run(ctx); err != nil {
+				r.failed.Store(true)
 				stop(fmt.Errorf("topology %q: %w", r.plan.Name, err))
 			}
 		})
@@ -232,7 +248,7 @@ func (r *run) run(ctx context.Context) error {
 	if r.chaos != nil {
 		group.Go(func() { r.chaos.Loop(ctx, control{r}) })
 	}
-	err := r.wait(ctx)
+	err := r.lead(ctx)
 	r.keepProblems()
 	stop(errComplete)
 	group.Wait()
@@ -240,24 +256,6 @@ func (r *run) run(ctx context.Context) error {
 }
 
 var errComplete = errors.New("askback: complete")
-
-// wait returns when every task is complete, or why that will not be.
-func (r *run) wait(ctx context.Context) error {
-	for n := 0; n < len(r.tasks); {
-		changed := r.tasks[n].Changed()
-		if r.tasks[n].Info().State != executor.Complete {
-			select {
-			case <-changed:
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-			n = 0 // one that was complete may have been killed meanwhile
-			continue
-		}
-		n++
-	}
-	return nil
-}
 
 // keepProblems notes the problems at the end of the run, for the report.
 func (r *run) keepProblems() {
@@ -277,6 +275,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 			Trial:     r.trial.number,
 			OnLatency: r.opt.onLatency,
 			Strategy:  r.strategy.New,
+			Quiesce:   r.quiesce.Load, Changed: r.changed, Reshaped: r.reshaped,
 		},
 		Transport:  r.transport,
 		Linger:     r.linger,
@@ -290,7 +289,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		o.Config.OnLost = func(g task.GivenUp) { r.opt.onLost(givenUp(r.plan, t, g)) }
 	}
 	if r.strategy.Keeps(t.Operator) {
-		o.Log = r.log
+		o.Log, o.Config.Rules = r.log, rules.OfFormat(r.found.Format)
 	}
 	return o
 }
@@ -460,7 +459,7 @@ func (r *run) report() *Report {
 	defer r.mu.Unlock()
 	traffic := r.nats.Stats()
 	rep := &Report{
-		Plan: r.plan, Strategy: r.strategy.Strategy, Elapsed: time.Since(r.began), Recoveries: r.recoveries, ended: r.ended,
+		Plan: r.plan, Strategy: r.strategy.Strategy, Elapsed: time.Since(r.began), Recoveries: r.recoveries, Drained: r.drained, ended: r.ended,
 		LostMessages: traffic.Lost + traffic.Dropped, Reconnects: traffic.Reconnects,
 	}
 	for n, s := range r.tasks {

@@ -22,6 +22,7 @@ var (
 	ErrInUse = errors.New("askback: the directory is in use")
 	// ErrNondeterministic occurs when an operator, consuming the same input again, did something else than before.
 	// Take time and chance from bolt.Context, or declare the operator Nondeterministic. A restart does not cure it.
+	// It also occurs when a changed program goes on from a log that was not drained; the earlier program can drain it.
 	ErrNondeterministic = errors.New("askback: an operator is not deterministic")
 	// ErrLogDamaged occurs when the log has lost what its tasks had acknowledged, or cannot be read. Restore it from a
 	// copy, or begin with a new one.
@@ -32,6 +33,9 @@ var (
 	// ErrOtherPlan occurs when the log that the run is to go on from was made by a program with another plan. The log stays
 	// untouched.
 	ErrOtherPlan = errors.New("askback: the log is of another plan")
+	// ErrNotDrained occurs when a drain was cut short; see WithDrain. The same program goes on from the log, and one with
+	// other functions may fail with ErrNondeterministic.
+	ErrNotDrained = errors.New("askback: the run was not drained")
 	// ErrNewerFormat occurs when a later release of Askback has written the directory, the log, a
 	// journal or a sink's table. The data stays untouched. Build the program with that release.
 	ErrNewerFormat = stored.ErrNewer

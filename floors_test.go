@@ -20,7 +20,7 @@ const module = "github.com/askback/askback"
 // house is the order of the packages: each may import those before it. A package below one of them, such as
 // internal/channel/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
-	"internal/suite", "internal/build", "internal/stored", "internal/rules", "internal/meaning", "internal/numeral", "internal/profile", "msgid", "strategy", "internal/wire", "internal/short", "internal/retry", "internal/filelock", "internal/interrupt", "internal/unsaved", "internal/hotkeys", "internal/linger", "internal/must", "internal/surface", "internal/health", "internal/activity", "internal/eventtime", "internal/seeds", "tuple", "state", "internal/natstest", "internal/browsertest", "internal/look", "internal/probe", "internal/janitor", "internal/pgtest", "internal/disktest", "internal/nightly", "internal/natscheck", "internal/position", "internal/plaintext", "internal/gather", "bolt",
+	"internal/suite", "internal/build", "internal/stored", "internal/rules", "internal/drain", "internal/meaning", "internal/numeral", "internal/profile", "msgid", "strategy", "internal/wire", "internal/short", "internal/retry", "internal/filelock", "internal/interrupt", "internal/unsaved", "internal/hotkeys", "internal/linger", "internal/must", "internal/surface", "internal/health", "internal/activity", "internal/eventtime", "internal/seeds", "tuple", "state", "internal/natstest", "internal/browsertest", "internal/look", "internal/probe", "internal/janitor", "internal/pgtest", "internal/disktest", "internal/nightly", "internal/natscheck", "internal/position", "internal/plaintext", "internal/gather", "bolt",
 	"internal/words", "spout", "topology", "internal/codec", "stream", "connect",
 	"internal/channel", "internal/checkpoint", "internal/checkpoint/logfile", "internal/recovery", "internal/recovery/acker/tracking", "internal/recovery/acker", "internal/strategies",
 	"internal/task", "internal/task/migrate", "internal/executor", "internal/replay", "internal/sim", "stream/streamtest",
@@ -55,7 +55,7 @@ var pure = map[string][]string{
 	"internal/cluster/schedule":        {"msgid"},
 	"internal/cluster/lease":           {"internal/cluster"},
 	"internal/cluster/follow":          {"internal/cluster/lease"},
-	"internal/cluster/nimbus/core":     {"msgid", "internal/cluster", "internal/cluster/schedule", "internal/health", "internal/numeral"},
+	"internal/cluster/nimbus/core":     {"msgid", "internal/cluster", "internal/cluster/schedule", "internal/drain", "internal/health", "internal/numeral"},
 	"internal/cluster/nimbus/loop":     {"internal/cluster", "internal/cluster/nimbus/core"},
 	"internal/cluster/supervisor/core": {"msgid", "internal/cluster"},
 	"internal/clustersim": {

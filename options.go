@@ -48,6 +48,8 @@ type config struct {
 	log        *slog.Logger
 	health     *Health
 	faults     inject.Faults
+	drain      <-chan struct{}
+	drainLimit time.Duration
 
 	window, retainSoft, retainHard int
 	frameSize, maxPayload          int
@@ -121,7 +123,7 @@ func (c *config) check() error {
 		value  time.Duration
 	}{
 		{"WithSnapshotEvery", c.snapshotEvery}, {"WithRetryEvery: first", c.retryEvery}, {"WithRetryEvery: longest", c.retryMax},
-		{"WithMessageTimeout", c.messageTimeout}, {"WithStopTimeout", c.stopTimeout}, {"WithStuckAfter", c.stuckAfter},
+		{"WithMessageTimeout", c.messageTimeout}, {"WithStopTimeout", c.stopTimeout}, {"WithStuckAfter", c.stuckAfter}, {"WithDrain", c.drainLimit},
 	} {
 		if o.value != 0 && o.value < time.Millisecond {
 			wrong("%s: %v: want 1ms or more", o.option, o.value)
@@ -258,4 +260,8 @@ func OnLatency(f func(time.Duration)) Option { return func(c *config) { c.onLate
 // Package faults and benchmarks reach a run by this option.
 func init() {
 	inject.Option = func(set func(*inject.Faults)) any { return Option(func(c *config) { set(&c.faults) }) }
+	inject.Kept = func(options any) (string, bool) {
+		c := configured(options.([]Option))
+		return c.dir, c.dir != "" || c.keep
+	}
 }

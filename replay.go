@@ -2,6 +2,7 @@ package askback
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/replay"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/slogzap"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
@@ -69,7 +71,7 @@ func Replay(ctx context.Context, t topology.Topology, name string, options ...Op
 		if err := copied.fits(p, alias); err != nil {
 			return Replayed{}, err
 		}
-		cfg.Log, cfg.Continued = copied.log, true
+		cfg.Log, cfg.Continued, cfg.Rules, p.Version = copied.log, true, copied.rules(p), copied.Plan
 		r, err := replay.Run(ctx, cfg)
 		return Replayed(r), classify(err)
 	}
@@ -77,7 +79,7 @@ func Replay(ctx context.Context, t topology.Topology, name string, options ...Op
 	if err != nil {
 		return Replayed{}, classify(err)
 	}
-	cfg.Log = log
+	cfg.Log, cfg.Rules, p.Version = log, rules.OfFormat(log.Label().Format), log.Label().Messages
 	r, err := replay.Run(ctx, cfg)
 	return Replayed(r), classify(errors.Join(err, end()))
 }
@@ -116,9 +118,17 @@ func openCopy(t topology.Topology, c *config) (topology.Topology, *logCopy, erro
 	return b.Override(h.Parallel), &logCopy{h, c.taskLog, log}, nil
 }
 
+// rules returns those that the log was written under. If the header does not name them, its plan tells.
+func (l *logCopy) rules(p *topology.Plan) rules.Rules {
+	if l.Rules == 0 && l.Plan == p.Version {
+		return rules.Latest
+	}
+	return rules.OfFormat(l.Rules)
+}
+
 // fits returns an error unless the file is the log of this plan, and has what the task needs.
 func (l *logCopy) fits(p *topology.Plan, task msgid.Alias) error {
-	if l.Plan != p.Version {
+	if cmp.Or(l.Written, l.Plan) != p.VersionUnder(l.rules(p)) {
 		return fmt.Errorf("askback: task log %s is that of another program, or of one with other arguments: take those with which topology %s was submitted", l.file, l.Topology)
 	}
 	if task.String() != l.Task {
@@ -128,7 +138,7 @@ func (l *logCopy) fits(p *topology.Plan, task msgid.Alias) error {
 }
 
 // openRecord opens the log that a run has left.
-func openRecord(ctx context.Context, p *topology.Plan, c *config) (log checkpoint.Log, end func() error, err error) {
+func openRecord(ctx context.Context, p *topology.Plan, c *config) (log *natslog.Log, end func() error, err error) {
 	dial := c.dial(p.Name)
 	end = func() error { return nil }
 	if c.server == "" {
@@ -147,7 +157,7 @@ func openRecord(ctx context.Context, p *topology.Plan, c *config) (log checkpoin
 	}
 	stop := end
 	end = func() error { return errors.Join(transport.Close(), stop()) }
-	log, err = natslog.Open(ctx, transport.Control(), natslog.Options{Domain: c.domain, Prefix: c.prefix, Topology: p.Name, Plan: p.Version, Attach: true})
+	log, err = natslog.Open(ctx, transport.Control(), natslog.Options{Domain: c.domain, Prefix: c.prefix, Topology: p.Name, Plan: p.Version, PlanOf: planOf(p), Attach: true})
 	if errors.Is(err, checkpoint.ErrGone) {
 		err = fmt.Errorf("askback: there is no log of topology %q in %s%s: only a run with a directory, or one that keeps its log on a server, leaves one", p.Name, c.dir, natscheck.Redact(c.server))
 	}

@@ -17,6 +17,7 @@ type Report struct {
 	Strategy   strategy.Strategy
 	Elapsed    time.Duration
 	Resumed    bool       // the log of an earlier run was there, and this run went on from it
+	Drained    bool       // the run ended by a drain, before the end of its input; see WithDrain
 	Kills      int        // tasks killed by package faults
 	Recoveries []Recovery // in the order in which they ended
 	Tasks      []TaskInfo // in the order of the plan

@@ -38,7 +38,7 @@ func (t *trial) number() uint64 {
 func (r *run) proven() {
 	if r.trial.unproven.Add(-1) == 0 {
 		for _, t := range r.tasks {
-			t.Wake()
+			t.Poke()
 		}
 	}
 }

@@ -259,7 +259,7 @@ func TestFails(t *testing.T) {
 // A run that the user interrupts ends with a hint how to go on.
 func TestInterrupted(t *testing.T) {
 	suite.System(t)
-	if got := interrupted(t, "endless"); got != "endless: interrupted; run the same command again to go on from here\n" {
+	if got := interrupted(t, "endless", "0"); got != "endless: interrupted; run the same command again to go on from here\n" {
 		t.Error(got)
 	}
 }
@@ -267,15 +267,15 @@ func TestInterrupted(t *testing.T) {
 // If an operator does not return when the run is interrupted, its name comes with that.
 func TestInterruptedWhileStuck(t *testing.T) {
 	suite.System(t)
-	if got := interrupted(t, "stuck"); !strings.HasPrefix(got, "stuck: interrupted; ") || !strings.Contains(got, `operator "waits"`) {
+	if got := interrupted(t, "stuck", "50ms"); !strings.HasPrefix(got, "stuck: interrupted; ") || !strings.Contains(got, `operator "waits"`) {
 		t.Error(got)
 	}
 }
 
 // interrupted interrupts a program once it has begun, and returns its complaints.
-func interrupted(t *testing.T, name string) string {
+func interrupted(t *testing.T, name, limit string) string {
 	t.Helper()
-	c := program(t, name, "--dir", filepath.Join(t.TempDir(), "store"))
+	c := program(t, name, "--dir", filepath.Join(t.TempDir(), "store"), "--drain-timeout", limit)
 	out, err := c.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -36,8 +36,15 @@
 // Main sets the variables of --env, here and in workers. An os.Getenv before the call of Main does not see them: read them in
 // Program.Flags, such as for a flag's default, in Program.Build, or in an operator.
 //
+// # Stopping and deploying
+//
+// Ctrl-C and SIGTERM drain a run that keeps its log (--dir, or --server and --keep): see askback.WithDrain. The next run
+// may then have other functions. A second signal, or --drain-timeout, stops it at once. After that, or a crash, run the
+// same program with --drain before you change it. Any other run stops at the first signal.
+//
 // # Exit statuses
 //
 // 0: the run is complete, and no tuple was lost but by an operator's declared policy or a strategy that promises less
-// than exactly once; 1: it failed; 2: the command line is wrong; 130: it was interrupted.
+// than exactly once, or --drain has drained it; 1: it failed; 2: the command line is wrong; 130: it was interrupted, with or
+// without a drain, which "drained" of --json tells.
 package cli

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/faults"
@@ -31,8 +32,10 @@ type line struct {
 	secrets                                                             secretFiles
 	secretEnv                                                           secretVariables
 
-	given  map[string]bool // flags of every program that were given
-	chosen strategy.Strategy
+	given      map[string]bool // flags of every program that were given
+	chosen     strategy.Strategy
+	drainLimit time.Duration
+	built      string // see digest
 }
 
 // later declares the flags of every program that came after programs could have flags of their own. Each gives way
@@ -41,6 +44,7 @@ func (l *line) later() *flag.FlagSet {
 	f := newFlagSet()
 	f.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
 	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: no new input is read, and afterwards any function of the program may change")
+	f.DurationVar(&l.drainLimit, "drain-timeout", 20*time.Second, "how long a drain may take, after Ctrl-C or SIGTERM; 0: no limit, which is the default with --drain")
 	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
 	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")
 	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
@@ -139,6 +143,7 @@ func (p *Program) parseOnce(args []string) (*line, error) {
 	if err := l.check(); err != nil {
 		return nil, err
 	}
+	l.built = l.digest(own)
 	// The program may ask its set for the arguments, too.
 	return l, own.Parse(append([]string{"--"}, l.args...))
 }
@@ -237,6 +242,8 @@ func (l *line) check() (err error) {
 		return wrong("--replay needs the log of a run: --dir names the directory that the run had, --task-log a file that \"askback replay\" has written")
 	case l.taskLog != "" && !l.given["replay"]:
 		return wrong("--task-log is for --replay")
+	case l.drainLimit < 0:
+		return wrong("--drain-timeout %v: want 0 or more", l.drainLimit)
 	case l.kills < 0:
 		return wrong("--kill %d: want 0 or more", l.kills)
 	case l.given["strategy"]:

@@ -55,7 +55,7 @@ func Main(t topology.Topology, options ...askback.Option) {
 
 // Main runs the program with the arguments of the process, and exits. See the package for the exit statuses.
 func (p Program) Main() {
-	os.Exit(p.main(interrupt.Context(context.Background(), syscall.SIGHUP), os.Args[1:], os.Stdout, os.Stderr))
+	os.Exit(p.main(interrupt.Gently(context.Background(), syscall.SIGHUP), os.Args[1:], os.Stdout, os.Stderr))
 }
 
 // Exit statuses.

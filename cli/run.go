@@ -17,6 +17,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/inject"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -45,13 +46,21 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		defer close()
 		all = append(all, askback.WithHealth(health))
 	}
-	ended := make(chan struct{})
-	context.AfterFunc(ctx, func() { s.stopping(ended) })
-	report, err := askback.Run(ctx, t, append(append(all, options...), l.options()...)...)
+	all = append(append(all, options...), l.options()...)
+	stop, err := l.stopOf(ctx, t, all)
+	if err != nil {
+		return err
+	}
+	built := inject.Option(func(f *inject.Faults) { f.Arguments = l.built }).(askback.Option)
+	ended, told := make(chan struct{}), make(chan struct{})
+	go func() { defer close(told); s.stopping(ctx, stop.drains && !l.drain, ended) }()
+	report, err := askback.Run(stop.ctx, t, append(all, stop.option, built)...)
 	close(ended)
+	<-told
 	s.wipe()
 	interrupted := err != nil && ctx.Err() != nil && errors.Is(err, context.Canceled)
-	if err == nil && p.Done != nil {
+	drained := err == nil && report.Drained
+	if err == nil && !drained && p.Done != nil {
 		err = p.Done(report)
 	}
 	if report != nil && l.json {
@@ -61,14 +70,16 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		s.eventTime(report)
 	}
 	switch {
+	case drained && err == nil, errors.Is(err, askback.ErrNotDrained):
+		return l.ended(s, t.Name(), report, err)
 	case interrupted && stuckIn(err) != nil:
 		return fmt.Errorf("%w; %w", errInterrupted, stuckIn(err))
-	case interrupted && (l.dir != "" || l.keep):
+	case interrupted && stop.keeps:
 		return fmt.Errorf("%w; run the same command again to go on from here", errInterrupted)
 	case interrupted:
 		return errInterrupted
 	case err != nil:
-		if tuple := (*bolt.TupleError)(nil); errors.As(err, &tuple) && (l.dir != "" || l.keep) {
+		if tuple := (*bolt.TupleError)(nil); errors.As(err, &tuple) && stop.keeps {
 			err = fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple", err)
 		}
 		return err
@@ -93,6 +104,7 @@ type result struct {
 	Strategy   string           `json:"strategy"`
 	Seconds    float64          `json:"seconds"`
 	Resumed    bool             `json:"resumed"`
+	Drained    bool             `json:"drained"` // the run ended by a drain, before the end of its input
 	Kills      int              `json:"kills"`
 	Seed       uint64           `json:"seed"`
 	Recoveries int              `json:"recoveries"`
@@ -134,7 +146,7 @@ func countsOf(c askback.Counts) counts {
 func resultOf(name string, r *askback.Report, seed uint64, err error) result {
 	res := result{
 		Topology: name, Plan: fmt.Sprintf("%016x", r.Plan.Version), Strategy: r.Strategy.String(), Seconds: r.Elapsed.Seconds(),
-		Format: stored.Format, Resumed: r.Resumed, Kills: r.Kills, Seed: seed, Recoveries: len(r.Recoveries),
+		Format: stored.Format, Resumed: r.Resumed, Drained: r.Drained, Kills: r.Kills, Seed: seed, Recoveries: len(r.Recoveries),
 		LostOnWay: r.LostMessages, Reconnects: r.Reconnects, counts: countsOf(r.Totals()),
 	}
 	if err != nil {
@@ -188,8 +200,17 @@ func (s *story) erase() {
 // stoppingAfter is later than the moment from which another signal ends the process: see package interrupt.
 const stoppingAfter = 2 * time.Second
 
-// stopping prints why an interrupted run has not ended yet, if it takes long.
-func (s *story) stopping(ended <-chan struct{}) {
+// stopping prints that an interrupted run is drained; of another one, why it has not ended yet, if that takes long.
+func (s *story) stopping(ctx context.Context, drains bool, ended <-chan struct{}) {
+	select {
+	case <-ended:
+		return
+	case <-ctx.Done():
+	}
+	if drains {
+		s.line("draining", "the tuples under way are processed; another Ctrl-C stops at once")
+		return
+	}
 	select {
 	case <-ended:
 	case <-time.After(stoppingAfter):
@@ -290,6 +311,12 @@ func (s *story) summary(name string, r *askback.Report) {
 	}
 	s.line("complete", "%s in %.2f s · %d tasks killed, %d recoveries · missed %d, replayed %d",
 		name, r.Elapsed.Seconds(), r.Kills, len(r.Recoveries), total.Missed, total.Replayed)
+	s.lost(r)
+}
+
+// lost prints the tuples that a run lost, and those that came late.
+func (s *story) lost(r *askback.Report) {
+	total := r.Totals()
 	if text := losses(r); text != "" {
 		what := "LOST"
 		if total.Lost+total.Dropped == 0 {

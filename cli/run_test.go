@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -46,13 +47,15 @@ func TestStopping(t *testing.T) {
 		var out strings.Builder
 		s := &story{out: &out, err: &out}
 		ended := make(chan struct{})
-		s.stopping(ended)
+		ctx, interrupt := context.WithCancel(t.Context())
+		interrupt()
+		s.stopping(ctx, false, ended)
 		if text := out.String(); !strings.Contains(text, "another Ctrl-C") {
 			t.Errorf("in silence: %q", text)
 		}
 		out.Reset()
 		close(ended)
-		s.stopping(ended)
+		s.stopping(ctx, false, ended)
 		if text := out.String(); text != "" {
 			t.Errorf("after the end: %q", text)
 		}

@@ -55,7 +55,8 @@ func (s *submission) flags(name string) *flag.FlagSet {
 	f.IntVar(&s.what.Workers, "workers", 1, "`number` of processes that run its tasks")
 	f.StringVar(&s.tags, "tags", "", "run it only on supervisors that have these `tags`, separated by commas")
 	f.BoolVar(&s.what.Inactive, "inactive", false, "let its spouts emit nothing until it is activated")
-	f.BoolVar(&s.what.Resume, "resume", false, "the topology of that name, such as one that has failed, goes on from its log with this program, in the workers that it has")
+	f.BoolVar(&s.what.Resume, "resume", false, "the topology of that name is drained, unless it has failed, and goes on from its log with this program, in the workers that it has")
+	f.BoolVar(&s.what.NoDrain, "no-drain", false, "with --resume: do not drain first; the program must emit the same for the tuples under way")
 	f.Var(&s.env, "env", "set an environment variable in workers, `NAME=VALUE`, or pass on NAME as it is here; repeatable, and not for secrets; what main reads before cli.Main does not see it")
 	f.Var(&s.secrets, "secret-file", "a secret, `NAME=PATH`, which the program gets by askback.Secret(NAME); repeatable. It is sealed for supervisors")
 	f.StringVar(&s.what.SecretsKey, "secrets-key", os.Getenv(client.SecretsKeyVariable), "`file` secrets.pub, with which secrets are sealed (or "+client.SecretsKeyVariable+")")
@@ -83,6 +84,8 @@ func (p *Program) submit(ctx context.Context, args []string, out, complaints io.
 		return err
 	case len(rest) > 0:
 		return wrong("unexpected argument %.80q: arguments of the program stand behind --", rest[0])
+	case s.what.NoDrain && !s.what.Resume:
+		return wrong("--no-drain is for --resume")
 	case s.what.Workers < 1:
 		return wrong("--workers %d: want 1 or more", s.what.Workers)
 	}
@@ -107,6 +110,7 @@ func (p *Program) submit(ctx context.Context, args []string, out, complaints io.
 		s.what.Progress = func(done, all int64) { fmt.Fprintf(file, "\ruploading %d %%\x1b[K", 100*done/max(all, 1)) }
 		defer func() { fmt.Fprint(file, "\r\x1b[K") }()
 	}
+	s.what.Draining = func() { fmt.Fprintln(complaints, "draining …") }
 	record, err := client.Submit(ctx, &s.conn, s.what)
 	switch {
 	case errors.As(err, new(*client.UnknownError)):
@@ -119,7 +123,7 @@ func (p *Program) submit(ctx context.Context, args []string, out, complaints io.
 		return json.NewEncoder(out).Encode(view.OfRecord(record))
 	}
 	_, err = fmt.Fprintf(out, "submitted %s as %s: %s\n", record.Spec.Name, record.Instance,
-		cmp.Or(strings.TrimSpace(record.Shortage), string(record.Status)))
+		cmp.Or(strings.TrimSpace(record.Shortage), view.DrainText(record), string(record.Status)))
 	return err
 }
 

@@ -152,7 +152,10 @@ func writeDescription(s *session, d *cluster.Description) error {
 	}
 	_ = s.say("%s", what)
 	_ = s.say("%s with strategy %s · durability %s · plan %s · program %.12s (%s)",
-		numeral.Plural(len(r.Spec.Tasks()), "task"), r.Spec.Strategy, r.Durability, view.PlanID(r.Spec.Plan), r.Artefact.SHA256, size(r.Artefact.Size))
+		numeral.Plural(len(r.Spec.Tasks()), "task"), r.Spec.Strategy, r.Durability, view.PlanID(r.Plan()), r.Artefact.SHA256, size(r.Artefact.Size))
+	if text := view.DrainText(r); text != "" {
+		_ = s.say("%s", text)
+	}
 	writeFailure(s.out, "", r.Failure)
 	if lost := lostText(d.Lost); lost != "" {
 		_ = s.say("%s", lost)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -26,8 +27,10 @@ func submitCommand() *cobra.Command {
 program is an executable whose main calls cli.Main ("askback new" writes one). It is run here for its description, so
 it must run on this machine too. Arguments after -- are given to it, here and on every worker.
 
-With --resume, the topology of that name goes on from its log with this program, in the workers that it has: a repaired
-one after a failure, at the very tuple that failed. The plan must be the same. Its secrets must be given again.
+With --resume, the topology of that name goes on from its log with this program, in the workers that it has. It is
+drained first, so any function may change; if it cannot be within 30 s, it goes on as it was and the submission is refused.
+A topology that has failed goes on without a drain, at the very tuple that failed. The plan must be the same. Its secrets
+must be given again.
 
 Passwords and the like belong into --secret-file, and not into arguments, which all users who may describe the topology can
 read: they are sealed here with --secrets-key, and only supervisors can open them.
@@ -58,6 +61,9 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 			if err := cluster.CheckTaskLogSize(int64(taskLog)); err != nil {
 				return usage(fmt.Errorf("--task-log-size: %w", err))
 			}
+			if s.NoDrain && !s.Resume {
+				return usage(errors.New("--no-drain is for --resume"))
+			}
 			session, err := c.dial(cmd)
 			if err != nil {
 				return err
@@ -65,11 +71,15 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 			defer session.Close()
 			s.TaskLogSize = int64(taskLog)
 			s.Path, s.Progress = args[0], uploading(cmd.ErrOrStderr())
+			s.Draining = func() { fmt.Fprintln(cmd.ErrOrStderr(), "draining …") }
 			r, err := session.Submit(cmd.Context(), s)
 			if err != nil {
 				return remedy(err, c.timeout)
 			}
 			return session.print(view.OfRecord(r), func() error {
+				if text := view.DrainText(r); text != "" {
+					fmt.Fprintln(cmd.ErrOrStderr(), text)
+				}
 				if r.Shortage != "" {
 					fmt.Fprintln(cmd.ErrOrStderr(), printable("short: "+r.Shortage))
 				}
@@ -87,6 +97,7 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 	flags.StringArrayVar(&secrets, "secret-file", nil, "a secret, `NAME=PATH`, which the program gets by askback.Secret(NAME); repeatable. It is sealed for supervisors")
 	flags.StringVar(&s.SecretsKey, "secrets-key", os.Getenv(client.SecretsKeyVariable), "the `file` secrets.pub, with which secrets are sealed (or "+client.SecretsKeyVariable+")")
 	flags.BoolVar(&s.Resume, "resume", false, "the topology of that name goes on from its log with this program")
+	flags.BoolVar(&s.NoDrain, "no-drain", false, "with --resume: do not drain first; the program must emit the same for the tuples under way")
 	cmd.MarkFlagsMutuallyExclusive("resume", "workers")
 	cmd.MarkFlagsMutuallyExclusive("resume", "tags")
 	cmd.MarkFlagsMutuallyExclusive("resume", "inactive")

@@ -83,6 +83,12 @@ type Assignment struct {
 	Level    Level         `json:"level,omitzero"`
 	// Revivals is that of the Record. When it changes, the tasks that have failed are restored.
 	Revivals int `json:"revivals,omitempty"`
+	// Format is the stored format whose rules hold, Record.Written.Format; 0: the one in which the plan has the version Spec.Plan.
+	Format int `json:"rules,omitempty"`
+	// Trial is the number of the trial on which tasks begin, and which they stay on until it is 0.
+	Trial uint64 `json:"trial,omitempty"`
+	// Changed reports that another program has written the log, and has not drained it.
+	Changed bool `json:"changed,omitempty"`
 	// Lost is the reason why the tasks have left their previous worker.
 	Lost *Loss `json:"lost,omitempty"`
 	// JWT replaces the one of the Login when it is not empty: permissions follow the tasks.

@@ -100,6 +100,8 @@ type Task struct {
 	HasSnapshot bool                `json:"has_snapshot,omitempty"` // its own log has a snapshot: it needs no Origin
 	// QuiescePositions is the hash of its channels' positions, if it has quiesced as the assignment asks; else 0.
 	QuiescePositions uint64 `json:"quiesce_positions,string,omitempty"`
+	// Proven is the last Assignment.Trial in which the task has repeated its log.
+	Proven uint64 `json:"proven,omitempty"`
 }
 
 // Counters are the counters of a task's incarnations in one process.

@@ -80,6 +80,11 @@ type Record struct {
 	Parallel map[string]int `json:"parallel,omitempty"`
 	Rescale  *Rescale       `json:"rescale,omitempty"` // the topology quiesces, to become another instance
 	From     *Origin        `json:"from,omitempty"`    // its previous instance, until all tasks have snapshots of their own
+	Drain    *Drain         `json:"drain,omitempty"`   // the topology quiesces, for another program or other rules
+	// Written is the version under which the log is written. Zero: Spec.Plan, in the format that has this version.
+	Written Version `json:"written,omitzero"`
+	// Writer names the program that has written the log, if that was not drained and the record has another one.
+	Writer string `json:"writer,omitempty"`
 	// Earlier are the instances that the topology was before, the newest last and ten at most: "explain" shows their events, too.
 	Earlier []Instance `json:"earlier,omitempty"`
 	Epoch   uint64     `json:"epoch"` // of the nimbus that wrote it

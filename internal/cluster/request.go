@@ -114,7 +114,10 @@ type SubmitRequest struct {
 	Inactive bool     `json:"inactive,omitempty"` // spouts emit nothing before activate
 	// Resume asks that the topology of that name go on from its log with this program, in its present workers. Workers,
 	// Tags and Inactive do not count then.
+	// The topology is drained first, unless it has failed: the answer has Record.Drain set until the program runs or is refused.
 	Resume bool `json:"resume,omitempty"`
+	// NoDrain has a topology go on at once with Resume.
+	NoDrain bool `json:"no_drain,omitempty"`
 	// TaskLogSize is the room of the topology's log in bytes; 0 is nimbus's choice. It does not count with Resume.
 	TaskLogSize int64  `json:"task_log_size,omitempty"`
 	By          string `json:"-"`     // the name of the user whose request it is; nimbus sets it

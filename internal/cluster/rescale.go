@@ -21,6 +21,7 @@ type Rescale struct {
 type Origin struct {
 	Instance         Instance          `json:"instance"`
 	Plan             uint64            `json:"plan,string"`
+	Written          Version           `json:"written,omitzero"` // as in its Record
 	Parallel         map[string]int    `json:"parallel,omitempty"`
 	QuiescePositions map[string]uint64 `json:"quiesce_positions"` // by task; a task that is missing begins empty
 }

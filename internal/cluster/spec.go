@@ -9,8 +9,14 @@ import (
 
 // A Spec is a topology program's description of its topology.
 type Spec struct {
-	Name      string     `json:"name"`
-	Plan      uint64     `json:"plan,string"` // topology.Plan.Version, with the strategy's extension
+	Name string `json:"name"`
+	// Plan is topology.Plan.Version, with the strategy's extension. In a Record it is the version that frames carry: that of the
+	// instance's first program.
+	Plan uint64 `json:"plan,string"`
+	// Versions are the program's own under all rules that it knows, the newest first. Release 0.1 names none.
+	Versions []Version `json:"versions,omitempty"`
+	// Layout is topology.Plan.Layout; 0: the version covers it.
+	Layout    uint64     `json:"layout,string,omitempty"`
 	Strategy  string     `json:"strategy"`
 	Settings  Settings   `json:"settings"`
 	FrameSize int        `json:"frame_size,omitempty"` // bytes; 0 is the default
@@ -100,6 +106,9 @@ func (s *Spec) SameProgram(other *Spec) bool {
 // maxTasks bounds the number of tasks of a Spec.
 const maxTasks = 100_000
 
+// maxVersions bounds Spec.Versions.
+const maxVersions = 100
+
 // Check returns an error that names the rule which an invalid Spec breaks.
 func (s *Spec) Check() error {
 	if err := CheckName("topology", s.Name, MaxName); err != nil {
@@ -107,6 +116,9 @@ func (s *Spec) Check() error {
 	}
 	if len(s.Operators) == 0 {
 		return fmt.Errorf("topology %s has no operators", s.Name)
+	}
+	if len(s.Versions) > maxVersions {
+		return fmt.Errorf("topology %s names %d versions of its plan: want at most %d", s.Name, len(s.Versions), maxVersions)
 	}
 	seen, tasks := map[string]int{}, 0
 	for _, o := range s.Operators {

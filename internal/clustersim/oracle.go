@@ -435,6 +435,8 @@ func (w *World) judgeRecord(c *cluster.Change) string {
 		return ""
 	case r.Rescale != nil && r.Status == cluster.Active:
 		return fmt.Sprintf("I6 %s changes its numbers of tasks", r.Instance)
+	case r.Drain != nil && r.Status == cluster.Active && r.Shortage == "":
+		return fmt.Sprintf("I6 %s reads no input, since it is drained", r.Instance)
 	}
 	placed := 0
 	for i := range r.Placement {

@@ -182,6 +182,10 @@ func (u *user) submit(name string, resume bool) {
 		Spec: specOf(name, 1+w.rand.IntN(2)), Workers: 1 + w.rand.IntN(3), Nonce: fmt.Sprintf("n%d", w.names), Resume: resume, Inactive: w.chance(8),
 		Artefact: cluster.Artefact{SHA256: fmt.Sprintf("%064x", w.names), Size: 1},
 	}
+	if q.NoDrain = resume && w.chance(4); w.chance(2) { // else it is a program of release 0.1
+		q.Spec.Versions = []cluster.Version{{Format: 2, Plan: q.Spec.Plan + 100}, {Format: 1, Plan: q.Spec.Plan}}
+		q.Spec.Plan += 100
+	}
 	switch w.rand.IntN(8) {
 	case 0:
 		q.Args = []string{"complete"}

@@ -44,6 +44,7 @@ type worker struct {
 
 	active   bool
 	quiesce  uint64
+	trial    uint64
 	revision uint64
 	stubborn bool // it ignores the signal to end
 	limit    int  // appends after which a task is complete; 0: never
@@ -212,6 +213,7 @@ func (wk *worker) status(m *member) cluster.Task {
 	}
 	if wk.quiesce > 0 && m.quiescedAt > 0 && wk.w.now >= m.quiescedAt {
 		t.QuiescePositions = uint64(m.appended)*2 + 1
+		t.Proven = wk.trial
 	}
 	return t
 }
@@ -232,6 +234,7 @@ func (wk workerEnv) Check(a *cluster.Assignment) error {
 
 func (wk workerEnv) Apply(a *cluster.Assignment) {
 	wk.active, wk.quiesce = a.Active && !a.Quiesce, 0
+	wk.trial = a.Trial
 	if a.Quiesce {
 		wk.quiesce = a.Revision
 	}

@@ -146,7 +146,7 @@ func compareResult(t *testing.T, s scenario.Scenario, e *scenario.Env) {
 func checkLog(t *testing.T, s scenario.Scenario, e *scenario.Env, fixture []byte) {
 	plan := must.Get(askback.Plan(s.Build(e), s.Options(e)...))
 	nc := serve(t, filepath.Join(unpack(t, fixture), "store")) // a copy, since a server repairs its store
-	log, err := natslog.Open(t.Context(), nc, natslog.Options{Topology: plan.Name, Plan: plan.Version, Attach: true, Timeout: patience})
+	log, err := natslog.Open(t.Context(), nc, natslog.Options{Topology: plan.Name, Attach: true, Timeout: patience})
 	must.Do(t, err)
 	chain, determinants := 0, 0
 	for _, task := range plan.Tasks {

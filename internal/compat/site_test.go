@@ -231,6 +231,13 @@ func (s *site) submit(bin, program, name string, size int64) {
 	must.Do(s, os.Remove(s.path("word")))
 }
 
+// resume has scenario.Cluster go on with the program of a release.
+func (s *site) resume(bin, release, name string, size int64) error {
+	s.write("word", scenario.Secret, 0o600)
+	return s.try(bin, nil, "submit", filepath.Join(release, "program"), "--name", name, "--resume",
+		"--secrets-key", "keys/secrets.pub", "--secret-file", "word=word", "--", name, fmt.Sprint(size))
+}
+
 // shows waits for a description of a topology that meets a condition.
 func (s *site) shows(bin, name, what string, condition func(*view.Description) bool) (d *view.Description) {
 	s.Helper()

@@ -75,6 +75,13 @@ func TestUpgrade(t *testing.T) {
 		})
 		s.reaches(present, "lasting", max(written(d), written(before))+1)
 	}
+
+	// The program is built with this tree. Its log is drained under the old rules, and then the old one is refused.
+	must.Do(t, s.resume(present, present, "lasting", size))
+	s.reaches(present, "lasting", written(s.reaches(present, "lasting", 1))+1)
+	if err := s.resume(present, old, "lasting", size); err == nil || !strings.Contains(err.Error(), "earlier release") {
+		t.Errorf("the program of release 0.1 on an upgraded log: %v", err)
+	}
 	s.finish(old, "lasting", size)
 	s.checkResumed("lasting", 1, size)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/askback/askback/internal/profile"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/msgid"
@@ -49,9 +50,8 @@ type Options struct {
 
 	OnRecovery func(Recovery)  // called for each recovery when the task has caught up
 	OnFailure  func(err error) // called for each failure that leads to a restart
-
-	// OnProven is called when Info.Proven has changed, on the task's goroutine.
-	OnProven func()
+	OnProven   func()          // called when Info.Proven has changed, on the task's goroutine
+	OnQuiesced func()          // called when the task has come to stand still, under the executor's lock
 }
 
 func (opt *Options) applyDefaults() {
@@ -74,12 +74,13 @@ type Executor struct {
 
 	mu       sync.Mutex
 	current  *incarnation
+	rules    rules.Rules // of the next incarnation
 	info     Info
 	gone     recovery.Counters // of incarnations that have ended
 	goneCore task.Counters
 	at       []recovery.Position // positions of the last incarnation
 	position []byte              // of a spout without a log
-	changed  chan struct{}       // closed and made anew when info.State changes
+	changed  chan struct{}       // closed and made anew when info.State changes, or the task comes to stand still
 	lost     lost                // the last incarnation
 	first    bool                // the present incarnation is the first here
 	begunAt  time.Time
@@ -100,7 +101,7 @@ type Executor struct {
 // New returns the executor of a task. Run starts it.
 func New(opt Options) *Executor {
 	opt.applyDefaults()
-	e := &Executor{opt: opt, changed: make(chan struct{}), first: true}
+	e := &Executor{opt: opt, changed: make(chan struct{}), first: true, rules: opt.Config.Rules}
 	e.opt.Config.Keys, e.opt.Config.Recycle = &e.keys, channel.Recycle
 	if e.opt.LogOption.Pause == nil {
 		e.opt.LogOption.Pause = e.pause
@@ -231,7 +232,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 		in.closeOperator()
 		return false, e.ended(nil, e.excuse(ctx, history, err))
 	}
-	e.begun(in, history)
+	e.begun(in, history, cfg.Rules)
 	if err = in.start(ctx, e.opt.Transport, writer); err == nil {
 		err = task.Guard(cfg.Task.Alias, func() error { return in.run(calls) })
 		if panicked, ok := err.(*bolt.PanicError); ok {
@@ -261,6 +262,9 @@ func (e *Executor) excuse(ctx context.Context, h *checkpoint.History, err error)
 // incarnation here has left.
 func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Writer, h *checkpoint.History, err error) {
 	cfg = e.opt.Config
+	e.mu.Lock()
+	cfg.Rules = e.rules
+	e.mu.Unlock()
 	cfg.Poison = e.panics.Poison()
 	info := e.Info()
 	opt := e.opt.LogOption
@@ -282,7 +286,7 @@ func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Wri
 }
 
 // begun notes a new incarnation, and how much of the last one's work it will do again.
-func (e *Executor) begun(in *incarnation, h *checkpoint.History) {
+func (e *Executor) begun(in *incarnation, h *checkpoint.History, under rules.Rules) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.current, e.loaded, e.reported = in, time.Now(), false
@@ -301,6 +305,10 @@ func (e *Executor) begun(in *incarnation, h *checkpoint.History) {
 	e.setState(Running)
 	if e.info.Recovering = h.Incarnation > 1; e.info.Recovering {
 		e.setState(Restoring)
+	}
+	if under != e.rules { // they have changed while it was restored
+		in.kill(errRules)
+		e.setState(Restarting)
 	}
 }
 
@@ -363,7 +371,7 @@ func (e *Executor) Kill() bool {
 	if in == nil || in.killed.Load() {
 		return false
 	}
-	in.kill()
+	in.kill(ErrKilled)
 	e.setState(Restarting)
 	return true
 }

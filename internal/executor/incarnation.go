@@ -63,10 +63,10 @@ func (in *incarnation) start(ctx context.Context, t channel.Transport, w *checkp
 }
 
 // kill makes run return at its next turn, and ends the context of the operator's call.
-func (in *incarnation) kill() {
+func (in *incarnation) kill(cause error) {
 	in.killed.Store(true)
 	in.core.Stop()
-	in.end(ErrKilled)
+	in.end(cause)
 	in.inbox.wake()
 }
 

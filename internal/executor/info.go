@@ -9,7 +9,6 @@ import (
 	"github.com/askback/askback/internal/hotkeys"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task"
-	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/msgid"
 )
 
@@ -105,7 +104,7 @@ func (e *Executor) appended(took time.Duration) {
 	e.info.Appends.Observe(took)
 }
 
-// Changed returns a channel that is closed when the task's state changes next.
+// Changed returns a channel that is closed when the task's state changes next, or it comes to stand still.
 func (e *Executor) Changed() <-chan struct{} {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -134,10 +133,7 @@ func (e *Executor) publish(in *incarnation) {
 	i.Core.Add(in.core.Counters())
 	i.Lost = in.core.Lost()
 	i.HasSnapshot = i.HasSnapshot || st.Counters.Snapshots > 0
-	i.KeepsState, i.Quiesced = in.core.KeepsState(), 0
-	if number, is := in.core.Quiesced(); is {
-		i.Quiesced, i.QuiescePositions = number, migrate.Positions(st)
-	}
+	i.KeepsState = in.core.KeepsState()
 	i.Overflowed, i.Retained, i.Queued = in.inbox.lost(), st.Retained, st.Queued
 	i.StateKeys, i.StateBytes = in.core.StateSize()
 	i.OpenWindows = in.core.OpenWindows()
@@ -162,6 +158,7 @@ func (e *Executor) publish(in *incarnation) {
 	default:
 		e.setState(Running)
 	}
+	e.publishQuiesced(in)
 	e.report(in, &st.Recovery)
 	in.waiting, in.restoring = in.waits(i, e.opt.Config.Settings.Defaulted().HardBound), i.Recovering
 	e.stall.look(in.published, in.waiting, &i.Counters)
@@ -188,6 +185,10 @@ func (e *Executor) setState(to State) {
 		return
 	}
 	e.info.State, e.info.Since = to, time.Now()
+	e.notify()
+}
+
+func (e *Executor) notify() {
 	close(e.changed)
 	e.changed = make(chan struct{})
 }

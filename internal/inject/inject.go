@@ -10,11 +10,18 @@ import (
 // Option makes an askback.Option of a change to the faults of a run. Package askback sets it when the program starts.
 var Option func(set func(*Faults)) any
 
+// Kept reports whether a []askback.Option keeps the log of a run, and in which directory, if in one. Package askback sets it.
+var Kept func(options any) (dir string, kept bool)
+
 // Faults are what is done to a run. The zero value does nothing.
 type Faults struct {
 	Kills int    // how many times to kill a random task; see Chaos
 	Pairs bool   // each time together with one of its sources
 	Seed  uint64 // chooses the tasks
+
+	// Arguments is a digest of the command line that built the topology. With other arguments the program counts as
+	// another one.
+	Arguments string
 
 	// Started is called with the run when its tasks are about to start. It must not block.
 	Started []func(Run)

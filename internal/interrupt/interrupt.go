@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -22,4 +23,49 @@ func Context(parent context.Context, others ...os.Signal) context.Context {
 	ctx, stop := signal.NotifyContext(parent, append(others, os.Interrupt, syscall.SIGTERM)...)
 	context.AfterFunc(ctx, func() { time.AfterFunc(again, stop) })
 	return ctx
+}
+
+// echo is the time after a signal in which another one is its copy (see again), and not the user's second.
+const echo = 100 * time.Millisecond
+
+// insistence is the value of a context of Gently.
+type insistence struct {
+	second context.Context
+	heeded atomic.Bool
+}
+
+type insistenceKey struct{}
+
+// Gently is Context for a program that may ask, by Insisted, to hear of the second signal too. Then only a third one
+// ends the process.
+func Gently(parent context.Context, others ...os.Signal) context.Context {
+	others = slices.DeleteFunc(slices.Clone(others), signal.Ignored)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, append(others, os.Interrupt, syscall.SIGTERM)...)
+	second, insist := context.WithCancel(parent)
+	i := &insistence{second: second}
+	first, ask := context.WithCancel(context.WithValue(second, insistenceKey{}, i))
+	go func() {
+		<-signals
+		ask()
+		if i.heeded.Load() {
+			for asked := time.Now(); time.Since(asked) < echo; {
+				<-signals
+			}
+			insist()
+		}
+		time.Sleep(again)
+		signal.Stop(signals)
+	}()
+	return first
+}
+
+// Insisted returns a context that ends at the second signal, if ctx is of Gently. Else it never ends.
+func Insisted(ctx context.Context) context.Context {
+	i, ok := ctx.Value(insistenceKey{}).(*insistence)
+	if !ok {
+		return context.WithoutCancel(ctx)
+	}
+	i.heeded.Store(true)
+	return i.second
 }

@@ -136,6 +136,7 @@ type Status struct {
 	Starved    Input      // the input that the determinant log waits for, or NoInput
 	Unlogged   bool       // the operator may not run, and only since the log has not made a record durable yet
 	ReplayDebt bool       // it regenerates tuples that its targets have consumed before, beyond its bounds if need be
+	Behind     bool       // a target has heard of more output than this incarnation has emitted
 	Finished   bool       // the operator has finished
 	Clean      bool       // it has no work, a durable snapshot covers all that it has done, and its targets' cover its output; only strategies with snapshots of bolts report it
 	Unproven   bool       // it is on trial, and has not yet repeated all that the log holds of its work

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -30,6 +31,7 @@ type Config struct {
 	// goes back to the beginning.
 	Continued bool
 
+	Rules     rules.Rules // of the log
 	FrameSize int         // see task.Config
 	Logger    *zap.Logger // default: none
 }

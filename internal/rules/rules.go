@@ -10,6 +10,8 @@
 // what that release stored, so that the release can still go on from the log.
 package rules
 
+import "github.com/askback/askback/internal/stored"
+
 // Rules names the rules under which a task works. An operator finds them in bolt.Task.Rules.
 type Rules int
 
@@ -19,3 +21,23 @@ const (
 	// First are those of release 0.1 and of format 0.
 	First Rules = 1
 )
+
+// OfFormat returns the rules of a log of a stored format.
+func OfFormat(format int) Rules {
+	if format <= 1 {
+		return First
+	}
+	return Latest
+}
+
+// Formats lists a stored format for each of the rules, the newest first.
+func Formats() []int { return []int{stored.Format, 1} }
+
+// Core returns the version that a task writes at the front of its snapshots. Version 4 differs from 3
+// only in the positions and states of operators that may follow.
+func (r Rules) Core() byte {
+	if r == First {
+		return 3
+	}
+	return stored.Core
+}

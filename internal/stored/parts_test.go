@@ -8,11 +8,12 @@ import (
 // formats has the versions of the parts in each released format. Add rows; never change one.
 var formats = map[int]string{
 	1: "record 1, core 3, state 2, backtrack 2, ack 1, barrier 1, determinants 2, frame 1, plan 1, files 1, jetstream 1, through 1",
+	2: "record 1, core 4, state 2, backtrack 2, ack 1, barrier 1, determinants 2, frame 1, plan 2, files 2, jetstream 2, through 1, jetstream sink 1",
 }
 
 func TestPartsBelongToFormat(t *testing.T) {
-	parts := fmt.Sprintf("record %d, core %d, state %d, backtrack %d, ack %d, barrier %d, determinants %d, frame %d, plan %d, files %d, jetstream %d, through %d",
-		Record, Core, State, Backtrack, Ack, Barrier, Determinants, Frame, Plan, FilesPosition, JetStreamPosition, ThroughPosition)
+	parts := fmt.Sprintf("record %d, core %d, state %d, backtrack %d, ack %d, barrier %d, determinants %d, frame %d, plan %d, files %d, jetstream %d, through %d, jetstream sink %d",
+		Record, Core, State, Backtrack, Ack, Barrier, Determinants, Frame, Plan, FilesPosition, JetStreamPosition, ThroughPosition, JetStreamSink)
 	if parts != formats[Format] {
 		t.Errorf("format %d has the parts\n\t%s\nand this code writes\n\t%s\nraise Format with a part, and add its row", Format, formats[Format], parts)
 	}

@@ -23,7 +23,7 @@ func Metadata() map[string]string { return map[string]string{Key: strconv.Itoa(F
 
 // CheckStamp returns a NewerError if the stamp of what names a newer format. "" is no stamp.
 func CheckStamp(what, stamp string) error {
-	number, _, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(stamp, "\ufeff")), " ")
+	number := numberOf(stamp)
 	if number == "" {
 		return nil
 	}
@@ -33,6 +33,17 @@ func CheckStamp(what, stamp string) error {
 			"shows for the release that wrote the data, or 1 for release 0.1", what, Key, stamp)
 	}
 	return Check(what, format)
+}
+
+// FormatOf returns the format of a stamp that CheckStamp has passed. That of format 0 is 1.
+func FormatOf(stamp string) int {
+	format, _ := strconv.Atoi(numberOf(stamp))
+	return max(format, unstamped)
+}
+
+func numberOf(stamp string) string {
+	number, _, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(stamp, "\ufeff")), " ")
+	return number
 }
 
 // CheckDir returns a NewerError if a directory has a newer format. It writes nothing, and a

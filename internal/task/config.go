@@ -49,6 +49,13 @@ type Config struct {
 	// Default: there is none.
 	Trial func() uint64
 
+	// Changed is asked when the task diverges from its log. If another program may have written the log, it returns
+	// the way out, and whether that is certain. Default: it is this program's.
+	Changed func() (remedy string, certain bool)
+	// Reshaped reports whether the tuples that the log holds have other fields than the plan's. The task fails before it
+	// reads one. It is called once a frame. Default: they have the same.
+	Reshaped func() bool
+
 	Now  func() time.Time // the wall clock; default time.Now
 	Rand func() uint64    // source of ctx.Rand's fresh values; default: a generator seeded by the system
 	Log  *zap.Logger      // default: none

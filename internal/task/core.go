@@ -94,6 +94,7 @@ type Core struct {
 	stateKeys, stateBytes int // see StateSize
 
 	stopping atomic.Bool // ctx has ended
+	yielding atomic.Bool // see Yield
 	counters Counters
 	lost     Lost
 	done     bool
@@ -340,6 +341,9 @@ func (c *Core) Wake() recovery.Tick {
 
 // Stop makes Work return before the next tuple or batch. The end of ctx does the same a moment later. It may be called from any goroutine.
 func (c *Core) Stop() { c.stopping.Store(true) }
+
+// Yield ends the present poll of a spout after its next call. It may be called from any goroutine.
+func (c *Core) Yield() { c.yielding.Store(true) }
 
 // Err returns the error that stopped the core for good, or nil.
 func (c *Core) Err() error { return c.err }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/rules"
 )
 
 // core0 is the version of the core's part of a snapshot in format 0.
@@ -16,11 +17,11 @@ func fromFormat0(own []byte) []byte {
 	if versionAt(own, 0) != core0 {
 		return own
 	}
-	return append([]byte{coreVersion, 0, 0, 0}, own[1:]...)
+	return append([]byte{rules.First.Core(), 0, 0, 0}, own[1:]...)
 }
 
 // Fits reports whether a task's newest snapshot can be one of its plan and strategy. It is for a
-// log of format 0, which does not name its plan, and writes nothing. A snapshot holds the numbers
+// log of an earlier format, which does not name these, and writes nothing. A snapshot holds the numbers
 // of the task's channels, and the frames that it retains hold the plan's hash.
 func Fits(ctx context.Context, log checkpoint.Log, cfg Config) (bool, error) {
 	h, err := checkpoint.Peek(ctx, log, cfg.Task.Alias, checkpoint.Options{})

@@ -93,7 +93,7 @@ func (c *Core) perform(a *recovery.Action) {
 		c.done = true
 	case recovery.Fail:
 		c.complete(a.Err)
-		c.fail(a.Err)
+		c.fail(c.changed(a.Err))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -97,11 +98,9 @@ func (c *Core) commit() {
 	}
 }
 
-const coreVersion = stored.Core
-
 // encode returns the core's own part of a snapshot: counts, routing cursors, and from at on the operator's position or state.
 func (c *Core) encode() (b []byte, at int, err error) {
-	b = []byte{coreVersion}
+	b = []byte{c.cfg.Rules.Core()}
 	b = binary.AppendUvarint(b, c.lost.Dead)
 	b = binary.AppendUvarint(b, c.lost.Dropped)
 	b = c.eventTime.append(b)
@@ -237,7 +236,7 @@ func (c *Core) decode(b []byte) error {
 
 // decode reads the version and the counts from the front of the core's part of a snapshot, and returns the rest.
 func (l *Lost) decode(b []byte) (rest []byte, err error) {
-	if len(b) == 0 || b[0] != coreVersion {
+	if len(b) == 0 || b[0] < rules.First.Core() || b[0] > stored.Core {
 		return nil, fmt.Errorf("%w: unknown version", ErrSnapshot)
 	}
 	b = b[1:]

@@ -42,6 +42,7 @@ func (c *Core) Work() (busy bool) {
 	case c.work.Kind == recovery.Deliver:
 		if !c.retry.waits {
 			c.openFrame()
+			c.checkShape()
 		}
 		c.executeFrame()
 	case c.work.Kind == recovery.Poll && c.tracker != nil:
@@ -82,7 +83,7 @@ func (c *Core) nextWork() {
 // miss.
 func (c *Core) repeating() bool {
 	s := c.machine.Status()
-	return s.ReplayDebt || s.Recovery.Open()
+	return s.ReplayDebt || s.Behind || s.Replaying
 }
 
 // quietPoll is the interval at which a quiescent spout task checks Config.Quiesce, in milliseconds.
@@ -225,6 +226,10 @@ func (c *Core) poll() bool {
 			return false
 		}
 		if c.called() || c.err != nil {
+			break
+		}
+		if c.yielding.Load() {
+			c.yielding.Store(false)
 			break
 		}
 	}

@@ -28,7 +28,9 @@ var ErrFile = errors.New("not a copy of a task log, or cut short")
 type Header struct {
 	Format    int // stored.Format of its writer
 	Topology  string
-	Plan      uint64         // version of its plan
+	Plan      uint64         // version of the plan that its frames carry
+	Rules     int            // the stored format whose rules hold for the log; 0: unknown
+	Written   uint64         // version of the plan under these; 0: Plan
 	Parallel  map[string]int // numbers of tasks that differ from the program's own, by operator
 	FrameSize int            // bytes; 0 is the default
 	Task      string         // the one that can be executed again

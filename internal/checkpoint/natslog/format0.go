@@ -10,13 +10,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Unplanned reports whether the stream named no plan when it was opened, as those of format 0.
-func (l *Log) Unplanned() bool {
-	l.stream.Lock()
-	defer l.stream.Unlock()
-	return l.stream.unplanned
-}
-
 // Tasks returns the aliases that have entries, as text and sorted.
 func (l *Log) Tasks(ctx context.Context) ([]string, error) {
 	ctx, cancel := l.limit(ctx)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -43,7 +44,8 @@ func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Log, error) {
 	}
 	l := &Log{nc: nc, js: js, opt: opt, name: StreamName(opt.Prefix, opt.Topology)}
 	l.sync.init(nc, opt)
-	return l, l.Reopen(ctx)
+	l.stream.label = Label{Format: stored.Format, Plan: opt.Plan, Messages: opt.Plan, Layout: opt.Layout, Program: opt.Program}
+	return l, l.open(ctx, true)
 }
 
 // Stream returns the name of the JetStream stream.

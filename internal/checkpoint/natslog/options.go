@@ -20,6 +20,11 @@ type Options struct {
 	Probe bool
 	// Plan is the version of the topology's plan, which the stream keeps. A stream of another plan is rejected. Default: none.
 	Plan uint64
+	// PlanOf returns the version that the plan had in an earlier stored format. Default: Plan.
+	PlanOf func(format int) uint64
+	// Layout and Program go into the Label of a stream that is made.
+	Layout  uint64
+	Program string
 	// Durability is the guarantee of the server's disk settings; default Process. It does not change them.
 	Durability Durability
 	// SyncInterval is the server's sync_interval; default: that with which the stream was made, else 2 minutes, which is

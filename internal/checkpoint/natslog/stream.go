@@ -15,24 +15,8 @@ import (
 	"github.com/askback/askback/internal/stored"
 )
 
-// A PlanError occurs in Open when the log was made by a program with another plan: its snapshots and records mean something
-// else, and a task that wrote to it would spoil it for the right program.
-type PlanError struct {
-	Topology   string
-	Made, Mine string // versions of the plans, in hexadecimal
-}
-
-func (e *PlanError) Error() string {
-	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: strategy, operators, streams, groupings, windows and numbers of tasks "+
-		"must be the same to go on from a log (--plan prints the operators; a policy such as Drop may split a fused step off); run the program that made it, "+
-		"or begin anew in another directory or under another name", e.Topology, e.Made, e.Mine)
-}
-
 // syncKey is where a stream's metadata have the servers' sync_interval.
 const syncKey = "askback.sync_interval"
-
-// planKey is where a stream's metadata have the version of its plan.
-const planKey = "askback.plan"
 
 // streamFacts are the settings that reading depends on.
 type streamFacts struct {
@@ -41,7 +25,7 @@ type streamFacts struct {
 	replicas int
 	limit    int64 // of its bytes; 0: none
 
-	unplanned bool // see Log.Unplanned
+	label Label
 }
 
 func (f *streamFacts) get() (direct bool, replicas int) {
@@ -52,7 +36,9 @@ func (f *streamFacts) get() (direct bool, replicas int) {
 
 // Reopen implements checkpoint.Log: it makes the stream if it does not exist, unless that is left to others, and
 // checks it.
-func (l *Log) Reopen(ctx context.Context) error {
+func (l *Log) Reopen(ctx context.Context) error { return l.open(ctx, false) }
+
+func (l *Log) open(ctx context.Context, first bool) error {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	s, err := l.js.Stream(ctx, l.name)
@@ -80,16 +66,17 @@ func (l *Log) Reopen(ctx context.Context) error {
 	if err := l.checkConfig(c); err != nil {
 		return err
 	}
-	if made, mine := c.Metadata[planKey], l.plan(); made != "" && mine != "" && made != mine {
-		return &PlanError{Topology: l.opt.Topology, Made: made, Mine: mine}
-	}
 	if err := l.replicate(ctx, &c); err != nil {
 		return err
+	}
+	if first {
+		if err := l.openLabel(ctx, s.CachedInfo()); err != nil {
+			return err
+		}
 	}
 	l.stream.Lock()
 	defer l.stream.Unlock()
 	l.stream.direct, l.stream.replicas, l.stream.limit = c.AllowDirect, c.Replicas, max(0, c.MaxBytes)
-	l.stream.unplanned = c.Metadata[planKey] == ""
 	return nil
 }
 
@@ -105,14 +92,6 @@ func (l *Log) Limit() int64 {
 	return l.stream.limit
 }
 
-// plan returns the version of the plan as the stream's metadata have it; "" if there is none.
-func (l *Log) plan() string {
-	if l.opt.Plan == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%016x", l.opt.Plan)
-}
-
 // config is the stream as natslog makes it.
 func (l *Log) config() jetstream.StreamConfig {
 	maxBytes := l.opt.MaxBytes
@@ -121,9 +100,7 @@ func (l *Log) config() jetstream.StreamConfig {
 	}
 	metadata := stored.Metadata()
 	maps.Copy(metadata, l.opt.Metadata)
-	if plan := l.plan(); plan != "" {
-		metadata[planKey] = plan
-	}
+	metadata = l.Label().into(metadata)
 	if l.opt.SyncInterval > 0 {
 		metadata[syncKey] = l.opt.SyncInterval.String()
 	}

@@ -30,7 +30,12 @@ type Submission struct {
 	Inactive   bool     // its spouts emit nothing before activate
 	// Resume is set to have the topology of that name, such as one that has failed, go on from its log with this program.
 	// Workers, Tags and Inactive do not count then.
+	// The topology is drained first, and Submit waits until it runs this program.
 	Resume bool
+	// NoDrain has it go on at once.
+	NoDrain bool
+	// Draining is called when the drain has begun. It may be nil.
+	Draining func()
 
 	// TaskLogSize is the room of the topology's log in bytes; 0 is nimbus's choice. It does not count with Resume.
 	TaskLogSize int64
@@ -138,7 +143,10 @@ func (c *Client) submit(ctx context.Context, s Submission, spec *cluster.Spec, v
 		}
 		return err
 	})
-	return record, err
+	if err != nil || !s.Resume {
+		return record, err
+	}
+	return c.deployed(ctx, s, record)
 }
 
 // trySubmit uploads the program unless the cluster has it, and submits it. A submission that nimbus refuses for its name is not uploaded.
@@ -189,7 +197,7 @@ func (c *Client) requestSubmit(ctx context.Context, s Submission, spec *cluster.
 	defer cancel()
 	defer c.noticeWaiting()()
 	record, err := natscluster.RequestAs[*cluster.Record](limited, c.nc, c.user, c.subjects.UserAPI(cluster.Operate, cluster.VerbSubmit, c.user.Key()), cluster.SubmitRequest{
-		Spec: *spec, Artefact: a, Args: s.Args, Sealed: sealed, Workers: cmp.Or(s.Workers, 1), Tags: s.Tags, Inactive: s.Inactive, Resume: s.Resume, TaskLogSize: s.TaskLogSize, Nonce: nonce,
+		Spec: *spec, Artefact: a, Args: s.Args, Sealed: sealed, Workers: cmp.Or(s.Workers, 1), Tags: s.Tags, Inactive: s.Inactive, Resume: s.Resume, NoDrain: s.NoDrain, TaskLogSize: s.TaskLogSize, Nonce: nonce,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("submit %s: %w", spec.Name, unknown(err, "askback describe "+spec.Name))

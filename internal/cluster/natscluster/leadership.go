@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/lease"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -140,7 +141,10 @@ func (l *Leadership) PutRecord(ctx context.Context, r *cluster.Record) (uint64, 
 		return 0, err
 	}
 	r.Epoch = l.holder.Epoch
-	return l.put(ctx, recordKey+r.Instance.Name(), r)
+	return l.put(ctx, recordKey+r.Instance.Name(), struct {
+		*cluster.Record
+		Format int `json:"format"` // see checkFormat
+	}{r, stored.Format})
 }
 
 // DeleteRecord implements Writer.

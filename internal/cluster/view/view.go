@@ -156,6 +156,7 @@ type Topology struct {
 	Placement         []Placement      `json:"placement"`
 	LogLevel          *LogLevel        `json:"log_level,omitempty"` // left out: info
 	Rescale           *Rescale         `json:"rescale,omitempty"`   // other numbers of tasks, as soon as it has quiesced
+	Drain             *Drain           `json:"drain,omitempty"`     // a deploy is under way: its spouts read nothing new
 }
 
 // A Request is what a user has asked for.
@@ -216,6 +217,12 @@ type Rescale struct {
 	Instance cluster.Instance `json:"instance"`
 	BeganAt  time.Time        `json:"began_at"`
 	Tasks    map[string]int   `json:"tasks"` // by operator
+}
+
+// A Drain is under way, before a program takes over or until all of its tasks have begun.
+type Drain struct {
+	BeganAt    time.Time `json:"began_at"`
+	NextSHA256 string    `json:"next_sha256,omitempty"` // of the program that waits; left out: it has taken over
 }
 
 // A Description is one topology with its workers and tasks: askback describe.
@@ -439,7 +446,7 @@ func OfRecord(r *cluster.Record) *Topology {
 func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topology {
 	v := &Topology{
 		Name: r.Spec.Name, Instance: r.Instance, Status: r.Status, StatusChangedAt: r.Since, Reason: r.Reason, Failure: ofFailure(r.Failure),
-		SubmittedAt: r.Submitted, SubmittedBy: r.By, KillAt: r.KillAt, Plan: PlanID(r.Spec.Plan), Strategy: r.Spec.Strategy, Durability: r.Durability,
+		SubmittedAt: r.Submitted, SubmittedBy: r.By, KillAt: r.KillAt, Plan: PlanID(r.Plan()), Strategy: r.Spec.Strategy, Durability: r.Durability,
 		Program: Program{SHA256: r.Artefact.SHA256, SizeBytes: r.Artefact.Size, Args: r.Args, Secrets: r.Sealed.List()},
 		Workers: r.Workers, Tags: r.Tags, Shortage: r.Shortage, Operators: []Operator{}, Edges: []Edge{}, Placement: []Placement{},
 	}
@@ -467,10 +474,26 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 	if r.Level.Name != "" {
 		v.LogLevel = &LogLevel{Name: r.Level.Name, EndsAt: r.Level.Until}
 	}
+	if d := r.Drain; d != nil {
+		if v.Drain = (&Drain{BeganAt: d.Since}); d.Next != nil {
+			v.Drain.NextSHA256 = d.Next.Artefact.SHA256
+		}
+	}
 	if s := r.Rescale; s != nil {
 		v.Rescale = &Rescale{Instance: s.Instance, BeganAt: s.Since, Tasks: s.Spec.Parallelism(nil)}
 	}
 	return v
+}
+
+// DrainText describes the drain that is under way in a topology; "" if there is none.
+func DrainText(r *cluster.Record) string {
+	switch {
+	case r.Next() != nil:
+		return fmt.Sprintf("it is drained for program %.12s", r.Next().Artefact.SHA256)
+	case r.Drain != nil:
+		return "its spouts read no new input until all tasks of its new program have caught up"
+	}
+	return ""
 }
 
 // PlanID returns the text form of a plan's id.

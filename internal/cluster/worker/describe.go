@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/strategies"
 	"github.com/askback/askback/topology"
 )
@@ -31,7 +32,10 @@ func Describe(b *topology.Builder, strategyName string, settings recovery.Config
 
 // SpecOf returns the description of a plan, without settings.
 func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
-	spec := &cluster.Spec{Name: plan.Name, Plan: plan.Version, Strategy: s.String()}
+	spec := &cluster.Spec{Name: plan.Name, Plan: plan.Version, Layout: plan.Layout(), Strategy: s.String()}
+	for _, format := range rules.Formats() {
+		spec.Versions = append(spec.Versions, cluster.Version{Format: format, Plan: plan.VersionUnder(rules.OfFormat(format))})
+	}
 	channels := uint32(0)
 	for _, o := range plan.Operators {
 		described := cluster.Operator{

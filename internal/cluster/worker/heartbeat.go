@@ -80,9 +80,7 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 func (m *member) status(still uint64) cluster.Task {
 	i := m.Info()
 	t := TaskOf(&i, m.Problem())
-	if still != 0 && i.Quiesced == still {
-		t.QuiescePositions = i.QuiescePositions
-	}
+	t.QuiescePositions, t.Proven = i.Stands(still), i.Proven
 	return t
 }
 

@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/strategies"
 	"github.com/askback/askback/topology"
 )
@@ -35,30 +37,44 @@ func readLaunch(r io.Reader) (*cluster.Launch, error) {
 	return l, nil
 }
 
-// planOf builds the plan that the launch names. Its name is the instance's: to the outside, such as sinks, two
-// submissions of one program are two topologies.
+// planOf builds the plan that the launch names.
 func planOf(b *topology.Builder, l *cluster.Launch) (*topology.Plan, *strategies.Implementation, error) {
 	s, err := strategies.Named(l.Spec.Strategy)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	plan, err := versionOf(b.Override(l.Parallel), s, l.Spec.Plan)
+	plan, err := versionOf(b.Override(l.Parallel), s, l.Spec.Plan, l.Spec.Versions...)
 	if err != nil {
 		return nil, nil, err
 	}
-	plan.Name = string(l.Slot.Instance)
 	return plan, s, nil
 }
 
-// versionOf builds a plan, which must have a version.
-func versionOf(b *topology.Builder, s *strategies.Implementation, version uint64) (*topology.Plan, error) {
+// versionOf builds a plan for frames that carry a version. It must have the first of the submitted versions; if there are none, as
+// in a cluster of release 0.1, that of the frames under some rules.
+func versionOf(b *topology.Builder, s *strategies.Implementation, frames uint64, submitted ...cluster.Version) (*topology.Plan, error) {
 	plan, err := b.BuildWith(s.Extension, described(s))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if plan.Version != version {
-		return nil, fmt.Errorf("%w: the plan of topology %q is version %016x here, and %016x was submitted: do its arguments, environment or files differ on this host?",
-			ErrRefused, plan.Name, plan.Version, version)
+	want := cluster.Version{Format: 1, Plan: frames}
+	if len(submitted) > 0 && submitted[0].Format != 0 {
+		want = submitted[0]
+	} else if plan.Version == frames {
+		want.Format = stored.Format
 	}
+	if plan.VersionUnder(rules.OfFormat(want.Format)) != want.Plan {
+		return nil, fmt.Errorf("%w: the plan of topology %q is version %016x here, and %016x was submitted: do its arguments, environment or files differ on this host?",
+			ErrRefused, plan.Name, plan.Version, want.Plan)
+	}
+	plan.Version = frames
 	return plan, nil
+}
+
+// rulesOf returns the rules that an assignment names. A cluster of release 0.1 names none: then the frames' version tells.
+func (w *worker) rulesOf(a *cluster.Assignment) rules.Rules {
+	if a.Format == 0 && !w.first {
+		return rules.Latest
+	}
+	return rules.OfFormat(a.Format)
 }

@@ -126,11 +126,18 @@ func (w env) Apply(o *cluster.Assignment) {
 		}
 	}
 	w.local.Store(&local)
-	w.active.Store(o.Active && !o.Quiesce)
-	if o.Quiesce {
+	if o.Quiesce { // first, so that a spout that becomes active reads nothing
 		w.quiesce.Store(o.Revision)
-	} else {
+	}
+	w.active.Store(o.Active)
+	w.changed.Store(o.Changed)
+	w.trial.Store(o.Trial)
+	if !o.Quiesce {
 		w.quiesce.Store(0)
+	}
+	for _, m := range w.members {
+		m.SetRules(w.rulesOf(o))
+		m.Poke()
 	}
 	level := o.Level
 	w.level.Store(&level)

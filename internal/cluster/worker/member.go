@@ -84,7 +84,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 			Plan: w.plan, Task: t, Settings: w.settings(), FrameSize: w.launch.Spec.FrameSize,
 			MaxPayload: w.transport.MaxPayload(), Log: w.log.Logger, Strategy: w.strategy.New,
 			Local:   func(other msgid.Alias) bool { return (*w.local.Load())[other] },
-			Quiesce: w.quiesce.Load,
+			Quiesce: w.quiesce.Load, Rules: w.rulesOf(w.core.Assignment()), Changed: w.wayOut, Trial: w.trial.Load,
 			OnUnsaved: func(f unsaved.Finding) {
 				w.log.Warn("unsaved state?", zap.Stringer("task", alias), zap.Stringer("field", f))
 			},
@@ -95,6 +95,8 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		Base:         w.strategy.Base,
 		Lost:         w.loss(),
 		OnRecovery:   w.onRecovery,
+		OnProven:     env{w}.Heartbeat,
+		OnQuiesced:   env{w}.Heartbeat,
 		OnFailure: func(err error) {
 			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + oneLine(err)})
 		},
@@ -106,6 +108,25 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		}
 	}
 	return o
+}
+
+// repeats reports whether the spout of an inactive topology must emit again what its targets have, or miss: no drain ends without that.
+func (w *worker) repeats(alias msgid.Alias) bool {
+	if w.quiesce.Load() == 0 {
+		return false
+	}
+	w.mu.Lock()
+	m := w.members[alias]
+	w.mu.Unlock()
+	return m != nil && (w.trial.Load() != 0 || m.Info().Recovering)
+}
+
+// wayOut implements task.Config.Changed.
+func (w *worker) wayOut() (remedy string, certain bool) {
+	if !w.changed.Load() {
+		return "", false
+	}
+	return "nothing is lost: submit the earlier program with --resume, and then this one, without --no-drain", true
 }
 
 // loss returns how the last incarnation of a task that is started now was lost, as far as the assignment has it. A loss

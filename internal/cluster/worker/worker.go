@@ -27,6 +27,7 @@ import (
 	"github.com/askback/askback/internal/linger"
 	"github.com/askback/askback/internal/profile"
 	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/strategies"
 	"github.com/askback/askback/msgid"
@@ -75,6 +76,7 @@ type worker struct {
 	builder  *topology.Builder
 	before   *topology.Plan // of launch.From; nil: there is none
 	plan     *topology.Plan
+	first    bool // its frames carry the version of release 0.1
 	strategy *strategies.Implementation
 	linger   *linger.Linger
 	user     *natscluster.User
@@ -103,6 +105,8 @@ type worker struct {
 
 	active       atomic.Bool                   // spouts emit
 	quiesce      atomic.Uint64                 // revision of the order by which all is to stand still; 0: it is not
+	trial        atomic.Uint64                 // see cluster.Assignment.Trial
+	changed      atomic.Bool                   // see cluster.Assignment.Changed
 	level        atomic.Pointer[cluster.Level] // of the log
 	local        atomic.Pointer[tasks]         // that are to run here
 	revision     atomic.Uint64                 // of the last order that has been followed to its end
@@ -131,8 +135,10 @@ func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, 
 		members:      map[msgid.Alias]*member{},
 		crashed:      map[msgid.Alias]string{},
 	}
+	w.first = plan.Version == plan.VersionUnder(rules.First)
+	plan.Name = string(l.Slot.Instance) // to the outside, such as sinks, two submissions of one program are two topologies
 	if l.From != nil {
-		if w.before, err = versionOf(b.Override(l.From.Parallel), chosen, l.From.Plan); err != nil {
+		if w.before, err = versionOf(b.Override(l.From.Parallel), chosen, l.From.Plan, l.From.Written); err != nil {
 			return nil, err
 		}
 	}
@@ -142,7 +148,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, 
 	}
 	for _, o := range plan.Operators {
 		if o.Spout != nil {
-			o.Spout = spout.Gate(o.Spout, func(spout.Spout, int) bool { return !w.active.Load() })
+			o.Spout = spout.Gate(o.Spout, func(_ spout.Spout, task int) bool { return !w.active.Load() && !w.repeats(o.Tasks[task].Alias) })
 		}
 	}
 	w.core = core.New(env{w}, w.stopWait())

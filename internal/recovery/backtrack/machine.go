@@ -1,6 +1,8 @@
 package backtrack
 
 import (
+	"slices"
+
 	"fmt"
 
 	"github.com/askback/askback/internal/channel"
@@ -87,6 +89,9 @@ func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
 		m.onReady()
 	case recovery.Sealed:
 		m.onSealed(&m.out[ev.Output], ev.Frame)
+		if m.cfg.Spout { // a quiescent one is not polled again
+			m.checkCaughtUp()
+		}
 	case recovery.DeterminantRequested:
 		m.onDeterminant(entry{kind: kindOf(ev.Determinant), input: ev.Input, value: ev.Value, reason: ev.Reason})
 	case recovery.EndOfInput:
@@ -335,6 +340,7 @@ func (m *Machine) Status() *recovery.Status {
 	s.Replaying = m.replaying()
 	s.Blocked = m.blocked()
 	s.ReplayDebt = m.inDebt()
+	s.Behind = m.status.Recovery.Open() && slices.ContainsFunc(m.out, func(out output) bool { return out.open && out.emitted < out.released })
 	s.Starved = m.starved()
 	s.Unlogged = m.unlogged(s.Blocked)
 	s.Finished = m.stage.Finished()

@@ -115,7 +115,7 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	if w.Record == nil {
 		return
 	}
-	if s := c.pending[w.Name]; s != nil && s.Request.Nonce == w.Record.Nonce {
+	if s := c.pending[w.Name]; s != nil && submitted(w.Record, s.Request.Nonce) {
 		delete(c.pending, w.Name)
 	}
 	if t == nil {
@@ -125,7 +125,7 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	if t.record == nil || !t.record.KillAt.Equal(w.Record.KillAt) {
 		t.killAt = killAt(now, w.Record)
 	}
-	if w.Record.Rescale != nil && (t.record == nil || t.record.Rescale == nil) {
+	if w.Record.Rescale != nil && (t.record == nil || t.record.Rescale == nil) || w.Record.Next() != nil && (t.record == nil || !submitted(t.record, w.Record.Next().Nonce)) {
 		t.quiescingSince = now
 	}
 	if t.record != nil && t.record.Status == cluster.Failed && w.Record.Status == cluster.Active {

@@ -60,6 +60,7 @@ func (c *Core) Kill(now time.Time, q *cluster.KillRequest) (*Write, *cluster.Rec
 // killing turns a record into one that ends.
 func (t *topology) killing(now time.Time, next *cluster.Record) *cluster.Record {
 	next.Status, next.Since, next.Reason, next.Rescale = cluster.Killing, wall(now), "", nil
+	next.Drain = withoutNext(next.Drain)
 	return next
 }
 

@@ -200,7 +200,11 @@ func TestResumeOfEveryStatus(t *testing.T) {
 				return
 			}
 			r := x.Record
-			if r.Instance != before.Instance || !slices.Equal(r.Args, []string{"now"}) || r.Failure != nil || r.Reason != "" {
+			args := r.Args
+			if name != "failed" { // it is drained first
+				args = r.Next().Args
+			}
+			if r.Instance != before.Instance || !slices.Equal(args, []string{"now"}) || r.Failure != nil || r.Reason != "" {
 				t.Errorf("the record is %+v", r)
 			}
 			want, since := before.Status, before.Since

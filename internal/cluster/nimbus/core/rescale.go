@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/drain"
 )
 
 // Other numbers of tasks. The topology becomes another instance, in steps, each of them one write:
@@ -17,15 +18,10 @@ import (
 //	another    Instance, and From: what it was, once all have stood still there since they heard of the step before
 //	settled    no From, once all tasks have snapshots of their own
 //
-// Why twice still: one task's positions may be older than those of its source. But if no task has moved from before a
-// moment until after it, all stood still at that moment, nothing was on its way, and it stays so. Until the third step
-// nothing has happened, and the topology can go on as it was.
+// Package drain says why twice. Until the third step nothing has happened, and the topology can go on as it was.
 
 // maxRescaleTasks bounds the number of tasks whose positions a record holds.
 const maxRescaleTasks = 10_000
-
-// minQuiesceTimeout is how long a topology may take to come to a standstill.
-const minQuiesceTimeout = 30 * time.Second
 
 // CheckRescale decides whether a topology's numbers of tasks may change. It returns the worker to ask for its Spec, and all
 // numbers that differ from the program's. With a Record, there is nothing to do, or it is under way.
@@ -49,6 +45,8 @@ func (c *Core) CheckRescale(now time.Time, q *cluster.RebalanceRequest) (slot cl
 		return slot, nil, r, nil
 	case r.Rescale != nil:
 		err = conflict("%s is coming to a standstill for other numbers of tasks already", q.Name)
+	case r.Drain != nil:
+		err = unavailable("%s is drained for another program: try again in a moment", q.Name)
 	case q.Workers != 0:
 		err = badRequest("--workers and --parallel: ask for one after the other")
 	case r.Status != cluster.Active && r.Status != cluster.Inactive:
@@ -195,20 +193,13 @@ func (c *Core) advanceRescale(now time.Time, t *topology) *Write {
 	if text := rescaleObstacle(&r.Spec, all, r.Rescale.Spec.Parallelism(nil)); text != "" {
 		return t.abandonRescale(now, text)
 	}
-	stands := map[string]uint64{}
-	for i := range all {
-		its := &all[i]
-		if its.QuiescePositions == 0 && why == "" {
-			why = fmt.Sprintf("task %s, which is %s and retains %d bytes, does not come to a standstill", its.Alias, its.State, its.Retained)
-		}
-		stands[its.Alias.String()] = its.QuiescePositions
-	}
+	stands, why := look(all, why)
 	switch {
 	case why != "" && now.Sub(t.quiescingSince) >= t.quiesceTimeout():
 		return t.abandonRescale(now, why)
 	case why != "":
 		return nil
-	case !maps.Equal(stands, r.Rescale.QuiescePositions):
+	case !stands.Confirms(drain.Look(r.Rescale.QuiescePositions).Sum()):
 		next := t.change()
 		rescale := *r.Rescale
 		rescale.QuiescePositions = stands
@@ -216,11 +207,6 @@ func (c *Core) advanceRescale(now time.Time, t *topology) *Write {
 		return t.write(next)
 	}
 	return t.completeRescale(now)
-}
-
-// quiesceTimeout is how long a topology may take to come to a standstill: some waves of snapshots.
-func (t *topology) quiesceTimeout() time.Duration {
-	return max(minQuiesceTimeout, 4*time.Duration(t.record.Spec.Settings.SnapshotEvery)*time.Millisecond)
 }
 
 // abandonRescale lets a topology go on as it was.
@@ -234,7 +220,7 @@ func (t *topology) abandonRescale(now time.Time, why string) *Write {
 func (t *topology) completeRescale(now time.Time) *Write {
 	r := t.record
 	next := t.change()
-	from := &cluster.Origin{Instance: r.Instance, Plan: r.Spec.Plan, Parallel: r.Parallel, QuiescePositions: map[string]uint64{}}
+	from := &cluster.Origin{Instance: r.Instance, Plan: r.Spec.Plan, Written: r.Written, Parallel: r.Parallel, QuiescePositions: map[string]uint64{}}
 	for _, o := range r.Spec.Operators {
 		if r.Rescale.Spec.Operator(o.Name).Parallel != o.Parallel {
 			continue
@@ -245,6 +231,7 @@ func (t *topology) completeRescale(now time.Time) *Write {
 		}
 	}
 	next.Instance, next.Spec, next.Parallel = r.Rescale.Instance, r.Rescale.Spec, r.Rescale.Parallel
+	next.Written = newest(&next.Spec)
 	next.From, next.Rescale, next.Placement, next.Shortage, next.LostTuples = from, nil, nil, "", t.lostBeforeRescale(&r.Rescale.Spec)
 	next.Earlier = append(slices.Clone(r.Earlier[max(0, len(r.Earlier)-mostEarlier+1):]), r.Instance)
 	text := parallelismChange(&r.Spec, &next.Spec)

@@ -24,6 +24,9 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 			if w = c.changeTaskStatus(now, t); w == nil {
 				w = c.advanceRescale(now, t)
 			}
+			if w == nil {
+				w = c.advanceDrain(now, t)
+			}
 		}
 		if w == nil {
 			w = t.reissue(now)
@@ -39,13 +42,14 @@ func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
 	if reason, failure := t.failureReason(); reason != "" {
 		next := t.change()
 		next.Status, next.Since, next.Reason, next.Failure, next.Rescale = cluster.Failed, wall(now), reason, failure, nil
+		next.Drain = withoutNext(next.Drain)
 		return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: "failed: " + reason})
 	}
 	if c.complete(t) {
 		next := t.change()
 		next.Status, next.Since, next.Reason = cluster.Completed, wall(now), t.summary(now)
 		next.Placement, next.Shortage, next.Rescale, next.LostTuples = nil, "", nil, t.lostTuples()
-		next.Totals = t.totals()
+		next.Totals, next.Drain = t.totals(), nil
 		return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: "completed: " + next.Reason})
 	}
 	return nil

@@ -24,13 +24,13 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 	}
 	name := q.Spec.Name
 	if t := c.topologies[name]; t != nil {
-		if t.record.Nonce == q.Nonce {
+		if submitted(t.record, q.Nonce) {
 			return nil, false, t.record, nil
 		}
 		if !q.Resume {
 			return nil, false, nil, conflict("exists: %s; %s, or choose another name", statusSince(t.record), freeing(t.record))
 		}
-		if err := resumable(t.record, &q.Spec); err != nil {
+		if err := t.resumable(q); err != nil {
 			return nil, false, nil, err
 		}
 	}
@@ -53,6 +53,11 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 	return s, true, nil, nil
 }
 
+// submitted reports whether a record has the program of a submission, or waits to get it.
+func submitted(r *cluster.Record, nonce string) bool {
+	return r.Nonce == nonce || r.Next() != nil && r.Next().Nonce == nonce
+}
+
 // tries bounds how often an instance is named anew.
 const tries = 1000
 
@@ -73,8 +78,10 @@ func (c *Core) NewInstance(name string) (i cluster.Instance) {
 	return i
 }
 
-// resumable returns an error unless a topology can go on from its log with a program of that spec.
-func resumable(r *cluster.Record, spec *cluster.Spec) error {
+// resumable returns an error unless a topology can go on from its log with the program of a request.
+func (t *topology) resumable(q *cluster.SubmitRequest) error {
+	r, spec := t.record, &q.Spec
+	written, fits := versionFor(r, spec)
 	switch {
 	case r.Status == cluster.Completed || r.Status == cluster.Killing:
 		return conflict("%s: it cannot go on", statusSince(r))
@@ -84,11 +91,25 @@ func resumable(r *cluster.Record, spec *cluster.Spec) error {
 		return conflict("%s: its numbers of tasks were changed, so no program's own plan fits its log; kill it and submit the program afresh", statusSince(r))
 	case r.Spec.Strategy != spec.Strategy:
 		return conflict("%s with strategy %s, and the program has strategy %s: it cannot go on from that log", statusSince(r), r.Spec.Strategy, spec.Strategy)
-	case r.Spec.Plan != spec.Plan:
+	case !fits && written.Format > max(1, newest(spec).Format):
+		return conflict("%s with a log of format %d, and the program is built with an earlier release of Askback: build it with a later one", statusSince(r), written.Format)
+	case !fits:
 		return conflict("%s with plan %x, and the program's is %x: operators, streams and numbers of tasks must be the same to go on from its log; "+
-			"kill it, or submit the program under another name", statusSince(r), r.Spec.Plan, spec.Plan)
+			"kill it, or submit the program under another name", statusSince(r), written.Plan, spec.Plan)
+	case !t.mustDrain(q) && !clean(r) && drains(&r.Spec) && r.Spec.Layout != 0 && spec.Layout != 0 && r.Spec.Layout != spec.Layout:
+		return conflict("%s, and the values of this program have other fields than the tuples under way: it needs a drain, "+
+			"so go on with a program that has the same fields first, and submit this one without --no-drain", statusSince(r))
+	case t.mustDrain(q) && r.Next() != nil:
+		return conflict("%s is drained for program %.12s already: submit again when that has ended", spec.Name, r.Next().Artefact.SHA256)
+	case t.mustDrain(q) && t.unplaced() > 0 && r.Shortage != "":
+		return conflict("%s cannot be drained before all of its tasks run: %s; add a supervisor, or --no-drain if the program emits the same for the tuples under way", spec.Name, r.Shortage)
 	}
 	return nil
+}
+
+// mustDrain reports whether a topology is drained before it goes on with the program of a request.
+func (t *topology) mustDrain(q *cluster.SubmitRequest) bool {
+	return !q.NoDrain && t.record.Status != cluster.Failed && !clean(t.record) && drains(&t.record.Spec)
 }
 
 // freeing names what a user can do whose submission has the name of a topology.
@@ -120,7 +141,7 @@ func (c *Core) Accept(now time.Time, s *Submission, by, durability string) (*Wri
 	}
 	r := &cluster.Record{
 		Instance: s.Instance, Spec: q.Spec, Artefact: q.Artefact, Args: q.Args, Sealed: q.Sealed, Durability: durability, TaskLogSize: q.TaskLogSize, Workers: max(1, q.Workers),
-		Tags: q.Tags, By: by, Nonce: q.Nonce, Submitted: at, Status: cluster.Active, Since: at,
+		Tags: q.Tags, By: by, Nonce: q.Nonce, Submitted: at, Status: cluster.Active, Since: at, Written: newest(&q.Spec),
 	}
 	if q.Inactive {
 		r.Status = cluster.Inactive
@@ -139,19 +160,14 @@ func (c *Core) resume(at time.Time, s *Submission, by string) (*Write, error) {
 	if t == nil || t.record.Instance != s.Instance {
 		return nil, conflict("%s was killed meanwhile", q.Spec.Name)
 	}
-	if err := resumable(t.record, &q.Spec); err != nil {
+	if err := t.resumable(q); err != nil {
 		return nil, err
 	}
-	next := t.change()
-	next.Spec, next.Artefact, next.Args, next.Sealed, next.By, next.Nonce = q.Spec, q.Artefact, q.Args, q.Sealed, by, q.Nonce
-	if next.Status == cluster.Failed {
-		become(next, cluster.Active, at)
+	p := &cluster.Deploy{Spec: q.Spec, Artefact: q.Artefact, Args: q.Args, Sealed: q.Sealed, By: by, Nonce: q.Nonce}
+	if t.mustDrain(q) {
+		return t.startDrain(at, p), nil
 	}
-	text := fmt.Sprintf("goes on with program %.12s", q.Artefact.SHA256)
-	if by != "" {
-		text += ", submitted by " + by
-	}
-	return t.write(next, cluster.Event{At: at, Kind: cluster.Submitted, Text: text}), nil
+	return t.switchTo(at, p, false), nil
 }
 
 // Programs returns the digests of the programs that topologies have, or are about to have.
@@ -159,6 +175,9 @@ func (c *Core) Programs() map[string][]string {
 	used := map[string][]string{}
 	for name, t := range c.topologies {
 		used[t.record.Artefact.SHA256] = append(used[t.record.Artefact.SHA256], name)
+		if p := t.record.Next(); p != nil && !slices.Contains(used[p.Artefact.SHA256], name) {
+			used[p.Artefact.SHA256] = append(used[p.Artefact.SHA256], name)
+		}
 	}
 	for name, s := range c.pending {
 		if sha := s.Request.Artefact.SHA256; !slices.Contains(used[sha], name) {

@@ -153,7 +153,10 @@ func (w *world) heartbeat(name string) {
 					Incarnation: 1, Consumed: consumedEach, KeepsState: w.keeps[alias.Operator], HasSnapshot: w.rooted}
 				t.Problem, t.EventTime = w.unwell[alias], w.eventTime[alias]
 				t.Emitted = 10
-				if r.Record.Rescale != nil {
+				if d := r.Record.Drain; d != nil && w.stands[alias] != 0 {
+					t.Proven = d.Trial
+				}
+				if r.Record.Rescale != nil || r.Record.Drain != nil {
 					t.QuiescePositions = w.stands[alias]
 				}
 				b.Tasks = append(b.Tasks, t)

@@ -41,7 +41,8 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	}
 	return &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
-		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil, Level: r.Level, Revivals: r.Revivals, Lost: lost,
+		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil || r.Drain != nil,
+		Format: r.Written.Format, Trial: r.Trial(), Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
 }
 

@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"hash/fnv"
+	"os"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/internal/inject"
+	"github.com/askback/askback/internal/interrupt"
+	"github.com/askback/askback/topology"
+)
+
+// digest names what a topology is built from, besides the program: its own flags, its arguments, and --env.
+func (l *line) digest(own *flag.FlagSet) string {
+	h := fnv.New32a()
+	own.Visit(func(f *flag.Flag) { _, _ = fmt.Fprintf(h, "%q%q", f.Name, f.Value) })
+	_, _ = fmt.Fprintf(h, "%q%q%q", l.args, l.env.names, l.env.values)
+	return fmt.Sprintf("-%08x", h.Sum32())
+}
+
+// A stop is how a run ends before its input does.
+type stop struct {
+	keeps  bool // its log outlives it
+	drains bool // at the first signal
+	ctx    context.Context
+	option askback.Option
+}
+
+// stopOf decides how a run stops. One that keeps its log is drained at the end of ctx, or at once with
+// --drain; any other ends with ctx.
+func (l *line) stopOf(ctx context.Context, t topology.Topology, options []askback.Option) (stop, error) {
+	s := stop{ctx: ctx}
+	var dir string
+	dir, s.keeps = inject.Kept(options)
+	plan, err := askback.Plan(t, options...)
+	if err != nil {
+		return s, err
+	}
+	s.drains = s.keeps && plan.Strategy.Snapshots
+	switch {
+	case !l.drain && s.drains:
+		s.ctx, s.option = interrupt.Insisted(ctx), askback.WithDrain(ctx.Done(), l.drainLimit)
+	case !l.drain:
+	case !s.keeps:
+		return s, wrong("--drain needs the log of a run: give it the --dir, or the --server and --keep, that the run had")
+	case !s.drains:
+		return s, wrong("--drain: the strategy %s repeats nothing from a log, so its functions may change without a drain", plan.Strategy.Name)
+	default:
+		if _, err := os.Stat(dir); dir != "" && err != nil { // the run would make it
+			return s, fmt.Errorf("--drain finds no log: %w", err)
+		}
+		now := make(chan struct{})
+		close(now)
+		if !l.given["drain-timeout"] {
+			l.drainLimit = 0
+		}
+		s.option = askback.WithDrain(now, l.drainLimit)
+	}
+	return s, nil
+}
+
+// ended tells how a run has ended that was drained, or should have been. It returns the program's error.
+func (l *line) ended(s *story, name string, r *askback.Report, err error) error {
+	switch {
+	case errors.Is(err, askback.ErrNotDrained):
+		err = fmt.Errorf("%w; nothing is lost: run the same program again to go on, or with --drain before you change it", err)
+		if l.drain && !errors.Is(err, context.Canceled) {
+			return err
+		}
+		return fmt.Errorf("%w; %w", errInterrupted, err)
+	case l.drain && !r.Resumed:
+		return fmt.Errorf("--drain has found no log of topology %q: give it the --dir, or the --server and --keep, that the run had", name)
+	}
+	s.line("drained", "%s · nothing is left to replay, so the next run may have other functions", name)
+	s.lost(r)
+	if l.drain {
+		return nil
+	}
+	return fmt.Errorf("%w; run the same command again to go on from here", errInterrupted)
+}

@@ -1,0 +1,173 @@
+package askback
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/askback/askback/internal/drain"
+	"github.com/askback/askback/internal/executor"
+)
+
+// WithDrain drains the run when start is closed, and then ends it: sources stop, the tuples on their
+// way are processed, every task takes a snapshot, and sinks commit. Windows stay open. The log then
+// holds nothing to replay, so the next run may have other functions. Run returns nil, and
+// Report.Drained tells this end from that of the input.
+//
+// If that takes longer than limit (0: no limit), or Run's context ends first, the run stops at once
+// with ErrNotDrained. Nothing is lost: the same program goes on from the log. With a start that is
+// closed already it does so only to drain it, and reads no new input.
+//
+//	signals, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+//	defer stop()
+//	report, err := askback.Run(ctx, t, askback.WithDir(dir), askback.WithDrain(signals.Done(), 20*time.Second))
+//
+// The strategies none and acker take no snapshots of bolts and cannot drain: their runs stop at once
+// with ErrNotDrained. They repeat nothing from a log, so their functions may change at any stop.
+func WithDrain(start <-chan struct{}, limit time.Duration) Option {
+	return func(c *config) { c.drain, c.drainLimit = start, limit }
+}
+
+// drains reports whether the strategy can drain.
+func (r *run) drains() bool { return r.strategy.Described().Snapshots }
+
+// draining reports whether the caller has asked for a drain.
+func (r *run) draining() bool {
+	select {
+	case <-r.opt.drain:
+		return true
+	default:
+		return false
+	}
+}
+
+// lead returns when every task is complete or the topology is drained, or why that will not be.
+func (r *run) lead(ctx context.Context) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	limiter := make(chan struct{})
+	go func() { defer close(limiter); r.limitDrain(ctx, stop) }()
+	defer func() { stop(nil); <-limiter }()
+
+	err := r.takeOver(ctx)
+	if err == nil {
+		if !r.draining() {
+			r.quiesceFor(0)
+		}
+		err = r.until(ctx, r.opt.drain, complete)
+	}
+	if err == nil && !r.all(complete) {
+		if !r.drains() {
+			return classified{fmt.Errorf("topology %q was stopped without a drain, which the strategy %v does not have", r.plan.Name, r.strategy), ErrNotDrained}
+		}
+		if err = r.standstill(ctx); err == nil {
+			r.drained = !r.all(complete)
+		}
+	}
+	if err != nil && r.draining() && ctx.Err() != nil && !r.failed.Load() {
+		return r.notDrained(err)
+	}
+	return err
+}
+
+// limitDrain ends ctx when a drain has taken too long.
+func (r *run) limitDrain(ctx context.Context, stop context.CancelCauseFunc) {
+	select {
+	case <-r.opt.drain:
+	case <-ctx.Done():
+		return
+	}
+	if r.opt.drainLimit == 0 {
+		return
+	}
+	select {
+	case <-time.After(r.opt.drainLimit):
+		stop(fmt.Errorf("its time limit of %v has passed", r.opt.drainLimit))
+	case <-ctx.Done():
+	}
+}
+
+// standstill drains the topology, as package drain describes, and leaves it quiesced.
+func (r *run) standstill(ctx context.Context) error {
+	for before := uint64(0); ; {
+		r.looks++
+		r.quiesceFor(r.looks)
+		if err := r.until(ctx, nil, func(i *executor.Info) bool { return i.Stands(r.looks) != 0 }); err != nil {
+			return err
+		}
+		look := drain.Look{}
+		for _, t := range r.tasks {
+			i := t.Info()
+			look[i.Alias.String()] = i.Stands(r.looks)
+		}
+		if look.Confirms(before) {
+			return nil
+		}
+		before = look.Sum()
+	}
+}
+
+// quiesceFor gives all tasks a number to quiesce for; 0: they go on.
+func (r *run) quiesceFor(number uint64) {
+	if r.quiesce.Swap(number) != number {
+		for _, t := range r.tasks {
+			t.Poke()
+		}
+	}
+}
+
+// mostMoving bounds the tasks that the error of a drain names.
+const mostMoving = 3
+
+// notDrained returns the error of a drain that was cut short. It names the tasks that it waited for: if
+// some have a reason of their own, these.
+func (r *run) notDrained(cause error) error {
+	var moving, waiting []string
+	for _, t := range r.tasks {
+		if i := t.Info(); i.Stands(r.quiesce.Load()) != 0 {
+			continue
+		}
+		if why, own := t.Moving(); own {
+			moving = append(moving, "; "+why)
+		} else {
+			waiting = append(waiting, "; "+why)
+		}
+	}
+	if len(moving) == 0 {
+		moving = waiting
+	}
+	moving = moving[:min(len(moving), mostMoving)]
+	return classified{fmt.Errorf("the stop was not clean, topology %q is not drained: %w%s", r.plan.Name, cause, strings.Join(moving, "")), ErrNotDrained}
+}
+
+func complete(i *executor.Info) bool { return i.State == executor.Complete }
+
+// all reports whether a condition holds for every task.
+func (r *run) all(holds func(*executor.Info) bool) bool {
+	for _, t := range r.tasks {
+		if i := t.Info(); !holds(&i) {
+			return false
+		}
+	}
+	return true
+}
+
+// until returns nil when a condition holds for every task or enough is closed, and else why ctx has ended.
+func (r *run) until(ctx context.Context, enough <-chan struct{}, holds func(*executor.Info) bool) error {
+	for n := 0; n < len(r.tasks); {
+		changed := r.tasks[n].Changed()
+		if i := r.tasks[n].Info(); holds(&i) {
+			n++
+			continue
+		}
+		select {
+		case <-changed:
+		case <-enough:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		n = 0 // it may no longer hold for an earlier one, which was killed meanwhile
+	}
+	return nil
+}

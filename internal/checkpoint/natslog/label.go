@@ -1,0 +1,152 @@
+package natslog
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/stored"
+)
+
+// A Label says how the log of a local run is written. It is kept in the stream's metadata. In a
+// cluster the topology's record says the same.
+type Label struct {
+	// Format is the stored format whose rules hold; see package rules.
+	Format int
+	// Plan is the version of the plan under these rules; 0: the log names none, as in format 0.
+	Plan uint64
+	// Messages is the version that frames carry, also those in snapshots: Plan when the log was begun.
+	Messages uint64
+	// Layout is that of the values in its frames, topology.Plan.Layout; 0: the version covers it.
+	Layout uint64
+	// Program names the last program that has caught up with the log; "": unknown.
+	Program string
+}
+
+// Keys of a stream's metadata, besides the stamp.
+const (
+	planKey     = "askback.plan"
+	messagesKey = "askback.messages" // left out if it is the plan
+	layoutKey   = "askback.layout"
+	programKey  = "askback.program"
+	// beforeKey has the position from which the label holds, and the format and plan before it. A
+	// power cut may take the newest entries and leave the metadata.
+	beforeKey = "askback.before"
+)
+
+// A PlanError occurs in Open when the log was made by a program with another plan: its snapshots and records mean something
+// else, and a task that wrote to it would spoil it for the right program.
+type PlanError struct {
+	Topology   string
+	Made, Mine string // versions of the plans, in hexadecimal
+	Earlier    bool   // the log has an earlier format
+}
+
+func (e *PlanError) Error() string {
+	upgrade := ""
+	if e.Earlier {
+		upgrade = "; an earlier release wrote the log, so even the fields of values and the steps must be the same until the program has run once with this release"
+	}
+	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: strategy, operators, streams, groupings, windows and numbers of tasks "+
+		"must be the same to go on from a log (--plan prints the operators; a policy such as Drop may split a fused step off)%s; run the program that made it, "+
+		"or begin anew in another directory or under another name", e.Topology, e.Made, e.Mine, upgrade)
+}
+
+// Label returns the label that the log was opened with, or has been given since.
+func (l *Log) Label() Label {
+	l.stream.Lock()
+	defer l.stream.Unlock()
+	return l.stream.label
+}
+
+// Relabel stores another label. Its format may rise only while the topology is drained.
+func (l *Log) Relabel(ctx context.Context, to Label) error {
+	ctx, cancel := l.limit(ctx)
+	defer cancel()
+	s, err := l.js.Stream(ctx, l.name)
+	if err == nil {
+		c, was := s.CachedInfo().Config, l.Label()
+		c.Metadata = to.into(c.Metadata)
+		if to.Format > was.Format {
+			c.Metadata[beforeKey] = fmt.Sprintf("%d %d %x", s.CachedInfo().State.LastSeq, was.Format, was.Plan)
+		}
+		_, err = l.js.UpdateStream(ctx, c)
+	}
+	if err != nil {
+		return fmt.Errorf("update the metadata of stream %s: %w", l.name, l.failure(err))
+	}
+	l.stream.Lock()
+	defer l.stream.Unlock()
+	l.stream.label = to
+	return nil
+}
+
+// openLabel reads the label of the stream, and refuses another plan. Only Open calls it: the tasks
+// of a run keep their rules when the stream is made again.
+func (l *Log) openLabel(ctx context.Context, info *jetstream.StreamInfo) error {
+	if l.opt.Plan == 0 {
+		return nil
+	}
+	label, wentBack := labelOf(info)
+	mine := l.opt.Plan
+	if label.Format < stored.Format && l.opt.PlanOf != nil {
+		mine = l.opt.PlanOf(label.Format)
+	}
+	if label.Plan != 0 && label.Plan != mine {
+		return &PlanError{Topology: l.opt.Topology, Made: hex(label.Plan), Mine: hex(mine), Earlier: label.Format < stored.Format}
+	}
+	label.Messages = cmp.Or(label.Messages, mine)
+	l.stream.label = label
+	if wentBack && !l.opt.Attach { // before new entries pass the position again
+		return l.Relabel(ctx, label)
+	}
+	return nil
+}
+
+// labelOf returns the label that holds for a stream's entries, and whether the metadata are ahead of them.
+func labelOf(info *jetstream.StreamInfo) (label Label, wentBack bool) {
+	m := info.Config.Metadata
+	number := func(key string) uint64 {
+		n, err := strconv.ParseUint(m[key], 16, 64)
+		if err != nil && m[key] != "" {
+			return ^uint64(0) // the plan of no program
+		}
+		return n
+	}
+	label = Label{Format: stored.FormatOf(m[stored.Key]), Plan: number(planKey), Messages: number(messagesKey), Layout: number(layoutKey), Program: m[programKey]}
+	var from uint64
+	before := Label{Messages: label.Messages}
+	if _, err := fmt.Fscanf(strings.NewReader(m[beforeKey]), "%d %d %x", &from, &before.Format, &before.Plan); err == nil && info.State.LastSeq < from {
+		return before, true
+	}
+	return label, false
+}
+
+// into returns metadata with the label in place of theirs.
+func (label Label) into(metadata map[string]string) map[string]string {
+	m := map[string]string{}
+	maps.Copy(m, metadata)
+	if stored.FormatOf(m[stored.Key]) != label.Format {
+		delete(m, beforeKey)
+	}
+	m[stored.Key], m[planKey], m[messagesKey], m[programKey] = strconv.Itoa(label.Format), hex(label.Plan), "", label.Program
+	m[layoutKey] = hex(label.Layout)
+	if label.Messages != label.Plan {
+		m[messagesKey] = hex(label.Messages)
+	}
+	maps.DeleteFunc(m, func(_, value string) bool { return value == "" })
+	return m
+}
+
+// hex returns a version as metadata and errors have it; "" for none.
+func hex(version uint64) string {
+	if version == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%016x", version)
+}

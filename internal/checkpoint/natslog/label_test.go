@@ -1,0 +1,26 @@
+package natslog
+
+import (
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/stored"
+)
+
+// If a power cut takes the drain before an upgrade from the log, the earlier rules hold again.
+func TestLabelGoesBackWithTheLog(t *testing.T) {
+	old := Label{Format: 1, Plan: 0xa, Messages: 0xa}
+	upgraded := Label{Format: stored.Format, Plan: 0xb, Messages: 0xa, Layout: 3, Program: "p"}
+	metadata := upgraded.into(map[string]string{"other": "kept"})
+	metadata[beforeKey] = "100 1 a"
+	for last, want := range map[uint64]Label{99: old, 100: upgraded} {
+		got, wentBack := labelOf(&jetstream.StreamInfo{Config: jetstream.StreamConfig{Metadata: metadata}, State: jetstream.StreamState{LastSeq: last}})
+		if got != want || wentBack != (want == old) {
+			t.Errorf("with %d entries: %+v, %v", last, got, wentBack)
+		}
+	}
+	if m := old.into(metadata); len(m) != 3 || m["other"] != "kept" || m[planKey] != "000000000000000a" || m[stored.Key] != "1" {
+		t.Errorf("the metadata that release 0.1 reads: %v", m)
+	}
+}

@@ -1,0 +1,165 @@
+package core_test
+
+import (
+	"crypto/rand"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/msgid"
+)
+
+// today makes a Spec one of a program of format 2. Its plan had the version Spec.Plan in format 1.
+func today(s *cluster.Spec) {
+	s.Versions = []cluster.Version{{Format: 2, Plan: 2000}, {Format: 1, Plan: s.Plan}}
+	s.Plan, s.Layout = 2000, 1
+}
+
+// deploy submits a program with Resume, whose digest is made of its name. It returns the refusal.
+func (w *world) deploy(program string, adjust func(*cluster.SubmitRequest)) error {
+	q := request("words", 1)
+	q.Spec, q.Resume, q.Nonce, q.Artefact.SHA256 = three(2), true, rand.Text(), strings.Repeat(program, 64)
+	if today(&q.Spec); adjust != nil {
+		adjust(q)
+	}
+	s, _, _, err := w.core.Admit(q)
+	if err == nil {
+		w.accept(s, "bob")
+		w.settle()
+	}
+	return err
+}
+
+func (w *world) mustDeploy(program string, adjust func(*cluster.SubmitRequest)) {
+	w.Helper()
+	if err := w.deploy(program, adjust); err != nil {
+		w.Fatalf("%v", err)
+	}
+}
+
+// until passes time until the record meets a condition.
+func (w *world) until(what string, holds func(*cluster.Record) bool) *cluster.Record {
+	w.Helper()
+	for range 1000 {
+		if r := w.core.Record("words"); holds(r) {
+			return r
+		}
+		w.pass(100 * time.Millisecond)
+	}
+	w.Fatalf("never %s: %+v", what, w.core.Record("words"))
+	return nil
+}
+
+func runs(program string) func(*cluster.Record) bool {
+	return func(r *cluster.Record) bool { return r.Artefact.SHA256 == strings.Repeat(program, 64) }
+}
+
+func released(r *cluster.Record) bool { return r.Drain == nil }
+
+// The program changes only when the topology is drained, and spouts read on only when all tasks have the new one.
+func TestDeploy(t *testing.T) {
+	w := begun(t, today)
+	w.mustDeploy("c", nil)
+	if err := w.deploy("d", nil); refused(err) != cluster.CodeConflict {
+		t.Errorf("a second deploy: %v", err)
+	}
+	w.lead()
+	w.pass(10 * time.Second)
+	if r := w.core.Record("words"); runs("c")(r) || r.Next() == nil || len(w.core.Programs()) != 2 {
+		t.Fatalf("before the standstill: %+v, with programs %v", r, w.core.Programs())
+	}
+	w.stand(7)
+	w.until("switched", runs("c"))
+	clear(w.stands)
+	w.pass(time.Minute)
+	if r := w.core.Record("words"); r.Drain == nil || r.Writer != "" {
+		t.Fatalf("while the new workers begin: %+v", r)
+	}
+	w.stand(7)
+	w.until("released", released)
+}
+
+func TestDeployRefused(t *testing.T) {
+	w := begun(t, today)
+	w.stand(7)
+	delete(w.stands, count0)
+	w.mustDeploy("c", nil)
+	if r := w.until("given up", released); runs("c")(r) || !strings.Contains(r.Reason, "count.0") || len(w.core.Programs()) != 1 {
+		t.Errorf("%+v", r)
+	}
+}
+
+// A failed topology goes on without a drain, and its workers know whether the log is another program's.
+func TestDeployAfterFailure(t *testing.T) {
+	w := begun(t, today)
+	w.stand(7)
+	w.mustDeploy("c", nil)
+	w.until("released", released)
+	clear(w.stands)
+	fail := func() {
+		w.state[count0], w.problem[count0] = cluster.StateFailed, "no"
+		w.until("failed", func(r *cluster.Record) bool { return r.Status == cluster.Failed })
+		clear(w.state)
+	}
+	fail()
+	if err := w.deploy("d", func(q *cluster.SubmitRequest) { q.Spec.Layout++ }); err == nil || !strings.Contains(err.Error(), "other fields") {
+		t.Errorf("other fields without a drain: %v", err)
+	}
+	w.mustDeploy("d", nil)
+	if r := w.core.Record("words"); !runs("d")(r) || r.Status != cluster.Active || r.Writer == "" {
+		t.Fatalf("%+v", r)
+	}
+	fail()
+	w.mustDeploy("c", nil)
+	if r := w.core.Record("words"); !runs("c")(r) || r.Writer != "" {
+		t.Fatalf("with the log's own program: %+v", r)
+	}
+
+	// A program that fails before it has read anything leaves a drained log.
+	w.stand(7)
+	w.until("released", released)
+	w.mustDeploy("e", func(q *cluster.SubmitRequest) { q.Spec.Layout++ })
+	w.until("switched", runs("e"))
+	clear(w.stands)
+	fail()
+	w.mustDeploy("c", nil)
+}
+
+// A log of format 1 keeps its rules until it is drained, with or without a drain by the earlier program.
+func TestDeployUpgrades(t *testing.T) {
+	for _, strategy := range []string{"backtrack", "barrier"} {
+		w := begun(t, func(s *cluster.Spec) { s.Strategy = strategy })
+		frames := w.core.Record("words").Spec.Plan
+		if strategy == "backtrack" {
+			w.stand(7)
+		}
+		w.mustDeploy("c", func(q *cluster.SubmitRequest) { q.Spec.Strategy = strategy })
+		w.until("switched", runs("c"))
+		clear(w.stands)
+		w.pass(time.Minute)
+		if r := w.core.Record("words"); r.Written != (cluster.Version{Format: 1, Plan: frames}) || r.Drain == nil {
+			t.Fatalf("%s, before it has caught up: %+v", strategy, r)
+		}
+		w.stand(7)
+		if r := w.until("upgraded", func(r *cluster.Record) bool { return r.Written.Format == 2 }); r.Drain == nil || r.Spec.Plan != frames {
+			t.Fatalf("%s, before all tasks have the new rules: %+v", strategy, r)
+		}
+		w.until("released", released)
+		err := w.deploy("d", func(q *cluster.SubmitRequest) { q.Spec = three(2); q.Spec.Strategy = strategy })
+		if err == nil || !strings.Contains(err.Error(), "earlier release") {
+			t.Errorf("%s, a program of format 1: %v", strategy, err)
+		}
+	}
+}
+
+// A task that is complete stands still.
+func TestDeployBesideCompleteTask(t *testing.T) {
+	w := begun(t, today)
+	lines := msgid.Alias{Operator: "lines"}
+	w.stand(7)
+	delete(w.stands, lines)
+	w.state[lines] = cluster.StateComplete
+	w.mustDeploy("c", nil)
+	w.until("switched", runs("c"))
+}

@@ -1,0 +1,83 @@
+package executor
+
+import (
+	"fmt"
+
+	"github.com/askback/askback/internal/drain"
+	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/task/migrate"
+)
+
+// errRules is the end of an incarnation by SetRules.
+var errRules error = restart("the rules of this release hold from here on")
+
+// A restart is a kill for a reason.
+type restart string
+
+func (r restart) Error() string { return string(r) }
+func (r restart) Unwrap() error { return ErrKilled }
+
+// Poke makes the task look at Config.Quiesce and Config.Trial at once, even if it sleeps or polls a slow spout.
+func (e *Executor) Poke() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if in := e.current; in != nil {
+		in.core.Yield()
+		in.inbox.wake()
+	}
+}
+
+// SetRules restores the task under other rules. The topology must be drained. No incarnation under
+// the former rules takes up new work after the call.
+func (e *Executor) SetRules(to rules.Rules) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.rules == to {
+		return
+	}
+	e.rules, e.info.Quiesced = to, 0
+	if in := e.current; in != nil {
+		in.kill(errRules)
+		e.setState(Restarting)
+	}
+}
+
+// Stands returns where the task stands still for a number of Config.Quiesce, as a drain.Look has it.
+func (i *Info) Stands(number uint64) uint64 {
+	switch {
+	case number == 0:
+	case i.State == Complete:
+		return drain.Ended
+	case i.Quiesced == number && i.State != Restarting && i.State != Failed:
+		return i.QuiescePositions
+	}
+	return 0
+}
+
+// Moving describes why a task does not stand still, for one whose Stands is 0, and whether the reason is its own.
+func (e *Executor) Moving() (why string, own bool) {
+	if p := e.Problem(); p != nil {
+		return p.Text, p.WaitsFor == nil
+	}
+	i := e.Info()
+	if c := e.Calling(); c.Method != "" {
+		return fmt.Sprintf("task %v is in a call of %s", i.Alias, c.Method), true
+	}
+	return fmt.Sprintf("task %v is %v, with %d bytes to process and %d that its targets have yet to make durable", i.Alias, i.State, i.Queued, i.Retained), false
+}
+
+// publishQuiesced notes whether the task stands still. The caller holds mu.
+func (e *Executor) publishQuiesced(in *incarnation) {
+	i := &e.info
+	number, positions := i.Quiesced, i.QuiescePositions
+	i.Quiesced = 0
+	if now, is := in.core.Quiesced(); is && !in.killed.Load() {
+		i.Quiesced, i.QuiescePositions = now, migrate.Positions(in.core.Status())
+	}
+	if i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions) {
+		e.notify()
+		if e.opt.OnQuiesced != nil {
+			e.opt.OnQuiesced()
+		}
+	}
+}

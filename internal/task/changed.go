@@ -1,0 +1,66 @@
+package task
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/tuple"
+)
+
+// A ChangedError is a divergence from the log that another program has written. It says so in place
+// of the advice for an operator that is not deterministic.
+type ChangedError struct {
+	Err    error // a *recovery.DivergedError or *recovery.ReplayError
+	What   string
+	Remedy string
+}
+
+func (e *ChangedError) Error() string {
+	return "this program differs from the one that wrote the log, which was not drained: " + e.What + "; " + e.Remedy
+}
+
+func (e *ChangedError) Unwrap() error { return e.Err }
+
+// changed explains a divergence by a change of the program, if Config.Changed knows of one.
+func (c *Core) changed(err error) error {
+	var diverged *recovery.DivergedError
+	var replay *recovery.ReplayError
+	var what string
+	switch {
+	case c.cfg.Changed == nil:
+		return err
+	case errors.As(err, &diverged):
+		what = fmt.Sprintf("operator %q emits other tuples before %v than it did then", diverged.ID.Channel.Source.Operator, diverged.ID)
+	case errors.As(err, &replay):
+		what = fmt.Sprintf("while task %v repeated its recorded order, %s", replay.Alias, replay.What)
+	default:
+		return err
+	}
+	remedy, certain := c.cfg.Changed()
+	switch {
+	case certain:
+		return &ChangedError{Err: err, What: what, Remedy: remedy}
+	case remedy != "":
+		return fmt.Errorf("%w. If instead the program, its arguments or its environment have changed since the log was written: %s", err, remedy)
+	}
+	return err
+}
+
+// checkShape fails the task if the frame that is delivered has a tuple whose fields it would take for others.
+func (c *Core) checkShape() {
+	if c.cfg.Reshaped == nil || !c.cfg.Reshaped() {
+		return
+	}
+	ch := c.cfg.Task.In[c.work.Input]
+	var cur tuple.Cursor
+	cur.Reset(c.work.Frame.Payload(), tuple.Origin{Channel: &ch.ID, First: c.work.Frame.First, Fields: ch.Edge.Stream.Fields})
+	for item, err := cur.Next(); err != nil || item != tuple.None; item, err = cur.Next() {
+		if err != nil || item == tuple.Data {
+			remedy, _ := c.cfg.Changed()
+			what := fmt.Sprintf("tuples of %v are under way, and the values of this program have other fields", ch.ID)
+			c.fail(&ChangedError{Err: &recovery.ReplayError{Alias: c.cfg.Task.Alias, What: what}, What: what, Remedy: remedy})
+			return
+		}
+	}
+}

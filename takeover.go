@@ -1,0 +1,146 @@
+package askback
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/topology"
+)
+
+// A run takes over a log that another program, or an earlier release, may have written. It changes the
+// log's label only when it has shown that it can go on from there, so the earlier program always can.
+
+// planOf returns the versions of a plan by stored format.
+func planOf(p *topology.Plan) func(format int) uint64 {
+	return func(format int) uint64 { return p.VersionUnder(rules.OfFormat(format)) }
+}
+
+// program names this program in the label of a log that outlives the run.
+func (r *run) program() string {
+	if r.opt.dir == "" && !r.opt.keep || build.Program() == "" {
+		return ""
+	}
+	return build.Program() + r.opt.faults.Arguments
+}
+
+// follow makes the run work as the log's label says.
+func (r *run) follow(ctx context.Context) error {
+	r.found = r.log.Label()
+	r.own = natslog.Label{Format: stored.Format, Plan: r.plan.Version, Messages: r.found.Messages, Layout: r.plan.Layout(), Program: r.program()}
+	r.plan.Version = r.found.Messages
+	if r.found.Format < stored.Format {
+		if err := r.checkEarlier(ctx, r.found); err != nil {
+			return err
+		}
+	}
+	if r.found == r.own || r.drains() {
+		return nil
+	}
+	err := r.relabel(ctx) // this strategy repeats nothing from its log
+	r.found = r.own
+	return err
+}
+
+// takeOver drains the log of another program, under the rules that it was written by, and makes it this one's.
+// No new input is read until then.
+func (r *run) takeOver(ctx context.Context) error {
+	if r.found == r.own {
+		return nil
+	}
+	if err := r.standstill(ctx); err != nil {
+		return err
+	}
+	r.signed.Store(true)
+	if err := r.relabel(ctx); err != nil || r.found.Format == r.own.Format {
+		return err
+	}
+	r.opt.log.Info("the log of an earlier release is drained, and upgraded", "from", r.found.Format, "to", r.own.Format)
+	for _, t := range r.tasks {
+		t.SetRules(rules.Latest)
+	}
+	return r.standstill(ctx) // until no task under the earlier rules is left
+}
+
+// relabel gives the log this program's label. If only the program's name is missing, a later error is less
+// exact, and no more.
+func (r *run) relabel(ctx context.Context) error {
+	if named := r.found; r.own == (natslog.Label{Format: named.Format, Plan: named.Plan, Messages: named.Messages, Layout: named.Layout, Program: r.own.Program}) {
+		if err := r.log.Relabel(ctx, r.own); err != nil && ctx.Err() == nil {
+			r.opt.log.Warn("cannot note in the log which program writes it", "error", err)
+		}
+		return nil
+	}
+	err := retry.Do(ctx, retry.Policy{
+		Min: 50 * time.Millisecond, Max: 2 * time.Second,
+		Again: func(err error) bool { return errors.Is(err, checkpoint.ErrUnknown) },
+	}, func() error { return r.log.Relabel(ctx, r.own) })
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	} else if err != nil {
+		return fmt.Errorf("take over the log of topology %q: %w", r.plan.Name, err)
+	}
+	return nil
+}
+
+// changed implements task.Config.Changed.
+func (r *run) changed() (remedy string, certain bool) {
+	if r.signed.Load() || r.all(func(i *executor.Info) bool { return !i.Resumed }) {
+		return "", false
+	}
+	earlier := "run the earlier program"
+	if r.found.Format < stored.Format {
+		earlier = "build the earlier program with this release of Askback, run it"
+	}
+	return "nothing is lost: " + earlier + " with --drain (askback.WithDrain), and then this one", r.found.Program != "" && r.own.Program != "" && r.found.Program != r.own.Program
+}
+
+// reshaped implements task.Config.Reshaped.
+func (r *run) reshaped() bool {
+	return r.found.Layout != r.own.Layout && r.found.Layout != 0 && r.strategy.Retains && !r.signed.Load()
+}
+
+// checkEarlier refuses a log of an earlier format that another topology has made, before any task writes to
+// it. A log of format 0 does not name its plan, and the plan of format 1 omits the strategy, so this
+// compares the tasks and their snapshots.
+func (r *run) checkEarlier(ctx context.Context, label natslog.Label) error {
+	if label.Plan == 0 {
+		label.Format = 0
+	}
+	other := func(what string) error {
+		return classified{fmt.Errorf("the log of topology %q was begun in format %d by another topology: %s; "+
+			"keep the strategy, operators, streams, groupings and numbers of tasks of the program that made it, "+
+			"or begin anew in another directory or under another name", r.plan.Name, label.Format, what), ErrOtherPlan}
+	}
+	logged, err := r.log.Tasks(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range logged {
+		if !slices.ContainsFunc(r.plan.Tasks, func(t *topology.Task) bool {
+			return t.Alias.String() == name && r.strategy.Keeps(t.Operator)
+		}) {
+			return other(fmt.Sprintf("it has task %s, for which this program keeps no log", name))
+		}
+	}
+	for _, t := range r.plan.Tasks {
+		fits, err := task.Fits(ctx, r.log, r.options(t).Config)
+		if err != nil {
+			return err
+		}
+		if !fits {
+			return other(fmt.Sprintf("the snapshot of task %v is of another plan or strategy", t.Alias))
+		}
+	}
+	return nil
+}
