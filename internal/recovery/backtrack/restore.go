@@ -74,6 +74,8 @@ func (m *Machine) restoreDeterminants(h *recovery.History) error {
 			}
 		}
 	}
+	// The program before may have ticked the operator. Its turns are repeated, and the record goes on in their form.
+	l.turns = l.turns || slices.ContainsFunc(l.replay, func(e entry) bool { return e.kind.begins() })
 	l.gap = l.gap || l.last < covered
 	l.durable = l.last
 	return nil
