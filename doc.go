@@ -32,7 +32,8 @@
 //		fmt.Println(report.Elapsed, report.Totals().Consumed)
 //	}
 //
-// With WithDir it may be killed at any moment and run again: it goes on where it was.
+// With WithDir it may be killed at any moment and run again: it goes on where it was. Before its functions change,
+// drain it: see WithDrain.
 //
 // # In a cluster
 //

@@ -234,6 +234,9 @@ const (
 	// UnsavedState: a field of an operator changes, and no snapshot holds it. Err asks whether it is state, and has the
 	// remedies. Reported once for each field.
 	UnsavedState
+	// Undrained: another program wrote the log, and did not drain it. This one goes on, since it has repeated all that the
+	// log can check; Err says what it cannot.
+	Undrained
 )
 
 // String returns the kind in words.
@@ -241,7 +244,7 @@ func (k EventKind) String() string {
 	names := [...]string{
 		Disconnected: "disconnected", Reconnected: "reconnected", SlowConsumer: "slow consumer", Denied: "denied",
 		Foreign: "foreign message", ConnectionError: "failed", Closed: "closed",
-		StoreFailed: "failed", StoreBack: "takes writes again", UnsavedState: "unsaved state?",
+		StoreFailed: "failed", StoreBack: "takes writes again", UnsavedState: "unsaved state?", Undrained: "not drained",
 	}
 	if k < Disconnected || int(k) >= len(names) {
 		return fmt.Sprintf("event(%d)", uint8(k))
@@ -253,7 +256,7 @@ func (k EventKind) String() string {
 // this process; or something that was noticed about an operator.
 type Event struct {
 	Kind       EventKind
-	Connection string // "data" or "control"; "store" for the store; for an operator its name
+	Connection string // "data" or "control"; "store" for the store; "log" for the log; for an operator its name
 	Err        error  // may be nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/build"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/drain"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/retry"
 	"github.com/askback/askback/internal/rules"
@@ -61,6 +62,7 @@ func (r *run) takeOver(ctx context.Context) error {
 	if err := r.standstill(ctx); err != nil {
 		return err
 	}
+	r.warnUndrained()
 	r.signed.Store(true)
 	if err := r.relabel(ctx); err != nil || r.found.Format == r.own.Format {
 		return err
@@ -70,6 +72,18 @@ func (r *run) takeOver(ctx context.Context) error {
 		t.SetRules(rules.Latest)
 	}
 	return r.standstill(ctx) // until no task under the earlier rules is left
+}
+
+// warnUndrained tells the user if the tasks had work of another program to repeat.
+func (r *run) warnUndrained() {
+	if _, other := r.changed(); !other || r.all(func(i *executor.Info) bool { return i.Counters.Consumed == 0 }) {
+		return
+	}
+	e := Event{Kind: Undrained, Connection: "log", Err: errors.New(drain.Unchecked)}
+	r.opt.log.Warn(e.String())
+	if r.opt.onEvent != nil {
+		r.opt.onEvent(e)
+	}
 }
 
 // relabel gives the log this program's label. If only the program's name is missing, a later error is less

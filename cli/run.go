@@ -296,7 +296,7 @@ func (s *story) event(e askback.Event) {
 	switch e.Kind {
 	case askback.StoreFailed, askback.StoreBack:
 		what = "log"
-	case askback.UnsavedState:
+	case askback.UnsavedState, askback.Undrained:
 		what = "hint"
 	}
 	s.line(what, "%v", e)

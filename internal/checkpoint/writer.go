@@ -2,11 +2,11 @@ package checkpoint
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -53,9 +53,7 @@ type landed struct {
 
 func newWriter(log Log, alias msgid.Alias, opt Options) *Writer {
 	if opt.ID == 0 {
-		var b [8]byte
-		_, _ = rand.Read(b[:]) // never fails
-		opt.ID = binary.LittleEndian.Uint64(b[:])
+		opt.ID = stored.NewWriter(time.Now())
 	}
 	if opt.MaxRecord <= 0 {
 		opt.MaxRecord = 256 << 10

@@ -6,6 +6,8 @@
 // The fixture "cluster" is a whole cluster, with a copy of a task log by "askback replay".
 // TestUpgrade needs none: it builds release 0.1 from the history, and upgrades a running cluster.
 //
+// The tests TestDeploy… change the functions of a running job, locally and on a cluster; -deploys 20 repeats that.
+//
 // This command writes the fixtures that the format of a commit lacks. It replaces none:
 //
 //	ASKBACK_SYSTEM=1 go test ./internal/compat -run TestWriteFixtures -commit HEAD

@@ -42,3 +42,7 @@ func (l Look) Sum() (sum uint64) {
 // Confirms reports whether the topology is drained, given the Sum of the Look before. That one must
 // have been complete before the tasks got the number of this one.
 func (l Look) Confirms(before uint64) bool { return before != 0 && l.Sum() == before }
+
+// Unchecked is what a user is told when another program goes on from a log that was not drained.
+const Unchecked = "this program emits what the log holds of the earlier one; if it differs for later tuples, " +
+	"a sink that writes at once keeps what the earlier one wrote for the last of them"

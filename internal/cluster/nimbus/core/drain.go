@@ -156,7 +156,7 @@ func (c *Core) advanceDrain(now time.Time, t *topology) *Write {
 	if trial := r.Trial(); trial != 0 && missing == "" && !slices.ContainsFunc(all, func(its cluster.Task) bool { return its.Proven != trial }) {
 		next, d := t.change(), *r.Drain
 		d.Trial, next.Drain, next.Writer = 0, &d, ""
-		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: fmt.Sprintf("program %.12s has repeated the log", r.Artefact.SHA256)})
+		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: "the log was not drained: " + drain.Unchecked})
 	}
 	l, why := look(all, missing)
 	switch {
