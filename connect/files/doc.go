@@ -36,8 +36,8 @@
 //   - The list takes at most 24 KiB, which holds about a thousand files. A longer one is stored as a sketch of that size, and
 //     found again among the files that are there. Then none may be gone, even if it was read, and up to 300 may differ; files
 //     that were added with a later time than all on the list do not count.
-//   - The list is durable with a task's first snapshot, some seconds after the start. A task without one takes the list of
-//     another task in its process, or lists anew. So on a cluster add no file until all tasks of the source have a snapshot.
+//   - A task stores its list before its first line. One that was killed sooner takes the list of another task in its process,
+//     or lists anew. Each worker of a cluster lists by itself, so add no file there until all tasks of the source have begun.
 //
 // # How a line becomes visible once
 //

@@ -65,7 +65,7 @@ func userName() string {
 // final marks an error of a source that no restart cures, which is any but an outage: a file that is not there does not come by
 // itself, and a line that is too long stays so.
 func final(err error) error {
-	if err == nil || err == io.EOF || err == spout.ErrIdle || bolt.IsOutage(err) {
+	if err == nil || err == io.EOF || errors.Is(err, spout.ErrIdle) || bolt.IsOutage(err) {
 		return err
 	}
 	return bolt.Permanent(err)

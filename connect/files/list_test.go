@@ -16,7 +16,10 @@ import (
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/plaintext/savedtest"
+	"github.com/askback/askback/internal/position"
 	"github.com/askback/askback/spout"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/stream/streamtest"
 )
 
 func TestLinksAreReadOnce(t *testing.T) {
@@ -267,14 +270,52 @@ func TestTaskWithoutSnapshotTakesTheList(t *testing.T) {
 	must.Do(t, second.Seek(second.Position(nil))) // a snapshot of this moment binds it to nothing
 	first = restarted(source, 0, 0)
 	must.Do(t, first.Seek(at))
+	anchors(t, second)
 	expect(t, slices.Concat(all(t, first), all(t, second)), "d", "c", "e")
 
 	// If it has waited in vain, the other task does not go on with another list.
 	source = Spout(dir)
 	second = restarted(source, 1, 1)
 	second.waited = time.Now().Add(-patience)
-	all(t, second)
+	anchors(t, second)
 	seekFails(t, restarted(source, 0, 0), at, ErrChanged, "task 1 of the source began with 5 files, and task 0 with 4")
+}
+
+func anchors(t *testing.T, s spout.Spout) {
+	t.Helper()
+	if lines, err := next(t, s); len(lines) > 0 || !errors.Is(err, position.ErrAnchor) || bolt.IsPermanent(err) {
+		t.Fatalf("before its list is stored: %q, %v", lines, err)
+	}
+}
+
+// sources makes each reader in a process of its own.
+type sources func() *Source[stream.Reader[Line]]
+
+func (s sources) New() stream.Reader[Line] { return s().New() }
+
+// The source is killed at any step after a line has left it, and the files have grown by then.
+func TestListIsStoredBeforeTheFirstLine(t *testing.T) {
+	for later, more := 0, true; more; later++ {
+		dir := t.TempDir()
+		put(t, dir, "b", "b\n")
+		put(t, dir, "c", "c\n")
+		h, read := streamtest.New(t), false
+		lines := stream.From(h.Topology(), "lines", sources(func() *Source[stream.Reader[Line]] { return Lines(dir) }))
+		out := streamtest.Out(h, "out", stream.Map(lines, "text", func(l Line) string { read = true; return string(l.Text) }))
+		for h.Start(); !read; {
+			if !h.Step() {
+				h.Advance(time.Millisecond)
+			}
+		}
+		for range later {
+			more = h.Step()
+		}
+		appendTo(t, filepath.Join(dir, "b"), "appended\n")
+		put(t, dir, "a", "added\n")
+		h.Kill("lines")
+		h.Finish()
+		expect(t, out.Values(), "b", "c")
+	}
 }
 
 // Each pass reads the files of the first, although a restored task begins with a position among others.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/plaintext"
+	"github.com/askback/askback/internal/position"
 	"github.com/askback/askback/spout"
 )
 
@@ -119,7 +120,10 @@ func (r *reader) settle() error {
 			return spout.ErrIdle
 		}
 	}
-	return r.settleOn(list)
+	if err := r.settleOn(list); err != nil || r.byName || r.task.Strategy.Name == "" {
+		return err
+	}
+	return errors.Join(spout.ErrIdle, position.ErrAnchor) // no line leaves before the list is durable
 }
 
 // settleOn makes a list the reader's for good.

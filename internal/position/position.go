@@ -7,7 +7,15 @@
 //	}
 package position
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"errors"
+)
+
+// ErrAnchor is returned by Next of a source, joined with spout.ErrIdle, when it has made a choice that its position holds and
+// that it could not make again, such as a list of files. The position is then stored before the next call, under
+// strategy backtrack. It is an error so that it passes through a user's wrappers.
+var ErrAnchor = errors.New("the position is to be stored first")
 
 // A Reader reads the parts of a position, one after another. Its zero value reads the empty position.
 type Reader struct {

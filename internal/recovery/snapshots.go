@@ -24,6 +24,7 @@ func (p SnapshotPhase) Noted() bool { return p == SnapshotFrozen || p == Snapsho
 //   - After a loss of the log the next one is full, taken at once, and replaces all earlier ones.
 //   - When the operator has finished the last one is taken at once. There is none after it.
 //   - One is frozen first, and uploaded when it need not hold any frame, or after half an interval.
+//   - A spout that asks for an anchor has one taken at once, and is not polled until that is durable.
 //   - In a drain one is due as soon as the task has no input left.
 //
 // When the others are due is the strategy's own rule. The zero Snapshots is that of a new task.
@@ -36,6 +37,8 @@ type Snapshots struct {
 	final    bool // the last one is durable
 	lost     bool // the log was lost, and no snapshot since is durable
 	draining bool
+	adrift   bool // an anchor was asked for, and no snapshot since is durable
+	anchor   bool // the current one was frozen since
 }
 
 // Restore makes s that of a task that was restored from a snapshot, or from none, and had finished or not.
@@ -67,7 +70,7 @@ func (s *Snapshots) Forced(now Tick, finished bool) (at Tick, forced bool) {
 		return max(1, now), true
 	case s.final:
 		return 0, true
-	case finished:
+	case finished, s.adrift:
 		return max(1, now), true
 	}
 	return 0, false
@@ -78,6 +81,12 @@ func (s *Snapshots) After(delay Tick) Tick { return s.lastAt + delay }
 
 // Soon returns the moment after the least pause between two snapshots, however much they are urged.
 func (s *Snapshots) Soon(every Tick) Tick { return s.lastAt + max(1, every/50) }
+
+// Anchor makes a snapshot due at once.
+func (s *Snapshots) Anchor() { s.adrift, s.anchor, s.dirty = true, false, true }
+
+// Adrift reports whether that snapshot is not durable yet.
+func (s *Snapshots) Adrift() bool { return s.adrift }
 
 // Drain begins a drain, or ends it.
 func (s *Snapshots) Drain(on bool) { s.draining = on }
@@ -111,13 +120,13 @@ func (s *Snapshots) Begin(do *Actions) {
 // Note freezes the snapshot: the machine notes its positions now, and the snapshot covers all that has happened so far.
 func (s *Snapshots) Note(now Tick, finished bool) {
 	s.phase, s.frozenAt = SnapshotFrozen, now
-	s.dirty, s.closing = false, finished
+	s.dirty, s.closing, s.anchor = false, finished, s.adrift
 }
 
 // UploadAt returns the moment from which a frozen snapshot is uploaded in any case: half an interval after it was frozen;
-// or at once, if it makes up for a loss or is the last.
+// or at once, if it makes up for a loss, is the last or a spout waits for it.
 func (s *Snapshots) UploadAt(every Tick) Tick {
-	if s.lost || s.closing {
+	if s.lost || s.closing || s.adrift {
 		return s.frozenAt
 	}
 	return s.frozenAt + every/2
@@ -137,7 +146,7 @@ func (s *Snapshots) Uploaded(now Tick) bool {
 	if s.phase == NoSnapshot {
 		return false
 	}
-	s.phase, s.lost = NoSnapshot, false
+	s.phase, s.lost, s.adrift = NoSnapshot, false, s.adrift && !s.anchor
 	s.lastAt, s.final = now, s.closing
 	return true
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/position"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
@@ -208,6 +209,10 @@ func (c *Core) poll() bool {
 			} else {
 				c.end()
 			}
+			return true
+		case errors.Is(err, position.ErrAnchor):
+			c.handle(recovery.Event{Kind: recovery.Anchor})
+			c.consumed()
 			return true
 		case errors.Is(err, spout.ErrIdle):
 			c.away = nil

@@ -114,6 +114,9 @@ func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
 		m.onLogLost()
 	case recovery.Passed:
 		m.onPassed()
+	case recovery.Anchor:
+		m.snap.Anchor()
+		m.considerSnapshot()
 	case recovery.Drain:
 		m.snap.Drain(ev.Value != 0)
 		m.considerSnapshot()
@@ -199,6 +202,7 @@ func (m *Machine) onReady() {
 	switch {
 	case m.stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput:
 	case m.trial.on() && !m.needed():
+	case m.snap.Adrift() && !m.trial.on(): // a trial stores nothing, and shows nothing new
 	case m.cfg.Pessimism == recovery.PerTuple && m.gated():
 		// One tuple, one record: the next waits until the effects of this one are durable.
 	case m.cfg.Spout:
