@@ -17,7 +17,7 @@ type Options struct {
 	// MaxRecord is the largest record of a snapshot in bytes; default 256 KiB, and never more than the log
 	// takes. Determinant records wait behind one such append, hence no larger by default.
 	MaxRecord int
-	// ID names this writer among all that ever open the alias; default: random. A simulation sets it.
+	// ID names this writer among all that ever open the alias; default: stored.NewWriter. A simulation sets it.
 	ID uint64
 	// Pause is called before the attempt-th try (2, 3 …) of an append without an answer, to wait a little: this
 	// package has no clock. Its error ends the tries. The default does not wait.

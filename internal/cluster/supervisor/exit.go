@@ -68,7 +68,7 @@ func (e *ending) cause() string {
 
 // remedy returns what helps if it ends so again and again; "" if that is not known.
 func (e *ending) remedy() string {
-	const resume = `, and submit the program with --resume`
+	const resume = `, and submit the program with --resume --no-drain`
 	memory := "raise Memory of its operators" + resume
 	switch {
 	case e.limit == "":
