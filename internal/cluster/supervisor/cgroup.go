@@ -40,8 +40,8 @@ const (
 )
 
 // workersUnit is the unit of systemd that has the cgroups of workers. The supervisor's own unit cannot have them: systemd
-// starts a service in the cgroup of its unit, which the kernel refuses as long as that limits workers. DelegateSubgroup= does not
-// help, since systemd 256 and later move the process there only after it has been made.
+// starts a service in the cgroup of its unit, which the kernel refuses as long as that limits workers. DelegateSubgroup=
+// helps only from systemd 254 to 257: later versions make the process in the unit's cgroup, and move it afterwards.
 const workersUnit = "askback-workers.service"
 
 // openCgroups returns the cgroups that a setting names, see Config.Cgroup, or why there are none.
