@@ -93,12 +93,7 @@ func replayCopy(t *testing.T, fixture []byte) {
 // runClusterHalf returns what a cluster leaves when all its processes are killed at once.
 func runClusterHalf(t *testing.T, bin string) []byte {
 	s := newSite(t)
-	keys := t.TempDir()
-	output(t, keys, filepath.Join(bin, "askback"), "auth", "init", "keys")
-	must.Do(t, os.Mkdir(s.path("keys"), 0o700))
-	for _, name := range []string{"keys/secrets.seed", "keys/secrets.pub"} {
-		s.write(name, string(must.Get(os.ReadFile(filepath.Join(keys, name)))), 0o600)
-	}
+	s.makeSecretsKey(bin)
 	s.startOpen(bin)
 	s.write("stand-in", standIn, 0o755)
 	s.submit(bin, "stand-in", half, scenario.Size)
@@ -120,6 +115,16 @@ func runClusterHalf(t *testing.T, bin string) []byte {
 		}
 	}
 	return pack(t, s.dir)
+}
+
+// makeSecretsKey makes the keys that seal secrets, and no others.
+func (s *site) makeSecretsKey(bin string) {
+	keys := s.TempDir()
+	output(s.T, keys, filepath.Join(bin, "askback"), "auth", "init", "keys")
+	must.Do(s, os.Mkdir(s.path("keys"), 0o700))
+	for _, name := range []string{"keys/secrets.seed", "keys/secrets.pub"} {
+		s.write(name, string(must.Get(os.ReadFile(filepath.Join(keys, name)))), 0o600)
+	}
 }
 
 // startOpen starts one server, one nimbus and the supervisors, without credentials.

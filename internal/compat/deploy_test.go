@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -54,8 +55,17 @@ func (j *job) made(name string) {
 	j.await(func() error { _, err := os.Stat(j.path("out", name)); return err })
 }
 
-// hold keeps the job from finishing a drain, until the function that it returns is called.
+// hold keeps the job from finishing a drain, until the function that it returns is called. The job commits
+// output first, so that a kill cannot take back all that its version has done.
 func (j *job) hold() (release func()) {
+	parts := func() int { return len(must.Get(filepath.Glob(j.path("out", "sums.0*")))) }
+	before := parts()
+	j.await(func() error {
+		if parts() == before {
+			return errors.New("no part is committed")
+		}
+		return nil
+	})
 	j.write("out/hold", "", 0o644)
 	j.made("held")
 	return func() { must.Do(j, os.Remove(j.path("out", "hold"))) }
@@ -154,7 +164,7 @@ func TestDeployWithoutDrain(t *testing.T) {
 	release()
 
 	p = j.run(1, "--drain-timeout", "0")
-	j.await(func() error { _, err := os.Stat(j.path("out", "windows.00000001")); return err })
+	j.made("reached-1")
 	release = j.beginDrain(p)
 	j.await(func() error { // a signal that follows at once counts as a copy of the first
 		must.Do(t, p.Process.Signal(syscall.SIGINT))
@@ -176,6 +186,7 @@ func TestDeployOnCluster(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	j := newJob(t, buildPresent(t))
+	j.makeSecretsKey(j.bin)
 	j.startOpen(j.bin)
 	submit := func(version int, flags ...string) error {
 		return j.try(j.bin, nil, "submit", slices.Concat([]string{filepath.Join(j.bin, fmt.Sprint("job-", version))}, flags, []string{"--", "--out", j.path("out")})...)
