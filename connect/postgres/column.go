@@ -23,17 +23,18 @@ type columnType struct {
 	oid      uint32 // below all domains; of an array that of its elements
 	textual  bool   // text, varchar, citext and the like
 	array    bool
+	notNull  bool
 	location *time.Location
 	library  *pgtype.Map
 }
 
 // typesQuery follows the type of each column of the table $1 through domains and arrays.
-const typesQuery = `WITH RECURSIVE walk (name, type, list) AS (
-	SELECT attname, atttypid, false FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
+const typesQuery = `WITH RECURSIVE walk (name, type, list, required) AS (
+	SELECT attname, atttypid, false, attnotnull FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
 	UNION ALL
-	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd'
+	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd', required OR typnotnull
 	FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A' AND typelem <> 0
-) SELECT name::text, type::bigint, typcategory = 'S', list
+) SELECT name::text, type::bigint, typcategory = 'S', list, required
 FROM walk JOIN pg_type t ON t.oid = type WHERE NOT (typtype = 'd' OR typcategory = 'A' AND typelem <> 0)`
 
 // describe makes sure that the table can be written, and returns the types of the Config's columns.
@@ -47,7 +48,7 @@ func (d *database) describe(ctx context.Context, c *Config) ([]columnType, error
 	for i := range types {
 		types[i] = t
 	}
-	err := d.each(ctx, d.conn, typesQuery, []any{table(c.Table)}, []any{&name, &t.oid, &t.textual, &t.array}, func() {
+	err := d.each(ctx, d.conn, typesQuery, []any{table(c.Table)}, []any{&name, &t.oid, &t.textual, &t.array, &t.notNull}, func() {
 		if i := c.column(name); i >= 0 {
 			types[i] = t
 		}
@@ -60,6 +61,32 @@ func (c columnType) json() bool {
 }
 
 func (c columnType) is(oid uint32) bool { return !c.array && c.oid == oid }
+
+func (c columnType) integer() bool {
+	return c.is(pgtype.Int2OID) || c.is(pgtype.Int4OID) || c.is(pgtype.Int8OID)
+}
+
+// field returns the parameter for a field of a struct. Where NULL would be refused, a nil document is the null of JSON, as
+// it was everywhere in release 0.1.
+func (c columnType) field(v reflect.Value) (any, error) {
+	x, err := c.value(v)
+	if x == nil && err == nil && c.notNull && (c.json() || c.textual && !c.array) && isDocument(v.Type()) {
+		return jsonOf(v)
+	}
+	return x, err
+}
+
+// isDocument reports whether JSON is the only text that values of a type have.
+func isDocument(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	switch zero := reflect.New(t).Elem(); t.Kind() {
+	case reflect.Struct, reflect.Map, reflect.Slice, reflect.Array, reflect.Interface:
+		return !isBytes(zero) && !hasForm(zero)
+	}
+	return false
+}
 
 // parameter returns the parameter for a field of a tuple.
 func (c columnType) parameter(v any) (any, error) {
@@ -102,7 +129,7 @@ func (c columnType) value(v reflect.Value) (any, error) {
 		}
 		return c.value(reflect.ValueOf(y))
 	case encoding.TextMarshaler:
-		if isNil(v) || (v.CanInt() || v.CanUint()) && (c.is(pgtype.Int2OID) || c.is(pgtype.Int4OID) || c.is(pgtype.Int8OID)) {
+		if isNil(v) || (v.CanInt() || v.CanUint()) && c.integer() {
 			break
 		}
 		b, err := x.MarshalText()
@@ -124,6 +151,8 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 		return strconv.FormatBool(v.Bool()), nil
 	case v.CanInt() && c.is(pgtype.IntervalOID): // a duration is nanoseconds in a tuple too
 		return strconv.FormatInt(v.Int()/1000, 10) + " microseconds", nil
+	case v.CanUint() && c.is(pgtype.IntervalOID):
+		return strconv.FormatUint(v.Uint()/1000, 10) + " microseconds", nil
 	case v.CanInt():
 		return v.Int(), nil
 	case v.CanUint() && v.Uint() <= math.MaxInt64:
@@ -156,7 +185,8 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 	if text, ok := c.byLibrary(v.Interface()); ok { // such as a range or a network
 		return text, nil
 	}
-	return jsonOf(v)
+	text, err := jsonOf(v)
+	return c.text(text), err
 }
 
 // text keeps the server from reading escapes in bytes.
@@ -177,6 +207,8 @@ func (c columnType) float(v reflect.Value) string {
 		return "Infinity"
 	case math.IsInf(f, -1):
 		return "-Infinity"
+	case c.integer(): // as pgx does
+		return strconv.FormatFloat(math.Trunc(f), 'f', 0, 64)
 	default:
 		return strconv.FormatFloat(f, 'f', -1, bits)
 	}
@@ -272,7 +304,7 @@ func isBytes(v reflect.Value) bool {
 	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Array) && v.Type().Elem().Kind() == reflect.Uint8
 }
 
-func jsonOf(v reflect.Value) (any, error) {
+func jsonOf(v reflect.Value) (string, error) {
 	b, err := json.Marshal(methodsOf(v))
 	return string(b), err
 }

@@ -195,7 +195,7 @@ func (f *values[T]) read(r *rows, v T) error {
 	*f.place = v
 	r.row = r.row[:0]
 	for i, place := range f.columns {
-		x, err := r.types[i].value(place)
+		x, err := r.types[i].field(place)
 		if err != nil {
 			return fmt.Errorf("postgres: table %s: column %q: %w", r.of.Table, r.of.Columns[i].Name, err)
 		}
