@@ -45,9 +45,9 @@
 //
 // The type of the column, as it is when the task begins, decides how a value is written.
 //
-//	nil; a nil pointer, slice or map   NULL
+//	nil; a nil pointer, slice or map   NULL; where that is not allowed, a field that is written as JSON is its null
 //	string, []byte                     to bytea byte for byte; to other types as their text, to json as a document
-//	integers, floats, booleans         as they are; a fraction is refused by a column of integers
+//	integers, floats, booleans         as they are; a column of integers cuts a fraction off, as with pgx
 //	time.Duration, integers            to interval as nanoseconds, cut to microseconds
 //	time.Time                          to date, timestamp and time as its zone has it, or Config.Location
 //	slices, arrays                     to an array, with each element by these rules; [16]byte to uuid
@@ -57,7 +57,8 @@
 // A time in a tuple is in UTC. Only the last channel before a typed sink keeps the zone, and only if no step with state
 // is fused with the one that the sink reads. The same goes for the difference between an empty []byte and nil. So set
 // Config.Location where the day matters, unless the step before the sink makes the time. If that step makes times in
-// time.Local, all hosts must have the same zone: a restored task must emit what it emitted before.
+// time.Local, as time.Unix does, a task that is restored under another zone emits other tuples, and the topology fails until
+// TZ is what it was. So give all hosts one zone, or name the zone in the step: t.UTC(), t.In(zone).
 //
 // Of rows with the same Key the last one stays. The server decides which keys are the same.
 //
@@ -86,7 +87,7 @@
 // A connection that is lost, a server that restarts, a deadlock or a serialization failure: the transaction is tried
 // again, with growing pauses, for as long as Config.Timeout. Then the error is an outage (bolt.Outage): the task is restarted
 // until the outage is over, and no tuple is given up. So is each error of the server that is not a row's: a missing
-// permission, a broken trigger, a sequence that is used up.
+// permission, a missing partition, a broken trigger or default, a sequence that is used up.
 //
 // A table, a column or a key's index that does not exist fails the topology when the task begins.
 //
@@ -98,9 +99,12 @@
 // These errors are a row's, and no others:
 //
 //   - a value that its column cannot take (class 22), or that is too large for an index;
-//   - a constraint, deferred or not, on a column that the sink writes (class 23); a row for which there is no partition;
+//   - a constraint, deferred or not, on a column that the sink writes (class 23);
 //   - row security, if the role has a policy for inserts at all; the check option of a view;
-//   - RAISE EXCEPTION in a trigger, without a code or with one of these. Any other error within a trigger is an outage.
+//   - RAISE EXCEPTION in a trigger, with ERRCODE 'check_violation' or another of these. Without a code it is the row's only
+//     if the triggers let another row pass. Any other error within a trigger is an outage.
+//
+// To tell such cases apart the sink may try a row of NULLs and rows that the table has taken. It takes them back.
 //
 // The error is a RejectedError, which names the table, the tuple and the row. By default it fails the topology, and nothing is
 // skipped. The operator's retries, Drop and dead letters hold at any Config.Batch, and each tuple is a row or is given up,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -25,14 +26,14 @@ func suspect(err error) error {
 	var listed bool
 	switch {
 	case code == "":
-	case strings.Contains(e.Where, "PL/") && e.Routine != "exec_stmt_raise": // a function has failed, and not objected
+	case inFunction.MatchString(e.Where) && e.Routine != "exec_stmt_raise": // a function has failed, and not objected
 	case code == "2200H", code == "22003" && (e.Routine == "int84" || e.Routine == "int82"): // a sequence is used up, or has outgrown its column
 	case code[:2] == "22", code[:2] == "23": // data, integrity
 		listed = true
 	case code == "42601": // of a value whose type has a syntax, such as tsvector
 		listed = strings.Contains(e.Where, "parameter $")
 	default: // a view's check, too large for an index, RAISE EXCEPTION, a key twice in one statement
-		listed = code == "44000" || code == "54000" || code == "P0001" || code == twice || byPolicy(err)
+		listed = code == "44000" || code == "54000" || code == raised || code == twice || byPolicy(err)
 	}
 	if listed {
 		return refusal{err}
@@ -40,8 +41,13 @@ func suspect(err error) error {
 	return err
 }
 
-// twice is the SQLSTATE of a statement that would update one row two times.
-const twice = "21000"
+const (
+	twice  = "21000" // the SQLSTATE of a statement that would update one row two times
+	raised = "P0001" // that of RAISE EXCEPTION, unless it names another
+)
+
+// inFunction finds a function in the context of an error, which may also quote a value.
+var inFunction = regexp.MustCompile(`PL/(pgSQL|Python|Perl|Tcl)`)
 
 // details returns what the server has said besides the code. Of another driver than pgx it is empty.
 func details(err error) *pgconn.PgError {
@@ -69,13 +75,23 @@ FROM pg_attribute WHERE attrelid = to_regclass($1) AND (attname = $2
 	OR attnum IN (SELECT unnest(indkey) FROM pg_index JOIN pg_class i ON i.oid = indexrelid
 		WHERE indrelid = attrelid AND relname = $3 AND indexprs IS NULL))`
 
-// blame takes the refusal of one row. It returns an outage if any other row would have been refused as well, else nil.
-func (d *database) blame(ctx context.Context, c *Config, refused error) error {
-	its, why, e := true, "", details(refused)
+// blame takes the refusal of one row. It returns an outage if good rows may be refused as well, else nil.
+func (r *rows) blame(ctx context.Context, d *database, refused error) error {
+	c, its, why, e := r.of, true, "", details(refused)
 	var err error
 	switch {
 	case sqlState(refused) == twice:
 		its, why = false, "one row cannot cause this"
+	case e.Routine == "ExecFindPartition":
+		its, why = false, "create the partition; to have such rows refused, create a default partition with CHECK (false)"
+	case sqlState(refused) == raised:
+		why = "no other row is known to pass: mend the trigger, or if the row is at fault, have it raise with ERRCODE 'check_violation'"
+		its, err = r.othersPass(ctx, d)
+	case strings.HasPrefix(e.Code, "22") && !strings.Contains(e.Where, "parameter $"):
+		why = "a row of NULLs has the same error: correct the default, policy or trigger that causes it"
+		var answer error
+		_, answer, err = d.sound(ctx, c.insert(1), make([]any, len(c.Columns)))
+		its = details(answer).Message != e.Message
 	case byPolicy(refused):
 		why = "no policy lets this role insert: create one"
 		err = d.row(ctx, d.conn, policyQuery, table(c.Table)).Scan(&its)
@@ -87,6 +103,47 @@ func (d *database) blame(ctx context.Context, c *Config, refused error) error {
 		return err
 	}
 	return bolt.Outage(fmt.Errorf("%w: %s", errors.Unwrap(refused), why))
+}
+
+// beforeQuery asks whether all triggers for inserts into the table $1 and its partitions come before the constraints.
+const beforeQuery = `SELECT NOT EXISTS (SELECT FROM pg_trigger WHERE NOT tgisinternal AND tgtype & 6 = 4
+	AND (tgrelid = to_regclass($1) OR tgrelid IN (SELECT relid FROM pg_partition_tree(to_regclass($1)))))`
+
+// othersPass reports whether the triggers let another row pass: one of NULLs, the last that was taken, or one that the
+// target has. A trigger that objects to a row and one that is out of order raise the same error.
+func (r *rows) othersPass(ctx context.Context, d *database) (pass bool, err error) {
+	c := r.of
+	for _, row := range [][]any{make([]any, len(c.Columns)), r.last, nil} {
+		statement := c.insert(1)
+		if row == nil {
+			statement = fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %[1]s LIMIT 1%[3]s", table(c.Table), strings.Join(c.names(), ", "), c.update())
+		}
+		var answer error
+		pass, answer, err = d.sound(ctx, statement, row)
+		if e := details(answer); e.Where == "" && e.TableName != "" && e.ColumnName+e.ConstraintName != "" { // it came as far as the constraints
+			err = d.row(ctx, d.conn, beforeQuery, table(c.Table)).Scan(&pass)
+		}
+		if err != nil || pass {
+			break
+		}
+	}
+	return pass, err
+}
+
+// sound executes an insert and takes it back. It reports whether that wrote a row, or else the server's answer.
+func (d *database) sound(ctx context.Context, statement string, row []any) (wrote bool, answer, err error) {
+	tx, err := d.begin(ctx)
+	if err != nil {
+		return false, nil, err
+	}
+	n, answer := tx.count(statement, row...)
+	if answer == nil {
+		answer = tx.exec(checkNow)
+	}
+	if err = tx.tx.Rollback(); answer != nil && (again(answer) || sqlState(answer) == "") {
+		return false, nil, answer
+	}
+	return n > 0 && answer == nil, answer, err
 }
 
 // list returns the names of the columns as the literal of an array.

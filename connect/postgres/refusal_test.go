@@ -30,6 +30,11 @@ func trigger(body string) string {
 		"CREATE TRIGGER f BEFORE INSERT ON T FOR EACH ROW EXECUTE FUNCTION f()"
 }
 
+func after(trigger string) string { return strings.Replace(trigger, "BEFORE", "AFTER", 1) }
+
+// partitioned makes the table T anew, as one without any partition.
+const partitioned = "DROP TABLE T ; CREATE TABLE T (n bigint) PARTITION BY LIST (n); GRANT ALL ON T TO writer;"
+
 func TestWhoseFault(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
@@ -39,19 +44,23 @@ func TestWhoseFault(t *testing.T) {
 		"SELECT nextval('small'); GRANT ALL ON audit, small, large, behind TO writer")
 	made := func(t *testing.T, columns, more string, hold bool) Config {
 		c := w.typed(t, columns, hold)
-		w.exec(t, strings.NewReplacer(" T ", " "+table(c.Table)+" ").Replace("GRANT ALL ON T TO writer;"+more))
+		w.exec(t, strings.NewReplacer(" T ", " "+table(c.Table)+" ", " P0 ", " "+table(c.Table+"0")+" ", " P1 ", " "+table(c.Table+"1")+" ").Replace("GRANT ALL ON T TO writer;"+more))
 		c.Open = opener(w.pg.DSN() + " user=writer")
 		return c
 	}
 
 	// Of the rows 0, 1 and 2 the second is refused.
 	for name, test := range map[string][2]string{
-		"check":    {"n bigint CHECK (n <> 1)"},
-		"deferred": {"n bigint REFERENCES parent DEFERRABLE INITIALLY DEFERRED"},
-		"unique":   {"n bigint UNIQUE", "INSERT INTO T VALUES (1)"},
-		"rival":    {"n bigint", "CREATE UNIQUE INDEX ON T ((n / 2))"},
-		"policy":   {"n bigint", "ALTER TABLE T ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON T WITH CHECK (n <> 1)"},
-		"raise":    {"n bigint", trigger("IF NEW.n = 1 THEN RAISE EXCEPTION 'no'; END IF")},
+		"check":             {"n bigint CHECK (n <> 1)"},
+		"deferred":          {"n bigint REFERENCES parent DEFERRABLE INITIALLY DEFERRED"},
+		"unique":            {"n bigint UNIQUE", "INSERT INTO T VALUES (1)"},
+		"rival":             {"n bigint", "CREATE UNIQUE INDEX ON T ((n / 2))"},
+		"policy":            {"n bigint", "ALTER TABLE T ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON T WITH CHECK (n <> 1)"},
+		"raise":             {"n bigint", trigger("IF NEW.n = 1 THEN RAISE EXCEPTION 'no'; END IF")},
+		"raise, and a key":  {"n bigint PRIMARY KEY", trigger("IF NEW.n IS NULL OR NEW.n = 1 THEN RAISE EXCEPTION 'no'; END IF")},
+		"raise with a code": {"n bigint PRIMARY KEY", after(trigger("IF NEW.n = 1 THEN RAISE EXCEPTION 'no' USING ERRCODE = 'check_violation'; END IF"))},
+		"division":          {"n bigint CHECK (1 / (n - 1) < 9)"},
+		"default partition": {"n bigint", partitioned + "CREATE TABLE P0 PARTITION OF T FOR VALUES IN (0, 2); CREATE TABLE P1 PARTITION OF T (CHECK (false)) DEFAULT"},
 	} {
 		modes(t, "the row's: "+name, func(t *testing.T, hold bool) {
 			c := made(t, test[0], test[1], hold)
@@ -69,14 +78,18 @@ func TestWhoseFault(t *testing.T) {
 	}
 
 	for name, test := range map[string][3]string{
-		"sequence used up":  {"n bigint, id smallint DEFAULT nextval('small')", "", "reached maximum value"},
-		"sequence outgrown": {"n bigint, id int DEFAULT nextval('large')", "", "out of range"},
-		"sequence behind":   {"n bigint, id int PRIMARY KEY DEFAULT nextval('behind')", "INSERT INTO T SELECT 0, generate_series(1, 20)", "no column that the sink writes"},
-		"another column":    {"n bigint, more text NOT NULL", "", "no column that the sink writes"},
-		"no policy":         {"n bigint", "ALTER TABLE T ENABLE ROW LEVEL SECURITY", "no policy"},
-		"function is gone":  {"n bigint", trigger("PERFORM gone()"), "gone() does not exist"},
-		"table is gone":     {"n bigint", trigger("DELETE FROM gone"), `"gone" does not exist`},
-		"trigger's own row": {"n bigint", trigger("INSERT INTO audit VALUES (NULL)"), "audit"},
+		"sequence used up":          {"n bigint, id smallint DEFAULT nextval('small')", "", "reached maximum value"},
+		"sequence outgrown":         {"n bigint, id int DEFAULT nextval('large')", "", "out of range"},
+		"sequence behind":           {"n bigint, id int PRIMARY KEY DEFAULT nextval('behind')", "INSERT INTO T SELECT 0, generate_series(1, 20)", "no column that the sink writes"},
+		"another column":            {"n bigint, more text NOT NULL", "", "no column that the sink writes"},
+		"no policy":                 {"n bigint", "ALTER TABLE T ENABLE ROW LEVEL SECURITY", "no policy"},
+		"function is gone":          {"n bigint", trigger("PERFORM gone()"), "gone() does not exist"},
+		"table is gone":             {"n bigint", trigger("DELETE FROM gone"), `"gone" does not exist`},
+		"trigger refuses all":       {"n bigint NOT NULL", trigger("RAISE EXCEPTION 'cannot take % now', NEW.n"), "mend the trigger"},
+		"later trigger refuses all": {"n bigint NOT NULL", after(trigger("RAISE EXCEPTION 'closed'")), "mend the trigger"},
+		"broken default":            {"n bigint, more int DEFAULT current_setting('timezone')::int", "", "correct the default"},
+		"no partition":              {"n bigint", partitioned, "create the partition"},
+		"trigger's own row":         {"n bigint", trigger("INSERT INTO audit VALUES (NULL)"), "audit"},
 	} {
 		modes(t, "not the row's: "+name, func(t *testing.T, hold bool) {
 			c := made(t, test[0], test[1], hold)
@@ -89,6 +102,27 @@ func TestWhoseFault(t *testing.T) {
 			}
 		})
 	}
+
+	modes(t, "the first row of a task, and a trigger that refuses NULL", func(t *testing.T, hold bool) {
+		c := made(t, "n bigint PRIMARY KEY", "INSERT INTO T VALUES (7);"+trigger("IF NEW.n IS NULL OR NEW.n = 1 THEN RAISE EXCEPTION 'no'; END IF"), hold)
+		c.Columns = []Column{{"n", "a"}}
+		s := w.bolt(t, c)
+		s.(gather.Sink).Gather()
+		row(t, s, 1, 1)
+		if refused, err := s.(gather.Sink).Flush(t.Context()); !refused {
+			t.Error(err)
+		}
+		w.is(t, c, "SELECT count(*) FROM %s", "1")
+	})
+
+	t.Run("a value that looks like the context of a function", func(t *testing.T) {
+		s := w.task(t, w.table(t, "n bigint, word jsonb"), 1)
+		s.Gather()
+		row(t, s, 1, 1, `{"path": "pl-PL/a"`)
+		if refused, err := s.Flush(t.Context()); !refused {
+			t.Error(err)
+		}
+	})
 
 	t.Run("only the table of held rows refuses", func(t *testing.T) {
 		c := made(t, "n bigint, more text NOT NULL", trigger("NEW.more = 'x'"), true)

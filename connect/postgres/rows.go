@@ -19,6 +19,7 @@ type rows struct {
 	ids    []msgid.ID
 	values []any // row after row, a value for each column
 	row    []any // that was read last
+	last   []any // that the server took last; see othersPass
 
 	// grouped is set when the task says when to write, and finds a refused row itself; see package gather.
 	grouped bool
@@ -182,6 +183,9 @@ func (r *rows) write(ctx context.Context, d *database, from, to string, together
 		if isRefusal(err) {
 			return r.reject(ctx, d, at, err)
 		}
+		if err == nil {
+			r.last = append(r.last[:0], r.at(len(r.ids)-1)...)
+		}
 		return err
 	})
 }
@@ -201,7 +205,10 @@ func search(tx transaction, s span, write func(transaction, span) error) (at int
 
 // reject returns the error of a row that is refused alone.
 func (r *rows) reject(ctx context.Context, d *database, i int, refused error) error {
-	if err := d.blame(ctx, r.of, refused); err != nil {
+	if i > 0 {
+		r.last = append(r.last[:0], r.at(i-1)...)
+	}
+	if err := r.blame(ctx, d, refused); err != nil {
 		return err
 	}
 	return r.rejected(i, errors.Unwrap(refused))
