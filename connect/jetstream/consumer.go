@@ -213,7 +213,7 @@ func (c *consumer) receive(ctx context.Context, silence *time.Timer) (*nats.Msg,
 		default:
 		}
 		var offer chan<- batch
-		if c.seen >= c.next {
+		if c.seen >= c.next && (!c.unbound || c.seen >= c.span.base) { // else it first gets well ahead of the front
 			if err := c.explain(ctx); err != nil {
 				return nil, err
 			}
@@ -284,5 +284,6 @@ func (c *consumer) batch() batch {
 // handed begins anew after what was gathered.
 func (c *consumer) handed() {
 	c.next, c.passed, c.gathered, c.size = c.seen+1, c.holes, nil, 0
+	c.unbound = false
 	c.heard()
 }

@@ -62,7 +62,8 @@
 // the same messages again, so the stream must also hold those that came after its snapshot. If one of them has expired
 // (max_age, max_bytes, max_msgs), was purged or was deleted, the topology fails with a MissingError. The subject of a
 // message that is gone is unknown, so this holds for the messages of all subjects, also with Subjects. Messages that were gone
-// before the source began are no loss.
+// before the source began are no loss. If a stream's limits are removing messages already, the source begins with the oldest
+// one that it can still get. So the limits must keep messages for longer than the longest stop, however quiet the subjects are.
 //
 // A stream that loses messages by design is refused with ErrUnfit: one with max_msgs_per_subject (unless it discards new
 // messages per subject), allow_msg_ttl or allow_rollup_hdrs, a work queue, one with interest retention.
@@ -84,9 +85,11 @@
 // CONSUMER.MSG.NEXT, CONSUMER.DELETE, and with Purge STREAM.PURGE. The source makes no direct get, which a mirror may answer.
 //
 // The server applies Subjects only while the source can prove that what it leaves out is not lost. Otherwise the server sends
-// all subjects, and the task selects. That is so with Purge; for a stream that has holes, a max_age below two minutes, or a
-// limit on its size and no message older than a minute; and for several subjects on a server before 2.15. With AllowGaps only
-// the last holds.
+// all subjects, and the task selects. That is so
+//   - with Purge, and for a stream that has holes or a max_age below two minutes;
+//   - for one that discards old messages below a million or 1 GiB, or above that and has none older than a minute;
+//   - for a task that begins in the oldest tenth of a stream whose limits remove messages, until it has caught up;
+//   - for several subjects on a server before 2.15. With AllowGaps only this holds.
 //
 // # Publishing: the guarantee
 //

@@ -18,6 +18,12 @@ import (
 // ample is how long a stream must keep messages for the proof. It comes seconds after them.
 const ample = time.Minute
 
+// Limits that no burst of other subjects exhausts within those seconds, however quiet the stream has been.
+const (
+	ampleMessages = 1_000_000
+	ampleBytes    = 1 << 30
+)
+
 // filterable reports whether the server may apply the source's subjects.
 func (r *reader) filterable(info *jetstream.StreamInfo) bool {
 	c, state := info.Config, info.State
@@ -30,8 +36,14 @@ func (r *reader) filterable(info *jetstream.StreamInfo) bool {
 		return true
 	case state.NumDeleted > 0 || r.purges, c.MaxAge > 0 && c.MaxAge < 2*ample:
 		return false
+	case rolls(info) && r.next <= state.FirstSeq+state.Msgs/10: // the front would pass it before the proof
+		return false
+	case !pushesOut(&c):
+		return true
+	case c.MaxMsgs > 0 && c.MaxMsgs < ampleMessages || c.MaxBytes > 0 && c.MaxBytes < ampleBytes:
+		return false
 	}
-	return c.MaxMsgs <= 0 && c.MaxBytes <= 0 || state.Msgs > 0 && info.TimeStamp.Sub(state.FirstTime) >= ample
+	return state.Msgs > 0 && info.TimeStamp.Sub(state.FirstTime) >= ample
 }
 
 // overlapping reports whether two of the filters select the same subject.
@@ -76,6 +88,9 @@ func (c *consumer) suspect(from uint64) {
 // lacks moves on over sequence numbers that have no message, up to and including to. That is a MissingError unless they are
 // among the holes that the stream had at first.
 func (c *consumer) lacks(ctx context.Context, to uint64) error {
+	if err := c.overtaken(ctx, to); err != nil {
+		return err
+	}
 	from, last := c.seen+1, to
 	if c.ends {
 		last = min(to, c.span.end)
@@ -101,6 +116,20 @@ func (c *consumer) lacks(ctx context.Context, to uint64) error {
 	}
 	c.seen = to
 	return nil
+}
+
+// overtaken lets the reading begin behind a gap that the front of the stream has passed, if nothing has been handed over. The
+// oldest message of a stream that rolls is about to go whenever a source begins, so no source could promise to read it.
+// Messages that came after the source began are not given up.
+func (c *consumer) overtaken(ctx context.Context, to uint64) error {
+	if to = min(to, c.span.base); !c.unbound || to <= c.seen {
+		return nil
+	}
+	info, err := c.leader.info(ctx)
+	if err == nil && info.State.FirstSeq > to {
+		c.seen, c.gathered, c.size = to, nil, 0
+	}
+	return err
 }
 
 // lost returns the MissingError, if the leader confirms it. If holes were passed before, the loss may be one of those.

@@ -81,15 +81,18 @@ func (s *sink) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 		}
 	}
 	m = outgoing{id: id, given: msg.ID != "", alone: s.InFlight == 1}
-	for name := range msg.Header {
+	header := maps.Clone(msg.Header)
+	for name := range header {
 		switch {
+		case msg.Seq != 0 && tellsOrigin(name) && s.task.Rules.HeadersLoseOrders():
+			delete(header, name)
 		case strings.HasPrefix(name, "Nats-Batch-") || name == "Nats-Trace-Only":
 			return m, fmt.Errorf("with header %.80q the stream would not acknowledge the message: leave it out", name)
 		case strings.HasPrefix(name, "Nats-") && s.run.headersRefused.Load():
 			m.alone = true
 		}
 	}
-	m.Msg = &nats.Msg{Subject: msg.Subject, Data: slices.Clone(msg.Data), Header: maps.Clone(msg.Header)}
+	m.Msg = &nats.Msg{Subject: msg.Subject, Data: slices.Clone(msg.Data), Header: header}
 	if m.Header == nil {
 		m.Header = nats.Header{}
 	}

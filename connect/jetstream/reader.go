@@ -55,6 +55,8 @@ type reader struct {
 	passed  uint64 // how many of the span's holes lie before next
 	bytes   int    // the most that one pull asks for
 	batches chan batch
+	// unbound means that nothing has been handed over of a stream that rolls, so the reading may yet begin later; see overtaken.
+	unbound bool
 
 	leader   *streamLeader
 	stop     context.CancelFunc
@@ -71,7 +73,7 @@ type reader struct {
 func startReader(in *input, sp span, next, passed uint64) *reader {
 	ctx, stop := context.WithCancel(context.Background())
 	r := &reader{
-		input: in, span: sp, next: next, passed: passed, bytes: pullBytes,
+		input: in, span: sp, next: next, passed: passed, bytes: pullBytes, unbound: sp.rolls && next == sp.start,
 		batches: make(chan batch, 1), stop: stop, done: make(chan struct{}), answered: time.Now(),
 	}
 	go r.run(ctx)

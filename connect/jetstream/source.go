@@ -22,12 +22,16 @@ import (
 type Message struct {
 	Subject string
 	// Data is the payload, or one line of it with Lines. A sink copies it.
-	Data   []byte
-	Header nats.Header // nil if it has none; not to be changed
+	Data []byte
+	// Header is nil if it has none, and is not to be changed. A source leaves out Nats-Expected-…, Nats-Rollup and Nats-TTL,
+	// which were meant for its stream.
+	Header nats.Header
 	// ID is the message's id, the header Nats-Msg-Id: a stream drops a message whose id it took within its duplicate window.
 	// A sink makes one if it is empty; see the package's comment.
-	ID   string
-	Seq  uint64    // the number of the message in its stream; a sink ignores it
+	ID string
+	// Seq is the number of the message in its stream. Of a message that has one a sink leaves out the headers that say how it
+	// came there: Nats-Stream-Source, Nats-Batch-…, Nats-Schedule…, Nats-Incr and Nats-Counter-Sources.
+	Seq  uint64
 	Time time.Time // when the stream took the message; a sink ignores it
 }
 
@@ -139,6 +143,8 @@ type input struct {
 
 	mu   sync.Mutex
 	span *span // decided once: all tasks, and all incarnations in this process, share it
+
+	opened sync.Map // the indexes of the tasks that have got it
 }
 
 // openTimeout limits what Open asks of the server.

@@ -23,6 +23,10 @@ type span struct {
 	counted bool // false in a position of the first form
 	base    uint64
 	holes   uint64 // from start to base
+
+	// rolls means that start is the front of a stream whose limits remove messages all the time. It is not part of a position:
+	// once there is one, start is binding.
+	rolls bool
 }
 
 // decide asks the stream where the reading begins and ends.
@@ -53,8 +57,19 @@ func (in *input) decide(ctx context.Context) (span, error) {
 	if in.ends {
 		s.end = s.base
 	}
+	s.rolls = in.from == 0 && !in.gaps && s.start == info.State.FirstSeq && rolls(info)
 	s.witness, err = leader.last(ctx, info.State)
 	return s, err
+}
+
+// rolls reports whether a stream has limits that remove its oldest messages, and has lost some.
+func rolls(info *jetstream.StreamInfo) bool {
+	return (info.Config.MaxAge > 0 || pushesOut(&info.Config)) && info.State.FirstSeq > max(info.Config.FirstSeq, 1)
+}
+
+// pushesOut reports whether new messages remove old ones when the stream is full.
+func pushesOut(c *jetstream.StreamConfig) bool {
+	return c.Discard == jetstream.DiscardOld && (c.MaxMsgs > 0 || c.MaxBytes > 0)
 }
 
 // fit refuses a stream that forgets messages for other reasons than its age and size, or from which Purge cannot remove any.

@@ -50,6 +50,9 @@ func (t *task) Open(ctx bolt.Context) (err error) {
 		return err
 	}
 	t.rules, t.next = ctx.Task().Rules, t.span.start
+	if _, again := t.opened.LoadOrStore(t.index, true); again { // the incarnation before may have emitted the first messages
+		t.span.rolls = false
+	}
 	if !t.rules.SinceDropsEarlier() {
 		t.span.since = 0
 	}
@@ -232,6 +235,9 @@ func (r *messageReader) Next(_ context.Context, out func(Message)) error {
 	r.begin()
 	for r.scan() {
 		m := &r.batch.messages[0]
+		if m.header != nil && r.rules.HeadersLoseOrders() {
+			m.header = withoutOrders(m.header)
+		}
 		id := m.header.Get(nats.MsgIdHdr)
 		if r.lines && r.rules.LinesHaveIDs() {
 			id = r.lineID(m, id)
