@@ -290,6 +290,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 	}
 	if r.strategy.Keeps(t.Operator) {
 		o.Log, o.Config.Rules = r.log, rules.OfFormat(r.found.Format)
+		o.Config.Rested = r.log.Rested(t.Alias)
 	}
 	return o
 }

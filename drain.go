@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/drain"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/msgid"
 )
 
 // WithDrain drains the run when start is closed, and then ends it: sources stop, the tuples on their
@@ -62,12 +63,30 @@ func (r *run) lead(ctx context.Context) error {
 		}
 		if err = r.standstill(ctx); err == nil {
 			r.drained = !r.all(complete)
+			r.noteRested(ctx)
 		}
 	}
 	if err != nil && r.draining() && ctx.Err() != nil && !r.failed.Load() {
 		return r.notDrained(err)
 	}
 	return err
+}
+
+// noteRested lets the sinks of the next run know that these have done nothing after their snapshots; see
+// bolt.Task.Drained. The topology is drained, and no task goes on in this run.
+func (r *run) noteRested(ctx context.Context) {
+	rested := map[string]msgid.Incarnation{}
+	for n, t := range r.tasks {
+		if incarnation := t.Rests(); incarnation != 0 {
+			rested[r.plan.Tasks[n].Alias.String()] = incarnation
+		}
+	}
+	if len(rested) == 0 {
+		return
+	}
+	if err := r.log.NoteRested(ctx, rested); err != nil {
+		r.opt.log.Warn("cannot note the drain in the log: sinks will go on as after a crash", "error", err)
+	}
 }
 
 // limitDrain ends ctx when a drain has taken too long.

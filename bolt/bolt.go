@@ -196,6 +196,9 @@ type Task struct {
 	// Run names the run of the topology for a sink that keeps its progress outside: it is the same for all incarnations until one is
 	// restored from a snapshot (Snapshotter), and no other run has it. 0 for a task with a snapshot.
 	Run uint64
+	// Drained reports, to a Snapshotter, that a drain has ended the run before, so that no earlier incarnation has processed
+	// a tuple after the snapshot from which this one is restored. False promises nothing; in a cluster it always is.
+	Drained bool
 	// Rules is for Askback's own steps and connectors: it is not zero while the task goes on from the log of an earlier
 	// release, under that release's rules.
 	Rules rules.Rules

@@ -128,6 +128,9 @@
 // when the stream has taken an earlier one from the same task upstream for new. So give such a stream one publishing task, or
 // a duplicate window of twice the longest stop. If it has several publishers, a task that was replaced cannot find that out from it.
 //
+// None of this concerns a local run that was drained (askback.WithDrain): the next one knows that nothing was published after the
+// snapshots, however late it comes. A cluster does not know that.
+//
 // # Publishing: order
 //
 // Messages of a task are published in the order of its tuples, and stored so while the connection lasts. When one

@@ -43,6 +43,7 @@ type ledger struct {
 	Server string // names the memory in which the stream keeps ids, as of Sure; see memoryOf
 
 	Shared bool // others publish to the stream too
+	Blind  bool `json:",omitempty"` // an earlier incarnation may have published anything above Seen
 
 	Stored tuples
 	// Unanswered are the tuples whose messages were sent, and neither acknowledged nor refused nor
@@ -57,7 +58,6 @@ type ledger struct {
 	first bool // no incarnation before these has published
 	twice bool // covered is known, so the snapshot before the last one can be gone back to
 	stale bool // the stream must be read back before anything is sent
-	blind bool // an earlier incarnation may have published anything above Seen
 }
 
 // An unanswered message may be in the stream, since some instant. It is hidden if it would not be found there.
@@ -218,7 +218,7 @@ func (l *ledger) read(to uint64, holes msgid.Ranges, denied bool) (hidden bool) 
 		for id, u := range l.Unanswered {
 			l.Unanswered[id] = unanswered{u.Since, true}
 		}
-		if l.blind {
+		if l.Blind {
 			l.doubt(holes, l.Sure, denied, nil)
 		}
 	}
@@ -244,7 +244,7 @@ func (l *ledger) readAll(at instant, server string, lossy bool) {
 			d.Channels[c] = min(since, longAgo)
 		}
 	}
-	l.Sure, l.Server, l.known, l.stale, l.blind = at, server, nil, false, false
+	l.Sure, l.Server, l.known, l.stale, l.Blind = at, server, nil, false, false
 }
 
 // cover forgets the tuples that a snapshot covers: they do not come again.
@@ -271,8 +271,9 @@ func (l *ledger) encode() ([]byte, error) {
 	return append([]byte{stored.JetStreamSink}, text...), err
 }
 
-func decodeLedger(data []byte) (*ledger, error) {
-	l := &ledger{stale: true, blind: true}
+// decodeLedger reads a snapshot. Drained reports whether nothing was published after it.
+func decodeLedger(data []byte, drained bool) (*ledger, error) {
+	l := &ledger{stale: true}
 	err := errors.New("unknown version")
 	if data[0] == stored.JetStreamSink {
 		err = json.Unmarshal(data[1:], l)
@@ -280,6 +281,7 @@ func decodeLedger(data []byte) (*ledger, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the snapshot is not one of this sink: %w", err)
 	}
+	l.Blind = l.Blind || !drained
 	if l.Doubt != nil && l.Doubt.Channels == nil {
 		l.Doubt.Channels = map[channelID]instant{}
 	}

@@ -108,7 +108,7 @@ func (r *run) inherit(t bolt.Task) *ledger {
 
 func newLedger(t bolt.Task) *ledger {
 	first := t.Incarnation <= 1
-	return &ledger{Topology: t.Topology, Run: t.Run, first: first, stale: !first, blind: !first}
+	return &ledger{Topology: t.Topology, Run: t.Run, first: first, stale: !first, Blind: !first}
 }
 
 var errMessage = errors.New("jetstream: the function that makes messages is nil: give one")
@@ -184,7 +184,7 @@ func (s *sink) Restore(data []byte) error {
 	}
 	if len(data) == 0 { // of release 0.1
 		s.begin(true)
-	} else if l, err := decodeLedger(data); err != nil {
+	} else if l, err := decodeLedger(data, s.task.Drained); err != nil {
 		return bolt.Permanent(fmt.Errorf("jetstream: stream %s: %w", s.Stream, err))
 	} else if l.Topology != s.task.Topology || s.task.Run != 0 && s.task.Run != l.Run {
 		s.begin(false) // of the plan before a change, whose channels have ended

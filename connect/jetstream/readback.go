@@ -150,7 +150,7 @@ func (s *sink) readBack(ctx context.Context, info *jetstream.StreamInfo) error {
 	if state.LastSeq < l.Seen || instantOf(info.Created) > l.Sure && state.FirstSeq <= l.Seen && state.FirstTime.After(info.Created) {
 		l.Start, l.Seen, l.known = 0, 0, nil // it was made anew, or has gone back
 		l.Sure = max(l.Sure, instantOf(info.Created))
-		if !l.blind {
+		if !l.Blind {
 			l.Seen = state.FirstSeq - min(state.FirstSeq, 1)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/internal/drain"
 	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/task/migrate"
+	"github.com/askback/askback/msgid"
 )
 
 // errRules is the end of an incarnation by SetRules.
@@ -54,6 +55,13 @@ func (i *Info) Stands(number uint64) uint64 {
 	return 0
 }
 
+// Rests returns the incarnation that stands still, if it reports task.Core.Rests; else 0.
+func (e *Executor) Rests() msgid.Incarnation {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.rests
+}
+
 // Moving describes why a task does not stand still, for one whose Stands is 0, and whether the reason is its own.
 func (e *Executor) Moving() (why string, own bool) {
 	if p := e.Problem(); p != nil {
@@ -70,9 +78,12 @@ func (e *Executor) Moving() (why string, own bool) {
 func (e *Executor) publishQuiesced(in *incarnation) {
 	i := &e.info
 	number, positions := i.Quiesced, i.QuiescePositions
-	i.Quiesced = 0
+	i.Quiesced, e.rests = 0, 0
 	if now, is := in.core.Quiesced(); is && !in.killed.Load() {
 		i.Quiesced, i.QuiescePositions = now, migrate.Positions(in.core.Status())
+		if in.core.Rests() {
+			e.rests = i.Incarnation
+		}
 	}
 	if i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions) {
 		e.notify()

@@ -74,7 +74,9 @@ type Executor struct {
 
 	mu       sync.Mutex
 	current  *incarnation
-	rules    rules.Rules // of the next incarnation
+	rules    rules.Rules       // of the next incarnation
+	rested   msgid.Incarnation // its Config.Rested
+	rests    msgid.Incarnation // see Rests
 	info     Info
 	gone     recovery.Counters // of incarnations that have ended
 	goneCore task.Counters
@@ -101,7 +103,7 @@ type Executor struct {
 // New returns the executor of a task. Run starts it.
 func New(opt Options) *Executor {
 	opt.applyDefaults()
-	e := &Executor{opt: opt, changed: make(chan struct{}), first: true, rules: opt.Config.Rules}
+	e := &Executor{opt: opt, changed: make(chan struct{}), first: true, rules: opt.Config.Rules, rested: opt.Config.Rested}
 	e.opt.Config.Keys, e.opt.Config.Recycle = &e.keys, channel.Recycle
 	if e.opt.LogOption.Pause == nil {
 		e.opt.LogOption.Pause = e.pause
@@ -230,6 +232,9 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	})
 	if err != nil {
 		in.closeOperator()
+		if cfg.Rested != 0 && history.Incarnation == cfg.Rested+1 { // it has processed nothing either
+			e.set(func(*Info) { e.rested++ })
+		}
 		return false, e.ended(nil, e.excuse(ctx, history, err))
 	}
 	e.begun(in, history, cfg.Rules)
@@ -263,7 +268,7 @@ func (e *Executor) excuse(ctx context.Context, h *checkpoint.History, err error)
 func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Writer, h *checkpoint.History, err error) {
 	cfg = e.opt.Config
 	e.mu.Lock()
-	cfg.Rules = e.rules
+	cfg.Rules, cfg.Rested = e.rules, e.rested
 	e.mu.Unlock()
 	cfg.Poison = e.panics.Poison()
 	info := e.Info()

@@ -22,6 +22,8 @@ type Config struct {
 
 	// Rules are those of the topology's log. Default: the latest.
 	Rules rules.Rules
+	// Rested is an incarnation of the task that a drain has ended, and that reported Core.Rests; 0: none is known.
+	Rested msgid.Incarnation
 
 	// FrameSize is the length, in bytes, at which a frame is full. Default 16 KiB.
 	FrameSize int

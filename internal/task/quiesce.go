@@ -50,6 +50,15 @@ func (c *Core) Quiesced() (number uint64, is bool) {
 	return number, number != 0 && c.work.Kind == 0 && !c.Lingers() && c.capture == nil && c.err == nil && c.machine.Status().Clean
 }
 
+// Rests reports whether a quiesced task, which may have effects outside before its snapshots, has a snapshot that accounts
+// for those of all its incarnations. One that has stored none since a crash has not: its predecessor may have been ahead of the drain.
+func (c *Core) Rests() bool {
+	return c.KeepsState() == OwnState && c.cfg.Plan.Strategy.KeepsIDs() && (c.snapshots > 0 || c.followsDrain())
+}
+
+// followsDrain implements bolt.Task.Drained.
+func (c *Core) followsDrain() bool { return c.cfg.Rested != 0 && c.incarnation == c.cfg.Rested+1 }
+
 // Lingers reports whether tuples that the task has emitted wait in open frames.
 func (c *Core) Lingers() bool { return len(c.outputs.open) > 0 }
 

@@ -101,7 +101,7 @@ func (l *Log) openLabel(ctx context.Context, info *jetstream.StreamInfo) error {
 		return &PlanError{Topology: l.opt.Topology, Made: hex(label.Plan), Mine: hex(mine), Earlier: label.Format < stored.Format}
 	}
 	label.Messages = cmp.Or(label.Messages, mine)
-	l.stream.label = label
+	l.stream.label, l.rested = label, restedOf(info.Config.Metadata)
 	if wentBack && !l.opt.Attach { // before new entries pass the position again
 		return l.Relabel(ctx, label)
 	}

@@ -25,6 +25,8 @@ type Log struct {
 	opt  Options
 	name string // of the stream
 
+	rested map[string]msgid.Incarnation // see Rested
+
 	stream   streamFacts
 	sync     syncMarks
 	patience patience
