@@ -213,7 +213,7 @@ func (c *consumer) receive(ctx context.Context, silence *time.Timer) (*nats.Msg,
 		default:
 		}
 		var offer chan<- batch
-		if c.seen >= c.next && (!c.unbound || c.seen >= c.span.base) { // else it first gets well ahead of the front
+		if c.seen >= c.next && !c.nearFront() {
 			if err := c.explain(ctx); err != nil {
 				return nil, err
 			}
@@ -231,6 +231,11 @@ func (c *consumer) receive(ctx context.Context, silence *time.Timer) (*nats.Msg,
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// nearFront reports whether the consumer is to get further ahead of a front that rolls, before it hands anything over.
+func (c *consumer) nearFront() bool {
+	return c.unbound && c.seen < c.span.base && c.count < pullMessages
 }
 
 // take gathers a message.
