@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -28,10 +29,11 @@ func suspect(err error) error {
 	case code == "":
 	case inFunction.MatchString(e.Where) && e.Routine != "exec_stmt_raise": // a function has failed, and not objected
 	case code == "2200H", code == "22003" && (e.Routine == "int84" || e.Routine == "int82"): // a sequence is used up, or has outgrown its column
+	case slices.Contains(serverLimits, e.File):
 	case code[:2] == "22", code[:2] == "23": // data, integrity
 		listed = true
 	case code == "42601": // of a value whose type has a syntax, such as tsvector
-		listed = strings.Contains(e.Where, "parameter $")
+		listed = inParameter.MatchString(e.Where)
 	default: // a view's check, too large for an index, RAISE EXCEPTION, a key twice in one statement
 		listed = code == "44000" || code == "54000" || code == raised || code == twice || byPolicy(err)
 	}
@@ -46,8 +48,15 @@ const (
 	raised = "P0001" // that of RAISE EXCEPTION, unless it names another
 )
 
-// inFunction finds a function in the context of an error, which may also quote a value.
-var inFunction = regexp.MustCompile(`PL/(pgSQL|Python|Perl|Tcl)`)
+// These tell the context of an error in any language of the server. It may also quote a value.
+var (
+	inFunction  = regexp.MustCompile(`PL/(pgSQL|Python|Perl|Tcl)`)
+	inParameter = regexp.MustCompile(`\$\d`)
+)
+
+// serverLimits are the server's source files that report a limit of its own with the code of a row that is too large: it
+// is out of ids for transactions or for shared locks, or the table can grow no more.
+var serverLimits = []string{"varsup.c", "multixact.c", "md.c", "bufmgr.c"}
 
 // details returns what the server has said besides the code. Of another driver than pgx it is empty.
 func details(err error) *pgconn.PgError {
@@ -87,7 +96,8 @@ func (r *rows) blame(ctx context.Context, d *database, refused error) error {
 	case sqlState(refused) == raised:
 		why = "no other row is known to pass: mend the trigger, or if the row is at fault, have it raise with ERRCODE 'check_violation'"
 		its, err = r.othersPass(ctx, d)
-	case strings.HasPrefix(e.Code, "22") && !strings.Contains(e.Where, "parameter $"):
+	case e.Routine == "exec_stmt_raise", inParameter.MatchString(e.Where): // the trigger says so, or the value itself
+	case strings.HasPrefix(e.Code, "22"), e.DataTypeName != "": // the second is the constraint of a domain
 		why = "a row of NULLs has the same error: correct the default, policy or trigger that causes it"
 		var answer error
 		_, answer, err = d.sound(ctx, c.insert(1), make([]any, len(c.Columns)))

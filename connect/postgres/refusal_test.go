@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
@@ -41,7 +43,7 @@ func TestWhoseFault(t *testing.T) {
 	w := newWorld(t)
 	w.exec(t, "CREATE ROLE writer LOGIN; GRANT ALL ON SCHEMA public TO writer; CREATE TABLE parent (n bigint PRIMARY KEY); INSERT INTO parent VALUES (0), (2);"+
 		"CREATE TABLE audit (n bigint NOT NULL); CREATE SEQUENCE small AS smallint START 32767; CREATE SEQUENCE large START 3000000000; CREATE SEQUENCE behind;"+
-		"SELECT nextval('small'); GRANT ALL ON audit, small, large, behind TO writer")
+		"CREATE DOMAIN even AS bigint CHECK (VALUE IS NOT NULL AND VALUE % 2 = 0); SELECT nextval('small'); GRANT ALL ON audit, small, large, behind TO writer")
 	made := func(t *testing.T, columns, more string, hold bool) Config {
 		c := w.typed(t, columns, hold)
 		w.exec(t, strings.NewReplacer(" T ", " "+table(c.Table)+" ", " P0 ", " "+table(c.Table+"0")+" ", " P1 ", " "+table(c.Table+"1")+" ").Replace("GRANT ALL ON T TO writer;"+more))
@@ -51,16 +53,18 @@ func TestWhoseFault(t *testing.T) {
 
 	// Of the rows 0, 1 and 2 the second is refused.
 	for name, test := range map[string][2]string{
-		"check":             {"n bigint CHECK (n <> 1)"},
-		"deferred":          {"n bigint REFERENCES parent DEFERRABLE INITIALLY DEFERRED"},
-		"unique":            {"n bigint UNIQUE", "INSERT INTO T VALUES (1)"},
-		"rival":             {"n bigint", "CREATE UNIQUE INDEX ON T ((n / 2))"},
-		"policy":            {"n bigint", "ALTER TABLE T ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON T WITH CHECK (n <> 1)"},
-		"raise":             {"n bigint", trigger("IF NEW.n = 1 THEN RAISE EXCEPTION 'no'; END IF")},
-		"raise, and a key":  {"n bigint PRIMARY KEY", trigger("IF NEW.n IS NULL OR NEW.n = 1 THEN RAISE EXCEPTION 'no'; END IF")},
-		"raise with a code": {"n bigint PRIMARY KEY", after(trigger("IF NEW.n = 1 THEN RAISE EXCEPTION 'no' USING ERRCODE = 'check_violation'; END IF"))},
-		"division":          {"n bigint CHECK (1 / (n - 1) < 9)"},
-		"default partition": {"n bigint", partitioned + "CREATE TABLE P0 PARTITION OF T FOR VALUES IN (0, 2); CREATE TABLE P1 PARTITION OF T (CHECK (false)) DEFAULT"},
+		"check":                     {"n bigint CHECK (n <> 1)"},
+		"deferred":                  {"n bigint REFERENCES parent DEFERRABLE INITIALLY DEFERRED"},
+		"unique":                    {"n bigint UNIQUE", "INSERT INTO T VALUES (1)"},
+		"rival":                     {"n bigint", "CREATE UNIQUE INDEX ON T ((n / 2))"},
+		"policy":                    {"n bigint", "ALTER TABLE T ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON T WITH CHECK (n <> 1)"},
+		"raise":                     {"n bigint", trigger("IF NEW.n = 1 THEN RAISE EXCEPTION 'no'; END IF")},
+		"raise, and a key":          {"n bigint PRIMARY KEY", trigger("IF NEW.n IS NULL OR NEW.n = 1 THEN RAISE EXCEPTION 'no'; END IF")},
+		"raise with a code":         {"n bigint PRIMARY KEY", after(trigger("IF NEW.n = 1 THEN RAISE EXCEPTION 'no' USING ERRCODE = 'check_violation'; END IF"))},
+		"raise with a code of data": {"n bigint", trigger("IF NEW.n IS NULL OR NEW.n = 1 THEN RAISE EXCEPTION 'no' USING ERRCODE = '22023'; END IF")},
+		"domain":                    {"n even"},
+		"division":                  {"n bigint CHECK (1 / (n - 1) < 9)"},
+		"default partition":         {"n bigint", partitioned + "CREATE TABLE P0 PARTITION OF T FOR VALUES IN (0, 2); CREATE TABLE P1 PARTITION OF T (CHECK (false)) DEFAULT"},
 	} {
 		modes(t, "the row's: "+name, func(t *testing.T, hold bool) {
 			c := made(t, test[0], test[1], hold)
@@ -88,6 +92,7 @@ func TestWhoseFault(t *testing.T) {
 		"trigger refuses all":       {"n bigint NOT NULL", trigger("RAISE EXCEPTION 'cannot take % now', NEW.n"), "mend the trigger"},
 		"later trigger refuses all": {"n bigint NOT NULL", after(trigger("RAISE EXCEPTION 'closed'")), "mend the trigger"},
 		"broken default":            {"n bigint, more int DEFAULT current_setting('timezone')::int", "", "correct the default"},
+		"another column's domain":   {"n bigint, more even", "", "correct the default"},
 		"no partition":              {"n bigint", partitioned, "create the partition"},
 		"trigger's own row":         {"n bigint", trigger("INSERT INTO audit VALUES (NULL)"), "audit"},
 	} {
@@ -134,6 +139,14 @@ func TestWhoseFault(t *testing.T) {
 			t.Errorf("refused %v, error %v", refused, err)
 		}
 	})
+}
+
+func TestLimitOfTheServer(t *testing.T) {
+	for file, its := range map[string]bool{"nbtutils.c": true, "multixact.c": false} {
+		if isRefusal(suspect(&pgconn.PgError{Code: "54000", File: file})) != its {
+			t.Errorf("a limit in %s is the row's: %v", file, !its)
+		}
+	}
 }
 
 func TestPolicies(t *testing.T) {
