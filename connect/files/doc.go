@@ -37,7 +37,9 @@
 //     found again among the files that are there. Then none may be gone, even if it was read, and up to 300 may differ; files
 //     that were added with a later time than all on the list do not count.
 //   - A task stores its list before its first line. One that was killed sooner takes the list of another task in its process,
-//     or lists anew. Each worker of a cluster lists by itself, so add no file there until all tasks of the source have begun.
+//     or lists anew. Each worker of a cluster lists by itself, and nothing compares their lists. So where a source has
+//     several tasks there, add, rename or remove no file until all have begun: others could be read twice, or never. Only a
+//     new file whose name sorts last is harmless.
 //
 // # How a line becomes visible once
 //
