@@ -13,7 +13,6 @@ package plaintext
 import (
 	"bufio"
 	"compress/bzip2"
-	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -49,7 +48,7 @@ func Decode(src io.Reader) (io.Reader, error) {
 		case utf16LE, utf16BE, utf32LE, utf32BE:
 			return &layer{Reader: newWide(b, kind), kind: kind}, nil
 		case "gzip":
-			src, err = gzip.NewReader(b)
+			src, err = newMembers(b)
 		case "zstd":
 			src, err = zstd.NewReader(b, zstd.WithDecoderConcurrency(1)) // so it starts no goroutine
 		case "bzip2":
@@ -85,6 +84,9 @@ func (l *layer) Read(p []byte) (n int, _ error) {
 func damaged(kind string, err error) error {
 	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%s is cut short", kind)
+	}
+	if errors.Is(err, zstd.ErrWindowSizeExceeded) { // zstd --long=30 and 31: sound, but each task would need gigabytes
+		return &ArchiveError{"zstd with a window above 512 MiB"}
 	}
 	return fmt.Errorf("decode %s: %w", kind, err)
 }
