@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"net"
 	"reflect"
 	"strconv"
 	"strings"
@@ -173,6 +174,8 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 			return hex.EncodeToString(v.Bytes()), nil
 		}
 		return `\x` + hex.EncodeToString(v.Bytes()), nil
+	case v.Type() == reflect.TypeFor[net.HardwareAddr]():
+		return net.HardwareAddr(v.Bytes()).String(), nil
 	case isBytes(v) && v.Kind() == reflect.Slice:
 		return string(v.Bytes()), nil
 	case list && c.array:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"net"
 	"net/netip"
 	"testing"
 	"time"
@@ -76,6 +77,7 @@ func TestValues(t *testing.T) {
 		writes(t, w, []string(nil), "text NOT NULL", "null")
 		writes(t, w, (*number)(nil), "json NOT NULL", "null")
 		writes(t, w, []string{`\`}, "bytea", `\x5b225c5c225d`)
+		writes(t, w, net.HardwareAddr{1, 2, 3, 4, 5, 6}, "macaddr", "01:02:03:04:05:06")
 		writes(t, w, -2.7, "int", "-2")
 		writes(t, w, uint32(time.Second), "interval", "00:00:01")
 		writes[any](t, w, "x", "jsonb", `"x"`)
