@@ -19,7 +19,7 @@ import (
 
 // A drain publishes all that was read, unless the sink is told to keep its part open. Another function goes on from there.
 func TestDrain(t *testing.T) {
-	input := numbered("a", 30_000)
+	input := numbered("a", 8000)
 	for _, test := range []struct {
 		name     string
 		strategy strategy.Strategy

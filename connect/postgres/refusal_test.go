@@ -46,7 +46,7 @@ func TestWhoseFault(t *testing.T) {
 		"CREATE DOMAIN even AS bigint CHECK (VALUE IS NOT NULL AND VALUE % 2 = 0); SELECT nextval('small'); GRANT ALL ON audit, small, large, behind TO writer")
 	made := func(t *testing.T, columns, more string, hold bool) Config {
 		c := w.typed(t, columns, hold)
-		w.exec(t, strings.NewReplacer(" T ", " "+table(c.Table)+" ", " P0 ", " "+table(c.Table+"0")+" ", " P1 ", " "+table(c.Table+"1")+" ").Replace("GRANT ALL ON T TO writer;"+more))
+		w.exec(t, strings.NewReplacer(" T ", " "+table(c.Table)+" ", " P0 ", " "+table(c.Table+" a")+" ", " P1 ", " "+table(c.Table+" b")+" ").Replace("GRANT ALL ON T TO writer;"+more))
 		c.Open = opener(w.pg.DSN() + " user=writer")
 		return c
 	}
