@@ -30,6 +30,7 @@ func TestPlantedBugs(t *testing.T) {
 		{OlderRecord, 1000, func(s *Scenario) { s.Faults = LaggingWatch }},
 		{SlotReused, 500, nil},
 		{NoKill, 500, nil},
+		{NoHold, 500, func(s *Scenario) { s.Faults, s.Users, s.Busy = Stubborn|Late, 4, 1 }},
 		{AssignedOnce, 500, func(s *Scenario) { s.Faults, s.Users, s.Busy = Loss, 4, 1 }},
 		{OldAssignment, 1000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Duplicate, 4, 1 }},
 		{FencedStays, 2000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Stubborn|Late|WorkerCrash, 4, 1 }},

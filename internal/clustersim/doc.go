@@ -25,6 +25,7 @@
 //	I8   a write is of the newest epoch; a topology has one final state; answers are true
 //	I9   queues are bounded; no manager, file or log is left over
 //	I10  two topologies share no slot, two processes no place; permissions are for tasks that are placed there
+//	I11  no spout reads while a worker with a former program of its topology has a task
 //
 // # Finding and keeping failures
 //

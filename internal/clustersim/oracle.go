@@ -237,6 +237,27 @@ func (o *oracle) rightlyLost(r *cluster.Record, alias msgid.Alias, host string, 
 	}
 }
 
+// reads judges a worker whose spouts may read: no worker with a former program of the topology can commit any more. Another one
+// would process the tuples of this one.
+func (o *oracle) reads(wk *worker, a *cluster.Assignment) {
+	if o.damaged {
+		return
+	}
+	for _, h := range o.w.hosts {
+		for _, other := range h.workers {
+			// A worker with a later program is held, and waits for this one to be replaced.
+			if other.slot.Instance != wk.slot.Instance || other.program == wk.program || other.first.Revision > a.Revision {
+				continue
+			}
+			for _, alias := range other.spec.Tasks() {
+				if m := other.members[alias]; m != nil && !m.over && m.incarnation > 0 && m.incarnation == o.w.incarnation(wk.slot.Instance, alias) {
+					o.w.violate("I11", "%s reads input, while %s has task %v with a former program", wk.name, other.name, alias)
+				}
+			}
+		}
+	}
+}
+
 // append judges an append that the log accepts.
 func (o *oracle) append(i cluster.Instance, alias msgid.Alias, incarnation, newest uint64) {
 	if incarnation != newest {

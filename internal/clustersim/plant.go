@@ -38,13 +38,14 @@ const (
 	FencedStays       Bug = "fenced_stays"       // a worker stays though its task runs elsewhere
 	PauseIsSilence    Bug = "pause_is_silence"   // nimbus takes its own pauses for the silence of others
 	GapsForgotten     Bug = "gaps_forgotten"     // nimbus gives those whose signs of life come with gaps no more time
+	NoHold            Bug = "no_hold"            // the spouts of a new program read before all workers are replaced
 	FreezeIsSilence   Bug = "freeze_is_silence"  // nimbus takes a frozen NATS server for the silence of its clients
 )
 
 // Bugs lists all bugs.
 var Bugs = []Bug{NoEpochCondition, UnknownIsDone, RenewAfterEnd, LeaseTaken, LeaseDropped, DeposedAnswers, KillForgotten, PlacedTwice,
 	LogDeletedEarly, LogLeft, LogNotRemade, PermissionUnasked, NoLogFence, AdoptAnother, AdoptNone, StopForgotten, CaughtUpEarly,
-	OlderRecord, SlotReused, NoKill, AssignedOnce, OldAssignment, FencedStays, PauseIsSilence, GapsForgotten, FreezeIsSilence}
+	OlderRecord, SlotReused, NoKill, AssignedOnce, OldAssignment, FencedStays, PauseIsSilence, GapsForgotten, NoHold, FreezeIsSilence}
 
 // grace is how long the workers of a topology must have been silent before its log is deleted.
 func (w *World) grace() time.Duration {

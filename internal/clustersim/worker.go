@@ -36,6 +36,7 @@ type worker struct {
 	started time.Time
 	since   time.Duration
 	spec    *cluster.Spec
+	program string // its digest
 	first   *cluster.Assignment
 	core    *core.Core
 	wakes   timer
@@ -68,7 +69,7 @@ func newWorker(h *host, slot cluster.WorkerSlot, r *cluster.Record, a *cluster.A
 	name := fmt.Sprintf("worker %d in %s", h.w.pids, slot)
 	wk := &worker{
 		proc: proc{w: h.w, name: name, node: &node{name: name, below: h.node}, skew: h.skew()},
-		host: h, slot: slot, pid: h.w.pids, spec: &r.Spec, first: a, members: map[msgid.Alias]*member{},
+		host: h, slot: slot, pid: h.w.pids, spec: &r.Spec, program: r.Artefact.SHA256, first: a, members: map[msgid.Alias]*member{},
 	}
 	wk.stubborn = h.w.faulty && h.w.has(Stubborn) && h.w.chance(4)
 	wk.limit, wk.failsAt = behaviour(r)
@@ -234,7 +235,11 @@ func (wk workerEnv) Check(a *cluster.Assignment) error {
 
 func (wk workerEnv) Apply(a *cluster.Assignment) {
 	wk.active, wk.quiesce = a.Active && !a.Quiesce, 0
+	wk.active = wk.active || a.Active && wk.w.bug(NoHold)
 	wk.trial = a.Trial
+	if wk.active {
+		wk.w.oracle.reads(wk.worker, a)
+	}
 	if a.Quiesce {
 		wk.quiesce = a.Revision
 	}
