@@ -50,7 +50,7 @@ func RunIfWorker(t topology.Topology, options ...Option) {
 	case role == roleWorker:
 		exit, err = work(b, launch)
 	case role == roleDescribe:
-		if err = describe(os.Stdout, b, options); err == nil {
+		if err = describe(os.Stdout, b, launch, options); err == nil {
 			exit = cluster.ExitDone
 		}
 	default:
@@ -69,13 +69,15 @@ func work(b *topology.Builder, launch []byte) (exit int, err error) {
 	return worker.Run(ctx, b, bytes.NewReader(launch))
 }
 
-// describe prints what the topology is, in one line.
-func describe(out io.Writer, b *topology.Builder, options []Option) error {
+// describe prints what the topology is, in one line. The launch may name other numbers of tasks.
+func describe(out io.Writer, b *topology.Builder, launch []byte, options []Option) error {
 	c := configured(options)
 	if err := c.check(); err != nil {
 		return err
 	}
-	spec, err := worker.Describe(b, c.strategy.String(), c.settings(), c.frameSize)
+	var l cluster.Launch
+	_ = json.Unmarshal(launch, &l) // there may be none
+	spec, err := worker.Describe(b.Override(l.Parallel), c.strategy.String(), c.settings(), c.frameSize)
 	if err != nil {
 		return err
 	}

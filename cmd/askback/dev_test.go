@@ -251,10 +251,18 @@ func TestResume(t *testing.T) {
 	if got := u.do("explain", "numbers"); !strings.Contains(got, "goes on with program") || !strings.Contains(got, "the program was replaced") {
 		t.Error(got)
 	}
+
+	// It keeps other numbers of tasks when it gets another program.
+	u.do("rebalance", "numbers", "--parallel", "even=3")
+	until("it has five tasks", func(d view.Description) bool { return len(d.Tasks) == 5 && emitted(d, "even") > 0 })
+	user{t, []string{"--", "again"}}.do(append([]string{"submit", program, "--resume"}, u.args...)...)
+	before := emitted(described(), "even")
+	again := until("it goes on with five tasks", func(d view.Description) bool { return len(d.Tasks) == 5 && emitted(d, "even") > before+100 })
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
 	gone(t, &repaired)
+	gone(t, &again)
 	goleak.VerifyNone(t, ignore)
 }
 

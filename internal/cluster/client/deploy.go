@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -14,6 +15,20 @@ const (
 	// startWait is how long a deploy waits for the tasks of the new program. They may take longer, with much state.
 	startWait = 30 * time.Second
 )
+
+// resubmit submits a program again that was refused, if the topology has other numbers of tasks than the program's own. It keeps them.
+func (c *Client) resubmit(ctx context.Context, s Submission, own *cluster.Spec, values cluster.Secrets, refusal error) (*cluster.Record, error) {
+	d, err := c.Describe(ctx, own.Name)
+	if err != nil || maps.Equal(own.Parallelism(d.Record.Parallel), own.Parallelism(nil)) {
+		return nil, refusal
+	}
+	spec, err := specOf(ctx, s.Path, s.Args, cluster.Launch{Secrets: values, Parallel: d.Record.Parallel})
+	if err != nil {
+		return nil, fmt.Errorf("%s has the numbers of tasks %v: %w", own.Name, d.Record.Parallel, err)
+	}
+	spec.Name = own.Name
+	return c.trySubmit(ctx, s, spec, values)
+}
 
 // deployed waits until the topology runs the program of a submission with Resume, and returns its record then.
 // The record still has a Drain if the tasks take longer than startWait.

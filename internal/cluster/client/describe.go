@@ -29,6 +29,11 @@ const maxOutput = 16 << 20
 // that it prints. If the program fails, the error has all lines that it has written to standard error, as far as they
 // are few.
 func SpecOf(ctx context.Context, path string, args []string, secrets cluster.Secrets) (*cluster.Spec, error) {
+	return specOf(ctx, path, args, cluster.Launch{Secrets: secrets})
+}
+
+// specOf is SpecOf for a launch that has secrets, and may have other numbers of tasks.
+func specOf(ctx context.Context, path string, args []string, launch cluster.Launch) (*cluster.Spec, error) {
 	path, err := filepath.Abs(path) // a name without a slash is a file here, and not one of PATH
 	if err != nil {
 		return nil, fmt.Errorf("describe the program: %w", err)
@@ -39,7 +44,7 @@ func SpecOf(ctx context.Context, path string, args []string, secrets cluster.Sec
 	c := exec.CommandContext(ctx, path, args...)
 	c.Env = append(os.Environ(), cluster.RoleVariable+"=describe")
 	c.Stdout, c.Stderr, c.WaitDelay = out, complaint, time.Second
-	wait, err := handOver(c, secrets)
+	wait, err := handOver(c, launch)
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +86,10 @@ func notStarted(path string, err error) error {
 	return fmt.Errorf("%s cannot be started: %w", path, err)
 }
 
-// handOver gives the command a launch that has nothing but secrets, on cluster.LaunchFD, as a worker gets them. Wait ends that
+// handOver gives the command a launch, on cluster.LaunchFD, as a worker gets it. Wait ends that
 // when the command has ended.
-func handOver(c *exec.Cmd, secrets cluster.Secrets) (wait func(), err error) {
-	text, err := json.Marshal(cluster.Launch{Secrets: secrets})
+func handOver(c *exec.Cmd, launch cluster.Launch) (wait func(), err error) {
+	text, err := json.Marshal(launch)
 	if err != nil {
 		return nil, fmt.Errorf("hand over the secrets: %w", err)
 	}

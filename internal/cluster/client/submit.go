@@ -141,6 +141,9 @@ func (c *Client) submit(ctx context.Context, s Submission, spec *cluster.Spec, v
 		if errors.As(err, &refused) && refused.Code == cluster.CodeNotFound { // the program was there, and was just removed as unused
 			record, err = c.trySubmit(ctx, s, spec, values)
 		}
+		if s.Resume && errors.As(err, &refused) && refused.Code == cluster.CodeConflict {
+			record, err = c.resubmit(ctx, s, spec, values, err)
+		}
 		return err
 	})
 	if err != nil || !s.Resume {

@@ -105,7 +105,7 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// A topology goes on with another program unless it has ended or is about to, or its numbers of tasks are no program's. That
+// A topology goes on with another program unless it has ended or is about to, or has other numbers of tasks than the program. That
 // holds when the program is submitted, and once more when it has been prepared.
 func TestResumeOfEveryStatus(t *testing.T) {
 	// changes brings a running topology into another status, after which a submission is refused with a code; "" it is not.
@@ -178,7 +178,10 @@ func TestResumeOfEveryStatus(t *testing.T) {
 			}
 			q := repaired()
 			if name == "rescaled" {
-				q.Spec = three(4) // even that one's numbers
+				if _, _, _, err := w.core.Admit(q); refused(err) != want {
+					t.Errorf("with its own numbers of tasks: %v", err)
+				}
+				q.Spec, want = three(4), ""
 			}
 			if _, _, _, err := w.core.Admit(q); refused(err) != want || (err == nil) != (want == "") {
 				t.Errorf("admitted with %v, want code %q", err, want)

@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -87,12 +88,13 @@ func (t *topology) resumable(q *cluster.SubmitRequest) error {
 		return conflict("%s: it cannot go on", statusSince(r))
 	case r.Rescale != nil:
 		return unavailable("%s comes to a standstill for other numbers of tasks: try again in a moment", spec.Name)
-	case len(r.Parallel) > 0:
-		return conflict("%s: its numbers of tasks were changed, so no program's own plan fits its log; kill it and submit the program afresh", statusSince(r))
 	case r.Spec.Strategy != spec.Strategy:
 		return conflict("%s with strategy %s, and the program has strategy %s: it cannot go on from that log", statusSince(r), r.Spec.Strategy, spec.Strategy)
 	case !fits && written.Format > max(1, newest(spec).Format):
 		return conflict("%s with a log of format %d, and the program is built with an earlier release of Askback: build it with a later one", statusSince(r), written.Format)
+	case !fits && len(r.Parallel) > 0 && !maps.Equal(spec.Parallelism(r.Parallel), spec.Parallelism(nil)):
+		return conflict("%s, and its numbers of tasks were changed to %v: build the program with this release of Askback and submit it with this release, "+
+			"or give it these numbers", statusSince(r), r.Parallel)
 	case !fits:
 		return conflict("%s with plan %x, and the program's is %x: operators, streams and numbers of tasks must be the same to go on from its log; "+
 			"kill it, or submit the program under another name", statusSince(r), written.Plan, spec.Plan)
