@@ -79,6 +79,9 @@ func Replay(ctx context.Context, t topology.Topology, name string, options ...Op
 	if err != nil {
 		return Replayed{}, classify(err)
 	}
+	if cfg.Since, err = log.Since(ctx); err != nil {
+		return Replayed{}, classify(errors.Join(err, end()))
+	}
 	cfg.Log, cfg.Rules, p.Version = log, rules.OfFormat(log.Label().Format), log.Label().Messages
 	r, err := replay.Run(ctx, cfg)
 	return Replayed(r), classify(errors.Join(err, end()))

@@ -30,6 +30,8 @@ type Config struct {
 	// Continued reports that the tasks may have begun with the state of another instance of the topology. So the replay begins at snapshots, even if the log
 	// goes back to the beginning.
 	Continued bool
+	// Since is the position before which the log was written under other rules, or with other values. The replay begins no earlier.
+	Since checkpoint.Pos
 
 	Rules     rules.Rules // of the log
 	FrameSize int         // see task.Config
@@ -66,7 +68,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err != nil {
 		return Result{}, fmt.Errorf("replay %v: %w", cfg.Task, err)
 	}
-	r := &replayed{cfg: &cfg, log: kept{log}, target: target}
+	r := &replayed{cfg: &cfg, log: kept{log}, target: target, from: cfg.Since}
 	if err := r.bound(ctx, tasks); err != nil {
 		return r.Result, fmt.Errorf("replay %v: %w", cfg.Task, err)
 	}

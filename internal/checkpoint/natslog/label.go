@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -34,8 +35,8 @@ const (
 	messagesKey = "askback.messages" // left out if it is the plan
 	layoutKey   = "askback.layout"
 	programKey  = "askback.program"
-	// beforeKey has the position from which the label holds, and the format and plan before it. A
-	// power cut may take the newest entries and leave the metadata.
+	// beforeKey has the position from which the label holds, and the format, plan and layout before it.
+	// A power cut may take the newest entries and leave the metadata.
 	beforeKey = "askback.before"
 )
 
@@ -64,7 +65,7 @@ func (l *Log) Label() Label {
 	return l.stream.label
 }
 
-// Relabel stores another label. Its format may rise only while the topology is drained.
+// Relabel stores another label. Its format may rise, and its layout change, only while the topology is drained.
 func (l *Log) Relabel(ctx context.Context, to Label) error {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
@@ -72,8 +73,8 @@ func (l *Log) Relabel(ctx context.Context, to Label) error {
 	if err == nil {
 		c, was := s.CachedInfo().Config, l.Label()
 		c.Metadata = to.into(c.Metadata)
-		if to.Format > was.Format {
-			c.Metadata[beforeKey] = fmt.Sprintf("%d %d %x", s.CachedInfo().State.LastSeq, was.Format, was.Plan)
+		if to.Format > was.Format || to.Layout != was.Layout {
+			c.Metadata[beforeKey] = fmt.Sprintf("%d %d %x %x", s.CachedInfo().State.LastSeq, was.Format, was.Plan, was.Layout)
 		}
 		_, err = l.js.UpdateStream(ctx, c)
 	}
@@ -119,19 +120,38 @@ func labelOf(info *jetstream.StreamInfo) (label Label, wentBack bool) {
 		return n
 	}
 	label = Label{Format: stored.FormatOf(m[stored.Key]), Plan: number(planKey), Messages: number(messagesKey), Layout: number(layoutKey), Program: m[programKey]}
-	var from uint64
-	before := Label{Messages: label.Messages}
-	if _, err := fmt.Fscanf(strings.NewReader(m[beforeKey]), "%d %d %x", &from, &before.Format, &before.Plan); err == nil && info.State.LastSeq < from {
+	if before, from := beforeOf(m); info.State.LastSeq < from {
+		before.Messages = label.Messages
 		return before, true
 	}
 	return label, false
+}
+
+// beforeOf returns the label before the last change of format or layout, and the position of that change; 0: there was none.
+func beforeOf(metadata map[string]string) (before Label, from uint64) {
+	if _, err := fmt.Fscanf(strings.NewReader(metadata[beforeKey]), "%d %d %x %x", &from, &before.Format, &before.Plan, &before.Layout); err != nil {
+		return Label{}, 0
+	}
+	return before, from
+}
+
+// Since returns the position of the drain after which the rules and the layout of the label hold; 0: they always have.
+func (l *Log) Since(ctx context.Context) (checkpoint.Pos, error) {
+	ctx, cancel := l.limit(ctx)
+	defer cancel()
+	s, err := l.js.Stream(ctx, l.name)
+	if err != nil {
+		return 0, fmt.Errorf("read the metadata of stream %s: %w", l.name, l.failure(err))
+	}
+	_, from := beforeOf(s.CachedInfo().Config.Metadata)
+	return checkpoint.Pos(min(from, s.CachedInfo().State.LastSeq)), nil
 }
 
 // into returns metadata with the label in place of theirs.
 func (label Label) into(metadata map[string]string) map[string]string {
 	m := map[string]string{}
 	maps.Copy(m, metadata)
-	if stored.FormatOf(m[stored.Key]) != label.Format {
+	if stored.FormatOf(m[stored.Key]) != label.Format || m[layoutKey] != hex(label.Layout) {
 		delete(m, beforeKey)
 	}
 	m[stored.Key], m[planKey], m[messagesKey], m[programKey] = strconv.Itoa(label.Format), hex(label.Plan), "", label.Program

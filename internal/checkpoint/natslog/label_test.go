@@ -13,7 +13,7 @@ func TestLabelGoesBackWithTheLog(t *testing.T) {
 	old := Label{Format: 1, Plan: 0xa, Messages: 0xa}
 	upgraded := Label{Format: stored.Format, Plan: 0xb, Messages: 0xa, Layout: 3, Program: "p"}
 	metadata := upgraded.into(map[string]string{"other": "kept"})
-	metadata[beforeKey] = "100 1 a"
+	metadata[beforeKey] = "100 1 a 0"
 	for last, want := range map[uint64]Label{99: old, 100: upgraded} {
 		got, wentBack := labelOf(&jetstream.StreamInfo{Config: jetstream.StreamConfig{Metadata: metadata}, State: jetstream.StreamState{LastSeq: last}})
 		if got != want || wentBack != (want == old) {
@@ -22,5 +22,16 @@ func TestLabelGoesBackWithTheLog(t *testing.T) {
 	}
 	if m := old.into(metadata); len(m) != 3 || m["other"] != "kept" || m[planKey] != "000000000000000a" || m[stored.Key] != "1" {
 		t.Errorf("the metadata that release 0.1 reads: %v", m)
+	}
+}
+
+// Likewise the earlier layout, whose frames the log then holds again.
+func TestLayoutGoesBackWithTheLog(t *testing.T) {
+	old := Label{Format: stored.Format, Plan: 0xa, Messages: 0xa, Layout: 2}
+	metadata := Label{Format: stored.Format, Plan: 0xa, Messages: 0xa, Layout: 3}.into(nil)
+	metadata[beforeKey] = "100 2 a 2"
+	got, wentBack := labelOf(&jetstream.StreamInfo{Config: jetstream.StreamConfig{Metadata: metadata}, State: jetstream.StreamState{LastSeq: 99}})
+	if got.Messages = old.Messages; got != old || !wentBack || old.into(metadata)[beforeKey] != "" {
+		t.Errorf("%+v, %v, and then %v", got, wentBack, old.into(metadata))
 	}
 }
