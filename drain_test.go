@@ -88,3 +88,24 @@ func TestStrategyWithoutDrain(t *testing.T) {
 		}
 	}
 }
+
+// Nor does it wait for all the calls that a generator makes in one Next.
+func TestDrainOfSlowGenerator(t *testing.T) {
+	start := make(chan struct{})
+	var calls atomic.Int64
+	b := topology.New("slow")
+	b.Spout("slow", spout.Generate(0, func(i int64, out spout.Emitter) error {
+		if calls.Add(1) == 1 {
+			close(start)
+		}
+		time.Sleep(200 * time.Millisecond)
+		return out.Row().Int(i).Emit()
+	})).Fields("n")
+	sink, _ := drainAt(0)
+	b.Bolt("sink", sink).Global("slow")
+	_, err := askback.Run(t.Context(), b, askback.WithDrain(start, 0))
+	must.Do(t, err)
+	if n := calls.Load(); n >= 64 {
+		t.Errorf("the function was called %d times", n)
+	}
+}

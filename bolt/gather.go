@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/internal/gather"
+	"github.com/askback/askback/msgid"
 )
 
 func (c *chain) last() *part { return c.parts[len(c.parts)-1] }
@@ -35,3 +36,11 @@ func (c *chain) Flush(ctx context.Context) (refused bool, err error) {
 
 // Stored implements gather.Sink.
 func (c *chain) Stored() { c.last().bolt.(gather.Sink).Stored() }
+
+// WrittenIDs implements gather.Eager.
+func (c *chain) WrittenIDs(ctx context.Context) (msgid.Set, error) {
+	if c.problems != nil {
+		return msgid.Set{}, nil
+	}
+	return gather.WrittenIDs(ctx, c.last().bolt)
+}

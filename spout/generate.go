@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -51,6 +52,7 @@ type generated struct {
 	begin           time.Time // when the first call since Seek was due; zero until then
 	first           int64     // the number of that call
 	hurry           bool
+	yield           *atomic.Bool // the task wants Next to return, as for a drain
 }
 
 // Open computes the numbers of this task.
@@ -64,11 +66,14 @@ func (g *generated) Open(ctx bolt.Context) error {
 }
 
 // Next makes the next few calls that are due.
-func (g *generated) Next(_ context.Context, out Emitter) error {
+func (g *generated) Next(ctx context.Context, out Emitter) error {
 	if g.parallel == 0 {
 		return errors.New("spout: Next before Open")
 	}
-	due := g.due()
+	if g.yield == nil {
+		g.yield = position.Yield(ctx)
+	}
+	due, yield := g.due(), g.yield
 	for made := range int64(64) {
 		err := io.EOF
 		switch {
@@ -80,7 +85,9 @@ func (g *generated) Next(_ context.Context, out Emitter) error {
 		}
 		switch {
 		case err == nil:
-			g.next += g.parallel
+			if g.next += g.parallel; yield.Load() {
+				return nil
+			}
 		case made > 0 && (errors.Is(err, io.EOF) || errors.Is(err, ErrIdle)):
 			return nil // the next call returns it again, without output
 		default:

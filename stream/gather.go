@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/askback/askback/internal/gather"
+	"github.com/askback/askback/msgid"
 )
 
 // gatherer returns the writer of an operator that is one sink, if that gathers values. A sink with retries or a policy is
@@ -26,3 +27,8 @@ func (s snapshotting) Flush(ctx context.Context) (bool, error) { return s.gather
 
 // Stored implements gather.Sink.
 func (s snapshotting) Stored() { s.gatherer().Stored() }
+
+// WrittenIDs implements gather.Eager.
+func (s snapshotting) WrittenIDs(ctx context.Context) (msgid.Set, error) {
+	return gather.WrittenIDs(ctx, s.ids)
+}

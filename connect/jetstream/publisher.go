@@ -264,6 +264,22 @@ func (s *sink) current() *ledger {
 	return &l
 }
 
+// WrittenIDs implements gather.Eager.
+func (s *sink) WrittenIDs(ctx context.Context) (msgid.Set, error) {
+	if s.AtLeastOnce {
+		return msgid.Set{}, nil
+	}
+	if s.begin(false); s.ledger.stale {
+		if err := s.settle(ctx, 0); err != nil {
+			return msgid.Set{}, err
+		}
+		if err := s.patiently(ctx, func() error { return s.look(ctx) }); err != nil {
+			return msgid.Set{}, bolt.Outage(fmt.Errorf("jetstream: read stream %s back: %w", s.Stream, natscheck.Explain(err)))
+		}
+	}
+	return s.ledger.Stored.Set, nil
+}
+
 // Finish waits for the last acknowledgements.
 func (s *sink) Finish(ctx context.Context, _ bolt.Emitter) error { return s.settle(ctx, 0) }
 

@@ -171,6 +171,14 @@ func (s *direct) refuseAgain(ctx context.Context, id msgid.ID) error {
 // Stored implements gather.Sink.
 func (s *direct) Stored() { s.gaps, s.covered = s.gaps.Minus(s.covered), msgid.Set{} }
 
+// WrittenIDs implements gather.Eager.
+func (s *direct) WrittenIDs(context.Context) (msgid.Set, error) {
+	if s.db.refused != nil { // the position is another run's
+		return msgid.Set{}, nil
+	}
+	return msgid.ParseSet(s.position)
+}
+
 // Tick writes what is gathered.
 func (s *direct) Tick(ctx context.Context, _ time.Time, _ bolt.Emitter) error {
 	return s.whole(s.flush(ctx))

@@ -120,7 +120,7 @@ func (in *incarnation) run(ctx context.Context) error {
 		}
 		more := c.Idle()
 		in.publish(in)
-		if more {
+		if more || c.Err() != nil {
 			continue
 		}
 		if wake := c.Wake(); wake != 0 {

@@ -43,6 +43,7 @@ const (
 	Drain                                     // Value 1: spouts are not polled and timers do not fire, so snapshots are to follow at once; 0: that is over
 	Passed                                    // the trial of Config.Trial is over: no task was Unproven
 	Anchor                                    // a spout could not find its position again; backtrack has it stored before the next Poll
+	Written                                   // in a drain: a sink has written the tuples of Input up to Value outside, perhaps in an earlier incarnation
 )
 
 // An Event is something that happened to a task. It is a plain struct, not an interface, so that reporting one

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
 
@@ -47,14 +49,14 @@ func (c *Core) changed(err error) error {
 	return err
 }
 
-// checkShape fails the task if the frame that is delivered has a tuple whose fields it would take for others.
-func (c *Core) checkShape() {
+// checkShape fails the task at a frame with a tuple while the log has another layout of values. One that it gets it would misread, and
+// one that it makes the earlier program would.
+func (c *Core) checkShape(ch *topology.Channel, f *channel.Frame) {
 	if c.cfg.Reshaped == nil || !c.cfg.Reshaped() {
 		return
 	}
-	ch := c.cfg.Task.In[c.work.Input]
 	var cur tuple.Cursor
-	cur.Reset(c.work.Frame.Payload(), tuple.Origin{Channel: &ch.ID, First: c.work.Frame.First, Fields: ch.Edge.Stream.Fields})
+	cur.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
 	for item, err := cur.Next(); err != nil || item != tuple.None; item, err = cur.Next() {
 		if err != nil || item == tuple.Data {
 			remedy, _ := c.cfg.Changed()

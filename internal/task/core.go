@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/position"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/internal/unsaved"
@@ -139,7 +140,8 @@ func (c *Counters) Add(d Counters) {
 // begins its work. The operator's calls get ctx, which the caller ends when the incarnation is stopped or superseded.
 func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env Env) (*Core, error) {
 	cfg.applyDefaults()
-	c := &Core{cfg: cfg, ctx: ctx, env: env, lost: cfg.Lost, store: state.NewStore()}
+	c := &Core{cfg: cfg, env: env, lost: cfg.Lost, store: state.NewStore()}
+	c.ctx = position.WithYield(ctx, &c.yielding)
 	context.AfterFunc(ctx, c.Stop)
 	restored := false
 	defer func() {

@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
@@ -50,5 +51,13 @@ func TestVersionsOfParts(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A supervisor of release 0.1 does not pass on that a log is upgraded. Its worker must not go on under the earlier rules.
+func TestEarlierRulesRefuseAnUpgradedSnapshot(t *testing.T) {
+	c := &Core{cfg: Config{Rules: rules.First}}
+	if err := c.decode([]byte{stored.Core}); !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), "supervisor") {
+		t.Error(err)
 	}
 }

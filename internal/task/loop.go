@@ -50,6 +50,7 @@ var actionLists = sync.Pool{New: func() any { return new(recovery.Actions) }}
 func (c *Core) queueSealed() {
 	for i := range c.outputs.sealed {
 		s := &c.outputs.sealed[i]
+		c.checkShape(c.cfg.Task.Out[s.output], &s.frame)
 		c.events = append(c.events, recovery.Event{Kind: recovery.Sealed, Output: s.output, Frame: s.frame})
 	}
 	c.outputs.taken()

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/gather"
 	"github.com/askback/askback/internal/recovery"
 )
 
@@ -47,7 +48,7 @@ func (c *Core) KeepsState() StateKind {
 // its messages is on its way. A task that has finished stands still too, once its end is durable.
 func (c *Core) Quiesced() (number uint64, is bool) {
 	number = c.quiesce()
-	return number, number != 0 && c.work.Kind == 0 && !c.Lingers() && c.capture == nil && c.err == nil && c.machine.Status().Clean
+	return number, number != 0 && (c.draining || number == Hold) && c.work.Kind == 0 && !c.Lingers() && c.capture == nil && c.err == nil && c.machine.Status().Clean
 }
 
 // Rests reports whether a quiesced task, which may have effects outside before its snapshots, has a snapshot that accounts
@@ -80,5 +81,23 @@ func (c *Core) heed() {
 			ev.Value = 1
 		}
 		c.handle(ev)
+		c.askWritten()
+	}
+}
+
+// askWritten tells the machine, during a drain, how far a sink has written outside.
+func (c *Core) askWritten() {
+	if !c.draining || c.err != nil {
+		return
+	}
+	written, err := gather.WrittenIDs(c.ctx, c.bolt)
+	if err != nil {
+		c.failCall("drain", err)
+		return
+	}
+	for i, ch := range c.cfg.Task.In {
+		if ids := written.Of(ch.ID); !ids.Empty() {
+			c.handle(recovery.Event{Kind: recovery.Written, Input: recovery.Input(i), Value: uint64(ids.Last())})
+		}
 	}
 }

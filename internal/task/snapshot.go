@@ -212,6 +212,9 @@ func (c *Core) follow() {
 
 // decode reads the result of encode.
 func (c *Core) decode(b []byte) error {
+	if versionAt(b, 0) > c.cfg.Rules.Core() && versionAt(b, 0) <= stored.Core {
+		return fmt.Errorf("%w: the log is upgraded, and this worker was not told so: upgrade each nimbus and supervisor, then activate the topology", ErrSnapshot)
+	}
 	b, err := c.lost.decode(fromFormat0(b))
 	if err == nil {
 		b, err = c.eventTime.decode(b)

@@ -43,7 +43,7 @@ func (c *Core) Work() (busy bool) {
 	case c.work.Kind == recovery.Deliver:
 		if !c.retry.waits {
 			c.openFrame()
-			c.checkShape()
+			c.checkShape(c.cfg.Task.In[c.work.Input], &c.work.Frame)
 		}
 		c.executeFrame()
 	case c.work.Kind == recovery.Poll && c.tracker != nil:
@@ -62,7 +62,7 @@ func (c *Core) Work() (busy bool) {
 
 // nextWork asks the machine for the operator's next run: its timer, if that is due, else a ready input.
 func (c *Core) nextWork() {
-	if c.tickEvery > 0 && c.now >= c.dueAt && c.quiesce() == 0 {
+	if c.tickEvery > 0 && c.now >= c.dueAt && (c.quiesce() == 0 || c.machine.Status().ReplayDebt) { // a debt may be one of ticks
 		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: uint64(c.cfg.Now().UnixNano())})
 	}
 	if c.idleness.due && c.work.Kind == 0 && !c.draining {
@@ -190,6 +190,7 @@ func (c *Core) frameDone() {
 	raw := c.work.Frame.Raw
 	c.consumed()
 	c.cfg.Recycle(raw)
+	c.askWritten() // a sink may learn it from a tuple
 }
 
 // pollCalls is how often a spout is called at the most before the task takes its messages again.

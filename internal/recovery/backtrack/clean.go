@@ -1,5 +1,11 @@
 package backtrack
 
+import (
+	"slices"
+
+	"github.com/askback/askback/msgid"
+)
+
 // clean reports whether this task has no work and could crash without a replay: durable snapshots, its own and its
 // targets', cover all tuples that it has consumed and emitted. Once all tasks are clean at one moment, and no spout emits
 // and no timer runs, they stay clean.
@@ -7,7 +13,7 @@ package backtrack
 // Positions of inputs need no look: what was received and not consumed, or asked for, is not stable at its source, which is
 // not clean then. Before a target has answered, it may have more than this task has regenerated.
 func (m *Machine) clean() bool {
-	if m.replaying() || m.trial.on() || !m.snap.Covers(m.stage, m.inputsEnded()) {
+	if m.replaying() || m.trial.on() || m.short() || !m.snap.Covers(m.stage, m.inputsEnded()) {
 		return false
 	}
 	for o := range m.out {
@@ -16,4 +22,18 @@ func (m *Machine) clean() bool {
 		}
 	}
 	return true
+}
+
+// onWritten takes note of tuples that an earlier incarnation has consumed, though no log knows of them (C7). Their source then owes them.
+func (m *Machine) onWritten(in *input, to msgid.Seq) {
+	if to > max(in.consumed, in.written) {
+		in.written, m.ahead = to, true
+		m.ack(in)
+		m.watchDebt()
+	}
+}
+
+// short reports whether a sink has yet to get tuples again that it has written outside. They are no part of a trial's proof.
+func (m *Machine) short() bool {
+	return m.ahead && !m.trial.on() && slices.ContainsFunc(m.in, func(in input) bool { return in.consumed < in.written && !in.ended })
 }

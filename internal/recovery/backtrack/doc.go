@@ -113,6 +113,7 @@
 //   - C5: an urge runs with the stream: a task that is urged freezes, and urges its targets to cover what it has emitted by then. It
 //     uploads when they have. (urge.go)
 //   - C6: in a drain a task takes a snapshot as soon as it has no input left. When all tasks are clean, nothing is left to replay. (clean.go)
+//   - C7: a sink that has written tuples outside which no log holds is not clean before it has got them again. They are a debt. (clean.go)
 //
 // Restore (restore.go):
 //

@@ -46,6 +46,7 @@ type input struct {
 	capturingSum uint32
 	capturingEnd bool
 	recorded     msgid.Seq // recorded turns go up to here: the credit that a replaying task grants
+	written      msgid.Seq // the operator has written up to here outside; see short
 	unacked      int       // bytes consumed since the last ACK
 	urged        bool      // its source has urged since the last snapshot began
 	urgedTo      msgid.Seq // for a snapshot up to here, which is not consumed yet; 0: none
@@ -308,9 +309,13 @@ func (m *Machine) ack(in *input) {
 	if m.debt.reported && !(m.trial.on() && m.determinants.turns) { // on trial the credit says exactly what the record needs
 		flags = channel.ReplayDebt
 	}
+	consumed := max(in.consumed, in.recorded)
+	if !m.trial.on() {
+		consumed = max(consumed, in.written)
+	}
 	m.signalSource(in, channel.Signal{
 		Kind: channel.Ack, Flags: flags, For: in.source,
-		Seq: in.stable, Have: in.accepted, Sum: in.acceptedSum, Consumed: max(in.consumed, in.recorded), Wave: m.snap.wave,
+		Seq: in.stable, Have: in.accepted, Sum: in.acceptedSum, Consumed: consumed, Wave: m.snap.wave,
 	})
 }
 

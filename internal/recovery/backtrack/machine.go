@@ -29,6 +29,7 @@ type Machine struct {
 	turns         recovery.Turns
 	served        *input // the operator's last frame came from it
 	debt          debt
+	ahead         bool          // the operator has been ahead of an input; see short
 	retainedBytes int           // of all frames kept for resending
 	urgeAt        recovery.Tick // no output is urged for it before
 	due           recovery.Tick // no channel has work of its own before; 0: none has any
@@ -120,6 +121,8 @@ func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Drain:
 		m.snap.Drain(ev.Value != 0)
 		m.considerSnapshot()
+	case recovery.Written:
+		m.onWritten(&m.in[ev.Input], msgid.Seq(ev.Value))
 	}
 	m.do = nil
 }

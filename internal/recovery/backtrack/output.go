@@ -379,7 +379,7 @@ func (m *Machine) inDebt() bool { return m.standings.owed > 0 || m.trial.on() &&
 // The sources get a report if this task receives no input for a while, so in an ordinary recovery there is none. On trial they get it at once, since they
 // wait for it (P3); but a task that records turns needs no input beyond its record.
 func (m *Machine) watchDebt() {
-	switch in := m.replaying() || m.inDebt() && !(m.trial.on() && m.recordEnds()); {
+	switch in := m.replaying() || m.short() || m.inDebt() && !(m.trial.on() && m.recordEnds()); {
 	case !in && m.debt.reported:
 		m.debt = debt{}
 		m.ackAll()

@@ -253,6 +253,8 @@ func (s *script) perform(verb string, args []string) {
 		w.Trial(uint64(s.number(arg(0))))
 	case "change":
 		w.Change(arg(0), args[1:]...)
+	case "written":
+		w.Written(arg(0), s.number(arg(1)))
 	case "poison":
 		w.Poison(arg(0), arg(1))
 	case "tick":

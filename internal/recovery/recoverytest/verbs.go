@@ -66,6 +66,14 @@ func (w *World) Drain(task string) {
 	x.work()
 }
 
+// Written reports to a sink that it has written its first input up to a tuple outside.
+func (w *World) Written(task string, tuple int) {
+	w.t.Helper()
+	x := w.running(task)
+	x.step(recovery.Event{Kind: recovery.Written, Value: uint64(tuple)})
+	x.work()
+}
+
 // Trial makes the tasks that start from now on begin on the trial of that number; 0: on none.
 func (w *World) Trial(number uint64) { w.settings.Trial = number }
 

@@ -1,0 +1,23 @@
+package gather
+
+import (
+	"context"
+
+	"github.com/askback/askback/msgid"
+)
+
+// An Eager sink writes before a snapshot covers it, and skips what it has written by message id. After a crash it may be ahead of
+// every log. A drain must not end there: another program would give those ids to other tuples, and the sink would leave them out.
+type Eager interface {
+	// WrittenIDs returns tuples that the sink would skip, among them the last one of each channel. It is called during a
+	// drain, on the goroutine of the task. An error ends the incarnation.
+	WrittenIDs(ctx context.Context) (msgid.Set, error)
+}
+
+// WrittenIDs asks an operator that is Eager. Any other has none.
+func WrittenIDs(ctx context.Context, operator any) (msgid.Set, error) {
+	if e, ok := operator.(Eager); ok {
+		return e.WrittenIDs(ctx)
+	}
+	return msgid.Set{}, nil
+}
