@@ -71,7 +71,7 @@ var pure = map[string][]string{
 var testKits = []string{"faults", "cli", "internal/surface", "internal/must", "internal/browsertest", "bolt/bolttest", "internal/cluster/standin", "internal/storytest", "internal/metrics/metricstest", "stream/streamtest", "internal/plaintext/savedtest"}
 
 // usesTestKits are the programs and examples that show faults.
-var usesTestKits = []string{"cli", "examples", "internal/wordcheck"}
+var usesTestKits = []string{"cli", "examples", "internal/wordcheck", "internal/compat"}
 
 // Imports run downward only.
 func TestImportFloors(t *testing.T) {
