@@ -266,6 +266,21 @@ func TestExactBeyondTheWindow(t *testing.T) {
 			g.took(260)
 		})
 	}
+	for _, given := range []bool{false, true} {
+		onStage(t, fmt.Sprint("the log of release 0.1 is upgraded before a tuple comes; own ids: ", given), nil, func(g *stage) {
+			old := g.task(0, 1)
+			old.given = given
+			old.writeFirst(1, 50)
+			time.Sleep(beyond)
+			g.rules = rules.First
+			data := g.task(0, 2, nil).snapshot()
+			g.rules = rules.Latest
+			a := g.task(0, 4, g.task(0, 3, data).snapshot())
+			a.given = given
+			a.write(41, 60)
+			g.took(60)
+		})
+	}
 	onStage(t, "release 0.1 without a snapshot", nil, func(g *stage) {
 		g.task(0, 1).writeFirst(1, 9)
 		time.Sleep(beyond)

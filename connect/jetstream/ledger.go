@@ -50,6 +50,8 @@ type ledger struct {
 	// found: at most SinkConfig.InFlight.
 	Unanswered map[tupleID]unanswered `json:",omitempty"`
 	Doubt      *suspicion             `json:",omitempty"`
+	// Unmarked is set while messages of release 0.1 may follow the snapshot, and are yet to be searched for.
+	Unmarked bool `json:",omitempty"`
 
 	taken   msgid.Set    // on each channel, all up to the last tuple that has come
 	covered msgid.Set    // what the last snapshot has taken out of Stored

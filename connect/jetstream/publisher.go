@@ -192,7 +192,7 @@ func (s *sink) Restore(data []byte) error {
 		if !s.ledger.Placed || s.task.Incarnation <= 1 || s.ledger.Run != l.Run || !s.ledger.rewind(l.Snapshots) {
 			s.ledger = l
 		}
-		s.adopt(false)
+		s.adopt(l.Unmarked)
 	}
 	// Now, since the stream may remove messages until a tuple comes. What is left is read then, in a
 	// call that can be ended.
@@ -240,6 +240,7 @@ func (s *sink) Snapshot() ([]byte, error) {
 		_ = s.look(ctx) // else the first tuple has it done
 	}
 	s.ledger.cover()
+	s.ledger.Unmarked = s.unmarked != nil && (len(s.unmarked.searched) == 0 || !s.task.Rules.MarksMessages())
 	return s.current().encode()
 }
 
