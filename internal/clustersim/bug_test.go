@@ -30,7 +30,6 @@ func TestPlantedBugs(t *testing.T) {
 		{OlderRecord, 1000, func(s *Scenario) { s.Faults = LaggingWatch }},
 		{SlotReused, 500, nil},
 		{NoKill, 500, nil},
-		{NoHold, 500, func(s *Scenario) { s.Faults, s.Users, s.Busy = Stubborn|Late, 4, 1 }},
 		{AssignedOnce, 500, func(s *Scenario) { s.Faults, s.Users, s.Busy = Loss, 4, 1 }},
 		{OldAssignment, 1000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Duplicate, 4, 1 }},
 		{FencedStays, 2000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Stubborn|Late|WorkerCrash, 4, 1 }},
@@ -48,6 +47,21 @@ func TestPlantedBugs(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Spouts that are not held break other invariants too, so this bug must be caught by its own.
+func TestSpoutsAreHeld(t *testing.T) {
+	for seed := range uint64(500) {
+		s := ScenarioOf(seed + 1)
+		s.Faults, s.Users, s.Busy, s.Bug = Stubborn|Late, 4, 1, NoHold
+		if r, err := Run(s); err != nil {
+			t.Fatal(err)
+		} else if r.Invariant == "I11" {
+			t.Logf("caught in schedule %d: %s", seed+1, r.Violation)
+			return
+		}
+	}
+	t.Error("not caught")
 }
 
 // mustCatch runs schedules with a planted bug until one of them violates an invariant. The test fails if none does, or if

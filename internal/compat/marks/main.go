@@ -23,8 +23,10 @@ import (
 func main() {
 	var prefix string
 	cli.Program{
-		Flags:   func(f *flag.FlagSet) { f.StringVar(&prefix, "before", "", "text before each line") },
-		Options: func() []askback.Option { return []askback.Option{askback.WithSnapshotEvery(20 * time.Millisecond)} },
+		Flags: func(f *flag.FlagSet) { f.StringVar(&prefix, "before", "", "text before each line") },
+		Options: func() []askback.Option { // small frames, since a source reads on until one is full
+			return []askback.Option{askback.WithSnapshotEvery(20 * time.Millisecond), askback.WithFrameSize(256)}
+		},
 		Build: func([]string) (topology.Topology, error) {
 			top := stream.New("marks")
 			lines := stream.Map(stream.From(top, "in", files.Lines("in/*")), "quote", func(line files.Line) string {
