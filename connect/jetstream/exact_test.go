@@ -379,6 +379,7 @@ func TestExactBeyondTheWindow(t *testing.T) {
 		time.Sleep(time.Second)
 		config := g.stream().CachedInfo().Config
 		check(g, g.js.DeleteStream(g.Context(), "out"))
+		time.Sleep(time.Second) // the server removes its files in the background, and the clock waits for that
 		_, err := g.js.CreateStream(g.Context(), config)
 		check(g, err)
 		time.Sleep(time.Second)

@@ -154,7 +154,7 @@ func TestOtherTopologyIsRefused(t *testing.T) {
 		t.Errorf("another strategy: %v", err)
 	}
 	for _, task := range resume(t, words(unhalted), strategy.Backtrack).Tasks {
-		if task.Incarnation != 2 {
+		if task.Incarnation != 3 { // 2 has drained the log under its own rules
 			t.Errorf("%v has incarnation %d: a refused run wrote to the log", task.Alias, task.Incarnation)
 		}
 	}

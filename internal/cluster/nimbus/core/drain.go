@@ -67,14 +67,14 @@ func drains(s *cluster.Spec) bool {
 
 // versionFor returns the version by which a program can go on from a topology's log.
 func versionFor(r *cluster.Record, s *cluster.Spec) (v cluster.Version, ok bool) {
-	versions, written := s.Versions, r.Written
-	if len(versions) == 0 {
-		versions = []cluster.Version{{Format: 1, Plan: s.Plan}}
-	}
+	written := r.Written
 	if written.Format == 0 {
 		written.Plan = r.Spec.Plan
 	}
-	for _, v := range versions {
+	if len(s.Versions) == 0 { // a command of release 0.1 drops those of any program, so its format is unknown
+		return written, s.Plan == written.Plan
+	}
+	for _, v := range s.Versions {
 		if v.Plan == written.Plan && (written.Format == 0 || written.Format == v.Format) {
 			return v, true
 		}

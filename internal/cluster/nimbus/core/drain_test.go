@@ -163,3 +163,16 @@ func TestDeployBesideCompleteTask(t *testing.T) {
 	w.mustDeploy("c", nil)
 	w.until("switched", runs("c"))
 }
+
+// A command of release 0.1 passes on no versions. That does not give today's program the rules of format 1.
+func TestDeployByEarlierCommand(t *testing.T) {
+	unnamed := func(s *cluster.Spec) { today(s); s.Versions, s.Layout = nil, 0 }
+	for _, first := range []func(*cluster.Spec){today, unnamed} {
+		w := begun(t, first)
+		w.stand(7)
+		w.mustDeploy("c", func(q *cluster.SubmitRequest) { q.Spec.Versions = nil })
+		if r := w.until("switched", runs("c")); r.Written.Format == 1 {
+			t.Errorf("%+v", r)
+		}
+	}
+}

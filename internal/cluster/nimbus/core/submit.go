@@ -91,7 +91,7 @@ func (t *topology) resumable(q *cluster.SubmitRequest) error {
 	case r.Spec.Strategy != spec.Strategy:
 		return conflict("%s with strategy %s, and the program has strategy %s: it cannot go on from that log", statusSince(r), r.Spec.Strategy, spec.Strategy)
 	case !fits && written.Format > max(1, newest(spec).Format):
-		return conflict("%s with a log of format %d, and the program is built with an earlier release of Askback: build it with a later one", statusSince(r), written.Format)
+		return conflict("%s with a log of format %d, and the program, or the command that submits it, is of an earlier release of Askback: use a later one", statusSince(r), written.Format)
 	case !fits && len(r.Parallel) > 0 && !maps.Equal(spec.Parallelism(r.Parallel), spec.Parallelism(nil)):
 		return conflict("%s, and its numbers of tasks were changed to %v: build the program with this release of Askback and submit it with this release, "+
 			"or give it these numbers", statusSince(r), r.Parallel)
