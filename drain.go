@@ -18,7 +18,7 @@ import (
 //
 // If that takes longer than limit (0: no limit), or Run's context ends first, the run stops at once
 // with ErrNotDrained. Nothing is lost: the same program goes on from the log. With a start that is
-// closed already it does so only to drain it, and reads no new input.
+// closed already it does so only to drain it, and reads little more than it must repeat.
 //
 //	signals, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 //	defer stop()

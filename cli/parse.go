@@ -43,7 +43,7 @@ type line struct {
 func (l *line) later() *flag.FlagSet {
 	f := newFlagSet()
 	f.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
-	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: no new input is read, and afterwards any function of the program may change")
+	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: afterwards any function of the program may change")
 	f.DurationVar(&l.drainLimit, "drain-timeout", 20*time.Second, "how long a drain may take, after Ctrl-C or SIGTERM; 0: no limit, which is the default with --drain")
 	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
 	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")

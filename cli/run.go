@@ -79,7 +79,9 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	case interrupted:
 		return errInterrupted
 	case err != nil:
-		if tuple := (*bolt.TupleError)(nil); errors.As(err, &tuple) && stop.keeps {
+		if tuple := (*bolt.TupleError)(nil); errors.As(err, &tuple) && l.drain {
+			err = fmt.Errorf("%w\nnothing is lost: first mend that step for this tuple, change nothing else, and drain with that program", err)
+		} else if errors.As(err, &tuple) && stop.keeps {
 			err = fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple", err)
 		}
 		return err
@@ -281,7 +283,8 @@ func (s *story) problems(p askback.Progress) {
 		now = append(now, t)
 	}
 	for _, t := range s.known {
-		if !slices.ContainsFunc(now, t.same) {
+		failed := slices.ContainsFunc(p.Tasks, func(i askback.TaskInfo) bool { return i.Alias == t.Task && i.State == askback.Failed })
+		if !failed && !slices.ContainsFunc(now, t.same) {
 			s.line("goes on", "%v after %.0f s", t.Task, time.Since(t.Since).Seconds())
 		}
 	}

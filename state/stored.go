@@ -8,7 +8,7 @@ import (
 )
 
 // keepField is the remedy for a type that lacks a part of what is stored.
-const keepField = "keep the old type and add fields to it, or give the map a new name"
+const keepField = "go on with a type that has all stored fields, such as that of the last program (fields may only be added), or give the map a new name"
 
 // matchStored returns where the fields of values that were stored under another name are in t: the types have the same
 // fields, or t has gained some, in any order. The names come from a snapshot, so nothing about them is certain.

@@ -262,7 +262,7 @@ func TestStoredFieldsAreNotLost(t *testing.T) {
 		err  error
 		want string
 	}{
-		"renamed":          {second(reread[visits1, renamed](t, visits1{})), "state.renamed.Last is stored and state.renamed has no such field, so it would be lost: keep the old type"},
+		"renamed":          {second(reread[visits1, renamed](t, visits1{})), "state.renamed.Last is stored and state.renamed has no such field, so it would be lost: go on with a type that has all stored fields"},
 		"retyped":          {second(reread[visits1, retyped](t, visits1{})), `state.retyped.Count is stored as "int" and is string now`},
 		"not stored":       {second(reread[visits1, hiding](t, visits1{})), "state.hiding.Count is stored and state.hiding has no such field"},
 		"longer":           {second(reread[visits1, longer](t, visits1{})), "state.longer.Path is stored as an array of 2 and is [3]state.corner now"},

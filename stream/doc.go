@@ -82,7 +82,7 @@
 // Drain the run before a change of what a step emits, or of the fields of values that travel between operators. A log
 // that is not drained holds work to repeat and tuples to read, and these need the program that wrote them.
 //
-// Values in state are stored with the names of their fields, so their types may gain fields; see package state. No plan
+// Values in state are stored with the names of their fields, so their types may gain fields, and lose none; see package state. No plan
 // shows what a key function computes, nor the type of the keys that a Process gives to OpenState and OpenTimers. Keep
 // both: with other keys a step does not find its state.
 //

@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/state"
 )
 
 // ErrKilled is the end of an incarnation by Kill.
@@ -34,7 +35,7 @@ func permanent(err error) bool {
 	var back *recovery.WentBackError
 	return errors.As(err, &diverged) || errors.As(err, &replay) || errors.As(err, &back) ||
 		errors.Is(err, checkpoint.ErrFenced) || errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, task.ErrSnapshot) ||
-		errors.Is(err, stored.ErrNewer)
+		errors.Is(err, stored.ErrNewer) || errors.Is(err, state.ErrKind)
 }
 
 // poisoned reports whether an incarnation has ended with a panic at a tuple which the operator's policy includes. That is no

@@ -36,13 +36,19 @@ type insistence struct {
 
 type insistenceKey struct{}
 
+// secondSignal is why the context of Insisted has ended.
+type secondSignal struct{}
+
+func (secondSignal) Error() string { return "a second signal came" }
+func (secondSignal) Unwrap() error { return context.Canceled }
+
 // Gently is Context for a program that may ask, by Insisted, to hear of the second signal too. Then only a third one
 // ends the process.
 func Gently(parent context.Context, others ...os.Signal) context.Context {
 	others = slices.DeleteFunc(slices.Clone(others), signal.Ignored)
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, append(others, os.Interrupt, syscall.SIGTERM)...)
-	second, insist := context.WithCancel(parent)
+	second, insist := context.WithCancelCause(parent)
 	i := &insistence{second: second}
 	first, ask := context.WithCancel(context.WithValue(second, insistenceKey{}, i))
 	go func() {
@@ -52,7 +58,7 @@ func Gently(parent context.Context, others ...os.Signal) context.Context {
 			for asked := time.Now(); time.Since(asked) < echo; {
 				<-signals
 			}
-			insist()
+			insist(secondSignal{})
 		}
 		time.Sleep(again)
 		signal.Stop(signals)

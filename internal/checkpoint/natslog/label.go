@@ -54,7 +54,7 @@ func (e *PlanError) Error() string {
 		upgrade = "; an earlier release wrote the log, so even the fields of values and the steps must be the same until the program has run once with this release"
 	}
 	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: strategy, operators, streams, groupings, windows and numbers of tasks "+
-		"must be the same to go on from a log (--plan prints the operators; a policy such as Drop may split a fused step off)%s; run the program that made it, "+
+		"must be the same to go on from a log (--plan prints the operators; a new step or a policy such as Drop may make or rename one)%s; run the program that made it, "+
 		"or begin anew in another directory or under another name", e.Topology, e.Made, e.Mine, upgrade)
 }
 

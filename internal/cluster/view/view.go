@@ -489,7 +489,7 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 func DrainText(r *cluster.Record) string {
 	switch {
 	case r.Next() != nil:
-		return fmt.Sprintf("it is drained for program %.12s", r.Next().Artefact.SHA256)
+		return fmt.Sprintf("it is being drained for program %.12s", r.Next().Artefact.SHA256)
 	case r.Drain != nil:
 		return "its spouts read no new input until all tasks of its new program have caught up"
 	}

@@ -95,7 +95,7 @@ func (t *topology) startDrain(now time.Time, p *cluster.Deploy) *Write {
 	next := t.change()
 	next.Reason, next.Drain = "", cmp.Or(withoutNext(t.record.Drain), &cluster.Drain{})
 	next.Drain.Since, next.Drain.Next = wall(now), p
-	return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: fmt.Sprintf("is drained for program %.12s", p.Artefact.SHA256)})
+	return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: fmt.Sprintf("is being drained for program %.12s", p.Artefact.SHA256)})
 }
 
 // switchTo returns the record of a topology that goes on with another program.

@@ -46,7 +46,7 @@ func (c *Core) CheckRescale(now time.Time, q *cluster.RebalanceRequest) (slot cl
 	case r.Rescale != nil:
 		err = conflict("%s is coming to a standstill for other numbers of tasks already", q.Name)
 	case r.Drain != nil:
-		err = unavailable("%s is drained for another program: try again in a moment", q.Name)
+		err = unavailable("%s is being drained for another program: try again in a moment", q.Name)
 	case q.Workers != 0:
 		err = badRequest("--workers and --parallel: ask for one after the other")
 	case r.Status != cluster.Active && r.Status != cluster.Inactive:

@@ -102,7 +102,7 @@ func (t *topology) resumable(q *cluster.SubmitRequest) error {
 		return conflict("%s, and the values of this program have other fields than the tuples under way: it needs a drain, "+
 			"so go on with a program that has the same fields first, and submit this one without --no-drain", statusSince(r))
 	case t.mustDrain(q) && r.Next() != nil:
-		return conflict("%s is drained for program %.12s already: submit again when that has ended", spec.Name, r.Next().Artefact.SHA256)
+		return conflict("%s is being drained for program %.12s already: submit again when that has ended", spec.Name, r.Next().Artefact.SHA256)
 	case t.mustDrain(q) && t.unplaced() > 0 && r.Shortage != "":
 		return conflict("%s cannot be drained before all of its tasks run: %s; add a supervisor, or --no-drain if the program emits the same for the tuples under way", spec.Name, r.Shortage)
 	}
