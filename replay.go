@@ -131,7 +131,7 @@ func (l *logCopy) rules(p *topology.Plan) rules.Rules {
 
 // fits returns an error unless the file is the log of this plan, and has what the task needs.
 func (l *logCopy) fits(p *topology.Plan, task msgid.Alias) error {
-	if cmp.Or(l.Written, l.Plan) != p.VersionUnder(l.rules(p)) {
+	if cmp.Or(l.Written, l.Plan) != p.VersionUnder(int(l.rules(p))) {
 		return fmt.Errorf("askback: task log %s is that of another program, or of one with other arguments: take those with which topology %s was submitted", l.file, l.Topology)
 	}
 	if task.String() != l.Task {

@@ -24,7 +24,7 @@ import (
 
 // planOf returns the versions of a plan by stored format.
 func planOf(p *topology.Plan) func(format int) uint64 {
-	return func(format int) uint64 { return p.VersionUnder(rules.OfFormat(format)) }
+	return func(format int) uint64 { return p.VersionUnder(int(rules.OfFormat(format))) }
 }
 
 // program names this program in the label of a log that outlives the run.

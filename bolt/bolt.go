@@ -6,7 +6,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -199,7 +198,7 @@ type Task struct {
 	// Drained reports, to a Snapshotter, that a drain has ended the run before, so that no earlier incarnation has processed
 	// a tuple after the snapshot from which this one is restored. False promises nothing; in a cluster it always is.
 	Drained bool
-	// Rules is for Askback's own steps and connectors: it is not zero while the task goes on from the log of an earlier
-	// release, under that release's rules.
-	Rules rules.Rules
+	// Rules is the earlier stored format under whose rules the task goes on from a log of that format, until that is drained;
+	// else 0. Askback's own steps and connectors then behave as that release did.
+	Rules int
 }

@@ -45,7 +45,7 @@ func TestZoneBeforeExactSink(t *testing.T) {
 		}
 		x := plan.Operator("step").Bolt()
 		ctx := bolttest.NewContext("step", 0, 1)
-		ctx.Who.Rules = test.rules
+		ctx.Who.Rules = int(test.rules)
 		if err := x.(bolt.Preparer).Prepare(ctx); err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -204,7 +205,7 @@ func (x *instance) input(in *channelIn, f *tuple.Fields) (func(tuple.Tuple) erro
 
 // Prepare implements bolt.Preparer.
 func (x *instance) Prepare(ctx bolt.Context) error {
-	x.task, x.flattens = ctx, ctx.Task().Rules.FlattensValuesForSinks()
+	x.task, x.flattens = ctx, rules.Rules(ctx.Task().Rules).FlattensValuesForSinks()
 	for _, p := range x.parts {
 		own := stepContext{ctx, p.node.name}
 		if p.prepare != nil {

@@ -50,7 +50,7 @@ func (b *Builder) BuildWith(x *Extension, s bolt.Strategy) (*Plan, error) {
 		return nil, errors.Join(c.errs...)
 	}
 	c.plan.number()
-	c.plan.Version = c.plan.VersionUnder(rules.Latest)
+	c.plan.Version = c.plan.VersionUnder(int(rules.Latest))
 	return c.plan, nil
 }
 

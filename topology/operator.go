@@ -45,10 +45,10 @@ type Operator struct {
 	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields
 }
 
-// TimedUnder reports whether the logs of the operator's tasks have a place for timers, under a release's rules. It is for
+// TimedUnder reports whether the logs of the operator's tasks have a place for timers, under the rules r (see bolt.Task.Rules). It is for
 // the runtime. That of a typed sink which goes by message ids always has, since its tick follows from its settings.
-func (o *Operator) TimedUnder(r rules.Rules) bool {
-	return o.Tick > 0 || o.CloseIdle || o.typed != nil && o.typed.Identifies && !r.RecordsTurnsByTick()
+func (o *Operator) TimedUnder(r int) bool {
+	return o.Tick > 0 || o.CloseIdle || o.typed != nil && o.typed.Identifies && !rules.Rules(r).RecordsTurnsByTick()
 }
 
 // Stream returns the operator's stream of that name ("" is the default stream), or nil if it has none.

@@ -14,10 +14,10 @@ import (
 	"github.com/askback/askback/strategy"
 )
 
-// VersionUnder returns the version that a release with those rules gives the plan, and that its logs name. It is for
+// VersionUnder returns the version that a release with the rules r (see bolt.Task.Rules) gives the plan, and that its logs name. It is for
 // the runtime. Under the latest rules it is the Version that Build sets.
-func (p *Plan) VersionUnder(r rules.Rules) uint64 {
-	if r.HashesPrintedPlan() {
+func (p *Plan) VersionUnder(r int) uint64 {
+	if rules.Rules(r).HashesPrintedPlan() {
 		return hash(firstText(p))
 	}
 	return hash(canonical(p))

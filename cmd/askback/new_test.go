@@ -36,13 +36,13 @@ func TestNew(t *testing.T) {
 		t.Errorf("the plan is\n%s", got)
 	}
 	// The comment at the source names these packages.
-	connectors := "package main\n\nimport (\n\t_ \"github.com/askback/askback/connect/files\"\n\t_ \"github.com/askback/askback/connect/jetstream\"\n)\n"
+	connectors := "package main\n\nimport (\n\t_ \"github.com/askback/askback/connect/files\"\n\t_ \"github.com/askback/askback/connect/jetstream\"\n\t_ \"github.com/askback/askback/connect/postgres\"\n)\n"
 	if err := os.WriteFile(filepath.Join(dir, "connectors.go"), []byte(connectors), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	goes("build", "-o", os.DevNull, ".")
 	mod := read(t, filepath.Join(dir, "go.mod"))
-	for _, tool := range []string{"honnef.co", "benchstat", "golang.org/x/perf", "rapid", "goleak", "cobra", "pgx"} {
+	for _, tool := range []string{"honnef.co", "benchstat", "golang.org/x/perf", "rapid", "goleak", "cobra"} {
 		if strings.Contains(mod, tool) {
 			t.Errorf("go.mod requires %s, which the program does not need:\n%s", tool, mod)
 		}

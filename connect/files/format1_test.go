@@ -36,7 +36,7 @@ func TestFirstRules(t *testing.T) {
 	}
 
 	ctx := bolttest.NewContext("lines", 0, 1)
-	ctx.Who.Rules = rules.First
+	ctx.Who.Rules = int(rules.First)
 	under := func() *rowReader {
 		s := lineByLine("in").New().(*rowReader)
 		must.Do(t, s.Open(ctx))

@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/plaintext"
 	"github.com/askback/askback/internal/position"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/spout"
 )
 
@@ -71,7 +72,7 @@ func (r *reader) Open(ctx bolt.Context) error {
 		return bolt.Permanent(fmt.Errorf("%w: %q is relative, and the working directory of a cluster's worker is empty: give an absolute path", ErrNoFiles, r.input.patterns[i]))
 	}
 	r.task = ctx.Task()
-	r.index, r.parallel, r.byName = r.task.Alias.Index, max(r.task.Parallel, 1), r.task.Rules.FilesByName()
+	r.index, r.parallel, r.byName = r.task.Alias.Index, max(r.task.Parallel, 1), rules.Rules(r.task.Rules).FilesByName()
 	list, err := r.input.expand(r.byName)
 	if err != nil {
 		return err

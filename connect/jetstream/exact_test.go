@@ -96,7 +96,7 @@ func (g *stage) task(index int, incarnation msgid.Incarnation, snapshot ...[]byt
 		a.run = g.factory
 	}
 	ctx := bolttest.NewContext("sink", index, 2)
-	ctx.Who.Incarnation, ctx.Who.Run, ctx.Who.Rules = incarnation, g.run, g.rules
+	ctx.Who.Incarnation, ctx.Who.Run, ctx.Who.Rules = incarnation, g.run, int(g.rules)
 	if len(snapshot) > 0 {
 		ctx.Who.Run = 0
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -75,7 +76,7 @@ func (s *sink) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 	if err := checkSubject(msg.Subject); err != nil {
 		return m, fmt.Errorf("nothing can be published to subject %.80q: %w", msg.Subject, err)
 	}
-	if s.task.Rules.RefusesAlteredMessages() {
+	if rules.Rules(s.task.Rules).RefusesAlteredMessages() {
 		if err := checkUnaltered(&msg); err != nil {
 			return m, err
 		}
@@ -84,7 +85,7 @@ func (s *sink) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 	header := maps.Clone(msg.Header)
 	for name := range header {
 		switch {
-		case msg.Seq != 0 && tellsOrigin(name) && s.task.Rules.HeadersLoseOrders():
+		case msg.Seq != 0 && tellsOrigin(name) && rules.Rules(s.task.Rules).HeadersLoseOrders():
 			delete(header, name)
 		case strings.HasPrefix(name, "Nats-Batch-") || name == "Nats-Trace-Only":
 			return m, fmt.Errorf("with header %.80q the stream would not acknowledge the message: leave it out", name)

@@ -63,7 +63,7 @@ func readOne(t testing.TB, s spout.Spout, out *bolttest.Emitter) error {
 func openUnder[R any](t testing.TB, r rules.Rules, source *jetstream.Source[R]) R {
 	t.Helper()
 	task, ctx := source.New(), bolttest.NewContext("in", 0, 1)
-	ctx.Who.Rules = r
+	ctx.Who.Rules = int(r)
 	t.Cleanup(func() { _ = any(task).(io.Closer).Close() })
 	must.Do(t, any(task).(spout.Opener).Open(ctx))
 	return task

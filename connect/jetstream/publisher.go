@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -220,7 +221,7 @@ func (s *sink) begin(unmarked bool) {
 func (s *sink) adopt(searches bool) {
 	s.begun, s.adopted = true, s.now()
 	s.signature = s.ledger.Run ^ tuple.Hash([]byte(s.task.Topology+"/"+s.task.Alias.String()))
-	if searches || !s.task.Rules.MarksMessages() && s.task.Incarnation > 1 {
+	if searches || !rules.Rules(s.task.Rules).MarksMessages() && s.task.Incarnation > 1 {
 		s.unmarked = &unmarked{searched: map[msgid.Channel]bool{}, ids: map[uint64]bool{}}
 	}
 	if !s.ledger.first {
@@ -240,7 +241,7 @@ func (s *sink) Snapshot() ([]byte, error) {
 		_ = s.look(ctx) // else the first tuple has it done
 	}
 	s.ledger.cover()
-	s.ledger.Unmarked = s.unmarked != nil && (len(s.unmarked.searched) == 0 || !s.task.Rules.MarksMessages())
+	s.ledger.Unmarked = s.unmarked != nil && (len(s.unmarked.searched) == 0 || !rules.Rules(s.task.Rules).MarksMessages())
 	return s.current().encode()
 }
 

@@ -49,7 +49,7 @@ func (t *task) Open(ctx bolt.Context) (err error) {
 	if t.span, err = t.input.open(); err != nil {
 		return err
 	}
-	t.rules, t.next = ctx.Task().Rules, t.span.start
+	t.rules, t.next = rules.Rules(ctx.Task().Rules), t.span.start
 	if _, again := t.opened.LoadOrStore(t.index, true); again { // the incarnation before may have emitted the first messages
 		t.span.rolls = false
 	}

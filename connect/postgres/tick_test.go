@@ -50,7 +50,7 @@ func TestPlanSurvivesBatch(t *testing.T) {
 	if many.Version != one.Version {
 		t.Errorf("plan %x becomes %x", many.Version, one.Version)
 	}
-	if out := one.Operator("out"); !out.TimedUnder(rules.Latest) || out.TimedUnder(rules.First) {
+	if out := one.Operator("out"); !out.TimedUnder(int(rules.Latest)) || out.TimedUnder(int(rules.First)) {
 		t.Error("the log of batches of one has a place for timers, but for one of release 0.1")
 	}
 }

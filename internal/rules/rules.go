@@ -12,7 +12,8 @@ package rules
 
 import "github.com/askback/askback/internal/stored"
 
-// Rules names the rules under which a task works. An operator finds them in bolt.Task.Rules.
+// Rules names the rules under which a task works. An operator finds them in bolt.Task.Rules. Earlier ones
+// have the number of their stored format.
 type Rules int
 
 const (

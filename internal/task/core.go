@@ -169,7 +169,7 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 	}
 	m.Trial, m.Emitted = c.trial, c.emitted
 	m.Spout = t.Operator.Spout != nil
-	m.Timers = t.Operator.TimedUnder(c.cfg.Rules)
+	m.Timers = t.Operator.TimedUnder(int(c.cfg.Rules))
 	if c.cfg.Plan.MaxDrift > 0 && len(t.In) > 1 {
 		m.Held = c.held
 	}

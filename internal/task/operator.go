@@ -87,7 +87,7 @@ func (x taskContext) Task() bolt.Task {
 	t := x.c.cfg.Task
 	return bolt.Task{
 		Topology: x.c.cfg.Plan.Name, Alias: t.Alias, Parallel: t.Operator.Parallel, Strategy: x.c.cfg.Plan.Strategy, Incarnation: x.c.incarnation, Run: x.c.run,
-		Drained: x.c.followsDrain(), Rules: x.c.cfg.Rules,
+		Drained: x.c.followsDrain(), Rules: int(x.c.cfg.Rules),
 	}
 }
 

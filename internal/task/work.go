@@ -22,7 +22,7 @@ func (c *Core) Work() (busy bool) {
 	switch {
 	case c.work.Kind == 0:
 		c.nextWork()
-		if c.work.Kind == 0 && c.cfg.Task.Operator.TimedUnder(c.cfg.Rules) {
+		if c.work.Kind == 0 && c.cfg.Task.Operator.TimedUnder(int(c.cfg.Rules)) {
 			c.nextWork() // a restored task may have come to the end of its record, and its timer is due before the next input
 		}
 	case c.retry.at > c.now:

@@ -34,7 +34,7 @@ func Describe(b *topology.Builder, strategyName string, settings recovery.Config
 func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
 	spec := &cluster.Spec{Name: plan.Name, Plan: plan.Version, Layout: plan.Layout(), Strategy: s.String()}
 	for _, format := range rules.Formats() {
-		spec.Versions = append(spec.Versions, cluster.Version{Format: format, Plan: plan.VersionUnder(rules.OfFormat(format))})
+		spec.Versions = append(spec.Versions, cluster.Version{Format: format, Plan: plan.VersionUnder(int(rules.OfFormat(format)))})
 	}
 	channels := uint32(0)
 	for _, o := range plan.Operators {

@@ -63,7 +63,7 @@ func versionOf(b *topology.Builder, s *strategies.Implementation, frames uint64,
 	} else if plan.Version == frames {
 		want.Format = stored.Format
 	}
-	if plan.VersionUnder(rules.OfFormat(want.Format)) != want.Plan {
+	if plan.VersionUnder(int(rules.OfFormat(want.Format))) != want.Plan {
 		return nil, fmt.Errorf("%w: the plan of topology %q is version %016x here, and %016x was submitted: do its arguments, environment or files differ on this host?",
 			ErrRefused, plan.Name, plan.Version, want.Plan)
 	}

@@ -135,7 +135,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, 
 		members:      map[msgid.Alias]*member{},
 		crashed:      map[msgid.Alias]string{},
 	}
-	w.first = plan.Version == plan.VersionUnder(rules.First)
+	w.first = plan.Version == plan.VersionUnder(int(rules.First))
 	plan.Name = string(l.Slot.Instance) // to the outside, such as sinks, two submissions of one program are two topologies
 	if l.From != nil {
 		if w.before, err = versionOf(b.Override(l.From.Parallel), chosen, l.From.Plan, l.From.Written); err != nil {

@@ -27,7 +27,7 @@ import (
 func TestFirstVersions(t *testing.T) {
 	check := func(name string, of topology.Topology, s strategy.Strategy, want uint64) {
 		t.Helper()
-		if got := planOf(t, of, s).VersionUnder(rules.First); got != want {
+		if got := planOf(t, of, s).VersionUnder(int(rules.First)); got != want {
 			t.Errorf("%s: version %#016x, want %#016x", name, got, want)
 		}
 	}

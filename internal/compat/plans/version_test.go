@@ -124,8 +124,8 @@ func TestStrategyIsInTheVersion(t *testing.T) {
 	seen := map[uint64]strategy.Strategy{}
 	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Ack, strategy.Barrier, strategy.Acker, strategy.None} {
 		p := planOf(t, rows(), s)
-		if twin, ok := seen[p.Version]; ok || p.VersionUnder(rules.Latest) != p.Version {
-			t.Errorf("%v: version %x, under the latest rules %x; seen for %v", s, p.Version, p.VersionUnder(rules.Latest), twin)
+		if twin, ok := seen[p.Version]; ok || p.VersionUnder(int(rules.Latest)) != p.Version {
+			t.Errorf("%v: version %x, under the latest rules %x; seen for %v", s, p.Version, p.VersionUnder(int(rules.Latest)), twin)
 		}
 		seen[p.Version] = s
 	}
