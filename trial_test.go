@@ -46,12 +46,25 @@ func markedSums(mark func(int64) marked, n int64, made *[2]atomic.Int64, out str
 func TestProgramGoesOnAfterAnotherDiverged(t *testing.T) {
 	dir, out := t.TempDir(), filepath.Join(t.TempDir(), "out")
 	var made [2]atomic.Int64
-	run := func(mark func(int64) marked, n int64) error { // without an end, until the sink has stored some more
+	run := func(mark func(int64) marked, n int64) error {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		_, err := askback.Run(ctx, markedSums(mark, n, &made, out), askback.WithDir(dir), askback.WithSnapshotEvery(20*time.Millisecond),
-			askback.OnProgress(func(p askback.Progress) {
-				if n == 0 && p.Tasks[len(p.Tasks)-1].Counts.Snapshots >= 2 {
+		// Without an end, one source halts a little further on, so that the snapshots of its targets get ahead of its own.
+		var halted atomic.Bool
+		halt, reports := made[1].Load()+3000, 0
+		halting := func(i int64) marked {
+			if n == 0 && i%2 == 1 && i > halt {
+				halted.Store(true)
+				<-ctx.Done()
+			}
+			return mark(i)
+		}
+		_, err := askback.Run(ctx, markedSums(halting, n, &made, out), askback.WithDir(dir), askback.WithSnapshotEvery(20*time.Millisecond),
+			askback.OnProgress(func(askback.Progress) {
+				if halted.Load() {
+					reports++
+				}
+				if reports >= 3 {
 					cancel()
 				}
 			}))
@@ -67,6 +80,7 @@ func TestProgramGoesOnAfterAnotherDiverged(t *testing.T) {
 			t.Fatalf("no going on after the programs %v have diverged: %v", diverged, err)
 		}
 		// One source emits what it did before, and other tuples from there on. The other diverges, and takes its time.
+		t.Log("program", next)
 		before, from := right, made[0].Load()
 		dawdle := sync.OnceFunc(func() { time.Sleep(100 * time.Millisecond) })
 		changed := func(i int64) marked {
