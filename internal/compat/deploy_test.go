@@ -166,11 +166,9 @@ func TestDeployWithoutDrain(t *testing.T) {
 	p = j.run(1, "--drain-timeout", "0")
 	j.made("reached-1")
 	release = j.beginDrain(p)
-	j.await(func() error { // a signal that follows at once counts as a copy of the first
-		must.Do(t, p.Process.Signal(syscall.SIGINT))
-		return p.lacks("the stop was not clean")
-	})
-	j.ends(p, 130, "--drain")
+	time.Sleep(150 * time.Millisecond) // a signal that comes sooner counts as a copy of the first
+	must.Do(t, p.Process.Signal(syscall.SIGINT))
+	j.ends(p, 130, "not drained: a second signal came")
 	release()
 
 	j.ends(j.run(1, "--drain"), 0, "drained")

@@ -53,9 +53,10 @@ func Gently(parent context.Context, others ...os.Signal) context.Context {
 	first, ask := context.WithCancel(context.WithValue(second, insistenceKey{}, i))
 	go func() {
 		<-signals
+		asked := time.Now()
 		ask()
 		if i.heeded.Load() {
-			for asked := time.Now(); time.Since(asked) < echo; {
+			for <-signals; time.Since(asked) < echo; {
 				<-signals
 			}
 			insist(secondSignal{})
