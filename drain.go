@@ -57,7 +57,7 @@ func (r *run) lead(ctx context.Context) error {
 		}
 		err = r.until(ctx, r.opt.drain, complete)
 	}
-	if err == nil && !r.all(complete) {
+	if err == nil && r.draining() && !r.all(complete) {
 		if !r.drains() {
 			return classified{fmt.Errorf("topology %q was stopped without a drain, which the strategy %v does not have", r.plan.Name, r.strategy), ErrNotDrained}
 		}
