@@ -26,7 +26,7 @@ func (x *instance) HandleIdle(ctx context.Context, out bolt.Emitter) error {
 	end := minTime
 	for _, p := range x.parts {
 		if p.node.closeIdle {
-			end = max(end, p.end())
+			end = max(end, p.end(maxTime))
 		}
 	}
 	if end == minTime {

@@ -31,7 +31,8 @@ type instance struct {
 	ids   Identifier // the sink that is the operator, if it needs message ids
 	count *folding   // the first step, if it is a Count that may gather its keys; see tallying
 
-	flattens bool // see emitExact
+	rules    rules.Rules // of the task's log, since Prepare
+	flattens bool        // see emitExact
 
 	ports map[*node][]push // for each port
 	parts []*part          // of the operator's steps, by their place there
@@ -49,11 +50,14 @@ type part struct {
 	tick    func(now time.Time)
 	finish  func()
 	advance func(now int64) // event time, or processing time for a step that goes by that, has come to now, in Unix ns
-	end     func() int64    // when the last open window ends, in Unix ns; minTime: none is open
 	late    func() uint64   // how many values came after their window
 	open    func() int      // how many windows are open
 	writer  any             // of a sink: for the optional interfaces
 	user    any             // the processor or writer; nil for other steps
+
+	// end returns how far event time must come to close all that waits for it because of values up to the time limit: windows,
+	// values of joins, timers, keys that expire. It returns minTime if nothing waits. CloseIdle calls it.
+	end func(limit int64) int64
 }
 
 // newInstance makes the functions of an operator's steps.
@@ -205,7 +209,8 @@ func (x *instance) input(in *channelIn, f *tuple.Fields) (func(tuple.Tuple) erro
 
 // Prepare implements bolt.Preparer.
 func (x *instance) Prepare(ctx bolt.Context) error {
-	x.task, x.flattens = ctx, rules.Rules(ctx.Task().Rules).FlattensValuesForSinks()
+	x.task, x.rules = ctx, rules.Rules(ctx.Task().Rules)
+	x.flattens = x.rules.FlattensValuesForSinks()
 	for _, p := range x.parts {
 		own := stepContext{ctx, p.node.name}
 		if p.prepare != nil {

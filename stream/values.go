@@ -77,6 +77,9 @@ func knownType(t reflect.Type, set func(to, from unsafe.Pointer)) *valueType {
 // make returns the address of a zero value.
 func (t *valueType) make() unsafe.Pointer { return reflect.New(t.Type).UnsafePointer() }
 
+// detach returns the function that replaces the views in a value by copies, so that it may be kept; nil if the type holds none.
+func (t *valueType) detach() func(v unsafe.Pointer) { return codec.Detacher(t.Type) }
+
 // fields returns those of the tuples that carry values; an error if these cannot be encoded.
 func (t *valueType) fields() ([]string, error) {
 	c, err := codec.For(t.Type)

@@ -60,6 +60,13 @@ func AllTime() Windows { return Windows{size: endOfTime, every: endOfTime} }
 func (w Windows) sessions() bool { return w.every == 0 }
 func (w Windows) all() bool      { return w.size == endOfTime }
 
+// slice returns the times around at between which no window begins or ends. It is not for sessions and AllTime.
+func (w Windows) slice(at int64) (from, to int64) {
+	length := gcd(int64(w.size), int64(w.every))
+	from = floorDiv(at, length) * length
+	return from, from + length
+}
+
 // A Windowed is a stream by key and by windows of event time.
 type Windowed[K, T any] struct{ w windowed }
 
@@ -286,7 +293,7 @@ func (f *windowing) connect(p *part) {
 	}
 	of := f.of
 	p.prepare, p.advance, p.late, p.open = of.prepare, of.advance, f.lateSoFar, of.count
-	p.end = func() int64 {
+	p.end = func(int64) int64 {
 		if end := of.end(); end > minTime {
 			return end + int64(f.lateness)
 		}

@@ -21,24 +21,32 @@ const (
 	Latest Rules = 0
 	// First are those of release 0.1 and of format 0.
 	First Rules = 1
+	// Second are those of format 2.
+	Second Rules = 2
 )
+
+// upTo reports whether these are the rules last, or earlier ones.
+func (r Rules) upTo(last Rules) bool { return r != Latest && r <= last }
 
 // OfFormat returns the rules of a log of a stored format.
 func OfFormat(format int) Rules {
-	if format <= 1 {
-		return First
+	if format < stored.Format {
+		return max(First, Rules(format))
 	}
 	return Latest
 }
 
 // Formats lists a stored format for each of the rules, the newest first.
-func Formats() []int { return []int{stored.Format, 1} }
+func Formats() []int { return []int{stored.Format, 2, 1} }
 
 // Core returns the version that a task writes at the front of its snapshots. Version 4 differs from 3
 // only in the positions and states of operators that may follow.
 func (r Rules) Core() byte {
-	if r == First {
+	switch r {
+	case First:
 		return 3
+	case Second:
+		return 4
 	}
 	return stored.Core
 }

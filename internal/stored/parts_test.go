@@ -9,6 +9,7 @@ import (
 var formats = map[int]string{
 	1: "record 1, core 3, state 2, backtrack 2, ack 1, barrier 1, determinants 2, frame 1, plan 1, files 1, jetstream 1, through 1",
 	2: "record 1, core 4, state 2, backtrack 2, ack 1, barrier 1, determinants 2, frame 1, plan 2, files 2, jetstream 2, through 1, jetstream sink 1",
+	3: "record 1, core 5, state 2, backtrack 2, ack 1, barrier 1, determinants 2, frame 1, plan 2, files 2, jetstream 2, through 1, jetstream sink 1",
 }
 
 func TestPartsBelongToFormat(t *testing.T) {
