@@ -1,0 +1,116 @@
+package stream
+
+import (
+	"encoding/binary"
+	"strconv"
+	"unsafe"
+
+	"github.com/askback/askback/state"
+)
+
+// A hold keeps values until event time reaches them, and releases them in the order of their times. Values of the same
+// time leave in the order in which they came. Each port has its own type of values.
+//
+// The values are keyed state: the key of one is its time and the number of its arrival. The heap is made of these keys,
+// so a restored task releases the same values in the same order.
+type hold struct {
+	ports []holdPort
+	due   calendar // its numbers are arrival × len(ports) + port
+	ready bool     // the values of a restored task are in the calendar
+	key   [16]byte
+}
+
+type holdPort struct {
+	typ    *valueType
+	detach func(unsafe.Pointer) // nil: the type holds no views
+	values *untyped
+	out    unsafe.Pointer // the value that was released last
+}
+
+// openHold opens a hold, by a name that is unique within the step, with a port for each type.
+func openHold(ctx state.Opener, name string, types ...*valueType) (*hold, error) {
+	h, own := new(hold), ctx.State().Within(name)
+	for port, t := range types {
+		values, err := openUntyped(own, strconv.Itoa(port), t.Type)
+		if err != nil {
+			return nil, err
+		}
+		h.ports = append(h.ports, holdPort{typ: t, detach: t.detach(), values: values, out: t.make()})
+	}
+	return h, nil
+}
+
+// put keeps a copy of a value.
+func (h *hold) put(port int, at int64, v unsafe.Pointer) {
+	h.find()
+	var arrival uint64
+	for i := range h.ports {
+		arrival += h.ports[i].values.NextNumber()
+	}
+	p, d := &h.ports[port], due{at, arrival*uint64(len(h.ports)) + uint64(port)}
+	kept := p.values.at(h.text(d))
+	if p.typ.set(kept, v); p.detach != nil {
+		p.detach(kept)
+	}
+	h.due.add(d)
+}
+
+// next returns the time of the value that take would release, and whether there is one.
+func (h *hold) next() (at int64, ok bool) {
+	if h.find(); len(h.due) == 0 {
+		return 0, false
+	}
+	return h.due[0].at, true
+}
+
+// has reports whether a value of that time, or an earlier one, is held.
+func (h *hold) has(until int64) bool {
+	at, ok := h.next()
+	return ok && at <= until
+}
+
+// take releases the earliest value; there must be one. The caller may change the value. Its address is valid until the
+// next call of take.
+func (h *hold) take() (port int, at int64, v unsafe.Pointer) {
+	h.find()
+	d := h.due[0]
+	h.due.remove()
+	port = int(d.number % uint64(len(h.ports)))
+	p, key := &h.ports[port], h.text(d)
+	p.typ.set(p.out, p.values.peek(key))
+	p.values.Delete(unsafe.String(&key[0], len(key)))
+	return port, d.at, p.out
+}
+
+// last returns the latest time of a value that is not after limit; minTime if there is none. It looks at all values.
+func (h *hold) last(limit int64) int64 {
+	h.find()
+	last := minTime
+	for _, d := range h.due {
+		if d.at <= limit {
+			last = max(last, d.at)
+		}
+	}
+	return last
+}
+
+// text returns the key of a value. It is valid until the next call.
+func (h *hold) text(d due) []byte {
+	binary.BigEndian.PutUint64(h.key[:], uint64(d.at))
+	binary.BigEndian.PutUint64(h.key[8:], d.number)
+	return h.key[:]
+}
+
+// find puts the values of a restored task into the calendar.
+func (h *hold) find() {
+	if h.ready {
+		return
+	}
+	h.ready = true
+	for _, p := range h.ports {
+		for number, key, v := p.values.from(0); v != nil; number, key, v = p.values.from(number + 1) {
+			copy(h.key[:], key)
+			h.due.add(due{int64(binary.BigEndian.Uint64(h.key[:])), binary.BigEndian.Uint64(h.key[8:])})
+		}
+	}
+}
