@@ -275,6 +275,9 @@ func (m *table) from(n uint64, k unsafe.Pointer) (uint64, unsafe.Pointer) {
 	}
 	for ; page < len(m.order); page, slot = page+1, 0 {
 		id := m.order[page]
+		if m.pages[id].lives == 0 { // it waits for the next snapshot, as thousands in a row may
+			continue
+		}
 		if slot = m.pages[id].live.next(slot); slot < pageSize {
 			c := m.cell(place(id)*pageSize + slot)
 			m.setKey(k, c)

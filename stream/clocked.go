@@ -46,8 +46,11 @@ const glance = time.Second
 // clockedBy returns the interval at which the clock is looked at for windows: at least where one begins or ends.
 func (w *windowed) clockedBy() time.Duration {
 	every := hundredth(w.windows.size)
-	if !w.windows.sessions() {
-		every = time.Duration(gcd(int64(w.windows.size), int64(w.windows.every)))
+	switch of := w.windows; {
+	case of.zone != nil: // the clocks of today's zones are changed by quarters of an hour
+		every = time.Duration(gcd(gcd(int64(15*time.Minute), int64(of.zoneOffset().Abs())), int64(of.offset.Abs())))
+	case !of.sessions():
+		every = time.Duration(gcd(gcd(int64(of.size), int64(of.every)), int64(of.offset)))
 	}
 	if w.early > 0 {
 		every = time.Duration(gcd(int64(every), int64(w.early)))

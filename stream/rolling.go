@@ -1,9 +1,11 @@
 package stream
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/askback/askback/state"
@@ -21,23 +23,30 @@ import (
 //
 // A merged accumulator follows from the slices alone, not from when it was merged. So a restored task has the same results, to the last bit
 // of a sum of floats.
+//
+// Each window looks at the keys that have a roll. Where most of these have nothing in it, because their values are far ahead, they lose
+// their rolls: they sleep until a window comes to one of their slices.
 type rolling struct {
 	s       *slicing
 	keys    *state.Map[string, int64] // the keys of open slices in the order in which they came, each with its newest slice
-	rolls   []roll                    // beside keys
+	rolls   []roll                    // of the keys that do not sleep, in the same order
 	last    int64                     // the newest slice of the last window that was closed
 	fresh   []*slice                  // those that this window has and the one before had not
 	changed map[string]bool           // the keys with later changes up to last
 	buf     []byte
+	some    []*slice // the answer of between
+	woken   []uint64 // the numbers of the keys that wake
 }
 
 // A roll holds the merged accumulators of a key.
 type roll struct {
-	merged pile    // the first holds the newer slices; the others each a slice with those that follow it in its block, the oldest last
-	older  []int64 // the slices that these begin with
-	some   bool    // there is a value in the newer ones
-	last   int64   // the newest slice that was merged
-	phase  int64   // where blocks begin: at other slices for other keys, as merging a whole block takes a while
+	number uint64   // of the key in keys
+	idle   bool     // the last window had nothing of the key
+	merged pile     // the first holds the newer slices; the others each a slice with those that follow it in its block, the oldest last
+	older  []*slice // the slices that these begin with; of large accumulators all slices that were merged, the oldest first
+	some   bool     // there is a value in the newer ones
+	last   int64    // the newest slice that was merged
+	phase  int64    // where blocks begin: at other slices for other keys, as merging a whole block takes a while
 }
 
 // A pile is accumulators side by side.
@@ -65,17 +74,18 @@ func (p *pile) reach(i int, t *valueType) {
 
 // add takes note that a key has a value in one more slice.
 func (r *rolling) add(key []byte, index int64) {
-	before := r.keys.Len()
+	number := r.keys.NextNumber()
 	newest := r.keys.At(key)
-	if r.keys.Len() > before {
+	if r.keys.NextNumber() != number {
 		*newest = index
-		r.begin(key)
+		r.rolls = append(r.rolls, r.begin(number, key))
 	}
 	*newest = max(*newest, index)
 }
 
-func (r *rolling) begin(key []byte) {
-	r.rolls = append(r.rolls, roll{last: math.MinInt64, phase: int64(tuple.Hash(key) % uint64(r.s.width))})
+// begin returns a roll in which nothing is merged.
+func (r *rolling) begin(number uint64, key []byte) roll {
+	return roll{number: number, last: math.MinInt64, phase: int64(tuple.Hash(key) % uint64(r.s.width))}
 }
 
 // change takes note that a key has a value in a slice that was merged.
@@ -90,27 +100,32 @@ func (r *rolling) change(key []byte) {
 
 func (r *rolling) find() {
 	r.last = math.MinInt64
-	for key := range r.keys.All() {
-		r.begin([]byte(key))
+	for number, key, v := r.keys.From(0); v != nil; number, key, v = r.keys.From(number + 1) {
+		r.rolls = append(r.rolls, r.begin(number, []byte(key)))
 	}
 }
 
 // close emits the results of window k.
-func (r *rolling) close(k int64) {
+func (r *rolling) close(k, start, end int64) {
 	s := r.s
-	first, start, before := k*s.per, k*s.every, r.last
+	first, before := k*s.per, r.last
 	r.last = first + s.width - 1
-	r.fresh = s.between(max(first, before+1), r.last)
-	i, kept := 0, 0
-	for key, newest := range r.keys.All() {
+	r.fresh = s.open.appendRange(r.fresh[:0], max(first, before+1), r.last)
+	if len(r.rolls) < r.keys.Len() {
+		r.wake()
+	}
+	i, kept, idle := 0, 0, 0
+	for key, newest := range r.awake {
 		o := &r.rolls[i]
 		i++
 		if len(r.changed) > 0 && r.changed[key] {
 			o.last = math.MinInt64
 		}
 		s.states.set(s.acc, s.none)
-		if r.merge(o, key, first, newest, before) {
-			s.put(key, start, start+s.size)
+		if o.idle = !r.merge(o, key, first, newest, before); o.idle {
+			idle++
+		} else {
+			s.put(key, start, end)
 		}
 		if newest < first+s.per { // no later window holds it
 			r.keys.Delete(key)
@@ -123,7 +138,66 @@ func (r *rolling) close(k int64) {
 	}
 	clear(r.rolls[kept:])
 	r.rolls = r.rolls[:kept]
+	if idle > 2*(i-idle)+16 { // fewer cost less than wake does
+		r.rolls = slices.DeleteFunc(r.rolls, func(o roll) bool { return o.idle })
+	}
+	if len(r.changed) > 1024 { // to clear a map takes as long as it has ever been
+		r.changed = nil
+	}
 	clear(r.changed)
+}
+
+// awake yields the key of each roll, with its newest slice.
+func (r *rolling) awake(yield func(key string, newest int64) bool) {
+	if len(r.rolls) == r.keys.Len() {
+		r.keys.All()(yield)
+		return
+	}
+	for i := range r.rolls {
+		if _, key, newest := r.keys.From(r.rolls[i].number); !yield(key, *newest) {
+			return
+		}
+	}
+}
+
+// wake gives rolls to the sleeping keys that have something in the next window: in its fresh slices, or by a later change.
+func (r *rolling) wake() {
+	r.woken = r.woken[:0]
+	look := func(key string) {
+		r.buf = append(r.buf[:0], key...)
+		number := r.keys.Number(r.buf)
+		if _, awake := slices.BinarySearchFunc(r.rolls, number, func(o roll, n uint64) int { return cmp.Compare(o.number, n) }); !awake {
+			r.woken = append(r.woken, number)
+		}
+	}
+	for _, o := range r.fresh {
+		for _, number := range o.entries {
+			_, key, _ := r.s.values.from(number)
+			_, head := slotOf(key)
+			look(key[head:])
+		}
+	}
+	for key := range r.changed {
+		look(key)
+	}
+	slices.Sort(r.woken)
+	r.woken = slices.Compact(r.woken)
+	old := len(r.rolls) // the two lists are merged from their ends
+	r.rolls = append(r.rolls, make([]roll, len(r.woken))...)
+	for i, number := range slices.Backward(r.woken) {
+		for ; old > 0 && r.rolls[old-1].number > number; old-- {
+			r.rolls[old+i] = r.rolls[old-1]
+		}
+		_, key, _ := r.keys.From(number)
+		r.buf = append(r.buf[:0], key...)
+		r.rolls[old+i] = r.begin(number, r.buf)
+	}
+}
+
+// between returns the open slices from one to another. They are valid until its next call.
+func (r *rolling) between(from, to int64) []*slice {
+	r.some = r.s.open.appendRange(r.some[:0], from, to)
+	return r.some
 }
 
 // merge merges what a key has in the window that begins with slice first to s.acc. It reports whether there is anything. Newest is the key's
@@ -131,20 +205,20 @@ func (r *rolling) close(k int64) {
 func (r *rolling) merge(o *roll, key string, first, newest, before int64) bool {
 	s := r.s
 	if s.large { // what is merged before would take more memory than it saves time
-		return r.fold(s.acc, key, s.between(first, r.last))
+		return r.mergeAnew(o, key, first, before)
 	}
 	o.merged.reach(0, s.states)
 	begin := r.last - floorMod(r.last+o.phase, s.width) // of the block that the window ends in
 	if o.last < begin {
 		s.states.set(o.merged.first, s.none)
 		o.older, o.some, o.last = o.older[:0], false, begin-1
-		open := s.between(first, begin-1)
+		open := r.between(first, begin-1)
 		for i := len(open) - 1; i >= 0; i-- {
 			acc := r.read(open[i], key)
 			if acc == nil {
 				continue
 			}
-			o.older = append(o.older, open[i].index)
+			o.older = append(o.older, open[i])
 			n := len(o.older)
 			o.merged.reach(n, s.states)
 			to := o.merged.at(n, s.states)
@@ -158,7 +232,7 @@ func (r *rolling) merge(o *roll, key string, first, newest, before int64) bool {
 	if newest > o.last {
 		fresh := r.fresh
 		if o.last != before {
-			fresh = s.between(o.last+1, r.last)
+			fresh = r.between(o.last+1, r.last)
 		}
 		if r.fold(o.merged.first, key, fresh) {
 			o.some = true
@@ -166,7 +240,7 @@ func (r *rolling) merge(o *roll, key string, first, newest, before int64) bool {
 	}
 	o.last = r.last
 	n := len(o.older)
-	for ; n > 0 && o.older[n-1] < first; n-- {
+	for ; n > 0 && o.older[n-1].index < first; n-- {
 		s.states.set(o.merged.at(n, s.states), s.none)
 	}
 	if o.older = o.older[:n]; n > 0 {
@@ -176,6 +250,24 @@ func (r *rolling) merge(o *roll, key string, first, newest, before int64) bool {
 		s.merge(s.acc, o.merged.first)
 	}
 	return n > 0 || o.some
+}
+
+// mergeAnew is merge for large accumulators. The roll keeps only which slices the key has.
+func (r *rolling) mergeAnew(o *roll, key string, first, before int64) bool {
+	fresh := r.fresh
+	if o.last != before {
+		o.older, fresh = o.older[:0], r.between(first, r.last)
+	}
+	o.last = r.last
+	o.older = slices.DeleteFunc(o.older, func(of *slice) bool { return of.index < first })
+	r.fold(r.s.acc, key, o.older)
+	for _, of := range fresh {
+		if acc := r.read(of, key); acc != nil {
+			r.s.merge(r.s.acc, acc)
+			o.older = append(o.older, of)
+		}
+	}
+	return len(o.older) > 0
 }
 
 // fold merges what a key has in some slices into an accumulator. It reports whether there is anything.

@@ -1,28 +1,32 @@
 package stream
 
 import (
-	"cmp"
 	"encoding/binary"
 	"reflect"
-	"slices"
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/state"
 )
 
 // A sessions is the session windows of one task. Most keys have one open session, the newest, which is found by the key. Older
-// ones are open as long as values may come that belong to them. They are found in a list for each key.
+// ones are open as long as values may come that belong to them. They are found in a timeline for each key.
 type sessions struct {
 	*windowing
 	gap   int64
-	open  *untyped          // a session each, by newest and the key; or by older, the span's id and the key
-	older map[string][]span // by key; in their order in time
+	open  *untyped                  // a session each, by newest and the key; or by older, the span's id and the key
+	older map[string]timeline[span] // by key and start
 	due   calendar
 	buf   []byte // newest and the key of the last value
 	other []byte // of an older session
 	held  []byte // the one of the two that the last value's session is found by
 	last  *session
 	moved unsafe.Pointer // an accumulator on its way from one session to another
+
+	// Where CloseIdle may close sessions early, the end of each key's last closed session is kept: a value before it has missed that session.
+	// It is forgotten when every such value is late anyway: a gap later, if the key has no open session.
+	closed *state.Map[string, int64] // else nil
+	forget calendar                  // by the numbers of closed
 }
 
 // A session is one that is open, without its accumulator, which follows it in memory. It ends a gap after Last.
@@ -39,7 +43,7 @@ func sessionOf(acc reflect.Type) reflect.Type {
 }
 
 // A span is an older session. Its id is a time in it, and so no other one's.
-type span struct{ id, start, last int64 }
+type span struct{ id, last int64 }
 
 const (
 	newest = 0
@@ -59,7 +63,10 @@ func (s *sessions) prepare(ctx bolt.Context) (err error) {
 	if err = s.clock.open(ctx); err != nil {
 		return err
 	}
-	s.open, err = openUntyped(ctx, "sessions", sessionOf(s.states.Type))
+	if s.open, err = openUntyped(ctx, "sessions", sessionOf(s.states.Type)); err != nil || s.spare == nil {
+		return err
+	}
+	s.closed, err = state.Open[string, int64](ctx, "closed")
 	return err
 }
 
@@ -71,13 +78,19 @@ func (s *sessions) find() {
 	s.ready = true
 	s.clock.read()
 	s.revisions.read()
-	s.older, s.due = make(map[string][]span), make(calendar, 0, s.open.Len())
+	s.older, s.due = make(map[string]timeline[span]), make(calendar, 0, s.open.Len())
 	for number, key, o := s.from(0); o != nil; number, key, o = s.from(number + 1) {
 		s.due.add(due{o.Last + s.gap, number})
 		s.revisions.found(due{o.Last + s.gap, number})
 		if key[0] == older {
-			s.insert([]byte(key[1+idSize:]), span{idOf(key), o.Start, o.Last})
+			s.insert([]byte(key[1+idSize:]), o.Start, span{idOf(key), o.Last})
 		}
+	}
+	if s.closed == nil {
+		return
+	}
+	for number, _, end := s.closed.From(0); end != nil; number, _, end = s.closed.From(number + 1) {
+		s.forget.add(s.forgetting(*end, number))
 	}
 }
 
@@ -89,6 +102,11 @@ func (s *sessions) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 	s.buf = s.key.append(append(s.buf[:0], newest), v)
 	if at+s.gap <= s.now && !s.continues(at) {
 		return nil
+	}
+	if at < s.now && s.closed != nil {
+		if end, ok := s.closed.Peek(s.buf[1:]); ok && at < end {
+			s.missed(v)
+		}
 	}
 	number := s.open.NextNumber()
 	o := s.at(s.buf)
@@ -160,74 +178,77 @@ func (s *sessions) continues(at int64) bool {
 	return left || right || at >= o.Start && at < o.Last+s.gap
 }
 
-// around returns the older sessions of the last key, how many of them begin by a time, and whether a value of that time belongs to the one
-// before it (left) and to the one after it (right), which may be the newest.
-func (s *sessions) around(newest, at int64) (of []span, n int, left, right bool) {
-	of = s.older[string(s.buf[1:])]
-	n = after(of, at)
+// around returns the older sessions of the last key that begin last by a time, and first after it; nil if there is none. It reports whether
+// a value of that time belongs to the one before it (left) and to the one after it (right), which may be the newest.
+func (s *sessions) around(newest, at int64) (before, after *point[span], left, right bool) {
+	of := s.older[string(s.buf[1:])]
+	before, after = of.upTo(at), of.after(at)
 	next := newest
-	if n < len(of) {
-		next = of[n].start
+	if after != nil {
+		next = after.at
 	}
-	return of, n, n > 0 && at < of[n-1].last+s.gap, at < next && next < at+s.gap
+	return before, after, before != nil && at < before.value.last+s.gap, at < next && next < at+s.gap
 }
 
 // precede returns the session for a value before the newest one, which begins then. It joins two that the value connects.
 func (s *sessions) precede(newest, at int64) *session {
-	of, n, left, right := s.around(newest, at)
+	before, after, left, right := s.around(newest, at)
 	switch {
 	case left && right:
-		first := s.session(of, n-1)
-		before := *first
+		first := s.session(before)
+		start := first.Start
 		s.states.set(s.moved, first.value())
 		earlier := uint64(0)
 		if s.revisions != nil {
 			earlier = s.open.Number(s.held)
 		}
 		s.open.Delete(string(s.other))
-		of = s.remove(s.buf[1:], n-1)
-		o := s.session(of, n-1)
+		o := s.session(after)
 		if s.revisions != nil {
 			s.revisions.leave(s.open.Number(s.held), s.buf[1:], o.Start)
 			s.revisions.move(earlier, due{o.Last + s.gap, s.open.Number(s.held)})
 		}
 		s.merge(s.moved, o.value())
 		s.states.set(o.value(), s.moved)
-		o.Start = before.Start
-		if n-1 < len(of) {
-			of[n-1].start = o.Start
+		o.Start = start
+		if after == nil {
+			s.remove(s.buf[1:], start)
+		} else {
+			before.value = after.value
+			s.remove(s.buf[1:], after.at)
 		}
 		return o
 	case left:
-		o := s.session(of, n-1)
+		o := s.session(before)
 		o.Last = max(o.Last, at)
-		of[n-1].last = o.Last
+		before.value.last = o.Last
 		return o
 	case right:
-		o := s.session(of, n)
+		o := s.session(after)
 		if s.revisions != nil {
 			s.revisions.leave(s.open.Number(s.held), s.buf[1:], o.Start)
 		}
-		o.Start = at
-		if n < len(of) {
-			of[n].start = at
+		if after != nil {
+			of := s.older[string(s.buf[1:])]
+			of.move(o.Start, at)
 		}
+		o.Start = at
 		return o
 	}
 	return s.add(session{at, at})
 }
 
-// session returns the n-th session of the last key, which has these older ones.
-func (s *sessions) session(of []span, n int) *session {
-	if s.held = s.buf; n < len(of) {
-		s.held = s.olderKey(of[n].id)
+// session returns an older session of the last key, and for nil the newest.
+func (s *sessions) session(of *point[span]) *session {
+	if s.held = s.buf; of != nil {
+		s.held = s.olderKey(of.value.id)
 	}
 	return s.at(s.held)
 }
 
 // add adds an older session of the last key, without a value.
 func (s *sessions) add(o session) *session {
-	s.insert(s.buf[1:], span{o.Start, o.Start, o.Last})
+	s.insert(s.buf[1:], o.Start, span{o.Start, o.Last})
 	d := due{o.Last + s.gap, s.open.NextNumber()}
 	s.due.add(d)
 	s.held = s.olderKey(o.Start)
@@ -244,25 +265,19 @@ func (s *sessions) olderKey(id int64) []byte {
 
 func idOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key[1 : 1+idSize]))) }
 
-func (s *sessions) insert(key []byte, o span) {
+func (s *sessions) insert(key []byte, start int64, o span) {
 	of := s.older[string(key)]
-	s.older[string(key)] = slices.Insert(of, after(of, o.start), o)
+	of.put(start, o)
+	s.older[string(key)] = of
 }
 
-func (s *sessions) remove(key []byte, n int) []span {
-	of := slices.Delete(s.older[string(key)], n, n+1)
-	if len(of) == 0 {
+func (s *sessions) remove(key []byte, start int64) {
+	of := s.older[string(key)]
+	if of.delete(start); of.empty() {
 		delete(s.older, string(key))
 	} else {
 		s.older[string(key)] = of
 	}
-	return of
-}
-
-// after returns how many sessions begin by a time.
-func after(of []span, at int64) int {
-	n, _ := slices.BinarySearchFunc(of, at, func(o span, at int64) int { return cmp.Compare(o.start, at+1) })
-	return n
 }
 
 // advance closes the sessions that end by then.
@@ -286,24 +301,43 @@ func (s *sessions) advance(now int64) {
 		text := key[1:]
 		if key[0] == older {
 			text = key[1+idSize:]
-			s.remove([]byte(text), after(s.older[text], o.Start)-1)
+			s.remove([]byte(text), o.Start)
 		}
 		start, end := o.Start, o.Last+s.gap
 		s.states.set(s.acc, o.value())
 		s.open.Delete(key) // before Result, which may change what a snapshot has still to encode
 		s.revisions.closed(number)
+		if s.closed != nil {
+			s.closed.Delete(text) // for a new number
+			s.forget.add(s.forgetting(end, s.closed.NextNumber()))
+			s.closed.Put(text, end)
+		}
 		s.put(text, start, end)
 	}
+	for ; len(s.forget) > 0 && s.forget[0].at <= now; s.forget.remove() {
+		if number, key, end := s.closed.From(s.forget[0].number); end != nil && number == s.forget[0].number {
+			if s.other = append(append(s.other[:0], newest), key...); s.open.peek(s.other) == nil {
+				s.closed.Delete(key)
+			}
+		}
+	}
+}
+
+// forgetting returns when the end of a closed session may be forgotten. No value is later than maxTime.
+func (s *sessions) forgetting(end int64, number uint64) due {
+	return due{min(end, maxTime) + s.gap, number}
 }
 
 // count returns how many sessions are open.
 func (s *sessions) count() int { return s.open.Len() }
 
-// end returns when the last open session ends, if no value continues it.
-func (s *sessions) end() int64 {
+// end returns when the last open session ends that begins by the time limit, if no value continues it.
+func (s *sessions) end(limit int64) int64 {
 	end := minTime
 	for number, _, o := s.from(0); o != nil; number, _, o = s.from(number + 1) {
-		end = max(end, o.Last+s.gap)
+		if o.Start <= limit {
+			end = max(end, o.Last+s.gap)
+		}
 	}
 	return end
 }

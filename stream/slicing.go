@@ -1,16 +1,14 @@
 package stream
 
 import (
-	"cmp"
 	"encoding/binary"
-	"slices"
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/state"
 )
 
-// A slicing is the tumbling or hopping windows of one task. Event time is cut into slices where a window begins or ends, and a value is added
+// A slicing is the tumbling, hopping or calendar windows of one task. Event time is cut into slices where a window begins or ends, and a value is added
 // to the accumulator of its key in its slice:
 //
 //	Hopping(5s, 2s)   0   1   2   3   4   5   6   7   8   9
@@ -21,22 +19,24 @@ import (
 // Window k begins with slice k·per, and has width slices.
 type slicing struct {
 	*windowing
-	size, every int64
-	cut         int64 // where in an interval a window ends, if that is not where others begin
-	per         int64 // slices from the beginning of a window to that of the next one
-	width       int64 // slices of a window
-	rolling     *rolling
+	grid    grid
+	cut     int64 // where in an interval a window ends, if that is not where others begin
+	per     int64 // slices from the beginning of a window to that of the next one
+	width   int64 // slices of a window
+	rolling *rolling
 
 	values *untyped                  // the accumulators, by the slot of the slice and the key
 	slots  *state.Map[int64, uint64] // of the open slices: numbers as small as can be, for short keys are found faster
 
-	open  []*slice // by their index
-	taken []bool   // slots
-	first int64    // the first window that is not closed
+	open   timeline[*slice] // by their index
+	free   calendar         // the slots below unused that no slice has, as numbers
+	unused uint64           // the slot after the highest that was ever taken
+	first  int64            // the first window that is not closed
 
 	from, to int64  // the times of the last value's slice
 	last     *slice // that
 	behind   bool   // that has been merged for some window
+	partly   bool   // its values are late for some window, and are to be reported
 	window   int64  // the first and the last window that is to have the value, if results are told before they are final
 	until    int64
 	number   uint64 // of the accumulator there
@@ -52,9 +52,7 @@ type slice struct {
 }
 
 func newSlicing(f *windowing, w Windows) *slicing {
-	s := &slicing{windowing: f, size: int64(w.size), every: int64(w.every), per: 1}
-	s.width = s.size / s.every
-	s.cut = s.size % s.every
+	s := &slicing{windowing: f, grid: w.grid(), per: 1, width: int64(w.size / w.every), cut: int64(w.size % w.every)}
 	switch {
 	case f.revisions != nil: // each window has a slice of its own, and a value is added to all that hold it
 		s.cut, s.width = 0, 1
@@ -93,6 +91,9 @@ func (s *slicing) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 	if (at < s.from || at >= s.to) && !s.enter(at) {
 		return nil
 	}
+	if s.partly {
+		s.missed(v)
+	}
 	s.buf = s.key.append(s.buf[:s.head], v)
 	number := s.values.NextNumber()
 	acc := s.values.at(s.buf)
@@ -111,11 +112,11 @@ func (s *slicing) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 // enter finds the slice of a time, and opens it if need be. It reports false if all windows that hold it are closed.
 func (s *slicing) enter(at int64) bool {
 	s.find()
-	k := floorDiv(at, s.every)
+	k := s.grid.last(at)
 	if k < s.first {
 		return false
 	}
-	index, from, to := k*s.per, k*s.every, k*s.every+s.every
+	index, from, to := k*s.per, s.grid.start(k), s.grid.start(k+1)
 	switch {
 	case s.cut == 0:
 	case at-from >= s.cut:
@@ -126,38 +127,51 @@ func (s *slicing) enter(at int64) bool {
 	s.use(index)
 	s.from, s.to = from, to
 	s.behind = s.rolling != nil && index <= s.rolling.last
+	s.partly = s.spare != nil && s.grid.first(at) < s.first
 	return true
 }
 
 // use makes a slice that of the next value, and opens it if need be.
 func (s *slicing) use(index int64) {
-	i, found := s.search(index)
-	if !found {
-		slot := slices.Index(s.taken, false)
-		if slot < 0 {
-			slot = len(s.taken)
-		}
-		s.slots.Put(index, uint64(slot))
-		s.insert(i, &slice{index: index, slot: uint64(slot)})
+	if found := s.open.upTo(index); found != nil && found.at == index {
+		s.last = found.value
+	} else {
+		s.last = &slice{index: index, slot: s.takeSlot()}
+		s.slots.Put(index, s.last.slot)
+		s.open.put(index, s.last)
 	}
-	s.last = s.open[i]
 	s.buf = binary.AppendUvarint(s.buf[:0], s.last.slot)
 	s.head = len(s.buf)
+}
+
+// takeSlot returns the least slot that is free.
+func (s *slicing) takeSlot() uint64 {
+	if len(s.free) == 0 {
+		s.unused++
+		return s.unused - 1
+	}
+	slot := s.free[0].number
+	s.free.remove()
+	return slot
 }
 
 // beginEach is begin where results are told before they are final: a value is added to each window that holds it.
 func (s *slicing) beginEach(at int64, v unsafe.Pointer) unsafe.Pointer {
 	s.find()
-	s.window, s.until = max(s.first, floorDiv(at-s.size, s.every)+1), floorDiv(at, s.every)
+	first := s.grid.first(at)
+	s.window, s.until = max(s.first, first), s.grid.last(at)
 	if s.window > s.until {
 		return nil
+	}
+	if first < s.first && s.spare != nil {
+		s.missed(v)
 	}
 	return s.inWindow(v)
 }
 
 // more goes on to the next window that holds the value.
 func (s *slicing) more(v unsafe.Pointer) unsafe.Pointer {
-	s.revisions.changed(due{s.window*s.every + s.size, s.number})
+	s.revisions.changed(due{s.grid.end(s.window), s.number})
 	if s.window++; s.window > s.until {
 		return nil
 	}
@@ -184,19 +198,7 @@ func (s *slicing) revised(d due) (key string, start, end int64, acc unsafe.Point
 		return "", 0, 0, nil
 	}
 	_, head := slotOf(key)
-	return key[head:], d.at - s.size, d.at, acc
-}
-
-func (s *slicing) search(index int64) (int, bool) {
-	return slices.BinarySearchFunc(s.open, index, func(o *slice, index int64) int { return cmp.Compare(o.index, index) })
-}
-
-func (s *slicing) insert(i int, o *slice) {
-	s.open = slices.Insert(s.open, i, o)
-	for uint64(len(s.taken)) <= o.slot {
-		s.taken = append(s.taken, false)
-	}
-	s.taken[o.slot] = true
+	return key[head:], s.grid.start(s.grid.first(d.at - 1)), d.at, acc
 }
 
 // find finds the open slices of a restored task.
@@ -207,17 +209,22 @@ func (s *slicing) find() {
 	s.ready = true
 	s.clock.read()
 	s.revisions.read()
-	s.first = floorDiv(s.now-s.size, s.every) + 1
+	s.first = s.grid.first(s.now)
 	bySlot := make(map[uint64]*slice)
 	for index, slot := range s.slots.All() {
-		i, _ := s.search(index)
 		bySlot[slot] = &slice{index: index, slot: slot}
-		s.insert(i, bySlot[slot])
+		s.open.put(index, bySlot[slot])
+		s.unused = max(s.unused, slot+1)
+	}
+	for slot := range s.unused {
+		if bySlot[slot] == nil {
+			s.free.add(due{number: slot})
+		}
 	}
 	for number, key, acc := s.values.from(0); acc != nil; number, key, acc = s.values.from(number + 1) {
 		slot, _ := slotOf(key)
 		bySlot[slot].entries = append(bySlot[slot].entries, number)
-		s.revisions.found(due{bySlot[slot].index*s.every + s.size, number})
+		s.revisions.found(due{s.grid.end(bySlot[slot].index), number})
 	}
 	if s.rolling != nil {
 		s.rolling.find()
@@ -231,39 +238,44 @@ func (s *slicing) advance(now int64) {
 		return
 	}
 	s.clock.set(now)
-	for len(s.open) > 0 {
-		k := max(s.first, floorDiv(s.open[0].index-s.width+s.per, s.per)) // windows without a value are passed over
-		start := k * s.every
-		if start+s.size > now {
+	for !s.open.empty() {
+		k := max(s.first, floorDiv(s.open.least()-s.width+s.per, s.per)) // windows without a value are passed over
+		start, end := s.grid.start(k), s.grid.end(k)
+		if end > now {
 			break
 		}
 		if s.rolling != nil {
-			s.rolling.close(k)
+			s.rolling.close(k, start, end)
 		}
 		s.first = k + 1
-		for len(s.open) > 0 && s.open[0].index < s.first*s.per {
-			s.close(s.open[0], start)
-			s.open = slices.Delete(s.open, 0, 1)
+		for !s.open.empty() && s.open.least() < s.first*s.per {
+			s.close(s.open.upTo(s.open.least()).value, start, end)
 		}
 		s.from, s.to = 0, 0
 	}
-	s.first = max(s.first, floorDiv(now-s.size, s.every)+1)
+	s.first = max(s.first, s.grid.first(now))
 }
 
-// end returns when the last open window ends.
-func (s *slicing) end() int64 {
+// end returns when the last window ends that holds an open slice which begins by the time limit.
+func (s *slicing) end(limit int64) int64 {
 	s.find()
-	if len(s.open) == 0 {
-		return minTime
+	limit = max(minTime, min(limit, maxTime))
+	k := s.grid.last(limit)
+	index := k * s.per
+	if s.cut > 0 && limit-s.grid.start(k) >= s.cut {
+		index++
 	}
-	return floorDiv(s.open[len(s.open)-1].index, s.per)*s.every + s.size
+	if last := s.open.upTo(index); last != nil {
+		return s.grid.end(floorDiv(last.at, s.per))
+	}
+	return minTime
 }
 
 // count returns how many accumulators there are: one for each key and slice.
 func (s *slicing) count() int { return s.values.Len() }
 
-// close removes a slice. That of a tumbling window is the window, which starts then, and is emitted.
-func (s *slicing) close(o *slice, start int64) {
+// close removes a slice. That of a tumbling window is the window, from start to end, and is emitted.
+func (s *slicing) close(o *slice, start, end int64) {
 	for _, number := range o.entries {
 		_, key, acc := s.values.from(number)
 		s.states.set(s.acc, acc)
@@ -271,24 +283,16 @@ func (s *slicing) close(o *slice, start int64) {
 		s.revisions.closed(number)
 		if s.rolling == nil {
 			_, head := slotOf(key)
-			s.put(key[head:], start, start+s.size)
+			s.put(key[head:], start, end)
 		}
 	}
 	s.slots.Delete(o.index)
-	s.taken[o.slot] = false
+	s.open.delete(o.index)
+	s.free.add(due{number: o.slot})
+	o.entries = nil // a roll may still point to the slice
 }
 
 // slotOf returns the slot that a key in the map of values begins with, and its size.
 func slotOf(key string) (slot uint64, size int) {
 	return binary.Uvarint([]byte(key[:min(len(key), binary.MaxVarintLen64)]))
-}
-
-// between returns the open slices from one to another.
-func (s *slicing) between(from, to int64) []*slice {
-	i, _ := s.search(from)
-	n := i
-	for n < len(s.open) && s.open[n].index <= to {
-		n++
-	}
-	return s.open[i:n]
 }

@@ -3,6 +3,7 @@ package stream
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 	"unsafe"
 
@@ -10,11 +11,17 @@ import (
 	"github.com/askback/askback/internal/meaning"
 )
 
-// Windows tell how event time is divided. Tumbling, Hopping, Sessions and AllTime make them.
+// Windows tell how event time is divided. Tumbling, Hopping, Days, Weeks, Months, Sessions and AllTime make them.
 type Windows struct {
-	size  time.Duration // of a session: the gap
-	every time.Duration // from the start of a window to that of the next one; 0 for sessions
-	err   string
+	size   time.Duration // of a session: the gap; of calendar windows: the usual one
+	every  time.Duration // from the start of a window to that of the next one; 0 for sessions
+	offset time.Duration // 0 or more and less than every, except for calendar windows
+
+	zone    *time.Location // nil unless they are calendar windows
+	unit    meaning.Kind   // of these: Days, Weeks or Months
+	weekday time.Weekday   // the first of a week
+
+	err string
 }
 
 // maxWindow keeps the ends of windows in the range of Unix nanoseconds.
@@ -57,15 +64,38 @@ func Sessions(gap time.Duration) Windows { return windowsOf("Sessions", gap, 0) 
 // AllTime is one window that ends with the input. Nothing is late for it, and it needs no event time. Start and End of its results are zero.
 func AllTime() Windows { return Windows{size: endOfTime, every: endOfTime} }
 
+// Offset returns windows that begin and end d later, or earlier if d is negative. Tumbling(time.Hour) with an offset of
+// 15 minutes goes from a quarter past each hour to the next. A second call replaces the first.
+//
+// Calendar windows are moved on the clocks of their zone: Days with an offset of 6 hours begin at 06:00 on every day of
+// the year. Their offset is in whole seconds, and less than a day, a week or 28 days. Sessions and AllTime have none.
+func (w Windows) Offset(d time.Duration) Windows {
+	switch {
+	case w.err != "" || w == Windows{}:
+	case w.sessions():
+		w.err = fmt.Sprintf("Offset(%v): a session begins with its first value: leave Offset out", d)
+	case w.all():
+		w.err = fmt.Sprintf("Offset(%v): AllTime is one window without a beginning: leave Offset out", d)
+	case w.zone != nil:
+		return w.calendarOffset(d)
+	default:
+		if w.offset = d % w.every; w.offset < 0 {
+			w.offset += w.every
+		}
+	}
+	return w
+}
+
+// in returns a time as the results of the windows have it.
+func (w *Windows) in(at int64) time.Time {
+	if w.zone != nil {
+		return time.Unix(0, at).In(w.zone)
+	}
+	return time.Unix(0, at).UTC()
+}
+
 func (w Windows) sessions() bool { return w.every == 0 }
 func (w Windows) all() bool      { return w.size == endOfTime }
-
-// slice returns the times around at between which no window begins or ends. It is not for sessions and AllTime.
-func (w Windows) slice(at int64) (from, to int64) {
-	length := gcd(int64(w.size), int64(w.every))
-	from = floorDiv(at, length) * length
-	return from, from + length
-}
 
 // A Windowed is a stream by key and by windows of event time.
 type Windowed[K, T any] struct{ w windowed }
@@ -83,7 +113,8 @@ type windowed struct {
 
 // Window groups the values of each key by windows of event time. The stream knows when its values happened; see AssignTime and TimeBy. A window is
 // closed, and its results are emitted, when event time has reached its end. Values that come when all their windows are closed are on the
-// stream Late, unless they are dropped (DropLate).
+// stream Late, unless they are dropped (DropLate). A value that comes when some of its hopping windows are closed goes into the others. It is
+// late as well only if this step or one before it has CloseIdle.
 //
 // Results are in the order in which their windows end, and those of one window in the order in which their keys came. The step fails for a
 // value whose time is not between the years 1750 and 2200, such as the zero time.Time.
@@ -97,7 +128,7 @@ func (g grouped) window(windows Windows) windowed {
 	case windows.err != "":
 		t.reject("", "%s", windows.err)
 	case windows == Windows{}:
-		t.reject("", "Window: its windows are the zero Windows: make them with Tumbling, Hopping, Sessions or AllTime")
+		t.reject("", "Window: its windows are the zero Windows: make them with Tumbling, Hopping, Days, Weeks, Months, Sessions or AllTime")
 	case g.every > 0 || g.expire > 0:
 		t.reject("", "Window: windows emit their results when they are closed, and keep nothing after: leave out Every and ExpireAfter")
 	}
@@ -122,7 +153,7 @@ func (w Windowed[K, T]) DropLate() Windowed[K, T] {
 }
 
 // A Result is the aggregated values of a key in a window, which holds the times from Start on and before End. A session ends a gap after its last
-// value; Last finds that.
+// value; Last finds that. Start and End are in UTC, and for calendar windows in their location.
 type Result[K, V any] struct {
 	Key        K
 	Start, End time.Time
@@ -246,8 +277,11 @@ func (s *windowStep) finish(n *node) *output {
 
 // state returns the settings by which the windows of a snapshot are read.
 func (w *windowed) state() meaning.Step {
-	s := meaning.Step{Kind: meaning.Windows, Size: w.windows.size, Every: w.windows.every, Lateness: w.lateness, Early: w.early}
+	s := meaning.Step{Kind: meaning.Windows, Size: w.windows.size, Every: w.windows.every, Lateness: w.lateness, Early: w.early, Offset: w.windows.offset}
 	switch {
+	case w.windows.zone != nil:
+		s.Kind, s.Size, s.Every = w.windows.unit, 0, 0
+		s.Weekday, s.Zone, s.ZoneOffset = w.windows.weekday, w.windows.zone.String(), w.windows.zoneOffset()
 	case w.windows.all():
 		s.Kind, s.Size, s.Every = meaning.AllTime, 0, 0
 	case w.windows.sessions():
@@ -263,10 +297,15 @@ func (w *windowed) semantics() (text string) {
 		text = "one window of all time"
 	case of.sessions():
 		text = fmt.Sprintf("sessions with a gap of %v", of.size)
+	case of.zone != nil:
+		text = of.calendarText()
 	case of.size == of.every:
 		text = fmt.Sprintf("windows of %v", of.size)
 	default:
 		text = fmt.Sprintf("windows of %v every %v", of.size, of.every)
+	}
+	if w.windows.offset != 0 {
+		text += fmt.Sprintf(", offset %v", w.windows.offset)
 	}
 	if w.lateness > 0 {
 		text += fmt.Sprintf(", lateness %v", w.lateness)
@@ -292,33 +331,51 @@ func (f *windowing) connect(p *part) {
 		f.of = f.sliced
 	}
 	of := f.of
-	p.prepare, p.advance, p.late, p.open = of.prepare, of.advance, f.lateSoFar, of.count
-	p.end = func(int64) int64 {
-		if end := of.end(); end > minTime {
-			return end + int64(f.lateness)
+	p.advance, p.late, p.open = of.advance, f.lateSoFar, of.count
+	p.prepare = func(ctx bolt.Context) error {
+		if f.x.rules.ReportsMissedWindows() && !f.clocked && f.x.op.hurried(map[*operator]bool{}) {
+			f.spare = f.values.make()
+		}
+		if f.revisions != nil {
+			if err := f.revisions.prepare(ctx); err != nil {
+				return err
+			}
+		}
+		return of.prepare(ctx)
+	}
+	p.end = func(limit int64) int64 {
+		if end := of.end(limit); end > minTime && end < endOfTime {
+			return min(end, endOfTime-1-int64(f.lateness)) + int64(f.lateness)
 		}
 		return minTime
 	}
 	if f.revisions == nil {
 		return
 	}
-	p.prepare = func(ctx bolt.Context) error {
-		if err := f.revisions.prepare(ctx); err != nil {
-			return err
-		}
-		return of.prepare(ctx)
-	}
 	p.advance = func(now int64) {
 		of.find()
 		f.revisions.advance(now)
 		if now != endOfTime {
-			now -= int64(f.lateness)
+			now = max(now, minTime) - int64(f.lateness)
 		}
 		of.advance(now)
 	}
 }
 
+// hurried reports whether CloseIdle may move the operator's event time: its own, or that of an operator before it.
+func (o *operator) hurried(seen map[*operator]bool) bool {
+	if seen[o] {
+		return false
+	}
+	seen[o] = true
+	return slices.ContainsFunc(o.nodes, func(n *node) bool { return n.closeIdle }) ||
+		!o.assigns() && slices.ContainsFunc(o.inputs, func(in *channelIn) bool { return in.from.hurried(seen) })
+}
+
 // Late returns the stream of the values that came when their windows were closed, as they came.
+//
+// If the step or one before it has CloseIdle, the stream also has the values that came for a closed window and went into an open one: those
+// that missed some of their hopping windows, and those that happened before the end of a closed session of their key.
 func Late[T, U any](of Stream[U]) Stream[T] {
 	return Stream[T]{declared(of.t, "of Late"), lateOf(of.t, of.from, typeOf[T]())}
 }

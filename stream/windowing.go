@@ -38,13 +38,14 @@ type windowing struct {
 	node      *node
 	key       *keyer
 	of        division
-	sliced    *slicing       // tumbling and hopping windows
+	sliced    *slicing       // tumbling, hopping and calendar windows
 	sessions  *sessions      // the others
 	combiner  *sliceCombiner // a step that combines has neither
 	revisions *revising      // nil if results are told only when they are final
 	again     bool           // there is more to do when the value has been added
 	next      func(unsafe.Pointer)
 	tooLate   func(unsafe.Pointer)
+	spare     unsafe.Pointer // room for a value; nil unless one that misses a part of its windows is late
 	clock
 	ready bool           // the books beside the keyed state are made
 	text  []byte         // the key of the result that is emitted
@@ -57,10 +58,10 @@ type windowing struct {
 // A division is the windows of one kind.
 type division interface {
 	prepare(bolt.Context) error
-	find()             // finds the open windows of a restored task
-	advance(now int64) // closes windows
-	end() int64        // when the last open window ends; minTime: none is open
-	count() int        // how many are open; see eventtime.Windower
+	find()                 // finds the open windows of a restored task
+	advance(now int64)     // closes windows
+	end(limit int64) int64 // when the last open window ends that may hold a value up to limit; minTime: there is none
+	count() int            // how many are open; see eventtime.Windower
 }
 
 // A resultHead says where the parts of a Result are, behind its key.
@@ -91,6 +92,13 @@ func (f *windowing) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 	return acc
 }
 
+// missed reports a value as late that goes into open windows, too. Other steps may run meanwhile, so the caller must not hold an accumulator.
+func (f *windowing) missed(v unsafe.Pointer) {
+	f.countLate()
+	f.values.set(f.spare, v) // they may change what they get
+	f.tooLate(f.spare)
+}
+
 // more is called when a value has been added and again is set. It returns the next accumulator that the value is to be added to, or nil.
 func (f *windowing) more(v unsafe.Pointer) unsafe.Pointer {
 	switch {
@@ -118,7 +126,7 @@ func (f *windowing) fill(key string, start, end int64) bool {
 	}
 	from, to := time.Time{}, time.Time{}
 	if end != endOfTime {
-		from, to = time.Unix(0, start).UTC(), time.Unix(0, end).UTC()
+		from, to = f.windows.in(start), f.windows.in(end)
 	}
 	*(*time.Time)(unsafe.Add(f.out, f.head.start)), *(*time.Time)(unsafe.Add(f.out, f.head.end)) = from, to
 	f.result(unsafe.Add(f.out, f.head.value), f.acc)

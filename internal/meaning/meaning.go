@@ -32,6 +32,11 @@ type Step struct {
 	Lateness time.Duration
 	Early    time.Duration
 
+	Offset     time.Duration // by how much windows are moved
+	Weekday    time.Weekday  // the first of Weeks
+	Zone       string        // of calendar windows: its name
+	ZoneOffset time.Duration // and how far it was ahead of UTC when 2020 began, since fixed zones may share a name
+
 	Values, Stride int // of LastValues: the size of a window, and the distance to the next
 
 	Lower, Upper time.Duration // the bounds of a Join that has no Size
@@ -49,6 +54,9 @@ const (
 	Combine    Kind = "combine"
 	AssignTime Kind = "assign-time"
 	Windows    Kind = "windows"
+	Days       Kind = "days"
+	Weeks      Kind = "weeks"
+	Months     Kind = "months"
 	Sessions   Kind = "sessions"
 	AllTime    Kind = "all-time"
 	LastValues Kind = "last-values"

@@ -246,6 +246,9 @@ func (f *hoppingFold) take(v value, _ *draws, emit func(*stepOutput, value)) err
 		emit(f.step.sides[0], v)
 		return nil
 	}
+	if f.step.closes && f.earliest(i.at)+f.size <= f.now { // it has missed some of its windows
+		emit(f.step.sides[0], v)
+	}
 	if f.items = append(f.items, i); !slices.Contains(f.keys, i.key) {
 		f.keys = append(f.keys, i.key)
 	}
@@ -303,10 +306,11 @@ func (f *hoppingFold) close(start int64, emit func(*stepOutput, value)) {
 // A sessionFold keeps the items of its sessions.
 type sessionFold struct {
 	stateless
-	step *step
-	gap  int64
-	now  int64
-	open []session // of equal ends the first is emitted first
+	step   *step
+	gap    int64
+	now    int64
+	open   []session        // of equal ends the first is emitted first
+	closed map[string]int64 // the end of each key's last closed session
 }
 
 type session struct {
@@ -331,6 +335,9 @@ func (f *sessionFold) take(v value, _ *draws, emit func(*stepOutput, value)) err
 		}
 	}
 	slices.SortFunc(of, func(a, b int) int { return cmp.Compare(f.open[a].start, f.open[b].start) })
+	if end, ok := f.closed[i.key]; ok && f.step.closes && i.at < end && (len(of) > 0 || i.at+f.gap > f.now) { // it has missed that one
+		emit(f.step.sides[0], v)
+	}
 	own := session{key: i.key, start: i.at, last: i.at, items: []item{v.item}}
 	switch {
 	case len(of) == 0 && i.at+f.gap <= f.now:
@@ -371,6 +378,10 @@ func (f *sessionFold) watermark(now int64, emit func(*stepOutput, value)) {
 			break
 		}
 		result := value{key: s.key, start: s.start, end: s.last + f.gap}
+		if f.closed == nil {
+			f.closed = make(map[string]int64)
+		}
+		f.closed[s.key] = result.end
 		for _, i := range s.items {
 			result.n = aggregated(result.n, i)
 		}
