@@ -18,7 +18,7 @@ import (
 // A step is fused with those that it reads if a value can reach it by a call: all its inputs come from one operator, forward,
 // with as many tasks. It begins an operator of its own if
 //
-//   - it was declared Isolate, or reads a step that was;
+//   - it was declared Isolate or Nondeterministic, as a Lookup is, or reads a step that was;
 //   - it has an error policy or retries: the runtime takes back the output of a failed call and repeats it, which must
 //     repeat no other step;
 //   - it keeps state or has effects, and would share an operator with a source, whose snapshots hold a position only (and
@@ -405,8 +405,9 @@ func (o *operator) declare(b *topology.Builder) {
 			n.Shuffle(from)
 		}
 	}
-	if head.retry != (topology.Retry{}) {
-		n.Retry(head.retry.Times, head.retry.Backoff)
+	head.declareRetry(n)
+	if head.nondeterministic {
+		n.Nondeterministic(topology.PerFrame)
 	}
 	for _, node := range o.nodes {
 		if node.restart != (topology.RestartPolicy{}) {

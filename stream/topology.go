@@ -121,6 +121,9 @@ type node struct {
 	make      func(x *instance) []push // makes its part of one task: a push for each port
 	mustTick  bool                     // the writers of a sink were declared to be ticked
 	writer    func() any               // of a sink: makes a writer, for its optional interfaces
+
+	nondeterministic bool        // its output is stored before it is released
+	lookup           *lookupSpec // of a Lookup
 }
 
 // A port is one input of a step. All edges into it carry the same type.

@@ -32,7 +32,7 @@ const (
 	Credit         = Kind(health.Credit)    // a target has too much to consume
 	Retention      = Kind(health.Retention) // it retains all that it may, until a target stores a snapshot
 	Log            = Kind(health.Log)       // its output may not go before the task log has a record
-	Outage         = Kind(health.Outage)    // a spout's system outside is not available
+	Outage         = Kind(health.Outage)    // the system outside of a spout or a Lookup is not available
 	Input          = Kind(health.Input)     // input is there, and may not be consumed: a tuple before it is missing or is tried again, or another input is behind
 )
 

@@ -27,7 +27,7 @@
 //	inbox  ──► Core.Receive, Answered              all that has come
 //	clock  ──► Core.Tick                           about once a millisecond
 //	work   ──► Core.Work                           one frame's tuples, or one poll of a spout
-//	else   ──► Core.Idle, then sleep               seal what is open; wake for a message or the machine's next tick
+//	else   ──► Core.Idle, then sleep               seal what is open; wake for a message, an answer or the next tick
 //
 // Only the sleep and the operator block it.
 //

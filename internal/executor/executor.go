@@ -223,6 +223,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	calls, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end}
+	cfg.Wake = in.inbox.wake
 	err = task.Guard(cfg.Task.Alias, func() (err error) {
 		in.core, err = task.NewCore(calls, cfg, history, in)
 		if err == nil && e.position != nil {

@@ -184,6 +184,8 @@ func (in *incarnation) sleeps() {
 		kind = activity.Restoring
 	case kind == activity.Credit, kind == activity.Retention:
 		of = in.waiting.peer.Operator
+	case in.waiting.kind == health.Call: // as if it waited within Execute
+		kind = activity.Busy
 	case kind == "":
 		kind = activity.Idle
 	}

@@ -38,6 +38,8 @@ func (in *incarnation) waits(i *Info, hardBound int) (s stall) {
 		}
 	case i.Starved != "":
 		s.kind, s.channel, s.peer = health.Order, i.Starved, in.task.In[st.Starved].Source.Alias
+	case in.core.Awaits():
+		s.kind, s.text = health.Call, "waits for the answer to a call of its Lookup: look at the service, or lower the Timeout"
 	case st.Queued > 0:
 		s.kind = health.Input
 	}

@@ -17,8 +17,8 @@ type DivergedError struct {
 
 func (e *DivergedError) Error() string {
 	op := e.ID.Channel.Source.Operator
-	return fmt.Sprintf("operator %q is not deterministic%s: the tuples that %v sent before %v have checksum %08x, its target consumed %08x; take time and chance from the context, or declare the operator Nondeterministic",
-		op, among(e.Steps), e.ID.Channel.Source, e.ID, e.Got, e.Want)
+	return fmt.Sprintf("operator %q is not deterministic%s: the tuples that %v sent before %v have checksum %08x, its target consumed %08x; take time and chance from the context, or %s",
+		op, among(e.Steps), e.ID.Channel.Source, e.ID, e.Got, e.Want, declareIt)
 }
 
 // A ReplayError occurs when an operator, consuming recorded input again, requests other determinants than those recorded.
@@ -34,9 +34,11 @@ type ReplayError struct {
 func (e *ReplayError) Operator() string { return cmp.Or(e.Source, e.Alias.Operator) }
 
 func (e *ReplayError) Error() string {
-	return fmt.Sprintf("operator %q is not deterministic%s: while %v repeated its recorded order, %s; declare the operator Nondeterministic, or repair it",
-		e.Operator(), among(e.Steps), e.Alias, e.What)
+	return fmt.Sprintf("operator %q is not deterministic%s: while %v repeated its recorded order, %s; repair it, or %s",
+		e.Operator(), among(e.Steps), e.Alias, e.What, declareIt)
 }
+
+const declareIt = "declare the operator Nondeterministic (in package stream: call Nondeterministic on the step's stream, or ask the outside with Lookup)"
 
 // among says that the fault is in one of several steps.
 func among(steps string) string {

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/msgid"
 )
 
@@ -58,6 +59,12 @@ type Config struct {
 	Timers      bool              // it is ticked, so its determinants must be recorded even with one input
 	Held        func(in int) bool // see Turns
 	Pessimism   Pessimism         // Optimistic unless the operator is declared nondeterministic
+
+	// Accepted is told of each frame that is queued for the operator, in the order of their delivery; nil: nobody is.
+	Accepted func(in Input, f channel.Frame)
+	// Runnable returns how many of the next items of an input, first to last, the operator can take without a wait for the
+	// outside; nil: all. A strategy whose output waits for snapshots delivers no more than these.
+	Runnable func(in Input, first, last msgid.Seq) uint64
 
 	// Trial is the number of the trial on which all tasks begin when their program may have changed; 0: none. A strategy that repeats work
 	// then makes nothing durable before Passed. Emitted returns the last item that the operator has emitted on an output, in an open frame too.

@@ -15,6 +15,14 @@ func (c *Config) ToTarget(out Output, sig channel.Signal) Action {
 	return Action{Kind: Signal, Output: out, Signal: sig, InBand: sig.Kind == channel.Mark}
 }
 
+// Accept queues a frame of an input for the operator.
+func (c *Config) Accept(in Input, ready *Queue, f channel.Frame) {
+	ready.Push(f)
+	if c.Accepted != nil {
+		c.Accepted(in, f)
+	}
+}
+
 // InputsEnded reports whether all inputs of a task have ended. A task without inputs is a spout, and ends by itself.
 func InputsEnded[T any](inputs []T, ended func(*T) bool) bool {
 	return len(inputs) > 0 && all(inputs, ended)

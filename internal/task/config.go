@@ -62,6 +62,10 @@ type Config struct {
 	Rand func() uint64    // source of ctx.Rand's fresh values; default: a generator seeded by the system
 	Log  *zap.Logger      // default: none
 
+	// Wake has the caller run Work again: an outside call of the operator is done (package lookup). It is called from any
+	// goroutine, and must not block. Default: Work makes such calls itself, one at a time, so that a run is repeatable.
+	Wake func()
+
 	// Keys takes a sample of the keys of the tuples that come to the task by key. Default: they are not looked at.
 	Keys *hotkeys.Sample
 

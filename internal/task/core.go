@@ -55,12 +55,13 @@ type Core struct {
 	scratch []byte           // for signals
 
 	// The operator's work; see Work.
-	work   recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
-	call   call
-	cursor tuple.Cursor // over the frame of a Deliver
-	batch  tuple.Batch  // of the call of ExecuteFrame that runs or has failed
-	group  group
-	retry  struct {
+	work      recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
+	call      call
+	cursor    tuple.Cursor // over the frame of a Deliver
+	batch     tuple.Batch  // of the call of ExecuteFrame that runs or has failed
+	group     group
+	lookahead *lookahead // nil unless the operator makes outside calls
+	retry     struct {
 		waits bool // the cursor is on a tuple that is to be tried again
 		tries int
 		at    recovery.Tick
@@ -115,7 +116,7 @@ type Lost struct {
 type Counters struct {
 	Damaged  uint64 // messages with a wrong checksum, cut short, of another version
 	Foreign  uint64 // messages of another plan, of a channel that is not ours, or of a sender that is not its end
-	Retries  uint64 // calls of Execute repeated after an error
+	Retries  uint64 // calls of Execute, or outside calls, repeated after an error
 	Replayed uint64 // tuples that a spout emitted again, since they were not processed in time
 	Idle     uint64 // how often event time went on without an input
 	Aligned  uint64 // how often an input that was ahead in event time began to wait for the others
@@ -174,6 +175,9 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 		m.Held = c.held
 	}
 	m.Pessimism = recovery.Pessimism(t.Operator.Pessimism)
+	if m.Pessimism != recovery.Optimistic { // an operator that makes outside calls is
+		m.Accepted, m.Runnable = c.accepted, c.runnable
+	}
 	for _, ch := range t.In {
 		m.Inputs = append(m.Inputs, recovery.Port{Number: ch.Number, ID: ch.ID})
 	}
@@ -358,7 +362,13 @@ func (c *Core) Done() bool { return c.done }
 func (c *Core) Status() *recovery.Status { return c.machine.Status() }
 
 // Counters returns the counts of this incarnation.
-func (c *Core) Counters() Counters { return c.counters }
+func (c *Core) Counters() Counters {
+	n := c.counters
+	if c.lookahead != nil {
+		n.Retries += c.lookahead.calls.Retries()
+	}
+	return n
+}
 
 // Lost returns the counts of all incarnations, as far as this one was restored.
 func (c *Core) Lost() Lost {

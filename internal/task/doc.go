@@ -9,6 +9,7 @@
 //   - Outputs build the frames of a task's output tuples, and collect the sealed ones. They do not depend on the core.
 //   - Determinants are the answers of clock, chance and routing that a call of the operator has drawn. A call that is
 //     taken back and tried again is given the same.
+//   - A lookahead begins the outside calls for tuples that are received and not executed; see package lookup.
 //   - A capture is the snapshot under way.
 //   - A LogWriter writes records of determinants and snapshots to the task log, one record at a time, and begins a new
 //     era when the log was lost.

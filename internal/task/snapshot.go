@@ -167,6 +167,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	}
 	c.follow()
 	c.gather()
+	c.startLookahead()
 	return nil
 }
 

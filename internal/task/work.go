@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/lookup"
 	"github.com/askback/askback/internal/position"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/spout"
@@ -19,6 +20,12 @@ func (c *Core) Work() (busy bool) {
 		c.heedTrial()
 	}
 	busy = c.encodeSome()
+	if l := c.lookahead; l != nil {
+		if busy = c.lookAhead() || busy; l.waits && !lookup.Done(c.calledFor()) {
+			return busy
+		}
+		c.retry.waits, l.waits = c.retry.waits || l.waits, false // the frame goes on at the cursor's tuple
+	}
 	switch {
 	case c.work.Kind == 0:
 		c.nextWork()
@@ -112,9 +119,10 @@ func (c *Core) resetCursor() {
 }
 
 // executeFrame runs the bolt over the tuples of a frame, one after another. It returns early when a tuple is to be tried
-// again after a pause, and continues with that tuple at the next call; and when the incarnation has been stopped.
+// again after a pause or waits for an outside call, and continues with that tuple at the next call; and when the incarnation has been stopped.
 func (c *Core) executeFrame() {
 	b, batches, outputs, cur := c.bolt, c.frameExecutor(), c.outputs, &c.cursor
+	plain := c.group.sink == nil && c.lookahead == nil
 	c.eventTime.active(c.work.Input)
 	c.align(c.work.Input)
 	for c.err == nil && !c.stopping.Load() {
@@ -152,11 +160,16 @@ func (c *Core) executeFrame() {
 		switch {
 		case batches != nil:
 			err = c.executeBatch(batches)
+		case plain:
+			err = b.Execute(c.ctx, t, outputs.main)
 		case c.group.sink != nil:
 			if err = c.executeGroup(); c.err != nil {
 				return
 			}
 		default:
+			if c.answer(); c.lookahead.waits {
+				return
+			}
 			err = b.Execute(c.ctx, t, outputs.main)
 		}
 		if err == nil {
@@ -186,6 +199,9 @@ func (c *Core) frameDone() {
 	}
 	if c.cfg.OnLatency != nil && c.cfg.Task.Sink() && c.work.Frame.Birth != 0 {
 		c.cfg.OnLatency(time.Duration(c.cfg.Now().UnixNano() - c.work.Frame.Birth))
+	}
+	if c.lookahead != nil {
+		c.lookahead.passFrame(c.work.Input, &c.work.Frame)
 	}
 	raw := c.work.Frame.Raw
 	c.consumed()
@@ -245,8 +261,13 @@ func (c *Core) poll() bool {
 	return true
 }
 
-// Away returns why the source of a spout has nothing to read, if it waits for an outside system; see spout.Away.
-func (c *Core) Away() error { return c.away }
+// Away returns the outage that the task waits out: that of a spout's source (see spout.Away), or of an outside call.
+func (c *Core) Away() error {
+	if c.lookahead != nil {
+		return c.lookahead.outage()
+	}
+	return c.away
+}
 
 // hurry reports to a spout that paces itself whether its task repeats earlier output. Once that has ended it does not begin
 // again.

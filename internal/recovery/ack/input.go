@@ -88,7 +88,7 @@ func (m *Machine) onFrame(in *input, f channel.Frame, replay bool) {
 	}
 	in.accepted = f.Last()
 	in.queued += f.Len()
-	in.ready.Push(f)
+	m.cfg.Accept(in.index, &in.ready, f)
 }
 
 // most is how many bytes a channel may queue: more than a window, since a task that was replaced receives the frames that

@@ -157,7 +157,8 @@
 // An operator that is nondeterministic by nature is declared so. Its determinants are not recorded, since they would not
 // help: its outputs and its state are in the log, as a snapshot, before they are released, frame by frame or tuple by tuple
 // (recovery.Pessimism). Restoring it executes no tuple again. Each frame waits for an append, and each append holds the
-// state's changes.
+// state's changes. Of an operator that waits for outside calls, only the tuples that have their answers are delivered
+// (recovery.Config.Runnable), so a slow call holds back no snapshot.
 //
 // # The caller's duties
 //

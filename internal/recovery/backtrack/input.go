@@ -123,7 +123,7 @@ func (m *Machine) accept(in *input, f channel.Frame) {
 	in.accepted, in.acceptedSum = f.Last(), f.After
 	in.askDelay = 0
 	in.readyBytes += f.Len()
-	in.ready.Push(f)
+	m.cfg.Accept(in.index, &in.ready, f)
 }
 
 // acceptAhead accepts the frames that waited above a hole that is filled now.
@@ -338,7 +338,7 @@ func (in *input) pop(most uint64) channel.Frame {
 		rest, err2 := f.Cut(f.First+msgid.Seq(most), f.Last())
 		if err1 == nil && err2 == nil {
 			*in.ready.Front() = rest
-			in.readyBytes -= first.Len()
+			in.readyBytes -= f.Len() - rest.Len()
 			return first
 		}
 	}

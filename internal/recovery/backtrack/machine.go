@@ -217,10 +217,20 @@ func (m *Machine) onReady() {
 	case m.inputsEnded():
 		m.finish()
 	default:
-		if in := recovery.Next(&m.turns, m.in, func(in *input) bool { return in.ready.Len() > 0 && m.left(in) > 0 }); in != nil {
-			m.deliver(in, in.pop(min(m.batch(), m.left(in))))
+		if in := recovery.Next(&m.turns, m.in, func(in *input) bool { return in.ready.Len() > 0 && m.deliverable(in) > 0 }); in != nil {
+			m.deliver(in, in.pop(m.deliverable(in)))
 		}
 	}
+}
+
+// deliverable returns how many tuples of an input's next frame may be delivered now. No snapshot is taken within a delivery, so
+// none includes a tuple for which the operator would wait: the output before it would wait too.
+func (m *Machine) deliverable(in *input) uint64 {
+	most := min(m.batch(), m.left(in))
+	if f := in.ready.Front(); m.cfg.Runnable != nil {
+		most = min(most, m.cfg.Runnable(in.index, f.First, f.Last()))
+	}
+	return most
 }
 
 // batch returns the largest number of tuples to deliver at once.

@@ -99,7 +99,7 @@ func (m *Task) accept(in *input, f channel.Frame) {
 		in.stand = f.First - 1
 	}
 	in.readyBytes += f.Len()
-	in.ready.Push(f)
+	m.cfg.Accept(in.index, &in.ready, f)
 }
 
 // queued returns the bytes received and not consumed.

@@ -183,7 +183,7 @@ func (m *Machine) onFrame(in *input, f channel.Frame) {
 		in.consumed = in.accepted
 		return
 	}
-	in.ready.Push(f)
+	m.cfg.Accept(in.index, &in.ready, f)
 }
 
 // newSource begins a channel anew: a restarted source numbers from 1 again.

@@ -1,0 +1,245 @@
+package lookup
+
+import (
+	"container/list"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/msgid"
+)
+
+// Settings describe the calls of a step.
+type Settings struct {
+	InFlight int           // tries that run at a time in one task, at least 1
+	Timeout  time.Duration // of one try
+
+	// A call that has failed is tried again Retries times, after pauses that double from First to Longest. All that is
+	// repeated Rounds times, Pause apart.
+	Retries        int
+	First, Longest time.Duration
+	Rounds         int
+	Pause          time.Duration
+
+	Panics bool // a second panic is an error like any other; else it is permanent
+
+	CacheSize int           // answers; 0: there is no cache
+	CacheFor  time.Duration // since the answer came
+}
+
+// Calls are the calls of one incarnation of a task. Its methods are for the goroutine of the task.
+type Calls struct {
+	of     Settings
+	strays *atomic.Int64
+	alias  msgid.Alias
+	ctx    context.Context
+	end    context.CancelFunc
+	now    func() time.Time
+	wake   func()
+
+	retries atomic.Uint64
+	workers sync.WaitGroup
+
+	mu      sync.Mutex
+	queue   list.List // of the calls that wait for a worker; the task bounds it, see Ahead
+	working int
+	pausing map[*Call]*time.Timer
+	cache   cache
+}
+
+// A Call is the question for one value, with all its tries.
+type Call struct {
+	f      func(context.Context) (any, error)
+	key    string
+	queued bool // workers make it; else the task does, without pauses
+
+	failures, outages, panics int
+
+	away   atomic.Pointer[error]
+	done   atomic.Bool
+	answer any
+	err    error
+}
+
+// Done reports whether the call has its result.
+func (c *Call) Done() bool { return c.done.Load() }
+
+// Result returns the answer or the error of a call that is done. Values with equal keys share the answer.
+func (c *Call) Result() (any, error) { return c.answer, c.err }
+
+// Away returns the outage that the call waits out; nil if there is none.
+func (c *Call) Away() error {
+	if err := c.away.Load(); err != nil && !c.Done() {
+		return *err
+	}
+	return nil
+}
+
+// New returns the calls of a task. Strays counts the functions that were left behind and still run; all tasks of a step
+// and their incarnations share it.
+func New(of Settings, strays *atomic.Int64) *Calls {
+	c := &Calls{of: of, strays: strays, now: time.Now, pausing: make(map[*Call]*time.Timer)}
+	c.ctx, c.end = context.WithCancel(context.Background())
+	c.cache.size, c.cache.keep = of.CacheSize, of.CacheFor
+	return c
+}
+
+// Start gives the calls the context of their task, and the clock of the cache. Wake is called, on any goroutine, when a
+// call is done or meets an outage.
+//
+// Without wake a run is repeatable: Begin makes each call before it returns, pauses take no time, and an outage is the
+// call's result.
+func (c *Calls) Start(ctx context.Context, alias msgid.Alias, now func() time.Time, wake func()) {
+	c.end()
+	c.ctx, c.end = context.WithCancel(ctx)
+	c.alias, c.now, c.wake = alias, now, wake
+}
+
+// InFlight returns how many tries run at a time.
+func (c *Calls) InFlight() int { return c.of.InFlight }
+
+// Ahead returns for how many tuples of each input a task may have begun calls that it has not executed. They are more than
+// those in flight, so that one slow call does not stop the others at once.
+func (c *Calls) Ahead(inputs int) int { return max(c.of.InFlight, 16*c.of.InFlight/max(1, inputs)) }
+
+// Retries returns how many tries have followed an error of a value.
+func (c *Calls) Retries() uint64 { return c.retries.Load() }
+
+// Begin begins a call of f. With a cache it returns the call of the same key instead, if that is under way or is kept.
+func (c *Calls) Begin(key []byte, f func(context.Context) (any, error)) *Call {
+	c.mu.Lock()
+	if call := c.cache.find(key, c.now); call != nil {
+		c.mu.Unlock()
+		return call
+	}
+	call := &Call{f: f, key: string(key), queued: c.wake != nil}
+	c.cache.expect(call)
+	if call.queued {
+		c.queue.PushBack(call)
+		c.hire()
+	}
+	c.mu.Unlock()
+	for !call.queued && !call.Done() {
+		c.attempt(call)
+	}
+	return call
+}
+
+// Make makes a call before it returns, without the cache. It is for a tuple that was not begun.
+func (c *Calls) Make(f func(context.Context) (any, error)) *Call {
+	call := &Call{f: f}
+	for !call.Done() {
+		c.attempt(call)
+	}
+	return call
+}
+
+// hire starts a worker, if there is room for one. The caller holds mu.
+func (c *Calls) hire() {
+	if c.working < c.of.InFlight && c.ctx.Err() == nil {
+		c.working++
+		c.workers.Go(c.work)
+	}
+}
+
+func (c *Calls) work() {
+	for call := c.next(); call != nil; call = c.next() {
+		if pause := c.attempt(call); !call.Done() {
+			c.later(call, pause)
+		}
+		c.wake()
+	}
+}
+
+// next takes a call from the queue. If it returns nil, the worker ends.
+func (c *Calls) next() *Call {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.queue.Len() == 0 || c.ctx.Err() != nil {
+		c.working--
+		return nil
+	}
+	return c.queue.Remove(c.queue.Front()).(*Call)
+}
+
+// later queues a call again after a pause. It goes first then, since the answers behind it wait for it.
+func (c *Calls) later(call *Call, pause time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ctx.Err() != nil {
+		return
+	}
+	c.pausing[call] = time.AfterFunc(pause, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.pausing, call)
+		c.queue.PushFront(call)
+		c.hire()
+	})
+}
+
+// The pauses of an outage double from the first to the longest.
+const (
+	firstOutage   = 10 * time.Millisecond
+	longestOutage = 5 * time.Second
+)
+
+// attempt tries a call once. Afterwards the call is done, or is to be tried again after the pause.
+func (c *Calls) attempt(call *Call) (pause time.Duration) {
+	o, s := c.try(call.f), &c.of
+	if call.queued && bolt.IsOutage(o.err) {
+		call.away.Store(&o.err)
+		call.outages++
+		return doubled(firstOutage, call.outages-1, longestOutage)
+	}
+	call.away.Store(nil)
+	round, retry := call.failures/(s.Retries+1), call.failures%(s.Retries+1)
+	switch {
+	case o.panicked != nil:
+		if call.panics++; call.panics == 1 { // its cause may have passed
+			return 0
+		}
+		o.err = c.panicError(o.panicked)
+	case o.err == nil, bolt.IsOutage(o.err), bolt.IsPermanent(o.err), c.ctx.Err() != nil:
+	case retry < s.Retries, round < s.Rounds:
+		call.failures++
+		c.retries.Add(1)
+		if retry < s.Retries {
+			return doubled(s.First, retry, s.Longest)
+		}
+		return s.Pause
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	call.f, call.answer, call.err = nil, o.answer, o.err
+	c.cache.settle(call, c.now)
+	call.done.Store(true)
+	return 0
+}
+
+// doubled returns a pause that was doubled n times, but no more than the longest.
+func doubled(pause time.Duration, n int, longest time.Duration) time.Duration {
+	if pause > longest>>n {
+		return longest
+	}
+	return pause << n
+}
+
+// Close ends the calls, and waits for their goroutines: for a function that ignores its context, no longer than grace.
+func (c *Calls) Close() {
+	c.mu.Lock()
+	c.end()
+	for _, timer := range c.pausing {
+		timer.Stop()
+	}
+	c.mu.Unlock()
+	c.workers.Wait()
+}
+
+// Done reports whether all of the calls are done.
+func Done(calls []*Call) bool {
+	return !slices.ContainsFunc(calls, func(c *Call) bool { return !c.Done() })
+}

@@ -1,0 +1,185 @@
+package task
+
+import (
+	"bytes"
+
+	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/internal/lookup"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
+)
+
+// A lookahead begins the outside calls for tuples that are received and not executed; see package lookup. The task never
+// blocks for an answer: it goes on taking messages, and Config.Wake tells it of one.
+//
+// Strategy backtrack delivers only the part of a frame that is answered, since its output waits for a snapshot, and none
+// is taken within a delivery. Other strategies deliver whole frames, and the task pauses within one.
+type lookahead struct {
+	op     lookup.Operator
+	calls  *lookup.Calls
+	inputs []lookInput
+	most   int  // tuples that are begun, of each input
+	waits  bool // the core's cursor is on a tuple that is not answered yet
+}
+
+// A lookInput is what the machine has accepted on one input, and the operator has not executed.
+//
+//	executed ──┤ begun ├── cursor ──┤ frames ├── accepted
+type lookInput struct {
+	begun  []begun
+	cursor tuple.Cursor
+	frame  channel.Header // that the cursor is in; Count 0: none
+	seen   msgid.Seq      // the last item that the cursor has passed
+	frames recovery.Queue // copies, since the machine's are recycled; credit bounds them
+}
+
+// A begun tuple has its calls. Its number alone does not name it: under some strategies a restarted source counts anew.
+type begun struct {
+	source msgid.Incarnation
+	seq    msgid.Seq
+	calls  []*lookup.Call
+}
+
+// startLookahead gives a task whose operator makes outside calls its lookahead.
+func (c *Core) startLookahead() {
+	op, ok := c.bolt.(lookup.Operator)
+	if !ok || op.Calls() == nil {
+		return
+	}
+	calls, inputs := op.Calls(), len(c.cfg.Task.In)
+	calls.Start(c.ctx, c.cfg.Task.Alias, c.cfg.Now, c.cfg.Wake)
+	c.lookahead = &lookahead{op: op, calls: calls, inputs: make([]lookInput, inputs), most: calls.Ahead(inputs)}
+}
+
+// accepted implements recovery.Config.Accepted.
+func (c *Core) accepted(in recovery.Input, f channel.Frame) {
+	if c.lookahead != nil {
+		f.Raw = bytes.Clone(f.Raw)
+		c.lookahead.inputs[in].frames.Push(f)
+	}
+}
+
+// runnable implements recovery.Config.Runnable.
+func (c *Core) runnable(in recovery.Input, first, last msgid.Seq) uint64 {
+	if c.lookahead != nil {
+		p := &c.lookahead.inputs[in]
+		last = min(last, p.seen)
+		for i := 0; i < len(p.begun) && p.begun[i].seq <= last; i++ {
+			if !lookup.Done(p.begun[i].calls) {
+				last = p.begun[i].seq - 1
+			}
+		}
+	}
+	return uint64(max(last+1, first) - first)
+}
+
+// lookAhead begins calls as far as there is room. It reports whether it has begun any.
+func (c *Core) lookAhead() (some bool) {
+	l := c.lookahead
+	if c.trial != 0 && c.work.Kind == 0 { // a trial does no more than its proofs need
+		return false
+	}
+	most := l.most
+	if c.cfg.Wake == nil { // calls take no time, and a test is to see frames that are answered in part
+		most = l.calls.InFlight()
+	}
+	for in := range l.inputs {
+		for len(l.inputs[in].begun) < most && c.beginNext(in) {
+			some = true
+		}
+	}
+	return some
+}
+
+// beginNext begins the calls for the next tuple of an input. It reports whether there is one.
+func (c *Core) beginNext(in int) bool {
+	p, ch := &c.lookahead.inputs[in], c.cfg.Task.In[in]
+	for c.err == nil {
+		if p.frame.Count == 0 {
+			if p.frames.Len() == 0 {
+				return false
+			}
+			f := p.frames.Pop()
+			c.checkShape(ch, &f)
+			p.frame = f.Header
+			p.cursor.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
+			continue
+		}
+		item, err := p.cursor.Next()
+		p.seen = p.cursor.Seq()
+		switch {
+		case err != nil, item == tuple.None: // executeFrame reports the error when it comes there
+			p.seen, p.frame.Count = p.frame.Last(), 0
+		case item == tuple.Data:
+			p.begun = append(p.begun, begun{p.frame.Incarnation, p.seen, c.lookahead.op.Begin(p.cursor.Tuple())})
+			return true
+		}
+	}
+	return false
+}
+
+// calledFor returns the calls for the tuple at the core's cursor. It drops those before it: a machine has taken their
+// tuples back, or they were given up without being executed.
+func (c *Core) calledFor() []*lookup.Call {
+	p := &c.lookahead.inputs[c.work.Input]
+	for len(p.begun) > 0 || c.beginNext(int(c.work.Input)) {
+		if b := &p.begun[0]; b.seq == c.cursor.Seq() && b.source == c.work.Frame.Incarnation {
+			return b.calls
+		}
+		p.drop()
+	}
+	return nil
+}
+
+// drop drops the oldest tuple that is begun, if there is one.
+func (p *lookInput) drop() {
+	if len(p.begun) > 0 {
+		p.begun[0] = begun{}
+		p.begun = p.begun[1:]
+	}
+}
+
+// answer passes the calls for the tuple at the core's cursor to the operator. If they are not done, the task waits.
+func (c *Core) answer() {
+	l := c.lookahead
+	calls := c.calledFor()
+	if l.waits = !lookup.Done(calls); !l.waits {
+		l.op.Answer(calls)
+		l.inputs[c.work.Input].drop()
+	}
+}
+
+// passFrame drops the tuples of the consumed frame that were given up without being executed.
+func (l *lookahead) passFrame(in recovery.Input, f *channel.Frame) {
+	for p := &l.inputs[in]; len(p.begun) > 0 && p.begun[0].source == f.Incarnation && p.begun[0].seq <= f.Last(); {
+		p.drop()
+	}
+}
+
+// outage returns the outage that the next tuple of an input waits out; nil if there is none.
+func (l *lookahead) outage() error {
+	for in := range l.inputs {
+		if p := &l.inputs[in]; len(p.begun) > 0 {
+			for _, call := range p.begun[0].calls {
+				if err := call.Away(); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// Awaits reports whether the next tuple of an input waits for an outside call.
+func (c *Core) Awaits() bool {
+	if c.lookahead == nil {
+		return false
+	}
+	for in := range c.lookahead.inputs {
+		if p := &c.lookahead.inputs[in]; len(p.begun) > 0 && !lookup.Done(p.begun[0].calls) {
+			return true
+		}
+	}
+	return false
+}
