@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unsafe"
+
+	"github.com/askback/askback/internal/rules"
 )
 
 // Errors of Open.
@@ -46,6 +48,8 @@ var (
 // A Store holds the keyed state of one task. It is not safe for concurrent use: one goroutine, the task's, owns
 // it and its maps.
 type Store struct {
+	ruled // those of its task
+
 	tables []*table // in the order of opening
 	kept   []kept   // sections restored for maps that are not open yet, in the order restored
 	seed   maphash.Seed
@@ -61,6 +65,8 @@ type Store struct {
 	of     *Store // of a view: the store whose maps it opens
 	prefix string // of a view: of their names
 }
+
+type ruled = rules.Holder
 
 // An Opener has a store; bolt.Context is one.
 type Opener interface{ State() *Store }
@@ -101,11 +107,9 @@ func (s *Store) Within(name string) *Store {
 // NewStore returns an empty store.
 func NewStore() *Store { return &Store{seed: maphash.MakeSeed(), epoch: 1} }
 
-// Open makes the map of a name, or the one restored under that name. K is a text or an integer type, and V any
-// type that can be stored whole: one that implements encoding.BinaryMarshaler and BinaryUnmarshaler, or one that
-// consists of exported fields, slices, maps and pointers of such, down to numbers and texts. A value that cannot be stored
-// (a channel, a function, an interface, a type that contains itself) is an error here rather than at the first
-// snapshot.
+// Open makes the map of a name, or the one restored under that name. K is a text or an integer type, and V any type
+// that can be stored whole; see the package's comment. A value that cannot be stored (a channel, a function, an interface,
+// a type that contains itself) is an error here rather than at the first snapshot.
 func Open[K Key, V any](o Opener, name string) (*Map[K, V], error) {
 	m := new(Map[K, V])
 	if err := m.t.open(o, name, reflect.TypeFor[K](), reflect.TypeFor[V]()); err != nil {
@@ -148,6 +152,9 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 	form, err := valueKindOf(value)
 	if err != nil {
 		return fmt.Errorf("open map %q: %w: %w", name, ErrValue, err)
+	}
+	if rules.Of(s).StoresByMsgpack() {
+		form = formerKind(value, form)
 	}
 	*m = table{name: name, kind: keyKindOf(key, s.seed), value: form, memory: memoryOf(value)}
 	m.reset(s.epoch)

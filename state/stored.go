@@ -89,6 +89,11 @@ func (m *matcher) find(t reflect.Type, name string, found map[int]bool) int {
 			return i
 		}
 	}
+	for i := range t.NumField() { // it was renamed
+		if f := t.Field(i); f.Tag.Get("askback") == name && name != "" && !found[i] && f.Tag.Get("msgpack") != "-" {
+			return i
+		}
+	}
 	return -1
 }
 

@@ -23,15 +23,17 @@ func holdsTime(t reflect.Type, within []reflect.Type) bool {
 			}
 		}
 		return t == timeType
-	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+	case reflect.Map:
+		return holdsTime(t.Key(), within) || holdsTime(t.Elem(), within)
+	case reflect.Pointer, reflect.Slice, reflect.Array:
 		return holdsTime(t.Elem(), within)
 	}
 	return false // an interface cannot be stored
 }
 
-// toUTC puts the times within a value into UTC, as those of tuples are. Msgpack reads them in the zone of the machine, so they would
-// have another text after a restore than before.
-func toUTC(v reflect.Value) {
+// toUTC puts the times within a value into UTC, and those in the keys of its maps if asked to. Msgpack reads them in the
+// zone of the machine, so they would have another text after a restore than before.
+func toUTC(v reflect.Value, keys bool) {
 	switch v.Kind() {
 	case reflect.Struct:
 		if v.Type() == timeType {
@@ -42,7 +44,7 @@ func toUTC(v reflect.Value) {
 		}
 		for i := range v.NumField() {
 			if v.Type().Field(i).IsExported() {
-				toUTC(v.Field(i))
+				toUTC(v.Field(i), keys)
 			}
 		}
 	case reflect.Slice, reflect.Array:
@@ -50,18 +52,26 @@ func toUTC(v reflect.Value) {
 			return
 		}
 		for i := range v.Len() {
-			toUTC(v.Index(i))
+			toUTC(v.Index(i), keys)
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {
-			toUTC(v.Elem())
+			toUTC(v.Elem(), keys)
 		}
 	case reflect.Map:
-		for it := v.MapRange(); it.Next(); {
-			in := reflect.New(v.Type().Elem()).Elem() // what is in a map cannot be set
-			in.Set(it.Value())
-			toUTC(in)
-			v.SetMapIndex(it.Key(), in)
+		if v.IsNil() || !v.CanSet() {
+			return
 		}
+		t := v.Type()
+		own, key, value := reflect.MakeMapWithSize(t, v.Len()), reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
+		for it := v.MapRange(); it.Next(); { // what is in a map cannot be set
+			if key.SetIterKey(it); keys {
+				toUTC(key, keys)
+			}
+			value.SetIterValue(it)
+			toUTC(value, keys)
+			own.SetMapIndex(key, value)
+		}
+		v.Set(own)
 	}
 }

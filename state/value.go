@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bytes"
 	"encoding"
 	"encoding/binary"
 	"errors"
@@ -14,15 +13,16 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/tuple"
 )
 
 // A valueKind knows how the values of one map are stored and read.
 type valueKind struct {
 	// name is stored with the values.
 	name string
-	// older returns how values that were stored under another name are read as the type of today. nil if they cannot be.
-	older func(name string) (valueKind, error)
+	// olderNamed returns how values that were stored under another name are read as the type of today.
+	olderNamed func(name string) (valueKind, error)
 	// foreign means that write and read call code of the user's, or of msgpack, which might panic.
 	foreign bool
 	// count means that the value is one int64, stored as a varint. Most are, and they are written and read without a call.
@@ -33,29 +33,38 @@ type valueKind struct {
 	read func(src []byte, p unsafe.Pointer) error
 }
 
-// valueKindOf chooses the way to store a type: its own, if it is an encoding.BinaryMarshaler; field by field, if it
-// consists of numbers, texts, bytes, truth values and slices of these only; else msgpack.
+// valueKindOf chooses the way to store a type: by its own MarshalBinary; field by field, which is fastest, if it consists
+// of numbers, texts, bytes, truth values and slices of these only; else by the codec of tuples.
 func valueKindOf(t reflect.Type) (valueKind, error) {
-	p := reflect.PointerTo(t)
-	marshals, unmarshals := p.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()), p.Implements(reflect.TypeFor[encoding.BinaryUnmarshaler]())
-	if marshals && unmarshals && t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface {
-		return binaryKind(t), nil
-	}
+	whole, err := codec.WholeFor(t)
 	var name strings.Builder
+	fields, flat := flatten(t, 0, nil, &name)
 	var kind valueKind
-	if fields, ok := flatten(t, 0, nil, &name); ok {
+	switch {
+	case codec.OwnBinary(t):
+		kind = binaryKind(t)
+	case flat && (err != nil || !whole.HasForms()):
 		kind = plainKind(name.String(), fields)
-	} else if err := checkMsgpack(t, nil); err != nil {
+	case err != nil:
 		return valueKind{}, err
-	} else {
-		kind = msgpackKind(t)
+	default:
+		kind = wholeKind(t, whole)
 	}
-	kind.older = func(name string) (valueKind, error) {
-		switch name {
-		case msgpackName:
-			return msgpackKind(t), nil
-		case binaryName:
+	kind.olderNamed = func(name string) (valueKind, error) {
+		switch {
+		case name == binaryName:
+			if former, ok := formerBinaryKind(t); ok {
+				return former, nil
+			}
 			return valueKind{}, fmt.Errorf("%w: %v wrote its values itself, and has no MarshalBinary and UnmarshalBinary now", ErrKind, t)
+		case codec.OwnBinary(t):
+			return valueKind{}, fmt.Errorf("%w: its values are %.200q, and their type has MarshalBinary and UnmarshalBinary now: give the map a new name", ErrKind, name)
+		case name == msgpackName:
+			return utcKind(t, true), nil
+		case name == wholeName && err != nil:
+			return valueKind{}, fmt.Errorf("%w: its values are stored by the names of exported fields: %w", ErrKind, err)
+		case name == wholeName:
+			return wholeKind(t, whole), nil
 		}
 		fields, err := matchStored(name, t)
 		return plainKind(name, fields), err
@@ -66,22 +75,29 @@ func valueKindOf(t reflect.Type) (valueKind, error) {
 // The names of kinds that are not plain, whose names are those of their fields.
 const (
 	binaryName  = "binary"
-	msgpackName = "msgpack"
+	wholeName   = "codec"
+	msgpackName = "msgpack" // of formats 1 and 2
 )
 
-// olderNamed returns how values that were stored under another name are read.
-func (k *valueKind) olderNamed(name string) (valueKind, error) {
-	if k.older == nil {
-		return valueKind{}, fmt.Errorf("%w: its values are %.200q, and their type has MarshalBinary and UnmarshalBinary now: give the map a new name", ErrKind, name)
+func wholeKind(t reflect.Type, whole *codec.Whole) valueKind {
+	return valueKind{
+		name: wholeName, write: whole.Append,
+		read: func(src []byte, p unsafe.Pointer) error {
+			err := whole.Decode(src, p)
+			if field, ok := errors.AsType[*tuple.FieldError](err); ok {
+				return fmt.Errorf("%w: %v%s: want %s, got %s: %s", ErrKind, t, field.Field, field.Want, field.Got, keepField)
+			}
+			return err
+		},
 	}
-	return k.older(name)
 }
 
 func binaryKind(t reflect.Type) valueKind {
+	appends := codec.Declares(t, "AppendBinary") // that of an embedded time writes only the time
 	return valueKind{
 		name: binaryName, foreign: true,
 		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			if a, ok := reflect.NewAt(t, p).Interface().(encoding.BinaryAppender); ok {
+			if a, ok := reflect.NewAt(t, p).Interface().(encoding.BinaryAppender); ok && appends {
 				return a.AppendBinary(dst)
 			}
 			b, err := reflect.NewAt(t, p).Interface().(encoding.BinaryMarshaler).MarshalBinary()
@@ -93,35 +109,6 @@ func binaryKind(t reflect.Type) valueKind {
 	}
 }
 
-func msgpackKind(t reflect.Type) valueKind {
-	times := holdsTime(t, nil)
-	return valueKind{
-		name: msgpackName, foreign: true,
-		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			b, err := msgpack.Marshal(reflect.NewAt(t, p).Interface())
-			return append(dst, b...), err
-		},
-		read: func(src []byte, p unsafe.Pointer) error {
-			// The decoder believes lengths and recurses without bound, so only what has been checked is handed to it.
-			if end, err := wire.Skip(src, 0, maxNesting); err != nil || end != len(src) {
-				return errValue
-			}
-			d := msgpack.GetDecoder()
-			d.Reset(bytes.NewReader(src))
-			d.DisallowUnknownFields(true) // it would be lost with the next snapshot
-			err := d.Decode(reflect.NewAt(t, p).Interface())
-			msgpack.PutDecoder(d)
-			if err != nil {
-				return fmt.Errorf("%w: it does not fit %v: %w: %s", ErrKind, t, err, keepField)
-			}
-			if times {
-				toUTC(reflect.NewAt(t, p).Elem())
-			}
-			return nil
-		},
-	}
-}
-
 // A field is one number, text, slice or truth value inside a value.
 type field struct {
 	offset uintptr
@@ -129,7 +116,7 @@ type field struct {
 	list   *list // of a slice other than []byte
 }
 
-// maxFields bounds what is stored field by field; larger arrays are left to msgpack.
+// maxFields bounds what is stored field by field; larger arrays are left to the codec.
 const maxFields = 256
 
 // flatten appends the fields of a type, and writes its name. It reports whether the type has only such fields.
@@ -385,47 +372,3 @@ func setUint(kind reflect.Kind, p unsafe.Pointer, n uint64) bool {
 		return uint64(uint16(n)) == n
 	}
 }
-
-// checkMsgpack returns why msgpack would not read a value of the type as it was written.
-func checkMsgpack(t reflect.Type, above []reflect.Type) error {
-	if marshals(t) && t.Kind() != reflect.Interface {
-		return nil
-	}
-	for _, a := range above {
-		if a == t {
-			return fmt.Errorf("%v contains itself", t)
-		}
-	}
-	above = append(above, t)
-	switch t.Kind() {
-	case reflect.Bool, reflect.String, reflect.Float32, reflect.Float64,
-		reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
-		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return nil
-	case reflect.Slice, reflect.Array, reflect.Pointer:
-		return checkMsgpack(t.Elem(), above)
-	case reflect.Map:
-		if err := checkMsgpack(t.Key(), above); err != nil {
-			return err
-		}
-		return checkMsgpack(t.Elem(), above)
-	case reflect.Struct:
-		for i := range t.NumField() {
-			f := t.Field(i)
-			if tag := f.Tag.Get("msgpack"); tag == "-" {
-				continue
-			}
-			if !f.IsExported() {
-				return fmt.Errorf("field %s of %v is not exported and would be lost", f.Name, t)
-			}
-			if err := checkMsgpack(f.Type, above); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return fmt.Errorf("%v cannot be stored", t)
-}
-
-// maxNesting is deeper than any type that checkMsgpack lets pass.
-const maxNesting = 64

@@ -16,7 +16,7 @@ func detacher(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
 	if t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 {
 		return func(p unsafe.Pointer) { *(*[]byte)(p) = bytes.Clone(*(*[]byte)(p)) }
 	}
-	if formOf(t) != noForm || isTime(t) || slices.Contains(above, t) { // a method that reads a form copies what it keeps
+	if isTime(t) || slices.Contains(above, t) {
 		return nil
 	}
 	above = append(above, t)
@@ -34,7 +34,12 @@ func detacher(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
 func detachFields(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
 	var offsets []uintptr
 	var each []func(unsafe.Pointer)
+	private := hasForm(t) // a method that reads a form copies what it keeps
 	for f := range t.Fields() {
+		shared := f.Type.Kind() == reflect.Pointer && (!f.IsExported() || f.Tag.Get("askback") == "-") // such as a client
+		if shared || private && !f.IsExported() {
+			continue
+		}
 		if detach := detacher(f.Type, above); detach != nil {
 			offsets, each = append(offsets, f.Offset), append(each, detach)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/position"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/unsaved"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -142,6 +143,7 @@ func (c *Counters) Add(d Counters) {
 func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env Env) (*Core, error) {
 	cfg.applyDefaults()
 	c := &Core{cfg: cfg, env: env, lost: cfg.Lost, store: state.NewStore()}
+	rules.Set(c.store, cfg.Rules)
 	c.ctx = position.WithYield(ctx, &c.yielding)
 	context.AfterFunc(ctx, c.Stop)
 	restored := false

@@ -1,0 +1,123 @@
+package codec
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/tuple"
+)
+
+// A stored field is one that is kept. It is also read under its aliases, so that it can be renamed.
+type stored struct {
+	member
+	aliases []string
+}
+
+// structure returns the coder of a struct as a map by the names of its fields.
+func (k *keeper) structure(t reflect.Type, path string) *coder {
+	fields := k.fields(t, path)
+	members, index := make([]member, len(fields)), make(map[string]int, len(fields))
+	for i, f := range fields {
+		if _, twice := index[f.name]; twice {
+			k.problem(path, "rename one", "has two fields of the name %s", f.name)
+		}
+		members[i], index[f.name] = f.member, i
+	}
+	for i, f := range fields {
+		for _, alias := range f.aliases {
+			if _, taken := index[alias]; !taken {
+				index[alias] = i
+			}
+		}
+	}
+	c := structOf(members)
+	c.read = func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
+		count, rest, err := entries(src)
+		for i := 0; i < count && err == nil; i++ {
+			name, value, ok := entryName(rest)
+			at := i // unless the type has changed
+			if ok && (at >= len(members) || string(name) != members[at].name) {
+				at, ok = index[string(name)]
+			}
+			if !ok {
+				return nil, &tuple.FieldError{Want: "the fields of " + t.String(), Got: fmt.Sprintf("unknown field %.80q", name)}
+			}
+			if rest, err = members[at].read(value, members[at].at(p)); err != nil {
+				return nil, within(err, "."+members[at].name)
+			}
+		}
+		return rest, err
+	}
+	return c
+}
+
+// fields returns the fields of a struct that are kept. Those of an embedded struct count as its own, unless one of them
+// has the name of another field.
+func (k *keeper) fields(t reflect.Type, path string) (fields []stored) {
+	taken := map[string]bool{}
+	for f := range t.Fields() {
+		name, _ := k.names(f)
+		taken[name] = true
+	}
+	for f := range t.Fields() {
+		at, problems := path+"."+f.Name, len(k.problems)
+		name, aliases := k.names(f)
+		optional := f.Tag.Get("askback") == "-"
+		var own []stored
+		switch {
+		case name == "-" || f.Name == "_" || f.Type == reflect.TypeFor[Sent]():
+			continue
+		case !f.IsExported() && !f.Anonymous && !hasWriter(t): // release 0.1 took all types with such a method
+			k.problem(at, "export it, "+leaveOut+", or "+marshaler, "is not exported and would be lost")
+		default:
+			if own = k.inline(f, at, taken); own == nil && len(k.problems) == problems {
+				head := append(wire.AppendStr(nil, len(name)), name...)
+				own = []stored{{member{name: name, head: head, typ: f.Type, coder: k.keep(f.Type, at)}, aliases}}
+			}
+		}
+		if optional && len(k.problems) > problems {
+			k.problems = k.problems[:problems]
+			continue
+		}
+		for _, s := range own {
+			s.offset += f.Offset
+			fields, taken[s.name] = append(fields, s), true
+		}
+	}
+	return fields
+}
+
+// inline returns the fields of an embedded struct; nil if it is a field like any other.
+func (k *keeper) inline(f reflect.StructField, path string, taken map[string]bool) []stored {
+	if !f.Anonymous || f.Type.Kind() != reflect.Struct || isTime(f.Type) || hasForm(f.Type) || k.msgpack && hasMsgpack(f.Type) {
+		return nil
+	}
+	fields := k.fields(f.Type, path)
+	if slices.ContainsFunc(fields, func(s stored) bool { return taken[s.name] }) {
+		return nil
+	}
+	return fields
+}
+
+// names returns the name under which a field is stored, "-" if it is not, and the others under which it is read.
+func (k *keeper) names(f reflect.StructField) (name string, aliases []string) {
+	name, aliases = f.Name, []string{f.Name}
+	if tag := f.Tag.Get("askback"); tag != "" {
+		aliases = append(aliases, tag)
+	}
+	if !k.msgpack {
+		return name, aliases
+	}
+	for i, part := range strings.Split(f.Tag.Get("msgpack"), ",") {
+		if alias, ok := strings.CutPrefix(strings.TrimSpace(part), "alias:"); ok {
+			aliases = append(aliases, alias)
+		} else if i == 0 && part != "" {
+			name = part
+		}
+	}
+	return name, aliases
+}

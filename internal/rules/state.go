@@ -1,0 +1,23 @@
+package rules
+
+// StoresByMsgpack reports whether keyed state stores values as formats 1 and 2 did. They used a MarshalBinary even if
+// it was that of an embedded field, a tuple for a value of a join, and the reflection of package msgpack for what
+// had no plain form. So a restored time was in UTC, and in the zone of the machine if it was the key of a map.
+func (r Rules) StoresByMsgpack() bool { return r.upTo(Second) }
+
+// DistinctByEquality reports whether Distinct tells values apart by ==, as it did in formats 1 and 2. It counted each
+// NaN, and an instant once for each zone.
+func (r Rules) DistinctByEquality() bool { return r.upTo(Second) }
+
+// A Holder, embedded in a public type, gives it rules without a name that its users could see.
+type Holder struct{ rules Rules }
+
+func (h *Holder) held() *Rules { return &h.rules }
+
+type holder interface{ held() *Rules }
+
+// Set sets the rules of what embeds a Holder. Until then they are the latest.
+func Set(h holder, r Rules) { *h.held() = r }
+
+// Of returns the rules of what embeds a Holder.
+func Of(h holder) Rules { return *h.held() }

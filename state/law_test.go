@@ -1,0 +1,185 @@
+package state
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/big"
+	"net/netip"
+	"reflect"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/rules"
+)
+
+var (
+	noon  = time.Date(2026, 3, 2, 12, 0, 0, 5, time.UTC)
+	tokyo = noon.In(time.FixedZone("", 9*3600))
+)
+
+type (
+	day     time.Time
+	common  struct{ ID int }
+	Exposed struct{ ID, More int }
+	stamped struct {
+		time.Time
+		Count  int
+		hidden string
+	}
+	// A versioned has the methods of an embedded field, and replaces them.
+	versioned[T any] struct {
+		time.Time
+		calls func() T
+		n     int
+	}
+	packed struct{ n int }
+	level  int // it can be written as text, and not read
+)
+
+func (v versioned[T]) MarshalBinary() ([]byte, error) { return []byte(strconv.Itoa(v.n)), nil }
+func (v *versioned[T]) UnmarshalBinary(b []byte) (err error) {
+	v.n, err = strconv.Atoi(string(b))
+	v.calls = nil
+	return err
+}
+
+func (p packed) MarshalMsgpack() ([]byte, error)  { return msgpack.Marshal(p.n) }
+func (p *packed) UnmarshalMsgpack(b []byte) error { return msgpack.Unmarshal(b, &p.n) }
+func (l level) MarshalText() ([]byte, error)      { return []byte("level"), nil }
+
+func TestWhatTravelsComesBack(t *testing.T) {
+	roundTrip(t, noon, tokyo, time.Time{})
+	roundTrip(t, day(noon), day(tokyo))
+	roundTrip(t, stamped{tokyo, 3, "h"})
+	roundTrip(t, []stamped{{tokyo, 3, "h"}}, nil, []stamped{})
+	roundTrip(t, map[time.Time]*time.Time{noon: &tokyo, tokyo: nil}, nil, map[time.Time]*time.Time{})
+	roundTrip(t, struct {
+		common
+		At time.Time
+	}{common{1}, tokyo})
+	roundTrip(t, map[int]json.RawMessage{1: nil, 2: {}, 3: []byte("{}")})
+	roundTrip(t, big.NewInt(-7), nil)
+	roundTrip(t, map[netip.Addr]bool{netip.MustParseAddr("::1"): true})
+	roundTrip(t, struct {
+		At   time.Time
+		Call func()   `askback:"-"`
+		lock chan int `askback:"-"`
+	}{At: tokyo, lock: nil})
+}
+
+// These types cannot travel, or not with all their fields.
+func TestWhatTheFirstReleaseKeptComesBack(t *testing.T) {
+	roundTrip(t, versioned[int]{n: 4})
+	roundTrip(t, []versioned[string]{{n: 4}})
+	roundTrip(t, packed{3})
+	roundTrip(t, map[level][]*packed{2: {{3}, nil}})
+	roundTrip(t, nil, new((*int)(nil)), new(new(5)))
+	roundTrip(t, nil, new([]int(nil)), &[]int{})
+	roundTrip(t, []*[10_000]int{{9999: 1}})
+	roundTrip(t, [][][][][][][][][][][][][][][][][][][][][][][][][][][][][][][][][][]time.Time{{{{{{{{{{{{{{{{{{{{{{{{{{{{{{{{{{tokyo}}}}}}}}}}}}}}}}}}}}}}}}}}}}}}}}}})
+	type pointing struct {
+		*Exposed
+		At time.Time
+	}
+	roundTrip(t, pointing{}, pointing{&Exposed{1, 2}, tokyo})
+	roundTrip(t, struct {
+		Exposed
+		ID *int
+	}{Exposed{1, 2}, new(3)})
+	roundTrip(t, struct {
+		Local  map[string]int `askback:"-"`
+		Named  int            `askback:"Local"`
+		Größe  int            `msgpack:"size,omitempty"`
+		Latest time.Time
+	}{map[string]int{"a": 1}, 2, 3, tokyo})
+	type cached struct {
+		At    time.Time
+		Cache []int `msgpack:"-"`
+	}
+	if got, err := reread[cached, cached](t, cached{tokyo, []int{1}}); err != nil || !reflect.DeepEqual(got, cached{At: tokyo}) {
+		t.Errorf("%v, %v", got, err)
+	}
+	type sent struct {
+		_     codec.Sent
+		Value cached
+	}
+	roundTrip(t, sent{Value: cached{tokyo, []int{1}}})
+}
+
+func TestWhatWouldBeLostIsRefused(t *testing.T) {
+	type row struct{ Owner *common }
+	type twice struct {
+		A *int `msgpack:"B"`
+		B int
+	}
+	for want, err := range map[string]error{
+		"map[state.row]int[key] is of type state.row, and a restore would not give the same pointer": second(Open[int, map[row]int](NewStore(), "m")),
+		"twice has two fields of the name B": second(Open[int, twice](NewStore(), "m")),
+	} {
+		if !errors.Is(err, ErrValue) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v\nwant %s", err, want)
+		}
+	}
+}
+
+func TestATagRenamesAField(t *testing.T) {
+	type before struct{ Old int }
+	type after struct {
+		New int `askback:"Old"`
+	}
+	if got, err := reread[before, after](t, before{1}); err != nil || got.New != 1 {
+		t.Errorf("plain: %v, %v", got, err)
+	}
+	if got, err := reread[*before, *after](t, &before{1}); err != nil || got.New != 1 {
+		t.Errorf("by the codec: %v, %v", got, err)
+	}
+}
+
+// upgrade stores a value under earlier rules, which must write the kind of that time. It goes on from there under the
+// latest rules with an increment, and restores the chain.
+func upgrade[V any](t *testing.T, kind string, old, read, later V) {
+	t.Helper()
+	s := NewStore()
+	rules.Set(s, rules.Second)
+	m := must.Get(Open[int, V](s.Within("step"), "m"))
+	m.Put(1, old)
+	m.Put(2, old)
+	full := snap(t, s, true)
+	if _, sections, _ := parse(full); sections[0].value != kind {
+		t.Errorf("%T is stored as %s, want %s", old, sections[0].value, kind)
+	}
+	s = restore(t, full)
+	m = must.Get(Open[int, V](s.Within("step"), "m"))
+	m.Put(2, later)
+	m.Put(3, later)
+	m = must.Get(Open[int, V](restore(t, full, snap(t, s, false)).Within("step"), "m"))
+	for key, want := range []V{read, later, later} {
+		if got, _ := m.Get(key + 1); !reflect.DeepEqual(got, want) {
+			t.Errorf("entry %d is %s, want %s", key+1, fmt.Sprint(got), fmt.Sprint(want))
+		}
+	}
+}
+
+func TestEarlierKindsGoOn(t *testing.T) {
+	upgrade(t, binaryName, noon, noon, tokyo)
+	upgrade(t, binaryName, stamped{noon, 3, "h"}, stamped{Time: noon}, stamped{tokyo, 4, "i"})
+	upgrade(t, msgpackName, []time.Time{tokyo}, []time.Time{noon}, []time.Time{tokyo})
+	upgrade(t, msgpackName, map[time.Time]int{noon: 1}, map[time.Time]int{noon: 1}, map[time.Time]int{tokyo: 2})
+	upgrade(t, msgpackName, []packed{{1}}, []packed{{1}}, []packed{{2}})
+	upgrade(t, "{ID:int}", common{1}, common{1}, common{2})
+	upgrade(t, wholeName, day(tokyo), day(tokyo), day(noon))
+	type held[T any] struct {
+		_     codec.Sent
+		Value T
+		Met   bool
+	}
+	upgrade(t, binaryName, held[time.Time]{Value: tokyo, Met: true}, held[time.Time]{Value: noon, Met: true}, held[time.Time]{Value: tokyo})
+	upgrade(t, binaryName, held[common]{Value: common{1}}, held[common]{Value: common{1}}, held[common]{Value: common{2}, Met: true})
+}
