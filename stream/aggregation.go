@@ -2,7 +2,6 @@ package stream
 
 import (
 	"cmp"
-	"reflect"
 	"slices"
 	"time"
 )
@@ -12,7 +11,7 @@ import (
 //
 // Count, Sum, Min, Max, Mean, First, Last, TopK, MaxBy, Distinct and Collect make aggregations, Both joins two, and Fold makes one of functions.
 type Aggregation[T, A, R any] struct {
-	// Add adds a value. It must copy a []byte of v that it keeps.
+	// Add adds a value. If A holds []byte, those of v are copies, which it may keep.
 	Add func(acc *A, v T)
 	// Merge adds the values of from to into. It does not change from, and into must not share memory with it. It must be associative.
 	// Hopping windows, sessions, Lateness and Early need it; else it may be nil.
@@ -23,6 +22,8 @@ type Aggregation[T, A, R any] struct {
 	timed   func(at func(T) time.Time) Aggregation[T, A, R] // makes the aggregation for values that happened when at tells; nil if they are known
 	problem string                                          // of the arguments of the function that made it
 	large   bool                                            // accumulators grow with the values
+	copies  bool                                            // Add copies the []byte that it keeps
+	former  *Aggregation[T, A, R]                           // what it was under the rules DistinctByEquality; nil: the same
 }
 
 // A Number is a type that Sum and Mean can add.
@@ -60,12 +61,12 @@ func Mean[T any, N Number](of func(v T) N) Aggregation[T, mean, float64] {
 	}
 }
 
-// Min finds the least result of f over all values.
+// Min finds the least result of f over all values. NaN is less than any number, as in cmp.Less.
 func Min[T any, V cmp.Ordered](f func(v T) V) Aggregation[T, reduced[V], V] {
 	return extreme("Min", f, func(a, b V) bool { return cmp.Less(a, b) })
 }
 
-// Max finds the greatest result of f over all values.
+// Max finds the greatest result of f over all values. It is NaN only if all are.
 func Max[T any, V cmp.Ordered](f func(v T) V) Aggregation[T, reduced[V], V] {
 	return extreme("Max", f, func(a, b V) bool { return cmp.Less(b, a) })
 }
@@ -88,9 +89,10 @@ func extreme[T any, V cmp.Ordered](name string, of func(v T) V, before func(a, b
 	}
 }
 
-// TopK finds the k values with the greatest rank, the greatest first. Values of equal rank are in the order in which they came. T must not
-// hold []byte, which is valid during one call only: use string.
+// TopK finds the k values with the greatest rank, the greatest first. Values of equal rank are in the order in which they came. NaN
+// is the least rank.
 func TopK[T any, V cmp.Ordered](k int, rank func(v T) V) Aggregation[T, []T, []T] {
+	own := copier[T]()
 	add := func(top *[]T, v T) {
 		t := *top
 		if len(t) == k && !cmp.Less(rank(t[k-1]), rank(v)) {
@@ -108,6 +110,7 @@ func TopK[T any, V cmp.Ordered](k int, rank func(v T) V) Aggregation[T, []T, []T
 		}
 		copy(t[i+1:], t[i:])
 		t[i] = v
+		own.detach(&t[i])
 		*top = t
 	}
 	problem := ""
@@ -121,15 +124,18 @@ func TopK[T any, V cmp.Ordered](k int, rank func(v T) V) Aggregation[T, []T, []T
 				add(into, v)
 			}
 		},
-		problem: cmp.Or(problem, views("TopK", reflect.TypeFor[T]()), missing("TopK", rank != nil)),
+		problem: cmp.Or(problem, missing("TopK", rank != nil)),
+		copies:  true,
 	}
 }
 
 // MaxBy is the values with the greatest rank: all of them if several have it. TopK(1, rank) is the first one only, which with several tasks
-// before the window may be another one in the next run. T must not hold []byte, which is valid during one call only: use string.
+// before the window may be another one in the next run. NaN is the least rank.
 func MaxBy[T any, V cmp.Ordered](rank func(v T) V) Aggregation[T, []T, []T] {
+	own := copier[T]()
 	return Aggregation[T, []T, []T]{
-		problem: cmp.Or(views("MaxBy", reflect.TypeFor[T]()), missing("MaxBy", rank != nil)),
+		problem: missing("MaxBy", rank != nil),
+		copies:  true,
 		Add: func(best *[]T, v T) {
 			if len(*best) > 0 {
 				switch cmp.Compare(rank(v), rank((*best)[0])) {
@@ -141,6 +147,7 @@ func MaxBy[T any, V cmp.Ordered](rank func(v T) V) Aggregation[T, []T, []T] {
 				}
 			}
 			*best = append(*best, v)
+			own.detach(&(*best)[len(*best)-1])
 		},
 		Merge: func(into, from *[]T) {
 			if len(*into) == 0 || len(*from) > 0 && cmp.Less(rank((*into)[0]), rank((*from)[0])) {
@@ -152,35 +159,11 @@ func MaxBy[T any, V cmp.Ordered](rank func(v T) V) Aggregation[T, []T, []T] {
 	}
 }
 
-// Distinct counts the different results of f. It is exact, and so keeps each of them: many are better counted by a step with them as keys.
-func Distinct[T any, V comparable](f func(v T) V) Aggregation[T, map[V]bool, int] {
-	add := func(seen *map[V]bool, v V) {
-		if *seen == nil {
-			*seen = make(map[V]bool)
-		}
-		if !(*seen)[v] {
-			(*seen)[v] = true
-		}
-	}
-	return Aggregation[T, map[V]bool, int]{
-		problem: missing("Distinct", f != nil),
-		Add:     func(seen *map[V]bool, v T) { add(seen, f(v)) },
-		Merge: func(into, from *map[V]bool) {
-			for v := range *from {
-				add(into, v)
-			}
-		},
-		Result: func(seen *map[V]bool) int { return len(*seen) },
-		large:  true,
-	}
-}
-
 // Collect keeps all values for a function that must see a window as a whole. Those of a tumbling window are in the order in which they
-// came; hopping windows and sessions have them in that order within each part that was merged. T must not hold []byte, which is valid
-// during one call only: use string.
+// came; hopping windows and sessions have them in that order within each part that was merged.
 func Collect[T, R any](result func(all []T) R) Aggregation[T, []T, R] {
 	return Aggregation[T, []T, R]{
-		problem: cmp.Or(views("Collect", reflect.TypeFor[T]()), missing("Collect", result != nil)),
+		problem: missing("Collect", result != nil),
 		Add:     func(all *[]T, v T) { *all = append(*all, v) },
 		Merge:   func(into, from *[]T) { *into = append(*into, *from...) },
 		Result:  func(all *[]T) R { return result(*all) },
@@ -194,14 +177,6 @@ func missing(name string, there bool) string {
 		return ""
 	}
 	return name + ": its function is nil: give one"
-}
-
-// views returns the problem of an aggregation that keeps values of a type which holds views.
-func views(name string, t reflect.Type) string {
-	if !holdsBytes(t, nil) {
-		return ""
-	}
-	return name + " keeps values of " + t.String() + ", which holds []byte that is valid during one call only: use string"
 }
 
 // complete rejects a step whose aggregation lacks a function.

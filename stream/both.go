@@ -2,7 +2,6 @@ package stream
 
 import (
 	"cmp"
-	"reflect"
 	"time"
 )
 
@@ -11,16 +10,14 @@ func Count[T any]() Aggregation[T, int64, int64] {
 	return Fold(func(n *int64, _ T) { *n++ }, func(into, from *int64) { *into += *from })
 }
 
-// First finds the value that happened first, by the time that the stream was given (AssignTime, TimeBy); of several, the one that came first. T
-// must not hold []byte, which is valid during one call only: use string.
+// First finds the value that happened first, by the time that the stream was given (AssignTime, TimeBy); of several, the one that came first.
 func First[T any]() Aggregation[T, dated[T], T] {
-	return byTime[T]("First", func(at, best int64) bool { return at < best })
+	return byTime[T](func(at, best int64) bool { return at < best })
 }
 
-// Last finds the value that happened last, by the time that the stream was given (AssignTime, TimeBy); of several, the one that came last. T must
-// not hold []byte, which is valid during one call only: use string.
+// Last finds the value that happened last, by the time that the stream was given (AssignTime, TimeBy); of several, the one that came last.
 func Last[T any]() Aggregation[T, dated[T], T] {
-	return byTime[T]("Last", func(at, best int64) bool { return at >= best })
+	return byTime[T](func(at, best int64) bool { return at >= best })
 }
 
 // A dated is a value with its time; none if At is 0 and Some is false.
@@ -31,12 +28,15 @@ type dated[T any] struct {
 }
 
 // byTime finds the value whose time is better than that of all before it.
-func byTime[T any](name string, better func(at, best int64) bool) Aggregation[T, dated[T], T] {
+func byTime[T any](better func(at, best int64) bool) Aggregation[T, dated[T], T] {
 	return Aggregation[T, dated[T], T]{timed: func(when func(T) time.Time) Aggregation[T, dated[T], T] {
+		own := copier[T]()
 		return Aggregation[T, dated[T], T]{
+			copies: true,
 			Add: func(best *dated[T], v T) {
 				if at, _ := unixNano(when(v)); !best.Some || better(at, best.At) {
 					*best = dated[T]{true, at, v}
+					own.detach(&best.Value)
 				}
 			},
 			Merge: func(into, from *dated[T]) {
@@ -46,7 +46,7 @@ func byTime[T any](name string, better func(at, best int64) bool) Aggregation[T,
 			},
 			Result: func(best *dated[T]) T { return best.Value },
 		}
-	}, problem: views(name, reflect.TypeFor[T]())}
+	}}
 }
 
 // Both computes two aggregations of the same values, and joins their results:
@@ -72,6 +72,10 @@ func Both[T, A, B, R, S, U any](a Aggregation[T, A, R], b Aggregation[T, B, S], 
 		Result:  func(acc *bothOf[A, B]) U { return join(first(&acc.First), second(&acc.Second)) },
 		problem: cmp.Or(a.problem, b.problem),
 		large:   a.large || b.large,
+		copies:  a.ownsBytes() && b.ownsBytes(),
+	}
+	if a.former != nil || b.former != nil {
+		two.former = new(Both(*cmp.Or(a.former, &a), *cmp.Or(b.former, &b), join))
 	}
 	if a.Merge != nil && b.Merge != nil {
 		two.Merge = func(into, from *bothOf[A, B]) {

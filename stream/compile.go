@@ -98,6 +98,7 @@ func compile(t *Topology) *topology.Builder {
 	}
 	for _, n := range t.nodes {
 		c.connect(n)
+		c.checkKept(n)
 	}
 	if !slices.ContainsFunc(t.nodes, func(n *node) bool { return n.kind == source }) {
 		c.reject("", "has no source: begin with From")

@@ -106,10 +106,9 @@ var mistakes = []struct {
 	{`Every(1µs): take at least 1ms`, func(_ *stream.Topology, s stream.Stream[Word]) {
 		stream.KeyBy(s, text).Every(time.Microsecond).Count("count")
 	}},
-	{`step "sum": Reduce keeps values of struct { Text []uint8 }, which holds []byte that is valid during one call only: use string, or Aggregate with a copy`,
+	{`step "sum": its accumulator cannot be kept: codec: struct { Seen []interface {} } cannot be kept in state`,
 		func(_ *stream.Topology, s stream.Stream[Word]) {
-			views := stream.Map(s, "views", func(Word) (v struct{ Text []byte }) { return v })
-			stream.Reduce(stream.KeyBy(views, func(struct{ Text []byte }) int { return 1 }), "sum", func(a, _ struct{ Text []byte }) struct{ Text []byte } { return a })
+			stream.Aggregate(stream.KeyBy(s, text), "sum", func(*struct{ Seen []any }, Word) {})
 		}},
 
 	{`step "join": an input is the zero Input: make it with On, OnKeyed, OnTick or OnEnd`, func(_ *stream.Topology, s stream.Stream[Word]) {

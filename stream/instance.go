@@ -89,7 +89,7 @@ func (x *instance) port(n *node) []push {
 	if made, ok := x.ports[n]; ok {
 		return made
 	}
-	made := n.make(x)
+	made := n.detaching(n.make(x))
 	if len(x.op.nodes) > 1 && x.op.traced.Load() {
 		for i, p := range made {
 			made[i] = p.traced(x, n, n.ports[i].typ)

@@ -137,8 +137,8 @@ type sides[K, L, R any] struct {
 // add adds the step that joins them.
 func (s sides[K, L, R]) add(name string) (n *node, joined Stream[Pair[L, R]]) {
 	n = addJoin(name, &s.left.g, &s.right.g, typeOf[L](), typeOf[R](), s.drop)
-	_, left := codec.For(reflect.TypeFor[plain[L]]())
-	_, right := codec.For(reflect.TypeFor[plain[R]]())
+	_, left := codec.WholeFor(reflect.TypeFor[held[L]]())
+	_, right := codec.WholeFor(reflect.TypeFor[held[R]]())
 	n.rejectSide(0, "left", left)
 	n.rejectSide(1, "right", right)
 	out := n.output(typeOf[Pair[L, R]]())

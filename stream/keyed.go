@@ -96,7 +96,7 @@ func (g *grouped) count(name string, values, entries *valueType) *output {
 }
 
 // Reduce combines the values of each key: f is given the result so far and the next value; the first value is the first
-// result. T must not hold []byte, which is valid during one call only: use string. See Count for when results are emitted.
+// result. See Count for when results are emitted.
 func Reduce[K, T any](k Keyed[K, T], name string, f func(sum, v T) T) Stream[Entry[K, T]] {
 	add := func(sum *reduced[T], v *T) {
 		if !sum.Some {
@@ -111,16 +111,13 @@ func Reduce[K, T any](k Keyed[K, T], name string, f func(sum, v T) T) Stream[Ent
 }
 
 func (g *grouped) reduce(name string, f foldSpec, has bool) *output {
-	if holdsBytes(f.values.Type, nil) {
-		g.t.reject(name, "Reduce keeps values of %s, which holds []byte that is valid during one call only: use string, or Aggregate with a copy", f.values)
-	}
 	f.at, f.join = f.states.Field(1).Offset, f.add
 	if has {
 		f.take = func(to *folding) push {
 			return push{at: func(v unsafe.Pointer) { f.add(to.state(to.key.text(v)), v) }}
 		}
 	}
-	return g.aggregate(name, f)
+	return g.aggregate(name, f).keeping(f.states, false)
 }
 
 // reduced is the state of a reduction.
@@ -130,8 +127,8 @@ type reduced[T any] struct {
 }
 
 // Aggregate folds the values of each key into an accumulator of type A, which begins as its zero value. Add must be
-// deterministic. It must copy a []byte of v that it keeps. A must be a type that package state can store. See Count for
-// when results are emitted.
+// deterministic. A must be a type that package state can store. If it holds []byte, those of v are copies, which add may
+// keep. See Count for when results are emitted.
 func Aggregate[K, T, A any](k Keyed[K, T], name string, add func(acc *A, v T)) Stream[Entry[K, A]] {
 	f := foldSpec{kind: meaning.Aggregate, values: typeOf[T](), entries: typeOf[Entry[K, A]](), states: typeOf[A](), results: typeOf[A]()}
 	if add != nil {
@@ -139,5 +136,5 @@ func Aggregate[K, T, A any](k Keyed[K, T], name string, add func(acc *A, v T)) S
 			return inPlace(func(v *T) { add((*A)(f.state(f.key.text(unsafe.Pointer(v)))), *v) })
 		}
 	}
-	return streamOf[Entry[K, A]](k.g.aggregate(name, f))
+	return streamOf[Entry[K, A]](k.g.aggregate(name, f).keeping(f.states, false))
 }

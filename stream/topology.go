@@ -119,6 +119,7 @@ type node struct {
 	from      any                                                                           // of a source: the Source
 	reader    func(x *instance) reading
 	make      func(x *instance) []push // makes its part of one task: a push for each port
+	kept      keptState                // its accumulators
 	mustTick  bool                     // the writers of a sink were declared to be ticked
 	writer    func() any               // of a sink: makes a writer, for its optional interfaces
 

@@ -186,6 +186,8 @@ func AggregateWindow[K, T, A, R any](w Windowed[K, T], name string, agg Aggregat
 	s.problem, s.large = agg.problem, agg.large
 	if add := agg.Add; add != nil {
 		s.take = func(f *windowing) push {
+			add := add
+			agg.followRules(f, &add)
 			when, _ := f.when.(func(T) time.Time)
 			return inPlace(func(v *T) {
 				at := int64(0)
@@ -205,7 +207,7 @@ func AggregateWindow[K, T, A, R any](w Windowed[K, T], name string, agg Aggregat
 			})
 		}
 	}
-	return streamOf[Result[K, R]](s.add(name))
+	return streamOf[Result[K, R]](s.add(name).keeping(s.states, agg.copies))
 }
 
 // A windowStep is an aggregation by windows as declared, to code that is not compiled for its types.

@@ -33,7 +33,7 @@ func AggregateLast[K, T, A, R any](k Keyed[K, T], name string, size, every int, 
 	case agg.Result == nil:
 		n.t.reject(name, "Result of its aggregation is nil, and %v is not %v: give one", reflect.TypeFor[A](), reflect.TypeFor[R]())
 	}
-	out := n.output(typeOf[Entry[K, R]]())
+	out := n.output(typeOf[Entry[K, R]]()).keeping(typeOf[A](), agg.copies)
 	n.make = func(x *instance) []push {
 		if k.g.route.err != nil {
 			return refusing(x, n, k.g.route.err)
@@ -89,6 +89,9 @@ type countWindow[A any] struct {
 }
 
 func (w *countWindows[K, T, A, R]) prepare(ctx bolt.Context) (err error) {
+	if w.former != nil && w.x.rules.DistinctByEquality() {
+		w.Aggregation = *w.former
+	}
 	w.open, err = openUntyped(ctx, "windows", reflect.TypeFor[countWindow[A]]())
 	return err
 }

@@ -51,8 +51,6 @@ func TestWindowsRefused(t *testing.T) {
 		"the aggregation has no Add":                                         acts(minute, stream.Aggregation[Act, int64, int64]{}),
 		"Sum: its function is nil":                                           acts(minute, stream.Sum[Act, int64](nil)),
 		"TopK: k is less than 1":                                             raws(stream.TopK(0, func(raw) int { return 0 })),
-		"TopK keeps values of stream_test.raw, which holds []byte":           raws(stream.TopK(1, func(raw) int { return 0 })),
-		"Collect keeps values of":                                            raws(stream.Collect(func(all []raw) []raw { return all })),
 	} {
 		topology := stream.New("refused")
 		declare(topology)

@@ -1,0 +1,69 @@
+package stream
+
+import (
+	"errors"
+	"reflect"
+	"unsafe"
+
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/state"
+)
+
+// A keptState is what an aggregating step keeps of its values.
+type keptState struct {
+	typ    reflect.Type // of an accumulator; nil: the step has none
+	copies bool         // the step copies the []byte that it keeps
+}
+
+// keeping declares the accumulators of the output's step, and of the step that combines for it.
+func (o *output) keeping(t *valueType, copies bool) *output {
+	n := o.node
+	n.kept = keptState{t.Type, copies}
+	if edges := n.ports[0].edges; len(edges) == 1 && edges[0].from.node.combines {
+		edges[0].from.node.kept = n.kept
+		n.kept.copies = false // it merges accumulators that have travelled
+	}
+	return o
+}
+
+// checkKept rejects a step whose accumulators would not survive a restore.
+func (c *compiler) checkKept(n *node) {
+	if n.kept.typ == nil || n.combines {
+		return
+	}
+	_, err := openUntyped(state.NewStore(), "check", n.kept.typ)
+	if reason, ok := errors.AsType[*codec.TypeError](err); ok {
+		c.reject(n.name, "its accumulator cannot be kept: %v", reason)
+	}
+}
+
+// detaching returns the ports of a step so that they copy the []byte of each value, if the step could keep one: it is
+// a view of a frame, which is used again.
+func (n *node) detaching(ports []push) []push {
+	if n.kept.typ == nil || n.kept.copies || codec.Detacher(n.kept.typ) == nil {
+		return ports
+	}
+	for i, p := range ports {
+		if detach := n.ports[i].typ.detach(); detach != nil {
+			ports[i] = push{at: func(v unsafe.Pointer) {
+				detach(v)
+				p.at(v)
+			}}
+		}
+	}
+	return ports
+}
+
+// A detacher copies the []byte of values that an aggregation keeps. It is nil for a type without any.
+type detacher[T any] func(unsafe.Pointer)
+
+func copier[T any]() detacher[T] { return codec.Detacher(reflect.TypeFor[T]()) }
+
+func (d detacher[T]) detach(v *T) {
+	if d != nil {
+		d(unsafe.Pointer(v))
+	}
+}
+
+// ownsBytes reports whether Add may be given views: it copies them, or has no place for one.
+func (a Aggregation[T, A, R]) ownsBytes() bool { return a.copies || copier[A]() == nil }
