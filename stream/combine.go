@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/short"
 	"github.com/askback/askback/tuple"
 )
@@ -130,6 +131,7 @@ type combiner struct {
 	none, own       unsafe.Pointer // states: the zero one, and that of a value that is emitted alone
 	slots           unsafe.Pointer // nil until the first value
 	stride          uintptr
+	rules           rules.Rules
 }
 
 func newCombiner(states, results *valueType, part uintptr, join func(state, value unsafe.Pointer), form partial, next func(unsafe.Pointer)) *combiner {
@@ -323,7 +325,7 @@ func (c *combiner) Restore(data []byte) error {
 
 // tuples returns how combined values are written as tuples.
 func (c *combiner) tuples() (*codec.Form, *tuple.Fields, error) {
-	form, err := codec.For(c.form.Type)
+	form, err := formUnder(c.rules, c.form.Type, false)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"unsafe"
 
-	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -21,8 +21,8 @@ func (n *node) declareDead(typ *valueType) {
 }
 
 // takeDead is take for dead letters: t is the type of Dead[T], and they have the fields id, error and tuple.
-func (t *valueType) takeDead(f *tuple.Fields, to push) (func(tuple.Tuple) error, error) {
-	c, err := codec.For(t.dead.Type)
+func (t *valueType) takeDead(f *tuple.Fields, to push, under rules.Rules) (func(tuple.Tuple) error, error) {
+	c, err := formUnder(under, t.dead.Type, false)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/wire"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -18,16 +19,21 @@ func (exactly[T]) Exact()                         {}
 func (e exactly[T]) New() Writer[T]               { return e }
 func (exactly[T]) Write(context.Context, T) error { return nil }
 
-// A zone reaches a sink that asks for it, unless a replay could then differ from what was emitted before.
+// A task emits a time with the bytes of the rules under which it works.
 func TestZoneBeforeExactSink(t *testing.T) {
 	east := time.Date(2026, 7, 1, 0, 30, 0, 0, time.FixedZone("", 7200))
+	flat := string(wire.AppendTime(nil, east))
+	zoned := "\xc7\x0a\x01" + flat + "\x00\xc0\x70\x00"
 	for name, test := range map[string]struct {
-		rules       rules.Rules
-		state, kept bool
+		rules rules.Rules
+		state bool
+		want  string
 	}{
-		"without state":        {kept: true},
-		"after a step's state": {state: true},
-		"in a log of 0.1":      {rules: rules.First},
+		"without state":                   {want: zoned},
+		"after a step's state":            {state: true, want: zoned},
+		"in a log of format 2":            {rules: rules.Second, want: "\x92" + flat + "\xcd\x1c\x20"},
+		"after state, in one of format 2": {rules: rules.Second, state: true, want: flat},
+		"in a log of 0.1":                 {rules: rules.First, want: flat},
 	} {
 		top := New("zones")
 		in := From(top, "in", Slice(1))
@@ -49,18 +55,28 @@ func TestZoneBeforeExactSink(t *testing.T) {
 		if err := x.(bolt.Preparer).Prepare(ctx); err != nil {
 			t.Fatal(err)
 		}
-		out := bolttest.NewEmitter("value")
+		out := &lastRow{}
+		out.row = tuple.NewRow(bolttest.MustTuple("value", 1).Fields(), &out.keeper)
 		if err := x.Execute(t.Context(), sentBy(t, "in"), out); err != nil {
 			t.Fatal(err)
 		}
 		if err := x.(bolt.Finisher).Finish(t.Context(), out); err != nil {
 			t.Fatal(err)
 		}
-		if _, flat := out.Rows("")[0][0].(time.Time); flat == test.kept {
-			t.Errorf("%s: emitted %v", name, out.Rows(""))
+		if got := string(out.keeper[1:]); got != test.want {
+			t.Errorf("%s: emitted %x, want %x", name, got, test.want)
 		}
 	}
 }
+
+// A lastRow is an emitter that keeps the bytes of its last tuple.
+type lastRow struct {
+	bolt.Emitter
+	row    *tuple.Row
+	keeper keeper
+}
+
+func (l *lastRow) Row() *tuple.Row { return l.row.Begin() }
 
 // sentBy returns a tuple of an operator with the value 1.
 func sentBy(t *testing.T, operator string) tuple.Tuple {

@@ -40,7 +40,7 @@ type keyer struct {
 }
 
 func (r *keying) keyer() *keyer {
-	k := &keyer{form: r.form, whole: r.typ == bytesType, bytes: r.bytes}
+	k := &keyer{form: r.form, whole: r.typ == bytesType, bytes: r.bytes, buf: []byte{}} // never nil: Combine sends it
 	if r.compute != nil {
 		k.compute, k.key = r.compute()
 	}

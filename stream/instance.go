@@ -31,8 +31,7 @@ type instance struct {
 	ids   Identifier // the sink that is the operator, if it needs message ids
 	count *folding   // the first step, if it is a Count that may gather its keys; see tallying
 
-	rules    rules.Rules // of the task's log, since Prepare
-	flattens bool        // see emitExact
+	rules rules.Rules // of the task's log, since Prepare
 
 	ports map[*node][]push // for each port
 	parts []*part          // of the operator's steps, by their place there
@@ -106,12 +105,8 @@ func (x *instance) push(o *output) push {
 		pushes = append(pushes, x.port(r.node)[r.port])
 	}
 	for _, s := range x.op.streams {
-		switch {
-		case s.from != o:
-		case x.op.exact(s):
-			pushes = append(pushes, o.typ.emitExact(x, s))
-		default:
-			pushes = append(pushes, o.typ.emit(x, s, false))
+		if s.from == o {
+			pushes = append(pushes, o.typ.emit(x, s))
 		}
 	}
 	return o.typ.fan(pushes)
@@ -204,13 +199,17 @@ func (x *instance) input(in *channelIn, f *tuple.Fields) (func(tuple.Tuple) erro
 		pushes = append(pushes, x.port(r.node)[r.port])
 	}
 	typ := in.stream.from.typ // that of dead letters has a form of its own
-	return typ.take(f, typ.fan(pushes), in.exact())
+	return typ.take(f, typ.fan(pushes), x.rules, in.exact())
 }
 
 // Prepare implements bolt.Preparer.
 func (x *instance) Prepare(ctx bolt.Context) error {
 	x.task, x.rules = ctx, rules.Rules(ctx.Task().Rules)
-	x.flattens = x.rules.FlattensValuesForSinks()
+	for _, e := range x.emits {
+		if err := e.follow(x); err != nil {
+			return err
+		}
+	}
 	for _, p := range x.parts {
 		own := stepContext{ctx, p.node.name}
 		if p.prepare != nil {

@@ -25,9 +25,10 @@ type grouped struct {
 // port makes the port of a step that reads the stream by key.
 func (g *grouped) port(typ *valueType) port { return port{edges: g.from, typ: typ, key: g.route} }
 
-// KeyBy groups a stream by the key that f computes. A key is text, bytes, a number, a truth value, a time, or an array or
-// a struct of these. F must be deterministic and cheap: it is called where a value is sent and where it arrives. A []byte
-// that it returns may be part of its argument.
+// KeyBy groups a stream by the key that f computes. A key is text, bytes, a number, a truth value, a time, a type with a
+// form of its own such as a UUID, a netip.Addr or a *big.Int, or an array or a struct of these. Equal instants are one key,
+// which comes back in UTC. F must be deterministic and cheap: it is called where a value is sent and where it arrives. A
+// []byte that it returns may be part of its argument.
 func KeyBy[K, T any](in Stream[T], f func(T) K) Keyed[K, T] {
 	route := &keying{typ: reflect.TypeFor[K](), compute: func() (func(unsafe.Pointer), unsafe.Pointer) {
 		key := new(K)

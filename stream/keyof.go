@@ -1,10 +1,13 @@
 package stream
 
 import (
+	"encoding"
 	"fmt"
 	"reflect"
+	"strings"
 	"unsafe"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/tuple"
 )
 
@@ -33,15 +36,11 @@ func (x *instance) keyReader(t tuple.Tuple) func(tuple.Tuple) (string, bool) {
 	of, text, ok := in.stream.key, "", false
 	k, key := of.keyer(), reflect.New(of.typ)
 	take, err := in.stream.from.typ.take(t.Fields(), push{at: func(v unsafe.Pointer) {
-		if ok = of.form.Decode(k.text(v), key.UnsafePointer()) == nil; !ok {
-			return
+		encoded, err := k.tryText(v)
+		if ok = err == nil && of.form.Decode(encoded, key.UnsafePointer()) == nil; ok {
+			text = keyText(key.Elem())
 		}
-		if text, ok = "", true; of.typ.Kind() == reflect.Slice {
-			text = string(key.Elem().Bytes())
-		} else {
-			text = fmt.Sprint(key.Elem())
-		}
-	}}, false)
+	}}, x.rules, false)
 	if err != nil {
 		return nil
 	}
@@ -51,4 +50,47 @@ func (x *instance) keyReader(t tuple.Tuple) func(tuple.Tuple) (string, bool) {
 		}
 		return text, ok
 	}
+}
+
+// keyText returns the text of a key or of a part of one, which has an address: its methods may be those of the pointer.
+func keyText(key reflect.Value) string {
+	if !key.CanInterface() {
+		return fmt.Sprint(key)
+	}
+	if key.Kind() == reflect.Pointer && !key.IsNil() {
+		return keyText(key.Elem())
+	}
+	switch own := key.Addr().Interface().(type) {
+	case fmt.Stringer:
+		return fmt.Sprint(own)
+	case encoding.TextMarshaler:
+		if text, err := own.MarshalText(); err == nil {
+			return string(text)
+		}
+	}
+	switch {
+	case key.Kind() == reflect.Slice && key.Type().Elem().Kind() == reflect.Uint8:
+		return string(key.Bytes())
+	case key.Kind() == reflect.Struct:
+		var parts []string
+		for _, field := range key.Fields() {
+			parts = append(parts, keyText(field))
+		}
+		return "{" + strings.Join(parts, " ") + "}"
+	}
+	return fmt.Sprint(key)
+}
+
+// tryText is text with an error in place of the panic for a method of the key's type that fails.
+func (k *keyer) tryText(v unsafe.Pointer) (text []byte, err error) {
+	defer func() {
+		switch r := recover().(type) {
+		case nil:
+		case *codec.KeyError:
+			err = r
+		default:
+			panic(r)
+		}
+	}()
+	return k.text(v), nil
 }

@@ -42,9 +42,6 @@ func (t *tally) own(key []byte) []byte {
 func (t *tally) readBytes(tuples *tuple.Batch, keyOf func([]byte) []byte) {
 	t.keys = tuples.AppendBytes(t.keys, 0)
 	for i, v := range t.keys {
-		if len(v) == 0 { // nil and empty are the same, and read as nil
-			v = nil
-		}
 		if key := keyOf(v); len(key) != len(v) || unsafe.SliceData(key) != unsafe.SliceData(v) {
 			t.keys[i] = t.own(key)
 		}

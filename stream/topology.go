@@ -6,6 +6,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -22,7 +23,10 @@ type Topology struct {
 }
 
 // New begins a topology. A name here, as every name in a topology, is 1 to 64 of A-Z a-z 0-9 _ -.
-func New(name string) *Topology { return &Topology{name: name} }
+func New(name string) *Topology {
+	codec.ReopenLocations()
+	return &Topology{name: name}
+}
 
 // Name returns the name of the topology.
 func (t *Topology) Name() string { return t.name }

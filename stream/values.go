@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/wire"
 	"github.com/askback/askback/tuple"
 )
 
@@ -82,7 +84,7 @@ func (t *valueType) detach() func(v unsafe.Pointer) { return codec.Detacher(t.Ty
 
 // fields returns those of the tuples that carry values; an error if these cannot be encoded.
 func (t *valueType) fields() ([]string, error) {
-	c, err := codec.For(t.Type)
+	c, err := codec.Exact(t.Type)
 	if err != nil {
 		return nil, err
 	}
@@ -109,50 +111,69 @@ func (t *valueType) fan(to []push) push {
 
 // An emitting is one stream of an operator, with the emitter of the running call.
 type emitting struct {
-	stream string
+	stream *channelOut
+	form   *codec.Form
 	to     tuple.Emitter
+}
+
+// follow takes the form that the rules of the task ask for.
+func (e *emitting) follow(x *instance) (err error) {
+	e.form, err = formUnder(x.rules, e.stream.from.typ.Type, x.op.exact(e.stream))
+	return err
 }
 
 func (e *emitting) bind(out tuple.Emitter) {
 	e.to = out
-	if e.stream != "" {
-		e.to = out.On(e.stream)
+	if e.stream.name != "" {
+		e.to = out.On(e.stream.name)
 	}
 }
 
 // emit makes a push that emits on a stream of the instance's operator.
-func (t *valueType) emit(x *instance, s *channelOut, exact bool) push {
-	c, err := t.form(exact)
-	if err != nil { // compile has checked this, so the step was made in another way
+func (t *valueType) emit(x *instance, s *channelOut) push {
+	e := &emitting{stream: s}
+	if err := e.follow(x); err != nil { // compile has checked this, so the step was made in another way
 		return push{at: func(unsafe.Pointer) { x.setErr(err) }}
 	}
-	e := &emitting{stream: s.name}
 	x.emits = append(x.emits, e)
 	var key *keyer
 	if s.key != nil {
 		key = s.key.keyer()
 	}
+	mayFail := key != nil && key.form != nil && key.form.MayFail()
 	at := func(v unsafe.Pointer) {
 		if x.err != nil {
 			return // no step is executed after the first error of a call
 		}
 		row := e.to.Row()
-		c.Append(row, v)
-		if key != nil {
+		e.form.Append(row, v)
+		if mayFail {
+			text, err := key.tryText(v)
+			if err != nil {
+				x.setErr(err)
+				return
+			}
+			row.Key(tuple.Hash(text))
+		} else if key != nil {
 			row.Key(tuple.Hash(key.text(v)))
 		}
 		if err := row.Emit(); err != nil {
 			x.setErr(err)
 		}
 	}
-	if !c.IsBytes() || key != nil && key.bytes == nil {
+	if !e.form.IsBytes() || key != nil && key.bytes == nil {
 		return push{at: at}
 	}
 	return push{at: at, of: func(v []byte) {
 		if x.err != nil {
 			return
 		}
-		row := e.to.Row().Bytes(v)
+		row := e.to.Row()
+		if len(v) > 0 || v == nil || !e.form.KeepsEmpty() {
+			row.Bytes(v)
+		} else {
+			row.Binary(v)
+		}
 		if key != nil {
 			row.Key(tuple.Hash(key.bytes(v)))
 		}
@@ -163,11 +184,11 @@ func (t *valueType) emit(x *instance, s *channelOut, exact bool) push {
 }
 
 // take makes the function that decodes tuples with these fields and pushes the values.
-func (t *valueType) take(f *tuple.Fields, to push, exact bool) (func(tuple.Tuple) error, error) {
+func (t *valueType) take(f *tuple.Fields, to push, under rules.Rules, toExact bool) (func(tuple.Tuple) error, error) {
 	if t.dead != nil {
-		return t.takeDead(f, to)
+		return t.takeDead(f, to, under)
 	}
-	c, err := t.form(exact)
+	c, err := formUnder(under, t.Type, toExact)
 	if err != nil {
 		return nil, err
 	}
@@ -179,11 +200,13 @@ func (t *valueType) take(f *tuple.Fields, to push, exact bool) (func(tuple.Tuple
 		next := to.ofBytes() // by value: it fits into registers
 		return func(t tuple.Tuple) error {
 			b := t.Bytes(0)
-			if len(b) == 0 { // nil and empty are the same, and read as nil
+			if len(b) == 0 {
 				if err := t.Err(); err != nil {
 					return err
 				}
-				b = nil
+				if !c.KeepsEmpty() || !wire.IsBinary(t.From(0)[0]) {
+					b = nil
+				}
 			}
 			next(b)
 			return nil
@@ -214,7 +237,7 @@ var errNoTuple = errors.New("stream: no tuple was encoded")
 
 // encoded returns a value as a tuple.
 func (t *valueType) encoded(v unsafe.Pointer) (tuple.Tuple, error) {
-	c, err := codec.For(t.Type)
+	c, err := codec.Exact(t.Type)
 	if err != nil {
 		return tuple.Tuple{}, err
 	}

@@ -112,7 +112,7 @@ func (t Tuple) Decode(i int, ptr any) (err error) {
 			t.c.note(err)
 		}
 	}()
-	return msgpack.NewDecoder(bytes.NewReader(v)).Decode(ptr)
+	return msgpack.NewDecoder(bytes.NewReader(wire.WithoutZones(v))).Decode(ptr)
 }
 
 // goValue returns the value that v begins with, and what follows it. v's structure has been checked, so depth

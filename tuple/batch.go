@@ -129,7 +129,7 @@ func scanShort(payload []byte, p, fields int, at []uint32) (found, end int) {
 	return found, p
 }
 
-// AppendBytes appends Bytes of a field of each tuple of the last Take to dst.
+// AppendBytes appends Bytes of a field of each tuple of the last Take to dst. An empty string is nil, and empty binary is not.
 //
 // A value that cannot be read is the zero value, as with the readers of a Tuple, and the other tuples are read all the same. Tuple is then the first one with
 // such a value, and its Err has the reason: check it before anything that cannot be taken back. Err also reports a call without a Take before it.
@@ -140,12 +140,16 @@ func (b *Batch) AppendBytes(dst [][]byte, field int) [][]byte {
 	for i := range column {
 		if known {
 			p := int(at[i*each+1+field])
-			if n := int(payload[p] - wire.FixStr); n < 32 {
+			if n := int(payload[p] - wire.FixStr); uint(n-1) < 31 {
 				column[i] = payload[p+1 : p+1+n : p+1+n]
 				continue
 			}
 		}
-		b.visit(i, func(t Tuple) { column[i] = t.Bytes(field) })
+		b.visit(i, func(t Tuple) {
+			if column[i] = t.Bytes(field); column[i] != nil && t.From(field)[0] == wire.FixStr {
+				column[i] = nil
+			}
+		})
 	}
 	return dst
 }

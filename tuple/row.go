@@ -300,6 +300,9 @@ func (r *Row) Content(i int) []byte {
 	if c, ok := wire.Content(v); ok {
 		return c
 	}
+	if timestamp, _, ok := wire.Zoned(v); ok { // equal instants go to one task
+		return timestamp
+	}
 	return v
 }
 

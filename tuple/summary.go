@@ -251,6 +251,9 @@ func scalarText(v []byte) string {
 		return strconv.FormatUint(n, 10)
 	}
 	if when, ok := wire.Timestamp(v); ok {
+		if _, zone, ok := wire.Zoned(v); ok {
+			when = when.In(time.FixedZone("", wire.Offset(zone)))
+		}
 		return when.Format(time.RFC3339Nano)
 	}
 	return fmt.Sprintf("extension of %d bytes", len(v))

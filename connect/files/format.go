@@ -133,8 +133,7 @@ func appendFloat(dst []byte, x float64, bits int) []byte {
 	return strconv.AppendFloat(dst, x, form, -1, bits)
 }
 
-// appendTime appends RFC 3339 with nanoseconds, in UTC: a time that crosses a channel loses its zone, and its text must not
-// depend on whether it did.
+// appendTime appends RFC 3339 with nanoseconds, in UTC: the texts of a column then sort as their times do.
 func appendTime(dst []byte, t time.Time) []byte { return t.UTC().AppendFormat(dst, time.RFC3339Nano) }
 
 // tabbed returns a formatter that appends a value of type T: of a struct its exported fields, with tabs between them, of

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/wire"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/tuple"
@@ -23,7 +24,7 @@ func Bolt(c SinkConfig, message func(t tuple.Tuple) Message) func() bolt.Bolt {
 }
 
 // Encoded makes a message of a whole tuple, as msgpack.
-func Encoded(t tuple.Tuple) Message { return Message{Data: t.Encoded()} }
+func Encoded(t tuple.Tuple) Message { return Message{Data: wire.WithoutZones(t.Encoded())} }
 
 // Field returns a function that makes a message of a string or binary field.
 func Field(name string) func(t tuple.Tuple) Message {

@@ -20,25 +20,27 @@ type Form struct {
 	single bool // the type is not a struct of fields
 	whole  bool // reading all fields sets all of the value
 	bytes  bool // see IsBytes
+	empty  bool // see KeepsEmpty
 }
 
 // forms holds the form, or the error, of each type that For was called for: as many as the program has types.
 var forms sync.Map // reflect.Type → func() (*Form, error)
 
-// For returns a type's form. It derives it at the first call. The error is a *TypeError that lists all problems.
-func For(t reflect.Type) (*Form, error) { return formIn(&forms, t, false) }
+// For returns a type's flat form, in which formats 1 and 2 sent values; see Exact for the present one. It derives it at
+// the first call. The error is a *TypeError that lists all problems.
+func For(t reflect.Type) (*Form, error) { return formIn(&forms, t, deriver{}) }
 
-func formIn(forms *sync.Map, t reflect.Type, exact bool) (*Form, error) {
+func formIn(forms *sync.Map, t reflect.Type, d deriver) (*Form, error) {
 	f, ok := forms.Load(t)
 	if !ok {
-		f, _ = forms.LoadOrStore(t, sync.OnceValues(func() (*Form, error) { return derive(t, exact) }))
+		f, _ = forms.LoadOrStore(t, sync.OnceValues(func() (*Form, error) { return derive(t, d) }))
 	}
 	return f.(func() (*Form, error))()
 }
 
-func derive(t reflect.Type, exact bool) (*Form, error) {
-	d := deriver{exact: exact, coders: map[reflect.Type]*coder{}}
-	c := &Form{typ: t, whole: true}
+func derive(t reflect.Type, d deriver) (*Form, error) {
+	d.coders = map[reflect.Type]*coder{}
+	c := &Form{typ: t, whole: true, empty: d.exact || d.offsets}
 	var fields []member
 	if t.Kind() == reflect.Struct && !isTime(t) && formOf(t) == noForm {
 		d.above = append(d.above, t)
@@ -54,7 +56,7 @@ func derive(t reflect.Type, exact bool) (*Form, error) {
 		c.steps = append(c.steps, step{offset: m.offset, kind: m.kind, name: &m.name, coder: m.coder})
 		c.whole = c.whole && m.whole
 	}
-	c.bytes = len(c.steps) == 1 && c.steps[0].kind == kindBytes && t.Size() == unsafe.Sizeof([]byte(nil))
+	c.bytes = len(c.steps) == 1 && (c.steps[0].kind == kindBytes || c.steps[0].kind == kindExactBytes) && t.Size() == unsafe.Sizeof([]byte(nil))
 	return c, nil
 }
 
@@ -72,6 +74,9 @@ func (c *Form) Fields() []string { return append([]string(nil), c.names...) }
 // IsBytes reports whether a value is nothing but one []byte in memory, such as a struct of one such field. Its users may then
 // read and write it as one, without the calls that other types take.
 func (c *Form) IsBytes() bool { return c.bytes }
+
+// KeepsEmpty reports whether a []byte that is empty and not nil is written as binary, and read from that.
+func (c *Form) KeepsEmpty() bool { return c.empty }
 
 // Append appends the value at v to a row that was begun, a value for each of Fields. The row's Emit returns the errors, such
 // as those of a method of the type's.

@@ -19,10 +19,10 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// A keeper keeps the bytes of the last row.
-type keeper struct{ b []byte }
+// A lastRow keeps the bytes of the last row.
+type lastRow struct{ b []byte }
 
-func (k *keeper) Take(r *tuple.Row) error { k.b = append(k.b[:0], r.Encoded()...); return nil }
+func (k *lastRow) Take(r *tuple.Row) error { k.b = append(k.b[:0], r.Encoded()...); return nil }
 
 type fataler interface {
 	Helper()
@@ -32,7 +32,7 @@ type fataler interface {
 // encode returns the bytes of the tuple that carries v.
 func encode[T any](t fataler, c *Codec[T], v *T) []byte {
 	t.Helper()
-	var k keeper
+	var k lastRow
 	r := tuple.NewRow(must.Get(tuple.NewFields(c.Fields()...)), &k)
 	c.Append(r.Begin(), v)
 	if err := r.Emit(); err != nil {
@@ -359,7 +359,7 @@ func TestAgainstAny(t *testing.T) {
 		for i, j := 0, len(names)-1; i < j; i, j = i+1, j-1 {
 			names[i], names[j], values[i], values[j] = names[j], names[i], values[j], values[i]
 		}
-		var k keeper
+		var k lastRow
 		if err := tuple.NewRow(must.Get(tuple.NewFields(names...)), &k).Begin().Values(values...).Emit(); err != nil {
 			t.Fatalf("%v", err)
 		}
@@ -378,7 +378,7 @@ func TestAgainstAny(t *testing.T) {
 // The bytes of simple fields are those that a row's methods write, byte for byte.
 func TestBytesAreThoseOfARow(t *testing.T) {
 	c := must.Get(Of[event]())
-	var k keeper
+	var k lastRow
 	r := tuple.NewRow(must.Get(tuple.NewFields(c.Fields()...)), &k)
 	v := someEvent
 	if err := r.Begin().Int(v.User).Float(v.Price).Uint(uint64(v.Amount)).Uint(uint64(v.Flags)).Time(v.When).Bool(v.Open).Uint(uint64(v.Kind)).Emit(); err != nil {
@@ -506,7 +506,7 @@ func TestFieldsComeAndGo(t *testing.T) {
 	}
 
 	// An entry of a map has nothing of the one before.
-	var k keeper
+	var k lastRow
 	if err := tuple.NewRow(must.Get(tuple.NewFields("value")), &k).Begin().Any(map[string]any{"a": map[string]int{"X": 1, "Y": 2}, "b": map[string]int{"X": 3}}).Emit(); err != nil {
 		t.Fatal(err)
 	}
@@ -631,7 +631,7 @@ func TestWrongTypes(t *testing.T) {
 		{"Shade", "red", "field Shade: want text form of codec.shade, got a string that it rejects: input does not match format"},
 		{"Shade", 7, "field Shade: want text form of codec.shade, got an integer"},
 	} {
-		var k keeper
+		var k lastRow
 		if err := tuple.NewRow(must.Get(tuple.NewFields(x.field)), &k).Begin().Any(x.value).Emit(); err != nil {
 			t.Fatal(err)
 		}
@@ -675,7 +675,7 @@ func TestMethodsThatFail(t *testing.T) {
 		A int
 		M map[string][]moody
 	}]())
-	var k keeper
+	var k lastRow
 	r := tuple.NewRow(must.Get(tuple.NewFields(c.Fields()...)), &k)
 	v := struct {
 		A int

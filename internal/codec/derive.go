@@ -2,7 +2,6 @@ package codec
 
 import (
 	"bytes"
-	"encoding"
 	"fmt"
 	"reflect"
 	"slices"
@@ -47,8 +46,10 @@ const maxElement = 64 << 10
 
 // A deriver derives the coders of one type and of what it consists of.
 type deriver struct {
-	key      bool // for keys
-	exact    bool // see Exact
+	key      bool           // for keys
+	exact    bool           // see Exact
+	offsets  bool           // see WithOffsets
+	parts    []reflect.Type // that were looked into, besides those in coders
 	coders   map[reflect.Type]*coder
 	above    []reflect.Type // that are being derived
 	problems []Problem
@@ -58,8 +59,10 @@ func (d *deriver) problem(path, remedy, reason string, args ...any) {
 	d.problems = append(d.problems, Problem{Path: path, Reason: fmt.Sprintf(reason, args...), Remedy: remedy})
 }
 
+// failed ends a derivation, and returns its problems.
 func (d *deriver) failed(t reflect.Type) error {
 	if len(d.problems) == 0 {
+		d.markUsed()
 		return nil
 	}
 	use := "carried in a tuple"
@@ -71,7 +74,7 @@ func (d *deriver) failed(t reflect.Type) error {
 
 const (
 	leaveOut  = "leave the field out with the tag `askback:\"-\"`"
-	marshaler = "give the type MarshalBinary and UnmarshalBinary"
+	marshaler = "give the type MarshalBinary and UnmarshalBinary, or a codec by stream.RegisterCodec"
 )
 
 // derive returns the coder of a type that is at path. After a problem it returns any coder.
@@ -99,16 +102,7 @@ func (d *deriver) make(t reflect.Type, path string) *coder {
 		return d.scalar(kindTime)
 	}
 	if form := formOf(t); form != noForm {
-		if by := promoted(t); by != "" {
-			d.problem(path, "name the field instead of embedding it", "is of type %v, which has the form of its embedded field %s, and its other fields would be lost", t, by)
-		}
-		if d.key {
-			d.problem(path, "use the text or bytes of the value", "is of type %v, which has a form of its own", t)
-		}
-		if form == binaryForm {
-			return binaryOf(t)
-		}
-		return textOf(t)
+		return d.own(t, form, path)
 	}
 	if k := scalarKind(t); k != other {
 		if d.key && (k == kindFloat64 || k == kindFloat32) {
@@ -138,7 +132,7 @@ func (d *deriver) make(t reflect.Type, path string) *coder {
 	case reflect.Struct:
 		return d.structure(t, path)
 	case reflect.Interface:
-		d.problem(path, "use a concrete type", "is of interface type %v, and its reader could not know the type of the value", t)
+		d.problem(path, "use a concrete type, or stream.RegisterCodec", "is of interface type %v, and its reader could not know the type of the value", t)
 	case reflect.Complex64, reflect.Complex128:
 		d.problem(path, "use two floating-point numbers", "is of type %v, which has no form in a tuple", t)
 	default:
@@ -168,11 +162,11 @@ func (d *deriver) mapping(t reflect.Type, path string) *coder {
 	}
 	d.limit(t.Key(), path+"[key]")
 	d.limit(t.Elem(), path+"[]")
-	return mapOf(t, key, elem)
+	return mapOf(t, key, elem, d.exact)
 }
 
 func (d *deriver) pointer(t reflect.Type, path string) *coder {
-	if d.key {
+	if d.key && formOf(t.Elem()) == noForm { // *big.Int and messages are pointers by custom, and stand for their values
 		d.problem(path, "use "+t.Elem().String(), "is of pointer type %v", t)
 		return scalar(kindBool)
 	}
@@ -218,7 +212,7 @@ func (d *deriver) members(t reflect.Type, path string) (members []member, all bo
 
 // collect appends the fields of a struct that is at an offset in another.
 func (d *deriver) collect(t reflect.Type, path string, offset uintptr, members *[]member) (all bool) {
-	all = true
+	all, d.parts = true, append(d.parts, t)
 	for i := range t.NumField() {
 		f := t.Field(i)
 		at := path + "." + f.Name
@@ -233,10 +227,10 @@ func (d *deriver) collect(t reflect.Type, path string, offset uintptr, members *
 			// As if its fields were written here.
 			all = d.collect(f.Type, at, offset+f.Offset, members) && all
 			continue
-		case f.Anonymous && !tagged && f.Type.Kind() == reflect.Pointer:
+		case f.Anonymous && !tagged && f.Type.Kind() == reflect.Pointer && formOf(f.Type) == noForm && formOf(f.Type.Elem()) == noForm:
 			d.problem(at, "embed the struct itself, or name the field", "is an embedded pointer, whose fields may not be there")
 			continue
-		case !f.IsExported():
+		case !f.IsExported() && !f.Anonymous:
 			d.problem(at, "export it, "+leaveOut+", or "+marshaler, "is not exported and would be lost")
 			continue
 		}
@@ -263,48 +257,3 @@ func isTime(t reflect.Type) bool {
 
 // isByte reports whether a slice or an array of a type is bytes.
 func isByte(t reflect.Type) bool { return t.Kind() == reflect.Uint8 && formOf(t) == noForm }
-
-// A form is how a type carries itself.
-type form uint8
-
-const (
-	noForm form = iota
-	binaryForm
-	textForm
-)
-
-// formOf returns the form of a type that can be written in it and read from it.
-func formOf(t reflect.Type) form {
-	if t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface {
-		return noForm
-	}
-	both := func(w, r reflect.Type) bool {
-		p := reflect.PointerTo(t)
-		return p.Implements(w) && p.Implements(r)
-	}
-	switch {
-	case both(reflect.TypeFor[encoding.BinaryMarshaler](), reflect.TypeFor[encoding.BinaryUnmarshaler]()):
-		return binaryForm
-	case both(reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()):
-		return textForm
-	}
-	return noForm
-}
-
-// promoted returns the embedded field whose form a struct has taken over besides having other fields, or "".
-func promoted(t reflect.Type) string {
-	if t.Kind() != reflect.Struct || t.NumField() == 1 {
-		return ""
-	}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		embedded := f.Type
-		if embedded.Kind() == reflect.Pointer {
-			embedded = embedded.Elem()
-		}
-		if f.Anonymous && formOf(embedded) != noForm {
-			return f.Name
-		}
-	}
-	return ""
-}

@@ -81,14 +81,12 @@ func TestOfRefuses(t *testing.T) {
 		"ping.Pong.Ping[] is of type codec.ping, which contains itself": refused[ping](t),
 		"hidden.a is not exported":                                      refused[hidden](t),
 		"[]codec.hidden[].a is not exported":                            refused[[]hidden](t),
-		"named is of type codec.named, which has the form of its":       refused[named](t),
 		"**int is of type **int, and a pointer to nil":                  refused[**int](t),
 		"*[]int is of type *[]int":                                      refused[*[]int](t),
 		"map[*int]bool[key] is of type *int":                            refused[map[*int]bool](t),
 		"[]codec.huge[] takes 80000 bytes":                              refused[[]huge](t),
 		"*codec.huge takes 80000 bytes":                                 refused[*huge](t),
 		"outer has two fields of the name X":                            refused[outer](t),
-		"tagged.inner is not exported":                                  refused[tagged](t),
 		"struct { *codec.inner }.inner is an embedded pointer":          refused[struct{ *inner }](t),
 		`struct { Größe int }.Größe has the name "Größe"`:               refused[struct{ Größe int }](t),
 		`struct { A int "askback:\"a b\"" }.A has the name "a b"`: refused[struct {
@@ -127,14 +125,14 @@ func TestOfListsAllProblems(t *testing.T) {
 	}
 	_, err := Of[order]()
 	want := `codec: codec.order cannot be carried in a tuple:
-	order.Parts[].Meta is of interface type interface {}, and its reader could not know the type of the value: use a concrete type
-	order.Parts[].c is not exported and would be lost: export it, leave the field out with the tag ` + "`askback:\"-\"`" + `, or give the type MarshalBinary and UnmarshalBinary
+	order.Parts[].Meta is of interface type interface {}, and its reader could not know the type of the value: use a concrete type, or stream.RegisterCodec
+	order.Parts[].c is not exported and would be lost: export it, leave the field out with the tag ` + "`askback:\"-\"`" + `, or give the type MarshalBinary and UnmarshalBinary, or a codec by stream.RegisterCodec
 	order.Done is of type func(), which has a meaning in one process only: leave the field out with the tag ` + "`askback:\"-\"`"
 	if err == nil || err.Error() != want {
 		t.Errorf("%v\nwant\n%s", err, want)
 	}
 	_, err = Of[hidden]()
-	want = "codec: codec.hidden cannot be carried in a tuple: hidden.a is not exported and would be lost: export it, leave the field out with the tag `askback:\"-\"`, or give the type MarshalBinary and UnmarshalBinary"
+	want = "codec: codec.hidden cannot be carried in a tuple: hidden.a is not exported and would be lost: export it, leave the field out with the tag `askback:\"-\"`, or give the type MarshalBinary and UnmarshalBinary, or a codec by stream.RegisterCodec"
 	if err == nil || err.Error() != want {
 		t.Errorf("%v\nwant\n%s", err, want)
 	}

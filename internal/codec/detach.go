@@ -16,7 +16,7 @@ func detacher(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
 	if t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 {
 		return func(p unsafe.Pointer) { *(*[]byte)(p) = bytes.Clone(*(*[]byte)(p)) }
 	}
-	if isTime(t) || slices.Contains(above, t) {
+	if isTime(t) || slices.Contains(above, t) || t.Kind() == reflect.Pointer && hasForm(t) {
 		return nil
 	}
 	above = append(above, t)

@@ -10,21 +10,30 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-var exactForms sync.Map // as forms
+var exactForms, offsetForms sync.Map // as forms
 
-// Exact is For with a form that also keeps what a database tells apart: a time outside of UTC is an array of its timestamp
-// and its offset in seconds, and a []byte that is empty and not nil is binary. All other values have the same bytes. The
-// readers of either form read both; those of For leave the difference out.
-func Exact(t reflect.Type) (*Form, error) { return formIn(&exactForms, t, true) }
+// Exact returns the form in which a value comes back as it was. Its readers also read the bytes of For and WithOffsets.
+func Exact(t reflect.Type) (*Form, error) { return formIn(&exactForms, t, deriver{exact: true}) }
+
+// WithOffsets returns the form in which format 2 sent values to a database. It is For, except that a time with an
+// offset is an array of its timestamp and the seconds, and that a []byte which is empty and not nil is binary.
+func WithOffsets(t reflect.Type) (*Form, error) {
+	if c, err := formIn(&offsetForms, t, deriver{offsets: true}); err == nil { // else it nests too deep for the arrays
+		return c, nil
+	}
+	return For(t)
+}
 
 // scalar returns the coder of a kind in the form that is being derived.
 func (d *deriver) scalar(k kind) *coder {
 	c := scalar(k)
 	switch {
 	case d.exact && k == kindTime:
-		c.kind, c.nests, c.write, c.read = other, 1, writeZoned, readZoned
-	case d.exact && k == kindBytes:
-		c.kind, c.text, c.write, c.read = other, false, writeExactBytes, readExactBytes
+		c.kind, c.write, c.read = kindZoned, writeZoned, readZoned
+	case d.offsets && k == kindTime:
+		c.kind, c.nests, c.write, c.read = other, 1, writeOffset, readZoned
+	case (d.exact || d.offsets) && k == kindBytes:
+		c.kind, c.text, c.write, c.read = kindExactBytes, false, writeExactBytes, readExactBytes
 	}
 	return c
 }
@@ -44,29 +53,20 @@ func readExactBytes(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 	return rest, err
 }
 
-// zonedHead begins a time with an offset.
-const zonedHead = wire.FixArray | 2
+// offsetHead begins a time with an offset.
+const offsetHead = wire.FixArray | 2
 
-func writeZoned(dst []byte, p unsafe.Pointer) ([]byte, error) {
+func writeOffset(dst []byte, p unsafe.Pointer) ([]byte, error) {
 	t := *(*time.Time)(p)
 	if _, offset := t.Zone(); offset != 0 {
-		return wire.AppendInt(wire.AppendTime(append(dst, zonedHead), t), int64(offset)), nil
+		return wire.AppendInt(wire.AppendTime(append(dst, offsetHead), t), int64(offset)), nil
 	}
 	return wire.AppendTime(dst, t), nil
 }
 
-func readZoned(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
-	when, offset, ok := zoned(src)
-	if !ok {
-		return readTime(src, p)
-	}
-	*(*time.Time)(p) = when.In(time.FixedZone("", offset))
-	return after(src), nil
-}
-
-// zoned reads a time with an offset, if src begins with one.
-func zoned(src []byte) (when time.Time, offset int, ok bool) {
-	if len(src) == 0 || src[0] != zonedHead {
+// withOffset reads a time with an offset, if src begins with one.
+func withOffset(src []byte) (when time.Time, offset int, ok bool) {
+	if len(src) == 0 || src[0] != offsetHead {
 		return when, 0, false
 	}
 	if when, ok = wire.Timestamp(src[1:]); !ok {

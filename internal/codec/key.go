@@ -22,17 +22,18 @@ var ErrKey = errors.New("codec: not a key of this type")
 // A key that is one value is written as what a grouping by a field of that value hashes: the bytes of text, the msgpack
 // form of all else. The values of a struct or an array follow each other in msgpack form. So a key is stable as long
 // as the types and the order of its fields are; the names do not matter. Every NaN is one key, and -0 is that of 0. Times
-// are the same key if they are the same instant.
+// are the same key if they are the same instant. Values with a form of their own are the same key if that form is the same.
 type KeyForm struct {
 	*coder
-	typ reflect.Type
+	typ   reflect.Type
+	calls bool // see MayFail
 }
 
 // keys holds the form of keys, or the error, of each type that KeyFor was called for.
 var keys sync.Map // reflect.Type → func() (*KeyForm, error)
 
-// KeyFor returns the form of keys of a type: []byte, a string, a boolean, a number, a time, or an array or a struct of
-// these. The error is a *TypeError that lists all its problems.
+// KeyFor returns the form of keys of a type: []byte, a string, a boolean, a number, a time, a type with a form of its own or
+// a pointer to one, or an array or a struct of these. The error is a *TypeError that lists all its problems.
 func KeyFor(t reflect.Type) (*KeyForm, error) {
 	f, ok := keys.Load(t)
 	if !ok {
@@ -43,14 +44,18 @@ func KeyFor(t reflect.Type) (*KeyForm, error) {
 
 func deriveKey(t reflect.Type) (*KeyForm, error) {
 	d := deriver{key: true, coders: map[reflect.Type]*coder{}}
-	k := &KeyForm{d.derive(t, pathOf(t)), t}
+	k := &KeyForm{coder: d.derive(t, pathOf(t)), typ: t}
+	for part := range d.coders {
+		k.calls = k.calls || !isTime(part) && formOf(part) != noForm
+	}
 	if err := d.failed(t); err != nil {
 		return nil, err
 	}
 	return k, nil
 }
 
-// Append appends the bytes of the key at p to dst. It may overwrite the spare capacity of dst.
+// Append appends the bytes of the key at p to dst. It may overwrite the spare capacity of dst. If a method of the key's type
+// fails, it panics with a *KeyError, as a key function would that fails: no bytes may stand for that key.
 func (k *KeyForm) Append(dst []byte, p unsafe.Pointer) []byte {
 	if at := len(dst); (k.kind == kindInt64 || k.kind == kindUint64) && *(*uint64)(p) <= math.MaxUint32 {
 		if at+8 > cap(dst) {
@@ -61,9 +66,29 @@ func (k *KeyForm) Append(dst []byte, p unsafe.Pointer) []byte {
 	if k.text {
 		return appendText(dst, k.coder, p)
 	}
-	dst, _ = k.write(dst, p) // types with methods of their own, which could fail, are refused
+	dst, err := k.write(dst, p)
+	if err != nil {
+		panic(&KeyError{k.typ, err})
+	}
 	return dst
 }
+
+// MayFail reports whether Append calls methods of the key's type, and may therefore panic.
+func (k *KeyForm) MayFail() bool { return k.calls }
+
+// A KeyError occurs when a method of a key's type fails or panics.
+type KeyError struct {
+	typ reflect.Type
+	err error
+}
+
+// Error names the type and the method.
+func (e *KeyError) Error() string {
+	return fmt.Sprintf("%v: a key of type %v: %v", tuple.ErrEncode, e.typ, e.err)
+}
+
+// Unwrap returns tuple.ErrEncode and the error of the method.
+func (e *KeyError) Unwrap() []error { return []error{tuple.ErrEncode, e.err} }
 
 // Decode reads the key that b is into the value at p, and sets all of it. Byte slices in it are views of b. The error is ErrKey, and
 // names the field.

@@ -166,9 +166,8 @@ func TestKeyOfRefuses(t *testing.T) {
 	part.List is of type []int: use an array, a string or []byte
 	part.M is of type map[string]int: use an array or a struct
 	part.P is of pointer type *int: use int
-	part.Any is of interface type interface {}, and its reader could not know the type of the value: use a concrete type
-	part.Addr is of type netip.Addr, which has a form of its own: use the text or bytes of the value
-	part.r is not exported and would be lost: export it, leave the field out with the tag ` + "`askback:\"-\"`" + `, or give the type MarshalBinary and UnmarshalBinary`
+	part.Any is of interface type interface {}, and its reader could not know the type of the value: use a concrete type, or stream.RegisterCodec
+	part.r is not exported and would be lost: export it, leave the field out with the tag ` + "`askback:\"-\"`" + `, or give the type MarshalBinary and UnmarshalBinary, or a codec by stream.RegisterCodec`
 	if err == nil || err.Error() != want {
 		t.Errorf("%v\nwant\n%s", err, want)
 	}

@@ -23,9 +23,15 @@ func (c *Form) Layout() string {
 func (k *KeyForm) Layout() string { return keyLayout(k.typ) }
 
 func keyLayout(t reflect.Type) string {
-	switch {
+	switch form := formOf(t); {
 	case isTime(t):
 		return kindTime.layout()
+	case form == wrappedForm:
+		return keyLayout(t.Field(0).Type)
+	case form != noForm:
+		return string(form)
+	case t.Kind() == reflect.Pointer:
+		return keyLayout(t.Elem())
 	case t.Kind() == reflect.Slice: // no other slice is a key
 		return kindBytes.layout()
 	case t.Kind() == reflect.Array && isByte(t.Elem()):
@@ -46,7 +52,7 @@ func keyLayout(t reflect.Type) string {
 // layout is the same for kinds that write the same value alike.
 func (k kind) layout() string {
 	switch k {
-	case kindBytes, kindString:
+	case kindBytes, kindExactBytes, kindString:
 		return "text"
 	case kindInt64, kindInt32, kindInt16, kindInt8, kindUint64, kindUint32, kindUint16, kindUint8:
 		return "integer"
@@ -56,7 +62,7 @@ func (k kind) layout() string {
 		return "float32"
 	case kindBool:
 		return "bool"
-	case kindTime:
+	case kindTime, kindZoned:
 		return "time"
 	}
 	return "other"

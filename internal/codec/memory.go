@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// This file, scalars.go and composites.go alone read and write memory by address; reflect.go goes through package reflect.
+// Coders read and write memory by address.
 // Each function is derived for one type and called with the address of a variable of that type only; offsets come from
 // package reflect.
 
@@ -54,6 +54,8 @@ const (
 	kindFloat32
 	kindBool
 	kindTime
+	kindExactBytes // nil and empty differ
+	kindZoned      // a time with its zone
 )
 
 // scalarKind returns the kind of a type that has one, leaving aside that it may have a form of its own.
@@ -118,6 +120,18 @@ func appendSteps(r *tuple.Row, steps []step, p unsafe.Pointer) {
 			r.Bool(*(*bool)(p))
 		case kindTime:
 			r.Time(*(*time.Time)(p))
+		case kindExactBytes:
+			if b := *(*[]byte)(p); len(b) > 0 || b == nil {
+				r.Bytes(b)
+			} else {
+				r.Binary(b)
+			}
+		case kindZoned:
+			if t := *(*time.Time)(p); isUTC(t) {
+				r.Time(t)
+			} else {
+				s.append(r, p)
+			}
 		default:
 			s.append(r, p)
 		}
@@ -153,7 +167,7 @@ func (r *reader) read(t tuple.Tuple, p unsafe.Pointer) error {
 		}
 		p := unsafe.Add(p, s.offset)
 		switch b := src[0]; s.kind {
-		case kindBytes:
+		case kindBytes, kindExactBytes:
 			if n := int(b - wire.FixStr); n < 32 {
 				*(*[]byte)(p) = view(src[1 : 1+n])
 				src = src[1+n:]

@@ -2,7 +2,6 @@ package codec
 
 import (
 	"bytes"
-	"encoding"
 	"fmt"
 	"reflect"
 	"slices"
@@ -14,7 +13,7 @@ import (
 
 // mapOf returns the coder of a map type. Maps have no memory that is known, so each is read and written by reflection,
 // and allocates.
-func mapOf(t reflect.Type, key, elem *coder) *coder {
+func mapOf(t reflect.Type, key, elem *coder, exact bool) *coder {
 	return &coder{
 		whole: true, nilable: true, nests: 1 + max(key.nests, elem.nests),
 		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
@@ -22,7 +21,7 @@ func mapOf(t reflect.Type, key, elem *coder) *coder {
 			if m.IsNil() {
 				return append(dst, wire.Nil), nil
 			}
-			return writeMap(dst, m, key, elem)
+			return writeMap(dst, m, key, elem, exact)
 		},
 		read: func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 			if len(src) > 0 && src[0] == wire.Nil {
@@ -54,8 +53,8 @@ func mapOf(t reflect.Type, key, elem *coder) *coder {
 }
 
 // writeMap appends the entries of a map in the order of their encoded keys. Keys that are encoded alike, such as NaNs,
-// are in the order of their values.
-func writeMap(dst []byte, m reflect.Value, key, elem *coder) (_ []byte, err error) {
+// are in the order of their values. In the exact form it is an error if a reader would make one key of them.
+func writeMap(dst []byte, m reflect.Value, key, elem *coder, exact bool) (_ []byte, err error) {
 	type span struct{ from, value, to int }
 	k, v := reflect.New(m.Type().Key()), reflect.New(m.Type().Elem())
 	spans := make([]span, 0, m.Len())
@@ -81,8 +80,20 @@ func writeMap(dst []byte, m reflect.Value, key, elem *coder) (_ []byte, err erro
 		}
 		return bytes.Compare(dst[a.value:a.to], dst[b.value:b.to])
 	}
-	if !slices.IsSortedFunc(spans, order) {
+	inOrder := slices.IsSortedFunc(spans, order)
+	if !inOrder {
 		slices.SortFunc(spans, order)
+	}
+	for i := 1; exact && i < len(spans); i++ {
+		if a, b := spans[i-1], spans[i]; bytes.Equal(dst[a.from:a.value], dst[b.from:b.value]) {
+			k.Elem().SetZero()
+			if _, err := key.read(dst[a.from:a.value], k.UnsafePointer()); err == nil && k.Elem().Equal(k.Elem()) {
+				return nil, fmt.Errorf("a %v has two keys that would both be read as %v, since they differ only in an address, a monotonic "+
+					"clock reading or a field that is left out: use keys without these, such as t.UTC() for a time", m.Type(), k.Elem())
+			}
+		}
+	}
+	if !inOrder {
 		sorted := make([]byte, 0, len(dst)-start)
 		for _, s := range spans {
 			sorted = append(sorted, dst[s.from:s.to]...)
@@ -98,66 +109,4 @@ func shortKey(src []byte) string {
 		return fmt.Sprintf("%.40q", name)
 	}
 	return wire.Kind(src)
-}
-
-// binaryOf returns the coder of a type that has its own binary form.
-func binaryOf(t reflect.Type) *coder {
-	want := "binary form of " + t.String()
-	return &coder{
-		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			b, err := marshal(t, "MarshalBinary", func() ([]byte, error) {
-				return reflect.NewAt(t, p).Interface().(encoding.BinaryMarshaler).MarshalBinary()
-			})
-			return append(wire.AppendBin(dst, len(b)), b...), err
-		},
-		read: func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
-			return unmarshal(src, want, reflect.NewAt(t, p).Interface().(encoding.BinaryUnmarshaler).UnmarshalBinary)
-		},
-	}
-}
-
-// textOf returns the coder of a type that has its own form as text.
-func textOf(t reflect.Type) *coder {
-	want := "text form of " + t.String()
-	return &coder{
-		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			b, err := marshal(t, "MarshalText", func() ([]byte, error) {
-				return reflect.NewAt(t, p).Interface().(encoding.TextMarshaler).MarshalText()
-			})
-			return append(wire.AppendStr(dst, len(b)), b...), err
-		},
-		read: func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
-			return unmarshal(src, want, reflect.NewAt(t, p).Interface().(encoding.TextUnmarshaler).UnmarshalText)
-		},
-	}
-}
-
-// marshal calls a method of the user's. Its panic is an error.
-func marshal(t reflect.Type, method string, call func() ([]byte, error)) (b []byte, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("panic: %v", r)
-		}
-		if err != nil {
-			b, err = nil, fmt.Errorf("%s of %v: %w", method, t, err)
-		}
-	}()
-	return call()
-}
-
-// unmarshal hands the string or binary value that src begins with to a method of the user's. Its panic is an error.
-func unmarshal(src []byte, want string, call func([]byte) error) (rest []byte, err *tuple.FieldError) {
-	b, rest, err := text(src, want)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = &tuple.FieldError{Want: want, Got: fmt.Sprintf("%s at which it panics: %v", wire.Kind(src), r)}
-		}
-	}()
-	if e := call(view(b)); e != nil {
-		return nil, &tuple.FieldError{Want: want, Got: fmt.Sprintf("%s that it rejects: %v", wire.Kind(src), e)}
-	}
-	return rest, nil
 }

@@ -201,7 +201,7 @@ func readTime(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 	}
 	when, ok := wire.Timestamp(src)
 	if !ok {
-		when, _, ok = zoned(src)
+		when, _, ok = withOffset(src)
 	}
 	if !ok {
 		return nil, wrong("timestamp", src)

@@ -74,11 +74,13 @@ func (k *keeper) whole(t reflect.Type) (*Whole, error) {
 	if len(k.problems) > 0 {
 		return nil, &TypeError{Type: t.String(), Use: "kept in state", Problems: k.problems}
 	}
+	k.markUsed()
 	return &Whole{coder: c, views: k.views || k.forms, forms: k.forms}, nil
 }
 
 // keep returns the coder of a type that is at path. After a problem it returns any coder.
 func (k *keeper) keep(t reflect.Type, path string) *coder {
+	k.parts = append(k.parts, t)
 	if c := k.form(t, path); c != nil {
 		k.forms = true
 		return c
@@ -103,7 +105,7 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 		if holdsAddress(t.Key()) {
 			k.problem(path+"[key]", "use a key that is a value", "is of type %v, and a restore would not give the same pointer", t.Key())
 		}
-		return mapOf(t, k.keep(t.Key(), path+"[key]"), k.keep(t.Elem(), path+"[]"))
+		return mapOf(t, k.keep(t.Key(), path+"[key]"), k.keep(t.Elem(), path+"[]"), true)
 	case kind == reflect.Pointer:
 		elem := k.keep(t.Elem(), path)
 		if elem.nilable { // so that a pointer to nil is not nil

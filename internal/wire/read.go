@@ -67,8 +67,17 @@ func Number(v []byte) (x float64, ok bool) {
 	return float64(n), ok
 }
 
-// Timestamp returns the time that v is, in any of msgpack's three forms.
+// Timestamp returns the time that v is, in UTC: a timestamp in any of msgpack's three forms, or a time with a zone.
 func Timestamp(v []byte) (time.Time, bool) {
+	if v[0] == Ext8 {
+		if timestamp, _, ok := Zoned(v); ok {
+			v = timestamp
+		}
+	}
+	return plainTimestamp(v)
+}
+
+func plainTimestamp(v []byte) (time.Time, bool) {
 	var sec int64
 	var nsec uint32
 	switch {
