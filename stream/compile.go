@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -236,7 +237,9 @@ func (c *compiler) connect(n *node) {
 	case n.tick < time.Millisecond && (n.mustTick || n.tick != 0):
 		c.reject(n.name, "Tick(%v): take at least 1ms", n.tick)
 	}
-	if !n.dropsLate && slices.ContainsFunc(n.late, func(o *output) bool { return !c.t.reads(o) }) {
+	if n.state.Kind == meaning.Sort {
+		c.checkSort(n)
+	} else if !n.dropsLate && slices.ContainsFunc(n.late, func(o *output) bool { return !c.t.reads(o) }) {
 		if len(n.late) == 1 {
 			c.reject(n.name, "no step reads the values that come when their window is closed: read them with Late, or call DropLate")
 		} else {

@@ -7,13 +7,6 @@ import (
 	"github.com/askback/askback/state"
 )
 
-// ExpireAfter forgets a key of Count, Reduce or Aggregate that has had no value for that long, in event time (or in processing time, see
-// ByProcessingTime) and at least a millisecond. Its result is emitted then, and a value that comes later begins anew. So the state holds the keys of that time, and not all that there ever were.
-func (k Keyed[K, T]) ExpireAfter(d time.Duration) Keyed[K, T] {
-	k.g.setExpire(d)
-	return k
-}
-
 func (g *grouped) setExpire(d time.Duration) {
 	if problem := expires(g.port(nil), g.port(nil).clocked(), d); problem != "" {
 		declared(g.t, "ExpireAfter").reject("", "ExpireAfter(%v): %s", d, problem)

@@ -106,13 +106,7 @@ func (g *grouped) aggregate(name string, f foldSpec) *output {
 		p := x.part(n)
 		p.prepare, p.finish = t.open, t.finish
 		if g.expire > 0 {
-			p.prepare = func(ctx bolt.Context) (err error) {
-				if t.expiry, err = openExpiry(ctx, "results", g.expire, t.expire); err != nil {
-					return err
-				}
-				return t.open(ctx)
-			}
-			p.advance = func(now int64) { t.expiry.advance(now) }
+			return []push{t.expiring(p, g.expire, g.read)}
 		}
 		if t.changes {
 			p.tick = func(time.Time) { t.flush() }
@@ -146,7 +140,8 @@ type folding struct {
 	plain   bool // neither changes nor expiry
 	changes bool
 	marks   *state.Map[string, bool] // the keys that have changed since the last flush
-	expiry  *expiry                  // nil: keys are kept for good
+	expiry  *expiry                  // of ExpireAfter under earlier rules; else nil
+	aside   unsafe.Pointer           // if set, the state that takes the next value in place of its key's
 	buf     []byte
 	tally   tally
 }
@@ -162,6 +157,9 @@ func (f *folding) open(ctx bolt.Context) (err error) {
 // state returns the state of a key for a new value.
 func (f *folding) state(key []byte) unsafe.Pointer {
 	if !f.plain {
+		if f.aside != nil {
+			return f.aside
+		}
 		f.changed(key)
 	}
 	return f.kept.at(key)

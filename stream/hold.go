@@ -15,10 +15,13 @@ import (
 // so a restored task releases the same values in the same order.
 type hold struct {
 	ports []holdPort
-	due   calendar // its numbers are arrival × len(ports) + port
+	due   calendar // its numbers have the rank above rankShift, and below it arrival × len(ports) + port
 	ready bool     // the values of a restored task are in the calendar
 	key   [16]byte
 }
+
+// rankShift leaves room for 4,096 ranks, and for ten million values a second during 14 years.
+const rankShift = 52
 
 type holdPort struct {
 	typ    *valueType
@@ -41,13 +44,17 @@ func openHold(ctx state.Opener, name string, types ...*valueType) (*hold, error)
 }
 
 // put keeps a copy of a value.
-func (h *hold) put(port int, at int64, v unsafe.Pointer) {
+func (h *hold) put(port int, at int64, v unsafe.Pointer) { h.putRanked(0, port, at, v) }
+
+// putRanked is put for a value that leaves after those of the same time and a lower rank, whenever these come.
+func (h *hold) putRanked(rank, port int, at int64, v unsafe.Pointer) {
 	h.find()
 	var arrival uint64
 	for i := range h.ports {
 		arrival += h.ports[i].values.NextNumber()
 	}
 	p, d := &h.ports[port], due{at, arrival*uint64(len(h.ports)) + uint64(port)}
+	d.number |= uint64(min(rank, 1<<(64-rankShift)-1)) << rankShift
 	kept := p.values.at(h.text(d))
 	if p.typ.set(kept, v); p.detach != nil {
 		p.detach(kept)
@@ -75,12 +82,20 @@ func (h *hold) take() (port int, at int64, v unsafe.Pointer) {
 	h.find()
 	d := h.due[0]
 	h.due.remove()
-	port = int(d.number % uint64(len(h.ports)))
+	port = h.portOf(d)
 	p, key := &h.ports[port], h.text(d)
 	p.typ.set(p.out, p.values.peek(key))
 	p.values.Delete(unsafe.String(&key[0], len(key)))
 	return port, d.at, p.out
 }
+
+// peek returns the value that take would release, for reading; there must be one.
+func (h *hold) peek() unsafe.Pointer {
+	h.find()
+	return h.ports[h.portOf(h.due[0])].values.peek(h.text(h.due[0]))
+}
+
+func (h *hold) portOf(d due) int { return int(d.number % (1 << rankShift) % uint64(len(h.ports))) }
 
 // last returns the latest time of a value that is not after limit; minTime if there is none. It looks at all values.
 func (h *hold) last(limit int64) int64 {

@@ -21,15 +21,16 @@ import (
 // An instance is one task of an operator: the steps that were fused, as functions that call each other. One goroutine owns
 // it.
 type instance struct {
-	op    *operator
-	ctx   context.Context // of the running call
-	task  bolt.Context    // since Prepare
-	err   error           // of the running call
-	out   tuple.Emitter   // of the running call
-	emits []*emitting
-	at    *place     // where user code runs, as far as it is known; after a panic the culprit
-	ids   Identifier // the sink that is the operator, if it needs message ids
-	count *folding   // the first step, if it is a Count that may gather its keys; see tallying
+	op     *operator
+	ctx    context.Context // of the running call
+	task   bolt.Context    // since Prepare
+	err    error           // of the running call
+	out    tuple.Emitter   // of the running call
+	emits  []*emitting
+	at     *place     // where user code runs, as far as it is known; after a panic the culprit
+	ids    Identifier // the sink that is the operator, if it needs message ids
+	count  *folding   // the first step, if it is a Count that may gather its keys; see tallying
+	origin *origin    // of the running tuple; nil if no step asks
 
 	rules rules.Rules // of the task's log, since Prepare
 
@@ -199,7 +200,11 @@ func (x *instance) input(in *channelIn, f *tuple.Fields) (func(tuple.Tuple) erro
 		pushes = append(pushes, x.port(r.node)[r.port])
 	}
 	typ := in.stream.from.typ // that of dead letters has a form of its own
-	return typ.take(f, typ.fan(pushes), x.rules, in.exact())
+	take, err := typ.take(f, typ.fan(pushes), x.rules, in.exact())
+	if err == nil && x.origin != nil {
+		take = x.origin.noting(x.op, in, take)
+	}
+	return take, err
 }
 
 // Prepare implements bolt.Preparer.

@@ -19,6 +19,7 @@ type grouped struct {
 	route   *keying
 	every   time.Duration
 	expire  time.Duration // how long a key is kept that has no value; 0: for good
+	read    timeReader    // of ExpireAfter
 	combine bool
 }
 

@@ -22,7 +22,7 @@ import (
 func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late time.Duration) Stream[T] {
 	n := in.t.reader(name, step, in.from, typeOf[T](), of != nil)
 	n.keeps, n.small, n.assigns = true, true, true
-	n.state.Kind = meaning.AssignTime
+	n.state.Kind, n.bound = meaning.AssignTime, late
 	if late < 0 || late > maxWindow {
 		n.t.reject(name, "AssignTime: values come %v late: take 0 to %v", late, maxWindow)
 	}

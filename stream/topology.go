@@ -107,6 +107,7 @@ type node struct {
 	small     bool          // its state is small, and part of the position of a source that it is fused with
 	combines  bool          // it joins values to one
 	assigns   bool          // it assigns event time
+	bound     time.Duration // how late its values may come, if it does
 	timed     bool          // it goes by the event time of its input: it has windows, or may have timers or keys that expire
 	clocked   bool          // it goes by processing time instead
 	state     meaning.Step  // the kind and the settings of its state, for the plan's version; every step with state sets it

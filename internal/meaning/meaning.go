@@ -64,4 +64,7 @@ const (
 	Enrich     Kind = "enrich"
 	Process    Kind = "process"
 	Sink       Kind = "sink" // with a snapshot
+
+	Sort        Kind = "sort"
+	Deduplicate Kind = "deduplicate"
 )

@@ -37,7 +37,7 @@ func (k *typed) arriving(name string, tasks int, of division, in flow) flow {
 	st.tasks = tasks
 	st.port(in.readings())
 	st.fold = func(msgid.Alias) stepFold {
-		return &clockedFold{timedFold: of.fold(st).(timedFold), now: none, reads: true}
+		return &clockedFold{timedFold: of.fold(st).(timedFold), now: none}
 	}
 	sums := stream.AggregateWindow(stream.Window(stream.KeyBy(in.s.ByProcessingTime(), shortKey), of.windows), name, aggregatedRunning).Parallel(tasks)
 	if k.isolate() {
@@ -58,12 +58,11 @@ type timedFold interface {
 // A clockedFold is the fold of a step that goes by processing time: that of its last tick.
 type clockedFold struct {
 	timedFold
-	now   int64
-	reads bool // the clock, for a value that comes before the first tick
+	now int64
 }
 
 func (f *clockedFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
-	if f.now == none && f.reads {
+	if f.now == none { // a value that comes before the first tick reads the clock
 		f.tick(int64(d.chance().now()), d, emit)
 	}
 	v.came = f.now
@@ -88,14 +87,12 @@ func (k *typed) forgetting(name string, tasks int, after time.Duration, clocked 
 	st.tasks = tasks
 	st.port(in.readings())
 	st.fold = func(msgid.Alias) stepFold {
-		f := &expiryFold{step: st, after: int64(after), now: none}
-		if clocked {
-			return &clockedFold{timedFold: f, now: none}
-		}
-		return f
+		return &expiryFold{step: st, after: int64(after), clocked: clocked, now: none}
 	}
 	if clocked {
 		in.s = in.s.ByProcessingTime()
+	} else {
+		in.s = in.s.TimeBy(itemTime)
 	}
 	sums := stream.Aggregate(stream.KeyBy(in.s, shortKey).ExpireAfter(after), name, func(acc *uint64, v item) { *acc = aggregated(*acc, v) }).Parallel(tasks)
 	return k.entryItems(st, sums)
@@ -114,47 +111,84 @@ func (k *typed) entryItems(st *step, sums stream.Stream[stream.Entry[string, uin
 	return k.flowOf(made, stream.Map(sums, made.name, func(e stream.Entry[string, uint64]) item { return itemOf(e.Key, e.Value) }))
 }
 
-// An expiryFold keeps the sums of its keys in the order in which they came.
+// An expiryFold keeps the sums of its keys in the order in which they began. By event time it adds the values when
+// watermarks have passed them, in the order of their times and then of their channels.
 type expiryFold struct {
 	stateless
-	step  *step
-	after int64
-	now   int64
-	keys  []expiring
+	step    *step
+	after   int64
+	clocked bool
+	now     int64
+	keys    []expiring
+	held    []value
 }
 
 type expiring struct {
 	value
-	written int64
+	first, last int64
 }
 
-func (f *expiryFold) take(v value, _ *draws, _ func(*stepOutput, value)) error {
-	key := shortKey(v.item)
-	i := slices.IndexFunc(f.keys, func(e expiring) bool { return e.key == key })
-	if i < 0 {
-		i = len(f.keys)
-		f.keys = append(f.keys, expiring{value: value{key: key}})
+func (f *expiryFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
+	if v.at = itemTime(v.item).UnixNano(); f.clocked {
+		f.now = max(f.now, int64(d.chance().now()))
+		v.at = f.now
 	}
-	f.keys[i].n, f.keys[i].written = aggregated(f.keys[i].n, v.item), f.now
+	if v.at < f.now || f.clocked {
+		f.add(v, emit)
+	} else {
+		f.held = append(f.held, v)
+	}
 	return nil
 }
 
-// watermark emits the keys that expire, those first that were written first.
-func (f *expiryFold) watermark(now int64, emit func(*stepOutput, value)) {
-	if now <= f.now || now == ended {
+func (f *expiryFold) add(v value, emit func(*stepOutput, value)) {
+	key := shortKey(v.item)
+	i := slices.IndexFunc(f.keys, func(e expiring) bool { return e.key == key })
+	if i >= 0 && v.at <= f.keys[i].first-f.after {
+		emit(f.step.main, value{key: key, n: aggregated(0, v.item)})
 		return
 	}
-	f.now = now
-	for i := range f.keys {
-		if f.keys[i].written == none {
-			f.keys[i].written = now
-		}
+	if i >= 0 && v.at >= f.keys[i].last+f.after {
+		emit(f.step.main, f.keys[i].value)
+		f.keys, i = slices.Delete(f.keys, i, i+1), -1
 	}
+	if i < 0 {
+		i = len(f.keys)
+		f.keys = append(f.keys, expiring{value{key: key}, v.at, v.at})
+	}
+	e := &f.keys[i]
+	e.n, e.first, e.last = aggregated(e.n, v.item), min(e.first, v.at), max(e.last, v.at)
+}
+
+func (f *expiryFold) tick(now int64, _ *draws, emit func(*stepOutput, value)) {
+	if f.clocked {
+		f.now = max(f.now, now)
+		f.expire(now, emit)
+	}
+}
+
+func (f *expiryFold) watermark(now int64, emit func(*stepOutput, value)) {
+	if f.clocked {
+		return
+	}
+	f.now = max(f.now, now)
+	slices.SortStableFunc(f.held, func(a, b value) int { return cmp.Or(cmp.Compare(a.at, b.at), a.channel-b.channel) })
+	for ; len(f.held) > 0 && f.held[0].at < f.now; f.held = f.held[1:] {
+		f.expire(f.held[0].at, emit)
+		f.add(f.held[0], emit)
+	}
+	if now != ended {
+		f.expire(now, emit)
+	}
+}
+
+// expire emits the keys whose time is over, in the order of their last values.
+func (f *expiryFold) expire(now int64, emit func(*stepOutput, value)) {
 	over := slices.Clone(f.keys)
-	slices.SortStableFunc(over, func(a, b expiring) int { return cmp.Compare(a.written, b.written) })
-	f.keys = slices.DeleteFunc(f.keys, func(e expiring) bool { return e.written+f.after <= now })
+	slices.SortStableFunc(over, func(a, b expiring) int { return cmp.Compare(a.last, b.last) })
+	f.keys = slices.DeleteFunc(f.keys, func(e expiring) bool { return e.last+f.after <= now })
 	for _, e := range over {
-		if e.written+f.after <= now {
+		if e.last+f.after <= now {
 			emit(f.step.main, e.value)
 		}
 	}

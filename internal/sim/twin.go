@@ -38,8 +38,9 @@ type value struct {
 	joined [2]*item // of a pair: nil for one that is missing
 	at     int64    // of a pair, Unix ns
 
-	port int   // of the step that takes it
-	came int64 // the processing time at which that takes it, Unix ns; 0: the step goes by event time
+	channel int   // the number of the task that sent it
+	port    int   // of the step that takes it
+	came    int64 // the processing time at which that takes it, Unix ns; 0: the step goes by event time
 }
 
 // read reads a value from the bytes of its tuple, by hand.
@@ -320,6 +321,7 @@ func (f *groupFold) tuple(ch *topology.Channel, data []byte) error {
 	if first := f.steps()[0]; first.fails && f.g.k.w.incurable(first.name, v.item.Root) {
 		return fmt.Errorf("step %s has processed %s, which cannot be", first.name, v.item.Root)
 	}
+	v.channel = int(ch.ID.Source.Index)
 	f.read(c.from, v)
 	return f.err
 }

@@ -1,0 +1,97 @@
+package stream
+
+import (
+	"unsafe"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/meaning"
+)
+
+// Sort returns the values of a stream in the order of their event times. A value waits until event time has reached it.
+// Values of the same time are in the order of the merged streams, then of their tasks, then of their arrival.
+//
+// The step has one task, and so have the steps behind it unless Parallel says otherwise: they all see this order.
+// Keyed.Sort orders the values of each key, with any number of tasks.
+//
+// A value that is earlier than event time is late. A step must read such values (Late), or DropLate drops them. The
+// stream must know when its values happened; see AssignTime and TimeBy.
+func Sort[T any](in Stream[T], name string) Stream[T] {
+	all := grouped{t: in.t, from: regrouped(in.from, global)}
+	return streamOf[T](all.sort(name, typeOf[T](), readTime[T]))
+}
+
+// Sort is the function Sort for each task of the step. All values of a key come to one task, so they are in order.
+//
+// They stay in order for a step that reads them by the same key, or that is fused with this one. Rebalance, and a step
+// with another number of tasks, deal them out.
+func (k Keyed[K, T]) Sort(name string) Stream[T] {
+	return streamOf[T](k.g.sort(name, typeOf[T](), readTime[T]))
+}
+
+// DropLate drops the values that come too late for the step, which is a Sort or has windows. The report counts them.
+func (s Stream[T]) DropLate() Stream[T] {
+	if n := producer(s.t, s.from, "DropLate"); n != nil {
+		n.dropLate()
+	}
+	return s
+}
+
+func (n *node) dropLate() {
+	if len(n.late) == 0 {
+		n.t.reject(n.name, "DropLate: the step has no stream of late values: call it on the stream that Sort returns, or leave it out")
+	}
+	n.dropsLate = true
+}
+
+func (g *grouped) sort(name string, values *valueType, read timeReader) *output {
+	n, out := g.ordered(name, "Sort", values)
+	n.state.Kind, n.semantics = meaning.Sort, "sorted by event time"
+	n.needsTimes("")
+	late := n.computes(values)
+	late.tag = &tagging{name: "late", typ: values}
+	n.late = []*output{late}
+	n.make = func(x *instance) []push {
+		s := &sorting{ordering: newOrdering(x, n, read), next: x.push(out).at, tooLate: x.push(late).at}
+		p := x.part(n)
+		p.prepare = func(ctx bolt.Context) error { return s.open(ctx) }
+		p.advance, p.end, p.late = s.advance, s.end, s.lateSoFar
+		return []push{{at: s.take}}
+	}
+	return out
+}
+
+// checkSort rejects a Sort that would not do what it says.
+func (c *compiler) checkSort(n *node) {
+	if n.ports[0].key == nil && n.parallel > 1 {
+		c.reject(n.name, "Parallel(%d): one task sorts all values: leave it out, or sort the values of each key by KeyBy(…).Sort", n.parallel)
+	}
+	if !n.dropsLate && !c.t.reads(n.late[0]) {
+		c.reject(n.name, "no step reads the values that come too late to be sorted: read them with Late, or call DropLate")
+	}
+}
+
+// A sorting is a Sort in one task.
+type sorting struct {
+	ordering
+	next, tooLate func(unsafe.Pointer)
+}
+
+func (s *sorting) take(v unsafe.Pointer) {
+	s.restored()
+	switch at, ok := s.timeOf(v); {
+	case !ok:
+	case at < s.now:
+		s.countLate()
+		s.tooLate(v)
+	case s.reached(at):
+		s.next(v)
+	default:
+		s.wait(at, v)
+	}
+}
+
+func (s *sorting) advance(now int64) {
+	s.restored()
+	s.rise(now)
+	s.release(func(_ int64, v unsafe.Pointer) { s.next(v) })
+}
