@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"bytes"
 	"encoding/binary"
 	"reflect"
 	"time"
@@ -301,7 +302,7 @@ func (c *combiner) Restore(data []byte) error {
 		if data = data[n+1:]; m <= 0 || length > uint64(len(data)-m) {
 			return errParts
 		}
-		t, err := tuple.Parse(f, data[m:m+int(length)])
+		t, err := tuple.Parse(f, bytes.Clone(data[m:m+int(length)])) // a value may hold views of it
 		if err != nil {
 			return err
 		}

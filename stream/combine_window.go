@@ -3,6 +3,8 @@ package stream
 import (
 	"encoding/binary"
 	"unsafe"
+
+	"github.com/askback/askback/bolt"
 )
 
 // Combine has the values of each key and window combined before they travel, in the tasks where they are made. That is worth it where many values are
@@ -10,6 +12,9 @@ import (
 //
 // The aggregation must have a Merge, and accumulators that do not grow with the number of values. Late values are combined with none; they must be
 // dropped (DropLate), since their stream would be one of accumulators.
+//
+// Combine saves nothing behind a source that declares IdleAfter: event time would go on without the values that an idle task holds, so
+// each value travels at once. That does not apply to AllTime.
 func (w Windowed[K, T]) Combine() Windowed[K, T] {
 	w.w.g.combine = true
 	return w
@@ -25,8 +30,6 @@ func (s *windowStep) addCombined(name string) *output {
 		t.reject(name, "Combine: the aggregation has no Merge: give it one, or leave Combine out")
 	case s.large:
 		t.reject(name, "Combine: the accumulators grow with the number of values, and nothing would be saved: leave Combine out")
-	case s.idle:
-		t.reject(name, "Combine: what it has combined waits for event time in other tasks, and CloseIdle would not close it: leave one of the two out")
 	case s.early > 0:
 		t.reject(name, "Combine: values are held back until their window ends, and Early would tell results without them: leave out one of the two")
 	case !s.drop && !s.windows.all():
@@ -44,10 +47,14 @@ func (s *windowStep) addCombined(name string) *output {
 		f := first.task(x, combine)
 		f.combiner = &sliceCombiner{
 			combiner: newCombiner(f.states, f.states, 0, f.merge, form, x.push(parts).at),
-			f:        f, length: gcd(int64(f.windows.size), int64(f.windows.every)), now: minTime,
+			f:        f, now: minTime, next: minTime, oldest: minTime,
 		}
 		p := x.part(combine)
 		p.writer, p.finish, p.advance = f.combiner, f.combiner.flush, f.combiner.advance
+		p.prepare = func(bolt.Context) error {
+			f.combiner.passes = f.when != nil && !x.rules.CombinesBehindIdleSources() && combine.mayBeIdle()
+			return nil
+		}
 		return []push{f.take(f)}
 	}
 	s.g, s.values, s.when = s.g.combined(parts), form.valueType, nil
@@ -71,22 +78,26 @@ func (s *windowStep) addCombined(name string) *output {
 // of a slice is held until event time has come to its end: no window that holds the slice is closed before.
 type sliceCombiner struct {
 	*combiner
-	f      *windowing
-	length int64 // of a slice
-	now    int64 // the end of the last slice that event time has left
-	from   int64 // the slice of the last value
-	key    []byte
+	f        *windowing
+	passes   bool  // it holds nothing, since its task may be taken for idle
+	now      int64 // the end of the last slice that event time has left
+	next     int64 // event time leaves no other slice before that
+	oldest   int64 // no slice that it holds begins before that; endOfTime: it holds none
+	from, to int64 // the slice of the last value
+	key      []byte
 }
 
 // begin returns the state that a value is to be added to.
 func (c *sliceCombiner) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 	timed := c.f.when != nil
-	if timed && (at < c.from || at >= c.from+c.length) {
-		c.from = floorDiv(at, c.length) * c.length
+	if timed && (at < c.from || at >= c.to) {
+		c.from, c.to = c.f.windows.slice(at)
 	}
 	c.key = c.f.key.text(v)
 	var s *combined
-	if !timed || c.from >= c.now { // else it may be late: then it is counted as one value
+	if c.passes {
+		c.vacate()
+	} else if !timed || c.from >= c.now { // else it may be late: then it is counted as one value
 		s = c.slot(c.key)
 	}
 	if c.f.again = s == nil; c.f.again {
@@ -98,7 +109,7 @@ func (c *sliceCombiner) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 	}
 	if !s.used {
 		s.begin(c.key)
-		s.at = c.from
+		s.at, c.oldest = c.from, min(c.oldest, c.from)
 	}
 	return s.value()
 }
@@ -106,20 +117,46 @@ func (c *sliceCombiner) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 // pass emits the last value alone.
 func (c *sliceCombiner) pass() { c.put(c.key, c.from, c.own) }
 
+// vacate emits the values that a combiner which passes was restored with: it held them under earlier rules, or before IdleAfter was declared.
+func (c *sliceCombiner) vacate() {
+	if c.passes && c.oldest != endOfTime {
+		c.flush()
+		c.oldest = endOfTime
+	}
+}
+
+// vacate has the combiners of a source do so before it is idle. They emit the same as they would before its next value.
+func (r *reader) vacate() {
+	for _, p := range r.parts {
+		if c, ok := p.writer.(*sliceCombiner); ok {
+			c.vacate()
+		}
+	}
+}
+
 // advance emits what there is of the slices that event time has left.
 func (c *sliceCombiner) advance(now int64) {
-	timed := c.f.when != nil
+	c.vacate()
 	switch {
-	case !timed && now == endOfTime:
-		c.flush()
+	case now == endOfTime:
+		if c.flush(); c.f.when != nil {
+			c.now = maxTime
+		}
 		return
-	case !timed || now < c.now+c.length:
+	case c.f.when == nil || now < c.next:
 		return
 	}
-	c.now = floorDiv(now, c.length) * c.length
+	var from int64
+	from, c.next = c.f.windows.slice(now)
+	if c.now = max(c.now, from); c.oldest >= c.now {
+		return
+	}
+	c.oldest = endOfTime
 	for _, s := range c.all {
 		if s.at < c.now {
 			c.release(s)
+		} else {
+			c.oldest = min(c.oldest, s.at)
 		}
 	}
 }

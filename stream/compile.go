@@ -20,6 +20,7 @@ import (
 // with as many tasks. It begins an operator of its own if
 //
 //   - it was declared Isolate or Nondeterministic, as a Lookup is, or reads a step that was;
+//   - it was declared CloseIdle, which moves the event time of the whole operator;
 //   - it has an error policy or retries: the runtime takes back the output of a failed call and repeats it, which must
 //     repeat no other step;
 //   - it keeps state or has effects, and would share an operator with a source, whose snapshots hold a position only (and
@@ -39,6 +40,8 @@ type operator struct {
 	streams  []*channelOut
 	calls    map[*output][]portOf // the ports that a step's output reaches by a call
 	traced   atomic.Bool          // see trace.go
+	retimed  bool                 // see eventtime.Inputs
+	trust    trust                // of its first step, if that has CloseIdle
 }
 
 // A portOf is a port of a step.
@@ -61,6 +64,7 @@ type channelIn struct {
 	from    *operator
 	stream  *channelOut
 	readers []portOf
+	untimed bool // see eventtime.Inputs
 }
 
 func (o *operator) name() string { return o.nodes[0].name }
@@ -116,6 +120,7 @@ func compile(t *Topology) *topology.Builder {
 	}
 	for _, o := range c.operators {
 		o.traced.Store(t.restart.Attempts == 1)
+		c.planTime(o)
 		o.declare(b)
 	}
 	return b
@@ -171,7 +176,7 @@ func (c *compiler) parallel(n *node) int {
 
 // fused returns the operator that a step is fused with, nil if it begins one.
 func (c *compiler) fused(n *node, parallel int) *operator {
-	if n.kind == source || n.isolated || n.hasPolicy() {
+	if n.kind == source || n.isolated || n.closeIdle || n.hasPolicy() {
 		return nil
 	}
 	var with *operator
@@ -193,7 +198,7 @@ func (c *compiler) fused(n *node, parallel int) *operator {
 		return nil
 	case n.tick > 0 && with.tick > 0 && n.tick != with.tick:
 		return nil
-	case n.assigns && (untimed(n.ports[0]) == "" || slices.ContainsFunc(with.nodes, func(n *node) bool { return n.assigns || n.timed })):
+	case n.assigns && (unassigned(n.ports[0]) == "" || slices.ContainsFunc(with.nodes, func(n *node) bool { return n.assigns || n.timed })):
 		return nil // an operator has one event time, and its other steps may go by that of their input
 	}
 	return with
@@ -250,9 +255,7 @@ func (c *compiler) connect(n *node) {
 		c.reject(n.name, "ByProcessingTime: it has no windows, no timers and no state that expires by that time: leave it out, or call it on the stream that the step with these reads")
 	}
 	if n.closeIdle {
-		if from := busy(n.ports[0]); from != "" {
-			c.reject(n.name, "CloseIdle: source %q is never idle: call IdleAfter on it", from)
-		}
+		c.checkCloseIdle(n)
 	}
 	if n.revisions != nil && !c.t.reads(n.revisions) {
 		c.reject(n.name, "no step reads what its results are before they are final: read it with Revisions, or leave out Lateness and Early")

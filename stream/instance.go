@@ -430,6 +430,9 @@ func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 	if err == io.EOF && r.small && r.release() {
 		err = nil // the end comes with the next call, for a call that emits is not the last one
 	}
+	if err != nil && r.small && errors.Is(err, spout.ErrIdle) {
+		r.vacate()
+	}
 	if r.err != nil {
 		return r.err
 	}

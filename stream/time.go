@@ -16,13 +16,12 @@ import (
 // closes their windows. The values stay as they are, and Window, Join and Enrich find their times by the same function. The step fails for a value whose time is not between the years 1750 and 2200, such as
 // the zero time.Time.
 //
-// Watermarks follow from the values alone. So a value that comes too late for its window is the same one whatever fails. A single value that is
-// more than two days ahead of all before it does not move event time, as its clock is more likely wrong; it
-// is counted, and keeps its window open until event time gets there. If the next value is as far ahead or further, event time moves: the source has been silent.
+// Watermarks follow from the values alone. So a value that comes too late for its window is the same one whatever fails. A single
+// value that is more than two days ahead of all before it does not move event time, as its clock is more likely wrong; see MaxAhead.
 func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late time.Duration) Stream[T] {
 	n := in.t.reader(name, step, in.from, typeOf[T](), of != nil)
 	n.keeps, n.small, n.assigns = true, true, true
-	n.state.Kind, n.bound = meaning.AssignTime, late
+	n.state.Kind, n.bound, n.maxAhead = meaning.AssignTime, late, defaultMaxAhead
 	if late < 0 || late > maxWindow {
 		n.t.reject(name, "AssignTime: values come %v late: take 0 to %v", late, maxWindow)
 	}
@@ -30,8 +29,14 @@ func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late t
 	out.when = of
 	n.make = func(x *instance) []push {
 		next := byAddress[T](x.push(out))
-		c := &assigner{step: name, late: int64(late), next: int64(eventtime.None), last: int64(eventtime.None), leap: int64(eventtime.None)}
+		c := &assigner{step: name, late: int64(late), ahead: int64(n.maxAhead), next: int64(eventtime.None), last: int64(eventtime.None), leap: int64(eventtime.None)}
 		x.part(n).writer = c
+		x.part(n).prepare = func(bolt.Context) error {
+			if c.forgets = x.rules.LeapsByTwoDays(); c.forgets {
+				c.ahead = int64(defaultMaxAhead)
+			}
+			return nil
+		}
 		return []push{inPlace(func(v *T) {
 			t := of(*v)
 			at, ok := unixNano(t)
@@ -60,39 +65,74 @@ func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late t
 	return streamOf[T](out)
 }
 
+// MaxAhead sets how far ahead of all values before it a single value may be and still move event time. It is for the stream that
+// AssignTime returns. The default is 48 hours; take 100ms or more. It does not depend on how late values may come.
+//
+// A value that is further ahead is counted, and its window stays open until event time gets there. Event time follows it only if
+// the task's very next value is at most d before it, or later: then the source has been silent. So where all values are more than d
+// apart, event time is one value behind. The first value of a task needs such a second one, too.
+//
+// A deploy may change d.
+func (s Stream[T]) MaxAhead(d time.Duration) Stream[T] {
+	if n := producer(s.t, s.from, "MaxAhead"); n != nil {
+		n.setMaxAhead(d)
+	}
+	return s
+}
+
+const defaultMaxAhead = 48 * time.Hour
+
+func (n *node) setMaxAhead(d time.Duration) {
+	switch {
+	case !n.assigns:
+		n.t.reject(n.name, "MaxAhead(%v): the step assigns no event time: call it on the stream that AssignTime returns", d)
+	case d < eventtime.Step || d > maxWindow:
+		n.t.reject(n.name, "MaxAhead(%v): take %v to %v", d, eventtime.Step, maxWindow)
+	default:
+		n.maxAhead = d
+	}
+}
+
 // An assigner decides when a watermark follows a value, and keeps the ledger of those that come behind it.
 type assigner struct {
-	step   string
-	late   int64
-	next   int64 // no value up to this time is followed by a watermark
-	last   int64 // the last watermark
-	leap   int64 // the time of the last value, if that was too far ahead to move event time alone; else None
-	ledger eventtime.Ledger
-	shown  *eventtime.Assigned // the last answer
+	step    string
+	late    int64
+	ahead   int64 // MaxAhead
+	forgets bool  // see rules.Rules.LeapsByTwoDays
+	next    int64 // no value up to this time is followed by a watermark
+	last    int64 // the last watermark
+	leap    int64 // the time of the last value, if that was too far ahead to move event time alone; else None
+	ledger  eventtime.Ledger
+	shown   *eventtime.Assigned // the last answer
 }
 
 // watermarkEvery is the progress of event time, in nanoseconds, at which a watermark is emitted.
 const watermarkEvery = int64(eventtime.Step)
 
-// maxLeap is how far ahead of all others a value may be that moves event time alone.
-const maxLeap = int64(48 * time.Hour)
-
 // pass takes note of a value's time, and reports whether a watermark, the last one, follows the value.
 func (a *assigner) pass(at int64) bool {
 	none := int64(eventtime.None)
-	if a.last == none || at-a.late > a.last+maxLeap {
-		if a.leap == none || at < a.leap-maxLeap {
-			if a.leap != none {
-				a.ledger.NoteAhead()
-			}
-			a.leap = at
-			return false
-		}
-		if at = max(at, a.leap); at > a.leap+maxLeap {
-			at = a.leap // which this one confirms, but not itself
-		}
-	}
+	before := a.leap
 	a.leap = none
+	switch {
+	case a.last != none && at-a.late <= a.last+a.ahead:
+		if before != none && !a.forgets {
+			a.ledger.NoteAhead()
+		}
+	case before == none || at < before-a.ahead:
+		if before != none {
+			a.ledger.NoteAhead()
+		}
+		a.leap = at
+		return false
+	case at > before+a.ahead: // it confirms the one before, but not itself
+		if !a.forgets {
+			a.leap = at
+		}
+		at = before
+	default:
+		at = max(at, before)
+	}
 	mark := at - a.late
 	mark -= floorMod(mark, watermarkEvery)
 	a.next = mark + watermarkEvery + a.late - 1
@@ -144,13 +184,21 @@ func (x *instance) Assigned() *eventtime.Assigned {
 
 // advance processes the progress of event time in each step, those before that are read by others, and passes it on. All steps behind one with lateness
 // read it, for it is the first: its input is by key.
+//
+// At eventtime.Over the steps that go by event time come to their end, and those that go by the end of the input do not.
 func (x *instance) advance(at time.Time) {
+	ended, over := at.Equal(bolt.EndOfTime), at.UnixNano() == int64(eventtime.Over)
 	for _, p := range x.parts {
-		if p.advance != nil && x.err == nil && (!p.node.clocked || at.Equal(bolt.EndOfTime)) {
+		switch {
+		case p.advance == nil || x.err != nil:
+		case ended || over && !p.node.clocked && p.node.state.Kind != meaning.AllTime:
+			x.at = &place{node: p.node}
+			p.advance(endOfTime)
+		case !over && !p.node.clocked:
 			x.at = &place{node: p.node}
 			p.advance(at.UnixNano())
 		}
-		if p.node.lateness > 0 && !at.Equal(bolt.EndOfTime) {
+		if p.node.lateness > 0 && !ended && !over {
 			at = at.Add(-p.node.lateness)
 		}
 	}

@@ -102,6 +102,7 @@ type node struct {
 	panics    bool // the policy includes them
 	restart   topology.RestartPolicy
 	idleAfter time.Duration // of a source; 0: event time always waits for it
+	maxAhead  time.Duration // of AssignTime
 	keeps     bool          // state, or effects outside: it must not run twice for a tuple
 	exact     bool          // it is an exactSink
 	small     bool          // its state is small, and part of the position of a source that it is fused with
@@ -112,7 +113,7 @@ type node struct {
 	clocked   bool          // it goes by processing time instead
 	state     meaning.Step  // the kind and the settings of its state, for the plan's version; every step with state sets it
 	semantics string        // these settings in words, for the printed plan
-	closeIdle bool          // these are closed when all sources are idle
+	closeIdle bool          // what waits for event time is closed when all sources are idle
 	late      []*output     // of the values that come when their window is closed, or, of a join, when their partners may be forgotten
 	dropsLate bool
 	revisions *output                                                                       // of what its results are before they are final; nil if it has none

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 	"unsafe"
+
+	"github.com/askback/askback/internal/meaning"
 )
 
 // TimeBy declares when the values of the stream happened, for a Window, Join or Enrich that reads it. AssignTime has declared it also for the steps behind,
@@ -65,10 +67,16 @@ func timeOf(t *Topology, name string, p port) any {
 	return at
 }
 
-// untimed returns a source from which values reach a port without a step between that assigns event time; "" if there is none. So are windows of
-// processing time, whose results have no event time.
+// untimed returns a source from which values reach a port without event time; "" if there is none. Windows of processing time count
+// as such a source. The values of a Process have event time if one of its inputs has.
 func untimed(p port) string {
-	return sourceWithout(p, func(n *node) bool { return n.assigns }, func(n *node) bool { return n.clocked && len(n.late) > 0 }, map[*node]bool{})
+	timed := func(n *node) bool { return n.assigns || n.state.Kind == meaning.Process && n.hasEventTime() }
+	return sourceWithout(p, timed, (*node).clockedWindows, map[*node]bool{})
+}
+
+// unassigned is untimed without the exception for a Process. Fusion goes by it, so plans depend on it.
+func unassigned(p port) string {
+	return sourceWithout(p, func(n *node) bool { return n.assigns }, (*node).clockedWindows, map[*node]bool{})
 }
 
 // sourceWithout returns a source from which values reach a port, and meet no step on their way, the source included, that has a property; "" if there

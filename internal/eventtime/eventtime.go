@@ -17,10 +17,11 @@ type Moment int64
 const (
 	None Moment = math.MinInt64 // there has been no watermark
 	End  Moment = math.MaxInt64 // all input has ended
+	Over Moment = End - 1       // all input with event time has ended, and input without it goes on
 )
 
-// Known reports whether it is a moment of the data, not None or End.
-func (m Moment) Known() bool { return m != None && m != End }
+// Known reports whether it is a moment of the data, not None, Over or End.
+func (m Moment) Known() bool { return m != None && m < Over }
 
 // Time returns the moment in UTC; the zero time if it is not known.
 func (m Moment) Time() time.Time {
@@ -54,7 +55,7 @@ type Progress struct {
 
 // Uses reports whether the task has met event time.
 func (p *Progress) Uses() bool {
-	return !p.Since.IsZero() && (p.Now != None || p.Assigned != nil || p.Newest != None)
+	return !p.Since.IsZero() && (p.Now != None || p.Assigned != nil || p.Newest != None || p.Source != msgid.Alias{})
 }
 
 // Assigned describes the event time that a step assigns to its values in one task. It is not changed once it is made.

@@ -342,8 +342,12 @@ func (f *groupFold) watermark(at int64) error {
 	return f.err
 }
 
-// idle closes the windows of steps that do so when all sources are idle: event time goes on to the end of the last one.
+// idle closes the windows of steps that do so when all sources are idle: event time goes on to the end of the last one. No item has a
+// wrong clock, so the step believes them all; it may look at the machine's clock for that.
 func (f *groupFold) idle() error {
+	if d := f.draws; d.at+1 < len(d.past) && d.past[d.at+1].kind == nowMoment {
+		d.at++
+	}
 	end := int64(none)
 	for _, st := range f.steps() {
 		if st.closes {

@@ -64,7 +64,7 @@ func origins(t *topology.Task) []int {
 // ahead reports whether an input has come further than the task's event time by more than drift, or, before that begins, than the least
 // watermark there is.
 func (t *eventTime) ahead(in int, drift int64) bool {
-	if t.inputs == nil || t.inputs[in].at == noTime || t.inputs[in].at == allTime {
+	if t.inputs == nil || t.inputs[in].untimed || t.inputs[in].at == noTime || t.inputs[in].at >= overTime || t.now >= overTime {
 		return false
 	}
 	from := t.now
@@ -76,9 +76,20 @@ func (t *eventTime) ahead(in int, drift int64) bool {
 
 // least returns the input that holds event time back.
 func (t *eventTime) least() int {
+	rank := func(in *inputTime) int {
+		switch {
+		case in.untimed:
+			return 3
+		case in.at >= overTime:
+			return 2
+		case in.idle:
+			return 1
+		}
+		return 0
+	}
 	least := 0
 	for i := range t.inputs {
-		if in, of := &t.inputs[i], &t.inputs[least]; of.idle && !in.idle || of.idle == in.idle && in.at < of.at {
+		if in, of := &t.inputs[i], &t.inputs[least]; rank(in) < rank(of) || rank(in) == rank(of) && in.at < of.at {
 			least = i
 		}
 	}

@@ -1,12 +1,15 @@
 package task
 
 import (
+	"math/big"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 )
 
 // An input whose sources have nothing to read does not hold event time back, if they were declared so (topology.Node.IdleAfter). That is not
@@ -16,15 +19,17 @@ import (
 //	                                                                                   TimerDue 0 ► recorded ► the input is idle
 //
 // The signal is a hint: a lost one comes again, and one that is overtaken by tuples is ignored. The next item of an idle input
-// makes it active.
+// makes it active, and with it the inputs behind the same spouts.
 type idleness struct {
-	since  recovery.Tick // of a spout: it has had nothing to emit since; 0: it emits
-	tellAt recovery.Tick // when its targets are to be told
-	hinted []hint        // by input
-	due    bool          // some input may be idle, and a run that decides it is due
+	since  recovery.Tick      // of a spout: it has had nothing to emit since; 0: it emits
+	tellAt recovery.Tick      // when its targets are to be told
+	hinted []hint             // by input
+	wakes  [][]recovery.Input // by input, once it is asked for; see wake
+	due    bool               // some input may be idle, and a run that decides it is due
 }
 
-// repeatIdle is the longest interval at which an idle spout tells its targets so, in milliseconds.
+// repeatIdle is the longest interval at which an idle spout tells its targets so, in milliseconds. At first it does so more often:
+// a task passes the hint on only when it is idle itself, and its own output may overtake it.
 const repeatIdle = 1000
 
 type hint struct {
@@ -42,7 +47,7 @@ func (c *Core) polled(idle bool) {
 	case i.since == 0:
 		i.since, i.tellAt = max(1, c.now), c.now+after
 	case c.now >= i.tellAt:
-		i.tellAt = c.now + min(after, repeatIdle)
+		i.tellAt = c.now + min(after, repeatIdle, 1+(c.now-min(c.now, i.since+after))/4)
 		c.tellIdle()
 	}
 }
@@ -72,7 +77,7 @@ func (c *Core) sourceIdle(in int, after msgid.Seq) {
 		c.idleness.hinted[in], c.idleness.due = hint{true, after}, true
 		return
 	}
-	if len(inputs) == 1 || c.eventTime.allIdle() {
+	if len(inputs) == 1 || c.eventTime.quiet() {
 		c.tellIdle()
 	}
 }
@@ -92,10 +97,71 @@ func (c *Core) decideIdle() {
 	if c.eventTime.rise() {
 		c.advance()
 	}
-	if c.err == nil && c.cfg.Task.Operator.CloseIdle && c.eventTime.allIdle() && !were {
-		c.handled("idle", c.bolt.(bolt.IdleHandler).HandleIdle(c.ctx, c.outputs.main))
+	if !were {
+		c.closeIdle()
 	}
 	c.consumed()
+	if c.err == nil && c.eventTime.quiet() {
+		c.tellIdle()
+	}
+}
+
+// closeIdle has the operator close what is open, if it was declared so and all inputs are idle.
+func (c *Core) closeIdle() {
+	if c.err == nil && c.cfg.Task.Operator.CloseIdle && c.eventTime.allIdle() {
+		ctx := eventtime.WithWatermarks(c.ctx, c.eventTime.watermarks())
+		c.handled("idle", c.bolt.(bolt.IdleHandler).HandleIdle(ctx, c.outputs.main))
+	}
+}
+
+// wake is called when an input has its turn. It is active then, and so is each input that has all its spouts before it, too: what
+// has woken the one is on its way through the other. If not, the other one is soon idle again.
+func (c *Core) wake(in recovery.Input) {
+	t := &c.eventTime
+	t.active(in)
+	switch {
+	case t.inputs == nil || t.rules.IdlesAtLeastWatermark():
+	case t.inputs[in].untimed:
+		if t.waited && t.rise() { // under earlier rules it has held event time back
+			c.advance()
+		}
+	case t.idles > 0:
+		if c.idleness.wakes == nil {
+			c.idleness.wakes = wakes(c.cfg.Task)
+		}
+		for _, other := range c.idleness.wakes[in] {
+			t.active(other)
+		}
+	}
+}
+
+// wakes returns for each input of a task the other inputs that have all its spouts before them.
+func wakes(t *topology.Task) [][]recovery.Input {
+	before := map[*topology.Task]*big.Int{} // a bit for each spout, by its number
+	var spouts func(t *topology.Task) *big.Int
+	spouts = func(t *topology.Task) *big.Int {
+		set := before[t]
+		if set != nil {
+			return set
+		}
+		set = new(big.Int)
+		if before[t] = set; t.Operator.Spout != nil {
+			return set.SetBit(set, int(t.Number), 1)
+		}
+		for _, ch := range t.In {
+			set.Or(set, spouts(ch.Source))
+		}
+		return set
+	}
+	of, rest := make([][]recovery.Input, len(t.In)), new(big.Int)
+	for in, ch := range t.In {
+		for i, other := range t.In {
+			if i != in && rest.AndNot(spouts(ch.Source), spouts(other.Source)).Sign() == 0 {
+				of[in] = append(of[in], recovery.Input(i))
+			}
+		}
+	}
+	return of
 }
 
 // nextIdle returns the number of the next input that seems idle, counted from 1, after that many; 0: there is none.

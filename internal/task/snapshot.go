@@ -165,6 +165,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 		return fmt.Errorf("%w: it holds keyed state %q, which operator %q does not open when it is prepared: open it under that name, or begin with another log",
 			ErrSnapshot, names, c.cfg.Task.Operator.Name)
 	}
+	c.planTime()
 	c.follow()
 	c.gather()
 	c.startLookahead()

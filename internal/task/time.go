@@ -10,34 +10,58 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/tuple"
 )
 
-// eventTime is how far event time has come in a task: to the least watermark of its inputs, without those that are idle. Watermarks are
-// items of the channels, numbered as tuples are, so a restored task meets each at the same place again.
+// eventTime is how far event time has come in a task: to the least watermark of its inputs, without those that are idle or have no
+// event time. Watermarks are items of the channels, numbered as tuples are, so a restored task meets each at the same place again.
 type eventTime struct {
 	known  bool
 	now    int64       // Unix ns; it never goes back
 	first  int64       // the first watermark that this incarnation has met, until event time is known
-	inputs []inputTime // nil until the first watermark, or the first idle input
+	inputs []inputTime // nil until the first watermark, or the first idle input, unless one is untimed
 	idles  int
 	waited bool // it may be behind the least watermark of the others: all were idle or had ended, or the task was restored
+
+	// These are in no snapshot; see planTime.
+	rules   rules.Rules
+	retimed bool // see eventtime.Inputs
 }
 
 type inputTime struct {
-	at   int64 // the watermark
-	idle bool
+	at      int64 // the watermark
+	last    int64 // the last one before overTime
+	idle    bool
+	untimed bool // see eventtime.Inputs; it is in no snapshot
 }
 
 const (
-	noTime  = int64(eventtime.None) // the input has had no watermark
-	allTime = int64(eventtime.End)  // it has ended
+	noTime   = int64(eventtime.None) // the input has had no watermark
+	overTime = int64(eventtime.Over) // only values without event time follow
+	allTime  = int64(eventtime.End)  // it has ended
 )
+
+// planTime asks the operator which inputs have event time. It is called when the task is restored.
+func (c *Core) planTime() {
+	t := &c.eventTime
+	t.rules = c.cfg.Rules
+	op, ok := c.bolt.(eventtime.Inputs)
+	if !ok || t.rules.WaitsForUntimedInputs() {
+		return
+	}
+	t.retimed = op.Retimed()
+	for i, ch := range c.cfg.Task.In {
+		if op.Untimed(ch.ID.Source.Operator, ch.ID.Stream) {
+			t.of(len(c.cfg.Task.In), recovery.Input(i)).untimed = true
+		}
+	}
+}
 
 // of returns the account of an input.
 func (t *eventTime) of(inputs int, in recovery.Input) *inputTime {
 	if t.inputs == nil {
-		t.inputs = slices.Repeat([]inputTime{{at: noTime}}, inputs)
+		t.inputs = slices.Repeat([]inputTime{{at: noTime, last: noTime}}, inputs)
 	}
 	return &t.inputs[in]
 }
@@ -45,8 +69,16 @@ func (t *eventTime) of(inputs int, in recovery.Input) *inputTime {
 // raise takes note of an input's watermark, and reports whether event time has come further.
 func (t *eventTime) raise(inputs int, in recovery.Input, at int64) bool {
 	of := t.of(inputs, in)
+	if of.untimed { // its watermarks are those of another step that is fused with its source
+		if at == allTime {
+			of.at = at
+		}
+		return t.rise()
+	}
 	was := of.at
-	of.at = max(was, at)
+	if of.at = max(was, at); of.at < overTime {
+		of.last = of.at
+	}
 	if !t.known && (t.first == 0 || at < t.first) {
 		t.first = at
 	}
@@ -56,19 +88,27 @@ func (t *eventTime) raise(inputs int, in recovery.Input, at int64) bool {
 	return t.rise()
 }
 
-// rise sets event time to the least watermark, and reports whether it has come further. When all inputs are idle, or have ended, it goes no
-// further than the idle ones' own watermarks, for what these bring later must not be late because of that.
+// rise sets event time to the least watermark, and reports whether it has come further. When all inputs are idle, or have ended, it goes to
+// the newest of their watermarks. It would have come there if that input had been the last to go idle.
 func (t *eventTime) rise() bool {
-	least, idle := int64(allTime), int64(allTime)
+	least, idle, end := allTime, allTime, allTime
 	for i := range t.inputs {
-		if in := &t.inputs[i]; in.idle {
+		switch in := &t.inputs[i]; {
+		case in.untimed && in.at != allTime:
+			end = overTime
+		case in.idle && in.at != overTime:
 			idle = min(idle, in.at)
-		} else {
+		default:
 			least = min(least, in.at)
 		}
 	}
-	if t.waited = t.idles > 0 && least == allTime; t.waited {
+	switch t.waited = idle != allTime && least >= overTime; {
+	case !t.waited:
+		least = min(least, end)
+	case t.rules.IdlesAtLeastWatermark():
 		least = idle
+	default:
+		least = int64(t.watermarks().Newest)
 	}
 	if len(t.inputs) == 0 || least == noTime || t.known && least <= t.now {
 		return false
@@ -79,7 +119,43 @@ func (t *eventTime) rise() bool {
 
 func (t *eventTime) idle(in int) bool { return t.inputs != nil && t.inputs[in].idle }
 
-func (t *eventTime) allIdle() bool { return t.inputs != nil && t.idles == len(t.inputs) }
+// watermarks returns the least and the newest watermark of the timed inputs.
+func (t *eventTime) watermarks() eventtime.Watermarks {
+	least, newest := allTime, noTime
+	if t.known && t.now < overTime { // a seed has no inputs
+		newest = t.now
+	}
+	for i := range t.inputs {
+		if in := &t.inputs[i]; !in.untimed {
+			least, newest = min(least, in.last), max(newest, in.last)
+		}
+	}
+	return eventtime.Watermarks{Least: eventtime.Moment(least), Newest: eventtime.Moment(newest)}
+}
+
+// allIdle reports whether a timed input is idle, and each other one is idle too or has ended.
+func (t *eventTime) allIdle() (some bool) {
+	if t.idles == 0 || t.rules.IdlesAtLeastWatermark() {
+		return t.idles > 0 && t.idles == len(t.inputs)
+	}
+	for i := range t.inputs {
+		if in := &t.inputs[i]; !in.untimed && in.at < overTime {
+			if !in.idle {
+				return false
+			}
+			some = true
+		}
+	}
+	return some
+}
+
+// quiet reports whether the task may tell its targets that it is idle.
+func (t *eventTime) quiet() bool {
+	if !t.retimed {
+		return t.allIdle()
+	}
+	return t.idles > 0 && !slices.ContainsFunc(t.inputs, func(in inputTime) bool { return !in.idle && in.at != allTime })
+}
 
 func (t *eventTime) setIdle(inputs, in int) {
 	if of := t.of(inputs, recovery.Input(in)); !of.idle {
@@ -109,13 +185,18 @@ func (c *Core) EventTime() (p eventtime.Progress) {
 	if t.known {
 		p.Now = eventtime.Moment(t.now)
 	}
-	if t.inputs == nil {
-		return p
+	if p.Now == eventtime.Over {
+		p.Now = eventtime.End
 	}
+	mixed := false
 	for _, in := range t.inputs {
-		if in.at != allTime {
+		if in.at < overTime && !in.untimed {
 			p.Newest = max(p.Newest, eventtime.Moment(in.at))
 		}
+		mixed = mixed || in.untimed
+	}
+	if t.inputs == nil || !t.known && p.Newest == eventtime.None && !mixed {
+		return p
 	}
 	held := &c.cfg.Task.In[t.least()].ID
 	p.Source, p.Stream = held.Source, held.Stream
@@ -133,15 +214,28 @@ func (t *eventTime) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(t.now))
 	b = binary.AppendUvarint(b, uint64(len(t.inputs)))
 	for _, in := range t.inputs {
-		b = binary.BigEndian.AppendUint64(b, uint64(in.at))
+		at, flags := in.at, byte(0)
 		if in.idle {
-			b = append(b, 1)
-		} else {
-			b = append(b, 0)
+			flags = inputIdle
 		}
+		switch {
+		case t.rules.IdlesAtLeastWatermark():
+		case at == allTime:
+			at, flags = in.last, flags|inputEnded
+		case at == overTime:
+			at, flags = in.last, flags|inputOver
+		}
+		b = append(binary.BigEndian.AppendUint64(b, uint64(at)), flags)
 	}
 	return b
 }
+
+// The flags behind the last watermark of an input in a snapshot. Formats 1 and 2 have only the first, and allTime for an input that has ended.
+const (
+	inputIdle = 1 << iota
+	inputEnded
+	inputOver
+)
 
 var errTime = fmt.Errorf("%w: it has no event time", ErrSnapshot)
 
@@ -161,7 +255,16 @@ func (t *eventTime) decode(b []byte) (rest []byte, err error) {
 		return nil, errTime
 	}
 	for range n {
-		in := inputTime{int64(binary.BigEndian.Uint64(b)), b[8] != 0}
+		at := int64(binary.BigEndian.Uint64(b))
+		in := inputTime{at: at, last: at, idle: b[8]&inputIdle != 0}
+		switch {
+		case at == allTime:
+			in.last = noTime
+		case b[8]&inputEnded != 0:
+			in.at = allTime
+		case b[8]&inputOver != 0:
+			in.at = overTime
+		}
 		if t.inputs = append(t.inputs, in); in.idle {
 			t.idles++
 		}
@@ -173,8 +276,12 @@ func (t *eventTime) decode(b []byte) (rest []byte, err error) {
 // watermark takes a watermark of the input that is being consumed; allTime is its end. When event time has come further, the
 // operator processes that, and passes it on. For one that does not know event time the task does.
 func (c *Core) watermark(at int64) {
+	were := at < overTime || c.eventTime.allIdle()
 	if c.eventTime.raise(len(c.cfg.Task.In), c.work.Input, at) {
 		c.advance()
+	}
+	if !were { // the last input that was not idle may have ended
+		c.closeIdle()
 	}
 }
 

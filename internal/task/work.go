@@ -123,7 +123,7 @@ func (c *Core) resetCursor() {
 func (c *Core) executeFrame() {
 	b, batches, outputs, cur := c.bolt, c.frameExecutor(), c.outputs, &c.cursor
 	plain := c.group.sink == nil && c.lookahead == nil
-	c.eventTime.active(c.work.Input)
+	c.wake(c.work.Input)
 	c.align(c.work.Input)
 	for c.err == nil && !c.stopping.Load() {
 		if !c.retry.waits {
