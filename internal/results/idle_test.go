@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
 )
@@ -27,6 +28,23 @@ func idleMinutes(s stream.Stream[event]) stream.Windowed[string, event] {
 func idleRest(h *streamtest.Harness) {
 	for range 3 {
 		h.Advance(2 * time.Minute)
+	}
+}
+
+// idleKills runs a test under both strategies: without a kill, and with a task killed at some of its steps, at night at many.
+func idleKills(t *testing.T, run func(testing.TB, *streamtest.Harness)) {
+	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
+		plain := streamtest.New(t, streamtest.WithStrategy(s))
+		run(t, plain)
+		tasks := plain.Tasks()
+		for i, n := 0, nightly.Pick(20, 1000); i < n && !t.Failed(); i++ {
+			step, task := plain.Steps()*i/n, tasks[i%len(tasks)]
+			t.Run(fmt.Sprint(s, " ", task, " at ", step), func(t *testing.T) {
+				h := streamtest.New(t, streamtest.WithStrategy(s))
+				h.KillAt(step, task)
+				run(t, h)
+			})
+		}
 	}
 }
 
@@ -124,7 +142,7 @@ func TestCloseIdleKeepsDoubting(t *testing.T) {
 
 // Values that move no watermark are closed at each idle time: the first one, and one after a weekend.
 func TestCloseIdleClosesLoneValues(t *testing.T) {
-	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+	idleKills(t, func(t testing.TB, h *streamtest.Harness) {
 		in, timed := idleInput(h, "in", 1)
 		out := counts(h, idleMinutes(timed).Count("count").CloseIdle())
 		var want []string
@@ -144,7 +162,7 @@ func TestCloseIdleClosesLoneValues(t *testing.T) {
 	for i := range 4 {
 		e := at("a", time.Duration(i)*5*time.Minute)
 		in.Send(e)
-		want = append(want, e.At.Format("15:04 a 1"))
+		want = append(want, e.At.Format("15:04")+" a 1")
 		h.Advance(2 * time.Minute)
 		same(t, out.Values(), want...)
 	}
@@ -346,7 +364,7 @@ func withRules(h *streamtest.Harness, timed stream.Stream[event]) (*streamtest.I
 
 // Rules hold back no timer and no later window: while events come, when their source is idle, and when it has ended.
 func TestUntimedInputHoldsNothingBack(t *testing.T) {
-	run := func(t testing.TB, h *streamtest.Harness) {
+	idleKills(t, func(t testing.TB, h *streamtest.Harness) {
 		h.Topology().MaxDrift(time.Second)
 		in, timed := idleInput(h, "in", 1)
 		rules, events := withRules(h, timed)
@@ -367,11 +385,7 @@ func TestUntimedInputHoldsNothingBack(t *testing.T) {
 		if all := total.Values(); len(all) != 1 || all[0].Value != 6 {
 			t.Errorf("all time: %v, want 6 values", all)
 		}
-	}
-	run(t, streamtest.New(t))
-	if nightly.Pick(false, true) {
-		streamtest.KillEverywhere(t, run)
-	}
+	})
 }
 
 // Values without event time get one behind the step that merges them with others. Their source is not taken for idle or ended.

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"math/big"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 type idleness struct {
 	since  recovery.Tick      // of a spout: it has had nothing to emit since; 0: it emits
 	tellAt recovery.Tick      // when its targets are to be told
+	told   recovery.Tick      // when they were told first; 0: not yet
 	hinted []hint             // by input
 	wakes  [][]recovery.Input // by input, once it is asked for; see wake
 	due    bool               // some input may be idle, and a run that decides it is due
@@ -45,9 +47,10 @@ func (c *Core) polled(idle bool) {
 	case !idle:
 		i.since = 0
 	case i.since == 0:
-		i.since, i.tellAt = max(1, c.now), c.now+after
+		i.since, i.tellAt, i.told = max(1, c.now), c.now+after, 0
 	case c.now >= i.tellAt:
-		i.tellAt = c.now + min(after, repeatIdle, 1+(c.now-min(c.now, i.since+after))/4)
+		i.told = cmp.Or(i.told, c.now)
+		i.tellAt = c.now + min(after, repeatIdle, 1+(c.now-i.told)/4)
 		c.tellIdle()
 	}
 }
@@ -97,20 +100,13 @@ func (c *Core) decideIdle() {
 	if c.eventTime.rise() {
 		c.advance()
 	}
-	if !were {
-		c.closeIdle()
+	if c.err == nil && c.cfg.Task.Operator.CloseIdle && c.eventTime.allIdle() && !were {
+		ctx := eventtime.WithWatermarks(c.ctx, c.eventTime.watermarks())
+		c.handled("idle", c.bolt.(bolt.IdleHandler).HandleIdle(ctx, c.outputs.main))
 	}
 	c.consumed()
 	if c.err == nil && c.eventTime.quiet() {
 		c.tellIdle()
-	}
-}
-
-// closeIdle has the operator close what is open, if it was declared so and all inputs are idle.
-func (c *Core) closeIdle() {
-	if c.err == nil && c.cfg.Task.Operator.CloseIdle && c.eventTime.allIdle() {
-		ctx := eventtime.WithWatermarks(c.ctx, c.eventTime.watermarks())
-		c.handled("idle", c.bolt.(bolt.IdleHandler).HandleIdle(ctx, c.outputs.main))
 	}
 }
 

@@ -276,12 +276,15 @@ func (t *eventTime) decode(b []byte) (rest []byte, err error) {
 // watermark takes a watermark of the input that is being consumed; allTime is its end. When event time has come further, the
 // operator processes that, and passes it on. For one that does not know event time the task does.
 func (c *Core) watermark(at int64) {
-	were := at < overTime || c.eventTime.allIdle()
-	if c.eventTime.raise(len(c.cfg.Task.In), c.work.Input, at) {
+	t := &c.eventTime
+	last := at >= overTime && c.cfg.Task.Operator.CloseIdle && !t.allIdle()
+	if t.raise(len(c.cfg.Task.In), c.work.Input, at) {
 		c.advance()
 	}
-	if !were { // the last input that was not idle may have ended
-		c.closeIdle()
+	if last && t.allIdle() { // the last active input has ended: CloseIdle comes when the others say once more that they are idle
+		for in := range t.inputs {
+			t.active(recovery.Input(in))
+		}
 	}
 }
 
