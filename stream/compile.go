@@ -48,6 +48,7 @@ type operator struct {
 type portOf struct {
 	node *node
 	port int
+	edge int // of the port, by which the values come
 }
 
 // A channelOut is a stream that the operator emits on, for steps of other operators.
@@ -216,8 +217,8 @@ func (c *compiler) connect(n *node) {
 		return // in error
 	}
 	for i, p := range n.ports {
-		to := portOf{n, i}
-		for _, e := range p.edges {
+		for j, e := range p.edges {
+			to := portOf{n, i, j}
 			from := c.of[e.from.node]
 			if from == nil {
 				continue // of another topology: in error

@@ -3,7 +3,6 @@ package stream
 import (
 	"time"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/state"
 )
 
@@ -103,27 +102,3 @@ func (e *expiry) advance(now int64) {
 		}
 	}
 }
-
-// OpenExpiringState is OpenState for keys that disappear when they have not been written for that long, in event time and at least a millisecond. At and
-// Put write, Get and All do not. Of timers that are due at the same time, all fire before. Keys that are left when the input ends
-// stay, for OnEnd.
-// Where the step goes by processing time (ByProcessingTime), they disappear by that, at a tick (OnTick).
-func OpenExpiringState[K, V any](c *Context, name string, after time.Duration) (*State[K, V], error) {
-	for _, p := range c.node.ports {
-		if problem := expires(p, c.node.clocked, after); problem != "" {
-			return nil, bolt.Permanent(&expiryError{name, problem})
-		}
-	}
-	s, err := OpenState[K, V](c, name)
-	if err != nil {
-		return nil, err
-	}
-	s.keys.expiry, err = openExpiry(c, name, after, func(key string) { s.values.Delete(key) })
-	c.expiries = append(c.expiries, s.keys.expiry)
-	return s, err
-}
-
-// An expiryError occurs when a state cannot expire.
-type expiryError struct{ name, problem string }
-
-func (e *expiryError) Error() string { return "open expiring state " + e.name + ": " + e.problem }

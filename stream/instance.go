@@ -54,6 +54,7 @@ type part struct {
 	open    func() int      // how many windows are open
 	writer  any             // of a sink: for the optional interfaces
 	user    any             // the processor or writer; nil for other steps
+	edge    *int            // if not nil, it is set to the edge by which a value comes to a port that has several
 
 	// end returns how far event time must come to close all that waits for it because of values up to the time limit: windows,
 	// values of joins, timers, keys that expire. It returns minTime if nothing waits. CloseIdle calls it.
@@ -99,11 +100,24 @@ func (x *instance) port(n *node) []push {
 	return made
 }
 
+// reader returns the function that takes the values of one edge into a port.
+func (x *instance) reader(r portOf) push {
+	to := x.port(r.node)[r.port]
+	edge := x.part(r.node).edge
+	if edge == nil || len(r.node.ports[r.port].edges) == 1 {
+		return to
+	}
+	return push{at: func(v unsafe.Pointer) {
+		*edge = r.edge
+		to.at(v)
+	}}
+}
+
 // push returns the function that takes a step's output: it calls the fused steps, and emits for the others.
 func (x *instance) push(o *output) push {
 	var pushes []push
 	for _, r := range x.op.calls[o] {
-		pushes = append(pushes, x.port(r.node)[r.port])
+		pushes = append(pushes, x.reader(r))
 	}
 	for _, s := range x.op.streams {
 		if s.from == o {
@@ -197,7 +211,7 @@ func (x *instance) locate(t tuple.Tuple, f *tuple.Fields) error {
 func (x *instance) input(in *channelIn, f *tuple.Fields) (func(tuple.Tuple) error, error) {
 	var pushes []push
 	for _, r := range in.readers {
-		pushes = append(pushes, x.port(r.node)[r.port])
+		pushes = append(pushes, x.reader(r))
 	}
 	typ := in.stream.from.typ // that of dead letters has a form of its own
 	take, err := typ.take(f, typ.fan(pushes), x.rules, in.exact())

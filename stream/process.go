@@ -3,12 +3,14 @@ package stream
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"time"
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/meaning"
 	"github.com/askback/askback/state"
 )
@@ -48,7 +50,7 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 	n.keeps, n.timed, n.state.Kind = true, true, meaning.Process
 	out := n.output(typeOf[Out]())
 	s := streamOf[Out](out)
-	var takes []func(x *instance, c *Context, p P, next func(Out)) push // each makes the push of a port
+	var takes []Input[P, Out] // for each port
 	var ticks []func(P, *Context, time.Time, func(Out)) error
 	var ends []func(P, *Context, func(Out)) error
 	for _, in := range inputs {
@@ -57,7 +59,7 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 			t.reject(name, "the method of an input is nil: give one")
 		case in.take != nil:
 			n.ports = append(n.ports, in.port)
-			takes = append(takes, in.take)
+			takes = append(takes, in)
 		case in.tick != nil && in.every < time.Millisecond:
 			t.reject(name, "OnTick(%v): take at least 1ms", in.every)
 		case in.tick != nil:
@@ -86,52 +88,33 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 	n.make = func(x *instance) []push {
 		next := byValue[Out](x.push(out))
 		p := new()
-		c := &Context{x: x, node: n, out: next}
 		own := x.part(n)
-		own.advance = func(now int64) {
-			for _, t := range c.timers {
-				t.begin()
-			}
-			for _, t := range c.timers {
-				if x.err == nil {
-					if err := t.advance(now); err != nil {
-						x.setErr(x.named(own, err))
-					}
-				}
-			}
-			for _, e := range c.expiries {
-				e.advance(now)
-			}
-		}
+		run := newProcessing(x, own)
+		c := &Context{x: x, node: n, run: run, out: next}
 		own.writer, own.user = closing(p), p
 		own.prepare = func(ctx bolt.Context) error {
 			c.Context = ctx
 			if o, ok := any(p).(interface{ Open(*Context) error }); ok {
-				return o.Open(c)
+				if err := o.Open(c); err != nil {
+					return err
+				}
 			}
-			return nil
+			return run.open(ctx)
 		}
 		own.tick = func(now time.Time) {
 			for _, tick := range ticks {
-				if x.err == nil {
-					if err := tick(p, c, now, next); err != nil {
-						x.setErr(x.named(own, err))
-					}
-				}
+				run.besides(func() error { return tick(p, c, now, next) })
 			}
+			run.fireLeft()
 		}
 		own.finish = func() {
 			for _, end := range ends {
-				if x.err == nil {
-					if err := end(p, c, next); err != nil {
-						x.setErr(x.named(own, err))
-					}
-				}
+				run.besides(func() error { return end(p, c, next) })
 			}
 		}
 		ports := make([]push, len(takes))
-		for i, take := range takes {
-			ports[i] = take(x, c, p, next)
+		for i, in := range takes {
+			ports[i] = run.connect(n.ports[i], in.take(c, p, next), in.timeBy)
 		}
 		return ports
 	}
@@ -156,13 +139,14 @@ type onlyClose struct{ io.Closer }
 // An Input joins one input of a Process to a method of its processor: values of a stream (On, OnKeyed), an interval
 // (OnTick) or the end of all streams (OnEnd).
 type Input[P, Out any] struct {
-	t     *Topology
-	port  port
-	none  bool                                                    // the method is nil
-	take  func(x *instance, c *Context, p P, next func(Out)) push // makes a push
-	every time.Duration
-	tick  func(P, *Context, time.Time, func(Out)) error
-	end   func(P, *Context, func(Out)) error
+	t      *Topology
+	port   port
+	none   bool // the method is nil
+	take   func(c *Context, p P, next func(Out)) func(v unsafe.Pointer) error
+	timeBy func(when any) func(v unsafe.Pointer) time.Time
+	every  time.Duration
+	tick   func(P, *Context, time.Time, func(Out)) error
+	end    func(P, *Context, func(Out)) error
 }
 
 // On calls f for each value of a stream. The tasks of the step share the values, as Broadcast, Global and Rebalance choose.
@@ -179,16 +163,16 @@ func OnKeyed[P, K, T, Out any](in Keyed[K, T], f func(p P, c *Context, v T, out 
 }
 
 func inputOf[P, T, Out any](t *Topology, in port, f func(P, *Context, T, func(Out)) error) Input[P, Out] {
-	return Input[P, Out]{t: t, port: in, none: f == nil, take: func(x *instance, c *Context, p P, next func(Out)) push {
-		return inPlace(func(v *T) {
-			if x.err != nil {
-				return
-			}
-			if err := f(p, c, *v, next); err != nil {
-				x.fail(c.node, err, in.typ, unsafe.Pointer(v))
-			}
-		})
-	}}
+	take := func(c *Context, p P, next func(Out)) func(unsafe.Pointer) error {
+		return func(v unsafe.Pointer) error { return f(p, c, *(*T)(v), next) }
+	}
+	return Input[P, Out]{t: t, port: in, none: f == nil, take: take, timeBy: timeByAddress[T]}
+}
+
+// timeByAddress returns a func(T) time.Time as a function of a value's address.
+func timeByAddress[T any](when any) func(unsafe.Pointer) time.Time {
+	of := when.(func(T) time.Time)
+	return func(v unsafe.Pointer) time.Time { return of(*(*T)(v)) }
 }
 
 // OnTick calls f on an interval of at least a millisecond. The time is recorded: a restored task is ticked at the same
@@ -208,14 +192,32 @@ type Context struct {
 	bolt.Context
 	x    *instance
 	node *node
+	run  *processing
 	tags map[*tagging]any // a func(T) each; nil if no step reads the side output
+	out  any              // the func(Out) that takes the processor's output
+}
 
-	out    any // the func(Out) that takes the processor's output
-	timers []interface {
-		begin()
-		advance(now int64) error
+// EventTime returns how far event time has come in the step, in UTC. That is its watermark, not the time of the value
+// that it is given. It is the zero time before the first watermark, and bolt.EndOfTime when the inputs with event time
+// have ended. In a timer's function it is the timer's time, and for a value that has waited (see OpenExpiringState)
+// the time of that value. In a step that goes by processing time it is the time of the call. A replay returns the same.
+func (c *Context) EventTime() time.Time {
+	now := c.run.eventTime()
+	if now == eventtime.End {
+		return bolt.EndOfTime
 	}
-	expiries []*expiry
+	return now.Time()
+}
+
+// refuse returns the error for state or timers that cannot be opened. A restart would not change it.
+func (c *Context) refuse(what, name string, err error) error {
+	return bolt.Permanent(fmt.Errorf("open %s %.80q of step %q: %w", what, name, c.node.name, err))
+}
+
+// untimed returns the error for something that needs time in a step that has none.
+func (c *Context) untimed(what string) error {
+	return fmt.Errorf("%s by event time, which does not reach the step: call AssignTime between it and step %s, "+
+		"or ByProcessingTime on the stream to go by the time of the machine", what, untimed(c.node.ports[0]))
 }
 
 // Done returns the context of the running call, which ends when the task is stopped. A method that waits for an outside

@@ -8,23 +8,14 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 )
 
 // Timers are timers of event time of a Process, one for each key. They are part of the task's snapshots: a timer fires once, and at the same
 // place among the values, whatever fails.
 type Timers[K any] struct {
-	c     *Context
-	keys  *codec.KeyForm
-	fire  func(key K, at time.Time) error
-	times *state.Map[string, int64]
-	due   calendar // by the numbers of times; entries of timers that were set anew or deleted are passed over
-	ready bool     // those of a restored task are in the calendar
-	last  uint64   // timers from this number on were set while others fired
-	key   K
-	buf   []byte
+	set *timerSet
+	key K
 }
 
 // OpenTimers opens timers by a name that is unique within the step. It is called in Open of a processor:
@@ -35,9 +26,13 @@ type Timers[K any] struct {
 //	}
 //	func (o *Orders) remind(c *stream.Context, number int64, at time.Time, out func(Reminder)) error { … }
 //
-// Fire is called when event time has reached a timer's time, in the order of these times; the timer is gone then, and may be set again. Out must
-// be that of the Process. The stream that the step reads, or one before it, must have been given to AssignTime. When the input
-// ends, all timers fire; those that are set then do not.
+// Fire is called when event time has reached a timer's time; the timer is gone then, and may be set again. Out must be
+// that of the Process. All timers of the step fire in the order of their times, under whatever names. Those of one time
+// fire in the order in which their names were opened, and under one name in the order in which they were set.
+//
+// At least one input of the step must have event time (AssignTime); the others do not hold timers back. When the inputs
+// with event time have ended, all timers fire, and timers that these set do not. A timer that another input sets after
+// that fires at once.
 //
 // Timers go by processing time if the step does (ByProcessingTime): they fire at the next tick, and Context.Now is the time to set them from.
 func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K, at time.Time, out func(Out)) error) (*Timers[K], error) {
@@ -45,97 +40,146 @@ func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K
 	if !ok {
 		return nil, bolt.Permanent(fmt.Errorf("timers %q emit %v, and the step does not: give their function the type that the Process emits", name, reflect.TypeFor[Out]()))
 	}
-	keys, err := codec.KeyFor(reflect.TypeFor[K]())
+	set, err := openTimerSet(c, name, reflect.TypeFor[K]())
 	if err != nil {
 		return nil, err
 	}
-	if !msgid.ValidName(name) {
-		return nil, fmt.Errorf("open timers %.80q: %w: want 1 to 64 of A-Z a-z 0-9 _ -", name, state.ErrName)
-	}
-	t := &Timers[K]{c: c, keys: keys, fire: func(key K, at time.Time) error { return fire(c, key, at, next) }}
-	if t.times, err = state.Open[string, int64](c, name); err != nil {
-		return nil, err
-	}
-	c.timers = append(c.timers, t)
+	t := &Timers[K]{set: set}
+	set.key = unsafe.Pointer(&t.key)
+	set.fire = func(at time.Time) error { return fire(c, t.key, at, next) }
 	return t, nil
 }
 
 // Set sets the timer of a key, in place of the one that it has. If its time has passed, it fires as soon as event time comes further.
 func (t *Timers[K]) Set(key K, at time.Time) {
-	ns, ok := unixNano(at)
-	if !ok {
-		t.c.x.setErr(bolt.Permanent(errTime(at)))
-		return
-	}
-	t.find()
-	text := t.text(key)
-	if was, ok := t.times.Peek(text); ok {
-		if was == ns {
-			return
-		}
-		t.times.Delete(string(text))
-	}
-	number := t.times.NextNumber()
-	*t.times.At(text) = ns
-	t.due.add(due{ns, number})
-	if len(t.due) > 2*t.times.Len()+64 { // most are of timers that were set anew
-		t.ready, t.due = false, t.due[:0]
-	}
+	t.key = key
+	t.set.put(at)
 }
 
 // Delete deletes the timer of a key, and reports whether it had one.
-func (t *Timers[K]) Delete(key K) bool { return t.times.Delete(string(t.text(key))) }
+func (t *Timers[K]) Delete(key K) bool {
+	t.key = key
+	return t.set.times.Delete(viewOf(t.set.text()))
+}
 
 // Get returns the time of a key's timer, and whether it has one.
 func (t *Timers[K]) Get(key K) (at time.Time, ok bool) {
-	ns, ok := t.times.Peek(t.text(key))
+	t.key = key
+	ns, ok := t.set.times.Peek(t.set.text())
 	if !ok {
 		return time.Time{}, false
 	}
 	return time.Unix(0, ns).UTC(), true
 }
 
-func (t *Timers[K]) text(key K) []byte {
-	t.key = key
-	t.buf = t.keys.Append(t.buf[:0], unsafe.Pointer(&t.key))
+// A timerSet is the timers of one name, to code that is not compiled for the type of their keys.
+type timerSet struct {
+	p     *processing
+	keys  *codec.KeyForm
+	views bool           // a decoded key refers to its text
+	key   unsafe.Pointer // the key of the running method
+	fire  func(at time.Time) error
+	times *state.Map[string, int64]
+	due   calendar // by the numbers of times; entries of timers that were set anew or deleted are passed over
+	buf   []byte
+}
+
+func openTimerSet(c *Context, name string, key reflect.Type) (*timerSet, error) {
+	if !c.run.timed() && !c.x.rules.ProcessGoesByWatermarks() {
+		return nil, c.refuse("timers", name, c.untimed("timers fire"))
+	}
+	keys, err := openKeys(name, key)
+	if err != nil {
+		return nil, c.refuse("timers", name, err)
+	}
+	t := &timerSet{p: c.run, keys: keys, views: holdsViews(key)}
+	if t.times, err = state.Open[string, int64](c, name); err != nil {
+		return nil, c.refuse("timers", name, err)
+	}
+	c.run.timers = append(c.run.timers, t)
+	return t, nil
+}
+
+// text encodes the key. The result is valid until the next call.
+func (t *timerSet) text() []byte {
+	t.buf = t.keys.Append(t.buf[:0], t.key)
 	return t.buf
 }
 
-// find puts the timers into the calendar, of a restored task or after many have been set anew.
-func (t *Timers[K]) find() {
-	if t.ready {
+// put sets the timer of the key.
+func (t *timerSet) put(at time.Time) {
+	p := t.p
+	ns, ok := unixNano(at)
+	if !ok {
+		p.x.setErr(bolt.Permanent(errTime(at)))
 		return
 	}
-	t.ready = true
+	text := t.text()
+	if was, ok := t.times.Peek(text); ok {
+		if was == ns {
+			return
+		}
+		t.times.Delete(viewOf(text))
+	}
+	number := t.times.NextNumber()
+	*t.times.At(text) = ns
+	if p.once && p.call.kind == atTimer {
+		return
+	}
+	if p.node.closeIdle && p.kept != nil {
+		p.noteTimer(ns)
+	}
+	t.due.add(due{ns, number})
+	if len(t.due) > 2*t.times.Len()+64 && !p.once && !p.ended { // most are of timers that were set anew
+		t.index()
+	}
+}
+
+// index makes the calendar anew. Timers that are left when event time has ended never fire.
+func (t *timerSet) index() {
+	if t.due = t.due[:0]; t.p.ended {
+		return
+	}
 	for number, _, at := t.times.From(0); at != nil; number, _, at = t.times.From(number + 1) {
 		t.due.add(due{*at, number})
 	}
 }
 
-// begin is called before any timers fire.
-func (t *Timers[K]) begin() {
-	t.find()
-	t.last = t.times.NextNumber()
+// next returns the time of the first entry of the calendar, and whether there is one.
+func (t *timerSet) next() (at int64, ok bool) {
+	if len(t.due) == 0 {
+		return 0, false
+	}
+	return t.due[0].at, true
 }
 
-// advance fires the timers that are due.
-func (t *Timers[K]) advance(now int64) error {
-	for len(t.due) > 0 && t.due[0].at <= now {
-		d := t.due[0]
-		t.due.remove()
-		number, text, at := t.times.From(d.number)
-		if at == nil || number != d.number || now == int64(eventtime.End) && number >= t.last {
-			continue
-		}
-		var key K
-		if err := t.keys.Decode([]byte(text), unsafe.Pointer(&key)); err != nil {
-			return bolt.Permanent(err)
-		}
-		t.times.Delete(text)
-		if err := t.fire(key, time.Unix(0, d.at).UTC()); err != nil {
-			return err
-		}
-		t.find()
+// pop removes the first entry of the calendar, and returns the key of its timer; false if that is gone.
+func (t *timerSet) pop() (text string, ok bool) {
+	text, at := t.times.ByNumber(t.due[0].number)
+	t.due.remove()
+	return text, at != nil
+}
+
+// ring deletes the timer of a key, and calls the processor.
+func (t *timerSet) ring(text string, at int64) error {
+	own := append(t.buf[:0], text...)
+	if t.buf = own; t.views { // the processor may keep the key
+		t.buf = nil
 	}
-	return nil
+	if err := t.keys.Decode(own, t.key); err != nil {
+		return bolt.Permanent(err)
+	}
+	t.times.Delete(text)
+	return t.fire(time.Unix(0, at).UTC())
+}
+
+// last returns the time of the last timer that is at most reach after limit; minTime if there is none.
+func (t *timerSet) last(limit, reach int64) int64 {
+	last := minTime
+	for _, at := range t.times.All() {
+		if at-reach <= limit {
+			last = max(last, at)
+		}
+	}
+	return last
 }

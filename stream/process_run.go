@@ -1,0 +1,513 @@
+package stream
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+	"unsafe"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/state"
+)
+
+// A processing runs a Process in one task. It gives each call its time, and puts timers, the expiry of keys and waiting
+// values into the order of their times. At one time the timers come first, then keys expire, then the values follow.
+type processing struct {
+	x     *instance
+	node  *node
+	part  *part
+	lanes []lane
+	edge  int // of the value that comes to a port with several edges
+
+	timers    []*timerSet
+	lifetimes []*lifetimes
+	expiries  []*expiry // in place of lifetimes, under the rules of formats 1 and 2
+	holding   []*lane   // the lanes that have a hold
+	alone     bool      // values with event time come in one order, by one channel
+	waits     bool      // values wait there until event time has passed them
+	late      int64     // how far a value can be ahead of the watermark that follows it
+	far       int64     // how far it can be ahead of the one before, unless its clock is wrong or the source was silent
+	unknown   bool      // some lane has event time, and does not know the times of its values
+
+	// Only a step with timers or expiring state stores its time. Any other stays without state, so it can be rescaled.
+	active bool
+	kept   *state.Map[string, int64] // the next four; nil under the rules of formats 1 and 2
+	now    int64                     // the step's time, which never goes back; minTime: there is none yet
+	mark   int64                     // the last watermark; after CloseIdle it may be before now
+	reach  int64                     // the largest distance from a call to a timer that it has set
+	ended  bool                      // event time has ended
+	loaded bool                      // these and the calendars have been read from the state
+	once   bool                      // timers fire for the last time: those that they set do not
+	call   callTime
+}
+
+// A lane is one edge into a Process. Each of several merged streams has its own function for the time.
+type lane struct {
+	typ   *valueType
+	call  func(v unsafe.Pointer) error
+	timed bool                             // watermarks come with the values
+	when  func(v unsafe.Pointer) time.Time // nil: the times of the values are not known
+	hold  *hold
+}
+
+// A callTime is the time of the running call of a processor.
+type callTime struct {
+	at   int64
+	kind callKind
+}
+
+type callKind uint8
+
+const (
+	atStep    callKind = iota // a tick, the end, or a value without event time: the step's time
+	atValue                   // a value's own time
+	atHeld                    // that of a value that has waited
+	atTimer                   // a timer's time
+	atUnknown                 // a value whose time is not known; at is the step's time
+	atClock                   // a value by processing time, and the clock has not been read yet
+)
+
+func newProcessing(x *instance, own *part) *processing {
+	p := &processing{x: x, node: own.node, part: own, now: minTime, mark: minTime, call: callTime{at: minTime}}
+	own.advance, own.end, own.edge = p.advance, p.end, &p.edge
+	return p
+}
+
+// connect makes the lanes of a port, and returns its push.
+func (p *processing) connect(in port, call func(unsafe.Pointer) error, timeBy func(any) func(unsafe.Pointer) time.Time) push {
+	first, merged := len(p.lanes), len(in.edges) > 1
+	for _, e := range in.edges {
+		l := lane{typ: in.typ, call: call, timed: !p.node.clocked && hasTime(e)}
+		if when, _ := commonTime(port{edges: []edge{e}, typ: in.typ}); l.timed && when != nil {
+			l.when = timeBy(when)
+		}
+		p.lanes = append(p.lanes, l)
+	}
+	x := p.x
+	return push{at: func(v unsafe.Pointer) {
+		var err error
+		switch {
+		case x.err != nil:
+		case !p.active:
+			err = call(v)
+		case merged:
+			err = p.take(&p.lanes[first+p.edge], v)
+		default:
+			err = p.take(&p.lanes[first], v)
+		}
+		if err != nil {
+			x.fail(p.node, err, in.typ, v)
+		}
+	}}
+}
+
+// timed reports whether time passes in the step.
+func (p *processing) timed() bool {
+	return p.node.clocked || slices.ContainsFunc(p.lanes, func(l lane) bool { return l.timed })
+}
+
+// open is called when the processor has opened its timers and its state.
+func (p *processing) open(ctx state.Opener) (err error) {
+	p.active = len(p.timers)+len(p.lifetimes)+len(p.expiries) > 0
+	if !p.active || p.x.rules.ProcessGoesByWatermarks() {
+		return nil
+	}
+	own := ctx.State().Within("process")
+	if p.kept, err = state.Open[string, int64](own, "time"); err != nil || p.node.clocked {
+		return err
+	}
+	p.late, p.far = boundsOf(p.node)
+	p.unknown = slices.ContainsFunc(p.lanes, func(l lane) bool { return l.timed && l.when == nil })
+	if len(p.lifetimes) == 0 {
+		return nil
+	}
+	// The holds are opened even if nothing waits: values may be left from a run with more tasks before this one.
+	p.alone = !p.x.op.interleaves()
+	p.waits = !p.alone && !p.unknown && !p.node.hasPolicy()
+	for i := range p.lanes {
+		l := &p.lanes[i]
+		if !l.timed {
+			continue
+		}
+		l.hold, err = openHold(own, "held"+strconv.Itoa(i), l.typ)
+		switch {
+		case errors.Is(err, state.ErrValue): // values that come by a call may be of any type
+			p.waits = false
+		case err != nil:
+			return err
+		default:
+			p.holding = append(p.holding, l)
+		}
+	}
+	return nil
+}
+
+// load reads the state. It is called at the first call, for a task is restored after it is prepared.
+func (p *processing) load() {
+	p.loaded = true
+	if p.kept != nil {
+		if now, ok := p.kept.Get("now"); ok {
+			p.now = now
+		}
+		for _, l := range p.lifetimes {
+			p.setNow(l.load())
+		}
+		behind, _ := p.kept.Get("behind")
+		p.mark = p.now - behind
+		p.reach, _ = p.kept.Get("reach")
+		_, p.ended = p.kept.Get("ended")
+	}
+	for _, t := range p.timers {
+		t.index()
+	}
+}
+
+// begin begins a call at the step's time.
+func (p *processing) begin() {
+	if !p.loaded {
+		p.load()
+	}
+	p.call = callTime{p.now, atStep}
+}
+
+// take gives a value to the processor, or has it wait.
+func (p *processing) take(l *lane, v unsafe.Pointer) error {
+	p.begin()
+	switch {
+	case p.kept == nil:
+	case p.node.clocked:
+		p.call.kind = atClock
+	case l.timed && (len(p.lifetimes) > 0 || p.node.closeIdle):
+		p.call.kind = atUnknown
+		if l.when == nil {
+			break
+		}
+		at, ok := unixNano(l.when(v))
+		if !ok {
+			break
+		}
+		if p.waits && at >= p.mark && !p.ended {
+			l.hold.put(0, at, v)
+			return nil
+		}
+		p.call = callTime{at, atValue}
+	}
+	err := l.call(v)
+	if p.ended && err == nil {
+		p.fireLeft()
+	}
+	return err
+}
+
+// besides makes a call that has no value: a tick, or the end.
+func (p *processing) besides(call func() error) {
+	if p.x.err != nil {
+		return
+	}
+	p.begin()
+	if err := call(); err != nil {
+		p.x.setErr(p.x.named(p.part, err))
+	}
+}
+
+// callAt returns the time of the running call. The clock is read only if that is needed, since each reading is logged.
+func (p *processing) callAt() int64 {
+	if p.call.kind == atClock {
+		p.call = callTime{max(p.now, p.x.task.Now().UnixNano()), atValue}
+	}
+	return p.call.at
+}
+
+// horizon returns the time up to which keys have expired for the running call.
+func (p *processing) horizon() int64 {
+	if p.call.kind == atTimer {
+		return p.call.at - 1
+	}
+	return p.callAt()
+}
+
+// eventTime implements Context.EventTime.
+func (p *processing) eventTime() eventtime.Moment {
+	switch kind := p.call.kind; {
+	case kind == atTimer || kind == atHeld && p.call.at > p.now:
+		return eventtime.Moment(p.call.at)
+	case p.node.clocked && (kind == atClock || p.call.at != minTime):
+		return eventtime.Moment(p.callAt())
+	case p.node.clocked:
+		return eventtime.Moment(p.x.task.Now().UnixNano())
+	case p.kept == nil:
+		return p.taskTime()
+	case p.ended:
+		return eventtime.End
+	case p.now == minTime:
+		return eventtime.None
+	}
+	return eventtime.Moment(p.now)
+}
+
+// taskTime returns the event time of a step that does not store its own.
+func (p *processing) taskTime() eventtime.Moment {
+	task, ok := p.x.task.(interface{ EventTime() eventtime.Moment })
+	if !ok || !p.timed() {
+		return eventtime.None
+	}
+	now := task.EventTime()
+	if now.Known() {
+		now -= eventtime.Moment(p.x.op.nodes[0].lateness)
+	}
+	return now
+}
+
+func (p *processing) setNow(now int64) {
+	if now > p.now {
+		p.now = now
+		p.kept.Put("now", now)
+	}
+}
+
+// advance takes a watermark, or the time of a tick.
+func (p *processing) advance(to int64) {
+	if !p.active {
+		return
+	}
+	p.begin()
+	switch {
+	case p.kept == nil:
+		p.advanceByName(to)
+	case p.ended:
+	case to == endOfTime:
+		p.conclude()
+	default:
+		p.stamp(to)
+		p.run(to)
+		p.expire(to)
+		was := p.now - p.mark
+		p.setNow(to)
+		if p.mark = max(to, minTime); was != 0 || p.mark != p.now {
+			p.kept.Put("behind", p.now-p.mark)
+		}
+	}
+	p.begin()
+}
+
+// advanceByName is advance under the rules of formats 1 and 2.
+func (p *processing) advanceByName(to int64) {
+	p.once = to == endOfTime
+	for _, t := range p.timers {
+		for at, ok := t.next(); ok && at <= to && p.x.err == nil; at, ok = t.next() {
+			p.fire(t, at)
+		}
+	}
+	p.once = false
+	for _, e := range p.expiries {
+		e.advance(to)
+	}
+}
+
+// run fires the timers up to a time, and releases the values before it. Values of that very time wait, since others of
+// the same time may still come.
+func (p *processing) run(to int64) {
+	for p.x.err == nil {
+		t, due := p.nextTimer()
+		l, at := p.nextHeld()
+		switch {
+		case t != nil && due <= min(to, at):
+			p.fire(t, due)
+		case l != nil && at < to:
+			p.release(l)
+		default:
+			return
+		}
+	}
+}
+
+// nextTimer returns the timers that have the earliest one, and its time; nil if none is set.
+func (p *processing) nextTimer() (first *timerSet, due int64) {
+	for _, t := range p.timers {
+		if at, ok := t.next(); ok && (first == nil || at < due) {
+			first, due = t, at
+		}
+	}
+	return first, due
+}
+
+// nextHeld returns the lane of the earliest value that waits, and its time; nil and endOfTime if none does.
+func (p *processing) nextHeld() (first *lane, due int64) {
+	due = endOfTime
+	for _, l := range p.holding {
+		if at, ok := l.hold.next(); ok && at < due {
+			first, due = l, at
+		}
+	}
+	return first, due
+}
+
+// fire fires the first timer of a name, unless it has been deleted or set anew. Such an entry must have no effect, since
+// a restored task does not have it.
+func (p *processing) fire(t *timerSet, at int64) {
+	key, ok := t.pop()
+	if !ok {
+		return
+	}
+	if p.kept != nil && !p.once {
+		p.expire(at - 1)
+		p.setNow(at)
+	}
+	p.call = callTime{at, atTimer}
+	if err := t.ring(key, at); err != nil {
+		p.x.setErr(p.x.named(p.part, err))
+	}
+}
+
+// release gives the next value of a lane to the processor. The runtime is at another tuple, so an error names this one.
+func (p *processing) release(l *lane) {
+	_, at, v := l.hold.take()
+	if !p.once {
+		p.expire(at)
+		p.setNow(at)
+	}
+	p.call = callTime{at, atHeld}
+	switch err := l.call(v); {
+	case err == nil:
+	case bolt.IsOutage(err):
+		p.x.setErr(p.x.named(p.part, err))
+	default:
+		p.x.setErr(bolt.Permanent(&bolt.TupleError{Step: p.node.name, Tuple: l.typ.summary(v), Err: err}))
+	}
+}
+
+// stamp gives a time to the keys that were written at an unknown one, when the next watermark has come.
+func (p *processing) stamp(mark int64) {
+	if p.unknown {
+		mark += p.late + watermarkEvery - 1
+	}
+	for _, l := range p.lifetimes {
+		l.stamp(mark)
+	}
+}
+
+func (p *processing) expire(until int64) {
+	for _, l := range p.lifetimes {
+		l.expire(until)
+	}
+}
+
+// conclude ends event time. The values that wait move the step's time as watermarks would have done, up to one that may
+// have a wrong clock. Then all other values are released, and all timers fire once.
+func (p *processing) conclude() {
+	for l, at := p.nextHeld(); l != nil && !p.ahead(at) && p.x.err == nil; l, at = p.nextHeld() {
+		p.stamp(at)
+		p.run(at + 1)
+	}
+	p.once = true
+	p.run(endOfTime)
+	p.ended = true
+	p.kept.Put("ended", 1)
+}
+
+// fireLeft fires the timers that a call has set after the end of event time. Their errors are not those of its value.
+func (p *processing) fireLeft() {
+	if !p.ended || p.x.err != nil {
+		return
+	}
+	p.once = true
+	p.run(endOfTime)
+	if p.x.err != nil && !bolt.IsOutage(p.x.err) {
+		p.x.err = bolt.Permanent(p.x.err)
+	}
+}
+
+// ahead reports whether a time is so far ahead of the step's that it may come from a wrong clock.
+func (p *processing) ahead(at int64) bool { return p.now != minTime && at-p.far > p.now }
+
+// doubts reports whether the time of a value may come from a wrong clock. Where channels interleave, one may rightly be
+// any distance ahead.
+func (p *processing) doubts(at int64) bool { return p.alone && (p.now == minTime || p.ahead(at)) }
+
+// noteTimer takes note of how far ahead the running call sets a timer, for end.
+func (p *processing) noteTimer(at int64) {
+	from := max(p.call.at, p.now)
+	if from == minTime || at-p.reach <= from || p.call.kind == atUnknown && p.ahead(at) {
+		return
+	}
+	if p.reach = at - from; p.reach < 0 { // more than 292 years
+		p.reach = maxTime
+	}
+	p.kept.Put("reach", p.reach)
+}
+
+// end implements part.end. It first releases the values that wait, for only then their timers and keys are known.
+func (p *processing) end(limit int64) int64 {
+	if p.kept == nil {
+		return minTime
+	}
+	p.begin()
+	end := minTime
+	for _, l := range p.holding {
+		if last := l.hold.last(limit); last != minTime {
+			end = max(end, last+1)
+		}
+	}
+	if end != minTime {
+		p.stamp(end)
+		p.run(end)
+	}
+	limit = max(limit, p.now)
+	for _, t := range p.timers {
+		end = max(end, t.last(limit, p.reach))
+	}
+	if p.now != minTime {
+		p.stamp(p.mark)
+	}
+	for _, l := range p.lifetimes {
+		end = max(end, l.last(limit))
+	}
+	return end
+}
+
+// hasTime reports whether watermarks come with the values of an edge, or with some of them.
+func hasTime(e edge) bool {
+	from := e.from.node
+	if from.assigns {
+		return true
+	}
+	if from.clocked && len(from.late) > 0 { // results of windows of processing time
+		return false
+	}
+	return slices.ContainsFunc(from.ports, func(p port) bool { return slices.ContainsFunc(p.edges, hasTime) })
+}
+
+// boundsOf returns how far a value that comes to a step can be ahead of the watermark that follows it, and how far it
+// can be ahead of the one before and still move event time alone.
+func boundsOf(n *node) (late, far int64) {
+	for _, p := range n.ports {
+		for _, e := range p.edges {
+			from := e.from.node
+			l, f := int64(from.disorder), int64(from.disorder)+maxLeap
+			if !from.assigns {
+				l, f = boundsOf(from)
+			}
+			late, far = max(late, l+int64(from.lateness)), max(far, f+int64(from.lateness))
+		}
+	}
+	return late, far
+}
+
+// interleaves reports whether the order of an operator's values with event time depends on how far one task before it
+// is ahead of another.
+func (o *operator) interleaves() bool {
+	if o.assigns() {
+		return false
+	}
+	channels := 0
+	for _, in := range o.inputs {
+		if hasTime(edge{from: in.stream.from}) {
+			if channels += in.from.parallel; channels > 1 || in.from.interleaves() {
+				return true
+			}
+		}
+	}
+	return false
+}
