@@ -152,10 +152,15 @@ func (p *processing) load() {
 			p.now = now
 		}
 		for _, l := range p.lifetimes {
-			p.setNow(l.load())
+			if now := l.load(); now != minTime {
+				p.now, p.mark = now, now
+				p.save()
+			}
 		}
-		behind, _ := p.kept.Get("behind")
-		p.mark = p.now - behind
+		p.mark = p.now
+		if mark, ok := p.kept.Get("mark"); ok {
+			p.mark = mark
+		}
 		p.reach, _ = p.kept.Get("reach")
 		_, p.ended = p.kept.Get("ended")
 	}
@@ -260,10 +265,16 @@ func (p *processing) taskTime() eventtime.Moment {
 	return now
 }
 
-func (p *processing) setNow(now int64) {
-	if now > p.now {
-		p.now = now
-		p.kept.Put("now", now)
+// save stores the step's time, if it has one.
+func (p *processing) save() {
+	if p.now == minTime {
+		return
+	}
+	p.kept.Put("now", p.now)
+	if p.mark != p.now {
+		p.kept.Put("mark", p.mark)
+	} else if p.kept.Len() > 1 {
+		p.kept.Delete("mark")
 	}
 }
 
@@ -283,11 +294,8 @@ func (p *processing) advance(to int64) {
 		p.stamp(to)
 		p.run(to)
 		p.expire(to)
-		was := p.now - p.mark
-		p.setNow(to)
-		if p.mark = max(to, minTime); was != 0 || p.mark != p.now {
-			p.kept.Put("behind", p.now-p.mark)
-		}
+		p.now, p.mark = max(p.now, to), to
+		p.save()
 	}
 	p.begin()
 }
@@ -353,7 +361,7 @@ func (p *processing) fire(t *timerSet, at int64) {
 	}
 	if p.kept != nil && !p.once {
 		p.expire(at - 1)
-		p.setNow(at)
+		p.now = max(p.now, at)
 	}
 	p.call = callTime{at, atTimer}
 	if err := t.ring(key, at); err != nil {
@@ -366,7 +374,7 @@ func (p *processing) release(l *lane) {
 	_, at, v := l.hold.take()
 	if !p.once {
 		p.expire(at)
-		p.setNow(at)
+		p.now = max(p.now, at)
 	}
 	p.call = callTime{at, atHeld}
 	switch err := l.call(v); {
@@ -405,6 +413,7 @@ func (p *processing) conclude() {
 	p.run(endOfTime)
 	p.ended = true
 	p.kept.Put("ended", 1)
+	p.save()
 }
 
 // fireLeft fires the timers that a call has set after the end of event time. Their errors are not those of its value.
@@ -453,6 +462,7 @@ func (p *processing) end(limit int64) int64 {
 	if end != minTime {
 		p.stamp(end)
 		p.run(end)
+		p.save()
 	}
 	limit = max(limit, p.now)
 	for _, t := range p.timers {

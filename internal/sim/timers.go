@@ -155,22 +155,22 @@ func (l *alarmList[K]) Get(key K) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// fire fires what is due, the earliest first.
-func (l *alarmList[K]) fire(now int64, f func(key K, at time.Time)) {
-	for {
-		next := -1
-		for i, a := range l.all {
-			if a.at <= now && !a.never && (next < 0 || a.at < l.all[next].at) {
-				next = i
-			}
+// next returns the place and the time of the earliest timer that is due; -1 if none is.
+func (l *alarmList[K]) next(now int64) (next int, at int64) {
+	next = -1
+	for i, a := range l.all {
+		if a.at <= now && !a.never && (next < 0 || a.at < at) {
+			next, at = i, a.at
 		}
-		if next < 0 {
-			return
-		}
-		a := l.all[next]
-		l.all = slices.Delete(l.all, next, next+1)
-		f(a.key, time.Unix(0, a.at))
 	}
+	return next, at
+}
+
+// fire fires the timer at a place.
+func (l *alarmList[K]) fire(i int, f func(key K, at time.Time, out func(item)), out func(item)) {
+	a := l.all[i]
+	l.all = slices.Delete(l.all, i, i+1)
+	f(a.key, time.Unix(0, a.at), out)
 }
 
 // An alarmFold is the fold of a step with timers.
@@ -203,6 +203,16 @@ func (f *alarmFold) out(emit func(*stepOutput, value)) func(item) {
 
 func (f *alarmFold) watermark(now int64, emit func(*stepOutput, value)) {
 	f.byKey.ended, f.byNumber.ended = now == ended, now == ended
-	f.byKey.fire(now, func(key string, at time.Time) { f.logic.fireKey(key, at, f.out(emit)) })
-	f.byNumber.fire(now, func(n uint64, at time.Time) { f.logic.fireNumber(n, at, f.out(emit)) })
+	for {
+		key, keyAt := f.byKey.next(now)
+		number, numberAt := f.byNumber.next(now)
+		switch {
+		case key >= 0 && (number < 0 || keyAt <= numberAt):
+			f.byKey.fire(key, f.logic.fireKey, f.out(emit))
+		case number >= 0:
+			f.byNumber.fire(number, f.logic.fireNumber, f.out(emit))
+		default:
+			return
+		}
+	}
 }
