@@ -27,6 +27,7 @@ type processing struct {
 	holding   []*lane   // the lanes that have a hold
 	alone     bool      // values with event time come in one order, by one channel
 	waits     bool      // values wait there until event time has passed them
+	origin    *origin   // orders the values of one lane and time by their channels
 	late      int64     // how far a value can be ahead of the watermark that follows it
 	far       int64     // how far it can be ahead of the one before, unless its clock is wrong or the source was silent
 	unknown   bool      // some lane has event time, and does not know the times of its values
@@ -141,6 +142,11 @@ func (p *processing) open(ctx state.Opener) (err error) {
 			p.holding = append(p.holding, l)
 		}
 	}
+	// A step with state before this one may emit at a watermark, which comes from no channel.
+	p.origin = new(origin)
+	if first := slices.IndexFunc(p.x.op.nodes, func(n *node) bool { return n.keeps }); p.waits && p.x.op.nodes[first] == p.node {
+		p.x.origin = p.origin
+	}
 	return nil
 }
 
@@ -194,7 +200,7 @@ func (p *processing) take(l *lane, v unsafe.Pointer) error {
 			break
 		}
 		if p.waits && at >= p.mark && !p.ended {
-			l.hold.put(0, at, v)
+			l.hold.putRanked(p.origin.channel, 0, at, v)
 			return nil
 		}
 		p.call = callTime{at, atValue}
@@ -495,7 +501,7 @@ func boundsOf(n *node) (late, far int64) {
 	for _, p := range n.ports {
 		for _, e := range p.edges {
 			from := e.from.node
-			l, f := int64(from.disorder), int64(from.disorder)+maxLeap
+			l, f := int64(from.bound), int64(from.bound)+maxLeap
 			if !from.assigns {
 				l, f = boundsOf(from)
 			}
