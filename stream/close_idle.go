@@ -78,6 +78,10 @@ func (x *instance) HandleIdle(ctx context.Context, out bolt.Emitter) error {
 	end := p.end(maxTime)
 	if end > minTime && !x.rules.ClosesAllWhenIdle() {
 		end = x.op.trust.end(p.end, eventtime.WatermarksOf(ctx), x.task.Now)
+		if end > minTime && p.settle != nil {
+			p.settle(end)
+			end = max(end, x.op.trust.end(p.end, eventtime.WatermarksOf(ctx), x.task.Now))
+		}
 	}
 	if end > minTime {
 		x.advance(time.Unix(0, min(end, int64(eventtime.Over)-1)))

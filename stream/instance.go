@@ -59,6 +59,9 @@ type part struct {
 	// end returns how far event time must come to close all that waits for it because of values up to the time limit: windows,
 	// values of joins, timers, keys that expire. It returns minTime if nothing waits. CloseIdle calls it.
 	end func(limit int64) int64
+
+	// settle, if not nil, takes the values that wait before a time. They may set timers, so CloseIdle asks end again.
+	settle func(end int64)
 }
 
 // newInstance makes the functions of an operator's steps.

@@ -43,7 +43,7 @@ func (s *stateKeys) expire(c *Context, name string, after time.Duration, forget 
 	switch {
 	case after < time.Millisecond || after > maxWindow:
 		return fmt.Errorf("keys expire after %v: take 1ms to %v", after, maxWindow)
-	case !p.timed():
+	case !p.inTime:
 		return c.untimed("keys expire")
 	case c.x.rules.ProcessGoesByWatermarks():
 		s.expiry, err = openExpiry(c, name, after, forget)

@@ -15,11 +15,12 @@ import (
 // A processing runs a Process in one task. It gives each call its time, and puts timers, the expiry of keys and waiting
 // values into the order of their times. At one time the timers come first, then keys expire, then the values follow.
 type processing struct {
-	x     *instance
-	node  *node
-	part  *part
-	lanes []lane
-	edge  int // of the value that comes to a port with several edges
+	x      *instance
+	node   *node
+	part   *part
+	lanes  []lane
+	inTime bool // time passes in the step: it has an input with event time, or goes by processing time
+	edge   int  // of the value that comes to a port with several edges
 
 	timers    []*timerSet
 	lifetimes []*lifetimes
@@ -72,7 +73,8 @@ const (
 
 func newProcessing(x *instance, own *part) *processing {
 	p := &processing{x: x, node: own.node, part: own, now: minTime, mark: minTime, call: callTime{at: minTime}}
-	own.advance, own.end, own.edge = p.advance, p.end, &p.edge
+	p.inTime = p.node.clocked || p.node.hasEventTime()
+	own.advance, own.end, own.settle, own.edge = p.advance, p.end, p.settle, &p.edge
 	return p
 }
 
@@ -80,7 +82,7 @@ func newProcessing(x *instance, own *part) *processing {
 func (p *processing) connect(in port, call func(unsafe.Pointer) error, timeBy func(any) func(unsafe.Pointer) time.Time) push {
 	first, merged := len(p.lanes), len(in.edges) > 1
 	for _, e := range in.edges {
-		l := lane{typ: in.typ, call: call, timed: !p.node.clocked && hasTime(e)}
+		l := lane{typ: in.typ, call: call, timed: !p.node.clocked && e.from.node.emitsEventTime()}
 		if when, _ := commonTime(port{edges: []edge{e}, typ: in.typ}); l.timed && when != nil {
 			l.when = timeBy(when)
 		}
@@ -104,11 +106,6 @@ func (p *processing) connect(in port, call func(unsafe.Pointer) error, timeBy fu
 	}}
 }
 
-// timed reports whether time passes in the step.
-func (p *processing) timed() bool {
-	return p.node.clocked || slices.ContainsFunc(p.lanes, func(l lane) bool { return l.timed })
-}
-
 // open is called when the processor has opened its timers and its state.
 func (p *processing) open(ctx state.Opener) (err error) {
 	p.active = len(p.timers)+len(p.lifetimes)+len(p.expiries) > 0
@@ -119,7 +116,8 @@ func (p *processing) open(ctx state.Opener) (err error) {
 	if p.kept, err = state.Open[string, int64](own, "time"); err != nil || p.node.clocked {
 		return err
 	}
-	p.late, p.far = boundsOf(p.node)
+	bounds := trustOf(p.node)
+	p.late, p.far = max(0, bounds.slack-watermarkEvery), bounds.slack+bounds.ahead
 	p.unknown = slices.ContainsFunc(p.lanes, func(l lane) bool { return l.timed && l.when == nil })
 	if len(p.lifetimes) == 0 {
 		return nil
@@ -261,7 +259,7 @@ func (p *processing) eventTime() eventtime.Moment {
 // taskTime returns the event time of a step that does not store its own.
 func (p *processing) taskTime() eventtime.Moment {
 	task, ok := p.x.task.(interface{ EventTime() eventtime.Moment })
-	if !ok || !p.timed() {
+	if !ok || !p.inTime {
 		return eventtime.None
 	}
 	now := task.EventTime()
@@ -453,29 +451,21 @@ func (p *processing) noteTimer(at int64) {
 	p.kept.Put("reach", p.reach)
 }
 
-// end implements part.end. It first releases the values that wait, for only then their timers and keys are known.
+// end implements part.end.
 func (p *processing) end(limit int64) int64 {
-	if p.kept == nil {
-		return minTime
+	end := minTime
+	if p.kept == nil || limit <= minTime {
+		return end
 	}
 	p.begin()
-	end := minTime
+	limit = max(limit, p.now) // an earlier CloseIdle has believed that time
 	for _, l := range p.holding {
 		if last := l.hold.last(limit); last != minTime {
 			end = max(end, last+1)
 		}
 	}
-	if end != minTime {
-		p.stamp(end)
-		p.run(end)
-		p.save()
-	}
-	limit = max(limit, p.now)
 	for _, t := range p.timers {
 		end = max(end, t.last(limit, p.reach))
-	}
-	if p.now != minTime {
-		p.stamp(p.mark)
 	}
 	for _, l := range p.lifetimes {
 		end = max(end, l.last(limit))
@@ -483,32 +473,16 @@ func (p *processing) end(limit int64) int64 {
 	return end
 }
 
-// hasTime reports whether watermarks come with the values of an edge, or with some of them.
-func hasTime(e edge) bool {
-	from := e.from.node
-	if from.assigns {
-		return true
+// settle implements part.settle.
+func (p *processing) settle(end int64) {
+	if p.now != minTime {
+		p.stamp(p.mark)
 	}
-	if from.clocked && len(from.late) > 0 { // results of windows of processing time
-		return false
+	for l, at := p.nextHeld(); l != nil && at < end && p.x.err == nil; l, at = p.nextHeld() {
+		p.stamp(at)
+		p.run(at + 1)
 	}
-	return slices.ContainsFunc(from.ports, func(p port) bool { return slices.ContainsFunc(p.edges, hasTime) })
-}
-
-// boundsOf returns how far a value that comes to a step can be ahead of the watermark that follows it, and how far it
-// can be ahead of the one before and still move event time alone.
-func boundsOf(n *node) (late, far int64) {
-	for _, p := range n.ports {
-		for _, e := range p.edges {
-			from := e.from.node
-			l, f := int64(from.bound), int64(from.bound)+maxLeap
-			if !from.assigns {
-				l, f = boundsOf(from)
-			}
-			late, far = max(late, l+int64(from.lateness)), max(far, f+int64(from.lateness))
-		}
-	}
-	return late, far
+	p.save()
 }
 
 // interleaves reports whether the order of an operator's values with event time depends on how far one task before it
@@ -519,7 +493,7 @@ func (o *operator) interleaves() bool {
 	}
 	channels := 0
 	for _, in := range o.inputs {
-		if hasTime(edge{from: in.stream.from}) {
+		if in.stream.from.node.emitsEventTime() {
 			if channels += in.from.parallel; channels > 1 || in.from.interleaves() {
 				return true
 			}

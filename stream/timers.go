@@ -3,6 +3,7 @@ package stream
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 	"unsafe"
 
@@ -85,7 +86,9 @@ type timerSet struct {
 }
 
 func openTimerSet(c *Context, name string, key reflect.Type) (*timerSet, error) {
-	if !c.run.timed() && !c.x.rules.ProcessGoesByWatermarks() {
+	// Watermarks also pass through windows of processing time.
+	assigned := slices.ContainsFunc(c.node.ancestors(), func(n *node) bool { return n.assigns })
+	if !assigned && !c.node.clocked && !c.x.rules.ProcessGoesByWatermarks() {
 		return nil, c.refuse("timers", name, c.untimed("timers fire"))
 	}
 	keys, err := openKeys(name, key)

@@ -4,7 +4,7 @@ import "github.com/askback/askback/internal/eventtime"
 
 // EventTime returns how far event time has come in the task, for steps of package stream that do not store it.
 func (t taskContext) EventTime() eventtime.Moment {
-	if t.c.eventTime.known && t.c.eventTime.now == allTime {
+	if t.c.eventTime.known && t.c.eventTime.now >= overTime {
 		return eventtime.End
 	}
 	return t.c.EventTime().Now
