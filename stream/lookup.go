@@ -120,6 +120,7 @@ func (n *node) looksUp(options []LookupOption) *lookupSpec {
 			o.set(n, n.lookup)
 		}
 	}
+	n.semantics = n.lookup.Describe()
 	return n.lookup
 }
 

@@ -101,10 +101,6 @@ func (c *Calls) Start(ctx context.Context, alias msgid.Alias, now func() time.Ti
 // InFlight returns how many tries run at a time.
 func (c *Calls) InFlight() int { return c.of.InFlight }
 
-// Ahead returns for how many tuples of each input a task may have begun calls that it has not executed. They are more than
-// those in flight, so that one slow call does not stop the others at once.
-func (c *Calls) Ahead(inputs int) int { return max(c.of.InFlight, 16*c.of.InFlight/max(1, inputs)) }
-
 // Retries returns how many tries have followed an error of a value.
 func (c *Calls) Retries() uint64 { return c.retries.Load() }
 

@@ -37,6 +37,9 @@ type History struct {
 type Port struct {
 	Number uint32 // the channel's number in the plan
 	ID     msgid.Channel
+	// Backlog is a number of items that fills the channel's window, however short they are; 0: there is none. Strategies
+	// backtrack and barrier heed it.
+	Backlog int
 }
 
 // A Pessimism is how much of a task is written to the log before its outputs are released.

@@ -1,6 +1,9 @@
 package recovery
 
-import "github.com/askback/askback/internal/channel"
+import (
+	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/msgid"
+)
 
 // ToSource makes an action of a signal to the source of an input's channel.
 func (c *Config) ToSource(in Input, sig channel.Signal) Action {
@@ -13,6 +16,15 @@ func (c *Config) ToSource(in Input, sig channel.Signal) Action {
 func (c *Config) ToTarget(out Output, sig channel.Signal) Action {
 	sig.Plan, sig.Channel, sig.Incarnation = c.Plan, c.Outputs[out].Number, c.Incarnation
 	return Action{Kind: Signal, Output: out, Signal: sig, InBand: sig.Kind == channel.Mark}
+}
+
+// Load returns how much of a window the items above after, up to last, take that have so many bytes.
+func (p *Port) Load(bytes uint64, after, last msgid.Seq, window int) uint64 {
+	if p.Backlog == 0 || last <= after {
+		return bytes
+	}
+	items, backlog := uint64(last-after), uint64(p.Backlog)
+	return max(bytes, (min(items, backlog)*uint64(window)+backlog-1)/backlog)
 }
 
 // Accept queues a frame of an input for the operator.

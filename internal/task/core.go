@@ -181,10 +181,10 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 		m.Accepted, m.Runnable = c.accepted, c.runnable
 	}
 	for _, ch := range t.In {
-		m.Inputs = append(m.Inputs, recovery.Port{Number: ch.Number, ID: ch.ID})
+		m.Inputs = append(m.Inputs, recovery.Port{Number: ch.Number, ID: ch.ID, Backlog: backlog(ch)})
 	}
 	for _, ch := range t.Out {
-		m.Outputs = append(m.Outputs, recovery.Port{Number: ch.Number, ID: ch.ID})
+		m.Outputs = append(m.Outputs, recovery.Port{Number: ch.Number, ID: ch.ID, Backlog: backlog(ch)})
 	}
 	return m
 }

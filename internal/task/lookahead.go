@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/internal/lookup"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
 
@@ -49,7 +50,24 @@ func (c *Core) startLookahead() {
 	}
 	calls, inputs := op.Calls(), len(c.cfg.Task.In)
 	calls.Start(c.ctx, c.cfg.Task.Alias, c.cfg.Now, c.cfg.Wake)
-	c.lookahead = &lookahead{op: op, calls: calls, inputs: make([]lookInput, inputs), most: calls.Ahead(inputs)}
+	c.lookahead = &lookahead{op: op, calls: calls, inputs: make([]lookInput, inputs), most: lookup.Ahead(calls.InFlight(), inputs)}
+}
+
+// backlog returns how many items a channel's source may be ahead of its target; 0: only their bytes count.
+func backlog(ch *topology.Channel) int {
+	if ch.Target.Operator.Pessimism == topology.Optimistic {
+		return 0
+	}
+	return lookup.Backlog(ch.Target.Operator.Semantics, len(ch.Target.In))
+}
+
+// frameSize returns the length at which a channel's frames are full. A source overshoots its backlog by a frame, so that is
+// to hold no more items.
+func (cfg *Config) frameSize(ch *topology.Channel) int {
+	if items := backlog(ch); items > 0 {
+		return min(cfg.FrameSize, items)
+	}
+	return cfg.FrameSize
 }
 
 // accepted implements recovery.Config.Accepted.

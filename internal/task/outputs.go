@@ -95,7 +95,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 	for i, ch := range t.Out {
 		o.channels[i] = outputChannel{
 			number:  recovery.Output(i),
-			builder: *channel.NewBuilder(cfg.Plan.Version, ch.Number, inc, at[i].Seq+1, at[i].Sum, cfg.FrameSize),
+			builder: *channel.NewBuilder(cfg.Plan.Version, ch.Number, inc, at[i].Seq+1, at[i].Sum, cfg.frameSize(ch)),
 		}
 	}
 	for _, s := range t.Operator.Streams {

@@ -245,7 +245,7 @@ func (m *Machine) batch() uint64 {
 func (m *Machine) deliver(in *input, f channel.Frame) {
 	in.consumed, in.sum = f.Last(), f.After
 	m.status.Inputs[in.index] = recovery.Position{Seq: in.consumed, Sum: in.sum}
-	in.unacked += f.Len()
+	in.unacked += int(in.port.Load(uint64(f.Len()), f.First-1, f.Last(), m.cfg.Window))
 	m.snap.urge.reach(in)
 	m.served = in
 	m.status.Counters.Consumed += uint64(f.Count)

@@ -404,6 +404,11 @@ func (m *Machine) reportDebt() {
 	m.ackAll()
 }
 
+// load returns how much of its window an output has used.
+func (m *Machine) load(out *output) uint64 {
+	return out.port.Load(out.retained.End()-out.credit, out.consumed, out.emitted, m.cfg.Window)
+}
+
 // blocked returns the output that keeps the task from consuming: one without credit, or, at the hard bound of
 // retention, the one that retains most. It returns NoOutput if there is none, or if the task is in debt.
 func (m *Machine) blocked() recovery.Output {
@@ -412,7 +417,7 @@ func (m *Machine) blocked() recovery.Output {
 	}
 	return recovery.Blocked(m.out, m.cfg.Window, m.cfg.HardBound, func(out *output) (ahead, retained uint64) {
 		if m.bug != NoCredit {
-			ahead = out.retained.End() - out.credit
+			ahead = m.load(out)
 		}
 		return ahead, out.retained.Bytes()
 	})

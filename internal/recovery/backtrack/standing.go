@@ -33,7 +33,7 @@ func (m *Machine) standingOf(out *output) standing {
 	unstable := out.stable < out.emitted
 	return standing{
 		owed:      out.open && (out.consumed > out.emitted || out.targetInDebt && out.consumed == out.emitted || m.trial.on() && out.have != 0),
-		full:      m.bug != NoCredit && out.retained.End()-out.credit >= uint64(m.cfg.Window),
+		full:      m.bug != NoCredit && m.load(out) >= uint64(m.cfg.Window),
 		unstable:  unstable,
 		unheard:   unstable && !out.fresh,
 		uncovered: out.stable < out.captured,

@@ -162,6 +162,6 @@ func (m *Task) onAsk(out *output, sig *channel.Signal) {
 func (m *Task) blocked() recovery.Output {
 	return recovery.Blocked(m.out, m.cfg.Window, m.cfg.HardBound, func(out *output) (ahead, retained uint64) {
 		n := uint64(out.flying + out.waiting)
-		return n, n
+		return out.port.Load(n, out.consumed, out.emitted, m.cfg.Window), n
 	})
 }

@@ -291,7 +291,7 @@ func (m *Task) onReady() {
 		}
 		f := in.pop()
 		in.consumed, in.sum = f.Last(), f.After
-		in.unacked += f.Len()
+		in.unacked += int(in.port.Load(uint64(f.Len()), f.First-1, f.Last(), m.cfg.Window))
 		m.dirty = true
 		m.status.Counters.Consumed += uint64(f.Count)
 		m.stage.Run(m.do, recovery.Action{Kind: recovery.Deliver, Input: in.index, Frame: f})
