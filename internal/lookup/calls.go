@@ -47,6 +47,8 @@ type Calls struct {
 	queue   list.List // of the calls that wait for a worker; the task bounds it, see Ahead
 	working int
 	pausing map[*Call]*time.Timer
+	settled []*Call // have their results, and are not done yet; see gather
+	flusher *time.Timer
 	cache   cache
 }
 
@@ -118,8 +120,8 @@ func (c *Calls) Begin(key []byte, f func(context.Context) (any, error)) *Call {
 		c.hire()
 	}
 	c.mu.Unlock()
-	for !call.queued && !call.Done() {
-		c.attempt(call)
+	if !call.queued {
+		c.complete(call)
 	}
 	return call
 }
@@ -127,10 +129,16 @@ func (c *Calls) Begin(key []byte, f func(context.Context) (any, error)) *Call {
 // Make makes a call before it returns, without the cache. It is for a tuple that was not begun.
 func (c *Calls) Make(f func(context.Context) (any, error)) *Call {
 	call := &Call{f: f}
-	for !call.Done() {
-		c.attempt(call)
-	}
+	c.complete(call)
 	return call
+}
+
+// complete makes all tries of a call, without pauses.
+func (c *Calls) complete(call *Call) {
+	for settled := false; !settled; {
+		_, settled = c.attempt(call)
+	}
+	call.done.Store(true)
 }
 
 // hire starts a worker, if there is room for one. The caller holds mu.
@@ -143,11 +151,49 @@ func (c *Calls) hire() {
 
 func (c *Calls) work() {
 	for call := c.next(); call != nil; call = c.next() {
-		if pause := c.attempt(call); !call.Done() {
+		if pause, settled := c.attempt(call); settled {
+			c.report(call)
+		} else {
 			c.later(call, pause)
 		}
-		c.wake()
 	}
+}
+
+// gather is how long results gather while a round of calls is queued. The task stores a snapshot for each batch of answers,
+// and one for each answer would take more CPU than the calls do.
+const gather = 5 * time.Millisecond
+
+// report makes a settled call done, at once or with those that follow.
+func (c *Calls) report(call *Call) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.settled = append(c.settled, call)
+	switch {
+	case c.queue.Len() < c.of.InFlight || c.ctx.Err() != nil:
+		c.flush()
+	case c.flusher == nil:
+		c.flusher = time.AfterFunc(gather, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.flush()
+		})
+	}
+}
+
+// flush makes the settled calls done. The caller holds mu.
+func (c *Calls) flush() {
+	if c.flusher != nil {
+		c.flusher.Stop()
+		c.flusher = nil
+	}
+	if len(c.settled) == 0 {
+		return
+	}
+	for _, call := range c.settled {
+		call.done.Store(true)
+	}
+	c.settled = nil
+	c.wake()
 }
 
 // next takes a call from the queue. If it returns nil, the worker ends.
@@ -168,6 +214,9 @@ func (c *Calls) later(call *Call, pause time.Duration) {
 	if c.ctx.Err() != nil {
 		return
 	}
+	if call.Away() != nil {
+		c.wake() // the task reports it
+	}
 	c.pausing[call] = time.AfterFunc(pause, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -183,20 +232,20 @@ const (
 	longestOutage = 5 * time.Second
 )
 
-// attempt tries a call once. Afterwards the call is done, or is to be tried again after the pause.
-func (c *Calls) attempt(call *Call) (pause time.Duration) {
+// attempt tries a call once. Afterwards the call is settled: it has its result. Or it is to be tried again after the pause.
+func (c *Calls) attempt(call *Call) (pause time.Duration, settled bool) {
 	o, s := c.try(call.f), &c.of
 	if call.queued && bolt.IsOutage(o.err) {
 		call.away.Store(&o.err)
 		call.outages++
-		return doubled(firstOutage, call.outages-1, longestOutage)
+		return doubled(firstOutage, call.outages-1, longestOutage), false
 	}
 	call.away.Store(nil)
 	round, retry := call.failures/(s.Retries+1), call.failures%(s.Retries+1)
 	switch {
 	case o.panicked != nil:
 		if call.panics++; call.panics == 1 { // its cause may have passed
-			return 0
+			return 0, false
 		}
 		o.err = c.panicError(o.panicked)
 	case o.err == nil, bolt.IsOutage(o.err), bolt.IsPermanent(o.err), c.ctx.Err() != nil:
@@ -204,16 +253,15 @@ func (c *Calls) attempt(call *Call) (pause time.Duration) {
 		call.failures++
 		c.retries.Add(1)
 		if retry < s.Retries {
-			return doubled(s.First, retry, s.Longest)
+			return doubled(s.First, retry, s.Longest), false
 		}
-		return s.Pause
+		return s.Pause, false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	call.f, call.answer, call.err = nil, o.answer, o.err
 	c.cache.settle(call, c.now)
-	call.done.Store(true)
-	return 0
+	return 0, true
 }
 
 // doubled returns a pause that was doubled n times, but no more than the longest.
@@ -228,6 +276,7 @@ func doubled(pause time.Duration, n int, longest time.Duration) time.Duration {
 func (c *Calls) Close() {
 	c.mu.Lock()
 	c.end()
+	c.flush()
 	for _, timer := range c.pausing {
 		timer.Stop()
 	}

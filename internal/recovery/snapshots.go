@@ -91,6 +91,9 @@ func (s *Snapshots) Adrift() bool { return s.adrift }
 // Drain begins a drain, or ends it.
 func (s *Snapshots) Drain(on bool) { s.draining = on }
 
+// Draining reports whether a drain has begun.
+func (s *Snapshots) Draining() bool { return s.draining }
+
 // drainPause is the least pause between two snapshots of a drain: more input may be on its way.
 const drainPause Tick = 10
 

@@ -176,7 +176,7 @@ func (m *Machine) onUploaded() {
 	for i := range m.in {
 		m.in[i].stable = m.in[i].capturing
 	}
-	if m.cfg.Pessimism == recovery.Optimistic || s.Final() || m.now > s.ackedAt {
+	if m.cfg.Pessimism == recovery.Optimistic || s.Final() || s.Draining() || m.now > s.ackedAt {
 		s.ackedAt = m.now
 		m.ackAll()
 	}
