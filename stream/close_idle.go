@@ -83,7 +83,9 @@ func (x *instance) HandleIdle(ctx context.Context, out bolt.Emitter) error {
 			end = max(end, x.op.trust.end(p.end, eventtime.WatermarksOf(ctx), x.task.Now))
 		}
 	}
-	if end > minTime {
+	if end > minTime && p.close != nil {
+		p.close(end)
+	} else if end > minTime {
 		x.advance(time.Unix(0, min(end, int64(eventtime.Over)-1)))
 	}
 	return x.err

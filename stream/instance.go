@@ -62,6 +62,8 @@ type part struct {
 
 	// settle, if not nil, takes the values that wait before a time. They may set timers, so CloseIdle asks end again.
 	settle func(end int64)
+	// close is for a step whose event time CloseIdle does not move: it emits what waits for the time end.
+	close func(end int64)
 }
 
 // newInstance makes the functions of an operator's steps.

@@ -48,7 +48,7 @@ type Pair[L, R any] struct {
 
 	// At is the event time of the pair, for steps behind the join such as windows: no watermark has passed it, as one may have passed the times of
 	// the two values. It is the later one of these. For a value without partner it is the end of the tenth of a second after which none
-	// could come, or the value's own time if that is later. With SameWindow it is the last nanosecond of the window.
+	// could come, or the value's own time if that is later or it has no key. With SameWindow it is the last nanosecond of the window.
 	At time.Time
 }
 
@@ -96,6 +96,17 @@ func (j Joined[K, L, R]) DropLate() Joined[K, L, R] {
 	return j
 }
 
+// Keyless declares which keys stand for none, as NULL does in SQL:
+//
+//	stream.Join(orders, coupons, within).Keyless(func(code string) bool { return code == "" }).Left("discounted")
+//
+// A value with such a key is joined to none, not even to others without a key, and is not kept. An outer join of its
+// side emits it at once. Without Keyless the zero value is a key like any other.
+func (j Joined[K, L, R]) Keyless(is func(key K) bool) Joined[K, L, R] {
+	j.sides = j.sides.withKeyless(is)
+	return j
+}
+
 // Inner emits the pairs, each when its second value comes.
 func (j Joined[K, L, R]) Inner(name string) Stream[Pair[L, R]] { return j.join(name, false, false) }
 
@@ -129,9 +140,19 @@ func lateSide(t *Topology, from []edge, method string, side int) []edge {
 
 // The sides of a join are its two streams, with the functions that tell the time of their values.
 type sides[K, L, R any] struct {
-	left  Keyed[K, L]
-	right Keyed[K, R]
-	drop  bool
+	left    Keyed[K, L]
+	right   Keyed[K, R]
+	drop    bool
+	idle    bool         // CloseIdle
+	keyless func(K) bool // nil: each value has a key
+}
+
+func (s sides[K, L, R]) withKeyless(is func(K) bool) sides[K, L, R] {
+	if is == nil {
+		declared(s.left.g.t, "of Keyless").reject("", "Keyless: its function is nil: give one")
+	}
+	s.keyless = is
+	return s
 }
 
 // add adds the step that joins them.
@@ -141,6 +162,7 @@ func (s sides[K, L, R]) add(name string) (n *node, joined Stream[Pair[L, R]]) {
 	_, right := codec.WholeFor(reflect.TypeFor[held[R]]())
 	n.rejectSide(0, "left", left)
 	n.rejectSide(1, "right", right)
+	n.closeIdle = s.idle
 	out := n.output(typeOf[Pair[L, R]]())
 	out.when = func(p Pair[L, R]) time.Time { return p.At }
 	n.outputs = []*output{out, n.late[0], n.late[1]}
@@ -169,10 +191,7 @@ func addJoin(name string, left, right *grouped, l, r *valueType, drop bool) *nod
 
 // rejectSide rejects a join whose task could not keep the values of a side, or not get rid of them.
 func (n *node) rejectSide(i int, side string, err error) {
-	typ := n.ports[i].typ
-	if holdsBytes(typ.Type, nil) {
-		n.t.reject(n.name, "keeps its %s values, of %s, which holds []byte that is valid during one call only: use string", side, typ)
-	} else if err != nil {
+	if err != nil {
 		n.t.reject(n.name, "keeps its %s values, which cannot be encoded: %v", side, err)
 	}
 	if from := untimed(n.ports[i]); from != "" {

@@ -1,16 +1,13 @@
 package stream
 
-import (
-	"cmp"
-	"slices"
-)
-
 // An agenda lists what there is to do as event time comes to the end of a day. Its days are short, and follow each other. An entry is a
 // run of values or a value's mark, so there is no timer.
 type agenda[E any] struct {
-	length int64    // of a day, in nanoseconds
-	days   []day[E] // by their number; only those with entries
-	spare  [][]E
+	length int64             // of a day, in nanoseconds
+	days   map[int64]*day[E] // by their number; only those with entries
+	order  calendar          // these numbers
+	recent *day[E]           // the one that got the last entry, or nil
+	spare  []*day[E]
 }
 
 type day[E any] struct {
@@ -19,13 +16,7 @@ type day[E any] struct {
 }
 
 // of returns the number of the day of a time.
-func (c *agenda[E]) of(at int64) int64 {
-	n := at / c.length
-	if at%c.length < 0 {
-		n--
-	}
-	return n
-}
+func (c *agenda[E]) of(at int64) int64 { return floorDiv(at, c.length) }
 
 // last returns the last nanosecond of a day.
 func (c *agenda[E]) last(number int64) int64 { return number*c.length + c.length - 1 }
@@ -34,34 +25,45 @@ func (c *agenda[E]) last(number int64) int64 { return number*c.length + c.length
 func (c *agenda[E]) over(number, now int64) bool { return number < c.of(now) }
 
 func (c *agenda[E]) enter(number int64, e E) {
-	i := len(c.days)
-	if i > 0 && c.days[i-1].number >= number {
-		i, _ = slices.BinarySearchFunc(c.days, number, func(d day[E], number int64) int { return cmp.Compare(d.number, number) })
-	}
-	if i == len(c.days) || c.days[i].number != number {
-		d := day[E]{number: number}
-		if n := len(c.spare); n > 0 {
-			d.entries, c.spare = c.spare[n-1], c.spare[:n-1]
+	if c.recent == nil || c.recent.number != number {
+		if c.recent = c.days[number]; c.recent == nil {
+			c.recent = c.newDay(number)
 		}
-		c.days = slices.Insert(c.days, i, d)
 	}
-	c.days[i].entries = append(c.days[i].entries, e)
+	c.recent.entries = append(c.recent.entries, e)
 }
 
-// next takes out the first day if event time has passed it.
-func (c *agenda[E]) next(now int64) (d day[E], ok bool) {
-	if len(c.days) == 0 || !c.over(c.days[0].number, now) {
-		return d, false
+func (c *agenda[E]) newDay(number int64) (d *day[E]) {
+	if n := len(c.spare); n > 0 {
+		d, c.spare = c.spare[n-1], c.spare[:n-1]
+	} else {
+		d = new(day[E])
 	}
-	d = c.days[0]
-	c.days = c.days[1:]
-	return d, true
+	if c.days == nil {
+		c.days = make(map[int64]*day[E])
+	}
+	d.number, c.days[number] = number, d
+	c.order.add(due{at: number})
+	return d
+}
+
+// next takes out the first day if event time has passed it; else it returns nil.
+func (c *agenda[E]) next(now int64) *day[E] {
+	if len(c.order) == 0 || !c.over(c.order[0].at, now) {
+		return nil
+	}
+	d := c.days[c.order[0].at]
+	delete(c.days, d.number)
+	c.order.remove()
+	c.recent = nil
+	return d
 }
 
 // free takes back the memory of a day that next has returned.
-func (c *agenda[E]) free(d day[E]) {
+func (c *agenda[E]) free(d *day[E]) {
 	if len(c.spare) < maxIdle && cap(d.entries) <= maxIdle {
 		clear(d.entries)
-		c.spare = append(c.spare, d.entries[:0])
+		d.entries = d.entries[:0]
+		c.spare = append(c.spare, d)
 	}
 }

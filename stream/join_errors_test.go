@@ -59,11 +59,12 @@ func init() {
 			left := stream.KeyBy(stream.AssignTime(s, "time", wordTime, 0), text)
 			stream.Join(left, stream.KeyBy(stream.Map(s, "map", same), text), minute).DropLate().Inner("join")
 		}},
-		{`step "join": keeps its left values, of []uint8, which holds []byte that is valid during one call only: use string`, func(_ *stream.Topology, s stream.Stream[Word]) {
-			timed := stream.AssignTime(s, "time", wordTime, 0)
-			texts := stream.Map(timed, "bytes", func(w Word) []byte { return []byte(w.Text) }).TimeBy(func([]byte) time.Time { return time.Time{} })
-			left := stream.KeyBy(texts, func(b []byte) string { return string(b) })
-			stream.Join(left, stream.KeyBy(timed, text), minute).DropLate().Inner("join")
+		{`Keyless: its function is nil: give one`, func(_ *stream.Topology, s stream.Stream[Word]) {
+			joinWords(s, minute).Keyless(nil).DropLate().Inner("join")
+		}},
+		{`DeleteWhen: its function is nil: give one`, func(_ *stream.Topology, s stream.Stream[Word]) {
+			k := stream.KeyBy(stream.AssignTime(s, "time", wordTime, 0), text)
+			stream.Enrich(k, k).DeleteWhen(nil).DropLate().Inner("enrich")
 		}},
 		{`step "join": a join emits each pair when it is complete, and combines nothing before: leave out Every and Combine`, func(_ *stream.Topology, s stream.Stream[Word]) {
 			k := stream.KeyBy(stream.AssignTime(s, "time", wordTime, 0), text)

@@ -63,7 +63,14 @@ func (j Joined[K, L, R]) task(x *instance, n *node, left, right bool) (*interval
 	}
 	p := x.part(n)
 	p.late = l.lateSoFar
-	p.prepare = func(ctx bolt.Context) error { return l.open(ctx, l.prepare, r.prepare) }
+	p.prepare = func(ctx bolt.Context) error {
+		return l.open(ctx, l.prepare, r.prepare, fromLeft.openClosed, fromRight.openClosed)
+	}
+	p.end = func(limit int64) int64 { return max(fromLeft.waitsUntil(limit), fromRight.waitsUntil(limit)) }
+	p.close = func(end int64) {
+		fromLeft.close(end)
+		fromRight.close(end)
+	}
 	p.advance = func(now int64) {
 		l.progress(now)
 		fromLeft.advance()
@@ -108,22 +115,28 @@ func (i *interval[A, B]) take(v *A) {
 		return
 	}
 	key := i.text(v)
+	if i.keyless != nil && i.keyless() {
+		if i.outer {
+			i.emit(v, nil, i.pairTime(at, last))
+		}
+		return
+	}
 	r, paired := i.runs[string(key)], false
 	if r != nil {
-		marks := r.marks[i.other.number]
-		for n := from(marks, first); n < len(marks) && marks[n].at <= last && i.x.err == nil; n++ {
-			m := &marks[n]
-			if i.otherOuter && m.id&met == 0 {
-				i.other.values.Entry(m.id).Met = true
-				m.id |= met
-			}
-			when := max(at, m.at)
-			if i.size > 0 {
-				when = last
-			}
-			i.emit(v, &i.other.get(*m).Value, when)
-			paired = true
+		partners := &r.marks[i.other.number]
+		if i.other.closed != nil && i.other.anyClosed(partners, first, last) {
+			i.reject(v)
+			return
 		}
+		eachMark(partners, first, last, func(m *mark) bool {
+			if i.otherOuter && m.value&met == 0 {
+				i.other.values.Entry(m.value).Met = true
+				m.value |= met
+			}
+			i.emit(v, &i.other.get(*m).Value, i.pairTime(max(at, m.at), last))
+			paired = true
+			return i.x.err == nil
+		})
 	}
 	if day := i.of(last); !i.over(day, i.now) {
 		if r == nil {
@@ -135,15 +148,22 @@ func (i *interval[A, B]) take(v *A) {
 	}
 }
 
+// pairTime returns the time of a pair whose later value is of the time at, and whose window, if it has one, ends with last.
+func (i *interval[A, B]) pairTime(at, last int64) int64 {
+	if i.size > 0 {
+		return last
+	}
+	return at
+}
+
 // place adds a mark to a run, and sees to it that it is dropped.
 func (i *interval[A, B]) place(r *run, m mark) {
-	marks := &r.marks[i.number]
-	n := insert(marks, m)
-	day := i.dayOf(m)
-	if n > 0 && i.dayOf((*marks)[n-1]) == day || n+1 < len(*marks) && i.dayOf((*marks)[n+1]) == day {
-		return // the run is listed there
+	marks, day := &r.marks[i.number], i.dayOf(m)
+	on := func(m *mark) bool { return m != nil && i.dayOf(*m) == day }
+	if marks.empty() || !on(marks.upTo(m.at)) && !on(marks.after(m.at)) { // else the run is listed there
+		i.enter(day, r)
 	}
-	i.enter(day, r)
+	marks.put(m.at, m.value)
 }
 
 // dayOf returns the day with whose end no partner of a value can come any more.
@@ -163,8 +183,8 @@ func (i *interval[A, B]) find() {
 // advance drops the values to which no partner can come any more.
 func (i *interval[A, B]) advance() {
 	for i.x.err == nil {
-		d, ok := i.next(i.now)
-		if !ok {
+		d := i.next(i.now)
+		if d == nil {
 			return
 		}
 		for _, r := range d.entries {
@@ -175,14 +195,16 @@ func (i *interval[A, B]) advance() {
 }
 
 func (i *interval[A, B]) drop(r *run, day int64) {
-	marks, n := r.marks[i.number], 0
-	for ; n < len(marks) && i.dayOf(marks[n]) <= day; n++ {
-		if m := marks[n]; i.outer && m.id&met == 0 {
-			i.emit(&i.get(m).Value, nil, max(m.at, i.last(day)))
+	dropMarks(&r.marks[i.number], func(m *mark) bool {
+		if i.dayOf(*m) > day {
+			return false
 		}
-		i.values.Delete(marks[n].id &^ met)
-	}
-	drop(&r.marks[i.number], n)
+		if i.outer && m.value&met == 0 && (i.closed == nil || !i.closed.Delete(m.value)) {
+			i.emit(&i.get(*m).Value, nil, max(m.at, i.last(day)))
+		}
+		i.values.Delete(m.value &^ met)
+		return true
+	})
 	i.end(r)
 }
 
@@ -207,12 +229,17 @@ func (s sides[K, L, R]) make(x *instance, n *node) (*side[L], *side[R], error) {
 		return nil, nil, err
 	}
 	j := &joining{x: x, node: n}
-	return makeSide[L](j, 0, "left"), makeSide[R](j, 1, "right"), nil
+	return makeSide[L](j, 0, "left", s.keyless), makeSide[R](j, 1, "right", s.keyless), nil
 }
 
-func makeSide[T any](j *joining, number int, name string) *side[T] {
+func makeSide[T, K any](j *joining, number int, name string, keyless func(K) bool) *side[T] {
 	at, _ := j.node.late[number].when.(func(T) time.Time)
-	key := j.node.ports[number].key.keyer()
-	return &side[T]{joining: j, number: number, name: name, time: at, late: byAddress[T](j.x.push(j.node.late[number])),
-		text: func(v *T) []byte { return key.text(unsafe.Pointer(v)) }}
+	port := j.node.ports[number]
+	key := port.key.keyer()
+	s := &side[T]{joining: j, number: number, name: name, time: at, late: byAddress[T](j.x.push(j.node.late[number])),
+		text: func(v *T) []byte { return key.text(unsafe.Pointer(v)) }, detach: port.typ.detach()}
+	if keyless != nil {
+		s.keyless = func() bool { return keyless(*(*K)(key.key)) }
+	}
+	return s
 }

@@ -2,8 +2,6 @@ package stream
 
 import (
 	"math"
-	"slices"
-	"sort"
 	"time"
 	"unsafe"
 
@@ -28,30 +26,24 @@ type joining struct {
 type run struct {
 	key   string
 	used  bool // a key has it
-	marks [2][]mark
+	marks [2]marks
 	first [2][1]mark // room for the first one of each side: most keys have no more
 }
-
-// A mark is a value's place in time.
-type mark struct {
-	at int64
-	id uint64 // in the side's state, with the flag met
-}
-
-// met is the flag of a mark whose value has had a partner.
-const met = 1 << 63
 
 // A side is one side of a join: the values of type T that are kept.
 type side[T any] struct {
 	*joining
-	number int // 0 is the left one
-	name   string
-	time   func(T) time.Time
-	text   func(*T) []byte // encodes the key
-	values *state.Map[uint64, held[T]]
-	newest uint64 // the last value's id
-	late   func(*T)
-	found  held[T] // the value that was looked up last
+	number  int // 0 is the left one
+	name    string
+	time    func(T) time.Time
+	text    func(*T) []byte      // encodes the key
+	keyless func() bool          // reports whether the value that text was given last has no key; nil: all have one
+	detach  func(unsafe.Pointer) // nil if values hold no views
+	values  *state.Map[uint64, held[T]]
+	closed  *state.Map[uint64, bool] // the values that CloseIdle has emitted without a partner; nil if it emits none
+	newest  uint64                   // the last value's id
+	late    func(*T)
+	found   held[T] // the value that was looked up last
 	agenda[*run]
 }
 
@@ -84,10 +76,10 @@ func (j *joining) begin() {
 	j.restore()
 }
 
-// progress takes note of the progress of event time.
+// progress takes note of the progress of event time. After CloseIdle the join may be further than its inputs.
 func (j *joining) progress(now int64) {
 	j.begin()
-	j.clock.set(now)
+	j.clock.set(max(j.now, now))
 }
 
 // reject counts a late value and passes it on.
@@ -114,7 +106,7 @@ func (e errEventTime) Error() string {
 
 // get looks a value up. The result is valid until the next call.
 func (s *side[T]) get(m mark) *held[T] {
-	s.found, _ = s.values.Get(m.id &^ met)
+	s.found, _ = s.values.Get(m.value &^ met)
 	return &s.found
 }
 
@@ -122,7 +114,9 @@ func (s *side[T]) get(m mark) *held[T] {
 func (s *side[T]) put(at int64, v *T, paired bool) mark {
 	s.newest++
 	h := s.values.Entry(s.newest)
-	h.Value, h.Met = *v, paired
+	if h.Value, h.Met = *v, paired; s.detach != nil {
+		s.detach(unsafe.Pointer(&h.Value))
+	}
 	return markOf(at, s.newest, paired)
 }
 
@@ -148,7 +142,7 @@ func (j *joining) add(key []byte) *run {
 		r, j.idle = j.idle[n-1], j.idle[:n-1]
 	} else {
 		r = new(run)
-		r.marks = [2][]mark{r.first[0][:0], r.first[1][:0]}
+		r.marks[0].points, r.marks[1].points = r.first[0][:0], r.first[1][:0]
 	}
 	r.key, r.used = string(key), true
 	j.runs[r.key] = r
@@ -160,42 +154,12 @@ const maxIdle = 4096
 
 // end ends a run if it has no marks. An agenda may list it even then, and when it serves another key: it has nothing to do there.
 func (j *joining) end(r *run) {
-	if len(r.marks[0])+len(r.marks[1]) > 0 || !r.used {
+	if !r.marks[0].empty() || !r.marks[1].empty() || !r.used {
 		return
 	}
 	delete(j.runs, r.key)
 	r.key, r.used = "", false
 	if len(j.idle) < maxIdle+len(j.runs) {
 		j.idle = append(j.idle, r)
-	}
-}
-
-// from returns the place of the first mark that is not before a time.
-func from(marks []mark, at int64) int {
-	if n := len(marks); n == 0 || marks[n-1].at < at {
-		return n
-	}
-	return sort.Search(len(marks), func(i int) bool { return marks[i].at >= at })
-}
-
-// insert adds a mark behind those of its time, and returns its place.
-func insert(marks *[]mark, m mark) int {
-	i := from(*marks, m.at+1)
-	*marks = slices.Insert(*marks, i, m)
-	return i
-}
-
-// maxShift is how many marks are moved at most where some before them are dropped.
-const maxShift = 32
-
-// drop drops the first n marks.
-func drop(marks *[]mark, n int) {
-	if left := len(*marks) - n; left > maxShift {
-		*marks = (*marks)[n:] // the room before them is given back when the run grows
-		return
-	}
-	*marks = slices.Delete(*marks, 0, n)
-	if cap(*marks) > 2*maxShift {
-		*marks = slices.Clone(*marks)
 	}
 }

@@ -77,7 +77,14 @@ func joinTrades(within Interval) func(*joinTask, Keyed[int64, Trade], Keyed[int6
 }
 
 func enrichTrades(task *joinTask, l, r Keyed[int64, Trade]) tradeStream {
-	e := Enrich(l, r).Expire(time.Second).DropLate()
+	return enrichTask(task, Enrich(l, r).Expire(time.Second).DropLate())
+}
+
+func deleteTrades(task *joinTask, l, r Keyed[int64, Trade]) tradeStream {
+	return enrichTask(task, Enrich(l, r).DeleteWhen(func(Trade) bool { return true }).DropLate())
+}
+
+func enrichTask(task *joinTask, e Enriched[int64, Trade, Trade]) tradeStream {
 	s := e.Left("join")
 	n := s.from[0].from.node
 	n.make = func(x *instance) []push {
@@ -97,7 +104,7 @@ func enrichTrades(task *joinTask, l, r Keyed[int64, Trade]) tradeStream {
 func TestJoinForgets(t *testing.T) {
 	for name, join := range map[string]func(*joinTask, Keyed[int64, Trade], Keyed[int64, Trade]) tradeStream{
 		"interval": joinTrades(Between(-time.Second, 2*time.Second)), "earlier": joinTrades(Between(-3*time.Second, -time.Second)),
-		"window": joinTrades(SameWindow(time.Second)), "enrich": enrichTrades,
+		"window": joinTrades(SameWindow(time.Second)), "enrich": enrichTrades, "deletions": deleteTrades,
 	} {
 		t.Run(name, func(t *testing.T) {
 			task := newJoinTask(t, join)
