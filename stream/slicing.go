@@ -2,6 +2,7 @@ package stream
 
 import (
 	"encoding/binary"
+	"math"
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
@@ -25,8 +26,9 @@ type slicing struct {
 	width   int64 // slices of a window
 	rolling *rolling
 
-	values *untyped                  // the accumulators, by the slot of the slice and the key
-	slots  *state.Map[int64, uint64] // of the open slices: numbers as small as can be, for short keys are found faster
+	values   *untyped                  // the accumulators, by the slot of the slice and the key
+	slots    *state.Map[int64, uint64] // of the open slices: numbers as small as can be, for short keys are found faster
+	earliest *state.Map[int64, int64]  // of the open slices where CloseIdle may close them; else nil
 
 	open   timeline[*slice] // by their index
 	free   calendar         // the slots below unused that no slice has, as numbers
@@ -36,9 +38,10 @@ type slicing struct {
 	from, to int64  // the times of the last value's slice
 	last     *slice // that
 	behind   bool   // that has been merged for some window
-	partly   bool   // its values are late for some window, and are to be reported
+	partly   bool   // its values are late for some window; known only with earliest
 	window   int64  // the first and the last window that is to have the value, if results are told before they are final
 	until    int64
+	at       int64  // when it happened
 	number   uint64 // of the accumulator there
 	buf      []byte
 	head     int // how much of buf is the slot
@@ -46,9 +49,10 @@ type slicing struct {
 
 // A slice is one that holds a value.
 type slice struct {
-	index   int64
-	slot    uint64
-	entries []uint64 // their numbers in the map of values: in the order in which their keys came
+	index    int64
+	slot     uint64
+	entries  []uint64 // their numbers in the map of values: in the order in which their keys came
+	earliest int64    // the time of its earliest value, so that CloseIdle can tell a slice that only a wrong clock has opened; or less, if that is not kept
 }
 
 func newSlicing(f *windowing, w Windows) *slicing {
@@ -76,6 +80,11 @@ func (s *slicing) prepare(ctx bolt.Context) (err error) {
 	if s.values, err = openUntyped(ctx, "values", s.states.Type); err != nil {
 		return err
 	}
+	if s.spare != nil {
+		if s.earliest, err = state.Open[int64, int64](ctx, "earliest"); err != nil {
+			return err
+		}
+	}
 	if s.slots, err = state.Open[int64, uint64](ctx, "slices"); err != nil || s.rolling == nil {
 		return err
 	}
@@ -91,8 +100,10 @@ func (s *slicing) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 	if (at < s.from || at >= s.to) && !s.enter(at) {
 		return nil
 	}
-	if s.partly {
-		s.missed(v)
+	if s.earliest != nil {
+		if s.note(at); s.partly {
+			s.missed(v)
+		}
 	}
 	s.buf = s.key.append(s.buf[:s.head], v)
 	number := s.values.NextNumber()
@@ -107,6 +118,14 @@ func (s *slicing) begin(at int64, v unsafe.Pointer) unsafe.Pointer {
 		s.rolling.change(s.buf[s.head:])
 	}
 	return acc
+}
+
+// note takes note of the time of a value in the last slice.
+func (s *slicing) note(at int64) {
+	if at < s.last.earliest {
+		s.last.earliest = at
+		s.earliest.Put(s.last.index, at)
+	}
 }
 
 // enter finds the slice of a time, and opens it if need be. It reports false if all windows that hold it are closed.
@@ -127,7 +146,7 @@ func (s *slicing) enter(at int64) bool {
 	s.use(index)
 	s.from, s.to = from, to
 	s.behind = s.rolling != nil && index <= s.rolling.last
-	s.partly = s.spare != nil && s.grid.first(at) < s.first
+	s.partly = s.earliest != nil && s.grid.first(at) < s.first
 	return true
 }
 
@@ -136,7 +155,10 @@ func (s *slicing) use(index int64) {
 	if found := s.open.upTo(index); found != nil && found.at == index {
 		s.last = found.value
 	} else {
-		s.last = &slice{index: index, slot: s.takeSlot()}
+		s.last = &slice{index: index, slot: s.takeSlot(), earliest: math.MinInt64}
+		if s.earliest != nil {
+			s.last.earliest = endOfTime
+		}
 		s.slots.Put(index, s.last.slot)
 		s.open.put(index, s.last)
 	}
@@ -159,7 +181,7 @@ func (s *slicing) takeSlot() uint64 {
 func (s *slicing) beginEach(at int64, v unsafe.Pointer) unsafe.Pointer {
 	s.find()
 	first := s.grid.first(at)
-	s.window, s.until = max(s.first, first), s.grid.last(at)
+	s.window, s.until, s.at = max(s.first, first), s.grid.last(at), at
 	if s.window > s.until {
 		return nil
 	}
@@ -180,6 +202,7 @@ func (s *slicing) more(v unsafe.Pointer) unsafe.Pointer {
 
 func (s *slicing) inWindow(v unsafe.Pointer) unsafe.Pointer {
 	s.use(s.window)
+	s.note(s.at)
 	s.buf = s.key.append(s.buf[:s.head], v)
 	s.number = s.values.NextNumber()
 	acc := s.values.at(s.buf)
@@ -212,8 +235,14 @@ func (s *slicing) find() {
 	s.first = s.grid.first(s.now)
 	bySlot := make(map[uint64]*slice)
 	for index, slot := range s.slots.All() {
-		bySlot[slot] = &slice{index: index, slot: slot}
-		s.open.put(index, bySlot[slot])
+		o := &slice{index: index, slot: slot, earliest: math.MinInt64}
+		if s.earliest != nil {
+			if at, ok := s.earliest.Get(index); ok { // else it was opened under earlier rules
+				o.earliest = at
+			}
+		}
+		bySlot[slot] = o
+		s.open.put(index, o)
 		s.unused = max(s.unused, slot+1)
 	}
 	for slot := range s.unused {
@@ -256,7 +285,7 @@ func (s *slicing) advance(now int64) {
 	s.first = max(s.first, s.grid.first(now))
 }
 
-// end returns when the last window ends that holds an open slice which begins by the time limit.
+// end returns when the last open window ends that holds a value up to the time limit.
 func (s *slicing) end(limit int64) int64 {
 	s.find()
 	limit = max(minTime, min(limit, maxTime))
@@ -265,8 +294,10 @@ func (s *slicing) end(limit int64) int64 {
 	if s.cut > 0 && limit-s.grid.start(k) >= s.cut {
 		index++
 	}
-	if last := s.open.upTo(index); last != nil {
-		return s.grid.end(floorDiv(last.at, s.per))
+	for last := s.open.upTo(index); last != nil; last = s.open.upTo(last.at - 1) {
+		if last.value.earliest <= limit {
+			return s.grid.end(floorDiv(last.at, s.per))
+		}
 	}
 	return minTime
 }
@@ -287,6 +318,9 @@ func (s *slicing) close(o *slice, start, end int64) {
 		}
 	}
 	s.slots.Delete(o.index)
+	if s.earliest != nil {
+		s.earliest.Delete(o.index)
+	}
 	s.open.delete(o.index)
 	s.free.add(due{number: o.slot})
 	o.entries = nil // a roll may still point to the slice

@@ -45,7 +45,7 @@ type windowing struct {
 	again     bool           // there is more to do when the value has been added
 	next      func(unsafe.Pointer)
 	tooLate   func(unsafe.Pointer)
-	spare     unsafe.Pointer // room for a value; nil unless one that misses a part of its windows is late
+	spare     unsafe.Pointer // room for a value that misses a part of its windows; nil unless CloseIdle may have closed them
 	clock
 	ready bool           // the books beside the keyed state are made
 	text  []byte         // the key of the result that is emitted
@@ -60,7 +60,7 @@ type division interface {
 	prepare(bolt.Context) error
 	find()                 // finds the open windows of a restored task
 	advance(now int64)     // closes windows
-	end(limit int64) int64 // when the last open window ends that may hold a value up to limit; minTime: there is none
+	end(limit int64) int64 // when the last open window ends that holds a value up to limit; minTime: there is none
 	count() int            // how many are open; see eventtime.Windower
 }
 

@@ -2,5 +2,6 @@ package rules
 
 // ReportsMissedWindows reports whether a value is late that has missed only a part of its windows, where CloseIdle may
 // have closed them. In formats 1 and 2 it went into the hopping windows that were still open, or began a new session,
-// and was neither counted nor put on the stream of late values. Sessions kept nothing of those that were closed.
+// and was neither counted nor put on the stream of late values. Sessions kept nothing of those that were closed,
+// and slices did not keep the time of their earliest value.
 func (r Rules) ReportsMissedWindows() bool { return !r.upTo(Second) }

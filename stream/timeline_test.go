@@ -1,0 +1,72 @@
+package stream
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// A timeline answers as a sorted slice does, while it grows to three levels and shrinks to nothing.
+func TestTimeline(t *testing.T) {
+	const n, seed = 8000, 1
+	r := rand.New(rand.NewPCG(seed, 0))
+	for order, next := range map[string]func(i int) int64{
+		"in order": func(i int) int64 { return int64(4 * i) },
+		"reversed": func(i int) int64 { return int64(4 * (n - i)) },
+		"shuffled": func(int) int64 { return r.Int64N(4 * n) },
+	} {
+		var line timeline[int64]
+		var times []int64
+		values := map[int64]int64{}
+		check := func() {
+			at := r.Int64N(4*n+20) - 10
+			i, _ := slices.BinarySearch(times, at+1)
+			if p := line.upTo(at); (p != nil) != (i > 0) || p != nil && *p != (point[int64]{times[i-1], values[times[i-1]]}) {
+				t.Fatalf("%s, seed %d: up to %d: %v", order, seed, at, p)
+			}
+			if p := line.after(at); (p != nil) != (i < len(times)) || p != nil && p.at != times[i] {
+				t.Fatalf("%s, seed %d: after %d: %v", order, seed, at, p)
+			}
+			var want []int64
+			for ; i < len(times) && times[i] <= at+150; i++ {
+				want = append(want, values[times[i]])
+			}
+			if got := line.appendRange(nil, at+1, at+150); !slices.Equal(got, want) {
+				t.Fatalf("%s, seed %d: from %d on: %v, want %v", order, seed, at+1, got, want)
+			}
+			if line.empty() != (len(times) == 0) || len(times) > 0 && line.least() != times[0] {
+				t.Fatalf("%s, seed %d: its least time is wrong", order, seed)
+			}
+		}
+		for i := range n {
+			at := next(i)
+			if place, there := slices.BinarySearch(times, at); !there {
+				times, values[at] = slices.Insert(times, place, at), int64(i)
+				line.put(at, int64(i))
+			}
+			check()
+		}
+		if depth, widest := shapeOf(&line); depth != 3 || widest > maxPoints {
+			t.Errorf("%s: %d levels, and a node of %d", order, depth, widest) // these bound what put and delete move
+		}
+		for len(times) > 0 {
+			i := r.IntN(len(times)) * r.IntN(2)
+			if at := times[i]; r.IntN(3) == 0 && (i == 0 || times[i-1] < at-1) {
+				times[i], values[at-1] = at-1, values[at]
+				line.move(at, at-1)
+			} else {
+				times = slices.Delete(times, i, i+1)
+				line.delete(at)
+			}
+			check()
+		}
+	}
+}
+
+func shapeOf(t *timeline[int64]) (depth, widest int) {
+	for _, p := range t.parts {
+		d, w := shapeOf(p.value)
+		depth, widest = max(depth, d), max(widest, w)
+	}
+	return depth + 1, max(widest, len(t.parts), len(t.points))
+}
