@@ -41,7 +41,21 @@
 //   - A value is stored with the names of its fields, so its type may gain fields, and have them in another order: an
 //     old value has zero in a field that was not there. The width of integers may change, but int, uint and
 //     uint8 do not become each other. A stored field that the type lacks, or has as another kind, is an error (ErrKind)
-//     that names it: keep the field, or give the map a new name. A type with MarshalBinary looks after its versions itself.
+//     that names it: keep the field, or give the map a new name. A field that is renamed keeps its values by
+//     the tag `askback:"OldName"`. A type with MarshalBinary or a registered codec looks after its versions itself.
+//
+// # Types of values
+//
+// A value comes back from a snapshot as it was. Every type that travels between the steps of package stream can be stored,
+// by the same codec: times keep their zones, nil differs from empty, and a struct that embeds a time keeps its other
+// fields. docs/values.md lists the types. State takes some more:
+//
+//   - fields that are not exported, in a value that has only numbers, texts, truth values, and arrays, slices and structs of these;
+//   - embedded pointers, pointers to pointers, and values of any depth and size;
+//   - types with the methods of github.com/vmihailenco/msgpack. Its tags name fields, and `msgpack:"-"` leaves one out.
+//
+// A field with the tag `askback:"-"` is stored if it can be. A map whose keys are told apart by pointers is refused.
+// A Map does not copy what a value refers to: copy the bytes of a tuple before you store them.
 //
 // # What the owner of a store must do
 //

@@ -142,6 +142,12 @@ func TestATagRenamesAField(t *testing.T) {
 	}
 }
 
+func TestATypeGainsAnEmbeddedTime(t *testing.T) {
+	if got, err := reread[struct{ Count int }, stamped](t, struct{ Count int }{3}); err != nil || got != (stamped{Count: 3}) {
+		t.Errorf("%v, %v", got, err)
+	}
+}
+
 // upgrade stores a value under earlier rules, which must write the kind of that time. It goes on from there under the
 // latest rules with an increment, and restores the chain.
 func upgrade[V any](t *testing.T, kind string, old, read, later V) {
@@ -182,4 +188,35 @@ func TestEarlierKindsGoOn(t *testing.T) {
 	}
 	upgrade(t, binaryName, held[time.Time]{Value: tokyo, Met: true}, held[time.Time]{Value: noon, Met: true}, held[time.Time]{Value: tokyo})
 	upgrade(t, binaryName, held[common]{Value: common{1}}, held[common]{Value: common{1}}, held[common]{Value: common{2}, Met: true})
+}
+
+// BenchmarkKinds writes and reads values by the codec, and as formats 1 and 2 did.
+func BenchmarkKinds(b *testing.B) {
+	type bid struct {
+		Auction, Price int64
+		Channel        string
+		At             time.Time
+	}
+	set := map[int64]bool{}
+	for i := range int64(10_000) {
+		set[i*7919] = true
+	}
+	for name, v := range map[string]any{"set": &set, "bid": &bid{1, 2, "web", noon}, "bids": &[100]bid{}} {
+		t, p := reflect.TypeOf(v).Elem(), reflect.ValueOf(v).UnsafePointer()
+		for _, kind := range []valueKind{must.Get(valueKindOf(t)), msgpackKind(t)} {
+			data := must.Get(kind.write(nil, p))
+			b.Run(name+"/write/"+kind.name, func(b *testing.B) {
+				for b.Loop() {
+					data = must.Get(kind.write(data[:0], p))
+				}
+			})
+			b.Run(name+"/read/"+kind.name, func(b *testing.B) {
+				for b.Loop() {
+					if err := kind.read(data, reflect.New(t).UnsafePointer()); err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+	}
 }

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"github.com/askback/askback/internal/codec"
 )
 
 // keepField is the remedy for a type that lacks a part of what is stored.
@@ -39,7 +41,7 @@ func (m *matcher) fail(path, reason string, args ...any) {
 func (m *matcher) match(t reflect.Type, at uintptr, path string) {
 	switch {
 	case m.err != nil:
-	case marshals(t):
+	case marshals(t) && codec.Declares(t, "MarshalBinary", "MarshalText", "MarshalMsgpack", "EncodeMsgpack"):
 		m.fail(path, "is %v now, which has a form of its own", t)
 	case m.take("{"):
 		m.matchStruct(t, at, path)

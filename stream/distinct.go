@@ -2,6 +2,7 @@ package stream
 
 import (
 	"reflect"
+	"time"
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
@@ -12,31 +13,34 @@ import (
 // and an instant is the same in all zones. It is exact, and so keeps each of them: many are better counted by a step with
 // them as keys.
 func Distinct[T any, V comparable](f func(v T) V) Aggregation[T, map[V]bool, int] {
-	plain := distinct(f, nil)
-	form := codec.IdentityFor(reflect.TypeFor[V]())
-	if form == nil {
+	plain, identity := distinct(f, new(codec.Identity)), codec.IdentityFor(reflect.TypeFor[V]())
+	if identity == nil {
 		return plain
 	}
-	agg := distinct(f, func(seen map[V]bool) map[V]bool { return unique(seen, form) })
+	agg := distinct(f, identity)
 	agg.former = &plain
 	return agg
 }
 
-// distinct is Distinct with the function that drops values which are the same although they are not ==; nil if there are none.
+// distinct is Distinct by an identity. That of == is the zero one.
 //
-// A map cannot find such a value, so it takes all of them, and is searched whenever its size is a power of two. It is
-// replaced only if that halves it, so that the searches cost a constant time for each value.
-func distinct[T any, V comparable](f func(v T) V, unique func(map[V]bool) map[V]bool) Aggregation[T, map[V]bool, int] {
+// A map cannot find a NaN, or a big number at another address. So it takes all of these, and is searched for equal ones
+// whenever its size is a power of two. It is replaced only if that halves it, so the searches cost a constant time for each value.
+func distinct[T any, V comparable](f func(v T) V, identity *codec.Identity) Aggregation[T, map[V]bool, int] {
 	add := func(seen *map[V]bool, v V) {
 		if *seen == nil {
 			*seen = make(map[V]bool)
+		}
+		for _, offset := range identity.Times {
+			t := (*time.Time)(unsafe.Add(unsafe.Pointer(&v), offset))
+			*t = t.UTC()
 		}
 		if (*seen)[v] {
 			return
 		}
 		(*seen)[v] = true
-		if n := len(*seen); unique != nil && n >= 8 && n&(n-1) == 0 {
-			if fewer := unique(*seen); len(fewer) <= n/2 {
+		if n := len(*seen); n >= 8 && n&(n-1) == 0 {
+			if fewer := unique(*seen, identity); len(fewer) <= n/2 {
 				*seen = fewer
 			}
 		}
@@ -49,24 +53,22 @@ func distinct[T any, V comparable](f func(v T) V, unique func(map[V]bool) map[V]
 				add(into, v)
 			}
 		},
-		Result: func(seen *map[V]bool) int {
-			if unique != nil {
-				return len(unique(*seen))
-			}
-			return len(*seen)
-		},
-		large: true,
+		Result: func(seen *map[V]bool) int { return len(unique(*seen, identity)) },
+		large:  true,
 	}
 }
 
 // unique returns one of the values for each identity: the map itself if no two have the same.
 func unique[V comparable](seen map[V]bool, identity *codec.Identity) map[V]bool {
+	if identity.Form == nil {
+		return seen
+	}
 	var first map[string]V
 	var buf []byte
 	var own *V
 	doubtful := 0
 	for v := range seen {
-		if identity.OnlyNaN && seen[v] {
+		if identity.OnlyNaN && seen[v] { // a value that holds a NaN is never found
 			continue
 		}
 		if own == nil {
@@ -74,7 +76,7 @@ func unique[V comparable](seen map[V]bool, identity *codec.Identity) map[V]bool 
 		}
 		*own = v
 		var err error
-		if buf, err = identity.Append(buf[:0], unsafe.Pointer(own)); err != nil {
+		if buf, err = identity.Form.Append(buf[:0], unsafe.Pointer(own)); err != nil {
 			return seen // the next snapshot fails with the same error
 		}
 		first[string(buf)] = v

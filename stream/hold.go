@@ -34,7 +34,7 @@ type holdPort struct {
 func openHold(ctx state.Opener, name string, types ...*valueType) (*hold, error) {
 	h, own := new(hold), ctx.State().Within(name)
 	for port, t := range types {
-		values, err := openUntyped(own, strconv.Itoa(port), t.Type)
+		values, err := openUntyped(own, strconv.Itoa(port), asSent(t.Type))
 		if err != nil {
 			return nil, err
 		}

@@ -1,45 +1,55 @@
 package codec
 
-import (
-	"reflect"
-	"slices"
-)
+import "reflect"
 
-// An Identity gives the same bytes to values of a comparable type that are one key: every NaN is one, and so are the times
-// of one instant. It is for writing only.
+// An Identity tells which values of a comparable type are one key, where == does not.
 type Identity struct {
-	*Whole
-	// OnlyNaN means that == tells the same of values that hold no NaN.
+	// Times are the offsets of the times in a value. In UTC, equal instants are ==.
+	Times []uintptr
+	// Form writes the same bytes for values that are one key, and is for writing only. It is nil if == tells the same of
+	// values whose times are in UTC.
+	Form *Whole
+	// OnlyNaN means that Form is needed only for values that hold a NaN.
 	OnlyNaN bool
+
+	floats, pointers bool
 }
 
-// IdentityFor returns the identity of a type's values. It returns nil if == tells the same, and for a type that cannot be kept.
+// IdentityFor returns the identity of a type's values. It returns nil if == tells all, and for a type that cannot be kept.
 func IdentityFor(t reflect.Type) *Identity {
-	pointers := holdsKind(t, reflect.Pointer, reflect.Interface) // a time holds one
-	if !pointers && !holdsKind(t, reflect.Float32, reflect.Float64) {
+	id := new(Identity)
+	id.visit(t, 0, false)
+	if !id.floats && !id.pointers {
+		if id.Times == nil {
+			return nil
+		}
+		return id
+	}
+	var err error
+	if id.Form, err = (&keeper{identity: true}).whole(t); err != nil {
 		return nil
 	}
-	w, err := (&keeper{identity: true}).whole(t)
-	if err != nil {
-		return nil
-	}
-	return &Identity{Whole: w, OnlyNaN: !pointers}
+	id.OnlyNaN = !id.pointers
+	return id
 }
 
-// holdsKind reports whether a comparable type has a part of one of some kinds.
-func holdsKind(t reflect.Type, kinds ...reflect.Kind) bool {
-	switch t.Kind() {
-	case reflect.Array:
-		return holdsKind(t.Elem(), kinds...)
-	case reflect.Struct:
-		if t.PkgPath() == "unique" { // equal values have one handle, as in a netip.Addr
-			return false
+// visit notes the parts of a type that is at an offset. Within a form of its own, that decides which times are the same.
+func (id *Identity) visit(t reflect.Type, at uintptr, inForm bool) {
+	inForm = inForm || hasForm(t)
+	switch kind := t.Kind(); {
+	case isTime(t) && !inForm:
+		id.Times = append(id.Times, at)
+	case kind == reflect.Float32 || kind == reflect.Float64:
+		id.floats = true
+	case kind == reflect.Pointer || kind == reflect.Interface:
+		id.pointers = true
+	case kind == reflect.Array:
+		for i := range uintptr(t.Len()) {
+			id.visit(t.Elem(), at+i*t.Elem().Size(), inForm)
 		}
+	case kind == reflect.Struct && t.PkgPath() != "unique": // equal values have one handle, as in a netip.Addr
 		for f := range t.Fields() {
-			if holdsKind(f.Type, kinds...) {
-				return true
-			}
+			id.visit(f.Type, at+f.Offset, inForm)
 		}
 	}
-	return slices.Contains(kinds, t.Kind())
 }

@@ -86,8 +86,10 @@ func writeMap(dst []byte, m reflect.Value, key, elem *coder, exact bool) (_ []by
 	}
 	for i := 1; exact && i < len(spans); i++ {
 		if a, b := spans[i-1], spans[i]; bytes.Equal(dst[a.from:a.value], dst[b.from:b.value]) {
+			other := reflect.New(m.Type().Key()) // NaNs stay apart, and so do keys that hold pointers
 			k.Elem().SetZero()
-			if _, err := key.read(dst[a.from:a.value], k.UnsafePointer()); err == nil && k.Elem().Equal(k.Elem()) {
+			_, _ = key.read(dst[b.from:b.value], other.UnsafePointer())
+			if _, err := key.read(dst[a.from:a.value], k.UnsafePointer()); err == nil && k.Elem().Equal(other.Elem()) {
 				return nil, fmt.Errorf("a %v has two keys that would both be read as %v, since they differ only in an address, a monotonic "+
 					"clock reading or a field that is left out: use keys without these, such as t.UTC() for a time", m.Type(), k.Elem())
 			}

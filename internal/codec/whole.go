@@ -118,10 +118,7 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 
 // leaf returns the coder that a type has in a tuple.
 func (k *keeper) leaf(t reflect.Type, path string) *coder {
-	d := deriver{exact: true, coders: map[reflect.Type]*coder{}}
-	if kind := scalarKind(t); k.identity && (isTime(t) || kind == kindFloat64 || kind == kindFloat32) {
-		d = deriver{key: true, coders: d.coders}
-	}
+	d := deriver{exact: !k.identity, key: k.identity, coders: map[reflect.Type]*coder{}}
 	c := d.derive(t, path)
 	k.problems = append(k.problems, d.problems...)
 	return c
