@@ -164,7 +164,13 @@ func OnKeyed[P, K, T, Out any](in Keyed[K, T], f func(p P, c *Context, v T, out 
 
 func inputOf[P, T, Out any](t *Topology, in port, f func(P, *Context, T, func(Out)) error) Input[P, Out] {
 	take := func(c *Context, p P, next func(Out)) func(unsafe.Pointer) error {
-		return func(v unsafe.Pointer) error { return f(p, c, *(*T)(v), next) }
+		detach := in.typ.detach()
+		return func(v unsafe.Pointer) error {
+			if c.keepsBytes && detach != nil {
+				detach(v)
+			}
+			return f(p, c, *(*T)(v), next)
+		}
 	}
 	return Input[P, Out]{t: t, port: in, none: f == nil, take: take, timeBy: timeByAddress[T]}
 }
@@ -195,6 +201,8 @@ type Context struct {
 	run  *processing
 	tags map[*tagging]any // a func(T) each; nil if no step reads the side output
 	out  any              // the func(Out) that takes the processor's output
+
+	keepsBytes bool // a State holds []byte, so those of the input values are copied
 }
 
 // EventTime returns how far event time has come in the step, in UTC. That is its watermark, not the time of the value

@@ -45,6 +45,7 @@ func OpenState[K, V any](ctx *Context, name string) (*State[K, V], error) {
 		return nil, ctx.refuse("state", name, err)
 	}
 	keys := &stateKeys{form: form, views: holdsViews(key), detach: codec.Detacher(reflect.TypeFor[V]())}
+	ctx.keepsBytes = ctx.keepsBytes || keys.detach != nil
 	return &State[K, V]{values, keys, new(K), ctx.x, name}, nil
 }
 
@@ -94,7 +95,7 @@ func (s *stateKeys) removed(text []byte) {
 }
 
 // At returns the value of k for reading and changing, and makes a zero value if there is none. A []byte of an input
-// value is valid during the call only: store a copy of it, or use Put.
+// value may be stored there: a Process whose state holds []byte is given copies.
 func (s *State[K, V]) At(k K) *V {
 	*s.key = k
 	return s.values.At(s.keys.written(unsafe.Pointer(s.key)))

@@ -105,7 +105,7 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 		if holdsAddress(t.Key()) {
 			k.problem(path+"[key]", "use a key that is a value", "is of type %v, and a restore would not give the same pointer", t.Key())
 		}
-		return mapOf(t, k.keep(t.Key(), path+"[key]"), k.keep(t.Elem(), path+"[]"), true)
+		return keptMap(t, k.keep(t.Key(), path+"[key]"), k.keep(t.Elem(), path+"[]"))
 	case kind == reflect.Pointer:
 		elem := k.keep(t.Elem(), path)
 		if elem.nilable { // so that a pointer to nil is not nil
@@ -114,6 +114,31 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 		return pointerTo(t.Elem(), elem)
 	}
 	return k.leaf(t, path)
+}
+
+// keptMap returns the coder of a map. State needs no order, and sorting takes longer than writing. So a map is sorted
+// only to find keys that would be read as one, which numbers and texts never are.
+func keptMap(t reflect.Type, key, elem *coder) *coder {
+	c := mapOf(t, key, elem, true)
+	if scalarKind(t.Key()) == other || key.kind == other {
+		return c
+	}
+	c.write = func(dst []byte, p unsafe.Pointer) (_ []byte, err error) {
+		m := reflect.NewAt(t, p).Elem()
+		if m.IsNil() {
+			return append(dst, wire.Nil), nil
+		}
+		k, v := reflect.New(t.Key()), reflect.New(t.Elem())
+		dst = wire.AppendMap(dst, m.Len())
+		for i := m.MapRange(); i.Next() && err == nil; {
+			k.Elem().SetIterKey(i)
+			v.Elem().SetIterValue(i)
+			dst, _ = key.write(dst, k.UnsafePointer())
+			dst, err = elem.write(dst, v.UnsafePointer())
+		}
+		return dst, err
+	}
+	return c
 }
 
 // leaf returns the coder that a type has in a tuple.

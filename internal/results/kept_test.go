@@ -189,3 +189,54 @@ func TestAnAccumulatorThatCannotBeKeptIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// An accumulator of numbers alone needs no exported field, in any kind of window.
+func TestAPlainAccumulatorIsKeptWhole(t *testing.T) {
+	type tally struct{ n int }
+	agg := stream.Aggregation[event, tally, int]{
+		Add:    func(acc *tally, _ event) { acc.n++ },
+		Merge:  func(into, from *tally) { into.n += from.n },
+		Result: func(acc *tally) int { return acc.n },
+	}
+	h := streamtest.New(t)
+	in := streamtest.In[event](h, "in")
+	keyed := stream.KeyBy(stream.AssignTime(in.Stream(), "clock", event.when, 0), event.key)
+	sessions := counts(h, stream.AggregateWindow(stream.Window(keyed, stream.Sessions(time.Hour)).DropLate(), "sessions", agg))
+	last := streamtest.Out(h, "last-out", stream.AggregateLast(keyed, "last", 4, 2, agg))
+	in.Send(at("a", 0))
+	restore(h)
+	in.Send(at("a", 1))
+	h.Finish()
+	same(t, sessions.Values(), "12:00 a 2")
+	same(t, last.Values(), "{a 2}")
+}
+
+// A lastBody stores the bytes of its input without copying them.
+type lastBody struct {
+	kept *stream.State[int, json.RawMessage]
+}
+
+func (l *lastBody) Open(c *stream.Context) (err error) {
+	l.kept, err = stream.OpenState[int, json.RawMessage](c, "kept")
+	return err
+}
+
+func TestAProcessKeepsNoViews(t *testing.T) {
+	h := streamtest.New(t)
+	in := streamtest.In[string](h, "in")
+	var buf []byte // as a frame, it is used again
+	bodies := stream.Map(in.Stream().Rebalance(), "bodies", func(s string) json.RawMessage {
+		buf = append(buf[:0], s...)
+		return buf
+	})
+	take := func(l *lastBody, _ *stream.Context, v json.RawMessage, out func(string)) error {
+		before := l.kept.At(0)
+		out(string(*before))
+		*before = v
+		return nil
+	}
+	out := streamtest.Out(h, "out", stream.Process("before", func() *lastBody { return new(lastBody) }, stream.On(bodies, take)))
+	in.Send("1", "2", "3")
+	h.Finish()
+	same(t, out.Values(), "", "1", "2")
+}
