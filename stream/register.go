@@ -14,7 +14,7 @@ import (
 // pointers. It takes the place of the type's fields and methods.
 //
 // Encode must give equal values the same bytes and other values other bytes, in every process. Decode must return the value
-// that was encoded, also by an earlier version of the program; it may keep the bytes in a []byte. Many goroutines call both.
+// that was encoded, also by an earlier version of the program; it may keep the bytes. Many goroutines call both.
 // Neither sees a nil pointer or a nil interface. The codec of a type also serves pointers to it.
 //
 // Call it in init. It panics if T has another codec, if a topology has used T without one, and for time.Time, []byte and

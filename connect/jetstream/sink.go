@@ -23,7 +23,7 @@ func Bolt(c SinkConfig, message func(t tuple.Tuple) Message) func() bolt.Bolt {
 	return func() bolt.Bolt { return &rowWriter{sink: sink{SinkConfig: c, run: run}, message: message} }
 }
 
-// Encoded makes a message of a whole tuple, as msgpack.
+// Encoded makes a message of a whole tuple, as msgpack. Its times are plain timestamps, without their zones.
 func Encoded(t tuple.Tuple) Message { return Message{Data: wire.WithoutZones(t.Encoded())} }
 
 // Field returns a function that makes a message of a string or binary field.

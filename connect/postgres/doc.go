@@ -54,11 +54,8 @@
 //	driver.Valuer, TextMarshaler       what the method returns
 //	all others                         as pgx writes them to that type, such as a range; else as JSON
 //
-// A time in a tuple is in UTC. Only the last channel before a typed sink keeps the zone, and only if no step with state
-// is fused with the one that the sink reads. The same goes for the difference between an empty []byte and nil. So set
-// Config.Location where the day matters, unless the step before the sink makes the time. If that step makes times in
-// time.Local, as time.Unix does, a task that is restored under another zone emits other tuples, and the topology fails until
-// TZ is what it was. So give all hosts one zone, or name the zone in the step: t.UTC(), t.In(zone).
+// A typed sink gets each time in the zone in which a step made it, and tells an empty []byte from nil. Bolt reads times in
+// UTC. Set Config.Location if all rows are to have the dates of one zone.
 //
 // Of rows with the same Key the last one stays. The server decides which keys are the same.
 //

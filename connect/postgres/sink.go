@@ -46,7 +46,7 @@ func (s sink[T]) Every() time.Duration {
 	return flushEvery
 }
 
-// Exact asks package stream for times with their zones, and for empty bytes that are not nil.
+// Exact tells package stream that a log of format 2 sent this sink the offsets of times, and empty bytes that are not nil.
 func (sink[T]) Exact() {}
 
 // New returns the writer of one task.

@@ -1,15 +1,18 @@
-// Package codec carries Go values in tuples and keys.
+// Package codec carries Go values in tuples, keys and state.
 //
-// A [Codec] is derived once for a type, by reflection, and then writes its values into rows and makes a [Reader] for each
-// stream that they are read from. A [Key] does the same for keys. None of them reflects upon a value, except upon maps
-// and types with methods of their own, and none allocates for numbers, booleans, times, []byte, and structs and arrays of
-// these.
+// A [Form] is derived once for a type, by reflection. It writes values into rows, and makes a [FormReader] for each stream
+// that they are read from. A [KeyForm] does the same for keys, and a [Whole] for state. None of them reflects upon a
+// value, except upon maps and types with a form of their own. A Form and a KeyForm allocate nothing for numbers, booleans,
+// times, []byte, and structs and arrays of these.
 //
-//	c, err := codec.Of[Word]()         // when the topology is built; an error lists all that is wrong with Word
-//	c.Append(row, &word); row.Emit()   // for each tuple
+//	c, err := codec.Exact(reflect.TypeFor[Word]())   // when the topology is built; an error lists all that is wrong
+//	c.Append(row, unsafe.Pointer(&word)); row.Emit() // for each tuple
 //
-//	r, err := c.Bind(input.Fields())   // once for each input
-//	err = r.Decode(t, &word)           // for each tuple
+//	r, err := c.Bind(input.Fields())                 // once for each input
+//	err = r.Decode(t, unsafe.Pointer(&word))         // for each tuple
+//
+// A value that [Exact] wrote comes back as it was; docs/values.md lists the exceptions. [For] and [WithOffsets] write the
+// bytes of formats 1 and 2, for the replay of their logs. The readers of each form take the bytes of all three.
 //
 // # Types
 //
@@ -18,24 +21,29 @@
 //
 //	Go                                          in a tuple
 //	bool, integers, floats, string              as Row.Bool, Int, Uint, Float and String write them
-//	[]byte                                      as Row.Bytes writes it: a string
+//	[]byte                                      a string; binary if it is empty and not nil
 //	[n]byte                                     binary
-//	time.Time                                   a timestamp, to the nanosecond; it is read as UTC
-//	time.Duration                               an integer, nanoseconds
+//	time.Time                                   a timestamp; outside of UTC an extension with the zone (zone.go)
 //	slices, arrays                              an array
 //	maps                                        a map, in the order of the encoded keys
 //	structs                                     a map by the names of the fields, in the order of the encoded names
 //	pointers                                    nil, or what it points to
+//
+// The same holds for types that are defined as one of these, unless they have a form of their own. The first that applies is:
+//
+//	a codec given to Register                   binary
+//	net.IP, big.Float, url.URL                  see standard.go
 //	encoding.BinaryMarshaler and -Unmarshaler   binary
 //	encoding.TextMarshaler and -Unmarshaler     a string
+//	a generated protobuf message                binary, marshalled deterministically
 //
-// and types that are defined as one of these. The fields of an embedded struct count as those of the struct around it;
-// unlike in encoding/json, two fields of one name are an error, however deep they are. An embedded struct with a tag, or
-// with a form of its own, is a field like any other; an embedded pointer is an error.
+// The fields of an embedded struct count as those of the struct around it. Unlike in encoding/json, two fields of one
+// name are an error, however deep they are. An embedded time, and an embedded type with a tag or a form, is a field like
+// any other: its methods are not the form of the struct around it. Any other embedded pointer is an error.
 //
-// The error of Of lists the parts of a type that cannot be carried: interfaces, channels, functions, unsafe pointers,
-// complex numbers, types that contain themselves, fields that are not exported and would be lost, and types too wide,
-// deep or large.
+// The error lists the parts of a type that cannot be carried without a form: interfaces, channels, functions, uintptr and
+// unsafe pointers, complex numbers, types that contain themselves, fields that are not exported and would be lost, and
+// types too wide, deep or large.
 //
 // # A type may gain fields
 //
@@ -47,13 +55,14 @@
 //
 // # The same value always gives the same bytes
 //
-// Replay and grouping depend on it. Maps are written in order. Every NaN is written alike, and is read as math.NaN. -0 and 0
-// differ, as values; as keys they are the same, as in a Go map. A nil slice or map differs from an empty one, and is read as
-// nil. For []byte they are the same, and read as nil. Exact has a form that keeps this difference, and the zone of a time.
+// Replay and grouping depend on it, and a value that was read is written with the bytes that it came from. Maps are written
+// in order. Every NaN is written alike, and is read as math.NaN. -0 and 0 differ as values, and are one key, as in a Go
+// map. A nil slice or map differs from an empty one. A time loses its monotonic reading.
 //
 // # Hostile bytes
 //
 // Tuples come over a network, and so do keys in snapshots. A value of another type is an error that names the field and the
 // type found. No bytes make a reader panic. They make it allocate no more than a fixed multiple of their length: the size
-// of the largest type that stands in a slice, in a map or behind a pointer, which is at most 64 KiB, for each byte.
+// of the largest type that stands in a slice, in a map or behind a pointer, which is at most 64 KiB, for each byte. The name
+// of a zone makes it read that zone's file, and the process keeps at most 12,288 locations.
 package codec

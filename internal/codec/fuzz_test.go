@@ -3,12 +3,14 @@ package codec
 import (
 	"bytes"
 	"math/big"
+	"net"
 	"net/netip"
 	"runtime"
 	"testing"
 	"time"
 
 	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/wire"
 	"github.com/askback/askback/tuple"
 )
 
@@ -43,7 +45,14 @@ func FuzzDecode(f *testing.F) {
 	f.Add(encode(f, list, &map[string][]*item{"a": {{Name: "x", Next: &place{}}, nil}, "b": nil}))
 	f.Add([]byte("\x91\x81\xa1a\x93\x80\x80\x80"))
 	f.Add([]byte("\x91\x81\xa1a\x91\x83\xa4Name\xa1x\xa4Name\xa1y\xa5Other\x91\xc0"))
+	exact, exotic := exactOf[everything](), exactOf[unusual]()
+	f.Add(encode(f, exact, &someEverything))
+	for _, v := range someUnusual() {
+		f.Add(encode(f, exotic, &v))
+	}
 	f.Fuzz(func(t *testing.T, payload []byte) {
+		fuzzAs(t, exact, payload, someEverything)
+		fuzzAs(t, exotic, payload, unusual{})
 		fuzzAs(t, c, payload, everything{})
 		fuzzAs(t, c, payload, someEverything)
 		fuzzAs(t, list, payload, nil)
@@ -62,6 +71,11 @@ func fuzzAs[T any](t *testing.T, c *Codec[T], payload []byte, v T) {
 	if n := allocated(func() { err = r.Decode(cursor.Tuple(), &v) }); n > uint64(perByte*len(payload)+1<<20) {
 		t.Fatalf("%d bytes make it allocate %d", len(payload), n)
 	}
+	for i := range cursor.Tuple().Len() { // as a bolt reads it
+		cursor.Tuple().Time(i)
+		wire.WithoutZones(cursor.Tuple().Raw(i))
+	}
+	cursor.Tuple().Summary(200)
 	if err != nil {
 		return
 	}
@@ -83,12 +97,21 @@ func FuzzKeyDecode(f *testing.F) {
 	text, number, sum := must.Get(KeyOf[string]()), must.Get(KeyOf[int16]()), must.Get(KeyOf[[4]byte]())
 	f.Add([]byte("\xd1\xff\x00"))
 	f.Add([]byte("abcd"))
+	own := must.Get(KeyOf[formsKey]())
+	f.Add(own.Append(nil, &formsKey{netip.MustParsePrefix("10.0.0.0/8"), net.IP{1, 2, 3, 4}, big.NewInt(-7)}))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		fuzzKey(t, own, b)
 		fuzzKey(t, k, b)
 		fuzzKey(t, text, b)
 		fuzzKey(t, number, b)
 		fuzzKey(t, sum, b)
 	})
+}
+
+type formsKey struct {
+	Net netip.Prefix
+	IP  net.IP
+	N   *big.Int
 }
 
 func fuzzKey[K any](t *testing.T, k *Key[K], b []byte) {

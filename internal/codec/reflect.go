@@ -91,7 +91,7 @@ func writeMap(dst []byte, m reflect.Value, key, elem *coder, exact bool) (_ []by
 			_, _ = key.read(dst[b.from:b.value], other.UnsafePointer())
 			if _, err := key.read(dst[a.from:a.value], k.UnsafePointer()); err == nil && k.Elem().Equal(other.Elem()) {
 				return nil, fmt.Errorf("a %v has two keys that would both be read as %v, since they differ only in an address, a monotonic "+
-					"clock reading or a field that is left out: use keys without these, such as t.UTC() for a time", m.Type(), k.Elem())
+					"clock reading or a field that is left out: use keys without these, such as t.UTC() for a time, or call stream.RegisterLocation", m.Type(), k.Elem())
 			}
 		}
 	}

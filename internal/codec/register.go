@@ -61,7 +61,7 @@ func (d *deriver) markUsed() {
 func (r *Registered) coder(t reflect.Type) *coder {
 	c := calls{
 		writer: "the registered codec of " + t.String(), want: "registered form of " + t.String(),
-		keeps: mayKeep(t, map[reflect.Type]bool{}), write: r.Encode, read: r.Decode,
+		keeps: true, write: r.Encode, read: r.Decode,
 	}.coder()
 	if t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface {
 		return c
