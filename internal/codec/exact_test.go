@@ -155,7 +155,7 @@ func TestZonesAllocateNothing(t *testing.T) {
 	r, row := must.Get(c.Bind(in.Fields())), tuple.NewRow(in.Fields(), nil)
 	if n := testing.AllocsPerRun(20, func() {
 		c.Append(row.Begin(), v)
-		must.Do(r.Decode(in, v))
+		must.Do(t, r.Decode(in, v))
 	}); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
@@ -304,7 +304,7 @@ func BenchmarkTimeWithZone(b *testing.B) {
 			r, row := must.Get(c.Bind(in.Fields())), tuple.NewRow(in.Fields(), nil)
 			for b.Loop() {
 				c.Append(row.Begin(), v)
-				must.Do(r.Decode(in, v))
+				must.Do(b, r.Decode(in, v))
 			}
 		})
 	}

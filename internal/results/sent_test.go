@@ -199,7 +199,7 @@ func TestSentProtobuf(t *testing.T) {
 
 type (
 	sentShape  interface{ corners() int }
-	sentSquare struct{}
+	sentSquare struct{ Side int }
 	// A sentChain contains itself, and exports nothing.
 	sentChain struct{ next *sentChain }
 )
@@ -251,7 +251,7 @@ func registerAny[T any]() {
 // Local days are counted in a Go map by time, whichever task is killed when.
 func TestZonesWithKills(t *testing.T) {
 	ny := must.Get(time.LoadLocation("America/New_York"))
-	for _, s := range []strategy.Strategy{strategy.Backtrack(), strategy.Barrier()} {
+	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 		streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
 			in := streamtest.In[event](h, "in")
 			keyed := stream.KeyBy(in.Stream(), func(event) netip.Addr { return netip.IPv6Loopback() })
