@@ -249,6 +249,45 @@ func TestLookupBoundsWhatADrainMustWorkOff(t *testing.T) {
 	}
 }
 
+// A restarted source may count anew under these strategies, so an id may come twice with different values.
+func TestLookupAtLeastOnce(t *testing.T) {
+	for _, s := range []strategy.Strategy{strategy.Ack, strategy.Acker} {
+		t.Run(s.String(), func(t *testing.T) {
+			n, seed, top := nightly.Pick(500, 20_000), uint64(time.Now().UnixNano()), stream.New("again")
+			t.Log("seed", seed)
+			seen := make(map[int]bool)
+			merged := stream.Map(lookupNumbers(top, n).Parallel(2), "merge", func(n int) int { return n }).Parallel(1)
+			answers := stream.Lookup(merged, "ask", func(_ context.Context, n int) (int, error) { return n, nil }, stream.InFlight(2))
+			stream.Update(answers, "see", func(n *int) { seen[*n] = true })
+			runLookup(t, top, askback.WithStrategy(s), askback.WithAckWindow(50), askback.WithSnapshotEvery(20*time.Millisecond),
+				askback.WithMessageTimeout(200*time.Millisecond), faults.Kill(nightly.Pick(3, 30), seed))
+			if len(seen) != n {
+				t.Errorf("%d of %d values", len(seen), n)
+			}
+		})
+	}
+}
+
+func TestLookupStopsWithItsCallsInFlight(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	top := stream.New("stop")
+	var running atomic.Int64
+	toLookupSink(stream.Lookup(lookupNumbers(top, 0), "ask", func(ctx context.Context, _ int) (int, error) {
+		defer running.Add(-1)
+		if running.Add(1) == 64 {
+			stop()
+		}
+		<-ctx.Done()
+		return 0, ctx.Err()
+	}, stream.Timeout(time.Hour)).Drop(), "out")
+	report, err := askback.Run(ctx, top)
+	if err != nil && !errors.Is(err, context.Canceled) || report.Totals().Dropped != 0 {
+		t.Errorf("%v, %d dropped", err, report.Totals().Dropped)
+	}
+	untilLookup(t.Context(), func() bool { return running.Load() == 0 })
+}
+
 func TestLookupReportsAnOutage(t *testing.T) {
 	top, health := stream.New("outage"), new(askback.Health)
 	var reported atomic.Bool
@@ -268,13 +307,15 @@ func TestLookupReportsAnOutage(t *testing.T) {
 	same(t, out.values, "0", "1", "2")
 }
 
-// BenchmarkLookup asks a service that answers after 20 ms, with 64 calls in flight: at most 3,200 calls a second.
+// BenchmarkLookup asks a service that answers after 20 ms, with 64 calls in flight: at most 3,200 calls a second. If
+// fewer are made although nearly 64 are in flight, the calls took longer.
 func BenchmarkLookup(b *testing.B) {
 	const n = 64 * 200
 	for _, shape := range []string{"frames", "paced", "watermarks"} {
 		b.Run(shape, func(b *testing.B) {
 			ask := lookupService(b, func(context.Context) int { time.Sleep(20 * time.Millisecond); return 1 })
 			var spent time.Duration
+			var calling atomic.Int64
 			for b.Loop() {
 				top := stream.New("bench")
 				source := stream.Generate(n, func(i int64) event { return at("key", time.Duration(i)*time.Second) })
@@ -289,6 +330,7 @@ func BenchmarkLookup(b *testing.B) {
 				var once sync.Once
 				answers := stream.Lookup(values, "ask", func(ctx context.Context, _ event) (int, error) {
 					once.Do(func() { began = time.Now() })
+					defer func(from time.Time) { calling.Add(int64(time.Since(from))) }(time.Now())
 					return ask(ctx)
 				}, stream.InFlight(64))
 				got := 0
@@ -301,6 +343,7 @@ func BenchmarkLookup(b *testing.B) {
 				runLookup(b, top)
 			}
 			b.ReportMetric(float64(b.N*n)/spent.Seconds(), "calls/s")
+			b.ReportMetric(float64(calling.Load())/float64(spent), "in-flight")
 		})
 	}
 }

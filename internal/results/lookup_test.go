@@ -74,8 +74,11 @@ func TestNoStepSeesTwoAnswersForOneValue(t *testing.T) {
 	}
 	for name, step := range steps {
 		for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
+			if name != "Lookup" && s == strategy.Barrier && nightly.Pick(true, false) {
+				continue
+			}
 			t.Run(fmt.Sprint(name, "/", s), func(t *testing.T) {
-				n := nightly.Pick(4, 20)
+				n := nightly.Pick(3, 20)
 				streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
 					in, seen := streamtest.In[int](h, "in"), map[int]int{}
 					quotes := stream.Map(step(in.Stream()), "see", func(q quote) quote {
@@ -95,6 +98,27 @@ func TestNoStepSeesTwoAnswersForOneValue(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The state of a nondeterministic step agrees with its output.
+func TestANondeterministicStepWithState(t *testing.T) {
+	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+		in, draws := streamtest.In[int](h, "in"), 0
+		type drawn struct{ All []int }
+		lists := stream.Aggregate(stream.KeyBy(in.Stream(), func(int) int { return 0 }).Every(time.Second), "draw", func(d *drawn, _ int) {
+			draws++
+			d.All = append(d.All, draws)
+		}).Nondeterministic()
+		out := streamtest.Out(h, "out", lists)
+		in.Send(1, 2)
+		h.Advance(time.Second)
+		in.Send(3)
+		h.Finish()
+		got := out.Values()
+		if len(got) != 2 || len(got[1].Value.All) != 3 || !slices.Equal(got[0].Value.All, got[1].Value.All[:2]) {
+			t.Errorf("%v, want a list of two draws, and the same with a third", got)
+		}
+	})
 }
 
 func TestLookupKeepsWatermarksAndEventTime(t *testing.T) {

@@ -30,6 +30,8 @@
 // The clock of operators (ticks, and Now of a context) moves only by Advance. Pauses that operators do not see pass by
 // themselves: those of retries, of polls, and of the recovery protocol.
 //
+// A stream.Lookup makes its calls one at a time. Its cache goes by the clock of operators, its timeout by that of the machine.
+//
 // # Errors
 //
 // An error that would fail the topology, such as one of a step without an error policy, fails the test in Settle, Advance
