@@ -185,7 +185,7 @@ func newOrderRun(seed uint64) *orderRun {
 func eachOrderRun(t *testing.T, steps []string, declare func(r *orderRun, h *streamtest.Harness, all stream.Stream[orderValue]) (check func())) {
 	for seed := range nightly.Pick[uint64](6, 600) {
 		r := newOrderRun(seed)
-		for way := range 4 {
+		for way := range min(3, 2*len(r.sources)-1) { // the first is ahead, the last is, or they take turns
 			h := streamtest.New(t, streamtest.WithStrategy([]strategy.Strategy{strategy.Backtrack, strategy.Barrier}[r.IntN(2)]))
 			var ins []*streamtest.Input[orderValue]
 			var timed []stream.Stream[orderValue]
@@ -199,7 +199,7 @@ func eachOrderRun(t *testing.T, steps []string, declare func(r *orderRun, h *str
 				h.KillAt(r.IntN(600), steps[r.IntN(len(steps))])
 			}
 			for left := slices.Clone(r.sources); len(ins) > 0; {
-				i := []int{0, len(ins) - 1, r.IntN(len(ins)), r.IntN(len(ins))}[way]
+				i := []int{0, len(ins) - 1, r.IntN(len(ins))}[way]
 				n := min(len(left[i]), 1+r.IntN(12))
 				ins[i].Send(left[i][:n]...)
 				if left[i] = left[i][n:]; len(left[i]) == 0 {

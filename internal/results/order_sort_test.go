@@ -120,6 +120,38 @@ func TestDeduplicateByProcessingTime(t *testing.T) {
 	}
 }
 
+// When the sources are idle, what waits comes out, but for a value from a wrong clock. Later values are not lost.
+func TestCloseIdleReleasesHeldValues(t *testing.T) {
+	for sources := 1; sources <= 2; sources++ {
+		h := streamtest.New(t)
+		in := streamtest.In[event](h, "in")
+		timed := stream.AssignTime(in.Stream().Parallel(sources).IdleAfter(time.Second), "clock", event.when, time.Minute)
+		keys, texts := stream.KeyBy(timed, event.key), stream.KeyBy(stream.Map(timed, "key", event.key), strings.ToLower)
+		sorted := orderOut(h, "sorted", stream.Sort(timed, "sort").DropLate().CloseIdle())
+		passed := orderOut(h, "passed", keys.Deduplicate("once", time.Minute).CloseIdle())
+		exact := streamtest.Out(h, "counts", keys.ExpireAfter(10*time.Minute).Count("count").CloseIdle())
+		untimed := streamtest.Out(h, "texts", texts.ExpireAfter(10*time.Minute).Count("untimed").CloseIdle())
+		in.Send(at("a", time.Second), at("a", 0), at("a", 2*time.Second), at("a", 3*time.Second), at("z", orderYear2106), at("b", 4*time.Second))
+		h.Advance(5 * time.Second)
+		restore(h)
+		orderEqual(t, sorted.Values(), "a 0s", "a 1s", "a 2s", "a 3s", "b 4s")
+		if got := passed.Values(); len(got) != 4-sources || !slices.Contains(got, "b 4s") { // one source lets z pass at once
+			t.Errorf("%d sources: %q have passed", sources, got)
+		}
+		same(t, exact.Values(), "{a 4}", "{b 1}")
+		same(t, untimed.Values(), "{a 4}", "{b 1}", "{z 1}")
+
+		in.Send(at("a", 5*time.Second), at("a", 6*time.Second))
+		h.Settle() // no source is idle any more
+		in.Send(at("a", 5*time.Minute), at("a", 5*time.Minute))
+		h.Finish()
+		same(t, exact.Values(), "{a 4}", "{b 1}", "{a 4}", "{z 1}")
+		if n := len(passed.Values()); n != 4 || h.Late() != 0 {
+			t.Errorf("%d sources: %q have passed, and %d values are late", sources, passed.Values(), h.Late())
+		}
+	}
+}
+
 func TestOrderRefusals(t *testing.T) {
 	type events = stream.Stream[event]
 	key := func(s events) stream.Keyed[string, event] { return stream.KeyBy(s, event.key) }
@@ -154,7 +186,7 @@ func (orderDiscard[T]) Write(context.Context, T) error { return nil }
 // BenchmarkHeld has n values of two sources wait until the input ends. They come out of order, with n/2 keys.
 func BenchmarkHeld(b *testing.B) {
 	for _, step := range []string{"Sort", "Deduplicate", "ExpireAfter"} {
-		for _, n := range []int64{50_000, 500_000} {
+		for _, n := range []int64{20_000, 200_000} {
 			b.Run(fmt.Sprintf("%s/n=%d", step, n), func(b *testing.B) {
 				for b.Loop() {
 					top := stream.New("held")
