@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"sync"
 	"unsafe"
 
@@ -263,25 +262,4 @@ type keeper []byte
 func (k *keeper) Take(r *tuple.Row) error {
 	*k = append((*k)[:0], r.Encoded()...)
 	return nil
-}
-
-// holdsBytes reports whether a type holds a []byte, which is a view where it was decoded.
-func holdsBytes(t reflect.Type, above []reflect.Type) bool {
-	if slices.Contains(above, t) {
-		return false
-	}
-	above = append(above, t)
-	switch t.Kind() {
-	case reflect.Slice:
-		return t.Elem().Kind() == reflect.Uint8 || holdsBytes(t.Elem(), above)
-	case reflect.Array, reflect.Pointer, reflect.Map:
-		return holdsBytes(t.Elem(), above)
-	case reflect.Struct:
-		for i := range t.NumField() {
-			if holdsBytes(t.Field(i).Type, above) {
-				return true
-			}
-		}
-	}
-	return false
 }
