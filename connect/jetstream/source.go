@@ -32,7 +32,7 @@ type Message struct {
 	// Seq is the number of the message in its stream. Of a message that has one a sink leaves out the headers that say how it
 	// came there: Nats-Stream-Source, Nats-Batch-…, Nats-Schedule…, Nats-Incr and Nats-Counter-Sources.
 	Seq  uint64
-	Time time.Time // when the stream took the message; a sink ignores it
+	Time time.Time // when the stream took the message, in UTC; a sink ignores it
 }
 
 // A Column is a field of the tuples that Spout emits.

@@ -242,6 +242,9 @@ func (r *messageReader) Next(_ context.Context, out func(Message)) error {
 		if r.lines && r.rules.LinesHaveIDs() {
 			id = r.lineID(m, id)
 		}
+		if r.rules.MessageTimesInUTC() {
+			m.time = m.time.UTC()
+		}
 		out(Message{Subject: m.subject, Data: r.text, Header: m.header, ID: id, Seq: m.seq, Time: m.time})
 	}
 	return r.why
