@@ -110,14 +110,12 @@ func TestClockedExpiry(t *testing.T) {
 				if now.After(all[0].At) && now.Truncate(every).Equal(now) {
 					counted.advance(now, sum)
 				}
-				if now.After(all[0].At) && now.Truncate(time.Second).Equal(now) {
-					told.advance(now, func(string, int64) {})
-				}
 			}
 		}
 		for _, a := range all {
 			pass(a.At)
 			counted.add(a.Key)
+			told.advance(a.At, func(string, int64) {})
 			told.take(a, &tallies)
 		}
 		pass(now.Add(25 * time.Second))

@@ -9,7 +9,7 @@ import (
 	"github.com/askback/askback/stream/streamtest"
 )
 
-// A chaser sets a timer a minute after each value, and again a minute after each timer. It counts in state that expires.
+// A chaser sets a timer a minute after each value, and an hour after each timer. It counts in state that expires.
 type chaser struct {
 	counts *stream.State[string, int]
 	timers *stream.Timers[string]
@@ -46,7 +46,7 @@ func (k *chaser) rule(c *stream.Context, key string, out func(string)) error {
 
 // An input without event time holds back neither timers nor expiry, and may go on when the others have ended.
 func TestProcessWithRulesWithoutEventTime(t *testing.T) {
-	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+	killHereAndThere(t, []string{"chase"}, func(t testing.TB, h *streamtest.Harness) {
 		in, timed := clockedIn(h, "in", 0)
 		rules := streamtest.In[string](h, "rules")
 		out := streamtest.Out(h, "out", stream.Process("chase", newChaser,
@@ -64,11 +64,18 @@ func TestProcessWithRulesWithoutEventTime(t *testing.T) {
 	})
 }
 
+// fallSilent lets time pass in stages, for a source that is killed begins to count its silence anew.
+func fallSilent(h *streamtest.Harness) {
+	for range 4 {
+		h.Advance(time.Second)
+	}
+}
+
 // CloseIdle releases the values that wait and fires their timers, but does not follow a wrong clock. Timers that are
 // set afterwards fire, too.
 func TestProcessClosesWhenIdle(t *testing.T) {
 	for _, merged := range []bool{false, true} {
-		streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+		killHereAndThere(t, []string{"chase"}, func(t testing.TB, h *streamtest.Harness) {
 			in := streamtest.In[event](h, "in")
 			timed := stream.AssignTime(in.Stream().IdleAfter(time.Second), "clock", event.when, 10*time.Second)
 			want := []string{"a of 1", "b of 2", "x of 1", "a rings at 1m0s", "b rings at 1m1s"}
@@ -79,23 +86,23 @@ func TestProcessClosesWhenIdle(t *testing.T) {
 			}
 			out := streamtest.Out(h, "out", stream.Process("chase", newChaser, stream.OnKeyed(stream.KeyBy(timed, event.key), (*chaser).take)).CloseIdle())
 			in.Send(at("a", 0), at("b", time.Second), at("x", eightyYears))
-			h.Advance(3 * time.Second)
+			fallSilent(h)
 			wantLines(t, out.Values(), want...)
 		}, streamtest.WithTime(noon.Add(time.Hour)))
 	}
 }
 
 func TestTimersFireAgainAfterCloseIdle(t *testing.T) {
-	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+	killHereAndThere(t, []string{"dunning"}, func(t testing.TB, h *streamtest.Harness) {
 		in := streamtest.In[event](h, "in")
 		timed := stream.AssignTime(in.Stream().IdleAfter(time.Second), "clock", event.when, 0)
 		out := streamtest.Out(h, "out", stream.Process("dunning", newDunning, stream.OnKeyed(stream.KeyBy(timed, event.key), (*dunning).take)).CloseIdle())
 		in.Send(at("a", 0))
-		h.Advance(3 * time.Second)
+		fallSilent(h)
 		in.Send(at("b", time.Second), at("", 2*time.Minute))
 		h.Settle()
 		wantLines(t, out.Values(), "remind a", "cancel a", "remind b")
-		h.Advance(3 * time.Second)
+		fallSilent(h)
 		wantLines(t, out.Values(), "remind a", "cancel a", "remind b", "cancel b")
 	}, streamtest.WithTime(noon.Add(time.Hour)))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
@@ -59,6 +60,23 @@ func wantFailure(t testing.TB, err error, parts ...string) {
 	for _, part := range parts {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%v\nwant an error with %s", err, part)
+		}
+	}
+}
+
+// killHereAndThere is KillEverywhere for a run of many steps: by day it kills all the named tasks at a few of them.
+func killHereAndThere(t *testing.T, names []string, test func(testing.TB, *streamtest.Harness), options ...streamtest.Option) {
+	if nightly.Pick(false, true) {
+		streamtest.KillEverywhere(t, test, options...)
+		return
+	}
+	h := streamtest.New(t, options...)
+	test(t, h)
+	for step := 1; step < h.Steps() && !t.Failed(); step += 1 + h.Steps()/8 {
+		killed := streamtest.New(t, options...)
+		killed.KillAt(step, names...)
+		if test(t, killed); t.Failed() {
+			t.Logf("killed at step %d", step)
 		}
 	}
 }
@@ -116,7 +134,7 @@ func TestExpiringStateGoesByTheTimesOfValues(t *testing.T) {
 // Merged streams each keep their own function for the time.
 func TestExpiringStateOfMergedStreams(t *testing.T) {
 	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
-		streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+		killHereAndThere(t, []string{"firsts"}, func(t testing.TB, h *streamtest.Harness) {
 			left, timed := clockedIn(h, "left", 0)
 			right := streamtest.In[event](h, "right")
 			shifted := stream.AssignTime(right.Stream(), "shifted", func(e event) time.Time { return e.At.Add(time.Hour) }, 0)
@@ -169,7 +187,7 @@ func TestExpiringStateWithUnknownTimes(t *testing.T) {
 
 // By processing time a key lives from when its value was taken, not from the tick before.
 func TestExpiringStateByProcessingTime(t *testing.T) {
-	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+	killHereAndThere(t, []string{"firsts"}, func(t testing.TB, h *streamtest.Harness) {
 		in := streamtest.In[event](h, "in")
 		out := streamtest.Out(h, "out", stream.Process("firsts", newFirsts,
 			stream.OnKeyed(stream.KeyBy(in.Stream().ByProcessingTime(), event.key), (*firsts).take),
