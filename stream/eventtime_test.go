@@ -25,7 +25,7 @@ func TestEventTime(t *testing.T) {
 		{"each split of a source has its own clock", splitClocks},
 		{"a source that is cut off or held back is not idle", heldBack},
 		{"a source without a value does not stop event time", idleSource},
-		{"event time does not pass what idle sources may still bring", allIdle},
+		{"when all sources are idle, event time goes to the newest of their watermarks", allIdle},
 		{"on request the last window closes although nothing follows", closeIdle},
 		{"the end of the input closes every window", endCloses},
 		{"a late value is passed on or counted, never lost", lateCounts},
@@ -183,11 +183,13 @@ func allIdle(t *testing.T) {
 		for range 4 { // after a kill a source says so again
 			h.Advance(time.Minute)
 		}
-		h.Advance(2 * time.Hour) // the one that is behind is idle last
-		check(t, "when both are idle", results, 2, late, 0)
-		b.Send(seconds("a", 22, 45)...)
+		for range 3 { // the one that is behind is idle last
+			h.Advance(2 * time.Hour)
+		}
+		check(t, "when both are idle", results, 3, late, 0)
+		b.Send(seconds("a", 22, 65)...)
 		h.Finish()
-		check(t, "at the end", results, 5, late, 0)
+		check(t, "at the end", results, 4, late, 1)
 	})
 }
 

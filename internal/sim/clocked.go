@@ -34,7 +34,7 @@ var arrivals = []division{hopping(20*time.Millisecond, 20*time.Millisecond), hop
 func (k *typed) arriving(name string, tasks int, of division, in flow) flow {
 	in = in.by(byShort).through()
 	st := k.step(name, windowValue)
-	st.tasks = tasks
+	st.tasks, st.arrives = tasks, true
 	st.port(in.readings())
 	st.fold = func(msgid.Alias) stepFold {
 		return &clockedFold{timedFold: of.fold(st).(timedFold), now: none}

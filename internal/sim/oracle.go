@@ -184,7 +184,7 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 	} else {
 		f = w.newRowFold(s.task, t, d)
 	}
-	timeline := newTimeline(s.task, items, past, w.scenario.idleAfter() > 0)
+	timeline := newTimeline(s.task, items, past, w.scenario.idleAfter() > 0, w.untimed)
 	next := make([]int, len(s.task.In)) // tuples of each input that were consumed, or given up
 	var lost []loss
 	skip := func(ch *topology.Channel, to int) error {
@@ -232,7 +232,9 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 				err = f.watermark(int64(m.value))
 			}
 		case idleMoment:
-			err = f.(*groupFold).idle()
+			if err = timeline.allIdle(); err == nil {
+				err = f.(*groupFold).idle()
+			}
 		case finishMoment:
 			err = f.finish()
 		default:

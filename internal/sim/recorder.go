@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -146,6 +147,14 @@ func (r *recorder) advance(ctx context.Context, at time.Time, out bolt.Emitter) 
 func (r *recorder) HandleIdle(ctx context.Context, out bolt.Emitter) error {
 	return r.run(moment{kind: idleMoment}, func() error { return r.inner.(bolt.IdleHandler).HandleIdle(ctx, out) })
 }
+
+// Untimed implements eventtime.Inputs.
+func (r *recorder) Untimed(operator, stream string) bool {
+	return r.inner.(eventtime.Inputs).Untimed(operator, stream)
+}
+
+// Retimed implements eventtime.Inputs.
+func (r *recorder) Retimed() bool { return r.inner.(eventtime.Inputs).Retimed() }
 
 // Finish implements bolt.Finisher.
 func (r *recorder) Finish(ctx context.Context, out bolt.Emitter) error {

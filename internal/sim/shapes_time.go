@@ -67,6 +67,12 @@ var timedShapes = []Shape{
 		k.to("y", transactional, k.merge(left, right, later))
 		k.to("z", sink, d)
 	}},
+	{Name: "untimed_input", About: "typed: a step with one input that has no event time, and windows behind it", timed: true, typed: func(k *typed) {
+		c := k.process("c", ordered, k.clock("t", k.from("a", 2)), k.from("b", 1)).tasks(2)
+		d, late := k.windows("d", 2, tumbling, c)
+		k.to("y", transactional, late)
+		k.to("z", sink, d)
+	}},
 	{Name: "timers", About: "typed: timers of event time, set, replaced and deleted by keys, and windows of what they emit", timed: true, typed: func(k *typed) {
 		t := k.clock("t", k.merge(k.from("a", 2), k.from("b", 1)))
 		c := k.alarms("c", 2, false, t)

@@ -21,9 +21,10 @@ type timeline struct {
 
 // A portTime is the watermarks of an input.
 type portTime struct {
-	at    []watermark
-	sure  int      // of at: those before a tuple that was consumed
-	tuple []uint64 // numbers of the tuples that are still to be consumed
+	at      []watermark
+	sure    int      // of at: those before a tuple that was consumed
+	tuple   []uint64 // numbers of the tuples that are still to be consumed
+	untimed bool     // it has no event time, and another input has
 }
 
 type watermark struct {
@@ -31,19 +32,22 @@ type watermark struct {
 	time int64
 }
 
-// none is the event time of an input without a watermark; an end mark says that it has come to its end.
+// none is the event time of an input without a watermark; an end mark says that it has come to its end. A task whose timed inputs
+// have ended before the others says over.
 const (
 	none  = math.MinInt64
+	over  = ended - 1
 	ended = math.MaxInt64
 )
 
-func newTimeline(t *topology.Task, items [][][]byte, past history, idle bool) *timeline {
+func newTimeline(t *topology.Task, items [][][]byte, past history, idle bool, untimed func(*topology.Channel) bool) *timeline {
 	l := &timeline{now: none, ports: make([]portTime, len(t.In)), idle: idle}
 	for _, ch := range t.In {
 		if ch.Edge.Stream.Name == topology.DeadStream {
 			l.unknown = true
 			continue
 		}
+		l.ports[ch.In].untimed = untimed(ch)
 		for i, item := range items[ch.Number] {
 			if at, ok := markIn(item); ok {
 				l.ports[ch.In].at = append(l.ports[ch.In].at, watermark{uint64(i + 1), at})
@@ -56,6 +60,31 @@ func newTimeline(t *topology.Task, items [][][]byte, past history, idle bool) *t
 		}
 	}
 	return l
+}
+
+// untimed reports whether a channel has no event time, and another input of its target has. Where the target assigns event time, all count.
+func (w *World) untimed(ch *topology.Channel) bool {
+	if !w.typed() {
+		return false
+	}
+	steps := w.kit.grouped.steps
+	if slices.ContainsFunc(steps[ch.Target.Operator.Name], func(st *step) bool { return st.assigns }) {
+		return false
+	}
+	var timed func(st *step) bool
+	timed = func(st *step) bool {
+		for _, p := range st.ports {
+			if !st.arrives && slices.ContainsFunc(p.from, func(r reading) bool { return timed(r.from.step) }) {
+				return true
+			}
+		}
+		return st.assigns
+	}
+	has := func(ch *topology.Channel) bool {
+		c, ok := w.kit.grouped.streams[ch.Edge.Stream]
+		return ok && timed(c.from.step)
+	}
+	return !has(ch) && slices.ContainsFunc(ch.Target.In, has)
 }
 
 // markIn returns the time that a watermark or an end mark tells.
@@ -94,13 +123,32 @@ func (l *timeline) late() error {
 	least := int64(ended)
 	for i := range l.ports {
 		p := &l.ports[i]
-		if p.sure == 0 {
+		switch {
+		case p.untimed:
+			if p.sure == 0 || p.at[p.sure-1].time != ended {
+				least = min(least, over)
+			}
+		case p.sure == 0:
 			return nil
+		default:
+			least = min(least, p.at[p.sure-1].time)
 		}
-		least = min(least, p.at[p.sure-1].time)
 	}
 	if !l.unknown && least > l.now {
 		return fmt.Errorf("it has not heard that event time is %d, but only %d", least, l.now)
+	}
+	return nil
+}
+
+// allIdle checks the event time of a task whose inputs are all idle: it has come to the newest of their watermarks.
+func (l *timeline) allIdle() error {
+	for i := range l.ports {
+		p := &l.ports[i]
+		for _, w := range p.at[:p.sure] {
+			if !p.untimed && w.time < over && w.time > l.now {
+				return fmt.Errorf("all inputs are idle at event time %d, and input %d has told %d", l.now, i, w.time)
+			}
+		}
 	}
 	return nil
 }
@@ -115,8 +163,12 @@ func (l *timeline) advance(at int64) error {
 	for i := range l.ports {
 		p := &l.ports[i]
 		can := slices.DeleteFunc(slices.Clone(p.at), func(w watermark) bool { return len(p.tuple) > 0 && w.seq > p.tuple[0] })
+		if p.untimed && at != ended {
+			told = told || at == over
+			continue
+		}
 		told = told || slices.ContainsFunc(can, func(w watermark) bool { return w.time == at })
-		if !l.unknown && !l.idle && (len(can) == 0 || can[len(can)-1].time < at) {
+		if !l.unknown && (!l.idle || at >= over) && (len(can) == 0 || can[len(can)-1].time < at) {
 			return fmt.Errorf("event time came to %d, and input %d has not told so", at, i)
 		}
 	}

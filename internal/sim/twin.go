@@ -362,6 +362,10 @@ func (f *groupFold) idle() error {
 
 // advance has the steps process that event time has come further, and passes that on.
 func (f *groupFold) advance(at int64) {
+	told := at
+	if at == over {
+		at = ended
+	}
 	for _, st := range f.steps() {
 		if r, ok := f.folds[st].(interface {
 			watermark(at int64, emit func(*stepOutput, value))
@@ -371,6 +375,9 @@ func (f *groupFold) advance(at int64) {
 		if r, ok := f.folds[st].(interface{ lag(now int64) int64 }); ok {
 			at -= r.lag(at)
 		}
+	}
+	if told == over {
+		at = over
 	}
 	f.err = errors.Join(f.err, f.twin.EmitWatermark(time.Unix(0, at)))
 }

@@ -91,17 +91,19 @@ type typed struct {
 
 // A step is a step of a typed shape, as the oracle sees it.
 type step struct {
-	name   string
-	source bool
-	tasks  int // 0: as its first input
-	ports  []*port
-	main   *stepOutput
-	sides  []*stepOutput
-	dead   *stepOutput // nil unless its dead letters are read
-	lucky  bool        // it may have other output in a replay
-	closes bool        // its windows, when all sources are idle
-	fails  bool        // it has retries or a policy, and there may be values that it cannot process
-	fold   func(self msgid.Alias) stepFold
+	name    string
+	source  bool
+	tasks   int // 0: as its first input
+	ports   []*port
+	main    *stepOutput
+	sides   []*stepOutput
+	dead    *stepOutput // nil unless its dead letters are read
+	lucky   bool        // it may have other output in a replay
+	assigns bool        // event time
+	arrives bool        // it has windows of processing time
+	closes  bool        // its windows, when all sources are idle
+	fails   bool        // it has retries or a policy, and there may be values that it cannot process
+	fold    func(self msgid.Alias) stepFold
 }
 
 // A stepOutput is an output of a step.

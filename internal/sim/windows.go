@@ -40,6 +40,7 @@ func (k *typed) clock(name string, in flow) flow {
 	in = in.through()
 	st := k.step(name, itemValue)
 	st.port(in.readings())
+	st.assigns = true
 	st.fold = func(msgid.Alias) stepFold { return &clockFold{step: st, last: none, first: none} }
 	return k.flowOf(st, stream.AssignTime(in.read(), name, itemTime, itemLate))
 }

@@ -5,32 +5,42 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
 
-// Event time is the least watermark of the inputs that are not idle, also after all of them were, and in a restored task.
+// Event time is the least watermark of the timed inputs that are not idle, and the newest when all are. A restore changes nothing.
 func TestEventTimeOfIdleInputs(t *testing.T) {
 	const a, b, c = 0, 1, 2
+	const idle = -1
 	type step struct {
 		input int
-		idle  bool
-		at    int64 // a watermark, if the input is not idle
+		at    int64 // a watermark, or idle
 		now   int64
 	}
-	for name, steps := range map[string][]step{
-		"the last input to end was idle":       {{a, false, 600, 0}, {b, false, 400, 0}, {c, false, allTime, 400}, {a, true, 0, 400}, {b, false, allTime, 600}, {a, false, allTime, allTime}},
-		"one of the idle inputs goes on":       {{a, false, 600, 0}, {b, false, 500, 0}, {c, false, 400, 400}, {a, true, 0, 400}, {b, true, 0, 400}, {c, false, allTime, 500}, {a, false, 700, 700}},
-		"time waits for what idle inputs told": {{a, false, 600, 0}, {b, false, 400, 0}, {c, true, 0, 400}, {b, true, 0, 600}, {a, true, 0, 600}, {c, false, 500, 600}, {c, false, 800, 800}},
+	for name, test := range map[string]struct {
+		rules   rules.Rules
+		untimed bool // input c
+		steps   []step
+	}{
+		"the last input to end was idle":   {steps: []step{{a, 600, 0}, {b, 400, 0}, {c, allTime, 400}, {a, idle, 400}, {b, allTime, 600}, {a, allTime, allTime}}},
+		"the newest input is idle last":    {steps: []step{{a, 600, 0}, {b, 400, 0}, {c, idle, 400}, {b, idle, 600}, {a, idle, 600}, {c, 500, 600}, {c, 800, 800}}},
+		"the newest input is idle first":   {steps: []step{{a, 600, 0}, {b, 400, 0}, {a, idle, 0}, {b, idle, 0}, {c, idle, 600}}},
+		"the newest input has ended":       {steps: []step{{a, 600, 0}, {b, 400, 0}, {a, allTime, 0}, {c, idle, 400}, {b, idle, 600}}},
+		"format 2 stays at the least":      {rules: rules.Second, steps: []step{{a, 600, 0}, {b, 500, 0}, {c, 400, 400}, {a, idle, 400}, {b, idle, 400}, {c, allTime, 500}, {a, 700, 700}}},
+		"an untimed input outlasts others": {untimed: true, steps: []step{{a, 600, 0}, {c, 900, 0}, {b, 400, 400}, {a, overTime, 400}, {b, idle, 600}, {b, allTime, overTime}, {a, allTime, overTime}, {c, allTime, allTime}}},
 	} {
 		for _, restored := range []bool{false, true} {
 			var e eventTime
-			for i, s := range steps {
+			for i, s := range test.steps {
 				if restored {
 					if _, err := e.decode(e.append(nil)); err != nil {
 						t.Fatal(err)
 					}
 				}
-				if s.idle {
+				e.rules, e.of(3, c).untimed = test.rules, test.untimed
+				if s.at == idle {
 					e.setIdle(3, s.input)
 					e.rise()
 				} else {
@@ -43,6 +53,23 @@ func TestEventTimeOfIdleInputs(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// An untimed input is not named as the one that holds event time back, also before the first watermark.
+func TestUntimedInputIsNotBlamed(t *testing.T) {
+	var core Core
+	core.cfg.Task = &topology.Task{}
+	for _, name := range []string{"rules", "orders"} {
+		core.cfg.Task.In = append(core.cfg.Task.In, &topology.Channel{ID: msgid.Channel{Source: msgid.Alias{Operator: name}}})
+	}
+	core.eventTime.of(2, 0).untimed = true
+	for range 2 {
+		p := core.EventTime()
+		if p.Since = time.Unix(1, 0); p.Source.Operator != "orders" || !p.Uses() {
+			t.Errorf("event time is held back by %v, and is in use: %v", p.Source, p.Uses())
+		}
+		core.eventTime.raise(2, 1, 100)
 	}
 }
 
