@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/channel"
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"
@@ -84,7 +85,7 @@ func (w *World) changeTime(t *topology.Task, h *checkpoint.History) {
 			for _, side := range []string{"left", "right"} {
 				values := opened[uint64, savedValue](s, st, side)
 				for id, v := range values.All() {
-					values.Put(id, append(v[:len(v)-1:len(v)-1], 0xc2)) // false: it has had none
+					values.Put(id, savedValue{Value: v.Value})
 				}
 			}
 		}
@@ -115,14 +116,12 @@ type (
 		Value       running
 	}
 	savedNotes struct{ Changed, Shown bool }
-	savedValue []byte
+	savedValue struct {
+		_     codec.Sent
+		Value string
+		Met   bool
+	}
 )
-
-func (v savedValue) MarshalBinary() ([]byte, error) { return v, nil }
-func (v *savedValue) UnmarshalBinary(b []byte) error {
-	*v = slices.Clone(b)
-	return nil
-}
 
 func opened[K state.Key, V any](s *state.Store, st *step, name string) *state.Map[K, V] {
 	return must(state.Open[K, V](s.Within(st.name), name))

@@ -54,7 +54,8 @@ type item struct {
 
 // itemOf makes an item with its pad.
 func itemOf(root string, value uint64) item {
-	pad := make([]byte, padding(root))
+	var pad []byte // an empty one is nil, which travels as the empty bytes of a row do
+	pad = append(pad, make([]byte, padding(root))...)
 	for i := range pad {
 		pad[i] = root[i%len(root)] + byte(i)
 	}
