@@ -199,7 +199,7 @@ func (c *compiler) fused(n *node, parallel int) *operator {
 		return nil
 	case n.tick > 0 && with.tick > 0 && n.tick != with.tick:
 		return nil
-	case n.assigns && (unassigned(n.ports[0]) == "" || slices.ContainsFunc(with.nodes, func(n *node) bool { return n.assigns || n.timed })):
+	case n.assigns && (c.retimes(n) || slices.ContainsFunc(with.nodes, func(n *node) bool { return n.assigns || n.timed })):
 		return nil // an operator has one event time, and its other steps may go by that of their input
 	}
 	return with

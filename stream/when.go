@@ -74,9 +74,18 @@ func untimed(p port) string {
 	return sourceWithout(p, timed, (*node).clockedWindows, map[*node]bool{})
 }
 
-// unassigned is untimed without the exception for a Process. Fusion goes by it, so plans depend on it.
-func unassigned(p port) string {
-	return sourceWithout(p, func(n *node) bool { return n.assigns }, (*node).clockedWindows, map[*node]bool{})
+// retimes reports whether a step that assigns event time reads values that have one. Release 0.1 took the values of a Process with
+// an untimed input for untimed, and fused the step. Its plans stay, unless a window, a join or expiry goes by the time of such values,
+// which it refused.
+func (c *compiler) retimes(n *node) bool {
+	mixed := func(p port) bool {
+		return sourceWithout(p, func(n *node) bool { return n.assigns }, (*node).clockedWindows, map[*node]bool{}) != ""
+	}
+	needs := func(n *node) bool {
+		kind := n.state.Kind
+		return n.timed && !n.clocked && !n.combines && kind != meaning.Process && kind != meaning.AllTime && slices.ContainsFunc(n.ports, mixed)
+	}
+	return untimed(n.ports[0]) == "" && (!mixed(n.ports[0]) || slices.ContainsFunc(c.t.nodes, needs))
 }
 
 // sourceWithout returns a source from which values reach a port, and meet no step on their way, the source included, that has a property; "" if there

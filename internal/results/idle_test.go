@@ -219,6 +219,62 @@ func TestCloseIdleInChains(t *testing.T) {
 	}
 }
 
+// A window behind a join gets the pairs at each idle time, and the values without partner if the join has CloseIdle, too.
+func TestCloseIdleBehindAJoin(t *testing.T) {
+	for _, both := range []bool{false, true} {
+		h := streamtest.New(t)
+		orders, left := idleInput(h, "orders", 1)
+		payments, right := idleInput(h, "payments", 1)
+		pairs := stream.Join(stream.KeyBy(left, event.key), stream.KeyBy(right, event.key), stream.Between(0, 10*time.Minute)).DropLate().Left("paid").Parallel(2)
+		if both {
+			pairs.CloseIdle()
+		}
+		byKey := stream.KeyBy(pairs, func(p stream.Pair[event, event]) string { return p.Left.Key })
+		out := counts(h, stream.Window(byKey, stream.Tumbling(time.Minute)).DropLate().CloseIdle().Count("count"))
+		orders.Send(at("a", 0), year2106, at("b", time.Second), at("c", time.Second))
+		payments.Send(at("a", 5*time.Minute)) // the first value of its source
+		h.Advance(2 * time.Minute)
+		unpaid := []string{"12:10 b 1", "12:10 c 1"}
+		if both {
+			same(t, out.Values(), append(unpaid, "12:05 a 1")...)
+		} else {
+			same(t, out.Values(), "12:05 a 1")
+		}
+		orders.Send(at("d", time.Hour))
+		payments.Send(at("d", time.Hour))
+		h.Advance(2 * time.Minute)
+		same(t, out.Values(), append(unpaid, "12:05 a 1", "13:00 d 1")...)
+		h.Finish()
+		noneLateAfterIdle(t, h)
+	}
+}
+
+// Rules that are never idle do not keep CloseIdle from firing timers.
+func TestCloseIdleBesideAnUntimedInput(t *testing.T) {
+	idleKills(t, func(t testing.TB, h *streamtest.Harness) {
+		in, timed := idleInput(h, "in", 1)
+		rules, events := withRules(h, timed)
+		out := streamtest.Out(h, "out", stream.Map(events.CloseIdle(), "key", event.key))
+		rules.Send("strict")
+		in.Send(at("a", 0), at("b", time.Second))
+		idleRest(h)
+		same(t, out.Values(), "a", "b", "a-again", "b-again")
+	})
+}
+
+// A window keeps the event time of a Process with rules, although a step beside it assigns another.
+func TestWindowBesideAnotherTimeBehindRules(t *testing.T) {
+	h := streamtest.New(t)
+	in, timed := idleInput(h, "in", 1)
+	_, events := withRules(h, timed)
+	events = stream.Map(events.Global(), "same", func(e event) event { return e })
+	streamtest.Out(h, "ahead", stream.AssignTime(events, "anew", func(e event) time.Time { return e.At.Add(time.Hour) }, 0))
+	counts(h, idleMinutes(events.TimeBy(event.when)).Count("count"))
+	in.Send(at("a", 0), at("a", time.Second), at("a", 2*time.Second))
+	h.Finish()
+	noneLateAfterIdle(t, h)
+}
+
 func TestIdleSettingsAreRefused(t *testing.T) {
 	type events = stream.Stream[event]
 	pass := func(e event) event { return e }
