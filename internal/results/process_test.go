@@ -350,3 +350,17 @@ func TestStateOfAWrongTypeIsRefusedForGood(t *testing.T) {
 		}
 	}
 }
+
+// Values that come by a call may be of a type that cannot be stored. They do not wait.
+func TestExpiringStateWithValuesThatCannotWait(t *testing.T) {
+	h := streamtest.New(t)
+	left, l := clockedIn(h, "left", 0)
+	_, r := clockedIn(h, "right", 0)
+	lazy := stream.Map(stream.Merge(l, r), "lazy", func(e event) func() event { return func() event { return e } }).
+		TimeBy(func(f func() event) time.Time { return f().At })
+	out := streamtest.Out(h, "out", stream.Process("firsts", newFirsts,
+		stream.On(lazy, func(f *firsts, c *stream.Context, e func() event, out func(string)) error { return f.take(c, e(), out) })))
+	left.Send(at("a", 0), at("a", time.Minute), at("a", time.Hour))
+	h.Checkpoint()
+	wantLines(t, out.Values(), "a 0s", "a 1h0m0s")
+}
