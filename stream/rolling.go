@@ -41,10 +41,10 @@ type rolling struct {
 // A roll holds the merged accumulators of a key.
 type roll struct {
 	number uint64   // of the key in keys
-	idle   bool     // the last window had nothing of the key
 	merged pile     // the first holds the newer slices; the others each a slice with those that follow it in its block, the oldest last
 	older  []*slice // the slices that these begin with; of large accumulators all slices that were merged, the oldest first
 	some   bool     // there is a value in the newer ones
+	idle   bool     // the last window had nothing of the key
 	last   int64    // the newest slice that was merged
 	phase  int64    // where blocks begin: at other slices for other keys, as merging a whole block takes a while
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Fixed windows with any offset hold the values that a plain program puts into them: with thousands open, with keys far ahead of the watermark and
-// behind it, and across restores. Every second seed collects the values, since such accumulators are merged in another way.
+// behind it, with Combine, and across restores. Every second seed collects the values, since such accumulators are merged in another way.
 func TestManyOpenWindowsWithOffsets(t *testing.T) {
 	for seed := range uint64(nightly.Pick(16, 400)) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -26,6 +26,9 @@ func TestManyOpenWindowsWithOffsets(t *testing.T) {
 		in := streamtest.In[event](h, "in")
 		w := stream.Window(stream.KeyBy(stream.AssignTime(in.Stream(), "clock", event.when, bound), event.key), stream.Hopping(size, every).Offset(offset)).DropLate()
 		var results stream.Stream[stream.Result[string, int64]]
+		if seed%4 == 0 {
+			w = w.Combine()
+		}
 		if seed%2 == 0 {
 			results = w.Count("count")
 		} else {
