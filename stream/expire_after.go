@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/state"
 )
 
@@ -19,9 +20,9 @@ import (
 // No late value is lost. It joins the open result of its key, or begins one. If it is d or more before that result, it
 // is a result of its own.
 //
-// If the stream does not know when its values happened, a key's time is that of the next watermark plus the bound of
-// AssignTime. Results then depend on when watermarks come: TimeBy makes them exact. With ByProcessingTime the time of a
-// value is that of its arrival.
+// If the stream does not know when its values happened, a key gets its time when event time moves next: the newest
+// watermark of the step's inputs, plus the bound of AssignTime. Keys then expire later than they should, by how the
+// watermarks come. TimeBy makes the results exact. With ByProcessingTime the time of a value is that of its arrival.
 func (k Keyed[K, T]) ExpireAfter(d time.Duration) Keyed[K, T] {
 	k.g.setExpire(d)
 	k.g.read = readTime[T]
@@ -203,9 +204,13 @@ func (e *expiring) takeUntimed(v unsafe.Pointer) {
 	e.add(v)
 }
 
-// stamp gives the Fresh keys the latest time that a value before this watermark can have.
+// stamp gives the Fresh keys the latest time that a value before this watermark can have. It may be from the input that
+// is furthest ahead.
 func (e *expiring) stamp(now int64) {
-	if !e.node.clocked {
+	if len(e.fresh) > 0 && !e.node.clocked {
+		if task, ok := e.x.task.(interface{ Watermarks() eventtime.Watermarks }); ok {
+			now = max(now, int64(task.Watermarks().Newest))
+		}
 		now = min(min(now, maxTime)+e.bound+watermarkEvery, maxTime)
 	}
 	for _, number := range e.fresh {

@@ -106,6 +106,21 @@ func TestExpireAfterWithoutTimes(t *testing.T) {
 	})
 }
 
+// Nor do those of a source that is read ahead.
+func TestExpireAfterWithoutTimesOfTwoSources(t *testing.T) {
+	h := streamtest.New(t)
+	fast, fastTimed := orderSource(h, "fast", 0)
+	slow, slowTimed := orderSource(h, "slow", 0)
+	keys := stream.Merge(stream.Map(fastTimed, "fast-key", event.key), stream.Map(slowTimed, "slow-key", event.key))
+	out := streamtest.Out(h, "out", stream.KeyBy(keys, strings.ToLower).ExpireAfter(10*time.Minute).Count("count"))
+	fast.Send(at("a", time.Hour), at("a", time.Hour))
+	restore(h)
+	slow.Send(at("b", 0), at("b", time.Second), at("c", 30*time.Minute), at("a", 61*time.Minute))
+	h.Settle()
+	h.Finish()
+	same(t, out.Values(), "{a 3}", "{b 2}", "{c 1}")
+}
+
 // By processing time a key lives from the arrival of its value, also where ticks are rare.
 func TestExpireAfterByProcessingTimeCountsFromArrival(t *testing.T) {
 	h := streamtest.New(t, streamtest.WithTime(noon))

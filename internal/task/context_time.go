@@ -9,3 +9,6 @@ func (t taskContext) EventTime() eventtime.Moment {
 	}
 	return t.c.EventTime().Now
 }
+
+// Watermarks returns the least and the newest watermark of the task's inputs.
+func (t taskContext) Watermarks() eventtime.Watermarks { return t.c.eventTime.watermarks() }
