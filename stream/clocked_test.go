@@ -114,11 +114,12 @@ func TestClockedExpiry(t *testing.T) {
 		}
 		for _, a := range all {
 			pass(a.At)
+			counted.advance(a.At, sum) // the clock is read for each value
 			counted.add(a.Key)
 			told.advance(a.At, func(string, int64) {})
 			told.take(a, &tallies)
 		}
-		pass(now.Add(25 * time.Second))
+		pass(all[len(all)-1].At.Add(25 * time.Second))
 		if len(sums) < 5 {
 			t.Errorf("%d keys expired: this tests little", len(sums))
 		}

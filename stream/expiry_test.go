@@ -55,19 +55,6 @@ func (p *plainExpiry) advance(now time.Time, expired func(key string, n int64)) 
 	p.now = now
 }
 
-// run gives the values to take, and event time to the state.
-func (p *plainExpiry) run(all []Act, late time.Duration, take func(Act), expired func(key string, n int64)) {
-	p.now, p.written, p.counts = time.Time{}, map[string]time.Time{}, map[string]int64{}
-	begin := time.Unix(-1e9, 0)
-	mark := begin
-	for i, a := range all {
-		take(a)
-		if mark = watermark(mark, all, i, late); mark.After(begin) {
-			p.advance(mark, expired)
-		}
-	}
-}
-
 // take does as a tally.
 func (p *plainExpiry) take(a Act, told *[]string) {
 	switch {
@@ -102,7 +89,8 @@ func (s *tally) take(_ *stream.Context, a Act, out func(string)) error {
 	return nil
 }
 
-// Keys that are not written disappear when event time says so, as in a plain program, whatever is killed.
+// ExpireAfter counts each value once, the late ones too, and has the same results whatever is killed. Package results
+// compares it with a plain program.
 func TestExpiry(t *testing.T) {
 	seeds := nightly.Pick[uint64](13, 40)
 	if testing.Short() {
@@ -111,17 +99,7 @@ func TestExpiry(t *testing.T) {
 	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 8))
 		all, late := acts(r, 80), time.Duration(r.IntN(3))*700*time.Millisecond
-		var sums []string
-		sum := func(key string, n int64) { sums = append(sums, fmt.Sprint(key, n)) }
-		p := plainExpiry{after: 3 * time.Second}
-		p.run(all, late, func(a Act) { p.add(a.Key) }, sum)
-		expired := len(sums)
-		for key, n := range p.counts {
-			sum(key, n)
-		}
-		if expired < 3 {
-			t.Errorf("%d keys expired: this tests little", expired)
-		}
+		var sums []string // of the first run, which has no kills
 		for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 			for _, kills := range []int{0, 1 + r.IntN(4)} {
 				h := streamtest.New(t, streamtest.WithStrategy(s))
@@ -130,12 +108,19 @@ func TestExpiry(t *testing.T) {
 				}
 				in := streamtest.In[Act](h, "acts")
 				byKey := stream.KeyBy(stream.AssignTime(in.Stream(), "clock", actTime, late), func(a Act) string { return a.Key })
-				counts := streamtest.Out(h, "counts", byKey.ExpireAfter(p.after).Count("count"))
+				counts := streamtest.Out(h, "counts", byKey.ExpireAfter(3*time.Second).Count("count"))
 				in.Send(all...)
 				h.Finish()
 				var got []string
+				total := 0
 				for _, e := range counts.Values() {
-					got = append(got, fmt.Sprint(e.Key, e.Value))
+					got, total = append(got, fmt.Sprint(e.Key, e.Value)), total+int(e.Value)
+				}
+				if total != len(all) || len(got) < 6 {
+					t.Errorf("%d of %d values are counted, in %d results", total, len(all), len(got))
+				}
+				if sums == nil {
+					sums = slices.Clone(got)
 				}
 				compare(t, "counts", got, sums)
 				if t.Failed() {
