@@ -145,3 +145,18 @@ func TestAllocationIsBounded(t *testing.T) {
 		t.Error("the cursor lets a length pass that is not there")
 	}
 }
+
+// Each byte of tuples with zones and with forms is damaged in turn.
+func TestDamagedExactTuples(t *testing.T) {
+	c := exactOf[unusual]()
+	for _, v := range someUnusual() {
+		payload := encode(t, c, &v)
+		for i := range payload {
+			for _, bits := range []byte{0x01, 0x02, 0x80} {
+				payload[i] ^= bits
+				fuzzAs(t, c, payload, unusual{})
+				payload[i] ^= bits
+			}
+		}
+	}
+}
