@@ -9,7 +9,7 @@ import (
 )
 
 // A hold keeps values until event time reaches them, and releases them in the order of their times. Values of the same
-// time leave in the order in which they came. Each port has its own type of values.
+// time leave by their ranks, and then as they came. Each port has its own type of values.
 //
 // The values are keyed state: the key of one is its time and the number of its arrival. The heap is made of these keys,
 // so a restored task releases the same values in the same order.
@@ -43,10 +43,7 @@ func openHold(ctx state.Opener, name string, types ...*valueType) (*hold, error)
 	return h, nil
 }
 
-// put keeps a copy of a value.
-func (h *hold) put(port int, at int64, v unsafe.Pointer) { h.putRanked(0, port, at, v) }
-
-// putRanked is put for a value that leaves after those of the same time and a lower rank, whenever these come.
+// putRanked keeps a copy of a value. It leaves after those of the same time and a lower rank, whenever these come.
 func (h *hold) putRanked(rank, port int, at int64, v unsafe.Pointer) {
 	h.find()
 	var arrival uint64
