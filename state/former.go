@@ -90,11 +90,9 @@ func (a *appender) Take(r *tuple.Row) error {
 	return nil
 }
 
-// msgpackKind reads values as formats 1 and 2 did.
-func msgpackKind(t reflect.Type) valueKind { return utcKind(t, false) }
-
-// utcKind stores values by msgpack, and reads their times in UTC. keys extends that to the keys of maps.
-func utcKind(t reflect.Type, keys bool) valueKind {
+// msgpackKind stores values by msgpack, which has no zones. It reads their times in UTC, as the tuples of these formats
+// brought them. That holds for the keys of maps too, so that a replay finds the keys which the first run found.
+func msgpackKind(t reflect.Type) valueKind {
 	times := holdsTime(t, nil)
 	return valueKind{
 		name: msgpackName, foreign: true,
@@ -116,7 +114,7 @@ func utcKind(t reflect.Type, keys bool) valueKind {
 				return fmt.Errorf("%w: it does not fit %v: %w: %s", ErrKind, t, err, keepField)
 			}
 			if times {
-				toUTC(reflect.NewAt(t, p).Elem(), keys)
+				toUTC(reflect.NewAt(t, p).Elem())
 			}
 			return nil
 		},

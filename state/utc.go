@@ -31,9 +31,9 @@ func holdsTime(t reflect.Type, within []reflect.Type) bool {
 	return false // an interface cannot be stored
 }
 
-// toUTC puts the times within a value into UTC, and those in the keys of its maps if asked to. Msgpack reads them in the
+// toUTC puts the times within a value into UTC, also those in the keys of its maps. Msgpack reads them in the
 // zone of the machine, so they would have another text after a restore than before.
-func toUTC(v reflect.Value, keys bool) {
+func toUTC(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		if v.Type() == timeType {
@@ -44,7 +44,7 @@ func toUTC(v reflect.Value, keys bool) {
 		}
 		for i := range v.NumField() {
 			if v.Type().Field(i).IsExported() {
-				toUTC(v.Field(i), keys)
+				toUTC(v.Field(i))
 			}
 		}
 	case reflect.Slice, reflect.Array:
@@ -52,11 +52,11 @@ func toUTC(v reflect.Value, keys bool) {
 			return
 		}
 		for i := range v.Len() {
-			toUTC(v.Index(i), keys)
+			toUTC(v.Index(i))
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {
-			toUTC(v.Elem(), keys)
+			toUTC(v.Elem())
 		}
 	case reflect.Map:
 		if v.IsNil() || !v.CanSet() {
@@ -65,11 +65,10 @@ func toUTC(v reflect.Value, keys bool) {
 		t := v.Type()
 		own, key, value := reflect.MakeMapWithSize(t, v.Len()), reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
 		for it := v.MapRange(); it.Next(); { // what is in a map cannot be set
-			if key.SetIterKey(it); keys {
-				toUTC(key, keys)
-			}
+			key.SetIterKey(it)
+			toUTC(key)
 			value.SetIterValue(it)
-			toUTC(value, keys)
+			toUTC(value)
 			own.SetMapIndex(key, value)
 		}
 		v.Set(own)

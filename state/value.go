@@ -60,7 +60,7 @@ func valueKindOf(t reflect.Type) (valueKind, error) {
 		case codec.OwnBinary(t):
 			return valueKind{}, fmt.Errorf("%w: its values are %.200q, and their type has MarshalBinary and UnmarshalBinary now: give the map a new name", ErrKind, name)
 		case name == msgpackName:
-			return utcKind(t, true), nil
+			return msgpackKind(t), nil
 		case name == wholeName && err != nil:
 			return valueKind{}, fmt.Errorf("%w: its values are stored by the names of exported fields: %w", ErrKind, err)
 		case name == wholeName:
