@@ -28,31 +28,37 @@
 //	Map, Filter, FlatMap              compute
 //	Update                            changes a value in place: for structs of more than four words
 //	TryMap, TryFlatMap                compute, and may fail or wait
+//	Lookup                            asks a service, with many calls in flight
 //	KeyBy … Count, Reduce, Aggregate  fold the values of each key; Every puts results out meanwhile, ExpireAfter forgets silent keys, Combine saves work if few keys are frequent
 //	AssignTime                        declares event time, and how late values may come; TimeBy tells that of values that a step has made of another type
-//	Window … Count, AggregateWindow   fold the values of each key and window: Tumbling, Hopping, Sessions, AllTime; Late is the stream of what came too late, Revisions that of results which are not final, Combine saves work where many values share a window
+//	Window … Count, AggregateWindow   fold the values of each key and window: Tumbling, Hopping, Days, Weeks, Months, Sessions, AllTime; Late is the stream of what came too late, Revisions that of results which are not final, Combine saves work where many values share a window
 //	AggregateLast                     fold the last so many values of each key: count windows, tumbling or sliding
-//	Process                           state, several inputs (On, OnKeyed), ticks (OnTick), the end (OnEnd), side outputs (Tag)
+//	KeyBy … Deduplicate               drops the duplicates of a key within a time
+//	Sort, KeyBy … Sort                put values into the order of event time
+//	Process                           state, timers, several inputs (On, OnKeyed), ticks (OnTick), the end (OnEnd), side outputs (Tag)
 //	Merge                             several streams of one type as one
 //	Join, Enrich                      join two streams by key and event time: within an interval, or to the version of a row that was valid
 //	To                                ends in a sink
 //
-// Parallel, Isolate, Retry and Drop are methods of the stream that a step returns; Rebalance, Broadcast and Global choose
-// how the readers of a stream share its values.
+// Parallel, Isolate, Retry, Drop, CloseIdle and Nondeterministic are methods of the stream that a step returns;
+// Rebalance, Broadcast and Global choose how the readers of a stream share its values.
 //
 // # Fusion
 //
 // A step is fused with the one that it reads if both have as many tasks and values are not regrouped between them. The
-// printed plan (--plan) names the fused steps. Isolate keeps a step apart. A step with Retry, Drop or DeadLetters begins an
-// operator of its own, so that repeating a failed call repeats no other step. A sink is fused with steps that keep state
-// only if its effects are committed with the snapshot (bolt.Committer), and with none if it identifies values by message
-// ids (Identifier).
+// printed plan (--plan) names the fused steps. Isolate keeps a step apart. A step with Retry, Drop or DeadLetters
+// begins an operator of its own, so that repeating a failed call repeats no other step. A sink is fused with steps that
+// keep state only if its effects are committed with the snapshot (bolt.Committer), and with none if it identifies
+// values by message ids (Identifier). A step with CloseIdle begins an operator. A Lookup, and a step that is
+// Nondeterministic, is fused with no other.
 //
 // # Values
 //
-// Between operators a value travels as a tuple: the exported fields of a struct by name, or one field "value". Types that
-// cannot be encoded are reported when the topology is built, with the path to the field and the remedy. A []byte in a value is
-// a view, valid during the call; a string may be kept.
+// Between operators a value travels as a tuple: the exported fields of a struct by name, or one field "value". Types
+// that cannot be encoded are reported when the topology is built, with the path to the field and the remedy. A function
+// cannot tell whether a value was fused, sent, kept, joined or restored; docs/values.md has the types and the
+// exceptions. A []byte in a value is a view, valid during the call. Steps that keep values copy it, and so does a
+// Process whose State holds []byte.
 //
 // # Failures
 //
@@ -70,25 +76,25 @@
 //   - the strategy, the operators with their numbers of tasks, and which reads which by which grouping;
 //   - the names, kinds and order of the steps with state, among them AssignTime, Combine and sinks with a snapshot;
 //   - the layout of keys: their kinds, and the names and order of their fields (a tag keeps the name of a renamed field);
-//   - the kind and size of windows, Lateness, Early and CloseIdle; the kind and bounds of Join; Expire of Enrich;
-//   - whether a step goes by processing time, and whether it has Every or ExpireAfter.
+//   - the kind, size, offset and zone of windows, Lateness, Early and CloseIdle; the kind and bounds of Join; Expire of Enrich;
+//   - whether a step goes by processing time, whether it has Every or ExpireAfter, and whether it is Nondeterministic.
 //
-// All else may change: functions, the fields of values, the intervals of Every, ExpireAfter and ticks, the bound of
-// AssignTime, a sink's batch size, and Retry, Drop and Restart where the operators stay the same. Steps that only compute may
-// be added, removed and renamed wherever they are fused behind another step. The first step of an operator gives the
-// operator its name, and must stay. So must the step before an Identifier, if its operator emits several streams: it
-// names the stream, and so the message ids.
+// All else may change: functions, the fields of values, the intervals of Every, ExpireAfter, Deduplicate and ticks, the
+// bound of AssignTime, MaxAhead, IdleAfter, the options of Lookup, a sink's batch size, and Retry, Drop and Restart
+// where the operators stay the same. Steps that only compute may be added, removed and renamed wherever they are fused
+// behind another step. The first step of an operator gives the operator its name, and must stay. So must the step
+// before an Identifier, if its operator emits several streams: it names the stream, and so the message ids.
 //
 // Drain the run before a change of what a step emits, or of the fields of values that travel between operators. A log
 // that is not drained holds work to repeat and tuples to read, and these need the program that wrote them.
 //
-// Values in state are stored with the names of their fields, so their types may gain fields, and lose none; see package state. No plan
-// shows what a key function computes, nor the type of the keys that a Process gives to OpenState and OpenTimers. Keep
-// both: with other keys a step does not find its state.
+// Values in state are stored with the names of their fields, so their types may gain fields, and lose none; see package
+// state. Values that wait for event time are state, too. No plan shows what a key function computes, nor the type of
+// the keys that a Process gives to OpenState and OpenTimers. Keep both: with other keys a step does not find its state.
 //
 // # The user's duties
 //
-// Functions are deterministic, since a restored task repeats them: time and chance come from a Process's Context. They do
-// not change variables that they close over, since several tasks call them at once. A Process keeps its state in a State,
-// not in its fields.
+// Functions are deterministic, since a restored task repeats them: time and chance come from a Process's Context, and a
+// step that asks a service is a Lookup or is declared Nondeterministic. Functions do not change variables that they
+// close over, since several tasks call them at once. A Process keeps its state in a State, not in its fields.
 package stream
