@@ -132,10 +132,10 @@ func trustOf(n *node) trust {
 	return t
 }
 
-// A clock that shows a year before 2020 was never set, as that of a test. All it tells is that the present is about 2027 or later.
+// A clock that shows a year before 2020 was never set, as that of a test. By such a clock the future begins in 2100.
 const (
 	clockSet     = 1577836800 * int64(time.Second)
-	unsetPresent = 1798761600 * int64(time.Second)
+	unsetPresent = 4102444800*int64(time.Second) - 1
 )
 
 // end returns how far event time must come to close what waits because of the values that are believed. Of is part.end.
