@@ -132,6 +132,23 @@ func (o *operator) sequential() bool {
 	return len(o.inputs) == 0 || len(o.inputs) == 1 && o.inputs[0].from.parallel == 1 && o.inputs[0].from.sequential()
 }
 
+// interleaves reports whether the order of an operator's values with event time depends on how far one task before it
+// is ahead of another.
+func (o *operator) interleaves() bool {
+	if o.assigns() {
+		return false
+	}
+	channels := 0
+	for _, in := range o.inputs {
+		if in.stream.from.node.emitsEventTime() {
+			if channels += in.from.parallel; channels > 1 || in.from.interleaves() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // timesByOutput returns the func(T) time.Time of each output that a port reads; nil if one is unknown.
 func timesByOutput(p port) map[*output]any {
 	times := make(map[*output]any)

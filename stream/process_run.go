@@ -1,10 +1,7 @@
 package stream
 
 import (
-	"errors"
 	"slices"
-	"strconv"
-	"time"
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
@@ -45,15 +42,6 @@ type processing struct {
 	call   callTime
 }
 
-// A lane is one edge into a Process. Each of several merged streams has its own function for the time.
-type lane struct {
-	typ   *valueType
-	call  func(v unsafe.Pointer) error
-	timed bool                             // watermarks come with the values
-	when  func(v unsafe.Pointer) time.Time // nil: the times of the values are not known
-	hold  *hold
-}
-
 // A callTime is the time of the running call of a processor.
 type callTime struct {
 	at   int64
@@ -78,34 +66,6 @@ func newProcessing(x *instance, own *part) *processing {
 	return p
 }
 
-// connect makes the lanes of a port, and returns its push.
-func (p *processing) connect(in port, call func(unsafe.Pointer) error, timeBy func(any) func(unsafe.Pointer) time.Time) push {
-	first, merged := len(p.lanes), len(in.edges) > 1
-	for _, e := range in.edges {
-		l := lane{typ: in.typ, call: call, timed: !p.node.clocked && e.from.node.emitsEventTime()}
-		if when, _ := commonTime(port{edges: []edge{e}, typ: in.typ}); l.timed && when != nil {
-			l.when = timeBy(when)
-		}
-		p.lanes = append(p.lanes, l)
-	}
-	x := p.x
-	return push{at: func(v unsafe.Pointer) {
-		var err error
-		switch {
-		case x.err != nil:
-		case !p.active:
-			err = call(v)
-		case merged:
-			err = p.take(&p.lanes[first+p.edge], v)
-		default:
-			err = p.take(&p.lanes[first], v)
-		}
-		if err != nil {
-			x.fail(p.node, err, in.typ, v)
-		}
-	}}
-}
-
 // open is called when the processor has opened its timers and its state.
 func (p *processing) open(ctx state.Opener) (err error) {
 	p.active = len(p.timers)+len(p.lifetimes)+len(p.expiries) > 0
@@ -122,30 +82,7 @@ func (p *processing) open(ctx state.Opener) (err error) {
 	if len(p.lifetimes) == 0 {
 		return nil
 	}
-	// The holds are opened even if nothing waits: values may be left from a run with more tasks before this one.
-	p.alone = !p.x.op.interleaves()
-	p.waits = !p.alone && !p.unknown && !p.node.hasPolicy()
-	for i := range p.lanes {
-		l := &p.lanes[i]
-		if !l.timed {
-			continue
-		}
-		l.hold, err = openHold(own, "held"+strconv.Itoa(i), l.typ)
-		switch {
-		case errors.Is(err, state.ErrValue): // values that come by a call may be of any type
-			p.waits = false
-		case err != nil:
-			return err
-		default:
-			p.holding = append(p.holding, l)
-		}
-	}
-	// A step with state before this one may emit at a watermark, which comes from no channel.
-	p.origin = new(origin)
-	if first := slices.IndexFunc(p.x.op.nodes, func(n *node) bool { return n.keeps }); p.waits && p.x.op.nodes[first] == p.node {
-		p.x.origin = p.origin
-	}
-	return nil
+	return p.openHolds(own)
 }
 
 // load reads the state. It is called at the first call, for a task is restored after it is prepared.
@@ -345,17 +282,6 @@ func (p *processing) nextTimer() (first *timerSet, due int64) {
 	return first, due
 }
 
-// nextHeld returns the lane of the earliest value that waits, and its time; nil and endOfTime if none does.
-func (p *processing) nextHeld() (first *lane, due int64) {
-	due = endOfTime
-	for _, l := range p.holding {
-		if at, ok := l.hold.next(); ok && at < due {
-			first, due = l, at
-		}
-	}
-	return first, due
-}
-
 // fire fires the first timer of a name, unless it has been deleted or set anew. Such an entry must have no effect, since
 // a restored task does not have it.
 func (p *processing) fire(t *timerSet, at int64) {
@@ -370,23 +296,6 @@ func (p *processing) fire(t *timerSet, at int64) {
 	p.call = callTime{at, atTimer}
 	if err := t.ring(key, at); err != nil {
 		p.x.setErr(p.x.named(p.part, err))
-	}
-}
-
-// release gives the next value of a lane to the processor. The runtime is at another tuple, so an error names this one.
-func (p *processing) release(l *lane) {
-	_, at, v := l.hold.take()
-	if !p.once {
-		p.expire(at)
-		p.now = max(p.now, at)
-	}
-	p.call = callTime{at, atHeld}
-	switch err := l.call(v); {
-	case err == nil:
-	case bolt.IsOutage(err):
-		p.x.setErr(p.x.named(p.part, err))
-	default:
-		p.x.setErr(bolt.Permanent(&bolt.TupleError{Step: p.node.name, Tuple: l.typ.summary(v), Err: err}))
 	}
 }
 
@@ -438,66 +347,3 @@ func (p *processing) ahead(at int64) bool { return p.now != minTime && at-p.far 
 // doubts reports whether the time of a value may come from a wrong clock. Where channels interleave, one may rightly be
 // any distance ahead.
 func (p *processing) doubts(at int64) bool { return p.alone && (p.now == minTime || p.ahead(at)) }
-
-// noteTimer takes note of how far ahead the running call sets a timer, for end.
-func (p *processing) noteTimer(at int64) {
-	from := max(p.call.at, p.now)
-	if from == minTime || at-p.reach <= from || p.call.kind == atUnknown && p.ahead(at) {
-		return
-	}
-	if p.reach = at - from; p.reach < 0 { // more than 292 years
-		p.reach = maxTime
-	}
-	p.kept.Put("reach", p.reach)
-}
-
-// end implements part.end.
-func (p *processing) end(limit int64) int64 {
-	end := minTime
-	if p.kept == nil || limit <= minTime {
-		return end
-	}
-	p.begin()
-	limit = max(limit, p.now) // an earlier CloseIdle has believed that time
-	for _, l := range p.holding {
-		if last := l.hold.last(limit); last != minTime {
-			end = max(end, last+1)
-		}
-	}
-	for _, t := range p.timers {
-		end = max(end, t.last(limit, p.reach))
-	}
-	for _, l := range p.lifetimes {
-		end = max(end, l.last(limit))
-	}
-	return end
-}
-
-// settle implements part.settle.
-func (p *processing) settle(end int64) {
-	if p.now != minTime {
-		p.stamp(p.mark)
-	}
-	for l, at := p.nextHeld(); l != nil && at < end && p.x.err == nil; l, at = p.nextHeld() {
-		p.stamp(at)
-		p.run(at + 1)
-	}
-	p.save()
-}
-
-// interleaves reports whether the order of an operator's values with event time depends on how far one task before it
-// is ahead of another.
-func (o *operator) interleaves() bool {
-	if o.assigns() {
-		return false
-	}
-	channels := 0
-	for _, in := range o.inputs {
-		if in.stream.from.node.emitsEventTime() {
-			if channels += in.from.parallel; channels > 1 || in.from.interleaves() {
-				return true
-			}
-		}
-	}
-	return false
-}
