@@ -80,7 +80,8 @@ func (c *Core) sourceIdle(in int, after msgid.Seq) {
 		c.idleness.hinted[in], c.idleness.due = hint{true, after}, true
 		return
 	}
-	if len(inputs) == 1 || c.eventTime.quiet() {
+	// Each idle input repeats its hint. If all were passed on, their number would multiply with each operator.
+	if len(inputs) == 1 || c.eventTime.quiet() && in == c.eventTime.firstIdle() {
 		c.tellIdle()
 	}
 }

@@ -157,6 +157,11 @@ func (t *eventTime) quiet() bool {
 	return t.idles > 0 && !slices.ContainsFunc(t.inputs, func(in inputTime) bool { return !in.idle && in.at != allTime })
 }
 
+// firstIdle returns the first of the idle inputs that make the task quiet.
+func (t *eventTime) firstIdle() int {
+	return slices.IndexFunc(t.inputs, func(in inputTime) bool { return in.idle && (t.retimed || !in.untimed && in.at < overTime) })
+}
+
 func (t *eventTime) setIdle(inputs, in int) {
 	if of := t.of(inputs, recovery.Input(in)); !of.idle {
 		of.idle = true
