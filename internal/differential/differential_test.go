@@ -59,12 +59,13 @@ type tally struct {
 
 var features = []string{
 	"strategy backtrack", "strategy barrier", "Isolate", "Rebalance", "restart",
-	"IdleAfter", "MaxAhead", "silent task", "read far ahead", "quiet time", "disorder", "wrong clock", "late values", "values after CloseIdle",
+	"IdleAfter", "MaxAhead", "silent task", "task that ends early", "task with one value",
+	"read far ahead", "quiet time", "disorder", "wrong clock", "late values", "values after CloseIdle",
 	"Map", "Filter", "FlatMap", "by local day", "by local hour",
-	"Lookup", "Backoff", "Cache", "answers that change", "Nondeterministic",
+	"Lookup", "Backoff", "Cache", "Drop", "answers that change", "Nondeterministic",
 	"Sort", "Sort of each key", "Deduplicate", "ExpireAfter", "Count", "Reduce", "Aggregate", "Combine of a fold",
 	"expiring state", "expiring state in order", "timers", "input without event time",
-	"Tumbling", "Hopping", "Offset", "Sessions", "Days", "Weeks", "Months", "Offset of a calendar", "Combine", "Lateness", "windows of results",
+	"Tumbling", "Hopping", "Offset", "Sessions", "Days", "Weeks", "Months", "Offset of a calendar", "Combine", "Lateness", "Early", "windows of results",
 	"Inner join", "Left join", "Right join", "Full join", "Keyless", "Enrich", "DeleteWhen",
 	"CloseIdle of windows", "CloseIdle of ExpireAfter", "CloseIdle of Sort", "CloseIdle of Deduplicate", "CloseIdle of timers",
 	"CloseIdle of expiring state", "CloseIdle of Join", "CloseIdle of Enrich",
@@ -131,6 +132,8 @@ func (r *trial) do(a action, tasks []string) {
 	case send:
 		a.from.queues[a.from.task] = append(a.from.queues[a.from.task], a.values...)
 		r.sent = append(r.sent, a.values...)
+	case end:
+		a.from.ended[a.from.task] = true
 	case run:
 		for i := 0; i < a.steps && h.Step(); i++ {
 		}
@@ -281,16 +284,16 @@ func (r *trial) await() {
 }
 
 // watermark returns a time that event time must reach while no value is sent: that of the slowest task that it waits
-// for, or that of the fastest one if all may be idle. It is zero if there is none.
+// for, or that of the fastest one if all are idle or have ended. It is zero if there is none.
 func (r *trial) watermark() time.Time {
 	var waited, all []time.Time
 	for _, src := range r.sources {
-		for _, queue := range src.queues {
+		for task, queue := range src.queues {
 			var mark time.Time
-			if right := filtered(queue, func(v value) bool { return !v.At.Equal(r.wrong) }); len(right) > 0 {
+			if right := filtered(queue, func(v value) bool { return !v.At.Equal(r.wrong) }); len(right) > 1 {
 				mark = slices.MaxFunc(right, byTime).At.Add(-src.bound - 100*time.Millisecond)
 			}
-			if all = append(all, mark); !src.idles {
+			if all = append(all, mark); !src.idles && !src.ended[task] {
 				waited = append(waited, mark)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 type service struct {
 	changes bool
 	flaky   bool // the first call for some values fails
+	refuses bool // all calls for some values fail
 
 	mu    sync.Mutex
 	calls int
@@ -27,11 +28,16 @@ func (s *service) ask(_ context.Context, v value) (value, error) {
 		s.asked[text] = true
 		return value{}, errors.New("try again")
 	}
+	if s.refuses && !known(v) {
+		return value{}, errors.New("unknown")
+	}
 	if v = answer(v); s.changes {
 		v.Raw = quoted("call %d", s.calls)
 	}
 	return v, nil
 }
+
+func known(v value) bool { return v.N%5 != 0 }
 
 func answer(v value) value {
 	v.N, v.Raw = v.N+7, quoted("answer #%x", hash(v.String()))
@@ -67,7 +73,17 @@ func lookup(s *scenario, st *stage) {
 		s.has(st, "Cache")
 		options = append(options, stream.Cache(value.String, pick(s, 1, 100), time.Minute))
 	}
-	st.build = func(_ *builder, in pipe) pipe { return placed(st, stream.Lookup(in, st.name, svc.ask, options...)) }
+	if svc.refuses = s.chance(3); svc.refuses {
+		s.has(st, "Drop")
+		st.plain = func(in []value) []value { return mapped(filtered(in, known), answer) }
+	}
+	st.build = func(_ *builder, in pipe) pipe {
+		answers := placed(st, stream.Lookup(in, st.name, svc.ask, options...))
+		if svc.refuses {
+			answers = answers.Drop()
+		}
+		return answers
+	}
 }
 
 func nondeterministic(s *scenario, st *stage) {

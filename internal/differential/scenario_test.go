@@ -31,7 +31,6 @@ func draw(seed uint64) *scenario {
 	s := &scenario{Rand: rand.New(rand.NewPCG(seed, 24)), features: map[string]bool{}, maxAhead: defaultMaxAhead}
 	s.strategy = pick(s, strategy.Backtrack, strategy.Backtrack, strategy.Barrier)
 	s.note(fmt.Sprint("strategy ", s.strategy))
-	s.clock = time.Date(pick(s, 2001, 2031), 2, 3, 4, 5, 6, 0, time.UTC)
 	s.unit = pick(s, time.Second, time.Minute, time.Hour, time.Hour, 6*time.Hour)
 	s.timing = pick(s, punctual, punctual, punctual, punctual, punctual, punctual, punctual, punctual, resumed, unruly)
 	s.closes = s.timing == resumed || s.IntN(5) < 2
@@ -40,7 +39,7 @@ func draw(seed uint64) *scenario {
 		s.note("MaxAhead")
 	}
 	for i := range pick(s, 1, 2, 2, 3) {
-		src := &source{name: fmt.Sprint("in", i), queues: make([][]value, pick(s, 1, 1, 1, 2, 2, 3)), bound: s.units(0, 3)}
+		src := &source{name: fmt.Sprint("in", i), queues: make([][]value, pick(s, 1, 1, 1, 2, 2, 3)), ended: map[int]bool{}, bound: s.units(0, 3)}
 		src.idles = s.closes || s.chance(2)
 		src.isolated = len(src.queues) == 1 && s.chance(6) // a shuffle of several tasks' values would break the bound
 		if src.idles {

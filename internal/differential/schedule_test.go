@@ -10,7 +10,7 @@ import (
 // An action is one entry of a schedule.
 type action struct {
 	kind   actionKind
-	from   partition // of send
+	from   partition // of send and end
 	values []value   // of send
 	steps  int       // run: how many; kill: after how many; idle: for how many periods
 	victim int       // of kill: the number of a task, modulo their count
@@ -25,6 +25,7 @@ const (
 	checkpoint
 	kill
 	restart
+	end   // the input of one task ends
 	idle  // the clock moves by idle periods, and some tasks learn that their inputs are idle
 	await // the clock moves until all results have come that need no further value
 )
@@ -43,6 +44,8 @@ func (a action) describe(tasks []string) string {
 			text += "\n      " + v.String()
 		}
 		return text
+	case end:
+		return fmt.Sprintf("end %s.%d", a.from.name, a.from.task)
 	case run:
 		return fmt.Sprintf("run %d steps", a.steps)
 	case kill:
@@ -77,7 +80,7 @@ var beginnings = []time.Time{
 	time.Date(2026, 3, 8, 5, 0, 0, 0, time.UTC),
 	time.Date(2026, 11, 1, 4, 0, 0, 0, time.UTC),
 	time.Date(2026, 10, 3, 15, 30, 0, 0, time.UTC),
-	time.Date(2028, 3, 1, 0, 0, 0, 0, time.UTC),
+	time.Date(2024, 3, 1, 0, 0, 0, 0, time.UTC),
 }
 
 // A scheduler draws a schedule. It is a series of rounds of sends, with an idle period between two of them.
@@ -89,6 +92,7 @@ var beginnings = []time.Time{
 //     silent for the whole round.
 type scheduler struct {
 	*scenario
+	open   []partition // that have not ended
 	newest map[partition]time.Time
 	last   time.Time // of all values
 	sent   int
@@ -96,6 +100,11 @@ type scheduler struct {
 
 func (s *scenario) drawSchedule() {
 	d := scheduler{scenario: s, newest: map[partition]time.Time{}}
+	for _, src := range s.sources {
+		for task := range src.queues {
+			d.open = append(d.open, partition{src, task})
+		}
+	}
 	floor := pick(s, beginnings...).Add(-s.units(0, 12))
 	rounds := s.between(1, 3)
 	if s.timing != punctual {
@@ -103,6 +112,12 @@ func (s *scenario) drawSchedule() {
 	}
 	for round := range rounds {
 		d.round(floor, round > 0, 30/rounds)
+		for len(d.open) > 1 && s.chance(4) {
+			i := s.IntN(len(d.open))
+			d.do(action{kind: end, from: d.open[i]})
+			d.open = slices.Delete(d.open, i, i+1)
+			s.note("task that ends early")
+		}
 		if round < rounds-1 || s.chance(2) {
 			d.pause()
 		}
@@ -117,24 +132,24 @@ func (s *scenario) drawSchedule() {
 	if s.chance(4) {
 		d.wrongClock(floor.Add(s.reach()))
 	}
+	// CloseIdle may doubt a value that is in the future. A clock that was never set stands for the beginning of 2027.
+	s.clock = time.Date(2040, 2, 3, 4, 5, 6, 0, time.UTC)
+	if floor.Add(s.reach()).Year() < 2027 && s.chance(2) {
+		s.clock = s.clock.AddDate(-39, 0, 0)
+	}
 }
 
 func (d *scheduler) do(a action) { d.schedule = append(d.schedule, a) }
 
 // round sends about n values, none of them before floor.
 func (d *scheduler) round(floor time.Time, afterIdle bool, n int) {
-	var active []partition
-	for _, src := range d.sources {
-		for task := range src.queues {
-			active = append(active, partition{src, task})
-		}
-	}
+	active := slices.Clone(d.open)
 	d.Shuffle(len(active), func(i, j int) { active[i], active[j] = active[j], active[i] })
 	if len(active) > 1 && d.chance(2) {
 		active = active[:d.between(1, min(4, len(active)-1))]
 		d.note("silent task")
 	}
-	if afterIdle && d.timing != unruly {
+	if afterIdle && d.timing != unruly && len(active) > 1 {
 		for _, p := range active {
 			if p.idles {
 				// Two values, as one alone may be taken for that of a wrong clock.
@@ -146,7 +161,13 @@ func (d *scheduler) round(floor time.Time, afterIdle bool, n int) {
 	}
 	var sends []action
 	for _, p := range active {
-		values := d.series(p, floor, d.between(1, max(2, n/len(active))))
+		var values []value
+		if !afterIdle && d.chance(8) {
+			values = []value{d.value(p, floor.Add(d.units(0, 3)))}
+			d.note("task with one value")
+		} else {
+			values = d.series(p, floor, d.between(1, max(2, n/len(active))))
+		}
 		for len(values) > 0 {
 			k := d.between(1, len(values))
 			sends, values = append(sends, action{kind: send, from: p, values: values[:k:k]}), values[k:]
@@ -257,11 +278,11 @@ func (d *scheduler) pause() {
 	}
 }
 
-// wrongClock adds one value that is further ahead than MaxAhead of all times up to end.
-func (d *scheduler) wrongClock(end time.Time) {
+// wrongClock adds one value that is further ahead than MaxAhead of all times up to last.
+func (d *scheduler) wrongClock(last time.Time) {
 	d.wrong = time.Date(2106, 2, 7, 6, 28, 16, 0, time.UTC)
 	if d.chance(2) {
-		d.wrong = end.Add(2*d.maxAhead + d.longestBound())
+		d.wrong = last.Add(2*d.maxAhead + d.longestBound())
 	}
 	var sends []*action
 	for i := range d.schedule {

@@ -16,7 +16,8 @@ import (
 type source struct {
 	name     string
 	queues   [][]value
-	closed   bool
+	ended    map[int]bool  // by task
+	closed   bool          // all tasks have ended
 	bound    time.Duration // of AssignTime
 	idles    bool          // it declares IdleAfter
 	isolated bool          // AssignTime is an operator of its own
@@ -45,7 +46,7 @@ func (r *reader) Next(_ context.Context, out func(value)) error {
 		out(v)
 		clear(v.Raw) // a step that keeps these bytes must have copied them
 		return nil
-	case r.from.closed:
+	case r.from.closed || r.from.ended[r.task]:
 		return io.EOF
 	}
 	return spout.ErrIdle

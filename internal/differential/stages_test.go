@@ -218,6 +218,10 @@ func (s *scenario) windows(st *stage, windows stream.Windows, longest time.Durat
 	if combine {
 		s.has(st, "Combine")
 	}
+	early := !combine && s.chance(6)
+	if early {
+		s.has(st, "Early")
+	}
 	if slices.ContainsFunc(s.stages, func(before *stage) bool { return before.waits }) {
 		s.note("windows of results")
 	}
@@ -225,6 +229,9 @@ func (s *scenario) windows(st *stage, windows stream.Windows, longest time.Durat
 		w := stream.Window(stream.KeyBy(in, by.of), windows)
 		if st.lateness > 0 {
 			w = w.Lateness(st.lateness)
+		}
+		if early {
+			w = w.Early(2 * s.unit)
 		}
 		if st.closes {
 			w = w.CloseIdle()
@@ -236,7 +243,7 @@ func (s *scenario) windows(st *stage, windows stream.Windows, longest time.Durat
 		if !combine {
 			b.readLate(st.name+"-late", stream.Late[value](results))
 		}
-		if st.lateness > 0 {
+		if st.lateness > 0 || early {
 			b.readRevisions(st, stream.Map(stream.Revisions(results), st.name+"-revised", func(r stream.Revision[string, summary]) value {
 				if r.Gone {
 					return value{At: r.Start}
