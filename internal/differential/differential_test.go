@@ -42,7 +42,7 @@ func TestPipelines(t *testing.T) {
 		}
 	}
 	t.Logf("%d pipelines from seed %d: %+v", n, from, checked)
-	if n >= defaultSeeds && !t.Failed() && checked.Results+checked.Due > 0 && min(checked.Results, checked.Due, checked.Late, checked.Kills) < int(n)/5 {
+	if n >= defaultSeeds && !t.Failed() && min(checked.Results, checked.Due, checked.Late, checked.Kills) < int(n)/5 {
 		t.Errorf("the pipelines check too little: %+v", checked)
 	}
 }
@@ -58,14 +58,15 @@ type tally struct {
 }
 
 var features = []string{
-	"strategy backtrack", "strategy barrier", "Isolate", "Rebalance", "restart",
+	"strategy backtrack", "strategy barrier", "Isolate", "Rebalance", "restart", "kill at a result",
 	"IdleAfter", "MaxAhead", "silent task", "task that ends early", "task with one value",
 	"read far ahead", "quiet time", "disorder", "wrong clock", "late values", "values after CloseIdle",
 	"Map", "Filter", "FlatMap", "by local day", "by local hour",
 	"Lookup", "Backoff", "Cache", "Drop", "answers that change", "Nondeterministic",
 	"Sort", "Sort of each key", "Deduplicate", "ExpireAfter", "Count", "Reduce", "Aggregate", "Combine of a fold",
 	"expiring state", "expiring state in order", "timers", "input without event time",
-	"Tumbling", "Hopping", "Offset", "Sessions", "Days", "Weeks", "Months", "Offset of a calendar", "Combine", "Lateness", "Early", "windows of results",
+	"Tumbling", "Hopping", "Offset", "Sessions", "Days", "Weeks", "Months", "Offset of a calendar", "Combine", "Lateness", "Early",
+	"windows of results",
 	"Inner join", "Left join", "Right join", "Full join", "Keyless", "Enrich", "DeleteWhen",
 	"CloseIdle of windows", "CloseIdle of ExpireAfter", "CloseIdle of Sort", "CloseIdle of Deduplicate", "CloseIdle of timers",
 	"CloseIdle of expiring state", "CloseIdle of Join", "CloseIdle of Enrich",
@@ -102,7 +103,8 @@ func runSeed(t *testing.T, seed uint64, checked *tally) {
 	done, ended := 0, false
 	defer func() {
 		if t.Failed() || !ended || *only != 0 {
-			t.Logf("go test ./internal/differential -seed %d\n%s%d of %d actions were done\n%s", seed, s.describe(tasks), done, len(s.schedule), plan)
+			t.Logf("go test ./internal/differential -seed %d\n%s%d of %d actions were done\n%s",
+				seed, s.describe(tasks), done, len(s.schedule), plan)
 		}
 	}()
 	h := streamtest.New(t, streamtest.WithStrategy(s.strategy), streamtest.WithTime(s.clock))
@@ -144,6 +146,8 @@ func (r *trial) do(a action, tasks []string) {
 	case kill:
 		h.KillAt(h.Steps()+a.steps, tasks[a.victim%len(tasks)])
 		r.checked.Kills++
+	case ambush:
+		r.ambush(a.stage)
 	case restart:
 		h.Restart()
 	case idle:
@@ -152,6 +156,19 @@ func (r *trial) do(a action, tasks []string) {
 		}
 	case await:
 		r.await()
+	}
+}
+
+func (r *trial) ambush(st *stage) {
+	before := len(r.results[st].Values())
+	for i := 0; i < 1000 && r.h.Step(); i++ {
+		if len(r.results[st].Values()) > before {
+			if r.h.Kill(st.name); r.witnesses[st] != nil {
+				r.h.Kill(st.name + "-witness")
+			}
+			r.checked.Kills++
+			return
+		}
 	}
 }
 
@@ -219,7 +236,8 @@ func (r *trial) conserve() {
 	st, late := r.stages[0], r.lateValues()
 	r.checked.Late += len(late)
 	if extra := difference(late, r.sent); len(extra) > 0 || len(r.late) > 0 && r.h.Late() != uint64(len(late)) {
-		r.t.Fatalf("%d values are counted as late, and %d are on the stream Late; these were not sent:%s", r.h.Late(), len(late), lines(extra))
+		r.t.Fatalf("%d values are counted as late, and %d are on the stream Late; these were not sent:%s",
+			r.h.Late(), len(late), lines(extra))
 	}
 	inTime := func(v value) bool {
 		return !slices.ContainsFunc(late, func(l value) bool { return string(l.Raw) == string(v.Raw) })
@@ -245,7 +263,8 @@ func (r *trial) conserve() {
 			r.t.Errorf("value %v is left out of a session that it belongs to, and is not on the stream Late", v)
 		}
 		if in < least || in > most {
-			r.t.Errorf("value %v is in %d of its %d windows; on the stream Late: %v\nresults:%s", v, in, all, !inTime(v), lines(difference(results, nil)))
+			r.t.Errorf("value %v is in %d of its %d windows; on the stream Late: %v\nresults:%s",
+				v, in, all, !inTime(v), lines(difference(results, nil)))
 		}
 	}
 }
@@ -278,7 +297,8 @@ func (r *trial) await() {
 			return
 		}
 		if period == 30 {
-			r.t.Fatalf("after %d idle periods, with event time at %v or beyond, these results have not come:%s", period, mark, lines(missing))
+			r.t.Fatalf("after %d idle periods, with event time at %v or beyond, these results have not come:%s",
+				period, mark, lines(missing))
 		}
 	}
 }

@@ -39,7 +39,8 @@ func draw(seed uint64) *scenario {
 		s.note("MaxAhead")
 	}
 	for i := range pick(s, 1, 2, 2, 3) {
-		src := &source{name: fmt.Sprint("in", i), queues: make([][]value, pick(s, 1, 1, 1, 2, 2, 3)), ended: map[int]bool{}, bound: s.units(0, 3)}
+		src := &source{name: fmt.Sprint("in", i), queues: make([][]value, pick(s, 1, 1, 1, 2, 2, 3)), ended: map[int]bool{}}
+		src.bound = s.units(0, 3)
 		src.idles = s.closes || s.chance(2)
 		src.isolated = len(src.queues) == 1 && s.chance(6) // a shuffle of several tasks' values would break the bound
 		if src.idles {
@@ -83,9 +84,11 @@ func (s *scenario) reach() (d time.Duration) {
 
 func (s *scenario) describe(tasks []string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "strategy %v, MaxAhead %v, clock in %d, timing %s\n", s.strategy, s.maxAhead, s.clock.Year(), []string{"punctual", "resumed", "unruly"}[s.timing])
+	fmt.Fprintf(&b, "strategy %v, MaxAhead %v, clock in %d, timing %s\n",
+		s.strategy, s.maxAhead, s.clock.Year(), []string{"punctual", "resumed", "unruly"}[s.timing])
 	for _, src := range s.sources {
-		fmt.Fprintf(&b, "  %s: %d tasks, bound %v, IdleAfter %v, isolated %v\n", src.name, len(src.queues), src.bound, src.idles, src.isolated)
+		fmt.Fprintf(&b, "  %s: %d tasks, bound %v, IdleAfter %v, isolated %v\n",
+			src.name, len(src.queues), src.bound, src.idles, src.isolated)
 	}
 	for _, st := range s.stages {
 		fmt.Fprintf(&b, "  %s: %s\n", st.name, strings.Join(st.text, ", "))

@@ -14,6 +14,7 @@ type action struct {
 	values []value   // of send
 	steps  int       // run: how many; kill: after how many; idle: for how many periods
 	victim int       // of kill: the number of a task, modulo their count
+	stage  *stage    // of ambush
 }
 
 type actionKind int
@@ -24,6 +25,7 @@ const (
 	settle
 	checkpoint
 	kill
+	ambush // a stage is killed as soon as its sink has a new value, and with it its second reader
 	restart
 	end   // the input of one task ends
 	idle  // the clock moves by idle periods, and some tasks learn that their inputs are idle
@@ -46,6 +48,8 @@ func (a action) describe(tasks []string) string {
 		return text
 	case end:
 		return fmt.Sprintf("end %s.%d", a.from.name, a.from.task)
+	case ambush:
+		return fmt.Sprintf("kill %s at its next result", a.stage.name)
 	case run:
 		return fmt.Sprintf("run %d steps", a.steps)
 	case kill:
@@ -53,10 +57,12 @@ func (a action) describe(tasks []string) string {
 			return "kill"
 		}
 		return fmt.Sprintf("kill %s after %d steps", tasks[a.victim%len(tasks)], a.steps)
+	case await:
+		return "be idle until the results have come"
 	case idle:
 		return fmt.Sprintf("be idle for %d × %v", a.steps, idlePeriod)
 	}
-	return map[actionKind]string{settle: "settle", checkpoint: "checkpoint", restart: "restart", await: "be idle until the results have come"}[a.kind]
+	return map[actionKind]string{settle: "settle", checkpoint: "checkpoint", restart: "restart"}[a.kind]
 }
 
 const (
@@ -236,7 +242,8 @@ func (d *scheduler) value(p partition, at time.Time) value {
 		d.last = at
 	}
 	d.sent++
-	v := value{pick(d.scenario, "a", "a", "b", "c"), d.Int64N(100), at.In(pick(d.scenario, zones...)), quoted("v%d", d.sent), d.chance(2)}
+	key, loc := pick(d.scenario, "a", "a", "b", "c"), pick(d.scenario, zones...)
+	v := value{key, d.Int64N(100), at.In(loc), quoted("v%d", d.sent), d.chance(2)}
 	if d.timing != punctual {
 		v.N = 1 << d.sent &^ math.MinInt64 // a sum tells which of the first 62 values it has
 	}
@@ -248,6 +255,11 @@ func (d *scheduler) value(p partition, at time.Time) value {
 
 // disturb draws what happens between two sends.
 func (d *scheduler) disturb() {
+	// Random kills seldom meet the moment at which one reader has an answer that another will ask for again.
+	if st := pick(d.scenario, d.stages...); st.observed && d.chance(8) || st.blur != nil {
+		d.do(action{kind: ambush, stage: st})
+		d.note("kill at a result")
+	}
 	if d.chance(2) {
 		d.do(action{kind: kill, steps: d.IntN(pick(d.scenario, 20, 80, 300)), victim: d.IntN(1000)})
 	}

@@ -66,11 +66,15 @@ func asValues[T any](st *stage, s stream.Stream[T], f func(T) value) pipe {
 func (s *scenario) drawStages() {
 	kinds := []func(*scenario, *stage){
 		computing, computing, fixedWindows, fixedWindows, sessionWindows, calendarWindows, calendarWindows,
-		folding, folding, remembering, reminding, join, enrich, lookup, lookup, nondeterministic, sorting, deduplicating, numbering,
+		folding, folding, remembering, reminding, join, enrich,
+		lookup, lookup, nondeterministic, sorting, deduplicating, numbering,
 	}
 	n := pick(s, 1, 2, 2, 3, 3, 4)
 	if s.timing != punctual {
-		kinds, n = []func(*scenario, *stage){fixedWindows, fixedWindows, fixedWindows, sessionWindows, calendarWindows, join, sorting, folding}, 1
+		n = 1
+		kinds = []func(*scenario, *stage){
+			fixedWindows, fixedWindows, fixedWindows, sessionWindows, calendarWindows, join, sorting, folding,
+		}
 		s.note([]string{resumed: "values after CloseIdle", unruly: "late values"}[s.timing])
 	}
 	for i := range n {
@@ -251,7 +255,9 @@ func (s *scenario) windows(st *stage, windows stream.Windows, longest time.Durat
 				return windowResult(r.Key, r.Start, r.End, r.Value)
 			}))
 		}
-		return asValues(st, results, func(r stream.Result[string, summary]) value { return windowResult(r.Key, r.Start, r.End, r.Value) })
+		return asValues(st, results, func(r stream.Result[string, summary]) value {
+			return windowResult(r.Key, r.Start, r.End, r.Value)
+		})
 	}
 	return by.of
 }
@@ -295,11 +301,14 @@ func folding(s *scenario, st *stage) {
 		}
 		switch kind {
 		case "Count":
-			return asValues(st, closing(st, placed(st, k.Count(st.name))), func(e stream.Entry[string, int64]) value { return counted(e.Key, e.Value) })
+			return asValues(st, closing(st, placed(st, k.Count(st.name))),
+				func(e stream.Entry[string, int64]) value { return counted(e.Key, e.Value) })
 		case "Reduce":
-			return asValues(st, closing(st, placed(st, stream.Reduce(k, st.name, reduce))), func(e stream.Entry[string, value]) value { return reduced(e.Key, e.Value) })
+			return asValues(st, closing(st, placed(st, stream.Reduce(k, st.name, reduce))),
+				func(e stream.Entry[string, value]) value { return reduced(e.Key, e.Value) })
 		}
-		return asValues(st, closing(st, placed(st, stream.Aggregate(k, st.name, (*summary).add))), func(e stream.Entry[string, summary]) value { return result(e.Key, e.Value) })
+		return asValues(st, closing(st, placed(st, stream.Aggregate(k, st.name, (*summary).add))),
+			func(e stream.Entry[string, summary]) value { return result(e.Key, e.Value) })
 	}
 	st.plain = func(in []value) []value {
 		return bursts(in, by.of, gap, func(key string, run []value) value {
@@ -372,7 +381,9 @@ func join(s *scenario, st *stage) {
 		if st.closes {
 			joined = joined.CloseIdle()
 		}
-		emit := map[string]func(string) pairs{"Inner": joined.Inner, "Left": joined.Left, "Right": joined.Right, "Full": joined.Full}[kind]
+		emit := map[string]func(string) pairs{
+			"Inner": joined.Inner, "Left": joined.Left, "Right": joined.Right, "Full": joined.Full,
+		}[kind]
 		return b.paired(st, emit(st.name), func(p stream.Pair[value, value]) value {
 			switch {
 			case !p.HasRight:
