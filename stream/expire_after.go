@@ -50,6 +50,9 @@ func (f *folding) expiring(p *part, after time.Duration, read timeReader) push {
 	e.eager = f.counts || f.changes && e.sequential || n.panics
 	take := e.take
 	p.advance, p.end = e.advance, e.end
+	if !n.clocked {
+		p.over = e.over
+	}
 	if f.changes {
 		p.tick = func(time.Time) { e.flush() }
 	}
@@ -245,6 +248,12 @@ func (e *expiring) advance(now int64) {
 		_, _, v := e.held.take()
 		e.apply(at, v)
 	}
+}
+
+// over ends all results, when only an input without event time is left before the step.
+func (e *expiring) over() {
+	e.fresh = e.fresh[:0]
+	e.expire(endOfTime)
 }
 
 // expire emits and forgets the results that have ended.

@@ -64,6 +64,8 @@ type part struct {
 	settle func(end int64)
 	// close is for a step whose event time CloseIdle does not move: it emits what waits for the time end.
 	close func(end int64)
+	// over, if not nil, emits at eventtime.Over what finish would emit when the input ends.
+	over func()
 }
 
 // newInstance makes the functions of an operator's steps.

@@ -107,9 +107,11 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 			}
 			run.fireLeft()
 		}
-		own.finish = func() {
-			for _, end := range ends {
-				run.besides(func() error { return end(p, c, next) })
+		if len(ends) > 0 {
+			own.finish = func() {
+				for _, end := range ends {
+					run.besides(func() error { return end(p, c, next) })
+				}
 			}
 		}
 		ports := make([]push, len(takes))

@@ -186,6 +186,7 @@ func (x *instance) Assigned() *eventtime.Assigned {
 // read it, for it is the first: its input is by key.
 //
 // At eventtime.Over the steps that go by event time come to their end, and those that go by the end of the input do not.
+// Such a step does not pass it on, or its results would be late for the steps behind it.
 func (x *instance) advance(at time.Time) {
 	ended, over := at.Equal(bolt.EndOfTime), at.UnixNano() == int64(eventtime.Over)
 	for _, p := range x.parts {
@@ -197,6 +198,13 @@ func (x *instance) advance(at time.Time) {
 		case !over && !p.node.clocked:
 			x.at = &place{node: p.node}
 			p.advance(at.UnixNano())
+		}
+		switch {
+		case !over || x.err != nil:
+		case p.over != nil:
+			p.over()
+		case p.finish != nil && !p.node.combines, p.node.state.Kind == meaning.AllTime:
+			return
 		}
 		if p.node.lateness > 0 && !ended && !over {
 			at = at.Add(-p.node.lateness)
