@@ -328,13 +328,14 @@ func (r *trial) watermark() time.Time {
 func (r *trial) due(i int, result value, mark time.Time) bool {
 	reach, closed := time.Duration(0), true
 	for _, st := range r.stages[:i+1] {
+		if st.atEnd {
+			return false
+		}
 		reach += st.reach
 		closed = closed && (st.closes || !st.waits)
 	}
-	switch st := r.stages[i]; {
-	case st.atEnd:
-		return false
-	case st.untimed:
+	switch {
+	case r.stages[i].untimed:
 		return closed && r.wrong.IsZero()
 	case !r.wrong.IsZero() && !result.At.Before(r.wrong):
 		return false

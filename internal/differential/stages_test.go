@@ -86,7 +86,7 @@ func (s *scenario) drawStages() {
 		if st.isolate {
 			s.has(st, "Isolate")
 		}
-		if s.stages = append(s.stages, st); st.untimed || st.atEnd {
+		if s.stages = append(s.stages, st); st.untimed {
 			break
 		}
 	}
@@ -262,6 +262,9 @@ func (s *scenario) windows(st *stage, windows stream.Windows, longest time.Durat
 	return by.of
 }
 
+// afterAll is the time of results that come when the input ends. No watermark is beyond it.
+var afterAll = time.Date(2150, 1, 1, 0, 0, 0, 0, time.UTC)
+
 // folding is Count, Reduce or Aggregate, most often with keys that expire.
 func folding(s *scenario, st *stage) {
 	by, kind := s.keying(st), pick(s, "Count", "Reduce", "Aggregate")
@@ -287,10 +290,15 @@ func folding(s *scenario, st *stage) {
 		sum.N = n
 		return sum
 	}
-	counted := func(key string, n int64) value { return value{Key: key, N: n, At: time.Unix(0, 0).UTC()} }
-	result := func(key string, s summary) value { return s.result(key, s.Latest.At.Add(after), "") }
+	counted := func(key string, n int64) value { return value{Key: key, N: n, At: afterAll} }
+	result := func(key string, s summary) value {
+		if st.atEnd {
+			return s.result(key, afterAll, "")
+		}
+		return s.result(key, s.Latest.At.Add(after), "")
+	}
 	reduced := func(key string, v value) value { return result(key, summary{1, v.N, latest(v, v)}) }
-	st.untimed = kind == "Count"
+	st.untimed = kind == "Count" && !st.atEnd
 	st.build = func(_ *builder, in pipe) pipe {
 		k := stream.KeyBy(in, by.of)
 		if after > 0 {
