@@ -138,11 +138,8 @@ func (s *scenario) drawSchedule() {
 	if s.chance(4) {
 		d.wrongClock(floor.Add(s.reach()))
 	}
-	// CloseIdle may doubt a value that is in the future. A clock that was never set stands for the beginning of 2027.
-	s.clock = time.Date(2040, 2, 3, 4, 5, 6, 0, time.UTC)
-	if floor.Add(s.reach()).Year() < 2027 && s.chance(2) {
-		s.clock = s.clock.AddDate(-39, 0, 0)
-	}
+	// CloseIdle may doubt a value that is in the future. So the clock was never set, or is past all right times.
+	s.clock = time.Date(pick(s, 2001, 2040), 2, 3, 4, 5, 6, 0, time.UTC)
 }
 
 func (d *scheduler) do(a action) { d.schedule = append(d.schedule, a) }
