@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/tuple"
 )
 
@@ -176,16 +177,18 @@ func columnsOf(v reflect.Value, field string) ([]column, error) {
 		return nil, fmt.Errorf("field %s of type %v has no text form", field, v.Type())
 	}
 	var columns []column
-	for f := range v.Type().Fields() {
+	for f, at := range v.Fields() {
 		switch {
+		case f.Anonymous && hidesFields(v.Type()) && hasText(f.Type):
+			at = reflect.NewAt(f.Type, at.Addr().UnsafePointer()).Elem() // its type need not be exported
 		case f.Anonymous && f.Type.Kind() == reflect.Struct:
 			// Its exported fields are the outer struct's, even if the embedded type is not exported.
 		case !f.IsExported():
 			continue
-		case f.Type.Kind() == reflect.Struct && columnOf(v.FieldByIndex(f.Index)) == nil:
+		case f.Type.Kind() == reflect.Struct && columnOf(at) == nil && !hidesFields(f.Type):
 			return nil, fmt.Errorf("field %s of type %v has no text form", join(field, f.Name), f.Type)
 		}
-		more, err := columnsOf(v.FieldByIndex(f.Index), join(field, f.Name))
+		more, err := columnsOf(at, join(field, f.Name))
 		if err != nil {
 			return nil, err
 		}
@@ -204,9 +207,51 @@ func join(path, name string) string {
 	return path + "." + name
 }
 
+// hidesFields reports whether the text form of a struct is that of an embedded field, such as a time, and so lacks its other fields.
+func hidesFields(t reflect.Type) bool {
+	return (codec.Hides(t, "AppendText") || codec.Hides(t, "MarshalText")) && !ownText(t)
+}
+
+// ownText reports whether a type declares a method for its text form itself.
+func ownText(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(reflect.TypeFor[encoding.TextAppender]()) && codec.Declares(t, "AppendText") ||
+		p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) && codec.Declares(t, "MarshalText")
+}
+
+// hasText reports whether a type, or what it points to, has a method for its text form.
+func hasText(t reflect.Type) bool {
+	if t.Kind() != reflect.Pointer {
+		t = reflect.PointerTo(t)
+	}
+	return t.Implements(reflect.TypeFor[encoding.TextAppender]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// pointerColumn returns the column of a pointer to a value with a method for its text form, such as a *big.Int. Nil is nothing.
+func pointerColumn(v reflect.Value) column {
+	place := reflect.New(v.Type().Elem()).Elem()
+	c := columnOf(place)
+	if c == nil {
+		return nil
+	}
+	return func(dst []byte) ([]byte, error) {
+		if v.IsNil() {
+			return dst, nil
+		}
+		place.Set(v.Elem())
+		return c(dst)
+	}
+}
+
 // columnOf returns the column of a value that has a text form, or nil.
 func columnOf(v reflect.Value) column {
-	if v.CanInterface() {
+	if v.CanInterface() && !hidesFields(v.Type()) {
+		if v.Kind() == reflect.Pointer && hasText(v.Type()) {
+			return pointerColumn(v)
+		}
+		if m, ok := v.Addr().Interface().(encoding.TextMarshaler); ok && codec.Declares(v.Type(), "MarshalText") && !codec.Declares(v.Type(), "AppendText") {
+			return marshaled(m) // the AppendText of an embedded time would write only that
+		}
 		switch p := v.Addr().Interface().(type) {
 		case *time.Time:
 			return func(dst []byte) ([]byte, error) { return appendTime(dst, *p), nil }
@@ -217,10 +262,7 @@ func columnOf(v reflect.Value) column {
 		case encoding.TextAppender:
 			return p.AppendText
 		case encoding.TextMarshaler:
-			return func(dst []byte) ([]byte, error) {
-				b, err := p.MarshalText()
-				return append(dst, b...), err
-			}
+			return marshaled(p)
 		}
 	}
 	switch v.Kind() {
@@ -243,12 +285,25 @@ func columnOf(v reflect.Value) column {
 	return nil
 }
 
+func marshaled(m encoding.TextMarshaler) column {
+	return func(dst []byte) ([]byte, error) {
+		b, err := m.MarshalText()
+		return append(dst, b...), err
+	}
+}
+
 // jsonOf returns a formatter that appends a value as encoding/json writes it.
 func jsonOf[T any]() (formatter[T], error) {
 	if err := jsonable(reflect.TypeFor[T]()); err != nil {
 		return nil, fmt.Errorf("%v cannot be written as JSON: %w: give the sink files.Format", reflect.TypeFor[T](), err)
 	}
-	return func(dst []byte, v T) ([]byte, error) { return appendJSON(dst, v) }, nil
+	if codec.LostInJSON(reflect.TypeFor[T](), false) == nil {
+		return func(dst []byte, v T) ([]byte, error) { return appendJSON(dst, v) }, nil
+	}
+	if err := codec.LostInJSON(reflect.TypeFor[T](), true); err != nil {
+		return nil, fmt.Errorf("%v cannot be written as JSON: %w, or give the sink files.Format", reflect.TypeFor[T](), err)
+	}
+	return func(dst []byte, v T) ([]byte, error) { return appendJSON(dst, &v) }, nil
 }
 
 // jsonable returns why no value of a type can be written as JSON, with the name of the field if it is one of a struct.

@@ -34,6 +34,8 @@ func Roll(n int64) Option { return func(o *options) { o.roll = n } }
 // reads the file need not guess; a text that people are to read is a string, or written by Format. A tuple becomes an object
 // with its fields in their order; bytes and text are the same in a tuple, and are written as text, with U+FFFD for what is not
 // UTF-8.
+//
+// A type of which encoding/json would leave out a part is rejected, such as a struct that embeds a time beside other fields.
 func JSON() Option { return func(o *options) { o.json = true } }
 
 // Format sets how a value becomes a line: f appends it to dst, without line feed, and returns the result. For Sink, V is
@@ -49,8 +51,9 @@ func Format[V any](f func(dst []byte, v V) []byte) Option {
 // The default line has the exported fields of the struct T, in their order and with tabs between them, those of embedded
 // structs among them; a T that is no struct is a line by itself. A []byte and a string are written as they are and
 // nothing is escaped in them, a time is in RFC 3339 with nanoseconds, in UTC, and a type with a method AppendText or
-// MarshalText is written by that. Other fields have no such form, and the topology is rejected with an error that names the field; see
-// JSON and Format.
+// MarshalText is written by that, also behind a pointer; nil is nothing. A struct that has these methods only from an embedded
+// field, such as a time, is written field by field. Other fields have no such form, and the topology is rejected with an error
+// that names the field; see JSON and Format.
 //
 // The output is a sequence of parts, path.00000001, path.00000002 … Each appears complete, when the snapshot that
 // covers it is durable, and never changes again. With several tasks the alias stands before the number

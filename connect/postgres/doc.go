@@ -54,6 +54,8 @@
 //	driver.Valuer, TextMarshaler       what the method returns
 //	all others                         as pgx writes them to that type, such as a range; else as JSON
 //
+// A field is refused if it would be written by a method of a type that it embeds, such as a time, without its other fields.
+//
 // A typed sink gets each time in the zone in which a step made it, and tells an empty []byte from nil. Bolt reads times in
 // UTC. Set Config.Location if all rows are to have the dates of one zone.
 //

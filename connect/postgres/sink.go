@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"database/sql/driver"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/gather"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
@@ -167,6 +169,9 @@ func (f *values[T]) derive(c *Config) error {
 		for _, col := range found {
 			c.Columns = append(c.Columns, Column{Name: col.name, Field: col.field})
 			f.columns = append(f.columns, col.place)
+			if err := lost(col.place.Type()); err != nil {
+				return refuse("field %s: %w", col.field, err)
+			}
 		}
 		if len(found) == 0 {
 			return refuse("it has no exported field")
@@ -183,6 +188,9 @@ func (f *values[T]) derive(c *Config) error {
 			return refuse("column %q takes field %q, and there is no such exported field", want.Name, want.Field)
 		case at < 0:
 			return refuse("column %q is that of no exported field: name its field in Config.Columns, or in a tag `db:%q`", want.Name, want.Name)
+		}
+		if err := lost(found[at].place.Type()); err != nil {
+			return refuse("field %s: %w", found[at].field, err)
 		}
 		c.Columns[i].Field = found[at].field
 		f.columns = append(f.columns, found[at].place)
@@ -217,7 +225,7 @@ func columnsOf(v reflect.Value) (columns []typedColumn, err error) {
 		switch {
 		case tag == "-":
 			continue
-		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && !hasForm(at):
+		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && (!hasForm(at) || hidesFields(f.Type)):
 			inner, err := columnsOf(at)
 			if err != nil {
 				return nil, err
@@ -235,6 +243,30 @@ func columnsOf(v reflect.Value) (columns []typedColumn, err error) {
 		columns = append(columns, typedColumn{name: tag, field: f.Name, place: at})
 	}
 	return columns, nil
+}
+
+// hidesFields reports whether a struct would be written by the method of an embedded field, without its other fields.
+func hidesFields(t reflect.Type) bool {
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[driver.Valuer]()) {
+		return codec.Hides(t, "Value", "db")
+	}
+	return codec.Hides(t, "MarshalText", "db")
+}
+
+// lost returns why a part of the values of a type would be missing from their column.
+func lost(t reflect.Type, above ...reflect.Type) error {
+	switch kind := t.Kind(); {
+	case slices.Contains(above, t):
+		return nil
+	case hidesFields(t):
+		return fmt.Errorf("%v would be written by a method of an embedded field, which leaves out its other fields: "+
+			"name that field instead of embedding it, or give the type a method Value of its own", t)
+	case hasForm(reflect.New(t).Elem()):
+		return nil
+	case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array:
+		return lost(t.Elem(), append(above, t)...)
+	}
+	return codec.LostInJSON(t, true)
 }
 
 // writable reports whether values of the type of a zero value can be written.

@@ -1,0 +1,71 @@
+package files
+
+import (
+	"encoding/hex"
+	"math/big"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/must"
+)
+
+type (
+	counted struct {
+		time.Time
+		Count int
+	}
+	hexID [2]byte
+	// A dated has a text form of its own, and the AppendText of its time.
+	dated struct {
+		time.Time
+		Place string
+	}
+)
+
+func (i hexID) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, i[:]), nil }
+func (d dated) MarshalText() ([]byte, error) { return []byte(d.Format("2006 ") + d.Place), nil }
+
+// The methods of an embedded field do not stand for the struct around it.
+func TestEmbeddedTextFormLosesNoField(t *testing.T) {
+	when := time.Date(2026, 9, 21, 16, 13, 0, 0, time.FixedZone("", 7200))
+	c := counted{when, 3}
+	wantLine(t, c, "2026-09-21T14:13:00Z\t3")
+	wantLine(t, struct{ counted }{c}, "2026-09-21T14:13:00Z\t3")
+	wantLine(t, struct {
+		Key   string
+		Value counted
+	}{"a", c}, "a\t2026-09-21T14:13:00Z\t3")
+	wantLine(t, struct {
+		N int
+		hexID
+	}{1, hexID{10, 11}}, "1\t0a0b")
+	wantLine(t, struct {
+		*big.Int
+		None *big.Int
+		When *time.Time
+	}{big.NewInt(-5), nil, &when}, "-5\t\t2026-09-21T14:13:00Z")
+	wantLine(t, dated{when, "Rome"}, "2026 Rome")
+	wantLine(t, struct {
+		time.Time
+		cache int
+	}{when, 1}, "2026-09-21T16:13:00+02:00")
+}
+
+func TestJSONLosesNoField(t *testing.T) {
+	const hidden = "has the method MarshalJSON of an embedded field, which leaves out its other fields: name that field"
+	refused(t, Sink[counted]("x", JSON()), "files.counted "+hidden)
+	refused(t, Sink[struct{ All map[string][]*counted }]("x", JSON()), "files.counted "+hidden)
+	refused(t, Sink[dated]("x", JSON()), "files.dated "+hidden)
+	refused(t, Sink[map[string]big.Int]("x", JSON()), "big.Int would be written as {}")
+
+	type sum struct{ N big.Int }
+	type only struct {
+		time.Time
+		Cache int `json:"-"`
+	}
+	line := must.Get(must.Get(jsonOf[sum]())(nil, sum{*big.NewInt(7)}))
+	line = must.Get(must.Get(jsonOf[only]())(line, only{}))
+	if want := `{"N":7}"0001-01-01T00:00:00Z"`; string(line) != want {
+		t.Errorf("%s, want %s", line, want)
+	}
+}

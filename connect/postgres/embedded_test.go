@@ -1,0 +1,58 @@
+package postgres
+
+import (
+	"database/sql"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// columnsFor returns the names of a type's columns, or why it has none.
+func columnsFor[T any](columns ...string) string {
+	c := Config{Table: "t", Columns: Columns(columns...)}
+	if err := new(values[T]).derive(&c); err != nil {
+		return err.Error()
+	}
+	var names []string
+	for _, column := range c.Columns {
+		names = append(names, column.Name)
+	}
+	return fmt.Sprint(names)
+}
+
+// The methods of an embedded field do not stand for the struct around it.
+func TestEmbeddedFormLosesNoField(t *testing.T) {
+	type (
+		Latest struct {
+			time.Time
+			Count int
+		}
+		noted struct {
+			sql.NullString
+			Note string
+		}
+		beside struct {
+			Key  string
+			Last Latest
+		}
+	)
+	const hidden = "which leaves out its other fields: name that field"
+	for _, c := range [][2]string{
+		{columnsFor[Latest](), "[time count]"},
+		{columnsFor[struct{ Latest }](), "[time count]"},
+		{columnsFor[beside]("key"), "[key]"},
+		{columnsFor[cell[struct{ time.Time }]](), "[v]"},
+		{columnsFor[cell[pgtype.Range[pgtype.Timestamptz]]](), "[v]"},
+		{columnsFor[beside](), hidden},
+		{columnsFor[beside]("last"), hidden},
+		{columnsFor[cell[[]*noted]](), hidden},
+		{columnsFor[cell[map[string]Latest]](), hidden},
+	} {
+		if !strings.Contains(c[0], c[1]) {
+			t.Errorf("got %s, want %s", c[0], c[1])
+		}
+	}
+}
