@@ -17,8 +17,8 @@ type DivergedError struct {
 
 func (e *DivergedError) Error() string {
 	op := e.ID.Channel.Source.Operator
-	return fmt.Sprintf("operator %q is not deterministic%s: the tuples that %v sent before %v have checksum %08x, its target consumed %08x; take time and chance from the context, or %s",
-		op, among(e.Steps), e.ID.Channel.Source, e.ID, e.Got, e.Want, declareIt)
+	return fmt.Sprintf("operator %q is not deterministic%s: the tuples that %v sent before %v have checksum %08x, its target consumed %08x; take time and chance from the context, or %s; %s",
+		op, among(e.Steps), e.ID.Channel.Source, e.ID, e.Got, e.Want, declareIt, sameZone)
 }
 
 // A ReplayError occurs when an operator, consuming recorded input again, requests other determinants than those recorded.
@@ -39,6 +39,9 @@ func (e *ReplayError) Error() string {
 }
 
 const declareIt = "declare the operator Nondeterministic (in package stream: call Nondeterministic on the step's stream, or ask the outside with Lookup)"
+
+// sameZone is for times in time.Local, which travel with the offset that they have on the host.
+const sameZone = "if it emits local times, as time.Unix makes them, run it under the TZ that it had before"
 
 // among says that the fault is in one of several steps.
 func among(steps string) string {
