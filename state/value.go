@@ -103,9 +103,7 @@ func binaryKind(t reflect.Type) valueKind {
 			b, err := reflect.NewAt(t, p).Interface().(encoding.BinaryMarshaler).MarshalBinary()
 			return append(dst, b...), err
 		},
-		read: func(src []byte, p unsafe.Pointer) error {
-			return reflect.NewAt(t, p).Interface().(encoding.BinaryUnmarshaler).UnmarshalBinary(src)
-		},
+		read: codec.BinaryReader(t),
 	}
 }
 

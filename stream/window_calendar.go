@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/meaning"
 )
 
@@ -47,6 +48,8 @@ func calendarWindows(unit meaning.Kind, seconds time.Duration, loc *time.Locatio
 		w.err = fmt.Sprintf("%s: time.Local differs between machines, so tasks could disagree on where a window ends: %s", w.maker(), remedy)
 	case w.zoneOffset().Abs() > 24*time.Hour:
 		w.err = fmt.Sprintf("%s: zone %q is more than a day away from UTC: give time.FixedZone its offset in seconds", w.maker(), loc)
+	default:
+		codec.OfferLocation(loc) // so that a Start from a snapshot is == to that of a later result
 	}
 	return w
 }

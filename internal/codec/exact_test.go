@@ -309,3 +309,14 @@ func BenchmarkTimeWithZone(b *testing.B) {
 		})
 	}
 }
+
+// A location that is offered before a time of its zone is read is the one that readers give.
+func TestOfferedLocation(t *testing.T) {
+	ReopenLocations()
+	own, when := must.Get(time.LoadLocation("Asia/Tokyo")), time.Unix(1772950000, 0)
+	OfferLocation(own)
+	OfferLocation(must.Get(time.LoadLocation("Asia/Tokyo")))
+	if got := read(t, exactOf[time.Time](), inNamedZone(when, namedZone, "Asia/Tokyo", "JST", 9*3600)); got != when.In(own) {
+		t.Errorf("%v has another location", got)
+	}
+}

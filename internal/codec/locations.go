@@ -3,6 +3,7 @@ package codec
 import (
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"github.com/askback/askback/tuple"
 )
@@ -51,6 +52,11 @@ func RegisterLocation(loc *time.Location) {
 		table, key = &namedLocations, []byte(loc.String())
 	}
 	table.update(key, func(*location) *location { return &location{key: string(key), loc: loc, registered: true} })
+}
+
+// OfferLocation makes readers give this location to the times of its zone, unless they have one already.
+func OfferLocation(loc *time.Location) {
+	_, _ = writeZoned(nil, unsafe.Pointer(new(time.Unix(0, 0).In(loc))))
 }
 
 // find returns the place of a key and its entry, or a free place, or neither.

@@ -23,13 +23,17 @@ func (d *deriver) own(t reflect.Type, f form, path string) *coder {
 	case wrappedForm:
 		return d.wrapper(t, path)
 	}
-	return d.standard(t, byMethods(t, f))
+	c := callsOf(t, f)
+	if d.exact || d.key {
+		c.read = c.readOrZero(t)
+	}
+	return d.standard(t, c.coder())
 }
 
 // wrapper returns the coder of a struct whose only field is embedded. It is that of the field, except in the flat forms.
 func (d *deriver) wrapper(t reflect.Type, path string) *coder {
 	field := t.Field(0)
-	flat := byMethods(t, methodsOf(t))
+	flat := callsOf(t, methodsOf(t)).coder()
 	if !d.exact && !d.key && field.Type.Kind() != reflect.Pointer { // a method cannot read through a nil pointer
 		return flat
 	}
@@ -69,21 +73,40 @@ type calls struct {
 	read   func(b []byte, p unsafe.Pointer) error
 }
 
-// byMethods returns the coder of a type by the methods of its binary form or its text form.
-func byMethods(t reflect.Type, f form) *coder {
+// callsOf returns the methods of a type's binary form or text form.
+func callsOf(t reflect.Type, f form) calls {
 	at := func(p unsafe.Pointer) any { return reflect.NewAt(t, p).Interface() }
 	if f == textForm {
 		return calls{
 			writer: "MarshalText of " + t.String(), want: "text form of " + t.String(), text: true, keeps: mayKeep(t, map[reflect.Type]bool{}),
 			write: func(p unsafe.Pointer) ([]byte, error) { return at(p).(encoding.TextMarshaler).MarshalText() },
 			read:  func(b []byte, p unsafe.Pointer) error { return at(p).(encoding.TextUnmarshaler).UnmarshalText(b) },
-		}.coder()
+		}
 	}
 	return calls{
 		writer: "MarshalBinary of " + t.String(), want: "binary form of " + t.String(), keeps: mayKeep(t, map[reflect.Type]bool{}),
 		write: func(p unsafe.Pointer) ([]byte, error) { return at(p).(encoding.BinaryMarshaler).MarshalBinary() },
 		read:  func(b []byte, p unsafe.Pointer) error { return at(p).(encoding.BinaryUnmarshaler).UnmarshalBinary(b) },
-	}.coder()
+	}
+}
+
+// readOrZero returns read for a type that may write its zero value as no bytes and yet reject these, as uuid.NullUUID does.
+func (c calls) readOrZero(t reflect.Type) func([]byte, unsafe.Pointer) error {
+	return func(b []byte, p unsafe.Pointer) error {
+		err := c.read(b, p)
+		if err != nil && len(b) == 0 {
+			zero(t, p)
+			if again, e := c.write(p); e == nil && len(again) == 0 {
+				return nil
+			}
+		}
+		return err
+	}
+}
+
+// BinaryReader returns the function that reads a value of a type by its UnmarshalBinary.
+func BinaryReader(t reflect.Type) func([]byte, unsafe.Pointer) error {
+	return callsOf(t, binaryForm).readOrZero(t)
 }
 
 // messageOf returns the coder of a protobuf message. One that lacks required fields travels too, as it does by a call.
