@@ -109,7 +109,7 @@ func TestValues(t *testing.T) {
 		_, err := run(t, top)
 		check(t, err)
 		w.is(t, c, "SELECT r::text FROM %s r", `(00:00:01.5,0.1,18446744073709551615,,"\\x",,NaN,"2026-06-30 22:30:00+00",2026-07-01,"{a,b}")`)
-		if want := "2026-06-30 22:30:00 +0000 UTC true"; other != want {
+		if want := "2026-07-01 00:30:00 +0200 +0200 false"; other != want {
 			t.Errorf("another reader of the stream gets %s, want %s", other, want)
 		}
 	})

@@ -304,7 +304,9 @@ func BenchmarkTimeWithZone(b *testing.B) {
 			r, row := must.Get(c.Bind(in.Fields())), tuple.NewRow(in.Fields(), nil)
 			for b.Loop() {
 				c.Append(row.Begin(), v)
-				must.Do(b, r.Decode(in, v))
+				if err := r.Decode(in, v); err != nil {
+					b.Fatal(err)
+				}
 			}
 		})
 	}
