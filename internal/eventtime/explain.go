@@ -151,7 +151,7 @@ func (e *explainer) reason(t *Task) (Cause, string) {
 	case p == nil || p.Assigned == nil:
 		return Timeless, "assigns no event time"
 	case p.Now == None:
-		return Empty, "has had no value"
+		return Empty, "has had no value, or only one"
 	case e.now.Sub(p.Quiet) >= patience:
 		return Idle, "is idle, and has emitted nothing"
 	}

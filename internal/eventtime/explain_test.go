@@ -59,10 +59,10 @@ func TestExplain(t *testing.T) {
 			"stuck for 41 s: lines.1 has emitted only older values; lines.1>count.0 is 61 s behind the newest input", Old,
 		},
 		"no value yet": {
-			[]Task{source("lines.0", at(9), 0, 0), source("lines.1", None, 30, 30), reader("count.0", "lines.1", None, at(9), 30)}, "waits for 30 s: lines.1 has had no value", Empty,
+			[]Task{source("lines.0", at(9), 0, 0), source("lines.1", None, 30, 30), reader("count.0", "lines.1", None, at(9), 30)}, "waits for 30 s: lines.1 has had no value, or only one", Empty,
 		},
 		"no watermark at all": {
-			[]Task{source("lines.0", None, 30, 30), {Alias: alias("count.0"), State: "running"}, {Alias: alias("top.0"), State: "running"}}, "waits: lines.0 has had no value", Empty,
+			[]Task{source("lines.0", None, 30, 30), {Alias: alias("count.0"), State: "running"}, {Alias: alias("top.0"), State: "running"}}, "waits: lines.0 has had no value, or only one", Empty,
 		},
 		"an input without event time": {
 			[]Task{source("lines.0", at(9), 0, 0), {Alias: alias("more.0"), State: "running"}, reader("count.0", "more.0", None, at(9), 30)},
