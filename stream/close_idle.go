@@ -68,6 +68,23 @@ func (c *compiler) busy(n *node, seen map[*node]bool) string {
 	return ""
 }
 
+// planIdle sees to it that a step which holds values only to order them does not keep them while its sources are idle
+// and a later step goes on: they would be late there. A Deduplicate gets CloseIdle. A Process cannot, since its timers
+// would fire, so no value waits in it.
+func (c *compiler) planIdle(n *node) {
+	kind := n.state.Kind
+	if kind != meaning.Process && kind != meaning.Deduplicate || n.clocked || !n.hasEventTime() || c.busy(n, map[*node]bool{}) != "" {
+		return
+	}
+	own := n.ancestors()
+	beside := func(m *node) bool { return m.assigns && !slices.Contains(own, m) && !slices.Contains(m.ancestors(), n) }
+	n.overtaken = slices.ContainsFunc(c.t.nodes, func(later *node) bool {
+		before := later.ancestors()
+		return later.timed && !later.clocked && slices.Contains(before, n) && (later.closeIdle || slices.ContainsFunc(before, beside))
+	})
+	n.closeIdle = n.closeIdle || n.overtaken && kind == meaning.Deduplicate
+}
+
 // HandleIdle implements bolt.IdleHandler: event time goes on until the step that begins the operator has closed what waits for it.
 func (x *instance) HandleIdle(ctx context.Context, out bolt.Emitter) error {
 	p := x.parts[0]
@@ -131,6 +148,9 @@ func trustOf(n *node) trust {
 	}
 	return t
 }
+
+// bound returns how far a value can be ahead of the watermark that follows it, but for the rounding of that.
+func (t trust) bound() int64 { return max(0, t.slack-watermarkEvery) }
 
 // A clock that shows a year before 2020 was never set, as that of a test. By such a clock the future begins in 2100.
 const (

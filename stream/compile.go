@@ -149,6 +149,7 @@ func (c *compiler) reject(step, format string, args ...any) {
 
 // place gives a step to the operator that it is fused with, or to a new one.
 func (c *compiler) place(n *node) {
+	c.planIdle(n)
 	parallel := c.parallel(n)
 	o := c.fused(n, parallel)
 	if o == nil {

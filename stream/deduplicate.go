@@ -15,7 +15,8 @@ import (
 //
 // Where one chain of single tasks leads from one source to the step, a value passes at once, and the first to come
 // wins. Otherwise values wait for event time and the earliest wins, as if Sort came before. So the result does not
-// depend on how far one source is read ahead of another.
+// depend on how far one source is read ahead of another. CloseIdle releases the values when all sources are idle. The
+// step has it unasked if a later one would go on then, by its own CloseIdle or with another source.
 //
 // A value that has passed is forgotten when event time is d past it. A late value is compared with those that are
 // remembered, and passes at once if it is no duplicate of these. So a late duplicate of a forgotten value passes again.

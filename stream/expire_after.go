@@ -5,7 +5,6 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/state"
 )
 
@@ -46,7 +45,7 @@ type expiring struct {
 // expiring makes the port of a folding whose keys expire.
 func (f *folding) expiring(p *part, after time.Duration, read timeReader) push {
 	n, x := p.node, f.x
-	e := &expiring{ordering: newOrdering(x, n, read), fold: f, add: f.take(f).at, keys: keySpans{after: int64(after)}, bound: int64(boundOf(n.ports[0]))}
+	e := &expiring{ordering: newOrdering(x, n, read), fold: f, add: f.take(f).at, keys: keySpans{after: int64(after)}, bound: trustOf(n).bound()}
 	e.eager = f.counts || f.changes && e.sequential || n.panics
 	take := e.take
 	p.advance, p.end = e.advance, e.end
@@ -70,15 +69,6 @@ func (f *folding) expiring(p *part, after time.Duration, read timeReader) push {
 		return f.open(ctx)
 	}
 	return push{at: func(v unsafe.Pointer) { take(v) }}
-}
-
-// boundOf returns the longest bound of the steps that assign the event time of a port.
-func boundOf(p port) (bound time.Duration) {
-	sourceWithout(p, func(n *node) bool {
-		bound = max(bound, n.bound)
-		return n.assigns
-	}, func(*node) bool { return false }, map[*node]bool{})
-	return bound
 }
 
 func (e *expiring) prepare(ctx bolt.Context) (err error) {
@@ -207,14 +197,10 @@ func (e *expiring) takeUntimed(v unsafe.Pointer) {
 	e.add(v)
 }
 
-// stamp gives the Fresh keys the latest time that a value before this watermark can have. It may be from the input that
-// is furthest ahead.
+// stamp gives the Fresh keys their time, when a watermark has come.
 func (e *expiring) stamp(now int64) {
 	if len(e.fresh) > 0 && !e.node.clocked {
-		if task, ok := e.x.task.(interface{ Watermarks() eventtime.Watermarks }); ok {
-			now = max(now, int64(task.Watermarks().Newest))
-		}
-		now = min(min(now, maxTime)+e.bound+watermarkEvery, maxTime)
+		now = e.x.latest(now, e.bound)
 	}
 	for _, number := range e.fresh {
 		_, key, _ := e.keys.spans.From(number)
@@ -282,8 +268,10 @@ func (e *expiring) flush() {
 // end returns when the last result ends that has no value after the time limit.
 func (e *expiring) end(limit int64) int64 {
 	e.find()
-	if e.now > minTime {
-		e.stamp(e.now)
+	if mark := e.x.newest(); mark > minTime { // not the step's clock, which the last CloseIdle has moved
+		e.stamp(mark)
+	} else if e.when == nil { // no time is known, so none can be reached
+		e.over()
 	}
 	last := e.held.last(limit)
 	for _, s := range e.keys.spans.All() {

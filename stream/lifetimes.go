@@ -20,10 +20,15 @@ import (
 // If values with event time come from several sources or tasks, they wait until the watermark has passed them. The step
 // then takes them in the order of their times, so its results do not depend on which source is read first. Late values
 // do not wait. No value waits in a step with Retry, Drop or DeadLetters, or with an input whose values cannot be stored
-// or have an unknown time.
+// or have an unknown time. Nor does one in a step without CloseIdle, if its sources may all be idle while a later step
+// goes on, by CloseIdle or with another source: the value would be late there.
 //
 // The time of a value is unknown behind a step that changes its type, and behind a Process; declare it with TimeBy. Without
-// that a write counts from the next watermark plus the bound of AssignTime, so keys live longer than asked.
+// that a write gets its time when event time moves next: the newest watermark of the step's inputs, plus the bound of
+// AssignTime. So keys live longer than asked.
+//
+// CloseIdle moves the step's event time to the last expiry. A value that comes afterwards still goes by its own time, so
+// it sees the keys that it would have seen without the idle time, unless a call at the step's time has begun them anew.
 //
 // Where the step goes by processing time (ByProcessingTime), the time of a value is that at which the step takes it.
 func OpenExpiringState[K, V any](c *Context, name string, after time.Duration) (*State[K, V], error) {
@@ -162,7 +167,7 @@ func (l *lifetimes) countHidden() (n int) {
 			}
 		}
 		n = l.ranks.upTo(horizon - l.after)
-		if horizon > l.p.now { // else none of these was counted: their times are not before the step's
+		if horizon > l.p.mark { // else none of these was counted: their times are not before the watermark
 			for key := range l.unstamped.All() {
 				if at, _ := l.written.Get(key); at+l.after <= horizon {
 					n--
@@ -201,9 +206,6 @@ func (l *lifetimes) drop(key string, at int64) {
 
 // stamp gives a time to the keys that were written at an unknown one.
 func (l *lifetimes) stamp(at int64) {
-	if l.unstamped.Len() == 0 {
-		return
-	}
 	var buf []byte
 	for key := range l.unstamped.All() {
 		buf = append(buf[:0], key...)

@@ -116,7 +116,7 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 		}
 		ports := make([]push, len(takes))
 		for i, in := range takes {
-			ports[i] = run.connect(n.ports[i], in.take(c, p, next), in.timeBy)
+			ports[i] = run.connect(i, in.take(c, p, next), in.timeBy)
 		}
 		return ports
 	}

@@ -34,13 +34,12 @@ func (p *processing) end(limit int64) int64 {
 	return end
 }
 
-// settle implements part.settle.
+// settle implements part.settle. The call of advance that follows is that of CloseIdle.
 func (p *processing) settle(end int64) {
-	if p.now != minTime {
+	if p.closing = true; p.mark != minTime {
 		p.stamp(p.mark)
 	}
 	for l, at := p.nextHeld(); l != nil && at < end && p.x.err == nil; l, at = p.nextHeld() {
-		p.stamp(at)
 		p.run(at + 1)
 	}
 	p.save()

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -13,18 +14,20 @@ import (
 
 // A lane is one edge into a Process. Each of several merged streams has its own function for the time.
 type lane struct {
+	port  int
 	typ   *valueType
 	call  func(v unsafe.Pointer) error
 	timed bool                             // watermarks come with the values
 	when  func(v unsafe.Pointer) time.Time // nil: the times of the values are not known
-	hold  *hold
+	hold  *hold                            // of its port
 }
 
 // connect makes the lanes of a port, and returns its push.
-func (p *processing) connect(in port, call func(unsafe.Pointer) error, timeBy func(any) func(unsafe.Pointer) time.Time) push {
+func (p *processing) connect(number int, call func(unsafe.Pointer) error, timeBy func(any) func(unsafe.Pointer) time.Time) push {
+	in := p.node.ports[number]
 	first, merged := len(p.lanes), len(in.edges) > 1
 	for _, e := range in.edges {
-		l := lane{typ: in.typ, call: call, timed: !p.node.clocked && e.from.node.emitsEventTime()}
+		l := lane{port: number, typ: in.typ, call: call, timed: !p.node.clocked && e.from.node.emitsEventTime()}
 		if when, _ := commonTime(port{edges: []edge{e}, typ: in.typ}); l.timed && when != nil {
 			l.when = timeBy(when)
 		}
@@ -52,13 +55,17 @@ func (p *processing) connect(in port, call func(unsafe.Pointer) error, timeBy fu
 func (p *processing) openHolds(own state.Opener) (err error) {
 	// The holds are opened even if nothing waits: values may be left from a run with more tasks before this one.
 	p.alone = !p.x.op.interleaves()
-	p.waits = !p.alone && !p.unknown && !p.node.hasPolicy()
+	p.waits = !p.alone && !p.unknown && !p.node.hasPolicy() && (p.node.closeIdle || !p.node.overtaken)
 	for i := range p.lanes {
 		l := &p.lanes[i]
 		if !l.timed {
 			continue
 		}
-		l.hold, err = openHold(own, "held"+strconv.Itoa(i), l.typ)
+		if n := len(p.holding); n > 0 && p.holding[n-1].port == l.port { // a deploy may merge other streams
+			l.hold = p.holding[n-1].hold
+			continue
+		}
+		l.hold, err = openHold(own, "held"+strconv.Itoa(l.port), l.typ)
 		switch {
 		case errors.Is(err, state.ErrValue): // values that come by a call may be of any type
 			p.waits = false
@@ -100,6 +107,9 @@ func (p *processing) release(l *lane) {
 	case bolt.IsOutage(err):
 		p.x.setErr(p.x.named(p.part, err))
 	default:
+		if p.node.hasPolicy() { // a deploy has added it
+			err = fmt.Errorf("%w; the value waited before the step had an error policy, which cannot apply to it: let the method accept it", err)
+		}
 		p.x.setErr(bolt.Permanent(&bolt.TupleError{Step: p.node.name, Tuple: l.typ.summary(v), Err: err}))
 	}
 }

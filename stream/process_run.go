@@ -22,10 +22,10 @@ type processing struct {
 	timers    []*timerSet
 	lifetimes []*lifetimes
 	expiries  []*expiry // in place of lifetimes, under the rules of formats 1 and 2
-	holding   []*lane   // the lanes that have a hold
+	holding   []*lane   // a lane of each port that has a hold
 	alone     bool      // values with event time come in one order, by one channel
 	waits     bool      // values wait there until event time has passed them
-	origin    *origin   // orders the values of one lane and time by their channels
+	origin    *origin   // orders the values of one port and time by their channels
 	late      int64     // how far a value can be ahead of the watermark that follows it
 	far       int64     // how far it can be ahead of the one before, unless its clock is wrong or the source was silent
 	unknown   bool      // some lane has event time, and does not know the times of its values
@@ -40,6 +40,8 @@ type processing struct {
 	loaded bool                      // these and the calendars have been read from the state
 	once   bool                      // timers fire for the last time: those that they set do not
 	call   callTime
+
+	closing bool // CloseIdle moves the step's time, and no watermark
 }
 
 // A callTime is the time of the running call of a processor.
@@ -55,7 +57,7 @@ const (
 	atValue                   // a value's own time
 	atHeld                    // that of a value that has waited
 	atTimer                   // a timer's time
-	atUnknown                 // a value whose time is not known; at is the step's time
+	atUnknown                 // a value whose time is not known; at is the last watermark
 	atClock                   // a value by processing time, and the clock has not been read yet
 )
 
@@ -77,7 +79,7 @@ func (p *processing) open(ctx state.Opener) (err error) {
 		return err
 	}
 	bounds := trustOf(p.node)
-	p.late, p.far = max(0, bounds.slack-watermarkEvery), bounds.slack+bounds.ahead
+	p.late, p.far = bounds.bound(), bounds.slack+bounds.ahead
 	p.unknown = slices.ContainsFunc(p.lanes, func(l lane) bool { return l.timed && l.when == nil })
 	if len(p.lifetimes) == 0 {
 		return nil
@@ -126,7 +128,7 @@ func (p *processing) take(l *lane, v unsafe.Pointer) error {
 	case p.node.clocked:
 		p.call.kind = atClock
 	case l.timed && (len(p.lifetimes) > 0 || p.node.closeIdle):
-		p.call.kind = atUnknown
+		p.call = callTime{p.mark, atUnknown}
 		if l.when == nil {
 			break
 		}
@@ -231,14 +233,24 @@ func (p *processing) advance(to int64) {
 	case p.ended:
 	case to == endOfTime:
 		p.conclude()
-	default:
-		p.stamp(to)
+	case p.closing:
 		p.run(to)
-		p.expire(to)
-		p.now, p.mark = max(p.now, to), to
+		p.now = max(p.now, to)
 		p.save()
+	default:
+		p.pass(to)
 	}
+	p.closing = false
 	p.begin()
+}
+
+// pass takes a watermark.
+func (p *processing) pass(mark int64) {
+	p.stamp(mark)
+	p.run(mark)
+	p.expire(mark)
+	p.now, p.mark = max(p.now, mark), mark
+	p.save()
 }
 
 // advanceByName is advance under the rules of formats 1 and 2.
@@ -301,23 +313,33 @@ func (p *processing) fire(t *timerSet, at int64) {
 
 // stamp gives a time to the keys that were written at an unknown one, when the next watermark has come.
 func (p *processing) stamp(mark int64) {
-	if p.unknown {
-		mark += p.late + watermarkEvery - 1
-	}
 	for _, l := range p.lifetimes {
-		l.stamp(mark)
+		switch {
+		case l.unstamped.Len() == 0:
+		case p.unknown:
+			l.stamp(p.x.latest(mark, p.late))
+		default:
+			l.stamp(mark)
+		}
 	}
 }
 
+// expire frees the keys that have expired. CloseIdle frees none: a value that comes after the idle time may need them.
 func (p *processing) expire(until int64) {
+	if p.closing {
+		return
+	}
 	for _, l := range p.lifetimes {
 		l.expire(until)
 	}
 }
 
-// conclude ends event time. The values that wait move the step's time as watermarks would have done, up to one that may
-// have a wrong clock. Then all other values are released, and all timers fire once.
+// conclude ends event time. It first goes to the newest watermark, as if that input had been the last to end. The values
+// that wait move it further, up to one that may have a wrong clock. Then all others are released, and all timers fire once.
 func (p *processing) conclude() {
+	if newest := p.x.newest(); newest > p.mark {
+		p.pass(newest)
+	}
 	for l, at := p.nextHeld(); l != nil && !p.ahead(at) && p.x.err == nil; l, at = p.nextHeld() {
 		p.stamp(at)
 		p.run(at + 1)

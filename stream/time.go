@@ -182,6 +182,22 @@ func (x *instance) Assigned() *eventtime.Assigned {
 	return nil
 }
 
+// newest returns the newest watermark of the task's inputs, as the steps behind the first one would get it; minTime if
+// there is none. The order of the inputs is logged, so a replay gets the same.
+func (x *instance) newest() int64 {
+	task, ok := x.task.(interface{ Watermarks() eventtime.Watermarks })
+	if !ok || x.op.assigns() || !task.Watermarks().Newest.Known() {
+		return minTime
+	}
+	return max(minTime, int64(task.Watermarks().Newest)-int64(x.op.nodes[0].lateness))
+}
+
+// latest returns the latest time that a value before a watermark can have. It stands for a time that is unknown. The
+// value may be from the input that is furthest ahead.
+func (x *instance) latest(mark, bound int64) int64 {
+	return plus(max(mark, x.newest()), bound+watermarkEvery)
+}
+
 // advance processes the progress of event time in each step, those before that are read by others, and passes it on. All steps behind one with lateness
 // read it, for it is the first: its input is by key.
 //

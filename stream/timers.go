@@ -86,9 +86,11 @@ type timerSet struct {
 }
 
 func openTimerSet(c *Context, name string, key reflect.Type) (*timerSet, error) {
-	// Watermarks also pass through windows of processing time.
-	assigned := slices.ContainsFunc(c.node.ancestors(), func(n *node) bool { return n.assigns })
-	if !assigned && !c.node.clocked && !c.x.rules.ProcessGoesByWatermarks() {
+	// Watermarks also pass through windows of processing time, but then each input must bring them.
+	without := func(p port) bool {
+		return sourceWithout(p, (*node).emitsEventTime, func(*node) bool { return false }, map[*node]bool{}) != ""
+	}
+	if !c.run.inTime && slices.ContainsFunc(c.node.ports, without) && !c.x.rules.ProcessGoesByWatermarks() {
 		return nil, c.refuse("timers", name, c.untimed("timers fire"))
 	}
 	keys, err := openKeys(name, key)

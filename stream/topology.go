@@ -114,6 +114,7 @@ type node struct {
 	state     meaning.Step  // the kind and the settings of its state, for the plan's version; every step with state sets it
 	semantics string        // these settings in words, for the printed plan
 	closeIdle bool          // what waits for event time is closed when all sources are idle
+	overtaken bool          // a later step goes on while its sources are idle; see planIdle
 	late      []*output     // of the values that come when their window is closed, or, of a join, when their partners may be forgotten
 	dropsLate bool
 	revisions *output                                                                       // of what its results are before they are final; nil if it has none
