@@ -105,7 +105,7 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 		if holdsAddress(t.Key()) {
 			k.problem(path+"[key]", "use a key that is a value", "is of type %v, and a restore would not give the same pointer", t.Key())
 		}
-		return keptMap(t, k.keep(t.Key(), path+"[key]"), k.keep(t.Elem(), path+"[]"))
+		return keptMap(t, warningOfZones(t, k.keep(t.Key(), path+"[key]")), k.keep(t.Elem(), path+"[]"))
 	case kind == reflect.Pointer:
 		elem := k.keep(t.Elem(), path)
 		if elem.nilable { // so that a pointer to nil is not nil
