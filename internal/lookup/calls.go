@@ -32,6 +32,9 @@ type Settings struct {
 
 // Calls are the calls of one incarnation of a task. Its methods are for the goroutine of the task.
 type Calls struct {
+	// Slow, if it is set, decides when a call of a repeatable run is done: Begin gives it the function that makes it so.
+	Slow func(done func())
+
 	of     Settings
 	strays *atomic.Int64
 	alias  msgid.Alias
@@ -120,8 +123,12 @@ func (c *Calls) Begin(key []byte, f func(context.Context) (any, error)) *Call {
 		c.hire()
 	}
 	c.mu.Unlock()
-	if !call.queued {
-		c.complete(call)
+	if call.queued {
+		return call
+	}
+	if c.complete(call); c.Slow != nil {
+		call.done.Store(false)
+		c.Slow(func() { call.done.Store(true) })
 	}
 	return call
 }

@@ -107,6 +107,9 @@ func (in *instance) receive(m channel.Message) {
 // there was work.
 func (in *instance) turn() (busy bool) {
 	in.do(func() { busy = in.core.Turn(recovery.Tick(in.w.now - in.began)) })
+	if r, ok := in.core.Operator().(recording); ok && !in.dead {
+		busy = r.recorded().serve() || busy
+	}
 	return busy
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/lookup"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -29,6 +30,9 @@ type recorder struct {
 	past history
 	maps *state.Map[uint64, string] // the past, of an operator that has no state of its own form
 	held []time.Time                // of bug WatermarkLate
+
+	slow    []func()       // of a Lookup: each makes a call done
+	answers []*lookup.Call // for its next tuple
 }
 
 func newRecorder(k *typed, b bolt.Bolt, parts map[*step]any) *recorder {
@@ -107,6 +111,7 @@ func (r *recorder) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter)
 	m := moment{kind: tupleMoment, port: portOf(r.plan, r.id), seq: uint64(r.id.Seq), data: append([]byte(nil), t.Encoded()...)}
 	out = r.k.emitter(out)
 	err := r.run(m, func() error {
+		r.noteAnswers()
 		err := r.inner.Execute(ctx, t, out)
 		for tries := 0; err != nil && r.k.w.scenario.Bug == RetryUpstream && tries < 20 && !bolt.IsOutage(err); tries++ {
 			err = r.inner.Execute(ctx, t, out)

@@ -79,7 +79,7 @@ func (k *kit) bolt(name string, l *logic) *topology.Node {
 }
 
 // Shapes are all shapes. Those that can be of rows stand in front.
-var Shapes = slices.Concat(untimedShapes, timedShapes, clockedShapes, countedShapes)
+var Shapes = slices.Concat(untimedShapes, timedShapes, clockedShapes, countedShapes, lookupShapes)
 
 // untimedShapes are those without event time, the simplest first.
 var untimedShapes = []Shape{

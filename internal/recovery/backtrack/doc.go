@@ -125,6 +125,13 @@
 //     sent. (determinants.go, output.go)
 //   - R5: no other task stops, rolls back or restarts.
 //
+// Lookups, which are pessimistic and make an outside call for each tuple:
+//
+//   - L1: only the tuples that have their answers are delivered (recovery.Config.Runnable), so a frame may be cut. No snapshot is
+//     taken within a delivery (C1): a slow call would hold back the output before it, and the other inputs. (machine.go)
+//   - L2: a channel's window is also full at a number of items (recovery.Port.Backlog), since a window of bytes may hold minutes of
+//     calls. The source then takes no input; the target reports when it has consumed a third. (output.go)
+//
 // Trial, when all tasks start with a program that may have changed (trial.go):
 //
 //   - P1: a task on trial writes nothing to its log: no determinant, no snapshot. So nothing is acknowledged as stable, trimmed,
@@ -157,8 +164,7 @@
 // An operator that is nondeterministic by nature is declared so. Its determinants are not recorded, since they would not
 // help: its outputs and its state are in the log, as a snapshot, before they are released, frame by frame or tuple by tuple
 // (recovery.Pessimism). Restoring it executes no tuple again. Each frame waits for an append, and each append holds the
-// state's changes. Of an operator that waits for outside calls, only the tuples that have their answers are delivered
-// (recovery.Config.Runnable), so a slow call holds back no snapshot.
+// state's changes.
 //
 // # The caller's duties
 //

@@ -224,7 +224,7 @@ func (m *Machine) onReady() {
 }
 
 // deliverable returns how many tuples of an input's next frame may be delivered now. No snapshot is taken within a delivery, so
-// none includes a tuple for which the operator would wait: the output before it would wait too.
+// none includes a tuple for which the operator would wait: the output before it would wait too (L1).
 func (m *Machine) deliverable(in *input) uint64 {
 	most := min(m.batch(), m.left(in))
 	if f := in.ready.Front(); m.cfg.Runnable != nil {

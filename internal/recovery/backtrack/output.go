@@ -404,7 +404,7 @@ func (m *Machine) reportDebt() {
 	m.ackAll()
 }
 
-// load returns how much of its window an output has used.
+// load returns how much of its window an output has used, in bytes or by its items (L2).
 func (m *Machine) load(out *output) uint64 {
 	return out.port.Load(out.retained.End()-out.credit, out.consumed, out.emitted, m.cfg.Window)
 }

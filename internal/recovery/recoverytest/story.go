@@ -255,6 +255,8 @@ func (s *script) perform(verb string, args []string) {
 		w.Change(arg(0), args[1:]...)
 	case "written":
 		w.Written(arg(0), s.number(arg(1)))
+	case "answer":
+		w.Answer(arg(0), s.number(arg(1)))
 	case "poison":
 		w.Poison(arg(0), arg(1))
 	case "tick":
@@ -287,7 +289,9 @@ func (s *script) start(channels []string) {
 
 func (s *script) operator(words []string) (op Operator) {
 	for _, word := range words {
-		switch word {
+		switch word, value, _ := strings.Cut(word, "="); word {
+		case "backlog":
+			op.Backlog = s.number(value)
 		case "per-frame":
 			op.Pessimism = recovery.PerFrame
 		case "per-tuple":

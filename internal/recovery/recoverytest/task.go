@@ -20,6 +20,7 @@ type Operator struct {
 	Secret    bool // it takes chance from elsewhere, unrecorded
 	Poison    string
 	Pessimism recovery.Pessimism
+	Backlog   int // if not 0, it makes an outside call for each tuple (World.Answer), and so many items fill a window of its inputs
 }
 
 // A task outlives its instances.
@@ -80,6 +81,7 @@ type instance struct {
 	appending   []byte
 	frozen      *snapshot // of a strategy with a coordinator: it waits for Upload
 	uploading   *snapshot
+	answered    msgid.Seq // see World.Answer
 	done        bool
 	err         error
 }
@@ -109,11 +111,16 @@ func (t *task) start() {
 	cfg.Self, cfg.Incarnation, cfg.Plan = t.alias, t.incarnation, plan
 	cfg.Spout, cfg.Timers, cfg.Pessimism = len(t.in) == 0, t.op.Timers, t.op.Pessimism
 	cfg.Emitted = func(o int) msgid.Seq { return x.open[o].Next() - 1 }
+	if t.op.Backlog > 0 {
+		cfg.Runnable = func(_ recovery.Input, first, last msgid.Seq) uint64 {
+			return uint64(max(min(last, x.answered)+1, first) - first)
+		}
+	}
 	for _, l := range t.in {
-		cfg.Inputs = append(cfg.Inputs, recovery.Port{Number: l.number, ID: l.id})
+		cfg.Inputs = append(cfg.Inputs, recovery.Port{Number: l.number, ID: l.id, Backlog: t.op.Backlog})
 	}
 	for _, l := range t.out {
-		cfg.Outputs = append(cfg.Outputs, recovery.Port{Number: l.number, ID: l.id})
+		cfg.Outputs = append(cfg.Outputs, recovery.Port{Number: l.number, ID: l.id, Backlog: t.w.task(l.id.Target.Operator).op.Backlog})
 	}
 	var err error
 	if x.machine, err = t.w.factory(cfg, h); err != nil {

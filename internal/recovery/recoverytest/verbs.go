@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
 )
 
 // Operator sets the operator of a bolt. Call it before Start.
@@ -71,6 +72,14 @@ func (w *World) Written(task string, tuple int) {
 	w.t.Helper()
 	x := w.running(task)
 	x.step(recovery.Event{Kind: recovery.Written, Value: uint64(tuple)})
+	x.work()
+}
+
+// Answer lets the outside calls of a task's instance have their answers, up to a tuple of each input.
+func (w *World) Answer(task string, tuple int) {
+	w.t.Helper()
+	x := w.running(task)
+	x.answered = msgid.Seq(tuple)
 	x.work()
 }
 
