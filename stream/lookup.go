@@ -151,9 +151,11 @@ func (s *lookupSpec) make(x *instance, n *node, question func(unsafe.Pointer) fu
 	}
 	zero := typ.make()
 	return []push{{at: func(v unsafe.Pointer) {
+		if len(l.of) == 0 || l.beginning {
+			defer typ.set(v, zero) // the call keeps the value: the next one is not decoded into its slices and maps
+		}
 		if l.beginning {
 			l.of = append(l.of, l.calls.Begin(keyOf(v), question(v)))
-			typ.set(v, zero) // the next value is not decoded into the slices and maps of this one
 			return
 		}
 		if len(l.of) == 0 {

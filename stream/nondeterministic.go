@@ -1,13 +1,20 @@
 package stream
 
+import "slices"
+
 // Nondeterministic declares that the step may emit other values for the same input, such as a TryMap that asks a service or
 // a Map that reads the machine's clock. Its output and its state are then stored before the output is released, so a restore
 // never contradicts what a later step has seen. The step may still be called again for a value whose output was not stored.
 //
 // The step is an operator of its own, as with Isolate, and each batch of its output waits for a write to the task log. A
-// source cannot be declared so. For many calls at a time use Lookup.
+// source cannot be declared so, nor can a step with Combine. For many calls at a time use Lookup.
 func (s Stream[T]) Nondeterministic() Stream[T] {
 	if n := producer(s.t, s.from, "Nondeterministic"); n != nil {
+		for _, p := range n.ports {
+			if slices.ContainsFunc(p.edges, func(e edge) bool { return e.from.node.combines }) {
+				s.t.reject(n.name, "Nondeterministic: Combine calls the step's function where the values are made, and nothing is stored there: leave Combine out")
+			}
+		}
 		n.setNondeterministic()
 	}
 	return s

@@ -24,9 +24,10 @@ type stall struct {
 
 // waits returns what a task waits for, or the zero stall.
 func (in *incarnation) waits(i *Info, hardBound int) (s stall) {
+	since, away := in.core.Away()
 	switch st := in.core.Status(); {
-	case in.core.Away() != nil:
-		s.kind, s.text = health.Outage, outside(in.core.Away().Error())
+	case away != nil:
+		s.kind, s.text, s.since = health.Outage, outside(away.Error()), since
 	case st.Unlogged:
 		s.kind = health.Log
 	case in.core.Full():
@@ -46,8 +47,12 @@ func (in *incarnation) waits(i *Info, hardBound int) (s stall) {
 	return s
 }
 
-// look notes what the task waits for just now, and what it has counted.
+// look notes what the task waits for just now, and what it has counted. A wait that knows its beginning lasts whatever is counted.
 func (s *stall) look(now time.Time, waits stall, c *recovery.Counters) {
+	if !waits.since.IsZero() {
+		*s = waits
+		return
+	}
 	waits.since, waits.consumed, waits.emitted = now, c.Consumed, c.Emitted
 	if still := *s; waits.kind == still.kind && waits.channel == still.channel && waits.consumed == still.consumed && waits.emitted == still.emitted {
 		waits.since = still.since

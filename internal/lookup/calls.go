@@ -63,7 +63,7 @@ type Call struct {
 
 	failures, outages, panics int
 
-	away   atomic.Pointer[error]
+	away   atomic.Pointer[Outage]
 	done   atomic.Bool
 	answer any
 	err    error
@@ -75,13 +75,14 @@ func (c *Call) Done() bool { return c.done.Load() }
 // Result returns the answer or the error of a call that is done. Values with equal keys share the answer.
 func (c *Call) Result() (any, error) { return c.answer, c.err }
 
-// Away returns the outage that the call waits out; nil if there is none.
-func (c *Call) Away() error {
-	if err := c.away.Load(); err != nil && !c.Done() {
-		return *err
-	}
-	return nil
+// An Outage is what the last tries of a call have met.
+type Outage struct {
+	Err   error     // of the last one
+	Since time.Time // when the first one failed
 }
+
+// Away returns the outage that the call waits out; nil if there is none.
+func (c *Call) Away() *Outage { return c.away.Load() }
 
 // New returns the calls of a task. Strays counts the functions that were left behind and still run; all tasks of a step
 // and their incarnations share it.
@@ -243,7 +244,11 @@ const (
 func (c *Calls) attempt(call *Call) (pause time.Duration, settled bool) {
 	o, s := c.try(call.f), &c.of
 	if call.queued && bolt.IsOutage(o.err) {
-		call.away.Store(&o.err)
+		away := &Outage{o.err, time.Now()}
+		if was := call.Away(); was != nil {
+			away.Since = was.Since
+		}
+		call.away.Store(away)
 		call.outages++
 		return doubled(firstOutage, call.outages-1, longestOutage), false
 	}

@@ -99,7 +99,7 @@ func TestFunctionsThatDoNotReturnAreBounded(t *testing.T) {
 		for range maxStrays + 200 {
 			last = c.Begin(nil, func(context.Context) (any, error) { made.Add(1); <-free; return 1, nil })
 		}
-		if pass(time.Minute); made.Load() > maxStrays+64 || last.Away() != errStrays {
+		if pass(time.Minute); made.Load() > maxStrays+64 || last.Away() == nil || last.Away().Err != errStrays {
 			t.Errorf("%d functions run, and the last call says %v", made.Load(), last.Away())
 		}
 		close(free)

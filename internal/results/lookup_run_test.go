@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 )
@@ -288,29 +289,112 @@ func TestLookupStopsWithItsCallsInFlight(t *testing.T) {
 	untilLookup(t.Context(), func() bool { return running.Load() == 0 })
 }
 
+// The values of another input go on all the while.
 func TestLookupReportsAnOutage(t *testing.T) {
-	top, health := stream.New("outage"), new(askback.Health)
+	top, health, drain := stream.New("outage"), new(askback.Health), make(chan struct{})
 	var reported atomic.Bool
-	out := toLookupSink(stream.Lookup(lookupNumbers(top, 3), "ask", func(_ context.Context, n int) (int, error) {
+	others := stream.From(top, "others", stream.Generate(0, func(int64) int { return -1 }).Rate(100))
+	answers := stream.Lookup(stream.Merge(lookupNumbers(top, 3), others), "ask", func(_ context.Context, n int) (int, error) {
 		if n == 1 && !reported.Load() {
 			return 0, bolt.Outage(errors.New("the service is down"))
 		}
 		return n, nil
-	}).Drop(), "out")
+	}).Parallel(1).Drop()
+	out := toLookupSink(stream.Filter(answers, "first", func(n int) bool { return n >= 0 }), "out")
 	go untilLookup(t.Context(), func() bool {
 		w := httptest.NewRecorder()
-		health.ServeHTTP(w, nil)
-		reported.Store(strings.Contains(w.Body.String(), "waits for the outside: the service is down"))
-		return reported.Load()
+		if health.ServeHTTP(w, nil); strings.Contains(w.Body.String(), "waits for the outside: the service is down") {
+			reported.Store(true)
+		}
+		if out.n.Load() < 3 {
+			return false
+		}
+		close(drain)
+		return true
 	})
-	runLookup(t, top, askback.WithHealth(health))
+	runLookup(t, top, askback.WithHealth(health), askback.WithDrain(drain, 0))
 	same(t, out.values, "0", "1", "2")
 }
 
+// A lookupFeed is a source of what is sent to it, for a run without restarts.
+type lookupFeed chan event
+
+func (f lookupFeed) New() stream.Reader[event]  { return f }
+func (f lookupFeed) Position(dst []byte) []byte { return dst }
+func (f lookupFeed) Seek([]byte) error          { return nil }
+
+func (f lookupFeed) Next(_ context.Context, out func(event)) error {
+	select {
+	case e, ok := <-f:
+		if !ok {
+			return io.EOF
+		}
+		out(e)
+		return nil
+	default:
+		return spout.ErrIdle
+	}
+}
+
+// An input that was idle holds event time back as soon as its value has come, and not only when that has its answer.
+func TestNoWatermarkOvertakesASlowCall(t *testing.T) {
+	top, seldom, often := stream.New("idle"), make(lookupFeed, 9), make(lookupFeed, 9)
+	values := stream.Merge(
+		stream.AssignTime(stream.From(top, "seldom", seldom).IdleAfter(time.Millisecond), "t", event.when, 0),
+		stream.AssignTime(stream.From(top, "often", often), "u", event.when, 0))
+	passed := make(chan struct{})
+	answers := stream.Lookup(values, "ask", func(ctx context.Context, e event) (event, error) {
+		if e.Key == "slow" {
+			often <- at("b", 10*time.Minute)
+			often <- at("last", 11*time.Minute)
+			select {
+			case <-passed:
+			case <-ctx.Done():
+			}
+		}
+		return e, nil
+	}, stream.Timeout(time.Hour)).Parallel(1)
+	seen := stream.Update(answers, "see", func(e *event) {
+		if e.Key == "last" {
+			close(passed)
+			close(seldom)
+			close(often)
+		}
+	})
+	var got []string
+	windows := stream.Window(stream.KeyBy(seen, event.key), stream.Tumbling(time.Minute)).DropLate().Count("count")
+	stream.Update(windows.Parallel(1), "keep", func(r *stream.Result[string, int64]) {
+		if got = append(got, r.Key); r.Key == "first" { // so the other source counts as idle
+			seldom <- at("slow", 5*time.Minute)
+		}
+	})
+	often <- at("first", 0)
+	often <- at("a", 2*time.Minute)
+	runLookup(t, top)
+	same(t, got, "first", "a", "slow", "b", "last")
+}
+
 // BenchmarkLookup asks a service that answers after 20 ms, with 64 calls in flight: at most 3,200 calls a second. If
-// fewer are made although nearly 64 are in flight, the calls took longer.
+// fewer are made although nearly 64 are in flight, the calls took longer: "bare" is what 64 goroutines get without a topology.
 func BenchmarkLookup(b *testing.B) {
 	const n = 64 * 200
+	b.Run("bare", func(b *testing.B) {
+		ask := lookupService(b, func(context.Context) int { time.Sleep(20 * time.Millisecond); return 1 })
+		for b.Loop() {
+			var all sync.WaitGroup
+			for range 64 {
+				all.Go(func() {
+					for range n / 64 {
+						if _, err := ask(b.Context()); err != nil {
+							b.Error(err)
+						}
+					}
+				})
+			}
+			all.Wait()
+		}
+		b.ReportMetric(float64(b.N*n)/b.Elapsed().Seconds(), "calls/s")
+	})
 	for _, shape := range []string{"frames", "paced", "watermarks"} {
 		b.Run(shape, func(b *testing.B) {
 			ask := lookupService(b, func(context.Context) int { time.Sleep(20 * time.Millisecond); return 1 })

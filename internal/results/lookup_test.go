@@ -193,18 +193,20 @@ func TestLookupPolicies(t *testing.T) {
 func TestLookupWaitsOutAnOutageInStreamtest(t *testing.T) {
 	h, down := streamtest.New(t), true
 	in := streamtest.In[int](h, "in")
-	out := streamtest.Out(h, "out", stream.Lookup(in.Stream(), "ask", func(ctx context.Context, n int) (int, error) {
+	out := streamtest.Out(h, "out", stream.Lookup(in.Stream(), "ask", func(_ context.Context, n int) (int, error) {
 		if down {
-			<-ctx.Done()
-			return 0, bolt.Outage(ctx.Err())
+			return 0, bolt.Outage(errors.New("the service is down"))
 		}
 		return n, nil
-	}, stream.Timeout(time.Millisecond), stream.InFlight(1)).Drop())
+	}, stream.InFlight(1)).Drop())
 	in.Send(1)
 	h.Advance(time.Second)
 	if len(out.Values()) > 0 || h.Dropped() > 0 {
 		t.Errorf("%v and %d dropped during an outage", out.Values(), h.Dropped())
 	}
+	down = false
+	h.Advance(time.Minute)
+	same(t, out.Values(), "1")
 }
 
 func TestLookupCacheIsNotChangedByALaterStep(t *testing.T) {
@@ -275,5 +277,11 @@ func TestLookupRefusals(t *testing.T) {
 	streamtest.Out(h, "out", streamtest.In[int](h, "in").Stream().Nondeterministic())
 	if err := refusal(h); err == nil || !strings.Contains(err.Error(), "into a step behind it") {
 		t.Errorf("a source: %v", err)
+	}
+	h = streamtest.New(t)
+	combined := stream.KeyBy(streamtest.In[int](h, "in").Stream(), func(n int) int { return n }).Combine()
+	streamtest.Out(h, "out", stream.Reduce(combined, "sum", func(a, b int) int { return a + b }).Nondeterministic())
+	if err := refusal(h); err == nil || !strings.Contains(err.Error(), "leave Combine out") {
+		t.Errorf("with Combine: %v", err)
 	}
 }

@@ -70,11 +70,16 @@ func (cfg *Config) frameSize(ch *topology.Channel) int {
 	return cfg.FrameSize
 }
 
-// accepted implements recovery.Config.Accepted.
+// accepted implements recovery.Config.Accepted. An idle input is active from now on, and not only from its turn: until its
+// answers come, the watermarks of the others would overtake its tuples. That need not be recorded, since no run of the task is repeated.
 func (c *Core) accepted(in recovery.Input, f channel.Frame) {
-	if c.lookahead != nil {
-		f.Raw = bytes.Clone(f.Raw)
-		c.lookahead.inputs[in].frames.Push(f)
+	if c.lookahead == nil {
+		return
+	}
+	f.Raw = bytes.Clone(f.Raw)
+	c.lookahead.inputs[in].frames.Push(f)
+	if c.eventTime.active(in); c.idleness.hinted != nil {
+		c.idleness.hinted[in] = hint{}
 	}
 }
 
@@ -175,18 +180,18 @@ func (l *lookahead) passFrame(in recovery.Input, f *channel.Frame) {
 	}
 }
 
-// outage returns the outage that the next tuple of an input waits out; nil if there is none.
-func (l *lookahead) outage() error {
+// outage returns the oldest outage that the next tuple of an input waits out; nil if there is none.
+func (l *lookahead) outage() (oldest *lookup.Outage) {
 	for in := range l.inputs {
 		if p := &l.inputs[in]; len(p.begun) > 0 {
 			for _, call := range p.begun[0].calls {
-				if err := call.Away(); err != nil {
-					return err
+				if o := call.Away(); o != nil && (oldest == nil || o.Since.Before(oldest.Since)) {
+					oldest = o
 				}
 			}
 		}
 	}
-	return nil
+	return oldest
 }
 
 // Awaits reports whether the next tuple of an input waits for an outside call.

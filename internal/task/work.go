@@ -261,12 +261,15 @@ func (c *Core) poll() bool {
 	return true
 }
 
-// Away returns the outage that the task waits out: that of a spout's source (see spout.Away), or of an outside call.
-func (c *Core) Away() error {
+// Away returns the outage that the task waits out: that of a spout's source (see spout.Away), or of an outside call. Only the
+// latter says since when, for the task may go on with other inputs meanwhile.
+func (c *Core) Away() (since time.Time, err error) {
 	if c.lookahead != nil {
-		return c.lookahead.outage()
+		if o := c.lookahead.outage(); o != nil {
+			return o.Since, o.Err
+		}
 	}
-	return c.away
+	return time.Time{}, c.away
 }
 
 // hurry reports to a spout that paces itself whether its task repeats earlier output. Once that has ended it does not begin
