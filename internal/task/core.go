@@ -86,6 +86,8 @@ type Core struct {
 	unhurried bool          // it need not hurry any more
 	draining  bool          // as the machine knows it; see heed
 
+	spared, sealAt int // polls of a quiescent spout; see spare
+
 	tracker   *tracking.Tracker // nil unless the strategy follows tuples
 	capture   *capture          // the snapshot under way
 	era       int               // of the log; see LogWriter

@@ -216,6 +216,10 @@ const pollCalls = 64
 func (c *Core) poll() bool {
 	c.hurry()
 	c.outputs.birth = c.cfg.Now().UnixNano()
+	sparing := c.quiesce() != 0
+	if sparing {
+		c.yielding.Store(true)
+	}
 	for n := range pollCalls {
 		err := c.spout.Next(c.ctx, c.outputs.main)
 		switch {
@@ -255,10 +259,23 @@ func (c *Core) poll() bool {
 			break
 		}
 	}
+	if sparing {
+		c.spare()
+	}
 	c.away = nil
 	c.polled(false)
 	c.consumed()
 	return true
+}
+
+// spare follows a poll of a quiescent spout, which only repeats earlier output and makes one short call. New input must
+// wait for the drain, since an earlier release's rules may hold until then. But the machine sees only sealed frames, and
+// may not know how much is to be repeated. So frames are sealed whenever the polls have grown by a sixteenth.
+func (c *Core) spare() {
+	if c.spared++; c.spared >= c.sealAt {
+		c.sealAt = c.spared + c.spared/16
+		c.seal(0)
+	}
 }
 
 // Away returns the outage that the task waits out: that of a spout's source (see spout.Away), or of an outside call. Only the
