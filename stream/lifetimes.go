@@ -50,6 +50,8 @@ func (s *stateKeys) expire(c *Context, name string, after time.Duration, forget 
 		return fmt.Errorf("keys expire after %v: take 1ms to %v", after, maxWindow)
 	case !p.inTime:
 		return c.untimed("keys expire")
+	case p.opened:
+		return errOpenedLate
 	case c.x.rules.ProcessGoesByWatermarks():
 		s.expiry, err = openExpiry(c, name, after, forget)
 		p.expiries = append(p.expiries, s.expiry)

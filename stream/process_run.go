@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"errors"
 	"slices"
 	"unsafe"
 
@@ -32,6 +33,7 @@ type processing struct {
 
 	// Only a step with timers or expiring state stores its time. Any other stays without state, so it can be rescaled.
 	active bool
+	opened bool                      // Open has returned
 	kept   *state.Map[string, int64] // the next four; nil under the rules of formats 1 and 2
 	now    int64                     // the step's time, which never goes back; minTime: there is none yet
 	mark   int64                     // the last watermark; after CloseIdle it may be before now
@@ -68,8 +70,12 @@ func newProcessing(x *instance, own *part) *processing {
 	return p
 }
 
+// errOpenedLate occurs when a method opens timers or expiring state. Time would not pass for them, and no restore would find them.
+var errOpenedLate = errors.New("the step is running already: open it in the processor's method Open(*stream.Context) error")
+
 // open is called when the processor has opened its timers and its state.
 func (p *processing) open(ctx state.Opener) (err error) {
+	p.opened = true
 	p.active = len(p.timers)+len(p.lifetimes)+len(p.expiries) > 0
 	if !p.active || p.x.rules.ProcessGoesByWatermarks() {
 		return nil

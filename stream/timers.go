@@ -33,7 +33,8 @@ type Timers[K any] struct {
 //
 // At least one input of the step must have event time (AssignTime); the others do not hold timers back. When the inputs
 // with event time have ended, all timers fire, and timers that these set do not. A timer that another input sets after
-// that fires at once.
+// that fires at once. A step without event time is refused, unless its task goes on from a snapshot, as in a job of
+// release 0.1: its timers fire when the input ends.
 //
 // Timers go by processing time if the step does (ByProcessingTime): they fire at the next tick, and Context.Now is the time to set them from.
 func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K, at time.Time, out func(Out)) error) (*Timers[K], error) {
@@ -90,8 +91,11 @@ func openTimerSet(c *Context, name string, key reflect.Type) (*timerSet, error) 
 	without := func(p port) bool {
 		return sourceWithout(p, (*node).emitsEventTime, func(*node) bool { return false }, map[*node]bool{}) != ""
 	}
-	if !c.run.inTime && slices.ContainsFunc(c.node.ports, without) && !c.x.rules.ProcessGoesByWatermarks() {
-		return nil, c.refuse("timers", name, c.untimed("timers fire"))
+	if !c.run.inTime && slices.ContainsFunc(c.node.ports, without) && !c.mayBeOfEarlierRelease() {
+		return nil, c.refuse("timers", name, fmt.Errorf("%w, or use OnEnd for what is due at the end of the input", c.untimed("timers fire")))
+	}
+	if c.run.opened {
+		return nil, c.refuse("timers", name, errOpenedLate)
 	}
 	keys, err := openKeys(name, key)
 	if err != nil {
@@ -103,6 +107,13 @@ func openTimerSet(c *Context, name string, key reflect.Type) (*timerSet, error) 
 	}
 	c.run.timers = append(c.run.timers, t)
 	return t, nil
+}
+
+// mayBeOfEarlierRelease reports whether the job may have begun when timers needed no event time. It must be able to finish, and
+// giving it event time would change its plan. The upgrade leaves a snapshot of each task.
+func (c *Context) mayBeOfEarlierRelease() bool {
+	task, ok := c.x.task.(interface{ Restored() bool })
+	return ok && task.Restored() || c.x.rules.ProcessGoesByWatermarks()
 }
 
 // text encodes the key. The result is valid until the next call.

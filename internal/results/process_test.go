@@ -249,6 +249,24 @@ func TestTimersWithoutEventTimeAreRefused(t *testing.T) {
 	wantFailure(t, h.TryAdvance(time.Hour), `timers "cancel" of step "dunning"`, "call AssignTime between it and step in", "ByProcessingTime")
 }
 
+// Time would not pass for timers and expiring state that a method opens, so they are refused there.
+func TestTimersAreOpenedInOpen(t *testing.T) {
+	for _, open := range []func(c *stream.Context) error{
+		newDunning().Open,
+		func(c *stream.Context) error {
+			_, err := stream.OpenExpiringState[string, bool](c, "seen", time.Minute)
+			return err
+		},
+	} {
+		h := streamtest.New(t)
+		in := streamtest.In[event](h, "in")
+		streamtest.Out(h, "out", stream.Process("lazy", func() int { return 0 }, stream.On(stream.AssignTime(in.Stream(), "clock", event.when, 0),
+			func(_ int, c *stream.Context, _ event, _ func(string)) error { return open(c) })))
+		in.Send(at("order", 0))
+		wantFailure(t, h.TryAdvance(time.Hour), `of step "lazy"`, "open it in the processor's method Open")
+	}
+}
+
 // A Process without state knows its event time too, and the same after a restore.
 func TestEventTimeOfAProcessWithoutState(t *testing.T) {
 	tell := func(c *stream.Context, out func(string)) error {

@@ -91,6 +91,9 @@ func (x taskContext) Task() bolt.Task {
 	}
 }
 
+// Restored reports, while the operator is prepared, whether the task goes on from a snapshot.
+func (x taskContext) Restored() bool { return x.c.chain > 0 }
+
 func (x taskContext) State() *state.Store { return x.c.store }
 
 func (x taskContext) Now() time.Time {

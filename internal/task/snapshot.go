@@ -143,6 +143,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	c.machine = m
 	c.outputs = newOutputs(&c.cfg, h.Incarnation, m.Status().Outputs)
 	c.outputs.settle = c.settle
+	c.chain = len(h.Chain)
 	if err := c.makeOperator(); err != nil {
 		return err
 	}
@@ -151,7 +152,6 @@ func (c *Core) restore(h *checkpoint.History) error {
 			return err
 		}
 	}
-	c.chain = len(h.Chain)
 	if len(h.Chain) > 0 {
 		if err := c.decode(own); err != nil {
 			return err
