@@ -47,7 +47,7 @@ func buildWaits(e *Env) topology.Topology {
 	total := stream.Aggregate(parts, "total", func(n *int64, r stream.Entry[int64, int64]) { *n += r.Value })
 
 	hops := stream.Window(stream.KeyBy(a, event.team), stream.Hopping(100*time.Second, hop)).DropLate()
-	newAlarms := func() *alarms { return new(alarms) }
+	newAlarms := func() *alarms { return &alarms{writes: e.Pauses} }
 	e.write(
 		entries(shifts.ExpireAfter(shiftPause).Count("two").Parallel(2), "two"),
 		entries(bare.ExpireAfter(shiftPause).Count("mapped"), "mapped"),
@@ -80,24 +80,37 @@ func (b *begins) take(_ *stream.Context, v event, out func(string)) error {
 }
 
 // alarms sets two timers for each hundredth event.
-type alarms struct{ late, soon *stream.Timers[int64] }
+type alarms struct {
+	writes     bool // it is in the run that writes a fixture
+	late, soon func(n int64, at time.Time)
+}
 
 func (a *alarms) Open(c *stream.Context) (err error) {
-	ring := func(_ *stream.Context, n int64, at time.Time, out func(string)) error {
-		out(line("alarm", n, at))
-		return nil
-	}
-	if a.late, err = stream.OpenTimers(c, "late", ring); err != nil {
+	if a.late, err = a.open(c, "late"); err != nil {
 		return err
 	}
-	a.soon, err = stream.OpenTimers(c, "soon", ring)
+	a.soon, err = a.open(c, "soon")
 	return err
+}
+
+// open returns the function that sets the timers of a name. From format 3 on, only an upgraded job has timers without event
+// time. So a writing run that is refused stores what they would.
+func (a *alarms) open(c *stream.Context, name string) (func(int64, time.Time), error) {
+	timers, err := stream.OpenTimers(c, name, func(_ *stream.Context, n int64, at time.Time, out func(string)) error {
+		out(line("alarm", n, at))
+		return nil
+	})
+	if err == nil || !a.writes {
+		return timers.Set, err
+	}
+	times, err := stream.OpenState[int64, int64](c, name)
+	return func(n int64, at time.Time) { times.Put(n, at.UnixNano()) }, err
 }
 
 func (a *alarms) set(_ *stream.Context, v event, _ func(string)) error {
 	if v.hundredth() {
-		a.late.Set(v.N, v.At.Add(time.Minute))
-		a.soon.Set(v.N, v.At.Add(time.Second))
+		a.late(v.N, v.At.Add(time.Minute))
+		a.soon(v.N, v.At.Add(time.Second))
 	}
 	return nil
 }
