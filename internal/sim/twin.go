@@ -372,6 +372,9 @@ func (f *groupFold) advance(at int64) {
 		}); ok {
 			r.watermark(at, f.emit)
 		}
+		if r, ok := f.folds[st].(*expiryFold); ok && r.clocked && told == over { // its results come until its input ends
+			return
+		}
 		if r, ok := f.folds[st].(interface{ lag(now int64) int64 }); ok {
 			at -= r.lag(at)
 		}
