@@ -23,31 +23,31 @@ func Example_lookup() {
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}} // as many as calls in flight
 
 	type Order struct{ Item, Price string }
-	price := func(ctx context.Context, o Order) (Order, error) {
-		request, err := http.NewRequestWithContext(ctx, "GET", service.URL+"/"+o.Item, nil)
+	price := func(ctx context.Context, item string) (string, error) {
+		request, err := http.NewRequestWithContext(ctx, "GET", service.URL+"/"+item, nil)
 		if err != nil {
-			return o, err
+			return "", err
 		}
 		response, err := client.Do(request)
 		if err != nil {
-			return o, bolt.Outage(err) // no connection, or the timeout: not the order's fault
+			return "", bolt.Outage(err) // no connection, or the timeout: not the order's fault
 		}
 		defer response.Body.Close()
 		body, err := io.ReadAll(response.Body)
 		switch {
 		case err != nil:
-			return o, bolt.Outage(err)
+			return "", bolt.Outage(err)
 		case response.StatusCode != http.StatusOK:
-			return o, fmt.Errorf("price of %s: %s", o.Item, response.Status)
+			return "", fmt.Errorf("price of %s: %s", item, response.Status)
 		}
-		o.Price = string(body)
-		return o, nil
+		return string(body), nil
 	}
 
 	t := stream.New("prices")
 	orders := stream.From(t, "orders", stream.Slice(Order{Item: "tea"}, Order{Item: "coffee"}, Order{Item: "milk"}))
-	priced := stream.Lookup(orders, "price", price,
-		stream.InFlight(32), stream.Timeout(2*time.Second), stream.Backoff(3, 50*time.Millisecond, time.Second))
+	priced := stream.LookupBy(orders, "price", func(o Order) string { return o.Item }, price,
+		func(o Order, price string) Order { o.Price = price; return o },
+		stream.InFlight(32), stream.Timeout(2*time.Second), stream.Backoff(3, 50*time.Millisecond, time.Second), stream.Cache(1000, time.Minute))
 	stream.Update(priced, "print", func(o *Order) { fmt.Println(o.Item, o.Price) })
 	if _, err := askback.Run(context.Background(), t); err != nil {
 		log.Fatal(err)

@@ -48,6 +48,7 @@ var (
 // A Store holds the keyed state of one task. It is not safe for concurrent use: one goroutine, the task's, owns
 // it and its maps.
 type Store struct {
+	//lint:ignore U1000 package rules reads and sets it by the promoted method
 	ruled // those of its task
 
 	tables []*table // in the order of opening
@@ -66,6 +67,7 @@ type Store struct {
 	prefix string // of a view: of their names
 }
 
+//lint:ignore U1000 it is embedded in Store
 type ruled = rules.Holder
 
 // An Opener has a store; bolt.Context is one.

@@ -20,6 +20,7 @@ func (w Windowed[K, T]) CloseIdle() Windowed[K, T] {
 // CloseIdle moves the event time of the step on when every source before it is idle or has ended, far enough to close what waits
 // for it: windows, values of joins and of Sort, timers, keys that expire. So the last results come although no value follows. A
 // value that comes afterwards is late if that event time has passed it. Later steps get the same event time.
+// That may be far ahead, so IdleAfter should be as long as the windows, the timers or the expiry. Joined.CloseIdle differs.
 //
 // Each source that gives the step its event time must declare IdleAfter. The step begins an operator of its own.
 //

@@ -28,7 +28,7 @@
 //	Map, Filter, FlatMap              compute
 //	Update                            changes a value in place: for structs of more than four words
 //	TryMap, TryFlatMap                compute, and may fail or wait
-//	Lookup                            asks a service, with many calls in flight
+//	Lookup, LookupBy                  ask a service, with many calls in flight
 //	KeyBy … Count, Reduce, Aggregate  fold the values of each key; Every puts results out meanwhile, ExpireAfter forgets silent keys, Combine saves work if few keys are frequent
 //	AssignTime                        declares event time, and how late values may come; TimeBy tells that of values that a step has made of another type
 //	Window … Count, AggregateWindow   fold the values of each key and window: Tumbling, Hopping, Days, Weeks, Months, Sessions, AllTime; Late is the stream of what came too late, Revisions that of results which are not final, Combine saves work where many values share a window

@@ -23,21 +23,34 @@ import (
 // step declares IncludePanics. An error made by bolt.Outage is never the value's: the call is repeated for as long as the
 // outage lasts, and the task reports a problem meanwhile.
 func Lookup[T, U any](in Stream[T], name string, f func(ctx context.Context, v T) (U, error), options ...LookupOption) Stream[U] {
-	n := in.t.reader(name, step, in.from, typeOf[T](), f != nil)
+	return LookupBy(in, name, func(v T) T { return v }, f, func(_ T, answer U) U { return answer }, options...)
+}
+
+// LookupBy is Lookup for a service that is asked for a key of each value, such as the item of an order. Join makes the result
+// of the value and the answer. So values with one key can share an answer; see Cache.
+//
+// Key and join have the duties of Map's function. Join must not change the answer.
+func LookupBy[T, K, A, U any](in Stream[T], name string, key func(T) K, f func(ctx context.Context, key K) (A, error), join func(v T, answer A) U,
+	options ...LookupOption,
+) Stream[U] {
+	n := in.t.reader(name, step, in.from, typeOf[T](), key != nil && f != nil && join != nil)
 	out := n.computes(typeOf[U]())
 	spec := n.looksUp(options)
+	if spec.CacheSize > 0 && key != nil {
+		spec.cacheBy(n, KeyBy(Stream[T]{t: n.t}, key).g.route)
+	}
 	n.make = func(x *instance) []push {
-		next, detach := byValue[U](x.push(out)), n.ports[0].typ.detach()
-		question := func(at unsafe.Pointer) func(context.Context) (any, error) {
-			v := *(*T)(at)
+		next, detach := byValue[U](x.push(out)), typeOf[K]().detach()
+		question := func(v unsafe.Pointer) func(context.Context) (any, error) {
+			k := key(*(*T)(v))
 			if detach != nil {
-				detach(unsafe.Pointer(&v))
+				detach(unsafe.Pointer(&k))
 			}
-			return func(ctx context.Context) (any, error) { return f(ctx, v) }
+			return func(ctx context.Context) (any, error) { return f(ctx, k) }
 		}
-		return spec.make(x, n, question, func(answer any) {
-			u, _ := answer.(U) // nil, if U is an interface
-			next(u)
+		return spec.make(x, n, question, func(v unsafe.Pointer, answer any) {
+			a, _ := answer.(A) // nil, if A is an interface
+			next(join(*(*T)(v), a))
 		})
 	}
 	return streamOf[U](out)
@@ -83,25 +96,22 @@ func Backoff(retries int, first, longest time.Duration) LookupOption {
 	}}
 }
 
-// Cache gives each task of a Lookup a cache of up to size answers, each of which is used for the time ttl after it came. A key is
-// as for KeyBy. Values with equal keys get the same answer, so the key must hold all that the answer depends on. They also
+// Cache gives each task a cache of up to size answers, each of which is used for the time ttl after it came. It goes by what the
+// function is given, which must be a type that KeyBy takes: the key of LookupBy, or the whole value of Lookup. Equal keys also
 // share a call that is under way, and its error; errors are not kept. A restarted task begins with an empty cache.
-func Cache[T, K any](key func(T) K, size int, ttl time.Duration) LookupOption {
+func Cache(size int, ttl time.Duration) LookupOption {
 	return LookupOption{func(n *node, s *lookupSpec) {
-		s.CacheSize, s.CacheFor = size, ttl
-		switch {
-		case key == nil:
-			n.t.reject(n.name, "Cache: its function is nil: give one")
-		case n.ports[0].typ != typeOf[T]():
-			n.t.reject(n.name, "Cache: its function takes a %s, and the step reads values of %s: give one that takes these", typeOf[T](), n.ports[0].typ)
-		case size < 1 || ttl <= 0:
-			n.t.reject(n.name, "Cache(key, %d, %v): take a size of at least 1, and a time of more than 0", size, ttl)
-		default:
-			if s.key = KeyBy(Stream[T]{t: n.t}, key).g.route; s.key.err != nil {
-				n.t.reject(n.name, "Cache: its key cannot be a key: %v", s.key.err)
-			}
+		if size < 1 || ttl <= 0 {
+			n.t.reject(n.name, "Cache(%d, %v): take a size of at least 1, and a time of more than 0", size, ttl)
 		}
+		s.CacheSize, s.CacheFor = size, ttl
 	}}
+}
+
+func (s *lookupSpec) cacheBy(n *node, key *keying) {
+	if s.key = key; key.err != nil {
+		n.t.reject(n.name, "Cache goes by what the function is given: use LookupBy, with a key that the answer depends on: %v", key.err)
+	}
 }
 
 // A lookupSpec is a Lookup as declared.
@@ -139,8 +149,8 @@ type lookingUp struct {
 }
 
 // make makes the step's part of a task. Question returns the call for a value, and shares no view with it. Since no step is
-// fused behind a Lookup, emit only encodes an answer: no step can change one that the cache holds.
-func (s *lookupSpec) make(x *instance, n *node, question func(unsafe.Pointer) func(context.Context) (any, error), emit func(any)) []push {
+// fused behind a Lookup, a result is only encoded: no step can change an answer that the cache holds.
+func (s *lookupSpec) make(x *instance, n *node, question func(unsafe.Pointer) func(context.Context) (any, error), emit func(v unsafe.Pointer, answer any)) []push {
 	settings := s.Settings
 	settings.Rounds, settings.Pause, settings.Panics = n.retry.Times, n.retry.Backoff, n.panics
 	l, typ := &lookingUp{calls: lookup.New(settings, &s.strays)}, n.ports[0].typ
@@ -166,7 +176,7 @@ func (s *lookupSpec) make(x *instance, n *node, question func(unsafe.Pointer) fu
 		if l.of = l.of[1:]; err != nil {
 			x.fail(n, err, typ, v)
 		} else {
-			emit(answer)
+			emit(v, answer)
 		}
 	}}}
 }

@@ -17,7 +17,7 @@ import (
 // the zero time.Time.
 //
 // Watermarks follow from the values alone. So a value that comes too late for its window is the same one whatever fails. A single
-// value that is more than two days ahead of all before it does not move event time, as its clock is more likely wrong; see MaxAhead.
+// value that is more than MaxAhead, two days by default, ahead of all before it does not move event time, as its clock is more likely wrong.
 func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late time.Duration) Stream[T] {
 	n := in.t.reader(name, step, in.from, typeOf[T](), of != nil)
 	n.keeps, n.small, n.assigns = true, true, true

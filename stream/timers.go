@@ -127,7 +127,7 @@ func (t *timerSet) put(at time.Time) {
 	p := t.p
 	ns, ok := unixNano(at)
 	if !ok {
-		p.x.setErr(bolt.Permanent(errTime(at)))
+		p.x.setErr(bolt.Permanent(errTimer(at)))
 		return
 	}
 	text := t.text()
@@ -198,4 +198,10 @@ func (t *timerSet) last(limit, reach int64) int64 {
 		}
 	}
 	return last
+}
+
+// errTimer is the error of a timer that is set to no proper event time.
+func errTimer(at time.Time) error {
+	return fmt.Errorf("a timer is set to %s, which is not between the years 1750 and 2200: set it from the time of the value, "+
+		"as Context.EventTime is the zero time before the first watermark", at.Format(time.RFC3339Nano))
 }

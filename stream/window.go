@@ -384,7 +384,11 @@ func Late[T, U any](of Stream[U]) Stream[T] {
 
 func lateOf(t *Topology, from []edge, typ *valueType) []edge {
 	n := producer(t, from, "Late")
-	if n == nil || len(n.late) != 1 || n.late[0].typ != typ {
+	if n != nil && len(n.late) == 1 && n.late[0].typ != typ {
+		t.reject(n.name, "Late[%s]: its late values are of type %s: call Late[%[2]s]", typ, n.late[0].typ)
+		return nil
+	}
+	if n == nil || len(n.late) != 1 {
 		t.reject("", "Late of a step that has no windows of %s: give it the stream of one", typ)
 		return nil
 	}

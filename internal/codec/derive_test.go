@@ -33,9 +33,6 @@ type (
 		inner
 		X string
 	}
-	tagged struct {
-		inner `askback:"in"`
-	}
 	Exported struct {
 		inner
 		X int `askback:"x2"`

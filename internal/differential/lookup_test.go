@@ -57,6 +57,14 @@ func (s *scenario) asking(st *stage, changes bool) *service {
 	return &service{changes: changes, asked: map[string]bool{}}
 }
 
+// A question is a value with its text: as a key alone it would be the same in all zones.
+type question struct {
+	Text  string
+	Value value
+}
+
+func questionOf(v value) question { return question{v.String(), v} }
+
 func lookup(s *scenario, st *stage) {
 	s.has(st, "Lookup")
 	svc, calls := s.asking(st, s.chance(2)), pick(s, 1, 2, 64)
@@ -71,14 +79,15 @@ func lookup(s *scenario, st *stage) {
 	}
 	if s.chance(2) {
 		s.has(st, "Cache")
-		options = append(options, stream.Cache(value.String, pick(s, 1, 100), time.Minute))
+		options = append(options, stream.Cache(pick(s, 1, 100), time.Minute))
 	}
 	if svc.refuses = s.chance(3); svc.refuses {
 		s.has(st, "Drop")
 		st.plain = func(in []value) []value { return mapped(filtered(in, known), answer) }
 	}
+	ask := func(ctx context.Context, q question) (value, error) { return svc.ask(ctx, q.Value) }
 	st.build = func(_ *builder, in pipe) pipe {
-		answers := placed(st, stream.Lookup(in, st.name, svc.ask, options...))
+		answers := placed(st, stream.LookupBy(in, st.name, questionOf, ask, func(_, answer value) value { return answer }, options...))
 		if svc.refuses {
 			answers = answers.Drop()
 		}

@@ -215,7 +215,7 @@ func TestLookupCacheIsNotChangedByALaterStep(t *testing.T) {
 	found := stream.Lookup(in.Stream(), "ask", func(_ context.Context, key []byte) ([]int, error) {
 		calls++
 		return []int{calls}, nil
-	}, stream.Cache(func(key []byte) []byte { return key }, 10, time.Minute))
+	}, stream.Cache(10, time.Minute))
 	out := streamtest.Out(h, "out", stream.Update(found, "change", func(v *[]int) { (*v)[0] *= 10 }))
 	in.Send([]byte("a"), []byte("b"), []byte("a"), []byte("a"))
 	h.Advance(time.Minute)
@@ -249,23 +249,41 @@ func TestLookupMayKeepItsValues(t *testing.T) {
 func TestLookupGivesUpTheValueWhoseKeyPanics(t *testing.T) {
 	h := streamtest.New(t)
 	in := streamtest.In[int](h, "in")
-	found := stream.Lookup(in.Stream(), "ask", func(_ context.Context, n int) (int, error) { return n, nil },
-		stream.Cache(func(n int) int { return 6 / n }, 10, time.Minute))
+	found := stream.LookupBy(in.Stream(), "ask", func(n int) int { return 6 / n }, func(_ context.Context, n int) (int, error) { return n, nil },
+		func(n, _ int) int { return n }, stream.Cache(10, time.Minute))
 	out := streamtest.Out(h, "out", found.Drop().IncludePanics())
 	in.Send(1, 0, 2)
 	h.Finish()
 	same(t, out.Values(), "1", "2")
 }
 
+// Values that share an answer keep their own fields.
+func TestLookupBySharesAnswersAndNotValues(t *testing.T) {
+	h, calls := streamtest.New(t), 0
+	in := streamtest.In[event](h, "in")
+	out := streamtest.Out(h, "out", stream.LookupBy(in.Stream(), "ask", event.key,
+		func(context.Context, string) (int, error) { calls++; return calls, nil },
+		func(e event, answer int) string { return fmt.Sprintf("%s %v %d", e.Key, e.At.Sub(noon), answer) }, stream.Cache(10, time.Minute)))
+	in.Send(at("a", 1), at("b", 2), at("a", 3))
+	h.Finish()
+	same(t, out.Values(), "a 1ns 1", "b 2ns 2", "a 3ns 1")
+}
+
+func TestCacheOfValuesThatAreNoKeys(t *testing.T) {
+	h := streamtest.New(t)
+	in := streamtest.In[[]int](h, "in").Stream()
+	streamtest.Out(h, "out", stream.Lookup(in, "ask", func(context.Context, []int) (int, error) { return 0, nil }, stream.Cache(1, 1)))
+	if err := refusal(h); err == nil || !strings.Contains(err.Error(), "use LookupBy") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestLookupRefusals(t *testing.T) {
 	for want, option := range map[string]stream.LookupOption{
-		"InFlight(0)":           stream.InFlight(0),
-		"Timeout(0s)":           stream.Timeout(0),
-		"Backoff(1, 2ns, 1ns)":  stream.Backoff(1, 2, 1),
-		"Cache(key, 0, 1ns)":    stream.Cache(func(n int) int { return n }, 0, 1),
-		"function takes a bool": stream.Cache(func(b bool) bool { return b }, 1, 1),
-		"cannot be a key":       stream.Cache(func(int) func() { return nil }, 1, 1),
-		"function is nil":       stream.Cache[int, int](nil, 1, 1),
+		"InFlight(0)":          stream.InFlight(0),
+		"Timeout(0s)":          stream.Timeout(0),
+		"Backoff(1, 2ns, 1ns)": stream.Backoff(1, 2, 1),
+		"Cache(0, 1ns)":        stream.Cache(0, 1),
 	} {
 		h := streamtest.New(t)
 		streamtest.Out(h, "out", stream.Lookup(streamtest.In[int](h, "in").Stream(), "ask", quoting(), option))
