@@ -231,7 +231,7 @@ func (e *expiring) advance(now int64) {
 	}
 	e.expire(now)
 	for at, ok := e.held.next(); ok && e.eager && e.x.err == nil && e.certain(at, e.held.peek()); at, ok = e.held.next() {
-		_, _, v := e.held.take()
+		_, v := e.held.take()
 		e.apply(at, v)
 	}
 }

@@ -2,59 +2,45 @@ package stream
 
 import (
 	"encoding/binary"
-	"strconv"
 	"unsafe"
 
 	"github.com/askback/askback/state"
 )
 
 // A hold keeps values until event time reaches them, and releases them in the order of their times. Values of the same
-// time leave by their ranks, and then as they came. Each port has its own type of values.
+// time leave by their ranks, and then as they came.
 //
 // The values are keyed state: the key of one is its time and the number of its arrival. The heap is made of these keys,
 // so a restored task releases the same values in the same order.
 type hold struct {
-	ports []holdPort
-	due   calendar // its numbers have the rank above rankShift, and below it arrival × len(ports) + port
-	ready bool     // the values of a restored task are in the calendar
-	key   [16]byte
+	typ    *valueType
+	detach func(unsafe.Pointer) // nil: the type holds no views
+	values *untyped
+	out    unsafe.Pointer // the value that was released last
+	due    calendar       // its numbers have the rank above rankShift, and the arrival below it
+	ready  bool           // the values of a restored task are in the calendar
+	key    [16]byte
 }
 
 // rankShift leaves room for 4,096 ranks, and for ten million values a second during 14 years.
 const rankShift = 52
 
-type holdPort struct {
-	typ    *valueType
-	detach func(unsafe.Pointer) // nil: the type holds no views
-	values *untyped
-	out    unsafe.Pointer // the value that was released last
-}
-
-// openHold opens a hold, by a name that is unique within the step, with a port for each type.
-func openHold(ctx state.Opener, name string, types ...*valueType) (*hold, error) {
-	h, own := new(hold), ctx.State().Within(name)
-	for port, t := range types {
-		values, err := openUntyped(own, strconv.Itoa(port), asSent(t.Type))
-		if err != nil {
-			return nil, err
-		}
-		h.ports = append(h.ports, holdPort{typ: t, detach: t.detach(), values: values, out: t.make()})
+// openHold opens a hold by a name that is unique within the step.
+func openHold(ctx state.Opener, name string, t *valueType) (*hold, error) {
+	values, err := openUntyped(ctx, name, asSent(t.Type))
+	if err != nil {
+		return nil, err
 	}
-	return h, nil
+	return &hold{typ: t, detach: t.detach(), values: values, out: t.make()}, nil
 }
 
-// putRanked keeps a copy of a value. It leaves after those of the same time and a lower rank, whenever these come.
-func (h *hold) putRanked(rank, port int, at int64, v unsafe.Pointer) {
+// put keeps a copy of a value. It leaves after those of the same time and a lower rank, whenever these come.
+func (h *hold) put(rank int, at int64, v unsafe.Pointer) {
 	h.find()
-	var arrival uint64
-	for i := range h.ports {
-		arrival += h.ports[i].values.NextNumber()
-	}
-	p, d := &h.ports[port], due{at, arrival*uint64(len(h.ports)) + uint64(port)}
-	d.number |= uint64(min(rank, 1<<(64-rankShift)-1)) << rankShift
-	kept := p.values.at(h.text(d))
-	if p.typ.set(kept, v); p.detach != nil {
-		p.detach(kept)
+	d := due{at, uint64(min(rank, 1<<(64-rankShift)-1))<<rankShift | h.values.NextNumber()}
+	kept := h.values.at(h.text(d))
+	if h.typ.set(kept, v); h.detach != nil {
+		h.detach(kept)
 	}
 	h.due.add(d)
 }
@@ -75,24 +61,21 @@ func (h *hold) has(until int64) bool {
 
 // take releases the earliest value; there must be one. The caller may change the value. Its address is valid until the
 // next call of take.
-func (h *hold) take() (port int, at int64, v unsafe.Pointer) {
+func (h *hold) take() (at int64, v unsafe.Pointer) {
 	h.find()
 	d := h.due[0]
 	h.due.remove()
-	port = h.portOf(d)
-	p, key := &h.ports[port], h.text(d)
-	p.typ.set(p.out, p.values.peek(key))
-	p.values.Delete(unsafe.String(&key[0], len(key)))
-	return port, d.at, p.out
+	key := h.text(d)
+	h.typ.set(h.out, h.values.peek(key))
+	h.values.Delete(unsafe.String(&key[0], len(key)))
+	return d.at, h.out
 }
 
 // peek returns the value that take would release, for reading; there must be one.
 func (h *hold) peek() unsafe.Pointer {
 	h.find()
-	return h.ports[h.portOf(h.due[0])].values.peek(h.text(h.due[0]))
+	return h.values.peek(h.text(h.due[0]))
 }
-
-func (h *hold) portOf(d due) int { return int(d.number % (1 << rankShift) % uint64(len(h.ports))) }
 
 // last returns the latest time of a value that is not after limit; minTime if there is none. It looks at all values.
 func (h *hold) last(limit int64) int64 {
@@ -119,10 +102,8 @@ func (h *hold) find() {
 		return
 	}
 	h.ready = true
-	for _, p := range h.ports {
-		for number, key, v := p.values.from(0); v != nil; number, key, v = p.values.from(number + 1) {
-			copy(h.key[:], key)
-			h.due.add(due{int64(binary.BigEndian.Uint64(h.key[:])), binary.BigEndian.Uint64(h.key[8:])})
-		}
+	for number, key, v := h.values.from(0); v != nil; number, key, v = h.values.from(number + 1) {
+		copy(h.key[:], key)
+		h.due.add(due{int64(binary.BigEndian.Uint64(h.key[:])), binary.BigEndian.Uint64(h.key[8:])})
 	}
 }

@@ -90,12 +90,12 @@ func (o *ordering) reached(at int64) bool {
 }
 
 // wait holds the value that has just come.
-func (o *ordering) wait(at int64, v unsafe.Pointer) { o.held.putRanked(o.x.origin.channel, 0, at, v) }
+func (o *ordering) wait(at int64, v unsafe.Pointer) { o.held.put(o.x.origin.channel, at, v) }
 
 // release passes the held values that event time has reached to a function, in order.
 func (o *ordering) release(to func(at int64, v unsafe.Pointer)) {
 	for at, ok := o.held.next(); ok && o.reached(at) && o.x.err == nil; at, ok = o.held.next() {
-		_, _, v := o.held.take()
+		_, v := o.held.take()
 		to(at, v)
 	}
 }

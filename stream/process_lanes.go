@@ -96,7 +96,7 @@ func (p *processing) nextHeld() (first *lane, due int64) {
 
 // release gives the next value of a lane to the processor. The runtime is at another tuple, so an error names this one.
 func (p *processing) release(l *lane) {
-	_, at, v := l.hold.take()
+	at, v := l.hold.take()
 	if !p.once {
 		p.expire(at)
 		p.now = max(p.now, at)

@@ -143,7 +143,7 @@ func (p *processing) take(l *lane, v unsafe.Pointer) error {
 			break
 		}
 		if p.waits && at >= p.mark && !p.ended {
-			l.hold.putRanked(p.origin.channel, 0, at, v)
+			l.hold.put(p.origin.channel, at, v)
 			return nil
 		}
 		p.call = callTime{at, atValue}

@@ -4,7 +4,7 @@
 // The same source is compiled twice: in a copy of a released commit to write a fixture, and in
 // this tree to resume it. So it imports only public packages of Askback. A scenario that has
 // fixtures must never change: add another one. A file that needs more than the API of 0.1 begins
-// with "//go:build !format1", and appends to All in its init.
+// with a constraint such as "//go:build !format1", and appends to All in its init.
 package scenario
 
 import (
