@@ -1,11 +1,9 @@
-package stream_test
+package askback_test
 
 import (
-	"context"
 	"fmt"
 	"time"
 
-	"github.com/askback/askback"
 	"github.com/askback/askback/stream"
 )
 
@@ -33,17 +31,8 @@ func (u *meterUsage) take(_ *stream.Context, r meterReading, out func(string)) e
 	return nil
 }
 
-// A usagePrinter is a sink that prints.
-type usagePrinter struct{}
-
-func (p usagePrinter) New() stream.Writer[string] { return p }
-func (usagePrinter) Write(_ context.Context, line string) error {
-	_, err := fmt.Println(line)
-	return err
-}
-
 // Readings come out of order, and one comes twice. The Process gets each once, and those of a meter in the order of time.
-func ExampleKeyed_Sort() {
+func Example_sort() {
 	at := func(minute int) time.Time { return time.Date(2026, 1, 1, 12, minute, 0, 0, time.UTC) }
 
 	t := stream.New("meters")
@@ -54,11 +43,7 @@ func ExampleKeyed_Sort() {
 	sorted := stream.KeyBy(once, meterReading.meter).Sort("sort").DropLate()
 	usage := stream.Process("usage", func() *meterUsage { return new(meterUsage) },
 		stream.OnKeyed(stream.KeyBy(sorted, meterReading.meter), (*meterUsage).take))
-	stream.To(usage, "print", usagePrinter{})
-
-	if _, err := askback.Run(context.Background(), t); err != nil {
-		fmt.Println(err)
-	}
+	printLines(t, usage)
 	// Output:
 	// 12:01 gas +10
 	// 12:02 gas +5

@@ -263,7 +263,7 @@ func TestUnreadSideOutput(t *testing.T) {
 	}
 }
 
-// Bytes without content are nil behind a channel, in every kind of type.
+// Nil and empty bytes stay apart behind a channel, in every kind of type.
 func TestEmptyBytes(t *testing.T) {
 	type bytes struct{ B []byte }
 	type more struct {
@@ -285,7 +285,7 @@ func TestEmptyBytes(t *testing.T) {
 	}
 	h.Finish()
 	for _, out := range outs {
-		if got := out.Values(); !slices.Equal(got, []bool{true, true, false, true}) {
+		if got := out.Values(); !slices.Equal(got, []bool{true, false, false, false}) {
 			t.Errorf("nil: %v", got)
 		}
 	}

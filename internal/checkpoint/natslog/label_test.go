@@ -1,6 +1,7 @@
 package natslog
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -29,7 +30,7 @@ func TestLabelGoesBackWithTheLog(t *testing.T) {
 func TestLayoutGoesBackWithTheLog(t *testing.T) {
 	old := Label{Format: stored.Format, Plan: 0xa, Messages: 0xa, Layout: 2}
 	metadata := Label{Format: stored.Format, Plan: 0xa, Messages: 0xa, Layout: 3}.into(nil)
-	metadata[beforeKey] = "100 2 a 2"
+	metadata[beforeKey] = fmt.Sprint("100 ", stored.Format, " a 2")
 	got, wentBack := labelOf(&jetstream.StreamInfo{Config: jetstream.StreamConfig{Metadata: metadata}, State: jetstream.StreamState{LastSeq: 99}})
 	if got.Messages = old.Messages; got != old || !wentBack || old.into(metadata)[beforeKey] != "" {
 		t.Errorf("%+v, %v, and then %v", got, wentBack, old.into(metadata))
