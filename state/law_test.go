@@ -153,7 +153,7 @@ func TestATypeGainsAnEmbeddedTime(t *testing.T) {
 func upgrade[V any](t *testing.T, kind string, old, read, later V) {
 	t.Helper()
 	s := NewStore()
-	rules.Set(s, rules.Second)
+	s.rules = rules.Second
 	m := must.Get(Open[int, V](s.Within("step"), "m"))
 	m.Put(1, old)
 	m.Put(2, old)

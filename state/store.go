@@ -48,8 +48,7 @@ var (
 // A Store holds the keyed state of one task. It is not safe for concurrent use: one goroutine, the task's, owns
 // it and its maps.
 type Store struct {
-	//lint:ignore U1000 package rules reads and sets it by the promoted method
-	ruled // those of its task
+	rules rules.Rules // those of its task
 
 	tables []*table // in the order of opening
 	kept   []kept   // sections restored for maps that are not open yet, in the order restored
@@ -67,8 +66,7 @@ type Store struct {
 	prefix string // of a view: of their names
 }
 
-//lint:ignore U1000 it is embedded in Store
-type ruled = rules.Holder
+func init() { rules.SetForStore = func(s any, r rules.Rules) { s.(*Store).rules = r } }
 
 // An Opener has a store; bolt.Context is one.
 type Opener interface{ State() *Store }
@@ -155,7 +153,7 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 	if err != nil {
 		return fmt.Errorf("open map %q: %w: %w", name, ErrValue, err)
 	}
-	if rules.Of(s).StoresByMsgpack() {
+	if s.rules.StoresByMsgpack() {
 		form = formerKind(value, form)
 	}
 	*m = table{name: name, kind: keyKindOf(key, s.seed), value: form, memory: memoryOf(value)}

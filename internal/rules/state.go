@@ -9,15 +9,6 @@ func (r Rules) StoresByMsgpack() bool { return r.upTo(Second) }
 // NaN, and an instant once for each zone.
 func (r Rules) DistinctByEquality() bool { return r.upTo(Second) }
 
-// A Holder, embedded in a public type, gives it rules without a name that its users could see.
-type Holder struct{ rules Rules }
-
-func (h *Holder) held() *Rules { return &h.rules }
-
-type holder interface{ held() *Rules }
-
-// Set sets the rules of what embeds a Holder. Until then they are the latest.
-func Set(h holder, r Rules) { *h.held() = r }
-
-// Of returns the rules of what embeds a Holder.
-func Of(h holder) Rules { return *h.held() }
+// SetForStore gives a *state.Store its rules; until then it has the latest. Package state sets this variable, since a
+// method would be part of its public API.
+var SetForStore func(store any, r Rules)

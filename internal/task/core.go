@@ -145,7 +145,7 @@ func (c *Counters) Add(d Counters) {
 func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env Env) (*Core, error) {
 	cfg.applyDefaults()
 	c := &Core{cfg: cfg, env: env, lost: cfg.Lost, store: state.NewStore()}
-	rules.Set(c.store, cfg.Rules)
+	rules.SetForStore(c.store, cfg.Rules)
 	c.ctx = position.WithYield(ctx, &c.yielding)
 	context.AfterFunc(ctx, c.Stop)
 	restored := false
