@@ -47,7 +47,7 @@ type step struct {
 
 // raced are the packages that start goroutines. The machines and the simulator have one each.
 var raced = []string{
-	".", "./internal/task/...", "./internal/executor/...", "./internal/channel/...", "./internal/checkpoint/...", "./bolt/...", "./spout/...",
+	".", "./internal/task/...", "./internal/executor/...", "./internal/lookup/...", "./internal/channel/...", "./internal/checkpoint/...", "./bolt/...", "./spout/...",
 	"./connect/...", "./internal/cluster/...", "./examples/...",
 }
 
