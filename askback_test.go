@@ -18,7 +18,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
-	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"

@@ -1,10 +1,10 @@
 package askback
 
 import (
-	"github.com/askback/askback/internal/channel"
-	"github.com/askback/askback/internal/channel/localchan"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/inject"
+	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/faults"
-	"github.com/askback/askback/internal/channel"
-	"github.com/askback/askback/internal/inject"
+	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"

@@ -1,10 +1,10 @@
 package askback
 
 import (
-	"github.com/askback/askback/internal/channel/natschan"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )

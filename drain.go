@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/askback/askback/internal/drain"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/task/drain"
 	"github.com/askback/askback/msgid"
 )
 

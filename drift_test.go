@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 )
 

@@ -3,13 +3,13 @@ package askback
 import (
 	"errors"
 
-	"github.com/askback/askback/internal/channel/natschan"
-	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
-	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/natschan"
+	"github.com/askback/askback/internal/transport/natschan/embed"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // Errors of Run, found by errors.Is. The message of the error itself names task, channel and position.

@@ -18,22 +18,30 @@ import (
 const module = "github.com/askback/askback"
 
 // house is the order of the packages: each may import those before it. A package below one of them, such as
-// internal/channel/natschan, is on its floor, unless it has one of its own. The root package is called ".".
+// internal/transport/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
-	"internal/suite", "internal/build", "internal/stored", "internal/rules", "internal/drain", "internal/meaning", "internal/numeral", "internal/profile", "msgid", "strategy", "internal/wire", "internal/short", "internal/retry", "internal/filelock", "internal/interrupt", "internal/unsaved", "internal/hotkeys", "internal/linger", "internal/must", "internal/surface", "internal/health", "internal/activity", "internal/eventtime", "internal/seeds", "tuple", "internal/codec", "state", "internal/natstest", "internal/browsertest", "internal/look", "internal/probe", "internal/janitor", "internal/pgtest", "internal/disktest", "internal/nightly", "internal/natscheck", "internal/position", "internal/plaintext", "internal/gather", "bolt", "internal/lookup",
-	"internal/words", "spout", "topology", "stream", "connect",
-	"internal/channel", "internal/checkpoint", "internal/checkpoint/logfile", "internal/recovery", "internal/recovery/acker/tracking", "internal/recovery/acker", "internal/strategies",
+	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules", "internal/stored/meaning", "internal/task/drain",
+	"msgid", "strategy", "internal/codec/wire", "internal/codec/short", "internal/task/unsaved", "internal/task/linger", "internal/testkit/must", "internal/testkit/surface",
+	"internal/status/hotkeys", "internal/status/health", "internal/status/activity", "internal/eventtime", "internal/sim/seeds",
+	"tuple", "internal/codec", "state",
+	"internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look", "internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest",
+	"internal/testkit/disktest", "internal/testkit/nightly", "internal/transport/natscheck",
+	"internal/connector", "bolt", "internal/operator/lookup", "internal/tools/words", "spout", "topology", "stream", "connect",
+	"channel", "internal/transport",
+	"internal/checkpoint", "internal/checkpoint/logfile",
+	"internal/recovery", "backtrack", "internal/recovery/recoverytest", "internal/recovery/acker/tracking", "internal/recovery/acker", "internal/recovery/strategies",
 	"internal/task", "internal/task/migrate", "internal/executor", "internal/replay", "internal/sim", "stream/streamtest",
 	"internal/cluster/schedule", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret", "internal/cluster/auth",
-	"internal/cluster/nimbus/core", "internal/cluster/nimbus/loop", "internal/cluster/nimbus", "internal/cluster/supervisor/core", "internal/cluster/supervisor", "internal/cluster/worker/core", "internal/cluster/worker", "internal/clustersim",
-	"internal/cluster/client", "internal/cluster/view", "internal/web/layout", "internal/web", "internal/metrics", "internal/inject", "internal/slogzap", ".", "faults", "cli", "connect/journal",
-	"internal/settings", "internal/compat/scenario", "internal", "internal/scores", "bench/nexmark", "bench/nexmark/queries", "bench", "cmd", "examples",
+	"internal/cluster/nimbus/core", "internal/cluster/nimbus/loop", "internal/cluster/nimbus", "internal/cluster/supervisor/core", "internal/cluster/supervisor", "internal/cluster/worker/core", "internal/cluster/worker", "internal/sim/clustersim",
+	"internal/cluster/client", "internal/cluster/view", "internal/web/layout", "internal/web", "internal/metrics", "internal/executor/inject", ".", "faults", "cli", "connect/journal",
+	"internal/cluster/settings", "internal/cluster/daemon", "internal/cluster/election", "internal/compat/scenario", "internal", "internal/report/scores",
+	"bench/nexmark", "bench/nexmark/queries", "bench", "cmd", "examples",
 }
 
 // machines decide and do not act: time reaches them as a tick, chance as a seed, and the rest as an event. Their
 // tests are free.
 var machines = []string{
-	"internal/recovery", "internal/recovery/backtrack", "internal/recovery/ack", "internal/recovery/acker",
+	"internal/recovery", "backtrack", "internal/recovery/ack", "internal/recovery/acker",
 	"internal/recovery/acker/tracking", "internal/recovery/barrier", "internal/recovery/none", "internal/cluster/schedule",
 }
 
@@ -42,36 +50,36 @@ var notForMachines = []string{"context", "crypto/rand", "io/fs", "math/rand", "m
 
 // natsUsers are the places where NATS may be imported, besides tests.
 var natsUsers = []string{
-	"internal/channel/natschan", "internal/checkpoint/natslog", "connect/jetstream", "connect/journal", "bench",
+	"internal/transport/natschan", "internal/checkpoint/natslog", "connect/jetstream", "connect/journal", "bench",
 	"internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret", "internal/cluster/auth", "internal/cluster/nimbus",
-	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client", "internal/cluster/standin", "cmd", "internal/natstest", "internal/natscheck",
-	"internal/clustertest/hostile", "internal/compat/scenario", "internal/election", "internal/metrics",
+	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client", "internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck",
+	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election", "internal/metrics",
 }
 
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are
 // free.
 var pure = map[string][]string{
-	"internal/cluster":                 {"msgid", "internal/build", "internal/recovery", "internal/health", "internal/activity", "internal/eventtime"},
+	"internal/cluster":                 {"msgid", "internal/base/build", "internal/recovery", "internal/status/health", "internal/status/activity", "internal/eventtime"},
 	"internal/cluster/schedule":        {"msgid"},
 	"internal/cluster/lease":           {"internal/cluster"},
 	"internal/cluster/follow":          {"internal/cluster/lease"},
-	"internal/cluster/nimbus/core":     {"msgid", "internal/cluster", "internal/cluster/schedule", "internal/drain", "internal/health", "internal/numeral"},
+	"internal/cluster/nimbus/core":     {"msgid", "internal/cluster", "internal/cluster/schedule", "internal/task/drain", "internal/status/health", "internal/base/numeral"},
 	"internal/cluster/nimbus/loop":     {"internal/cluster", "internal/cluster/nimbus/core"},
 	"internal/cluster/supervisor/core": {"msgid", "internal/cluster"},
-	"internal/clustersim": {
-		"msgid", "internal/seeds", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/nimbus/core", "internal/cluster/nimbus/loop",
+	"internal/sim/clustersim": {
+		"msgid", "internal/sim/seeds", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/nimbus/core", "internal/cluster/nimbus/loop",
 		"internal/cluster/supervisor/core", "internal/cluster/worker/core",
 	},
 	"internal/cluster/worker/core": {"msgid", "internal/cluster"},
-	"internal/cluster/view":        {"msgid", "internal/build", "internal/cluster", "internal/health", "internal/activity", "internal/eventtime"},
+	"internal/cluster/view":        {"msgid", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime"},
 }
 
 // testKits are for tests, which may import them from any floor. Other code may not, but for the places in
 // usesTestKits.
-var testKits = []string{"faults", "cli", "internal/surface", "internal/must", "internal/browsertest", "bolt/bolttest", "internal/cluster/standin", "internal/storytest", "internal/metrics/metricstest", "stream/streamtest", "internal/plaintext/savedtest"}
+var testKits = []string{"faults", "cli", "internal/testkit/surface", "internal/testkit/must", "internal/testkit/browsertest", "bolt/bolttest", "internal/recovery/recoverytest", "internal/cluster/standin", "internal/testkit/storytest", "internal/metrics/metricstest", "stream/streamtest", "internal/connector/plaintext/savedtest"}
 
 // usesTestKits are the programs and examples that show faults.
-var usesTestKits = []string{"cli", "examples", "internal/wordcheck", "internal/compat"}
+var usesTestKits = []string{"cli", "examples", "internal/tools/wordcheck", "internal/compat"}
 
 // Imports run downward only.
 func TestImportFloors(t *testing.T) {

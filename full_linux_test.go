@@ -10,9 +10,9 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/disktest"
-	"github.com/askback/askback/internal/nightly"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/disktest"
+	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"

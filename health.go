@@ -8,7 +8,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/metrics"
-	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/metrics/probe"
 	"github.com/askback/askback/msgid"
 )
 

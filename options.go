@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/askback/askback/internal/inject"
-	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/strategy"
 )
 

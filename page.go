@@ -6,11 +6,11 @@ import (
 	"os"
 	"time"
 
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/web"
 )
 

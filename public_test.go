@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // Programs import at most so many packages.

@@ -1,8 +1,8 @@
 package askback
 
 import (
-	"github.com/askback/askback/internal/channel/natschan"
-	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/transport/natschan"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // WithCredentials logs in at the server of WithServer with a .creds file, which has a user's JWT and the seed of its key.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/cluster/auth"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // onServer runs the squares on a server, and checks them unless the run has failed or resumed.

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
-	"github.com/askback/askback/internal/drain"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/retry"
-	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/drain"
 	"github.com/askback/askback/topology"
 )
 

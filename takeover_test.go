@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/inject"
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 )
 

@@ -9,7 +9,7 @@ import (
 )
 
 // seen are the packages whose errors runs and commands show.
-var seen = []string{"connect/files", "internal/channel", "internal/checkpoint", "internal/cluster", "internal/executor", "internal/settings", "internal/task"}
+var seen = []string{"connect/files", "channel", "internal/transport", "internal/checkpoint", "internal/cluster", "internal/executor", "internal/task"}
 
 // Errors of these packages name the thing, and not the package, which users do not know.
 func TestErrorsNameNoPackage(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // Tuples are on the server's subjects if they shall travel there, and on none by default.

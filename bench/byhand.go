@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/tuple"
 )
 

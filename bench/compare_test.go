@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/report"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // TestMain lets the test binary be the processes that a comparison starts.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/askback/askback/internal/channel/natschan/embed"
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/tools/words"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/tuple"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/channel"
-	"github.com/askback/askback/internal/inject"
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/strategy"
 )
 

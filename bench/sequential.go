@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/tools/words"
 )
 
 // Sequential is what is measured beside the strategies: the program that a user would write who needs no engine, a plain loop

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/suite"
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/tools/words"
 )
 
 // A plain loop does all the work of its inputs, and reports it as a strategy does.

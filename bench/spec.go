@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/strategies"
+	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
 )

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/spout"
 )
 

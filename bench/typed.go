@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"

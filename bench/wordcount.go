@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"

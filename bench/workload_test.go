@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // short is a measurement that takes half a second.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/askback/askback/internal/gather"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 )
 

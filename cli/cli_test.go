@@ -21,7 +21,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/cli"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"

@@ -9,8 +9,8 @@ import (
 	"os"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/inject"
-	"github.com/askback/askback/internal/interrupt"
+	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/topology"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/metrics/probe"
 )
 
 // serveHealth serves the page, /readyz, /livez and /metrics on an address of loopback, until close is called.

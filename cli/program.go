@@ -12,9 +12,9 @@ import (
 	"syscall"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
+	"github.com/askback/askback/internal/base/interrupt"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/interrupt"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/topology"
 )

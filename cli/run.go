@@ -17,7 +17,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/inject"
+	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/stored"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // Secrets of a local run come from files, and of a cluster by descriptor; --secret-env sets a variable to one. None is in the

@@ -10,7 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/surface"
+	"github.com/askback/askback/internal/testkit/surface"
 	"github.com/askback/askback/topology"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/numeral"
+	"github.com/askback/askback/internal/base/numeral"
 )
 
 // An eventTime is how far event time has come in an operator, as --json prints it.

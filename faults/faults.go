@@ -8,7 +8,7 @@ package faults
 
 import (
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/inject"
+	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/unsaved"
+	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/spout"
 )
 

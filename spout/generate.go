@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/position"
+	"github.com/askback/askback/internal/connector/position"
 )
 
 // A Generator is a source that computes its tuples. Make one with Generate, and do not change it once a topology

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // TestSourcesShareAndResume holds every generated source to the contract: tasks share the input, and a task that seeks to a

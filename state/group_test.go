@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // AtEach and EntryEach do what At and Entry do, also when their loop deletes entries, and increments hold their changes.

@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/askback/askback/internal/short"
+	"github.com/askback/askback/internal/codec/short"
 )
 
 // Key is what may key a map: text or an integer.

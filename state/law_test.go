@@ -15,8 +15,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 type (

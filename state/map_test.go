@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 func TestOpenRefuses(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // snap takes a snapshot.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // Errors of Open.

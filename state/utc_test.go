@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // A time in a value has the same text after a restore, in whatever zone the machine is.

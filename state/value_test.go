@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 type inner struct {

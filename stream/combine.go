@@ -8,9 +8,9 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/meaning"
-	"github.com/askback/askback/internal/rules"
-	"github.com/askback/askback/internal/short"
+	"github.com/askback/askback/internal/codec/short"
+	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"unsafe"
 
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )

@@ -6,7 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // Deduplicate lets a value pass unless one of its key has passed whose event time is less than d from its own, before

@@ -6,8 +6,8 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/tuple"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // formUnder returns the form in which values of a type travel under some rules. ToExact tells that they go to an exactSink.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/rules"
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/state"
 )
 

@@ -3,7 +3,7 @@ package stream
 import (
 	"context"
 
-	"github.com/askback/askback/internal/gather"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 )
 
 // Calendar windows follow each other without a gap through the whole range of event time, and each begins where the clocks pass its beginning.

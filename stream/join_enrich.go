@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // An Enriched is a stream that is to be joined to a table whose rows change in time.

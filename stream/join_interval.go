@@ -6,7 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // join adds the step. With left or right, values of that side come without partner, too.

@@ -6,7 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // A Keyed is a stream by key: the values with equal keys come to the same task of the step that reads it.

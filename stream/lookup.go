@@ -6,7 +6,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/askback/askback/internal/lookup"
+	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )

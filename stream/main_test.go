@@ -3,7 +3,7 @@ package stream_test
 import (
 	"testing"
 
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 func TestMain(m *testing.M) { suite.Simulations(m) }

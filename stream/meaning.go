@@ -3,7 +3,7 @@ package stream
 import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // Meaning implements meaning.Describer.

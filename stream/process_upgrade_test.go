@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/state"
 )
 

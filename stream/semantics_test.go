@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 )
 

@@ -4,7 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // Sort returns the values of a stream in the order of their event times. A value waits until event time has reached it.

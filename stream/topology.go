@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )

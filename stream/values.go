@@ -8,8 +8,8 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/rules"
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
 

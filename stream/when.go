@@ -6,7 +6,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // TimeBy declares when the values of the stream happened, for a Window, Join or Enrich that reads it. AssignTime has declared it also for the steps behind,

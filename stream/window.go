@@ -8,7 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // Windows tell how event time is divided. Tumbling, Hopping, Days, Weeks, Months, Sessions and AllTime make them.

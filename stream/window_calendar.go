@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // The usual lengths of calendar windows, in seconds. That of a month is the mean of 400 years.

@@ -8,7 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/meaning"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // AggregateLast aggregates the values of each key in count windows: after every so many values of a key it emits the result of the

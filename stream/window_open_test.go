@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // A windowTask is one task of a window step that a test gives hits and watermarks. Its output is dropped.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/meaning"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
 )
 

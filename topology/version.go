@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/askback/askback/internal/meaning"
-	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/strategy"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
 )
 
 // Values appends values by their types: the integers, floats, string, []byte, bool, nil and time.Time as the

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/msgid"
 )
 

@@ -3,7 +3,7 @@ package tuple
 import (
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/askback/askback/internal/short"
+	"github.com/askback/askback/internal/codec/short"
 )
 
 // Hash returns the hash of b by which tuples are grouped.

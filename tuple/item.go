@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
 )
 
 // An Item is an element of a channel's stream. Each item has a sequence number of its own, so that a replay

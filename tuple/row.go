@@ -8,8 +8,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/askback/askback/internal/short"
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/short"
+	"github.com/askback/askback/internal/codec/wire"
 )
 
 // Errors of writing.

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
 )
 
 // Summary renders the tuple for errors and logs: its fields by name with their values, {word: "to", n: 3}, in no more

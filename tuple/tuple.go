@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/msgid"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/suite"
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/tools/words"
 )
 
 // Both programs compile, from the sources in the binary, and a second build has nothing to do.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bench/nexmark"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // rows writes results as Flink writes tuples: their fields in brackets. Elements of an array are fields with numbers.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster/supervisor"
-	"github.com/askback/askback/internal/numeral"
 )
 
 // Names of a development cluster.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // The workers of a development cluster that was killed end when the next one starts, and its directory goes.

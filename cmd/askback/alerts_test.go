@@ -22,10 +22,10 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/daemon"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/metrics/metricstest"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"

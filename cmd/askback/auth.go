@@ -10,7 +10,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/settings"
+	"github.com/askback/askback/internal/cluster/settings"
 )
 
 func authCommand() *cobra.Command {

@@ -18,7 +18,7 @@ import (
 	"github.com/askback/askback/bench"
 	"github.com/askback/askback/bench/peers"
 	"github.com/askback/askback/internal/report"
-	"github.com/askback/askback/internal/scores"
+	"github.com/askback/askback/internal/report/scores"
 )
 
 // scoresFlags are the command line of bench scores.

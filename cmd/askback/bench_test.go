@@ -15,9 +15,9 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/cli"
-	"github.com/askback/askback/internal/daemon"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/report"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )

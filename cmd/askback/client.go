@@ -13,9 +13,9 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/daemon"
-	"github.com/askback/askback/internal/settings"
+	"github.com/askback/askback/internal/cluster/settings"
 )
 
 // clientFlags are the flags of all commands that send requests to a cluster.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/cluster/settings"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/settings"
 	"github.com/askback/askback/msgid"
 )
 

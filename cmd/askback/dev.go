@@ -15,15 +15,15 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
 	"github.com/askback/askback/internal/cluster/supervisor"
-	"github.com/askback/askback/internal/daemon"
-	"github.com/askback/askback/internal/interrupt"
-	"github.com/askback/askback/internal/numeral"
-	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/metrics/probe"
 	"github.com/askback/askback/internal/stored"
 )
 

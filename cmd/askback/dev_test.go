@@ -25,10 +25,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/daemon"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"

@@ -11,8 +11,8 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/daemon"
 )
 
 // Exit statuses, for scripts.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 func TestNewerDirectories(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/standin"
-	"github.com/askback/askback/internal/daemon"
 )
 
 // follow runs a command line with --follow, and interrupts it a while after it has printed a text. It must not end before.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/askback/askback/internal/daemon"
-	"github.com/askback/askback/internal/interrupt"
+	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/cluster/daemon"
 )
 
 func main() {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/askback/askback/internal/daemon"
+	"github.com/askback/askback/internal/cluster/daemon"
 )
 
 func manualsCommand() *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A new module builds, passes its test, and is a topology program.

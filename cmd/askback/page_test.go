@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/browsertest"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/metrics/metricstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/browsertest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/askback/askback/internal/base/profile"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/probe"
-	"github.com/askback/askback/internal/profile"
+	"github.com/askback/askback/internal/metrics/probe"
 	"github.com/askback/askback/msgid"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // Two builds with -trimpath from two directories are the same, byte for byte.

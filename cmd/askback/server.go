@@ -18,12 +18,12 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/spf13/cobra"
 
-	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/cluster/election"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/election"
-	"github.com/askback/askback/internal/interrupt"
-	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/metrics/probe"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 func serverCommand() *cobra.Command {

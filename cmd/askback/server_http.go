@@ -8,9 +8,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/spf13/pflag"
 
-	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/metrics"
-	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/metrics/probe"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // bindHTTP adds the flags of the address where a server reports how it is.

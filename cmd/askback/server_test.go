@@ -20,8 +20,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/metrics/metricstest"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // A screen holds the output so far of a command that still runs.

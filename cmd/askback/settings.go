@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/askback/askback/internal/daemon"
-	"github.com/askback/askback/internal/settings"
+	"github.com/askback/askback/internal/cluster/daemon"
+	"github.com/askback/askback/internal/cluster/settings"
 )
 
 func settingsCommand() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/askback/askback/internal/clustersim"
+	"github.com/askback/askback/internal/sim/clustersim"
 )
 
 // simClusterFlags are the command line of sim cluster.

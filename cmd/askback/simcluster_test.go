@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/clustersim"
+	"github.com/askback/askback/internal/sim/clustersim"
 )
 
 func TestSimCluster(t *testing.T) {

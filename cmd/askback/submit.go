@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/cluster/settings"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/numeral"
-	"github.com/askback/askback/internal/settings"
 )
 
 func submitCommand() *cobra.Command {

@@ -11,14 +11,14 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/clustersim"
-	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/internal/report"
-	"github.com/askback/askback/internal/scores"
+	"github.com/askback/askback/internal/report/scores"
 	"github.com/askback/askback/internal/sim"
-	"github.com/askback/askback/internal/surface"
+	"github.com/askback/askback/internal/sim/clustersim"
+	"github.com/askback/askback/internal/testkit/surface"
 )
 
 // printed has a value of the type that each command prints with --json.
@@ -88,7 +88,7 @@ func TestSurface(t *testing.T) {
 	l.JSON("askback explain --follow", view.Event{})
 	l.JSON("/readyz of askback server", serverHealth{})
 	l.JSON("/readyz of askback ui", uiHealth{})
-	for _, dir := range []string{".", "../../internal/cluster/view", "../../internal/scores"} {
+	for _, dir := range []string{".", "../../internal/cluster/view", "../../internal/report/scores"} {
 		l.Covers(dir)
 	}
 	l.Check()

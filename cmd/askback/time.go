@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/numeral"
 
 	"github.com/spf13/cobra"
 )

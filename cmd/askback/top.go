@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/askback/askback/internal/activity"
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/numeral"
+	"github.com/askback/askback/internal/status/activity"
 )
 
 func topCommand() *cobra.Command {

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/activity"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/activity"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/askback/askback/internal/cluster/client"
-	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/metrics/probe"
 	"github.com/askback/askback/internal/web"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/daemon"
 	"github.com/askback/askback/internal/stored"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/plaintext/savedtest"
+	"github.com/askback/askback/internal/connector/plaintext/savedtest"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream/streamtest"
 )
 

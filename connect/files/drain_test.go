@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/plaintext/savedtest"
+	"github.com/askback/askback/internal/connector/plaintext/savedtest"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 type (

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // Under the first rules the source emits and stores what release 0.1 did. Under the latest it goes on from each of these

@@ -14,9 +14,9 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/plaintext/savedtest"
-	"github.com/askback/askback/internal/position"
+	"github.com/askback/askback/internal/connector/plaintext/savedtest"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"

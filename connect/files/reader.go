@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/plaintext"
-	"github.com/askback/askback/internal/position"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/connector/plaintext"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // eachReceipt runs a test with either kind of receipt.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )

@@ -8,7 +8,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/askback/askback/internal/plaintext"
+	"github.com/askback/askback/internal/connector/plaintext"
 )
 
 // A form says how the bytes of a file become lines. A position holds it: a file is read to its end as it was begun.

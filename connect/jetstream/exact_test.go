@@ -15,11 +15,11 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/retry"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
 )
 

@@ -17,9 +17,9 @@ import (
 
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/spout"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )

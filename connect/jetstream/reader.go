@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/spout"
 )
 

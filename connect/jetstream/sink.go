@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/tuple"

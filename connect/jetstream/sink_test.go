@@ -19,8 +19,8 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )

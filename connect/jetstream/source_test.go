@@ -18,8 +18,8 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
-	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/spout"
 )
 

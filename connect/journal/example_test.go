@@ -14,7 +14,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/jetstream"
 	"github.com/askback/askback/connect/journal"
-	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/topology"
 )
 

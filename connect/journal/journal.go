@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
 

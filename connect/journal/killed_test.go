@@ -23,9 +23,9 @@ import (
 
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/nightly"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
 )
 

@@ -18,7 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/connect/journal"
-	"github.com/askback/askback/internal/channel/natschan/embed"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // TestMain lets the test binary be a NATS server or a journal: a process of its own can be killed.

@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/connect/journal"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 func TestStreamThatExists(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/connect/journal"
-	"github.com/askback/askback/internal/surface"
+	"github.com/askback/askback/internal/testkit/surface"
 )
 
 var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")

@@ -14,8 +14,8 @@ import (
 	"github.com/askback/askback/connect/jetstream"
 	"github.com/askback/askback/connect/journal"
 	"github.com/askback/askback/faults"
-	"github.com/askback/askback/internal/channel/natschan/embed"
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/tools/words"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/topology"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 )
 

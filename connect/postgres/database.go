@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/base/retry"
 )
 
 // database is what one task does in the database besides its rows: it keeps the position.

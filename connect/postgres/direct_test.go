@@ -15,8 +15,8 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/pgtest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/pgtest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/nightly"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/gather"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A user with all grants on a table of format 0 is told what its owner must do, and needs no more

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // TestBarriersAndServerKilled: tasks are killed and all go back, and the server is killed on the way, with what it had

@@ -6,8 +6,8 @@ package main
 
 import (
 	"github.com/askback/askback/connect/files"
-	"github.com/askback/askback/internal/wordcheck"
-	"github.com/askback/askback/internal/words"
+	"github.com/askback/askback/internal/tools/wordcheck"
+	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )

@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
-	"github.com/askback/askback/internal/wordcheck"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/tools/wordcheck"
 )
 
 // TestMain lets the test binary be the program and a NATS server: processes of their own can be killed.

@@ -4,11 +4,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/askback/askback/internal/activity"
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/health"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status/activity"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
 

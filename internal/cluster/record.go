@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/msgid"
 )

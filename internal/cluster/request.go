@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/askback/askback/internal/build"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/base/build"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
 

@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/askback/askback/internal/surface"
+	"github.com/askback/askback/internal/testkit/surface"
 )
 
 var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )

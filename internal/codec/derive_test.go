@@ -11,7 +11,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/tuple"
 )
 

@@ -18,8 +18,8 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/tuple"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/tuple"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/tuple"
 )
 

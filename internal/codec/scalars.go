@@ -6,7 +6,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/askback/askback/internal/wire"
+	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/tuple"
 )
 

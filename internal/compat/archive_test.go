@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/askback/askback/internal/must"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // pack returns a directory as a compressed archive, without times, owners and pipes.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/compat/scenario"
-	"github.com/askback/askback/internal/janitor"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // The fixture of a cluster is the directory of a site. It has no credentials, which would expire.

@@ -17,10 +17,10 @@ import (
 
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/compat/deploy"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/nightly"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 var deploys = flag.Int("deploys", 0, "how many times TestDeploy… deploy a changed function, and the old one again (default 4, at night 20)")

@@ -14,14 +14,14 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/compat/scenario"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/pgtest"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/pgtest"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/strategy"
 )
 

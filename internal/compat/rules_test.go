@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // markedFiles is how many files with a byte order mark the program of package marks reads. A last one is in UTF-16.

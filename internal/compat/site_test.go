@@ -21,10 +21,10 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/compat/scenario"
-	"github.com/askback/askback/internal/janitor"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A site is a cluster on loopback whose processes may be of different releases. Where a method

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 const release01 = "1dc1913"

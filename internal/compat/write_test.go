@@ -15,10 +15,10 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/compat/scenario"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/pgtest"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/pgtest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 var commit = flag.String("commit", "", "the commit whose fixtures TestWriteFixtures writes")

@@ -3,8 +3,8 @@ package executor
 import (
 	"fmt"
 
-	"github.com/askback/askback/internal/drain"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/task/drain"
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/msgid"
 )

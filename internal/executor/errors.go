@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/stored"

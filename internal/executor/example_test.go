@@ -6,13 +6,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/channel/natschan"
-	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/transport/natschan"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 )

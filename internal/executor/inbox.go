@@ -3,7 +3,7 @@ package executor
 import (
 	"sync"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 )
 
 // An inbox is the one way to a task's goroutine, for messages from the transport and for answers of its log. It is

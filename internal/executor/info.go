@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/askback/askback/internal/activity"
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/hotkeys"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status/activity"
+	"github.com/askback/askback/internal/status/hotkeys"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 )

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/retry"
 	"github.com/askback/askback/internal/task"
 )
 

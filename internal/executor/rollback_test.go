@@ -13,7 +13,7 @@ import (
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/barrier"
-	"github.com/askback/askback/internal/strategies"
+	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"

@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/health"
 )
 
 // A Cluster is the state of a nimbus, and of the cluster if it leads.

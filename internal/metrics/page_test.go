@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/askback/askback/internal/activity"
+	"github.com/askback/askback/internal/status/activity"
 )
 
 var update = flag.Bool("update", false, "write docs/metrics.md")

@@ -4,7 +4,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 )
 
 // A process is what nimbus, a supervisor and a local run have in common.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/askback/askback/internal/activity"
+	"github.com/askback/askback/internal/status/activity"
 )
 
 // A set is the metrics of one kind of thing, such as a task, with the labels that all of them have.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/askback/askback/internal/surface"
+	"github.com/askback/askback/internal/testkit/surface"
 )
 
 // The labels of a metric are one fact: with one more, its series are other series.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/askback/askback/internal/activity"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/activity"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
 

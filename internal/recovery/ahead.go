@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
 

@@ -1,7 +1,7 @@
 package recovery
 
 import (
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
 

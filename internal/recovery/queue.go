@@ -1,6 +1,6 @@
 package recovery
 
-import "github.com/askback/askback/internal/channel"
+import "github.com/askback/askback/channel"
 
 // A Queue holds frames in order. The zero Queue is empty.
 type Queue struct {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
 

@@ -16,7 +16,7 @@ func TestRulesHaveOneName(t *testing.T) {
 		t.Fatalf("no strategies are found: %v", err)
 	}
 	defined := map[string]string{}
-	for _, file := range append(docs, "../sim/doc.go") {
+	for _, file := range append(docs, "../../backtrack/doc.go", "../sim/doc.go") {
 		for _, m := range regexp.MustCompile(`(?m)^//(?:   - |\t)([A-Z]\d)(?:: |  )`).FindAllStringSubmatch(readFile(t, file), -1) {
 			if other, twice := defined[m[1]]; twice {
 				t.Errorf("rule %s is defined in %s and in %s", m[1], other, file)
@@ -27,7 +27,7 @@ func TestRulesHaveOneName(t *testing.T) {
 	if len(defined) < 30 {
 		t.Errorf("only %d rules are defined: %v", len(defined), defined)
 	}
-	for _, pattern := range []string{"*.go", "*/*.go", "../checkpoint/*.go", "../task/*.go", "../sim/*.go"} {
+	for _, pattern := range []string{"*.go", "*/*.go", "../../backtrack/*.go", "../checkpoint/*.go", "../task/*.go", "../sim/*.go"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: no files, %v", pattern, err)

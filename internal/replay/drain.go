@@ -3,7 +3,7 @@ package replay
 import (
 	"math"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
 

@@ -10,11 +10,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/askback/askback/internal/channel/localchan"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )

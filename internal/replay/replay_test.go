@@ -13,15 +13,15 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/channel/localchan"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"

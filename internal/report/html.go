@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/askback/askback/internal/look"
+	"github.com/askback/askback/internal/web/look"
 )
 
 //go:embed page.html

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/browsertest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/browsertest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // drawn is a report with three strategies, of which one was run twice and one failed.

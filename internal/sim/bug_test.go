@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"github.com/askback/askback/internal/recovery/backtrack"
+	"github.com/askback/askback/backtrack"
 )
 
 // mustCatch runs schedules with a planted bug until one of them violates an invariant. The test fails if none does, or if

@@ -3,7 +3,7 @@ package sim
 import (
 	"fmt"
 
-	"github.com/askback/askback/internal/seeds"
+	"github.com/askback/askback/internal/sim/seeds"
 )
 
 // Faults is a set of kinds of fault.

@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/askback/askback/internal/lookup"
+	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"

@@ -1,9 +1,9 @@
 package sim
 
 import (
-	"github.com/askback/askback/internal/channel"
-	"github.com/askback/askback/internal/channel/memchan"
-	"github.com/askback/askback/internal/channel/workerchan"
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport/memchan"
+	"github.com/askback/askback/internal/transport/workerchan"
 	"github.com/askback/askback/msgid"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/lookup"
+	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"

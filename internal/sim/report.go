@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/seeds"
+	"github.com/askback/askback/internal/sim/seeds"
 )
 
 // A Report adds up the results of many scenarios.

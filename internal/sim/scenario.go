@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/recovery/barrier"
 	"github.com/askback/askback/strategy"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/askback/askback/internal/channel/memchan"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"

@@ -1,6 +1,6 @@
 package sim
 
-import "github.com/askback/askback/internal/seeds"
+import "github.com/askback/askback/internal/sim/seeds"
 
 // Shrink looks for a smaller scenario that violates the same invariant as a failed one: with fewer kinds of fault,
 // fewer tuples, fewer steps, and settings as in production. It makes at most so many runs, and returns the smallest failure found.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/internal/testkit/nightly"
 )
 
 var (

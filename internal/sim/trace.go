@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 	"strings"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )

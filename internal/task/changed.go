@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"

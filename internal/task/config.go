@@ -5,10 +5,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/askback/askback/internal/hotkeys"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/rules"
-	"github.com/askback/askback/internal/unsaved"
+	"github.com/askback/askback/internal/status/hotkeys"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )

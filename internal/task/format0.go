@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // core0 is the version of the core's part of a snapshot in format 0.

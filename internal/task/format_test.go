@@ -7,9 +7,9 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 

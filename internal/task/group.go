@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/askback/askback/internal/gather"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 )

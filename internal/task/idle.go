@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/channel"
-	"github.com/askback/askback/internal/hotkeys"
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/status/hotkeys"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"

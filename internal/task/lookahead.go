@@ -3,8 +3,8 @@ package task
 import (
 	"bytes"
 
-	"github.com/askback/askback/internal/channel"
-	"github.com/askback/askback/internal/lookup"
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"

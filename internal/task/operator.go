@@ -7,7 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/unsaved"
+	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"

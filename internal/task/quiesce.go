@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/gather"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
 )
 

@@ -3,7 +3,7 @@ package task
 import (
 	"slices"
 
-	"github.com/askback/askback/internal/position"
+	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/spout"
 )
 

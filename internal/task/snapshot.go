@@ -9,8 +9,8 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
-	"github.com/askback/askback/internal/rules"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A capture is a snapshot on its way to the log. The operator's own state is captured at once; keyed state is frozen, and

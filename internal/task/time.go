@@ -10,7 +10,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )

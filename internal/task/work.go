@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/lookup"
-	"github.com/askback/askback/internal/position"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"

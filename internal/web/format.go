@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/numeral"
 )
 
 // funcs are the functions of the templates.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/internal/web/layout"
 	"github.com/askback/askback/msgid"
 )

@@ -14,8 +14,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
-	"github.com/askback/askback/internal/look"
-	"github.com/askback/askback/internal/probe"
+	"github.com/askback/askback/internal/metrics/probe"
+	"github.com/askback/askback/internal/web/look"
 )
 
 var (

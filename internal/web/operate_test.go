@@ -12,12 +12,12 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/askback/askback/internal/browsertest"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/standin"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/browsertest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/web"
 )
 

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/browsertest"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/browsertest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // Output is shown as it comes, with every character of it as text, and can be searched.

@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/standin"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/web"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/cluster/client"
-	"github.com/askback/askback/internal/surface"
+	"github.com/askback/askback/internal/testkit/surface"
 )
 
 var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")

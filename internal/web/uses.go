@@ -1,8 +1,8 @@
 package web
 
 import (
-	"github.com/askback/askback/internal/activity"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/status/activity"
 )
 
 // A use is a part of a bar that shows what tasks do with their time.

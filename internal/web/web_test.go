@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/browsertest"
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/browsertest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/web"
 	"github.com/askback/askback/msgid"
 )

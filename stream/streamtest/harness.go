@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/channel/memchan"
 	"github.com/askback/askback/internal/checkpoint/memlog"
-	"github.com/askback/askback/internal/strategies"
+	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // A process that only attaches to a log never makes its stream, but waits until another process has made it.

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // jetStream returns the client of a domain; "" is that of the connection's server.

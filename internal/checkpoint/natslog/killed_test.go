@@ -11,8 +11,8 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // TestMain lets the test binary be a server: a process of its own can be killed.

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
 

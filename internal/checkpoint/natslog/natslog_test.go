@@ -14,7 +14,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/checkpointtest"
 	"github.com/askback/askback/internal/checkpoint/natslog"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/msgid"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // syncKey is where a stream's metadata have the servers' sync_interval.

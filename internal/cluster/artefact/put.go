@@ -16,7 +16,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // inFlight is how much is sent before the server is asked whether it has come: a slow network then shows as slow

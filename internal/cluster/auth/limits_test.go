@@ -20,7 +20,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/cluster/auth"
-	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/internal/testkit/nightly"
 )
 
 // stranger connects without credentials, up to the point where these would be sent.

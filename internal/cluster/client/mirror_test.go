@@ -12,7 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // A tap asks the workers that run both ends of its route, again and again, and says once that one does not answer.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/internal/base/profile"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/profile"
 	"github.com/askback/askback/msgid"
 )
 

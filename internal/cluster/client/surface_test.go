@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/cluster/standin"
-	"github.com/askback/askback/internal/surface"
+	"github.com/askback/askback/internal/testkit/surface"
 )
 
 var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")

@@ -13,7 +13,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/logfile"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/msgid"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/storytest"
+	"github.com/askback/askback/internal/testkit/storytest"
 )
 
 // TestStories shows the requests of a follower, and the entries that it passes on.

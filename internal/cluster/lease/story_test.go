@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/storytest"
+	"github.com/askback/askback/internal/testkit/storytest"
 )
 
 // TestStories shows the requests of a candidate, of a holder and of a write, as the bucket answers.

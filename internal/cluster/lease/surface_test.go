@@ -3,7 +3,7 @@ package lease
 import (
 	"testing"
 
-	"github.com/askback/askback/internal/surface"
+	"github.com/askback/askback/internal/testkit/surface"
 )
 
 func TestSurface(t *testing.T) {

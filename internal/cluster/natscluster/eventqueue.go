@@ -11,8 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/retry"
 	"github.com/askback/askback/msgid"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/lease"
-	"github.com/askback/askback/internal/retry"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )

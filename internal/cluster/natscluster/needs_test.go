@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 func TestTooOld(t *testing.T) {

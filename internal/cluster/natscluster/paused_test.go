@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/askback/askback/internal/channel/natschan/embed"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // The leader is stopped in the midst of its writes; after its lease another leads; then the first goes on. Its writes are

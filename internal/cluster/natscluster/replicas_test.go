@@ -13,9 +13,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/nightly"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // dialFrom connects to one of the servers, and to the others when it is gone.

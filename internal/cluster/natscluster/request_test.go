@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // A request that a nimbus has refused for now, and that none answers any more, fails with the reason of the refusal.

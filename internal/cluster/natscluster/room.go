@@ -12,9 +12,9 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // Bounds of the room of one stream in bytes.

@@ -9,10 +9,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/retry"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // Bounds of the stream of events and of the bucket.

@@ -9,9 +9,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // Streams that exist are refused if they would lose records or programs, until they are corrected.

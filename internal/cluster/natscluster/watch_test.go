@@ -13,7 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/follow"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // A watcher keeps the number of workers of each topology, as a Watch reports it.

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.uber.org/zap"
 
-	"github.com/askback/askback/internal/retry"
+	"github.com/askback/askback/internal/base/retry"
 )
 
 // echoAgain is the pause before a server is connected to again, and between two looks for new servers.

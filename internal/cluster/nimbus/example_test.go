@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 func Example() {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // record0 is a record as commit 3665355 encodes it, with a place for its status.

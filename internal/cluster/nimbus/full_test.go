@@ -15,10 +15,10 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/nightly"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // smallStore is the room of the server's store in the tests of this file, in bytes.

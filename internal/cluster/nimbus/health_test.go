@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/cluster/nimbus"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // On a full store neither the leader nor another nimbus is ready, and both are when there is room again.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // An answer that is longer than NATS lets pass is packed; one that is still too long is refused with that reason.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // childOf is the variable that makes the test's program a nimbus on a server, until its standard input ends.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // A nimbus on NATS servers that lack what it needs waits, and logs what that is and the remedy; the same reason once.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // errNoStreams occurs when JetStream answers no request about the streams of the cluster.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 func (s *site) untilLeads(name string) cluster.ListReply {

@@ -18,8 +18,8 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/nightly"
 )
 
 // stored returns whether the object store has a program.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // Row 41: of two users that submit the same name at once, one wins, and the other receives the reason. A request that

@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats.go/micro"
 	"go.uber.org/goleak"
 
-	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // A Cluster is a NATS server without nimbus and supervisors. It ends with its test, which fails if goroutines are left.

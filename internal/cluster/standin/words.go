@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/build"
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"

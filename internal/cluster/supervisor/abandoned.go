@@ -1,7 +1,7 @@
 package supervisor
 
 import (
-	"github.com/askback/askback/internal/filelock"
+	"github.com/askback/askback/internal/base/filelock"
 )
 
 // EndAbandoned kills the workers that a supervisor has left behind in its directory when it was killed, with all that they have forked. It

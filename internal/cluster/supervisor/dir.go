@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/askback/askback/internal/base/filelock"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/filelock"
 )
 
 // A dir is where a supervisor keeps things: see the package's documentation. The parts of its paths are names that have

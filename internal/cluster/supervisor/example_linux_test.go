@@ -6,9 +6,9 @@ import (
 	"os"
 	"sync"
 
-	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/supervisor"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // A supervisor joins the cluster and sends heartbeats.

@@ -11,8 +11,8 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/standin"
-	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // runRefused runs a supervisor that is to end before it starts a worker.

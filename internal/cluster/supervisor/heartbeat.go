@@ -11,10 +11,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.uber.org/zap"
 
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/natscheck"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // sendHeartbeats publishes the state of the supervisor and its workers, every cluster.HeartbeatEvery, until ctx ends.

@@ -16,7 +16,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A reading is a request for logs that is being answered.

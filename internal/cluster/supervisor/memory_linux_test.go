@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // Row 35. The race detector maps more than any limit.

@@ -12,9 +12,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/natscheck"
-	"github.com/askback/askback/internal/natstest"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // A supervisor on a NATS server without JetStream logs that, with the remedy, and one on a server that is too old ends.

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/secret"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
-	"github.com/askback/askback/internal/retry"
 )
 
 // prepared is the program and login that a worker needs to start, or the error.

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // outputSize is the length of all files of a slot's output.

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // spares turns spare processes on. The race detector maps more memory than one may have, so these tests do not run under it.

@@ -13,14 +13,14 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/filelock"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/secret"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
-	"github.com/askback/askback/internal/filelock"
-	"github.com/askback/askback/internal/natscheck"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // A Supervisor runs the workers of one host. Make it with New.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/askback/askback/internal/activity"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/msgid"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/askback/askback/internal/activity"
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/activity"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
 

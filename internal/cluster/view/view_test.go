@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/activity"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/msgid"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/rules"
-	"github.com/askback/askback/internal/strategies"
+	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/topology"
 )
 

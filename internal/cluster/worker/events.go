@@ -9,9 +9,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.uber.org/zap"
 
-	"github.com/askback/askback/internal/channel/natschan"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/transport/natschan"
 )
 
 // publish publishes an event of this worker. It does not block.

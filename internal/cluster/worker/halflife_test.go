@@ -14,8 +14,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 func TestRenewsAtHalfLife(t *testing.T) {

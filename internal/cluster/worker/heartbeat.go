@@ -12,11 +12,11 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/build"
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
 

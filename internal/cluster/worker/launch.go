@@ -7,9 +7,9 @@ import (
 	"io"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/rules"
+	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/strategies"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/topology"
 )
 

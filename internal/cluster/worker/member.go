@@ -14,7 +14,7 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/migrate"
-	"github.com/askback/askback/internal/unsaved"
+	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/msgid"
 )
 

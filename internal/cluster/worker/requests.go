@@ -10,10 +10,10 @@ import (
 	"github.com/nats-io/nats.go/micro"
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/profile"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/profile"
 	"github.com/askback/askback/msgid"
 )
 

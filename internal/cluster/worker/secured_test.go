@@ -14,7 +14,7 @@ import (
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/worker"
-	"github.com/askback/askback/internal/natstest"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // In a secured cluster workers do with the permissions that follow from their tasks, and an order that brings a task

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/suite"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 const module = "github.com/askback/askback"

@@ -14,8 +14,8 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/compat/deploy"
-	"github.com/askback/askback/internal/must"
-	"github.com/askback/askback/internal/nightly"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 )

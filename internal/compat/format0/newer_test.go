@@ -18,12 +18,12 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/journal"
-	"github.com/askback/askback/internal/channel/natschan/embed"
 	"github.com/askback/askback/internal/checkpoint/logfile"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/must"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // These tests give stores the stamp of the next format.

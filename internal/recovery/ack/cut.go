@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
 	"github.com/askback/askback/msgid"

@@ -3,7 +3,7 @@ package barrier_test
 import (
 	"fmt"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/barrier"
 	"github.com/askback/askback/msgid"

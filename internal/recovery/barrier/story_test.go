@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/msgid"
 )

@@ -3,7 +3,7 @@ package none_test
 import (
 	"fmt"
 
-	"github.com/askback/askback/internal/channel"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/none"
 	"github.com/askback/askback/msgid"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 )
 
 // commands is a story without the actions of its tasks. Its expectations hold.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/drain"
+	"github.com/askback/askback/internal/task/drain"
 )
 
 // Another program. Each step is one write, and all but the first wait until the topology is drained:

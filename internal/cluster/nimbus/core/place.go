@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/schedule"
-	"github.com/askback/askback/internal/numeral"
 	"github.com/askback/askback/msgid"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
 

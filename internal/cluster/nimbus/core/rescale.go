@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/drain"
+	"github.com/askback/askback/internal/task/drain"
 )
 
 // Other numbers of tasks. The topology becomes another instance, in steps, each of them one write:

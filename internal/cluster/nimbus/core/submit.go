@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/numeral"
 )
 
 // A Submission is a program that is being prepared: for a topology that has no record yet, whose name is taken, or for

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/health"
+	"github.com/askback/askback/internal/status/health"
 )
 
 // List returns the cluster at a glance.

@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
-	"github.com/askback/askback/internal/storytest"
+	"github.com/askback/askback/internal/testkit/storytest"
 )
 
 // TestStories shows what a leader writes, publishes and answers upon requests, also when it cannot write.

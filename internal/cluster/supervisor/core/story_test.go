@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/storytest"
+	"github.com/askback/askback/internal/testkit/storytest"
 )
 
 // TestStories shows what a manager does with its process, and how it reports it.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/storytest"
+	"github.com/askback/askback/internal/testkit/storytest"
 )
 
 // TestStories shows what a worker does with its tasks.

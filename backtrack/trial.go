@@ -1,0 +1,175 @@
+package backtrack
+
+import (
+	"fmt"
+
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+)
+
+// A trial is the start of a program that may be another than the one that wrote the log. Until every task has proved that it repeats what
+// the others' logs hold of it, no task writes to its log, and none does more than the proofs need (P1 to P4).
+//
+//	a ──► b ──► c      c's snapshot holds b>c#9, so b must emit that again, for which it needs tuples of a.
+//	└───► d            If b then diverges, a, which was right by d's snapshot, has stored and shown nothing.
+//
+// The zero trial is none.
+type trial struct {
+	number uint64
+	fresh  bool // the operator has got a determinant that is in no record
+}
+
+func (t *trial) on() bool { return t.number != 0 }
+
+// stamp makes a signal one of the trial. There are no waves in a trial, so its number takes their place.
+func (t *trial) stamp(sig *channel.Signal) {
+	if t.on() {
+		sig.Flags, sig.Wave = sig.Flags|channel.Trial, t.number
+	}
+}
+
+// hears reports whether a signal counts (P2). Another program may still run, or be on a trial of its own: what its tasks hold in memory is
+// neither to be compared with, nor to be added to.
+func (t *trial) hears(sig *channel.Signal) bool {
+	return !t.on() || sig.Flags&channel.Trial != 0 && sig.Wave == t.number
+}
+
+// takes reports whether a frame counts (P2): its source has spoken in this trial.
+func (t *trial) takes(in *input, f *channel.Frame) bool {
+	return !t.on() || in.answered && f.Incarnation <= in.source
+}
+
+// needed reports whether a proof needs another run of the operator (P3).
+func (m *Machine) needed() bool { return m.inDebt() && !m.recordEnds() }
+
+// recordEnds reports whether the operator has repeated all runs whose output can have been released: its next one would have to be
+// recorded first.
+func (m *Machine) recordEnds() bool {
+	return m.cfg.Pessimism != recovery.Optimistic || m.determinants.turns && !m.replaying() && !m.inputsEnded()
+}
+
+// exhausted reports whether the operator can repeat no more.
+func (m *Machine) exhausted() bool {
+	dry := len(m.in) == 1 && !m.determinants.turns && m.in[0].dry() && !m.inputsEnded()
+	return m.stage.Finished() || m.recordEnds() || dry
+}
+
+// dry reports whether an input has been consumed as far as its source can repeat it.
+func (in *input) dry() bool { return in.limited && in.consumed >= in.limit }
+
+// emitted returns how far the operator has emitted, open frames included.
+func (m *Machine) emitted(out *output) msgid.Seq { return m.cfg.Emitted(int(out.index)) }
+
+// noteFresh notes how far the outputs follow from the record, when the operator goes beyond it. A call that fails takes its output
+// back, so that may be less than at the request before.
+func (m *Machine) noteFresh() {
+	for o := range m.out {
+		if out := &m.out[o]; !m.trial.fresh || m.emitted(out) < out.sure {
+			out.sure = m.emitted(out)
+		}
+	}
+	m.trial.fresh = true
+}
+
+// gateOf returns the gate of a frame that is sealed now.
+func (m *Machine) gateOf(out *output, f *channel.Frame) uint64 {
+	if m.trial.on() && f.Last() <= out.sure {
+		return m.determinants.durable
+	}
+	return m.determinants.last
+}
+
+// releaseSure releases the front of a gated frame, as far as it follows from the record. The earlier incarnation cut its frames elsewhere and
+// may have released that much, so a proof may need it; and the gate stays shut until the trial is over.
+func (m *Machine) releaseSure(out *output, r *recovery.Retained) {
+	if out.sure < r.Frame.First || out.sure <= out.released || r.Offset >= out.credit+uint64(m.cfg.Window) {
+		return
+	}
+	if f, err := r.Frame.Cut(r.Frame.First, out.sure); err == nil {
+		m.release(out, f)
+	}
+}
+
+// tryProof is the work of an idle task on trial. A program that emits less than the log holds shows no other checksum, so here each task finds out, or
+// tells its targets, that no more will come (P4).
+func (m *Machine) tryProof() {
+	if m.stage == recovery.StageRunning {
+		return
+	}
+	for i := range m.in {
+		if in := &m.in[i]; in.unacked > 0 {
+			m.ack(in) // its source goes on only when all is consumed, and more is needed
+		}
+	}
+	exhausted := m.exhausted()
+	if in := m.starved(); in != recovery.NoInput && m.in[in].dry() {
+		m.stage.Fail(m.do, &recovery.ReplayError{
+			Alias: m.cfg.Self, Source: m.in[in].port.ID.Source.Operator,
+			What: fmt.Sprintf("%v had fewer tuples than are recorded", m.in[in].port.ID),
+		})
+		return
+	} else if exhausted && m.replaying() {
+		m.failReplay(fewerDeterminants)
+		return
+	}
+	for o := range m.out {
+		out := &m.out[o]
+		limit := out.sure
+		if !m.trial.fresh {
+			limit = m.emitted(out)
+		}
+		if exhausted && out.have > m.emitted(out) {
+			m.diverge(out, out.emitted, out.sum)
+			return
+		}
+		wanted := out.targetInDebt || out.consumed > limit
+		if (exhausted || m.trial.fresh) && wanted && out.open && !out.told && out.released >= limit {
+			out.told = true
+			m.signalTarget(out, channel.Signal{Kind: channel.Mark, Flags: channel.Ended, Seq: out.released, For: out.target})
+		}
+	}
+}
+
+// leastRunaway is how many bytes a task on trial may retain in any case; the earlier program may have had a higher bound.
+const leastRunaway = 256 << 20
+
+// checkRunaway stops an operator that emits on and on, and never what a proof waits for. The right one retains about what it did before.
+func (m *Machine) checkRunaway() {
+	if m.retainedBytes > max(4*m.cfg.HardBound, leastRunaway) {
+		m.failReplay(fmt.Sprintf("it emitted %d MiB and did not come to where it had been", m.retainedBytes>>20))
+	}
+}
+
+// unproven reports whether a task on trial has yet to repeat its record, or what a target holds of it.
+func (m *Machine) unproven() bool {
+	if !m.trial.on() {
+		return false
+	}
+	for o := range m.out {
+		if out := &m.out[o]; !out.verified || out.have != 0 {
+			return true
+		}
+	}
+	return m.replaying() || m.stage == recovery.StageFailed
+}
+
+// onPassed ends the trial. Peers may have learnt of that sooner, and were not heard since, so every channel is brought up to date.
+func (m *Machine) onPassed() {
+	if !m.trial.on() {
+		return
+	}
+	m.trial, m.debt = trial{}, debt{}
+	m.ackAll()
+	for o := range m.out {
+		out := &m.out[o]
+		if out.sure = 0; out.open {
+			m.mark(out, channel.Signal{})
+		}
+	}
+	m.recountAll()
+	m.watchDebt()
+	m.checkCaughtUp()
+	m.appendDeterminants(true)
+	m.considerSnapshot()
+}

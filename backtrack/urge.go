@@ -1,0 +1,128 @@
+package backtrack
+
+import (
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+)
+
+// An urge is the request of sources for a snapshot. It runs with the stream, and the ACKs come back (C5):
+//
+//	lines retains much, freezes ── urge, up to #p ──► split freezes ── urge, up to #q ──► count takes its snapshot
+//	lines trims, uploads ◄────────── ACK #p ───────── split uploads ◄────── ACK #q ─────────┘
+//
+// So one snapshot of each task frees the frames. A task that froze only after its targets' snapshots would wait for their next ones: its
+// sources would retain twice as much, and after a failure it would repeat three times as much.
+//
+// The zero urge is none.
+type urge struct {
+	inputs int           // how many have urged since the last snapshot began; 1 in a spout that urges itself
+	behind int           // how many of these have not been consumed as far as their source has asked
+	since  recovery.Tick // the first one did
+}
+
+// onUrge takes the urge of a source, which wants a snapshot that covers its channel up to a position; 0: any.
+func (m *Machine) onUrge(in *input, upTo msgid.Seq) {
+	u := &m.snap.urge
+	if u.inputs == 0 {
+		u.since = m.now
+	}
+	if !in.urged {
+		in.urged = true
+		u.inputs++
+	}
+	if in.urgedTo == 0 && upTo > in.consumed {
+		in.urgedTo = upTo
+		u.behind++
+	}
+}
+
+// reach notes that an input was consumed further.
+func (u *urge) reach(in *input) {
+	if in.urgedTo != 0 && in.consumed >= in.urgedTo {
+		in.urgedTo = 0
+		u.behind--
+	}
+}
+
+// urgedAt returns the moment from which an urged snapshot is due. It waits a little for tuples that it is to cover, and for the urges
+// of other sources, which often follow from the same one.
+func (m *Machine) urgedAt() recovery.Tick {
+	u, wait := &m.snap.urge, recovery.Tick(0)
+	switch {
+	case u.behind > 0:
+		wait = m.urgeEvery()
+	case u.inputs < len(m.in):
+		wait = m.urgeEvery() / 4
+	}
+	return max(m.soonest(), u.since+wait)
+}
+
+// forgetUrge ends an urge, and reports whether there was one.
+func (m *Machine) forgetUrge() (was bool) {
+	if m.snap.urge.inputs == 0 {
+		return false
+	}
+	m.snap.urge = urge{}
+	for i := range m.in {
+		m.in[i].urged, m.in[i].urgedTo = false, 0
+	}
+	return true
+}
+
+// forwardUrge asks the targets for the snapshots that the frozen one waits for, once.
+func (m *Machine) forwardUrge() {
+	m.snap.forwarded = true
+	for o := range m.out {
+		m.forwardTo(&m.out[o])
+	}
+}
+
+func (m *Machine) forwardTo(out *output) {
+	if out.open && out.stable < out.captured {
+		m.urgeTarget(out, out.captured)
+	}
+}
+
+// urgeTargets asks the targets for a snapshot when much is retained (S1), unless they have had no time to answer or have just taken one.
+func (m *Machine) urgeTargets() {
+	if m.retainedBytes < m.cfg.SoftBound {
+		return
+	}
+	if m.now >= m.urgeAt {
+		m.urgeAt = m.now + m.urgeEvery()
+		for o := range m.out {
+			out := &m.out[o]
+			switch {
+			case !out.open || out.retained.Len() == 0 || m.now < out.urgeAt:
+			case m.freezesFirst():
+				m.snap.urge, m.urgeAt = urge{inputs: 1, since: m.now}, m.now+1
+			default:
+				m.urgeTarget(out, 0)
+			}
+			if out.urgeAt > m.now {
+				m.urgeAt = min(m.urgeAt, out.urgeAt)
+			}
+		}
+	}
+	if m.atHardBound() { // no frame will be sealed, so the time brings the next urge
+		m.dueAt(m.urgeAt)
+	}
+}
+
+// freezesFirst reports whether a spout can urge itself, so that the snapshots of its targets cover its own. One that it froze after theirs
+// would wait for their next ones, and in a deep graph end with the frames in it.
+func (m *Machine) freezesFirst() bool {
+	s := &m.snap
+	return len(m.in) == 0 && m.cfg.Pessimism == recovery.Optimistic && s.Phase() == recovery.NoSnapshot && s.Dirty() && m.now >= m.soonest()
+}
+
+func (m *Machine) urgeTarget(out *output, upTo msgid.Seq) {
+	out.urgeAt = m.now + m.urgeEvery()
+	m.mark(out, channel.Signal{Flags: channel.Urge, Have: upTo})
+}
+
+// urgeEvery is the pause between a target's snapshot and the next urge, and between two urges.
+func (m *Machine) urgeEvery() recovery.Tick { return max(1, m.cfg.SnapshotEvery/10) }
+
+func (m *Machine) atHardBound() bool { return m.retainedBytes >= m.cfg.HardBound }

@@ -1,0 +1,91 @@
+package clustersim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/askback/askback/internal/sim/seeds"
+)
+
+// A Report adds up the results of many scenarios.
+type Report struct {
+	Schedules  int           `json:"schedules"`
+	Violations int           `json:"violations"`
+	Steps      uint64        `json:"steps"`
+	Time       time.Duration `json:"time"`    // of all worlds
+	Longest    time.Duration `json:"longest"` // until all was as it must be after the faults had healed
+	Total      Tally         `json:"total"`
+	Failures   []*Result     `json:"failures"` // violations: the first few, by seed
+}
+
+// maxFailures is how many failures a report keeps.
+const maxFailures = 10
+
+// Add adds a result.
+func (r *Report) Add(x *Result) {
+	r.Schedules++
+	r.Steps += x.Steps
+	r.Time += x.Time
+	r.Longest = max(r.Longest, x.Settled)
+	r.Total.add(&x.Tally)
+	if x.Violation != "" {
+		r.Violations++
+		r.Failures = append(r.Failures, x)
+		slices.SortFunc(r.Failures, func(a, b *Result) int { return cmp.Compare(a.Scenario.Seed, b.Scenario.Seed) })
+		r.Failures = r.Failures[:min(len(r.Failures), maxFailures)]
+	}
+}
+
+// String returns the report in a few lines.
+func (r *Report) String() string {
+	t, b := &r.Total, strings.Builder{}
+	fmt.Fprintf(&b, "%d schedules, %d violations; %d events, %.0f s of simulated time; at most %.1f s until all was well after the faults\n",
+		r.Schedules, r.Violations, r.Steps, r.Time.Seconds(), r.Longest.Seconds())
+	fmt.Fprintf(&b, "faults %d, crashes %d, power cuts %d, messages lost %d, answers lost %d\n", t.Faults, t.Crashes, t.PowerCuts, t.Lost, t.LostAnswers)
+	fmt.Fprintf(&b, "terms %d, requests %d, granted %d, workers started %d, adopted %d, appends fenced %d, events %d\n",
+		t.Terms, t.Requests, t.Answers, t.Starts, t.Adopted, t.Fenced, t.Events)
+	return b.String()
+}
+
+// Sweep runs n scenarios, which choose makes of the numbers from first on, on so many goroutines, and returns when all are
+// done. It calls each for every result, one call at a time, and ends early when that returns false. The report does not depend on parallel.
+func Sweep(first, n uint64, parallel int, choose func(seed uint64) Scenario, each func(*Result) (more bool)) (*Report, error) {
+	var report Report
+	err := seeds.Sweep(first, n, parallel, func(seed uint64) (*Result, error) { return Run(choose(seed)) }, func(r *Result) bool {
+		report.Add(r)
+		return each == nil || each(r)
+	})
+	return &report, err
+}
+
+// Shrink looks for a smaller scenario that violates the same invariant as a failed one: with fewer kinds of fault, fewer
+// hosts, nimbuses, users and topologies, and less time. It makes at most so many runs, and returns the smallest failure found.
+func Shrink(failed *Result, runs int) *Result {
+	search := seeds.Search[Scenario, *Result]{
+		Of:    func(r *Result) Scenario { return r.Scenario },
+		Seed:  func(s *Scenario) *uint64 { return &s.Seed },
+		Fail:  failed.again,
+		Steps: seeds.Without(faultNames, func(s *Scenario) *Faults { return &s.Faults }),
+	}
+	for _, of := range []func(*Scenario) *int{
+		func(s *Scenario) *int { return &s.Nimbuses }, func(s *Scenario) *int { return &s.Hosts }, func(s *Scenario) *int { return &s.Slots },
+		func(s *Scenario) *int { return &s.Users }, func(s *Scenario) *int { return &s.Names }, func(s *Scenario) *int { return &s.Rate },
+		func(s *Scenario) *int { return &s.Length },
+	} {
+		search.Steps = append(search.Steps, func(s *Scenario) bool {
+			n := of(s)
+			*n--
+			return *n > 0
+		})
+	}
+	return search.Shrink(failed, runs)
+}
+
+// again runs a scenario, and reports whether it violates the same invariant.
+func (r *Result) again(s Scenario) (*Result, bool) {
+	other, err := Run(s)
+	return other, err == nil && other.Violation != "" && other.Invariant == r.Invariant
+}

@@ -1,0 +1,48 @@
+package pgtest_test
+
+import (
+	"database/sql"
+	"testing"
+
+	_ "github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/askback/askback/internal/testkit/pgtest"
+	"github.com/askback/askback/internal/testkit/suite"
+)
+
+// Committed rows are there after kill -9.
+func TestKill(t *testing.T) {
+	suite.System(t)
+	pg := pgtest.Start(t)
+	db, err := sql.Open("pgx", pg.DSN())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	do := func(statement string) error {
+		_, err := db.Exec(statement)
+		return err
+	}
+	if err := do("CREATE TABLE words AS SELECT 'to' AS word"); err != nil {
+		t.Fatal(err)
+	}
+	pg.Kill()
+	if do("SELECT 1") == nil {
+		t.Error("a killed server answers")
+	}
+	pg.Again()
+	var word string
+	if err := db.QueryRow("SELECT word FROM words").Scan(&word); err != nil || word != "to" {
+		t.Errorf("after the restart: %q, %v", word, err)
+	}
+
+	// The next server is a copy of the empty cluster, not of this one.
+	other, err := sql.Open("pgx", pgtest.Start(t).DSN())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	if _, err := other.Exec("CREATE TABLE words (word text)"); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/askback/askback/internal/testkit/suite"
+)
+
+// An outcome is what one "go test -json" has reported of one package.
+type outcome struct {
+	passed, failed []string // top-level tests
+	skipped        []string // each with its reason
+	late           []string // top-level tests in which suite.OutOfTime ended something, and nothing failed
+	whyLate        string   // the output of the late ones
+	text           string   // the output of the failed and unfinished ones, and of the package
+}
+
+// readOutcome reads the events of "go test -json". Other lines count as output of the package.
+func readOutcome(events []byte) (o outcome) {
+	var order []string
+	output, ended := map[string]*strings.Builder{}, map[string]string{}
+	late := map[string]bool{}
+	for line := range bytes.Lines(events) {
+		var e struct{ Action, Test, Output, Key string }
+		if json.Unmarshal(line, &e) != nil {
+			e.Output = string(line)
+		}
+		if output[e.Test] == nil {
+			order, output[e.Test] = append(order, e.Test), new(strings.Builder)
+		}
+		if !strings.HasPrefix(e.Output, "=== ") {
+			output[e.Test].WriteString(e.Output)
+		}
+		switch {
+		case e.Action == "attr" && e.Key == suite.OutOfTimeKey:
+			late[e.Test], late[topLevel(e.Test)] = true, true
+		case e.Action == "pass" || e.Action == "fail" || e.Action == "skip":
+			ended[e.Test] = e.Action
+		}
+	}
+	for _, test := range order {
+		text, top := output[test].String(), test != "" && test == topLevel(test)
+		switch {
+		case test == "":
+		case ended[test] == "fail" || ended[test] == "":
+			o.text += text
+			if top {
+				o.failed = append(o.failed, test)
+			}
+		case late[test]:
+			o.whyLate += text
+			if top {
+				o.late = append(o.late, test)
+			}
+		case top && ended[test] == "skip":
+			reason, _, _ := strings.Cut(text, "--- SKIP")
+			o.skipped = append(o.skipped, fmt.Sprintf("%s: %s", test, strings.TrimSpace(reason)))
+		case top:
+			o.passed = append(o.passed, test)
+		}
+	}
+	if slices.Contains(order, "") {
+		o.text += output[""].String()
+	}
+	return o
+}
+
+func topLevel(test string) string {
+	top, _, _ := strings.Cut(test, "/")
+	return top
+}

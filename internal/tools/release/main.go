@@ -1,0 +1,113 @@
+// Command release makes the archives of a release: for each target one with the programs, their manual pages and completions, the units for
+// systemd and the licences; a list of the modules in them (CycloneDX); and the SHA-256 of all.
+//
+//	go run ./internal/tools/release -out dist
+//
+// The same commit gives the same bytes, on any machine with the Go of go.mod.
+package main
+
+import (
+	"crypto/sha256"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+)
+
+func main() {
+	out := flag.String("out", "dist", "directory to make")
+	targets := flag.String("targets", "linux/amd64,linux/arm64", "operating systems and processors, separated by commas")
+	flag.Parse()
+	if err := release(*out, strings.Split(*targets, ",")); err != nil {
+		fmt.Fprintln(os.Stderr, "release:", err)
+		os.Exit(1)
+	}
+}
+
+func release(out string, targets []string) error {
+	if changed, err := output("git", "status", "--porcelain"); err != nil || changed != "" {
+		return errors.Join(err, fmt.Errorf("there are changes that are not committed:\n%s", changed))
+	}
+	seconds, err := output("git", "log", "-1", "--format=%ct")
+	if err != nil {
+		return err
+	}
+	at, err := strconv.ParseInt(seconds, 10, 64)
+	if err != nil {
+		return err
+	}
+	version, err := output("git", "describe", "--tags", "--always")
+	if err != nil {
+		return err
+	}
+	if err := os.Mkdir(out, 0o755); err != nil {
+		return fmt.Errorf("%w; --out names a new directory", err)
+	}
+	work, err := os.MkdirTemp("", "release-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(work) }()
+	share := filepath.Join(work, "share")
+	if _, err := output("go", "run", "./cmd/askback", "manuals", share); err != nil {
+		return err
+	}
+	var sums strings.Builder
+	for _, target := range targets {
+		name := "askback-" + version + "-" + strings.ReplaceAll(target, "/", "-")
+		bin := filepath.Join(work, name)
+		if err := build(target, bin); err != nil {
+			return err
+		}
+		list, err := modules(filepath.Join(bin, "askback"), version)
+		if err != nil {
+			return err
+		}
+		packed, err := archive(name, time.Unix(at, 0), map[string]string{
+			"bin": bin, "share": share, "systemd": "deploy/systemd", "LICENSE": "LICENSE", "NOTICE": "NOTICE",
+		})
+		if err != nil {
+			return err
+		}
+		for file, data := range map[string][]byte{name + ".tar.gz": packed, name + ".cdx.json": list} {
+			if err := os.WriteFile(filepath.Join(out, file), data, 0o644); err != nil {
+				return err
+			}
+		}
+		fmt.Fprintf(&sums, "%x  %s.tar.gz\n%x  %[2]s.cdx.json\n", sha256.Sum256(packed), name, sha256.Sum256(list))
+	}
+	fmt.Print(sums.String())
+	return os.WriteFile(filepath.Join(out, "SHA256SUMS"), []byte(sums.String()), 0o644)
+}
+
+// build builds the programs for a target, such as linux/amd64, into a directory.
+func build(target, dir string) error {
+	system, processor, ok := strings.Cut(target, "/")
+	if !ok {
+		return fmt.Errorf("target %q: want one such as %s/%s", target, runtime.GOOS, runtime.GOARCH)
+	}
+	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=true", "-o", dir+"/", "./cmd/...")
+	cmd.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0")
+	if text, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("build for %s: %w\n%s", target, err, text)
+	}
+	return nil
+}
+
+// output returns what a command prints, without the last line break.
+func output(name string, args ...string) (string, error) {
+	text, err := exec.Command(name, args...).Output()
+	if err != nil {
+		if failed := (*exec.ExitError)(nil); errors.As(err, &failed) {
+			err = fmt.Errorf("%w: %s", err, failed.Stderr)
+		}
+		return "", fmt.Errorf("%s %s: %w", name, strings.Join(args, " "), err)
+	}
+	return strings.TrimSpace(string(text)), nil
+}
