@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,9 +19,15 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/transport/natschan/embed"
+	"github.com/askback/askback/spout"
+	"github.com/askback/askback/topology"
+	"github.com/askback/askback/tuple"
 )
 
 // onServer runs the squares on a server, and checks them unless the run has failed or resumed.
@@ -201,5 +209,189 @@ func TestForeignStreamStays(t *testing.T) {
 	}
 	if _, err := s.GetMsg(t.Context(), 1); err != nil {
 		t.Errorf("the order: %v", err)
+	}
+}
+
+// A run on a server that lacks what it needs names the lack and the remedy: before it starts, or, when room is missing, in
+// the state of a task, which waits for it.
+func TestServerLacks(t *testing.T) {
+	account := func(limits string) string {
+		return `jetstream { store_dir: "$DIR" }` + "\n" + `accounts { A { ` + limits + `, users: [{user: a, password: a}] } }` + "\nno_auth_user: a\n"
+	}
+	old := natstest.Pretend(t, "2.10.29")
+	for name, c := range map[string]struct {
+		url, config string
+		want        string
+		class       error // nil: the run waits
+	}{
+		"too old":              {url: old, want: "version 2.10.29; replace it by 2.11 or newer", class: askback.ErrServer},
+		"without JetStream":    {want: "start the server with -js", class: askback.ErrServer},
+		"account without":      {config: account("jetstream: disabled"), want: "enable it for the account", class: askback.ErrServer},
+		"account without disk": {config: account("jetstream { max_file: 0, max_mem: 1000000 }"), want: "or of the account (max_file)", class: errAny},
+		"account of no stream": {config: account("jetstream { max_file: 100000, max_streams: 1 }") + "# taken", want: "raise the account's max_streams", class: errAny},
+		"account full":         {config: account("jetstream { max_file: 100 }"), want: "raise the account's limits (max_file)"},
+		"account soon full":    {config: account("jetstream { max_file: 2000 }"), want: "raise the account's limits (max_file)"},
+		"server full":          {config: `jetstream { store_dir: "$DIR", max_file: 2000 }`, want: "raise the server's limits (max_file_store)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			url := c.url
+			if url == "" {
+				url = configured(t, c.config)
+			}
+			if strings.HasSuffix(c.config, "# taken") {
+				nc, _ := natstest.MakeStream(t, url, "other")
+				nc.Close()
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			shown := ""
+			_, err := askback.Run(ctx, numbers(), askback.WithServer(url), askback.WithSnapshotEvery(10*time.Millisecond), askback.OnProgress(func(p askback.Progress) {
+				for _, i := range p.Tasks {
+					if err := errors.Join(i.LogError, i.Err); err != nil && shown == "" {
+						shown = err.Error()
+						cancel()
+					}
+				}
+			}))
+			if c.class != nil {
+				if err == nil || !strings.Contains(err.Error(), c.want) || c.class != errAny && !errors.Is(err, c.class) {
+					t.Errorf("%v, want %q", err, c.want)
+				}
+			} else if !errors.Is(err, context.Canceled) || !strings.Contains(shown, c.want) {
+				t.Errorf("the run ended with %v; shown was %q, want %q", err, shown, c.want)
+			}
+		})
+	}
+}
+
+var errAny = errors.New("any")
+
+// numbers is a topology of a source without an end and a sink.
+func numbers() *topology.Builder {
+	b := topology.New("numbers")
+	b.Spout("numbers", spout.Generate(0, func(i int64, out spout.Emitter) error { return out.Emit(i) }).Rate(100_000)).Fields("n")
+	b.Bolt("sink", bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { return nil })).Global("numbers")
+	return b
+}
+
+// configured runs a server with a configuration, in which $DIR is a directory, and returns its address.
+func configured(t *testing.T, config string) string {
+	t.Helper()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "server.conf")
+	text := "listen: 127.0.0.1:-1\n" + os.Expand(config, func(string) string { return dir })
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := natstest.Configured(t, file)
+	natstest.Ready(t, s)
+	return s.ClientURL()
+}
+
+// Tuples are on the server's subjects if they shall travel there, and on none by default.
+func TestTransport(t *testing.T) {
+	server, err := embed.Start(embed.Options{Listen: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = server.Stop() }()
+	conn, err := nats.Connect(server.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	data, err := conn.SubscribeSync("askback.watched.data.numbers.0.square.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := conn.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		options []askback.Option
+		watched bool
+	}{{nil, false}, {[]askback.Option{askback.WithTransport(askback.NATS)}, true}} {
+		b, sink := squares("watched", 1000)
+		if _, err := askback.Run(t.Context(), b, append(c.options, askback.WithServer(server.URL()))...); err != nil {
+			t.Fatal(err)
+		}
+		hasSquares(t, sink, 1000)
+		if err := conn.Flush(); err != nil { // what the server has sent before the answer has arrived
+			t.Fatal(err)
+		}
+		if n, _, err := data.Pending(); err != nil || n > 0 != c.watched {
+			t.Errorf("%d messages on the subject, watched %v: %v", n, c.watched, err)
+		}
+	}
+}
+
+// Two runs of one topology name on one server: one counts every tuple once, and the other one returns ErrExists and leaves
+// frames and log alone. When the first has ended, the name is free.
+func TestExists(t *testing.T) {
+	server, err := embed.Start(embed.Options{Listen: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = server.Stop() }()
+	const n = 3000
+	count := func(sum *atomic.Int64) *topology.Builder {
+		b := topology.New("twice")
+		b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Emit(i) }).Rate(10_000)).Fields("n")
+		b.Bolt("sum", bolt.Func(func(_ context.Context, t tuple.Tuple, _ bolt.Emitter) error {
+			sum.Add(t.Int(0))
+			return nil
+		})).Global("numbers")
+		return b
+	}
+	for round, transport := range []askback.Transport{askback.NATS, askback.Memory, askback.NATS} {
+		var all sync.WaitGroup
+		var sums [3]atomic.Int64
+		var errs [3]error
+		for i := range errs {
+			all.Go(func() {
+				_, errs[i] = askback.Run(t.Context(), count(&sums[i]), askback.WithServer(server.URL()), askback.WithTransport(transport))
+			})
+		}
+		all.Wait()
+		won := 0
+		for i, err := range errs {
+			switch {
+			case err == nil:
+				won++
+				if got := sums[i].Load(); got != n*(n-1)/2 {
+					t.Errorf("round %d: the run that won added up %d", round, got)
+				}
+			case !errors.Is(err, askback.ErrExists) || sums[i].Load() != 0:
+				t.Errorf("round %d: %v, after %d", round, err, sums[i].Load())
+			}
+		}
+		if won != 1 {
+			t.Fatalf("round %d: %d runs won: %v", round, won, errs)
+		}
+	}
+}
+
+// In a local run a secret is the content of its file at the time that it is asked for.
+func TestSecret(t *testing.T) {
+	if _, err := askback.Secret("none"); !errors.Is(err, askback.ErrNoSecret) || !strings.Contains(err.Error(), "--secret-file none=PATH") {
+		t.Errorf("no secret: %v", err)
+	}
+	if err := askback.SecretFile("a b", "x"); !errors.Is(err, cluster.ErrName) {
+		t.Errorf("a bad name: %v", err)
+	}
+	file := filepath.Join(t.TempDir(), "password")
+	if err := askback.SecretFile("db", file); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := askback.Secret("db"); !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), `"db"`) {
+		t.Errorf("no file: %v", err)
+	}
+	for _, text := range []string{"one\n", "two", "three\n\n"} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if value, err := askback.Secret("db"); err != nil || string(value) != strings.TrimSuffix(text, "\n") {
+			t.Errorf("%q is %q, %v", text, value, err)
+		}
 	}
 }

@@ -11,7 +11,7 @@
 // says: a mirror, or a copy, file:///path. A step that cannot run is named in the last line.
 //
 // CI runs the same. Seeds of fuzz tests and goldens are part of go test; so are the import floors and the table of
-// dependencies (floors_test.go).
+// dependencies (internal/tests/house).
 package main
 
 import (

@@ -1,4 +1,4 @@
-package askback_test
+package house
 
 import (
 	"go/parser"
@@ -16,6 +16,10 @@ import (
 )
 
 const module = "github.com/askback/askback"
+
+// root is the directory of the module. Each test changes to it itself: the cache of go test does
+// not see a change of directory in TestMain, and would watch the wrong files.
+const root = "../../.."
 
 // house is the order of the packages: each may import those before it. A package below one of them, such as
 // internal/transport/natschan, is on its floor, unless it has one of its own. The root package is called ".".
@@ -83,6 +87,7 @@ var usesTestKits = []string{"cli", "examples", "internal/tools/wordcheck", "inte
 
 // Imports run downward only.
 func TestImportFloors(t *testing.T) {
+	t.Chdir(root)
 	for _, f := range goFiles(t) {
 		if floor(f.dir) < 0 {
 			t.Errorf("%s: package %s has no floor: add it to the house", f.path, f.dir)
@@ -113,6 +118,7 @@ func TestImportFloors(t *testing.T) {
 
 // The table of dependencies is that of go.mod: the imports of the code and its tests, and the tools.
 func TestDependencies(t *testing.T) {
+	t.Chdir(root)
 	mod := parseMod(t)
 	used := map[string]bool{}
 	for _, f := range goFiles(t) {
@@ -152,6 +158,7 @@ func TestDependencies(t *testing.T) {
 
 // Every package has a comment.
 func TestPackageComments(t *testing.T) {
+	t.Chdir(root)
 	said := map[string]bool{}
 	for _, f := range goFiles(t) {
 		if !f.test {
@@ -167,6 +174,7 @@ func TestPackageComments(t *testing.T) {
 
 // The topology that the README shows is the one that compiles.
 func TestReadme(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)

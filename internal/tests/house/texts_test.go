@@ -1,4 +1,4 @@
-package askback_test
+package house
 
 import (
 	"os"
@@ -13,6 +13,7 @@ var seen = []string{"connect/files", "channel", "internal/transport", "internal/
 
 // Errors of these packages name the thing, and not the package, which users do not know.
 func TestErrorsNameNoPackage(t *testing.T) {
+	t.Chdir(root)
 	for _, f := range goFiles(t) {
 		if f.test || f.dir != "internal/recovery" && !slices.ContainsFunc(seen, func(dir string) bool { return within(f.dir, dir) }) {
 			continue

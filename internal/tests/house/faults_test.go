@@ -1,4 +1,4 @@
-package askback_test
+package house
 
 import (
 	"io/fs"
@@ -12,6 +12,7 @@ import (
 
 // The matrix of faults has all rows, each with tests that are there.
 func TestFaultMatrix(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("docs/faults.md")
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package askback_test
+package house
 
 import (
 	"errors"
@@ -63,6 +63,7 @@ func public(t *testing.T) (dirs []string) {
 // Importing the runtime brings no command-line framework.
 func TestNoCommandLine(t *testing.T) {
 	suite.System(t)
+	t.Chdir(root)
 	var patterns []string
 	for _, dir := range public(t) {
 		if dir != "cli" {
@@ -81,6 +82,7 @@ func TestNoCommandLine(t *testing.T) {
 // No exported identifier of a package for programs mentions a type of a package that they cannot import.
 func TestPublicAPI(t *testing.T) {
 	suite.System(t)
+	t.Chdir(root)
 	dirs := public(t)
 	if len(dirs) > mostPublic {
 		t.Errorf("programs may import %d packages, want %d at most: %v", len(dirs), mostPublic, dirs)

@@ -3,8 +3,10 @@ package askback_test
 import (
 	"context"
 	"errors"
-	"fmt"
+	"io/fs"
 	"log/slog"
+	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +20,10 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
@@ -263,63 +269,192 @@ func TestRunFails(t *testing.T) {
 	}
 }
 
-// longest keeps the longest word of each first letter, and emits them when its input ends.
-type longest struct{ words [26]string }
-
-func (l *longest) Execute(_ context.Context, t tuple.Tuple, _ bolt.Emitter) error {
-	if w := t.String(0); len(w) > len(l.words[w[0]-'a']) {
-		l.words[w[0]-'a'] = w
-	}
-	return nil
-}
-
-func (l *longest) Finish(_ context.Context, out bolt.Emitter) error {
-	for _, w := range l.words {
-		if w == "" {
-			continue
-		}
-		if err := out.Row().String(w).Emit(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (l *longest) Snapshot() ([]byte, error) { return []byte(strings.Join(l.words[:], " ")), nil }
-func (l *longest) Restore(data []byte) error {
-	copy(l.words[:], strings.Split(string(data), " "))
-	return nil
-}
-
-func ExampleRun() {
-	b, sink := topology.New("longest"), bolt.NewCollector()
-	b.Spout("lines", spout.Slice("ask back for what", "was missed and", "a whole answer comes")).Fields("line")
-	b.Bolt("split", bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
-		for w := range strings.FieldsSeq(t.String(0)) {
-			if err := out.Row().String(w).Emit(); err != nil {
-				return err
-			}
+// drainAt returns a sink, and a channel that it closes at its n-th tuple.
+func drainAt(n int64) (sink func() bolt.Bolt, start <-chan struct{}) {
+	var seen atomic.Int64
+	reached := make(chan struct{})
+	return bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error {
+		if seen.Add(1) == n {
+			close(reached)
 		}
 		return nil
-	})).Parallel(2).Shuffle("lines").Fields("word")
-	b.Bolt("longest", func() bolt.Bolt { return &longest{} }).Global("split").Fields("word")
-	b.Bolt("sink", sink.New).Global("longest")
+	}), reached
+}
 
-	report, err := askback.Run(context.Background(), b, faults.Kill(2, 1))
+func endlessNumbers() spout.Source {
+	return spout.Generate(0, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })
+}
+
+// A source that has ended does not keep the others from a drain.
+func TestDrainBesideCompleteTasks(t *testing.T) {
+	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier, strategy.Ack} {
+		sink, start := drainAt(5000)
+		b := topology.New("mixed")
+		b.Spout("few", spout.Slice("one")).Fields("word")
+		b.Spout("many", endlessNumbers()).Fields("n")
+		b.Bolt("sink", sink).Global("few").Global("many")
+		report, err := askback.Run(t.Context(), b, askback.WithStrategy(s), askback.WithDrain(start, time.Minute))
+		if err != nil || !report.Drained {
+			t.Errorf("%v: %v", s, err)
+		}
+	}
+}
+
+// A slowSpout takes its time for each tuple.
+type slowSpout func()
+
+func (s slowSpout) Next(_ context.Context, out spout.Emitter) error {
+	s()
+	time.Sleep(200 * time.Millisecond)
+	return out.Row().Int(0).Emit()
+}
+func (slowSpout) Position(dst []byte) []byte { return dst }
+func (slowSpout) Seek([]byte) error          { return nil }
+
+// A drain waits for one call of a slow spout, and not for a frame of them.
+func TestDrainOfSlowSpout(t *testing.T) {
+	start := make(chan struct{})
+	var calls atomic.Int64
+	begin := sync.OnceFunc(func() { close(start) })
+	b := topology.New("slow")
+	b.Spout("slow", spout.Func(func() spout.Spout { return slowSpout(func() { begin(); calls.Add(1) }) })).Fields("n")
+	sink, _ := drainAt(0)
+	b.Bolt("sink", sink).Global("slow")
+	_, err := askback.Run(t.Context(), b, askback.WithDrain(start, 0))
+	must.Do(t, err)
+	if n := calls.Load(); n >= 64 {
+		t.Errorf("the spout was called %d times", n)
+	}
+}
+
+func TestStrategyWithoutDrain(t *testing.T) {
+	for _, s := range []strategy.Strategy{strategy.None, strategy.Acker} {
+		sink, start := drainAt(10)
+		b := topology.New("plain")
+		b.Spout("many", endlessNumbers()).Fields("n")
+		b.Bolt("sink", sink).Global("many")
+		_, err := askback.Run(t.Context(), b, askback.WithStrategy(s), askback.WithDir(t.TempDir()), askback.WithDrain(start, 0))
+		if !errors.Is(err, askback.ErrNotDrained) || !strings.Contains(err.Error(), s.String()) {
+			t.Errorf("%v: %v", s, err)
+		}
+	}
+}
+
+// Nor does it wait for all the calls that a generator makes in one Next.
+func TestDrainOfSlowGenerator(t *testing.T) {
+	start := make(chan struct{})
+	var calls atomic.Int64
+	b := topology.New("slow")
+	b.Spout("slow", spout.Generate(0, func(i int64, out spout.Emitter) error {
+		if calls.Add(1) == 1 {
+			close(start)
+		}
+		time.Sleep(200 * time.Millisecond)
+		return out.Row().Int(i).Emit()
+	})).Fields("n")
+	sink, _ := drainAt(0)
+	b.Bolt("sink", sink).Global("slow")
+	_, err := askback.Run(t.Context(), b, askback.WithDrain(start, 0))
+	must.Do(t, err)
+	if n := calls.Load(); n >= 64 {
+		t.Errorf("the function was called %d times", n)
+	}
+}
+
+// Memory, goroutines and the store stay level over hundreds of restarts. Faults, row 36.
+func TestNoGrowth(t *testing.T) {
+	b := topology.New("growth")
+	b.Spout("numbers", spout.Generate(0, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(20_000)).Fields("n")
+	b.Bolt("middle", bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
+		return out.Row().Int(t.Int(0)).Emit()
+	})).Parallel(2).Shuffle("numbers").Fields("n")
+	b.Bolt("sink", bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { return nil })).Global("middle")
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	dir, many := t.TempDir(), 200
+	if nightly.Long() {
+		many = 10_000
+	}
+	started := make(chan inject.Run, 1)
+	ended := make(chan error, 1)
+	go func() {
+		_, err := askback.Run(ctx, b, askback.WithDir(dir), askback.WithSnapshotEvery(50*time.Millisecond), inject.Option(func(f *inject.Faults) {
+			f.Started = append(f.Started, func(r inject.Run) { started <- r })
+		}).(askback.Option))
+		ended <- err
+	}()
+	var run inject.Run
+	select {
+	case run = <-started:
+	case err := <-ended:
+		t.Fatal(err)
+	}
+	restarts := func() (n int) {
+		for _, task := range run.Tasks() {
+			n += task.Restarts
+		}
+		return n
+	}
+	// kill kills tasks until there were so many restarts more.
+	kill := func(times int) (goroutines int, heap uint64, stored int64) {
+		for until := restarts() + times; restarts() < until && t.Context().Err() == nil; time.Sleep(5 * time.Millisecond) {
+			for _, task := range run.Tasks() {
+				run.Kill(task.Alias)
+			}
+		}
+		for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+			running := 0
+			for _, task := range run.Tasks() {
+				if task.State == executor.Running {
+					running++
+				}
+			}
+			if running == len(run.Tasks()) {
+				break
+			}
+			if time.Since(began) > 30*time.Second {
+				t.Fatalf("the tasks do not run again: %+v", run.Tasks())
+			}
+		}
+		time.Sleep(200 * time.Millisecond)
+		runtime.GC()
+		runtime.GC()
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		return runtime.NumGoroutine(), m.HeapAlloc, sizeOf(t, dir)
+	}
+	goroutines, heap, stored := kill(30)
+	more, grown, storedThen := kill(many)
+	t.Logf("after 30 restarts: %d goroutines, heap %d KiB, store %d KiB; after %d more: %d, %d, %d", goroutines, heap>>10, stored>>10, many, more, grown>>10, storedThen>>10)
+	if more > goroutines+10 {
+		t.Errorf("%d goroutines after 30 restarts, %d after %d more", goroutines, more, many)
+	}
+	if grown > heap+16<<20 {
+		t.Errorf("%d bytes after 30 restarts, %d after %d more", heap, grown, many)
+	}
+	if storedThen > stored+64<<20 { // a block of the server's store is 8 MiB, and a log keeps what is younger than three sync intervals
+		t.Errorf("%d bytes are stored after 30 restarts, %d after %d more", stored, storedThen, many)
+	}
+	stop()
+	<-ended
+}
+
+// sizeOf returns the bytes of the files below a directory.
+func sizeOf(t *testing.T, dir string) (size int64) {
+	t.Helper()
+	err := filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) { // the server has removed it meanwhile
+			return nil
+		} else if err != nil || d.IsDir() {
+			return err
+		}
+		if info, err := d.Info(); err == nil {
+			size += info.Size()
+		}
+		return nil
+	})
 	if err != nil {
-		fmt.Println(err)
-		return
+		t.Fatal(err)
 	}
-	for _, row := range sink.Rows() {
-		fmt.Println(row[0])
-	}
-	fmt.Println(report.Kills, "killed")
-	// Output:
-	// answer
-	// back
-	// comes
-	// for
-	// missed
-	// whole
-	// 2 killed
+	return size
 }
