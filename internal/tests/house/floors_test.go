@@ -24,21 +24,62 @@ const root = "../../.."
 // house is the order of the packages: each may import those before it. A package below one of them, such as
 // internal/transport/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
-	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules", "internal/stored/meaning", "internal/task/drain",
-	"msgid", "strategy", "internal/codec/wire", "internal/codec/short", "internal/task/unsaved", "internal/task/linger", "internal/testkit/must", "internal/testkit/surface",
-	"internal/status/hotkeys", "internal/status/health", "internal/status/activity", "internal/eventtime", "internal/sim/seeds",
+	// Helpers and values, which import little or nothing of ours.
+	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules",
+	"internal/stored/meaning", "internal/task/drain",
+	"msgid", "strategy", "internal/codec/wire", "internal/codec/short", "internal/task/unsaved",
+	"internal/task/linger",
+	"internal/testkit/must", "internal/testkit/surface",
+	"internal/status/hotkeys", "internal/status/health", "internal/status/activity",
+	"internal/eventtime", "internal/sim/seeds",
+
+	// Tuples and state.
 	"tuple", "internal/codec", "state",
-	"internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look", "internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest",
+
+	// Servers, browsers and probes, mostly for tests.
+	"internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look",
+	"internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest",
 	"internal/testkit/disktest", "internal/testkit/nightly", "internal/transport/natscheck",
-	"internal/connector", "bolt", "internal/operator/lookup", "internal/tools/words", "spout", "topology", "stream", "connect",
-	"channel", "internal/transport",
-	"internal/checkpoint", "internal/checkpoint/logfile",
-	"internal/recovery", "backtrack", "internal/recovery/recoverytest", "internal/recovery/acker/tracking", "internal/recovery/acker", "internal/recovery/strategies",
-	"internal/task", "internal/task/migrate", "internal/executor", "internal/replay", "internal/sim", "stream/streamtest",
-	"internal/cluster/schedule", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret", "internal/cluster/auth",
-	"internal/cluster/nimbus/core", "internal/cluster/nimbus/loop", "internal/cluster/nimbus", "internal/cluster/supervisor/core", "internal/cluster/supervisor", "internal/cluster/worker/core", "internal/cluster/worker", "internal/sim/clustersim",
-	"internal/cluster/client", "internal/cluster/view", "internal/web/layout", "internal/web", "internal/metrics", "internal/executor/inject", ".", "faults", "cli", "connect/journal",
-	"internal/cluster/settings", "internal/cluster/daemon", "internal/cluster/election", "internal/compat/scenario", "internal", "internal/report/scores",
+
+	// What a program declares a topology with.
+	"internal/connector", "bolt", "internal/operator/lookup", "internal/tools/words", "spout",
+	"topology", "stream", "connect",
+
+	// Channels and logs.
+	"channel", "internal/transport", "internal/checkpoint", "internal/checkpoint/logfile",
+
+	// The recovery protocols.
+	"internal/recovery", "backtrack", "internal/recovery/recoverytest",
+	"internal/recovery/acker/tracking", "internal/recovery/acker", "internal/recovery/strategies",
+
+	// Tasks, and what runs them.
+	"internal/task", "internal/task/migrate", "internal/executor",
+	"internal/replay", "internal/sim", "stream/streamtest",
+
+	// The cluster: what its roles share.
+	"internal/cluster/schedule", "internal/cluster", "internal/cluster/lease",
+	"internal/cluster/follow",
+	"internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret",
+	"internal/cluster/auth",
+
+	// The cluster: its roles, each above its machine.
+	"internal/cluster/nimbus/core", "internal/cluster/nimbus/loop", "internal/cluster/nimbus",
+	"internal/cluster/supervisor/core", "internal/cluster/supervisor",
+	"internal/cluster/worker/core", "internal/cluster/worker",
+	"internal/sim/clustersim",
+
+	// What looks at a run, or disturbs it.
+	"internal/cluster/client", "internal/cluster/view", "internal/web/layout", "internal/web",
+	"internal/metrics", "internal/executor/inject",
+
+	// The runtime, and what stands on it.
+	".", "faults", "cli", "connect/journal",
+
+	// Daemons, tools and tests: "internal" is each package there without a floor of its own.
+	"internal/cluster/settings", "internal/cluster/daemon", "internal/cluster/election",
+	"internal/compat/scenario", "internal", "internal/report/scores",
+
+	// Programs.
 	"bench/nexmark", "bench/nexmark/queries", "bench", "cmd", "examples",
 }
 
@@ -46,18 +87,25 @@ var house = []string{
 // tests are free.
 var machines = []string{
 	"internal/recovery", "backtrack", "internal/recovery/ack", "internal/recovery/acker",
-	"internal/recovery/acker/tracking", "internal/recovery/barrier", "internal/recovery/none", "internal/cluster/schedule",
+	"internal/recovery/acker/tracking", "internal/recovery/barrier", "internal/recovery/none",
+	"internal/cluster/schedule",
 }
 
 // notForMachines are packages of the standard library by which a machine could reach beyond itself.
-var notForMachines = []string{"context", "crypto/rand", "io/fs", "math/rand", "math/rand/v2", "net", "os", "runtime", "sync", "sync/atomic", "syscall", "time"}
+var notForMachines = []string{
+	"context", "crypto/rand", "io/fs", "math/rand", "math/rand/v2", "net", "os", "runtime", "sync",
+	"sync/atomic", "syscall", "time",
+}
 
 // natsUsers are the places where NATS may be imported, besides tests.
 var natsUsers = []string{
-	"internal/transport/natschan", "internal/checkpoint/natslog", "connect/jetstream", "connect/journal", "bench",
-	"internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret", "internal/cluster/auth", "internal/cluster/nimbus",
-	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client", "internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck",
-	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election", "internal/metrics",
+	"internal/transport/natschan", "internal/checkpoint/natslog", "connect/jetstream",
+	"connect/journal", "bench", "internal/cluster/natscluster", "internal/cluster/artefact",
+	"internal/cluster/secret", "internal/cluster/auth", "internal/cluster/nimbus",
+	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client",
+	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck",
+	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election",
+	"internal/metrics",
 }
 
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are
@@ -80,7 +128,12 @@ var pure = map[string][]string{
 
 // testKits are for tests, which may import them from any floor. Other code may not, but for the places in
 // usesTestKits.
-var testKits = []string{"faults", "cli", "internal/testkit/surface", "internal/testkit/must", "internal/testkit/browsertest", "bolt/bolttest", "internal/recovery/recoverytest", "internal/cluster/standin", "internal/testkit/storytest", "internal/metrics/metricstest", "stream/streamtest", "internal/connector/plaintext/savedtest"}
+var testKits = []string{
+	"faults", "cli", "internal/testkit/surface", "internal/testkit/must",
+	"internal/testkit/browsertest", "bolt/bolttest", "internal/recovery/recoverytest",
+	"internal/cluster/standin", "internal/testkit/storytest", "internal/metrics/metricstest",
+	"stream/streamtest", "internal/connector/plaintext/savedtest",
+}
 
 // usesTestKits are the programs and examples that show faults.
 var usesTestKits = []string{"cli", "examples", "internal/tools/wordcheck", "internal/compat"}
