@@ -15,7 +15,7 @@ func BenchmarkStep(b *testing.B) {
 	b.Run("receive", func(b *testing.B) {
 		c := ports()
 		c.Inputs, c.Outputs = c.Inputs[:1], nil
-		m := machine(b, c, recovery.History{Incarnation: 1})
+		m := mustMachine(b, c, recovery.History{Incarnation: 1})
 		var do recovery.Actions
 		raw := make([]byte, 16<<10)
 		f := channel.Frame{Header: channel.Header{Incarnation: 1, Count: 500}, Raw: raw}
@@ -38,7 +38,7 @@ func BenchmarkStep(b *testing.B) {
 	b.Run("release", func(b *testing.B) {
 		c := ports()
 		c.Inputs, c.Outputs = c.Inputs[:1], c.Outputs[:1]
-		m := machine(b, c, recovery.History{Incarnation: 1})
+		m := mustMachine(b, c, recovery.History{Incarnation: 1})
 		var do recovery.Actions
 		raw := make([]byte, 16<<10)
 		f := channel.Frame{Header: channel.Header{Incarnation: 1, Count: 500}, Raw: raw}
@@ -83,7 +83,7 @@ func BenchmarkReplay(b *testing.B) {
 				}
 				entries = append(entries, entry{kind: kindOf(recovery.DeterminantTime), value: uint64(n)})
 			}
-			m := machine(b, c, recovery.History{Incarnation: 2, Determinants: [][]byte{encodeDeterminants(uint64(len(entries)), entries)}})
+			m := mustMachine(b, c, recovery.History{Incarnation: 2, Determinants: [][]byte{encodeDeterminants(uint64(len(entries)), entries)}})
 			var do recovery.Actions
 			step := func(ev recovery.Event) {
 				do.Reset()
@@ -116,7 +116,7 @@ func BenchmarkReplay(b *testing.B) {
 func BenchmarkCapture(b *testing.B) {
 	for _, turns := range []int{0, 1000, maxPending - 1} {
 		b.Run(fmt.Sprintf("turns=%d", turns), func(b *testing.B) {
-			m := machine(b, ports(), recovery.History{Incarnation: 1})
+			m := mustMachine(b, ports(), recovery.History{Incarnation: 1})
 			for n := range turns {
 				m.determinants.turn(recovery.Input(n%2), 500)
 			}

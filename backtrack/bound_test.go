@@ -26,7 +26,7 @@ func frames(n int) (list []channel.Frame) {
 func TestAheadIsBounded(t *testing.T) {
 	c := ports()
 	c.Window, c.HardBound = 100, 200
-	d := drive(machine(t, c, recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, c, recovery.History{Incarnation: 1}))
 	all := frames(100)
 	receive := func(f channel.Frame, replay bool) {
 		d.step(recovery.Event{Kind: recovery.FrameReceived, Frame: f, Replay: replay})
@@ -75,7 +75,7 @@ func TestAheadIsBounded(t *testing.T) {
 // together they hold all of it.
 func TestDeterminantsIsBounded(t *testing.T) {
 	c := ports()
-	d := drive(machine(t, c, recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, c, recovery.History{Incarnation: 1}))
 	b := channel.NewBuilder(1, 0, 1, 1, 0, 1<<20)
 	const tuples = 500
 	for range tuples {
@@ -123,7 +123,7 @@ func TestDeterminantsWithoutFrames(t *testing.T) {
 		reason        string
 	}{"many": {3*maxPending + 7, maxPending, ""}, "long": {10_000, 1 + maxReasons/recovery.MaxReason, strings.Repeat("x", recovery.MaxReason)}} {
 		t.Run(name, func(t *testing.T) {
-			d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+			d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 			d.step(recovery.Event{Kind: recovery.FrameReceived, Frame: frames(1)[0]})
 			d.step(recovery.Event{Kind: recovery.Ready})
 			var records [][]byte
@@ -144,12 +144,12 @@ func TestDeterminantsWithoutFrames(t *testing.T) {
 			}
 			d.step(recovery.Event{Kind: recovery.Consumed})
 			later := d.Capture(nil, true)
-			r := machine(t, ports(), recovery.History{Incarnation: 2, Determinants: records, Later: [][]byte{later}})
+			r := mustMachine(t, ports(), recovery.History{Incarnation: 2, Determinants: records, Later: [][]byte{later}})
 			if _, whole := r.Recorded(); !whole || len(r.determinants.replay) != 1+c.entries || len(records) == 0 {
 				t.Errorf("%d records and the snapshot have %d entries, want %d", len(records), len(r.determinants.replay), 1+c.entries)
 			}
 			// Without the records there is a hole: only a replay begins before it.
-			r = machine(t, ports(), recovery.History{Incarnation: 2, Later: [][]byte{later}})
+			r = mustMachine(t, ports(), recovery.History{Incarnation: 2, Later: [][]byte{later}})
 			if _, whole := r.Recorded(); whole || len(r.determinants.replay) > 0 {
 				t.Errorf("%d entries are repeated, behind a hole", len(r.determinants.replay))
 			}
@@ -159,7 +159,7 @@ func TestDeterminantsWithoutFrames(t *testing.T) {
 
 // TestAskIsBounded: more holes than one signal may name are asked for in parts.
 func TestAskIsBounded(t *testing.T) {
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	all := frames(4*channel.MaxRanges + 2)
 	// A target that was away: every other frame is here, and only now a mark proves that the others are lost.
 	for k := 1; k < len(all); k += 2 {
@@ -180,7 +180,7 @@ func TestAskIsBounded(t *testing.T) {
 
 // TestTrim: no stable frame is retained.
 func TestTrim(t *testing.T) {
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	for n := range msgid.Seq(1000) {
 		d.seal(0, 1)
 		d.step(recovery.Event{Kind: recovery.SignalReceived, Signal: channel.Signal{
@@ -201,7 +201,7 @@ func TestTimerBeforeNewTuples(t *testing.T) {
 	c := ports()
 	c.Inputs, c.Outputs, c.Timers = c.Inputs[:1], nil, true
 	record := encodeDeterminants(1, []entry{{kind: turn, value: 1}})
-	d := drive(machine(t, c, recovery.History{Incarnation: 2, Determinants: [][]byte{record}}))
+	d := drive(mustMachine(t, c, recovery.History{Incarnation: 2, Determinants: [][]byte{record}}))
 	for _, f := range frames(2) {
 		d.step(recovery.Event{Kind: recovery.FrameReceived, Frame: f, Replay: true})
 	}

@@ -12,7 +12,7 @@ import (
 //
 // Positions of inputs need no look: what was received and not consumed, or asked for, is not stable at its source, which is
 // not clean then. Before a target has answered, it may have more than this task has regenerated.
-func (m *Machine) clean() bool {
+func (m *machine) clean() bool {
 	if m.replaying() || m.trial.on() || m.short() || !m.snap.Covers(m.stage, m.inputsEnded()) {
 		return false
 	}
@@ -25,7 +25,7 @@ func (m *Machine) clean() bool {
 }
 
 // onWritten takes note of tuples that an earlier incarnation has consumed, though no log knows of them (C7). Their source then owes them.
-func (m *Machine) onWritten(in *input, to msgid.Seq) {
+func (m *machine) onWritten(in *input, to msgid.Seq) {
 	if to > max(in.consumed, in.written) {
 		in.written, m.ahead = to, true
 		m.ack(in)
@@ -34,6 +34,6 @@ func (m *Machine) onWritten(in *input, to msgid.Seq) {
 }
 
 // short reports whether a sink has yet to get tuples again that it has written outside. They are no part of a trial's proof.
-func (m *Machine) short() bool {
+func (m *machine) short() bool {
 	return m.ahead && !m.trial.on() && slices.ContainsFunc(m.in, func(in input) bool { return in.consumed < in.written && !in.ended })
 }

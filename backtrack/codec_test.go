@@ -77,23 +77,23 @@ func ports() recovery.Config {
 	return c
 }
 
-func machine(t interface{ Fatal(...any) }, c recovery.Config, h recovery.History) *Machine {
-	m, err := New(c, h)
+func mustMachine(t interface{ Fatal(...any) }, c recovery.Config, h recovery.History) *machine {
+	m, err := newMachine(c, h)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return m.(*Machine)
+	return m.(*machine)
 }
 
 // A driver steps a machine and forgets the actions, but for those a test asks for.
 type driver struct {
-	*Machine
+	*machine
 	do      recovery.Actions
 	builder []*channel.Builder
 }
 
-func drive(m *Machine) *driver {
-	d := &driver{Machine: m}
+func drive(m *machine) *driver {
+	d := &driver{machine: m}
 	for o, s := range m.Status().Outputs {
 		d.builder = append(d.builder, channel.NewBuilder(1, m.out[o].port.Number, m.cfg.Incarnation, s.Seq+1, s.Sum, 1<<10))
 	}
@@ -118,7 +118,7 @@ func (d *driver) seal(o, tuples int) {
 // incremental, has the same positions and retains the same frames.
 func TestSnapshotRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+		d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 		source := []*channel.Builder{channel.NewBuilder(1, 0, 1, 1, 0, 1<<10), channel.NewBuilder(1, 1, 1, 1, 0, 1<<10)}
 		var chain [][]byte
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
@@ -150,7 +150,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 		}
 		chain = append(chain, d.Capture(nil, len(chain) == 0))
 
-		r := machine(t, ports(), recovery.History{Incarnation: 2, Chain: chain})
+		r := mustMachine(t, ports(), recovery.History{Incarnation: 2, Chain: chain})
 		was, is := d.Status(), r.Status()
 		if !slices.Equal(was.Inputs, is.Inputs) || !slices.Equal(was.Outputs, is.Outputs) {
 			t.Fatalf("was %+v\nis restored as %+v", was, is)
@@ -173,7 +173,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 		last := chain[len(chain)-1]
 		for _, n := range []int{0, 1, len(last) / 2, len(last) - 1} {
 			chain[len(chain)-1] = last[:n]
-			if _, err := New(ports(), recovery.History{Incarnation: 2, Chain: chain}); !errors.Is(err, errSnapshot) {
+			if _, err := newMachine(ports(), recovery.History{Incarnation: 2, Chain: chain}); !errors.Is(err, errSnapshot) {
 				t.Fatalf("%d of %d bytes are restored: %v", n, len(last), err)
 			}
 		}
@@ -182,14 +182,14 @@ func TestSnapshotRoundTrip(t *testing.T) {
 
 // A task goes on from a snapshot that was written before snapshots held determinants.
 func TestFirstVersion(t *testing.T) {
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	d.seal(0, 2)
 	now := d.Capture(nil, true)
 	if !bytes.Equal(now[:5], []byte{snapshotVersion, 1, 0, 0, 0}) { // version, wave, last determinant, closing, determinants
 		t.Fatalf("a snapshot begins with %v", now[:5])
 	}
 	old := append([]byte{1, 1, 0, 0}, now[5:]...)
-	r := machine(t, ports(), recovery.History{Incarnation: 2, Chain: [][]byte{old}})
+	r := mustMachine(t, ports(), recovery.History{Incarnation: 2, Chain: [][]byte{old}})
 	if got := r.Status().Outputs[0]; got != d.Status().Outputs[0] || got.Seq != 2 {
 		t.Errorf("restored at %+v", got)
 	}
@@ -197,23 +197,23 @@ func TestFirstVersion(t *testing.T) {
 
 // TestIncrementAloneIsRefused: an increment without its predecessor lacks frames.
 func TestIncrementAloneIsRefused(t *testing.T) {
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	d.seal(0, 2)
 	full := d.Capture(nil, true)
 	d.step(recovery.Event{Kind: recovery.Uploaded})
 	d.seal(0, 2)
 	increment := d.Capture(nil, false)
-	if _, err := New(ports(), recovery.History{Incarnation: 2, Chain: [][]byte{full, increment}}); err != nil {
+	if _, err := newMachine(ports(), recovery.History{Incarnation: 2, Chain: [][]byte{full, increment}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, chain := range [][][]byte{{increment}, {full, increment, increment}} {
-		if _, err := New(ports(), recovery.History{Incarnation: 2, Chain: chain}); !errors.Is(err, errSnapshot) {
+		if _, err := newMachine(ports(), recovery.History{Incarnation: 2, Chain: chain}); !errors.Is(err, errSnapshot) {
 			t.Errorf("%d parts: %v", len(chain), err)
 		}
 	}
 	other := ports()
 	other.Outputs[0].Number = 9
-	if _, err := New(other, recovery.History{Incarnation: 2, Chain: [][]byte{full}}); !errors.Is(err, errSnapshot) {
+	if _, err := newMachine(other, recovery.History{Incarnation: 2, Chain: [][]byte{full}}); !errors.Is(err, errSnapshot) {
 		t.Errorf("another plan's snapshot: %v", err)
 	}
 }
@@ -221,16 +221,16 @@ func TestIncrementAloneIsRefused(t *testing.T) {
 // TestDeterminantsWithHoleIsRefused: the missing entries are nowhere else.
 func TestDeterminantsWithHoleIsRefused(t *testing.T) {
 	one, two, four := encodeDeterminants(1, []entry{{turn, 0, 1, ""}}), encodeDeterminants(2, []entry{{turn, 1, 1, ""}}), encodeDeterminants(4, []entry{{turn, 0, 1, ""}})
-	if _, err := New(ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{one, two}}); err != nil {
+	if _, err := newMachine(ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{one, two}}); err != nil {
 		t.Error(err)
 	}
-	if _, err := New(ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{one, two, four}}); !errors.Is(err, errDeterminants) {
+	if _, err := newMachine(ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{one, two, four}}); !errors.Is(err, errDeterminants) {
 		t.Errorf("order #3 is missing: %v", err)
 	}
 }
 
 func FuzzSnapshot(f *testing.F) {
-	d := drive(machine(f, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(f, ports(), recovery.History{Incarnation: 1}))
 	f.Add(d.Capture(nil, true), []byte{})
 	d.seal(0, 2)
 	d.seal(1, 1)
@@ -238,14 +238,14 @@ func FuzzSnapshot(f *testing.F) {
 	f.Add([]byte{snapshotVersion, 0, 0, 0, 2}, []byte{determinantVersion, 1, 1})
 	f.Fuzz(func(t *testing.T, snapshot, order []byte) {
 		h := recovery.History{Incarnation: 2, Chain: [][]byte{snapshot}, Determinants: [][]byte{order}}
-		m, err := New(ports(), h)
+		m, err := newMachine(ports(), h)
 		if err != nil {
 			return
 		}
 		if m.Status().Retained > len(snapshot) {
 			t.Fatalf("%d bytes retained out of %d", m.Status().Retained, len(snapshot))
 		}
-		d := drive(m.(*Machine)) // the restored machine runs
+		d := drive(m.(*machine)) // the restored machine runs
 		for _, ev := range []recovery.Event{
 			{Kind: recovery.Ticked, Now: 1},
 			{Kind: recovery.SignalReceived, Signal: channel.Signal{Kind: channel.Hello, Incarnation: 1 << 31}},

@@ -3,10 +3,10 @@ package backtrack_test
 import (
 	"testing"
 
-	"github.com/askback/askback/backtrack"
+	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/recoverytest"
 )
 
 func TestConformance(t *testing.T) {
-	recoverytest.Run(t, backtrack.New, recoverytest.Features{ExactlyOnce: true})
+	recoverytest.Run(t, recovery.Backtrack.New, recoverytest.Features{ExactlyOnce: true})
 }

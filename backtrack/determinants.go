@@ -82,7 +82,7 @@ func (l *determinantLog) add(e entry) {
 
 // onDeterminant answers the operator's request for the time, for chance, or to give up a tuple: with the recorded outcome,
 // or with the fresh one, which is recorded now.
-func (m *Machine) onDeterminant(fresh entry) {
+func (m *machine) onDeterminant(fresh entry) {
 	value := fresh.value
 	if m.cfg.Pessimism == recovery.Optimistic { // else the effects are recorded, not the determinants
 		if recorded, ok := m.determinants.next(fresh); ok {
@@ -181,10 +181,10 @@ func (l *determinantLog) givenUp(in recovery.Input, f channel.Frame) []recovery.
 }
 
 // replaying reports whether the task repeats recorded determinants.
-func (m *Machine) replaying() bool { return len(m.determinants.replay) > 0 }
+func (m *machine) replaying() bool { return len(m.determinants.replay) > 0 }
 
 // repeat runs the operator on exactly the tuples or the timer that the next entry names (R4).
-func (m *Machine) repeat() {
+func (m *machine) repeat() {
 	e := &m.determinants.replay[0]
 	switch e.kind {
 	case turn:
@@ -220,7 +220,7 @@ func (m *Machine) repeat() {
 const fewerDeterminants = "it requested fewer determinants than are recorded"
 
 // endRun drops an entry whose tuples have all been consumed again.
-func (m *Machine) endRun() {
+func (m *machine) endRun() {
 	m.determinants.replay = m.determinants.replay[1:]
 	if m.replaying() {
 		m.repeat()
@@ -233,7 +233,7 @@ func (m *Machine) endRun() {
 }
 
 // starved returns the input that the record waits for, or NoInput.
-func (m *Machine) starved() recovery.Input {
+func (m *machine) starved() recovery.Input {
 	if !m.determinants.turns || !m.replaying() {
 		return recovery.NoInput
 	}
@@ -244,7 +244,7 @@ func (m *Machine) starved() recovery.Input {
 }
 
 // onTimerDue runs a timer, unless the task repeats the record, which holds when timers run.
-func (m *Machine) onTimerDue(at uint64) {
+func (m *machine) onTimerDue(at uint64) {
 	if m.stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput || m.replaying() || m.inputsEnded() || m.halted() || m.trial.on() {
 		return
 	}
@@ -256,7 +256,7 @@ func (m *Machine) onTimerDue(at uint64) {
 
 // gated reports whether a frame waits for an entry that is not durable. Gates rise along a channel, so the last frame
 // decides; the first unsent one may wait for credit, or for its target to be there.
-func (m *Machine) gated() bool {
+func (m *machine) gated() bool {
 	if m.determinants.durable >= m.determinants.last {
 		return false
 	}
@@ -270,7 +270,7 @@ func (m *Machine) gated() bool {
 
 // unlogged reports whether the log keeps the operator from running: a blocked output has credit left, but its next frame waits for an
 // entry, or a pessimistic task waits for the record of its last tuple.
-func (m *Machine) unlogged(blocked recovery.Output) bool {
+func (m *machine) unlogged(blocked recovery.Output) bool {
 	if blocked == recovery.NoOutput {
 		return m.cfg.Pessimism == recovery.PerTuple && m.gated()
 	}
@@ -281,7 +281,7 @@ func (m *Machine) unlogged(blocked recovery.Output) bool {
 // appendDeterminants appends the pending entries if a frame waits for them: at once when the task is idle, about once a
 // millisecond when it is busy, one append at a time (D2). Entries that no frame waits for are only appended when there are very many: no other
 // task has seen anything that follows from them, and the next snapshot covers and holds them.
-func (m *Machine) appendDeterminants(idle bool) {
+func (m *machine) appendDeterminants(idle bool) {
 	l := &m.determinants
 	if l.inFlight || len(l.pending) == 0 || m.cfg.Pessimism != recovery.Optimistic || m.snap.Lost() {
 		return // after a loss of the log, entries before the pending ones are missing: only a snapshot replaces them
@@ -300,7 +300,7 @@ func (m *Machine) appendDeterminants(idle bool) {
 	l.drop(n)
 }
 
-func (m *Machine) onAppended() {
+func (m *machine) onAppended() {
 	l := &m.determinants
 	if !l.inFlight {
 		return

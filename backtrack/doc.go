@@ -5,9 +5,29 @@
 // (IJNDC 2013), made safe for several inputs merged in any order, several tasks failing at once, paused tasks that resume,
 // messages lost without a crash, and sinks. Each tuple takes effect once.
 //
-// The package is one state machine per task (Machine). It decides; package task acts. It has no goroutine, clock,
-// disk, network or randomness, so the stories in testdata show each failure step by step: read those beside this
-// page. New is a recovery.Factory.
+// The package exports nothing, and a program need not import it: it is the default strategy,
+// strategy.Backtrack, of every run. It is one state machine per task. The machine decides, and the
+// task acts. Their contract, package internal/recovery, is private and may change in any release;
+// the machine registers its constructor there at init.
+//
+// The machine has no goroutine, clock, disk, network or randomness, so the scripts in testdata show
+// each failure step by step. Read those beside this page.
+//
+// # The files
+//
+//	machine.go       the machine: Step hands each event to its handler
+//	input.go         the target's end of a channel: frames, marks, ACKs
+//	output.go        the source's end: retention, release, flow control
+//	ask.go           how a target asks for lost tuples, and how its source answers the ASK
+//	determinants.go  the log of what a replay could not repeat
+//	snapshot.go      when snapshots are taken, and their encoding
+//	urge.go          how a source requests a snapshot
+//	restore.go       the start from a snapshot and the determinants after it
+//	clean.go         when a task is drained
+//	trial.go         the start of a program that may have changed
+//	replay.go        a replay for a debugger
+//	standing.go      counts of the outputs that hold up the task
+//	bugs.go          broken rules, which tests plant
 //
 // # The nouns
 //
@@ -66,7 +86,7 @@
 //
 // # The rules
 //
-// Target (input.go):
+// Target (input.go, ask.go):
 //
 //   - T1: a tuple that was received before is a duplicate: dropped and counted; a frame that straddles is trimmed.
 //   - T2: the next frame is delivered. A frame above a hole waits, within bounds, and the hole is asked for.
@@ -79,7 +99,7 @@
 //     checksum at its position, and a restored source compares it with the one that it regenerates, since no frame may
 //     follow.
 //
-// Source (output.go):
+// Source (output.go, ask.go):
 //
 //   - S1: a frame is retained until it is stable. At the soft bound the source urges its targets to take a
 //     snapshot, at the hard bound it stops consuming. It never drops.
@@ -100,7 +120,7 @@
 //   - D3: a task with one input that requests no determinant records none, so no frame waits.
 //   - D4: an append whose answer was lost is settled by reading the log. (Package checkpoint, Writer.)
 //   - D5: a snapshot holds the determinants that it covers and that were not appended. No restore needs them; but the log then has all, and a
-//     task can be executed again for a debugger exactly as it was. (again.go)
+//     task can be executed again for a debugger exactly as it was. (replay.go)
 //
 // Snapshots (snapshot.go):
 //
@@ -120,7 +140,7 @@
 //   - R1: an incarnation begins with a record of its own in the log, and so fences all before it. (Package
 //     checkpoint, Open.)
 //   - R2: it starts from the newest snapshot and the determinants after it. (Package checkpoint finds these.)
-//   - R3: it greets the source of each input with its position, and asks for the tuples that it missed. (input.go)
+//   - R3: it greets the source of each input with its position, and asks for the tuples that it missed. (input.go, ask.go)
 //   - R4: it consumes in the recorded turns until those are exhausted; regenerated frames that a target has are not
 //     sent. (determinants.go, output.go)
 //   - R5: no other task stops, rolls back or restarts.
@@ -168,7 +188,7 @@
 //
 // # The caller's duties
 //
-// Those of package recovery, in particular: one goroutine; all actions in order before the next step; Appended and
+// Those of package internal/recovery, in particular: one goroutine; all actions in order before the next step; Appended and
 // Uploaded only when the data is durable; and after a Freeze the operator's state of that same moment.
 //
 // Beyond these: marks and greetings, which are InBand, must take the way of the data. A transport that let one overtake a
@@ -176,8 +196,9 @@
 //
 // # Other packages
 //
-// The log itself, fencing and purging (package checkpoint); encoding and decoding of messages (package channel); spouts
-// whose input can be read again (package spout), and sinks whose effects happen once (package bolt); restarts, and the
-// decision that a task is dead (package task and the cluster). Correctness does not depend on detecting failures: a task
-// that was wrongly believed dead is fenced.
+// The log itself, fencing and purging (package internal/checkpoint); encoding and decoding of
+// messages (package channel); spouts whose input can be read again (package spout), and sinks whose
+// effects happen once (package bolt); restarts, and the decision that a task is dead (packages
+// internal/executor and internal/cluster). Correctness does not depend on detecting failures: a
+// task that was wrongly believed dead is fenced.
 package backtrack

@@ -2,65 +2,53 @@ package backtrack_test
 
 import (
 	"fmt"
+	"testing"
 
-	"github.com/askback/askback/backtrack"
-	"github.com/askback/askback/channel"
-	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/stream/streamtest"
 )
 
-// A target receives the first and the third frame of a channel. It delivers the first, holds the third and asks for the
-// tuples between; when those are resent, it delivers them and the third.
+// The task of "count" is killed twice. The first time no snapshot covers its five words, so it asks
+// for them. The task before it resends them from memory: it does not restart, and reads no word
+// again. The second time a snapshot covers them, and it asks for nothing. Each word counts once.
+//
+// Package streamtest runs the tasks of production step by step, so every run prints the same. In a
+// test, t is the test function's argument.
 func Example() {
-	name := msgid.Channel{Source: msgid.Alias{Operator: "split", Index: 1}, Target: msgid.Alias{Operator: "count", Index: 3}}
-	m, err := backtrack.New(recovery.Config{
-		Self:   name.Target,
-		Inputs: []recovery.Port{{Number: 7, ID: name}},
-	}, recovery.History{Incarnation: 1})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
+	t := new(testing.T)
+	h := streamtest.New(t) // the default strategy is backtrack
+	var read, counted []string
 
-	var do recovery.Actions
-	step := func(ev recovery.Event) {
-		m.Step(ev, &do)
-		for _, a := range do.List {
-			switch a.Kind {
-			case recovery.Deliver:
-				fmt.Printf("consume #%d-%d\n", a.Frame.First, a.Frame.Last())
-			case recovery.Signal:
-				fmt.Println("send", a.Signal.Describe(name))
-			}
-		}
-		do.Reset()
-	}
-	work := func() {
-		step(recovery.Event{Kind: recovery.Ready})
-		step(recovery.Event{Kind: recovery.Consumed})
-	}
+	in := streamtest.In[string](h, "words")
+	words := stream.Map(in.Stream(), "read", func(w string) string {
+		read = append(read, w)
+		return w
+	})
+	byWord := stream.KeyBy(words, func(w string) string { return w })
+	counts := streamtest.Out(h, "out", stream.Aggregate(byWord, "count", func(n *int, w string) {
+		counted = append(counted, w)
+		*n++
+	}))
 
-	b := channel.NewBuilder(0, 7, 1, 1, 0, 16<<10)
-	var frames []channel.Frame
-	for range 3 {
-		b.Append([]byte("\x91\xa4word"))
-		b.Append([]byte("\x91\xa5other"))
-		frames = append(frames, b.Seal())
+	in.Send("to", "be", "or", "not", "to")
+	for h.Step() { // unlike Settle, Step does not wait for a snapshot
 	}
+	fmt.Println("before the kill: read", read, "counted", counted)
 
-	step(recovery.Event{Kind: recovery.Started})
-	step(recovery.Event{Kind: recovery.FrameReceived, Frame: frames[0]})
-	work()
-	step(recovery.Event{Kind: recovery.FrameReceived, Frame: frames[2]})
-	step(recovery.Event{Kind: recovery.FrameReceived, Frame: frames[1], Replay: true})
-	work()
-	work()
-	fmt.Printf("missed %d = replayed %d\n", m.Status().Counters.Missed, m.Status().Counters.Replayed)
+	read, counted = nil, nil
+	h.Kill("count")
+	h.Settle()
+	fmt.Println("no snapshot yet: read", read, "counted", counted)
+
+	h.Checkpoint()
+	read, counted = nil, nil
+	h.Kill("count")
+	h.Finish()
+	fmt.Println("with a snapshot: read", read, "counted", counted)
+	fmt.Println(counts.Values())
 	// Output:
-	// send HELLO split.1>count.3 restored at #0
-	// consume #1-2
-	// send ASK split.1>count.3#3-4
-	// consume #3-4
-	// consume #5-6
-	// missed 2 = replayed 2
+	// before the kill: read [to be or not to] counted [to be or not to]
+	// no snapshot yet: read [] counted [to be or not to]
+	// with a snapshot: read [] counted []
+	// [{to 2} {be 1} {or 1} {not 1}]
 }

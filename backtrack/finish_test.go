@@ -14,7 +14,7 @@ func TestFinishIsRepeated(t *testing.T) {
 	kind := kindOf(recovery.DeterminantTime)
 	for name, choices := range map[string]int{"as recorded": 2, "more": 3, "fewer": 1, "none": 0} {
 		t.Run(name, func(t *testing.T) {
-			d := drive(machine(t, ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{
+			d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{
 				encodeDeterminants(4, []entry{{turn, 1, 1, ""}, {turn, 0, 1, ""}, {kind, 0, 70, ""}, {kind, 0, 71, ""}}),
 			}}))
 			for port := range recovery.Input(2) {
@@ -51,7 +51,7 @@ func TestFinishIsRepeated(t *testing.T) {
 // kind: the record names the runs.
 func TestDeterminantOfAnotherRun(t *testing.T) {
 	time := kindOf(recovery.DeterminantTime)
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{
 		encodeDeterminants(3, []entry{{turn, 0, 1, ""}, {turn, 1, 1, ""}, {time, 0, 70, ""}}),
 	}}))
 	b := channel.NewBuilder(1, 0, 1, 1, 0, 1<<10)

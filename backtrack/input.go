@@ -58,7 +58,7 @@ type input struct {
 
 // hello reports to the source where this incarnation was restored (R3). It is repeated much sooner than an ASK: the answer is
 // only a mark, and the first one may be lost between NATS servers that do not know the subscription yet.
-func (m *Machine) hello(in *input) {
+func (m *machine) hello(in *input) {
 	in.helloDelay = max(in.helloDelay, m.cfg.RetryEvery/16)
 	in.helloAt = m.now + in.helloDelay
 	m.dueAt(in.helloAt)
@@ -67,8 +67,8 @@ func (m *Machine) hello(in *input) {
 }
 
 // onFrame takes a frame that was received, on the data or on the replay subject.
-func (m *Machine) onFrame(in *input, f channel.Frame, replay bool) {
-	if f.Incarnation < in.source && m.bug != NoFence { // T4: a paused old incarnation may still send
+func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
+	if f.Incarnation < in.source && m.cfg.Bug != noFence { // T4: a paused old incarnation may still send
 		m.status.Counters.Rejected += uint64(f.Count)
 		return
 	}
@@ -84,7 +84,7 @@ func (m *Machine) onFrame(in *input, f channel.Frame, replay bool) {
 	switch {
 	case f.Last() <= in.accepted: // T1
 		m.status.CountDuplicates(uint64(f.Count))
-		if m.bug == DuplicateAccepted {
+		if m.cfg.Bug == duplicateAccepted {
 			in.ready.Push(f)
 		}
 	case f.First > in.accepted+1: // T2
@@ -103,7 +103,7 @@ func (m *Machine) onFrame(in *input, f channel.Frame, replay bool) {
 }
 
 // accept puts a frame that continues the channel into the ready queue. Its history must be the one consumed (T5).
-func (m *Machine) accept(in *input, f channel.Frame) {
+func (m *machine) accept(in *input, f channel.Frame) {
 	if f.First <= in.accepted { // T1: it straddles
 		m.status.CountDuplicates(uint64(in.accepted + 1 - f.First))
 		cut, err := f.Cut(in.accepted+1, f.Last())
@@ -113,7 +113,7 @@ func (m *Machine) accept(in *input, f channel.Frame) {
 		}
 		f = cut
 	}
-	if f.Before != in.acceptedSum && m.bug != ChecksumIgnored { // T5
+	if f.Before != in.acceptedSum && m.cfg.Bug != checksumIgnored { // T5
 		m.stage.Fail(m.do, &recovery.DivergedError{
 			ID:   msgid.ID{Channel: in.port.ID, Seq: f.First},
 			Want: in.acceptedSum, Got: f.Before,
@@ -127,7 +127,7 @@ func (m *Machine) accept(in *input, f channel.Frame) {
 }
 
 // acceptAhead accepts the frames that waited above a hole that is filled now.
-func (m *Machine) acceptAhead(in *input) {
+func (m *machine) acceptAhead(in *input) {
 	for m.stage != recovery.StageFailed {
 		f, ok := in.ahead.Take(in.accepted)
 		if !ok {
@@ -143,17 +143,17 @@ func (m *Machine) acceptAhead(in *input) {
 
 // most is how many bytes may be queued before frames above a hole are dropped: more than credits allow. Frames that fill
 // the hole are taken up to twice as much.
-func (m *Machine) most() int { return m.cfg.HardBound + 4*m.cfg.Window }
+func (m *machine) most() int { return m.cfg.HardBound + 4*m.cfg.Window }
 
 // overflow: a frame was dropped, since the queue is full. It is asked for again later, like one that was lost on the way.
-func (m *Machine) overflow(in *input) {
+func (m *machine) overflow(in *input) {
 	m.status.Counters.Overflow++
 	in.overflowed = true
 	m.dueAt(m.now + 1)
 }
 
 // keepAhead keeps a frame above a hole.
-func (m *Machine) keepAhead(in *input, f channel.Frame) {
+func (m *machine) keepAhead(in *input, f channel.Frame) {
 	switch {
 	case in.ahead.Has(&f):
 		m.status.CountDuplicates(uint64(f.Count))
@@ -162,53 +162,6 @@ func (m *Machine) keepAhead(in *input, f channel.Frame) {
 	default:
 		in.ahead.Add(f)
 	}
-}
-
-// askForHoles asks for the tuples that are proven lost and were not asked for yet, all of them in one ASK (T2, T3).
-func (m *Machine) askForHoles(in *input) {
-	if in.accepted >= in.proven || m.stage == recovery.StageFailed {
-		return
-	}
-	fresh := in.holes().Minus(in.asked)
-	if fresh.Empty() || in.overflowed {
-		return
-	}
-	n := fresh.Count()
-	m.status.Counters.Missed += n
-	if rec := &m.status.Recovery; rec.Open() {
-		rec.Missed += n
-		for _, r := range fresh {
-			rec.Asked.Add(in.port.ID, r)
-		}
-	}
-	in.asked = in.asked.Union(fresh)
-	m.ask(in, fresh)
-}
-
-// forgetMissed drops the pending ASKs: the source has died, and its successor sends those tuples in order.
-func (m *Machine) forgetMissed(in *input, vain msgid.Ranges) {
-	m.status.Counters.Missed -= vain.Count()
-	if rec := &m.status.Recovery; rec.Open() {
-		var set msgid.Set
-		for _, r := range vain.Intersect(rec.Asked.Of(in.port.ID)) {
-			set.Add(in.port.ID, r)
-		}
-		rec.Asked = rec.Asked.Minus(set)
-		rec.Missed -= set.Count()
-	}
-}
-
-// ask sends an ASK, and sets the time at which tuples still missing are asked for again.
-func (m *Machine) ask(in *input, what msgid.Ranges) {
-	if len(what) > channel.MaxRanges {
-		what = what[:channel.MaxRanges] // the rest when these are filled, or at the next repetition
-	}
-	in.askDelay = max(in.askDelay, m.cfg.RetryEvery)
-	in.askAt = m.now + in.askDelay
-	m.dueAt(in.askAt)
-	in.askDelay = recovery.Backoff(in.askDelay, 0, m.cfg.RetryMax)
-	m.status.Counters.Asks++
-	m.signalSource(in, channel.Signal{Kind: channel.Ask, Seq: in.stable, Ranges: what})
 }
 
 // holes returns the tuples that are missing between accepted and proven.
@@ -229,7 +182,7 @@ func (in *input) wake(now recovery.Tick) (at recovery.Tick) {
 }
 
 // tickInput repeats a hello without answer, and an ASK without effect, with growing delay (T2).
-func (m *Machine) tickInput(in *input) {
+func (m *machine) tickInput(in *input) {
 	if !in.answered && m.now >= in.helloAt {
 		m.hello(in)
 	}
@@ -237,26 +190,14 @@ func (m *Machine) tickInput(in *input) {
 		in.overflowed = false
 		m.askForHoles(in)
 	}
-	if len(in.asked) == 0 || m.now < in.askAt {
-		return
-	}
-	if in.askDelay == 0 { // a frame came since: wait once more
-		in.askDelay = m.cfg.RetryEvery
-		in.askAt = m.now + in.askDelay
-		return
-	}
-	if still := in.holes().Intersect(in.asked); !still.Empty() {
-		m.ask(in, still)
-	} else {
-		in.asked = nil
-	}
+	m.askAgain(in)
 }
 
 // onMark: the source has released the channel up to a position. The mark comes in order with the data, so tuples that have
 // not arrived by now are lost (T3). With a greeting, a new incarnation of the source reports how far it has regenerated,
 // and asks for this task's position.
-func (m *Machine) onMark(in *input, sig *channel.Signal) {
-	if sig.Incarnation < in.source && m.bug != NoFence { // T4
+func (m *machine) onMark(in *input, sig *channel.Signal) {
+	if sig.Incarnation < in.source && m.cfg.Bug != noFence { // T4
 		m.status.Counters.Rejected++
 		return
 	}
@@ -292,7 +233,7 @@ func (m *Machine) onMark(in *input, sig *channel.Signal) {
 }
 
 // onRefuse: this task's log is older than the position that the task has reported to its source as stable (S4).
-func (m *Machine) onRefuse(in *input, sig *channel.Signal) {
+func (m *machine) onRefuse(in *input, sig *channel.Signal) {
 	if sig.Incarnation < in.source || sig.For != m.cfg.Incarnation {
 		m.status.Counters.Rejected++
 		return
@@ -303,7 +244,7 @@ func (m *Machine) onRefuse(in *input, sig *channel.Signal) {
 // ack reports to the source the positions that are stable, received without a hole, and consumed. While recorded turns are
 // repeated the task grants credit up to the end of the record: it consumed that much before, so it cannot be flooded, and
 // a source must not wait for credit on one channel while this task waits for another.
-func (m *Machine) ack(in *input) {
+func (m *machine) ack(in *input) {
 	in.unacked = 0
 	var flags channel.SignalFlags
 	if m.debt.reported && !(m.trial.on() && m.determinants.turns) { // on trial the credit says exactly what the record needs
@@ -319,7 +260,7 @@ func (m *Machine) ack(in *input) {
 	})
 }
 
-func (m *Machine) ackAll() {
+func (m *machine) ackAll() {
 	for i := range m.in {
 		m.ack(&m.in[i])
 	}

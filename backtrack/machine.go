@@ -1,9 +1,8 @@
 package backtrack
 
 import (
-	"slices"
-
 	"fmt"
+	"slices"
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
@@ -11,12 +10,14 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// A Machine is the backtrack protocol of one task. New is the only way in.
-type Machine struct {
+// The contract is private, so the constructor cannot be exported. The runtime finds it there.
+func init() { recovery.Backtrack.New, recovery.Backtrack.Bugs = newMachine, bugs }
+
+// A machine is the backtrack protocol of one task.
+type machine struct {
 	cfg recovery.Config
 	now recovery.Tick
 	do  *recovery.Actions // where the running step puts its actions
-	bug Bug               // none, but in tests of tests
 
 	in           []input
 	out          []output
@@ -33,18 +34,13 @@ type Machine struct {
 	retainedBytes int           // of all frames kept for resending
 	urgeAt        recovery.Tick // no output is urged for it before
 	due           recovery.Tick // no channel has work of its own before; 0: none has any
-	until         []msgid.Seq   // where a replay for a debugger halts; nil: nowhere. See Until
 	status        recovery.Status
 	current       bool // status is that after the last step
 }
 
-// New makes the machine of a task that has the given history. It is a recovery.Factory.
-func New(cfg recovery.Config, history recovery.History) (recovery.Machine, error) {
-	return newMachine(cfg, history, "")
-}
-
-func newMachine(cfg recovery.Config, history recovery.History, bug Bug) (recovery.Machine, error) {
-	m := &Machine{cfg: cfg.Defaulted(), bug: bug, trial: trial{number: cfg.Trial}}
+// newMachine makes the machine of a task that has the given history. It is a recovery.Factory.
+func newMachine(cfg recovery.Config, history recovery.History) (recovery.Machine, error) {
+	m := &machine{cfg: cfg.Defaulted(), trial: trial{number: cfg.Trial}}
 	m.turns.Held = cfg.Held
 	m.cfg.Incarnation = history.Incarnation
 	m.in = make([]input, len(cfg.Inputs))
@@ -55,7 +51,7 @@ func newMachine(cfg recovery.Config, history recovery.History, bug Bug) (recover
 	for o := range m.out {
 		m.out[o].index, m.out[o].port = recovery.Output(o), cfg.Outputs[o]
 	}
-	m.determinants.turns = m.cfg.Pessimism == recovery.Optimistic && (len(m.in) > 1 || m.cfg.Timers) && bug != NoDeterminants
+	m.determinants.turns = m.cfg.Pessimism == recovery.Optimistic && (len(m.in) > 1 || m.cfg.Timers) && cfg.Bug != noDeterminants
 	if err := m.restore(history); err != nil {
 		return nil, fmt.Errorf("backtrack: restore %v: %w", cfg.Self, err)
 	}
@@ -72,7 +68,7 @@ func newMachine(cfg recovery.Config, history recovery.History, bug Bug) (recover
 }
 
 // Step implements recovery.Machine.
-func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
+func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	if m.stage == recovery.StageFailed {
 		return
 	}
@@ -129,7 +125,7 @@ func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
 
 // onStarted opens every channel from both ends: a target reports where it was restored (R3), a source asks its target for
 // its position. No frame is published before the target has answered, so a start loses none.
-func (m *Machine) onStarted() {
+func (m *machine) onStarted() {
 	for i := range m.in {
 		m.hello(&m.in[i])
 	}
@@ -139,7 +135,7 @@ func (m *Machine) onStarted() {
 	m.checkDone()
 }
 
-func (m *Machine) onTick(now recovery.Tick) {
+func (m *machine) onTick(now recovery.Tick) {
 	m.now = now
 	if m.due != 0 && now >= m.due {
 		m.tickChannels()
@@ -151,7 +147,7 @@ func (m *Machine) onTick(now recovery.Tick) {
 
 // tickChannels does the work that is due on each channel. There may be thousands, and a tick comes each millisecond, so the machine
 // looks at them no sooner than the first has work.
-func (m *Machine) tickChannels() {
+func (m *machine) tickChannels() {
 	m.due = 0
 	for i := range m.in {
 		m.tickInput(&m.in[i])
@@ -167,12 +163,12 @@ func (m *Machine) tickChannels() {
 }
 
 // dueAt notes that a channel has work at a moment; 0: never.
-func (m *Machine) dueAt(at recovery.Tick) { m.due = recovery.Sooner(m.due, at) }
+func (m *machine) dueAt(at recovery.Tick) { m.due = recovery.Sooner(m.due, at) }
 
 // onSignal hands each signal to the side that it concerns: marks and refusals come from sources, the rest from targets.
-func (m *Machine) onSignal(ev *recovery.Event) {
+func (m *machine) onSignal(ev *recovery.Event) {
 	sig := &ev.Signal
-	if sig.For > m.cfg.Incarnation && m.bug != NoFence {
+	if sig.For > m.cfg.Incarnation && m.cfg.Bug != noFence {
 		// The answer is for a successor: this task was believed dead. The log would report that at the next append; until
 		// then the task would mistake its successor's work for its own.
 		m.stage.Fail(m.do, &checkpoint.FencedError{Alias: m.cfg.Self, Mine: m.cfg.Incarnation, By: sig.For})
@@ -201,7 +197,7 @@ func (m *Machine) onSignal(ev *recovery.Event) {
 }
 
 // onReady lets the task run its operator, if there is input for it and room for its output.
-func (m *Machine) onReady() {
+func (m *machine) onReady() {
 	switch {
 	case m.stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput:
 	case m.trial.on() && !m.needed():
@@ -225,7 +221,7 @@ func (m *Machine) onReady() {
 
 // deliverable returns how many tuples of an input's next frame may be delivered now. No snapshot is taken within a delivery, so
 // none includes a tuple for which the operator would wait: the output before it would wait too (L1).
-func (m *Machine) deliverable(in *input) uint64 {
+func (m *machine) deliverable(in *input) uint64 {
 	most := min(m.batch(), m.left(in))
 	if f := in.ready.Front(); m.cfg.Runnable != nil {
 		most = min(most, m.cfg.Runnable(in.index, f.First, f.Last()))
@@ -234,7 +230,7 @@ func (m *Machine) deliverable(in *input) uint64 {
 }
 
 // batch returns the largest number of tuples to deliver at once.
-func (m *Machine) batch() uint64 {
+func (m *machine) batch() uint64 {
 	if m.cfg.Pessimism == recovery.PerTuple {
 		return 1
 	}
@@ -242,7 +238,7 @@ func (m *Machine) batch() uint64 {
 }
 
 // deliver hands a frame to the operator, and records that it was this input's turn (D1).
-func (m *Machine) deliver(in *input, f channel.Frame) {
+func (m *machine) deliver(in *input, f channel.Frame) {
 	in.consumed, in.sum = f.Last(), f.After
 	m.status.Inputs[in.index] = recovery.Position{Seq: in.consumed, Sum: in.sum}
 	in.unacked += int(in.port.Load(uint64(f.Len()), f.First-1, f.Last(), m.cfg.Window))
@@ -257,11 +253,11 @@ func (m *Machine) deliver(in *input, f channel.Frame) {
 
 // finish lets the operator finish. It may need determinants like any other run, but no entry begins it in the log: it comes
 // last, when all inputs have ended.
-func (m *Machine) finish() { m.run(recovery.Action{Kind: recovery.Finish}) }
+func (m *machine) finish() { m.run(recovery.Action{Kind: recovery.Finish}) }
 
 // run lets the operator run. A pessimistic task numbers each run, since a run's outputs wait for the record of its
 // effects.
-func (m *Machine) run(a recovery.Action) {
+func (m *machine) run(a recovery.Action) {
 	m.stage.Run(m.do, a)
 	m.snap.Change()
 	if m.cfg.Pessimism != recovery.Optimistic {
@@ -269,7 +265,7 @@ func (m *Machine) run(a recovery.Action) {
 	}
 }
 
-func (m *Machine) onConsumed() {
+func (m *machine) onConsumed() {
 	m.stage.Consumed()
 	if in := m.served; in != nil && in.unacked >= m.cfg.Window/3 {
 		m.ack(in)
@@ -281,7 +277,7 @@ func (m *Machine) onConsumed() {
 }
 
 // onEnded: the operator will emit no more. The task's last snapshot is taken at once, so that its sources may end.
-func (m *Machine) onEnded() {
+func (m *machine) onEnded() {
 	m.stage.Finish()
 	m.snap.Change()
 	if m.replaying() {
@@ -292,7 +288,7 @@ func (m *Machine) onEnded() {
 	m.considerSnapshot()
 }
 
-func (m *Machine) onIdle() {
+func (m *machine) onIdle() {
 	if m.trial.on() {
 		m.tryProof()
 	}
@@ -300,18 +296,18 @@ func (m *Machine) onIdle() {
 	m.considerSnapshot()
 }
 
-func (m *Machine) inputsEnded() bool {
+func (m *machine) inputsEnded() bool {
 	return recovery.InputsEnded(m.in, func(in *input) bool { return in.ended })
 }
 
 // checkDone: the task is done once all its outputs are safe with its targets, and its own end is durable.
-func (m *Machine) checkDone() {
+func (m *machine) checkDone() {
 	recovery.CheckDone(&m.stage, m.do, m.snap.Final(), m.out, func(out *output) bool { return out.stable >= out.emitted })
 }
 
 // checkCaughtUp closes the account of a recovery: the task has consumed, in the recorded turns and then freely, all that
 // its sources had released when they answered its hello.
-func (m *Machine) checkCaughtUp() {
+func (m *machine) checkCaughtUp() {
 	if !m.status.Recovery.Open() || m.replaying() || m.trial.on() {
 		return
 	}
@@ -331,24 +327,24 @@ func (m *Machine) checkCaughtUp() {
 }
 
 // failReplay stops the task: its operator is not deterministic.
-func (m *Machine) failReplay(what string) {
+func (m *machine) failReplay(what string) {
 	m.stage.Fail(m.do, &recovery.ReplayError{Alias: m.cfg.Self, What: what})
 }
 
 // signalSource sends a signal to the source of a channel.
-func (m *Machine) signalSource(in *input, sig channel.Signal) {
+func (m *machine) signalSource(in *input, sig channel.Signal) {
 	m.trial.stamp(&sig)
 	m.do.Add(m.cfg.ToSource(in.index, sig))
 }
 
 // signalTarget sends a signal to the target of a channel.
-func (m *Machine) signalTarget(out *output, sig channel.Signal) {
+func (m *machine) signalTarget(out *output, sig channel.Signal) {
 	m.trial.stamp(&sig)
 	m.do.Add(m.cfg.ToTarget(out.index, sig))
 }
 
 // Status implements recovery.Machine. It looks at every channel, and callers ask for it several times between two steps.
-func (m *Machine) Status() *recovery.Status {
+func (m *machine) Status() *recovery.Status {
 	s := &m.status
 	if m.current {
 		return s
@@ -377,7 +373,7 @@ func (m *Machine) Status() *recovery.Status {
 }
 
 // wake returns the earliest moment with work that no event announces.
-func (m *Machine) wake() recovery.Tick {
+func (m *machine) wake() recovery.Tick {
 	at := recovery.Sooner(m.due, recovery.Sooner(m.debt.reportAt, m.snapshotWake()))
 	if !m.determinants.inFlight && !m.trial.on() && (m.determinants.many() || m.gated()) {
 		at = recovery.Sooner(at, m.now+1)

@@ -54,7 +54,7 @@ type output struct {
 }
 
 // onSealed retains a new frame, and releases all releasable ones.
-func (m *Machine) onSealed(out *output, f channel.Frame) {
+func (m *machine) onSealed(out *output, f channel.Frame) {
 	defer m.recount(out)
 	out.emitted, out.sum = f.Last(), f.After
 	m.status.Outputs[out.index] = recovery.Position{Seq: out.emitted, Sum: out.sum}
@@ -81,18 +81,18 @@ func (m *Machine) onSealed(out *output, f channel.Frame) {
 }
 
 // pump releases all releasable frames in order, then answers the ASK.
-func (m *Machine) pump(out *output) {
+func (m *machine) pump(out *output) {
 	if !out.open || m.stage == recovery.StageFailed { // frames that have diverged would fail the target too
 		return
 	}
 	for out.sent < out.retained.Len() {
 		r := out.retained.At(out.sent)
-		if r.Gate > m.determinants.durable && m.bug != EarlyRelease { // D2
+		if r.Gate > m.determinants.durable && m.cfg.Bug != earlyRelease { // D2
 			m.releaseSure(out, r)
 			break
 		}
 		if r.Frame.Last() > out.released {
-			if r.Offset >= out.credit+uint64(m.cfg.Window) && m.bug != NoCredit {
+			if r.Offset >= out.credit+uint64(m.cfg.Window) && m.cfg.Bug != noCredit {
 				break
 			}
 			m.release(out, r.Frame)
@@ -104,51 +104,16 @@ func (m *Machine) pump(out *output) {
 	}
 }
 
-func (m *Machine) release(out *output, f channel.Frame) {
+func (m *machine) release(out *output, f channel.Frame) {
 	out.released = f.Last()
 	out.markDelay = m.cfg.MarkEvery
 	m.markLater(out)
 	m.do.Add(recovery.Action{Kind: recovery.Publish, Output: out.index, Frame: f})
 }
 
-// resend answers an ASK with exactly the tuples that it names, as far as they are released, and no further above the
-// target's consumed position than its window: the target is not flooded, and live traffic flows between (S2).
-func (m *Machine) resend(out *output) {
-	for len(out.wanted) > 0 {
-		want := out.wanted[0]
-		k := out.retained.Find(want.First)
-		if k >= out.sent {
-			if k == out.retained.Len() || want.First > out.sure {
-				return // not regenerated yet
-			}
-			want.Last = min(want.Last, out.sure) // see releaseSure
-		}
-		r := out.retained.At(k)
-		if want.First < r.Frame.First { // below the retained frames: overtaken by an ACK
-			out.wanted.Remove(seqRange(want.First, r.Frame.First-1))
-			continue
-		}
-		if r.Offset >= out.credit+uint64(m.cfg.Window) {
-			return
-		}
-		f := r.Frame
-		part := seqRange(max(want.First, f.First), min(want.Last, f.Last()))
-		out.wanted.Remove(part)
-		if part.First > f.First || part.Last < f.Last() {
-			cut, err := f.Cut(part.First, part.Last)
-			if err != nil {
-				continue // its items do not add up: the target would reject it anyway
-			}
-			f = cut
-		}
-		m.status.Counters.Resent += uint64(f.Count)
-		m.do.Add(recovery.Action{Kind: recovery.Resend, Output: out.index, Frame: f})
-	}
-}
-
 // onHello: the target was restored, at a position (R3). It is answered with the high-water mark, in order with the data:
 // tuples that the target does not have when the mark arrives are missing.
-func (m *Machine) onHello(out *output, sig *channel.Signal) {
+func (m *machine) onHello(out *output, sig *channel.Signal) {
 	if !m.admitTarget(out, sig, sig.Seq) {
 		return
 	}
@@ -165,8 +130,8 @@ func (m *Machine) onHello(out *output, sig *channel.Signal) {
 
 // admitTarget checks the incarnation of the target (T4), and begins flow control anew for one that was restored at a
 // position. It reports whether the signal counts.
-func (m *Machine) admitTarget(out *output, sig *channel.Signal, restored msgid.Seq) bool {
-	if highest := max(out.target, out.stableInc); sig.Incarnation < highest && m.bug != NoFence {
+func (m *machine) admitTarget(out *output, sig *channel.Signal, restored msgid.Seq) bool {
+	if highest := max(out.target, out.stableInc); sig.Incarnation < highest && m.cfg.Bug != noFence {
 		m.status.Counters.Rejected++
 		// The sender learns from this that it was believed dead, or that its log has forgotten incarnations; to the highest
 		// one it is a mark like any other.
@@ -176,7 +141,7 @@ func (m *Machine) admitTarget(out *output, sig *channel.Signal, restored msgid.S
 	// S4. An answer to this incarnation was sent after it began, and can be behind the position that was stable then only
 	// if the target's log went back: even the count of its incarnations may have.
 	back := restored < out.stable && sig.Incarnation > out.stableInc || restored < out.begun && sig.For == m.cfg.Incarnation
-	if back && m.bug != NoRefusal {
+	if back && m.cfg.Bug != noRefusal {
 		m.signalTarget(out, channel.Signal{
 			Kind: channel.Refuse, For: sig.Incarnation, Seq: out.stable, Have: restored,
 		})
@@ -193,7 +158,7 @@ func (m *Machine) admitTarget(out *output, sig *channel.Signal, restored msgid.S
 // verifyTarget takes the position that the target reports, the first time it answers this incarnation. Up to there the
 // target must have the same tuples as this task has emitted or will have regenerated (T5). The target itself would find a
 // difference only in the next frame, and there may be none. On trial any report will do, since the target's log stands still.
-func (m *Machine) verifyTarget(out *output, sig *channel.Signal) {
+func (m *machine) verifyTarget(out *output, sig *channel.Signal) {
 	if out.verified || sig.For != m.cfg.Incarnation && !m.trial.on() {
 		return
 	}
@@ -209,7 +174,7 @@ func (m *Machine) verifyTarget(out *output, sig *channel.Signal) {
 }
 
 // verify compares the target's position with the frame in which it lies.
-func (m *Machine) verify(out *output, f channel.Frame) {
+func (m *machine) verify(out *output, f channel.Frame) {
 	if out.have < f.Last() {
 		cut, err := f.Cut(f.First, out.have)
 		if err != nil {
@@ -218,28 +183,28 @@ func (m *Machine) verify(out *output, f channel.Frame) {
 		}
 		f = cut
 	}
-	if f.After != out.haveSum && m.bug != ChecksumIgnored {
+	if f.After != out.haveSum && m.cfg.Bug != checksumIgnored {
 		m.diverge(out, out.have, f.After)
 	}
 	out.have = 0
 }
 
 // verifyEnd: a task that has finished, and has not regenerated all that its targets have, is not deterministic (T5).
-func (m *Machine) verifyEnd() {
+func (m *machine) verifyEnd() {
 	for o := range m.out {
-		if out := &m.out[o]; m.stage.Finished() && out.have > out.emitted && m.bug != ChecksumIgnored {
+		if out := &m.out[o]; m.stage.Finished() && out.have > out.emitted && m.cfg.Bug != checksumIgnored {
 			m.diverge(out, out.emitted, out.sum)
 		}
 	}
 }
 
 // diverge fails: up to a position, the target has other tuples than this task has emitted.
-func (m *Machine) diverge(out *output, at msgid.Seq, sum uint32) {
+func (m *machine) diverge(out *output, at msgid.Seq, sum uint32) {
 	m.stage.Fail(m.do, &recovery.DivergedError{ID: msgid.ID{Channel: out.port.ID, Seq: at + 1}, Want: out.haveSum, Got: sum})
 }
 
 // openAt begins to publish: the target has all up to a position, and the rest goes out in order.
-func (m *Machine) openAt(out *output, have msgid.Seq) {
+func (m *machine) openAt(out *output, have msgid.Seq) {
 	out.open = true
 	out.released = max(have, out.stable)
 	out.markDelay = m.cfg.MarkEvery
@@ -248,7 +213,7 @@ func (m *Machine) openAt(out *output, have msgid.Seq) {
 }
 
 // onAck trims the stable frames (S1), and takes credit.
-func (m *Machine) onAck(out *output, sig *channel.Signal) {
+func (m *machine) onAck(out *output, sig *channel.Signal) {
 	if !m.admitTarget(out, sig, sig.Seq) {
 		return
 	}
@@ -285,8 +250,8 @@ func (out *output) setConsumed(s msgid.Seq) {
 }
 
 // trim drops the frames that a durable snapshot of the target covers, and none above them (S1).
-func (m *Machine) trim(out *output, stable msgid.Seq) {
-	if m.bug == EarlyTrim {
+func (m *machine) trim(out *output, stable msgid.Seq) {
+	if m.cfg.Bug == earlyTrim {
 		stable++
 	}
 	out.stable = stable
@@ -302,25 +267,8 @@ func (m *Machine) trim(out *output, stable msgid.Seq) {
 	}
 }
 
-// onAsk takes the ranges that the target asks for: the released part, as far as no ACK has overtaken it (S2, S4).
-func (m *Machine) onAsk(out *output, sig *channel.Signal) {
-	if !m.admitTarget(out, sig, sig.Seq) {
-		return
-	}
-	if !out.open {
-		return // once the target has reported its position, the rest goes out in order
-	}
-	for _, r := range sig.Ranges {
-		r.First, r.Last = max(r.First, out.stable+1), min(r.Last, out.released)
-		if r.First <= r.Last {
-			out.wanted.Add(r)
-		}
-	}
-	m.pump(out)
-}
-
 // greet asks the target for its position, since this incarnation of its source is new. The answer opens the channel.
-func (m *Machine) greet(out *output) {
+func (m *machine) greet(out *output) {
 	out.markDelay = max(out.markDelay, m.cfg.MarkEvery)
 	m.markLater(out)
 	out.markDelay = recovery.Backoff(out.markDelay, 0, m.cfg.MarkMax)
@@ -328,8 +276,8 @@ func (m *Machine) greet(out *output) {
 }
 
 // mark reports to the target, in order with the data, how far the channel is released (S3).
-func (m *Machine) mark(out *output, sig channel.Signal) {
-	if m.bug == NoMark {
+func (m *machine) mark(out *output, sig channel.Signal) {
+	if m.cfg.Bug == noMark {
 		return
 	}
 	if m.stage.Finished() && out.released >= out.emitted {
@@ -340,13 +288,13 @@ func (m *Machine) mark(out *output, sig channel.Signal) {
 }
 
 // markLater has the mark of a channel repeated after its present delay.
-func (m *Machine) markLater(out *output) {
+func (m *machine) markLater(out *output) {
 	out.markAt = m.now + out.markDelay
 	m.dueAt(out.markAt)
 }
 
 // tickOutput repeats the mark of a quiet channel that has released but unstable frames, with growing delay (S3).
-func (m *Machine) tickOutput(out *output) {
+func (m *machine) tickOutput(out *output) {
 	if out.markAt == 0 || m.now < out.markAt {
 		return
 	}
@@ -373,12 +321,12 @@ type debt struct {
 // places than the first time, and other frames are retained, so windows and bounds that sufficed then may not now: this
 // task could wait for the credit of one target, which waits for the turn of another, which waits for this task. The output
 // beyond the bounds is bounded by the output before the failure.
-func (m *Machine) inDebt() bool { return m.standings.owed > 0 || m.trial.on() && m.replaying() }
+func (m *machine) inDebt() bool { return m.standings.owed > 0 || m.trial.on() && m.replaying() }
 
 // watchDebt updates whether this task is in debt. A replay of the record counts as a debt: it cannot stop halfway either.
 // The sources get a report if this task receives no input for a while, so in an ordinary recovery there is none. On trial they get it at once, since they
 // wait for it (P3); but a task that records turns needs no input beyond its record.
-func (m *Machine) watchDebt() {
+func (m *machine) watchDebt() {
 	switch in := m.replaying() || m.short() || m.inDebt() && !(m.trial.on() && m.recordEnds()); {
 	case !in && m.debt.reported:
 		m.debt = debt{}
@@ -393,30 +341,30 @@ func (m *Machine) watchDebt() {
 }
 
 // tickDebt reports the debt to the sources, again and again, since an ACK may be lost.
-func (m *Machine) tickDebt() {
+func (m *machine) tickDebt() {
 	if m.debt.reportAt != 0 && m.now >= m.debt.reportAt {
 		m.reportDebt()
 	}
 }
 
-func (m *Machine) reportDebt() {
+func (m *machine) reportDebt() {
 	m.debt = debt{reported: true, reportAt: m.now + m.cfg.RetryEvery}
 	m.ackAll()
 }
 
 // load returns how much of its window an output has used, in bytes or by its items (L2).
-func (m *Machine) load(out *output) uint64 {
+func (m *machine) load(out *output) uint64 {
 	return out.port.Load(out.retained.End()-out.credit, out.consumed, out.emitted, m.cfg.Window)
 }
 
 // blocked returns the output that keeps the task from consuming: one without credit, or, at the hard bound of
 // retention, the one that retains most. It returns NoOutput if there is none, or if the task is in debt.
-func (m *Machine) blocked() recovery.Output {
+func (m *machine) blocked() recovery.Output {
 	if m.standings.full == 0 && !m.atHardBound() || m.inDebt() {
 		return recovery.NoOutput
 	}
 	return recovery.Blocked(m.out, m.cfg.Window, m.cfg.HardBound, func(out *output) (ahead, retained uint64) {
-		if m.bug != NoCredit {
+		if m.cfg.Bug != noCredit {
 			ahead = m.load(out)
 		}
 		return ahead, out.retained.Bytes()

@@ -21,7 +21,7 @@ func TestRefusesForgottenIncarnations(t *testing.T) {
 			Sum: channel.Checksum(0, bytes.Repeat([]byte{0x91, 0x01}, position)),
 		}
 	}
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	d.seal(0, 5)
 	d.step(recovery.Event{Kind: recovery.SignalReceived, Signal: report(4, 1)})
 	snapshot := d.Capture(nil, true)
@@ -35,7 +35,7 @@ func TestRefusesForgottenIncarnations(t *testing.T) {
 		{"further", 5, 2, false},
 		{"late", 3, 1, false},
 	} {
-		d := drive(machine(t, ports(), recovery.History{Incarnation: 2, Chain: [][]byte{snapshot}}))
+		d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 2, Chain: [][]byte{snapshot}}))
 		did := d.step(recovery.Event{Kind: recovery.SignalReceived, Signal: report(c.position, c.answered)})
 		refused := slices.ContainsFunc(did, func(a recovery.Action) bool {
 			return a.Kind == recovery.Signal && a.Signal.Kind == channel.Refuse && a.Signal.For == 3 && a.Signal.Seq == 4 && a.Signal.Have == 3
@@ -54,11 +54,11 @@ func TestKnowsWhoConfirmed(t *testing.T) {
 			Kind: channel.Ack, Incarnation: of, For: 1, Seq: 2, Have: 2, Consumed: 2, Sum: channel.Checksum(0, bytes.Repeat([]byte{0x91, 0x01}, 2)),
 		}}
 	}
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	d.seal(0, 2)
 	d.step(ack(3))
 	d.step(ack(5))
-	r := drive(machine(t, ports(), recovery.History{Incarnation: 2, Chain: [][]byte{d.Capture(nil, true)}}))
+	r := drive(mustMachine(t, ports(), recovery.History{Incarnation: 2, Chain: [][]byte{d.Capture(nil, true)}}))
 	if r.step(ack(4)); r.Status().Counters.Rejected != 1 {
 		t.Error("a signal of incarnation 4 counts, though 5 has confirmed the position")
 	}
@@ -68,7 +68,7 @@ func TestKnowsWhoConfirmed(t *testing.T) {
 func TestForgetsRequestsOfLostTarget(t *testing.T) {
 	cfg := ports()
 	cfg.Window = 100
-	d := drive(machine(t, cfg, recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, cfg, recovery.History{Incarnation: 1}))
 	signal := func(s channel.Signal) { d.step(recovery.Event{Kind: recovery.SignalReceived, Signal: s}) }
 	at := func(n int) channel.Signal {
 		return channel.Signal{Kind: channel.Ack, Incarnation: 1, For: 1, Have: msgid.Seq(n), Consumed: msgid.Seq(n),

@@ -13,7 +13,7 @@ import (
 // restore brings the machine to the newest snapshot (R2) and queues the determinants recorded after it (R4). The frames
 // that were retained are retained again, under the new incarnation's name. The targets report how far the channels were
 // released, since no log holds it (see output).
-func (m *Machine) restore(h recovery.History) error {
+func (m *machine) restore(h recovery.History) error {
 	frames := make([][]channel.Frame, len(m.out))
 	for k, part := range h.Chain {
 		if err := m.apply(part, frames, k == 0); err != nil {
@@ -50,7 +50,7 @@ func (m *Machine) restore(h recovery.History) error {
 // restoreDeterminants queues the entries that come after the snapshot. A snapshot is frozen before it is uploaded, so
 // records may hold entries that it covers already; a hole among the others cannot be filled. A replay for a debugger, which has later
 // snapshots, ends its record there.
-func (m *Machine) restoreDeterminants(h *recovery.History) error {
+func (m *machine) restoreDeterminants(h *recovery.History) error {
 	l := &m.determinants
 	pieces, covered, err := m.pieces(h)
 	if err != nil {
@@ -89,7 +89,7 @@ type piece struct {
 
 // pieces returns the entries of a history, from records and from snapshots that come after the one to restore, and the number of the newest that any of
 // these snapshots covers.
-func (m *Machine) pieces(h *recovery.History) (pieces []piece, covered uint64, err error) {
+func (m *machine) pieces(h *recovery.History) (pieces []piece, covered uint64, err error) {
 	records := h.Determinants
 	for _, part := range h.Later {
 		head, err := decodeHead(recovery.Decode(part))

@@ -30,7 +30,7 @@ type snapshots struct {
 
 // considerSnapshot takes a snapshot if one is due and may be taken now: not while the operator runs, and not
 // while recorded determinants are repeated (C1), nor on trial (P1).
-func (m *Machine) considerSnapshot() {
+func (m *machine) considerSnapshot() {
 	s := &m.snap
 	if m.stage == recovery.StageRunning || m.stage == recovery.StageFailed || m.replaying() || m.trial.on() {
 		return
@@ -51,7 +51,7 @@ func (m *Machine) considerSnapshot() {
 }
 
 // snapshotAt returns the moment from which a snapshot is due; 0: never, in the present state.
-func (m *Machine) snapshotAt() recovery.Tick {
+func (m *machine) snapshotAt() recovery.Tick {
 	s := &m.snap
 	if at, forced := s.Forced(m.now, m.stage.Finished()); forced {
 		return at
@@ -61,7 +61,7 @@ func (m *Machine) snapshotAt() recovery.Tick {
 }
 
 // waveAt returns the moment from which the wave, an urge or a waiting frame makes a snapshot due; 0: never.
-func (m *Machine) waveAt() recovery.Tick {
+func (m *machine) waveAt() recovery.Tick {
 	s := &m.snap
 	switch {
 	case m.cfg.Pessimism != recovery.Optimistic && m.gated():
@@ -83,12 +83,12 @@ func (m *Machine) waveAt() recovery.Tick {
 
 // soonest returns the moment after the least pause between two snapshots, however much they are urged: longer with many inputs, since each
 // snapshot is reported on all of them.
-func (m *Machine) soonest() recovery.Tick {
+func (m *machine) soonest() recovery.Tick {
 	return max(m.snap.Soon(m.cfg.SnapshotEvery), m.snap.After(min(m.cfg.SnapshotEvery, recovery.Crowd(len(m.in))/4)))
 }
 
 // snapshotWake returns when a snapshot may become due, or may be uploaded, without an event.
-func (m *Machine) snapshotWake() recovery.Tick {
+func (m *machine) snapshotWake() recovery.Tick {
 	due := recovery.Tick(0)
 	if !m.replaying() && !m.trial.on() {
 		due = m.snapshotAt()
@@ -97,7 +97,7 @@ func (m *Machine) snapshotWake() recovery.Tick {
 }
 
 // onFrozen notes the positions that the snapshot covers. It may be uploaded some time later.
-func (m *Machine) onFrozen() {
+func (m *machine) onFrozen() {
 	if m.snap.Phase() == recovery.SnapshotFreezing {
 		m.freeze()
 		m.considerUpload()
@@ -107,7 +107,7 @@ func (m *Machine) onFrozen() {
 // considerUpload uploads a frozen snapshot when the targets have made all stable that was emitted by then: it need not hold
 // any frame. At full load the frames on their way are a quarter of the traffic, and writing them to the log cost more than
 // all other work of recovery.
-func (m *Machine) considerUpload() {
+func (m *machine) considerUpload() {
 	switch s := &m.snap; {
 	case s.Phase() != recovery.SnapshotFrozen:
 	case m.now >= m.uploadAt() || m.standings.uncovered == 0:
@@ -118,7 +118,7 @@ func (m *Machine) considerUpload() {
 }
 
 // uploadAt returns the moment from which a frozen snapshot is uploaded in any case.
-func (m *Machine) uploadAt() recovery.Tick {
+func (m *machine) uploadAt() recovery.Tick {
 	if m.cfg.Pessimism != recovery.Optimistic {
 		return m.now // frames wait for it
 	}
@@ -129,7 +129,7 @@ func (m *Machine) uploadAt() recovery.Tick {
 }
 
 // freeze notes the present positions: the snapshot covers all tuples consumed and emitted so far.
-func (m *Machine) freeze() {
+func (m *machine) freeze() {
 	s := &m.snap
 	s.Note(m.now, m.stage.Finished())
 	m.determinants.mergeable = false
@@ -138,7 +138,7 @@ func (m *Machine) freeze() {
 	for i := range m.in {
 		in := &m.in[i]
 		in.capturing, in.capturingSum, in.capturingEnd = in.consumed, in.sum, in.ended
-		if m.bug == EarlyAck {
+		if m.cfg.Bug == earlyAck {
 			in.stable = in.consumed
 		}
 	}
@@ -150,13 +150,13 @@ func (m *Machine) freeze() {
 }
 
 // passWave reports a wave to the sources without a snapshot, since there is no change to store.
-func (m *Machine) passWave() {
+func (m *machine) passWave() {
 	m.snap.Skip(m.now)
 	m.nextWave()
 	m.ackAll()
 }
 
-func (m *Machine) nextWave() {
+func (m *machine) nextWave() {
 	m.snap.wave++
 	for o := range m.out {
 		m.out[o].fresh = false
@@ -166,7 +166,7 @@ func (m *Machine) nextWave() {
 
 // onUploaded: the snapshot is durable. Entries of the determinant log up to it need no other record, and sources may
 // trim (C2).
-func (m *Machine) onUploaded() {
+func (m *machine) onUploaded() {
 	s := &m.snap
 	if !s.Uploaded(m.now) {
 		return
@@ -190,7 +190,7 @@ func (m *Machine) onUploaded() {
 
 // onLogLost: records in flight are gone with the log. A full snapshot replaces them all; no frame is released until it is
 // durable. Determinants that were being repeated are repeated first.
-func (m *Machine) onLogLost() {
+func (m *machine) onLogLost() {
 	m.snap.LogLost()
 	m.determinants.inFlight = false
 	m.determinants.drop(len(m.determinants.pending))
@@ -206,7 +206,7 @@ const (
 // none), and the frames up to then that are not stable yet: a full capture all of them, an increment, like one of
 // keyed state (C4), those since the snapshot before. The reader drops those that have become stable. It also holds the
 // determinants that it covers and no record has (D5).
-func (m *Machine) Capture(dst []byte, full bool) []byte {
+func (m *machine) Capture(dst []byte, full bool) []byte {
 	s := &m.snap
 	if !s.Phase().Noted() {
 		m.freeze()
@@ -222,7 +222,7 @@ func (m *Machine) Capture(dst []byte, full bool) []byte {
 	dst = binary.AppendUvarint(dst, s.capturedWave)
 	dst = binary.AppendUvarint(dst, s.capturedLast)
 	dst = recovery.AppendBool(dst, s.Closing())
-	if m.bug == OrderForgotten {
+	if m.cfg.Bug == orderForgotten {
 		dst = append(dst, 0)
 	} else {
 		dst = m.determinants.appendCovered(dst, s.capturedLast)
@@ -267,7 +267,7 @@ func (out *output) capture(full bool) (from, to int) {
 var errSnapshot = fmt.Errorf("backtrack: snapshot: %w", checkpoint.ErrDamaged)
 
 // apply reads the result of a Capture into a machine that is being restored, and adds the frames to those of each output.
-func (m *Machine) apply(part []byte, frames [][]channel.Frame, full bool) error {
+func (m *machine) apply(part []byte, frames [][]channel.Frame, full bool) error {
 	d := recovery.Decode(part)
 	head, err := decodeHead(d)
 	if err != nil {
@@ -328,7 +328,7 @@ func decodeHead(d *recovery.Decoder) (h snapshotHead, err error) {
 	return h, nil
 }
 
-func (m *Machine) applyOutput(d *recovery.Decoder, out *output) ([]channel.Frame, error) {
+func (m *machine) applyOutput(d *recovery.Decoder, out *output) ([]channel.Frame, error) {
 	if n := d.Uvarint(); n != uint64(out.port.Number) {
 		return nil, fmt.Errorf("%w: channel %d stands where %v is expected", errSnapshot, n, out.port.ID)
 	}

@@ -29,11 +29,11 @@ func (n *standings) add(s standing, by int) {
 	}
 }
 
-func (m *Machine) standingOf(out *output) standing {
+func (m *machine) standingOf(out *output) standing {
 	unstable := out.stable < out.emitted
 	return standing{
 		owed:      out.open && (out.consumed > out.emitted || out.targetInDebt && out.consumed == out.emitted || m.trial.on() && out.have != 0),
-		full:      m.bug != NoCredit && m.load(out) >= uint64(m.cfg.Window),
+		full:      m.cfg.Bug != noCredit && m.load(out) >= uint64(m.cfg.Window),
 		unstable:  unstable,
 		unheard:   unstable && !out.fresh,
 		uncovered: out.stable < out.captured,
@@ -41,7 +41,7 @@ func (m *Machine) standingOf(out *output) standing {
 }
 
 // recount takes note of an output that has changed.
-func (m *Machine) recount(out *output) {
+func (m *machine) recount(out *output) {
 	if now := m.standingOf(out); now != out.standing {
 		m.standings.add(out.standing, -1)
 		m.standings.add(now, 1)
@@ -49,14 +49,14 @@ func (m *Machine) recount(out *output) {
 	}
 }
 
-func (m *Machine) recountAll() {
+func (m *machine) recountAll() {
 	for o := range m.out {
 		m.recount(&m.out[o])
 	}
 }
 
 // Check looks at every output, and returns an error if the machine has miscounted them. It is for simulators.
-func (m *Machine) Check() error {
+func (m *machine) Check() error {
 	var all standings
 	retained := uint64(0)
 	for o := range m.out {

@@ -6,7 +6,7 @@ import (
 	"github.com/askback/askback/internal/recovery/recoverytest"
 )
 
-var stories = recoverytest.Stories{Factory: New, Determinants: describeDeterminants, Snapshot: describeCovered}
+var stories = recoverytest.Stories{Factory: newMachine, Determinants: describeDeterminants, Snapshot: describeCovered}
 
 func TestStories(t *testing.T) { stories.Run(t) }
 
@@ -14,4 +14,4 @@ func TestRules(t *testing.T) {
 	recoverytest.ShowRules(t, "../internal/recovery/*.go", "../internal/checkpoint/*.go", "../state/*.go")
 }
 
-func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, Bugs, Planted) }
+func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, bugs) }

@@ -41,16 +41,16 @@ func (t *trial) takes(in *input, f *channel.Frame) bool {
 }
 
 // needed reports whether a proof needs another run of the operator (P3).
-func (m *Machine) needed() bool { return m.inDebt() && !m.recordEnds() }
+func (m *machine) needed() bool { return m.inDebt() && !m.recordEnds() }
 
 // recordEnds reports whether the operator has repeated all runs whose output can have been released: its next one would have to be
 // recorded first.
-func (m *Machine) recordEnds() bool {
+func (m *machine) recordEnds() bool {
 	return m.cfg.Pessimism != recovery.Optimistic || m.determinants.turns && !m.replaying() && !m.inputsEnded()
 }
 
 // exhausted reports whether the operator can repeat no more.
-func (m *Machine) exhausted() bool {
+func (m *machine) exhausted() bool {
 	dry := len(m.in) == 1 && !m.determinants.turns && m.in[0].dry() && !m.inputsEnded()
 	return m.stage.Finished() || m.recordEnds() || dry
 }
@@ -59,11 +59,11 @@ func (m *Machine) exhausted() bool {
 func (in *input) dry() bool { return in.limited && in.consumed >= in.limit }
 
 // emitted returns how far the operator has emitted, open frames included.
-func (m *Machine) emitted(out *output) msgid.Seq { return m.cfg.Emitted(int(out.index)) }
+func (m *machine) emitted(out *output) msgid.Seq { return m.cfg.Emitted(int(out.index)) }
 
 // noteFresh notes how far the outputs follow from the record, when the operator goes beyond it. A call that fails takes its output
 // back, so that may be less than at the request before.
-func (m *Machine) noteFresh() {
+func (m *machine) noteFresh() {
 	for o := range m.out {
 		if out := &m.out[o]; !m.trial.fresh || m.emitted(out) < out.sure {
 			out.sure = m.emitted(out)
@@ -73,7 +73,7 @@ func (m *Machine) noteFresh() {
 }
 
 // gateOf returns the gate of a frame that is sealed now.
-func (m *Machine) gateOf(out *output, f *channel.Frame) uint64 {
+func (m *machine) gateOf(out *output, f *channel.Frame) uint64 {
 	if m.trial.on() && f.Last() <= out.sure {
 		return m.determinants.durable
 	}
@@ -82,7 +82,7 @@ func (m *Machine) gateOf(out *output, f *channel.Frame) uint64 {
 
 // releaseSure releases the front of a gated frame, as far as it follows from the record. The earlier incarnation cut its frames elsewhere and
 // may have released that much, so a proof may need it; and the gate stays shut until the trial is over.
-func (m *Machine) releaseSure(out *output, r *recovery.Retained) {
+func (m *machine) releaseSure(out *output, r *recovery.Retained) {
 	if out.sure < r.Frame.First || out.sure <= out.released || r.Offset >= out.credit+uint64(m.cfg.Window) {
 		return
 	}
@@ -93,7 +93,7 @@ func (m *Machine) releaseSure(out *output, r *recovery.Retained) {
 
 // tryProof is the work of an idle task on trial. A program that emits less than the log holds shows no other checksum, so here each task finds out, or
 // tells its targets, that no more will come (P4).
-func (m *Machine) tryProof() {
+func (m *machine) tryProof() {
 	if m.stage == recovery.StageRunning {
 		return
 	}
@@ -135,14 +135,14 @@ func (m *Machine) tryProof() {
 const leastRunaway = 256 << 20
 
 // checkRunaway stops an operator that emits on and on, and never what a proof waits for. The right one retains about what it did before.
-func (m *Machine) checkRunaway() {
+func (m *machine) checkRunaway() {
 	if m.retainedBytes > max(4*m.cfg.HardBound, leastRunaway) {
 		m.failReplay(fmt.Sprintf("it emitted %d MiB and did not come to where it had been", m.retainedBytes>>20))
 	}
 }
 
 // unproven reports whether a task on trial has yet to repeat its record, or what a target holds of it.
-func (m *Machine) unproven() bool {
+func (m *machine) unproven() bool {
 	if !m.trial.on() {
 		return false
 	}
@@ -155,7 +155,7 @@ func (m *Machine) unproven() bool {
 }
 
 // onPassed ends the trial. Peers may have learnt of that sooner, and were not heard since, so every channel is brought up to date.
-func (m *Machine) onPassed() {
+func (m *machine) onPassed() {
 	if !m.trial.on() {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 func TestTrialIsBounded(t *testing.T) {
 	cfg := ports()
 	cfg.Trial = 1
-	d := drive(machine(t, cfg, recovery.History{Incarnation: 2}))
+	d := drive(mustMachine(t, cfg, recovery.History{Incarnation: 2}))
 	f := channel.Frame{Raw: make([]byte, 1<<20)}
 	f.Count = 1
 	for f.First = 1; f.First <= leastRunaway>>20; f.First++ {

@@ -22,7 +22,7 @@ type urge struct {
 }
 
 // onUrge takes the urge of a source, which wants a snapshot that covers its channel up to a position; 0: any.
-func (m *Machine) onUrge(in *input, upTo msgid.Seq) {
+func (m *machine) onUrge(in *input, upTo msgid.Seq) {
 	u := &m.snap.urge
 	if u.inputs == 0 {
 		u.since = m.now
@@ -47,7 +47,7 @@ func (u *urge) reach(in *input) {
 
 // urgedAt returns the moment from which an urged snapshot is due. It waits a little for tuples that it is to cover, and for the urges
 // of other sources, which often follow from the same one.
-func (m *Machine) urgedAt() recovery.Tick {
+func (m *machine) urgedAt() recovery.Tick {
 	u, wait := &m.snap.urge, recovery.Tick(0)
 	switch {
 	case u.behind > 0:
@@ -59,7 +59,7 @@ func (m *Machine) urgedAt() recovery.Tick {
 }
 
 // forgetUrge ends an urge, and reports whether there was one.
-func (m *Machine) forgetUrge() (was bool) {
+func (m *machine) forgetUrge() (was bool) {
 	if m.snap.urge.inputs == 0 {
 		return false
 	}
@@ -71,21 +71,21 @@ func (m *Machine) forgetUrge() (was bool) {
 }
 
 // forwardUrge asks the targets for the snapshots that the frozen one waits for, once.
-func (m *Machine) forwardUrge() {
+func (m *machine) forwardUrge() {
 	m.snap.forwarded = true
 	for o := range m.out {
 		m.forwardTo(&m.out[o])
 	}
 }
 
-func (m *Machine) forwardTo(out *output) {
+func (m *machine) forwardTo(out *output) {
 	if out.open && out.stable < out.captured {
 		m.urgeTarget(out, out.captured)
 	}
 }
 
 // urgeTargets asks the targets for a snapshot when much is retained (S1), unless they have had no time to answer or have just taken one.
-func (m *Machine) urgeTargets() {
+func (m *machine) urgeTargets() {
 	if m.retainedBytes < m.cfg.SoftBound {
 		return
 	}
@@ -112,17 +112,17 @@ func (m *Machine) urgeTargets() {
 
 // freezesFirst reports whether a spout can urge itself, so that the snapshots of its targets cover its own. One that it froze after theirs
 // would wait for their next ones, and in a deep graph end with the frames in it.
-func (m *Machine) freezesFirst() bool {
+func (m *machine) freezesFirst() bool {
 	s := &m.snap
 	return len(m.in) == 0 && m.cfg.Pessimism == recovery.Optimistic && s.Phase() == recovery.NoSnapshot && s.Dirty() && m.now >= m.soonest()
 }
 
-func (m *Machine) urgeTarget(out *output, upTo msgid.Seq) {
+func (m *machine) urgeTarget(out *output, upTo msgid.Seq) {
 	out.urgeAt = m.now + m.urgeEvery()
 	m.mark(out, channel.Signal{Flags: channel.Urge, Have: upTo})
 }
 
 // urgeEvery is the pause between a target's snapshot and the next urge, and between two urges.
-func (m *Machine) urgeEvery() recovery.Tick { return max(1, m.cfg.SnapshotEvery/10) }
+func (m *machine) urgeEvery() recovery.Tick { return max(1, m.cfg.SnapshotEvery/10) }
 
-func (m *Machine) atHardBound() bool { return m.retainedBytes >= m.cfg.HardBound }
+func (m *machine) atHardBound() bool { return m.retainedBytes >= m.cfg.HardBound }

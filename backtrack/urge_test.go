@@ -16,7 +16,7 @@ func (d *driver) urgeUpTo(upTo msgid.Seq) {
 
 // A source that repeats its urge does not put the snapshot off.
 func TestUrgeWaitsFromTheFirst(t *testing.T) {
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	d.step(recovery.Event{Kind: recovery.Ticked, Now: 500})
 	d.urgeUpTo(5)
 	want := d.urgedAt()
@@ -28,7 +28,7 @@ func TestUrgeWaitsFromTheFirst(t *testing.T) {
 
 // A snapshot has begun without the tuples that its urge named. The next urge waits for its own tuples all the same.
 func TestUrgeAfterOneThatWasNotReached(t *testing.T) {
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	for _, now := range []recovery.Tick{500, 900} {
 		d.step(recovery.Event{Kind: recovery.Ticked, Now: now})
 		d.urgeUpTo(5)
@@ -41,7 +41,7 @@ func TestUrgeAfterOneThatWasNotReached(t *testing.T) {
 
 // An urge is forwarded only to the targets whose snapshots the frozen one waits for.
 func TestUrgeSparesCoveredTargets(t *testing.T) {
-	d := drive(machine(t, ports(), recovery.History{Incarnation: 1}))
+	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	for o := range d.out {
 		d.step(recovery.Event{Kind: recovery.SignalReceived, Output: recovery.Output(o), Signal: channel.Signal{Kind: channel.Hello, Incarnation: 1}})
 	}

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/internal/transport/natschan/embed"
@@ -48,7 +48,7 @@ func Example() {
 	var tasks []*executor.Executor
 	for _, t := range plan.Tasks {
 		s := executor.New(executor.Options{
-			Config:    task.Config{Plan: plan, Task: t, Strategy: backtrack.New},
+			Config:    task.Config{Plan: plan, Task: t, Strategy: strategies.Backtrack.New},
 			Transport: transport,
 			Log:       log,
 		})

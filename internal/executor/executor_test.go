@@ -16,11 +16,11 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
@@ -67,7 +67,7 @@ func openPlan(t *testing.T, plan *topology.Plan, log memlog.Options, adjust func
 	}
 	for _, k := range plan.Tasks {
 		opt := executor.Options{
-			Config:    task.Config{Plan: plan, Task: k, Strategy: backtrack.New, OnLost: h.onLost},
+			Config:    task.Config{Plan: plan, Task: k, Strategy: strategies.Backtrack.New, OnLost: h.onLost},
 			Transport: net, Log: h.log,
 			OnRecovery: func(r executor.Recovery) { h.mu.Lock(); h.recoveries = append(h.recoveries, r); h.mu.Unlock() },
 			OnFailure:  func(err error) { h.mu.Lock(); h.failures = append(h.failures, err); h.mu.Unlock() },

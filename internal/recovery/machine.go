@@ -74,6 +74,11 @@ type Config struct {
 	Trial   uint64
 	Emitted func(out int) msgid.Seq
 
+	// Until makes a Recorder halt, in a replay for a debugger: at this position of each input, or,
+	// in a spout, of each output. Nil: it does not halt.
+	Until []msgid.Seq
+	Bug   Bug // none, but in tests of tests
+
 	// Window is the credit of a channel: how many bytes a source may be ahead of its target's consumed position. Default 1
 	// MiB.
 	Window int

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -39,6 +40,25 @@ func TestRulesHaveOneName(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// recovery.Backtrack is empty unless package backtrack is linked, so a file that reads it must import
+// that package itself.
+func TestBacktrackIsLinked(t *testing.T) {
+	reads := regexp.MustCompile(`(?m)^[^/\n]*\brecovery\.Backtrack\b`)
+	links := regexp.MustCompile(`(?m)^package backtrack(_test)?$|askback/backtrack"`)
+	err := filepath.WalkDir("../..", func(file string, _ os.DirEntry, err error) error {
+		if filepath.Ext(file) != ".go" || filepath.Base(file) == "rules_test.go" {
+			return err
+		}
+		if text := readFile(t, file); strings.Contains(text, "recovery.Backtrack") && reads.MatchString(text) && !links.MatchString(text) {
+			t.Errorf("%s reads recovery.Backtrack: use strategies.Backtrack", file)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 

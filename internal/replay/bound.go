@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -88,7 +88,7 @@ func total(at []msgid.Seq) (n uint64) {
 }
 
 // machine returns the machine of a task as restored from the newest snapshot up to a position of the log; 0 is its end.
-func (r *replayed) machine(ctx context.Context, t *topology.Task, until checkpoint.Pos) (*backtrack.Machine, error) {
+func (r *replayed) machine(ctx context.Context, t *topology.Task, until checkpoint.Pos) (recovery.Recorder, error) {
 	h, err := checkpoint.Peek(ctx, r.log, t.Alias, checkpoint.Options{Until: until})
 	if err != nil {
 		return nil, err
@@ -97,16 +97,16 @@ func (r *replayed) machine(ctx context.Context, t *topology.Task, until checkpoi
 	if err != nil {
 		return nil, err
 	}
-	return m.(*backtrack.Machine), nil
+	return m.(recovery.Recorder), nil
 }
 
 func (r *replayed) config(t *topology.Task) task.Config {
 	c := task.Config{
-		Plan: r.cfg.Plan, Task: t, Strategy: backtrack.New, FrameSize: r.cfg.FrameSize, MaxPayload: payload, Log: r.cfg.Logger, Hurry: true, Rules: r.cfg.Rules,
+		Plan: r.cfg.Plan, Task: t, Strategy: strategies.Backtrack.New, FrameSize: r.cfg.FrameSize, MaxPayload: payload, Log: r.cfg.Logger, Hurry: true, Rules: r.cfg.Rules,
 		Settings: recovery.Config{SnapshotEvery: recovery.Tick(time.Hour.Milliseconds())}, // nobody will be restored from one
 	}
 	if t == r.target {
-		c.Strategy = backtrack.Until(r.until)
+		c.Settings.Until = r.until
 	}
 	return c
 }

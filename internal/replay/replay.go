@@ -104,7 +104,7 @@ type replayed struct {
 	log    checkpoint.Log
 	target *topology.Task
 	from   checkpoint.Pos // the cut from which all tasks begin
-	until  []msgid.Seq    // where the task halts: see backtrack.Until
+	until  []msgid.Seq    // where the task halts: see recovery.Config.Until
 	ends   bool           // its input ends there, and its operator finishes
 }
 

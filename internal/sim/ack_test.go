@@ -25,13 +25,13 @@ func TestAck(t *testing.T) {
 // Each rule that strategy ack is made to break is found out.
 func TestAckPlantedBugs(t *testing.T) {
 	for _, c := range []struct {
-		bug    ack.Bug
+		bug    Bug
 		within uint64
 	}{
 		{ack.EarlyTrim, 20}, {ack.EarlyEnd, 200}, {ack.NoStepBack, 30}, {ack.NoResend, 30},
 	} {
 		t.Run(string(c.bug), func(t *testing.T) {
-			mustCatch(t, Bug(c.bug), c.within, func(seed uint64) Scenario { return under("ack", seed) })
+			mustCatch(t, c.bug, c.within, func(seed uint64) Scenario { return under("ack", seed) })
 		})
 	}
 }

@@ -13,11 +13,11 @@ func TestBarrierBugs(t *testing.T) {
 		within uint64
 		where  func(*Scenario)
 	}{
-		{Bug(barrier.NoAlignment), 100, nil},
-		{Bug(barrier.EarlyCommit), 100, func(s *Scenario) { s.Shape = "transactional" }},
-		{Bug(barrier.MissingReport), 200, nil},
-		{Bug(barrier.MixedEpochs), 300, nil},
-		{Bug(barrier.LonelyRollback), 50, func(s *Scenario) { s.Faults, s.Shape = Crash, "chain" }},
+		{barrier.NoAlignment, 100, nil},
+		{barrier.EarlyCommit, 100, func(s *Scenario) { s.Shape = "transactional" }},
+		{barrier.MissingReport, 200, nil},
+		{barrier.MixedEpochs, 300, nil},
+		{barrier.LonelyRollback, 50, func(s *Scenario) { s.Faults, s.Shape = Crash, "chain" }},
 		// The proof of a checkpoint's decision is not purged before that decision is safe from a power cut too.
 		{PurgeTooEarly, 300, func(s *Scenario) {
 			s.Faults, s.Steps, s.Tuples = Cut, 4000, 150

@@ -1,10 +1,6 @@
 package sim
 
-import (
-	"testing"
-
-	"github.com/askback/askback/backtrack"
-)
+import "testing"
 
 // mustCatch runs schedules with a planted bug until one of them violates an invariant. The test fails if none does, or if
 // that one does without the bug too.
@@ -38,17 +34,17 @@ func TestPlantedBugs(t *testing.T) {
 		within uint64
 		where  func(*Scenario) // nil: anywhere
 	}{
-		{backtrack.EarlyRelease, 100, nil},
-		{backtrack.EarlyTrim, 50, nil},
-		{backtrack.EarlyAck, 50, nil},
-		{backtrack.NoFence, 150, nil},
-		{backtrack.NoMark, 100, nil},
-		{backtrack.NoDeterminants, 50, nil},
-		{backtrack.NoCredit, 300, nil},
-		{backtrack.DuplicateAccepted, 50, nil},
-		{backtrack.NoRefusal, 200, func(s *Scenario) { s.Faults = Damage | Regress | Crash }},
-		{backtrack.ChecksumIgnored, 50, func(s *Scenario) { s.Shape, s.Faults = "secret", Crash }},
-		{backtrack.OrderForgotten, 20, nil},
+		{"early_release", 100, nil},
+		{"early_trim", 50, nil},
+		{"early_ack", 50, nil},
+		{"no_fence", 150, nil},
+		{"no_mark", 100, nil},
+		{"no_determinants", 50, nil},
+		{"no_credit", 300, nil},
+		{"duplicate_accepted", 50, nil},
+		{"no_refusal", 200, func(s *Scenario) { s.Faults = Damage | Regress | Crash }},
+		{"checksum_ignored", 50, func(s *Scenario) { s.Shape, s.Faults = "secret", Crash }},
+		{"order_forgotten", 20, nil},
 		{TimerUnrecorded, 50, func(s *Scenario) { s.Shape, s.Form, s.Faults = "restless", Rows, Crash }},
 		{WideWindow, 50, nil},
 		{OldEra, 300, func(s *Scenario) { s.Faults = Regress | Vanish | Again | Crash | Slow }},

@@ -3,8 +3,9 @@ package sim
 import (
 	"context"
 
-	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -32,12 +33,12 @@ func (w *World) judgeOrder() {
 			w.violate("I10", "%v from %d: %v", t.Alias, from, err)
 			return
 		}
-		m, err := task.ReadMachine(task.Config{Plan: w.plan, Task: t, Strategy: backtrack.New}, h)
+		m, err := task.ReadMachine(task.Config{Plan: w.plan, Task: t, Strategy: strategies.Backtrack.New}, h)
 		if err != nil {
 			w.violate("I10", "%v from %d: %v", t.Alias, from, err)
 			return
 		}
-		recorded, whole := m.(*backtrack.Machine).Recorded()
+		recorded, whole := m.(recovery.Recorder).Recorded()
 		if !whole {
 			w.violate("I10", "%v: the log lacks some of what it did after snapshot %d", t.Alias, from)
 		}

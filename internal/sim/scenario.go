@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
 	"github.com/askback/askback/internal/recovery/barrier"
+	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/strategy"
 )
 
@@ -30,24 +30,18 @@ type Scenario struct {
 }
 
 // A Bug is a broken rule: one of a strategy's, or one of these.
-type Bug = backtrack.Bug
+type Bug = recovery.Bug
 
 // Bugs of the log.
 const (
-	NoFence           = backtrack.NoFence
+	NoFence       Bug = "no_fence"        // a fenced writer may append; strategy backtrack has a bug of this name too
 	PurgeTooEarly Bug = "purge_too_early" // Writer.Purge: a snapshot that a power cut may bring back is purged
 	EagerRemoval  Bug = "eager_removal"   // a sink's Restore removes what its snapshot does not cover, though another one may count
 )
 
 // Bugs lists all bugs that can be planted.
-var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, backtrack.Bugs, bugs(ack.Bugs), AckerBugs, bugs(barrier.Bugs))
-
-func bugs[B ~string](of []B) (list []Bug) {
-	for _, b := range of {
-		list = append(list, Bug(b))
-	}
-	return list
-}
+var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs,
+	strategies.Backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
 type Settings struct {

@@ -5,16 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
-	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/ack"
-	"github.com/askback/askback/internal/recovery/barrier"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
@@ -320,8 +316,7 @@ var errGone = errors.New("sim: the task is gone")
 // factory returns the strategy's machines, with a bug of theirs if one is planted.
 func (w *World) factory() recovery.Factory {
 	bug := w.scenario.Bug
-	planted := func(of []Bug) bool { return slices.Contains(of, bug) }
-	switch name := w.strategy.String(); {
+	switch {
 	case bug == LocalUnrecorded:
 		return func(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
 			m, err := w.strategy.New(cfg, h)
@@ -352,14 +347,8 @@ func (w *World) factory() recovery.Factory {
 			cfg.Window *= 2
 			return w.strategy.New(cfg, h)
 		}
-	case name == "backtrack" && planted(backtrack.Bugs):
-		return backtrack.Planted(bug)
-	case name == "ack" && planted(bugs(ack.Bugs)):
-		return ack.Planted(ack.Bug(bug))
-	case name == "barrier" && planted(bugs(barrier.Bugs)):
-		return barrier.Planted(barrier.Bug(bug))
 	}
-	return w.strategy.New
+	return recovery.Planted(w.strategy.New, bug)
 }
 
 // meanwhile performs other steps while a task waits for its log.

@@ -145,7 +145,7 @@ func (m *Machine) follow(in *input, source msgid.Incarnation, common msgid.Seq) 
 		return
 	}
 	in.source = source
-	if m.bug == NoStepBack {
+	if m.cfg.Bug == NoStepBack {
 		common = in.accepted
 	}
 	if common < in.accepted {

@@ -13,7 +13,6 @@ type Machine struct {
 	cfg recovery.Config
 	now recovery.Tick
 	do  *recovery.Actions // where the running step puts its actions
-	bug Bug               // none, but in tests of tests
 
 	in   []input
 	out  []output
@@ -30,11 +29,7 @@ type Machine struct {
 
 // New makes the machine of a task that has the given history. It is a recovery.Factory.
 func New(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
-	return newMachine(cfg, h, "")
-}
-
-func newMachine(cfg recovery.Config, h recovery.History, bug Bug) (recovery.Machine, error) {
-	m := &Machine{cfg: cfg.Defaulted(), bug: bug}
+	m := &Machine{cfg: cfg.Defaulted()}
 	m.turns.Held = cfg.Held
 	m.cfg.Incarnation = h.Incarnation
 	m.in = make([]input, len(cfg.Inputs))

@@ -60,7 +60,7 @@ func (m *Machine) onSealed(out *output, f channel.Frame) {
 // pump sends tuples in order, as far as the window reaches (A1), and no more than a window of bytes. Tuples that were sent
 // before go on the replay subject; new ones wait until those have been acknowledged, since they might overtake them.
 func (m *Machine) pump(out *output) {
-	if !out.open || m.holding && m.bug != EarlyEnd {
+	if !out.open || m.holding && m.cfg.Bug != EarlyEnd {
 		return
 	}
 	most := m.limit(out)
@@ -99,7 +99,7 @@ func (m *Machine) pump(out *output) {
 // durable (A7).
 func (m *Machine) limit(out *output) msgid.Seq {
 	last := out.emitted
-	if m.stage.Finished() && !m.snap.Final() && m.bug != EarlyEnd {
+	if m.stage.Finished() && !m.snap.Final() && m.cfg.Bug != EarlyEnd {
 		last--
 	}
 	return min(last, out.acked+msgid.Seq(m.cfg.AckWindow))
@@ -144,7 +144,7 @@ func (m *Machine) onAgreed(out *output, sig *channel.Signal) {
 	}
 	if out.stableInc = sig.Incarnation; sig.Seq > out.stable {
 		m.trim(out, sig.Seq)
-	} else if m.bug == EarlyTrim {
+	} else if m.cfg.Bug == EarlyTrim {
 		m.trim(out, max(out.stable, sig.Consumed))
 	}
 	m.pump(out)
@@ -237,7 +237,7 @@ func (m *Machine) tickOutput(out *output) {
 	switch {
 	case !out.open:
 		m.greet(out)
-	case out.acked < out.sent && m.bug != NoResend:
+	case out.acked < out.sent && m.cfg.Bug != NoResend:
 		delay := recovery.Backoff(out.delay, m.cfg.RetryEvery, m.cfg.RetryMax)
 		m.rewind(out, out.acked)
 		m.pump(out)

@@ -13,4 +13,4 @@ func TestStories(t *testing.T) { stories.Run(t) }
 
 func TestRules(t *testing.T) { recoverytest.ShowRules(t) }
 
-func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, ack.Bugs, ack.Planted) }
+func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, ack.Bugs) }

@@ -17,7 +17,6 @@ type Coordinator struct {
 	cfg recovery.Config
 	now recovery.Tick
 	do  *recovery.Actions
-	bug Bug
 
 	decision // durable, but for the epoch while it is opening
 	phase    phase
@@ -57,8 +56,8 @@ type member struct {
 	at          recovery.Position
 }
 
-func newCoordinator(cfg recovery.Config, h recovery.History, bug Bug) (*Coordinator, error) {
-	m := &Coordinator{cfg: cfg, bug: bug, members: make([]member, len(cfg.Inputs))}
+func newCoordinator(cfg recovery.Config, h recovery.History) (*Coordinator, error) {
+	m := &Coordinator{cfg: cfg, members: make([]member, len(cfg.Inputs))}
 	if n := len(h.Chain); n > 0 {
 		var err error
 		if m.decision, err = decodeDecision(h.Chain[n-1]); err != nil {
@@ -237,7 +236,7 @@ func (m *Coordinator) onFresh(i int, inc msgid.Incarnation, from wave, asked uin
 	case m.phase == running && !again: // the notice that the epoch runs was lost
 		m.notify(i)
 		return
-	case m.phase == running && m.bug == LonelyRollback && from == m.committed:
+	case m.phase == running && m.cfg.Bug == LonelyRollback && from == m.committed:
 		x.incarnation, x.stored = inc, 0
 		m.notify(i)
 		return
@@ -324,7 +323,7 @@ func (m *Coordinator) answered() bool {
 			missing++
 		}
 	}
-	return missing == 0 || missing == 1 && m.pending() && m.bug == MissingReport
+	return missing == 0 || missing == 1 && m.pending() && m.cfg.Bug == MissingReport
 }
 
 // finished reports whether all operators have: the next checkpoint is the last.

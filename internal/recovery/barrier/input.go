@@ -58,7 +58,7 @@ func (m *Task) aligned(in *input) bool { return in.barrier > m.passed && in.cons
 
 // onFrame takes a frame that came in. Only the incarnation that is in this epoch may send (E3).
 func (m *Task) onFrame(in *input, f channel.Frame, replay bool) {
-	if !m.joined || f.Incarnation != in.source && m.bug != MixedEpochs {
+	if !m.joined || f.Incarnation != in.source && m.cfg.Bug != MixedEpochs {
 		m.status.Counters.Rejected += uint64(f.Count)
 		return
 	}

@@ -10,17 +10,13 @@ import (
 const Operator = "_barrier"
 
 // New makes the machine of a task, or of the coordinator. It is a recovery.Factory.
-func New(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
-	return newMachine(cfg, h, "")
-}
-
-func newMachine(cfg recovery.Config, h recovery.History, bug Bug) (m recovery.Machine, err error) {
+func New(cfg recovery.Config, h recovery.History) (m recovery.Machine, err error) {
 	cfg = cfg.Defaulted()
 	cfg.Incarnation = h.Incarnation
 	if cfg.Self.Operator == Operator {
-		m, err = newCoordinator(cfg, h, bug)
+		m, err = newCoordinator(cfg, h)
 	} else {
-		m, err = newTask(cfg, h, bug)
+		m, err = newTask(cfg, h)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("barrier: restore %v: %w", cfg.Self, err)

@@ -33,7 +33,7 @@ func (m *Task) considerSnapshot() {
 	due := len(m.in) == 0 && m.begun > m.passed
 	for i := range m.in {
 		due = m.aligned(&m.in[i])
-		if due == (m.bug == NoAlignment) {
+		if due == (m.cfg.Bug == NoAlignment) {
 			break
 		}
 	}
@@ -48,7 +48,7 @@ func (m *Task) considerSnapshot() {
 func (m *Task) onFrozen() {
 	m.freeze()
 	m.snapshot = recovery.SnapshotUploading
-	m.do.Add(recovery.Action{Kind: recovery.Upload, Tentative: m.bug != EarlyCommit})
+	m.do.Add(recovery.Action{Kind: recovery.Upload, Tentative: m.cfg.Bug != EarlyCommit})
 }
 
 // freeze lets the barrier through: all that was emitted so far is before it, and the frames to come are behind it.

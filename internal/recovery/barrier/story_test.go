@@ -15,7 +15,7 @@ func TestStories(t *testing.T) { stories.Run(t) }
 
 func TestRules(t *testing.T) { recoverytest.ShowRules(t) }
 
-func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, Bugs, Planted) }
+func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, Bugs) }
 
 // describe returns a signal with the barrier or the checkpoint that it names.
 func describe(sig *channel.Signal, of msgid.Channel) string {

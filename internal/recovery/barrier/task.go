@@ -16,7 +16,6 @@ type Task struct {
 	cfg recovery.Config
 	now recovery.Tick
 	do  *recovery.Actions // where the running step puts its actions
-	bug Bug               // none, but in tests of tests
 
 	in      []input
 	out     []output
@@ -47,8 +46,8 @@ type Task struct {
 	status   recovery.Status
 }
 
-func newTask(cfg recovery.Config, h recovery.History, bug Bug) (*Task, error) {
-	m := &Task{cfg: cfg, bug: bug}
+func newTask(cfg recovery.Config, h recovery.History) (*Task, error) {
+	m := &Task{cfg: cfg}
 	m.turns.Held = cfg.Held
 	m.in = make([]input, len(cfg.Inputs))
 	for i := range m.in {
@@ -263,7 +262,7 @@ func (m *Task) report() {
 }
 
 func (m *Task) rollback(to wave, culprit uint32) {
-	if m.bug == LonelyRollback && m.joined {
+	if m.cfg.Bug == LonelyRollback && m.joined {
 		return
 	}
 	m.stage.Fail(m.do, &recovery.RollbackError{Alias: m.cfg.Self, To: to.String(), Stale: !m.joined, Channel: culprit})
@@ -284,7 +283,7 @@ func (m *Task) onReady() {
 		m.stage.Run(m.do, recovery.Action{Kind: recovery.Finish})
 	default:
 		in := recovery.Next(&m.turns, m.in, func(in *input) bool {
-			return in.ready.Len() > 0 && (!m.aligned(in) || m.bug == NoAlignment)
+			return in.ready.Len() > 0 && (!m.aligned(in) || m.cfg.Bug == NoAlignment)
 		})
 		if in == nil {
 			return

@@ -52,10 +52,10 @@ func (s Stories) Run(t *testing.T) {
 
 // ShowBugs demands that a story differs for each bug of a strategy that is planted: a rule that can be broken without a
 // difference in any story is not shown by any.
-func ShowBugs[Bug ~string](t *testing.T, s Stories, bugs []Bug, planted func(Bug) recovery.Factory) {
-	files := scripts(t)
+func ShowBugs(t *testing.T, s Stories, bugs []recovery.Bug) {
+	files, strategy := scripts(t), s.Factory
 	for _, bug := range bugs {
-		s.Factory = planted(bug)
+		s.Factory = recovery.Planted(strategy, bug)
 		var noticed []string
 		for _, file := range files {
 			if text := read(t, file); !s.same(text) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/backtrack"
+	_ "github.com/askback/askback/backtrack" // fills recovery.Backtrack
 	"github.com/askback/askback/internal/recovery"
 )
 
@@ -35,7 +35,7 @@ expect c consumed a1 a2 a3 a5
 // A story fails if an expectation of it is wrong, or names no value, and if any action of the tasks differs from the text,
 // is missing, or is not in the text. A story whose run equals its text does not.
 func TestStoriesThatFail(t *testing.T) {
-	s := Stories{Factory: backtrack.New}
+	s := Stories{Factory: recovery.Backtrack.New}
 	text := s.play(t, commands)
 	s.check(t, text)
 	if !s.same(text) {

@@ -10,7 +10,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/askback/askback/backtrack"
+	_ "github.com/askback/askback/backtrack" // fills recovery.Backtrack
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
@@ -22,6 +22,10 @@ import (
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
+
+// Backtrack has the factory and the bugs of package backtrack, which exports nothing. Whoever
+// takes them from here has linked that package, and its init has run.
+var Backtrack = recovery.Backtrack
 
 // An Implementation executes one strategy.
 type Implementation struct {
@@ -55,7 +59,7 @@ func spouts(o *topology.Operator) bool { return o.Spout != nil }
 
 // table is by strategy.
 var table = [...]Implementation{
-	strategy.Backtrack: {New: backtrack.New, Log: every, Retains: true},
+	strategy.Backtrack: {New: Backtrack.New, Log: every, Retains: true},
 	strategy.Barrier: {
 		New: barrier.New, Log: every, Base: &barrier.Base,
 		Extension: &topology.Extension{
