@@ -92,7 +92,7 @@ func peerSpec(s *bench.Spec, system, mode, input string) peers.Spec {
 	return spec
 }
 
-// stormBest are the settings with which Storm was fastest on two cores, acknowledged: docs/benchmarks.md has the others.
+// stormBest are the settings with which Storm was fastest on two cores, acknowledged.
 var stormBest = map[string]struct{ pending, batch int }{
 	"wordcount": {pending: 2000, batch: 100},
 	"keyed":     {pending: 2000, batch: 100},

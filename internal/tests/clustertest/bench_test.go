@@ -15,7 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster/view"
 )
 
-// The figures of docs/cluster.md. Each benchmark is one experiment:
+// The cluster's figures in docs/performance.md. Each benchmark is one experiment:
 //
 //	go test ./internal/tests/clustertest -run NONE -bench . -benchtime 1x
 
