@@ -1,0 +1,91 @@
+package manual_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
+)
+
+// TestTutorial types docs/tutorial.md into a shell. Only the folder is the test's own. The Go block
+// becomes main.go, and each text block is the whole output of the shell block before it.
+func TestTutorial(t *testing.T) {
+	suite.System(t)
+	dir := janitor.Dir(t, "askback-tutorial-")
+	all := blocks(read(t, filepath.Join(root, "docs", "tutorial.md")))
+	const next = "--- next block\n"
+	var script strings.Builder
+	for _, b := range all {
+		switch b.language {
+		case "sh":
+			script.WriteString(strings.ReplaceAll(b.text, "/tmp/orders", filepath.Join(dir, "orders")))
+		case "go":
+			fmt.Fprintf(&script, "cat > main.go <<'END'\n%sEND\n", b.text)
+		}
+		script.WriteString("echo " + next)
+	}
+	output := shell(t, dir, script.String())
+
+	printed := strings.Split(output, next)
+	for i, b := range all {
+		if b.language != "text" {
+			continue
+		}
+		// On a busy machine a run also reports which task it waits for.
+		got := regexp.MustCompile(`(?m)^(waiting|goes on) .*\n`).ReplaceAllString(printed[i-1], "")
+		want := "^" + strings.ReplaceAll(regexp.QuoteMeta(b.text), "…", ".+") + "$"
+		if !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("line %d shows\n%sbut the commands print\n%s", b.line, b.text, got)
+		}
+	}
+
+	kill := regexp.MustCompile(`exit status 137\n(\d+) of (\d+) orders`).FindStringSubmatch(output)
+	if kill == nil {
+		t.Fatalf("the job was not killed:\n%s", output)
+	}
+	written, _ := strconv.Atoi(kill[1])
+	if total, _ := strconv.Atoi(kill[2]); written == 0 || written >= total {
+		t.Errorf("the kill was not in mid-run: %d of %d orders were written", written, total)
+	}
+	if story := read(t, filepath.Join(dir, "orders", "story.txt")); !strings.Contains(story, "restored") {
+		t.Errorf("no task was restored:\n%s", story)
+	}
+}
+
+// shell runs a script in the root of the checkout, without a module proxy, and returns its standard
+// output. The script stops at the first command that fails.
+func shell(t *testing.T, dir, script string) string {
+	t.Helper()
+	file := func(name string) *os.File { // no pipe: a background process would keep it open
+		f, err := os.Create(filepath.Join(dir, name))
+		must.Do(t, err)
+		t.Cleanup(func() { _ = f.Close() })
+		return f
+	}
+	stdout, stderr := file("stdout"), file("stderr")
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", "-e", "-c", script)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = root, stdout, stderr
+	// Programs without symbols link faster.
+	cmd.Env = append(os.Environ(), "GOPROXY=off", "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -ldflags=-s")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	must.Do(t, cmd.Start())
+	err := cmd.Wait()
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // its background processes
+	if err != nil {
+		t.Fatalf("%v\n%s%s", err, read(t, stdout.Name()), read(t, stderr.Name()))
+	}
+	return read(t, stdout.Name())
+}
