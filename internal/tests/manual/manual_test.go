@@ -14,7 +14,7 @@ import (
 const root = "../../.."
 
 // pages are the patterns, below docs/, of the pages whose Go blocks are checked.
-var pages = []string{"connect/*.md"}
+var pages = []string{"concepts.md", "state.md", "errors.md", "testing.md", "connect/*.md"}
 
 func TestGoBlocks(t *testing.T) {
 	var sources []string
