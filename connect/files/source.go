@@ -51,8 +51,8 @@ type Source[R any] struct {
 // lines are skipped; see KeepCR and KeepEmpty. In a text that has no line feed at all, a carriage return ends a line.
 //
 // A restored task goes on where its snapshot ends, with the files and lengths of its list, whatever was added or appended
-// since. A file that it needs and that is gone, shorter or replaced fails it with ErrChanged. The package's documentation
-// has the limits.
+// since. A file that it needs and that is gone, shorter or replaced fails it with ErrChanged. docs/connect/files.md has
+// the limits.
 func Lines(patterns ...string) *Source[stream.Reader[Line]] {
 	return newSource(patterns, func(in *input) stream.Reader[Line] { return &lineReader{newReader(in)} })
 }

@@ -21,7 +21,7 @@ type SinkConfig struct {
 	Stream string
 	// Subject is that of each message that names none itself.
 	Subject string
-	// InFlight is how many messages may be without an acknowledgement. Default 512. See the package's comment on 1.
+	// InFlight is how many messages may be without an acknowledgement. Default 512. With 1 no outage reorders them.
 	InFlight int
 	// Timeout is how long the sink goes without any acknowledgement, trying again, until the task gives up and begins
 	// again. The task does nothing else meanwhile. Default 10 s.
@@ -31,7 +31,7 @@ type SinkConfig struct {
 	// which is JetStream's default too.
 	Window time.Duration
 	// AtLeastOnce publishes one message at a time, with no id but its own. It is for strategies that take no snapshots; see
-	// the package's comment.
+	// docs/connect/jetstream.md.
 	AtLeastOnce bool
 	// Domain is the JetStream domain of the stream. Default: that of the server to which Conn leads.
 	Domain string
