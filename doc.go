@@ -1,6 +1,7 @@
-// Package askback runs Storm-like topologies over NATS, with each tuple taking effect once although tasks, processes
-// and the server may die at any moment. Run runs a topology from within a program. Package cli makes a program of a
-// topology, which can also be submitted to a cluster; RunIfWorker does that for a program with a command line of its own.
+// Package askback runs Storm-like topologies over NATS. Each tuple takes effect once, although
+// tasks, processes and the server may die at any moment. Run runs a topology within a program.
+// Most programs write their topology with package stream and start it with package cli, which can
+// also submit it to a cluster. RunIfWorker does that for a program with its own command line.
 //
 // The nouns:
 //
@@ -62,11 +63,16 @@
 //
 // # Errors
 //
-// Run returns the faults of the topology (each an error of type topology.Error) or the options before it starts anything, and
-// ErrExists if another run of that topology is connected to the server. Afterwards it returns why ctx ended, or why a task FAILED: a *bolt.TupleError names the tuple that an
-// operator could not process, unless the operator declares another policy; ErrNondeterministic, ErrLogDamaged and
-// ErrSuperseded are failures that a restart cannot cure; any other failure was repeated five times in a row. A
-// *StuckError names operators that did not return when the run was stopped. Run never panics on behalf of a bolt.
+// Before it starts anything, Run returns the errors of the topology and of the options, and
+// ErrExists if another run of the topology is connected to the server. Afterwards it returns why
+// ctx ended, or why a task FAILED:
+//
+//   - A *bolt.TupleError names a tuple that an operator without an error policy could not process.
+//   - ErrNondeterministic, ErrLogDamaged and ErrSuperseded are failures that no restart cures.
+//   - Any other failure has exhausted the topology.RestartPolicy: by default ten attempts in a row.
+//
+// A *StuckError names operators that did not return when the run was stopped. A panic in a bolt
+// never reaches the caller of Run.
 //
 // # Caveats
 //

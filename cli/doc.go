@@ -30,8 +30,8 @@
 // Arguments reach workers, and the environment does not. The program's own flags and arguments are given to each worker
 // as they were given to submit behind "--". Workers receive the environment variables that --env names, such as
 // "wordcount submit --env REGION=eu", and no others, because a cluster records them with the arguments: all users who
-// may describe the topology can read both. A secret therefore belongs in a file on the hosts of the workers, and --env
-// rejects variables that look like one.
+// may describe the topology can read both. So --env rejects variables that look like secrets.
+// Pass a secret with --secret-file NAME=PATH, and read it with askback.Secret.
 //
 // Main sets the variables of --env, here and in workers. An os.Getenv before the call of Main does not see them: read them in
 // Program.Flags, such as for a flag's default, in Program.Build, or in an operator.
