@@ -8,7 +8,9 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -50,6 +52,30 @@ func TestArchive(t *testing.T) {
 	}
 	if got := strings.Join(names, " "); got != "x-1/LICENSE x-1/bin/b/two x-1/bin/one" {
 		t.Error(got)
+	}
+}
+
+// An archive contains the README, and each page and picture that the README links to.
+func TestReadmeInArchive(t *testing.T) {
+	t.Chdir("../../..")
+	packed := must.Get(archive("x", time.Unix(1_700_000_000, 0), fromCheckout()))
+	has := map[string]bool{}
+	for files := tar.NewReader(must.Get(gzip.NewReader(bytes.NewReader(packed)))); ; {
+		h, err := files.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		must.Do(t, err)
+		has[h.Name], has[path.Dir(h.Name)] = true, true
+	}
+	if !has["x/README.md"] {
+		t.Fatal("the archive lacks README.md")
+	}
+	localLink := regexp.MustCompile(`\]\(([\w./-]+)[)#]`)
+	for _, link := range localLink.FindAllSubmatch(must.Get(os.ReadFile("README.md")), -1) {
+		if !has[path.Join("x", string(link[1]))] {
+			t.Errorf("README.md links to %s, which the archive lacks", link[1])
+		}
 	}
 }
 

@@ -1,5 +1,6 @@
-// Command release makes the archives of a release: for each target one with the programs, their manual pages and completions, the units for
-// systemd and the licences; a list of the modules in them (CycloneDX); and the SHA-256 of all.
+// Command release makes the archives of a release. Each target gets one with the programs, their
+// manual pages and completions, the units for systemd, the README with the manual, and the licences.
+// Beside it go a list of its modules (CycloneDX) and the SHA-256 of all files.
 //
 //	go run ./internal/tools/release -out dist
 //
@@ -69,9 +70,9 @@ func release(out string, targets []string) error {
 		if err != nil {
 			return err
 		}
-		packed, err := archive(name, time.Unix(at, 0), map[string]string{
-			"bin": bin, "share": share, "systemd": "deploy/systemd", "LICENSE": "LICENSE", "NOTICE": "NOTICE",
-		})
+		content := fromCheckout()
+		content["bin"], content["share"] = bin, share
+		packed, err := archive(name, time.Unix(at, 0), content)
 		if err != nil {
 			return err
 		}
@@ -84,6 +85,18 @@ func release(out string, targets []string) error {
 	}
 	fmt.Print(sums.String())
 	return os.WriteFile(filepath.Join(out, "SHA256SUMS"), []byte(sums.String()), 0o644)
+}
+
+// fromCheckout returns the files and directories of the checkout that each archive contains, by
+// their names in the archive. Documents keep their paths, so that the README's links work there.
+func fromCheckout() map[string]string {
+	content := map[string]string{"systemd": "deploy/systemd"}
+	for _, name := range []string{
+		"README.md", "docs", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "NOTICE",
+	} {
+		content[name] = name
+	}
+	return content
 }
 
 // build builds the programs for a target, such as linux/amd64, into a directory.
