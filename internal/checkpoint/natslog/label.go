@@ -67,23 +67,35 @@ func (l *Log) Label() Label {
 
 // Relabel stores another label. Its format may rise, and its layout change, only while the topology is drained.
 func (l *Log) Relabel(ctx context.Context, to Label) error {
+	err := l.updateMetadata(ctx, func(info *jetstream.StreamInfo) map[string]string {
+		m := to.into(info.Config.Metadata)
+		if was := l.Label(); to.Format > was.Format || to.Layout != was.Layout {
+			m[beforeKey] = fmt.Sprintf("%d %d %x %x", info.State.LastSeq, was.Format, was.Plan, was.Layout)
+		}
+		return m
+	})
+	if err != nil {
+		return err
+	}
+	l.stream.Lock()
+	defer l.stream.Unlock()
+	l.stream.label = to
+	return nil
+}
+
+// updateMetadata replaces the stream's metadata by what edit makes of the stream as it is now.
+func (l *Log) updateMetadata(ctx context.Context, edit func(*jetstream.StreamInfo) map[string]string) error {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	s, err := l.js.Stream(ctx, l.name)
 	if err == nil {
-		c, was := s.CachedInfo().Config, l.Label()
-		c.Metadata = to.into(c.Metadata)
-		if to.Format > was.Format || to.Layout != was.Layout {
-			c.Metadata[beforeKey] = fmt.Sprintf("%d %d %x %x", s.CachedInfo().State.LastSeq, was.Format, was.Plan, was.Layout)
-		}
+		c := s.CachedInfo().Config
+		c.Metadata = edit(s.CachedInfo())
 		_, err = l.js.UpdateStream(ctx, c)
 	}
 	if err != nil {
 		return fmt.Errorf("update the metadata of stream %s: %w", l.name, l.failure(err))
 	}
-	l.stream.Lock()
-	defer l.stream.Unlock()
-	l.stream.label = to
 	return nil
 }
 

@@ -3,8 +3,9 @@ package natslog
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
+
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/msgid"
 )
@@ -18,22 +19,13 @@ func (l *Log) Rested(task msgid.Alias) msgid.Incarnation { return l.rested[task.
 
 // NoteRested notes incarnations, by the alias of their task, that do nothing after their last snapshot.
 func (l *Log) NoteRested(ctx context.Context, rested map[string]msgid.Incarnation) error {
-	ctx, cancel := l.limit(ctx)
-	defer cancel()
-	s, err := l.js.Stream(ctx, l.name)
-	if err == nil {
-		text, _ := json.Marshal(rested)
-		c := s.CachedInfo().Config
-		was := c.Metadata
-		c.Metadata = map[string]string{}
-		maps.Copy(c.Metadata, was)
-		c.Metadata[restedKey] = string(text)
-		_, err = l.js.UpdateStream(ctx, c)
-	}
-	if err != nil {
-		return fmt.Errorf("update the metadata of stream %s: %w", l.name, l.failure(err))
-	}
-	return nil
+	text, _ := json.Marshal(rested)
+	return l.updateMetadata(ctx, func(info *jetstream.StreamInfo) map[string]string {
+		m := map[string]string{}
+		maps.Copy(m, info.Config.Metadata)
+		m[restedKey] = string(text)
+		return m
+	})
 }
 
 // restedOf reads the note. One that cannot be read is none.
