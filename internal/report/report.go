@@ -182,15 +182,6 @@ func (r *Report) Encode(w io.Writer) error {
 	return e.Encode(r)
 }
 
-// A Summary is the median of all runs of one strategy, figure by figure: a disturbed run does not spoil it.
-type Summary struct {
-	*Run     // the run with the median throughput, for all that is no figure
-	Runs int // that ended
-	Errs int
-	Low  float64 // throughput of the slowest run
-	High float64 // and of the fastest
-}
-
 // Key identifies system and strategy.
 func (r *Run) Key() string {
 	if r.Ours() {
@@ -202,39 +193,33 @@ func (r *Run) Key() string {
 // Ours reports whether a run is not one of a peer.
 func (r *Run) Ours() bool { return r.System == "askback" }
 
-// Summaries returns a summary for each strategy, in the order of their first runs.
-func (r *Report) Summaries() (all []*Summary) {
+// Summaries returns a run for each strategy, in the order of their first runs. It has the median of
+// all runs of the strategy, figure by figure: a disturbed run does not spoil it.
+func (r *Report) Summaries() (all []*Run) {
 	for _, run := range r.Runs {
-		if slices.ContainsFunc(all, func(s *Summary) bool { return s.Key() == run.Key() }) {
+		if slices.ContainsFunc(all, func(s *Run) bool { return s.Key() == run.Key() }) {
 			continue
 		}
-		var runs, bad []*Run
+		var runs []*Run
 		for _, other := range r.Runs {
-			switch {
-			case other.Key() != run.Key():
-			case other.Throughput > 0:
+			if other.Key() == run.Key() && other.Throughput > 0 {
 				runs = append(runs, other)
-			default:
-				bad = append(bad, other)
 			}
 		}
-		s := &Summary{Runs: len(runs), Errs: len(bad)}
 		if len(runs) == 0 {
-			s.Run = bad[0]
+			all = append(all, run)
 		} else {
-			s.Run, s.Low, s.High = middle(runs)
+			all = append(all, middle(runs))
 		}
-		all = append(all, s)
 	}
 	return all
 }
 
-// middle returns a run with the median of each figure.
-func middle(runs []*Run) (run *Run, low, high float64) {
+// middle returns the run with the median throughput, with the median of each figure.
+func middle(runs []*Run) *Run {
 	by := slices.Clone(runs)
 	slices.SortFunc(by, func(a, b *Run) int { return cmp.Compare(a.Throughput, b.Throughput) })
 	m := *by[len(by)/2]
-	low, high = by[0].Throughput, by[len(by)-1].Throughput
 	m.Throughput = median(runs, func(r *Run) *float64 { return &r.Throughput })
 	m.CPU = median(runs, func(r *Run) *float64 { return &r.CPU })
 	if m.Latency != nil {
@@ -279,7 +264,7 @@ func middle(runs []*Run) (run *Run, low, high float64) {
 		}
 		m.Outcome = &o
 	}
-	return &m, low, high
+	return &m
 }
 
 // never is when something came that did not come.
