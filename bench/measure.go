@@ -230,8 +230,8 @@ func (m *measurement) onRecovery(r askback.Recovery) {
 	m.mu.Unlock()
 	m.send(message{Detected: &detected{At: m.since(now.Add(-r.Took))}})
 	m.send(message{Recovery: &regained{
-		At: m.since(now), Took: r.Took.Microseconds(), Task: r.Alias.String(),
-		Missed: r.Missed, Replayed: r.Replayed, Reprocessed: r.Reprocessed, Duplicates: r.Duplicates,
+		Took: r.Took.Microseconds(), Task: r.Alias.String(),
+		Missed: r.Missed, Replayed: r.Replayed, Reprocessed: r.Reprocessed,
 	}})
 }
 

@@ -64,9 +64,9 @@ type detected struct{ At int64 }
 
 // regained is sent when a task has caught up.
 type regained struct {
-	At, Took                                  int64 // µs
-	Task                                      string
-	Missed, Replayed, Reprocessed, Duplicates uint64
+	Took                          int64 // µs
+	Task                          string
+	Missed, Replayed, Reprocessed uint64
 }
 
 // end is the last message.

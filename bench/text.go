@@ -106,22 +106,22 @@ func (t *Text) add(data []byte) {
 
 // Source returns a spout of the text's lines, read the given number of times over.
 func (t *Text) Source(passes int) spout.Source {
-	return spout.Func(func() spout.Spout { return &textSpout{text: t, total: t.Len() * passes} })
+	return spout.Func(func() spout.Spout { return &textSpout{text: t, lineCount: lineCount{total: t.Len() * passes}} })
 }
 
 // Paced is Source, but emits no more than so many lines a second.
 func (t *Text) Paced(passes int, lines float64) spout.Source {
 	began := time.Now() // of all incarnations: a restored one emits at once what it had emitted before
 	return spout.Func(func() spout.Spout {
-		return &textSpout{text: t, total: t.Len() * passes, rate: lines, began: began}
+		return &textSpout{text: t, lineCount: lineCount{total: t.Len() * passes}, rate: lines, began: began}
 	})
 }
 
 type textSpout struct {
-	text     *Text
-	n, total int
-	rate     float64 // lines a second; 0: no limit
-	began    time.Time
+	lineCount
+	text  *Text
+	rate  float64 // lines a second; 0: no limit
+	began time.Time
 }
 
 func (s *textSpout) Next(_ context.Context, out spout.Emitter) error {
@@ -140,9 +140,12 @@ func (s *textSpout) Next(_ context.Context, out spout.Emitter) error {
 	return nil
 }
 
-func (s *textSpout) Position(dst []byte) []byte { return binary.AppendUvarint(dst, uint64(s.n)) }
+// A lineCount is the position of a source of a text: it has emitted n of its total lines.
+type lineCount struct{ n, total int }
 
-func (s *textSpout) Seek(position []byte) error {
+func (s *lineCount) Position(dst []byte) []byte { return binary.AppendUvarint(dst, uint64(s.n)) }
+
+func (s *lineCount) Seek(position []byte) error {
 	n, k := binary.Uvarint(position)
 	if k <= 0 || n > uint64(s.total) {
 		return fmt.Errorf("bench: position %x is not one of this text", position)
@@ -151,7 +154,7 @@ func (s *textSpout) Seek(position []byte) error {
 	return nil
 }
 
-func (s *textSpout) Progress() (done, total int64) { return int64(s.n), int64(s.total) }
+func (s *lineCount) Progress() (done, total int64) { return int64(s.n), int64(s.total) }
 
 // WriteTo writes the text as a file has it, each line with its newline.
 func (t *Text) WriteTo(w io.Writer) (n int64, err error) {

@@ -2,8 +2,6 @@ package bench
 
 import (
 	"context"
-	"encoding/binary"
-	"fmt"
 	"io"
 
 	"github.com/askback/askback/bolt"
@@ -109,9 +107,9 @@ func (r *textReader) Next(_ context.Context, out func(Line)) error {
 
 // A textShare is one task's part of a text: every so many-th line, read the given number of times over.
 type textShare struct {
-	text                 *Text
-	passes               int
-	n, total, index, all int
+	lineCount
+	text               *Text
+	passes, index, all int
 }
 
 // Open implements spout.Opener.
@@ -133,19 +131,6 @@ func (s *textShare) next(line func([]byte) error) error {
 	}
 	return nil
 }
-
-func (s *textShare) Position(dst []byte) []byte { return binary.AppendUvarint(dst, uint64(s.n)) }
-
-func (s *textShare) Seek(position []byte) error {
-	n, k := binary.Uvarint(position)
-	if k <= 0 || n > uint64(s.total) {
-		return fmt.Errorf("bench: position %x is not one of this text", position)
-	}
-	s.n = int(n)
-	return nil
-}
-
-func (s *textShare) Progress() (done, total int64) { return int64(s.n), int64(s.total) }
 
 // sinkFunc is a sink without state: a function.
 type sinkFunc[T any] func(T) error

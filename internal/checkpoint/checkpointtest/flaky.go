@@ -32,8 +32,6 @@ type Flaky struct {
 	Damage map[checkpoint.Pos]int
 	// Deaf is how many of the next readings get no answer.
 	Deaf int
-	// Appends counts the appends that were asked for.
-	Appends int
 
 	mu   sync.Mutex
 	late func()
@@ -47,7 +45,6 @@ func (f *Flaky) Append(ctx context.Context, alias msgid.Alias, expect checkpoint
 	if len(f.Fates) > 0 {
 		fate, f.Fates = f.Fates[0], f.Fates[1:]
 	}
-	f.Appends++
 	f.mu.Unlock()
 	do := func(data []byte) (checkpoint.Pos, error) { return f.Log.Append(ctx, alias, expect, data) }
 	switch fate {

@@ -27,8 +27,7 @@ type Options struct {
 type Op struct {
 	Kind  Kind
 	Alias msgid.Alias
-	Pos   checkpoint.Pos // Append: expect, Read: from, Purge: below
-	Size  int            // Append: bytes
+	Size  int // Append: bytes
 }
 
 // A Kind is a kind of operation.
@@ -96,7 +95,7 @@ func (l *Log) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.P
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fault, err := l.enter(Op{Append, alias, expect, len(data)})
+	fault, err := l.enter(Op{Append, alias, len(data)})
 	data = append([]byte(nil), data...)
 	switch {
 	case fault == Late:
@@ -146,7 +145,7 @@ func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.P
 		return err
 	}
 	l.mu.Lock()
-	_, err := l.enter(Op{Read, alias, from, 0})
+	_, err := l.enter(Op{Read, alias, 0})
 	entries := l.entries[alias] // its elements never change: Purge and Corrupt make new ones
 	l.mu.Unlock()
 	if err != nil {
@@ -176,7 +175,7 @@ func (l *Log) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, er
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, err := l.enter(Op{Last, alias, 0, 0}); err != nil {
+	if _, err := l.enter(Op{Last, alias, 0}); err != nil {
 		return checkpoint.Entry{}, err
 	}
 	return l.lastOf(alias), nil
@@ -189,7 +188,7 @@ func (l *Log) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.Pos
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fault, err := l.enter(Op{Purge, alias, below, 0})
+	fault, err := l.enter(Op{Purge, alias, 0})
 	if err != nil && fault != Lost {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// ServeSlow is ServeThree with a far away server: s0, whose connections to the two others and to the clients of URL are delayed
+// ServeSlow is ServeThree with a far away server: s0, whose connections to the two others are delayed
 // by a Link from its Delay on.
 func ServeSlow(t testing.TB) (*Cluster, *Link) {
 	t.Helper()
@@ -31,7 +31,6 @@ func ServeSlow(t testing.TB) (*Cluster, *Link) {
 	}
 	near := []int{fronts[0], c.members[1].Route, c.members[2].Route}
 	c.members[0].Routes, c.members[1].Routes, c.members[2].Routes = fronts[1:], near, near
-	link.url = fmt.Sprintf("nats://127.0.0.1:%d", link.forward(c.members[0].Port))
 	for _, i := range []int{1, 2, 0} { // the near ones find each other without the link
 		for end := time.Now().Add(startTimeout); i == 0 && c.Servers[1].NumRemotes() == 0; time.Sleep(5 * time.Millisecond) {
 			if time.Now().After(end) {
@@ -49,7 +48,6 @@ func ServeSlow(t testing.TB) (*Cluster, *Link) {
 // A Link is a TCP proxy that delays what it forwards.
 type Link struct {
 	t     testing.TB
-	url   string
 	delay atomic.Int64  // nanoseconds in each direction
 	loss  atomic.Uint64 // in a million
 
@@ -57,9 +55,6 @@ type Link struct {
 	open  []interface{ Close() error }
 	group sync.WaitGroup
 }
-
-// URL returns where clients find s0 behind the link.
-func (l *Link) URL() string { return l.url }
 
 // Delay delays what is sent from now on in each direction; and a part, as if it had been lost and sent once more, by a quarter
 // of a second more.

@@ -235,7 +235,7 @@ func run(ctx context.Context, count Topology, s *settings) error {
 		}
 		o.compare(counts, want)
 	}
-	ui.result(o, report, counts)
+	ui.result(o, counts)
 	if s.json {
 		line, err := json.Marshal(o)
 		if err != nil {

@@ -29,11 +29,10 @@ type ui struct {
 	bar     *progressbar.ProgressBar // nil unless standard error is a terminal
 	resumed bool
 	wait    *askback.Problem // told, and not over
-	began   time.Time
 }
 
 func newUI(s *settings, plan *topology.Plan, files int, bytes int64) *ui {
-	u := &ui{out: os.Stdout, began: time.Now()}
+	u := &ui{out: os.Stdout}
 	if s.json {
 		u.out = os.Stderr
 	}
@@ -141,7 +140,7 @@ func (u *ui) finish() {
 }
 
 // result prints the most frequent words and the verdict.
-func (u *ui) result(o *Outcome, r *askback.Report, counts map[string]int64) {
+func (u *ui) result(o *Outcome, counts map[string]int64) {
 	var top strings.Builder
 	for i, w := range mostFrequent(counts, 20) {
 		if i%5 == 0 && i > 0 {
