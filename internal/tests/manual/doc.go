@@ -1,7 +1,9 @@
 // Package manual runs the Go code that the pages in docs/ show. It has no code but its tests.
 //
-// Each Go block of a page must occur, white space aside, in a test file of this package or in a
-// tested program under examples/. To add a block, write it in a Test, or in an Example with an
-// Output, and copy it to the page. All pages share this one package, because linking a program
-// takes seconds.
+// Each Go block of a page must occur, white space aside, in a test file of this package, in an
+// Example of the root, or in a tested program under examples/. To add a block, write it in a Test,
+// or in an Example with an Output, and copy it to the page. All pages share this one package,
+// because linking a program takes seconds.
+//
+// The tutorial is a system test: TestTutorial types its commands into a shell.
 package manual

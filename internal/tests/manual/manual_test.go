@@ -14,7 +14,10 @@ import (
 const root = "../../.."
 
 // pages are the patterns, below docs/, of the pages whose Go blocks are checked.
-var pages = []string{"concepts.md", "state.md", "errors.md", "testing.md", "connect/*.md"}
+var pages = []string{
+	"concepts.md", "state.md", "errors.md", "testing.md", "time.md", "values.md", "lookup.md",
+	"connect/*.md",
+}
 
 func TestGoBlocks(t *testing.T) {
 	var sources []string
@@ -36,7 +39,7 @@ func TestGoBlocks(t *testing.T) {
 
 // go test compiles an Example without an Output, but does not run it.
 func TestExamplesHaveOutput(t *testing.T) {
-	for _, file := range glob(t, "*_test.go") {
+	for _, file := range testedFiles(t) {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
@@ -49,9 +52,10 @@ func TestExamplesHaveOutput(t *testing.T) {
 	}
 }
 
-// testedFiles returns the Go files of this package, and of the examples that have tests.
+// testedFiles returns the Go files of this package, the root's examples, and the programs under
+// examples/ that have tests.
 func testedFiles(t *testing.T) []string {
-	files := glob(t, "*_test.go")
+	files := append(glob(t, "*_test.go"), glob(t, root, "example*_test.go")...)
 	for _, dir := range glob(t, root, "examples", "*") {
 		if len(glob(t, dir, "*_test.go")) > 0 {
 			files = append(files, glob(t, dir, "*.go")...)
