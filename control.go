@@ -4,6 +4,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -29,7 +30,7 @@ func (c control) Kill(alias msgid.Alias) bool {
 	return t != nil && c.run.tasks[t.Number].Kill()
 }
 
-func (c control) Traffic() [channel.Kinds]channel.Traffic {
+func (c control) Traffic() [channel.Kinds]transport.Traffic {
 	if t, ok := c.run.transport.(*localchan.Transport); ok {
 		return t.Traffic()
 	}

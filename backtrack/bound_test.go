@@ -8,12 +8,13 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
 // frames returns n frames of one tuple each on input 0.
 func frames(n int) (list []channel.Frame) {
-	b := channel.NewBuilder(1, 0, 1, 1, 0, 1<<10)
+	b := transport.NewBuilder(1, 0, 1, 1, 0, 1<<10)
 	for range n {
 		b.Append([]byte{0x91, 0x01})
 		list = append(list, b.Seal())
@@ -76,7 +77,7 @@ func TestAheadIsBounded(t *testing.T) {
 func TestDeterminantsIsBounded(t *testing.T) {
 	c := ports()
 	d := drive(mustMachine(t, c, recovery.History{Incarnation: 1}))
-	b := channel.NewBuilder(1, 0, 1, 1, 0, 1<<20)
+	b := transport.NewBuilder(1, 0, 1, 1, 0, 1<<20)
 	const tuples = 500
 	for range tuples {
 		b.Append([]byte{0x91, 0x01})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -89,13 +90,13 @@ func mustMachine(t interface{ Fatal(...any) }, c recovery.Config, h recovery.His
 type driver struct {
 	*machine
 	do      recovery.Actions
-	builder []*channel.Builder
+	builder []*transport.Builder
 }
 
 func drive(m *machine) *driver {
 	d := &driver{machine: m}
 	for o, s := range m.Status().Outputs {
-		d.builder = append(d.builder, channel.NewBuilder(1, m.out[o].port.Number, m.cfg.Incarnation, s.Seq+1, s.Sum, 1<<10))
+		d.builder = append(d.builder, transport.NewBuilder(1, m.out[o].port.Number, m.cfg.Incarnation, s.Seq+1, s.Sum, 1<<10))
 	}
 	d.step(recovery.Event{Kind: recovery.Started})
 	return d
@@ -119,7 +120,7 @@ func (d *driver) seal(o, tuples int) {
 func TestSnapshotRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
-		source := []*channel.Builder{channel.NewBuilder(1, 0, 1, 1, 0, 1<<10), channel.NewBuilder(1, 1, 1, 1, 0, 1<<10)}
+		source := []*transport.Builder{transport.NewBuilder(1, 0, 1, 1, 0, 1<<10), transport.NewBuilder(1, 1, 1, 1, 0, 1<<10)}
 		var chain [][]byte
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
 			port := rapid.IntRange(0, 1).Draw(t, "port")

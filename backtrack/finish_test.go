@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport"
 )
 
 // A Finish may request determinants too. In a replay they come after the last turn, and no entry begins them; a Finish that
@@ -18,7 +18,7 @@ func TestFinishIsRepeated(t *testing.T) {
 				encodeDeterminants(4, []entry{{turn, 1, 1, ""}, {turn, 0, 1, ""}, {kind, 0, 70, ""}, {kind, 0, 71, ""}}),
 			}}))
 			for port := range recovery.Input(2) {
-				b := channel.NewBuilder(1, uint32(port), 1, 1, 0, 1<<10)
+				b := transport.NewBuilder(1, uint32(port), 1, 1, 0, 1<<10)
 				b.Append([]byte{0x91, 0x01})
 				d.step(recovery.Event{Kind: recovery.FrameReceived, Input: port, Frame: b.Seal()})
 			}
@@ -54,7 +54,7 @@ func TestDeterminantOfAnotherRun(t *testing.T) {
 	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 2, Determinants: [][]byte{
 		encodeDeterminants(3, []entry{{turn, 0, 1, ""}, {turn, 1, 1, ""}, {time, 0, 70, ""}}),
 	}}))
-	b := channel.NewBuilder(1, 0, 1, 1, 0, 1<<10)
+	b := transport.NewBuilder(1, 0, 1, 1, 0, 1<<10)
 	b.Append([]byte{0x91, 0x01})
 	d.step(recovery.Event{Kind: recovery.FrameReceived, Frame: b.Seal()})
 	if did := d.step(recovery.Event{Kind: recovery.Ready}); len(did) != 1 || did[0].Kind != recovery.Deliver {

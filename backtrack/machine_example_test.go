@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -42,7 +43,7 @@ func Example_machine() {
 		step(recovery.Event{Kind: recovery.Consumed})
 	}
 
-	b := channel.NewBuilder(0, 7, 1, 1, 0, 16<<10)
+	b := transport.NewBuilder(0, 7, 1, 1, 0, 16<<10)
 	var frames []channel.Frame
 	for range 3 {
 		b.Append([]byte("\x91\xa4word"))

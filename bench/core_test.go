@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/tools/words"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -135,7 +136,7 @@ func run(b *testing.B, by strategy.Strategy, t topology.Topology, alias, from st
 			}
 		}
 		var frames [][]byte
-		build := channel.NewBuilder(plan.Version, ch.Number, 1, 1, 0, 16<<10)
+		build := transport.NewBuilder(plan.Version, ch.Number, 1, 1, 0, 16<<10)
 		root, scratch := uint64(1<<50), []byte(nil)
 		row := tuple.NewRow(ch.Edge.Stream.Fields, taken(func(r *tuple.Row) error {
 			if !build.Fits(len(r.Encoded()) + tuple.RootSize) {

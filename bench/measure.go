@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/strategy"
 )
 
@@ -282,7 +283,7 @@ type gauge struct {
 	at      time.Time
 	results int64
 	cpu     time.Duration
-	kinds   [channel.Kinds]channel.Traffic
+	kinds   [channel.Kinds]transport.Traffic
 	log     traffic
 }
 

@@ -1,12 +1,37 @@
-// Package channel defines how tuples and signals travel between tasks.
+// Package channel defines how tuples and signals travel between tasks. With it a program decodes
+// the messages that it sees on NATS: Decode reads a frame, DecodeSignal a signal, and a
+// tuple.Cursor the tuples of a frame. A topology needs none of this.
 //
 // # Nouns
 //
-// A Frame is consecutive items of one virtual channel in one message: a fixed binary header, then the items as package
-// tuple encodes them. A Builder is a channel's open frame. A Signal is a message between the two ends of a channel
-// about it: hello, high-water mark, ACK, ASK, refusal. A Transport carries both as opaque messages from task to task:
-// localchan within a process, natschan over NATS, and memchan in tests and simulations. Channeltest is the suite that each of them
-// must pass.
+//   - A channel leads from one source task to one target task, on one stream. Its items (tuples,
+//     watermarks and other marks of package tuple) are numbered 1, 2, 3 …
+//   - A Frame is consecutive items of one channel in one message.
+//   - A Signal is a message between the two ends of a channel: hello, high-water mark, ACK, ASK,
+//     refusal, idle. Package backtrack explains the protocol.
+//   - A Transport carries both from task to task. The runtime brings its own, and takes no other.
+//
+// # Subjects
+//
+// A message from task split.1 to task count.3 has one of three subjects, by its Kind:
+//
+//	<prefix>.<topology>.data.split.1.count.3     frames, and the marks between them
+//	<prefix>.<topology>.ctl.split.1.count.3      other signals
+//	<prefix>.<topology>.replay.split.1.count.3   frames that are sent again
+//
+// The sender comes first, so an ACK or ASK of count.3 ends in count.3.split.1. The prefix is
+// "askback" unless it is set. On a cluster, <topology> is the instance: the topology's name, a dash
+// and eight characters.
+//
+// A local run uses these subjects only with askback.WithTransport(askback.NATS). A worker of a
+// cluster publishes all signals, but passes frames between its own tasks in memory; "askback tap"
+// shows those too.
+//
+// # What is promised
+//
+// The exported names stay, like those of every public package. The bytes carry a version, which a
+// later release may raise: decode with the release that the topology was built with, and expect
+// ErrVersion otherwise. Which signals a strategy sends, and when, may change in any release.
 //
 // # The wire
 //
@@ -32,9 +57,9 @@
 //
 // # The caller's duties
 //
-// A sealed frame is immutable and shared: its Raw may be published and retained at once. Only Restamp and
-// Stamp write to it, and only its owner may call those. A message's payload belongs to the receiver, and a decoded frame points
-// into it.
+// A decoded frame points into its message, which must not change while the frame is in use. A frame
+// may be shared: the runtime publishes and retains the same bytes. Only its owner may call
+// WriteHeader.
 //
 // # Caveats
 //

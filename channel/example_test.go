@@ -1,33 +1,64 @@
 package channel_test
 
 import (
+	"encoding/hex"
 	"fmt"
+	"strings"
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
 )
 
-// A source seals two frames; the second is lost; the target asks for the tuples that are missing below the mark.
+// show prints one message between two tasks. With a NATS client, subscribe to
+// "askback.wordcount.*.*.*.*.*" and call show(m.Subject, m.Data).
+func show(subject string, data []byte) error {
+	// A subject ends with the sender and the receiver: "….split.1.count.3".
+	parts := strings.Split(subject, ".")
+	parts = parts[len(parts)-4:]
+	from, to := parts[0]+"."+parts[1], parts[2]+"."+parts[3]
+
+	if channel.IsSignal(data) {
+		s, err := channel.DecodeSignal(data)
+		if err != nil {
+			return err
+		}
+		fmt.Printf("%s to %s: %v %v\n", from, to, s.Kind, s.Ranges)
+		return nil
+	}
+	f, err := channel.Decode(data)
+	if err != nil {
+		return err
+	}
+	var c tuple.Cursor
+	c.Reset(f.Payload(), tuple.Origin{First: f.First})
+	for {
+		item, err := c.Next()
+		if err != nil || item == tuple.None {
+			return err
+		}
+		if item == tuple.Data { // watermarks and the end mark have sequence numbers too
+			fmt.Printf("%s to %s: #%d %v\n", from, to, c.Seq(), c.Tuple().Any(0))
+		}
+	}
+}
+
+// A frame with two words and a watermark goes from split.1 to count.3, which asks for later ones.
 func Example() {
-	b := channel.NewBuilder(0xfeed, 7, 1, 1, 0, 16<<10)
-	b.Append([]byte("\x91\xa3one")) // tuples of one string each
-	b.Append([]byte("\x91\xa3two"))
-	arrived := b.Seal()
-	b.Append([]byte("\x91\xa5three"))
-	lost := b.Seal()
+	frame, _ := hex.DecodeString(
+		"4146010007000000edfe000000000000030000000300000001000000" + // the header
+			"0000000000000000000000000000000077ebfb1415000000f58e3c61" +
+			"91a361736bc102000000000000000991a46261636b") // the items
+	ask := channel.Signal{Kind: channel.Ask, Ranges: msgid.Ranges{{First: 4, Last: 9}}}
 
-	f, err := channel.Decode(arrived.Raw)
-	fmt.Printf("#%d-%d %v\n", f.First, f.Last(), err)
-
-	name := msgid.Channel{Source: msgid.Alias{Operator: "split", Index: 1}, Target: msgid.Alias{Operator: "count", Index: 3}}
-	mark := channel.Signal{Kind: channel.Mark, Seq: lost.Last()}
-	fmt.Println(mark.Describe(name))
-	ask := channel.Signal{Kind: channel.Ask, Ranges: msgid.Ranges{{First: f.Last() + 1, Last: mark.Seq}}}
-	fmt.Println(ask.Describe(name))
-	fmt.Println("continues:", lost.Before == f.After)
+	if err := show("askback.wordcount.data.split.1.count.3", frame); err != nil {
+		fmt.Println(err)
+	}
+	if err := show("askback.wordcount.ctl.count.3.split.1", ask.AppendBinary(nil)); err != nil {
+		fmt.Println(err)
+	}
 	// Output:
-	// #1-2 <nil>
-	// MARK split.1>count.3#3
-	// ASK split.1>count.3#3
-	// continues: true
+	// split.1 to count.3: #1 ask
+	// split.1 to count.3: #3 back
+	// count.3 to split.1: ASK 4-9
 }

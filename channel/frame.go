@@ -34,7 +34,7 @@ var (
 // ErrOutside is returned by Frame.Cut for sequence numbers that the frame does not hold.
 var ErrOutside = errors.New("sequence numbers outside the frame")
 
-// Flags of a frame are for the recovery strategy; see Stamp. The others leave them zero.
+// Flags of a frame belong to the recovery strategy. Only barrier sets them.
 type Flags uint8
 
 // A Header names the items of a frame, and their channel.
@@ -54,8 +54,8 @@ type Header struct {
 // Last returns the sequence number of the last item.
 func (h *Header) Last() msgid.Seq { return h.First + msgid.Seq(h.Count) - 1 }
 
-// A Frame is consecutive items of one channel. Header is the decoded header of Raw. A frame is immutable, but for
-// Restamp and Stamp, and may be read by several goroutines.
+// A Frame is consecutive items of one channel. Header is the decoded header of Raw. Only
+// WriteHeader changes a frame, so several goroutines may read one.
 type Frame struct {
 	Header
 	Raw []byte // the whole encoded frame: header, then payload
@@ -110,16 +110,22 @@ func Decode(raw []byte) (Frame, error) {
 	return f, nil
 }
 
-// Restamp makes the frame one of another incarnation of its source, in Raw too. The caller must own Raw.
-func (f *Frame) Restamp(inc msgid.Incarnation) {
-	f.Incarnation = inc
-	f.Header.put(f.Raw)
-}
-
-// Stamp sets the frame's flags, in Raw too. The caller must own Raw.
-func (f *Frame) Stamp(flags Flags) {
-	f.Flags = flags
-	f.Header.put(f.Raw)
+// WriteHeader encodes Header into the first HeaderSize bytes of Raw, which must exist; the rest of
+// Raw is the payload. It does not compute After. The caller must own Raw.
+func (f *Frame) WriteHeader() {
+	raw := f.Raw
+	_ = raw[HeaderSize-1]
+	raw[0], raw[1], raw[2], raw[3] = 'A', 'F', version, byte(f.Flags)
+	binary.LittleEndian.PutUint32(raw[4:], f.Channel)
+	binary.LittleEndian.PutUint64(raw[8:], f.Plan)
+	binary.LittleEndian.PutUint32(raw[16:], uint32(f.Incarnation))
+	binary.LittleEndian.PutUint32(raw[20:], f.Count)
+	binary.LittleEndian.PutUint64(raw[24:], uint64(f.First))
+	binary.LittleEndian.PutUint64(raw[32:], uint64(f.Birth))
+	binary.LittleEndian.PutUint32(raw[40:], f.Before)
+	binary.LittleEndian.PutUint32(raw[44:], f.After)
+	binary.LittleEndian.PutUint32(raw[48:], uint32(len(raw)-HeaderSize))
+	binary.LittleEndian.PutUint32(raw[52:], crc32.Checksum(raw[:52], castagnoli))
 }
 
 // Cut returns a new frame with only the items first to last, both included. It does not share memory with f.
@@ -145,7 +151,7 @@ func (f *Frame) Cut(first, last msgid.Seq) (Frame, error) {
 	cut.First, cut.Count = first, uint32(last-first)+1
 	cut.Before = Checksum(f.Before, payload[:from])
 	cut.After = Checksum(cut.Before, payload[from:to])
-	cut.Header.put(cut.Raw)
+	cut.WriteHeader()
 	return cut, nil
 }
 
@@ -173,19 +179,3 @@ func skip(b []byte, from int, n uint64) (int, error) {
 func Checksum(sum uint32, items []byte) uint32 { return crc32.Update(sum, castagnoli, items) }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// put writes the header of the frame that is the whole of raw.
-func (h *Header) put(raw []byte) {
-	_ = raw[HeaderSize-1]
-	raw[0], raw[1], raw[2], raw[3] = 'A', 'F', version, byte(h.Flags)
-	binary.LittleEndian.PutUint32(raw[4:], h.Channel)
-	binary.LittleEndian.PutUint64(raw[8:], h.Plan)
-	binary.LittleEndian.PutUint32(raw[16:], uint32(h.Incarnation))
-	binary.LittleEndian.PutUint32(raw[20:], h.Count)
-	binary.LittleEndian.PutUint64(raw[24:], uint64(h.First))
-	binary.LittleEndian.PutUint64(raw[32:], uint64(h.Birth))
-	binary.LittleEndian.PutUint32(raw[40:], h.Before)
-	binary.LittleEndian.PutUint32(raw[44:], h.After)
-	binary.LittleEndian.PutUint32(raw[48:], uint32(len(raw)-HeaderSize))
-	binary.LittleEndian.PutUint32(raw[52:], crc32.Checksum(raw[:52], castagnoli))
-}

@@ -67,7 +67,7 @@ func TestSignalErrors(t *testing.T) {
 		want error
 	}{
 		{"nothing", nil, channel.ErrForeign},
-		{"a frame", build(t, newBuilder(), item("x")).Raw, channel.ErrForeign},
+		{"a frame", firstFrame(item("x")).Raw, channel.ErrForeign},
 		{"short", good[:50], channel.ErrShort},
 		{"cut off", good[:len(good)-1], channel.ErrDamaged},
 		{"version", with(func(b []byte) []byte { b[2] = 9; return b }), channel.ErrVersion},

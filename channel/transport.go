@@ -76,11 +76,3 @@ type Endpoint interface {
 	// Leave ends delivery. Deliver is not called any more after it returned. Leaving twice is allowed.
 	Leave() error
 }
-
-// CheckAddress returns ErrAddress, with the alias, unless a task can have it.
-func CheckAddress(a msgid.Alias) error {
-	if !msgid.ValidName(a.Operator) || a.Index < 0 {
-		return fmt.Errorf("%w: %.80q is not a task alias", ErrAddress, a.String())
-	}
-	return nil
-}

@@ -22,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/linger"
 	"github.com/askback/askback/internal/task/migrate"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 )
@@ -104,7 +105,7 @@ type Executor struct {
 func New(opt Options) *Executor {
 	opt.applyDefaults()
 	e := &Executor{opt: opt, changed: make(chan struct{}), first: true, rules: opt.Config.Rules, rested: opt.Config.Rested}
-	e.opt.Config.Keys, e.opt.Config.Recycle = &e.keys, channel.Recycle
+	e.opt.Config.Keys, e.opt.Config.Recycle = &e.keys, transport.Recycle
 	if e.opt.LogOption.Pause == nil {
 		e.opt.LogOption.Pause = e.pause
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/none"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -22,7 +23,7 @@ func Example() {
 		return
 	}
 
-	open := channel.NewBuilder(0, 3, 1, 1, 0, 16<<10)
+	open := transport.NewBuilder(0, 3, 1, 1, 0, 16<<10)
 	var do recovery.Actions
 	step := func(ev recovery.Event) {
 		m.Step(ev, &do)

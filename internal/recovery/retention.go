@@ -147,7 +147,8 @@ func (r *Retention) Restore(frames []channel.Frame, p Port, inc msgid.Incarnatio
 			return fmt.Errorf("a frame #%d-%d of channel %d is where #%d of %v is expected", f.First, f.Last(), f.Channel, next, p.ID)
 		}
 		next = f.Last() + 1
-		f.Restamp(inc)
+		f.Incarnation = inc
+		f.WriteHeader()
 		r.Push(f, 0)
 	}
 	if next != emitted+1 {

@@ -6,15 +6,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
 var retained = Port{Number: 7, ID: msgid.Channel{Source: msgid.Alias{Operator: "a"}, Target: msgid.Alias{Operator: "b"}}}
 
-func builder() *channel.Builder { return channel.NewBuilder(0, retained.Number, 1, 1, 0, 1<<20) }
+func builder() *transport.Builder { return transport.NewBuilder(0, retained.Number, 1, 1, 0, 1<<20) }
 
 // seal makes the next frame, of n tuples.
-func seal(b *channel.Builder, n int) channel.Frame {
+func seal(b *transport.Builder, n int) channel.Frame {
 	for range n {
 		b.Append([]byte{0x91, 0x01})
 	}

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/status/hotkeys"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -24,7 +24,7 @@ func BenchmarkSampleKey(b *testing.B) {
 	its := plan.Operator("count").Tasks[0]
 	var keys hotkeys.Sample
 	c := &Core{cfg: Config{Plan: plan, Task: its, Keys: &keys}}
-	builder := channel.NewBuilder(plan.Version, its.In[0].Number, 1, 1, 0, 1<<20)
+	builder := transport.NewBuilder(plan.Version, its.In[0].Number, 1, 1, 0, 1<<20)
 	for n := 0; n < 1200; n++ {
 		builder.Append(encoded(b, fmt.Sprint("word", n%500), n))
 	}

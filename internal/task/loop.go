@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -78,7 +79,7 @@ func (c *Core) perform(a *recovery.Action) {
 	case recovery.Signal:
 		c.signal(a)
 	case recovery.Free:
-		channel.Recycle(a.Frame.Raw)
+		transport.Recycle(a.Frame.Raw)
 	case recovery.Append:
 		c.env.Append(c.era, a.Data)
 	case recovery.Freeze:

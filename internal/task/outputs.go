@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -62,12 +63,12 @@ type route struct {
 // An outputChannel is the open frame of one output channel.
 type outputChannel struct {
 	appends  uint64 // the call in which items need only be appended: the frame is marked, in outputs.open and not empty; 0: none
-	builder  channel.Builder
+	builder  transport.Builder
 	number   recovery.Output
 	openedAt recovery.Tick
 	opened   bool   // it is in outputs.open
 	call     uint64 // in which mark was set last
-	mark     channel.Place
+	mark     transport.Place
 
 	// Tuple trees: the root of the open frame's last item, now and at the mark.
 	followed bool
@@ -95,7 +96,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 	for i, ch := range t.Out {
 		o.channels[i] = outputChannel{
 			number:  recovery.Output(i),
-			builder: *channel.NewBuilder(cfg.Plan.Version, ch.Number, inc, at[i].Seq+1, at[i].Sum, cfg.frameSize(ch)),
+			builder: *transport.NewBuilder(cfg.Plan.Version, ch.Number, inc, at[i].Seq+1, at[i].Sum, cfg.frameSize(ch)),
 		}
 	}
 	for _, s := range t.Operator.Streams {

@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -49,7 +50,7 @@ func TestReceive(t *testing.T) {
 		return 0
 	}
 	frame := func(version uint64, ch uint32) []byte {
-		f := channel.NewBuilder(version, ch, 1, 1, 0, 1<<10)
+		f := transport.NewBuilder(version, ch, 1, 1, 0, 1<<10)
 		f.Append([]byte{0x91, 0x01})
 		return f.Seal().Raw
 	}

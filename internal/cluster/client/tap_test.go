@@ -10,10 +10,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
 	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/transport"
 )
 
 var splitToCount = Route{from: "split", to: "count", source: -1, target: -1}
@@ -129,7 +129,7 @@ func FuzzTap(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte, number uint32) {
 		tp := &tap{route: splitToCount, every: 1, lines: make(chan []byte, 8), plan: 4711, sources: 2, edge: &d.Record.Spec.Edges[1]}
 		tp.take(message(raw))
-		b := channel.NewBuilder(4711, number, 1, 1, 0, 1<<20)
+		b := transport.NewBuilder(4711, number, 1, 1, 0, 1<<20)
 		b.Append(append(raw, 0))
 		sealed := b.Seal()
 		tp.take(message(sealed.Raw))

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -60,7 +60,7 @@ func Frame(t testing.TB, plan uint64, number uint32, n int) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := channel.NewBuilder(plan, number, 1, 1, 0, 1<<20)
+	b := transport.NewBuilder(plan, number, 1, 1, 0, 1<<20)
 	for i := range n {
 		tp, err := tuple.New(fields, fmt.Sprintf("word<%d>", i+1), i)
 		if err != nil {

@@ -3,6 +3,7 @@ package inject
 import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -36,7 +37,7 @@ type Run interface {
 	// reports whether there was one to kill.
 	Kill(msgid.Alias) bool
 	// Traffic returns what was sent and received so far, by channel.Kind.
-	Traffic() [channel.Kinds]channel.Traffic
+	Traffic() [channel.Kinds]transport.Traffic
 	// Logged returns how many messages went to the log so far, and their bytes.
 	Logged() (messages, bytes uint64)
 }

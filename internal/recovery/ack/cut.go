@@ -40,7 +40,8 @@ func (m *Machine) next(out *output, most msgid.Seq) (channel.Frame, error) {
 	part := channel.Frame{Header: f.Header, Raw: append(m.buffer(len(items)), items...)}
 	part.First, part.Count = first, uint32(last-first)+1
 	part.Before, part.After = from.sum, out.cut.sum
-	part.Restamp(m.cfg.Incarnation)
+	part.Incarnation = m.cfg.Incarnation
+	part.WriteHeader()
 	out.lent = append(out.lent, piece{last, part.Raw})
 	return part, nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -48,7 +49,7 @@ func (s *source) hear(consumed msgid.Seq) []channel.Frame {
 
 // words returns a frame of n tuples.
 func words(n int) channel.Frame {
-	b := channel.NewBuilder(0, 7, 1, 1, 0, 1<<20)
+	b := transport.NewBuilder(0, 7, 1, 1, 0, 1<<20)
 	for k := range n {
 		b.Append(append([]byte("\x92\xa4word\xcd"), byte(k>>8), byte(k)))
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -36,7 +37,7 @@ func Example() {
 		}})
 	}
 
-	b := channel.NewBuilder(0, 7, 1, 1, 0, 16<<10)
+	b := transport.NewBuilder(0, 7, 1, 1, 0, 16<<10)
 	for range 3 {
 		b.Append([]byte("\x91\xa4word"))
 	}

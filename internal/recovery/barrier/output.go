@@ -82,7 +82,8 @@ func (m *Task) onSealed(out *output, f channel.Frame) {
 		return
 	}
 	if n := out.barrier.number(); n > 0 {
-		f.Stamp(channel.Flags(n)) // B3
+		f.Flags = channel.Flags(n) // B3
+		f.WriteHeader()
 	}
 	out.frames = append(out.frames, f)
 	out.waiting += f.Len()

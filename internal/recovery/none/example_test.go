@@ -3,9 +3,9 @@ package none_test
 import (
 	"fmt"
 
-	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/none"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -29,7 +29,7 @@ func Example() {
 	}
 
 	step(recovery.Event{Kind: recovery.Started})
-	source := channel.NewBuilder(0, 3, 1, 1, 0, 16<<10)
+	source := transport.NewBuilder(0, 3, 1, 1, 0, 16<<10)
 	for n := range 3 {
 		source.Append([]byte("\x91\xa5hello"))
 		if f := source.Seal(); n != 1 {

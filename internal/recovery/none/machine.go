@@ -3,6 +3,7 @@ package none
 import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -224,7 +225,7 @@ func (m *Machine) onMark(in *input, sig *channel.Signal) {
 	}
 	if sig.Flags&channel.Ended != 0 && skipped && !in.ended && !m.stage.Finished() {
 		// The end mark is among the lost items; it is known to be the last.
-		b := channel.NewBuilder(m.cfg.Plan, sig.Channel, sig.Incarnation, in.accepted, 0, 64)
+		b := transport.NewBuilder(m.cfg.Plan, sig.Channel, sig.Incarnation, in.accepted, 0, 64)
 		b.Append(tuple.AppendEnd(nil))
 		in.ready.Push(b.Seal())
 	}

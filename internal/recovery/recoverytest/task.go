@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -75,7 +76,7 @@ type instance struct {
 	actions     recovery.Actions
 	performing  bool
 	todo        recovery.Action
-	open        []*channel.Builder
+	open        []*transport.Builder
 	state       state
 	closed      string // the position of the newest snapshot
 	appending   []byte
@@ -128,7 +129,7 @@ func (t *task) start() {
 	}
 	s := x.machine.Status()
 	for o, l := range t.out {
-		x.open = append(x.open, channel.NewBuilder(plan, l.number, x.incarnation, s.Outputs[o].Seq+1, s.Outputs[o].Sum, 16<<10))
+		x.open = append(x.open, transport.NewBuilder(plan, l.number, x.incarnation, s.Outputs[o].Seq+1, s.Outputs[o].Sum, 16<<10))
 	}
 	t.live = x
 	if t.incarnation > 1 {

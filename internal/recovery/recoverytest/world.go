@@ -288,7 +288,7 @@ func (w *World) Overstate(lane, what string) {
 			w.t.Fatal(err)
 		}
 		f.Count++
-		f.Stamp(f.Flags)
+		f.WriteHeader()
 		w.lane(lane).flight = append(w.lane(lane).flight, m, message{m.kind, f.Raw})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -15,7 +16,7 @@ import (
 // called from several goroutines.
 type Transport struct {
 	maxPayload int
-	meter      channel.Meter
+	meter      transport.Meter
 
 	// Those who have joined. Senders read it without a lock, so it is replaced, and never changed.
 	members atomic.Pointer[map[msgid.Alias][]*endpoint]
@@ -32,7 +33,7 @@ func New(maxPayload int) *Transport {
 
 // Join implements channel.Transport.
 func (t *Transport) Join(self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error) {
-	if err := channel.CheckAddress(self); err != nil {
+	if err := transport.CheckAddress(self); err != nil {
 		return nil, fmt.Errorf("join: %w", err)
 	}
 	t.mu.Lock()
@@ -56,7 +57,7 @@ func (t *Transport) change(alias msgid.Alias, to func([]*endpoint) []*endpoint) 
 func (t *Transport) MaxPayload() int { return t.maxPayload }
 
 // Traffic returns what was sent and delivered so far, by channel.Kind.
-func (t *Transport) Traffic() [channel.Kinds]channel.Traffic { return t.meter.Traffic() }
+func (t *Transport) Traffic() [channel.Kinds]transport.Traffic { return t.meter.Traffic() }
 
 // Close implements channel.Transport.
 func (t *Transport) Close() error {
@@ -89,11 +90,11 @@ func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, err)
 	}
 	if len(targets) == 0 { // lost, if anybody could ever have that alias
-		return channel.CheckAddress(to)
+		return transport.CheckAddress(to)
 	}
 	e.t.meter.Sent(kind, len(payload))
 	for _, target := range targets {
-		target.take(channel.Message{Kind: kind, From: e.self, Payload: channel.Copy(payload)})
+		target.take(channel.Message{Kind: kind, From: e.self, Payload: transport.Copy(payload)})
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/internal/transport/channeltest"
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/msgid"
@@ -35,8 +36,8 @@ func TestDeliveredAtOnce(t *testing.T) {
 	if err := from.Send(channel.Data, count, []byte("a word")); err != nil || got != "a word" {
 		t.Errorf("received %q, %v", got, err)
 	}
-	want := channel.Traffic{Sent: 1, SentBytes: 6, Received: 1, ReceivedBytes: 6}
-	if all := network.Traffic(); all[channel.Data] != want || all[channel.Control] != (channel.Traffic{}) {
+	want := transport.Traffic{Sent: 1, SentBytes: 6, Received: 1, ReceivedBytes: 6}
+	if all := network.Traffic(); all[channel.Data] != want || all[channel.Control] != (transport.Traffic{}) {
 		t.Errorf("traffic %v", all)
 	}
 }

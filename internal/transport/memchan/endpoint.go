@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -30,7 +31,7 @@ func (e *Endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 	case kind >= channel.Kinds:
 		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, channel.ErrAddress)
 	}
-	if err := channel.CheckAddress(to); err != nil {
+	if err := transport.CheckAddress(to); err != nil {
 		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, err)
 	}
 	from := pair{e.self, to}

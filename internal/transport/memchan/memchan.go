@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -80,7 +81,7 @@ func (t *Transport) join(s side, self msgid.Alias, deliver func(channel.Message)
 	if t.closed {
 		return nil, fmt.Errorf("join %s: %w", self, channel.ErrClosed)
 	}
-	if err := channel.CheckAddress(self); err != nil {
+	if err := transport.CheckAddress(self); err != nil {
 		return nil, fmt.Errorf("join %s: %w", self, err)
 	}
 	e := &Endpoint{t: t, side: s, self: self, deliver: deliver}

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -79,7 +80,7 @@ func (e *endpoint) subject(kind channel.Kind, to msgid.Alias) (string, error) {
 	if kind >= channel.Kinds {
 		return "", fmt.Errorf("%w: %s", channel.ErrAddress, kind)
 	}
-	if err := channel.CheckAddress(to); err != nil {
+	if err := transport.CheckAddress(to); err != nil {
 		return "", err
 	}
 	subject = e.t.subjects + kind.String() + "." + e.self.String() + "." + to.String()

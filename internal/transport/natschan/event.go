@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 )
 
 // An EventKind is the kind of an event.
@@ -60,16 +61,16 @@ func (e Event) String() string {
 
 // Stats are counters since Dial.
 type Stats struct {
-	Kinds      [channel.Kinds]channel.Traffic // by channel.Kind
-	Lost       uint64                         // sends known to be lost: there was no connection, or writing to it failed
-	Dropped    uint64                         // received and dropped since a task did not take them; see SlowConsumer
-	Denied     uint64                         // permission errors that the server reported
-	Foreign    uint64                         // received, and not sent by a task
-	Reconnects uint64                         // of both connections
+	Kinds      [channel.Kinds]transport.Traffic // by channel.Kind
+	Lost       uint64                           // sends known to be lost: there was no connection, or writing to it failed
+	Dropped    uint64                           // received and dropped since a task did not take them; see SlowConsumer
+	Denied     uint64                           // permission errors that the server reported
+	Foreign    uint64                           // received, and not sent by a task
+	Reconnects uint64                           // of both connections
 }
 
 // counters are the Stats as they are counted.
 type counters struct {
-	kinds                                      channel.Meter
+	kinds                                      transport.Meter
 	lost, dropped, denied, foreign, reconnects atomic.Uint64
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/internal/transport/channeltest"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/internal/transport/natschan/embed"
@@ -69,10 +70,10 @@ func TestStats(t *testing.T) {
 		a.send(t, channel.Replay, count3, "12")
 		b.wait(t, 11)
 		got := tr.Stats()
-		if want := (channel.Traffic{Sent: 10, SentBytes: 40, Received: 10, ReceivedBytes: 40}); got.Kinds[channel.Data] != want {
+		if want := (transport.Traffic{Sent: 10, SentBytes: 40, Received: 10, ReceivedBytes: 40}); got.Kinds[channel.Data] != want {
 			t.Errorf("data: %+v, want %+v", got.Kinds[channel.Data], want)
 		}
-		if want := (channel.Traffic{Sent: 1, SentBytes: 2, Received: 1, ReceivedBytes: 2}); got.Kinds[channel.Replay] != want {
+		if want := (transport.Traffic{Sent: 1, SentBytes: 2, Received: 1, ReceivedBytes: 2}); got.Kinds[channel.Replay] != want {
 			t.Errorf("replay: %+v, want %+v", got.Kinds[channel.Replay], want)
 		}
 		if got.Lost+got.Dropped+got.Denied+got.Foreign+got.Reconnects != 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
@@ -166,7 +167,7 @@ func (t *Transport) connect(cfg *Config, name string) (*link, error) {
 
 // Join implements channel.Transport. It fails if the server forbids a subscription, or if there is no connection.
 func (t *Transport) Join(self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error) {
-	if err := channel.CheckAddress(self); err != nil {
+	if err := transport.CheckAddress(self); err != nil {
 		return nil, fmt.Errorf("join: %w", err)
 	}
 	e := &endpoint{t: t, self: self, cache: map[address]string{}}

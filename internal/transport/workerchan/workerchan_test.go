@@ -7,6 +7,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/internal/transport/channeltest"
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/internal/transport/memchan"
@@ -89,7 +90,7 @@ func (s *scene) expect(what string, payload []byte, here, there int) {
 }
 
 func frame() []byte {
-	b := channel.NewBuilder(1, 1, 1, 1, 0, 1<<10)
+	b := transport.NewBuilder(1, 1, 1, 1, 0, 1<<10)
 	b.Append([]byte{0x90})
 	return b.Seal().Raw
 }

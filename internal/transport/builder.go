@@ -1,8 +1,9 @@
-package channel
+package transport
 
 import (
 	"unsafe"
 
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
 
@@ -14,21 +15,22 @@ type Builder struct {
 	raw   []byte
 	count uint32
 	size  int
-	head  Header // of the open frame; Count and After are filled in by Seal
+	head  channel.Header // of the open frame; Count and After are filled in by Seal
 }
 
 // firstBuffer is the size of an unused channel's buffer, in bytes: a plan may have thousands of channels and few that are
 // busy. The buffer grows to the frame size with the first full frame.
 const firstBuffer = 512
 
-// NewBuilder returns the empty open frame whose first item will be number next. Sum is the channel's checksum
-// before it, 0 when next is 1. Size is the wanted length of a full frame in bytes, header included.
-func NewBuilder(plan uint64, channel uint32, inc msgid.Incarnation, next msgid.Seq, sum uint32, size int) *Builder {
+// NewBuilder returns the empty open frame of the plan's channel with that number. Its first item
+// will be number next. Sum is the channel's checksum before it, 0 when next is 1. Size is the
+// wanted length of a full frame in bytes, header included.
+func NewBuilder(plan uint64, number uint32, inc msgid.Incarnation, next msgid.Seq, sum uint32, size int) *Builder {
 	size = max(size, firstBuffer)
 	return &Builder{
-		raw:  make([]byte, HeaderSize, firstBuffer),
+		raw:  make([]byte, channel.HeaderSize, firstBuffer),
 		size: size,
-		head: Header{Plan: plan, Channel: channel, Incarnation: inc, First: next, Before: sum},
+		head: channel.Header{Plan: plan, Channel: number, Incarnation: inc, First: next, Before: sum},
 	}
 }
 
@@ -67,7 +69,7 @@ const block = 32
 func (b *Builder) Fits(n int) bool { return len(b.raw)+n <= b.size }
 
 // Len returns the bytes of the items in the open frame. Seal makes a frame of Len+HeaderSize bytes.
-func (b *Builder) Len() int { return len(b.raw) - HeaderSize }
+func (b *Builder) Len() int { return len(b.raw) - channel.HeaderSize }
 
 // Count returns the number of items in the open frame.
 func (b *Builder) Count() uint32 { return b.count }
@@ -79,7 +81,7 @@ func (b *Builder) Empty() bool { return b.count == 0 }
 func (b *Builder) Next() msgid.Seq { return b.head.First + msgid.Seq(b.count) }
 
 // Sum returns the channel's checksum after all items appended so far, those of the open frame included.
-func (b *Builder) Sum() uint32 { return Checksum(b.head.Before, b.raw[HeaderSize:]) }
+func (b *Builder) Sum() uint32 { return channel.Checksum(b.head.Before, b.raw[channel.HeaderSize:]) }
 
 // SetBirth records when the root of an item in the open frame was born, in Unix nanoseconds. The oldest is kept; 0 has
 // no effect.
@@ -114,8 +116,8 @@ func (b *Builder) Rollback(to Place) bool {
 
 // Reopen takes back the items appended since the mark although frames were sealed since: first is the first of them, and
 // none of them has been freed. The builder copies the part that it needs.
-func (b *Builder) Reopen(first Frame, to Place) {
-	b.raw = append(b.raw[:HeaderSize], first.Raw[HeaderSize:to.len]...)
+func (b *Builder) Reopen(first channel.Frame, to Place) {
+	b.raw = append(b.raw[:channel.HeaderSize], first.Raw[channel.HeaderSize:to.len]...)
 	b.count = to.count
 	b.head.First, b.head.Before, b.head.Birth = first.First, first.Before, to.birth
 }
@@ -123,21 +125,21 @@ func (b *Builder) Reopen(first Frame, to Place) {
 // Seal returns the open frame and begins the next one. The frame is the caller's: the builder keeps no reference to it,
 // and Recycle takes its buffer back.
 // Sealing an empty frame returns a frame without Raw.
-func (b *Builder) Seal() Frame {
+func (b *Builder) Seal() channel.Frame {
 	if b.Empty() {
-		return Frame{}
+		return channel.Frame{}
 	}
-	f := Frame{Header: b.head}
+	f := channel.Frame{Header: b.head}
 	f.Count, f.After = b.count, b.Sum()
 	// A retained frame must not hold a buffer that is mostly empty. A buffer below the frame size stays as well: the pool has no other for it.
 	if len(b.raw) < cap(b.raw)/2 || cap(b.raw) < b.size {
 		f.Raw = append(make([]byte, 0, len(b.raw)), b.raw...)
-		b.raw = b.raw[:HeaderSize]
+		b.raw = b.raw[:channel.HeaderSize]
 	} else {
 		f.Raw = b.raw
-		b.raw = buffer(b.size)[:HeaderSize]
+		b.raw = buffer(b.size)[:channel.HeaderSize]
 	}
-	f.Header.put(f.Raw)
+	f.WriteHeader()
 	b.head.First, b.head.Before, b.head.Birth, b.count = f.Last()+1, f.After, 0, 0
 	return f
 }

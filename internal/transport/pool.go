@@ -1,4 +1,4 @@
-package channel
+package transport
 
 import (
 	"math/bits"

@@ -1,0 +1,15 @@
+// Package transport holds what the senders and the carriers of frames share, and what a program has
+// no use for. Frames, signals and the contract of a transport are public, in package channel.
+//
+//   - A Builder is the open frame of a channel: a task appends tuples to it, and seals it.
+//   - Copy and Recycle take buffers from a pool of the process, and return them.
+//   - A Meter counts the Traffic of a transport.
+//
+// The transports lie below this package:
+//
+//	localchan    within one process
+//	natschan     over NATS
+//	workerchan   both, as a worker of a cluster needs them
+//	memchan      in memory and with faults, for tests and the simulator
+//	channeltest  the suite that each of them passes
+package transport
