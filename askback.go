@@ -262,7 +262,7 @@ func (r *run) keepProblems() {
 	r.ended = time.Now()
 	store := r.storeError()
 	for n, t := range r.plan.Tasks {
-		r.last[t.Alias] = problemOf(r.problem(n, store))
+		r.last[t.Alias] = problemOf(r.problem(n, r.tasks[n].Problem(), store))
 	}
 }
 
@@ -323,7 +323,7 @@ func (r *run) logProblems(known []health.Problem) []health.Problem {
 	var all []health.Problem
 	store := r.storeError()
 	for n := range r.tasks {
-		if p := r.problem(n, store); p != nil {
+		if p := r.problem(n, r.tasks[n].Problem(), store); p != nil {
 			all = append(all, *p)
 		}
 	}
@@ -349,7 +349,7 @@ func (r *run) progress() Progress {
 		p.Resumed += i.ResumedAt
 		p.Total += i.Total
 		t := r.taskInfo(n, &i, store)
-		t.Problem = problemOf(r.problem(n, store))
+		t.Problem = problemOf(r.problem(n, i.Problem, store))
 		p.Tasks = append(p.Tasks, t)
 	}
 	return p
@@ -382,9 +382,8 @@ func (r *run) taskInfo(n int, i *executor.Info, store error) TaskInfo {
 	return t
 }
 
-// problem returns what keeps the n-th task from its work.
-func (r *run) problem(n int, store error) *health.Problem {
-	p := r.tasks[n].Problem()
+// problem returns what keeps the n-th task from its work: a store that has failed, or else p.
+func (r *run) problem(n int, p *health.Problem, store error) *health.Problem {
 	if t := r.plan.Tasks[n]; store != nil && r.strategy.Keeps(t.Operator) && (p == nil || p.Kind != health.Call) {
 		r.mu.Lock()
 		defer r.mu.Unlock()

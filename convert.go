@@ -2,6 +2,7 @@ package askback
 
 import (
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/natschan"
@@ -11,16 +12,16 @@ import (
 
 // The public types are copies of what the runtime counts, so that the runtime may change without them.
 
-var states = [...]TaskState{
-	executor.Starting: Starting, executor.Running: Running, executor.Restoring: Restoring, executor.Finishing: Finishing,
-	executor.Complete: Complete, executor.Restarting: Restarting, executor.Failed: Failed,
+var states = map[status.State]TaskState{
+	status.Starting: Starting, status.Running: Running, status.Restoring: Restoring, status.Finishing: Finishing,
+	status.Complete: Complete, status.Restarting: Restarting, status.Failed: Failed,
 }
 
 func taskInfo(i *executor.Info) TaskInfo {
 	return TaskInfo{
 		Alias: i.Alias, State: states[i.State], Since: i.Since, Incarnation: i.Incarnation, Restarts: i.Restarts,
 		Done: i.Done, Total: i.Total, Resumed: i.Resumed, ResumedAt: i.ResumedAt, Counts: counts(i),
-		Retained: i.Retained, OpenWindows: i.OpenWindows, Blocked: i.Blocked, Starved: i.Starved, LogError: i.LogError, Err: i.Err, eventTime: i.EventTime,
+		Retained: i.Retained, OpenWindows: i.OpenWindows, Blocked: i.Blocked, Starved: i.Starved, LogError: i.LogErr, Err: i.Err, eventTime: i.EventTime,
 	}
 }
 
@@ -50,7 +51,7 @@ func counts(i *executor.Info) Counts {
 		Consumed: i.Counters.Consumed, Emitted: i.Counters.Emitted,
 		Missed: i.Counters.Missed, Replayed: i.Counters.Replayed, Resent: i.Counters.Resent,
 		Duplicates: i.Counters.Duplicates, Lost: i.Counters.Lost, Snapshots: i.Counters.Snapshots,
-		Reemitted: i.Core.Replayed, Retries: i.Core.Retries, Dead: i.Lost.Dead, Dropped: i.Lost.Dropped, Late: i.Lost.Late, DroppedLate: i.Lost.DroppedLate,
+		Reemitted: i.Core.Replayed, Retries: i.Core.Retries, Dead: i.Dead, Dropped: i.Dropped, Late: i.Late, DroppedLate: i.DroppedLate,
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task/drain"
 	"github.com/askback/askback/msgid"
 )
@@ -159,7 +160,7 @@ func (r *run) notDrained(cause error) error {
 	return classified{fmt.Errorf("the stop was not clean, topology %q is not drained: %w%s", r.plan.Name, cause, strings.Join(moving, "")), ErrNotDrained}
 }
 
-func complete(i *executor.Info) bool { return i.State == executor.Complete }
+func complete(i *executor.Info) bool { return i.State == status.Complete }
 
 // all reports whether a condition holds for every task.
 func (r *run) all(holds func(*executor.Info) bool) bool {

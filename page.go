@@ -9,7 +9,7 @@ import (
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
-	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/web"
 )
@@ -33,7 +33,7 @@ func (l local) List(context.Context) (*cluster.ListReply, error) {
 			Name: r.plan.Name, Status: d.Record.Status, Submitted: r.began, Workers: 1, Tasks: len(r.tasks), Problems: d.Problems, Lost: d.Lost, Failure: d.Record.Failure,
 		}
 		for i := range d.Workers[0].Heartbeat.Tasks {
-			if t := &d.Workers[0].Heartbeat.Tasks[i]; t.State != cluster.StateFailed && t.Problem == nil {
+			if t := &d.Workers[0].Heartbeat.Tasks[i]; t.State != status.Failed && t.Problem == nil {
 				s.Healthy++
 			}
 		}
@@ -83,7 +83,7 @@ func (r *run) describe() *cluster.Description {
 	for i := range b.Tasks {
 		t := &b.Tasks[i]
 		w.Tasks = append(w.Tasks, t.Alias)
-		complete = complete && t.State == cluster.TaskState(executor.Complete.String())
+		complete = complete && t.State == status.Complete
 		if t.Failure != nil {
 			d.Record.Status, d.Record.Failure = cluster.Failed, t.Failure
 		}
@@ -93,7 +93,7 @@ func (r *run) describe() *cluster.Description {
 		if lost[t.Alias.Operator] == nil {
 			lost[t.Alias.Operator] = &cluster.LostTuples{Operator: t.Alias.Operator}
 		}
-		lost[t.Alias.Operator].Add(cluster.LostBy(t))
+		lost[t.Alias.Operator].Add(cluster.LostBy(t.Lost))
 	}
 	if complete {
 		d.Record.Status = cluster.Completed
@@ -108,12 +108,14 @@ func (r *run) describe() *cluster.Description {
 	return d
 }
 
-// reported returns the state of all tasks in the form of heartbeats.
-func (r *run) reported() []cluster.Task {
-	all, store := make([]cluster.Task, 0, len(r.tasks)), r.storeError()
+// reported returns the records of all tasks.
+func (r *run) reported() []status.Task {
+	all, store := make([]status.Task, 0, len(r.tasks)), r.storeError()
 	for n, e := range r.tasks {
 		i := e.Info()
-		all = append(all, worker.TaskOf(&i, r.problem(n, store)))
+		i.Problem = r.problem(n, i.Problem, store)
+		i.Shorten()
+		all = append(all, i.Task)
 	}
 	return all
 }

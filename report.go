@@ -177,7 +177,7 @@ type TaskInfo struct {
 	Err         error    // why it failed last
 	Problem     *Problem // that keeps it from its work; nil: nothing does
 
-	eventTime eventtime.Progress
+	eventTime *eventtime.Progress
 }
 
 // A Recovery is the account of how a task was restored. Its phases follow one another.

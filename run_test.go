@@ -20,8 +20,8 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
-	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/transport/natschan/embed"
@@ -405,7 +405,7 @@ func TestNoGrowth(t *testing.T) {
 		for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 			running := 0
 			for _, task := range run.Tasks() {
-				if task.State == executor.Running {
+				if task.State == status.Running {
 					running++
 				}
 			}

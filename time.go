@@ -61,10 +61,7 @@ func eventTimes(plan *topology.Plan, infos []TaskInfo, now time.Time) []eventtim
 	var tasks []eventtime.Task
 	for i := range infos {
 		t := &infos[i]
-		its := eventtime.Task{Alias: t.Alias, State: t.State.String(), Blocked: t.Blocked}
-		if t.eventTime.Uses() {
-			its.Progress = &t.eventTime
-		}
+		its := eventtime.Task{Alias: t.Alias, State: t.State.String(), Blocked: t.Blocked, Progress: t.eventTime}
 		if t.Problem != nil {
 			its.Problem = t.Problem.Text
 		}

@@ -9,11 +9,12 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
 var (
-	failure = &cluster.Failure{Task: msgid.Alias{Operator: "count", Index: 1}, MessageID: "split.0>count.1#7", Tuple: `word="x"`, Cause: "no\x1b\nstack"}
+	failure = &status.Failure{Task: msgid.Alias{Operator: "count", Index: 1}, MessageID: "split.0>count.1#7", Tuple: `word="x"`, Cause: "no\x1b\nstack"}
 	lost    = []cluster.LostTuples{{Operator: "split", Dead: 2, Dropped: 1500}, {Operator: "count", Dropped: 3, Late: 1200, DroppedLate: 7}}
 )
 

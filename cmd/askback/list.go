@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
@@ -266,7 +267,7 @@ func workerRow(w *cluster.WorkerStatus) []string {
 
 // taskRows are the rows of a worker's tasks. Tasks without a heartbeat are unknown.
 func taskRows(w *cluster.WorkerStatus) (rows [][]string) {
-	statuses := map[msgid.Alias]*cluster.Task{}
+	statuses := map[msgid.Alias]*status.Task{}
 	if w.Heartbeat != nil {
 		for i := range w.Heartbeat.Tasks {
 			statuses[w.Heartbeat.Tasks[i].Alias] = &w.Heartbeat.Tasks[i]
@@ -287,7 +288,7 @@ func taskRows(w *cluster.WorkerStatus) (rows [][]string) {
 	return rows
 }
 
-func taskNote(t *cluster.Task) string {
+func taskNote(t *status.Task) string {
 	var notes []string
 	if t.Total > 0 {
 		notes = append(notes, fmt.Sprintf("%.0f %% read", 100*float64(t.Done)/float64(t.Total)))
@@ -345,7 +346,7 @@ func lateText(late, dropped uint64) string {
 }
 
 // writeFailure prints the error of a task that has failed for good.
-func writeFailure(w io.Writer, indent string, f *cluster.Failure) {
+func writeFailure(w io.Writer, indent string, f *status.Failure) {
 	if f == nil {
 		return
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/internal/cluster/standin"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -32,7 +33,7 @@ func timed() cluster.Description {
 	tasks[1].EventTime = &eventtime.Progress{Now: old, Since: began, Quiet: began, Source: lines(1), Newest: newest}
 	idle := assigned
 	idle.Now, idle.Lateness = old, eventtime.Lateness{}
-	first.Heartbeat.Tasks = append(tasks, cluster.Task{Alias: lines(1), State: "running", EventTime: &eventtime.Progress{Now: old, Since: began, Quiet: began, Assigned: &idle}})
+	first.Heartbeat.Tasks = append(tasks, status.Task{Alias: lines(1), State: "running", EventTime: &eventtime.Progress{Now: old, Since: began, Quiet: began, Assigned: &idle}})
 	first.Heartbeat.Tasks[1].OpenWindows = 2417
 	d.Lost = []cluster.LostTuples{{Operator: "split", Late: 1311, DroppedLate: 40}}
 	return d

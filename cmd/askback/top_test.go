@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
@@ -14,10 +15,10 @@ import (
 
 // load describes a topology whose split waits for count, after its tasks have processed so many tuples. Another operator has a problem.
 func load(tuples uint64) map[string]*cluster.Description {
-	task := func(operator string, uses ...activity.Use) cluster.Task {
-		return cluster.Task{Alias: msgid.Alias{Operator: operator}, Consumed: tuples, Emitted: 2 * tuples, Activity: uses}
+	task := func(operator string, uses ...activity.Use) status.Task {
+		return status.Task{Alias: msgid.Alias{Operator: operator}, Consumed: tuples, Emitted: 2 * tuples, Activity: uses}
 	}
-	d := &cluster.Description{Workers: []cluster.WorkerStatus{{Heartbeat: &cluster.Heartbeat{Tasks: []cluster.Task{
+	d := &cluster.Description{Workers: []cluster.WorkerStatus{{Heartbeat: &cluster.Heartbeat{Tasks: []status.Task{
 		task("quiet", activity.Use{Kind: activity.Idle, Share: 1}),
 		task("split", activity.Use{Kind: activity.Busy, Share: 0.3}, activity.Use{Kind: activity.Credit, Of: "count", Share: 0.7}),
 		task("count", activity.Use{Kind: activity.Busy, Share: 0.9}, activity.Use{Kind: activity.Idle, Share: 0.1}),

@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
 )
@@ -43,7 +44,7 @@ func TestInCluster(t *testing.T) {
 	_, err = nc.Subscribe(conn.Subjects().WorkerHeartbeat(slot), func(m *nats.Msg) {
 		var b cluster.Heartbeat
 		_ = json.Unmarshal(m.Data, &b)
-		if len(b.Tasks) == len(spec.Tasks()) && !slices.ContainsFunc(b.Tasks, func(t cluster.Task) bool { return t.State != "complete" }) {
+		if len(b.Tasks) == len(spec.Tasks()) && !slices.ContainsFunc(b.Tasks, func(t status.Task) bool { return t.State != "complete" }) {
 			select {
 			case complete <- struct{}{}:
 			default:

@@ -3,6 +3,7 @@ package cluster
 import (
 	"time"
 
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -40,15 +41,15 @@ const ClusterEvents = "cluster"
 
 // An Event records something that happened. The stream of events keeps the newest of each instance.
 type Event struct {
-	At       time.Time   `json:"at"`
-	Kind     EventKind   `json:"kind"`
-	Instance Instance    `json:"instance,omitempty"` // "" is the cluster
-	Slot     *WorkerSlot `json:"slot,omitempty"`
-	Task     string      `json:"task,omitempty"`
-	By       string      `json:"by,omitempty"` // the user whose request it was; "": nobody's, or an open cluster's
-	Text     string      `json:"text"`         // in words, one line
-	Recovery *Recovery   `json:"recovery,omitempty"`
-	Failure  *Failure    `json:"failure,omitempty"` // of a task that has failed for good
+	At       time.Time       `json:"at"`
+	Kind     EventKind       `json:"kind"`
+	Instance Instance        `json:"instance,omitempty"` // "" is the cluster
+	Slot     *WorkerSlot     `json:"slot,omitempty"`
+	Task     string          `json:"task,omitempty"`
+	By       string          `json:"by,omitempty"` // the user whose request it was; "": nobody's, or an open cluster's
+	Text     string          `json:"text"`         // in words, one line
+	Recovery *Recovery       `json:"recovery,omitempty"`
+	Failure  *status.Failure `json:"failure,omitempty"` // of a task that has failed for good
 }
 
 // A Recovery describes how a task was restored. Times are in milliseconds.

@@ -5,11 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/build"
-	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/status/activity"
-	"github.com/askback/askback/internal/status/health"
-	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/internal/status"
 )
 
 // Times of a cluster.
@@ -47,112 +43,20 @@ func ParseKeepalive(message []byte) (Keepalive, bool) {
 
 // A Heartbeat is a worker's report of itself, sent every HeartbeatEvery.
 type Heartbeat struct {
-	Slot     WorkerSlot  `json:"slot"`
-	PID      int         `json:"pid"`
-	Started  time.Time   `json:"started"`
-	Revision uint64      `json:"revision"`     // of the assignment that it has carried out
-	JWT      time.Time   `json:"jwt,omitzero"` // when its JWT expires
-	Tasks    []Task      `json:"tasks"`
-	Runtime  string      `json:"runtime"`
-	Build    build.Build `json:"build,omitzero"` // of Askback in its program
-	Sent     uint64      `json:"sent"`           // messages, of all kinds
-	Memory   int64       `json:"memory"`         // resident bytes
+	Slot     WorkerSlot    `json:"slot"`
+	PID      int           `json:"pid"`
+	Started  time.Time     `json:"started"`
+	Revision uint64        `json:"revision"`     // of the assignment that it has carried out
+	JWT      time.Time     `json:"jwt,omitzero"` // when its JWT expires
+	Tasks    []status.Task `json:"tasks"`
+	Runtime  string        `json:"runtime"`
+	Build    build.Build   `json:"build,omitzero"` // of Askback in its program
+	Sent     uint64        `json:"sent"`           // messages, of all kinds
+	Memory   int64         `json:"memory"`         // resident bytes
 	// Reconnects counts the connections to NATS that broke and were replaced, and Lost the messages that were lost on the way.
 	Reconnects uint64 `json:"reconnects,omitempty"`
 	Lost       uint64 `json:"lost,omitempty"`
 }
-
-// A Task is the state of one task, as its worker reports it.
-type Task struct {
-	Alias       msgid.Alias       `json:"alias"`
-	State       TaskState         `json:"state"`
-	Incarnation msgid.Incarnation `json:"incarnation"`
-	Restarts    int               `json:"restarts"`
-	Done        int64             `json:"done,omitempty"` // a spout's progress, in its own unit
-	Total       int64             `json:"total,omitempty"`
-	Lag         *int64            `json:"lag,omitempty"`          // how far a spout is behind an input without an end, in the same unit; nil: unknown
-	Retained    int               `json:"retained"`               // bytes kept for resending
-	Blocked     string            `json:"blocked,omitempty"`      // the channel without credit
-	Dead        uint64            `json:"dead,omitempty"`         // tuples given up as dead letters, by all incarnations
-	Dropped     uint64            `json:"dropped,omitempty"`      // tuples dropped as declared, by all incarnations
-	Late        uint64            `json:"late,omitempty"`         // tuples that came after their window was closed, of all incarnations
-	DroppedLate uint64            `json:"dropped_late,omitempty"` // of these, dropped as declared
-	Error       string            `json:"error,omitempty"`        // its last failure
-	Failure     *Failure          `json:"failure,omitempty"`      // the error with which it has failed for good
-	Fenced      bool              `json:"fenced,omitempty"`       // Error is that another incarnation runs elsewhere
-	LogError    string            `json:"log_error,omitempty"`    // why its log rejects appends: CHECKPOINT_FAILING
-	Problem     *health.Problem   `json:"problem,omitempty"`      // that keeps it from its work
-	// EventTime is nil until the task has met event time.
-	EventTime   *eventtime.Progress `json:"event_time,omitempty"`
-	Counters    Counters            `json:"counters"`
-	Consumed    uint64              `json:"consumed"`           // tuples and marks (ends of inputs, barriers), by all incarnations in all processes, each once
-	Emitted     uint64              `json:"emitted"`            // likewise
-	Activity    []activity.Use      `json:"activity,omitempty"` // what it did with its time, in this process
-	Appends     activity.Latency    `json:"appends,omitzero"`   // of determinants to its log, in this process
-	Queued      int                 `json:"queued,omitempty"`   // bytes received and not consumed
-	OpenWindows int                 `json:"open_windows,omitempty"`
-	StateKeys   int                 `json:"state_keys,omitempty"`  // entries of keyed state at its last snapshot
-	StateBytes  int                 `json:"state_bytes,omitempty"` // and the memory that they take
-	Snapshots   Snapshots           `json:"snapshots,omitzero"`
-	Recoveries  Recoveries          `json:"recoveries,omitzero"`
-	Snapshot    time.Time           `json:"snapshot,omitzero"` // when its last snapshot became durable; zero: none in this process
-	KeepsState  StateKind           `json:"keeps_state,omitempty"`
-	HasSnapshot bool                `json:"has_snapshot,omitempty"` // its own log has a snapshot: it needs no Origin
-	// QuiescePositions is the hash of its channels' positions, if it has quiesced as the assignment asks; else 0.
-	QuiescePositions uint64 `json:"quiesce_positions,string,omitempty"`
-	// Proven is the last Assignment.Trial in which the task has repeated its log.
-	Proven uint64 `json:"proven,omitempty"`
-}
-
-// Counters are the counters of a task's incarnations in one process.
-type Counters = recovery.Counters
-
-// Snapshots adds up the snapshots that became durable in one process; Counters has their number.
-type Snapshots struct {
-	Bytes uint64        `json:"bytes"`
-	Took  time.Duration `json:"took"` // from the freeze of their state until they were durable
-}
-
-// Add adds other to s.
-func (s *Snapshots) Add(other Snapshots) {
-	s.Bytes += other.Bytes
-	s.Took += other.Took
-}
-
-// Recoveries counts the recoveries of a task in one process, and adds up the phases of them.
-type Recoveries struct {
-	Count  uint64        `json:"count"`
-	Detect time.Duration `json:"detect"`
-	Start  time.Duration `json:"start"`
-	Load   time.Duration `json:"load"`
-	Replay time.Duration `json:"replay"`
-}
-
-// Add adds other to r.
-func (r *Recoveries) Add(other Recoveries) {
-	r.Count += other.Count
-	r.Detect += other.Detect
-	r.Start += other.Start
-	r.Load += other.Load
-	r.Replay += other.Replay
-}
-
-// A TaskState is the state of a task. Heartbeats carry the names that package task gives to its states.
-type TaskState string
-
-// The states on which nimbus decides.
-const (
-	StateFinishing TaskState = "finishing"
-	StateComplete  TaskState = "complete"
-	StateFailed    TaskState = "FAILED"
-)
-
-// A StateKind is the state that an operator keeps from tuple to tuple; "" is none. Heartbeats carry the words of package
-// task.
-type StateKind string
-
-// AnchoredState is state outside the cluster under the topology's name: the topology cannot go on under another.
-const AnchoredState StateKind = "effects outside under the topology's name"
 
 // A HostHeartbeat is a supervisor's report of itself, sent every HeartbeatEvery.
 type HostHeartbeat struct {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -53,18 +54,18 @@ type Record struct {
 	Sealed     *Sealed  `json:"sealed,omitempty"`
 	Durability string   `json:"durability"` // natslog.Durability of the servers
 	// TaskLogSize is the room that was asked for the topology's log, in bytes; 0 is nimbus's choice.
-	TaskLogSize int64     `json:"task_log_size,omitempty"`
-	Workers     int       `json:"workers"`         // number requested
-	Tags        []string  `json:"tags,omitempty"`  // required of its supervisors
-	By          string    `json:"by,omitempty"`    // the submitter
-	Last        *Asked    `json:"last,omitempty"`  // the last request that changed the record; nil in an open cluster
-	Nonce       string    `json:"nonce,omitempty"` // of the submission: the same request again gets the same answer
-	Submitted   time.Time `json:"submitted"`
-	Status      Status    `json:"status"`
-	Since       time.Time `json:"since"` // of the status
-	KillAt      time.Time `json:"kill_at,omitzero"`
-	Reason      string    `json:"reason,omitempty"`  // of the status, in words
-	Failure     *Failure  `json:"failure,omitempty"` // the task's error, if a task has failed
+	TaskLogSize int64           `json:"task_log_size,omitempty"`
+	Workers     int             `json:"workers"`         // number requested
+	Tags        []string        `json:"tags,omitempty"`  // required of its supervisors
+	By          string          `json:"by,omitempty"`    // the submitter
+	Last        *Asked          `json:"last,omitempty"`  // the last request that changed the record; nil in an open cluster
+	Nonce       string          `json:"nonce,omitempty"` // of the submission: the same request again gets the same answer
+	Submitted   time.Time       `json:"submitted"`
+	Status      Status          `json:"status"`
+	Since       time.Time       `json:"since"` // of the status
+	KillAt      time.Time       `json:"kill_at,omitzero"`
+	Reason      string          `json:"reason,omitempty"`  // of the status, in words
+	Failure     *status.Failure `json:"failure,omitempty"` // the task's error, if a task has failed
 	// Revivals counts how often it became active after it had failed. Each has its failed tasks restored.
 	Revivals int `json:"revivals,omitempty"`
 	// LostTuples are those that no task counts any more: of operators whose number of tasks has changed, and all of a

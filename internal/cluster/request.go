@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/build"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
@@ -380,9 +381,9 @@ type ExplainRequest struct {
 
 // An ExplainReply holds events, oldest first.
 type ExplainReply struct {
-	Events  []Event      `json:"events"`
-	Lost    []LostTuples `json:"lost,omitempty"`    // of operators that have lost any, or had late ones
-	Failure *Failure     `json:"failure,omitempty"` // the error that failed the topology
+	Events  []Event         `json:"events"`
+	Lost    []LostTuples    `json:"lost,omitempty"`    // of operators that have lost any, or had late ones
+	Failure *status.Failure `json:"failure,omitempty"` // the error that failed the topology
 }
 
 // A ListReply summarises the cluster.
@@ -412,7 +413,7 @@ type Summary struct {
 	Problems []health.Problem `json:"problems,omitempty"`
 	Shortage string           `json:"shortage,omitempty"`
 	Lost     []LostTuples     `json:"lost,omitempty"`    // of operators that have lost any, or had late ones
-	Failure  *Failure         `json:"failure,omitempty"` // the error that failed it
+	Failure  *status.Failure  `json:"failure,omitempty"` // the error that failed it
 	Log      LogUse           `json:"log,omitzero"`
 }
 

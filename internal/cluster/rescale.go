@@ -11,7 +11,7 @@ type Rescale struct {
 	Spec     Spec           `json:"spec"`
 	Parallel map[string]int `json:"parallel"`
 	Since    time.Time      `json:"since"`
-	// QuiescePositions are those of all tasks when all had quiesced first, by task: see Task.QuiescePositions. If heartbeats
+	// QuiescePositions are those of all tasks when all had quiesced first, by task: see status.Task.QuiescePositions. If heartbeats
 	// that follow this record show the same ones, no message was on its way between any two tasks.
 	QuiescePositions map[string]uint64 `json:"quiesce_positions,omitempty"`
 }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/surface"
 )
 
@@ -41,11 +42,16 @@ func TestSurface(t *testing.T) {
 		l.JSON(name, message)
 	}
 	l.Covers(".")
+	l.Covers("../status")
 	l.Words(".")
-	for meaning, status := range map[string]int{
+	for _, decides := range []status.State{status.Finishing, status.Complete, status.Failed} {
+		l.Add("word TaskState %q", decides)
+	}
+	l.Add("word StateKind %q", status.Anchored)
+	for meaning, code := range map[string]int{
 		"done": ExitDone, "failed": ExitError, "fenced": ExitFenced, "refused": ExitRefused,
 	} {
-		l.Add("exit worker: %s: %d", meaning, status)
+		l.Add("exit worker: %s: %d", meaning, code)
 	}
 	l.Check()
 }

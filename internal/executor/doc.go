@@ -10,7 +10,8 @@
 //     log.
 //   - A Recovery is the account of how one incarnation caught up. A Loss is the end of the last one, if it was in another
 //     process.
-//   - Info is the state of the task, and a Call the running call of its operator; both are for other goroutines.
+//   - Info is the task's record (status.Task), and a Call the running call of its operator; both
+//     are for other goroutines.
 //   - The watchdog logs which channel a task waits for when it has made no progress for long.
 //
 // The same executor runs every task of a plan:

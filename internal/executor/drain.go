@@ -3,6 +3,7 @@ package executor
 import (
 	"fmt"
 
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/drain"
 	"github.com/askback/askback/internal/task/migrate"
@@ -39,7 +40,7 @@ func (e *Executor) SetRules(to rules.Rules) {
 	e.rules, e.info.Quiesced = to, 0
 	if in := e.current; in != nil {
 		in.kill(errRules)
-		e.setState(Restarting)
+		e.setState(status.Restarting)
 	}
 }
 
@@ -47,9 +48,9 @@ func (e *Executor) SetRules(to rules.Rules) {
 func (i *Info) Stands(number uint64) uint64 {
 	switch {
 	case number == 0:
-	case i.State == Complete:
+	case i.State == status.Complete:
 		return drain.Ended
-	case i.Quiesced == number && i.State != Restarting && i.State != Failed:
+	case i.Quiesced == number && i.State != status.Restarting && i.State != status.Failed:
 		return i.QuiescePositions
 	}
 	return 0

@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/internal/transport/natschan/embed"
@@ -63,7 +64,7 @@ func Example() {
 	for _, s := range tasks {
 		for ctx.Err() == nil {
 			changed := s.Changed()
-			if s.Info().State == executor.Complete {
+			if s.Info().State == status.Complete {
 				break
 			}
 			select {

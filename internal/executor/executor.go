@@ -15,7 +15,9 @@ import (
 	"github.com/askback/askback/internal/base/profile"
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/internal/status/hotkeys"
 	"github.com/askback/askback/internal/stored/rules"
@@ -73,24 +75,25 @@ func (opt *Options) applyDefaults() {
 type Executor struct {
 	opt Options
 
-	mu       sync.Mutex
-	current  *incarnation
-	rules    rules.Rules       // of the next incarnation
-	rested   msgid.Incarnation // its Config.Rested
-	rests    msgid.Incarnation // see Rests
-	info     Info
-	gone     recovery.Counters // of incarnations that have ended
-	goneCore task.Counters
-	at       []recovery.Position // positions of the last incarnation
-	position []byte              // of a spout without a log
-	changed  chan struct{}       // closed and made anew when info.State changes, or the task comes to stand still
-	lost     lost                // the last incarnation
-	first    bool                // the present incarnation is the first here
-	begunAt  time.Time
-	loaded   time.Time
-	reported bool
-	stall    stall
-	streak   streak
+	mu        sync.Mutex
+	current   *incarnation
+	rules     rules.Rules       // of the next incarnation
+	rested    msgid.Incarnation // its Config.Rested
+	rests     msgid.Incarnation // see Rests
+	info      Info
+	eventTime eventtime.Progress // as last published, also before the task has met event time
+	gone      status.Task        // its counts are those of the incarnations that have ended
+	goneCore  task.Counters
+	at        []recovery.Position // positions of the last incarnation
+	position  []byte              // of a spout without a log
+	changed   chan struct{}       // closed and made anew when info.State changes, or the task comes to stand still
+	lost      lost                // the last incarnation
+	first     bool                // the present incarnation is the first here
+	begunAt   time.Time
+	loaded    time.Time
+	reported  bool
+	stall     stall
+	streak    streak
 
 	keys     hotkeys.Sample
 	passed   [2][]recovery.Position // consumed and emitted, as last published
@@ -109,7 +112,7 @@ func New(opt Options) *Executor {
 	if e.opt.LogOption.Pause == nil {
 		e.opt.LogOption.Pause = e.pause
 	}
-	e.info = Info{Alias: opt.Config.Task.Alias, Since: time.Now()}
+	e.info = Info{Task: status.Task{Alias: opt.Config.Task.Alias, State: status.Starting}, Since: time.Now()}
 	e.activity.Begin(e.info.Since, activity.Restoring, "")
 	if opt.Lost != nil {
 		e.lost = opt.Lost.here()
@@ -153,7 +156,7 @@ func (e *Executor) run(ctx context.Context) error {
 			return nil
 		}
 		if errors.Is(err, ErrKilled) || errors.Is(err, errOutdated) || rolledBack(err) {
-			e.set(func(i *Info) { i.State = Restarting; i.Restarts++ })
+			e.set(func(i *Info) { i.State = status.Restarting; i.Restarts++ })
 			continue
 		}
 		poisoned := e.poisoned(err)
@@ -174,7 +177,7 @@ func (e *Executor) run(ctx context.Context) error {
 			if !errors.As(err, &named) { // that has the task's name already
 				err = fmt.Errorf("task %v: %w", e.opt.Config.Task.Alias, err)
 			}
-			e.set(func(i *Info) { i.State, i.Err = Failed, err })
+			e.set(func(i *Info) { i.fail(status.Failed, err) })
 			e.activity.Begin(time.Now(), activity.Idle, "")
 			return err
 		}
@@ -182,7 +185,7 @@ func (e *Executor) run(ctx context.Context) error {
 		if e.opt.OnFailure != nil && !outage {
 			e.opt.OnFailure(err)
 		}
-		e.set(func(i *Info) { i.State, i.Err = Restarting, err; i.Restarts++ })
+		e.set(func(i *Info) { i.fail(status.Restarting, err); i.Restarts++ })
 		if pauses.Wait(ctx) != nil {
 			return nil
 		}
@@ -193,7 +196,7 @@ func (e *Executor) run(ctx context.Context) error {
 // count as part of its recovery, and neither do its failures in a row.
 func (e *Executor) Revive() {
 	e.set(func(i *Info) {
-		i.State, i.Err = Restarting, nil
+		i.fail(status.Restarting, nil)
 		i.Restarts++
 		e.streak = streak{}
 		if !e.lost.at.IsZero() {
@@ -281,10 +284,10 @@ func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Wri
 		w, h, cfg.Seed, err = migrate.Open(ctx, e.opt.Log, cfg, e.opt.Base, e.opt.From, opt)
 	case e.opt.Incarnations != nil:
 		if _, h, err = checkpoint.Open(ctx, e.opt.Incarnations, cfg.Task.Alias, opt); err == nil {
-			cfg.Lost, h = info.Lost, &checkpoint.History{Incarnation: h.Incarnation}
+			cfg.Lost, h = task.Lost(info.Lost), &checkpoint.History{Incarnation: h.Incarnation}
 		}
 	default:
-		cfg.Lost, h = info.Lost, &checkpoint.History{Incarnation: msgid.Incarnation(info.Restarts + 1)}
+		cfg.Lost, h = task.Lost(info.Lost), &checkpoint.History{Incarnation: msgid.Incarnation(info.Restarts + 1)}
 	}
 	if err == nil {
 		e.refusal.clear()
@@ -300,7 +303,7 @@ func (e *Executor) begun(in *incarnation, h *checkpoint.History, under rules.Rul
 	e.info.Incarnation = h.Incarnation
 	e.info.HasSnapshot = e.info.HasSnapshot || len(h.Chain) > 0
 	e.info.KeepsState, e.info.Quiesced = in.core.KeepsState(), 0
-	e.info.Done, e.info.Total = in.progress()
+	e.info.Done, e.info.Total = in.core.Progress()
 	if e.first {
 		e.info.Resumed, e.info.ResumedAt = h.Restarted, 0
 		if h.Restarted {
@@ -309,13 +312,13 @@ func (e *Executor) begun(in *incarnation, h *checkpoint.History, under rules.Rul
 			e.lost = lost{} // there was none
 		}
 	}
-	e.setState(Running)
+	e.setState(status.Running)
 	if e.info.Recovering = h.Incarnation > 1; e.info.Recovering {
-		e.setState(Restoring)
+		e.setState(status.Restoring)
 	}
 	if under != e.rules { // they have changed while it was restored
 		in.kill(errRules)
-		e.setState(Restarting)
+		e.setState(status.Restarting)
 	}
 }
 
@@ -328,12 +331,13 @@ func (e *Executor) ended(in *incarnation, err error) error {
 		return err
 	}
 	e.lost, e.first = lost{cause: err, at: time.Now()}, false
-	st := in.core.Status()
-	counted := st.Counters
-	counted.Missed -= min(counted.Missed, st.Waiting) // its successor asks for that again
-	e.gone.Add(counted)
+	i := &e.info
+	in.core.Count(&i.Task)
+	i.Counters.Missed -= min(i.Counters.Missed, in.core.Status().Waiting) // its successor asks again
+	i.AddCounts(&e.gone)
+	i.Lost = status.Lost(in.core.Lost())
 	e.goneCore.Add(in.core.Counters())
-	e.info.Counters, e.info.Core, e.info.Lost = e.gone, e.goneCore, in.core.Lost()
+	e.gone, i.Core = i.Task, e.goneCore
 	e.at = in.positions()
 	if s, ok := in.core.Operator().(spout.Spout); ok && e.opt.Log == nil {
 		e.position = s.Position(nil)
@@ -379,6 +383,6 @@ func (e *Executor) Kill() bool {
 		return false
 	}
 	in.kill(ErrKilled)
-	e.setState(Restarting)
+	e.setState(status.Restarting)
 	return true
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
@@ -117,7 +118,7 @@ func (h *house) complete() {
 	h.t.Helper()
 	h.until("all are complete", func() bool {
 		for _, s := range h.tasks {
-			if s.Info().State != executor.Complete {
+			if s.Info().State != status.Complete {
 				return false
 			}
 		}
@@ -209,7 +210,7 @@ func TestPanicAlways(t *testing.T) {
 	if len(h.failures) != 1 { // the second panic at the same tuple shows that it is deterministic
 		t.Errorf("%d restarts, want 1: %v", len(h.failures), h.failures)
 	}
-	if i := h.tasks["middle.0"].Info(); i.State != executor.Failed || i.Err == nil || i.State.String() != "FAILED" {
+	if i := h.tasks["middle.0"].Info(); i.State != status.Failed || i.Err == nil || string(i.State) != "FAILED" {
 		t.Errorf("%+v", i)
 	}
 }
@@ -295,7 +296,7 @@ func TestDeadLetters(t *testing.T) {
 		t.Errorf("the letter's tuple: %v, %v", letter, err)
 	}
 	i := h.tasks["middle.0"].Info()
-	if i.Lost != (task.Lost{Dead: 1}) || i.Core.Retries != 2 || len(h.lost) != 1 || h.lost[0].Err.Error() != "poison" {
+	if i.Lost != (status.Lost{Dead: 1}) || i.Core.Retries != 2 || len(h.lost) != 1 || h.lost[0].Err.Error() != "poison" {
 		t.Errorf("%+v %+v", i, h.lost)
 	} else if given, err := tuple.Parse(nil, h.lost[0].Tuple); err != nil || given.Int(0) != 50 || h.lost[0].ID.String() != "numbers.0>middle.0#51" {
 		t.Errorf("given up is %v of %v, %v", given, h.lost[0].ID, err)
@@ -327,7 +328,7 @@ func TestDeadLetterAndKill(t *testing.T) {
 	h := open(t, b, memlog.Options{}, func(o *executor.Options) { o.Config.Settings.SnapshotEvery = 1 << 40 })
 	h.until("the letter is there", func() bool { return dead.Len() == 1 && sink.Len() == 999 })
 	h.tasks["middle.0"].Kill()
-	h.until("it is back", func() bool { i := h.tasks["middle.0"].Info(); return i.Restarts == 1 && i.State == executor.Running })
+	h.until("it is back", func() bool { i := h.tasks["middle.0"].Info(); return i.Restarts == 1 && i.State == status.Running })
 	close(gate)
 	h.complete()
 	has(t, sink, 1000, 50)
@@ -410,12 +411,12 @@ func TestLogFull(t *testing.T) {
 		return memlog.None
 	}}, nil)
 	h.until("a task reports that the log is full", func() bool {
-		return errors.Is(h.tasks["sink.0"].Info().LogError, checkpoint.ErrFull)
+		return errors.Is(h.tasks["sink.0"].Info().LogErr, checkpoint.ErrFull)
 	})
 	full.Store(false)
 	h.complete()
 	has(t, sink, 1000)
-	if err := h.tasks["sink.0"].Info().LogError; err != nil {
+	if err := h.tasks["sink.0"].Info().LogErr; err != nil {
 		t.Errorf("the log has room, and still: %v", err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -137,7 +137,7 @@ func TestExecuteFails(t *testing.T) {
 				}
 			}
 			i := h.tasks["middle.0"].Info()
-			if len(h.failures) != 0 || i.Core.Retries != 2 || i.State != executor.Failed || i.Lost != (task.Lost{}) {
+			if len(h.failures) != 0 || i.Core.Retries != 2 || i.State != status.Failed || i.Lost != (status.Lost{}) {
 				t.Errorf("%d restarts, %+v", len(h.failures), i)
 			}
 		})
@@ -162,7 +162,7 @@ func TestDrop(t *testing.T) {
 	if n := sink.Len(); n != 4500 {
 		t.Errorf("%d rows, want 4500", n)
 	}
-	if i := h.tasks["middle.0"].Info(); i.Lost != (task.Lost{Dropped: 500}) {
+	if i := h.tasks["middle.0"].Info(); i.Lost != (status.Lost{Dropped: 500}) {
 		t.Errorf("%+v dropped, want 500", i.Lost)
 	}
 }
@@ -180,7 +180,7 @@ func TestOutage(t *testing.T) {
 	h := open(t, b, memlog.Options{}, nil)
 	h.complete()
 	has(t, sink, 1000)
-	if i := h.tasks["middle.0"].Info(); i.Restarts != 11 || i.Lost != (task.Lost{}) {
+	if i := h.tasks["middle.0"].Info(); i.Restarts != 11 || i.Lost != (status.Lost{}) {
 		t.Errorf("%d restarts, lost %+v", i.Restarts, i.Lost)
 	}
 }
@@ -214,7 +214,7 @@ func TestCallIsCancelled(t *testing.T) {
 			if len(h.failures) != 0 {
 				t.Errorf("a kill counts as failure: %v", h.failures)
 			}
-			if i := h.tasks["middle.0"].Info(); len(h.lost) != 0 || i.Lost != (task.Lost{}) || i.Core.Retries != 0 {
+			if i := h.tasks["middle.0"].Info(); len(h.lost) != 0 || i.Lost != (status.Lost{}) || i.Core.Retries != 0 {
 				t.Errorf("a kill gives tuples up: %v, %+v, %d retries", h.lost, i.Lost, i.Core.Retries)
 			}
 		})

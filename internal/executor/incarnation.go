@@ -16,7 +16,6 @@ import (
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
-	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 )
 
@@ -237,24 +236,6 @@ func (in *incarnation) again(until []recovery.Position) (n uint64) {
 		}
 	}
 	return n
-}
-
-// progress returns the progress of a spout that reports one.
-func (in *incarnation) progress() (done, total int64) {
-	if p, ok := in.core.Operator().(spout.Progresser); ok {
-		return p.Progress()
-	}
-	return 0, 0
-}
-
-// lag returns how far a spout is behind its input, if that has no end and it knows; else nil.
-func (in *incarnation) lag() *int64 {
-	if l, ok := in.core.Operator().(spout.Lagger); ok {
-		if behind, known := l.Lag(); known {
-			return &behind
-		}
-	}
-	return nil
 }
 
 // closeOperator closes the operator, to release its outside resources. The operator may have panicked, and may again.

@@ -76,7 +76,7 @@ func TestSilentLog(t *testing.T) {
 			}
 			_ = e.pause(over, attempt)
 		}
-		if got := e.Info().LogError; got != c.want {
+		if got := e.Info().LogErr; got != c.want {
 			t.Errorf("%s: the log's error is %v, want %v", name, got, c.want)
 		}
 	}

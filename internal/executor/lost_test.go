@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery/none"
-	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -54,7 +54,7 @@ func countsWithoutLog(t *testing.T, incarnations checkpoint.Log) {
 		i := h.tasks["middle.0"].Info()
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		return i.Restarts == outages && i.Incarnation == outages+1 && len(h.lost) > 100 && i.Lost == (task.Lost{Dropped: uint64(len(h.lost))}) && i.Core.Retries == tries.Load()/2
+		return i.Restarts == outages && i.Incarnation == outages+1 && len(h.lost) > 100 && i.Lost == (status.Lost{Dropped: uint64(len(h.lost))}) && i.Core.Retries == tries.Load()/2
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -153,7 +153,7 @@ func TestOrigin(t *testing.T) {
 						}
 						h.until("they are back", func() bool {
 							for _, s := range h.tasks {
-								if st := s.Info().State; st == executor.Starting || st == executor.Restarting {
+								if st := s.Info().State; st == status.Starting || st == status.Restarting {
 									return false
 								}
 							}
@@ -197,10 +197,10 @@ func TestOrigin(t *testing.T) {
 					if !i.HasSnapshot && phase > 0 && phase < 2 {
 						t.Errorf("%s stands still without a snapshot of its own", a)
 					}
-					if strings.HasPrefix(a, "digit") && i.KeepsState != task.Nothing {
+					if strings.HasPrefix(a, "digit") && i.KeepsState != status.Stateless {
 						t.Errorf("%s keeps %q, though its chain is of bolts without state", a, i.KeepsState)
 					}
-					if strings.HasPrefix(a, "tally") && (i.KeepsState != task.KeyState || i.Incarnation <= incarnations[a]) {
+					if strings.HasPrefix(a, "tally") && (i.KeepsState != status.KeyState || i.Incarnation <= incarnations[a]) {
 						t.Errorf("%s keeps %q; incarnation %d after %d", a, i.KeepsState, i.Incarnation, incarnations[a])
 					}
 					incarnations[a] = i.Incarnation

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
@@ -122,7 +123,7 @@ func (e *Executor) Problem() *health.Problem {
 	p := &health.Problem{Task: e.info.Alias}
 	log, stuck := e.refusal.now.Load(), e.opt.StuckAfter
 	switch s := &e.streak; {
-	case e.info.State == Failed:
+	case e.info.State == status.Failed:
 		return nil
 	case call.For >= stuck:
 		p.Kind, p.Since, p.Text = health.Call, now.Add(-call.For), call.problem()

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -55,12 +56,6 @@ func (l *Loss) here() lost {
 	return now
 }
 
-// Recoveries counts the recoveries of a task, and adds up the phases of them.
-type Recoveries struct {
-	Count                       uint64
-	Detect, Start, Load, Replay time.Duration
-}
-
 // report calls OnRecovery, once for each incarnation, when the task has caught up.
 func (e *Executor) report(in *incarnation, rec *recovery.Recovery) {
 	if e.reported || !rec.CaughtUp && !in.core.Done() || e.lost.at.IsZero() {
@@ -83,9 +78,7 @@ func (e *Executor) report(in *incarnation, rec *recovery.Recovery) {
 		Detect: e.lost.detect, Start: e.begunAt.Sub(e.lost.at), Load: e.loaded.Sub(e.begunAt), Replay: time.Since(e.loaded),
 		Took: e.lost.detect + time.Since(e.lost.at),
 	}
-	sum := &e.info.Recoveries
-	sum.Count++
-	sum.Detect, sum.Start, sum.Load, sum.Replay = sum.Detect+r.Detect, sum.Start+r.Start, sum.Load+r.Load, sum.Replay+r.Replay
+	e.info.Recoveries.Add(status.Recoveries{Count: 1, Detect: r.Detect, Start: r.Start, Load: r.Load, Replay: r.Replay})
 	if e.opt.OnRecovery != nil {
 		e.opt.OnRecovery(r)
 	}

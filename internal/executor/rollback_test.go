@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/barrier"
 	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -55,7 +56,7 @@ func TestRollback(t *testing.T) {
 	for n := range 6 {
 		h.until("all tasks run", func() bool {
 			for _, k := range h.tasks {
-				if st := k.Info().State; st == executor.Restoring || st == executor.Restarting || st == executor.Starting {
+				if st := k.Info().State; st == status.Restoring || st == status.Restarting || st == status.Starting {
 					return false
 				}
 			}

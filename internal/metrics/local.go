@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 )
 
 // A Run is the state of a topology that runs in this process.
@@ -14,7 +14,7 @@ type Run struct {
 	Topology string // "": none runs
 	Began    time.Time
 	Ready    bool
-	Tasks    []cluster.Task
+	Tasks    []status.Task
 }
 
 // Local returns the metrics of a local run. The label worker of its tasks is empty.

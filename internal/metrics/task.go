@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
@@ -17,46 +17,46 @@ import (
 // tasks are the metrics of a task. Tuples are counted with the marks between them: ends of inputs, barriers.
 var tasks = newSet([]string{"topology", "operator", "task", "worker"},
 	counter("askback_task_consumed_tuples_total", "Tuples consumed, repeated ones included.",
-		func(t *cluster.Task) uint64 { return t.Counters.Consumed }),
+		func(t *status.Task) uint64 { return t.Counters.Consumed }),
 	counter("askback_task_emitted_tuples_total", "Tuples emitted, repeated ones included.",
-		func(t *cluster.Task) uint64 { return t.Counters.Emitted }),
+		func(t *status.Task) uint64 { return t.Counters.Emitted }),
 	counter("askback_task_dead_tuples_total", "Tuples given to dead letters, as the program declares, each once.",
-		func(t *cluster.Task) uint64 { return t.Dead }),
+		func(t *status.Task) uint64 { return t.Dead }),
 	counter("askback_task_dropped_tuples_total", "Tuples dropped, as the program declares, each once.",
-		func(t *cluster.Task) uint64 { return t.Dropped }),
+		func(t *status.Task) uint64 { return t.Dropped }),
 	counter("askback_task_late_tuples_total", "Tuples that came after their window was closed, each once.",
-		func(t *cluster.Task) uint64 { return t.Late }),
+		func(t *status.Task) uint64 { return t.Late }),
 	counter("askback_task_dropped_late_tuples_total", "Late tuples that were dropped, as the program declares, each once. Steps read the other late ones.",
-		func(t *cluster.Task) uint64 { return t.DroppedLate }),
+		func(t *status.Task) uint64 { return t.DroppedLate }),
 	counter("askback_task_lost_tuples_total", "Tuples given up on the way, by a strategy that does.",
-		func(t *cluster.Task) uint64 { return t.Counters.Lost }),
+		func(t *status.Task) uint64 { return t.Counters.Lost }),
 	counter("askback_task_missed_tuples_total", "Tuples that the task has asked its sources for.",
-		func(t *cluster.Task) uint64 { return t.Counters.Missed }),
+		func(t *status.Task) uint64 { return t.Counters.Missed }),
 	counter("askback_task_replayed_tuples_total", "Tuples received again because they were asked for.",
-		func(t *cluster.Task) uint64 { return t.Counters.Replayed }),
+		func(t *status.Task) uint64 { return t.Counters.Replayed }),
 	counter("askback_task_resent_tuples_total", "Tuples sent again to tasks that asked for them.",
-		func(t *cluster.Task) uint64 { return t.Counters.Resent }),
+		func(t *status.Task) uint64 { return t.Counters.Resent }),
 	counter("askback_task_duplicate_tuples_total", "Tuples received again and dropped before the operator saw them.",
-		func(t *cluster.Task) uint64 { return t.Counters.Duplicates }),
+		func(t *status.Task) uint64 { return t.Counters.Duplicates }),
 	counter("askback_task_asks_total", "ASK signals sent.",
-		func(t *cluster.Task) uint64 { return t.Counters.Asks }),
+		func(t *status.Task) uint64 { return t.Counters.Asks }),
 	counter("askback_task_snapshots_total", "Snapshots that became durable.",
-		func(t *cluster.Task) uint64 { return t.Counters.Snapshots }),
+		func(t *status.Task) uint64 { return t.Counters.Snapshots }),
 	counter("askback_task_snapshot_bytes_total", "Size of these snapshots.",
-		func(t *cluster.Task) uint64 { return t.Snapshots.Bytes }),
+		func(t *status.Task) uint64 { return t.Snapshots.Bytes }),
 	counter("askback_task_snapshot_seconds_total", "Time from the freeze of their state until they were durable.",
-		func(t *cluster.Task) float64 { return t.Snapshots.Took.Seconds() }),
-	metric[*cluster.Task]{
+		func(t *status.Task) float64 { return t.Snapshots.Took.Seconds() }),
+	metric[*status.Task]{
 		name: "askback_task_log_append_seconds", help: "How long appends of determinants to the task log took. Output waits for them.",
-		latency: func(t *cluster.Task) *activity.Latency { return &t.Appends },
+		latency: func(t *status.Task) *activity.Latency { return &t.Appends },
 	},
 	counter("askback_task_starts_total", "Incarnations of the task in all processes: each one after the first is a recovery.",
-		func(t *cluster.Task) msgid.Incarnation { return t.Incarnation }),
+		func(t *status.Task) msgid.Incarnation { return t.Incarnation }),
 	counter("askback_task_recoveries_total", "Recoveries that are over: the restored task has caught up.",
-		func(t *cluster.Task) uint64 { return t.Recoveries.Count }),
-	metric[*cluster.Task]{
+		func(t *status.Task) uint64 { return t.Recoveries.Count }),
+	metric[*status.Task]{
 		name: "askback_task_recovery_seconds_total", help: "Time that recoveries took, by phase: detect the loss, start, load the log, replay.", label: "phase", kind: prometheus.CounterValue,
-		of: func(t *cluster.Task, emit emit) {
+		of: func(t *status.Task, emit emit) {
 			r := &t.Recoveries
 			emit(r.Detect.Seconds(), "detect")
 			emit(r.Start.Seconds(), "start")
@@ -64,66 +64,68 @@ var tasks = newSet([]string{"topology", "operator", "task", "worker"},
 			emit(r.Replay.Seconds(), "replay")
 		},
 	},
-	metric[*cluster.Task]{
+	metric[*status.Task]{
 		name: "askback_task_seconds_total", help: "What the task did with its time, by activity: " + activities() + ".", label: "activity", kind: prometheus.CounterValue,
-		of: func(t *cluster.Task, emit emit) {
+		of: func(t *status.Task, emit emit) {
 			for _, u := range t.Activity {
 				emit(u.Time.Seconds(), string(u.Kind))
 			}
 		},
 	},
 	some("askback_task_last_snapshot_timestamp_seconds", "When the last snapshot became durable, in seconds since 1970; left out until the first one.", "",
-		func(t *cluster.Task, emit emit) {
+		func(t *status.Task, emit emit) {
 			if !t.Snapshot.IsZero() {
 				emit(timestamp(t.Snapshot))
 			}
 		}),
 	some("askback_task_event_time_timestamp_seconds", "How far event time has come, in seconds since 1970; left out before the first watermark and after the last.", "",
-		func(t *cluster.Task, emit emit) {
+		func(t *status.Task, emit emit) {
 			if t.EventTime != nil && t.EventTime.Now.Known() {
 				emit(timestamp(t.EventTime.Now.Time()))
 			}
 		}),
 	some("askback_task_state", "1 for the present state: starting, running, restoring, finishing, complete, restarting or failed.", "state",
-		func(t *cluster.Task, emit emit) {
-			if state := strings.ToLower(string(t.State)); slices.Contains(states, state) {
-				emit(1, state)
+		func(t *status.Task, emit emit) {
+			for _, s := range status.States { // a heartbeat could invent more
+				if s.Lower() == t.State.Lower() {
+					emit(1, s.Lower())
+				}
 			}
 		}),
 	some("askback_task_problem_seconds", "For how long a problem has kept the task from its work; left out if there is none.", "kind",
-		func(t *cluster.Task, emit emit) {
+		func(t *status.Task, emit emit) {
 			if p := t.Problem; p != nil && slices.Contains(health.Kinds, p.Kind) {
 				emit(time.Since(p.Since).Seconds(), string(p.Kind))
 			}
 		}),
 	is("askback_task_blocked", "1 while a channel of the task has no credit, since its target does not keep up.",
-		func(t *cluster.Task) bool { return t.Blocked != "" }),
+		func(t *status.Task) bool { return t.Blocked != "" }),
 	is("askback_task_log_failing", "1 while the task log rejects appends.",
-		func(t *cluster.Task) bool { return t.LogError != "" }),
+		func(t *status.Task) bool { return t.LogError != "" }),
 	gauge("askback_task_retained_bytes", "Bytes kept for resending, until the snapshots of the targets cover them.",
-		func(t *cluster.Task) int { return t.Retained }),
+		func(t *status.Task) int { return t.Retained }),
 	gauge("askback_task_queued_bytes", "Bytes received and not consumed.",
-		func(t *cluster.Task) int { return t.Queued }),
+		func(t *status.Task) int { return t.Queued }),
 	gauge("askback_task_open_windows", "Windows that have yet to be closed, one for each key; of overlapping windows their common parts.",
-		func(t *cluster.Task) int { return t.OpenWindows }),
+		func(t *status.Task) int { return t.OpenWindows }),
 	gauge("askback_task_state_keys", "Entries of keyed state at the last snapshot.",
-		func(t *cluster.Task) int { return t.StateKeys }),
+		func(t *status.Task) int { return t.StateKeys }),
 	gauge("askback_task_state_bytes", "Memory that they take.",
-		func(t *cluster.Task) int { return t.StateBytes }),
+		func(t *status.Task) int { return t.StateBytes }),
 	some("askback_task_source_done", "How much of its input a spout has emitted, in its own unit; left out for bolts.", "",
-		func(t *cluster.Task, emit emit) {
+		func(t *status.Task, emit emit) {
 			if t.Done > 0 || t.Total > 0 {
 				emit(float64(t.Done))
 			}
 		}),
 	some("askback_task_source_lag", "How far a spout is behind what has been written to an input without an end, in its own unit, such as messages; left out if it does not know.", "",
-		func(t *cluster.Task, emit emit) {
+		func(t *status.Task, emit emit) {
 			if t.Lag != nil {
 				emit(float64(*t.Lag))
 			}
 		}),
 	some("askback_task_source_size", "The input of a spout that knows its end, in its own unit.", "",
-		func(t *cluster.Task, emit emit) {
+		func(t *status.Task, emit emit) {
 			if t.Total > 0 {
 				emit(float64(t.Total))
 			}
@@ -153,9 +155,6 @@ func activities() string {
 	return strings.Join(names, ", ")
 }
 
-// states are the values of the label state. A heartbeat is written by a user's program, which could invent more.
-var states = []string{"starting", "running", "restoring", "finishing", "complete", "restarting", "failed"}
-
 // A taskCollector translates the tasks of processes. A worker that is restarted counts from zero, and a restored task reports fewer dead,
 // dropped and late tuples until it has repeated them. The collector adds up and keeps the highest, so that no counter goes back. Prometheus
 // would take that for a new beginning, and miss or repeat counts.
@@ -169,29 +168,19 @@ type taskKey struct {
 	task             msgid.Alias
 }
 
-// sums are the counts that begin anew with each process.
-type sums struct {
-	cluster.Counters
-	cluster.Recoveries
-	snapshots cluster.Snapshots
-	appends   activity.Latency
-	activity  []activity.Use // one for each kind
-}
-
-func (s *sums) add(other sums) {
-	s.Counters.Add(other.Counters)
-	s.Recoveries.Add(other.Recoveries)
-	s.snapshots.Add(other.snapshots)
-	s.appends.Add(other.appends)
-	s.activity = activity.Sum(s.activity, other.activity)
+// addProcess adds the counts that begin anew with each process.
+func addProcess(t, earlier *status.Task) {
+	t.AddCounts(earlier)
+	t.Recoveries.Add(earlier.Recoveries)
+	t.Appends.Add(earlier.Appends)
+	t.Activity = activity.Sum(t.Activity, earlier.Activity)
 }
 
 // counted is what was counted of a task at the last scrape.
 type counted struct {
-	pid         int
-	before, now sums               // of the processes before this one, and of this one
-	lost        cluster.LostTuples // the highest
-	incarnation msgid.Incarnation
+	pid    int
+	before status.Task // its counts are those of the processes before this one
+	last   status.Task // as it was scraped, with those counts
 }
 
 // A taskProcess is a process with tasks.
@@ -199,8 +188,8 @@ type taskProcess struct {
 	topology, worker string
 	instance         string // of the topology
 	pid              int
-	tasks            []msgid.Alias  // that it is to run
-	reported         []cluster.Task // by the process
+	tasks            []msgid.Alias // that it is to run
+	reported         []status.Task // by the process
 }
 
 // collect sends the metrics of all tasks, and forgets those that are not among them any more. What a worker reports is written by a
@@ -211,7 +200,7 @@ func (c *taskCollector) collect(to chan<- prometheus.Metric, all []taskProcess) 
 	known := map[taskKey]*counted{}
 	for i := range all {
 		p := &all[i]
-		reported := make(map[msgid.Alias]*cluster.Task, len(p.reported))
+		reported := make(map[msgid.Alias]*status.Task, len(p.reported))
 		for i := range p.reported {
 			reported[p.reported[i].Alias] = &p.reported[i]
 		}
@@ -232,22 +221,16 @@ func (c *taskCollector) collect(to chan<- prometheus.Metric, all []taskProcess) 
 }
 
 // add returns the task with the counts of earlier processes.
-func (c *counted) add(pid int, t cluster.Task) cluster.Task {
+func (c *counted) add(pid int, t status.Task) status.Task {
 	if pid != c.pid {
-		c.before.add(c.now)
-		c.pid = pid
+		c.pid, c.before = pid, c.last
 	}
-	c.now = sums{t.Counters, t.Recoveries, t.Snapshots, t.Appends, byKind(t.Activity)}
-	t.Counters.Add(c.before.Counters)
-	t.Recoveries.Add(c.before.Recoveries)
-	t.Snapshots.Add(c.before.snapshots)
-	t.Appends.Add(c.before.appends)
-	t.Activity = activity.Sum(c.now.activity, c.before.activity)
-	c.lost.Raise(cluster.LostBy(&t))
-	t.Dead, t.Dropped, t.Late, t.DroppedLate = c.lost.Dead, c.lost.Dropped, c.lost.Late, c.lost.DroppedLate
+	t.Activity = byKind(t.Activity)
+	addProcess(&t, &c.before)
+	t.Lost.Raise(c.last.Lost)
 	if t.Incarnation == 0 { // the new process has not begun it yet
-		t.Incarnation = c.incarnation
+		t.Incarnation = c.last.Incarnation
 	}
-	c.incarnation = t.Incarnation
+	c.last = t
 	return t
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/metrics/metricstest"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
@@ -18,7 +20,7 @@ var (
 )
 
 // workerOf returns a worker of the topology words in slot 0, whose process reports tasks.
-func workerOf(instance string, pid int, placed []msgid.Alias, reported ...cluster.Task) cluster.WorkerStatus {
+func workerOf(instance string, pid int, placed []msgid.Alias, reported ...status.Task) cluster.WorkerStatus {
 	slot := cluster.WorkerSlot{Instance: cluster.Instance("words-" + instance), Supervisor: "host-1"}
 	return cluster.WorkerStatus{
 		Slot: slot, Tasks: placed, LastHeartbeat: time.Now(), Process: &cluster.Process{Slot: slot, State: cluster.ProcessRunning, PID: pid},
@@ -42,8 +44,8 @@ func scrapes(t *testing.T) func(...cluster.WorkerStatus) metricstest.Scrape {
 	}
 }
 
-func counters(consumed, dropped uint64, incarnation msgid.Incarnation) cluster.Task {
-	return cluster.Task{Alias: count0, Incarnation: incarnation, Dropped: dropped, Counters: cluster.Counters{Consumed: consumed}}
+func counters(consumed, dropped uint64, incarnation msgid.Incarnation) status.Task {
+	return status.Task{Alias: count0, Incarnation: incarnation, Lost: status.Lost{Dropped: dropped}, Counters: recovery.Counters{Consumed: consumed}}
 }
 
 // Counters go on when a worker is restarted, and while a restored task has not repeated all losses.
@@ -72,8 +74,8 @@ func TestCountersGoOn(t *testing.T) {
 
 // A worker is a user's program. Whatever it reports, it adds no series beyond those of its tasks, and hides no other's.
 func TestHostileHeartbeat(t *testing.T) {
-	foreign := cluster.Task{Alias: msgid.Alias{Operator: "other"}}
-	odd := cluster.Task{Alias: count0, State: "\"}\nfake 1", Problem: &health.Problem{Kind: "\xff", Since: time.Now()}}
+	foreign := status.Task{Alias: msgid.Alias{Operator: "other"}}
+	odd := status.Task{Alias: count0, State: "\"}\nfake 1", Problem: &health.Problem{Kind: "\xff", Since: time.Now()}}
 	old := workerOf("aaaaaaaa", 1, nil, foreign) // it still ends, in the slot of the new one
 	s := scrapes(t)(old, workerOf("bbbbbbbb", 2, []msgid.Alias{count0, count1}, odd, odd, foreign))
 	if _, n := s.Sum("askback_task_consumed_tuples_total"); n != 1 {

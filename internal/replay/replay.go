@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/msgid"
@@ -158,7 +159,7 @@ func (r *replayed) wait(ctx context.Context, e *executor.Executor, spout bool) e
 		if spout {
 			at = i.Emitted
 		}
-		if at >= r.To && !i.Recovering && !r.ends || i.State == executor.Finishing || i.State == executor.Complete {
+		if at >= r.To && !i.Recovering && !r.ends || i.State == status.Finishing || i.State == status.Complete {
 			return nil
 		}
 		select {

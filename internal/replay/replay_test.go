@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/replay"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/msgid"
@@ -80,7 +81,7 @@ func runAll(t *testing.T, plan *topology.Plan, strategy recovery.Factory, lag in
 		group.Go(func() { _ = e.Run(ctx) })
 	}
 	for _, e := range all {
-		for e.Info().State != executor.Complete {
+		for e.Info().State != status.Complete {
 			if ctx.Err() != nil {
 				t.Fatalf("%v is %v: %v", e.Info().Alias, e.Info().State, e.Info().Err)
 			}

@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/msgid"
@@ -96,7 +97,8 @@ type Core struct {
 	snapshots int               // stored by this incarnation
 	chain     int               // snapshots since the last full one, that one included
 
-	stateKeys, stateBytes int // see StateSize
+	stateKeys, stateBytes int              // of keyed state, at the last snapshot
+	durable               status.Snapshots // of this incarnation
 
 	stopping atomic.Bool // ctx has ended
 	yielding atomic.Bool // see Yield
@@ -123,9 +125,6 @@ type Counters struct {
 	Replayed uint64 // tuples that a spout emitted again, since they were not processed in time
 	Idle     uint64 // how often event time went on without an input
 	Aligned  uint64 // how often an input that was ahead in event time began to wait for the others
-
-	SnapshotBytes uint64        // of all snapshots that became durable
-	SnapshotTicks recovery.Tick // from the freeze of their state until then
 }
 
 // Add adds the counts of another incarnation.
@@ -136,8 +135,6 @@ func (c *Counters) Add(d Counters) {
 	c.Replayed += d.Replayed
 	c.Idle += d.Idle
 	c.Aligned += d.Aligned
-	c.SnapshotBytes += d.SnapshotBytes
-	c.SnapshotTicks += d.SnapshotTicks
 }
 
 // NewCore makes the task's operator and restores it to the end of its history. If it cannot, it closes the operator. Start
@@ -260,8 +257,8 @@ func (c *Core) stored(kept int) {
 		return
 	}
 	tentative := c.capture.tentative
-	c.counters.SnapshotBytes += uint64(c.capture.size)
-	c.counters.SnapshotTicks += c.now - c.capture.began
+	c.durable.Bytes += uint64(c.capture.size)
+	c.durable.Took += time.Duration(c.now-c.capture.began) * time.Millisecond
 	c.chain++
 	c.release(c.capture.position, kept)
 	c.capture = nil
@@ -383,17 +380,6 @@ func (c *Core) Lost() Lost {
 	}
 	return l
 }
-
-// OpenWindows returns how many windows of the operator are open.
-func (c *Core) OpenWindows() int {
-	if w, ok := c.Operator().(eventtime.Windower); ok {
-		return w.OpenWindows()
-	}
-	return 0
-}
-
-// StateSize returns the number of entries of keyed state at the last snapshot, and about how many bytes of memory they took.
-func (c *Core) StateSize() (keys, bytes int) { return c.stateKeys, c.stateBytes }
 
 // Operator returns the bolt or the spout, for its owner to look at between calls.
 func (c *Core) Operator() any {

@@ -6,42 +6,31 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 )
 
 // Hold is a number for Config.Quiesce that keeps spouts and timers from running and begins no drain: snapshots keep their interval.
 const Hold = math.MaxUint64
 
-// A StateKind is the kind of state that an operator keeps from tuple to tuple.
-type StateKind string
-
-// The kinds of state that an operator may keep.
-const (
-	Nothing  StateKind = ""
-	KeyState StateKind = "keyed state"
-	OwnState StateKind = "state of its own"
-	Effects  StateKind = "effects outside, and Commit"
-	Anchored StateKind = "effects outside under the topology's name" // see bolt.RenameSafe
-)
-
 // KeepsState returns the kind of state of the task's operator.
-func (c *Core) KeepsState() StateKind {
+func (c *Core) KeepsState() status.StateKind {
 	switch b := c.bolt.(type) {
 	case bolt.RenameSafe:
-		return Effects
+		return status.Effects
 	case bolt.Committer:
-		return Anchored
+		return status.Anchored
 	case interface{ KeepsState() bool }: // a composition: its snapshot may hold only counts
 		if b.KeepsState() {
-			return OwnState
+			return status.OwnState
 		}
-		return Nothing
+		return status.Stateless
 	case bolt.Snapshotter:
-		return OwnState
+		return status.OwnState
 	}
 	if c.store.Used() {
-		return KeyState
+		return status.KeyState
 	}
-	return Nothing
+	return status.Stateless
 }
 
 // Quiesced reports whether the task stands still as Config.Quiesce asks, and for which number: it has no work, and none of
@@ -54,7 +43,7 @@ func (c *Core) Quiesced() (number uint64, is bool) {
 // Rests reports whether a quiesced task, which may have effects outside before its snapshots, has a snapshot that accounts
 // for those of all its incarnations. One that has stored none since a crash has not: its predecessor may have been ahead of the drain.
 func (c *Core) Rests() bool {
-	return c.KeepsState() == OwnState && c.cfg.Plan.Strategy.KeepsIDs() && (c.snapshots > 0 || c.followsDrain())
+	return c.KeepsState() == status.OwnState && c.cfg.Plan.Strategy.KeepsIDs() && (c.snapshots > 0 || c.followsDrain())
 }
 
 // followsDrain implements bolt.Task.Drained.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/askback/askback/internal/base/numeral"
-	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/web/layout"
 	"github.com/askback/askback/msgid"
@@ -33,7 +32,7 @@ var tones = []struct {
 }{{bad, "has a problem"}, {back, "is being restored"}, {held, "waits for a target"}, {lost, "unknown"}, {work, "works"}, {done, "complete"}}
 
 func toneOf(t *view.Task) tone {
-	switch state := cluster.TaskState(t.State); {
+	switch state := t.State; {
 	case state == "failed" || t.Problem != nil:
 		return bad
 	case state == "starting", state == "restoring", state == "restarting":

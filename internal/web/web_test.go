@@ -16,6 +16,8 @@ import (
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/browsertest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/web"
@@ -129,9 +131,10 @@ func big(tasks int) *source {
 	for i, alias := range r.Spec.Tasks() {
 		n := uint64(1_000_003 * (i + 1))
 		w.Tasks = append(w.Tasks, alias)
-		w.Heartbeat.Tasks = append(w.Heartbeat.Tasks, cluster.Task{
-			Alias: alias, State: "running", Incarnation: 2, Restarts: i, Consumed: n, Emitted: n + 1, Retained: i + 2, StateKeys: i + 9, Dead: uint64(i + 3), Dropped: uint64(i + 4), Late: uint64(i + 5),
-			Counters: cluster.Counters{Missed: n + 6, Replayed: n + 7, Snapshots: uint64(i + 8)},
+		w.Heartbeat.Tasks = append(w.Heartbeat.Tasks, status.Task{
+			Alias: alias, State: "running", Incarnation: 2, Restarts: i, Consumed: n, Emitted: n + 1, Retained: i + 2, StateKeys: i + 9,
+			Lost:     status.Lost{Dead: uint64(i + 3), Dropped: uint64(i + 4), Late: uint64(i + 5)},
+			Counters: recovery.Counters{Missed: n + 6, Replayed: n + 7, Snapshots: uint64(i + 8)},
 		})
 	}
 	s.topo.Workers = []cluster.WorkerStatus{w}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/status"
 )
 
 // SetMaxSteps sets after how many steps a run is taken for one that never comes to rest, until the returned function is
@@ -24,7 +25,9 @@ func Everywhere(t testing.TB, test func(t testing.TB, h *Harness)) { everywhere(
 func (h *Harness) OpenWindows(name string) (n int) {
 	h.t.Helper()
 	for _, s := range h.find(name) {
-		n += s.live.core.OpenWindows()
+		var t status.Task
+		s.live.core.Measure(&t)
+		n += t.OpenWindows
 	}
 	return n
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/msgid"
@@ -147,7 +148,7 @@ type host struct {
 
 	mu      sync.Mutex
 	records map[string]cluster.Change
-	state   cluster.TaskState // of tasks
+	state   status.State // of tasks
 }
 
 // host runs one until halt.
@@ -208,7 +209,7 @@ func (h *host) halt() {
 }
 
 // become sets the state of all tasks.
-func (h *host) become(state cluster.TaskState) {
+func (h *host) become(state status.State) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.state = state
@@ -226,7 +227,7 @@ func (h *host) heartbeat(nc *nats.Conn, p natscluster.Subjects) {
 			}
 			b := cluster.Heartbeat{Slot: c.Record.WorkerSlot(placed), PID: 1, Revision: c.Revision, Runtime: cluster.Runtime}
 			for _, alias := range placed.Tasks {
-				b.Tasks = append(b.Tasks, cluster.Task{Alias: alias, State: h.state})
+				b.Tasks = append(b.Tasks, status.Task{Alias: alias, State: h.state})
 			}
 			say(nc, p.WorkerHeartbeat(b.Slot), b)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
@@ -43,8 +44,8 @@ func Description() cluster.Description {
 	d.Workers = []cluster.WorkerStatus{
 		{Slot: one, State: "running", LastHeartbeat: time.Now(), Tasks: []msgid.Alias{alias("lines", 0), alias("split", 0), alias("count", 0)},
 			Process: &cluster.Process{Slot: one, PID: 17, Restarts: 4, Limits: "memory 64 MiB by RLIMIT_DATA"},
-			Heartbeat: &cluster.Heartbeat{Slot: one, PID: 17, Memory: 30 << 20, Build: build.Build{Version: "v1.1.0", Commit: "aaaaaaaaaaaa", Go: "go1"}, Tasks: []cluster.Task{
-				{Alias: alias("lines", 0), State: "RUNNING", Incarnation: 1, Done: 30, Total: 120},
+			Heartbeat: &cluster.Heartbeat{Slot: one, PID: 17, Memory: 30 << 20, Build: build.Build{Version: "v1.1.0", Commit: "aaaaaaaaaaaa", Go: "go1"}, Tasks: []status.Task{
+				{Alias: alias("lines", 0), State: "RUNNING", Incarnation: 1, Figures: status.Figures{Done: 30, Total: 120}},
 				{Alias: alias("split", 0), State: "RUNNING", Incarnation: 2, Consumed: 1234567, Counters: recovery.Counters{Consumed: 1234567, Missed: 5584, Replayed: 5584}},
 				{Alias: alias("count", 0), State: "RUNNING", Incarnation: 1, Blocked: "split.0>count.0", Error: "panic: \x1b[2Jhopeless\nstack"},
 			}}},

@@ -1,5 +1,6 @@
 // Package view defines the JSON that the commands of askback print with --json. It is a contract with other programs,
-// apart from the messages of package cluster, which may change with every version.
+// apart from the messages of package cluster, which may change with every version. Only
+// status.Figures is part of both, so that a new figure of a task is declared once.
 //
 //   - Names are in snake_case.
 //   - Times are RFC 3339 and end in "_at". Durations are numbers of seconds and end in "_seconds". Sizes end in "_bytes".

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -53,34 +54,53 @@ func TestSchema(t *testing.T) {
 	}
 }
 
-// schema describes each exported struct of these files, in Markdown.
+// schema describes each struct of the package, in Markdown.
 func schema(t *testing.T) string {
 	t.Helper()
-	var decls []ast.Decl
-	for _, name := range []string{"view.go", "top.go", "time.go", "keys.go"} {
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
-		if err != nil {
-			t.Fatal(err)
-		}
-		decls = append(decls, file.Decls...)
-	}
 	var b strings.Builder
-	for _, d := range decls {
-		decl, ok := d.(*ast.GenDecl)
-		if !ok || decl.Tok != token.TYPE {
-			continue
-		}
-		spec := decl.Specs[0].(*ast.TypeSpec)
-		object, ok := spec.Type.(*ast.StructType)
-		if !ok {
-			continue
-		}
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| field | type | |\n|---|---|---|\n", spec.Name.Name, oneLine(decl.Doc.Text()))
-		for _, f := range object.Fields.List {
-			b.WriteString(field(t, f))
+	for _, o := range objects(t, ".") {
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| field | type | |\n|---|---|---|\n", o.name, o.doc)
+		for _, f := range o.fields {
+			fields := []*ast.Field{f}
+			if len(f.Names) == 0 { // embedded from package status
+				all, name := objects(t, "../../status"), f.Type.(*ast.SelectorExpr).Sel.Name
+				fields = all[slices.IndexFunc(all, func(o object) bool { return o.name == name })].fields
+			}
+			for _, f := range fields {
+				b.WriteString(field(t, f))
+			}
 		}
 	}
 	return b.String()
+}
+
+type object struct {
+	name, doc string
+	fields    []*ast.Field
+}
+
+// objects returns the structs of the package in a directory, without those of its tests.
+func objects(t *testing.T, dir string) (all []object) {
+	t.Helper()
+	paths, _ := filepath.Glob(filepath.Join(dir, "*.go"))
+	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, d := range file.Decls {
+			if decl, ok := d.(*ast.GenDecl); ok && decl.Tok == token.TYPE {
+				spec := decl.Specs[0].(*ast.TypeSpec)
+				if s, ok := spec.Type.(*ast.StructType); ok {
+					all = append(all, object{spec.Name.Name, oneLine(decl.Doc.Text()), s.Fields.List})
+				}
+			}
+		}
+	}
+	return all
 }
 
 // field describes one field in a row of a table.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -72,7 +73,7 @@ func Standings(d *cluster.Description, now time.Time) []eventtime.Operator {
 		}
 		from[e.To] = append(from[e.To], e.From)
 	}
-	reported := map[msgid.Alias]*cluster.Task{}
+	reported := map[msgid.Alias]*status.Task{}
 	for i := range d.Workers {
 		if w := &d.Workers[i]; w.Heartbeat != nil && w.State != "silent" {
 			for j := range w.Heartbeat.Tasks {

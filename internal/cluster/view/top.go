@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/msgid"
 )
@@ -88,8 +89,8 @@ func (l *Load) hurts() []int {
 }
 
 // counted returns the tasks that have reported their counts. It leaves out a task that has yet to read them from its log.
-func counted(d *cluster.Description) map[msgid.Alias]*cluster.Task {
-	tasks := map[msgid.Alias]*cluster.Task{}
+func counted(d *cluster.Description) map[msgid.Alias]*status.Task {
+	tasks := map[msgid.Alias]*status.Task{}
 	if d == nil {
 		return tasks
 	}
@@ -100,7 +101,7 @@ func counted(d *cluster.Description) map[msgid.Alias]*cluster.Task {
 		}
 		for j := range w.Heartbeat.Tasks {
 			t := &w.Heartbeat.Tasks[j]
-			loading := (t.State == "starting" || t.State == "restoring" || t.State == "restarting") && t.Consumed+t.Emitted == 0
+			loading := (t.State == status.Starting || t.State == status.Restoring || t.State == status.Restarting) && t.Consumed+t.Emitted == 0
 			if !loading && slices.Contains(w.Tasks, t.Alias) {
 				tasks[t.Alias] = t
 			}
@@ -110,7 +111,7 @@ func counted(d *cluster.Description) map[msgid.Alias]*cluster.Task {
 }
 
 // growth returns how many tuples each operator has consumed and emitted between two moments, in the tasks that both have.
-func growth(before, now map[msgid.Alias]*cluster.Task) map[string][2]uint64 {
+func growth(before, now map[msgid.Alias]*status.Task) map[string][2]uint64 {
 	sums := map[string][2]uint64{}
 	for alias, t := range now {
 		if was := before[alias]; was != nil {

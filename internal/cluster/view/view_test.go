@@ -12,6 +12,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/msgid"
 )
@@ -19,7 +21,7 @@ import (
 var (
 	at       = time.Date(2026, 11, 21, 8, 0, 0, 0, time.UTC)
 	instance = cluster.Instance("words-3k9x2m7q")
-	failure  = &cluster.Failure{Task: msgid.Alias{Operator: "split", Index: 1}, MessageID: "lines.0>split.1#42", Tuple: `line="x"`, Cause: "no"}
+	failure  = &status.Failure{Task: msgid.Alias{Operator: "split", Index: 1}, MessageID: "lines.0>split.1#42", Tuple: `line="x"`, Cause: "no"}
 	lost     = []cluster.LostTuples{{Operator: "split", Dead: 2, Dropped: 5, Late: 7, DroppedLate: 3}}
 )
 
@@ -46,8 +48,8 @@ func description() *cluster.Description {
 	return &cluster.Description{Record: record(), Lost: lost, Workers: []cluster.WorkerStatus{{
 		Slot: slot, State: "running", LastHeartbeat: at, Tasks: []msgid.Alias{alias("split", 1), alias("lines", 0)},
 		Process: &cluster.Process{Slot: slot, PID: 17, Restarts: 2, Limits: "none"},
-		Heartbeat: &cluster.Heartbeat{PID: 17, Memory: 100, Sent: 7, Started: at, Tasks: []cluster.Task{
-			{Alias: alias("split", 1), State: cluster.StateFailed, Incarnation: 2, Dead: 2, Dropped: 5, Late: 7, DroppedLate: 3, Failure: failure, Error: "no", Retained: 10, Consumed: 1041, Emitted: 7, Counters: cluster.Counters{Consumed: 41},
+		Heartbeat: &cluster.Heartbeat{PID: 17, Memory: 100, Sent: 7, Started: at, Tasks: []status.Task{
+			{Alias: alias("split", 1), State: status.Failed, Incarnation: 2, Lost: status.Lost{Dead: 2, Dropped: 5, Late: 7, DroppedLate: 3}, Failure: failure, Error: "no", Retained: 10, Consumed: 1041, Emitted: 7, Counters: recovery.Counters{Consumed: 41},
 				Activity: []activity.Use{{Kind: activity.Busy, Time: 1500 * time.Millisecond, Share: 0.2}, {Kind: activity.Credit, Of: "sink", Time: time.Second, Share: 0.8}}},
 			{Alias: alias("split", 0), State: "running"}, // of an earlier assignment
 		}},
@@ -246,8 +248,10 @@ func TestRules(t *testing.T) {
 		if v.PkgPath() != reflect.TypeFor[view.List]().PkgPath() {
 			t.Errorf("%v is an internal type", v)
 		}
-		for i := range v.NumField() {
-			f := v.Field(i)
+		for _, f := range reflect.VisibleFields(v) {
+			if f.Anonymous && f.Type == reflect.TypeFor[status.Figures]() {
+				continue // its fields follow, and keep the rules as the view's own
+			}
 			key, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			timed := f.Type == reflect.TypeFor[time.Time]()
 			switch {

@@ -3,7 +3,6 @@ package worker
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/transport/natschan"
 )
 
@@ -25,7 +25,7 @@ func Recovered(r executor.Recovery) cluster.Event {
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 	cause := "unknown"
 	if r.Cause != nil {
-		cause = oneLine(r.Cause)
+		cause = status.OneLine(r.Cause)
 	}
 	var reprocessed *uint64
 	if !r.Uncounted {
@@ -70,14 +70,5 @@ func (w *worker) denied(err error) {
 		return
 	}
 	w.log.Error("denied by the server's permissions", zap.Error(err))
-	w.publish(cluster.Event{Kind: cluster.Denied, Text: oneLine(err)})
-}
-
-// maxLine bounds the text of an event in bytes.
-const maxLine = 1000
-
-// oneLine is an error without the stack of a panic, and of bounded length.
-func oneLine(err error) string {
-	text, _, _ := strings.Cut(fmt.Sprint(err), "\n")
-	return text[:min(len(text), maxLine)]
+	w.publish(cluster.Event{Kind: cluster.Denied, Text: status.OneLine(err)})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -83,10 +84,10 @@ func TestTupleError(t *testing.T) {
 	}()
 	s.until("ten tuples are dropped, and the other task has FAILED", func() bool {
 		tasks := s.heartbeat(0).Tasks
-		return len(tasks) == 3 && tasks[1].Dropped == 10 && tasks[2].State == cluster.StateFailed
+		return len(tasks) == 3 && tasks[1].Dropped == 10 && tasks[2].State == status.Failed
 	})
 	failed := s.heartbeat(0).Tasks[2]
-	want := cluster.Failure{Task: alias("strict", 0), MessageID: "numbers.0>strict.0#42", Cause: "a prime too many"}
+	want := status.Failure{Task: alias("strict", 0), MessageID: "numbers.0>strict.0#42", Cause: "a prime too many"}
 	if f := failed.Failure; f == nil || f.Task != want.Task || f.MessageID != want.MessageID || f.Cause != want.Cause || !strings.Contains(f.Tuple, "41") {
 		t.Errorf("the failure is %+v, want %+v with the tuple", f, want)
 	}

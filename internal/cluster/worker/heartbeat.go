@@ -3,21 +3,16 @@ package worker
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/build"
-	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
-	"github.com/askback/askback/msgid"
 )
 
 // sendHeartbeats publishes the worker's state, every cluster.HeartbeatEvery and whenever it has followed an assignment, and
@@ -77,39 +72,11 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 }
 
 // status is how the task stands, and whether it stands still as the order of a revision wants.
-func (m *member) status(still uint64) cluster.Task {
+func (m *member) status(still uint64) status.Task {
 	i := m.Info()
-	t := TaskOf(&i, m.Problem())
-	t.QuiescePositions, t.Proven = i.Stands(still), i.Proven
-	return t
-}
-
-// TaskOf returns the state of a task in the form of heartbeats.
-func TaskOf(i *executor.Info, p *health.Problem) cluster.Task {
-	t := cluster.Task{
-		Alias: i.Alias, State: cluster.TaskState(i.State.String()), Incarnation: i.Incarnation, Restarts: i.Restarts, Done: i.Done, Total: i.Total, Lag: i.Lag,
-		Retained: i.Retained, Blocked: i.Blocked, Counters: i.Counters, Consumed: i.Consumed, Emitted: i.Emitted, KeepsState: cluster.StateKind(i.KeepsState), HasSnapshot: i.HasSnapshot,
-		Activity: i.Activity, Appends: i.Appends, Queued: i.Queued, OpenWindows: i.OpenWindows, StateKeys: i.StateKeys, StateBytes: i.StateBytes,
-		Snapshots:  cluster.Snapshots{Bytes: i.Core.SnapshotBytes, Took: time.Duration(i.Core.SnapshotTicks) * time.Millisecond},
-		Recoveries: cluster.Recoveries(i.Recoveries), Snapshot: i.Snapshot,
-	}
-	t.Dead, t.Dropped, t.Late, t.DroppedLate = i.Lost.Dead, i.Lost.Dropped, i.Lost.Late, i.Lost.DroppedLate
-	if i.EventTime.Uses() {
-		t.EventTime = &i.EventTime
-	}
-	if i.State == executor.Failed {
-		t.Failure = failure(i.Alias, i.Err)
-	}
-	if i.Err != nil {
-		t.Error, t.Fenced = oneLine(i.Err), errors.Is(i.Err, checkpoint.ErrFenced)
-	}
-	if i.LogError != nil {
-		t.LogError = oneLine(i.LogError)
-	}
-	if t.Problem = p; p != nil {
-		p.Text = shorten(p.Text, maxCause)
-	}
-	return t
+	i.QuiescePositions = i.Stands(still)
+	i.Shorten()
+	return i.Task
 }
 
 // reportProblems publishes the problems of tasks that have begun since those that are known, and those that are over, without
@@ -137,36 +104,4 @@ func (w *worker) reportProblems(b *cluster.Heartbeat, known []health.Problem) []
 		w.publish(cluster.Event{Kind: cluster.TaskHealthy, Task: p.Task.String(), Text: text})
 	}
 	return now
-}
-
-// Bounds of a failure, in bytes.
-const (
-	maxTuple = 1000
-	maxCause = 2000
-)
-
-// failure returns the error of a task that has FAILED in the form of heartbeats.
-func failure(alias msgid.Alias, err error) *cluster.Failure {
-	f, near := &cluster.Failure{Task: alias}, ""
-	if e := (*bolt.TupleError)(nil); errors.As(err, &e) {
-		f.Step, f.Tuple, err = e.Step, shorten(e.Tuple, maxTuple), e.Err
-		if e.ID != (msgid.ID{}) {
-			f.MessageID = e.ID.String()
-		}
-		if e.Position != "" {
-			near = "near " + e.Position + " of the source: "
-		}
-	}
-	f.Cause = near + oneLine(err)
-	if p := (*bolt.PanicError)(nil); errors.As(err, &p) {
-		f.Cause = shorten(fmt.Sprintf("%spanic: %v\n%s", near, p.Value, p.Stack), maxCause)
-	}
-	return f
-}
-
-func shorten(text string, most int) string {
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + " …"
 }

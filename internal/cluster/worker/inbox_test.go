@@ -3,7 +3,6 @@ package worker
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"testing"
 	"time"
 
@@ -67,13 +66,3 @@ type accepting struct{ core.Env }
 
 func (accepting) Check(*cluster.Assignment) error { return nil }
 func (accepting) Apply(*cluster.Assignment)       { /* no task runs */ }
-
-// An error in an event is one line, and not long.
-func TestOneLine(t *testing.T) {
-	if got := oneLine(errors.New("panic: no\nstack")); got != "panic: no" {
-		t.Errorf("%q", got)
-	}
-	if got := oneLine(errors.New(string(bytes.Repeat([]byte("x"), 2*maxLine)))); len(got) != maxLine {
-		t.Errorf("%d bytes", len(got))
-	}
-}

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/internal/task/unsaved"
@@ -98,7 +99,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		OnProven:     env{w}.Heartbeat,
 		OnQuiesced:   env{w}.Heartbeat,
 		OnFailure: func(err error) {
-			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + oneLine(err)})
+			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + status.OneLine(err)})
 		},
 	}
 	if w.strategy.Keeps(t.Operator) {

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -97,7 +98,7 @@ func (w *worker) endWith(alias msgid.Alias, m *member) {
 			return
 		}
 		err := fmt.Errorf("killed, %s: the process ends, so that the task can start again", m.stuckText())
-		w.publish(cluster.Event{Kind: cluster.TaskStuck, Task: alias.String(), Text: oneLine(err)})
+		w.publish(cluster.Event{Kind: cluster.TaskStuck, Task: alias.String(), Text: status.OneLine(err)})
 		select {
 		case w.abandon <- err:
 		default: // it ends already
@@ -110,13 +111,13 @@ func (w *worker) onSpec(m *nats.Msg, ask cluster.SpecRequest) {
 	is := &w.launch.Spec
 	spec, err := Describe(w.builder.Override(ask.Parallel), is.Strategy, configOf(&is.Settings), is.FrameSize)
 	if err != nil {
-		w.refuse(m, cluster.CodeConflict, oneLine(err))
+		w.refuse(m, cluster.CodeConflict, status.OneLine(err))
 		return
 	}
 	spec.Name = is.Name
 	text, err := json.Marshal(spec)
 	if err != nil {
-		w.refuse(m, cluster.CodeInternal, oneLine(err))
+		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
 		return
 	}
 	w.answer(m, nats.Header{}, string(text))
@@ -134,11 +135,11 @@ func (w *worker) onProfile(m *nats.Msg, ask cluster.ProfileRequest) {
 	}
 	switch {
 	case errors.Is(err, profile.ErrQuery):
-		w.refuse(m, cluster.CodeBadRequest, oneLine(err))
+		w.refuse(m, cluster.CodeBadRequest, status.OneLine(err))
 	case errors.Is(err, profile.ErrBusy):
-		w.refuse(m, cluster.CodeConflict, fmt.Sprintf("worker %s: %s", w.launch.Slot, oneLine(err)))
+		w.refuse(m, cluster.CodeConflict, fmt.Sprintf("worker %s: %s", w.launch.Slot, status.OneLine(err)))
 	case err != nil:
-		w.refuse(m, cluster.CodeInternal, oneLine(err))
+		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
 	default:
 		w.answer(m, reply.Header, string(reply.Data))
 	}
@@ -161,7 +162,7 @@ func (w *worker) onKeys(m *nats.Msg, ask cluster.KeysRequest) {
 	reply.Sampled = of
 	text, err := json.Marshal(reply)
 	if err != nil {
-		w.refuse(m, cluster.CodeInternal, oneLine(err))
+		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
 		return
 	}
 	w.answer(m, nats.Header{}, string(text))
@@ -185,7 +186,7 @@ func (w *worker) onChannels(m *nats.Msg) {
 		err = natscluster.Pack(reply, w.nc.MaxPayload())
 	}
 	if err != nil {
-		w.refuse(m, cluster.CodeInternal, oneLine(err))
+		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
 		return
 	}
 	w.answer(m, reply.Header, string(reply.Data))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -55,7 +56,7 @@ func TestRescale(t *testing.T) {
 		t.Errorf("they stood still at %v, then at %v", stands, again)
 	}
 	for _, task := range s.heartbeat(0).Tasks {
-		if want := map[string]cluster.StateKind{"count": "keyed state"}[task.Alias.Operator]; task.KeepsState != want {
+		if want := map[string]status.StateKind{"count": "keyed state"}[task.Alias.Operator]; task.KeepsState != want {
 			t.Errorf("%s keeps %q, want %q", task.Alias, task.KeepsState, want)
 		}
 	}

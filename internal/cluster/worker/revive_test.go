@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -52,7 +53,7 @@ func testRevived(t *testing.T, strategy string, fail func() error) {
 		_, _ = worker.Run(ctx, b, launch)
 	}()
 	defer func() { stop(); <-ended }()
-	await := func(state cluster.TaskState) (found cluster.Task) {
+	await := func(state status.State) (found status.Task) {
 		s.until("strict.0 is "+string(state), func() bool {
 			for _, found = range s.heartbeat(0).Tasks {
 				if found.Alias.Operator == "strict" {
@@ -78,14 +79,14 @@ func testRevived(t *testing.T, strategy string, fail func() error) {
 		s.send(0, o)
 	}
 
-	first := await(cluster.StateFailed)
+	first := await(status.Failed)
 	activate(1)
-	if again := await(cluster.StateFailed); again.Incarnation <= first.Incarnation {
+	if again := await(status.Failed); again.Incarnation <= first.Incarnation {
 		t.Fatalf("after the activation it is reported as failed with incarnation %d, as before", again.Incarnation)
 	}
 	mended.Store(true)
 	activate(2)
-	if done := await(cluster.StateComplete); done.Consumed < 100 || done.Error != "" {
+	if done := await(status.Complete); done.Consumed < 100 || done.Error != "" {
 		t.Errorf("consumed %d of 100, with the error %q", done.Consumed, done.Error)
 	}
 }

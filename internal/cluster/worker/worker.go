@@ -44,21 +44,21 @@ func Run(ctx context.Context, b *topology.Builder, launch io.Reader) (exit int, 
 func run(ctx context.Context, b *topology.Builder, launch io.Reader, out io.Writer) (exit int, err error) {
 	l, err := readLaunch(launch)
 	if err != nil {
-		return status(err), err
+		return exitStatus(err), err
 	}
 	w, err := newWorker(b, l, out)
 	if err != nil {
-		return status(err), err
+		return exitStatus(err), err
 	}
 	err = w.run(ctx)
-	return status(err), err
+	return exitStatus(err), err
 }
 
 // tasks is a set of them.
 type tasks map[msgid.Alias]bool
 
-// status returns the exit status of an error.
-func status(err error) int {
+// exitStatus returns the exit status of an error.
+func exitStatus(err error) int {
 	switch {
 	case err == nil:
 		return cluster.ExitDone

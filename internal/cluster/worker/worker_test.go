@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -171,7 +172,7 @@ func TestInactive(t *testing.T) {
 	s.start(l)
 	s.until("all run", func() bool {
 		tasks := s.heartbeat(0).Tasks
-		return len(tasks) == 6 && !slices.ContainsFunc(tasks, func(t cluster.Task) bool { return t.State != "running" })
+		return len(tasks) == 6 && !slices.ContainsFunc(tasks, func(t status.Task) bool { return t.State != "running" })
 	})
 	time.Sleep(100 * time.Millisecond)
 	for _, task := range s.heartbeat(0).Tasks {

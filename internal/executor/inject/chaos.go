@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 )
@@ -139,8 +139,8 @@ func (c *Chaos) kill(run Run) bool {
 	plan := run.Plan()
 	for n, i := range run.Tasks() {
 		restoring[plan.Tasks[n]] = i.Recovering
-		ready = ready && !i.Recovering && (i.State == executor.Running || i.State == executor.Finishing || i.State == executor.Complete)
-		starting = starting || i.State == executor.Starting || i.State == executor.Restarting
+		ready = ready && !i.Recovering && (i.State == status.Running || i.State == status.Finishing || i.State == status.Complete)
+		starting = starting || i.State == status.Starting || i.State == status.Restarting
 		starved = starved || i.Starved != ""
 		consumed += i.Consumed
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker/core"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -204,13 +205,13 @@ func (wk *worker) heartbeat() {
 }
 
 // status is how a task stands.
-func (wk *worker) status(m *member) cluster.Task {
-	t := cluster.Task{Alias: m.alias, State: "running", Incarnation: msgid.Incarnation(m.incarnation), HasSnapshot: m.appended > 0}
+func (wk *worker) status(m *member) status.Task {
+	t := status.Task{Alias: m.alias, State: "running", Incarnation: msgid.Incarnation(m.incarnation), HasSnapshot: m.appended > 0}
 	switch {
 	case m.failed:
-		t.State, t.Error = cluster.StateFailed, "poison"
+		t.State, t.Error = status.Failed, "poison"
 	case m.complete:
-		t.State = cluster.StateComplete
+		t.State = status.Complete
 	}
 	if wk.quiesce > 0 && m.quiescedAt > 0 && wk.w.now >= m.quiescedAt {
 		t.QuiescePositions = uint64(m.appended)*2 + 1

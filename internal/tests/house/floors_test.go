@@ -53,7 +53,7 @@ var house = []string{
 	"internal/recovery/acker/tracking", "internal/recovery/acker", "internal/recovery/strategies",
 
 	// Tasks, and what runs them.
-	"internal/task", "internal/task/migrate", "internal/executor",
+	"internal/status", "internal/task", "internal/task/migrate", "internal/executor",
 	"internal/replay", "internal/sim", "stream/streamtest",
 
 	// The cluster: what its roles share.
@@ -111,19 +111,19 @@ var natsUsers = []string{
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are
 // free.
 var pure = map[string][]string{
-	"internal/cluster":                 {"msgid", "internal/base/build", "internal/recovery", "internal/status/health", "internal/status/activity", "internal/eventtime"},
+	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime"},
 	"internal/cluster/schedule":        {"msgid"},
 	"internal/cluster/lease":           {"internal/cluster"},
 	"internal/cluster/follow":          {"internal/cluster/lease"},
-	"internal/cluster/nimbus/core":     {"msgid", "internal/cluster", "internal/cluster/schedule", "internal/task/drain", "internal/status/health", "internal/base/numeral"},
+	"internal/cluster/nimbus/core":     {"msgid", "internal/status", "internal/cluster", "internal/cluster/schedule", "internal/task/drain", "internal/status/health", "internal/base/numeral"},
 	"internal/cluster/nimbus/loop":     {"internal/cluster", "internal/cluster/nimbus/core"},
 	"internal/cluster/supervisor/core": {"msgid", "internal/cluster"},
 	"internal/sim/clustersim": {
-		"msgid", "internal/sim/seeds", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/nimbus/core", "internal/cluster/nimbus/loop",
+		"msgid", "internal/status", "internal/sim/seeds", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/nimbus/core", "internal/cluster/nimbus/loop",
 		"internal/cluster/supervisor/core", "internal/cluster/worker/core",
 	},
 	"internal/cluster/worker/core": {"msgid", "internal/cluster"},
-	"internal/cluster/view":        {"msgid", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime"},
+	"internal/cluster/view":        {"msgid", "internal/status", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime"},
 }
 
 // testKits are for tests, which may import them from any floor. Other code may not, but for the places in

@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/schedule"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -37,11 +38,11 @@ type Core struct {
 type topology struct {
 	record         *cluster.Record
 	revision       uint64
-	workers        map[schedule.Slot]*worker          // one for each placement
-	lost           map[msgid.Alias]cluster.LostTuples // as heartbeats reported them
-	killAt         time.Time                          // as this process's clock runs: the wall's may jump
-	log            cluster.LogUse                     // as it was read last
-	quiescingSince time.Time                          // when it began to come to a standstill, likewise
+	workers        map[schedule.Slot]*worker   // one for each placement
+	lost           map[msgid.Alias]status.Lost // as heartbeats reported them
+	killAt         time.Time                   // as this process's clock runs: the wall's may jump
+	log            cluster.LogUse              // as it was read last
+	quiescingSince time.Time                   // when it began to come to a standstill, likewise
 }
 
 // A Write is the new state of a record.
@@ -119,7 +120,7 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 		delete(c.pending, w.Name)
 	}
 	if t == nil {
-		t = &topology{workers: map[schedule.Slot]*worker{}, lost: map[msgid.Alias]cluster.LostTuples{}}
+		t = &topology{workers: map[schedule.Slot]*worker{}, lost: map[msgid.Alias]status.Lost{}}
 		c.topologies[w.Name] = t
 	}
 	if t.record == nil || !t.record.KillAt.Equal(w.Record.KillAt) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -219,7 +220,7 @@ func TestFails(t *testing.T) {
 func TestFencedIsNotFailed(t *testing.T) {
 	w := newWorld(t, "a")
 	w.submit("words", 1)
-	w.state[count0], w.problem[count0], w.fenced[count0] = cluster.StateFailed, "task count.0: fenced", true
+	w.state[count0], w.problem[count0], w.fenced[count0] = status.Failed, "task count.0: fenced", true
 	w.pass(5 * time.Second)
 	if r := w.core.Record("words"); r.Status != cluster.Active {
 		t.Errorf("%s, %q", r.Status, r.Reason)
@@ -270,8 +271,8 @@ func TestFencedInItsOwnSlot(t *testing.T) {
 func TestFailureIsKept(t *testing.T) {
 	w := newWorld(t, "a")
 	w.submit("words", 1)
-	failure := &cluster.Failure{Task: count0, MessageID: "lines.0>count.0#7", Tuple: "word=x", Cause: "no"}
-	w.state[count0], w.problem[count0], w.failure[count0] = cluster.StateFailed, "task count.0 could not", failure
+	failure := &status.Failure{Task: count0, MessageID: "lines.0>count.0#7", Tuple: "word=x", Cause: "no"}
+	w.state[count0], w.problem[count0], w.failure[count0] = status.Failed, "task count.0 could not", failure
 	w.pass(cluster.HeartbeatEvery)
 	r := w.core.Record("words")
 	if r.Status != cluster.Failed || r.Failure == nil || *r.Failure != *failure || !strings.Contains(r.Reason, "task count.0 could not") {
@@ -306,7 +307,7 @@ func TestLostTuples(t *testing.T) {
 	}
 	w.eventTime = map[msgid.Alias]*eventtime.Progress{}
 	for _, alias := range all {
-		w.state[alias] = cluster.StateComplete
+		w.state[alias] = status.Complete
 		w.eventTime[alias] = &eventtime.Progress{Assigned: &eventtime.Assigned{Step: alias.Operator, Lateness: eventtime.Lateness{Behind: 7}}}
 	}
 	w.pass(2 * cluster.HeartbeatEvery)

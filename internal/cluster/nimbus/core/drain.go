@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task/drain"
 )
 
@@ -32,7 +33,7 @@ func (t *topology) quiesceTimeout() time.Duration {
 }
 
 // look returns where the tasks stand by the heartbeats that follow the record, and why not all stand still; "" if they do.
-func look(all []cluster.Task, missing string) (l drain.Look, why string) {
+func look(all []status.Task, missing string) (l drain.Look, why string) {
 	if missing != "" {
 		return nil, missing
 	}
@@ -41,7 +42,7 @@ func look(all []cluster.Task, missing string) (l drain.Look, why string) {
 	for i := range all {
 		its := &all[i]
 		at := its.QuiescePositions
-		if its.State == cluster.StateComplete {
+		if its.State == status.Complete {
 			at = drain.Ended
 		}
 		l[its.Alias.String()] = at
@@ -153,7 +154,7 @@ func (c *Core) advanceDrain(now time.Time, t *topology) *Write {
 	if r.Drain.Next == nil && missing == "" && (!drains(&r.Spec) || len(r.Spec.Versions) == 0) {
 		return t.drained(now)
 	}
-	if trial := r.Trial(); trial != 0 && missing == "" && !slices.ContainsFunc(all, func(its cluster.Task) bool { return its.Proven != trial }) {
+	if trial := r.Trial(); trial != 0 && missing == "" && !slices.ContainsFunc(all, func(its status.Task) bool { return its.Proven != trial }) {
 		next, d := t.change(), *r.Drain
 		d.Trial, next.Drain, next.Writer = 0, &d, ""
 		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: "the log was not drained: " + drain.Unchecked})

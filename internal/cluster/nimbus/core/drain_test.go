@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -98,7 +99,7 @@ func TestDeployAfterFailure(t *testing.T) {
 	w.until("released", released)
 	clear(w.stands)
 	fail := func() {
-		w.state[count0], w.problem[count0] = cluster.StateFailed, "no"
+		w.state[count0], w.problem[count0] = status.Failed, "no"
 		w.until("failed", func(r *cluster.Record) bool { return r.Status == cluster.Failed })
 		clear(w.state)
 	}
@@ -159,7 +160,7 @@ func TestDeployBesideCompleteTask(t *testing.T) {
 	lines := msgid.Alias{Operator: "lines"}
 	w.stand(7)
 	delete(w.stands, lines)
-	w.state[lines] = cluster.StateComplete
+	w.state[lines] = status.Complete
 	w.mustDeploy("c", nil)
 	w.until("switched", runs("c"))
 }

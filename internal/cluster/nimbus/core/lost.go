@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 )
 
 // countLost notes the counts of a heartbeat. A task that is being restored reports less for a moment, so the highest ones
@@ -11,7 +12,7 @@ import (
 func (t *topology) countLost(b *cluster.Heartbeat) {
 	for i := range b.Tasks {
 		its := &b.Tasks[i]
-		if now := cluster.LostBy(its); !now.None() {
+		if now := its.Lost; !cluster.LostBy(now).None() {
 			now.Raise(t.lost[its.Alias])
 			t.lost[its.Alias] = now
 		}
@@ -20,7 +21,7 @@ func (t *topology) countLost(b *cluster.Heartbeat) {
 
 // Lost returns the counts of a topology's operators that have lost or late tuples, and the error of the task that has failed, if
 // one has. Both are nil if there is no such topology.
-func (c *Core) Lost(name string) ([]cluster.LostTuples, *cluster.Failure) {
+func (c *Core) Lost(name string) ([]cluster.LostTuples, *status.Failure) {
 	t := c.topologies[name]
 	if t == nil {
 		return nil, nil
@@ -37,7 +38,7 @@ func (t *topology) lostTuples() (all []cluster.LostTuples) {
 		sum := t.lostBefore(o.Name)
 		for alias, l := range t.lost {
 			if alias.Operator == o.Name {
-				sum.Add(l)
+				sum.Add(cluster.LostBy(l))
 			}
 		}
 		if !sum.None() {

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
@@ -67,7 +68,7 @@ func TestResume(t *testing.T) {
 			t.Errorf("another %s: %v", name, err)
 		}
 	}
-	w.state[count0], w.problem[count0] = cluster.StateFailed, "task count.0 could not"
+	w.state[count0], w.problem[count0] = status.Failed, "task count.0 could not"
 	w.pass(cluster.HeartbeatEvery)
 	s, first, _, err := w.core.Admit(repaired)
 	if err != nil || !first || s.Instance != before.Instance {
@@ -122,7 +123,7 @@ func TestResumeOfEveryStatus(t *testing.T) {
 			w.write(x)
 		}, ""},
 		"failed": {func(w *world) {
-			w.state[count0], w.failure[count0] = cluster.StateFailed, &cluster.Failure{Task: count0, Cause: "no"}
+			w.state[count0], w.failure[count0] = status.Failed, &status.Failure{Task: count0, Cause: "no"}
 			w.pass(cluster.HeartbeatEvery)
 			delete(w.state, count0)
 			delete(w.failure, count0)
@@ -130,7 +131,7 @@ func TestResumeOfEveryStatus(t *testing.T) {
 		"killing": {func(w *world) { w.kill("words", time.Minute) }, cluster.CodeConflict},
 		"completed": {func(w *world) {
 			for _, alias := range w.core.Record("words").Spec.Tasks() {
-				w.state[alias] = cluster.StateComplete
+				w.state[alias] = status.Complete
 			}
 			w.pass(2 * cluster.HeartbeatEvery)
 		}, cluster.CodeConflict},

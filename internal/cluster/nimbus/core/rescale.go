@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task/drain"
 )
 
@@ -98,7 +99,7 @@ func (c *Core) checkRescale(t *topology, parallel map[string]int) error {
 }
 
 // taskStates returns how all tasks stand by the newest heartbeats, or why not.
-func (c *Core) taskStates(t *topology) (all []cluster.Task, missing string) {
+func (c *Core) taskStates(t *topology) (all []status.Task, missing string) {
 	for i := range t.record.Placement {
 		p := &t.record.Placement[i]
 		w := t.workers[slot(p)]
@@ -106,7 +107,7 @@ func (c *Core) taskStates(t *topology) (all []cluster.Task, missing string) {
 			return nil, "worker " + slot(p).String() + " has sent no heartbeat yet"
 		}
 		for _, alias := range p.Tasks {
-			k := slices.IndexFunc(w.heartbeat.Tasks, func(its cluster.Task) bool { return its.Alias == alias })
+			k := slices.IndexFunc(w.heartbeat.Tasks, func(its status.Task) bool { return its.Alias == alias })
 			if k < 0 || w.heartbeat.Tasks[k].Incarnation == 0 {
 				return nil, "task " + alias.String() + " has yet to begin"
 			}
@@ -129,7 +130,7 @@ func (t *topology) unplaced() int {
 }
 
 // rescaleObstacle returns why the numbers of tasks cannot change, with the operator, or "".
-func rescaleObstacle(spec *cluster.Spec, all []cluster.Task, parallel map[string]int) string {
+func rescaleObstacle(spec *cluster.Spec, all []status.Task, parallel map[string]int) string {
 	for i := range all {
 		its := &all[i]
 		_, changes := parallel[its.Alias.Operator]
@@ -137,9 +138,9 @@ func rescaleObstacle(spec *cluster.Spec, all []cluster.Task, parallel map[string
 			changes = false
 		}
 		switch {
-		case its.State == cluster.StateFinishing || its.State == cluster.StateComplete:
+		case its.State == status.Finishing || its.State == status.Complete:
 			return fmt.Sprintf("task %s has come to its end: a topology that ends cannot change any more", its.Alias)
-		case its.KeepsState == cluster.AnchoredState:
+		case its.KeepsState == status.Anchored:
 			return fmt.Sprintf("operator %s has %s: its topology cannot go on under another", its.Alias.Operator, its.KeepsState)
 		case changes && its.KeepsState != "":
 			return fmt.Sprintf("operator %s keeps %s, which cannot be divided anew: only operators that keep nothing can have another number of tasks", its.Alias.Operator, its.KeepsState)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -182,7 +183,7 @@ func TestRescaleGivenUp(t *testing.T) {
 	}
 	// A task that comes to its end while the others come to a standstill.
 	w.rescale(4)
-	w.state[msgid.Alias{Operator: "lines"}] = cluster.StateComplete
+	w.state[msgid.Alias{Operator: "lines"}] = status.Complete
 	w.pass(cluster.HeartbeatEvery)
 	if r := w.core.Record("words"); r.Rescale != nil || !strings.Contains(r.Reason, "lines.0 has come to its end") {
 		t.Errorf("%+v", r)
@@ -219,7 +220,7 @@ func TestRescaleRefused(t *testing.T) {
 		"with workers":     {parallel: map[string]int{"split": 3}, workers: 3, code: cluster.CodeBadRequest, text: "one after the other"},
 		"another strategy": {adjust: func(s *cluster.Spec) { s.Strategy = "barrier" }, code: cluster.CodeConflict, text: "only with backtrack"},
 		"direct":           {adjust: func(s *cluster.Spec) { s.Edges[0].Grouping = "direct" }, code: cluster.CodeConflict, text: "by Direct"},
-		"anchored sink":    {before: func(w *world) { w.keeps["count"] = cluster.AnchoredState }, code: cluster.CodeConflict, text: "operator count"},
+		"anchored sink":    {before: func(w *world) { w.keeps["count"] = status.Anchored }, code: cluster.CodeConflict, text: "operator count"},
 		"its own state":    {before: func(w *world) { w.keeps["split"] = "state of its own" }, code: cluster.CodeConflict, text: "state of its own"},
 		"end of input":     {before: func(w *world) { w.state[msgid.Alias{Operator: "lines"}] = "complete" }, code: cluster.CodeConflict, text: "come to its end"},
 		"killing":          {before: func(w *world) { w.kill("words", time.Minute) }, code: cluster.CodeConflict, text: "cannot change"},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 )
 
 // changeStatus returns the changes of status that follow from the time and from the workers' heartbeats.
@@ -59,7 +60,7 @@ func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
 const maxReason = 2000
 
 // failureReason returns why a topology cannot go on, "" if it can; and the error of the task that has failed, if one has.
-func (t *topology) failureReason() (reason string, failure *cluster.Failure) {
+func (t *topology) failureReason() (reason string, failure *status.Failure) {
 	for i := range t.record.Placement {
 		p := &t.record.Placement[i]
 		w := t.workers[slot(p)]
@@ -70,7 +71,7 @@ func (t *topology) failureReason() (reason string, failure *cluster.Failure) {
 			continue
 		}
 		for _, now := range w.heartbeat.Tasks {
-			if now.State == cluster.StateFailed && slices.Contains(p.Tasks, now.Alias) && !now.Fenced {
+			if now.State == status.Failed && slices.Contains(p.Tasks, now.Alias) && !now.Fenced {
 				return shorten(taskFailure(&now)), now.Failure
 			}
 		}
@@ -85,7 +86,7 @@ func (t *topology) clearStartFailures() {
 	}
 }
 
-func taskFailure(now *cluster.Task) string {
+func taskFailure(now *status.Task) string {
 	if strings.Contains(now.Error, now.Alias.String()) {
 		return now.Error
 	}
@@ -110,8 +111,8 @@ func (c *Core) complete(t *topology) bool {
 			return false
 		}
 		for _, alias := range p.Tasks {
-			if !slices.ContainsFunc(w.heartbeat.Tasks, func(its cluster.Task) bool {
-				return its.Alias == alias && its.State == cluster.StateComplete
+			if !slices.ContainsFunc(w.heartbeat.Tasks, func(its status.Task) bool {
+				return its.Alias == alias && its.State == status.Complete
 			}) {
 				return false
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
@@ -274,7 +275,7 @@ func life(w *world) {
 	w.ask("kill again", x, r, err)
 
 	for _, alias := range w.core.Record("words").Spec.Tasks() {
-		w.state[alias] = cluster.StateComplete
+		w.state[alias] = status.Complete
 	}
 	w.pass(time.Second)
 	w.show("words")
@@ -374,8 +375,8 @@ func failures(w *world) {
 	w.ask("activate", x, r, err)
 	w.pass(time.Second)
 	w.lost[count0] = [4]uint64{2, 3}
-	w.state[count0], w.problem[count0] = cluster.StateFailed, "no"
-	w.failure[count0] = &cluster.Failure{Task: count0, Cause: "no"}
+	w.state[count0], w.problem[count0] = status.Failed, "no"
+	w.failure[count0] = &status.Failure{Task: count0, Cause: "no"}
 	w.pass(time.Second)
 	x, r, err = w.core.Activate(w.now, "words", false)
 	w.ask("deactivate", x, r, err)
@@ -439,10 +440,10 @@ func rescale(w *world) {
 	x, r, err := w.core.Activate(w.now, "words", false)
 	w.ask("deactivate", x, r, err)
 	w.pass(time.Second)
-	w.state[count0] = cluster.StateFinishing
+	w.state[count0] = status.Finishing
 	w.pass(time.Second)
 	ask(map[string]int{"split": 2}, 2, 0)
-	w.state[count0] = cluster.StateFailed
+	w.state[count0] = status.Failed
 	w.pass(time.Second)
 	ask(map[string]int{"split": 2}, 2, 0)
 }
@@ -452,7 +453,7 @@ func resume(w *world) {
 	w.add(cluster.Host{Name: "a", Slots: 2})
 	w.pass(time.Second)
 	w.submit("words", 2)
-	w.state[count0], w.problem[count0], w.failure[count0] = cluster.StateFailed, "no", &cluster.Failure{Task: count0, Cause: "no"}
+	w.state[count0], w.problem[count0], w.failure[count0] = status.Failed, "no", &status.Failure{Task: count0, Cause: "no"}
 	w.pass(time.Second)
 	clear(w.state)
 	for n, by := range []string{"bob", ""} {
@@ -502,7 +503,7 @@ func others(w *world) {
 
 	// A worker of the first instance, and a supervisor that reports another's worker, are not the second's.
 	w.dead[r0(w, "words").String()] = true
-	w.core.WorkerHeartbeat(w.now, &cluster.Heartbeat{Slot: slot, PID: 1, Tasks: []cluster.Task{{Alias: count0, State: cluster.StateFailed, Error: "old"}}})
+	w.core.WorkerHeartbeat(w.now, &cluster.Heartbeat{Slot: slot, PID: 1, Tasks: []status.Task{{Alias: count0, State: status.Failed, Error: "old"}}})
 	w.core.WorkerKeepalive(w.now, slot, cluster.KeepaliveOf(time.Time{}))
 	w.process["old"] = cluster.Process{Slot: slot, State: cluster.ProcessFailed, Error: "old"}
 	w.pass(2 * time.Second)
@@ -667,22 +668,22 @@ func moments(w *world) {
 
 	w.story.line("a worker reports tasks that are placed elsewhere")
 	moved := r0(w, "words")
-	foreign := cluster.Task{Alias: msgid.Alias{Operator: "lines"}, State: cluster.StateFailed, Error: "old", HasSnapshot: true, Problem: &health.Problem{Task: msgid.Alias{Operator: "lines"}, Kind: health.Call, Text: "old"}}
-	w.core.WorkerHeartbeat(w.now, &cluster.Heartbeat{Slot: moved, PID: 1, Revision: w.revision, Tasks: []cluster.Task{foreign}})
+	foreign := status.Task{Alias: msgid.Alias{Operator: "lines"}, State: status.Failed, Error: "old", HasSnapshot: true, Problem: &health.Problem{Task: msgid.Alias{Operator: "lines"}, Kind: health.Call, Text: "old"}}
+	w.core.WorkerHeartbeat(w.now, &cluster.Heartbeat{Slot: moved, PID: 1, Revision: w.revision, Tasks: []status.Task{foreign}})
 	w.settle()
 	w.show("words")
 	w.pass(time.Second)
 
 	w.story.line("all tasks are complete, as an earlier assignment wanted them")
 	for _, alias := range w.core.Record("words").Spec.Tasks() {
-		w.state[alias] = cluster.StateComplete
+		w.state[alias] = status.Complete
 	}
 	level("words")
 	for i := range w.core.Record("words").Placement {
 		p := &w.core.Record("words").Placement[i]
 		b := &cluster.Heartbeat{Slot: w.core.Record("words").WorkerSlot(p), PID: 1, Revision: w.revision - 1}
 		for _, alias := range p.Tasks {
-			b.Tasks = append(b.Tasks, cluster.Task{Alias: alias, State: cluster.StateComplete})
+			b.Tasks = append(b.Tasks, status.Task{Alias: alias, State: status.Complete})
 		}
 		w.core.WorkerHeartbeat(w.now, b)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
@@ -35,31 +36,31 @@ type world struct {
 	revision  uint64
 	records   map[string]cluster.Change
 	hosts     map[string]cluster.Host
-	silent    map[string]bool                   // hosts, with their workers
-	servers   map[string]bool                   // NATS servers that are heard
-	apart     bool                              // hosts send heartbeats at different moments
-	state     map[msgid.Alias]cluster.TaskState // of tasks; "" is running
-	problem   map[msgid.Alias]string            // errors of tasks
+	silent    map[string]bool              // hosts, with their workers
+	servers   map[string]bool              // NATS servers that are heard
+	apart     bool                         // hosts send heartbeats at different moments
+	state     map[msgid.Alias]status.State // of tasks; "" is running
+	problem   map[msgid.Alias]string       // errors of tasks
 	unwell    map[msgid.Alias]*health.Problem
 	fenced    map[msgid.Alias]bool
-	failure   map[msgid.Alias]*cluster.Failure
+	failure   map[msgid.Alias]*status.Failure
 	lost      map[msgid.Alias][4]uint64           // dead and dropped tuples
 	eventTime map[msgid.Alias]*eventtime.Progress // nil: it has none
 	dead      map[string]bool                     // workers that send no heartbeats, by slot, and supervisors, by name
 	process   map[string]cluster.Process          // states that supervisors report of workers, by slot
 	events    []cluster.Event
-	story     *story                       // nil: it is not written down
-	keeps     map[string]cluster.StateKind // the state that operators keep
-	stands    map[msgid.Alias]uint64       // where tasks stand still when they are to
-	rooted    bool                         // all tasks have snapshots of their own
+	story     *story                      // nil: it is not written down
+	keeps     map[string]status.StateKind // the state that operators keep
+	stands    map[msgid.Alias]uint64      // where tasks stand still when they are to
+	rooted    bool                        // all tasks have snapshots of their own
 }
 
 func newWorld(f fatal, hosts ...string) *world {
 	w := &world{
 		fatal: f, now: time.Date(2026, 11, 21, 8, 0, 0, 0, time.UTC), pid: 1, records: map[string]cluster.Change{}, hosts: map[string]cluster.Host{},
-		silent: map[string]bool{}, state: map[msgid.Alias]cluster.TaskState{}, problem: map[msgid.Alias]string{}, unwell: map[msgid.Alias]*health.Problem{}, fenced: map[msgid.Alias]bool{},
-		failure: map[msgid.Alias]*cluster.Failure{}, lost: map[msgid.Alias][4]uint64{}, dead: map[string]bool{},
-		process: map[string]cluster.Process{}, keeps: map[string]cluster.StateKind{}, stands: map[msgid.Alias]uint64{},
+		silent: map[string]bool{}, state: map[msgid.Alias]status.State{}, problem: map[msgid.Alias]string{}, unwell: map[msgid.Alias]*health.Problem{}, fenced: map[msgid.Alias]bool{},
+		failure: map[msgid.Alias]*status.Failure{}, lost: map[msgid.Alias][4]uint64{}, dead: map[string]bool{},
+		process: map[string]cluster.Process{}, keeps: map[string]status.StateKind{}, stands: map[msgid.Alias]uint64{},
 	}
 	w.detection = cluster.MostDetection
 	w.lead()
@@ -149,7 +150,8 @@ func (w *world) heartbeat(name string) {
 				if state == "" {
 					state = "running"
 				}
-				t := cluster.Task{Alias: alias, State: state, Error: w.problem[alias], Fenced: w.fenced[alias], Failure: w.failure[alias], Dead: w.lost[alias][0], Dropped: w.lost[alias][1], Late: w.lost[alias][2], DroppedLate: w.lost[alias][3],
+				t := status.Task{Alias: alias, State: state, Error: w.problem[alias], Fenced: w.fenced[alias], Failure: w.failure[alias],
+					Lost:        status.Lost{Dead: w.lost[alias][0], Dropped: w.lost[alias][1], Late: w.lost[alias][2], DroppedLate: w.lost[alias][3]},
 					Incarnation: 1, Consumed: consumedEach, KeepsState: w.keeps[alias.Operator], HasSnapshot: w.rooted}
 				t.Problem, t.EventTime = w.unwell[alias], w.eventTime[alias]
 				t.Emitted = 10

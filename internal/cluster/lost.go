@@ -1,16 +1,6 @@
 package cluster
 
-import "github.com/askback/askback/msgid"
-
-// A Failure is the error with which a task has failed for good: bolt.TupleError in the form that records and heartbeats
-// carry. Its texts are shortened.
-type Failure struct {
-	Task      msgid.Alias `json:"task"`                 // Task.Operator is the operator
-	Step      string      `json:"step,omitempty"`       // of a fused operator
-	MessageID string      `json:"message_id,omitempty"` // of the tuple, such as split.0>count.1#42; "" if no tuple is at fault
-	Tuple     string      `json:"tuple,omitempty"`      // its fields, shortened
-	Cause     string      `json:"cause"`
-}
+import "github.com/askback/askback/internal/status"
 
 // LostTuples counts the tuples that an operator could not process and whose loss its program declares, and those that came late.
 type LostTuples struct {
@@ -22,7 +12,7 @@ type LostTuples struct {
 }
 
 // LostBy returns the counts of a task.
-func LostBy(t *Task) LostTuples {
+func LostBy(t status.Lost) LostTuples {
 	return LostTuples{Dead: t.Dead, Dropped: t.Dropped, Late: t.Late, DroppedLate: t.DroppedLate}
 }
 
@@ -35,12 +25,6 @@ func (l *LostTuples) Add(other LostTuples) {
 	l.Dropped += other.Dropped
 	l.Late += other.Late
 	l.DroppedLate += other.DroppedLate
-}
-
-// Raise takes the higher one of each count of the same task.
-func (l *LostTuples) Raise(to LostTuples) {
-	l.Dead, l.Dropped = max(l.Dead, to.Dead), max(l.Dropped, to.Dropped)
-	l.Late, l.DroppedLate = max(l.Late, to.Late), max(l.DroppedLate, to.DroppedLate)
 }
 
 // SumLost adds up the counts of a topology's operators.

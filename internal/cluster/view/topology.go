@@ -1,0 +1,204 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/msgid"
+)
+
+// A Topology is the decisions about one topology: the answer to kill, activate, rebalance and other commands.
+type Topology struct {
+	Name              string           `json:"name"`
+	Instance          cluster.Instance `json:"instance"`
+	Status            cluster.Status   `json:"status"`
+	StatusChangedAt   time.Time        `json:"status_changed_at"`
+	Reason            string           `json:"reason,omitempty"`
+	Failure           *Failure         `json:"failure,omitempty"`
+	SubmittedAt       time.Time        `json:"submitted_at"`
+	SubmittedBy       string           `json:"submitted_by,omitempty"`
+	LastRequest       *Request         `json:"last_request,omitempty"` // the last one that changed it; left out in a cluster without credentials
+	KillAt            time.Time        `json:"kill_at,omitzero"`
+	Plan              string           `json:"plan"`
+	Strategy          string           `json:"strategy"`
+	Durability        string           `json:"durability"`
+	Program           Program          `json:"program"`
+	Workers           int              `json:"workers"` // number requested
+	Tags              []string         `json:"tags,omitempty"`
+	Shortage          string           `json:"shortage,omitempty"`
+	DeadTuples        *uint64          `json:"dead_tuples,omitempty"` // left out where it is not known: describe has it
+	DroppedTuples     *uint64          `json:"dropped_tuples,omitempty"`
+	LateTuples        *uint64          `json:"late_tuples,omitempty"`
+	DroppedLateTuples *uint64          `json:"dropped_late_tuples,omitempty"`
+	Operators         []Operator       `json:"operators"`
+	Edges             []Edge           `json:"edges"`
+	Placement         []Placement      `json:"placement"`
+	LogLevel          *LogLevel        `json:"log_level,omitempty"` // left out: info
+	Rescale           *Rescale         `json:"rescale,omitempty"`   // other numbers of tasks, as soon as it has quiesced
+	Drain             *Drain           `json:"drain,omitempty"`     // a deploy is under way: its spouts read nothing new
+}
+
+// A Request is what a user has asked for.
+type Request struct {
+	Verb string    `json:"verb"` // kill, activate, deactivate, rebalance, log-level
+	By   string    `json:"by"`   // name of the user, or public key
+	At   time.Time `json:"at"`
+}
+
+// A Program is the executable of a topology.
+type Program struct {
+	SHA256    string   `json:"sha256"`
+	SizeBytes int64    `json:"size_bytes"`
+	Args      []string `json:"args,omitempty"`
+	Secrets   []string `json:"secrets,omitempty"` // names only
+}
+
+// An Operator is one operator of a topology.
+type Operator struct {
+	Name              string  `json:"name"`
+	Kind              string  `json:"kind"` // spout, bolt, system
+	Tasks             int     `json:"tasks"`
+	CPUPercent        int64   `json:"cpu_percent,omitempty"`  // of one core, for each task
+	MemoryBytes       int64   `json:"memory_bytes,omitempty"` // for each task
+	DeadTuples        *uint64 `json:"dead_tuples,omitempty"`  // left out where it is not known: describe has it
+	DroppedTuples     *uint64 `json:"dropped_tuples,omitempty"`
+	LateTuples        *uint64 `json:"late_tuples,omitempty"`
+	DroppedLateTuples *uint64 `json:"dropped_late_tuples,omitempty"`
+	// Tuples and marks of all its tasks in all processes, each once; left out until the topology is complete.
+	ConsumedTuples *uint64    `json:"consumed_tuples,omitempty"`
+	EmittedTuples  *uint64    `json:"emitted_tuples,omitempty"`
+	Activity       []Activity `json:"activity,omitempty"` // what its tasks do with their time, the largest share first; left out where it is not known: describe has it
+}
+
+// An Edge is one subscription.
+type Edge struct {
+	From     string `json:"from"`
+	Stream   string `json:"stream,omitempty"` // left out: the default stream
+	To       string `json:"to"`
+	Grouping string `json:"grouping"`
+}
+
+// A Placement is the tasks of one worker.
+type Placement struct {
+	Supervisor string        `json:"supervisor"`
+	Slot       int           `json:"slot"`
+	Tasks      []msgid.Alias `json:"tasks"`
+}
+
+// A LogLevel is how much workers log, until a moment.
+type LogLevel struct {
+	Name   string    `json:"name"`
+	EndsAt time.Time `json:"ends_at"`
+}
+
+// A Rescale is a change of numbers of tasks that is under way.
+type Rescale struct {
+	Instance cluster.Instance `json:"instance"`
+	BeganAt  time.Time        `json:"began_at"`
+	Tasks    map[string]int   `json:"tasks"` // by operator
+}
+
+// A Drain is under way, before a program takes over or until all of its tasks have begun.
+type Drain struct {
+	BeganAt    time.Time `json:"began_at"`
+	NextSHA256 string    `json:"next_sha256,omitempty"` // of the program that waits; left out: it has taken over
+}
+
+// OfRecord returns the view of a record. It has no counts of lost tuples unless the topology is complete: while it runs, only
+// its tasks know them.
+func OfRecord(r *cluster.Record) *Topology {
+	return ofRecord(r, r.LostTuples, r.Status == cluster.Completed)
+}
+
+func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topology {
+	v := &Topology{
+		Name: r.Spec.Name, Instance: r.Instance, Status: r.Status, StatusChangedAt: r.Since, Reason: r.Reason, Failure: ofFailure(r.Failure),
+		SubmittedAt: r.Submitted, SubmittedBy: r.By, KillAt: r.KillAt, Plan: PlanID(r.Plan()), Strategy: r.Spec.Strategy, Durability: r.Durability,
+		Program: Program{SHA256: r.Artefact.SHA256, SizeBytes: r.Artefact.Size, Args: r.Args, Secrets: r.Sealed.List()},
+		Workers: r.Workers, Tags: r.Tags, Shortage: r.Shortage, Operators: []Operator{}, Edges: []Edge{}, Placement: []Placement{},
+	}
+	for i := range r.Spec.Operators {
+		v.Operators = append(v.Operators, ofOperator(&r.Spec.Operators[i]))
+	}
+	if known {
+		v.count(lost)
+	}
+	for i := range r.Totals {
+		sum := &r.Totals[i]
+		if o := v.operator(sum.Operator); o != nil {
+			o.ConsumedTuples, o.EmittedTuples = &sum.Consumed, &sum.Emitted
+		}
+	}
+	for _, e := range r.Spec.Edges {
+		v.Edges = append(v.Edges, Edge{From: e.From, Stream: e.Stream, To: e.To, Grouping: e.Grouping})
+	}
+	if last := r.Last; last != nil {
+		v.LastRequest = &Request{Verb: last.Verb, By: last.By, At: last.At}
+	}
+	for _, p := range r.Placement {
+		v.Placement = append(v.Placement, Placement{Supervisor: p.Supervisor, Slot: p.Slot, Tasks: p.Tasks})
+	}
+	if r.Level.Name != "" {
+		v.LogLevel = &LogLevel{Name: r.Level.Name, EndsAt: r.Level.Until}
+	}
+	if d := r.Drain; d != nil {
+		if v.Drain = (&Drain{BeganAt: d.Since}); d.Next != nil {
+			v.Drain.NextSHA256 = d.Next.Artefact.SHA256
+		}
+	}
+	if s := r.Rescale; s != nil {
+		v.Rescale = &Rescale{Instance: s.Instance, BeganAt: s.Since, Tasks: s.Spec.Parallelism(nil)}
+	}
+	return v
+}
+
+// DrainText describes the drain that is under way in a topology; "" if there is none.
+func DrainText(r *cluster.Record) string {
+	switch {
+	case r.Next() != nil:
+		return fmt.Sprintf("it is being drained for program %.12s", r.Next().Artefact.SHA256)
+	case r.Drain != nil:
+		return "its spouts read no new input until all tasks of its new program have caught up"
+	}
+	return ""
+}
+
+// PlanID returns the text form of a plan's id.
+func PlanID(id uint64) string { return fmt.Sprintf("%016x", id) }
+
+// count sets the counts of lost tuples.
+func (v *Topology) count(lost []cluster.LostTuples) {
+	all := cluster.SumLost(lost)
+	v.DeadTuples, v.DroppedTuples, v.LateTuples, v.DroppedLateTuples = &all.Dead, &all.Dropped, &all.Late, &all.DroppedLate
+	for i := range v.Operators {
+		o, its := &v.Operators[i], cluster.LostTuples{}
+		for _, l := range lost {
+			if l.Operator == o.Name {
+				its = l
+			}
+		}
+		o.DeadTuples, o.DroppedTuples, o.LateTuples, o.DroppedLateTuples = &its.Dead, &its.Dropped, &its.Late, &its.DroppedLate
+	}
+}
+
+// operator returns the operator of that name, or nil.
+func (v *Topology) operator(name string) *Operator {
+	i := slices.IndexFunc(v.Operators, func(o Operator) bool { return o.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return &v.Operators[i]
+}
+
+func ofOperator(o *cluster.Operator) Operator {
+	v := Operator{Name: o.Name, Kind: "bolt", Tasks: o.Parallel, CPUPercent: o.CPU, MemoryBytes: o.Memory}
+	switch {
+	case o.System:
+		v.Kind = "system"
+	case o.Spout:
+		v.Kind = "spout"
+	}
+	return v
+}

@@ -1,0 +1,66 @@
+package status
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/msgid"
+)
+
+// A Failure is the error with which a task has failed for good: bolt.TupleError in the form that records and heartbeats
+// carry. Its texts are shortened.
+type Failure struct {
+	Task      msgid.Alias `json:"task"`                 // Task.Operator is the operator
+	Step      string      `json:"step,omitempty"`       // of a fused operator
+	MessageID string      `json:"message_id,omitempty"` // of the tuple, such as split.0>count.1#42; "" if no tuple is at fault
+	Tuple     string      `json:"tuple,omitempty"`      // its fields, shortened
+	Cause     string      `json:"cause"`
+}
+
+// Bounds of texts, in bytes.
+const (
+	maxLine  = 1000
+	maxTuple = 1000
+	maxCause = 2000
+)
+
+// FailureOf returns the error of a task that has FAILED in the form of heartbeats.
+func FailureOf(alias msgid.Alias, err error) *Failure {
+	f, near := &Failure{Task: alias}, ""
+	if e := (*bolt.TupleError)(nil); errors.As(err, &e) {
+		f.Step, f.Tuple, err = e.Step, shorten(e.Tuple, maxTuple), e.Err
+		if e.ID != (msgid.ID{}) {
+			f.MessageID = e.ID.String()
+		}
+		if e.Position != "" {
+			near = "near " + e.Position + " of the source: "
+		}
+	}
+	f.Cause = near + OneLine(err)
+	if p := (*bolt.PanicError)(nil); errors.As(err, &p) {
+		f.Cause = shorten(fmt.Sprintf("%spanic: %v\n%s", near, p.Value, p.Stack), maxCause)
+	}
+	return f
+}
+
+// OneLine returns an error without the stack of a panic, and of bounded length.
+func OneLine(err error) string {
+	text, _, _ := strings.Cut(fmt.Sprint(err), "\n")
+	return text[:min(len(text), maxLine)]
+}
+
+// Shorten bounds the text of the task's problem, for a heartbeat. Its other texts are made short.
+func (t *Task) Shorten() {
+	if t.Problem != nil {
+		t.Problem.Text = shorten(t.Problem.Text, maxCause)
+	}
+}
+
+func shorten(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + " …"
+}

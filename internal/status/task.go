@@ -1,0 +1,113 @@
+package status
+
+import (
+	"time"
+
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status/activity"
+	"github.com/askback/askback/internal/status/health"
+	"github.com/askback/askback/msgid"
+)
+
+// A Task is how one task stands. Its JSON is that of heartbeats.
+type Task struct {
+	Alias       msgid.Alias       `json:"alias"`
+	State       State             `json:"state"`
+	Incarnation msgid.Incarnation `json:"incarnation"`
+	Restarts    int               `json:"restarts"`
+	Figures
+
+	// Of all incarnations in all processes, each tuple once. Consumed and Emitted include the marks
+	// between tuples: ends of inputs, barriers.
+	Consumed uint64 `json:"consumed"`
+	Emitted  uint64 `json:"emitted"`
+	Lost
+
+	// Of all incarnations in this process, repeated work included.
+	Counters   recovery.Counters `json:"counters"`
+	Snapshots  Snapshots         `json:"snapshots,omitzero"`
+	Recoveries Recoveries        `json:"recoveries,omitzero"`
+	Activity   []activity.Use    `json:"activity,omitempty"` // what it did with its time
+	Appends    activity.Latency  `json:"appends,omitzero"`   // until determinants were durable
+
+	// What it holds just now.
+	Retained    int                 `json:"retained"`               // bytes kept for resending
+	Queued      int                 `json:"queued,omitempty"`       // bytes yet to be consumed
+	OpenWindows int                 `json:"open_windows,omitempty"` // see eventtime.Windower
+	EventTime   *eventtime.Progress `json:"event_time,omitempty"`   // nil: it has met none
+
+	// Its state, as of the last snapshot.
+	KeepsState  StateKind `json:"keeps_state,omitempty"`
+	StateKeys   int       `json:"state_keys,omitempty"`   // entries of keyed state
+	StateBytes  int       `json:"state_bytes,omitempty"`  // and the memory that they take
+	Snapshot    time.Time `json:"snapshot,omitzero"`      // when it was durable; zero: none here
+	HasSnapshot bool      `json:"has_snapshot,omitempty"` // its own log has one: it needs no Origin
+
+	// What is wrong.
+	Blocked  string          `json:"blocked,omitempty"`   // the channel without credit
+	Problem  *health.Problem `json:"problem,omitempty"`   // that keeps it from its work
+	LogError string          `json:"log_error,omitempty"` // why its log rejects appends
+	Error    string          `json:"error,omitempty"`     // its last failure
+	Fenced   bool            `json:"fenced,omitempty"`    // Error is that a successor runs elsewhere
+	Failure  *Failure        `json:"failure,omitempty"`   // with which it has failed for good
+
+	// QuiescePositions is the hash of its channels' positions when it last stood still. A heartbeat
+	// has 0 unless the task stands still as its assignment asks.
+	QuiescePositions uint64 `json:"quiesce_positions,string,omitempty"`
+	// Proven is the last trial in which the task has repeated its log; see task.Core.Proven.
+	Proven uint64 `json:"proven,omitempty"`
+}
+
+// Figures are the fields of a Task that heartbeats and --json have in the same form. New figures go
+// here, named by the rules of package view; their comments become rows of docs/json.md.
+type Figures struct {
+	Done  int64  `json:"done,omitempty"`  // a spout's progress, in its own unit
+	Total int64  `json:"total,omitempty"` // a spout's input, in the same unit
+	Lag   *int64 `json:"lag,omitempty"`   // how far a spout is behind the present end of an input that has none, in the same unit
+}
+
+// AddCounts adds what earlier incarnations have counted: all that task.Core.Count sets.
+func (t *Task) AddCounts(earlier *Task) {
+	t.Counters.Add(earlier.Counters)
+	t.Snapshots.Bytes += earlier.Snapshots.Bytes
+	t.Snapshots.Took += earlier.Snapshots.Took
+}
+
+// Lost counts the tuples that an operator gave up as its program declares, and the late ones.
+type Lost struct {
+	Dead        uint64 `json:"dead,omitempty"`         // emitted as dead letters
+	Dropped     uint64 `json:"dropped,omitempty"`      // given up without a trace
+	Late        uint64 `json:"late,omitempty"`         // came after their window was closed
+	DroppedLate uint64 `json:"dropped_late,omitempty"` // of Late, those that no step reads
+}
+
+// Raise takes the higher one of each count. A restored task counts less until it has caught up.
+func (l *Lost) Raise(to Lost) {
+	l.Dead, l.Dropped = max(l.Dead, to.Dead), max(l.Dropped, to.Dropped)
+	l.Late, l.DroppedLate = max(l.Late, to.Late), max(l.DroppedLate, to.DroppedLate)
+}
+
+// Snapshots adds up the snapshots that became durable; Task.Counters has their number.
+type Snapshots struct {
+	Bytes uint64        `json:"bytes"`
+	Took  time.Duration `json:"took"` // from the freeze of their state until they were durable
+}
+
+// Recoveries counts the recoveries of a task, and adds up their phases.
+type Recoveries struct {
+	Count  uint64        `json:"count"`
+	Detect time.Duration `json:"detect"`
+	Start  time.Duration `json:"start"`
+	Load   time.Duration `json:"load"`
+	Replay time.Duration `json:"replay"`
+}
+
+// Add adds other to r.
+func (r *Recoveries) Add(other Recoveries) {
+	r.Count += other.Count
+	r.Detect += other.Detect
+	r.Start += other.Start
+	r.Load += other.Load
+	r.Replay += other.Replay
+}
