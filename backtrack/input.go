@@ -89,7 +89,8 @@ func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
 		}
 	case f.First > in.accepted+1: // T2
 		m.keepAhead(in, f)
-	case in.queued()+f.Len() > 2*m.most():
+	case in.queued()+f.Len() > 2*m.cfg.MostQueued():
+		// Frames that fill a hole are taken up to twice the bound of those above it.
 		// This may be a paused incarnation that receives the frames for which its successor gives credit.
 		m.overflow(in)
 	default:
@@ -104,14 +105,8 @@ func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
 
 // accept puts a frame that continues the channel into the ready queue. Its history must be the one consumed (T5).
 func (m *machine) accept(in *input, f channel.Frame) {
-	if f.First <= in.accepted { // T1: it straddles
-		m.status.CountDuplicates(uint64(in.accepted + 1 - f.First))
-		cut, err := f.Cut(in.accepted+1, f.Last())
-		if err != nil { // its items do not add up to its count: as good as lost
-			m.status.Counters.Rejected += uint64(f.Count)
-			return
-		}
-		f = cut
+	if f.First <= in.accepted && !m.status.Trim(&f, in.accepted) { // T1: it straddles
+		return
 	}
 	if f.Before != in.acceptedSum && m.cfg.Bug != checksumIgnored { // T5
 		m.stage.Fail(m.do, &recovery.DivergedError{
@@ -141,10 +136,6 @@ func (m *machine) acceptAhead(in *input) {
 	}
 }
 
-// most is how many bytes may be queued before frames above a hole are dropped: more than credits allow. Frames that fill
-// the hole are taken up to twice as much.
-func (m *machine) most() int { return m.cfg.HardBound + 4*m.cfg.Window }
-
 // overflow: a frame was dropped, since the queue is full. It is asked for again later, like one that was lost on the way.
 func (m *machine) overflow(in *input) {
 	m.status.Counters.Overflow++
@@ -157,7 +148,7 @@ func (m *machine) keepAhead(in *input, f channel.Frame) {
 	switch {
 	case in.ahead.Has(&f):
 		m.status.CountDuplicates(uint64(f.Count))
-	case in.queued()+f.Len() > m.most():
+	case in.queued()+f.Len() > m.cfg.MostQueued():
 		m.overflow(in)
 	default:
 		in.ahead.Add(f)

@@ -56,11 +56,10 @@ func newMachine(cfg recovery.Config, history recovery.History) (recovery.Machine
 		return nil, fmt.Errorf("backtrack: restore %v: %w", cfg.Self, err)
 	}
 	m.recountAll()
-	m.status.Inputs = make([]recovery.Position, len(m.in))
+	m.status = recovery.NewStatus(&m.cfg)
 	for i := range m.in {
 		m.status.Inputs[i] = recovery.Position{Seq: m.in[i].consumed, Sum: m.in[i].sum}
 	}
-	m.status.Outputs = make([]recovery.Position, len(m.out))
 	for o := range m.out {
 		m.status.Outputs[o] = recovery.Position{Seq: m.out[o].emitted, Sum: m.out[o].sum}
 	}

@@ -43,7 +43,6 @@ func (m *machine) restore(h recovery.History) error {
 		}
 		m.retainedBytes += int(out.retained.Bytes())
 	}
-	m.status.Recovery.Restored = h.Incarnation > 1
 	return nil
 }
 

@@ -277,33 +277,27 @@ func (m *machine) apply(part []byte, frames [][]channel.Frame, full bool) error 
 	if head.closing {
 		m.stage.Finish()
 	}
-	if d.Uvarint() != uint64(len(m.in)) {
-		return fmt.Errorf("%w: it has another number of inputs", errSnapshot)
-	}
+	d.Ports("inputs", len(m.in))
 	for i := range m.in {
 		in := &m.in[i]
-		if n := d.Uvarint(); n != uint64(in.port.Number) {
-			return fmt.Errorf("%w: channel %d stands where %v is expected", errSnapshot, n, in.port.ID)
-		}
+		d.Port(in.port)
 		in.consumed = msgid.Seq(d.Uvarint())
 		in.sum = d.Uint32()
 		in.ended = d.Bool()
 	}
-	if d.Uvarint() != uint64(len(m.out)) {
-		return fmt.Errorf("%w: it has another number of outputs", errSnapshot)
-	}
+	d.Ports("outputs", len(m.out))
 	for o := range m.out {
 		if full {
 			frames[o] = nil
 		}
-		more, err := m.applyOutput(d, &m.out[o])
-		if err != nil {
-			return err
-		}
-		frames[o] = append(frames[o], more...)
+		out := &m.out[o]
+		d.Port(out.port)
+		out.emitted, out.sum = msgid.Seq(d.Uvarint()), d.Uint32()
+		out.stable, out.stableInc = msgid.Seq(d.Uvarint()), msgid.Incarnation(d.Uvarint())
+		frames[o] = append(frames[o], d.Frames(out.port, m.cfg.Plan)...)
 	}
-	if !d.Done() {
-		return fmt.Errorf("%w: cut short or too long", errSnapshot)
+	if err := d.Err(); err != nil {
+		return fmt.Errorf("%w: %w", errSnapshot, err)
 	}
 	return nil
 }
@@ -326,22 +320,4 @@ func decodeHead(d *recovery.Decoder) (h snapshotHead, err error) {
 		h.record = d.Bytes(d.Uvarint())
 	}
 	return h, nil
-}
-
-func (m *machine) applyOutput(d *recovery.Decoder, out *output) ([]channel.Frame, error) {
-	if n := d.Uvarint(); n != uint64(out.port.Number) {
-		return nil, fmt.Errorf("%w: channel %d stands where %v is expected", errSnapshot, n, out.port.ID)
-	}
-	out.emitted = msgid.Seq(d.Uvarint())
-	out.sum = d.Uint32()
-	out.stable = msgid.Seq(d.Uvarint())
-	out.stableInc = msgid.Incarnation(d.Uvarint())
-	frames, err := d.Frames()
-	if err == nil {
-		err = recovery.OfPlan(frames, m.cfg.Plan)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: retained frames of %v: %w", errSnapshot, out.port.ID, err)
-	}
-	return frames, nil
 }

@@ -15,7 +15,7 @@
 //
 // A message from task split.1 to task count.3 has one of three subjects, by its Kind:
 //
-//	<prefix>.<topology>.data.split.1.count.3     frames, and the marks between them
+//	<prefix>.<topology>.data.split.1.count.3     frames; MARK and IDLE, in order with them
 //	<prefix>.<topology>.ctl.split.1.count.3      other signals
 //	<prefix>.<topology>.replay.split.1.count.3   frames that are sent again
 //

@@ -45,10 +45,9 @@ func show(subject string, data []byte) error {
 
 // A frame with two words and a watermark goes from split.1 to count.3, which asks for later ones.
 func Example() {
-	frame, _ := hex.DecodeString(
-		"4146010007000000edfe000000000000030000000300000001000000" + // the header
-			"0000000000000000000000000000000077ebfb1415000000f58e3c61" +
-			"91a361736bc102000000000000000991a46261636b") // the items
+	frame, _ := hex.DecodeString("4146010007000000edfe000000000000030000000300000001000000" +
+		"0000000000000000000000000000000077ebfb1415000000f58e3c61" + // the header
+		"91a361736bc102000000000000000991a46261636b") // the items
 	ask := channel.Signal{Kind: channel.Ask, Ranges: msgid.Ranges{{First: 4, Last: 9}}}
 
 	if err := show("askback.wordcount.data.split.1.count.3", frame); err != nil {

@@ -1,11 +1,17 @@
 package recovery
 
-import "encoding/binary"
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+)
 
 // A Decoder reads a machine's records in the log. After an error every field reads as zero.
 type Decoder struct {
 	b   []byte
 	bad bool
+	why error // the first reason to reject the record, if it is more than a missing field
 }
 
 // Decode returns a decoder of b, which it does not change. The result of Bytes shares b.
@@ -19,6 +25,35 @@ func (d *Decoder) Done() bool { return !d.bad && len(d.b) == 0 }
 
 // Fail rejects the record, since its content is invalid. No more of it can be read.
 func (d *Decoder) Fail() { d.b, d.bad = nil, true }
+
+// Err returns nil if the decoder is Done, and else the first thing that was wrong.
+func (d *Decoder) Err() error {
+	if d.Done() {
+		return nil
+	}
+	return cmp.Or(d.why, errors.New("cut short or too long"))
+}
+
+func (d *Decoder) failf(format string, args ...any) {
+	if !d.bad {
+		d.why = fmt.Errorf(format, args...)
+	}
+	d.Fail()
+}
+
+// Ports reads how many inputs or outputs a snapshot has, and fails unless the task has as many.
+func (d *Decoder) Ports(what string, n int) {
+	if d.Uvarint() != uint64(n) {
+		d.failf("it has another number of %s", what)
+	}
+}
+
+// Port reads the number of a channel, and fails unless it is that of p.
+func (d *Decoder) Port(p Port) {
+	if n := d.Uvarint(); n != uint64(p.Number) {
+		d.failf("channel %d stands where %v is expected", n, p.ID)
+	}
+}
 
 // Byte reads a byte.
 func (d *Decoder) Byte() byte {

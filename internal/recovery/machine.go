@@ -133,6 +133,10 @@ func (c Config) Defaulted() Config {
 	return c
 }
 
+// MostQueued returns how many bytes a target may queue on one channel. That is more than credits
+// allow, since a task that was replaced receives the frames for which its successor gives credit.
+func (c *Config) MostQueued() int { return c.HardBound + 4*c.Window }
+
 // Crowd returns how often, in milliseconds, a task may send a signal on each of its channels: a task with n targets is one of about n, so together they send
 // at most 16,000 signals a second however many there are.
 func Crowd(channels int) Tick { return Tick(channels) * Tick(channels) / 16 }
@@ -163,6 +167,14 @@ type Status struct {
 	Waiting    uint64     // tuples asked for that have not come yet
 	Counters   Counters
 	Recovery   Recovery
+}
+
+// NewStatus returns the status with which the machine of an incarnation begins.
+func NewStatus(c *Config) Status {
+	return Status{
+		Inputs: make([]Position, len(c.Inputs)), Outputs: make([]Position, len(c.Outputs)),
+		Recovery: Recovery{Restored: c.Incarnation > 1},
+	}
 }
 
 // Counters count this incarnation's tuples (and marks in the stream), unless a field is documented otherwise.
@@ -225,4 +237,17 @@ func (s *Status) CountDuplicates(n uint64) {
 	if s.Recovery.Open() {
 		s.Recovery.Duplicates += n
 	}
+}
+
+// Trim cuts off and counts the duplicates of a frame that straddles a channel's accepted position.
+// It rejects a frame whose items do not add up to its count, and reports false: it is as good as lost.
+func (s *Status) Trim(f *channel.Frame, accepted msgid.Seq) bool {
+	s.CountDuplicates(uint64(accepted + 1 - f.First))
+	cut, err := f.Cut(accepted+1, f.Last())
+	if err != nil {
+		s.Counters.Rejected += uint64(f.Count)
+		return false
+	}
+	*f = cut
+	return true
 }

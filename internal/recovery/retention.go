@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -108,31 +107,22 @@ func (r *Retention) Append(dst []byte, from, to int) []byte {
 	return dst
 }
 
-// OfPlan returns an error if a restored frame belongs to another plan: its target would drop it
-// each time that it is sent. Only a log of format 0 can be opened with another plan.
-func OfPlan(frames []channel.Frame, plan uint64) error {
-	for _, f := range frames {
-		if f.Plan != plan {
-			return fmt.Errorf("a frame is of plan %016x, not of %016x", f.Plan, plan)
-		}
-	}
-	return nil
-}
-
-// Frames reads the result of Retention.Append. The frames are copies.
-func (d *Decoder) Frames() (frames []channel.Frame, err error) {
+// Frames reads the result of Retention.Append for a port. The frames are copies. It fails at a
+// frame of another plan, which its target would drop each time that it is sent. Only a log of
+// format 0 can be opened with another plan.
+func (d *Decoder) Frames(p Port, plan uint64) (frames []channel.Frame) {
 	for range d.Uvarint() {
-		raw := d.Bytes(d.Uvarint())
-		if d.Bad() {
-			return nil, errors.New("they are cut short")
+		f, err := channel.Decode(slices.Clone(d.Bytes(d.Uvarint())))
+		if err == nil && f.Plan != plan {
+			err = fmt.Errorf("a frame is of plan %016x, not of %016x", f.Plan, plan)
 		}
-		f, err := channel.Decode(append([]byte(nil), raw...))
 		if err != nil {
-			return nil, err
+			d.failf("retained frames of %v: %w", p.ID, err)
+			return nil
 		}
 		frames = append(frames, f)
 	}
-	return frames, nil
+	return frames
 }
 
 // Restore retains the frames of an earlier incarnation under the name of a new one. The frames of a port must lead without

@@ -79,8 +79,8 @@ func TestRetention(t *testing.T) {
 		}
 
 		d := Decode(r.Append(nil, 0, r.Len()))
-		frames, err := d.Frames()
-		if err != nil || !d.Done() || len(frames) != len(twin) {
+		frames := d.Frames(retained, 0)
+		if err := d.Err(); err != nil || !d.Done() || len(frames) != len(twin) {
 			t.Fatalf("%d frames are read, want %d: %v", len(frames), len(twin), err)
 		}
 		var again Retention
@@ -130,7 +130,7 @@ func TestRetentionRefuses(t *testing.T) {
 	r.Push(one, 0)
 	whole := r.Append(nil, 0, 1)
 	for n := range whole {
-		if frames, err := Decode(whole[:n]).Frames(); err == nil && len(frames) > 0 {
+		if frames := Decode(whole[:n]).Frames(retained, 0); len(frames) > 0 {
 			t.Errorf("%d of %d bytes are taken for a frame", n, len(whole))
 		}
 	}

@@ -92,7 +92,7 @@ type Config struct {
 // would be dropped at each resend, for ever.
 func (cfg *Config) mostReceived() int {
 	s := cfg.Settings.Defaulted()
-	return s.HardBound + 4*s.Window
+	return s.MostQueued()
 }
 
 func (cfg *Config) applyDefaults() {

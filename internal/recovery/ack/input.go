@@ -74,26 +74,16 @@ func (m *Machine) onFrame(in *input, f channel.Frame, replay bool) {
 		return
 	case f.First > in.accepted+1:
 		return // it is sent again, after the missing ones
-	case in.queued > 0 && in.queued+f.Len() > m.most():
+	case in.queued > 0 && in.queued+f.Len() > m.cfg.MostQueued():
 		m.status.Counters.Overflow++ // it is sent again
 		return
-	case f.First <= in.accepted:
-		m.status.CountDuplicates(uint64(in.accepted + 1 - f.First))
-		cut, err := f.Cut(in.accepted+1, f.Last())
-		if err != nil { // its items do not add up to its count
-			m.status.Counters.Rejected += uint64(f.Count)
-			return
-		}
-		f = cut
+	case f.First <= in.accepted && !m.status.Trim(&f, in.accepted):
+		return
 	}
 	in.accepted = f.Last()
 	in.queued += f.Len()
 	m.cfg.Accept(in.index, &in.ready, f)
 }
-
-// most is how many bytes a channel may queue: more than a window, since a task that was replaced receives the frames that
-// its successor's acknowledgements release.
-func (m *Machine) most() int { return m.cfg.HardBound + 4*m.cfg.Window }
 
 // onMark: the source asks for this task's position, or reports the position to continue from.
 func (m *Machine) onMark(in *input, sig *channel.Signal) {

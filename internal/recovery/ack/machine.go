@@ -43,9 +43,7 @@ func New(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
 	if err := m.restore(h); err != nil {
 		return nil, fmt.Errorf("ack: restore %v: %w", cfg.Self, err)
 	}
-	m.status.Inputs = make([]recovery.Position, len(m.in))
-	m.status.Outputs = make([]recovery.Position, len(m.out))
-	m.status.Recovery.Restored = h.Incarnation > 1
+	m.status = recovery.NewStatus(&m.cfg)
 	return m, nil
 }
 

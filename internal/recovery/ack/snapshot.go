@@ -192,21 +192,15 @@ func (m *Machine) restore(h recovery.History) error {
 		m.stage.Finish()
 	}
 	m.snap.Restore(true, m.stage.Finished())
-	if d.Uvarint() != uint64(len(m.in)) {
-		return fmt.Errorf("%w: it has another number of inputs", errSnapshot)
-	}
+	d.Ports("inputs", len(m.in))
 	for i := range m.in {
 		in := &m.in[i]
-		if n := d.Uvarint(); n != uint64(in.port.Number) {
-			return fmt.Errorf("%w: channel %d stands where %v is expected", errSnapshot, n, in.port.ID)
-		}
+		d.Port(in.port)
 		in.source = msgid.Incarnation(d.Uvarint())
 		in.consumed, in.sum, in.ended = msgid.Seq(d.Uvarint()), d.Uint32(), d.Bool()
 		in.accepted, in.began, in.stable, in.capturing = in.consumed, in.consumed, in.consumed, in.consumed
 	}
-	if d.Uvarint() != uint64(len(m.out)) {
-		return fmt.Errorf("%w: it has another number of outputs", errSnapshot)
-	}
+	d.Ports("outputs", len(m.out))
 	for o := range m.out {
 		out := &m.out[o]
 		if err := m.restoreOutput(d, out); err != nil {
@@ -214,25 +208,20 @@ func (m *Machine) restore(h recovery.History) error {
 		}
 		out.writer = writer
 	}
-	if !d.Done() {
-		return fmt.Errorf("%w: cut short or too long", errSnapshot)
+	if err := d.Err(); err != nil {
+		return fmt.Errorf("%w: %w", errSnapshot, err)
 	}
 	return nil
 }
 
 func (m *Machine) restoreOutput(d *recovery.Decoder, out *output) error {
-	if n := d.Uvarint(); n != uint64(out.port.Number) {
-		return fmt.Errorf("%w: channel %d stands where %v is expected", errSnapshot, n, out.port.ID)
-	}
+	d.Port(out.port)
 	out.emitted, out.sum = msgid.Seq(d.Uvarint()), d.Uint32()
 	out.stable, out.stableInc = msgid.Seq(d.Uvarint()), msgid.Incarnation(d.Uvarint())
 	out.begun, out.floor, out.acked, out.sent = out.emitted, out.stable, out.stable, out.stable
-	frames, err := d.Frames()
-	if err == nil {
-		err = recovery.OfPlan(frames, m.cfg.Plan)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: retained frames of %v: %w", errSnapshot, out.port.ID, err)
+	frames := d.Frames(out.port, m.cfg.Plan)
+	if d.Bad() {
+		return nil // restore reports it
 	}
 	if err := out.retained.Restore(frames, out.port, m.cfg.Incarnation, out.stable, out.emitted); err != nil {
 		return fmt.Errorf("%w: %w", errSnapshot, err)

@@ -85,11 +85,7 @@ func (m *Machine) Status() *recovery.Status {
 	if !m.cfg.Spout {
 		return s
 	}
-	sooner := func(at recovery.Tick) {
-		if at = max(at, m.now+1); s.Wake == 0 || at < s.Wake {
-			s.Wake = at
-		}
-	}
+	sooner := func(at recovery.Tick) { s.Wake = recovery.Sooner(s.Wake, max(at, m.now+1)) }
 	if m.dirty && !m.uploading && !m.ended {
 		sooner(m.nextAt)
 	}

@@ -64,9 +64,7 @@ func newCoordinator(cfg recovery.Config, h recovery.History) (*Coordinator, erro
 			return nil, err
 		}
 	}
-	m.status.Inputs = make([]recovery.Position, len(cfg.Inputs))
-	m.status.Outputs = make([]recovery.Position, len(cfg.Outputs))
-	m.status.Recovery.Restored = h.Incarnation > 1
+	m.status = recovery.NewStatus(&m.cfg)
 	return m, nil
 }
 

@@ -71,9 +71,7 @@ func newTask(cfg recovery.Config, h recovery.History) (*Task, error) {
 			return nil, err
 		}
 	}
-	m.status.Inputs = make([]recovery.Position, len(m.in))
-	m.status.Outputs = make([]recovery.Position, len(m.out))
-	m.status.Recovery.Restored = h.Incarnation > 1
+	m.status = recovery.NewStatus(&m.cfg)
 	return m, nil
 }
 

@@ -70,9 +70,7 @@ func New(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
 	for o := range m.out {
 		m.out[o].index = recovery.Output(o)
 	}
-	m.status.Inputs = make([]recovery.Position, len(m.in))
-	m.status.Outputs = make([]recovery.Position, len(m.out))
-	m.status.Recovery.Restored = h.Incarnation > 1
+	m.status = recovery.NewStatus(&m.cfg)
 	return m, nil
 }
 

@@ -9,7 +9,6 @@ const Stream = "_ack"
 // A root is the number of a tuple that a spout emitted: 20 bits for the spout's task, 12 for its incarnation and 32 that
 // count. It is never 0.
 const (
-	taskBits        = 20
 	incarnationBits = 12
 	counterBits     = 32
 )
