@@ -1,12 +1,7 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,16 +13,8 @@ import (
 
 // simFlags are the command line of sim.
 type simFlags struct {
-	first, seeds uint64
-	shape, form  string
-	strategy     string
-	faults       string
-	bug          string
-	parallel     int
-	shrink       int
-	scenario     string
-	json         bool
-	list         bool
+	sweepFlags
+	shape, form, strategy string
 }
 
 func simCommand() *cobra.Command {
@@ -64,75 +51,31 @@ A harness proves nothing until it catches planted bugs: --bug breaks one rule of
   askback sim --list                          shapes, faults and bugs
   askback sim cluster                         schedules of a cluster's control plane`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
-		},
+		RunE: f.run,
 	}
 	c.AddCommand(simClusterCommand())
+	f.declare(c, "shapes, faults and bugs")
 	fl := c.Flags()
-	fl.Uint64Var(&f.first, "first", 1, "first seed")
-	fl.Uint64Var(&f.seeds, "seeds", 1000, "how many seeds")
 	fl.StringVar(&f.shape, "shape", "", "only this shape of topology (default: each seed chooses)")
 	fl.StringVar(&f.form, "form", "", "only this form: rows, fused, isolated, mixed (default: each seed chooses)")
 	fl.StringVar(&f.strategy, "strategy", "", "only this strategy: "+strings.Join(strategy.Names(), ", ")+" (default: each seed chooses)")
-	fl.StringVar(&f.faults, "faults", "", `only these faults, separated by commas; "all", or "none" (default: each seed chooses)`)
-	fl.StringVar(&f.bug, "bug", "", "plant this bug")
-	fl.IntVar(&f.parallel, "parallel", 1, "how many schedules to run at once")
-	fl.IntVar(&f.shrink, "shrink", 300, "how many runs to spend on making a failure smaller")
-	fl.StringVar(&f.scenario, "scenario", "", "run this scenario, printed by a failure, and nothing else")
-	fl.BoolVar(&f.json, "json", false, "print the report as JSON")
-	fl.BoolVar(&f.list, "list", false, "list shapes, faults and bugs, and run nothing")
 	return c
 }
 
-// errViolated is why the exit status is 1.
-var errViolated = errors.New("a guarantee was violated")
-
-func (f *simFlags) run(ctx context.Context, out, progress io.Writer) error {
+func (f *simFlags) run(cmd *cobra.Command, _ []string) error {
 	if f.list {
-		return list(out)
+		return listFaults(cmd.OutOrStdout(), shapesAndForms(), sim.AllFaults, sim.Bugs)
 	}
-	choose, err := f.choose()
-	if err != nil {
-		return usage(err)
-	}
-	if f.scenario != "" {
-		f.seeds = 1
-	}
-	began, reported, done, bad := time.Now(), time.Now(), uint64(0), 0
-	report, err := sim.Sweep(f.first, f.seeds, f.parallel, choose, func(r *sim.Result) bool {
-		if done++; r.Violation != "" {
-			bad++
-		}
-		if time.Since(reported) > time.Second {
-			reported = time.Now()
-			fmt.Fprintf(progress, "%d of %d schedules, %d violations, %.0f a second\n", done, f.seeds, bad, float64(done)/time.Since(began).Seconds())
-		}
-		return ctx.Err() == nil
-	})
-	if err != nil { // a scenario that cannot be: of flags that do not go together
-		return usage(err)
-	}
-	if f.json {
-		err = json.NewEncoder(out).Encode(report)
-	} else {
-		f.print(out, report, time.Since(began))
-	}
-	if err == nil && report.Total.Violations > 0 {
-		err = errViolated
-	}
-	if err == nil {
-		err = ctx.Err() // interrupted: the report is of the schedules until then
-	}
-	return err
+	return simulator[sim.Scenario, *sim.Result, *sim.Report]{
+		parse: sim.ParseScenario, choose: f.choose, sweep: sim.Sweep, shrink: sim.Shrink,
+		outcome:  func(r *sim.Result) (sim.Scenario, string) { return r.Scenario, r.Invariant },
+		failures: func(r *sim.Report) []*sim.Result { return r.Failures },
+		summary:  simSummary,
+	}.run(cmd, &f.sweepFlags)
 }
 
 // choose returns the function that makes a scenario of a seed.
 func (f *simFlags) choose() (func(seed uint64) sim.Scenario, error) {
-	if f.scenario != "" {
-		s, err := sim.ParseScenario(f.scenario)
-		return func(uint64) sim.Scenario { return s }, err
-	}
 	faults, err := sim.ParseFaults(f.faults)
 	if err != nil {
 		return nil, err
@@ -144,8 +87,8 @@ func (f *simFlags) choose() (func(seed uint64) sim.Scenario, error) {
 	if f.form != "" && err != nil {
 		return nil, err
 	}
-	if f.bug != "" && !slices.Contains(sim.Bugs, sim.Bug(f.bug)) {
-		return nil, fmt.Errorf("no bug is called %q; --list shows them", f.bug)
+	if err := checkBug(f.bug, sim.Bugs); err != nil {
+		return nil, err
 	}
 	return func(seed uint64) sim.Scenario {
 		s := sim.ScenarioOf(seed)
@@ -169,22 +112,14 @@ func (f *simFlags) choose() (func(seed uint64) sim.Scenario, error) {
 	}, nil
 }
 
-func (f *simFlags) print(out io.Writer, report *sim.Report, took time.Duration) {
-	for _, r := range report.Failures[:min(3, len(report.Failures))] {
-		fmt.Fprintf(out, "%v\n", r)
-		if f.shrink > 0 && f.scenario == "" {
-			if small := sim.Shrink(r, f.shrink); small != r {
-				fmt.Fprintf(out, "A smaller scenario that violates %s too; run it with\n  askback sim --scenario '%v'\n\n", small.Invariant, small.Scenario)
-			}
-		}
-	}
-	fmt.Fprint(out, report)
+func simSummary(report *sim.Report, took time.Duration) string {
 	t := &report.Total
 	verdict := "no guarantee was violated"
 	if t.Violations > 0 {
 		verdict = fmt.Sprintf("%d schedules violated a guarantee", t.Violations)
 	}
-	fmt.Fprintf(out, "%d schedules, %.1f s; %d steps, %.0f s of simulated time: %s\n", t.Schedules, took.Seconds(), t.Steps, float64(t.Time)/1000, verdict)
+	return fmt.Sprintf("%v%d schedules, %.1f s; %d steps, %.0f s of simulated time: %s\n",
+		report, t.Schedules, took.Seconds(), t.Steps, float64(t.Time)/1000, verdict)
 }
 
 // shapeNames lists the shapes, in lines of a help text.
@@ -207,17 +142,13 @@ func shapeNames() string {
 	return b.String()
 }
 
-func list(out io.Writer) error {
+// shapesAndForms is the head of what --list shows.
+func shapesAndForms() string {
 	var b strings.Builder
 	b.WriteString("Shapes:\n")
 	for _, s := range sim.Shapes {
 		fmt.Fprintf(&b, "  %-18s %s\n", s.Name, s.About)
 	}
 	b.WriteString("Forms:\n  rows fused isolated mixed (not rows, of a shape that is typed only)\n")
-	fmt.Fprintf(&b, "Faults:\n  %s\nBugs:\n", strings.ReplaceAll(sim.AllFaults.String(), ",", " "))
-	for _, bug := range sim.Bugs {
-		fmt.Fprintf(&b, "  %s\n", bug)
-	}
-	_, err := io.WriteString(out, b.String())
-	return err
+	return b.String()
 }

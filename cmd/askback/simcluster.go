@@ -1,12 +1,6 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"fmt"
-	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,16 +9,7 @@ import (
 )
 
 // simClusterFlags are the command line of sim cluster.
-type simClusterFlags struct {
-	first, seeds uint64
-	faults       string
-	bug          string
-	parallel     int
-	shrink       int
-	scenario     string
-	json         bool
-	list         bool
-}
+type simClusterFlags struct{ sweepFlags }
 
 func simClusterCommand() *cobra.Command {
 	var f simClusterFlags
@@ -47,74 +32,32 @@ if there was one.`,
   askback sim cluster --scenario '{"seed":4711,…}'    a scenario that was printed
   askback sim cluster --list                  faults and bugs`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
-		},
+		RunE: f.run,
 	}
-	fl := c.Flags()
-	fl.Uint64Var(&f.first, "first", 1, "first seed")
-	fl.Uint64Var(&f.seeds, "seeds", 1000, "how many seeds")
-	fl.StringVar(&f.faults, "faults", "", `only these faults, separated by commas; "all", or "none" (default: each seed chooses)`)
-	fl.StringVar(&f.bug, "bug", "", "plant this bug")
-	fl.IntVar(&f.parallel, "parallel", 1, "how many schedules to run at once")
-	fl.IntVar(&f.shrink, "shrink", 300, "how many runs to spend on making a failure smaller")
-	fl.StringVar(&f.scenario, "scenario", "", "run this scenario, printed by a failure, and nothing else")
-	fl.BoolVar(&f.json, "json", false, "print the report as JSON")
-	fl.BoolVar(&f.list, "list", false, "list faults and bugs, and run nothing")
+	f.declare(c, "faults and bugs")
 	return c
 }
 
-func (f *simClusterFlags) run(ctx context.Context, out, progress io.Writer) error {
+func (f *simClusterFlags) run(cmd *cobra.Command, _ []string) error {
 	if f.list {
-		return listCluster(out)
+		return listFaults(cmd.OutOrStdout(), "", clustersim.AllFaults, clustersim.Bugs)
 	}
-	choose, err := f.choose()
-	if err != nil {
-		return usage(err)
-	}
-	if f.scenario != "" {
-		f.seeds = 1
-	}
-	began, reported, done, bad := time.Now(), time.Now(), 0, 0
-	report, err := clustersim.Sweep(f.first, f.seeds, f.parallel, choose, func(r *clustersim.Result) bool {
-		if done++; r.Violation != "" {
-			bad++
-		}
-		if time.Since(reported) > time.Second {
-			reported = time.Now()
-			fmt.Fprintf(progress, "%d of %d schedules, %d violations, %.0f a second\n", done, f.seeds, bad, float64(done)/time.Since(began).Seconds())
-		}
-		return ctx.Err() == nil
-	})
-	if err != nil {
-		return err
-	}
-	if f.json {
-		err = json.NewEncoder(out).Encode(report)
-	} else {
-		f.print(out, report)
-	}
-	if err == nil && report.Violations > 0 {
-		err = errViolated
-	}
-	if err == nil {
-		err = ctx.Err() // interrupted: the report is of the schedules until then
-	}
-	return err
+	return simulator[clustersim.Scenario, *clustersim.Result, *clustersim.Report]{
+		parse: clustersim.ParseScenario, choose: f.choose, sweep: clustersim.Sweep, shrink: clustersim.Shrink,
+		outcome:  func(r *clustersim.Result) (clustersim.Scenario, string) { return r.Scenario, r.Invariant },
+		failures: func(r *clustersim.Report) []*clustersim.Result { return r.Failures },
+		summary:  func(r *clustersim.Report, _ time.Duration) string { return r.String() },
+	}.run(cmd, &f.sweepFlags)
 }
 
 // choose returns the function that makes a scenario of a seed.
 func (f *simClusterFlags) choose() (func(seed uint64) clustersim.Scenario, error) {
-	if f.scenario != "" {
-		s, err := clustersim.ParseScenario(f.scenario)
-		return func(uint64) clustersim.Scenario { return s }, err
-	}
 	faults, err := clustersim.ParseFaults(f.faults)
 	if err != nil {
 		return nil, err
 	}
-	if f.bug != "" && !slices.Contains(clustersim.Bugs, clustersim.Bug(f.bug)) {
-		return nil, fmt.Errorf("no bug is called %q; --list shows them", f.bug)
+	if err := checkBug(f.bug, clustersim.Bugs); err != nil {
+		return nil, err
 	}
 	return func(seed uint64) clustersim.Scenario {
 		s := clustersim.ScenarioOf(seed)
@@ -124,26 +67,4 @@ func (f *simClusterFlags) choose() (func(seed uint64) clustersim.Scenario, error
 		s.Bug = clustersim.Bug(f.bug)
 		return s
 	}, nil
-}
-
-func (f *simClusterFlags) print(out io.Writer, report *clustersim.Report) {
-	for _, r := range report.Failures[:min(3, len(report.Failures))] {
-		fmt.Fprintf(out, "%v\n", r)
-		if f.shrink > 0 && f.scenario == "" {
-			if small := clustersim.Shrink(r, f.shrink); small != r {
-				fmt.Fprintf(out, "A smaller scenario that violates %s too; run it with\n  askback sim cluster --scenario '%v'\n\n", small.Invariant, small.Scenario)
-			}
-		}
-	}
-	fmt.Fprint(out, report)
-}
-
-func listCluster(out io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Faults:\n  %s\nBugs:\n", strings.ReplaceAll(clustersim.AllFaults.String(), ",", " "))
-	for _, bug := range clustersim.Bugs {
-		fmt.Fprintf(&b, "  %s\n", bug)
-	}
-	_, err := io.WriteString(out, b.String())
-	return err
 }

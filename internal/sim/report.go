@@ -42,9 +42,6 @@ type Tally struct {
 	Counters   recovery.Counters `json:"counters"`
 }
 
-// maxFailures is how many failures a report keeps.
-const maxFailures = 10
-
 // Add adds a result.
 func (r *Report) Add(x *Result) {
 	name, form := x.Scenario.Shape, FormName(x.Scenario.Form)
@@ -55,9 +52,7 @@ func (r *Report) Add(x *Result) {
 	r.Shapes[i].add(x)
 	r.Total.add(x)
 	if x.Violation != "" {
-		r.Failures = append(r.Failures, x)
-		slices.SortFunc(r.Failures, func(a, b *Result) int { return cmp.Compare(a.Scenario.Seed, b.Scenario.Seed) })
-		r.Failures = r.Failures[:min(len(r.Failures), maxFailures)]
+		r.Failures = seeds.Keep(r.Failures, x, func(x *Result) uint64 { return x.Scenario.Seed })
 	}
 }
 

@@ -1,9 +1,7 @@
 package clustersim
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,9 +19,6 @@ type Report struct {
 	Failures   []*Result     `json:"failures"` // violations: the first few, by seed
 }
 
-// maxFailures is how many failures a report keeps.
-const maxFailures = 10
-
 // Add adds a result.
 func (r *Report) Add(x *Result) {
 	r.Schedules++
@@ -33,9 +28,7 @@ func (r *Report) Add(x *Result) {
 	r.Total.add(&x.Tally)
 	if x.Violation != "" {
 		r.Violations++
-		r.Failures = append(r.Failures, x)
-		slices.SortFunc(r.Failures, func(a, b *Result) int { return cmp.Compare(a.Scenario.Seed, b.Scenario.Seed) })
-		r.Failures = r.Failures[:min(len(r.Failures), maxFailures)]
+		r.Failures = seeds.Keep(r.Failures, x, func(x *Result) uint64 { return x.Scenario.Seed })
 	}
 }
 

@@ -3,8 +3,10 @@
 package seeds
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -49,6 +51,13 @@ func Sweep[R any](first, n uint64, parallel int, run func(seed uint64) (R, error
 // gcPercent replaces GOGC while a sweep runs. Schedules make much garbage and keep little, so that half of the time would go into
 // collecting it; the heap stays at a hundred megabytes.
 const gcPercent = 800
+
+// Keep adds a failure to those of a report, which keeps the ten with the lowest seeds.
+func Keep[R any](failures []R, failed R, seed func(R) uint64) []R {
+	failures = append(failures, failed)
+	slices.SortFunc(failures, func(a, b R) int { return cmp.Compare(seed(a), seed(b)) })
+	return failures[:min(len(failures), 10)]
+}
 
 // A Search looks for a smaller scenario that fails as a given one does.
 type Search[S, R any] struct {
