@@ -28,6 +28,9 @@ func TestConfig(t *testing.T) {
 	nc := connect(t, serve(t))
 	js := client(t, nc)
 	type config = jetstream.StreamConfig
+	// The server would delete a consumer of its own when the source is removed, in a goroutine that
+	// can outlive the server by 10 s.
+	kept := &jetstream.StreamConsumerSource{Name: "kept", DeliverSubject: "kept"}
 	for want, c := range map[string]config{
 		"subjects":                  {Subjects: []string{"other"}},
 		"storage":                   {Storage: jetstream.MemoryStorage},
@@ -42,7 +45,7 @@ func TestConfig(t *testing.T) {
 		"persist_mode":              {PersistMode: jetstream.AsyncPersistMode},
 		"sealed":                    {Sealed: true},
 		"subject_transform":         {SubjectTransform: &jetstream.SubjectTransformConfig{Source: ">", Destination: "x.>"}},
-		"sources":                   {Sources: []*jetstream.StreamSource{{Name: "orders"}}},
+		"sources":                   {Sources: []*jetstream.StreamSource{{Name: "orders", Consumer: kept}}},
 		"allow_msg_counter":         {AllowMsgCounter: true},
 		"subject_delete_marker_ttl": {AllowMsgTTL: true, SubjectDeleteMarkerTTL: time.Minute},
 	} {
