@@ -26,9 +26,6 @@ type Change struct {
 type Reader interface {
 	// Records returns all records, with their revisions.
 	Records(ctx context.Context) ([]Change, error)
-	// Watch calls f for each existing record, then caughtUp once, then f for each change, until ctx ends (it returns nil).
-	// It goes on through losses of the connection; changes missed meanwhile are reported afterwards as one.
-	Watch(ctx context.Context, f func(Change), caughtUp func()) error
 	// Hosts returns all supervisors that have joined.
 	Hosts(ctx context.Context) ([]Host, error)
 }

@@ -23,8 +23,6 @@ type logic struct {
 	tuple  func(f *fold, in input, out output)
 	tick   func(f *fold, now int64, chance chance, out output)
 	finish func(f *fold, chance chance, out output)
-	// watermark is called when event time has come further. Every logic mixes that into its sum.
-	watermark func(f *fold, at int64, out output)
 
 	keyed  bool          // state is kept in state.Map, else in a Snapshotter
 	commit bool          // a transactional sink
@@ -53,7 +51,6 @@ func (r rows) on(stream string) output { return rows{r.On(stream)} }
 type input struct {
 	root  string
 	value uint64
-	port  int
 	chance
 }
 
@@ -203,7 +200,7 @@ var errPoison = errors.New("sim: poison")
 // Execute implements bolt.Bolt.
 func (o *operator) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
 	port, seq := portOf(o.plan, t.ID()), uint64(t.ID().Seq)
-	in := input{root: t.String(0), port: port, chance: o.chance()}
+	in := input{root: t.String(0), chance: o.chance()}
 	if o.logic != morgue {
 		in.value = t.Uint(1)
 	}
@@ -286,16 +283,9 @@ func (o *operator) Tick(_ context.Context, now time.Time, out bolt.Emitter) erro
 func (o *operator) HandleWatermark(_ context.Context, at time.Time, out bolt.Emitter) error {
 	o.begin()
 	o.meet(moment{kind: watermarkMoment, value: uint64(at.UnixNano())})
-	o.logic.advance(&o.fold, at.UnixNano(), rows{out})
+	o.fold.mix("watermark", uint64(at.UnixNano()))
 	o.save()
 	return out.(tuple.WatermarkEmitter).EmitWatermark(at)
-}
-
-func (l *logic) advance(f *fold, at int64, out output) {
-	f.mix("watermark", uint64(at))
-	if l.watermark != nil {
-		l.watermark(f, at, out)
-	}
 }
 
 // Finish implements bolt.Finisher.

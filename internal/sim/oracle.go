@@ -315,7 +315,7 @@ func (f *rowFold) tick(now int64) error {
 }
 
 func (f *rowFold) watermark(at int64) error {
-	f.logic.advance(&f.fold, at, f.out)
+	f.fold.mix("watermark", uint64(at))
 	return f.out.(rows).Emitter.(tuple.WatermarkEmitter).EmitWatermark(time.Unix(0, at))
 }
 

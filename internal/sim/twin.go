@@ -203,7 +203,6 @@ func (f *aggregateFold) check(any) error { return nil } // it puts all out
 
 // A sinkFold is that of a sink.
 type sinkFold struct {
-	step    *step
 	written history
 }
 

@@ -93,7 +93,6 @@ type typed struct {
 // A step is a step of a typed shape, as the oracle sees it.
 type step struct {
 	name    string
-	source  bool
 	tasks   int // 0: as its first input
 	ports   []*port
 	main    *stepOutput
@@ -116,7 +115,6 @@ type stepOutput struct {
 
 // A port is an input of a step, and the output that it reads.
 type port struct {
-	step   *step
 	number int
 	from   []reading
 }
@@ -310,7 +308,7 @@ func (f flow) add(p *pass) flow {
 	name := fmt.Sprintf("%s%d", p.name, k.added)
 	s := p.declare(k, f.s, name)
 	st := k.step(name, itemValue)
-	st.ports = []*port{{step: st, from: f.readings()}}
+	st.ports = []*port{{from: f.readings()}}
 	st.fold = func(msgid.Alias) stepFold { return passFold{step: st, pass: p} }
 	return k.flowOf(st, s)
 }
@@ -335,13 +333,12 @@ func (f flow) read() stream.Stream[item] {
 
 // port adds a port to a step.
 func (st *step) port(from []reading) {
-	st.ports = append(st.ports, &port{step: st, number: len(st.ports), from: from})
+	st.ports = append(st.ports, &port{number: len(st.ports), from: from})
 }
 
 // from begins with a source of roots.
 func (k *typed) from(name string, tasks int) flow {
 	st := k.step(name, itemValue)
-	st.source = true
 	s := stream.From(k.t, name, stream.Source[item](rootSource{k, st}))
 	if after := k.w.scenario.idleAfter(); after > 0 {
 		s.IdleAfter(after)
@@ -455,7 +452,7 @@ func aggregated(acc uint64, v item) uint64 { return acc*31 + v.Value&0xffff + 1 
 func (k *typed) morgue(name string, dead ...deadFlow) {
 	var streams []stream.Stream[stream.Dead[item]]
 	st := k.step(name, itemValue)
-	p := &port{step: st}
+	p := &port{}
 	for _, d := range dead {
 		streams = append(streams, d.s)
 		p.from = append(p.from, reading{from: d.out})
@@ -482,7 +479,7 @@ func (k *typed) to(name string, l *logic, in flow) sinkStep {
 	in = in.through()
 	st := k.step(name, itemValue)
 	st.port(in.readings())
-	st.fold = func(msgid.Alias) stepFold { return &sinkFold{step: st} }
+	st.fold = func(msgid.Alias) stepFold { return &sinkFold{} }
 	s := in.read()
 	switch in.key {
 	case noKey:

@@ -22,7 +22,11 @@ type watch struct {
 	wake   chan struct{}
 }
 
-// Watch implements cluster.Reader. Removals without a message, such as those of a bucket that was lost, are detected within
+// Watch calls f for each existing record, then caughtUp once, then f for each change, until ctx
+// ends (it returns nil). It goes on through losses of the connection; changes missed meanwhile are
+// reported afterwards as one.
+//
+// Removals without a message, such as those of a bucket that was lost, are detected within
 // a minute or so. A record that cannot be read leaves the previous one in force. One of another format
 // ends the watch (see OtherFormat): to pass over it would stop the workers of its topology.
 func (b *Bucket) Watch(ctx context.Context, f func(cluster.Change), caughtUp func()) error {

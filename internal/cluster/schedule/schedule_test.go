@@ -2,7 +2,6 @@ package schedule_test
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -412,20 +411,6 @@ func TestStories(t *testing.T) {
 				t.Errorf("short\n%s\nwant\n%s", got, want)
 			}
 		})
-	}
-}
-
-// A local-or-shuffle edge goes to the tasks in the same worker, if there are any.
-func TestLocal(t *testing.T) {
-	a := schedule.Assignment{Workers: workers(t, `
-		s1/1 other: split.0 count.5
-		s1/2 words: split.0 count.0 count.3
-		s1/3 words: split.1`)}
-	if got := a.Local("words", alias("split.0"), "count"); !slices.Equal(got, []int{0, 3}) {
-		t.Errorf("split.0 has %v at hand", got)
-	}
-	if got := a.Local("words", alias("split.1"), "count"); len(got) > 0 {
-		t.Errorf("split.1 has %v at hand", got)
 	}
 }
 

@@ -440,9 +440,6 @@ func read[A any](t *term, do func() (A, error)) (a A, err error) {
 	return a, err
 }
 
-// Watch is not used by a leader.
-func (t writer) Watch(context.Context, func(cluster.Change), func()) error { panic("not used") }
-
 func (t writer) PutRecord(_ context.Context, r *cluster.Record) (uint64, error) {
 	r.Epoch = t.epoch
 	if t.w.bug(PlacedTwice) {

@@ -23,7 +23,6 @@ type oracle struct {
 	starts  map[taskOf]int                     // how often a task was started
 	causes  map[taskOf]int                     // how often it should be
 	damaged bool                               // NATS has lost writes: promises may be broken
-	cut     time.Duration                      // of the last fault of the network as a whole
 }
 
 // A taskOf names a task of an instance.
@@ -316,7 +315,7 @@ func (o *oracle) deleted(i cluster.Instance) {
 	}
 	for _, h := range o.w.hosts {
 		for _, wk := range h.workers {
-			if wk.slot.Instance == i && o.w.now > max(h.troubled, o.cut)+2*grace && o.w.scenario.Faults&^gentle == 0 {
+			if wk.slot.Instance == i && o.w.now > h.troubled+2*grace && o.w.scenario.Faults&^gentle == 0 {
 				o.w.violate("I1", "the log of %s is deleted while %s lives", i, wk.name)
 			}
 		}

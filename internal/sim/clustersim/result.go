@@ -18,8 +18,6 @@ type Result struct {
 	Settled time.Duration `json:"settled"` // after the faults had healed
 	Time    time.Duration `json:"time"`    // of the world
 	Tally
-
-	last string // what was not as it must be at last, before all was
 }
 
 // A Tally counts what happened.
@@ -123,7 +121,7 @@ func (w *World) settle() {
 			invariant, what, _ := strings.Cut(why, " ")
 			w.violate(invariant, "%v after all faults have healed: %s", w.now-healed, what)
 		case why != "":
-			since, w.result.last = -1, why
+			since = -1
 		case since < 0:
 			since = w.now
 		case w.now-since >= stays:

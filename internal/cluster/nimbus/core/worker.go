@@ -14,7 +14,6 @@ type worker struct {
 	signs         signs
 	lastHeartbeat time.Time // or keepalive; zero: never
 	heartbeat     *cluster.Heartbeat
-	lossReported  bool // its loss was published
 
 	process       *cluster.Process // of its supervisor's heartbeat; nil: not in one yet
 	endsSince     time.Time        // when its process was first reported to end again and again; zero: it does not
@@ -38,7 +37,7 @@ func (c *Core) WorkerHeartbeat(now time.Time, b *cluster.Heartbeat) {
 		w.signs.begin()
 	}
 	w.signs.add(&c.clock)
-	w.lastHeartbeat, w.heartbeat, w.lossReported = now, b, false
+	w.lastHeartbeat, w.heartbeat = now, b
 	t.countLost(b)
 }
 

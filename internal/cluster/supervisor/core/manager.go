@@ -135,9 +135,6 @@ func (r *Run) Hung() string { return r.hung }
 // Restarts is how often the process has been started again.
 func (m *Manager) Restarts() int { return m.restarts }
 
-// Loss is how the last process ended, or nil.
-func (m *Manager) Loss() *cluster.Loss { return m.loss }
-
 // Desired is what is desired of the slot, or nil.
 func (m *Manager) Desired() *Desired { return m.desired }
 
