@@ -9,7 +9,6 @@ import (
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/metrics"
 	"github.com/askback/askback/internal/metrics/probe"
-	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -72,7 +71,7 @@ func (h *Health) Metrics() http.Handler {
 		}
 		m := metrics.Run{Topology: r.plan.Name, Began: r.began, Ready: true, Tasks: r.reported()}
 		for i := range m.Tasks {
-			m.Ready = m.Ready && m.Tasks[i].State != status.Failed && m.Tasks[i].Problem == nil
+			m.Ready = m.Ready && m.Tasks[i].Healthy()
 		}
 		return m
 	}), metrics.Channels(func() []cluster.WorkerChannels {

@@ -32,8 +32,8 @@ func (l local) List(context.Context) (*cluster.ListReply, error) {
 		s := cluster.Summary{
 			Name: r.plan.Name, Status: d.Record.Status, Submitted: r.began, Workers: 1, Tasks: len(r.tasks), Problems: d.Problems, Lost: d.Lost, Failure: d.Record.Failure,
 		}
-		for i := range d.Workers[0].Heartbeat.Tasks {
-			if t := &d.Workers[0].Heartbeat.Tasks[i]; t.State != status.Failed && t.Problem == nil {
+		for _, t := range cluster.Reported(d.Workers...) {
+			if t.Healthy() {
 				s.Healthy++
 			}
 		}

@@ -268,10 +268,8 @@ func workerRow(w *cluster.WorkerStatus) []string {
 // taskRows are the rows of a worker's tasks. Tasks without a heartbeat are unknown.
 func taskRows(w *cluster.WorkerStatus) (rows [][]string) {
 	statuses := map[msgid.Alias]*status.Task{}
-	if w.Heartbeat != nil {
-		for i := range w.Heartbeat.Tasks {
-			statuses[w.Heartbeat.Tasks[i].Alias] = &w.Heartbeat.Tasks[i]
-		}
+	for _, t := range cluster.Reported(*w) {
+		statuses[t.Alias] = t
 	}
 	for _, alias := range w.Tasks {
 		t := statuses[alias]

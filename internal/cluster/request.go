@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -445,6 +446,21 @@ type WorkerStatus struct {
 	LastHeartbeat time.Time     `json:"last_heartbeat,omitzero"`
 	Heartbeat     *Heartbeat    `json:"heartbeat,omitempty"`
 	Process       *Process      `json:"process,omitempty"`
+}
+
+// Reported yields each task in the heartbeats of workers, with its worker. That may be a task of an
+// earlier assignment, which is not among the worker's Tasks.
+func Reported(workers ...WorkerStatus) iter.Seq2[*WorkerStatus, *status.Task] {
+	return func(yield func(*WorkerStatus, *status.Task) bool) {
+		for i := range workers {
+			w := &workers[i]
+			for j := 0; w.Heartbeat != nil && j < len(w.Heartbeat.Tasks); j++ {
+				if !yield(w, &w.Heartbeat.Tasks[j]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // A JoinReply holds the settings that nimbus gives to a supervisor.

@@ -65,10 +65,10 @@ func (e *Executor) Rests() msgid.Incarnation {
 
 // Moving describes why a task does not stand still, for one whose Stands is 0, and whether the reason is its own.
 func (e *Executor) Moving() (why string, own bool) {
-	if p := e.Problem(); p != nil {
+	i := e.Info()
+	if p := i.Problem; p != nil {
 		return p.Text, p.WaitsFor == nil
 	}
-	i := e.Info()
 	if c := e.Calling(); c.Method != "" {
 		return fmt.Sprintf("task %v is in a call of %s", i.Alias, c.Method), true
 	}

@@ -32,11 +32,13 @@ type Info struct {
 
 // Info returns the state of the task.
 func (e *Executor) Info() Info {
-	uses, problem := e.activity.Uses(time.Now()), e.Problem()
 	e.mu.Lock()
 	i, eventTime := e.info, e.eventTime
 	e.mu.Unlock()
-	i.Activity, i.Problem = uses, problem
+	i.Activity = e.activity.Uses(time.Now())
+	if i.State != status.Failed {
+		i.Problem = e.Problem()
+	}
 	if eventTime.Uses() {
 		i.EventTime = &eventTime
 	}

@@ -67,6 +67,9 @@ type Figures struct {
 	Lag   *int64 `json:"lag,omitempty"`   // how far a spout is behind the present end of an input that has none, in the same unit
 }
 
+// Healthy reports whether the task has not failed and has no problem.
+func (t *Task) Healthy() bool { return t.State != Failed && t.Problem == nil }
+
 // AddCounts adds what earlier incarnations have counted: all that task.Core.Count sets.
 func (t *Task) AddCounts(earlier *Task) {
 	t.Counters.Add(earlier.Counters)

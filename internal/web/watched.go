@@ -167,11 +167,9 @@ func recoveries(d *cluster.Description) (n uint64) {
 		if w.Process != nil {
 			n += uint64(w.Process.Restarts)
 		}
-		if w.Heartbeat != nil {
-			for j := range w.Heartbeat.Tasks {
-				n += w.Heartbeat.Tasks[j].Recoveries.Count
-			}
-		}
+	}
+	for _, t := range cluster.Reported(d.Workers...) {
+		n += t.Recoveries.Count
 	}
 	return n
 }

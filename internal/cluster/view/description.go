@@ -55,11 +55,7 @@ func OfDescription(d *cluster.Description) *Description {
 		for _, alias := range w.Tasks {
 			tasks[alias] = Task{Task: alias, Supervisor: w.Slot.Supervisor, Slot: w.Slot.Number, State: "unknown", Activity: []Activity{}}
 		}
-		if w.Heartbeat == nil {
-			continue
-		}
-		for j := range w.Heartbeat.Tasks {
-			t := &w.Heartbeat.Tasks[j]
+		for _, t := range cluster.Reported(*w) {
 			if _, its := tasks[t.Alias]; its {
 				tasks[t.Alias] = ofTask(w, t)
 			}

@@ -74,11 +74,9 @@ func Standings(d *cluster.Description, now time.Time) []eventtime.Operator {
 		from[e.To] = append(from[e.To], e.From)
 	}
 	reported := map[msgid.Alias]*status.Task{}
-	for i := range d.Workers {
-		if w := &d.Workers[i]; w.Heartbeat != nil && w.State != "silent" {
-			for j := range w.Heartbeat.Tasks {
-				reported[w.Heartbeat.Tasks[j].Alias] = &w.Heartbeat.Tasks[j]
-			}
+	for w, t := range cluster.Reported(d.Workers...) {
+		if w.State != "silent" {
+			reported[t.Alias] = t
 		}
 	}
 	var tasks []eventtime.Task
@@ -112,13 +110,9 @@ func completed(totals []cluster.OperatorTotals) (all []eventtime.Operator) {
 // OpenWindows returns how many windows are open in each operator that has some.
 func OpenWindows(d *cluster.Description) map[string]int {
 	open := map[string]int{}
-	for i := range d.Workers {
-		if h := d.Workers[i].Heartbeat; h != nil {
-			for j := range h.Tasks {
-				if t := &h.Tasks[j]; t.OpenWindows > 0 {
-					open[t.Alias.Operator] += t.OpenWindows
-				}
-			}
+	for _, t := range cluster.Reported(d.Workers...) {
+		if t.OpenWindows > 0 {
+			open[t.Alias.Operator] += t.OpenWindows
 		}
 	}
 	return open

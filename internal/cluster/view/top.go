@@ -94,17 +94,10 @@ func counted(d *cluster.Description) map[msgid.Alias]*status.Task {
 	if d == nil {
 		return tasks
 	}
-	for i := range d.Workers {
-		w := &d.Workers[i]
-		if w.Heartbeat == nil {
-			continue
-		}
-		for j := range w.Heartbeat.Tasks {
-			t := &w.Heartbeat.Tasks[j]
-			loading := (t.State == status.Starting || t.State == status.Restoring || t.State == status.Restarting) && t.Consumed+t.Emitted == 0
-			if !loading && slices.Contains(w.Tasks, t.Alias) {
-				tasks[t.Alias] = t
-			}
+	for w, t := range cluster.Reported(d.Workers...) {
+		loading := (t.State == status.Starting || t.State == status.Restoring || t.State == status.Restarting) && t.Consumed+t.Emitted == 0
+		if !loading && slices.Contains(w.Tasks, t.Alias) {
+			tasks[t.Alias] = t
 		}
 	}
 	return tasks
@@ -125,15 +118,9 @@ func growth(before, now map[msgid.Alias]*status.Task) map[string][2]uint64 {
 // Activities returns what the tasks of each operator do with their time, as far as they have reported it.
 func Activities(workers []cluster.WorkerStatus) map[string][]activity.Use {
 	tasks := map[string][][]activity.Use{}
-	for i := range workers {
-		w := &workers[i]
-		if w.Heartbeat == nil {
-			continue
-		}
-		for j := range w.Heartbeat.Tasks {
-			if t := &w.Heartbeat.Tasks[j]; slices.Contains(w.Tasks, t.Alias) {
-				tasks[t.Alias.Operator] = append(tasks[t.Alias.Operator], t.Activity)
-			}
+	for w, t := range cluster.Reported(workers...) {
+		if slices.Contains(w.Tasks, t.Alias) {
+			tasks[t.Alias.Operator] = append(tasks[t.Alias.Operator], t.Activity)
 		}
 	}
 	sums := make(map[string][]activity.Use, len(tasks))

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 )
 
@@ -56,7 +55,7 @@ func (c *Core) healthy(now time.Time, t *topology) (n int) {
 			continue
 		}
 		for _, its := range w.heartbeat.Tasks {
-			if its.State != status.Failed && its.Problem == nil && slices.Contains(p.Tasks, its.Alias) {
+			if its.Healthy() && slices.Contains(p.Tasks, its.Alias) {
 				n++
 			}
 		}
