@@ -22,7 +22,7 @@
 // P is the prefix, I an instance, S a supervisor, N a slot. An instance contains a dash and none of the fixed words does,
 // so they do not meet.
 //
-//	P.I.data|ctl|replay.source.target    tuples and signals, see channel/natschan
+//	P.I.data|ctl|replay.source.target    tuples and signals, see package channel
 //	P.I.log.task                         task log, see checkpoint/natslog
 //	P.api.view|operate|admin.verb        requests to nimbus, by the role that they need, in an open cluster
 //	P.api.view|operate|admin.verb.K      the same of the user with the public key K, with credentials
