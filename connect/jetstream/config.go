@@ -30,8 +30,8 @@ type SinkConfig struct {
 	// message may be on its way, and that a recovery may take where the stream cannot be read back. Default 2 min,
 	// which is JetStream's default too.
 	Window time.Duration
-	// AtLeastOnce publishes one message at a time, with no id but its own. It is for strategies that take no snapshots; see
-	// docs/connect/jetstream.md.
+	// AtLeastOnce publishes one message at a time, with no id but its own. The strategies barrier,
+	// acker and none need it. Under ack the sink adds no id in any case; see docs/connect/jetstream.md.
 	AtLeastOnce bool
 	// Domain is the JetStream domain of the stream. Default: that of the server to which Conn leads.
 	Domain string
@@ -68,7 +68,7 @@ func (c *SinkConfig) normalize() error {
 	return nil
 }
 
-// verify refuses settings that cannot work, and a strategy under which a message's id may be another's.
+// verify refuses settings that cannot work, and a strategy that needs AtLeastOnce.
 func (c SinkConfig) verify(s bolt.Strategy) error {
 	if err := c.normalize(); err != nil {
 		return err

@@ -60,6 +60,9 @@
 //	Snapshot  waits until nothing is in flight
 //	Restore   reads back what the stream has taken since the snapshot
 //
+// This needs a strategy that keeps message ids. Under ack, or with AtLeastOnce, the sink skips no
+// tuple, reads nothing back, and adds neither of the two headers below.
+//
 // The header Askback-Tuple names the run and the tuple of a message. A task reads the stream back
 // when it is restored in a new process, and when half the duplicate window has passed since its
 // last acknowledgement: answers may have been lost, or it may have been replaced. It asks the

@@ -131,6 +131,11 @@ func (s *sink) prepare(ctx bolt.Context, made bool) (err error) {
 		return bolt.Permanent(err)
 	}
 	s.task = ctx.Task()
+	// Where an id may come again with another tuple, to skip by it would lose that tuple. InFlight stays
+	// as it is: verify has made sure of snapshots, and these wait for all acknowledgements.
+	if under := s.task.Strategy; under.Name != "" && !under.KeepsIDs() {
+		s.AtLeastOnce = true
+	}
 	s.ledger = s.run.inherit(s.task)
 	if s.leader, err = newStreamLeader(&input{nc: s.Conn, domain: s.Domain, stream: s.Stream}); err == nil {
 		s.js, err = s.run.publisher(s.leader)

@@ -108,6 +108,27 @@ func testSink(t *testing.T, atOnce bool) {
 		has(t, js, c, "a", "a")
 	})
 
+	t.Run("under ack an id that comes again is another tuple, unless the message has its own", func(t *testing.T) {
+		c := newStream(t, nc, js, nil)
+		ctx := bolttest.NewContext("sink", 0, 1)
+		ctx.Who.Strategy = bolt.Strategy{Name: "ack", Snapshots: true}
+		s := Bolt(c, func(t tuple.Tuple) Message {
+			data, id, _ := strings.Cut(t.String(0), "#")
+			return Message{Data: []byte(data), ID: id}
+		})().(*rowWriter)
+		s.run.resendAfter = c.Timeout
+		check(t, s.Prepare(ctx))
+		for _, value := range []string{"a", "b", "b", "c#own", "d#own"} {
+			publish(t, s, 1, value)
+			_, err := s.Snapshot()
+			check(t, err)
+		}
+		has(t, js, c, "a", "b", "b", "c")
+		if s.InFlight == 1 {
+			t.Error("the sink publishes one message at a time")
+		}
+	})
+
 	t.Run("a snapshot covers nothing that is in flight", func(t *testing.T) {
 		c := newStream(t, nc, js, nil)
 		s := begin(t, c, 1)
