@@ -40,9 +40,11 @@
 //   - A value is stored whole when it changes. Many small entries are better than few large ones.
 //   - A value is stored with the names of its fields, so its type may gain fields, and have them in another order: an
 //     old value has zero in a field that was not there. The width of integers may change, but int, uint and
-//     uint8 do not become each other. A stored field that the type lacks, or has as another kind, is an error (ErrKind)
-//     that names it: keep the field, or give the map a new name. A field that is renamed keeps its values by
-//     the tag `askback:"OldName"`. A type with MarshalBinary or a registered codec looks after its versions itself.
+//     uint8 do not become each other. A field that is renamed keeps its values by the tag `askback:"OldName"`.
+//     A type with MarshalBinary or a registered codec looks after its versions itself.
+//   - A stored field that the type lacks, has as another kind, or is too narrow for, is an error (ErrKind) that
+//     names it. Keep the field as it was. Or keep opening the map with its old types, even when it is empty, open a
+//     second one under a new name, and move the entries. docs/state.md lists the changes.
 //
 // # Types of values
 //

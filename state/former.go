@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"encoding"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -26,7 +27,7 @@ func formerKind(t reflect.Type, latest valueKind) valueKind {
 	switch {
 	case binary:
 	case flat:
-		kind = plainKind(name.String(), fields)
+		kind = plainKind(t, name.String(), fields)
 	case msgpackTakes(t, nil):
 		kind = msgpackKind(t)
 	default:
@@ -77,7 +78,7 @@ func tupleKind(t reflect.Type) (valueKind, bool) {
 			if err != nil {
 				return err
 			}
-			return reader.Decode(values, p)
+			return within(".", reader.Decode(values, p))
 		},
 	}, err == nil
 }
@@ -94,6 +95,7 @@ func (a *appender) Take(r *tuple.Row) error {
 // brought them. That holds for the keys of maps too, so that a replay finds the keys which the first run found.
 func msgpackKind(t reflect.Type) valueKind {
 	times := holdsTime(t, nil)
+	whole, _ := codec.WholeFor(t)
 	return valueKind{
 		name: msgpackName, foreign: true,
 		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
@@ -116,9 +118,22 @@ func msgpackKind(t reflect.Type) valueKind {
 			if times {
 				toUTC(reflect.NewAt(t, p).Elem())
 			}
-			return nil
+			return checkIntegers(whole, t, src)
 		},
 	}
+}
+
+// checkIntegers returns the error for a stored integer that its field cannot hold: msgpack cuts it off
+// silently. The codec notices, but is strict in other ways too, so its other errors do not count.
+func checkIntegers(whole *codec.Whole, t reflect.Type, src []byte) error {
+	if whole == nil {
+		return nil
+	}
+	field, ok := errors.AsType[*tuple.FieldError](whole.Decode(src, reflect.New(t).UnsafePointer()))
+	if ok && strings.HasPrefix(field.Want, "integer") && field.Got != "nil" {
+		return field
+	}
+	return nil
 }
 
 // msgpackTakes reports whether formats 1 and 2 had a form for a type.

@@ -3,6 +3,7 @@ package state
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"math/bits"
 	"reflect"
@@ -125,8 +126,11 @@ func (kind *keyKind) read(src []byte) (q probe, rest []byte, err error) {
 	} else {
 		n, width = binary.Uvarint(src)
 	}
-	if width <= 0 || !kind.wide && n != kind.narrow(n) {
+	if width <= 0 {
 		return q, nil, errKey
+	}
+	if !kind.wide && n != kind.narrow(n) {
+		return q, nil, fmt.Errorf("%w: its key does not fit %s32: %s", ErrKind, kind.name, keepType)
 	}
 	return probe{hash: hashNumber(kind, n), head: n}, src[width:], nil
 }

@@ -26,26 +26,27 @@ func (l *list) write(dst []byte, p unsafe.Pointer) []byte {
 	return dst
 }
 
-func (l *list) read(src []byte, p unsafe.Pointer) (rest []byte, ok bool) {
+func (l *list) read(src []byte, p unsafe.Pointer) (rest []byte, err error) {
 	n, width := binary.Uvarint(src)
 	if width <= 0 {
-		return nil, false
+		return nil, errValue
 	}
 	if src = src[width:]; n == 0 {
-		return src, true
+		return src, nil
 	}
 	if n--; n > uint64(len(src)/len(l.fields)) { // each field takes a byte or more
-		return nil, false
+		return nil, errValue
 	}
 	s := reflect.MakeSlice(l.typ, int(n), int(n))
 	reflect.NewAt(l.typ, p).Elem().Set(s)
-	first, size := s.UnsafePointer(), l.typ.Elem().Size()
+	elem := l.typ.Elem()
+	first, size := s.UnsafePointer(), elem.Size()
 	for i := range uintptr(n) {
-		if src, ok = readFields(src, l.fields, unsafe.Add(first, i*size)); !ok {
-			return nil, false
+		if src, err = readFields(src, l.fields, elem, unsafe.Add(first, i*size)); err != nil {
+			return nil, within("[]", err)
 		}
 	}
-	return src, true
+	return src, nil
 }
 
 // endless reports whether a type contains itself, or another such type, through slices.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"unsafe"
+
+	"github.com/askback/askback/tuple"
 )
 
 // Apply restores a snapshot: first a full one, which replaces everything, then the increments that follow it, in
@@ -82,7 +84,7 @@ type insertion struct {
 // before their turn, so new ones are put in order first. Loaded entries do not count as changed.
 func (m *table) load(s *section) error {
 	if s.key != m.kind.name {
-		return fmt.Errorf("%w: its keys are %.40q, not %s: give the map a new name, or its old type", ErrKind, s.key, m.kind.name)
+		return fmt.Errorf("%w: its keys are %.40q, not %s: %s", ErrKind, s.key, m.kind.name, keepType)
 	}
 	value := &m.value
 	if s.value != value.name {
@@ -112,7 +114,7 @@ func (m *table) load(s *section) error {
 			inserts = append(inserts, insertion{seq, end - len(r.data), end})
 		case opUpdate, opDelete:
 			if err := m.loadKnown(seq, r.data, record[0] == opDelete, value); err != nil {
-				return wrongValue(err, "record", count)
+				return m.wrongRecord(err, "record", count)
 			}
 		default:
 			return corrupt(count, "unknown kind")
@@ -210,11 +212,11 @@ func (m *table) loadNew(inserts []insertion, records []byte, value *valueKind) e
 			err = errors.New("its number is taken")
 		}
 		if err != nil {
-			return fmt.Errorf("%w: entry %d: %w", ErrCorrupt, in.seq, err)
+			return m.wrongRecord(err, "entry", in.seq)
 		}
 		at, c := m.append(q, in.seq)
 		if err := m.readValue(value, body, c.value()); err != nil {
-			return wrongValue(err, "entry", in.seq)
+			return m.wrongRecord(err, "entry", in.seq)
 		}
 		slots[i] = slotOf(q.hash, at)
 	}
@@ -247,16 +249,19 @@ func (m *table) readValue(value *valueKind, src []byte, v unsafe.Pointer) error 
 func (m *table) readForeign(value *valueKind, src []byte, v unsafe.Pointer) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("%v panicked: %v", m.memory.value, r)
+			err = fmt.Errorf("%w: %v panicked at it: %v: %s", ErrKind, m.memory.value, r, keepType)
 		}
 	}()
 	return value.read(src, v)
 }
 
-// wrongValue returns the error of a value: the snapshot is damaged, unless its type is known to be another.
-func wrongValue(err error, what string, n uint64) error {
+// wrongRecord returns the error of a key or value: the snapshot is damaged, unless its type is known to be another.
+func (m *table) wrongRecord(err error, what string, n uint64) error {
 	if errors.Is(err, ErrKind) {
 		return fmt.Errorf("%s %d: %w", what, n, err)
+	}
+	if field, ok := errors.AsType[*tuple.FieldError](err); ok {
+		return fmt.Errorf("%s %d: %w: %v%s: want %s, got %s: %s", what, n, ErrKind, m.memory.value, field.Field, field.Want, field.Got, keepType)
 	}
 	return fmt.Errorf("%w: %s %d: %w", ErrCorrupt, what, n, err)
 }

@@ -27,7 +27,7 @@ var (
 // Errors of Open and Apply.
 var (
 	// ErrKind occurs when a snapshot was made of a map with keys of another kind, or with values of a type that the
-	// map's does not extend; see the package's comment.
+	// map's does not extend, or holds a key or value that the map's types cannot; see the package's comment.
 	ErrKind = errors.New("state: snapshot holds another type")
 	// ErrCorrupt occurs when a snapshot is damaged.
 	ErrCorrupt = errors.New("state: damaged snapshot")

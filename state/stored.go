@@ -1,16 +1,46 @@
 package state
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
 	"strings"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/tuple"
 )
 
-// keepField is the remedy for a type that lacks a part of what is stored.
-const keepField = "go on with a type that has all stored fields, such as that of the last program (fields may only be added), or give the map a new name"
+// The remedies of ErrKind. A new name alone is none: a task must open every map that its snapshot holds.
+const (
+	secondMap = "keep opening this map with its old types, and open a second one under a new name"
+	keepType  = "go on with the type of the last program, or " + secondMap
+	keepField = "go on with a type that has all stored fields, such as that of the last program (fields may only be added), or " + secondMap
+)
+
+// within puts the error of a field into the part of a value that has the field.
+func within(part string, err error) error {
+	if field, ok := errors.AsType[*tuple.FieldError](err); ok {
+		field.Field = part + field.Field
+	}
+	return err
+}
+
+// pathAt names the field that is at an offset in a type, such as ".Path[1].X".
+func pathAt(t reflect.Type, at uintptr) string {
+	switch t.Kind() {
+	case reflect.Array:
+		size := t.Elem().Size()
+		return fmt.Sprintf("[%d]%s", at/size, pathAt(t.Elem(), at%size))
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if f.Offset <= at && at < f.Offset+f.Type.Size() {
+				return "." + f.Name + pathAt(f.Type, at-f.Offset)
+			}
+		}
+	}
+	return ""
+}
 
 // matchStored returns where the fields of values that were stored under another name are in t: the types have the same
 // fields, or t has gained some, in any order. The names come from a snapshot, so nothing about them is certain.

@@ -269,7 +269,7 @@ func TestStoredFieldsAreNotLost(t *testing.T) {
 		"no struct":        {second(reread[visits1, shallow](t, visits1{})), "state.shallow.Where is stored as a struct and is int now"},
 		"nested":           {second(reread[visits1, deepLoss](t, visits1{})), "state.deepLoss.Where.Y is stored and struct { X int } has no such field"},
 		"own form within":  {second(reread[visits1, own](t, visits1{})), "state.own.Where is state.clock now, which has a form of its own"},
-		"own form":         {second(reread[visits1, clock](t, visits1{})), "and their type has MarshalBinary and UnmarshalBinary now: give the map a new name"},
+		"own form":         {second(reread[visits1, clock](t, visits1{})), "and their type has MarshalBinary and UnmarshalBinary now: go on with the type of the last program, or keep opening this map"},
 		"no own form":      {second(reread[clock, visits1](t, clock{})), "state.visits1 wrote its values itself, and has no MarshalBinary and UnmarshalBinary now"},
 		"no struct at all": {second(reread[visits1, int](t, visits1{})), "int is stored as a struct and is int now"},
 		"a struct now":     {second(reread[int, visits1](t, 1)), `state.visits1 is stored as "int" and is state.visits1 now`},
@@ -306,7 +306,7 @@ func FuzzMatchStored(f *testing.F) {
 			seen[f.offset] = true
 		}
 		var v, again visits2
-		kind := plainKind(name, fields)
+		kind := plainKind(typ, name, fields)
 		if kind.read(value, unsafe.Pointer(&v)) != nil {
 			return
 		}

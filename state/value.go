@@ -30,6 +30,7 @@ type valueKind struct {
 	// write appends the value at p.
 	write func(dst []byte, p unsafe.Pointer) ([]byte, error)
 	// read reads the value that is the whole of src into the zero value at p, and shares nothing with src.
+	// The error is a *tuple.FieldError if src is a value, but not one that the type can hold.
 	read func(src []byte, p unsafe.Pointer) error
 }
 
@@ -44,11 +45,11 @@ func valueKindOf(t reflect.Type) (valueKind, error) {
 	case codec.OwnBinary(t):
 		kind = binaryKind(t)
 	case flat && (err != nil || !whole.HasForms()):
-		kind = plainKind(name.String(), fields)
+		kind = plainKind(t, name.String(), fields)
 	case err != nil:
 		return valueKind{}, err
 	default:
-		kind = wholeKind(t, whole)
+		kind = wholeKind(whole)
 	}
 	kind.olderNamed = func(name string) (valueKind, error) {
 		switch {
@@ -56,18 +57,18 @@ func valueKindOf(t reflect.Type) (valueKind, error) {
 			if former, ok := formerBinaryKind(t); ok {
 				return former, nil
 			}
-			return valueKind{}, fmt.Errorf("%w: %v wrote its values itself, and has no MarshalBinary and UnmarshalBinary now", ErrKind, t)
+			return valueKind{}, fmt.Errorf("%w: %v wrote its values itself, and has no MarshalBinary and UnmarshalBinary now: %s", ErrKind, t, keepType)
 		case codec.OwnBinary(t):
-			return valueKind{}, fmt.Errorf("%w: its values are %.200q, and their type has MarshalBinary and UnmarshalBinary now: give the map a new name", ErrKind, name)
+			return valueKind{}, fmt.Errorf("%w: its values are %.200q, and their type has MarshalBinary and UnmarshalBinary now: %s", ErrKind, name, keepType)
 		case name == msgpackName:
 			return msgpackKind(t), nil
 		case name == wholeName && err != nil:
-			return valueKind{}, fmt.Errorf("%w: its values are stored by the names of exported fields: %w", ErrKind, err)
+			return valueKind{}, fmt.Errorf("%w: its values are stored by the names of exported fields: %w; or %s", ErrKind, err, secondMap)
 		case name == wholeName:
-			return wholeKind(t, whole), nil
+			return wholeKind(whole), nil
 		}
 		fields, err := matchStored(name, t)
-		return plainKind(name, fields), err
+		return plainKind(t, name, fields), err
 	}
 	return kind, nil
 }
@@ -79,21 +80,13 @@ const (
 	msgpackName = "msgpack" // of formats 1 and 2
 )
 
-func wholeKind(t reflect.Type, whole *codec.Whole) valueKind {
-	return valueKind{
-		name: wholeName, write: whole.Append,
-		read: func(src []byte, p unsafe.Pointer) error {
-			err := whole.Decode(src, p)
-			if field, ok := errors.AsType[*tuple.FieldError](err); ok {
-				return fmt.Errorf("%w: %v%s: want %s, got %s: %s", ErrKind, t, field.Field, field.Want, field.Got, keepField)
-			}
-			return err
-		},
-	}
+func wholeKind(whole *codec.Whole) valueKind {
+	return valueKind{name: wholeName, write: whole.Append, read: whole.Decode}
 }
 
 func binaryKind(t reflect.Type) valueKind {
 	appends := codec.Declares(t, "AppendBinary") // that of an embedded time writes only the time
+	unmarshal := codec.BinaryReader(t)
 	return valueKind{
 		name: binaryName, foreign: true,
 		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
@@ -103,7 +96,12 @@ func binaryKind(t reflect.Type) valueKind {
 			b, err := reflect.NewAt(t, p).Interface().(encoding.BinaryMarshaler).MarshalBinary()
 			return append(dst, b...), err
 		},
-		read: codec.BinaryReader(t),
+		read: func(src []byte, p unsafe.Pointer) error {
+			if err := unmarshal(src, p); err != nil { // the checksum was right, so an earlier version wrote these bytes
+				return fmt.Errorf("%w: UnmarshalBinary of %v rejects it: %w: %s", ErrKind, t, err, keepType)
+			}
+			return nil
+		},
 	}
 }
 
@@ -206,16 +204,17 @@ func marshals(t reflect.Type) bool {
 	return false
 }
 
-func plainKind(name string, fields []field) valueKind {
+func plainKind(t reflect.Type, name string, fields []field) valueKind {
 	return valueKind{
 		name:  name,
 		count: len(fields) == 1 && fields[0] == field{kind: reflect.Int64},
 		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return writeFields(dst, fields, p), nil },
 		read: func(src []byte, p unsafe.Pointer) error {
-			if rest, ok := readFields(src, fields, p); !ok || len(rest) > 0 {
+			rest, err := readFields(src, fields, t, p)
+			if len(rest) > 0 {
 				return errValue
 			}
-			return nil
+			return err
 		},
 	}
 }
@@ -227,13 +226,13 @@ func writeFields(dst []byte, fields []field, p unsafe.Pointer) []byte {
 	return dst
 }
 
-func readFields(src []byte, fields []field, p unsafe.Pointer) (rest []byte, ok bool) {
+func readFields(src []byte, fields []field, t reflect.Type, p unsafe.Pointer) (rest []byte, err error) {
 	for _, f := range fields {
-		if src, ok = f.read(src, unsafe.Add(p, f.offset)); !ok {
-			return nil, false
+		if src, err = f.read(src, unsafe.Add(p, f.offset)); err != nil {
+			return nil, within(pathAt(t, f.offset), err)
 		}
 	}
-	return src, true
+	return src, nil
 }
 
 func (f field) write(dst []byte, p unsafe.Pointer) []byte {
@@ -282,55 +281,74 @@ func (f field) write(dst []byte, p unsafe.Pointer) []byte {
 	}
 }
 
-func (f field) read(src []byte, p unsafe.Pointer) ([]byte, bool) {
+// read returns a *tuple.FieldError for an integer that the field is too narrow for.
+func (f field) read(src []byte, p unsafe.Pointer) ([]byte, error) {
 	switch f.kind {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		n, width := varint(src)
-		return src[max(0, width):], width > 0 && setInt(f.kind, p, n)
+		if width <= 0 {
+			return nil, errValue
+		}
+		if !setInt(f.kind, p, n) {
+			return nil, &tuple.FieldError{Want: f.kind.String(), Got: strconv.FormatInt(n, 10)}
+		}
+		return src[width:], nil
 	case reflect.Uint8:
 		if len(src) < 1 {
-			return nil, false
+			return nil, errValue
 		}
 		*(*uint8)(p) = src[0]
-		return src[1:], true
+		return src[1:], nil
 	case reflect.Uint, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		n, width := binary.Uvarint(src)
-		return src[max(0, width):], width > 0 && setUint(f.kind, p, n)
+		if width <= 0 {
+			return nil, errValue
+		}
+		if !setUint(f.kind, p, n) {
+			return nil, &tuple.FieldError{Want: f.kind.String(), Got: strconv.FormatUint(n, 10)}
+		}
+		return src[width:], nil
 	case reflect.Float64:
 		if len(src) < 8 {
-			return nil, false
+			return nil, errValue
 		}
 		*(*float64)(p) = math.Float64frombits(binary.LittleEndian.Uint64(src))
-		return src[8:], true
+		return src[8:], nil
 	case reflect.Float32:
 		if len(src) < 4 {
-			return nil, false
+			return nil, errValue
 		}
 		*(*float32)(p) = math.Float32frombits(binary.LittleEndian.Uint32(src))
-		return src[4:], true
+		return src[4:], nil
 	case reflect.Bool:
 		if len(src) < 1 || src[0] > 1 {
-			return nil, false
+			return nil, errValue
 		}
 		*(*bool)(p) = src[0] == 1
-		return src[1:], true
+		return src[1:], nil
 	case reflect.String:
 		b, rest, ok := readBytes(src)
+		if !ok {
+			return nil, errValue
+		}
 		*(*string)(p) = string(b)
-		return rest, ok
+		return rest, nil
 	default:
 		if f.list != nil {
 			return f.list.read(src, p)
 		}
 		if len(src) < 1 || src[0] > 1 {
-			return nil, false
+			return nil, errValue
 		}
 		if src[0] == 0 {
-			return src[1:], true
+			return src[1:], nil
 		}
 		b, rest, ok := readBytes(src[1:])
+		if !ok {
+			return nil, errValue
+		}
 		*(*[]byte)(p) = append([]byte{}, b...)
-		return rest, ok
+		return rest, nil
 	}
 }
 

@@ -2,12 +2,16 @@ package state
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"net/netip"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
@@ -119,18 +123,57 @@ func TestNarrowerType(t *testing.T) {
 	if m := must.Get(Open[int, int16](restore(t, data), "m")); *m.Entry(1) != 300 {
 		t.Error("300 does not come back as an int16")
 	}
-	for what, err := range map[string]error{
-		"300 as an int8":        second(reread[int64, int8](t, 300)),
-		"-1<<15-1 as an int16":  second(reread[int64, int16](t, math.MinInt16-1)),
-		"1<<31 as an int32":     second(reread[int64, int32](t, math.MaxInt32+1)),
-		"1<<16 as a uint16":     second(reread[uint64, uint16](t, math.MaxUint16+1)),
-		"1<<32 as a uint32":     second(reread[uint64, uint32](t, math.MaxUint32+1)),
-		"1<<32 in a field more": second(reread[struct{ N uint }, struct{ N, M uint32 }](t, struct{ N uint }{math.MaxUint32 + 1})),
+	for want, err := range map[string]error{
+		"int8: want int8, got 300":                     second(reread[int64, int8](t, 300)),
+		"want int16, got -32769":                       second(reread[int64, int16](t, math.MinInt16-1)),
+		"want int32, got 2147483648":                   second(reread[int64, int32](t, math.MaxInt32+1)),
+		"want uint16, got 65536":                       second(reread[uint64, uint16](t, math.MaxUint16+1)),
+		"uint32: want uint32, got 4294967296":          second(reread[uint64, uint32](t, math.MaxUint32+1)),
+		"}.N: want uint32, got 4294967296":             second(reread[struct{ N uint }, struct{ M, N uint32 }](t, struct{ N uint }{math.MaxUint32 + 1})),
+		"].V[].V[1].V: want int8, got 300":             second(reread[box[[]box[[2]box[int]]], box[[]box[[2]box[int8]]]](t, box[[]box[[2]box[int]]]{[]box[[2]box[int]]{{}, {[2]box[int]{{1}, {300}}}}})),
+		"V: want integer of 8 bits with sign, got 300": second(reread[*box[int], *box[int8]](t, &box[int]{300})),
+		"V: want integer from 0 up, got a negative":    second(reread[*box[int], *box[uint]](t, &box[int]{-1})),
+		"V: want number within the range of 32 bits":   second(reread[*box[float64], *box[float32]](t, &box[float64]{1e300})),
+		`is stored as "float64" and is float32 now`:    second(reread[float64, float32](t, 1)),
+		"UnmarshalBinary of state.picky rejects it":    second(reread[clock, picky](t, clock{})),
+		"state.touchy panicked at it":                  second(reread[moody, touchy](t, moody{})),
+		"its key does not fit int32":                   reopen[int64, int32](t, rules.Latest, int64(math.MinInt32-1), 1, 1),
+		"its key does not fit uint32":                  reopen[uint64, uint32](t, rules.Latest, uint64(math.MaxUint32+1), 1, 1),
+		// Formats 1 and 2 stored these by msgpack, which cuts integers off, and as a tuple.
+		"V: want integer of 16 bits with sign, got 70000": reopen[int, int](t, rules.Second, 1, &box[int]{70000}, &box[int16]{}),
+		"want integer from 0 up, got a negative integer":  reopen[int, int](t, rules.Second, 1, map[int]int{1: -1}, map[int]uint{}),
+		"V: want integer of 8 bits with sign, got 301":    reopen[int, int](t, rules.Second, 1, sent[int]{V: 301}, sent[int8]{}),
 	} {
-		if !errors.Is(err, ErrCorrupt) {
-			t.Errorf("%s: %v", what, err)
+		if text := fmt.Sprint(err); !errors.Is(err, ErrKind) || errors.Is(err, ErrCorrupt) ||
+			!strings.Contains(text, `map "m"`) || !strings.Contains(text, want) || !strings.Contains(text, secondMap) {
+			t.Errorf("%v\nwant ErrKind with %s", err, want)
 		}
 	}
+	must.Do(t, reopen[int, int](t, rules.Second, 1, []*int{nil, new(100)}, []int8{}))
+}
+
+type (
+	box[T any]  struct{ V T }
+	sent[T any] struct {
+		codec.Sent
+		V T
+	}
+	picky  struct{}
+	touchy struct{}
+)
+
+func (touchy) MarshalBinary() ([]byte, error) { return nil, nil }
+func (*touchy) UnmarshalBinary([]byte) error  { panic("too short") }
+func (picky) MarshalBinary() ([]byte, error)  { return nil, nil }
+func (*picky) UnmarshalBinary([]byte) error   { return errors.New("unknown version") }
+
+// reopen stores an entry under some rules, and opens its map with other types.
+func reopen[OldK, NewK Key, Old, New any](t *testing.T, under rules.Rules, k OldK, v Old, _ New) error {
+	t.Helper()
+	s := NewStore()
+	s.rules = under
+	must.Get(Open[OldK, Old](s, "m")).Put(k, v)
+	return second(Open[NewK, New](restore(t, snap(t, s, true)), "m"))
 }
 
 type moody struct{ fails, panics bool }

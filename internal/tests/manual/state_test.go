@@ -114,6 +114,32 @@ func shaped(step string, tasks int, states ...string) version {
 	return job[int, int, int]{1, 1, 7, step, states, tasks}.declare
 }
 
+// A mover follows the remedy of state.ErrKind: it keeps opening the old State, and moves an entry to a
+// second one when its key comes.
+type mover struct {
+	old *stream.State[int, int]
+	now *stream.State[int, string]
+}
+
+func (m *mover) Open(c *stream.Context) (err error) {
+	if m.old, err = stream.OpenState[int, int](c, "s"); err == nil {
+		m.now, err = stream.OpenState[int, string](c, "t")
+	}
+	return err
+}
+
+func moved(in stream.Stream[int], found func(any)) {
+	take := func(m *mover, _ *stream.Context, _ int, _ func(int)) error {
+		if old, ok := m.old.Get(1); ok {
+			m.now.Put(1, fmt.Sprint("was ", old))
+			m.old.Delete(1)
+		}
+		found(*m.now.At(1))
+		return nil
+	}
+	stream.Process("keep", func() *mover { return new(mover) }, stream.OnKeyed(stream.KeyBy(in, func(int) int { return 1 }), take)).Parallel(1)
+}
+
 // TestChanges tries the changes that docs/state.md lists: it drains one version, and goes on with
 // the next. After a refusal the first version must still go on.
 func TestChanges(t *testing.T) {
@@ -152,6 +178,9 @@ func TestChanges(t *testing.T) {
 		{"field removed", valued(abc{1, 2, 0}), valued(ab{}), "", kind},
 		{"wider integer", valued(one[int32]{300}), valued(one[int64]{}), "{A:300}", ""},
 		{"narrower integer", valued(one[int64]{100}), valued(one[int8]{}), "{A:100}", ""},
+		{"too narrow an integer", valued(one[int64]{300}), valued(one[int8]{}), "", kind},
+		{"narrower float in a map", valued(map[int]float64{0: 1<<24 + 1}), valued(map[int]float32{}), "map[0:1.6777216e+07]", ""},
+		{"signed to unsigned in a map", valued(map[int]int{0: 1}), valued(map[int]uint{}), "map[0:1]", ""},
 		{"signed to unsigned", valued(one[int64]{1}), valued(one[uint64]{}), "", kind},
 		{"wider byte", valued(one[uint8]{1}), valued(one[uint64]{}), "", kind},
 		{"wider float", valued(one[float32]{1}), valued(one[float64]{}), "", kind},
@@ -165,9 +194,11 @@ func TestChanges(t *testing.T) {
 		{"key field added", grouped(ab{}), grouped(abc{}), "", plan},
 		{"key fields reordered", grouped(ab{}), grouped(ba{}), "", plan},
 		{"key retyped", grouped(1), grouped("1"), "", plan},
+		{"too narrow a key", keyed(int64(1 << 40)), keyed(int32(0)), "0", ""},
 		{"key of a State retyped", keyed(1), keyed("1"), "0", ""},
 
 		{"state added", shaped("keep", 1, "s"), shaped("keep", 1, "t", "s"), "7", ""},
+		{"entry moved to a second state", valued(7), moved, "was 7", ""},
 		{"state renamed", shaped("keep", 1, "s"), shaped("keep", 1, "t"), "", unopened},
 		{"empty state removed", shaped("keep", 1, "t", "s"), shaped("keep", 1, "s"), "", unopened},
 		{"step renamed", shaped("keep", 1, "s"), shaped("hold", 1, "s"), "", plan},
