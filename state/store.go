@@ -118,11 +118,13 @@ func Open[K Key, V any](o Opener, name string) (*Map[K, V], error) {
 	return m, nil
 }
 
-// An untyped Opener, one of package stream, has code that is not compiled for each type of values. V stands for their type there, and a *V
+// An untyped Opener, one of package operator, has code that is not compiled for each type of values. V stands for their type there, and a *V
 // is the address of a value of that type.
 type untyped interface {
 	// Untyped returns the type, and takes the function that finds the value of a text key for reading; nil if there is none.
 	Untyped(find func(key []byte) unsafe.Pointer) reflect.Type
+	// Encodes takes the functions by which a snapshot writes and reads a value.
+	Encodes(write func([]byte, unsafe.Pointer) ([]byte, error), read func([]byte, unsafe.Pointer) error)
 }
 
 // open makes the table that of a map in a store.
@@ -146,7 +148,8 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 	case slices.ContainsFunc(s.tables, func(t *table) bool { return t.name == name }):
 		return fmt.Errorf("open map %q: %w: open it once, in Prepare", name, ErrOpen)
 	}
-	if u, ok := o.(untyped); ok {
+	u, _ := o.(untyped)
+	if u != nil {
 		value = u.Untyped(m.peek)
 	}
 	form, err := valueKindOf(value)
@@ -155,6 +158,9 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 	}
 	if s.rules.StoresByMsgpack() {
 		form = formerKind(value, form)
+	}
+	if u != nil {
+		u.Encodes(form.write, form.read)
 	}
 	*m = table{name: name, kind: keyKindOf(key, s.seed), value: form, memory: memoryOf(value)}
 	m.reset(s.epoch)

@@ -178,20 +178,3 @@ func missing(name string, there bool) string {
 	}
 	return name + ": its function is nil: give one"
 }
-
-// complete rejects a step whose aggregation lacks a function.
-func (s *windowStep) complete(n *node) {
-	if s.result == nil && s.emitted == s.states.Type {
-		s.result = s.states.set
-	}
-	switch merges := s.windows.size != s.windows.every || s.revises(); {
-	case s.problem != "":
-		n.t.reject(n.name, "%s", s.problem)
-	case s.take == nil:
-		n.t.reject(n.name, "the aggregation has no Add: give it one")
-	case s.result == nil:
-		n.t.reject(n.name, "the aggregation has no Result, and its accumulator, %s, is no %s: give it one", s.states, s.emitted)
-	case merges && s.merge == nil:
-		n.t.reject(n.name, "the aggregation has no Merge, which hopping windows, sessions, Lateness and Early need: give it one, or take tumbling windows alone")
-	}
-}

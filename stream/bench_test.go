@@ -25,7 +25,8 @@ func (e *endless) Next(_ context.Context, out func(record)) error {
 }
 
 func (e *endless) Position(dst []byte) []byte { return dst }
-func (e *endless) Seek([]byte) error          { return nil }
+
+func (e *endless) Seek([]byte) error { return nil }
 
 // BenchmarkMap measures steps that are fused with their source: the difference of two lengths is the cost of a Map.
 func BenchmarkMap(b *testing.B) {
@@ -66,7 +67,7 @@ func BenchmarkAssignTime(b *testing.B) {
 			}, time.Second)
 			n := 0
 			Filter(s, "none", func(record) bool { n++; return false })
-			r := newReader(compiled(b, t))
+			r := lowered(b, t, "records").Source().New()
 			b.ReportAllocs()
 			for n := 0; n < b.N; n += 64 {
 				if err := r.Next(b.Context(), nil); err != nil {
@@ -87,8 +88,7 @@ func benchmarkSteps(b *testing.B, step func(in Stream[record], name string) Stre
 			}
 			var sum int64
 			Filter(s, "none", func(r record) bool { sum += r.B; return false })
-			c := compiled(b, t)
-			r := newReader(c)
+			r := lowered(b, t, "records").Source().New()
 			b.ReportAllocs()
 			for n := 0; n < b.N; n += 64 {
 				if err := r.Next(b.Context(), nil); err != nil {
@@ -101,20 +101,4 @@ func benchmarkSteps(b *testing.B, step func(in Stream[record], name string) Stre
 			}
 		})
 	}
-}
-
-// compiled returns the operator of a topology that has one.
-func compiled(b *testing.B, t *Topology) *operator {
-	b.Helper()
-	c := &compiler{t: t, of: make(map[*node]*operator)}
-	for _, n := range t.nodes {
-		c.place(n)
-	}
-	for _, n := range t.nodes {
-		c.connect(n)
-	}
-	if len(c.operators) != 1 || len(t.problems)+len(c.problems) > 0 {
-		b.Fatalf("%d operators, %v %v", len(c.operators), t.problems, c.problems)
-	}
-	return c.operators[0]
 }

@@ -3,6 +3,8 @@ package stream
 import (
 	"cmp"
 	"time"
+
+	"github.com/askback/askback/internal/operator/timeline"
 )
 
 // Count counts the values.
@@ -34,7 +36,7 @@ func byTime[T any](better func(at, best int64) bool) Aggregation[T, dated[T], T]
 		return Aggregation[T, dated[T], T]{
 			copies: true,
 			Add: func(best *dated[T], v T) {
-				if at, _ := unixNano(when(v)); !best.Some || better(at, best.At) {
+				if at, _ := timeline.Nanos(when(v)); !best.Some || better(at, best.At) {
 					*best = dated[T]{true, at, v}
 					own.detach(&best.Value)
 				}

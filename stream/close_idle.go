@@ -1,12 +1,10 @@
 package stream
 
 import (
-	"context"
 	"slices"
-	"time"
 
-	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
@@ -31,6 +29,21 @@ func (s Stream[T]) CloseIdle() Stream[T] {
 		n.closeIdle = true
 	}
 	return s
+}
+
+// CloseIdle has Left, Right and Full emit the values that are still without a partner when every source before them is
+// idle. Each of these sources must declare IdleAfter. A partner that comes afterwards is late. Other values are
+// joined as before, for event time does not move: windows behind the join need a CloseIdle of their own.
+func (j Joined[K, L, R]) CloseIdle() Joined[K, L, R] {
+	j.sides.idle = true
+	return j
+}
+
+// CloseIdle emits the left values that wait when every source before them is idle. Each of these sources must
+// declare IdleAfter. Event time moves past the last of these values, so earlier ones that come afterwards are late.
+func (e Enriched[K, L, R]) CloseIdle() Enriched[K, L, R] {
+	e.sides.idle = true
+	return e
 }
 
 // checkCloseIdle rejects a step that declares CloseIdle and would never close anything.
@@ -86,53 +99,21 @@ func (c *compiler) planIdle(n *node) {
 	n.closeIdle = n.closeIdle || n.overtaken && kind == meaning.Deduplicate
 }
 
-// HandleIdle implements bolt.IdleHandler: event time goes on until the step that begins the operator has closed what waits for it.
-func (x *instance) HandleIdle(ctx context.Context, out bolt.Emitter) error {
-	p := x.parts[0]
-	if p.end == nil {
-		return nil
-	}
-	x.begin(ctx, out)
-	end := p.end(maxTime)
-	if end > minTime && !x.rules.ClosesAllWhenIdle() {
-		end = x.op.trust.end(p.end, eventtime.WatermarksOf(ctx), x.task.Now)
-		if end > minTime && p.settle != nil {
-			p.settle(end)
-			end = max(end, x.op.trust.end(p.end, eventtime.WatermarksOf(ctx), x.task.Now))
-		}
-	}
-	if end > minTime && p.close != nil {
-		p.close(end)
-	} else if end > minTime {
-		x.advance(time.Unix(0, min(end, int64(eventtime.Over)-1)))
-	}
-	return x.err
-}
-
-// A trust decides which of the waiting values of a step CloseIdle believes. The step cannot ask AssignTime, which runs in other
-// tasks. It has their watermarks, their settings, and the machine's clock.
-type trust struct {
-	slack  int64 // a value that has moved event time is at most that far ahead of the newest watermark
-	ahead  int64 // the longest MaxAhead
-	idle   int64 // the longest IdleAfter
-	direct bool  // the inputs are those of AssignTime, with its times and its watermarks
-}
-
 // trustOf collects the settings of the steps before a step.
-func trustOf(n *node) trust {
-	t := trust{direct: true}
+func trustOf(n *node) operator.Trust {
+	t := operator.Trust{Direct: true}
 	for e := range n.edges {
 		from := e.from.node
 		if from.combines && from.timed {
 			return trustOf(from)
 		}
-		t.direct = t.direct && (from.assigns && e.when == nil || !from.emitsEventTime())
+		t.Direct = t.Direct && (from.assigns && e.when == nil || !from.emitsEventTime())
 	}
 	slack := map[*node]int64{} // behind each step
 	for _, before := range n.ancestors() {
-		t.idle = max(t.idle, int64(before.idleAfter))
+		t.Idle = max(t.Idle, int64(before.idleAfter))
 		if before.assigns {
-			t.ahead, slack[before] = max(t.ahead, int64(before.maxAhead)), int64(before.bound)+watermarkEvery
+			t.Ahead, slack[before] = max(t.Ahead, int64(before.maxAhead)), int64(before.bound)+timeline.Step
 			continue
 		}
 		for e := range before.edges {
@@ -142,75 +123,25 @@ func trustOf(n *node) trust {
 		if before.state.Kind == meaning.Join {
 			lag = before.state.Size // a pair has the time of its window's end
 		}
-		slack[before] = min(slack[before]+int64(lag), int64(maxWindow))
+		slack[before] = min(slack[before]+int64(lag), int64(timeline.MaxSpan))
 	}
 	for e := range n.edges {
-		t.slack = max(t.slack, slack[e.from.node])
+		t.Slack = max(t.Slack, slack[e.from.node])
 	}
 	return t
 }
 
-// bound returns how far a value can be ahead of the watermark that follows it, but for the rounding of that.
-func (t trust) bound() int64 { return max(0, t.slack-watermarkEvery) }
-
-// A clock that shows a year before 2020 was never set, as that of a test. By such a clock the future begins in 2100.
-const (
-	clockSet     = 1577836800 * int64(time.Second)
-	unsetPresent = 4102444800*int64(time.Second) - 1
-)
-
-// end returns how far event time must come to close what waits because of the values that are believed. Of is part.end.
-func (t trust) end(of func(limit int64) int64, w eventtime.Watermarks, clock func() time.Time) int64 {
-	// Values that AssignTime has believed.
-	sure, end := minTime, minTime
-	if w.Newest.Known() {
-		sure = plus(int64(w.Newest), t.slack)
-		if end = of(sure); end == of(maxTime) {
-			return end
-		}
-	} else {
-		sure = earliest(of)
-	}
-
-	// Values that were alone in their task of AssignTime, are near those of other tasks, and are not in the future. Up to doubted
-	// a value cannot have been alone: lower ones followed it, or it would have moved event time.
-	now := clock().UnixNano()
-	present := plus(now, min(t.ahead, int64(time.Minute)))
-	limit, doubted := min(plus(sure, t.ahead), present), minTime
-	if now < clockSet {
-		limit = min(plus(sure, t.ahead), unsetPresent)
-	}
-	if t.direct && w.Least.Known() {
-		doubted = plus(plus(int64(w.Least), t.slack), t.ahead)
-	}
-	if near := of(limit); near > of(doubted) {
-		end = max(end, near)
-	}
-
-	// Values that have just happened, after a silence of any length.
-	if recent := of(present); plus(plus(plus(recent, t.slack), t.idle), max(t.ahead, int64(time.Hour))) >= now {
-		end = max(end, recent)
-	}
-	return end
-}
-
-// earliest returns about the time of the earliest value that waits.
-func earliest(of func(limit int64) int64) int64 {
-	low, high := minTime/watermarkEvery, maxTime/watermarkEvery
-	for low < high {
-		if middle := low + (high-low)/2; of(middle*watermarkEvery) > minTime {
-			high = middle
-		} else {
-			low = middle + 1
-		}
-	}
-	return low * watermarkEvery
-}
-
-// plus returns the time d after at, but none beyond the range of event time.
-func plus(at, d int64) int64 { return min(min(at, maxTime)+min(d, int64(maxWindow)), maxTime) }
-
 // mayBeIdle reports whether a source before the step declares IdleAfter.
 func (n *node) mayBeIdle() bool {
 	return slices.ContainsFunc(n.ancestors(), func(n *node) bool { return n.idleAfter > 0 })
+}
+
+// hurried reports whether CloseIdle may move the operator's event time: its own, or that of an operator before it.
+func (o *chain) hurried(seen map[*chain]bool) bool {
+	if seen[o] {
+		return false
+	}
+	seen[o] = true
+	return slices.ContainsFunc(o.nodes, func(n *node) bool { return n.closeIdle }) ||
+		!o.assigns() && slices.ContainsFunc(o.inputs, func(in *channelIn) bool { return in.from.hurried(seen) })
 }

@@ -1,58 +1,38 @@
 package stream
 
 import (
-	"fmt"
-	"unsafe"
+	"slices"
 
-	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/topology"
-	"github.com/askback/askback/tuple"
 )
 
-// declareDead declares the policy DeadLetter for a step that reads values of one type.
-func (n *node) declareDead(typ *valueType) {
-	for _, p := range n.ports {
-		if p.typ != typ {
-			n.t.reject(n.name, "its dead letters are values of %s: DeadLetters[%s] was called", p.typ, typ)
-			return
-		}
-	}
-	n.policies = append(n.policies, topology.DeadLetter)
+// A Dead is a value that a step could not process.
+type Dead[T any] struct {
+	ID     string // the message id
+	Reason string // the text of the last error, cut to 1 KiB
+	Value  T
 }
 
-// takeDead is take for dead letters: t is the type of Dead[T], and they have the fields id, error and tuple.
-func (t *valueType) takeDead(f *tuple.Fields, to push, under rules.Rules) (func(tuple.Tuple) error, error) {
-	c, err := formUnder(under, t.dead.Type, false)
-	if err != nil {
-		return nil, err
+// DeadLetters declares that a value which the step cannot process goes to the returned stream, with the reason, and is
+// counted; the step continues with the next value. T is the type of the step's input, of which it must have one. Some step
+// must read the stream.
+func DeadLetters[T, U any](of Stream[U]) Stream[Dead[T]] {
+	n := producer(of.t, of.from, "DeadLetters")
+	if n == nil {
+		return Stream[Dead[T]]{t: declared(of.t, "of DeadLetters")}
 	}
-	fields, err := tuple.NewFields(c.Fields()...)
-	if err != nil {
-		return nil, err
-	}
-	r, err := c.Bind(fields)
-	if err != nil {
-		return nil, err
-	}
-	id, reason, value := f.Index("id"), f.Index("error"), f.Index("tuple")
-	if id < 0 || reason < 0 || value < 0 {
-		return nil, fmt.Errorf("stream: the stream of dead letters has the fields %v", f)
-	}
-	d := t.make()
-	head, v := (*deadHead)(d), unsafe.Add(d, t.Field(2).Offset)
-	return func(t tuple.Tuple) error {
-		*head = deadHead{t.String(id), t.String(reason)}
-		letter, err := tuple.Parse(fields, t.Bytes(value))
-		if err != nil {
-			return err
-		}
-		if err := r.Decode(letter, v); err != nil {
-			return err
-		}
-		to.at(d)
-		return nil
-	}, nil
+	return streamOf[Dead[T]](n.deadLetters(operator.TypeOf[T](), operator.TypeOf[Dead[T]]()))
 }
 
-// A deadHead is what each Dead begins with.
-type deadHead struct{ id, reason string }
+// deadLetters declares the policy, and returns the output for values of type t as dead ones.
+func (n *node) deadLetters(t, dead *operator.Type) *output {
+	if i := slices.IndexFunc(n.ports, func(p port) bool { return p.typ != t }); i >= 0 {
+		n.t.reject(n.name, "its dead letters are values of %s: DeadLetters[%s] was called", n.ports[i].typ, t)
+	} else {
+		n.policies = append(n.policies, topology.DeadLetter)
+	}
+	o := n.output(t.Dead(dead))
+	o.dead = true
+	return o
+}

@@ -5,7 +5,6 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 )
 
@@ -95,20 +94,4 @@ func unique[V comparable](seen map[V]bool, identity *codec.Identity) map[V]bool 
 		fewer[v] = true
 	}
 	return fewer
-}
-
-// followRules has the windows of a task aggregate as the rules of its log demand. add is the task's own Add.
-func (a Aggregation[T, A, R]) followRules(f *windowing, add *func(*A, T)) {
-	p := f.x.part(f.node)
-	prepare, former := p.prepare, a.former
-	if former == nil || prepare == nil {
-		return
-	}
-	p.prepare = func(ctx bolt.Context) error {
-		if f.x.rules.DistinctByEquality() {
-			*add, f.merge = former.Add, *(*func(into, from unsafe.Pointer))(unsafe.Pointer(&former.Merge))
-			f.result = func(to, acc unsafe.Pointer) { *(*R)(to) = former.Result((*A)(acc)) }
-		}
-		return prepare(ctx)
-	}
 }

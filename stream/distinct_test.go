@@ -40,8 +40,7 @@ func TestDistinctUnderEarlierRules(t *testing.T) {
 				}
 			}
 			if name == "window" {
-				x.(*instance).begin(t.Context(), out)
-				x.(*instance).parts[0].advance(endOfTime)
+				must.Do(t, x.(bolt.WatermarkHandler).HandleWatermark(t.Context(), bolt.EndOfTime, out))
 			}
 			if got := out.keeper[1]; got != want {
 				t.Errorf("%s under rules %d: %d values, want %d", name, under, got, want)

@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
@@ -15,8 +16,10 @@ import (
 
 type exactly[T any] struct{}
 
-func (exactly[T]) Exact()                         {}
-func (e exactly[T]) New() Writer[T]               { return e }
+func (exactly[T]) Exact() {}
+
+func (e exactly[T]) New() Writer[T] { return e }
+
 func (exactly[T]) Write(context.Context, T) error { return nil }
 
 // A task emits a time with the bytes of the rules under which it works.
@@ -73,16 +76,20 @@ func TestZoneBeforeExactSink(t *testing.T) {
 type lastRow struct {
 	bolt.Emitter
 	row    *tuple.Row
-	keeper keeper
+	keeper operator.LastRow
 }
 
 func (l *lastRow) Row() *tuple.Row { return l.row.Begin() }
 
 // sentBy returns a tuple of an operator with the value 1.
-func sentBy(t *testing.T, operator string) tuple.Tuple {
-	plain := bolttest.MustTuple("value", 1)
+func sentBy(t *testing.T, from string) tuple.Tuple {
+	return sent(t, from, bolttest.MustTuple("value", 1))
+}
+
+// sent returns a tuple as one of an operator.
+func sent(t testing.TB, from string, plain tuple.Tuple) tuple.Tuple {
 	cursor := new(tuple.Cursor)
-	cursor.Reset(plain.Encoded(), tuple.Origin{Channel: &msgid.Channel{Source: msgid.Alias{Operator: operator}}, First: 1, Fields: plain.Fields()})
+	cursor.Reset(plain.Encoded(), tuple.Origin{Channel: &msgid.Channel{Source: msgid.Alias{Operator: from}}, First: 1, Fields: plain.Fields()})
 	if _, err := cursor.Next(); err != nil {
 		t.Fatal(err)
 	}

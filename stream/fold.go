@@ -2,211 +2,135 @@ package stream
 
 import (
 	"cmp"
-	"reflect"
 	"time"
-	"unsafe"
 
-	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/combine"
+	"github.com/askback/askback/internal/operator/fold"
+	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/stored/meaning"
-	"github.com/askback/askback/state"
 )
 
-// A keying is the routing of a stream's values by key.
-type keying struct {
-	typ     reflect.Type // of the key
-	form    *codec.KeyForm
-	err     error                                               // the reason for which the type cannot be a key
-	compute func() (f func(unsafe.Pointer), key unsafe.Pointer) // makes a function for one task that sets the key to that of a value; nil: a value begins with its encoded key
-	bytes   func([]byte) []byte                                 // the key of a value, if both are one []byte in memory
-}
-
-// direct keeps the function at f that computes the key of a value, if it takes and returns one []byte: such values and keys, those of
-// lines and words, are passed on in registers.
-func (r *keying) direct(values *valueType, f unsafe.Pointer) {
-	if c, err := codec.For(values.Type); err == nil && c.IsBytes() && r.typ == bytesType {
-		r.bytes = *(*func([]byte) []byte)(f)
-	}
-}
-
-// A keyer encodes the keys of values in one task.
-type keyer struct {
-	compute func(unsafe.Pointer)
-	key     unsafe.Pointer
-	form    *codec.KeyForm
-	whole   bool // the key is a []byte, and its own text
-	bytes   func([]byte) []byte
-	buf     []byte
-}
-
-func (r *keying) keyer() *keyer {
-	k := &keyer{form: r.form, whole: r.typ == bytesType, bytes: r.bytes, buf: []byte{}} // never nil: Combine sends it
-	if r.compute != nil {
-		k.compute, k.key = r.compute()
-	}
+// Every sets an interval of at least a millisecond at which the aggregation of the stream emits the results that have
+// changed since the last one. All results are emitted when the input has ended.
+func (k Keyed[K, T]) Every(interval time.Duration) Keyed[K, T] {
+	k.g.setEvery(interval)
 	return k
 }
 
-var bytesType = reflect.TypeFor[[]byte]()
-
-// text returns the encoded key of a value. It is valid until the next call.
-func (k *keyer) text(v unsafe.Pointer) []byte {
-	if k.compute == nil {
-		return *(*[]byte)(v)
+func (g *grouped) setEvery(interval time.Duration) {
+	if interval < time.Millisecond {
+		g.t.reject("", "Every(%v): take at least 1ms", interval)
+		return
 	}
-	k.compute(v)
-	if k.whole {
-		return *(*[]byte)(k.key)
-	}
-	k.buf = k.form.Append(k.buf[:0], k.key)
-	return k.buf
+	g.every = interval
 }
 
-// append appends the encoded key of a value.
-func (k *keyer) append(dst []byte, v unsafe.Pointer) []byte {
-	if k.compute == nil {
-		return append(dst, *(*[]byte)(v)...)
+// ExpireAfter forgets a key of Count, Reduce or Aggregate that has had no value for d of event time, at least a
+// millisecond. Its result is emitted then, and a value that is d or more after the key's last one begins anew. So the
+// state holds the keys of that time, and not all that there ever were.
+//
+// The results are those of the values sorted by time, however far one source is read ahead of another: a value waits
+// until event time has reached it. With Every, where one chain of single tasks leads from one source to the step, the
+// function gets a value as it comes, unless one that comes later could put it into another result.
+//
+// No late value is lost. It joins the open result of its key, or begins one. If it is d or more before that result, it
+// is a result of its own.
+//
+// If the stream does not know when its values happened, a key gets its time when event time moves next: the newest
+// watermark of the step's inputs, plus the bound of AssignTime. Keys then expire later than they should, by how the
+// watermarks come. TimeBy makes the results exact. With ByProcessingTime the time of a value is that of its arrival.
+func (k Keyed[K, T]) ExpireAfter(d time.Duration) Keyed[K, T] {
+	k.g.setExpire(d)
+	k.g.read = readTime[T]
+	return k
+}
+
+// An Entry is a key with its value.
+type Entry[K, V any] struct {
+	Key   K
+	Value V
+}
+
+// Count counts the values of each key. It emits the totals when its input has ended, in the order in which the keys came
+// first; with Every it emits changed totals meanwhile.
+func (k Keyed[K, T]) Count(name string) Stream[Entry[K, int64]] {
+	return streamOf[Entry[K, int64]](k.g.fold(name, meaning.Count, fold.Count(), operator.TypeOf[T](), operator.TypeOf[Entry[K, int64]](), true))
+}
+
+// Reduce combines the values of each key: f is given the result so far and the next value; the first value is the first
+// result. See Count for when results are emitted.
+func Reduce[K, T any](k Keyed[K, T], name string, f func(sum, v T) T) Stream[Entry[K, T]] {
+	add := func(sum *reduced[T], v *T) {
+		if !sum.Some {
+			sum.Some, sum.Value = true, *v
+			return
+		}
+		sum.Value = f(sum.Value, *v)
 	}
-	k.compute(v)
-	return k.form.Append(dst, k.key)
+	spec := fold.Reduce(operator.TypeOf[reduced[T]](), operator.TypeOf[T](), operator.Untyped(add))
+	return streamOf[Entry[K, T]](k.g.fold(name, meaning.Reduce, spec, operator.TypeOf[T](), operator.TypeOf[Entry[K, T]](), f != nil).keeping(spec.States, false))
 }
 
-// A foldSpec is an aggregation of the values of each key, to code that is not compiled for its types.
-type foldSpec struct {
-	kind            meaning.Kind
-	values, entries *valueType                    // what comes and what is emitted
-	states, results *valueType                    // what is kept of a key, and the part of that which is its result
-	at              uintptr                       // where that part is
-	add, join       func(state, v unsafe.Pointer) // add a value, or the result of others; for Combine
-	take            func(f *folding) push         // nil: the function is missing
-	counts          bool                          // it is a Count
-	combined        bool                          // its values are those that Combine emits
+// reduced is the state of a reduction.
+type reduced[T any] struct {
+	Some  bool
+	Value T
 }
 
-// aggregate adds the step.
-func (g *grouped) aggregate(name string, f foldSpec) *output {
+// Aggregate folds the values of each key into an accumulator of type A, which begins as its zero value. Add must be
+// deterministic. A must be a type that package state can store. If it holds []byte, those of v are copies, which add may
+// keep. See Count for when results are emitted.
+func Aggregate[K, T, A any](k Keyed[K, T], name string, add func(acc *A, v T)) Stream[Entry[K, A]] {
+	spec := fold.Aggregate(add)
+	return streamOf[Entry[K, A]](k.g.fold(name, meaning.Aggregate, spec, operator.TypeOf[T](), operator.TypeOf[Entry[K, A]](), add != nil).keeping(spec.States, false))
+}
+
+func (g *grouped) setExpire(d time.Duration) {
+	t, p := declared(g.t, "ExpireAfter"), g.port(nil)
+	if d < time.Millisecond || d > timeline.MaxSpan {
+		t.reject("", "ExpireAfter(%v): take 1ms to %v", d, timeline.MaxSpan)
+	} else if from := untimed(p); from != "" && !p.clocked() {
+		t.reject("", "ExpireAfter(%v): keys expire by event time, which does not reach the step: call AssignTime between it and step %s, "+
+			"or ByProcessingTime on the stream to go by the time of the machine", d, from)
+	}
+	g.expire = d
+}
+
+// fold adds the step that takes values and emits entries. Has tells that its function is not nil.
+func (g grouped) fold(name string, kind meaning.Kind, f fold.Spec, values, entries *operator.Type, has bool) *output {
 	declared(g.t, name)
-	if g.combine && f.take != nil {
-		return g.aggregateCombined(name, f)
+	f.Key, f.Entries, f.Changes = g.route, entries, g.every > 0
+	switch {
+	case !g.combine || !has:
+	case f.Join == nil:
+		g.t.reject(name, "Combine has no function that joins two accumulators of Aggregate: use Count or Reduce, or leave it out")
+	default:
+		if g.expire > 0 {
+			g.t.reject(name, "Combine holds values of frequent keys back, and ExpireAfter would take these for silent: leave out one of the two")
+		}
+		first, form := f, combine.PartialOf(f.Results, false)
+		n, parts := g.combining(name, values, form)
+		n.tick = g.every
+		n.make = func(x site) *operator.Part { return fold.Combine(x.Host, first, form, x.push(parts).At) }
+		f, values = f.Combined(form), form.Type
+		f.Key = g.route
 	}
-	n := g.t.add(name, step, g.port(f.values))
+	n := g.t.add(name, step, g.port(values))
 	n.keeps, n.tick, n.timed = true, g.every, g.expire > 0
-	n.state = meaning.Step{Kind: f.kind, Changes: g.every > 0, Expires: g.expire > 0}
+	n.state = meaning.Step{Kind: kind, Changes: g.every > 0, Expires: g.expire > 0}
 	if g.expire > 0 && g.port(nil).clocked() {
 		n.goByClock(cmp.Or(g.every, hundredth(g.expire)))
 	}
-	n.needs(f.take != nil)
-	out := n.output(f.entries)
-	n.make = func(x *instance) []push {
-		if g.route.err != nil {
-			return refusing(x, n, g.route.err)
+	n.needs(has)
+	out := n.output(entries)
+	n.make = func(x site) *operator.Part {
+		if g.expire == 0 {
+			return fold.New(x.Host, f, x.push(out).At)
 		}
-		t := &folding{foldSpec: f, x: x, key: g.route.keyer(), next: x.push(out).at, entry: f.entries.make(), value: f.entries.Field(1).Offset,
-			changes: g.every > 0, plain: g.every == 0 && g.expire == 0}
-		p := x.part(n)
-		p.prepare, p.finish = t.open, t.finish
-		if g.expire > 0 {
-			return []push{t.expiring(p, g.expire, g.read)}
-		}
-		if t.changes {
-			p.tick = func(time.Time) { t.flush() }
-		}
-		if f.counts && t.plain && x.op.nodes[0] == n {
-			x.count = t
-		}
-		return []push{f.take(t)}
+		in, how := x.ordered(g.read), fold.Expiry{After: g.expire, Bound: trustOf(n).Bound(), Panics: n.panics, Tick: n.tick}
+		how.HasAll = in.Sequential && x.chain.parallel == 1 && n.ports[0].edges[0].from.node.assigns
+		return fold.Expiring(x.Host, f, in, how, x.push(out).At)
 	}
 	return out
-}
-
-// refusing makes the ports of a step whose type of keys is none. Build has reported that.
-func refusing(x *instance, n *node, err error) []push {
-	all := make([]push, len(n.ports))
-	for i := range all {
-		all[i] = push{at: func(unsafe.Pointer) { x.setErr(bolt.Permanent(err)) }}
-	}
-	return all
-}
-
-// A folding is an aggregation in one task.
-type folding struct {
-	foldSpec
-	x       *instance
-	key     *keyer
-	next    func(unsafe.Pointer)
-	entry   unsafe.Pointer // what is emitted, which begins with the key
-	value   uintptr        // where its value is
-	kept    *untyped
-	plain   bool // neither changes nor expiry
-	changes bool
-	marks   *state.Map[string, bool] // the keys that have changed since the last flush
-	expiry  *expiry                  // of ExpireAfter under earlier rules; else nil
-	aside   unsafe.Pointer           // if set, the state that takes the next value in place of its key's
-	buf     []byte
-	tally   tally
-}
-
-func (f *folding) open(ctx bolt.Context) (err error) {
-	if f.kept, err = openUntyped(ctx, "results", f.states.Type); err != nil || !f.changes {
-		return err
-	}
-	f.marks, err = state.Open[string, bool](ctx, "changed")
-	return err
-}
-
-// state returns the state of a key for a new value.
-func (f *folding) state(key []byte) unsafe.Pointer {
-	if !f.plain {
-		if f.aside != nil {
-			return f.aside
-		}
-		f.changed(key)
-	}
-	return f.kept.at(key)
-}
-
-// changed marks a key for the next flush.
-func (f *folding) changed(key []byte) {
-	if f.changes {
-		*f.marks.At(key) = true
-	}
-	if f.expiry != nil {
-		f.expiry.write(key)
-	}
-}
-
-// expire emits the value of a key, and forgets it.
-func (f *folding) expire(key string) {
-	f.put(key, f.kept.peek([]byte(key)))
-	f.kept.Delete(key)
-	if f.changes {
-		f.marks.Delete(key)
-	}
-}
-
-// flush emits the changed values.
-func (f *folding) flush() {
-	for key := range f.marks.All() {
-		if s := f.kept.peek([]byte(key)); s != nil {
-			f.put(key, s)
-		}
-		f.marks.Delete(key)
-	}
-}
-
-// finish emits all values.
-func (f *folding) finish() {
-	for number, key, s := f.kept.from(0); s != nil && f.x.err == nil; number, key, s = f.kept.from(number + 1) {
-		f.put(key, s)
-	}
-}
-
-func (f *folding) put(key string, s unsafe.Pointer) {
-	f.buf = append(f.buf[:0], key...) // a copy: the value may hold a view of it, and the map's own keys must not change
-	if err := f.key.form.Decode(f.buf, f.entry); err != nil {
-		f.x.setErr(bolt.Permanent(err))
-		return
-	}
-	f.results.set(unsafe.Add(f.entry, f.value), unsafe.Add(s, f.at))
-	f.next(f.entry)
 }

@@ -1,10 +1,12 @@
 package stream
 
 import (
-	"reflect"
+	"fmt"
 	"time"
 
-	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/join"
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // An Interval tells how far apart in event time two values may be that are joined. Make it with Between or SameWindow.
@@ -157,20 +159,18 @@ func (s sides[K, L, R]) withKeyless(is func(K) bool) sides[K, L, R] {
 
 // add adds the step that joins them.
 func (s sides[K, L, R]) add(name string) (n *node, joined Stream[Pair[L, R]]) {
-	n = addJoin(name, &s.left.g, &s.right.g, typeOf[L](), typeOf[R](), s.drop)
-	_, left := codec.WholeFor(reflect.TypeFor[held[L]]())
-	_, right := codec.WholeFor(reflect.TypeFor[held[R]]())
-	n.rejectSide(0, "left", left)
-	n.rejectSide(1, "right", right)
+	n = addJoin(name, &s.left.g, &s.right.g, operator.TypeOf[L](), operator.TypeOf[R](), s.drop)
+	n.rejectSide(0, "left", join.Storable[L]())
+	n.rejectSide(1, "right", join.Storable[R]())
 	n.closeIdle = s.idle
-	out := n.output(typeOf[Pair[L, R]]())
+	out := n.output(operator.TypeOf[Pair[L, R]]())
 	out.when = func(p Pair[L, R]) time.Time { return p.At }
 	n.outputs = []*output{out, n.late[0], n.late[1]}
 	return n, streamOf[Pair[L, R]](out)
 }
 
 // addJoin adds a step that joins two streams, with the outputs of its late values.
-func addJoin(name string, left, right *grouped, l, r *valueType, drop bool) *node {
+func addJoin(name string, left, right *grouped, l, r *operator.Type, drop bool) *node {
 	t := declared(left.t, name)
 	declared(right.t, name)
 	n := t.add(name, step, left.port(l), right.port(r))
@@ -197,4 +197,59 @@ func (n *node) rejectSide(i int, side string, err error) {
 	if from := untimed(n.ports[i]); from != "" {
 		n.t.reject(n.name, "has no event time on its %s side, and would keep all values: call AssignTime between it and step %q", side, from)
 	}
+}
+
+// join adds the step. With left or right, values of that side come without partner, too.
+func (j Joined[K, L, R]) join(name string, left, right bool) Stream[Pair[L, R]] {
+	n, joined := j.sides.add(name)
+	// These decide which values a snapshot holds, and whether it marks those with a partner.
+	n.state = meaning.Step{Kind: meaning.Join, Size: j.within.size, Lower: j.within.lower, Upper: j.within.upper, Left: left, Right: right}
+	n.semantics = j.within.semantics(left, right)
+	n.make = func(x site) *operator.Part {
+		bounds := join.Bounds{Lower: j.within.lower, Upper: j.within.upper, Size: j.within.size, CloseIdle: n.closeIdle}
+		return join.Interval(x.Host, sideOfJoin[L](x, 0, j.sides.keyless, left), sideOfJoin[R](x, 1, j.sides.keyless, right), bounds, emitPairs[L, R](x))
+	}
+	return joined
+}
+
+// semantics describes the join for the printed plan.
+func (i Interval) semantics(left, right bool) string {
+	kind := "inner"
+	switch {
+	case left && right:
+		kind = "full"
+	case left:
+		kind = "left"
+	case right:
+		kind = "right"
+	}
+	if i.size > 0 {
+		return fmt.Sprintf("%s join in windows of %v", kind, i.size)
+	}
+	return fmt.Sprintf("%s join from %v to %v", kind, i.lower, i.upper)
+}
+
+// emitPairs returns the function that emits pairs. A missing value is nil.
+func emitPairs[L, R any](x site) func(l *L, r *R, at int64) {
+	next, p := operator.ByAddress[Pair[L, R]](x.Output(0)), new(Pair[L, R])
+	return func(l *L, r *R, at int64) {
+		*p = Pair[L, R]{HasLeft: l != nil, HasRight: r != nil, At: time.Unix(0, at).UTC()}
+		if l != nil {
+			p.Left = *l
+		}
+		if r != nil {
+			p.Right = *r
+		}
+		next(p)
+	}
+}
+
+// sideOfJoin describes one side of a join in a task.
+func sideOfJoin[T, K any](x site, number int, keyless func(K) bool, outer bool) join.Input[T] {
+	late := x.node.late[number]
+	in := join.Input[T]{Key: x.node.ports[number].key, Time: late.when.(func(T) time.Time), Late: operator.ByAddress[T](x.push(late)), Outer: outer}
+	if keyless != nil {
+		in.Keyless = func(key operator.Ref) bool { return keyless(*operator.As[K](key)) }
+	}
+	return in
 }

@@ -3,9 +3,9 @@ package stream
 import (
 	"errors"
 	"reflect"
-	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/state"
 )
 
@@ -16,7 +16,7 @@ type keptState struct {
 }
 
 // keeping declares the accumulators of the output's step, and of the step that combines for it.
-func (o *output) keeping(t *valueType, copies bool) *output {
+func (o *output) keeping(t *operator.Type, copies bool) *output {
 	n := o.node
 	n.kept = keptState{t.Type, copies}
 	if edges := n.ports[0].edges; len(edges) == 1 && edges[0].from.node.combines {
@@ -31,37 +31,25 @@ func (c *compiler) checkKept(n *node) {
 	if n.kept.typ == nil || n.combines {
 		return
 	}
-	_, err := openUntyped(state.NewStore(), "check", n.kept.typ)
+	_, err := operator.OpenMap(state.NewStore(), "check", n.kept.typ)
 	if reason, ok := errors.AsType[*codec.TypeError](err); ok {
 		c.reject(n.name, "its accumulator cannot be kept: %v", reason)
 	}
 }
 
-// detaching returns the ports of a step so that they copy the []byte of each value, if the step could keep one: it is
-// a view of a frame, which is used again.
-func (n *node) detaching(ports []push) []push {
-	if n.kept.typ == nil || n.kept.copies || codec.Detacher(n.kept.typ) == nil {
-		return ports
-	}
-	for i, p := range ports {
-		if detach := n.ports[i].typ.detach(); detach != nil {
-			ports[i] = push{at: func(v unsafe.Pointer) {
-				detach(v)
-				p.at(v)
-			}}
-		}
-	}
-	return ports
+// holdsViews reports whether the step could keep a []byte of a value. That is a view of a frame, which is used again.
+func (k keptState) holdsViews() bool {
+	return k.typ != nil && !k.copies && codec.Detacher(k.typ) != nil
 }
 
 // A detacher copies the []byte of values that an aggregation keeps. It is nil for a type without any.
-type detacher[T any] func(unsafe.Pointer)
+type detacher[T any] func(operator.Ref)
 
-func copier[T any]() detacher[T] { return codec.Detacher(reflect.TypeFor[T]()) }
+func copier[T any]() detacher[T] { return operator.TypeOf[T]().Detach() }
 
 func (d detacher[T]) detach(v *T) {
 	if d != nil {
-		d(unsafe.Pointer(v))
+		d(operator.RefTo(v))
 	}
 }
 

@@ -4,11 +4,9 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/lookup"
-	"github.com/askback/askback/topology"
-	"github.com/askback/askback/tuple"
 )
 
 // Lookup returns the stream of the answers that f gets from a service outside. Each task has many calls in flight, and emits
@@ -33,24 +31,26 @@ func Lookup[T, U any](in Stream[T], name string, f func(ctx context.Context, v T
 func LookupBy[T, K, A, U any](in Stream[T], name string, key func(T) K, f func(ctx context.Context, key K) (A, error), join func(v T, answer A) U,
 	options ...LookupOption,
 ) Stream[U] {
-	n := in.t.reader(name, step, in.from, typeOf[T](), key != nil && f != nil && join != nil)
-	out := n.computes(typeOf[U]())
-	spec := n.looksUp(options)
+	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), key != nil && f != nil && join != nil)
+	out := n.computes(operator.TypeOf[U]())
+	spec := n.setLookup(options)
 	if spec.CacheSize > 0 && key != nil {
 		spec.cacheBy(n, KeyBy(Stream[T]{t: n.t}, key).g.route)
 	}
-	n.make = func(x *instance) []push {
-		next, detach := byValue[U](x.push(out)), typeOf[K]().detach()
-		question := func(v unsafe.Pointer) func(context.Context) (any, error) {
-			k := key(*(*T)(v))
+	n.make = func(x site) *operator.Part {
+		next, detach := operator.ByValue[U](x.push(out)), operator.TypeOf[K]().Detach()
+		question := func(v operator.Ref) func(context.Context) (any, error) {
+			k := key(*operator.As[T](v))
 			if detach != nil {
-				detach(unsafe.Pointer(&k))
+				detach(operator.RefTo(&k))
 			}
 			return func(ctx context.Context) (any, error) { return f(ctx, k) }
 		}
-		return spec.make(x, n, question, func(v unsafe.Pointer, answer any) {
+		settings := spec.Settings
+		settings.Rounds, settings.Pause, settings.Panics = n.retry.Times, n.retry.Backoff, n.panics
+		return lookup.Step(x.Host, lookup.New(settings, &spec.strays), n.ports[0].typ, spec.key, question, func(v operator.Ref, answer any) {
 			a, _ := answer.(A) // nil, if A is an interface
-			next(join(*(*T)(v), a))
+			next(join(*operator.As[T](v), a))
 		})
 	}
 	return streamOf[U](out)
@@ -108,112 +108,28 @@ func Cache(size int, ttl time.Duration) LookupOption {
 	}}
 }
 
-func (s *lookupSpec) cacheBy(n *node, key *keying) {
-	if s.key = key; key.err != nil {
-		n.t.reject(n.name, "Cache goes by what the function is given: use LookupBy, with a key that the answer depends on: %v", key.err)
+func (s *lookupSpec) cacheBy(n *node, key *operator.Keying) {
+	if s.key = key; key.Err != nil {
+		n.t.reject(n.name, "Cache goes by what the function is given: use LookupBy, with a key that the answer depends on: %v", key.Err)
 	}
 }
 
 // A lookupSpec is a Lookup as declared.
 type lookupSpec struct {
 	lookup.Settings
-	key    *keying      // of the cache; nil: there is none
-	strays atomic.Int64 // see lookup.New
+	key    *operator.Keying // of the cache; nil: there is none
+	strays atomic.Int64     // see lookup.New
 }
 
-// looksUp makes the step a Lookup.
-func (n *node) looksUp(options []LookupOption) *lookupSpec {
+// setLookup makes the step a Lookup.
+func (n *node) setLookup(options []LookupOption) *lookupSpec {
 	n.setNondeterministic()
-	n.lookup = &lookupSpec{Settings: lookup.Settings{InFlight: 64, Timeout: 30 * time.Second}}
+	spec := &lookupSpec{Settings: lookup.Settings{InFlight: 64, Timeout: 30 * time.Second}}
 	for _, o := range options {
 		if o.set != nil {
-			o.set(n, n.lookup)
+			o.set(n, spec)
 		}
 	}
-	n.semantics = n.lookup.Describe()
-	return n.lookup
+	n.looksUp, n.semantics = true, spec.Describe()
+	return spec
 }
-
-// declareRetry declares the retries of an operator's first step. Those of a Lookup are made by its calls, side by side.
-func (n *node) declareRetry(op *topology.Node) {
-	if n.retry != (topology.Retry{}) && n.lookup == nil {
-		op.Retry(n.retry.Times, n.retry.Backoff)
-	}
-}
-
-// A lookingUp is a Lookup in one task. Each tuple is decoded twice: when its calls begin, and when it is executed.
-type lookingUp struct {
-	calls     *lookup.Calls
-	beginning bool           // values come from Begin, and not from Execute
-	of        []*lookup.Call // of the tuple; it has several if the step reads a stream twice
-}
-
-// make makes the step's part of a task. Question returns the call for a value, and shares no view with it. Since no step is
-// fused behind a Lookup, a result is only encoded: no step can change an answer that the cache holds.
-func (s *lookupSpec) make(x *instance, n *node, question func(unsafe.Pointer) func(context.Context) (any, error), emit func(v unsafe.Pointer, answer any)) []push {
-	settings := s.Settings
-	settings.Rounds, settings.Pause, settings.Panics = n.retry.Times, n.retry.Backoff, n.panics
-	l, typ := &lookingUp{calls: lookup.New(settings, &s.strays)}, n.ports[0].typ
-	x.part(n).writer = l
-	keyOf := func(unsafe.Pointer) []byte { return nil }
-	if s.key != nil {
-		keyOf = s.key.keyer().text
-	}
-	zero := typ.make()
-	return []push{{at: func(v unsafe.Pointer) {
-		if len(l.of) == 0 || l.beginning {
-			defer typ.set(v, zero) // the call keeps the value: the next one is not decoded into its slices and maps
-		}
-		if l.beginning {
-			l.of = append(l.of, l.calls.Begin(keyOf(v), question(v)))
-			return
-		}
-		if len(l.of) == 0 {
-			keyOf(v) // if that has panicked in Begin, it does so again, where the runtime knows the tuple
-			l.of = append(l.of, l.calls.Make(question(v)))
-		}
-		answer, err := l.of[0].Result()
-		if l.of = l.of[1:]; err != nil {
-			x.fail(n, err, typ, v)
-		} else {
-			emit(v, answer)
-		}
-	}}}
-}
-
-// Close implements io.Closer.
-func (l *lookingUp) Close() error {
-	l.calls.Close()
-	return nil
-}
-
-// lookingUp returns the operator's Lookup, which is its only step; nil if it is none.
-func (x *instance) lookingUp() *lookingUp {
-	l, _ := x.parts[0].writer.(*lookingUp)
-	return l
-}
-
-// Calls implements lookup.Operator.
-func (x *instance) Calls() *lookup.Calls {
-	if l := x.lookingUp(); l != nil {
-		return l.calls
-	}
-	return nil
-}
-
-// Begin implements lookup.Operator.
-func (x *instance) Begin(t tuple.Tuple) (calls []*lookup.Call) {
-	l := x.lookingUp()
-	l.beginning, l.of = true, nil
-	defer func() {
-		_ = recover() // of the user's decoder or key: Execute calls these again
-		calls, l.beginning, l.of = l.of, false, nil
-	}()
-	if x.locate(t, t.Fields()) == nil {
-		_ = x.take(t)
-	}
-	return nil
-}
-
-// Answer implements lookup.Operator.
-func (x *instance) Answer(calls []*lookup.Call) { x.lookingUp().of = calls }

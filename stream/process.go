@@ -7,10 +7,11 @@ import (
 	"io"
 	"slices"
 	"time"
-	"unsafe"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/process"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/state"
 )
@@ -48,9 +49,10 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 	}
 	n := t.add(name, step)
 	n.keeps, n.timed, n.state.Kind = true, true, meaning.Process
-	out := n.output(typeOf[Out]())
+	out := n.output(operator.TypeOf[Out]())
 	s := streamOf[Out](out)
 	var takes []Input[P, Out] // for each port
+	var readers []timeReader
 	var ticks []func(P, *Context, time.Time, func(Out)) error
 	var ends []func(P, *Context, func(Out)) error
 	for _, in := range inputs {
@@ -59,7 +61,7 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 			t.reject(name, "the method of an input is nil: give one")
 		case in.take != nil:
 			n.ports = append(n.ports, in.port)
-			takes = append(takes, in)
+			takes, readers = append(takes, in), append(readers, in.timeBy)
 		case in.tick != nil && in.every < time.Millisecond:
 			t.reject(name, "OnTick(%v): take at least 1ms", in.every)
 		case in.tick != nil:
@@ -85,40 +87,56 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 		t.reject(name, "the function that makes its processors is nil")
 		return s
 	}
-	n.make = func(x *instance) []push {
-		next := byValue[Out](x.push(out))
-		p := new()
-		own := x.part(n)
-		run := newProcessing(x, own)
-		c := &Context{x: x, node: n, run: run, out: next}
-		own.writer, own.user = closing(p), p
-		own.prepare = func(ctx bolt.Context) error {
+	n.make = func(x site) *operator.Part {
+		next, p := operator.ByValue[Out](x.push(out)), new()
+		c := &Context{x: x, out: next}
+		run, part := process.New(x.Host, x.process(readers), func(ctx bolt.Context) error {
 			c.Context = ctx
 			if o, ok := any(p).(interface{ Open(*Context) error }); ok {
-				if err := o.Open(c); err != nil {
-					return err
-				}
+				return o.Open(c)
 			}
-			return run.open(ctx)
-		}
-		own.tick = func(now time.Time) {
+			return nil
+		})
+		c.run, part.Writer, part.User = run, closing(p), p
+		part.Tick = func(now time.Time) {
 			for _, tick := range ticks {
-				run.besides(func() error { return tick(p, c, now, next) })
+				run.Besides(func() error { return tick(p, c, now, next) })
 			}
-			run.fireLeft()
+			run.FireLeft()
 		}
 		if len(ends) > 0 {
-			own.finish = func() {
+			part.Finish = func() {
 				for _, end := range ends {
-					run.besides(func() error { return end(p, c, next) })
+					run.Besides(func() error { return end(p, c, next) })
 				}
 			}
 		}
-		ports := make([]push, len(takes))
 		for i, in := range takes {
-			ports[i] = run.connect(i, in.take(c, p, next), in.timeBy)
+			part.Ports = append(part.Ports, run.Port(i, in.take(c, p, next)))
 		}
-		return ports
+		return part
+	}
+	return s
+}
+
+// process describes a Process in a task. Readers has one for each port.
+func (x site) process(readers []timeReader) process.Spec {
+	n, nodes := x.node, x.chain.nodes
+	s := process.Spec{Trust: trustOf(n), Clocked: n.clocked, InTime: n.clocked || n.hasEventTime(), CloseIdle: n.closeIdle, HasPolicy: n.hasPolicy(),
+		Interleaves: x.chain.interleaves(), Overtaken: n.overtaken, First: nodes[slices.IndexFunc(nodes, func(n *node) bool { return n.keeps })] == n}
+	if n.clocked {
+		s.Tick = n.tick
+	}
+	for i, in := range n.ports {
+		p := process.Port{Type: in.typ, Key: in.key}
+		for _, e := range in.edges {
+			lane := process.Edge{Timed: !n.clocked && e.from.node.emitsEventTime()}
+			if when, _ := commonTime(port{edges: []edge{e}, typ: in.typ}); lane.Timed && when != nil {
+				lane.When = readers[i](when)
+			}
+			p.Edges = append(p.Edges, lane)
+		}
+		s.Ports = append(s.Ports, p)
 	}
 	return s
 }
@@ -144,8 +162,8 @@ type Input[P, Out any] struct {
 	t      *Topology
 	port   port
 	none   bool // the method is nil
-	take   func(c *Context, p P, next func(Out)) func(v unsafe.Pointer) error
-	timeBy func(when any) func(v unsafe.Pointer) time.Time
+	take   func(c *Context, p P, next func(Out)) func(v operator.Ref) error
+	timeBy timeReader
 	every  time.Duration
 	tick   func(P, *Context, time.Time, func(Out)) error
 	end    func(P, *Context, func(Out)) error
@@ -153,7 +171,7 @@ type Input[P, Out any] struct {
 
 // On calls f for each value of a stream. The tasks of the step share the values, as Broadcast, Global and Rebalance choose.
 func On[P, T, Out any](in Stream[T], f func(p P, c *Context, v T, out func(Out)) error) Input[P, Out] {
-	return inputOf(declared(in.t, "of On"), port{edges: in.from, typ: typeOf[T]()}, f)
+	return inputOf(declared(in.t, "of On"), port{edges: in.from, typ: operator.TypeOf[T]()}, f)
 }
 
 // OnKeyed calls f for each value of a stream by key: the values with equal keys come to the same task.
@@ -161,26 +179,20 @@ func OnKeyed[P, K, T, Out any](in Keyed[K, T], f func(p P, c *Context, v T, out 
 	if in.g.expire > 0 {
 		in.g.t.reject("", "OnKeyed: the state of a Process expires if it is opened by OpenExpiringState: leave out ExpireAfter")
 	}
-	return inputOf(declared(in.g.t, "of OnKeyed"), in.g.port(typeOf[T]()), f)
+	return inputOf(declared(in.g.t, "of OnKeyed"), in.g.port(operator.TypeOf[T]()), f)
 }
 
 func inputOf[P, T, Out any](t *Topology, in port, f func(P, *Context, T, func(Out)) error) Input[P, Out] {
-	take := func(c *Context, p P, next func(Out)) func(unsafe.Pointer) error {
-		detach := in.typ.detach()
-		return func(v unsafe.Pointer) error {
-			if c.keepsBytes && detach != nil {
+	take := func(c *Context, p P, next func(Out)) func(operator.Ref) error {
+		detach := in.typ.Detach()
+		return func(v operator.Ref) error {
+			if detach != nil && c.run.Copies() {
 				detach(v)
 			}
-			return f(p, c, *(*T)(v), next)
+			return f(p, c, *operator.As[T](v), next)
 		}
 	}
-	return Input[P, Out]{t: t, port: in, none: f == nil, take: take, timeBy: timeByAddress[T]}
-}
-
-// timeByAddress returns a func(T) time.Time as a function of a value's address.
-func timeByAddress[T any](when any) func(unsafe.Pointer) time.Time {
-	of := when.(func(T) time.Time)
-	return func(v unsafe.Pointer) time.Time { return of(*(*T)(v)) }
+	return Input[P, Out]{t: t, port: in, none: f == nil, take: take, timeBy: readTime[T]}
 }
 
 // OnTick calls f on an interval of at least a millisecond. The time is recorded: a restored task is ticked at the same
@@ -198,13 +210,10 @@ func OnEnd[P, Out any](f func(p P, c *Context, out func(Out)) error) Input[P, Ou
 // bolt.Context. It belongs to the task's goroutine.
 type Context struct {
 	bolt.Context
-	x    *instance
-	node *node
-	run  *processing
+	x    site
+	run  *process.Task
 	tags map[*tagging]any // a func(T) each; nil if no step reads the side output
 	out  any              // the func(Out) that takes the processor's output
-
-	keepsBytes bool // a State holds []byte, so those of the input values are copied
 }
 
 // EventTime returns how far event time has come in the step, in UTC. That is its watermark, not the time of the value
@@ -212,7 +221,7 @@ type Context struct {
 // have ended. In a timer's function it is the timer's time, and for a value that has waited (see OpenExpiringState)
 // the time of that value. In a step that goes by processing time it is the time of the call. A replay returns the same.
 func (c *Context) EventTime() time.Time {
-	now := c.run.eventTime()
+	now := c.run.EventTime()
 	if now == eventtime.End {
 		return bolt.EndOfTime
 	}
@@ -221,116 +230,17 @@ func (c *Context) EventTime() time.Time {
 
 // refuse returns the error for state or timers that cannot be opened. A restart would not change it.
 func (c *Context) refuse(what, name string, err error) error {
-	return bolt.Permanent(fmt.Errorf("open %s %.80q of step %q: %w", what, name, c.node.name, err))
+	return bolt.Permanent(fmt.Errorf("open %s %.80q of step %q: %w", what, name, c.x.node.name, err))
 }
 
 // untimed returns the error for something that needs time in a step that has none.
 func (c *Context) untimed(what string) error {
 	return fmt.Errorf("%s by event time, which does not reach the step: call AssignTime between it and step %s, "+
-		"or ByProcessingTime on the stream to go by the time of the machine", what, untimed(c.node.ports[0]))
+		"or ByProcessingTime on the stream to go by the time of the machine", what, untimed(c.x.node.ports[0]))
 }
 
 // Done returns the context of the running call, which ends when the task is stopped. A method that waits for an outside
 // system must return when it ends.
-func (c *Context) Done() context.Context { return c.x.ctx }
+func (c *Context) Done() context.Context { return c.x.Context() }
 
 var _ state.Opener = (*Context)(nil)
-
-// A Tag names a side output of processors, of values of type T. Make it once, with NewTag; Emit emits a value, and Side is
-// the stream of these values.
-type Tag[T any] struct{ tagging *tagging }
-
-type tagging struct {
-	name string
-	typ  *valueType
-}
-
-// NewTag makes a side output's tag. The name is for errors and for the printed plan.
-func NewTag[T any](name string) Tag[T] { return Tag[T]{&tagging{name: name, typ: typeOf[T]()}} }
-
-// Emit emits a value on the side. It fails the call if no step reads the side output.
-func (t Tag[T]) Emit(c *Context, v T) {
-	to, ok := c.tags[t.tagging]
-	if !ok {
-		to = t.side(c)
-	}
-	if next, ok := to.(func(T)); ok {
-		next(v)
-		return
-	}
-	t.unread(c, v)
-}
-
-// unread fails the call for a value that no step reads.
-func (t Tag[T]) unread(c *Context, v T) {
-	c.x.fail(c.node, errUnread{t.tagging.name, c.node.name}, t.tagging.typ, unsafe.Pointer(&v))
-}
-
-// side makes the receiver of the side output's values, when the processor first emits one.
-func (t Tag[T]) side(c *Context) any {
-	if c.tags == nil {
-		c.tags = make(map[*tagging]any)
-	}
-	c.tags[t.tagging] = nil
-	for _, o := range c.node.outputs {
-		if o.tag == t.tagging && c.x.op.read(o) {
-			before := len(c.x.emits)
-			c.tags[t.tagging] = byValue[T](c.x.push(o))
-			for _, e := range c.x.emits[before:] {
-				e.bind(c.x.out)
-			}
-		}
-	}
-	return c.tags[t.tagging]
-}
-
-type errUnread struct{ tag, step string }
-
-func (e errUnread) Error() string {
-	return "no step reads the side output " + e.tag + " of step " + e.step + ": read it with stream.Side, or do not emit on it"
-}
-
-// Side returns the stream of the values that a Process emits on the side under a tag.
-func Side[T, U any](of Stream[T], tag Tag[U]) Stream[U] {
-	return Stream[U]{of.t, sideOf(of.t, of.from, tag.tagging)}
-}
-
-func sideOf(t *Topology, from []edge, tag *tagging) []edge {
-	n := producer(t, from, "Side")
-	if n == nil || tag == nil {
-		declared(t, "of Side").reject("", "Side of a stream that is not a Process's: give it the stream of a Process, and a tag made by NewTag")
-		return nil
-	}
-	i := slices.IndexFunc(n.outputs, func(o *output) bool { return o.tag == tag })
-	if i < 0 {
-		i = len(n.outputs)
-		n.output(tag.typ).tag = tag
-	}
-	return []edge{{from: n.outputs[i]}}
-}
-
-// A Dead is a value that a step could not process.
-type Dead[T any] struct {
-	ID     string // the message id
-	Reason string // the text of the last error, cut to 1 KiB
-	Value  T
-}
-
-// DeadLetters declares that a value which the step cannot process goes to the returned stream, with the reason, and is
-// counted; the step continues with the next value. T is the type of the step's input, of which it must have one. Some step
-// must read the stream.
-func DeadLetters[T, U any](of Stream[U]) Stream[Dead[T]] {
-	n := producer(of.t, of.from, "DeadLetters")
-	if n == nil {
-		return Stream[Dead[T]]{t: declared(of.t, "of DeadLetters")}
-	}
-	return streamOf[Dead[T]](n.deadLetters(typeOf[T](), typeOf[Dead[T]]()))
-}
-
-// deadLetters declares the policy, and returns the output for values of type t as dead ones.
-func (n *node) deadLetters(t, dead *valueType) *output {
-	n.declareDead(t)
-	o := n.output(&valueType{Type: dead.Type, set: dead.set, dead: t})
-	o.dead = true
-	return o
-}

@@ -2,13 +2,12 @@ package stream
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
-	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/state"
 )
@@ -21,7 +20,8 @@ type ruledContext struct {
 }
 
 func (c ruledContext) State() *state.Store { return c.store }
-func (c ruledContext) Task() bolt.Task     { return bolt.Task{Rules: int(c.rules)} }
+
+func (c ruledContext) Task() bolt.Task { return bolt.Task{Rules: int(c.rules)} }
 
 type sighting struct {
 	Key    string
@@ -43,17 +43,13 @@ func TestExpiringStateGoesOnFromFormat2(t *testing.T) {
 	var passed []string
 	top := New("upgrade")
 	timed := AssignTime(From(top, "in", Slice[sighting]()), "clock", sighting.at, 0)
-	step := Process("first", func() *sightings { return new(sightings) }, On(timed, func(s *sightings, _ *Context, v sighting, _ func(int)) error {
+	Process("first", func() *sightings { return new(sightings) }, On(timed, func(s *sightings, _ *Context, v sighting, _ func(int)) error {
 		if _, ok := s.seen.Get(v.Key); !ok {
 			s.seen.Put(v.Key, true)
 			passed = append(passed, fmt.Sprint(v.Key, v.Minute))
 		}
 		return nil
-	})).from[0].from.node
-	c := operatorsOf(top)
-	for _, n := range top.nodes {
-		c.connect(n)
-	}
+	}))
 	check := func(err error) {
 		if err != nil {
 			t.Fatal(err)
@@ -61,16 +57,18 @@ func TestExpiringStateGoesOnFromFormat2(t *testing.T) {
 	}
 	var snapshot []byte
 	run := func(r rules.Rules, values ...sighting) {
-		x, store := newInstance(c.of[step]), state.NewStore()
-		check(x.Prepare(ruledContext{store: store, rules: r}))
+		store := state.NewStore()
+		x := newStepTask(t, top, "first", ruledContext{store: store, rules: r})
 		if snapshot != nil {
 			check(store.Apply(snapshot))
 		}
 		for _, v := range values {
-			x.port(step)[0].at(unsafe.Pointer(&v))
+			x.part.Ports[0].At(operator.RefTo(&v))
 			x.advance(v.at())
 		}
-		check(x.err)
+		if x.host.Failed() {
+			t.Fatal("the step has failed")
+		}
 		if names := store.Unopened(); len(names) > 0 {
 			t.Fatalf("%q are not opened", names)
 		}
@@ -87,30 +85,5 @@ func TestExpiringStateGoesOnFromFormat2(t *testing.T) {
 	run(rules.Latest, sighting{"c", 74}, sighting{"d", 75}, sighting{"d", 76})
 	if want := []string{"a0", "b60", "b60", "c64", "d66", "c74", "d76"}; !slices.Equal(passed, want) {
 		t.Errorf("%q, want %q", passed, want)
-	}
-}
-
-func TestRanks(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
-	var all []int64
-	var ranks ranks
-	for i := range 8 * maxBlock {
-		if n := len(all); n > 0 && r.IntN(8*maxBlock) < i {
-			j := r.IntN(n)
-			ranks.remove(all[j])
-			all = slices.Delete(all, j, j+1)
-		} else {
-			all = append(all, r.Int64N(300))
-			ranks.add(all[n])
-		}
-		limit, want := r.Int64N(300), 0
-		for _, at := range all {
-			if at <= limit {
-				want++
-			}
-		}
-		if got := ranks.upTo(limit); got != want {
-			t.Fatalf("step %d: %d times up to %d, want %d", i, got, limit, want)
-		}
 	}
 }

@@ -2,9 +2,9 @@ package stream
 
 import (
 	"time"
-	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/topology"
 )
 
@@ -12,7 +12,7 @@ import (
 // where they have as many tasks. Exceptions are a source, since its operator cannot commit effects, and a step with state
 // if the sink's effects are not committed with the snapshot (bolt.Committer).
 func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
-	n := in.t.reader(name, sink, in.from, typeOf[T](), true)
+	n := in.t.reader(name, sink, in.from, operator.TypeOf[T](), true)
 	n.keeps = true
 	if to == nil {
 		n.t.reject(name, "the sink is nil: give one")
@@ -23,19 +23,17 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 	}
 	_, n.exact = to.(exactSink)
 	n.writer = func() any { return to.New() }
-	n.make = func(x *instance) []push {
+	n.make = func(x site) *operator.Part {
 		w := to.New()
-		own := x.part(n)
-		own.writer, own.user = w, w
-		x.ids, _ = w.(Identifier)
-		return []push{inPlace(func(v *T) {
-			if x.err != nil {
+		ids, _ := w.(Identifier)
+		return &operator.Part{Writer: w, User: w, IDs: ids, Ports: []operator.Push{operator.InPlace(func(v *T) {
+			if x.Failed() {
 				return
 			}
-			if err := w.Write(x.ctx, *v); err != nil {
-				x.fail(n, err, n.ports[0].typ, unsafe.Pointer(v))
+			if err := w.Write(x.Context(), *v); err != nil {
+				x.FailValue(err, n.ports[0].typ, operator.RefTo(v))
 			}
-		})}
+		})}}
 	}
 	return &SinkStep[T]{n}
 }
@@ -106,41 +104,5 @@ func (s *SinkStep[T]) Restart(p topology.RestartPolicy) *SinkStep[T] {
 
 // DeadLetters declares that a value which the sink cannot take goes to the returned stream; see the function DeadLetters.
 func (s *SinkStep[T]) DeadLetters() Stream[Dead[T]] {
-	return streamOf[Dead[T]](s.n.deadLetters(typeOf[T](), typeOf[Dead[T]]()))
-}
-
-// The bolt of an operator has the optional interfaces that its sinks have, since the runtime derives from them the state
-// that a task keeps.
-type (
-	snapshotting struct{ *instance }
-	committing   struct{ snapshotting }
-	renameSafe   struct{ committing }
-)
-
-// bolt returns the instance with the interfaces of its writers.
-func (x *instance) bolt() bolt.Bolt {
-	var snaps, commits, safe int
-	for _, p := range x.parts {
-		if _, ok := p.writer.(bolt.RenameSafe); ok {
-			safe++
-		}
-		if _, ok := p.writer.(bolt.Committer); ok {
-			commits++
-		}
-		if _, ok := p.writer.(bolt.Snapshotter); ok {
-			snaps++
-		}
-	}
-	switch {
-	case commits > 0 && commits == safe:
-		return renameSafe{committing{snapshotting{x}}}
-	case commits > 0:
-		return committing{snapshotting{x}}
-	case snaps > 0:
-		return snapshotting{x}
-	}
-	if x.count != nil {
-		return tallying{x}
-	}
-	return x
+	return streamOf[Dead[T]](s.n.deadLetters(operator.TypeOf[T](), operator.TypeOf[Dead[T]]()))
 }

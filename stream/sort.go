@@ -1,9 +1,8 @@
 package stream
 
 import (
-	"unsafe"
-
-	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/order"
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
@@ -17,7 +16,7 @@ import (
 // stream must know when its values happened; see AssignTime and TimeBy.
 func Sort[T any](in Stream[T], name string) Stream[T] {
 	all := grouped{t: in.t, from: regrouped(in.from, global)}
-	return streamOf[T](all.sort(name, typeOf[T](), readTime[T]))
+	return streamOf[T](all.sort(name, operator.TypeOf[T](), readTime[T]))
 }
 
 // Sort is the function Sort for each task of the step. All values of a key come to one task, so they are in order.
@@ -25,7 +24,7 @@ func Sort[T any](in Stream[T], name string) Stream[T] {
 // They stay in order for a step that reads them by the same key, or that is fused with this one. Any other step with several
 // tasks gets them dealt out, also a Lookup or a step with Drop: put such a step before the Sort.
 func (k Keyed[K, T]) Sort(name string) Stream[T] {
-	return streamOf[T](k.g.sort(name, typeOf[T](), readTime[T]))
+	return streamOf[T](k.g.sort(name, operator.TypeOf[T](), readTime[T]))
 }
 
 // DropLate drops the values that come too late for the step, which is a Sort or has windows. The report counts them.
@@ -43,19 +42,15 @@ func (n *node) dropLate() {
 	n.dropsLate = true
 }
 
-func (g *grouped) sort(name string, values *valueType, read timeReader) *output {
+func (g *grouped) sort(name string, values *operator.Type, read timeReader) *output {
 	n, out := g.ordered(name, "Sort", values)
 	n.state.Kind, n.semantics = meaning.Sort, "sorted by event time"
 	n.needsTimes("")
 	late := n.computes(values)
 	late.tag = &tagging{name: "late", typ: values}
 	n.late = []*output{late}
-	n.make = func(x *instance) []push {
-		s := &sorting{ordering: newOrdering(x, n, read), next: x.push(out).at, tooLate: x.push(late).at}
-		p := x.part(n)
-		p.prepare = func(ctx bolt.Context) error { return s.open(ctx) }
-		p.advance, p.end, p.late = s.advance, s.end, s.lateSoFar
-		return []push{{at: s.take}}
+	n.make = func(x site) *operator.Part {
+		return order.Sort(x.Host, x.ordered(read), x.push(out).At, x.push(late).At)
 	}
 	return out
 }
@@ -68,30 +63,4 @@ func (c *compiler) checkSort(n *node) {
 	if !n.dropsLate && !c.t.reads(n.late[0]) {
 		c.reject(n.name, "no step reads the values that come too late to be sorted: read them with Late, or call DropLate")
 	}
-}
-
-// A sorting is a Sort in one task.
-type sorting struct {
-	ordering
-	next, tooLate func(unsafe.Pointer)
-}
-
-func (s *sorting) take(v unsafe.Pointer) {
-	s.restored()
-	switch at, ok := s.timeOf(v); {
-	case !ok:
-	case at < s.now:
-		s.countLate()
-		s.tooLate(v)
-	case s.reached(at):
-		s.next(v)
-	default:
-		s.wait(at, v)
-	}
-}
-
-func (s *sorting) advance(now int64) {
-	s.restored()
-	s.rise(now)
-	s.release(func(_ int64, v unsafe.Pointer) { s.next(v) })
 }

@@ -3,11 +3,11 @@ package stream
 import (
 	"fmt"
 	"reflect"
-	"unsafe"
+	"time"
 
-	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/process"
+	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/state"
 )
 
@@ -16,96 +16,77 @@ import (
 // or At points to, is valid until the next call.
 type State[K, V any] struct {
 	values *state.Map[string, V]
-	keys   *stateKeys
+	keys   *process.State
 	key    *K
-	x      *instance
-	name   string
-}
-
-// A stateKeys is the part of a State that is not compiled for its types.
-type stateKeys struct {
-	form      *codec.KeyForm
-	views     bool                 // a decoded key refers to its text
-	detach    func(unsafe.Pointer) // of values; nil: they hold no views
-	lifetimes *lifetimes           // nil: keys are kept until they are deleted
-	expiry    *expiry              // in place of lifetimes, under the rules of formats 1 and 2
-	buf       []byte
 }
 
 // OpenState opens keyed state by a name that is unique within the step; a restored task finds its entries. It is called in
 // Open of a processor. Its errors are permanent: the task is not restarted.
 func OpenState[K, V any](ctx *Context, name string) (*State[K, V], error) {
-	key := reflect.TypeFor[K]()
-	form, err := openKeys(name, key)
+	key := new(K)
+	keys, values, err := process.OpenState[V](ctx.run, name, reflect.TypeFor[K](), operator.RefTo(key))
 	if err != nil {
 		return nil, ctx.refuse("state", name, err)
 	}
-	values, err := state.Open[string, V](ctx, name)
+	return &State[K, V]{values, keys, key}, nil
+}
+
+// OpenExpiringState is OpenState for keys that expire when they have not been written for that long, in event time and
+// at least a millisecond. At and Put write; Get and All do not. At least one input of the step must have event time.
+//
+// Each call has a time: that of its value or timer, and the step's event time for a tick, the end and an input without
+// event time. A key lives from the latest time at which it was written. A call does not see a key that has expired by
+// its own time, wherever the watermark is, and At begins such a key anew. A timer still sees a key that expires at its
+// very time. OnEnd sees the keys that were left when event time stopped.
+//
+// If values with event time come from several sources or tasks, they wait until the watermark has passed them. The step
+// then takes them in the order of their times, so its results do not depend on which source is read first. Late values
+// do not wait. No value waits in a step with Retry, Drop or DeadLetters, or with an input whose values cannot be stored
+// or have an unknown time. Nor does one in a step without CloseIdle, if its sources may all be idle while a later step
+// goes on, by CloseIdle or with another source: the value would be late there.
+//
+// The time of a value is unknown behind a step that changes its type, and behind a Process; declare it with TimeBy. Without
+// that a write gets its time when event time moves next: the newest watermark of the step's inputs, plus the bound of
+// AssignTime. So keys live longer than asked.
+//
+// CloseIdle moves the step's event time to the last expiry. A value that comes afterwards still goes by its own time, so
+// it sees the keys that it would have seen without the idle time, unless a call at the step's time has begun them anew.
+//
+// Where the step goes by processing time (ByProcessingTime), the time of a value is that at which the step takes it.
+func OpenExpiringState[K, V any](c *Context, name string, after time.Duration) (*State[K, V], error) {
+	s, err := OpenState[K, V](c, name)
 	if err != nil {
-		return nil, ctx.refuse("state", name, err)
+		return nil, err
 	}
-	keys := &stateKeys{form: form, views: holdsViews(key), detach: codec.Detacher(reflect.TypeFor[V]())}
-	ctx.keepsBytes = ctx.keepsBytes || keys.detach != nil
-	return &State[K, V]{values, keys, new(K), ctx.x, name}, nil
-}
-
-// openKeys returns the form of the keys of a state or of timers, and checks their name.
-func openKeys(name string, t reflect.Type) (*codec.KeyForm, error) {
-	if !msgid.ValidName(name) {
-		return nil, fmt.Errorf("%w: want 1 to 64 of A-Z a-z 0-9 _ -", state.ErrName)
+	if err := c.expire(s.keys, after, func(key string) { s.values.Delete(key) }); err != nil {
+		return nil, c.refuse("expiring state", name, err)
 	}
-	return codec.KeyFor(t)
+	return s, nil
 }
 
-// holdsViews reports whether a decoded key refers to the bytes that it was decoded from.
-func holdsViews(key reflect.Type) bool { return codec.Detacher(key) != nil }
-
-// viewOf returns bytes as a string that is valid as long as they do not change.
-func viewOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
-
-// text encodes a key. The result is valid until the next call.
-func (s *stateKeys) text(k unsafe.Pointer) []byte {
-	s.buf = s.form.Append(s.buf[:0], k)
-	return s.buf
-}
-
-// written is text for a key that is written.
-func (s *stateKeys) written(k unsafe.Pointer) []byte {
-	text := s.text(k)
+// expire has the keys of a state expire.
+func (c *Context) expire(s *process.State, after time.Duration, forget func(key string)) error {
 	switch {
-	case s.lifetimes != nil:
-		s.lifetimes.write(text)
-	case s.expiry != nil:
-		s.expiry.write(text)
+	case after < time.Millisecond || after > timeline.MaxSpan:
+		return fmt.Errorf("keys expire after %v: take 1ms to %v", after, timeline.MaxSpan)
+	case !c.run.InTime:
+		return c.untimed("keys expire")
 	}
-	return text
-}
-
-// hidden reports whether a key is there, and has expired for the running call.
-func (s *stateKeys) hidden(text []byte) bool { return s.lifetimes != nil && s.lifetimes.hidden(text) }
-
-// removed takes note that a key is deleted.
-func (s *stateKeys) removed(text []byte) {
-	switch {
-	case s.lifetimes != nil:
-		s.lifetimes.remove(text)
-	case s.expiry != nil:
-		s.expiry.remove(viewOf(text))
-	}
+	return s.Expire(after, forget)
 }
 
 // At returns the value of k for reading and changing, and makes a zero value if there is none. A []byte of an input
 // value may be stored there: a Process whose state holds []byte is given copies.
 func (s *State[K, V]) At(k K) *V {
 	*s.key = k
-	return s.values.At(s.keys.written(unsafe.Pointer(s.key)))
+	return s.values.At(s.keys.Written())
 }
 
 // Get returns the value of k, and whether there is one.
 func (s *State[K, V]) Get(k K) (v V, ok bool) {
 	*s.key = k
-	text := s.keys.text(unsafe.Pointer(s.key))
-	if s.keys.hidden(text) {
+	text := s.keys.Text()
+	if s.keys.Hidden(text) {
 		return v, false
 	}
 	return s.values.Peek(text)
@@ -114,29 +95,24 @@ func (s *State[K, V]) Get(k K) (v V, ok bool) {
 // Put sets the value of k. It copies each []byte in v, so v may hold those of an input value.
 func (s *State[K, V]) Put(k K, v V) {
 	kept := s.At(k)
-	if *kept = v; s.keys.detach != nil {
-		s.keys.detach(unsafe.Pointer(kept))
+	if *kept = v; s.keys.Detach != nil {
+		s.keys.Detach(operator.RefTo(kept))
 	}
 }
 
 // Delete removes k, and reports whether it was there.
 func (s *State[K, V]) Delete(k K) bool {
 	*s.key = k
-	text := s.keys.text(unsafe.Pointer(s.key))
-	if s.keys.hidden(text) { // an earlier value or timer may still need it
+	text := s.keys.Text()
+	if s.keys.Hidden(text) { // an earlier value or timer may still need it
 		return false
 	}
-	s.keys.removed(text)
-	return s.values.Delete(viewOf(text))
+	s.keys.Removed(text)
+	return s.values.Delete(operator.View(text))
 }
 
 // Len returns the number of entries.
-func (s *State[K, V]) Len() int {
-	if l := s.keys.lifetimes; l != nil {
-		return s.values.Len() - l.countHidden()
-	}
-	return s.values.Len()
-}
+func (s *State[K, V]) Len() int { return s.values.Len() - s.keys.CountHidden() }
 
 // All returns the entries, in the order in which they were inserted: the same order in a replay and after a restore.
 // A stored key that is not a K ends the iteration and fails the task.
@@ -144,18 +120,14 @@ func (s *State[K, V]) All() func(yield func(K, V) bool) {
 	return func(yield func(K, V) bool) {
 		var buf []byte
 		for text, v := range s.values.All() {
-			if s.keys.views { // the caller may keep the key
+			if s.keys.Views { // the caller may keep the key
 				buf = nil
 			}
-			if buf = append(buf[:0], text...); s.keys.hidden(buf) {
+			if buf = append(buf[:0], text...); s.keys.Hidden(buf) {
 				continue
 			}
 			var k K
-			if err := s.keys.form.Decode(buf, unsafe.Pointer(&k)); err != nil {
-				s.x.setErr(bolt.Permanent(fmt.Errorf("state %q holds a key of another type: open it with the type that it was written with: %w", s.name, err)))
-				return
-			}
-			if !yield(k, v) {
+			if !s.keys.Read(buf, operator.RefTo(&k)) || !yield(k, v) {
 				return
 			}
 		}

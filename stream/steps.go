@@ -2,22 +2,23 @@ package stream
 
 import (
 	"context"
-	"unsafe"
+
+	"github.com/askback/askback/internal/operator"
 )
 
 // From begins a stream with the values of a source. The source and the steps after it are one operator as long as they only
 // compute: a step that keeps state, a sink, or a step with Retry, Drop or DeadLetters begins the next one.
 func From[T any](t *Topology, name string, from Source[T]) Stream[T] {
 	n := t.add(name, source)
-	out := n.output(typeOf[T]())
+	out := n.output(operator.TypeOf[T]())
 	if from == nil {
 		t.reject(name, "the source is nil: give one")
 		return streamOf[T](out)
 	}
 	n.from = from
-	n.reader = func(x *instance) reading {
-		r, next := from.New(), byValue[T](x.push(out))
-		return reading{reader: r, positioned: r, next: func(ctx context.Context) error { return r.Next(ctx, next) }}
+	n.make = func(x site) *operator.Part {
+		r, next := from.New(), operator.ByValue[T](x.push(out))
+		return &operator.Part{Reading: &operator.Reading{Reader: r, Read: func(ctx context.Context) error { return r.Next(ctx, next) }}}
 	}
 	return streamOf[T](out)
 }
@@ -25,13 +26,13 @@ func From[T any](t *Topology, name string, from Source[T]) Stream[T] {
 // Map returns the stream of f's results. F must be deterministic, must not change variables that it closes over, and is
 // called by several goroutines at once. A []byte in its argument is valid during the call, and may be part of its result.
 func Map[T, U any](in Stream[T], name string, f func(T) U) Stream[U] {
-	n := in.t.reader(name, step, in.from, typeOf[T](), f != nil)
-	out := n.computes(typeOf[U]())
-	n.make = func(x *instance) []push {
-		next := byValue[U](x.push(out))
-		p := inPlace(func(v *T) { next(f(*v)) })
-		p.of = func(v T) { next(f(v)) }
-		return []push{p}
+	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
+	out := n.computes(operator.TypeOf[U]())
+	n.make = func(x site) *operator.Part {
+		next := operator.ByValue[U](x.push(out))
+		p := operator.InPlace(func(v *T) { next(f(*v)) })
+		p.Of = func(v T) { next(f(v)) }
+		return stateless(p)
 	}
 	return streamOf[U](out)
 }
@@ -41,14 +42,14 @@ func Map[T, U any](in Stream[T], name string, f func(T) U) Stream[U] {
 // bytes of a []byte and other memory that these refer to belong to other steps as well. F must not keep v; its other duties are those
 // of Map's function.
 func Update[T any](in Stream[T], name string, f func(v *T)) Stream[T] {
-	n := in.t.reader(name, step, in.from, typeOf[T](), f != nil)
+	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
 	out := n.computes(n.ports[0].typ)
-	n.make = func(x *instance) []push {
-		next := byAddress[T](x.push(out))
-		return []push{inPlace(func(v *T) {
+	n.make = func(x site) *operator.Part {
+		next := operator.ByAddress[T](x.push(out))
+		return stateless(operator.InPlace(func(v *T) {
 			f(v)
 			next(v)
-		})}
+		}))
 	}
 	return streamOf[T](out)
 }
@@ -56,43 +57,43 @@ func Update[T any](in Stream[T], name string, f func(v *T)) Stream[T] {
 // TryMap is Map for a function that may fail or wait. The context ends when the task is stopped. An error fails the
 // topology unless the step declares another policy (Retry, Drop, DeadLetters).
 func TryMap[T, U any](in Stream[T], name string, f func(ctx context.Context, v T) (U, error)) Stream[U] {
-	n := in.t.reader(name, step, in.from, typeOf[T](), f != nil)
-	out := n.computes(typeOf[U]())
-	n.make = func(x *instance) []push {
-		next := byValue[U](x.push(out))
-		return []push{inPlace(func(v *T) {
-			if x.err != nil {
+	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
+	out := n.computes(operator.TypeOf[U]())
+	n.make = func(x site) *operator.Part {
+		next := operator.ByValue[U](x.push(out))
+		return stateless(operator.InPlace(func(v *T) {
+			if x.Failed() {
 				return
 			}
-			u, err := f(x.ctx, *v)
+			u, err := f(x.Context(), *v)
 			if err != nil {
-				x.fail(n, err, n.ports[0].typ, unsafe.Pointer(v))
+				x.FailValue(err, n.ports[0].typ, operator.RefTo(v))
 				return
 			}
 			next(u)
-		})}
+		}))
 	}
 	return streamOf[U](out)
 }
 
 // Filter returns the stream of the values for which keep returns true. Its duties are those of Map's function.
 func Filter[T any](in Stream[T], name string, keep func(T) bool) Stream[T] {
-	n := in.t.reader(name, step, in.from, typeOf[T](), keep != nil)
+	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), keep != nil)
 	out := n.computes(n.ports[0].typ)
-	n.make = func(x *instance) []push {
+	n.make = func(x site) *operator.Part {
 		to := x.push(out)
-		at, of := byAddress[T](to), byValue[T](to)
-		p := inPlace(func(v *T) {
+		at, of := operator.ByAddress[T](to), operator.ByValue[T](to)
+		p := operator.InPlace(func(v *T) {
 			if keep(*v) {
 				at(v)
 			}
 		})
-		p.of = func(v T) {
+		p.Of = func(v T) {
 			if keep(v) {
 				of(v)
 			}
 		}
-		return []push{p}
+		return stateless(p)
 	}
 	return streamOf[T](out)
 }
@@ -101,37 +102,37 @@ func Filter[T any](in Stream[T], name string, keep func(T) bool) Stream[T] {
 // after the call, and a []byte given to it need not stay as it is after out has returned. Its other duties are those of
 // Map's function.
 func FlatMap[T, U any](in Stream[T], name string, f func(v T, out func(U))) Stream[U] {
-	n := in.t.reader(name, step, in.from, typeOf[T](), f != nil)
-	out := n.computes(typeOf[U]())
-	n.make = func(x *instance) []push {
-		next := byValue[U](x.push(out))
-		p := inPlace(func(v *T) { f(*v, next) })
-		p.of = func(v T) { f(v, next) }
-		return []push{p}
+	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
+	out := n.computes(operator.TypeOf[U]())
+	n.make = func(x site) *operator.Part {
+		next := operator.ByValue[U](x.push(out))
+		p := operator.InPlace(func(v *T) { f(*v, next) })
+		p.Of = func(v T) { f(v, next) }
+		return stateless(p)
 	}
 	return streamOf[U](out)
 }
 
 // TryFlatMap is FlatMap for a function that may fail or wait; see TryMap. The output of a call that fails is taken back.
 func TryFlatMap[T, U any](in Stream[T], name string, f func(ctx context.Context, v T, out func(U)) error) Stream[U] {
-	n := in.t.reader(name, step, in.from, typeOf[T](), f != nil)
-	out := n.computes(typeOf[U]())
-	n.make = func(x *instance) []push {
-		next := byValue[U](x.push(out))
-		return []push{inPlace(func(v *T) {
-			if x.err != nil {
+	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
+	out := n.computes(operator.TypeOf[U]())
+	n.make = func(x site) *operator.Part {
+		next := operator.ByValue[U](x.push(out))
+		return stateless(operator.InPlace(func(v *T) {
+			if x.Failed() {
 				return
 			}
-			if err := f(x.ctx, *v, next); err != nil {
-				x.fail(n, err, n.ports[0].typ, unsafe.Pointer(v))
+			if err := f(x.Context(), *v, next); err != nil {
+				x.FailValue(err, n.ports[0].typ, operator.RefTo(v))
 			}
-		})}
+		}))
 	}
 	return streamOf[U](out)
 }
 
 // computes adds the output of a step that keeps nothing. The step does not change when its values happened, if they are of the same type.
-func (n *node) computes(typ *valueType) *output {
+func (n *node) computes(typ *operator.Type) *output {
 	o := n.output(typ)
 	o.when, _ = commonTime(n.ports[0])
 	return o

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/topology"
 )
 
@@ -149,7 +150,7 @@ func declared(t *Topology, step string) *Topology {
 }
 
 // reader adds a step that reads one stream.
-func (t *Topology) reader(name string, k kind, from []edge, typ *valueType, has bool) *node {
+func (t *Topology) reader(name string, k kind, from []edge, typ *operator.Type, has bool) *node {
 	n := declared(t, name).add(name, k, port{edges: from, typ: typ})
 	if !has {
 		n.t.reject(n.name, "its function is nil: give one")
@@ -158,7 +159,7 @@ func (t *Topology) reader(name string, k kind, from []edge, typ *valueType, has 
 }
 
 // output adds an output to a step.
-func (n *node) output(typ *valueType) *output {
+func (n *node) output(typ *operator.Type) *output {
 	o := &output{node: n, typ: typ}
 	n.outputs = append(n.outputs, o)
 	return o

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"testing"
@@ -8,7 +9,9 @@ import (
 
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
 )
 
@@ -25,7 +28,7 @@ func hitTime(h hit) time.Time { return h.At }
 func hits(b testing.TB, n int, users uint64) []tuple.Tuple {
 	f := must.Get(tuple.NewFields(must.Get(codec.Of[hit]()).Fields()...))
 	form := must.Get(codec.Of[hit]())
-	var kept keeper
+	var kept operator.LastRow
 	row := tuple.NewRow(f, &kept)
 	all := make([]tuple.Tuple, n)
 	random := uint64(1)
@@ -35,7 +38,7 @@ func hits(b testing.TB, n int, users uint64) []tuple.Tuple {
 		row.Begin()
 		form.Append(row, &h)
 		must.Do(b, row.Emit())
-		all[i] = must.Get(tuple.Parse(f, append([]byte(nil), kept...)))
+		all[i] = sent(b, "hits", must.Get(tuple.Parse(f, append([]byte(nil), kept...))))
 	}
 	return all
 }
@@ -44,32 +47,23 @@ type noHits struct{}
 
 func (noHits) New() Reader[hit] { return nil }
 
-// A keyedTask is one task of a step that reads hits by user. Its results are dropped.
+// A keyedTask is one task of a step that reads hits by user.
 type keyedTask struct {
-	x    *instance
-	take func(tuple.Tuple) error
+	stepTask
+	store *state.Store
 }
 
-func newKeyedTask[R any](b testing.TB, f *tuple.Fields, step func(Keyed[uint64, hit]) Stream[R]) keyedTask {
+func newKeyedTask[R any](b testing.TB, step func(Keyed[uint64, hit]) Stream[R]) keyedTask {
 	t := New("hits")
-	Filter(step(KeyBy(AssignTime(From(t, "hits", noHits{}), "clock", hitTime, 0), func(h hit) uint64 { return h.User })), "none", func(R) bool { return false })
-	c := operatorsOf(t)
-	for _, n := range t.nodes {
-		c.connect(n)
-	}
-	if len(c.operators) != 2 || len(t.problems)+len(c.problems) > 0 {
-		b.Fatalf("%d operators, %v %v", len(c.operators), t.problems, c.problems)
-	}
-	op := c.operators[1]
-	x := newInstance(op)
-	take := must.Get(x.input(op.inputs[0], f))
-	must.Do(b, x.Prepare(bolttest.NewContext("count", 0, 1)))
-	return keyedTask{x, take}
+	results := step(KeyBy(AssignTime(From(t, "hits", noHits{}), "clock", hitTime, 0), func(h hit) uint64 { return h.User }))
+	Filter(results, "none", func(R) bool { return false })
+	ctx := bolttest.NewContext("count", 0, 1)
+	return keyedTask{newStepTask(b, t, results.from[0].from.node.name, ctx), ctx.State()}
 }
 
 func (k keyedTask) process(b testing.TB, t tuple.Tuple) {
-	if err := k.take(t); err != nil || k.x.err != nil {
-		b.Fatal(err, k.x.err)
+	if err := k.Execute(context.Background(), t, nil); err != nil {
+		b.Fatal(err)
 	}
 }
 
@@ -111,12 +105,12 @@ func benchmarkHits[R any](b *testing.B, all []tuple.Tuple, step func(Keyed[uint6
 		i %= len(all)
 		if i == 0 {
 			b.StopTimer()
-			k = newKeyedTask(b, all[0].Fields(), step)
+			k = newKeyedTask(b, step)
 			b.StartTimer()
 		}
 		k.process(b, all[i])
 		if i%1000 == 999 { // 100 ms
-			k.x.advance(time.Unix(1.7e9, int64(i)*1e5-1e8))
+			k.advance(time.Unix(1.7e9, int64(i)*1e5-1e8))
 		}
 	}
 }
@@ -127,7 +121,7 @@ func TestWindowsAllocateNothing(t *testing.T) {
 	for name, w := range map[string]Windows{
 		"tumbling": Tumbling(time.Hour), "hopping": Hopping(time.Hour, 7*time.Minute), "sessions": Sessions(time.Minute), "all": AllTime(),
 	} {
-		k := newKeyedTask(t, all[0].Fields(), func(k Keyed[uint64, hit]) Stream[Result[uint64, int64]] {
+		k := newKeyedTask(t, func(k Keyed[uint64, hit]) Stream[Result[uint64, int64]] {
 			return AggregateWindow(Window(k, w).DropLate(), "sum", Sum(func(h hit) int64 { return h.Bytes }))
 		})
 		if n := testing.AllocsPerRun(10, func() {
@@ -143,18 +137,17 @@ func TestWindowsAllocateNothing(t *testing.T) {
 // BenchmarkOpenSessions measures the memory of a million open sessions, and the longest pause of their task for a full snapshot.
 func BenchmarkOpenSessions(b *testing.B) {
 	const users = 1_000_000
-	all := hits(b, 1, users)
 	for range b.N {
-		k := newKeyedTask(b, all[0].Fields(), func(k Keyed[uint64, hit]) Stream[Result[uint64, int64]] {
+		k := newKeyedTask(b, func(k Keyed[uint64, hit]) Stream[Result[uint64, int64]] {
 			return Window(k, Sessions(time.Hour)).DropLate().Count("count")
 		})
-		push := byAddress[hit](k.x.ports[k.x.op.nodes[0]][0])
+		push := operator.ByAddress[hit](k.part.Ports[0])
 		before := heap()
 		for i := range uint64(users) {
 			push(&hit{User: i * 1e9, At: time.Unix(1.7e9, 0)})
 		}
 		b.ReportMetric(float64(heap()-before)/users, "B/session")
-		store, began := k.x.task.State(), time.Now()
+		store, began := k.store, time.Now()
 		store.Begin(true)
 		pause := time.Since(began)
 		for done := false; !done; {

@@ -3,11 +3,12 @@ package stream
 import (
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
-	"unsafe"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/operator/window"
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
@@ -24,7 +25,7 @@ import (
 func AggregateLast[K, T, A, R any](k Keyed[K, T], name string, size, every int, agg Aggregation[T, A, R]) Stream[Entry[K, R]] {
 	agg = timedBy(agg, func(T) time.Time { return time.Time{} })
 	agg.Result = resultOf(agg)
-	n := k.g.countWindows(name, typeOf[T](), size, every, agg.Merge != nil)
+	n := k.g.countWindows(name, operator.TypeOf[T](), size, every, agg.Merge != nil)
 	switch {
 	case agg.problem != "":
 		n.t.reject(name, "%s", agg.problem)
@@ -33,16 +34,24 @@ func AggregateLast[K, T, A, R any](k Keyed[K, T], name string, size, every int, 
 	case agg.Result == nil:
 		n.t.reject(name, "Result of its aggregation is nil, and %v is not %v: give one", reflect.TypeFor[A](), reflect.TypeFor[R]())
 	}
-	out := n.output(typeOf[Entry[K, R]]()).keeping(typeOf[A](), agg.copies)
-	n.make = func(x *instance) []push {
-		if k.g.route.err != nil {
-			return refusing(x, n, k.g.route.err)
+	out := n.output(operator.TypeOf[Entry[K, R]]()).keeping(operator.TypeOf[A](), agg.copies)
+	n.make = func(x site) *operator.Part {
+		next, entry := operator.ByAddress[Entry[K, R]](x.push(out)), new(Entry[K, R])
+		last := func(agg *Aggregation[T, A, R]) *window.Last[T, A] {
+			return &window.Last[T, A]{Size: size, Every: every, Key: k.g.route, Add: agg.Add, Merge: agg.Merge, Emit: func(key []byte, acc *A) {
+				if err := k.g.route.Decode(key, operator.RefTo(&entry.Key)); err != nil {
+					x.Fail(bolt.Permanent(err))
+					return
+				}
+				entry.Value = agg.Result(acc)
+				next(entry)
+			}}
 		}
-		w := &countWindows[K, T, A, R]{Aggregation: agg, x: x, key: k.g.route.keyer(), next: byAddress[Entry[K, R]](x.push(out)),
-			size: size, every: every, slice: int(gcd(int64(size), int64(every)))}
-		p := x.part(n)
-		p.prepare, p.finish = w.prepare, w.finish
-		return []push{inPlace(w.take)}
+		of := last(&agg)
+		if agg.former != nil {
+			of.Former = last(agg.former)
+		}
+		return window.Count(x.Host, *of)
 	}
 	return streamOf[Entry[K, R]](out)
 }
@@ -51,7 +60,7 @@ func AggregateLast[K, T, A, R any](k Keyed[K, T], name string, size, every int, 
 const maxCountSlices = 10_000
 
 // countWindows adds the step of AggregateLast.
-func (g *grouped) countWindows(name string, values *valueType, size, every int, merges bool) *node {
+func (g *grouped) countWindows(name string, values *operator.Type, size, every int, merges bool) *node {
 	n := declared(g.t, name).add(name, step, g.port(values))
 	n.keeps, n.semantics = true, fmt.Sprintf("windows of %d values every %d", size, every)
 	n.state = meaning.Step{Kind: meaning.LastValues, Values: size, Stride: every}
@@ -60,7 +69,7 @@ func (g *grouped) countWindows(name string, values *valueType, size, every int, 
 		g.t.reject(name, "a window of %d values: take 1 or more", size)
 	case every < 1 || every > size:
 		g.t.reject(name, "a window of %d values after every %d: take 1 to %[1]d, so that each value is in a window", size, every)
-	case int64(size)/gcd(int64(size), int64(every)) > maxCountSlices:
+	case int64(size)/timeline.GCD(int64(size), int64(every)) > maxCountSlices:
 		g.t.reject(name, "a window of %d values after every %d has more than %d slices: take numbers with a greater common divisor", size, every, maxCountSlices)
 	case every < size && !merges:
 		g.t.reject(name, "its windows slide, and Merge of its aggregation is nil: give one")
@@ -68,73 +77,4 @@ func (g *grouped) countWindows(name string, values *valueType, size, every int, 
 		g.t.reject(name, "AggregateLast goes by the number of values: leave out Combine, Every and ExpireAfter")
 	}
 	return n
-}
-
-// countWindows are those of one task.
-type countWindows[K, T, A, R any] struct {
-	Aggregation[T, A, R]
-	x                  *instance
-	key                *keyer
-	next               func(*Entry[K, R])
-	size, every, slice int      // values
-	open               *untyped // a countWindow for each key
-	acc                A
-	out                Entry[K, R]
-}
-
-// A countWindow is the next window of a key.
-type countWindow[A any] struct {
-	Fresh  int // values that are in no result
-	Slices []A // oldest first
-}
-
-func (w *countWindows[K, T, A, R]) prepare(ctx bolt.Context) (err error) {
-	if w.former != nil && w.x.rules.DistinctByEquality() {
-		w.Aggregation = *w.former
-	}
-	w.open, err = openUntyped(ctx, "windows", reflect.TypeFor[countWindow[A]]())
-	return err
-}
-
-func (w *countWindows[K, T, A, R]) take(v *T) {
-	if w.x.err != nil {
-		return
-	}
-	key := w.key.text(unsafe.Pointer(v))
-	o := (*countWindow[A])(w.open.at(key))
-	if o.Fresh%w.slice == 0 {
-		o.Slices = append(o.Slices, *new(A))
-	}
-	w.Add(&o.Slices[len(o.Slices)-1], *v)
-	if o.Fresh++; o.Fresh == w.every {
-		w.emit(key, o)
-	}
-}
-
-// emit emits the result of a window, and drops the slices that the next one does not have.
-func (w *countWindows[K, T, A, R]) emit(key []byte, o *countWindow[A]) {
-	if w.size == w.every {
-		w.acc = o.Slices[0]
-		w.open.Delete(unsafe.String(unsafe.SliceData(key), len(key)))
-	} else {
-		w.acc = *new(A)
-		for i := range o.Slices {
-			w.Merge(&w.acc, &o.Slices[i])
-		}
-		o.Fresh, o.Slices = 0, slices.Delete(o.Slices, 0, max(0, len(o.Slices)-(w.size-w.every)/w.slice))
-	}
-	if err := w.key.form.Decode(key, unsafe.Pointer(&w.out.Key)); err != nil {
-		w.x.setErr(bolt.Permanent(err))
-		return
-	}
-	w.out.Value = w.Result(&w.acc)
-	w.next(&w.out)
-}
-
-func (w *countWindows[K, T, A, R]) finish() {
-	for number, key, o := w.open.from(0); o != nil && w.x.err == nil; number, key, o = w.open.from(number + 1) {
-		if text := []byte(key); (*countWindow[A])(o).Fresh > 0 {
-			w.emit(text, (*countWindow[A])(w.open.at(text))) // at, since emit changes it
-		}
-	}
 }

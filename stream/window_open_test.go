@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
 )
 
 // A windowTask is one task of a window step that a test gives hits and watermarks. Its output is dropped.
 type windowTask struct {
-	x    *instance
+	x    stepTask
 	push func(*hit)
 }
 
@@ -28,16 +29,8 @@ func newWindowTask[A, R any](t testing.TB, windows Windows, set func(hitWindows)
 	if w.w.revises() {
 		Filter(Revisions(results), "no-revisions", func(Revision[uint64, R]) bool { return false })
 	}
-	c := operatorsOf(top)
-	for _, n := range top.nodes {
-		c.connect(n)
-	}
-	if len(top.problems)+len(c.problems) > 0 {
-		t.Fatal(top.problems, c.problems)
-	}
-	x := newInstance(c.operators[1])
-	must.Do(t, x.Prepare(bolttest.NewContext("count", 0, 1)))
-	return windowTask{x, byAddress[hit](x.ports[x.op.nodes[0]][0])}
+	x := newStepTask(t, top, "count", bolttest.NewContext("count", 0, 1))
+	return windowTask{x, operator.ByAddress[hit](x.part.Ports[0])}
 }
 
 func withLateness(w hitWindows) hitWindows { return w.Lateness(time.Minute) }
@@ -83,8 +76,8 @@ func BenchmarkOpenWindows(b *testing.B) {
 						for i := range n + 1001 {
 							k.x.advance(begin.Add(time.Duration(i) * step))
 						}
-						if k.x.err != nil || k.x.OpenWindows() > 0 {
-							b.Fatal(k.x.err, k.x.OpenWindows())
+						if k.x.host.Failed() || k.x.OpenWindows() > 0 {
+							b.Fatal(k.x.host.Failed(), k.x.OpenWindows())
 						}
 					}
 				})
@@ -136,11 +129,11 @@ func TestEndOfWindowsUpToALimit(t *testing.T) {
 		for _, at := range c.values {
 			k.push(&hit{At: minute(at)})
 		}
-		end := k.x.parts[0].end
+		end := k.x.part.End
 		if got := time.Unix(0, end(minute(c.limit).UnixNano())); !got.Equal(minute(c.end)) {
 			t.Errorf("%s: %v, want %v", name, got.UTC(), minute(c.end))
 		}
-		if got := end(minute(-1).UnixNano()); got != minTime {
+		if got := end(minute(-1).UnixNano()); got != timeline.Min {
 			t.Errorf("%s: %v before all values", name, time.Unix(0, got).UTC())
 		}
 	}

@@ -1,0 +1,60 @@
+// Package expiry tells which keys have expired. Spans serve ExpireAfter and Deduplicate, whose values
+// are taken in the order of their times. Lifetimes serve the state of a Process, where each call
+// has a Time of its own. Former is the expiry of both under the rules of formats 1 and 2.
+package expiry
+
+import (
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/state"
+)
+
+// Spans tell which keys have had no value for a time. Keys end in the order of their last values, and then in the
+// order in which they began, also in a restored task.
+type Spans struct {
+	After int64
+	Keys  *state.Map[string, Span]
+	due   timeline.Heap // the keys, at the time when they end or earlier
+}
+
+// A Span holds the times of the first and the last value of a key. Invariant: Last never goes back.
+type Span struct {
+	First, Last int64
+	Fresh       bool // a value of unknown time has come since the last watermark
+}
+
+// Open opens the state.
+func (l *Spans) Open(ctx state.Opener) (err error) {
+	l.Keys, err = state.Open[string, Span](ctx, "spans")
+	return err
+}
+
+// Find puts the keys of a restored task into the heap.
+func (l *Spans) Find() {
+	for number, _, s := l.Keys.From(0); s != nil; number, _, s = l.Keys.From(number + 1) {
+		l.due.Add(s.Last+l.After, number)
+	}
+}
+
+// Begin adds a key that is not there.
+func (l *Spans) Begin(key []byte, s Span) {
+	l.due.Add(s.Last+l.After, l.Keys.NextNumber())
+	*l.Keys.At(key) = s
+}
+
+// Ended removes and returns the next key whose time is over.
+func (l *Spans) Ended(now int64) (key string, ok bool) {
+	for len(l.due) > 0 && l.due[0].At <= now {
+		d := l.due[0]
+		switch key, s := l.Keys.ByNumber(d.Number); {
+		case s == nil: // it was deleted
+			l.due.Remove()
+		case s.Last+l.After > d.At:
+			l.due.Replace(s.Last+l.After, d.Number)
+		default:
+			l.due.Remove()
+			l.Keys.Delete(key)
+			return key, true
+		}
+	}
+	return "", false
+}

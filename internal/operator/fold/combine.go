@@ -1,0 +1,49 @@
+package fold
+
+import (
+	"time"
+
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/combine"
+)
+
+// Combine makes the step that combines values for a fold, and emits them as values of the type form.
+func Combine(x operator.Host, s Spec, form combine.Partial, next func(operator.Ref)) *operator.Part {
+	key, c := s.Key.Keyer(), combine.New(s.States, s.Results, s.At, s.Join, form, next)
+	add := func(text []byte, v operator.Ref) {
+		if place := c.Slot(text); place != nil {
+			if !place.Used {
+				place.Begin(text)
+			}
+			s.add(place.Value(), v)
+			return
+		}
+		own := c.Alone()
+		s.add(own, v)
+		c.Put(text, 0, own)
+	}
+	in := operator.Push{At: func(v operator.Ref) { add(key.Text(v), v) }}
+	if bytes := key.Bytes; bytes != nil {
+		own := new([]byte)
+		in.Of = func(v []byte) {
+			*own = v
+			add(bytes(v), operator.RefTo(own))
+		}
+	}
+	p := c.Part(x)
+	p.Ports, p.Tick = []operator.Push{in}, func(time.Time) { c.Flush() }
+	return p
+}
+
+// Combined returns the spec of the same fold for what Combine emits.
+func (s Spec) Combined(form combine.Partial) Spec {
+	s.combined, s.take = true, func(f *task) operator.Push {
+		if f.counts {
+			return operator.Push{At: func(v operator.Ref) {
+				f.count(*operator.As[[]byte](v), *operator.As[int64](operator.Field(v, form.Value)))
+			}}
+		}
+		return operator.Push{At: func(v operator.Ref) { f.Join(f.state(*operator.As[[]byte](v)), operator.Field(v, form.Value)) }}
+	}
+	return s
+}

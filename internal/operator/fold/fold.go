@@ -1,0 +1,160 @@
+// Package fold executes Count, Reduce and Aggregate by key, with Every, ExpireAfter and Combine.
+package fold
+
+import (
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/expiry"
+	"github.com/askback/askback/state"
+)
+
+// A Spec describes a fold to code that is not compiled for its types.
+type Spec struct {
+	Key             *operator.Keying
+	Entries         *operator.Type // what is emitted: a struct of the key and the result
+	States, Results *operator.Type // what is kept of a key, and the part of that which is its result
+	At              uintptr        // where that part is
+	Changes         bool           // changed results are emitted at each tick
+
+	// These add a value, or the result of other values, to a state. Both are nil if it cannot combine.
+	add, Join func(state, v operator.Ref)
+
+	take     func(*task) operator.Push
+	counts   bool // it is a Count
+	combined bool // its values are those that Combine emits
+}
+
+// Count returns the spec of a fold that counts.
+func Count() Spec {
+	total := operator.TypeOf[int64]()
+	return Spec{States: total, Results: total, counts: true,
+		add:  func(n, _ operator.Ref) { *operator.As[int64](n)++ },
+		Join: func(n, other operator.Ref) { *operator.As[int64](n) += *operator.As[int64](other) },
+		take: func(f *task) operator.Push {
+			p := operator.Push{At: func(v operator.Ref) { f.count(f.key.Text(v), 1) }}
+			if bytes := f.key.Bytes; bytes != nil {
+				p.Of = func(v []byte) { f.count(bytes(v), 1) }
+			}
+			return p
+		},
+	}
+}
+
+// Reduce returns the spec of a fold whose result has the type of its values. It is the second field
+// of the state.
+func Reduce(states, values *operator.Type, add func(state, v operator.Ref)) Spec {
+	return Spec{States: states, Results: values, At: states.Field(1).Offset, add: add, Join: add, take: func(f *task) operator.Push {
+		return operator.Push{At: func(v operator.Ref) { add(f.state(f.key.Text(v)), v) }}
+	}}
+}
+
+// Aggregate returns the spec of a fold whose result is its accumulator.
+func Aggregate[T, A any](add func(acc *A, v T)) Spec {
+	return Spec{States: operator.TypeOf[A](), Results: operator.TypeOf[A](), take: func(f *task) operator.Push {
+		return operator.InPlace(func(v *T) { add(operator.As[A](f.state(f.key.Text(operator.RefTo(v)))), *v) })
+	}}
+}
+
+// New makes the step, which emits to next.
+func New(x operator.Host, s Spec, next func(operator.Ref)) *operator.Part {
+	f := newTask(x, s, next)
+	f.plain = !s.Changes
+	p := &operator.Part{Ports: []operator.Push{s.take(f)}, Prepare: f.open, Finish: f.finish}
+	if s.Changes {
+		p.Tick = func(time.Time) { f.flush() }
+	} else if s.counts {
+		p.Bolt = func(x *operator.Instance) bolt.Bolt { return tallying{x, f} }
+	}
+	return p
+}
+
+func newTask(x operator.Host, s Spec, next func(operator.Ref)) *task {
+	return &task{Spec: s, x: x, key: s.Key.Keyer(), next: next, entry: s.Entries.Make(), value: s.Entries.Field(1).Offset}
+}
+
+// A task is a fold in one task.
+type task struct {
+	Spec
+	x      operator.Host
+	key    *operator.Keyer
+	next   func(operator.Ref)
+	entry  operator.Ref // what is emitted, which begins with the key
+	value  uintptr      // where its value is
+	kept   *operator.Map
+	plain  bool                     // neither changes nor expiry
+	marks  *state.Map[string, bool] // the keys that have changed since the last flush
+	expiry *expiry.Former           // of ExpireAfter under earlier rules; else nil
+	aside  operator.Ref             // if set, the state that takes the next value in place of its key's
+	buf    []byte
+	tally  tally
+}
+
+func (f *task) open(ctx bolt.Context) (err error) {
+	if f.kept, err = operator.OpenMap(ctx, "results", f.States.Type); err != nil {
+		return err
+	}
+	if f.x.Exports(f.kept.ByKey("results")); f.Changes {
+		f.marks, err = state.Open[string, bool](ctx, "changed")
+		f.x.Exports(operator.ByKey("changed", f.marks))
+	}
+	return err
+}
+
+// state returns the state of a key for a new value.
+func (f *task) state(key []byte) operator.Ref {
+	if !f.plain {
+		if f.aside != nil {
+			return f.aside
+		}
+		f.changed(key)
+	}
+	return f.kept.At(key)
+}
+
+// changed marks a key for the next flush.
+func (f *task) changed(key []byte) {
+	if f.Changes {
+		*f.marks.At(key) = true
+	}
+	if f.expiry != nil {
+		f.expiry.Write(key)
+	}
+}
+
+// expire emits the value of a key, and forgets it.
+func (f *task) expire(key string) {
+	f.put(key, f.kept.Find([]byte(key)))
+	f.kept.Delete(key)
+	if f.Changes {
+		f.marks.Delete(key)
+	}
+}
+
+// flush emits the changed values.
+func (f *task) flush() {
+	for key := range f.marks.All() {
+		if s := f.kept.Find([]byte(key)); s != nil {
+			f.put(key, s)
+		}
+		f.marks.Delete(key)
+	}
+}
+
+// finish emits all values.
+func (f *task) finish() {
+	for number, key, s := f.kept.From(0); s != nil && !f.x.Failed(); number, key, s = f.kept.From(number + 1) {
+		f.put(key, s)
+	}
+}
+
+func (f *task) put(key string, s operator.Ref) {
+	f.buf = append(f.buf[:0], key...) // a copy: the value may hold a view of it, and the map's own keys must not change
+	if err := f.key.Decode(f.buf, f.entry); err != nil {
+		f.x.Fail(bolt.Permanent(err))
+		return
+	}
+	f.Results.Set(operator.Field(f.entry, f.value), operator.Field(s, f.At))
+	f.next(f.entry)
+}

@@ -1,0 +1,200 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/tuple"
+)
+
+// An Instance is one task of an operator: its steps, as functions that call each other.
+type Instance struct {
+	op      *Operator
+	steps   []*step
+	assigns bool // one of them assigns event time
+	emits   []*emitting
+	ids     Identifier // the sink that is the operator, if it needs message ids
+
+	task  bolt.Context // since Prepare
+	rules rules.Rules  // of the task's log, since Prepare
+
+	// Of the running call.
+	ctx    context.Context
+	err    error
+	out    tuple.Emitter
+	at     *place  // where user code runs, as far as it is known; after a panic the culprit
+	origin *Origin // nil if no step asks
+
+	fields *tuple.Fields // of the tuple before: identifies its input
+	take   func(tuple.Tuple) error
+	takes  map[*tuple.Fields]func(tuple.Tuple) error
+	keys   map[*tuple.Fields]func(tuple.Tuple) (string, bool) // see KeyOf
+}
+
+// A step is a Step in one task.
+type step struct {
+	*Step
+	*Part
+	tables []Table
+}
+
+func (o *Operator) newInstance() *Instance {
+	x := &Instance{op: o, takes: make(map[*tuple.Fields]func(tuple.Tuple) error)}
+	for i := range o.Steps {
+		x.steps = append(x.steps, &step{Step: &o.Steps[i]})
+		x.assigns = x.assigns || o.Steps[i].Assigns
+	}
+	for _, s := range x.steps {
+		x.make(s)
+	}
+	x.ids = x.steps[0].IDs
+	return x
+}
+
+// make makes a step's part, and so those of the steps that it calls.
+func (x *Instance) make(s *step) {
+	if s.Part != nil {
+		return
+	}
+	s.Part = s.Make(Host{x, s})
+	for i, port := range s.Step.Ports {
+		p := s.Part.Ports[i]
+		if detach := port.Type.Detach(); s.Detaches && detach != nil {
+			s.Part.Ports[i] = Push{At: func(v Ref) {
+				detach(v)
+				p.At(v)
+			}}
+		}
+		if len(x.steps) > 1 && x.op.Traced.Load() {
+			s.Part.Ports[i] = s.Part.Ports[i].traced(x, s.Name, port.Type)
+		}
+	}
+}
+
+// targets returns the functions that take the values of some edges.
+func (x *Instance) targets(of []Target) (pushes []Push) {
+	for _, t := range of {
+		s := x.steps[t.Step]
+		x.make(s)
+		to, edge := s.Part.Ports[t.Port], s.Edge
+		if edge == nil || !s.Step.Ports[t.Port].Merged {
+			pushes = append(pushes, to)
+			continue
+		}
+		pushes = append(pushes, Push{At: func(v Ref) {
+			*edge = t.Edge
+			to.At(v)
+		}})
+	}
+	return pushes
+}
+
+// fan joins several pushes to one that calls them in order, all but the last with a copy; of one it is that one, of none one that drops.
+func (t *Type) fan(to []Push) Push {
+	switch len(to) {
+	case 0:
+		return Push{At: func(Ref) {}}
+	case 1:
+		return to[0]
+	}
+	own, others, last := t.Make(), to[:len(to)-1], to[len(to)-1].At
+	return Push{At: func(v Ref) {
+		for i := range others {
+			t.Set(own, v)
+			others[i].At(own)
+		}
+		last(v)
+	}}
+}
+
+// begin begins a call.
+func (x *Instance) begin(ctx context.Context, out tuple.Emitter) {
+	x.ctx = ctx
+	if x.err != nil {
+		x.err = nil
+	}
+	if x.at != nil {
+		x.at = nil
+	}
+	if !Same(x.out, out) {
+		x.out = out
+		for _, e := range x.emits {
+			e.bind(out)
+		}
+	}
+}
+
+func (x *Instance) setErr(err error) {
+	if x.err == nil {
+		x.err = err
+	}
+}
+
+// Execute implements bolt.Bolt.
+func (x *Instance) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter) error {
+	x.begin(ctx, out)
+	if x.ids != nil {
+		x.ids.Identify(t.ID())
+	}
+	if f := t.Fields(); f != x.fields || x.take == nil {
+		if err := x.locate(t, f); err != nil {
+			return err
+		}
+	}
+	if err := x.take(t); err != nil {
+		return err
+	}
+	return x.err
+}
+
+// Push passes a tuple's value to the steps outside of a call. They must not emit.
+func (x *Instance) Push(t tuple.Tuple) error {
+	if err := x.locate(t, t.Fields()); err != nil {
+		return err
+	}
+	return x.take(t)
+}
+
+// OnlyFirstReads reports whether the first step is the one step that reads a tuple's input.
+func (x *Instance) OnlyFirstReads(t tuple.Tuple) bool {
+	i := x.op.input(t.Source().Operator, t.Stream())
+	return i >= 0 && len(x.op.Inputs[i].Targets) == 1 && x.op.Inputs[i].Targets[0].Step == 0
+}
+
+// locate finds the input of a tuple. The fields of each stream are a value of their own.
+func (x *Instance) locate(t tuple.Tuple, f *tuple.Fields) error {
+	take, ok := x.takes[f]
+	if !ok {
+		from, stream := t.Source().Operator, t.Stream()
+		in := x.op.input(from, stream)
+		if in < 0 {
+			return bolt.Permanent(fmt.Errorf("stream: operator %q does not read %s:%s", x.steps[0].Name, from, stream))
+		}
+		var err error
+		if take, err = x.input(in, f); err != nil {
+			return bolt.Permanent(err)
+		}
+		x.takes[f] = take
+	}
+	x.fields, x.take = f, take
+	return nil
+}
+
+// input makes the decoder of one input's tuples for the ports that read it.
+func (x *Instance) input(i int, f *tuple.Fields) (func(tuple.Tuple) error, error) {
+	in := &x.op.Inputs[i]
+	take, err := in.Type.take(f, in.Type.fan(x.targets(in.Targets)), x.rules, in.Exact)
+	if err != nil || x.origin == nil {
+		return take, err
+	}
+	origin, first := x.origin, 0
+	for _, before := range x.op.Inputs[:i] {
+		first += before.Tasks
+	}
+	return func(t tuple.Tuple) error {
+		*origin = Origin{i, first + int(t.Source().Index)}
+		return take(t)
+	}, nil
+}

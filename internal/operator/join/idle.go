@@ -1,0 +1,71 @@
+package join
+
+import (
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/state"
+)
+
+func (i *interval[A, B]) openClosed(ctx bolt.Context) (err error) {
+	if i.closeIdle && i.Outer {
+		i.closed, err = state.Open[uint64, bool](ctx, i.name+"-closed")
+	}
+	return err
+}
+
+// alone yields the values that an outer join is still to emit without a partner, in the order in which they came.
+func (i *interval[A, B]) alone(yield func(mark) bool) {
+	if !i.Outer {
+		return
+	}
+	i.begin()
+	for id, h := range i.values.All() {
+		if _, closed := i.closed.Get(id); !closed && !h.Met && !yield(mark{At: i.Time(h.Value).UnixNano(), Value: id}) {
+			return
+		}
+	}
+}
+
+// waitsUntil implements operator.Part.End, for close.
+func (i *interval[A, B]) waitsUntil(limit int64) int64 {
+	end := timeline.Min
+	for m := range i.alone {
+		if m.At <= limit {
+			end = max(end, m.At+1)
+		}
+	}
+	return end
+}
+
+// close emits the values before a time that have no partner. They stay, so that a partner is known to be late.
+// Moving event time past their interval would make all values late for that long.
+func (i *interval[A, B]) close(end int64) {
+	for m := range i.alone {
+		if m.At < end && !i.x.Failed() {
+			i.closed.Put(m.Value, true)
+			i.emit(&i.get(m).Value, nil, max(m.At, i.last(i.dayOf(m))))
+		}
+	}
+}
+
+// anyClosed reports whether CloseIdle has emitted one of the values from one time to another.
+func (s *side[T]) anyClosed(of *marks, first, last int64) bool {
+	return s.closed.Len() > 0 && !of.Each(first, last, func(m *mark) bool {
+		_, closed := s.closed.Get(m.Value &^ met)
+		return !closed
+	})
+}
+
+// waitsUntil implements operator.Part.End.
+func (t *table[L, R]) waitsUntil(limit int64) int64 {
+	t.begin()
+	end := timeline.Min
+	for _, d := range t.waiting.days {
+		for _, m := range d.entries {
+			if m.At <= limit {
+				end = max(end, m.At+1)
+			}
+		}
+	}
+	return end
+}

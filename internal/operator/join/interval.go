@@ -1,0 +1,184 @@
+package join
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+)
+
+// Bounds tell which values are joined: a right value is at least Lower and at most Upper later than a
+// left one; or, if Size is not 0, both are in one tumbling window.
+type Bounds struct {
+	Lower, Upper, Size time.Duration
+	CloseIdle          bool
+}
+
+// Interval makes the step of a Join. A missing value of a pair is nil.
+func Interval[L, R any](x operator.Host, left Input[L], right Input[R], b Bounds, emit func(l *L, r *R, at int64)) *operator.Part {
+	return partOf(newIntervals(x, left, right, b, emit))
+}
+
+func partOf[L, R any](l *interval[L, R], r *interval[R, L]) *operator.Part {
+	return &operator.Part{
+		Ports: []operator.Push{operator.InPlace(l.take), operator.InPlace(r.take)},
+		Late:  l.LateSoFar,
+		Prepare: func(ctx bolt.Context) error {
+			return l.open(ctx, l.prepare, r.prepare, l.openClosed, r.openClosed)
+		},
+		End: func(limit int64) int64 { return max(l.waitsUntil(limit), r.waitsUntil(limit)) },
+		Close: func(end int64) {
+			l.close(end)
+			r.close(end)
+		},
+		Advance: func(now int64) {
+			l.progress(now)
+			l.advance()
+			r.advance()
+		},
+	}
+}
+
+func newIntervals[L, R any](x operator.Host, left Input[L], right Input[R], b Bounds, emit func(l *L, r *R, at int64)) (*interval[L, R], *interval[R, L]) {
+	j, lower, upper, size := &joining{x: x}, int64(b.Lower), int64(b.Upper), int64(b.Size)
+	l := &interval[L, R]{side: newSide(j, 0, left, cmp.Or(size, timeline.Step)), lower: lower, upper: upper, size: size, closeIdle: b.CloseIdle, emit: emit}
+	r := &interval[R, L]{side: newSide(j, 1, right, l.length), lower: -upper, upper: -lower, size: size, closeIdle: b.CloseIdle,
+		emit: func(r *R, l *L, at int64) { emit(l, r, at) }}
+	l.other, r.other = r.side, l.side
+	j.restore = func() {
+		l.find()
+		r.find()
+	}
+	return l, r
+}
+
+// An interval is the view that one side of an interval join has of it: a value of type A is joined to those of type B that are at least
+// lower and at most upper later.
+type interval[A, B any] struct {
+	*side[A]
+	other        *side[B]
+	lower, upper int64
+	size         int64 // of windows; 0: the bounds count
+	closeIdle    bool
+	emit         func(a *A, b *B, at int64)
+}
+
+// reach returns the first and the last time that a partner of a value may have. Both go up with the value's time.
+func (i *interval[A, B]) reach(at int64) (first, last int64) {
+	if i.size == 0 {
+		return at + i.lower, at + i.upper
+	}
+	number := i.of(at)
+	return number * i.size, i.last(number)
+}
+
+// take joins a value to those that came before it, and keeps it for those that may come.
+func (i *interval[A, B]) take(v *A) {
+	if i.x.Failed() {
+		return
+	}
+	at, ok := i.when(v)
+	if !ok {
+		return
+	}
+	i.begin()
+	first, last := i.reach(at)
+	if at < i.Now && (i.size == 0 || last < i.Now) {
+		i.reject(v)
+		return
+	}
+	key := i.text(v)
+	if i.keyless != nil && i.keyless() {
+		if i.Outer {
+			i.emit(v, nil, i.pairTime(at, last))
+		}
+		return
+	}
+	r, paired := i.runs[string(key)], false
+	if r != nil {
+		partners := &r.marks[i.other.number]
+		if i.other.closed != nil && i.other.anyClosed(partners, first, last) {
+			i.reject(v)
+			return
+		}
+		partners.Each(first, last, func(m *mark) bool {
+			if i.other.Outer && m.Value&met == 0 {
+				i.other.values.Entry(m.Value).Met = true
+				m.Value |= met
+			}
+			i.emit(v, &i.other.get(*m).Value, i.pairTime(max(at, m.At), last))
+			paired = true
+			return !i.x.Failed()
+		})
+	}
+	if day := i.of(last); !i.over(day, i.Now) {
+		if r == nil {
+			r = i.add(key)
+		}
+		i.place(r, i.put(at, v, paired))
+	} else if i.Outer && !paired { // all partners would have come by now
+		i.emit(v, nil, max(at, i.last(day)))
+	}
+}
+
+// pairTime returns the time of a pair whose later value is of the time at, and whose window, if it has one, ends with last.
+func (i *interval[A, B]) pairTime(at, last int64) int64 {
+	if i.size > 0 {
+		return last
+	}
+	return at
+}
+
+// place adds a mark to a run, and sees to it that it is dropped.
+func (i *interval[A, B]) place(r *run, m mark) {
+	marks, day := &r.marks[i.number], i.dayOf(m)
+	on := func(m *mark) bool { return m != nil && i.dayOf(*m) == day }
+	if marks.Empty() || !on(marks.UpTo(m.At)) && !on(marks.After(m.At)) { // else the run is listed there
+		i.enter(day, r)
+	}
+	marks.Put(m.At, m.Value)
+}
+
+// dayOf returns the day with whose end no partner of a value can come any more.
+func (i *interval[A, B]) dayOf(m mark) int64 {
+	_, last := i.reach(m.At)
+	return i.of(last)
+}
+
+// find finds the runs of a restored task. The values come in the order in which they were put there, so runs and agenda are as they were.
+func (i *interval[A, B]) find() {
+	for id, h := range i.values.All() {
+		i.newest = id
+		i.place(i.run(i.text(&h.Value)), markOf(i.Time(h.Value).UnixNano(), id, h.Met))
+	}
+}
+
+// advance drops the values to which no partner can come any more.
+func (i *interval[A, B]) advance() {
+	for !i.x.Failed() {
+		d := i.next(i.Now)
+		if d == nil {
+			return
+		}
+		for _, r := range d.entries {
+			i.drop(r, d.number)
+		}
+		i.free(d)
+	}
+}
+
+func (i *interval[A, B]) drop(r *run, day int64) {
+	r.marks[i.number].DropWhile(func(m *mark) bool {
+		if i.dayOf(*m) > day {
+			return false
+		}
+		if i.Outer && m.Value&met == 0 && (i.closed == nil || !i.closed.Delete(m.Value)) {
+			i.emit(&i.get(*m).Value, nil, max(m.At, i.last(day)))
+		}
+		i.values.Delete(m.Value &^ met)
+		return true
+	})
+	i.end(r)
+}

@@ -1,0 +1,118 @@
+package operator
+
+import (
+	"reflect"
+
+	"github.com/askback/askback/internal/codec"
+)
+
+// A Keying is the routing of a stream's values by key.
+type Keying struct {
+	KeyType
+	Err error // why the type cannot be a key
+
+	// compute makes a function for one task that sets the key to that of a value. If it is nil, a
+	// value begins with its encoded key.
+	compute func() (f func(Ref), key Ref)
+	// bytes returns the key of a value, if both are one []byte in memory. Such values and keys,
+	// those of lines and words, are passed on in registers.
+	bytes func([]byte) []byte
+}
+
+// KeyBy returns the routing by the results of f.
+func KeyBy[K, T any](f func(T) K) *Keying {
+	return newKeying(reflect.TypeFor[K](), reflect.TypeFor[T](), RefTo(&f), func() (func(Ref), Ref) {
+		key := new(K)
+		return InPlace(func(v *T) { *key = f(*v) }).At, RefTo(key)
+	})
+}
+
+func newKeying(key, values reflect.Type, f Ref, compute func() (func(Ref), Ref)) *Keying {
+	r := &Keying{compute: compute}
+	if c, err := codec.For(values); err == nil && c.IsBytes() && key == bytesType {
+		r.bytes = *As[func([]byte) []byte](f)
+	}
+	r.KeyType, r.Err = KeyTypeFor(key)
+	return r
+}
+
+// Encoded returns the same routing for values that begin with their encoded key.
+func (r *Keying) Encoded() *Keying { return &Keying{KeyType: r.KeyType, Err: r.Err} }
+
+var bytesType = reflect.TypeFor[[]byte]()
+
+// A KeyType is a type of keys with their encoding. An encoded key is called its text.
+type KeyType struct {
+	Type reflect.Type
+	Form *codec.KeyForm
+}
+
+// KeyTypeFor returns a type as one of keys, or why it cannot be one.
+func KeyTypeFor(t reflect.Type) (KeyType, error) {
+	form, err := codec.KeyFor(t)
+	return KeyType{t, form}, err
+}
+
+// Encode appends the text of a key.
+func (t *KeyType) Encode(dst []byte, key Ref) []byte { return t.Form.Append(dst, pointer(key)) }
+
+// Decode sets a key to that of a text.
+func (t *KeyType) Decode(text []byte, key Ref) error { return t.Form.Decode(text, pointer(key)) }
+
+// HoldsViews reports whether a decoded key refers to its text.
+func (t *KeyType) HoldsViews() bool { return codec.Detacher(t.Type) != nil }
+
+// A Keyer encodes the keys of values in one task.
+type Keyer struct {
+	KeyType
+	Key     Ref                 // of the last value
+	Bytes   func([]byte) []byte // nil unless values and keys are one []byte each
+	compute func(Ref)
+	whole   bool // the key is a []byte, and its own text
+	buf     []byte
+}
+
+// Keyer returns the Keyer of one task.
+func (r *Keying) Keyer() *Keyer {
+	k := &Keyer{KeyType: r.KeyType, whole: r.Type == bytesType, Bytes: r.bytes, buf: []byte{}} // never nil: Combine sends it
+	if r.compute != nil {
+		k.compute, k.Key = r.compute()
+	}
+	return k
+}
+
+// Text returns the encoded key of a value. It is valid until the next call.
+func (k *Keyer) Text(v Ref) []byte {
+	if k.compute == nil {
+		return *As[[]byte](v)
+	}
+	k.compute(v)
+	if k.whole {
+		return *As[[]byte](k.Key)
+	}
+	k.buf = k.Encode(k.buf[:0], k.Key)
+	return k.buf
+}
+
+// Append appends the encoded key of a value.
+func (k *Keyer) Append(dst []byte, v Ref) []byte {
+	if k.compute == nil {
+		return append(dst, *As[[]byte](v)...)
+	}
+	k.compute(v)
+	return k.Encode(dst, k.Key)
+}
+
+// tryText is Text with an error in place of the panic for a method of the key's type that fails.
+func (k *Keyer) tryText(v Ref) (text []byte, err error) {
+	defer func() {
+		switch r := recover().(type) {
+		case nil:
+		case *codec.KeyError:
+			err = r
+		default:
+			panic(r)
+		}
+	}()
+	return k.Text(v), nil
+}

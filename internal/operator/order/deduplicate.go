@@ -1,0 +1,110 @@
+package order
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/expiry"
+	"github.com/askback/askback/internal/operator/timeline"
+)
+
+// Deduplicate makes a step that drops the values whose key has passed less than d from their time.
+func Deduplicate(x operator.Host, in Input, d time.Duration, next func(operator.Ref)) *operator.Part {
+	f := &deduplicating{Order: New(x, in), passed: expiry.Spans{After: int64(d)}, key: in.Key.Keyer(), next: next}
+	return &operator.Part{Ports: []operator.Push{{At: f.take}}, Prepare: f.prepare, Advance: f.advance, End: f.End,
+		Imported: func() { f.advance(timeline.Min) }}
+}
+
+// A deduplicating is a Deduplicate in one task.
+//
+// A key may have several values that have passed and are remembered: with a long bound, or from a wrong clock. They are
+// at least d apart, so each slot of that length holds one at most, and a value has its duplicates in three slots.
+type deduplicating struct {
+	Order
+	passed expiry.Spans // by the key and the number of the slot
+	key    *operator.Keyer
+	next   func(operator.Ref)
+	buf    []byte
+}
+
+func (f *deduplicating) prepare(ctx bolt.Context) error {
+	if err := f.passed.Open(ctx); err != nil {
+		return err
+	}
+	f.x.Exports(f.table())
+	return f.Open(ctx)
+}
+
+// table exports the times of the values that have passed, without their slots.
+func (f *deduplicating) table() operator.Table {
+	return operator.Table{Name: "passed", Notes: 1,
+		Export: func(yield func([]byte, operator.Ref, ...int64)) {
+			for key, s := range f.passed.Keys.All() {
+				yield([]byte(key[:len(key)-8]), nil, s.Last)
+			}
+		},
+		Import: func(key []byte, _ operator.Ref, at []int64) {
+			f.buf = binary.BigEndian.AppendUint64(append(f.buf[:0], key...), 0)
+			*f.passed.Keys.At(f.slot(at[0])) = expiry.Span{First: at[0], Last: at[0]}
+		},
+	}
+}
+
+// find makes the heap of a restored task. If the program has another d now, it moves the values to their slots.
+func (f *deduplicating) find() {
+	if !f.Restored() {
+		return
+	}
+	spans := f.passed.Keys
+	for was, s := range spans.All() {
+		f.buf = append(f.buf[:0], was...)
+		if is := f.slot(s.Last); string(is) != was {
+			spans.Delete(was)
+			if other, ok := spans.Peek(is); !ok || other.Last < s.Last {
+				*spans.At(is) = s
+			}
+		}
+	}
+	f.passed.Find()
+}
+
+// slot ends the key in buf, in its last 8 bytes, with the slot of a time.
+func (f *deduplicating) slot(at int64) []byte {
+	binary.BigEndian.PutUint64(f.buf[len(f.buf)-8:], uint64(timeline.FloorDiv(at, f.passed.After)))
+	return f.buf
+}
+
+func (f *deduplicating) take(v operator.Ref) {
+	f.find()
+	switch at, ok := f.TimeOf(v); {
+	case !ok:
+	case f.Sequential || f.Reached(at):
+		f.decide(at, v)
+	default:
+		f.Wait(at, v)
+	}
+}
+
+// decide emits a value unless it is a duplicate.
+func (f *deduplicating) decide(at int64, v operator.Ref) {
+	f.buf = binary.BigEndian.AppendUint64(f.key.Append(f.buf[:0], v), 0)
+	d := f.passed.After
+	for _, near := range [...]int64{at, at - d, at + d} {
+		if s, ok := f.passed.Keys.Peek(f.slot(near)); ok && at-d < s.Last && s.Last < at+d {
+			return
+		}
+	}
+	f.passed.Begin(f.slot(at), expiry.Span{First: at, Last: at})
+	f.next(v)
+}
+
+func (f *deduplicating) advance(now int64) {
+	f.find()
+	f.Rise(now)
+	f.Release(f.decide)
+	for more := now != timeline.End; more; {
+		_, more = f.passed.Ended(now)
+	}
+}

@@ -1,0 +1,138 @@
+package order
+
+import (
+	"encoding/binary"
+	"reflect"
+
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/state"
+)
+
+// A Hold keeps values until event time reaches them, and releases them in the order of their times. Values of the same
+// time leave by their ranks, and then as they came.
+//
+// The values are keyed state: the key of one is its time and the number of its arrival. The heap is made of these keys,
+// so a restored task releases the same values in the same order.
+type Hold struct {
+	typ    *operator.Type
+	detach func(operator.Ref) // nil: the type holds no views
+	values *operator.Map
+	out    operator.Ref  // the value that was released last
+	due    timeline.Heap // its numbers have the rank above rankShift, and the arrival below it
+	ready  bool          // the values of a restored task are in the heap
+	key    [16]byte
+}
+
+// rankShift leaves room for 4,096 ranks, and for ten million values a second during 14 years.
+const rankShift = 52
+
+// OpenHold opens a hold by a name that is unique within the step.
+func OpenHold(ctx state.Opener, name string, t *operator.Type) (*Hold, error) {
+	values, err := operator.OpenMap(ctx, name, asSent(t.Type))
+	if err != nil {
+		return nil, err
+	}
+	return &Hold{typ: t, detach: t.Detach(), values: values, out: t.Make()}, nil
+}
+
+// Put keeps a copy of a value. It leaves after those of the same time and a lower rank, whenever these come.
+func (h *Hold) Put(rank int, at int64, v operator.Ref) {
+	h.find()
+	d := timeline.Due{At: at, Number: uint64(min(rank, 1<<(64-rankShift)-1))<<rankShift | h.values.NextNumber()}
+	kept := h.values.At(h.text(d))
+	if h.typ.Set(kept, v); h.detach != nil {
+		h.detach(kept)
+	}
+	h.due.Add(d.At, d.Number)
+}
+
+// Next returns the time of the value that Take would release, and whether there is one.
+func (h *Hold) Next() (at int64, ok bool) {
+	if h.find(); len(h.due) == 0 {
+		return 0, false
+	}
+	return h.due[0].At, true
+}
+
+// Has reports whether a value of that time, or an earlier one, is held.
+func (h *Hold) Has(until int64) bool {
+	at, ok := h.Next()
+	return ok && at <= until
+}
+
+// Take releases the earliest value; there must be one. The caller may change the value. Its address is valid until the
+// Next call of Take.
+func (h *Hold) Take() (at int64, v operator.Ref) {
+	h.find()
+	d := h.due[0]
+	h.due.Remove()
+	key := h.text(d)
+	h.typ.Set(h.out, h.values.Find(key))
+	h.values.Delete(operator.View(key))
+	return d.At, h.out
+}
+
+// Peek returns the value that Take would release, for reading; there must be one.
+func (h *Hold) Peek() operator.Ref {
+	h.find()
+	return h.values.Find(h.text(h.due[0]))
+}
+
+// Last returns the latest time of a value that is not after limit; timeline.Min if there is none. It looks at all values.
+func (h *Hold) Last(limit int64) int64 {
+	h.find()
+	last := timeline.Min
+	for _, d := range h.due {
+		if d.At <= limit {
+			last = max(last, d.At)
+		}
+	}
+	return last
+}
+
+// text returns the key of a value. It is valid until the next call.
+func (h *Hold) text(d timeline.Due) []byte {
+	binary.BigEndian.PutUint64(h.key[:], uint64(d.At))
+	binary.BigEndian.PutUint64(h.key[8:], d.Number)
+	return h.key[:]
+}
+
+// find puts the values of a restored task into the heap.
+func (h *Hold) find() {
+	if h.ready {
+		return
+	}
+	h.ready = true
+	for number, key, v := h.values.From(0); v != nil; number, key, v = h.values.From(number + 1) {
+		d := dueOf(key)
+		h.due.Add(d.At, d.Number)
+	}
+}
+
+func dueOf(key string) timeline.Due {
+	return timeline.Due{At: int64(binary.BigEndian.Uint64([]byte(key[:8]))), Number: binary.BigEndian.Uint64([]byte(key[8:]))}
+}
+
+// asSent returns a type with the memory of t, under which state keeps all that a tuple would bring of a value.
+func asSent(t reflect.Type) reflect.Type {
+	return reflect.StructOf([]reflect.StructField{{Name: "Sent", Type: reflect.TypeFor[codec.Sent]()}, {Name: "Value", Type: t}})
+}
+
+// Table exports the values, in the order of their arrival. Key is nil unless they come by key.
+func (h *Hold) Table(name string, key *operator.Keying) operator.Table {
+	t := operator.Table{Name: name, Scope: operator.OfTask, Type: asSent(h.typ.Type), Notes: 2}
+	text := func(operator.Ref) []byte { return nil }
+	if key != nil {
+		t.Scope, text = operator.OfKey, key.Keyer().Text
+	}
+	t.Export = func(yield func([]byte, operator.Ref, ...int64)) {
+		for number, key, v := h.values.From(0); v != nil; number, key, v = h.values.From(number + 1) {
+			d := dueOf(key)
+			yield(text(v), v, d.At, int64(d.Number>>rankShift))
+		}
+	}
+	t.Import = func(_ []byte, v operator.Ref, notes []int64) { h.Put(int(notes[1]), notes[0], v) }
+	return t
+}

@@ -1,0 +1,146 @@
+package process
+
+import (
+	"github.com/askback/askback/internal/operator/expiry"
+	"github.com/askback/askback/internal/operator/timeline"
+)
+
+// advance takes a watermark, or the time of a tick.
+func (p *Task) advance(to int64) {
+	if !p.active {
+		return
+	}
+	p.begin()
+	switch {
+	case p.kept == nil:
+		p.advanceByName(to)
+	case p.ended:
+	case to == timeline.End:
+		p.conclude()
+	case p.closing:
+		p.run(to)
+		p.Now = max(p.Now, to)
+		p.save()
+	default:
+		p.pass(to)
+	}
+	p.closing = false
+	p.begin()
+}
+
+// pass takes a watermark.
+func (p *Task) pass(mark int64) {
+	p.stamp(mark)
+	p.run(mark)
+	p.expire(mark)
+	p.Now, p.Mark = max(p.Now, mark), mark
+	p.save()
+}
+
+// advanceByName is advance under the rules of formats 1 and 2.
+func (p *Task) advanceByName(to int64) {
+	p.once = to == timeline.End
+	for _, t := range p.timers {
+		for at, ok := t.Next(); ok && at <= to && !p.x.Failed(); at, ok = t.Next() {
+			p.fire(t, at)
+		}
+	}
+	p.once = false
+	for _, e := range p.expiries {
+		e.Advance(to)
+	}
+}
+
+// run fires the timers up to a time, and releases the values before it. Values of that very time wait, since others of
+// the same time may still come.
+func (p *Task) run(to int64) {
+	for !p.x.Failed() {
+		t, due := p.nextTimer()
+		l, at := p.nextHeld()
+		switch {
+		case t != nil && due <= min(to, at):
+			p.fire(t, due)
+		case l != nil && at < to:
+			p.release(l)
+		default:
+			return
+		}
+	}
+}
+
+// nextTimer returns the timers that have the earliest one, and its time; nil if none is set.
+func (p *Task) nextTimer() (first *Timers, due int64) {
+	for _, t := range p.timers {
+		if at, ok := t.Next(); ok && (first == nil || at < due) {
+			first, due = t, at
+		}
+	}
+	return first, due
+}
+
+// fire fires the first timer of a name, unless it has been deleted or set anew. Such an entry must have no effect, since
+// a restored task does not have it.
+func (p *Task) fire(t *Timers, at int64) {
+	key, ok := t.Pop()
+	if !ok {
+		return
+	}
+	if p.kept != nil && !p.once {
+		p.expire(at - 1)
+		p.Now = max(p.Now, at)
+	}
+	p.Call = expiry.Call{At: at, Kind: expiry.AtTimer}
+	if err := t.ring(key, at); err != nil {
+		p.x.Fail(p.x.Named(err))
+	}
+}
+
+// stamp gives a time to the keys that were written at an unknown one, when the next watermark has come.
+func (p *Task) stamp(mark int64) {
+	for _, l := range p.lifetimes {
+		switch {
+		case !l.Unstamped():
+		case p.unknown:
+			l.Stamp(p.x.Latest(mark, p.late))
+		default:
+			l.Stamp(mark)
+		}
+	}
+}
+
+// expire frees the keys that have expired. CloseIdle frees none: a value that comes after the idle time may need them.
+func (p *Task) expire(until int64) {
+	if p.closing {
+		return
+	}
+	for _, l := range p.lifetimes {
+		l.Expire(until)
+	}
+}
+
+// conclude ends event time. It first goes to the newest watermark, as if that input had been the last to end. The values
+// that wait move it further, up to one that may have a wrong clock. Then all others are released, and all timers fire once.
+func (p *Task) conclude() {
+	if newest := p.x.Newest(); newest > p.Mark {
+		p.pass(newest)
+	}
+	for l, at := p.nextHeld(); l != nil && !p.Ahead(at) && !p.x.Failed(); l, at = p.nextHeld() {
+		p.stamp(at)
+		p.run(at + 1)
+	}
+	p.once = true
+	p.run(timeline.End)
+	p.ended = true
+	p.kept.Put("ended", 1)
+	p.save()
+}
+
+// FireLeft fires the timers that a call has set after the end of event time. Their errors are not those of its value.
+func (p *Task) FireLeft() {
+	if !p.ended || p.x.Failed() {
+		return
+	}
+	p.once = true
+	p.run(timeline.End)
+	p.x.Escalate()
+}

@@ -1,0 +1,46 @@
+package process
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/state"
+)
+
+// export declares tables whose keys are of a type. They are divided by key if all inputs come by keys
+// of that type. Nothing shows that these are the same keys, unless the step has several tasks.
+func (p *Task) export(keys reflect.Type, tables ...operator.Table) {
+	for _, t := range tables {
+		if slices.ContainsFunc(p.Ports, func(in Port) bool { return in.Key == nil || in.Key.Type != keys }) {
+			t.Scope = operator.OfTask
+		}
+		p.x.Exports(t.After(p.begin)) // which converts what formats 1 and 2 stored
+	}
+}
+
+// exportTime declares the step's times. A task imports the least watermark, and the greatest of the others.
+func (p *Task) exportTime() {
+	least := int64(timeline.End)
+	p.x.Exports(p.x.Greatest("process.time", p.kept).After(p.begin), operator.Number("process.mark", func() int64 { return p.Mark }, func(mark int64) {
+		least = min(least, mark)
+		p.kept.Put("mark", least)
+	}))
+}
+
+// A processorContext is the context that a processor gets. The step does not know the maps that the
+// processor opens in the store by itself, and so refuses to export its state then.
+type processorContext struct {
+	bolt.Context
+	p *Task
+}
+
+func (c processorContext) State() *state.Store {
+	if !c.p.raw {
+		c.p.raw = true
+		c.p.x.Exports(operator.Table{Refusal: "its processor uses package state: keep its state in a stream.State"})
+	}
+	return c.Context.State()
+}

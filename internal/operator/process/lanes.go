@@ -1,0 +1,124 @@
+package process
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/expiry"
+	"github.com/askback/askback/internal/operator/order"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/state"
+)
+
+// A Port describes one input of a Process.
+type Port struct {
+	Type  *operator.Type
+	Key   *operator.Keying // nil unless its values come by key
+	Edges []Edge
+}
+
+// An Edge is one of the streams that are merged into a port.
+type Edge struct {
+	Timed bool                           // watermarks come with the values
+	When  func(v operator.Ref) time.Time // nil: the times of the values are not known
+}
+
+// A lane is one edge into a Process. Each of several merged streams has its own function for the time.
+type lane struct {
+	port int
+	typ  *operator.Type
+	call func(v operator.Ref) error
+	Edge
+	hold *order.Hold // of its port
+}
+
+// Port makes the lanes of a port, and returns its push. Call calls the processor.
+func (p *Task) Port(number int, call func(operator.Ref) error) operator.Push {
+	in, x := p.Ports[number], p.x
+	first, merged := len(p.lanes), len(in.Edges) > 1
+	for _, e := range in.Edges {
+		p.lanes = append(p.lanes, lane{Edge: e, port: number, typ: in.Type, call: call})
+	}
+	return operator.Push{At: func(v operator.Ref) {
+		var err error
+		switch {
+		case x.Failed():
+		case !p.active:
+			err = call(v)
+		case merged:
+			err = p.take(&p.lanes[first+p.edge], v)
+		default:
+			err = p.take(&p.lanes[first], v)
+		}
+		if err != nil {
+			x.FailValue(err, in.Type, v)
+		}
+	}}
+}
+
+// openHolds decides whether values wait, and opens their holds.
+func (p *Task) openHolds(own state.Opener) (err error) {
+	// The holds are opened even if nothing waits: values may be left from a run with more tasks before this one.
+	p.Alone = !p.Interleaves
+	p.waits = !p.Alone && !p.unknown && !p.HasPolicy && (p.CloseIdle || !p.Overtaken)
+	for i := range p.lanes {
+		l := &p.lanes[i]
+		if !l.Timed {
+			continue
+		}
+		if n := len(p.holding); n > 0 && p.holding[n-1].port == l.port { // a deploy may merge other streams
+			l.hold = p.holding[n-1].hold
+			continue
+		}
+		l.hold, err = order.OpenHold(own, "held"+strconv.Itoa(l.port), l.typ)
+		switch {
+		case errors.Is(err, state.ErrValue): // values that come by a call may be of any type
+			p.waits = false
+		case err != nil:
+			return err
+		default:
+			p.holding = append(p.holding, l)
+			p.x.Exports(l.hold.Table("process.held"+strconv.Itoa(l.port), p.Ports[l.port].Key))
+		}
+	}
+	// A step with state before this one may emit at a watermark, which comes from no channel.
+	if p.origin = new(operator.Origin); p.waits && p.First {
+		p.origin = p.x.Origin()
+	}
+	return nil
+}
+
+// nextHeld returns the lane of the earliest value that waits, and its time; nil and timeline.End if none does.
+func (p *Task) nextHeld() (first *lane, due int64) {
+	due = timeline.End
+	for _, l := range p.holding {
+		if at, ok := l.hold.Next(); ok && at < due {
+			first, due = l, at
+		}
+	}
+	return first, due
+}
+
+// release gives the next value of a lane to the processor. The runtime is at another tuple, so an error names this one.
+func (p *Task) release(l *lane) {
+	at, v := l.hold.Take()
+	if !p.once {
+		p.expire(at)
+		p.Now = max(p.Now, at)
+	}
+	p.Call = expiry.Call{At: at, Kind: expiry.AtHeld}
+	switch err := l.call(v); {
+	case err == nil:
+	case bolt.IsOutage(err):
+		p.x.Fail(p.x.Named(err))
+	default:
+		if p.HasPolicy { // a deploy has added it
+			err = fmt.Errorf("%w; the value waited before the step had an error policy, which cannot apply to it: let the method accept it", err)
+		}
+		p.x.FailFor(err, l.typ, v)
+	}
+}

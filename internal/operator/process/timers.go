@@ -1,0 +1,78 @@
+package process
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/expiry"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/operator/timer"
+	"github.com/askback/askback/state"
+)
+
+// Timers are the timers of one name, to code that is not compiled for the type of their keys.
+type Timers struct {
+	timer.Set
+	keys
+	p    *Task
+	fire func(at time.Time) error
+}
+
+// OpenTimers opens timers whose keys are of a type. Their methods go by the key at the address key,
+// and fire finds its key there.
+func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire func(at time.Time) error) (_ *Timers, err error) {
+	if p.opened {
+		return nil, errOpenedLate
+	}
+	t := &Timers{p: p, fire: fire}
+	if t.keys, err = openKeys(name, typ, key); err != nil {
+		return nil, err
+	}
+	if t.Times, err = state.Open[string, int64](p.own, name); err != nil {
+		return nil, err
+	}
+	p.timers = append(p.timers, t)
+	p.export(typ, operator.ByKey(name, t.Times))
+	return t, nil
+}
+
+// SetTo sets the timer of the key.
+func (t *Timers) SetTo(at time.Time) {
+	p := t.p
+	ns, ok := timeline.Nanos(at)
+	if !ok {
+		p.x.Fail(bolt.Permanent(errTimer(at)))
+		return
+	}
+	if !t.Put(t.Text(), ns) || p.once && p.Call.Kind == expiry.AtTimer {
+		return
+	}
+	if p.CloseIdle && p.kept != nil {
+		p.noteTimer(ns)
+	}
+	if t.Schedule(ns); !p.once && !p.ended {
+		t.Tidy()
+	}
+}
+
+// ring deletes the timer of a key, and calls the processor.
+func (t *Timers) ring(text string, at int64) error {
+	own := append(t.buf[:0], text...)
+	if t.buf = own; t.Views { // the processor may keep the key
+		t.buf = nil
+	}
+	if err := t.Decode(own, t.key); err != nil {
+		return bolt.Permanent(err)
+	}
+	t.Times.Delete(text)
+	return t.fire(time.Unix(0, at).UTC())
+}
+
+// errTimer is the error of a timer that is set to no proper event time.
+func errTimer(at time.Time) error {
+	return fmt.Errorf("a timer is set to %s, which is not between the years 1750 and 2200: set it from the time of the value, "+
+		"as Context.EventTime is the zero time before the first watermark", at.Format(time.RFC3339Nano))
+}

@@ -1,0 +1,240 @@
+// Package session keeps the open session windows of a task, as a kind of package window. A value
+// continues the newest session of its key, or begins one (session.go). An earlier value may extend
+// an older session, or merge two (merge.go).
+package session
+
+import (
+	"reflect"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/operator/window"
+	"github.com/askback/askback/state"
+)
+
+// A sessions is the session windows of one task. Most keys have one open session, the newest, which is found by the key. Older
+// ones are open as long as values may come that belong to them. They are found in a tree for each key.
+type sessions struct {
+	*window.Task
+	ready bool // the indexes beside the keyed state are made
+	gap   int64
+	open  *operator.Map                  // a session each, by newest and the key; or by older, the span's id and the key
+	older map[string]timeline.Tree[span] // by key and start
+	due   timeline.Heap
+	buf   []byte // newest and the key of the last value
+	other []byte // of an older session
+	held  []byte // the one of the two that the last value's session is found by
+	last  *session
+	moved operator.Ref // an accumulator on its way from one session to another
+
+	// Where CloseIdle may close sessions early, the end of each key's last closed session is kept: a value before it has missed that session.
+	// It is forgotten when every such value is late anyway: a gap later, if the key has no open session.
+	closed *state.Map[string, int64] // else nil
+	forget timeline.Heap             // by the numbers of closed
+}
+
+// A session is one that is open, without its accumulator, which follows its 16 bytes. It ends a gap after Last.
+type session struct{ Start, Last int64 }
+
+func (o *session) value() operator.Ref {
+	return operator.Field(operator.RefTo(o), 16)
+}
+
+// sessionOf returns the type of a session with its accumulator.
+func sessionOf(acc reflect.Type) reflect.Type {
+	number := reflect.TypeFor[int64]()
+	return reflect.StructOf([]reflect.StructField{{Name: "Start", Type: number}, {Name: "Last", Type: number}, {Name: "Value", Type: acc}})
+}
+
+// A span is an older session. Its id is a time in it, and so no other one's.
+type span struct{ id, last int64 }
+
+const (
+	newest = 0
+	older  = 1
+	idSize = 8
+)
+
+// New returns the sessions of a task.
+func New(f *window.Task) window.Kind {
+	return &sessions{Task: f, gap: int64(f.Size), moved: f.States.Make()}
+}
+
+func (s *sessions) Prepare(ctx bolt.Context) (err error) {
+	if s.open, err = operator.OpenMap(ctx, "sessions", sessionOf(s.States.Type)); err != nil {
+		return err
+	}
+	if s.Host.Exports(s.table()); s.ReportsMissed() {
+		s.closed, err = state.Open[string, int64](ctx, "closed")
+		s.Host.Exports(operator.ByKey("closed", s.closed))
+	}
+	return err
+}
+
+// Find finds the open sessions of a restored task.
+func (s *sessions) Find() {
+	if s.ready {
+		return
+	}
+	s.ready = true
+	s.Read()
+	s.older, s.due = make(map[string]timeline.Tree[span]), make(timeline.Heap, 0, s.open.Len())
+	for number, key, o := s.from(0); o != nil; number, key, o = s.from(number + 1) {
+		s.due.Add(o.Last+s.gap, number)
+		s.Revisions.Found(timeline.Due{At: o.Last + s.gap, Number: number})
+		if key[0] == older {
+			s.insert([]byte(textOf(key)), o.Start, span{idOf(key), o.Last})
+		}
+	}
+	if s.closed == nil {
+		return
+	}
+	for number, _, end := s.closed.From(0); end != nil; number, _, end = s.closed.From(number + 1) {
+		s.forget.Add(s.forgetting(*end), number)
+	}
+}
+
+// Begin returns the accumulator for a value; nil if it comes too late.
+func (s *sessions) Begin(at int64, v operator.Ref) operator.Ref {
+	if !s.ready {
+		s.Find()
+	}
+	s.buf = s.Keyer.Append(append(s.buf[:0], newest), v)
+	if at+s.gap <= s.Now && !s.continues(at) {
+		return s.Reject(v)
+	}
+	if at < s.Now && s.closed != nil {
+		if end, ok := s.closed.Peek(s.buf[1:]); ok && at < end {
+			s.Missed(v)
+		}
+	}
+	number := s.open.NextNumber()
+	o := s.at(s.buf)
+	s.held = s.buf
+	switch {
+	case s.open.NextNumber() != number:
+		o.Start, o.Last = at, at
+		s.due.Add(at+s.gap, number)
+	case at >= o.Last+s.gap:
+		before := *o
+		s.States.Set(s.moved, o.value())
+		s.States.Set(s.add(before).value(), s.moved)
+		if s.Revisions != nil {
+			s.Revisions.Move(s.open.Number(s.buf), timeline.Due{At: before.Last + s.gap, Number: s.open.Number(s.held)})
+		}
+		o, s.held = s.at(s.buf), s.buf
+		*o = session{at, at}
+		s.States.Set(o.value(), s.None)
+	case at > o.Last:
+		o.Last = at
+	case at < o.Start:
+		o = s.merge(o.Start, at)
+	}
+	s.last = o
+	return o.value()
+}
+
+// at returns the session of a text, and makes one if there is none.
+func (s *sessions) at(text []byte) *session { return operator.As[session](s.open.At(text)) }
+
+// from returns the first session whose number is n or more, for reading; nil if there is none.
+func (s *sessions) from(n uint64) (number uint64, key string, o *session) {
+	number, key, p := s.open.From(n)
+	return number, key, operator.As[session](p)
+}
+
+// More has a revision tell that the session of the last value has changed.
+func (s *sessions) More(operator.Ref) operator.Ref {
+	s.Revisions.Revise(timeline.Due{At: s.last.Last + s.gap, Number: s.open.Number(s.held)}, s.buf[1:], s.last.Start, s.last.value())
+	return nil
+}
+
+// Revised returns what a revision is made of.
+func (s *sessions) Revised(d timeline.Due) (key string, start, end int64, acc operator.Ref) {
+	number, key, o := s.from(d.Number)
+	if o == nil || number != d.Number {
+		return "", 0, 0, nil
+	}
+	return textOf(key), o.Start, o.Last + s.gap, o.value()
+}
+
+// Advance closes the sessions that end by then.
+func (s *sessions) Advance(now int64) {
+	s.Find()
+	if now <= s.Now {
+		return
+	}
+	s.Set(now)
+	for len(s.due) > 0 && s.due[0].At <= now {
+		number, key, o := s.from(s.due[0].Number)
+		if o == nil || number != s.due[0].Number { // it was joined to another one
+			s.due.Remove()
+			continue
+		}
+		if end := o.Last + s.gap; end > s.due[0].At { // it has continued
+			s.due.Replace(end, number)
+			continue
+		}
+		s.due.Remove()
+		text := textOf(key)
+		if key[0] == older {
+			s.remove([]byte(text), o.Start)
+		}
+		start, end := o.Start, o.Last+s.gap
+		s.States.Set(s.Acc, o.value())
+		s.open.Delete(key) // before Result, which may change what a snapshot has still to encode
+		s.Revisions.Closed(number)
+		if s.closed != nil {
+			s.closed.Delete(text) // for a new number
+			s.forget.Add(s.forgetting(end), s.closed.NextNumber())
+			s.closed.Put(text, end)
+		}
+		s.Put(text, start, end)
+	}
+	for ; len(s.forget) > 0 && s.forget[0].At <= now; s.forget.Remove() {
+		if number, key, end := s.closed.From(s.forget[0].Number); end != nil && number == s.forget[0].Number {
+			if s.other = append(append(s.other[:0], newest), key...); s.open.Find(s.other) == nil {
+				s.closed.Delete(key)
+			}
+		}
+	}
+}
+
+// forgetting returns when the end of a closed session may be forgotten. No value is later than timeline.Max.
+func (s *sessions) forgetting(end int64) int64 { return min(end, timeline.Max) + s.gap }
+
+// Count returns how many sessions are open.
+func (s *sessions) Count() int { return s.open.Len() }
+
+// End returns when the last open session ends that begins by the time limit, if no value continues it.
+func (s *sessions) End(limit int64) int64 {
+	end := timeline.Min
+	for number, _, o := s.from(0); o != nil; number, _, o = s.from(number + 1) {
+		if o.Start <= limit {
+			end = max(end, o.Last+s.gap)
+		}
+	}
+	return end
+}
+
+// table exports the sessions, each with its first and its last time.
+func (s *sessions) table() operator.Table {
+	return operator.Table{Name: "sessions", Type: s.States.Type, Notes: 4,
+		Export: func(yield func([]byte, operator.Ref, ...int64)) {
+			for number, key, o := s.from(0); o != nil; number, key, o = s.from(number + 1) {
+				yield([]byte(textOf(key)), o.value(), o.Start, o.Last, int64(key[0]), s.Revisions.Notes(number))
+			}
+		},
+		Import: func(key []byte, acc operator.Ref, notes []int64) {
+			s.buf = append(append(s.buf[:0], newest), key...)
+			if s.held = s.buf; notes[2] == older {
+				s.held = s.olderKey(notes[0])
+			}
+			s.Revisions.SetNotes(s.open.NextNumber(), notes[3])
+			o := s.at(s.held)
+			*o = session{notes[0], notes[1]}
+			s.States.Set(o.value(), acc)
+		},
+	}
+}

@@ -1,0 +1,167 @@
+package operator
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/spout"
+)
+
+// A Reading is a source's reader in one task.
+type Reading struct {
+	Reader interface { // a stream.Reader, with its optional interfaces
+		Position(dst []byte) []byte
+		Seek(position []byte) error
+	}
+	Read func(ctx context.Context) error // passes the next values to the steps
+}
+
+// A reader is a source and the steps that are fused with it, as a spout.
+type reader struct {
+	*Instance
+	Reading
+	small bool // some steps keep a small state, which is part of the position
+}
+
+// Source returns an operator that begins with a source as a spout.Source.
+func (o *Operator) Source() spout.Source { return readers{o} }
+
+type readers struct{ op *Operator }
+
+// New implements spout.Source.
+func (r readers) New() spout.Spout {
+	x := r.op.newInstance()
+	return &reader{x, *x.steps[0].Reading, slices.ContainsFunc(r.op.Steps, func(s Step) bool { return s.Small })}
+}
+
+// Meaning implements meaning.Describer.
+func (r readers) Meaning() *meaning.Operator { return r.op.Meaning() }
+
+// Verify implements bolt.Verifier.
+func (r readers) Verify(s bolt.Strategy) error {
+	if v, ok := r.op.Steps[0].Source.(bolt.Verifier); ok {
+		if err := v.Verify(s); err != nil {
+			return err
+		}
+	}
+	return r.op.verify(s)
+}
+
+// Next implements spout.Spout.
+func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
+	r.begin(ctx, out)
+	err := r.Read(ctx)
+	if err == io.EOF && r.small && r.release() {
+		err = nil // the end comes with the next call, for a call that emits is not the last one
+	}
+	if err != nil && r.small && errors.Is(err, spout.ErrIdle) {
+		for _, p := range r.steps {
+			if p.Vacate != nil {
+				p.Vacate()
+			}
+		}
+	}
+	if r.err != nil {
+		return r.err
+	}
+	return err
+}
+
+// release emits what the steps have combined, and reports whether there was any.
+func (r *reader) release() (some bool) {
+	for _, p := range r.steps {
+		if p.Holds != nil && p.Holds() {
+			p.Finish()
+			some = true
+		}
+	}
+	return some
+}
+
+// Position implements spout.Spout. With the state of steps it is the source's position after its length, and their snapshot.
+func (r *reader) Position(dst []byte) []byte {
+	if !r.small {
+		return r.Reader.Position(dst)
+	}
+	position := r.Reader.Position(nil)
+	dst = append(binary.AppendUvarint(dst, uint64(len(position))), position...)
+	own, err := snapshotting{r.Instance}.Snapshot()
+	if err != nil {
+		panic(err)
+	}
+	return append(dst, own...)
+}
+
+// Seek implements spout.Spout.
+func (r *reader) Seek(position []byte) error {
+	if !r.small {
+		return r.Reader.Seek(position)
+	}
+	n, width := binary.Uvarint(position)
+	if width <= 0 || n > uint64(len(position)-width) {
+		return spout.ErrPosition
+	}
+	if err := r.Reader.Seek(position[width : width+int(n)]); err != nil {
+		return err
+	}
+	return snapshotting{r.Instance}.Restore(position[width+int(n):])
+}
+
+// Unwrap implements position.Wrapper.
+func (r *reader) Unwrap(position []byte) (source any, own []byte) {
+	if !r.small {
+		return r.Reader, position
+	}
+	n, width := binary.Uvarint(position)
+	if width <= 0 || n > uint64(len(position)-width) {
+		return nil, nil
+	}
+	return r.Reader, position[width : width+int(n)]
+}
+
+// Open implements spout.Opener.
+func (r *reader) Open(ctx bolt.Context) error {
+	if o, ok := r.Reader.(spout.Opener); ok {
+		if err := o.Open(stepContext{ctx, r.steps[0].Name}); err != nil {
+			return err
+		}
+	}
+	return r.Prepare(ctx)
+}
+
+// Progress implements spout.Progresser; a source that does not know its progress has none.
+func (r *reader) Progress() (done, total int64) {
+	if p, ok := r.Reader.(spout.Progresser); ok {
+		return p.Progress()
+	}
+	return 0, 0
+}
+
+// Lag implements spout.Lagger; a source that does not know its lag has none.
+func (r *reader) Lag() (behind int64, known bool) {
+	if l, ok := r.Reader.(spout.Lagger); ok {
+		return l.Lag()
+	}
+	return 0, false
+}
+
+// Hurry implements spout.Pacer.
+func (r *reader) Hurry(on bool) {
+	if p, ok := r.Reader.(spout.Pacer); ok {
+		p.Hurry(on)
+	}
+}
+
+// Close implements io.Closer.
+func (r *reader) Close() error {
+	err := r.Instance.Close()
+	if c, ok := r.Reader.(io.Closer); ok {
+		err = errors.Join(err, c.Close())
+	}
+	return err
+}

@@ -1,0 +1,100 @@
+package operator
+
+import (
+	"context"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/tuple"
+)
+
+// HandleWatermark implements bolt.WatermarkHandler. An operator that assigns event time has that, and not the one of its inputs.
+func (x *Instance) HandleWatermark(ctx context.Context, at time.Time, out bolt.Emitter) error {
+	if x.assigns && !at.Equal(bolt.EndOfTime) {
+		return nil
+	}
+	x.begin(ctx, out)
+	x.advance(at)
+	return x.err
+}
+
+// advance processes the progress of event time in each step, those before that are read by others, and passes it on. All steps behind one with lateness
+// read it, for it is the first: its input is by key.
+//
+// At eventtime.Over the steps that go by event time come to their end, and those that go by the end of the input do not.
+// Such a step does not pass it on, or its results would be late for the steps behind it.
+func (x *Instance) advance(at time.Time) {
+	ended, over := at.Equal(bolt.EndOfTime), at.UnixNano() == int64(eventtime.Over)
+	for _, p := range x.steps {
+		switch {
+		case p.Advance == nil || x.err != nil:
+		case ended || over && !p.Clocked && !p.AllTime:
+			x.at = &place{step: p.Name}
+			p.Advance(timeline.End)
+		case !over && !p.Clocked:
+			x.at = &place{step: p.Name}
+			p.Advance(at.UnixNano())
+		}
+		switch {
+		case !over || x.err != nil:
+		case p.Over != nil:
+			p.Over()
+		case p.Finish != nil && !p.Combines, p.AllTime:
+			return
+		}
+		if p.Lateness > 0 && !ended && !over {
+			at = at.Add(-p.Lateness)
+		}
+	}
+	if x.err == nil {
+		if out, ok := x.out.(tuple.WatermarkEmitter); ok {
+			x.setErr(out.EmitWatermark(at))
+		}
+	}
+}
+
+// Late implements bolt.LateCounter.
+func (x *Instance) Late() (all, dropped uint64) {
+	for _, p := range x.steps {
+		if p.Late == nil {
+			continue
+		}
+		n := p.Late()
+		all += n
+		if p.DropsLate {
+			dropped += n
+		}
+	}
+	return all, dropped
+}
+
+// OpenWindows implements eventtime.Windower.
+func (x *Instance) OpenWindows() (n int) {
+	for _, p := range x.steps {
+		if p.Open != nil {
+			n += p.Open()
+		}
+	}
+	return n
+}
+
+// Assigned implements eventtime.Assigner. An operator has one step at most that assigns event time.
+func (x *Instance) Assigned() *eventtime.Assigned {
+	for _, p := range x.steps {
+		if p.Assigned != nil {
+			return p.Assigned()
+		}
+	}
+	return nil
+}
+
+// Untimed implements eventtime.Inputs.
+func (x *Instance) Untimed(operator, stream string) bool {
+	in := x.op.input(operator, stream)
+	return in >= 0 && x.op.Inputs[in].Untimed
+}
+
+// Retimed implements eventtime.Inputs.
+func (x *Instance) Retimed() bool { return x.op.Retimed }

@@ -1,0 +1,71 @@
+// Package timer keeps the timers of a Process. Those of one time fire in the order in which they were
+// set, also in a restored task. Package process decides when.
+package timer
+
+import (
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/state"
+)
+
+// A Set is the timers of one name in one task, at most one for each key.
+type Set struct {
+	Times *state.Map[string, int64] // by the texts of the keys
+	due   timeline.Heap             // by the numbers of Times; entries of timers that were set anew or deleted are passed over
+}
+
+// Put sets the timer of a key, and reports whether that has changed it. It fires only after Schedule.
+func (t *Set) Put(key []byte, at int64) bool {
+	if was, ok := t.Times.Peek(key); ok {
+		if was == at {
+			return false
+		}
+		t.Times.Delete(operator.View(key))
+	}
+	*t.Times.At(key) = at
+	return true
+}
+
+// Schedule has the timer fire that Put has just set.
+func (t *Set) Schedule(at int64) { t.due.Add(at, t.Times.NextNumber()-1) }
+
+// Tidy calls Index if most entries are of timers that were set anew.
+func (t *Set) Tidy() {
+	if len(t.due) > 2*t.Times.Len()+64 {
+		t.Index()
+	}
+}
+
+// Index schedules all timers, and no others.
+func (t *Set) Index() {
+	t.due = t.due[:0]
+	for number, _, at := t.Times.From(0); at != nil; number, _, at = t.Times.From(number + 1) {
+		t.due.Add(*at, number)
+	}
+}
+
+// Next returns the time of the first entry, and whether there is one.
+func (t *Set) Next() (at int64, ok bool) {
+	if len(t.due) == 0 {
+		return 0, false
+	}
+	return t.due[0].At, true
+}
+
+// Pop removes the first entry, and returns the key of its timer; false if that is gone.
+func (t *Set) Pop() (text string, ok bool) {
+	text, at := t.Times.ByNumber(t.due[0].Number)
+	t.due.Remove()
+	return text, at != nil
+}
+
+// Last returns the time of the last timer that is at most reach after limit; timeline.Min if there is none.
+func (t *Set) Last(limit, reach int64) int64 {
+	last := timeline.Min
+	for _, at := range t.Times.All() {
+		if at-reach <= limit {
+			last = max(last, at)
+		}
+	}
+	return last
+}

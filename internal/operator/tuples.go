@@ -1,0 +1,235 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/tuple"
+)
+
+// Fields returns those of the tuples that carry values; an error if these cannot be encoded.
+func (t *Type) Fields() ([]string, error) {
+	c, err := codec.Exact(t.Type)
+	if err != nil {
+		return nil, err
+	}
+	return c.Fields(), nil
+}
+
+// An emitting is one stream of an operator, with the emitter of the running call.
+type emitting struct {
+	Stream
+	typ  *Type
+	form *codec.Form
+	to   tuple.Emitter
+}
+
+// follow takes the form that the rules of the task ask for.
+func (e *emitting) follow(r rules.Rules) (err error) {
+	e.form, err = FormUnder(r, e.typ.Type, e.Exact)
+	return err
+}
+
+func (e *emitting) bind(out tuple.Emitter) {
+	e.to = out
+	if e.Name != "" {
+		e.to = out.On(e.Name)
+	}
+}
+
+// emit makes a push that emits on a stream of the instance's operator.
+func (t *Type) emit(x *Instance, s Stream) Push {
+	e := &emitting{Stream: s, typ: t}
+	if err := e.follow(x.rules); err != nil { // compile has checked this, so the step was made in another way
+		return Push{At: func(Ref) { x.setErr(err) }}
+	}
+	x.emits = append(x.emits, e)
+	if x.out != nil { // a side output is made during a call
+		e.bind(x.out)
+	}
+	var key *Keyer
+	if s.Key != nil {
+		key = s.Key.Keyer()
+	}
+	mayFail := key != nil && key.Form != nil && key.Form.MayFail()
+	at := func(v Ref) {
+		if x.err != nil {
+			return // no step is executed after the first error of a call
+		}
+		row := e.to.Row()
+		e.form.Append(row, pointer(v))
+		if mayFail {
+			text, err := key.tryText(v)
+			if err != nil {
+				x.setErr(err)
+				return
+			}
+			row.Key(tuple.Hash(text))
+		} else if key != nil {
+			row.Key(tuple.Hash(key.Text(v)))
+		}
+		if err := row.Emit(); err != nil {
+			x.setErr(err)
+		}
+	}
+	if !e.form.IsBytes() || key != nil && key.Bytes == nil {
+		return Push{At: at}
+	}
+	return Push{At: at, Of: func(v []byte) {
+		if x.err != nil {
+			return
+		}
+		row := e.to.Row()
+		if len(v) > 0 || v == nil || !e.form.KeepsEmpty() {
+			row.Bytes(v)
+		} else {
+			row.Binary(v)
+		}
+		if key != nil {
+			row.Key(tuple.Hash(key.Bytes(v)))
+		}
+		if err := row.Emit(); err != nil {
+			x.setErr(err)
+		}
+	}}
+}
+
+// take makes the function that decodes tuples with these fields and pushes the values.
+func (t *Type) take(f *tuple.Fields, to Push, under rules.Rules, toExact bool) (func(tuple.Tuple) error, error) {
+	if t.dead != nil {
+		return t.takeDead(f, to, under)
+	}
+	c, err := FormUnder(under, t.Type, toExact)
+	if err != nil {
+		return nil, err
+	}
+	r, err := c.Bind(f)
+	if err != nil {
+		return nil, err
+	}
+	if c.IsBytes() && f.Len() == 1 {
+		next := to.ofBytes() // by value: it fits into registers
+		return func(t tuple.Tuple) error {
+			b := t.Bytes(0)
+			if len(b) == 0 {
+				if err := t.Err(); err != nil {
+					return err
+				}
+				if !c.KeepsEmpty() || !wire.IsBinary(t.From(0)[0]) {
+					b = nil
+				}
+			}
+			next(b)
+			return nil
+		}, nil
+	}
+	v := t.Make() // one for all: there is no allocation per tuple
+	return func(t tuple.Tuple) error {
+		if err := r.Decode(t, pointer(v)); err != nil {
+			return err
+		}
+		to.At(v)
+		return nil
+	}, nil
+}
+
+// Dead returns the type of the dead letters of t. Letters is that of Dead[T].
+func (t *Type) Dead(letters *Type) *Type { return &Type{Type: letters.Type, Set: letters.Set, dead: t} }
+
+// takeDead is take for dead letters: t is the type of Dead[T], and they have the fields id, error and tuple.
+func (t *Type) takeDead(f *tuple.Fields, to Push, under rules.Rules) (func(tuple.Tuple) error, error) {
+	c, err := FormUnder(under, t.dead.Type, false)
+	if err != nil {
+		return nil, err
+	}
+	fields, err := tuple.NewFields(c.Fields()...)
+	if err != nil {
+		return nil, err
+	}
+	r, err := c.Bind(fields)
+	if err != nil {
+		return nil, err
+	}
+	id, reason, value := f.Index("id"), f.Index("error"), f.Index("tuple")
+	if id < 0 || reason < 0 || value < 0 {
+		return nil, fmt.Errorf("stream: the stream of dead letters has the fields %v", f)
+	}
+	d := t.Make()
+	head, v := As[deadHead](d), Field(d, t.Field(2).Offset)
+	return func(t tuple.Tuple) error {
+		*head = deadHead{t.String(id), t.String(reason)}
+		letter, err := tuple.Parse(fields, t.Bytes(value))
+		if err != nil {
+			return err
+		}
+		if err := r.Decode(letter, pointer(v)); err != nil {
+			return err
+		}
+		to.At(d)
+		return nil
+	}, nil
+}
+
+// A deadHead is what each Dead begins with.
+type deadHead struct{ id, reason string }
+
+// FormUnder returns the form in which values of a type travel under some rules. ToExact tells that
+// they go to a sink that got the offsets of times, and empty bytes that are not nil, under the rules
+// of format 2, when no other step did.
+func FormUnder(r rules.Rules, t reflect.Type, toExact bool) (*codec.Form, error) {
+	switch {
+	case r.KeepsValuesExact():
+		return codec.Exact(t)
+	case toExact && !r.FlattensValuesForSinks():
+		return codec.WithOffsets(t)
+	}
+	return codec.For(t)
+}
+
+// Summary renders a value for an error of a step. It is called for a value that failed, and may be slow.
+func (t *Type) Summary(v Ref) string {
+	if t, err := t.encoded(v); err == nil {
+		return t.Summary(maxSummary)
+	}
+	return fmt.Sprintf("%.*v", maxSummary, reflected(t.Type, v))
+}
+
+// maxSummary bounds the text of a value in an error, in bytes.
+const maxSummary = 512
+
+var errNoTuple = errors.New("stream: no tuple was encoded")
+
+// encoded returns a value as a tuple.
+func (t *Type) encoded(v Ref) (tuple.Tuple, error) {
+	c, err := codec.Exact(t.Type)
+	if err != nil {
+		return tuple.Tuple{}, err
+	}
+	f, err := tuple.NewFields(c.Fields()...)
+	if err != nil {
+		return tuple.Tuple{}, err
+	}
+	var kept LastRow
+	row := tuple.NewRow(f, &kept).Begin()
+	c.Append(row, pointer(v))
+	if err := row.Emit(); err != nil {
+		return tuple.Tuple{}, err
+	}
+	if kept == nil {
+		return tuple.Tuple{}, errNoTuple
+	}
+	return tuple.Parse(f, kept)
+}
+
+// A LastRow is a sink of rows that keeps the last one's bytes.
+type LastRow []byte
+
+// Take implements the sink of a tuple.Row.
+func (k *LastRow) Take(r *tuple.Row) error {
+	*k = append((*k)[:0], r.Encoded()...)
+	return nil
+}

@@ -1,0 +1,149 @@
+// Package watermark executes AssignTime: it decides when a watermark follows a value (ADR 0042).
+package watermark
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+)
+
+// DefaultMaxAhead is the default of stream.Stream.MaxAhead.
+const DefaultMaxAhead = 48 * time.Hour
+
+// Assign makes the step that passes values on to next, and emits the watermarks that follow them.
+func Assign[T any](x operator.Host, step string, of func(T) time.Time, late, ahead time.Duration, next func(*T)) *operator.Part {
+	a, p := newAssigner(x, step, late, ahead)
+	typ := operator.TypeOf[T]()
+	p.Ports = []operator.Push{operator.InPlace(func(v *T) {
+		t := of(*v)
+		at, ok := timeline.Nanos(t)
+		if !ok {
+			x.FailValue(timeline.Invalid(t), typ, operator.RefTo(v))
+			return
+		}
+		next(v)
+		switch {
+		case x.Failed():
+		case at > a.next:
+			if a.pass(at) {
+				x.Advance(a.last)
+			}
+		case a.leap != none:
+			a.leap = none
+			a.ledger.NoteAhead()
+			fallthrough
+		default:
+			if at < a.last {
+				a.ledger.Note(a.last - at)
+			}
+		}
+	})}
+	return p
+}
+
+const none = int64(eventtime.None)
+
+// An assigner decides when a watermark follows a value, and keeps the ledger of those that come behind it.
+type assigner struct {
+	step    string
+	late    int64
+	ahead   int64 // MaxAhead
+	forgets bool  // see rules.Rules.LeapsByTwoDays
+	next    int64 // no value up to this time is followed by a watermark
+	last    int64 // the last watermark
+	leap    int64 // the time of the last value, if that was too far ahead to move event time alone; else None
+	ledger  eventtime.Ledger
+	shown   *eventtime.Assigned // the last answer
+}
+
+func newAssigner(x operator.Host, step string, late, ahead time.Duration) (*assigner, *operator.Part) {
+	a := &assigner{step: step, late: int64(late), ahead: int64(ahead), next: none, last: none, leap: none}
+	prepare := func(bolt.Context) error {
+		if a.forgets = x.Rules().LeapsByTwoDays(); a.forgets {
+			a.ahead = int64(DefaultMaxAhead)
+		}
+		x.Exports(a.table())
+		return nil
+	}
+	return a, &operator.Part{Prepare: prepare, Writer: a, Assigned: a.assigned}
+}
+
+// table exports the last watermark. A new task may get the input of any old one, so it goes on from
+// the least. The ledger begins anew.
+func (a *assigner) table() operator.Table {
+	first := true
+	return operator.Number("watermark", func() int64 { return a.last }, func(last int64) {
+		if first || last < a.last {
+			a.last, a.next, first = last, none, false
+		}
+		if a.last != none {
+			a.next = a.last + timeline.Step + a.late - 1
+		}
+	})
+}
+
+// pass takes note of a value's time, and reports whether a watermark, the last one, follows the value.
+func (a *assigner) pass(at int64) bool {
+	before := a.leap
+	a.leap = none
+	switch {
+	case a.last != none && at-a.late <= a.last+a.ahead:
+		if before != none && !a.forgets {
+			a.ledger.NoteAhead()
+		}
+	case before == none || at < before-a.ahead:
+		if before != none {
+			a.ledger.NoteAhead()
+		}
+		a.leap = at
+		return false
+	case at > before+a.ahead: // it confirms the one before, but not itself
+		if !a.forgets {
+			a.leap = at
+		}
+		at = before
+	default:
+		at = max(at, before)
+	}
+	mark := at - a.late
+	mark -= timeline.FloorMod(mark, timeline.Step)
+	a.next = mark + timeline.Step + a.late - 1
+	if mark <= a.last {
+		return false
+	}
+	a.last = mark
+	return true
+}
+
+// Snapshot implements bolt.Snapshotter.
+func (a *assigner) Snapshot() ([]byte, error) {
+	b := make([]byte, 0, 32)
+	for _, at := range []int64{a.next, a.last, a.leap} {
+		b = binary.BigEndian.AppendUint64(b, uint64(at))
+	}
+	return a.ledger.Append(b), nil
+}
+
+// Restore implements bolt.Snapshotter.
+func (a *assigner) Restore(b []byte) error {
+	if len(b) < 24 {
+		return operator.ErrSnapshot
+	}
+	for i, at := range []*int64{&a.next, &a.last, &a.leap} {
+		*at = int64(binary.BigEndian.Uint64(b[8*i:]))
+	}
+	return a.ledger.Decode(b[24:])
+}
+
+// assigned describes the event time as it is now. The description is made anew when that has changed.
+func (a *assigner) assigned() *eventtime.Assigned {
+	if a.shown == nil || a.shown.Now != eventtime.Moment(a.last) || a.shown.Behind != a.ledger.Behind() || a.shown.Ahead != a.ledger.Ahead() {
+		late := time.Duration(a.late)
+		a.shown = &eventtime.Assigned{Step: a.step, Now: eventtime.Moment(a.last), Bound: late, Lateness: a.ledger.Lateness(late)}
+	}
+	return a.shown
+}

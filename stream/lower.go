@@ -1,0 +1,124 @@
+package stream
+
+import (
+	"slices"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/stored/meaning"
+)
+
+// lower describes a chain to package operator, which executes it.
+func (c *compiler) lower(o *chain) *operator.Operator {
+	op := &operator.Operator{Meaning: o.meaning, Retimed: c.retimed(o)}
+	op.Traced.Store(c.t.restart.Attempts == 1)
+	if o.nodes[0].closeIdle {
+		op.Trust = trustOf(o.nodes[0])
+	}
+	for _, n := range o.nodes {
+		op.Steps = append(op.Steps, o.lowerStep(n))
+	}
+	timed := func(in *channelIn) bool { return in.stream.from.node.emitsEventTime() }
+	for _, in := range o.inputs {
+		op.Inputs = append(op.Inputs, operator.Input{
+			Stream:   operator.Stream{Name: in.streamName(), Key: in.stream.key, Exact: in.exact()},
+			Operator: in.from.name(), Tasks: in.from.parallel, Type: in.stream.from.typ, Targets: o.targets(in.readers),
+			Untimed: !timed(in) && !o.assigns() && slices.ContainsFunc(o.inputs, timed),
+		})
+	}
+	return op
+}
+
+func (o *chain) lowerStep(n *node) operator.Step {
+	s := operator.Step{
+		Name: n.name, Source: n.from, Make: func(h operator.Host) *operator.Part { return n.make(site{h, n, o}) },
+		Ticks: n.tick != 0, Clocked: n.clocked, AllTime: n.state.Kind == meaning.AllTime, Assigns: n.assigns, Combines: n.combines,
+		Small: n.small, Detaches: n.kept.holdsViews(), DropsLate: n.dropsLate, Lateness: n.lateness,
+	}
+	for _, p := range n.ports {
+		s.Ports = append(s.Ports, operator.Port{Type: p.typ, Merged: len(p.edges) > 1})
+	}
+	for _, out := range n.outputs {
+		lowered := operator.Output{Type: out.typ, Calls: o.targets(o.calls[out])}
+		for _, stream := range o.streams {
+			if stream.from == out {
+				lowered.Streams = append(lowered.Streams, operator.Stream{Name: stream.name, Key: stream.key, Exact: o.exact(stream)})
+			}
+		}
+		s.Outputs = append(s.Outputs, lowered)
+	}
+	return s
+}
+
+func (o *chain) targets(ports []portOf) (all []operator.Target) {
+	for _, p := range ports {
+		all = append(all, operator.Target{Step: slices.Index(o.nodes, p.node), Port: p.port, Edge: p.edge})
+	}
+	return all
+}
+
+// A site is where a step is made for one task. The step's code gets the Host and what its declaration
+// derives from the graph, never the graph itself.
+type site struct {
+	operator.Host
+	node  *node
+	chain *chain
+}
+
+// push returns the function that takes the values of one of the step's outputs.
+func (x site) push(o *output) operator.Push { return x.Output(slices.Index(x.node.outputs, o)) }
+
+// stateless returns the part of a step that has one port, and nothing else.
+func stateless(port operator.Push) *operator.Part {
+	return &operator.Part{Ports: []operator.Push{port}}
+}
+
+// meaning describes the operator for the plan's version.
+func (o *chain) meaning() *meaning.Operator {
+	m := &meaning.Operator{Identifies: o.nodes[0].identified()}
+	for _, n := range o.nodes {
+		if s := n.meaning(); s.Kind != "" {
+			m.Steps = append(m.Steps, s)
+		}
+	}
+	for _, s := range o.streams {
+		if form, err := codec.For(s.from.typ.Type); err == nil { // else Build fails
+			m.Values = append(m.Values, form.Layout())
+		}
+	}
+	return m
+}
+
+// meaning describes the state of a step. Its kind is empty if the step keeps none.
+func (n *node) meaning() meaning.Step {
+	s := n.state
+	s.Name, s.Clocked = n.name, n.clocked
+	if n.writer != nil {
+		if _, saves := n.writer().(bolt.Snapshotter); saves {
+			s.Kind = meaning.Sink
+		}
+	}
+	for _, p := range n.ports {
+		if p.key != nil {
+			s.Keys = append(s.Keys, p.key.Form.Layout())
+		}
+	}
+	return s
+}
+
+// An exactSink got the offsets of times, and empty bytes that are not nil, under the rules of format 2, when no other step did.
+type exactSink interface{ Exact() }
+
+// exact reports whether all steps that read an input are such sinks.
+func (in *channelIn) exact() bool {
+	return !slices.ContainsFunc(in.readers, func(r portOf) bool { return !r.node.exact })
+}
+
+// exact reports whether one of the operator's streams kept the difference for such a sink. None did after a step with state.
+func (o *chain) exact(s *channelOut) bool {
+	holds := func(n *node) bool { return n.kind == step && n.keeps && !n.assigns }
+	return !slices.ContainsFunc(o.nodes, holds) && slices.ContainsFunc(s.to, func(to *chain) bool {
+		return slices.ContainsFunc(to.inputs, func(in *channelIn) bool { return in.stream == s && in.exact() })
+	})
+}

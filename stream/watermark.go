@@ -1,0 +1,59 @@
+package stream
+
+import (
+	"time"
+
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/operator/watermark"
+	"github.com/askback/askback/internal/stored/meaning"
+)
+
+// AssignTime declares the event time of a stream: of tells when a value happened, and a value may come at most late after one
+// that happened later. The steps that read the stream learn how far event time has come, by watermarks, and so do those behind them: it
+// closes their windows. The values stay as they are, and Window, Join and Enrich find their times by the same function. The step fails for a value whose time is not between the years 1750 and 2200, such as
+// the zero time.Time.
+//
+// Watermarks follow from the values alone. So a value that comes too late for its window is the same one whatever fails. A single
+// value that is more than MaxAhead, two days by default, ahead of all before it does not move event time, as its clock is more likely wrong.
+func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late time.Duration) Stream[T] {
+	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), of != nil)
+	n.keeps, n.small, n.assigns = true, true, true
+	n.state.Kind, n.bound, n.maxAhead = meaning.AssignTime, late, watermark.DefaultMaxAhead
+	if late < 0 || late > timeline.MaxSpan {
+		n.t.reject(name, "AssignTime: values come %v late: take 0 to %v", late, timeline.MaxSpan)
+	}
+	out := n.output(n.ports[0].typ)
+	out.when = of
+	n.make = func(x site) *operator.Part {
+		return watermark.Assign(x.Host, name, of, late, n.maxAhead, operator.ByAddress[T](x.push(out)))
+	}
+	return streamOf[T](out)
+}
+
+// MaxAhead sets how far ahead of all values before it a single value may be and still move event time. It is for the stream that
+// AssignTime returns. The default is 48 hours; take 100ms or more. It does not depend on how late values may come.
+//
+// A value that is further ahead is counted, and its window stays open until event time gets there. Event time follows it only if
+// the task's very next value is at most d before it, or later: then the source has been silent. So where all values are more than d
+// apart, event time is one value behind. The first value of a task needs such a second one, too.
+//
+// A deploy may change d.
+func (s Stream[T]) MaxAhead(d time.Duration) Stream[T] {
+	if n := producer(s.t, s.from, "MaxAhead"); n != nil {
+		n.setMaxAhead(d)
+	}
+	return s
+}
+
+func (n *node) setMaxAhead(d time.Duration) {
+	switch {
+	case !n.assigns:
+		n.t.reject(n.name, "MaxAhead(%v): the step assigns no event time: call it on the stream that AssignTime returns", d)
+	case d < eventtime.Step || d > timeline.MaxSpan:
+		n.t.reject(n.name, "MaxAhead(%v): take %v to %v", d, eventtime.Step, timeline.MaxSpan)
+	default:
+		n.maxAhead = d
+	}
+}
