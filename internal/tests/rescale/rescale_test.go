@@ -1,0 +1,392 @@
+package rescale
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/state"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/tuple"
+)
+
+type event struct {
+	Key  string
+	At   time.Time
+	N    int64
+	Note []byte
+}
+
+func (e event) key() string     { return e.Key }
+func (e event) time() time.Time { return e.At }
+func (e event) n() int64        { return e.N }
+
+const (
+	length = 300 // of a source
+	bound  = 3 * time.Second
+)
+
+// events returns about four a second, out of order. With late some come after the bound.
+func events(r *rand.Rand, late bool) (all []event) {
+	for i := range int64(length) {
+		behind := r.Int64N(int64(bound))
+		if late && r.IntN(15) == 0 {
+			behind *= 8
+		}
+		at := time.Unix(1e9, i*int64(250*time.Millisecond)-behind).UTC()
+		all = append(all, event{fmt.Sprint("k", r.IntN(1+r.IntN(24))), at, i, []byte{byte(i)}})
+	}
+	return all
+}
+
+// A job is the topology of a case with some number of tasks, and what all its runs have emitted.
+type job struct {
+	top     *stream.Topology
+	tasks   int
+	sources [2]script
+	pause   int
+	results []string
+}
+
+func newJob(seed uint64, late bool) *job {
+	j, r := &job{pause: -1}, rand.New(rand.NewPCG(seed, 0))
+	for i := range j.sources {
+		j.sources[i] = script{events(r, late), new(int), &j.pause}
+	}
+	return j
+}
+
+func (j *job) start(t *testing.T, tasks int, declare func(*job)) *run {
+	j.top, j.tasks = stream.New("rescale"), tasks
+	declare(j)
+	return start(t, j.top)
+}
+
+func (j *job) source(i int) stream.Stream[event] {
+	name := fmt.Sprint("in", i)
+	return stream.AssignTime(stream.From(j.top, name, j.sources[i]).IdleAfter(time.Hour), name+"-time", event.time, bound)
+}
+
+func (j *job) keyed(i int) stream.Keyed[string, event] { return stream.KeyBy(j.source(i), event.key) }
+
+func (j *job) merged() stream.Keyed[string, event] {
+	return stream.KeyBy(stream.Merge(j.source(0), j.source(1)).TimeBy(event.time), event.key)
+}
+
+func collect[T any](j *job, name string, s stream.Stream[T]) {
+	stream.Filter(s, name, func(v T) bool {
+		j.results = append(j.results, fmt.Sprint(name, " ", v))
+		return false
+	})
+}
+
+// step gives a step the job's number of tasks, and collects what it emits.
+func step[T any](j *job, s stream.Stream[T]) stream.Stream[T] {
+	collect(j, "result", s.Parallel(j.tasks))
+	return s
+}
+
+func windows(of stream.Windows, revised bool) func(*job) {
+	return func(j *job) {
+		w := stream.Window(j.keyed(0), of)
+		if revised {
+			w = w.Lateness(4 * time.Second).Early(2 * time.Second)
+		}
+		results := step(j, stream.AggregateWindow(w, "step", stream.Both(stream.Sum(event.n), stream.First[event](), func(n int64, e event) string {
+			return fmt.Sprint(n, e)
+		})))
+		if collect(j, "late", stream.Late[event](results)); revised {
+			collect(j, "revision", stream.Revisions(results))
+		}
+	}
+}
+
+// A reminder has expiring state and timers, both by the key of its input.
+type reminder struct {
+	sums   *stream.State[string, total]
+	timers *stream.Timers[string]
+}
+
+type total struct{ sum, count int64 } // fields that only state can keep
+
+func (p *reminder) Open(c *stream.Context) (err error) {
+	if p.sums, err = stream.OpenExpiringState[string, total](c, "sums", 4*time.Second); err != nil {
+		return err
+	}
+	p.timers, err = stream.OpenTimers(c, "remind", func(_ *stream.Context, key string, at time.Time, out func(string)) error {
+		sum, ok := p.sums.Get(key)
+		out(fmt.Sprint(key, at, sum, ok))
+		return nil
+	})
+	return err
+}
+
+func (p *reminder) take(_ *stream.Context, e event, out func(string)) error {
+	s := p.sums.At(e.Key)
+	s.sum, s.count = s.sum+e.N, s.count+1
+	if _, set := p.timers.Get(e.Key); !set {
+		p.timers.Set(e.Key, e.At.Add(5*time.Second))
+	}
+	out(fmt.Sprint(e.N, *s))
+	return nil
+}
+
+func process(in func(*job) stream.Keyed[string, event]) func(*job) {
+	return func(j *job) {
+		step(j, stream.Process("step", func() *reminder { return new(reminder) }, stream.OnKeyed(in(j), (*reminder).take)))
+	}
+}
+
+func first(j *job) stream.Keyed[string, event] { return j.keyed(0) }
+
+// steps has each kind of step with state. Those of one source get late values, too: where there are two,
+// a new task does not know the last watermark of the other.
+var steps = []struct {
+	name    string
+	late    bool
+	declare func(*job)
+}{
+	{"count", true, func(j *job) { step(j, j.keyed(0).Count("step")) }},
+	{"count every", true, func(j *job) { step(j, j.keyed(0).Every(time.Second).Count("step")) }},
+	{"count combined", true, func(j *job) { step(j, j.keyed(0).Combine().Count("step")) }},
+	{"reduce combined", true, func(j *job) {
+		step(j, stream.Reduce(j.keyed(0).Combine(), "step", func(sum, e event) event { sum.N += e.N; return sum }))
+	}},
+	{"aggregate", true, func(j *job) {
+		step(j, stream.Aggregate(j.keyed(0), "step", func(all *[]byte, e event) { *all = append(*all, e.Note...) }))
+	}},
+	{"expiring count", true, func(j *job) { step(j, j.keyed(0).ExpireAfter(2*time.Second).Count("step")) }},
+	{"expiring aggregate", false, func(j *job) {
+		step(j, stream.Aggregate(j.merged().ExpireAfter(2*time.Second), "step", func(all *[]int64, e event) { *all = append(*all, e.N) }))
+	}},
+	{"tumbling", true, windows(stream.Tumbling(5*time.Second).Offset(time.Second), false)},
+	{"tumbling revised", true, windows(stream.Tumbling(5*time.Second), true)},
+	{"hopping", true, windows(stream.Hopping(10*time.Second, 4*time.Second), false)},
+	{"hopping revised", true, windows(stream.Hopping(10*time.Second, 4*time.Second), true)},
+	{"days", true, windows(stream.Days(time.UTC).Offset(time.Hour+47*time.Minute), false)},
+	{"all time", true, windows(stream.AllTime(), false)},
+	{"sessions", true, windows(stream.Sessions(time.Second), false)},
+	{"sessions revised", true, windows(stream.Sessions(time.Second), true)},
+	{"windows combined", false, func(j *job) {
+		in := stream.AssignTime(stream.From(j.top, "in", j.sources[0]), "time", event.time, bound)
+		step(j, stream.Window(stream.KeyBy(in, event.key), stream.Hopping(10*time.Second, 4*time.Second)).Combine().DropLate().Count("step"))
+	}},
+	{"count windows", true, func(j *job) { step(j, stream.AggregateLast(j.keyed(0), "step", 6, 4, stream.Sum(event.n))) }},
+	{"join", false, func(j *job) {
+		step(j, stream.Join(j.keyed(0), j.keyed(1), stream.Between(-time.Second, 2*time.Second)).DropLate().Full("step"))
+	}},
+	{"window join", false, func(j *job) {
+		step(j, stream.Join(j.keyed(0), j.keyed(1), stream.SameWindow(3*time.Second)).DropLate().Left("step"))
+	}},
+	{"enrich", false, func(j *job) {
+		step(j, stream.Enrich(j.keyed(0), j.keyed(1)).DeleteWhen(func(e event) bool { return e.N%5 == 0 }).DropLate().Left("step"))
+	}},
+	{"sort", true, func(j *job) {
+		sorted := j.keyed(0).Sort("sort").Parallel(j.tasks)
+		collect(j, "late", stream.Late[event](sorted))
+		step(j, stream.AggregateLast(stream.KeyBy(sorted, event.key), "step", 3, 3, stream.Collect(func(all []event) string { return fmt.Sprint(all) })))
+	}},
+	{"deduplicate", true, func(j *job) { step(j, j.keyed(0).Deduplicate("step", 2*time.Second)) }},
+	{"deduplicate merged", false, func(j *job) { step(j, j.merged().Deduplicate("step", 2*time.Second)) }},
+	{"process", true, process(first)},
+	{"process merged", false, process((*job).merged)},
+}
+
+// Each kind of step goes from n tasks to m, twice in a run, and has the results of one task that was not interrupted.
+func TestSameResults(t *testing.T) {
+	for _, c := range steps {
+		t.Run(c.name, func(t *testing.T) {
+			for seed := range nightly.Pick[uint64](12, 300) {
+				r := rand.New(rand.NewPCG(seed, 1))
+				pauses := []int{r.IntN(length / 2), length/2 + r.IntN(length/2)}
+				tasks := []int{1 + r.IntN(5), 1 + r.IntN(5), 1 + r.IntN(5)}
+				results := func(rescale bool) (all []string, late uint64) {
+					j := newJob(seed, c.late)
+					now := j.start(t, map[bool]int{true: tasks[0], false: 1}[rescale], c.declare)
+					for i, pause := range pauses {
+						j.pause = pause
+						if now.read(); rescale {
+							entries := must.Get(now.export(j.top))
+							now = j.start(t, tasks[i+1], c.declare)
+							if must.Do(t, now.load(entries)); seed%2 == 0 {
+								now.restart()
+							}
+						}
+						now.tick(time.Unix(2e9, 0))
+					}
+					j.pause = -1
+					now.finish()
+					for _, k := range now.tasks {
+						n, _ := k.code.(bolt.LateCounter).Late()
+						late += n
+					}
+					return slices.Sorted(slices.Values(j.results)), late
+				}
+				want, wantLate := results(false)
+				got, late := results(true)
+				if len(want) < 10 || !slices.Equal(got, want) || late != wantLate {
+					t.Fatalf("seed %d, tasks %v, pauses %v: %d results and %d late, want %d and %d\nmissing %q\nextra %q",
+						seed, tasks, pauses, len(got), late, len(want), wantLate, without(want, got), without(got, want))
+				}
+			}
+		})
+	}
+}
+
+func without(all, others []string) []string {
+	rest := slices.DeleteFunc(slices.Clone(all), func(s string) bool { return slices.Contains(others, s) })
+	return rest[:min(len(rest), 3)]
+}
+
+// An export does not depend on the slots and the numbers that a task has given out: one that went through
+// other tasks is the same, but for its order.
+func TestEntriesDoNotDependOnTheTask(t *testing.T) {
+	for _, c := range steps {
+		t.Run(c.name, func(t *testing.T) {
+			keyed := func(all []operator.Entry) (texts []string) {
+				for _, e := range all {
+					if e.Scope == operator.OfKey && e.Hash != tuple.Hash(e.Key) {
+						t.Errorf("%+v has not the hash of its key", e)
+					}
+					if e.Scope == operator.OfKey && !strings.HasSuffix(c.name, "combined") { // an import passes these on
+						texts = append(texts, fmt.Sprint(e))
+					}
+				}
+				return slices.Sorted(slices.Values(texts))
+			}
+			exports := map[int][]string{}
+			for _, tasks := range []int{1, 4} {
+				j := newJob(1, c.late)
+				now := j.start(t, tasks, c.declare)
+				j.pause = length / 2
+				now.read()
+				exports[tasks] = keyed(must.Get(now.export(j.top)))
+			}
+			if !slices.Equal(exports[1], exports[4]) || len(exports[1]) == 0 && !strings.HasSuffix(c.name, "combined") {
+				t.Errorf("%d entries of one task, and %d of four: %q, %q", len(exports[1]), len(exports[4]), without(exports[1], exports[4]), without(exports[4], exports[1]))
+			}
+		})
+	}
+}
+
+// CloseIdle moves the event time of one task only. When tasks are joined, no window is emitted twice and no value is lost.
+func TestTasksAtDifferentTimes(t *testing.T) {
+	for name, of := range map[string]stream.Windows{"tumbling": stream.Tumbling(5 * time.Second), "sessions": stream.Sessions(2 * time.Second)} {
+		for seed := range uint64(10) {
+			seen, values := map[string]bool{}, map[int64]bool{}
+			declare := func(j *job) {
+				all := stream.Collect(func(all []event) []event { return all })
+				results := stream.AggregateWindow(stream.Window(j.keyed(0), of).CloseIdle(), "step", all).Parallel(j.tasks)
+				stream.Filter(stream.Late[event](results), "late", func(e event) bool { values[e.N] = true; return false })
+				stream.Filter(results, "result", func(r stream.Result[string, []event]) bool {
+					if window := fmt.Sprint(r.Key, r.Start); seen[window] {
+						t.Errorf("%s, seed %d: %s is emitted twice", name, seed, window)
+					} else {
+						seen[window] = true
+					}
+					for _, e := range r.Value {
+						if values[e.N] = true; e.At.Before(r.Start) || !e.At.Before(r.End) {
+							t.Errorf("%s, seed %d: %v is in the window from %v to %v", name, seed, e, r.Start, r.End)
+						}
+					}
+					return false
+				})
+			}
+			j := newJob(seed, false)
+			before := j.start(t, 3, declare)
+			j.pause = length / 2
+			before.read()
+			idle, emitted := before.tasks[1], len(seen)
+			mark := eventtime.Moment(idle.now.UnixNano())
+			must.Do(t, idle.code.(bolt.IdleHandler).HandleIdle(eventtime.WithWatermarks(t.Context(), eventtime.Watermarks{Least: mark, Newest: mark}), idle))
+			if len(seen) == emitted {
+				t.Fatalf("%s, seed %d: CloseIdle has closed no window", name, seed)
+			}
+			entries := must.Get(before.export(j.top))
+			after := j.start(t, 2, declare)
+			must.Do(t, after.load(entries))
+			j.pause = -1
+			if after.finish(); len(values) != length {
+				t.Errorf("%s, seed %d: %d of %d values are in a result or late", name, seed, len(values), length)
+			}
+		}
+	}
+}
+
+// A keeper counts values in a state of its own choice.
+type keeper struct {
+	open  func(c *stream.Context) (func(event), error)
+	count func(event)
+}
+
+func (k *keeper) Open(c *stream.Context) (err error) {
+	k.count, err = k.open(c)
+	return err
+}
+
+func countsBy[K any](name string, key func(event) K) func(*stream.Context) (func(event), error) {
+	return func(c *stream.Context) (func(event), error) {
+		s, err := stream.OpenState[K, int](c, name)
+		return func(e event) { *s.At(key(e))++ }, err
+	}
+}
+
+// State that cannot be divided by the keys of the input stays with its task, or is refused by the step's name.
+func TestStateThatCannotBeDivided(t *testing.T) {
+	declare := func(open func(*stream.Context) (func(event), error), keyed bool) func(*job) {
+		return func(j *job) {
+			take := func(k *keeper, _ *stream.Context, e event, _ func(int)) error { k.count(e); return nil }
+			in := j.source(0)
+			input := stream.On(in, take)
+			if keyed {
+				input = stream.OnKeyed(stream.KeyBy(in, event.key), take)
+			}
+			step(j, stream.Process("step", func() *keeper { return &keeper{open: open} }, input))
+		}
+	}
+	for name, c := range map[string]struct {
+		before, after func(*job)
+		tasks         int
+		want          string
+	}{
+		"another type of key": {before: declare(countsBy("n", event.n), true), tasks: 3, want: "n is not divided by the keys"},
+		"other keys":          {before: declare(countsBy("n", func(e event) string { return fmt.Sprint(e.N) }), true), tasks: 3, want: "n is not divided by the keys"},
+		"no keys":             {before: declare(countsBy("n", event.key), false), tasks: 3, want: "n is not divided by the keys"},
+		"as many tasks":       {before: declare(countsBy("n", event.n), false), tasks: 2},
+		"another name":        {before: declare(countsBy("n", event.key), true), after: declare(countsBy("m", event.key), true), tasks: 2, want: "no place for its exported n"},
+		"package state": {tasks: 2, want: "uses package state", before: declare(func(c *stream.Context) (func(event), error) {
+			m, err := state.Open[string, int](c, "n")
+			return func(e event) { *m.Entry(e.Key)++ }, err
+		}, true)},
+	} {
+		j := newJob(1, false)
+		now := j.start(t, 2, c.before)
+		j.pause = length / 2
+		now.read()
+		entries, err := now.export(j.top)
+		if c.after == nil {
+			c.after = c.before
+		}
+		if err == nil {
+			now = j.start(t, c.tasks, c.after)
+			err = now.load(entries)
+		}
+		switch {
+		case c.want == "":
+			if again := must.Get(now.export(j.top)); err != nil || len(entries) < length/2 || !reflect.DeepEqual(again, entries) {
+				t.Errorf("%s: %d entries, and %d after the import: %v", name, len(entries), len(again), err)
+			}
+		case err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), `step "step"`):
+			t.Errorf("%s: %v, want an error of the step with %q", name, err, c.want)
+		}
+	}
+}
