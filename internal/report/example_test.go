@@ -14,9 +14,9 @@ func Example() {
 		{System: "askback", Name: "backtrack", Throughput: 11e6},
 	}}
 	for _, s := range r.Summaries() {
-		fmt.Printf("%s: %s a second\n", s.Key(), report.Count(s.Throughput))
+		fmt.Printf("%s: %s a second, %d runs\n", s.Key(), report.Count(s.Throughput), s.Runs)
 	}
 	// Output:
-	// none: 12.0 M a second
-	// backtrack: 11.0 M a second
+	// none: 12.0 M a second, 2 runs
+	// backtrack: 11.0 M a second, 2 runs
 }

@@ -182,6 +182,15 @@ func (r *Report) Encode(w io.Writer) error {
 	return e.Encode(r)
 }
 
+// A Summary is the median of all runs of one strategy, figure by figure: a disturbed run does not spoil it.
+type Summary struct {
+	*Run     // the run with the median throughput, for all that is no figure
+	Runs int // that ended
+	Errs int
+	Low  float64 // throughput of the slowest run
+	High float64 // and of the fastest
+}
+
 // Key identifies system and strategy.
 func (r *Run) Key() string {
 	if r.Ours() {
@@ -193,33 +202,39 @@ func (r *Run) Key() string {
 // Ours reports whether a run is not one of a peer.
 func (r *Run) Ours() bool { return r.System == "askback" }
 
-// Summaries returns a run for each strategy, in the order of their first runs. It has the median of
-// all runs of the strategy, figure by figure: a disturbed run does not spoil it.
-func (r *Report) Summaries() (all []*Run) {
+// Summaries returns a summary for each strategy, in the order of their first runs.
+func (r *Report) Summaries() (all []*Summary) {
 	for _, run := range r.Runs {
-		if slices.ContainsFunc(all, func(s *Run) bool { return s.Key() == run.Key() }) {
+		if slices.ContainsFunc(all, func(s *Summary) bool { return s.Key() == run.Key() }) {
 			continue
 		}
-		var runs []*Run
+		var runs, bad []*Run
 		for _, other := range r.Runs {
-			if other.Key() == run.Key() && other.Throughput > 0 {
+			switch {
+			case other.Key() != run.Key():
+			case other.Throughput > 0:
 				runs = append(runs, other)
+			default:
+				bad = append(bad, other)
 			}
 		}
+		s := &Summary{Runs: len(runs), Errs: len(bad)}
 		if len(runs) == 0 {
-			all = append(all, run)
+			s.Run = bad[0]
 		} else {
-			all = append(all, middle(runs))
+			s.Run, s.Low, s.High = middle(runs)
 		}
+		all = append(all, s)
 	}
 	return all
 }
 
-// middle returns the run with the median throughput, with the median of each figure.
-func middle(runs []*Run) *Run {
+// middle returns a run with the median of each figure.
+func middle(runs []*Run) (run *Run, low, high float64) {
 	by := slices.Clone(runs)
 	slices.SortFunc(by, func(a, b *Run) int { return cmp.Compare(a.Throughput, b.Throughput) })
 	m := *by[len(by)/2]
+	low, high = by[0].Throughput, by[len(by)-1].Throughput
 	m.Throughput = median(runs, func(r *Run) *float64 { return &r.Throughput })
 	m.CPU = median(runs, func(r *Run) *float64 { return &r.CPU })
 	if m.Latency != nil {
@@ -264,7 +279,7 @@ func middle(runs []*Run) *Run {
 		}
 		m.Outcome = &o
 	}
-	return &m
+	return &m, low, high
 }
 
 // never is when something came that did not come.

@@ -80,10 +80,10 @@ func TestSummaries(t *testing.T) {
 	if want := []string{"none", "ack", "barrier", "backtrack"}; !reflect.DeepEqual(names, want) {
 		t.Fatalf("%v, want %v", names, want)
 	}
-	if n := all[0]; n.Throughput != 12e6 || *n.Recovery.Regained != 120 {
+	if n := all[0]; n.Throughput != 12e6 || n.Low != 10e6 || n.High != 12e6 || n.Runs != 2 || *n.Recovery.Regained != 120 {
 		t.Errorf("%+v", n)
 	}
-	if a := all[1]; a.Throughput != 0 || a.Error == "" {
+	if a := all[1]; a.Errs != 1 || a.Runs != 0 || a.Error == "" {
 		t.Errorf("%+v", a)
 	}
 	// A recovery that was never reached counts as later than all.

@@ -52,7 +52,7 @@ func (r *Report) faultHeading() string {
 }
 
 // costs are the rows of the first table, its head first.
-func (r *Report) costs(all []*Run) [][]string {
+func (r *Report) costs(all []*Summary) [][]string {
 	rows := [][]string{{"", r.Settings.Unit + "/s", "ratio", "p50 ms", "p99 ms", "p99.9 ms", "CPU ns", "MB", "messages", "data", "lost", "twice"}}
 	for _, x := range all {
 		if x.Throughput == 0 {
@@ -75,7 +75,7 @@ func (r *Report) costs(all []*Run) [][]string {
 }
 
 // faults are the rows of the second table, its head first.
-func (r *Report) faults(all []*Run) [][]string {
+func (r *Report) faults(all []*Summary) [][]string {
 	rows := [][]string{{"", "detected", "resumed", "at rate", "no backlog", "oldest", "missed", "replayed", "reprocessed", "resent", "disturbed"}}
 	for _, x := range all {
 		rec := x.Recovery
@@ -128,7 +128,7 @@ func (r *Report) notes() (lines []string) {
 
 // cost compares backtrack with a plain loop on one core: COST is how many cores it takes to beat that.
 func (r *Report) cost() string {
-	var ours, loop *Run
+	var ours, loop *Summary
 	for _, s := range r.Summaries() {
 		switch s.Key() {
 		case "backtrack":
@@ -213,7 +213,7 @@ func (c Claim) String() string {
 
 // Claims holds a report against what the project claims of it.
 func (r *Report) Claims() (claims []Claim) {
-	by := map[string]*Run{}
+	by := map[string]*Summary{}
 	for _, s := range r.Summaries() {
 		by[s.Key()] = s
 	}
