@@ -41,8 +41,17 @@ var house = []string{
 	"internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest",
 	"internal/testkit/disktest", "internal/testkit/nightly", "internal/transport/natscheck",
 
+	// Spouts and bolts.
+	"internal/connector", "bolt", "internal/tools/words", "spout",
+
+	// What executes steps. It lies below topology and stream, so it cannot see the graph.
+	"internal/operator/timeline", "internal/operator", "internal/operator/watermark",
+	"internal/operator/combine", "internal/operator/expiry", "internal/operator/timer",
+	"internal/operator/order", "internal/operator/fold", "internal/operator/window",
+	"internal/operator/session", "internal/operator/join", "internal/operator/process",
+	"internal/operator/lookup",
+
 	// What a program declares a topology with.
-	"internal/connector", "bolt", "internal/operator/lookup", "internal/tools/words", "spout",
 	"topology", "stream", "connect",
 
 	// Channels and logs.
