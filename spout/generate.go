@@ -36,7 +36,7 @@ func Generate(n int64, f func(i int64, out Emitter) error) *Generator {
 
 // Rate makes calls of f at a steady rate, which all tasks share evenly; 0, the default, is without limit. The clock decides
 // only when a call is made, not its number. Late calls are made up for, so that a latency measured at this rate hides no
-// pause.
+// pause. Calls that a restored task repeats are not paced.
 func (g *Generator) Rate(perSecond float64) *Generator {
 	g.rate = perSecond
 	return g

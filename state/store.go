@@ -123,7 +123,10 @@ func Open[K Key, V any](o Opener, name string) (*Map[K, V], error) {
 type untyped interface {
 	// Untyped returns the type, and takes the function that finds the value of a text key for reading; nil if there is none.
 	Untyped(find func(key []byte) unsafe.Pointer) reflect.Type
-	// Encodes takes the functions by which a snapshot writes and reads a value.
+}
+
+// An exporting Opener takes the functions by which a snapshot writes and reads a value.
+type exporting interface {
 	Encodes(write func([]byte, unsafe.Pointer) ([]byte, error), read func([]byte, unsafe.Pointer) error)
 }
 
@@ -148,8 +151,7 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 	case slices.ContainsFunc(s.tables, func(t *table) bool { return t.name == name }):
 		return fmt.Errorf("open map %q: %w: open it once, in Prepare", name, ErrOpen)
 	}
-	u, _ := o.(untyped)
-	if u != nil {
+	if u, ok := o.(untyped); ok {
 		value = u.Untyped(m.peek)
 	}
 	form, err := valueKindOf(value)
@@ -159,8 +161,8 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 	if s.rules.StoresByMsgpack() {
 		form = formerKind(value, form)
 	}
-	if u != nil {
-		u.Encodes(form.write, form.read)
+	if e, ok := o.(exporting); ok {
+		e.Encodes(form.write, form.read)
 	}
 	*m = table{name: name, kind: keyKindOf(key, s.seed), value: form, memory: memoryOf(value)}
 	m.reset(s.epoch)

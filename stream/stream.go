@@ -169,6 +169,7 @@ func (n *node) output(typ *operator.Type) *output {
 func streamOf[T any](o *output) Stream[T] { return Stream[T]{o.node.t, []edge{{from: o}}} }
 
 // Merge returns a stream of the values of several streams, in no order between them. The streams are of one topology.
+// A stream that is given twice delivers each of its values twice.
 func Merge[T any](streams ...Stream[T]) Stream[T] {
 	var all Stream[T]
 	for _, s := range streams {

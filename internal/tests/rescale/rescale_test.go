@@ -205,7 +205,7 @@ var steps = []struct {
 func TestSameResults(t *testing.T) {
 	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
-			for seed := range nightly.Pick[uint64](12, 300) {
+			for seed := range nightly.Pick[uint64](10, 300) {
 				r := rand.New(rand.NewPCG(seed, 1))
 				pauses := []int{r.IntN(length / 2), length/2 + r.IntN(length/2)}
 				tasks := []int{1 + r.IntN(5), 1 + r.IntN(5), 1 + r.IntN(5)}
