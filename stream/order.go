@@ -11,6 +11,7 @@ import (
 // A timeReader returns a func(T) time.Time as a function of a value's address.
 type timeReader func(when any) func(operator.Ref) time.Time
 
+//go:noinline
 func readTime[T any](when any) func(operator.Ref) time.Time {
 	of := when.(func(T) time.Time)
 	return func(v operator.Ref) time.Time { return of(*operator.As[T](v)) }

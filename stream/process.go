@@ -182,6 +182,7 @@ func OnKeyed[P, K, T, Out any](in Keyed[K, T], f func(p P, c *Context, v T, out 
 	return inputOf(declared(in.g.t, "of OnKeyed"), in.g.port(operator.TypeOf[T]()), f)
 }
 
+//go:noinline
 func inputOf[P, T, Out any](t *Topology, in port, f func(P, *Context, T, func(Out)) error) Input[P, Out] {
 	take := func(c *Context, p P, next func(Out)) func(operator.Ref) error {
 		detach := in.typ.Detach()

@@ -24,5 +24,6 @@
 //   - An Entry is one item of a step's exported state.
 //
 // One goroutine owns an instance. Code that does not look into values is not generic (ADR 0048).
-// All conversions between a Ref and a typed pointer are in ref.go.
+// A function that returns the closure for a value is marked go:noinline: inlining copies the closure,
+// and nothing is inlined in the copy. All conversions between a Ref and a typed pointer are in ref.go.
 package operator

@@ -60,7 +60,7 @@ func ByValue[T any](p Push) func(T) {
 	own := new(T) // one for all: there is no allocation per value
 	return func(v T) {
 		*own = v
-		p.At(RefTo(own))
+		p.At(Ref(unsafe.Pointer(own)))
 	}
 }
 
@@ -72,7 +72,7 @@ func (p Push) ofBytes() func([]byte) {
 	own := new([]byte)
 	return func(v []byte) {
 		*own = v
-		p.At(RefTo(own))
+		p.At(Ref(unsafe.Pointer(own)))
 	}
 }
 

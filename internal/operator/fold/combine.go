@@ -36,6 +36,8 @@ func Combine(x operator.Host, s Spec, form combine.Partial, next func(operator.R
 }
 
 // Combined returns the spec of the same fold for what Combine emits.
+//
+//go:noinline
 func (s Spec) Combined(form combine.Partial) Spec {
 	s.combined, s.take = true, func(f *task) operator.Push {
 		if f.counts {

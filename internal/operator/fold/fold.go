@@ -27,6 +27,8 @@ type Spec struct {
 }
 
 // Count returns the spec of a fold that counts.
+//
+//go:noinline
 func Count() Spec {
 	total := operator.TypeOf[int64]()
 	return Spec{States: total, Results: total, counts: true,
@@ -44,6 +46,8 @@ func Count() Spec {
 
 // Reduce returns the spec of a fold whose result has the type of its values. It is the second field
 // of the state.
+//
+//go:noinline
 func Reduce(states, values *operator.Type, add func(state, v operator.Ref)) Spec {
 	return Spec{States: states, Results: values, At: states.Field(1).Offset, add: add, Join: add, take: func(f *task) operator.Push {
 		return operator.Push{At: func(v operator.Ref) { add(f.state(f.key.Text(v)), v) }}
@@ -51,6 +55,8 @@ func Reduce(states, values *operator.Type, add func(state, v operator.Ref)) Spec
 }
 
 // Aggregate returns the spec of a fold whose result is its accumulator.
+//
+//go:noinline
 func Aggregate[T, A any](add func(acc *A, v T)) Spec {
 	return Spec{States: operator.TypeOf[A](), Results: operator.TypeOf[A](), take: func(f *task) operator.Push {
 		return operator.InPlace(func(v *T) { add(operator.As[A](f.state(f.key.Text(operator.RefTo(v)))), *v) })

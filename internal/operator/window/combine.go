@@ -28,6 +28,8 @@ func Combine(x operator.Host, s Spec, form combine.Partial, idle bool, next func
 }
 
 // Combined returns the Take of a step that reads what Combine emits.
+//
+//go:noinline
 func Combined(form combine.Partial) func(*Task) operator.Push {
 	return func(f *Task) operator.Push {
 		return operator.Push{At: func(v operator.Ref) {

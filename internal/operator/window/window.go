@@ -99,6 +99,8 @@ func New(x operator.Host, s Spec, kind func(*Task) Kind, to Outputs) *operator.P
 }
 
 // Add returns the port that adds values by the function at add. When is nil if their windows need no time.
+//
+//go:noinline
 func Add[T, A any](f *Task, when func(T) time.Time, add *func(*A, T)) operator.Push {
 	to := f.adder
 	return operator.InPlace(func(v *T) {
