@@ -60,7 +60,11 @@ func (f lookupFold) take(v value, d *draws, emit func(*stepOutput, value)) error
 
 // Calls implements lookup.Operator. A call is done when serve says so.
 func (r *recorder) Calls() *lookup.Calls {
-	calls := r.inner.(lookup.Operator).Calls()
+	op, ok := r.inner.(lookup.Operator)
+	if !ok {
+		return nil
+	}
+	calls := op.Calls()
 	if calls != nil {
 		calls.Slow = func(done func()) { r.slow = append(r.slow, done) }
 	}
