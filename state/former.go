@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"unsafe"
 
@@ -130,7 +131,11 @@ func checkIntegers(whole *codec.Whole, t reflect.Type, src []byte) error {
 		return nil
 	}
 	field, ok := errors.AsType[*tuple.FieldError](whole.Decode(src, reflect.New(t).UnsafePointer()))
-	if ok && strings.HasPrefix(field.Want, "integer") && field.Got != "nil" {
+	if !ok || !strings.HasPrefix(field.Want, "integer") {
+		return nil
+	}
+	// What is stored must be an integer too: msgpack.Register may give an integer type any form.
+	if _, err := strconv.ParseFloat(field.Got, 64); err == nil || strings.Contains(field.Got, "integer") {
 		return field
 	}
 	return nil

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vmihailenco/msgpack/v5"
+
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
@@ -150,6 +152,22 @@ func TestNarrowerType(t *testing.T) {
 		}
 	}
 	must.Do(t, reopen[int, int](t, rules.Second, 1, []*int{nil, new(100)}, []int8{}))
+}
+
+// stars is an integer that msgpack stores as a text.
+type stars int8
+
+func TestIntegerWithAnotherFormOpens(t *testing.T) {
+	msgpack.Register(stars(0),
+		func(e *msgpack.Encoder, v reflect.Value) error {
+			return e.EncodeString(strings.Repeat("*", int(v.Int())))
+		},
+		func(d *msgpack.Decoder, v reflect.Value) error {
+			s, err := d.DecodeString()
+			v.SetInt(int64(len(s)))
+			return err
+		})
+	must.Do(t, reopen[int, int](t, rules.Second, 1, map[string]stars{"a": 3}, map[string]stars{}))
 }
 
 type (
