@@ -275,7 +275,7 @@ func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Wri
 	e.mu.Lock()
 	cfg.Rules, cfg.Rested = e.rules, e.rested
 	e.mu.Unlock()
-	cfg.Poison = e.panics.Poison()
+	cfg.Panics = &e.panics
 	info := e.Info()
 	opt := e.opt.LogOption
 	opt.AtLeast = max(opt.AtLeast, info.Incarnation+1) // a log that went back has lost some

@@ -78,7 +78,7 @@ func (w *World) compareDead(letters []value, lost []loss) error {
 		if v.item.Root != want.item.Root || v.item.Value != want.item.Value || !bytes.Equal(v.item.Pad, want.item.Pad) {
 			return fmt.Errorf("that of %v is of %v, not of %v", l.id, v.item, want.item)
 		}
-		if err := w.judgeReason(l.id, v.reason); err != nil {
+		if err := w.judgeReason(l.id, want.item.Root, v.reason); err != nil {
 			return err
 		}
 	}
@@ -90,11 +90,15 @@ func (w *World) compareDead(letters []value, lost []loss) error {
 
 // judgeReason checks that the reason of a dead letter is that of a call which failed and, once it was found in the task
 // log, that one.
-func (w *World) judgeReason(id msgid.ID, reason string) error {
+func (w *World) judgeReason(id msgid.ID, root, reason string) error {
 	if recorded, ok := w.recorded[id]; ok && reason != recorded {
 		return fmt.Errorf("that of %v has the reason %q, in the task log is %q", id, reason, recorded)
 	}
-	if !slices.Contains(w.reasons[id], reason) {
+	if reason == "panic: "+errPoison.Error() && !w.strategy.Described().KeepsIDs() { // it may have had other ids then
+		if !w.panicked[[2]string{id.Channel.Target.Operator, root}] {
+			return fmt.Errorf("that of %v has the reason %q, but no call for %s has panicked", id, reason, root)
+		}
+	} else if !slices.Contains(w.reasons[id], reason) {
 		return fmt.Errorf("that of %v has the reason %q: its calls have failed with %q", id, reason, w.reasons[id])
 	}
 	return nil

@@ -90,6 +90,7 @@ type outside struct {
 	dead     map[msgid.ID]bool      // given up at least once
 	calls    int                    // that have failed for poison, in typed shapes
 	reasons  map[msgid.ID][]string  // the errors with which the calls for a tuple have failed
+	panicked map[[2]string]bool     // by operator and root
 	recorded map[msgid.ID]string    // the reason for which a tuple was given up, as the task log has it
 	arrived  map[string]int         // how often a root reached a sink, over all incarnations
 	effects  map[msgid.Alias]map[uint64]history
@@ -118,7 +119,7 @@ func newWorld(s Scenario) (*World, error) {
 		result: &Result{Scenario: s},
 		outside: outside{
 			highest: map[msgid.Alias]uint64{}, released: map[msgid.Alias]uint64{}, resting: map[msgid.Alias]uint64{}, verdicts: map[msgid.ID]bool{}, dead: map[msgid.ID]bool{},
-			reasons: map[msgid.ID][]string{}, recorded: map[msgid.ID]string{},
+			reasons: map[msgid.ID][]string{}, panicked: map[[2]string]bool{}, recorded: map[msgid.ID]string{},
 			arrived: map[string]int{}, effects: map[msgid.Alias]map[uint64]history{},
 			staged: map[msgid.Alias][]*stagedFile{},
 		},
@@ -272,7 +273,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 	cfg := task.Config{
 		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.factory()), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
 		Now: w.clock, Quiesce: func() uint64 { return w.deploy.quiesce }, Trial: in.onTrial,
-		Rand: w.luck.Uint64, Poison: s.panics.Poison(),
+		Rand: w.luck.Uint64, Panics: &s.panics,
 		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
 		Linger:  func(int) recovery.Tick { return recovery.Tick(set.Linger) },
 		OnLost: func(d task.GivenUp) {
@@ -541,6 +542,7 @@ func (w *World) poisoned(id msgid.ID, root string, op *topology.Operator) error 
 	}
 	if op.Panics && w.incurable(op.Name, root) && w.luck.IntN(2) == 0 {
 		w.reasons[id] = append(w.reasons[id], "panic: "+errPoison.Error())
+		w.panicked[[2]string{op.Name, root}] = true
 		panic(errPoison)
 	}
 	w.reasons[id] = append(w.reasons[id], err.Error())

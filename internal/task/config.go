@@ -69,8 +69,8 @@ type Config struct {
 	// Keys takes a sample of the keys of the tuples that come to the task by key. Default: they are not looked at.
 	Keys *hotkeys.Sample
 
-	Hurry  bool     // a spout that paces itself never holds back: it repeats old output
-	Poison []Poison // tuples that the operator's policy gives up without a call of Execute; see Panics
+	Hurry  bool    // a spout that paces itself never holds back: it repeats old output
+	Panics *Panics // shared by the task's incarnations, on one goroutine. Default: none has panicked
 
 	Lost Lost  // the tuples given up by earlier incarnations of a task that keeps no log
 	Seed *Seed // the state that the task begins with, unless its history has a snapshot; nil: none
@@ -96,6 +96,9 @@ func (cfg *Config) mostReceived() int {
 }
 
 func (cfg *Config) applyDefaults() {
+	if cfg.Panics == nil {
+		cfg.Panics = new(Panics)
+	}
 	if cfg.FrameSize == 0 {
 		cfg.FrameSize = 16 << 10
 	}

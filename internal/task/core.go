@@ -106,6 +106,9 @@ type Core struct {
 	lost     Lost
 	done     bool
 	err      error
+
+	poison []poison // see inheritPoison
+	from   uint64
 }
 
 // Lost counts the tuples that an operator could not process and gave up by its declared policy, and those that came late. The counts are
@@ -157,6 +160,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 		}
 		return nil, fmt.Errorf("restore task %v: %w", cfg.Task.Alias, err)
 	}
+	c.inheritPoison()
 	restored = true
 	return c, nil
 }

@@ -68,6 +68,7 @@ func (c *Core) tupleError(t tuple.Tuple, err error) *bolt.TupleError {
 		*e = *begun
 	}
 	e.Alias, e.ID = c.cfg.Task.Alias, t.ID()
+	c.cfg.Panics.at = c.suspect(t) // for Panics.Ended: the error has no room for it
 	if e.Tuple == "" {
 		e.Tuple = t.Summary(maxTupleText) + c.inBatch(err)
 	}

@@ -108,8 +108,8 @@ func (c *Core) openFrame() {
 	if c.now >= c.keyAt && c.bolt != nil {
 		c.sampleKey()
 	}
-	if len(c.cfg.Poison) > 0 {
-		c.work.GivenUp = c.withPoison(c.work.GivenUp)
+	if len(c.poison) > 0 {
+		c.markPoison()
 	}
 }
 
