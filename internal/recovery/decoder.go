@@ -104,6 +104,9 @@ func (d *Decoder) Bytes(n uint64) []byte {
 	return b
 }
 
+// Rest reads all that is left.
+func (d *Decoder) Rest() []byte { return d.Bytes(uint64(len(d.b))) }
+
 // AppendBool appends a byte, 1 or 0.
 func AppendBool(dst []byte, v bool) []byte {
 	if v {

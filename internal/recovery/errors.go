@@ -84,9 +84,6 @@ func (e *RollbackError) Error() string {
 	if e.Stale {
 		return fmt.Sprintf("%v was restored from a checkpoint before %s, which is committed: the coordinator's log was read too early, or has lost its newest decision", e.Alias, e.To)
 	}
-	culprit := e.Culprit
-	if culprit == "" {
-		culprit = "another task"
-	}
+	culprit := cmp.Or(e.Culprit, "another task")
 	return fmt.Sprintf("%v was rolled back to checkpoint %s, because %s was restarted", e.Alias, e.To, culprit)
 }

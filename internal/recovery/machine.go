@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"cmp"
+
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
@@ -109,27 +111,17 @@ type Config struct {
 
 // Defaulted returns c with every zero setting replaced by its default.
 func (c Config) Defaulted() Config {
-	def := func(p *int, v int) {
-		if *p == 0 {
-			*p = v
-		}
-	}
-	tick := func(p *Tick, v Tick) {
-		if *p == 0 {
-			*p = v
-		}
-	}
-	def(&c.Window, 1<<20)
-	def(&c.SoftBound, max(1<<20, 64<<10*len(c.Outputs)))
-	def(&c.HardBound, max(64<<20, 4*c.SoftBound))
-	def(&c.AckWindow, 1)
-	tick(&c.SnapshotEvery, max(1000, Crowd(len(c.Inputs)), Crowd(len(c.Outputs))))
-	tick(&c.RetryEvery, 250)
-	tick(&c.RetryMax, 2000)
-	tick(&c.MarkEvery, max(20, 4*Tick(len(c.Outputs)), Crowd(len(c.Outputs))))
-	tick(&c.MarkMax, max(1000, 4*c.MarkEvery))
-	def(&c.MaxPending, 100_000)
-	tick(&c.MessageTimeout, 30_000)
+	c.Window = cmp.Or(c.Window, 1<<20)
+	c.SoftBound = cmp.Or(c.SoftBound, max(1<<20, 64<<10*len(c.Outputs)))
+	c.HardBound = cmp.Or(c.HardBound, max(64<<20, 4*c.SoftBound))
+	c.AckWindow = cmp.Or(c.AckWindow, 1)
+	c.SnapshotEvery = cmp.Or(c.SnapshotEvery, max(1000, Crowd(len(c.Inputs)), Crowd(len(c.Outputs))))
+	c.RetryEvery = cmp.Or(c.RetryEvery, 250)
+	c.RetryMax = cmp.Or(c.RetryMax, 2000)
+	c.MarkEvery = cmp.Or(c.MarkEvery, max(20, 4*Tick(len(c.Outputs)), Crowd(len(c.Outputs))))
+	c.MarkMax = cmp.Or(c.MarkMax, max(1000, 4*c.MarkEvery))
+	c.MaxPending = cmp.Or(c.MaxPending, 100_000)
+	c.MessageTimeout = cmp.Or(c.MessageTimeout, 30_000)
 	return c
 }
 

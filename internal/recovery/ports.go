@@ -37,7 +37,7 @@ func (c *Config) Accept(in Input, ready *Queue, f channel.Frame) {
 
 // InputsEnded reports whether all inputs of a task have ended. A task without inputs is a spout, and ends by itself.
 func InputsEnded[T any](inputs []T, ended func(*T) bool) bool {
-	return len(inputs) > 0 && all(inputs, ended)
+	return len(inputs) > 0 && All(inputs, ended)
 }
 
 // Turns gives the inputs of a task their turns, round robin. The zero Turns begins with the first input.
@@ -79,7 +79,8 @@ func Blocked[T any](outputs []T, window, bound int, load func(*T) (ahead, retain
 	return NoOutput
 }
 
-func all[T any](list []T, is func(*T) bool) bool {
+// All reports whether each element of a list satisfies a condition. It copies none: ports are large.
+func All[T any](list []T, is func(*T) bool) bool {
 	for k := range list {
 		if !is(&list[k]) {
 			return false

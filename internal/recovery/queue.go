@@ -1,6 +1,10 @@
 package recovery
 
-import "github.com/askback/askback/channel"
+import (
+	"slices"
+
+	"github.com/askback/askback/channel"
+)
 
 // A Queue holds frames in order. The zero Queue is empty.
 type Queue struct {
@@ -14,9 +18,7 @@ func (q *Queue) Len() int { return len(q.frames) - q.head }
 // Push appends a frame.
 func (q *Queue) Push(f channel.Frame) {
 	if q.head > 0 && q.head*2 >= len(q.frames) {
-		n := copy(q.frames, q.frames[q.head:])
-		clear(q.frames[n:])
-		q.frames, q.head = q.frames[:n], 0
+		q.frames, q.head = slices.Delete(q.frames, 0, q.head), 0
 	}
 	q.frames = append(q.frames, f)
 }

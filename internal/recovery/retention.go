@@ -79,9 +79,7 @@ func (r *Retention) Trim(stable msgid.Seq, free func(*channel.Frame)) (n int) {
 	}
 	r.head += n
 	if r.head*2 >= len(r.frames) {
-		left := copy(r.frames, r.frames[r.head:])
-		clear(r.frames[left:])
-		r.frames, r.head = r.frames[:left], 0
+		r.frames, r.head = slices.Delete(r.frames, 0, r.head), 0
 	}
 	return n
 }

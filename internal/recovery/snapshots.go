@@ -100,7 +100,7 @@ const drainPause Tick = 10
 // DrainAt returns the moment from which a drain makes a snapshot of a task with these inputs due; 0: it makes none due. Ready reports whether an
 // input has tuples for the operator.
 func DrainAt[T any](s *Snapshots, inputs []T, ready func(*T) bool) Tick {
-	if !s.draining || !s.dirty || !all(inputs, func(in *T) bool { return !ready(in) }) {
+	if !s.draining || !s.dirty || !All(inputs, func(in *T) bool { return !ready(in) }) {
 		return 0
 	}
 	return s.After(max(drainPause, Crowd(len(inputs))/4))

@@ -49,7 +49,7 @@ func (s *Stage) Fail(do *Actions, err error) {
 
 // CheckDone makes a finished task done, and adds Done, once its end is durable and each of its outputs is safe.
 func CheckDone[T any](s *Stage, do *Actions, durable bool, outputs []T, safe func(*T) bool) {
-	if *s == StageFinished && durable && all(outputs, safe) {
+	if *s == StageFinished && durable && All(outputs, safe) {
 		*s = StageDone
 		do.Add(Action{Kind: Done})
 	}

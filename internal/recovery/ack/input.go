@@ -45,7 +45,7 @@ func (m *Machine) ack(in *input) { m.report(in, channel.Ack) }
 
 // report sends the positions of this end, and the incarnation of the source that counted them.
 func (m *Machine) report(in *input, kind channel.SignalKind) {
-	m.signalSource(in, channel.Signal{Kind: kind, For: in.source, Seq: in.stable, Have: in.accepted, Consumed: in.consumed})
+	m.do.Add(m.cfg.ToSource(in.index, channel.Signal{Kind: kind, For: in.source, Seq: in.stable, Have: in.accepted, Consumed: in.consumed}))
 }
 
 func (m *Machine) ackAll() {

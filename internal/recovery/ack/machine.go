@@ -207,24 +207,8 @@ func (m *Machine) checkCaughtUp() {
 	if !m.status.Recovery.Open() {
 		return
 	}
-	for i := range m.in {
-		if in := &m.in[i]; !in.answered || in.consumed < in.goal {
-			return
-		}
-	}
-	if m.cfg.Spout {
-		for o := range m.out {
-			if !m.out[o].open {
-				return
-			}
-		}
-	}
-	m.status.Recovery.CaughtUp = true
-}
-
-// signalSource sends a signal to the source of a channel.
-func (m *Machine) signalSource(in *input, sig channel.Signal) {
-	m.do.Add(m.cfg.ToSource(in.index, sig))
+	consumed := recovery.All(m.in, func(in *input) bool { return in.answered && in.consumed >= in.goal })
+	m.status.Recovery.CaughtUp = consumed && (!m.cfg.Spout || recovery.All(m.out, func(out *output) bool { return out.open }))
 }
 
 // signalTarget sends a signal to the target of a channel.

@@ -92,12 +92,7 @@ func (m *Machine) considerUpload() {
 }
 
 func (m *Machine) capturedStable() bool {
-	for o := range m.out {
-		if out := &m.out[o]; out.stable < out.captured.Seq {
-			return false
-		}
-	}
-	return true
+	return recovery.All(m.out, func(out *output) bool { return out.stable >= out.captured.Seq })
 }
 
 // freeze notes the present positions: the snapshot covers all tuples consumed and emitted so far.

@@ -250,13 +250,8 @@ func (m *Coordinator) onFresh(i int, inc msgid.Incarnation, from wave, asked uin
 
 // gathered lets the epoch run when every task is fresh (E2).
 func (m *Coordinator) gathered() {
-	if m.phase != gathering {
+	if m.phase != gathering || !recovery.All(m.members, func(x *member) bool { return x.fresh }) {
 		return
-	}
-	for i := range m.members {
-		if !m.members[i].fresh {
-			return
-		}
 	}
 	m.phase = running
 	m.beginAt = m.now + m.cfg.SnapshotEvery
@@ -326,22 +321,12 @@ func (m *Coordinator) answered() bool {
 
 // finished reports whether all operators have: the next checkpoint is the last.
 func (m *Coordinator) finished() bool {
-	for i := range m.members {
-		if !m.members[i].finished {
-			return false
-		}
-	}
-	return true
+	return recovery.All(m.members, func(x *member) bool { return x.finished })
 }
 
 // over reports whether all operators had finished when the checkpoint was taken: then it is the last (B7).
 func (m *Coordinator) over() bool {
-	for i := range m.members {
-		if !m.members[i].ended {
-			return false
-		}
-	}
-	return true
+	return recovery.All(m.members, func(x *member) bool { return x.ended })
 }
 
 // Status implements recovery.Machine.

@@ -1,6 +1,10 @@
 package barrier
 
-import "github.com/askback/askback/internal/recovery"
+import (
+	"slices"
+
+	"github.com/askback/askback/internal/recovery"
+)
 
 // A drain is what a task knows about coming to a standstill (B8). Any run of the operator counts, since one without
 // output may have changed its state or its position.
@@ -31,10 +35,5 @@ func (m *Task) clean() bool {
 
 // due reports whether a checkpoint is to begin before its time.
 func (m *Coordinator) due() bool {
-	for i := range m.members {
-		if m.members[i].wants {
-			return true
-		}
-	}
-	return m.finished()
+	return slices.ContainsFunc(m.members, func(x member) bool { return x.wants }) || m.finished()
 }

@@ -50,7 +50,7 @@ func (m *Task) ack(in *input) {
 // signalPosition sends a signal to the source, with the positions of this end.
 func (m *Task) signalPosition(in *input, sig channel.Signal) {
 	sig.Wave, sig.Have, sig.Consumed = uint64(in.barrier), in.accepted, in.consumed
-	m.signalSource(in, sig)
+	m.do.Add(m.cfg.ToSource(in.index, sig))
 }
 
 // aligned reports whether a barrier is next on the input (B2).

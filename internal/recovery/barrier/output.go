@@ -1,6 +1,8 @@
 package barrier
 
 import (
+	"slices"
+
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
@@ -134,9 +136,7 @@ func (m *Task) trim(out *output, consumed msgid.Seq) {
 		out.flying -= out.frames[n].Len()
 		m.do.Add(recovery.Action{Kind: recovery.Free, Output: out.index, Frame: out.frames[n]})
 	}
-	kept := copy(out.frames, out.frames[n:])
-	clear(out.frames[kept:])
-	out.frames, out.next = out.frames[:kept], out.next-n
+	out.frames, out.next = slices.Delete(out.frames, 0, n), out.next-n
 }
 
 // onAsk resends the frames that the target has not received.

@@ -140,11 +140,9 @@ func (m *Task) restore(snapshot []byte) error {
 // waveIn returns the checkpoint that a task's snapshot belongs to.
 func waveIn(snapshot []byte) (wave, error) {
 	d := recovery.Decode(snapshot)
-	if ok := begins(d, ofTask); !ok {
-		return 0, errSnapshot
-	}
+	ok := begins(d, ofTask)
 	w := wave(d.Uint64())
-	if d.Bad() {
+	if !ok || d.Bad() {
 		return 0, errSnapshot
 	}
 	return w, nil

@@ -322,17 +322,9 @@ func (m *Task) inputsEnded() bool {
 
 // caughtUp records that a restored task is back: it is in an epoch, and its sources are too.
 func (m *Task) caughtUp() {
-	for i := range m.in {
-		if m.in[i].source == 0 {
-			return
-		}
+	if recovery.All(m.in, func(in *input) bool { return in.source != 0 }) {
+		m.status.Recovery.CaughtUp = m.status.Recovery.Restored
 	}
-	m.status.Recovery.CaughtUp = m.status.Recovery.Restored
-}
-
-// signalSource sends a signal to the source of a channel.
-func (m *Task) signalSource(in *input, sig channel.Signal) {
-	m.do.Add(m.cfg.ToSource(in.index, sig))
 }
 
 // signalTarget sends a signal to the target of a channel. On the one to the coordinator there are no data with which a mark

@@ -149,7 +149,7 @@ func (m *Machine) mark(out *output, answer msgid.Incarnation) {
 	if m.stage.Finished() && out.released == out.emitted {
 		sig.Flags |= channel.Ended
 	}
-	m.signalTarget(out, sig)
+	m.do.Add(m.cfg.ToTarget(out.index, sig))
 }
 
 func (m *Machine) onFrame(in *input, f channel.Frame) {
@@ -332,11 +332,6 @@ func (m *Machine) ack(in *input) {
 // signalSource sends a signal to the source of a channel.
 func (m *Machine) signalSource(in *input, sig channel.Signal) {
 	m.do.Add(m.cfg.ToSource(in.index, sig))
-}
-
-// signalTarget sends a signal to the target of a channel.
-func (m *Machine) signalTarget(out *output, sig channel.Signal) {
-	m.do.Add(m.cfg.ToTarget(out.index, sig))
 }
 
 func (m *Machine) inputsEnded() bool {

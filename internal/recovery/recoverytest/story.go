@@ -24,8 +24,6 @@ var update = flag.Bool("update", false, "rewrite the lines of the stories in tes
 type Stories struct {
 	Factory recovery.Factory
 	Base    *recovery.Base // of a strategy that rolls back all tasks together
-	// SpoutsGoOn lets a restarted spout continue at the position of the lost one, like a spout without a log.
-	SpoutsGoOn bool
 	// Determinants describes a record of determinants, and Signal a signal that the usual description does not suffice
 	// for: "" if it does. Snapshot describes what a story shows of the machine's part of a snapshot; "": no more than its positions. Nil is
 	// allowed for all.
@@ -276,7 +274,7 @@ func (s *script) perform(verb string, args []string) {
 // start makes the world and starts its tasks. They greet each other without a trace.
 func (s *script) start(channels []string) {
 	s.w = NewOn(s.t, s.Factory, s.Base, s.settings, channels...)
-	s.w.SpoutsGoOn, s.w.Determinants, s.w.Snapshot, s.w.Signal = s.SpoutsGoOn, s.Determinants, s.Snapshot, s.Signal
+	s.w.stories = s.Stories
 	for name, op := range s.operators {
 		s.w.Operator(name, op)
 	}

@@ -156,8 +156,7 @@ func (t *task) accepts(s *snapshot) bool {
 
 // tick gives the instance its own time, which begins at 1.
 func (x *instance) tick() {
-	x.step(recovery.Event{Kind: recovery.Ticked, Now: x.t.w.now - x.began + 1})
-	x.work()
+	x.tell(recovery.Event{Kind: recovery.Ticked, Now: x.t.w.now - x.began + 1})
 }
 
 // wake returns the moment in the world's time at which the instance needs a tick; false if it needs none.
@@ -217,6 +216,12 @@ func (x *instance) step(ev recovery.Event) {
 	x.performing = false
 }
 
+// tell gives the machine an event from outside, and lets the operator do what it can then.
+func (x *instance) tell(ev recovery.Event) {
+	x.step(ev)
+	x.work()
+}
+
 func (x *instance) perform(a recovery.Action) {
 	t := x.t
 	switch a.Kind {
@@ -239,8 +244,8 @@ func (x *instance) perform(a recovery.Action) {
 		}
 	case recovery.Append:
 		text := ""
-		if t.w.Determinants != nil {
-			text = " " + t.w.Determinants(a.Data)
+		if t.w.stories.Determinants != nil {
+			text = " " + t.w.stories.Determinants(a.Data)
 		}
 		t.w.trace(t, "appends%s", text)
 		x.appending = a.Data
@@ -258,10 +263,8 @@ func (x *instance) perform(a recovery.Action) {
 	}
 }
 
-func frameText(f *channel.Frame) string { return "#" + rangeText(f.First, f.Last()) }
-
-func rangeText(first, last msgid.Seq) string {
-	return msgid.Ranges{{First: first, Last: last}}.String()
+func frameText(f *channel.Frame) string {
+	return "#" + msgid.Ranges{{First: f.First, Last: f.Last()}}.String()
 }
 
 // fail ends an instance.
@@ -293,8 +296,8 @@ func (x *instance) signal(a *recovery.Action) {
 		way = &l.signals
 	}
 	text := ""
-	if x.t.w.Signal != nil {
-		text = x.t.w.Signal(&a.Signal, l.id)
+	if x.t.w.stories.Signal != nil {
+		text = x.t.w.stories.Signal(&a.Signal, l.id)
 	}
 	if text == "" {
 		text = a.Signal.Describe(l.id)
@@ -343,7 +346,7 @@ func (x *instance) upload(tentative bool) {
 	if x.t.w.Freezes {
 		x.t.w.trace(x.t, "begins to upload it")
 	}
-	if describe := x.t.w.Snapshot; describe != nil {
+	if describe := x.t.w.stories.Snapshot; describe != nil {
 		if text := describe(s.machine); text != "" {
 			x.t.w.trace(x.t, "stores %s with it", text)
 		}
@@ -534,8 +537,7 @@ func (x *instance) appended(answered bool) {
 	x.t.log = append(x.t.log, record{determinants: data})
 	if answered {
 		x.appending = nil
-		x.step(recovery.Event{Kind: recovery.Appended})
-		x.work()
+		x.tell(recovery.Event{Kind: recovery.Appended})
 	}
 }
 
@@ -554,6 +556,5 @@ func (x *instance) uploaded() {
 	if x.t.w.base != nil && !s.tentative {
 		x.commit()
 	}
-	x.step(recovery.Event{Kind: recovery.Uploaded})
-	x.work()
+	x.tell(recovery.Event{Kind: recovery.Uploaded})
 }

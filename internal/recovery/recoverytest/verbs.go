@@ -62,17 +62,13 @@ func (w *World) Timer(task string) {
 // Drain reports to a task that a drain begins.
 func (w *World) Drain(task string) {
 	w.t.Helper()
-	x := w.running(task)
-	x.step(recovery.Event{Kind: recovery.Drain, Value: 1})
-	x.work()
+	w.running(task).tell(recovery.Event{Kind: recovery.Drain, Value: 1})
 }
 
 // Written reports to a sink that it has written its first input up to a tuple outside.
 func (w *World) Written(task string, tuple int) {
 	w.t.Helper()
-	x := w.running(task)
-	x.step(recovery.Event{Kind: recovery.Written, Value: uint64(tuple)})
-	x.work()
+	w.running(task).tell(recovery.Event{Kind: recovery.Written, Value: uint64(tuple)})
 }
 
 // Answer lets the outside calls of a task's instance have their answers, up to a tuple of each input.
@@ -89,9 +85,7 @@ func (w *World) Trial(number uint64) { w.settings.Trial = number }
 // Pass reports to a task that its trial is over.
 func (w *World) Pass(task string) {
 	w.t.Helper()
-	x := w.running(task)
-	x.step(recovery.Event{Kind: recovery.Passed})
-	x.work()
+	w.running(task).tell(recovery.Event{Kind: recovery.Passed})
 }
 
 // Change gives a task another function, which leaves out the tuples that begin so; with none it has its first one again.
@@ -190,8 +184,7 @@ func (w *World) LoseLog(task string) {
 	x := w.running(task)
 	x.t.log = nil
 	x.appending, x.frozen, x.uploading = nil, nil, nil
-	x.step(recovery.Event{Kind: recovery.LogLost})
-	x.work()
+	x.tell(recovery.Event{Kind: recovery.LogLost})
 }
 
 // Consumed returns the tuples that are in the state of a task's operator, in the order of consumption.

@@ -16,12 +16,6 @@ import (
 type World struct {
 	// Trace gets a line for each action of a task. Nil is allowed.
 	Trace func(line string)
-	// Determinants describes the body of a record of determinants for the trace. Nil is allowed.
-	Determinants func(record []byte) string
-	// Snapshot describes the machine's part of a snapshot for the trace; "": not at all. Nil is allowed.
-	Snapshot func(part []byte) string
-	// Signal describes a signal for the trace; "": as usual. Nil is allowed.
-	Signal func(sig *channel.Signal, of msgid.Channel) string
 	// SpoutsGoOn lets a restarted spout continue at the position of the lost one, like a spout without a log.
 	SpoutsGoOn bool
 	// Freezes lets a snapshot wait until the machine asks for its upload, as the task core does.
@@ -30,6 +24,7 @@ type World struct {
 	t        testing.TB
 	factory  recovery.Factory
 	base     *recovery.Base
+	stories  Stories // describe records and signals for the trace
 	settings recovery.Config
 	tasks    []*task
 	links    []*link
