@@ -32,21 +32,13 @@ var arrivals = []division{hopping(20*time.Millisecond, 20*time.Millisecond), hop
 
 // arriving adds an aggregation by a short key and by windows of processing time, and a step that makes items of its results.
 func (k *typed) arriving(name string, tasks int, of division, in flow) flow {
-	in = in.by(byShort).through()
-	st := k.step(name, windowValue)
-	st.tasks, st.arrives = tasks, true
-	st.port(in.readings())
+	st, s := k.keyed(name, windowValue, tasks, in)
+	st.arrives = true
 	st.fold = func(msgid.Alias) stepFold {
 		return &clockedFold{timedFold: of.fold(st).(timedFold), now: none}
 	}
-	sums := stream.AggregateWindow(stream.Window(stream.KeyBy(in.s.ByProcessingTime(), shortKey), of.windows), name, aggregatedRunning).Parallel(tasks)
-	if k.isolate() {
-		sums.Isolate()
-	}
-	made := k.itemsOf(name+"_items", st.main, resulted)
-	return k.flowOf(made, stream.Map(sums, made.name, func(r stream.Result[string, uint64]) item {
-		return resulted(r.Key, r.Start.UnixNano(), r.End.UnixNano(), r.Value)
-	}))
+	sums := stream.AggregateWindow(stream.Window(stream.KeyBy(s.ByProcessingTime(), shortKey), of.windows), name, aggregatedRunning).Parallel(tasks)
+	return k.resultItems(st, sums)
 }
 
 // A timedFold is the fold of a step that goes by time.
@@ -82,19 +74,16 @@ func (f *clockedFold) watermark(at int64, emit func(*stepOutput, value)) {
 
 // forgetting adds an aggregation by a short key whose keys expire, by processing time or by event time, and a step that makes items of its results.
 func (k *typed) forgetting(name string, tasks int, after time.Duration, clocked bool, in flow) flow {
-	in = in.by(byShort).through()
-	st := k.step(name, entryValue)
-	st.tasks = tasks
-	st.port(in.readings())
+	st, s := k.keyed(name, entryValue, tasks, in)
 	st.fold = func(msgid.Alias) stepFold {
 		return &expiryFold{step: st, after: int64(after), clocked: clocked, now: none}
 	}
 	if clocked {
-		in.s = in.s.ByProcessingTime()
+		s = s.ByProcessingTime()
 	} else {
-		in.s = in.s.TimeBy(itemTime)
+		s = s.TimeBy(itemTime)
 	}
-	sums := stream.Aggregate(stream.KeyBy(in.s, shortKey).ExpireAfter(after), name, func(acc *uint64, v item) { *acc = aggregated(*acc, v) }).Parallel(tasks)
+	sums := stream.Aggregate(stream.KeyBy(s, shortKey).ExpireAfter(after), name, func(acc *uint64, v item) { *acc = aggregated(*acc, v) }).Parallel(tasks)
 	return k.entryItems(st, sums)
 }
 
@@ -103,11 +92,7 @@ func (k *typed) entryItems(st *step, sums stream.Stream[stream.Entry[string, uin
 	if k.isolate() {
 		sums.Isolate()
 	}
-	made := k.step(st.name+"_items", itemValue)
-	made.port([]reading{{from: st.main}})
-	made.fold = func(msgid.Alias) stepFold {
-		return mapFold{step: made, of: func(v value) value { return value{item: itemOf(v.key, v.n)} }}
-	}
+	made := k.mapper(st.name+"_items", itemValue, []reading{{from: st.main}}, func(v value) item { return itemOf(v.key, v.n) })
 	return k.flowOf(made, stream.Map(sums, made.name, func(e stream.Entry[string, uint64]) item { return itemOf(e.Key, e.Value) }))
 }
 

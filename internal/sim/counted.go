@@ -20,14 +20,11 @@ var countedShapes = []Shape{
 func (k *typed) lastOf(name string, tasks int, in flow) flow {
 	size := 1 + k.rand.IntN(6)
 	every := 1 + k.rand.IntN(size)
-	in = in.by(byShort).through()
-	st := k.step(name, entryValue)
-	st.tasks = tasks
-	st.port(in.readings())
+	st, s := k.keyed(name, entryValue, tasks, in)
 	st.fold = func(msgid.Alias) stepFold {
 		return &lastFold{step: st, size: size, every: every, values: map[string][]item{}}
 	}
-	return k.entryItems(st, stream.AggregateLast(stream.KeyBy(in.s, shortKey), name, size, every, aggregatedRunning).Parallel(tasks))
+	return k.entryItems(st, stream.AggregateLast(stream.KeyBy(s, shortKey), name, size, every, aggregatedRunning).Parallel(tasks))
 }
 
 func aggregatedAll(all []item) (sum uint64) {

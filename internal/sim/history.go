@@ -2,7 +2,8 @@ package sim
 
 import (
 	"encoding/binary"
-	"errors"
+
+	"github.com/askback/askback/internal/recovery"
 )
 
 // A history is all that an operator has met, in order. It is part of the operator's state, so it is restored with
@@ -33,39 +34,18 @@ const (
 	editMoment                 // the program that processed the tuple before it; value: its edit
 )
 
-var errHistory = errors.New("sim: damaged history")
-
 func (m moment) append(b []byte) []byte {
 	b = append(b, byte(m.kind))
 	b = binary.AppendUvarint(b, uint64(m.port))
 	b = binary.AppendUvarint(b, m.seq)
 	b = binary.AppendUvarint(b, m.value)
-	b = binary.AppendUvarint(b, uint64(len(m.data)))
-	return append(b, m.data...)
+	return appendPart(b, m.data)
 }
 
-func readMoment(b []byte) (m moment, rest []byte, err error) {
-	if len(b) == 0 {
-		return m, nil, errHistory
-	}
-	m.kind, b = momentKind(b[0]), b[1:]
-	var n uint64
-	for _, p := range []*uint64{nil, &m.seq, &m.value, &n} {
-		v, k := binary.Uvarint(b)
-		if k <= 0 {
-			return m, nil, errHistory
-		}
-		if b = b[k:]; p == nil {
-			m.port = int(v)
-		} else {
-			*p = v
-		}
-	}
-	if n > uint64(len(b)) {
-		return m, nil, errHistory
-	}
-	m.data = append([]byte(nil), b[:n]...)
-	return m, b[n:], nil
+func readMoment(d *recovery.Decoder) moment {
+	m := moment{kind: momentKind(d.Byte()), port: int(d.Uvarint()), seq: d.Uvarint(), value: d.Uvarint()}
+	m.data = append([]byte(nil), d.Bytes(d.Uvarint())...)
+	return m
 }
 
 func (h history) append(b []byte) []byte {
@@ -76,18 +56,9 @@ func (h history) append(b []byte) []byte {
 	return b
 }
 
-func readHistory(b []byte) (h history, rest []byte, err error) {
-	n, k := binary.Uvarint(b)
-	if k <= 0 {
-		return nil, nil, errHistory
+func readHistory(d *recovery.Decoder) (h history) {
+	for n := d.Uvarint(); n > 0 && !d.Bad(); n-- {
+		h = append(h, readMoment(d))
 	}
-	b = b[k:]
-	for range n {
-		var m moment
-		if m, b, err = readMoment(b); err != nil {
-			return nil, nil, err
-		}
-		h = append(h, m)
-	}
-	return h, b, nil
+	return h
 }

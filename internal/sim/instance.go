@@ -141,7 +141,7 @@ func (in *instance) take() {
 func (in *instance) write() {
 	in.take()
 	in.writing = true
-	a, err := in.writer.Step(in.context())
+	a, err := in.writer.Step(context.Background())
 	in.writing = false
 	switch {
 	case in.dead:
@@ -160,9 +160,6 @@ func (in *instance) write() {
 		in.answers = append(in.answers, a)
 	}
 }
-
-// context is the context of the log's calls.
-func (in *instance) context() context.Context { return context.Background() }
 
 // answer hands the oldest answer to the core.
 func (in *instance) answer() {

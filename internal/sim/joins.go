@@ -46,11 +46,7 @@ func textKey(text string) string     { return shortKey(textItem(text)) }
 // texts adds a step that makes texts of items.
 func (k *typed) texts(name string, in flow) (stream.Keyed[string, string], []reading) {
 	in = in.through()
-	st := k.step(name, textValue)
-	st.port(in.readings())
-	st.fold = func(msgid.Alias) stepFold {
-		return mapFold{step: st, of: func(v value) value { return value{item: v.item} }}
-	}
+	st := k.mapper(name, textValue, in.readings(), func(v value) item { return v.item })
 	s := stream.Map(in.read(), name, itemText)
 	if k.isolate() {
 		s.Isolate()
@@ -60,13 +56,7 @@ func (k *typed) texts(name string, in flow) (stream.Keyed[string, string], []rea
 
 // lateTexts adds a step that makes items of the late values of a join's side.
 func (k *typed) lateTexts(of *step, name string, s stream.Stream[string]) flow {
-	side := &stepOutput{step: of, name: name, kind: textValue}
-	of.sides = append(of.sides, side)
-	st := k.step(of.name+"_"+name, itemValue)
-	st.port([]reading{{from: side}})
-	st.fold = func(msgid.Alias) stepFold {
-		return mapFold{step: st, of: func(v value) value { return value{item: v.item} }}
-	}
+	st := k.mapper(of.name+"_"+name, itemValue, []reading{{from: of.side(name, textValue)}}, func(v value) item { return v.item })
 	return k.flowOf(st, stream.Map(s, st.name, textItem))
 }
 
@@ -89,11 +79,7 @@ func (k *typed) join(name string, tasks int, j joint, left, right flow) (pairs, 
 	if k.isolate() {
 		joined.Isolate()
 	}
-	made := k.step(name+"_items", itemValue)
-	made.port([]reading{{from: st.main}})
-	made.fold = func(msgid.Alias) stepFold {
-		return mapFold{step: made, of: func(v value) value { return value{item: paired(v.joined, v.at)} }}
-	}
+	made := k.mapper(name+"_items", itemValue, []reading{{from: st.main}}, func(v value) item { return paired(v.joined, v.at) })
 	pairs = k.flowOf(made, stream.Map(joined, made.name, func(p stream.Pair[string, string]) item {
 		return paired(joinedOf(p.Left, p.Right, p.HasLeft, p.HasRight), p.At.UnixNano())
 	}))

@@ -24,11 +24,14 @@ func (w *World) move(t *topology.Task, cfg *task.Config) {
 // LocalUnrecorded (D1): which targets are local is not recorded.
 const LocalUnrecorded Bug = "local_unrecorded"
 
-// forgetful is a machine with that bug.
-type forgetful struct{ recovery.Machine }
+// A forgetful machine does not record one kind of determinant: bugs LocalUnrecorded and IdleUnrecorded.
+type forgetful struct {
+	recovery.Machine
+	kind recovery.Determinant
+}
 
 func (m forgetful) Step(ev recovery.Event, do *recovery.Actions) {
-	if ev.Kind == recovery.DeterminantRequested && ev.Determinant == recovery.DeterminantLocal {
+	if ev.Kind == recovery.DeterminantRequested && ev.Determinant == m.kind {
 		do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: ev.Value})
 		return
 	}

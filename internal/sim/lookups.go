@@ -31,8 +31,7 @@ var lookupShapes = []Shape{
 // lookup adds a Lookup of a service that has another answer each time.
 func (k *typed) lookup(name string, in flow) flow {
 	in = in.through()
-	st := k.step(name, itemValue)
-	st.port(in.readings())
+	st := k.reader(name, itemValue, in)
 	st.fold = func(msgid.Alias) stepFold { return lookupFold{step: st} }
 	return k.flowOf(st, stream.Lookup(in.read(), name, func(_ context.Context, v item) (item, error) {
 		if err := k.w.outage(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -39,36 +40,13 @@ type past struct {
 
 // past reads the log of a task, without faults and without letting late appends arrive.
 func (w *World) past(t *topology.Task) past {
-	log := copied{Log: w.store, entries: w.store.Entries(t.Alias)}
-	h, err := checkpoint.Peek(context.Background(), log, t.Alias, checkpoint.Options{})
+	h, err := checkpoint.Peek(context.Background(), w.logOf(t), t.Alias, checkpoint.Options{})
 	return past{h, err}
 }
 
-// copied is the log of one task at one moment.
-type copied struct {
-	checkpoint.Log
-	entries []checkpoint.Entry
-}
-
-func (c copied) Read(_ context.Context, _ msgid.Alias, from, to checkpoint.Pos, yield func(checkpoint.Entry) error) error {
-	for _, e := range c.entries {
-		if e.Pos < from || e.Pos > to {
-			continue
-		}
-		if err := yield(e); errors.Is(err, checkpoint.ErrStop) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c copied) Last(context.Context, msgid.Alias) (last checkpoint.Entry, _ error) {
-	if n := len(c.entries); n > 0 {
-		last = c.entries[n-1]
-	}
-	return last, nil
+// logOf returns a copy of the log of one task at this moment.
+func (w *World) logOf(t *topology.Task) checkpoint.Log {
+	return memlog.Of(map[msgid.Alias][]checkpoint.Entry{t.Alias: w.store.Entries(t.Alias)}, checkpoint.End)
 }
 
 // same reports whether a task would be restored to the same state from both.

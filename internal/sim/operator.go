@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -208,7 +210,7 @@ func (o *operator) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) e
 	if poison && in.value%2 == 0 {
 		return o.world.poisoned(t.ID(), in.root, o.plan.Operator)
 	}
-	o.world.panics(o.alias)
+	o.world.panics()
 	o.begin()
 	before := o.fold
 	o.meet(moment{kind: tupleMoment, port: port, seq: seq, data: append([]byte(nil), t.Encoded()...)})
@@ -224,7 +226,7 @@ func (o *operator) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) e
 	}
 	o.save()
 	if o.plan.Sink() {
-		o.world.reached(o.alias, in.root)
+		o.world.arrived[in.root]++
 	}
 	if o.logic.commit {
 		return o.staging.stage(moment{kind: tupleMoment, port: port, seq: seq})
@@ -314,8 +316,7 @@ func (f *fold) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, f.sum)
 	b = binary.AppendUvarint(b, f.n)
 	f.keys.all(func(key string, n uint64) {
-		b = binary.AppendUvarint(b, uint64(len(key)))
-		b = append(b, key...)
+		b = appendPart(b, []byte(key))
 		b = binary.AppendUvarint(b, n)
 	})
 	return b
@@ -334,40 +335,23 @@ func (s snapshotting) Snapshot() ([]byte, error) {
 	return s.fold.append(b), err
 }
 
-func (s snapshotting) Restore(b []byte) (err error) {
-	if s.past, b, err = readHistory(b); err != nil {
+func (s snapshotting) Restore(b []byte) error {
+	d := recovery.Decode(b)
+	s.past = readHistory(d)
+	if err := s.staging.restore(d); err != nil {
 		return err
 	}
-	if b, err = s.staging.restore(b); err != nil {
-		return err
-	}
-	return s.fold.read(b)
+	return s.fold.read(d.Rest())
 }
 
 // read reads the result of append.
-func (f *fold) read(b []byte) (err error) {
-	next := func() uint64 {
-		v, k := binary.Uvarint(b)
-		if k <= 0 {
-			err, b = errHistory, nil
-			return 0
-		}
-		b = b[k:]
-		return v
+func (f *fold) read(b []byte) error {
+	d := recovery.Decode(b)
+	f.sum, f.n, f.keys = d.Uvarint(), d.Uvarint(), &list{}
+	for !d.Done() && !d.Bad() {
+		f.keys.add(string(d.Bytes(d.Uvarint())), d.Uvarint())
 	}
-	f.sum, f.n = next(), next()
-	keys := &list{}
-	for len(b) > 0 && err == nil {
-		n := next()
-		if n > uint64(len(b)) {
-			return errHistory
-		}
-		key := string(b[:n])
-		b = b[n:]
-		keys.add(key, next())
-	}
-	f.keys = keys
-	return err
+	return d.Err()
 }
 
 // committing is a transactional sink: the world outside sees a batch when the snapshot that closed it is durable.
@@ -382,21 +366,17 @@ type list struct {
 }
 
 func (l *list) add(key string, n uint64) uint64 {
-	for i, k := range l.keys {
-		if k == key {
-			l.n[i] += n
-			return l.n[i]
-		}
+	if i := slices.Index(l.keys, key); i >= 0 {
+		l.n[i] += n
+		return l.n[i]
 	}
 	l.keys, l.n = append(l.keys, key), append(l.n, n)
 	return n
 }
 
 func (l *list) get(key string) uint64 {
-	for i, k := range l.keys {
-		if k == key {
-			return l.n[i]
-		}
+	if i := slices.Index(l.keys, key); i >= 0 {
+		return l.n[i]
 	}
 	return 0
 }
@@ -453,9 +433,7 @@ func (m *maps) meet(x moment) { m.past.Put(uint64(m.past.Len()), string(x.append
 func (m *maps) history() (h history) {
 	for i := range m.past.Len() {
 		s, _ := m.past.Get(uint64(i))
-		if x, _, err := readMoment([]byte(s)); err == nil {
-			h = append(h, x)
-		}
+		h = append(h, readMoment(recovery.Decode([]byte(s))))
 	}
 	return h
 }
@@ -481,20 +459,25 @@ func (s *source) Next(_ context.Context, out spout.Emitter) error {
 		s.begun = true
 		s.world.readFrom(s.alias, s.next)
 	}
-	switch limit, ended := s.world.limit(s.alias); {
-	case s.next < limit:
-	case ended:
-		return io.EOF
-	default:
-		return spout.ErrIdle
-	}
-	if s.world.lulls(s.alias) {
-		return spout.ErrIdle
+	if _, err := s.available(); err != nil {
+		return err
 	}
 	s.logic(s.alias, s.next, s.editNext(), out)
 	s.next++
 	s.world.emitted(s.alias, s.next)
 	return nil
+}
+
+// available returns up to which root there is input now, or why there is none.
+func (s *source) available() (limit uint64, err error) {
+	limit, ended := s.world.limit(s.alias)
+	switch {
+	case s.next >= limit && ended:
+		return 0, io.EOF
+	case s.next >= limit || s.world.lulls(s.alias):
+		return 0, spout.ErrIdle
+	}
+	return limit, nil
 }
 
 func (s *source) Position(dst []byte) []byte {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -240,10 +241,8 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 		default:
 			return fmt.Errorf("its history has a determinant too many at %d", d.at)
 		}
-		for _, err := range []error{err, d.err, t.err} {
-			if err != nil {
-				return err
-			}
+		if err := cmp.Or(err, d.err, t.err); err != nil {
+			return err
 		}
 	}
 	for _, ch := range s.task.In {
@@ -276,9 +275,7 @@ func (w *World) repeat(s *slot, t *twin) {
 			f.emit(from, value{item: v})
 		}
 	}
-	if t.err == nil {
-		t.err = f.err
-	}
+	t.err = cmp.Or(t.err, f.err)
 }
 
 // A rowFold folds the history of an operator of a row shape.
@@ -360,7 +357,7 @@ func (w *World) judgeEffects(sink msgid.Alias, s *staging, want history) error {
 	if n := s.waiting(); w.shape.endless && n > 0 {
 		return fmt.Errorf("%d tuples are staged at the end", n)
 	}
-	if !equal(seen, want) {
+	if !slices.EqualFunc(seen, want, same) {
 		return fmt.Errorf("%d effects are visible outside, want %d", len(seen), len(want))
 	}
 	return nil

@@ -22,7 +22,7 @@ func (w *World) judgeOrder() {
 		if t.Operator.Pessimism != topology.Optimistic || w.memory[t.Number].damaged {
 			continue
 		}
-		ctx, log := context.Background(), copied{Log: w.store, entries: w.store.Entries(t.Alias)}
+		ctx, log := context.Background(), w.logOf(t)
 		from, err := checkpoint.Reach(ctx, log, t.Alias, false)
 		if err != nil {
 			w.violate("I10", "%v: %v", t.Alias, err)

@@ -1,9 +1,7 @@
 package sim
 
 import (
-	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
@@ -60,24 +58,9 @@ func (m *careless) Step(ev recovery.Event, do *recovery.Actions) {
 	}
 }
 
-// forgetLost sets the counts of tuples given up to 0 in the snapshots that a task is restored from. They stand behind the
-// version at the front of the first part.
+// forgetLost sets the counts of tuples given up to 0 in the snapshots that a task is restored from.
 func forgetLost(h *checkpoint.History) {
-	h.Chain = slices.Clone(h.Chain)
-	for i, snapshot := range h.Chain {
-		size, k := binary.Uvarint(snapshot)
-		if k <= 0 || size == 0 || size > uint64(len(snapshot)-k) {
-			continue
-		}
-		own, rest := snapshot[k:k+int(size)], snapshot[k+int(size):]
-		version, counts := own[0], own[1:]
-		for range 2 {
-			_, n := binary.Uvarint(counts)
-			counts = counts[max(n, 0):]
-		}
-		changed := append([]byte{version, 0, 0}, counts...)
-		h.Chain[i] = append(append(binary.AppendUvarint(nil, uint64(len(changed))), changed...), rest...)
-	}
+	changeCore(h, func(_, more []byte) []byte { return append([]byte{0, 0}, more...) })
 }
 
 // witnessed returns machines that are audited, and that report to the world the reasons for which tuples were given up, as the

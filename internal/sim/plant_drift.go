@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/tuple"
 )
@@ -17,10 +19,7 @@ type stubborn struct {
 }
 
 func (w *World) stubborn(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
-	m := &stubborn{drift: int64(w.scenario.maxDrift())}
-	for range cfg.Inputs {
-		m.at = append(m.at, none)
-	}
+	m := &stubborn{drift: int64(w.scenario.maxDrift()), at: slices.Repeat([]int64{none}, len(cfg.Inputs))}
 	if cfg.Held != nil {
 		cfg.Held = m.held
 	}
@@ -30,10 +29,7 @@ func (w *World) stubborn(cfg recovery.Config, h recovery.History) (recovery.Mach
 }
 
 func (m *stubborn) held(in int) bool {
-	least := int64(ended)
-	for _, at := range m.at {
-		least = min(least, at)
-	}
+	least := slices.Min(m.at)
 	return least != none && m.at[in] != ended && m.at[in] > least+m.drift
 }
 

@@ -171,8 +171,9 @@ func changeState(h *checkpoint.History, change func(s *state.Store)) {
 	h.Chain[len(h.Chain)-1] = append(front, s.Take()...)
 }
 
-// changeEventTime changes the event time in the snapshots. It stands in the core's part, behind the version and two counts.
-func changeEventTime(h *checkpoint.History, change func(old []byte) []byte) {
+// changeCore changes the core's part of the snapshots: two counts of tuples given up, which stand
+// behind the version, and what follows them.
+func changeCore(h *checkpoint.History, change func(counts, more []byte) []byte) {
 	h.Chain = slices.Clone(h.Chain)
 	for i, snapshot := range h.Chain {
 		own, rest := cut(snapshot)
@@ -181,14 +182,21 @@ func changeEventTime(h *checkpoint.History, change func(old []byte) []byte) {
 			_, k := binary.Uvarint(own[at:])
 			at += k
 		}
-		end := at + 1
-		if own[at] != 0 {
-			n, k := binary.Uvarint(own[at+9:])
-			end = at + 9 + k + 9*int(n)
-		}
-		changed := slices.Concat(own[:at], change(own[at:end]), own[end:])
+		changed := slices.Concat(own[:1], change(own[1:at], own[at:]))
 		h.Chain[i] = append(appendPart(nil, changed), rest...)
 	}
+}
+
+// changeEventTime changes the event time in the snapshots. It stands behind the counts.
+func changeEventTime(h *checkpoint.History, change func(old []byte) []byte) {
+	changeCore(h, func(counts, more []byte) []byte {
+		end := 1
+		if more[0] != 0 {
+			n, k := binary.Uvarint(more[9:])
+			end = 9 + k + 9*int(n)
+		}
+		return slices.Concat(counts, change(more[:end]), more[end:])
+	})
 }
 
 // holderIdle marks the input as idle that holds event time back: of each stand its watermark and a flag.
@@ -210,17 +218,6 @@ func holderIdle(old []byte) []byte {
 		inputs[9*least+8] = 1
 	}
 	return b
-}
-
-// A timeless machine does not record which inputs are idle.
-type timeless struct{ recovery.Machine }
-
-func (m timeless) Step(ev recovery.Event, do *recovery.Actions) {
-	if ev.Kind == recovery.DeterminantRequested && ev.Determinant == recovery.DeterminantIdle {
-		do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: ev.Value})
-		return
-	}
-	m.Machine.Step(ev, do)
 }
 
 // A hasty machine delivers each watermark before the tuple that it follows.

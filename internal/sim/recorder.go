@@ -2,12 +2,12 @@ package sim
 
 import (
 	"context"
-	"encoding/binary"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator/lookup"
+	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -79,9 +79,7 @@ func (r *recorder) history() (h history) {
 		return r.past
 	}
 	for _, text := range r.maps.All() {
-		if m, _, err := readMoment([]byte(text)); err == nil {
-			h = append(h, m)
-		}
+		h = append(h, readMoment(recovery.Decode([]byte(text))))
 	}
 	return h
 }
@@ -186,10 +184,12 @@ func (r snapshottingRecorder) Snapshot() ([]byte, error) {
 	return append(r.past.append(nil), own...), nil
 }
 
-func (r snapshottingRecorder) Restore(b []byte) (err error) {
-	if r.past, b, err = readHistory(b); err != nil {
-		return err
+func (r snapshottingRecorder) Restore(b []byte) error {
+	d := recovery.Decode(b)
+	if r.past = readHistory(d); d.Bad() {
+		return d.Err()
 	}
+	b = d.Rest()
 	if r.k.w.scenario.Bug == PartsSwapped {
 		b = swapped(b)
 	}
@@ -198,24 +198,12 @@ func (r snapshottingRecorder) Restore(b []byte) (err error) {
 
 // swapped returns the state of an operator whose first two parts have changed places.
 func swapped(b []byte) []byte {
-	var parts [][]byte
-	for rest := b; len(rest) > 0; {
-		n, k := binary.Uvarint(rest)
-		if k <= 0 || n > uint64(len(rest)-k) {
-			return b
-		}
-		parts = append(parts, rest[:k+int(n)])
-		rest = rest[k+int(n):]
-	}
-	if len(parts) < 2 {
+	d := recovery.Decode(b)
+	first, second := d.Bytes(d.Uvarint()), d.Bytes(d.Uvarint())
+	if d.Bad() {
 		return b
 	}
-	parts[0], parts[1] = parts[1], parts[0]
-	var all []byte
-	for _, p := range parts {
-		all = append(all, p...)
-	}
-	return all
+	return append(appendPart(appendPart(nil, second), first), d.Rest()...)
 }
 
 type committingRecorder struct{ snapshottingRecorder }

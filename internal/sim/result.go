@@ -78,7 +78,7 @@ func (r *Result) finish(w *World) {
 	w.countFrames()
 	r.Steps, r.Time, r.Hash = w.step, w.now, w.trace.hash
 	if r.Violation != "" {
-		r.Trace = w.trace.last(traceLines)
+		r.Trace = w.trace.last()
 	}
 }
 

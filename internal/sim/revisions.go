@@ -18,42 +18,21 @@ const (
 // revised adds an aggregation by a short key and by windows that late values change, and steps that make items of its results and of their revisions. Late is
 // the items that came when their window was closed for good.
 func (k *typed) revised(name string, tasks int, in flow) (results, revisions, late flow) {
-	in = in.by(byShort).through()
-	st := k.step(name, windowValue)
-	st.tasks = tasks
-	st.port(in.readings())
+	st, s := k.keyed(name, windowValue, tasks, in)
 	st.fold = func(msgid.Alias) stepFold { return &revisedFold{step: st, now: none, closed: none} }
-	windows := stream.Window(stream.KeyBy(in.s.TimeBy(itemTime), shortKey), stream.Tumbling(itemWindow)).Lateness(itemLateness).Early(revisedEvery)
+	windows := stream.Window(stream.KeyBy(s.TimeBy(itemTime), shortKey), stream.Tumbling(itemWindow)).Lateness(itemLateness).Early(revisedEvery)
 	sums := stream.AggregateWindow(windows, name, aggregatedRunning).Parallel(tasks)
-	if k.isolate() {
-		sums.Isolate()
-	}
-	tooLate := &stepOutput{step: st, name: "late", kind: itemValue}
-	told := &stepOutput{step: st, name: "revisions", kind: revisionValue}
-	st.sides = append(st.sides, tooLate, told)
-	final := k.itemsOf(name+"_items", st.main, resulted)
-	items := stream.Map(sums, final.name, func(r stream.Result[string, uint64]) item {
-		return resulted(r.Key, r.Start.UnixNano(), r.End.UnixNano(), r.Value)
-	})
-	early := k.itemsOf(name+"_revised", told, revision)
+	results = k.resultItems(st, sums)
+	tooLate, told := st.side("late", itemValue), st.side("revisions", revisionValue)
+	early := k.mapper(name+"_revised", itemValue, []reading{{from: told}}, func(v value) item { return revision(v.key, v.start, v.n) })
 	revised := stream.Map(stream.Revisions(sums), early.name, func(r stream.Revision[string, uint64]) item {
-		return revision(r.Key, r.Start.UnixNano(), r.End.UnixNano(), r.Value)
+		return revision(r.Key, r.Start.UnixNano(), r.Value)
 	})
-	return k.flowOf(final, items), k.flowOf(early, revised), flow{k: k, s: stream.Late[item](sums), outs: []*stepOutput{tooLate}}
-}
-
-// itemsOf adds a step that makes items of results.
-func (k *typed) itemsOf(name string, from *stepOutput, of func(key string, start, end int64, n uint64) item) *step {
-	st := k.step(name, itemValue)
-	st.port([]reading{{from: from}})
-	st.fold = func(msgid.Alias) stepFold {
-		return mapFold{step: st, of: func(v value) value { return value{item: of(v.key, v.start, v.end, v.n)} }}
-	}
-	return st
+	return results, k.flowOf(early, revised), flow{k: k, s: stream.Late[item](sums), outs: []*stepOutput{tooLate}}
 }
 
 // revision makes an item of a revision. Each of a window has another root.
-func revision(key string, start, _ int64, n uint64) item {
+func revision(key string, start int64, n uint64) item {
 	return itemOf(fmt.Sprintf("%s/%d~%d", key, start/int64(time.Millisecond), n), n)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 )
 
@@ -159,38 +160,30 @@ func (s *staging) commit() error {
 }
 
 // restore goes on from a snapshot.
-func (s *staging) restore(b []byte) (rest []byte, err error) {
+func (s *staging) restore(d *recovery.Decoder) error {
 	if s.world == nil {
-		return b, nil
-	}
-	next := func() (v uint64) {
-		v, n := binary.Uvarint(b)
-		if n <= 0 {
-			err, b, n = errHistory, nil, 0
-		}
-		b = b[n:]
-		return v
+		return nil
 	}
 	pieces := func() (all []piece) {
-		for n := next(); n > 0 && err == nil; n-- {
-			all = append(all, piece{next(), next()})
+		for n := d.Uvarint(); n > 0 && !d.Bad(); n-- {
+			all = append(all, piece{d.Uvarint(), d.Uvarint()})
 		}
 		return all
 	}
-	s.batch = next()
+	s.batch = d.Uvarint()
 	s.segments, s.closed = pieces(), pieces()
-	if err != nil {
-		return nil, err
+	if d.Bad() {
+		return d.Err()
 	}
 	for _, p := range s.segments {
 		if _, err := s.find(p); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if s.world.scenario.Bug == EagerRemoval {
-		return b, s.begin()
+		return s.begin()
 	}
-	return b, nil
+	return nil
 }
 
 // begin removes, once, what earlier incarnations have staged and the snapshot does not cover.

@@ -1,15 +1,14 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
-	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 )
 
@@ -29,16 +28,9 @@ func (s rootSource) New() stream.Reader[item] {
 type rootReader struct{ source }
 
 func (r *rootReader) Next(_ context.Context, out func(item)) error {
-	limit, ended := r.world.limit(r.alias)
-	switch {
-	case r.next < limit:
-	case ended:
-		return io.EOF
-	default:
-		return spout.ErrIdle
-	}
-	if r.world.lulls(r.alias) {
-		return spout.ErrIdle
+	limit, err := r.available()
+	if err != nil {
+		return err
 	}
 	for most := min(limit, r.next+1+hashOf(rootOf(r.alias, r.next))%6); r.next < most; r.next++ {
 		if v, kept := firstOf(r.alias, r.next, r.editNext()); kept {
@@ -81,7 +73,7 @@ func (p *stepper) open(c *stream.Context, keys table) {
 
 func (p *stepper) take(c *stream.Context, v item, out func(item)) error {
 	w := p.k.w
-	w.panics(p.alias)
+	w.panics()
 	if err := w.outage(); err != nil {
 		return err
 	}
@@ -249,7 +241,7 @@ func (w *writer) Prepare(ctx bolt.Context) error {
 
 func (w *writer) Write(_ context.Context, v item) error {
 	world := w.k.w
-	world.panics(w.alias)
+	world.panics()
 	if err := world.outage(); err != nil {
 		return err
 	}
@@ -266,7 +258,7 @@ func (w *writer) Write(_ context.Context, v item) error {
 			return err
 		}
 	}
-	world.reached(w.alias, v.Root)
+	world.arrived[v.Root]++
 	return nil
 }
 
@@ -277,14 +269,10 @@ func writtenMoment(v item) moment {
 
 func (w *writer) Snapshot() ([]byte, error) { return w.staging.snapshot(w.written.append(nil)) }
 
-func (w *writer) Restore(b []byte) (err error) {
-	if w.written, b, err = readHistory(b); err != nil {
-		return err
-	}
-	if b, err = w.staging.restore(b); err == nil && len(b) > 0 {
-		err = fmt.Errorf("sim: %d bytes too many in the state of %v", len(b), w.alias)
-	}
-	return err
+func (w *writer) Restore(b []byte) error {
+	d := recovery.Decode(b)
+	w.written = readHistory(d)
+	return cmp.Or(w.staging.restore(d), d.Err())
 }
 
 type committingWriter struct{ *writer }

@@ -64,8 +64,7 @@ func (a *alarmLogic) fireNumber(n uint64, at time.Time, out func(item)) {
 // alarms adds a step with timers by a short key, and others by a number, of event time or of processing time.
 func (k *typed) alarms(name string, tasks int, clocked bool, in flow) flow {
 	in = in.by(byShort).through()
-	st := k.step(name, itemValue)
-	st.port(in.readings())
+	st := k.reader(name, itemValue, in)
 	st.fold = func(msgid.Alias) stepFold { return newAlarmFold(st) }
 	inputs := []stream.Input[*alarmStepper, item]{stream.OnKeyed(stream.KeyBy(in.s, shortKey), (*alarmStepper).take)}
 	if clocked {
@@ -107,7 +106,7 @@ func (p *alarmStepper) Open(c *stream.Context) error {
 func (p *alarmStepper) tick(*stream.Context, time.Time, func(item)) error { return nil }
 
 func (p *alarmStepper) take(_ *stream.Context, v item, out func(item)) error {
-	p.k.w.panics(p.alias)
+	p.k.w.panics()
 	if err := p.k.w.outage(); err != nil {
 		return err
 	}

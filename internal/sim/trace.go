@@ -48,13 +48,9 @@ func (t *trace) add(l line) {
 }
 
 // last returns the last lines, oldest first.
-func (t *trace) last(most int) string {
+func (t *trace) last() string {
 	var b strings.Builder
-	from := uint64(0)
-	if n := uint64(min(most, traceLines)); t.n > n {
-		from = t.n - n
-	}
-	for i := from; i < t.n; i++ {
+	for i := t.n - min(t.n, traceLines); i < t.n; i++ {
 		l := &t.lines[i%traceLines]
 		fmt.Fprintf(&b, "%6d %5d ms  %-10s %s/%d", l.step, l.now, l.what, l.who, l.inc)
 		if l.to.Operator != "" {

@@ -106,11 +106,14 @@ func (w *World) advanceTrial() bool {
 	return true
 }
 
+// diverges reports whether an error says that an operator has not done the same again.
+func diverges(err error) bool {
+	return errors.As(err, new(*recovery.DivergedError)) || errors.As(err, new(*recovery.ReplayError))
+}
+
 // rejects reports whether an error is a divergence that a change of the program explains.
 func (w *World) rejects(in *instance, err error) bool {
-	var diverged *recovery.DivergedError
-	var replay *recovery.ReplayError
-	if !errors.As(err, &diverged) && !errors.As(err, &replay) {
+	if !diverges(err) {
 		return false
 	}
 	t := in.trial

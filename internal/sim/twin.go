@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -54,9 +55,7 @@ func (k valueKind) read(encoded []byte) (v value, err error) {
 		v.item = item{t.String(0), t.Uint(1), bytes.Clone(t.Bytes(2))}
 	case entryValue:
 		v.key, v.n = t.String(0), t.Uint(1)
-	case windowValue:
-		v.key, v.start, v.end, v.n = t.String(0), t.Time(1).UnixNano(), t.Time(2).UnixNano(), t.Uint(3)
-	case revisionValue:
+	case windowValue, revisionValue:
 		v.key, v.start, v.end, v.n = t.String(0), t.Time(1).UnixNano(), t.Time(2).UnixNano(), t.Uint(3)
 	case textValue:
 		v.item = textItem(t.String(0))
@@ -105,11 +104,11 @@ func (f passFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
 type mapFold struct {
 	stateless
 	step *step
-	of   func(value) value
+	of   func(value) item
 }
 
 func (f mapFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
-	emit(f.step.main, f.of(v))
+	emit(f.step.main, value{item: f.of(v)})
 	return nil
 }
 
@@ -173,10 +172,11 @@ func (o outputs) on(name string) output {
 
 // An aggregateFold is that of an aggregation.
 type aggregateFold struct {
-	step    *step
-	ticks   bool
-	sums    list
-	changed []string
+	stateless // it puts all out
+	step      *step
+	ticks     bool
+	sums      list
+	changed   []string
 }
 
 func (f *aggregateFold) take(v value, _ *draws, _ func(*stepOutput, value)) error {
@@ -199,10 +199,9 @@ func (f *aggregateFold) finish(_ *draws, emit func(*stepOutput, value)) {
 	f.sums.all(func(key string, n uint64) { emit(f.step.main, value{key: key, n: n}) })
 }
 
-func (f *aggregateFold) check(any) error { return nil } // it puts all out
-
 // A sinkFold is that of a sink.
 type sinkFold struct {
+	stateless
 	written history
 }
 
@@ -210,9 +209,6 @@ func (f *sinkFold) take(v value, _ *draws, _ func(*stepOutput, value)) error {
 	f.written = append(f.written, writtenMoment(v.item))
 	return nil
 }
-
-func (f *sinkFold) tick(int64, *draws, func(*stepOutput, value)) {}
-func (f *sinkFold) finish(*draws, func(*stepOutput, value))      {}
 
 func (f *sinkFold) check(part any) error {
 	w, ok := part.(*writer)
@@ -301,9 +297,7 @@ func (f *groupFold) emit(from *stepOutput, v value) {
 		if c.key != noKey {
 			row.Key(c.key.hash(v.item))
 		}
-		if err := row.Emit(); err != nil && f.err == nil {
-			f.err = err
-		}
+		f.err = cmp.Or(f.err, row.Emit())
 	}
 }
 
@@ -366,9 +360,7 @@ func (f *groupFold) advance(at int64) {
 		at = ended
 	}
 	for _, st := range f.steps() {
-		if r, ok := f.folds[st].(interface {
-			watermark(at int64, emit func(*stepOutput, value))
-		}); ok {
+		if r, ok := f.folds[st].(timedFold); ok {
 			r.watermark(at, f.emit)
 		}
 		if r, ok := f.folds[st].(*expiryFold); ok && r.clocked && told == over { // its results come until its input ends

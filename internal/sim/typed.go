@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -28,12 +29,7 @@ const (
 var Forms = []string{Rows, Fused, Isolated, Mixed}
 
 // FormName returns the name of a form: "rows" for Rows, else the form itself.
-func FormName(form string) string {
-	if form == Rows {
-		return "rows"
-	}
-	return form
-}
+func FormName(form string) string { return cmp.Or(form, "rows") }
 
 // FormNamed returns the form of a name that FormName returns.
 func FormNamed(name string) (string, error) {
@@ -160,11 +156,7 @@ func (k keyKind) hash(v item) uint64 {
 }
 
 func keyHash[K any](key K) uint64 {
-	c, err := codec.KeyOf[K]()
-	if err != nil {
-		panic(err) // the types of keys are listed above
-	}
-	return tuple.Hash(c.Append(nil, &key))
+	return tuple.Hash(must(codec.KeyOf[K]()).Append(nil, &key)) // the types of keys are listed above
 }
 
 // A flow is a stream of items in a shape that is being declared.
@@ -190,6 +182,29 @@ func (k *typed) step(name string, kind valueKind) *step {
 	st := &step{name: name}
 	st.main = &stepOutput{step: st, name: name, kind: kind}
 	k.steps = append(k.steps, st)
+	return st
+}
+
+// reader adds a step that reads a flow.
+func (k *typed) reader(name string, kind valueKind, in flow) *step {
+	st := k.step(name, kind)
+	st.port(in.readings())
+	return st
+}
+
+// keyed adds a step of so many tasks that reads a flow by a short key, and returns the stream to declare it on.
+func (k *typed) keyed(name string, kind valueKind, tasks int, in flow) (*step, stream.Stream[item]) {
+	in = in.by(byShort).through()
+	st := k.reader(name, kind, in)
+	st.tasks = tasks
+	return st, in.s
+}
+
+// mapper adds a step that makes an item of each value that it reads.
+func (k *typed) mapper(name string, kind valueKind, from []reading, of func(value) item) *step {
+	st := k.step(name, kind)
+	st.port(from)
+	st.fold = func(msgid.Alias) stepFold { return mapFold{step: st, of: of} }
 	return st
 }
 
@@ -251,9 +266,7 @@ type deadFlow struct {
 
 // side is a side output of the step.
 func (f flow) side(name string) flow {
-	o := &stepOutput{step: f.step, name: name, kind: itemValue}
-	f.step.sides = append(f.step.sides, o)
-	f.s, f.outs = stream.Side(f.s, tags[name]), []*stepOutput{o}
+	f.s, f.outs = stream.Side(f.s, tags[name]), []*stepOutput{f.step.side(name, itemValue)}
 	f.step = nil
 	return f
 }
@@ -307,8 +320,7 @@ func (f flow) add(p *pass) flow {
 	k.added++
 	name := fmt.Sprintf("%s%d", p.name, k.added)
 	s := p.declare(k, f.s, name)
-	st := k.step(name, itemValue)
-	st.ports = []*port{{from: f.readings()}}
+	st := k.reader(name, itemValue, f)
 	st.fold = func(msgid.Alias) stepFold { return passFold{step: st, pass: p} }
 	return k.flowOf(st, s)
 }
@@ -334,6 +346,13 @@ func (f flow) read() stream.Stream[item] {
 // port adds a port to a step.
 func (st *step) port(from []reading) {
 	st.ports = append(st.ports, &port{number: len(st.ports), from: from})
+}
+
+// side adds a side output to a step.
+func (st *step) side(name string, kind valueKind) *stepOutput {
+	o := &stepOutput{step: st, name: name, kind: kind}
+	st.sides = append(st.sides, o)
+	return o
 }
 
 // from begins with a source of roots.
@@ -407,11 +426,7 @@ func keyedInput[P any](f flow, take func(P, *stream.Context, item, func(item)) e
 // try adds a step without state that may fail: a TryMap.
 func (k *typed) try(name string, in flow) flow {
 	in = in.through()
-	st := k.step(name, itemValue)
-	st.port(in.readings())
-	st.fold = func(msgid.Alias) stepFold {
-		return mapFold{step: st, of: func(v value) value { return value{item: tried(v.item)} }}
-	}
+	st := k.mapper(name, itemValue, in.readings(), func(v value) item { return tried(v.item) })
 	return k.flowOf(st, stream.TryMap(in.read(), name, func(_ context.Context, v item) (item, error) {
 		if st.fails && k.w.poisons(st.name, k.running.id, v.Root) {
 			return item{}, k.w.poisoned(k.running.id, v.Root, k.running.plan.Operator)
@@ -425,25 +440,14 @@ func tried(v item) item { v.Value += 7; return v }
 // aggregate adds an aggregation by a short key, and a step that makes items of its results. If every is not 0, results
 // that have changed are put out on that interval.
 func (k *typed) aggregate(name string, tasks int, every time.Duration, in flow) flow {
-	in = in.by(byShort).through()
-	st := k.step(name, entryValue)
-	st.tasks = tasks
-	st.port(in.readings())
+	st, s := k.keyed(name, entryValue, tasks, in)
 	st.fold = func(msgid.Alias) stepFold { return &aggregateFold{step: st, ticks: every > 0} }
-	keyed := stream.KeyBy(in.s, shortKey)
+	keyed := stream.KeyBy(s, shortKey)
 	if every > 0 {
 		keyed = keyed.Every(every)
 	}
 	entries := stream.Aggregate(keyed, name, func(acc *uint64, v item) { *acc = aggregated(*acc, v) }).Parallel(tasks)
-	if k.isolate() {
-		entries.Isolate()
-	}
-	made := k.step(name+"_items", itemValue)
-	made.port([]reading{{from: st.main}})
-	made.fold = func(msgid.Alias) stepFold {
-		return mapFold{step: made, of: func(v value) value { return value{item: itemOf(v.key, v.n)} }}
-	}
-	return k.flowOf(made, stream.Map(entries, made.name, func(e stream.Entry[string, uint64]) item { return itemOf(e.Key, e.Value) }))
+	return k.entryItems(st, entries)
 }
 
 func aggregated(acc uint64, v item) uint64 { return acc*31 + v.Value&0xffff + 1 }
@@ -451,16 +455,12 @@ func aggregated(acc uint64, v item) uint64 { return acc*31 + v.Value&0xffff + 1 
 // morgue reads dead letters, and ends in a sink.
 func (k *typed) morgue(name string, dead ...deadFlow) {
 	var streams []stream.Stream[stream.Dead[item]]
-	st := k.step(name, itemValue)
-	p := &port{}
+	var from []reading
 	for _, d := range dead {
 		streams = append(streams, d.s)
-		p.from = append(p.from, reading{from: d.out})
+		from = append(from, reading{from: d.out})
 	}
-	st.ports = []*port{p}
-	st.fold = func(msgid.Alias) stepFold {
-		return mapFold{step: st, of: func(v value) value { return value{item: buried(v.item, v.id, v.reason)} }}
-	}
+	st := k.mapper(name, itemValue, from, func(v value) item { return buried(v.item, v.id, v.reason) })
 	s := stream.Map(stream.Merge(streams...), name, func(d stream.Dead[item]) item {
 		if !d.Value.intact() {
 			k.w.violate("I3", "dead letter %s: its value %q has the pad %x", d.ID, d.Value.Root, d.Value.Pad)
@@ -477,13 +477,10 @@ func buried(v item, id, reason string) item {
 // to ends a flow in a sink.
 func (k *typed) to(name string, l *logic, in flow) sinkStep {
 	in = in.through()
-	st := k.step(name, itemValue)
-	st.port(in.readings())
+	st := k.reader(name, itemValue, in)
 	st.fold = func(msgid.Alias) stepFold { return &sinkFold{} }
 	s := in.read()
-	switch in.key {
-	case noKey:
-	default: // To reads no stream by key: a step that does comes before it
+	if in.key != noKey { // To reads no stream by key: a step that does comes before it
 		panic("sim: sink " + name + " reads by key")
 	}
 	out := stream.To(s, name, stream.Sink[item](rootSink{k, st, l}))

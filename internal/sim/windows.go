@@ -38,8 +38,7 @@ func itemTime(v item) time.Time {
 // clock adds a step that assigns event time.
 func (k *typed) clock(name string, in flow) flow {
 	in = in.through()
-	st := k.step(name, itemValue)
-	st.port(in.readings())
+	st := k.reader(name, itemValue, in)
 	st.assigns = true
 	st.fold = func(msgid.Alias) stepFold { return &clockFold{step: st, last: none, first: none} }
 	return k.flowOf(st, stream.AssignTime(in.read(), name, itemTime, itemLate))
@@ -125,26 +124,25 @@ var aggregatedRunning = stream.Aggregation[item, running, uint64]{
 // windows adds an aggregation by a short key and by windows, and a step that makes items of its results. Late is the items that
 // came when their window was closed.
 func (k *typed) windows(name string, tasks int, of division, in flow) (results, late flow) {
-	in = in.by(byShort).through()
-	st := k.step(name, windowValue)
-	st.tasks = tasks
-	st.port(in.readings())
+	st, s := k.keyed(name, windowValue, tasks, in)
 	st.fold = func(msgid.Alias) stepFold { return of.fold(st) }
-	windows := stream.Window(stream.KeyBy(in.s.TimeBy(itemTime), shortKey), of.windows)
+	windows := stream.Window(stream.KeyBy(s.TimeBy(itemTime), shortKey), of.windows)
 	if st.closes = k.w.scenario.idleAfter() > 0 && k.w.scenario.Seed/2%2 == 0; st.closes {
 		windows = windows.CloseIdle()
 	}
 	sums := stream.AggregateWindow(windows, name, aggregatedRunning).Parallel(tasks)
+	return k.resultItems(st, sums), flow{k: k, s: stream.Late[item](sums), outs: []*stepOutput{st.side("late", itemValue)}}
+}
+
+// resultItems adds a step that makes items of the results of windows.
+func (k *typed) resultItems(st *step, sums stream.Stream[stream.Result[string, uint64]]) flow {
 	if k.isolate() {
 		sums.Isolate()
 	}
-	side := &stepOutput{step: st, name: "late", kind: itemValue}
-	st.sides = append(st.sides, side)
-	made := k.itemsOf(name+"_items", st.main, resulted)
-	items := stream.Map(sums, made.name, func(r stream.Result[string, uint64]) item {
+	made := k.mapper(st.name+"_items", itemValue, []reading{{from: st.main}}, func(v value) item { return resulted(v.key, v.start, v.end, v.n) })
+	return k.flowOf(made, stream.Map(sums, made.name, func(r stream.Result[string, uint64]) item {
 		return resulted(r.Key, r.Start.UnixNano(), r.End.UnixNano(), r.Value)
-	})
-	return k.flowOf(made, items), flow{k: k, s: stream.Late[item](sums), outs: []*stepOutput{side}}
+	}))
 }
 
 // resulted makes an item of a result. It happened at the end of the window.
@@ -154,8 +152,7 @@ func resulted(key string, start, end int64, n uint64) item {
 
 // punctual reads a stream on which nothing may come: results that are late for the windows behind them.
 func (k *typed) punctual(name string, in flow) {
-	st := k.step(name, itemValue)
-	st.port(in.readings())
+	st := k.reader(name, itemValue, in)
 	st.fold = func(msgid.Alias) stepFold { return punctualFold{step: st, idle: k.w.scenario.idleAfter() > 0} }
 	k.to(name+"_out", sink, k.flowOf(st, stream.Map(in.s, name, changed)))
 }

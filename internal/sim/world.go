@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -74,7 +75,6 @@ type slot struct {
 	opening   bool
 	last      msgid.Incarnation
 	position  []byte // of a spout without a log
-	totals    recovery.Counters
 	panics    task.Panics
 	program   program   // that its next incarnation runs
 	trial     *trial    // on which that begins, unless it is passed
@@ -271,7 +271,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 	}
 	set := w.scenario.Settings
 	cfg := task.Config{
-		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.factory()), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
+		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.machine), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
 		Now: w.clock, Quiesce: func() uint64 { return w.deploy.quiesce }, Trial: in.onTrial,
 		Rand: w.luck.Uint64, Panics: &s.panics,
 		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
@@ -294,11 +294,9 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		return nil, err
 	}
 	in.core = core
-	if s.position != nil {
-		if src := sourceOf(in); src != nil {
-			if err := src.Seek(s.position); err != nil {
-				return nil, err
-			}
+	if src := sourceOf(in); src != nil && s.position != nil {
+		if err := src.Seek(s.position); err != nil {
+			return nil, err
 		}
 	}
 	if err := w.join(in); err != nil {
@@ -314,42 +312,27 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 // errGone ends the tries of a writer whose task is gone.
 var errGone = errors.New("sim: the task is gone")
 
-// factory returns the strategy's machines, with a bug of theirs if one is planted.
-func (w *World) factory() recovery.Factory {
+// machine makes a machine of the strategy, with a bug if one is planted in it or around it.
+func (w *World) machine(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
 	bug := w.scenario.Bug
+	switch bug {
+	case DriftDeadlock:
+		return w.stubborn(cfg, h)
+	case WideWindow:
+		cfg.Window *= 2
+	}
+	m, err := recovery.Planted(w.strategy.New, bug)(cfg, h)
 	switch {
 	case bug == LocalUnrecorded:
-		return func(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
-			m, err := w.strategy.New(cfg, h)
-			return forgetful{m}, err
-		}
-	case bug == TimerUnrecorded:
-		return func(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
-			m, err := w.strategy.New(cfg, h)
-			return &careless{Machine: m}, err
-		}
+		m = forgetful{m, recovery.DeterminantLocal}
 	case bug == IdleUnrecorded:
-		return func(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
-			m, err := w.strategy.New(cfg, h)
-			return timeless{m}, err
-		}
-	case bug == WatermarkEarly:
-		return func(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
-			m, err := w.strategy.New(cfg, h)
-			if h.Incarnation > 1 {
-				m = hasty{m}
-			}
-			return m, err
-		}
-	case bug == DriftDeadlock:
-		return w.stubborn
-	case bug == WideWindow:
-		return func(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
-			cfg.Window *= 2
-			return w.strategy.New(cfg, h)
-		}
+		m = forgetful{m, recovery.DeterminantIdle}
+	case bug == TimerUnrecorded:
+		m = &careless{Machine: m}
+	case bug == WatermarkEarly && h.Incarnation > 1:
+		m = hasty{m}
 	}
-	return recovery.Planted(w.strategy.New, bug)
+	return m, err
 }
 
 // meanwhile performs other steps while a task waits for its log.
@@ -374,14 +357,8 @@ func (w *World) bury(in *instance) {
 	in.dead = true
 	_ = in.endpoint.Leave()
 	s := w.slots[in.task.Number]
-	s.totals.Add(in.core.Status().Counters)
 	w.result.count(in)
-	for i, a := range w.alive {
-		if a == in {
-			w.alive = append(w.alive[:i:i], w.alive[i+1:]...)
-			break
-		}
-	}
+	w.alive = slices.DeleteFunc(slices.Clone(w.alive), func(a *instance) bool { return a == in })
 	if src := sourceOf(in); src != nil && in.writer == nil {
 		s.position = src.Position(nil)
 	}
@@ -402,9 +379,7 @@ func (w *World) ended(in *instance, err error) {
 	var back *recovery.RollbackError
 	var panicked *bolt.PanicError
 	switch {
-	case w.rejects(in, err):
-		w.kill(in, err.Error())
-	case errors.Is(err, errGone), errors.As(err, &back):
+	case w.rejects(in, err), errors.Is(err, errGone), errors.As(err, &back):
 		w.kill(in, err.Error())
 	case errors.Is(err, checkpoint.ErrFenced):
 		w.result.Fenced++
@@ -438,9 +413,7 @@ func (w *World) ended(in *instance, err error) {
 // permanent records an error that a restart cannot cure. Such an error is right when the log has lost records that the task
 // needs, and when an operator is secretly nondeterministic; else it is a violation.
 func (w *World) permanent(t *topology.Task, err error) {
-	var diverged *recovery.DivergedError
-	var replay *recovery.ReplayError
-	if w.justified(t, err) || w.shape.secret && (errors.As(err, &diverged) || errors.As(err, &replay)) {
+	if w.justified(t, err) || w.shape.secret && diverges(err) {
 		w.result.refuse("%v: %v", t.Alias, err)
 		return
 	}
@@ -560,14 +533,11 @@ func (w *World) outage() error {
 }
 
 // panics panics now and then.
-func (w *World) panics(msgid.Alias) {
+func (w *World) panics() {
 	if w.faulty && w.has(Panic) && w.luck.IntN(500) == 0 {
 		panic(errPanic)
 	}
 }
-
-// reached records a root at a sink.
-func (w *World) reached(_ msgid.Alias, root string) { w.arrived[root]++ }
 
 // effect makes a batch of a transactional sink visible outside.
 func (w *World) effect(alias msgid.Alias, batch uint64, items history) {
@@ -575,22 +545,10 @@ func (w *World) effect(alias msgid.Alias, batch uint64, items history) {
 		w.effects[alias] = map[uint64]history{}
 	}
 	old, again := w.effects[alias][batch]
-	if again && w.result.Cuts == 0 && !w.damaged && !equal(old, items) {
+	if again && w.result.Cuts == 0 && !w.damaged && !slices.EqualFunc(old, items, same) {
 		w.violate("I1", "%v commits batch %d with other contents than before", alias, batch)
 	}
 	w.effects[alias][batch] = append(history(nil), items...)
-}
-
-func equal(a, b history) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if !same(a[i], b[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 func same(a, b moment) bool {

@@ -29,10 +29,15 @@ type entry struct {
 	revision uint64
 	gone     bool
 	claim    lease.Claim     // of lease and epoch
-	record   *cluster.Record // of a topology
+	record   *cluster.Record // of a topology; nil if it is gone
 	host     *cluster.Host   // of a supervisor
 	expires  time.Duration   // 0: never
 	by       uint64          // the epoch of its writer
+}
+
+// ofTopology returns the entry as the readers of a topology's key see it.
+func (e entry) ofTopology(key string) cluster.Change {
+	return cluster.Change{Name: strings.TrimPrefix(key, recordKey), Record: e.record, Revision: e.revision}
 }
 
 type change struct {
@@ -132,8 +137,8 @@ func (b *bucket) hint(key string) {
 // records returns the topologies, oldest first. Those of other processes do not share what the writer may change.
 func (b *bucket) records() (all []cluster.Change) {
 	for key, e := range b.keys {
-		if name, ok := strings.CutPrefix(key, recordKey); ok && !e.gone {
-			all = append(all, cluster.Change{Name: name, Record: e.record, Revision: e.revision})
+		if strings.HasPrefix(key, recordKey) && !e.gone {
+			all = append(all, e.ofTopology(key))
 		}
 	}
 	slices.SortFunc(all, func(a, b cluster.Change) int { return cmp.Compare(a.Revision, b.Revision) })
@@ -151,14 +156,7 @@ func (b *bucket) hosts() (all []cluster.Host) {
 }
 
 // topology returns the newest entry of a topology's key.
-func (b *bucket) topology(key string) cluster.Change {
-	e := b.keys[key]
-	c := cluster.Change{Name: strings.TrimPrefix(key, recordKey), Revision: e.revision}
-	if !e.gone {
-		c.Record = e.record
-	}
-	return c
-}
+func (b *bucket) topology(key string) cluster.Change { return b.keys[key].ofTopology(key) }
 
 // newer returns the entries of topologies from a revision on, as a replica has them that lacks the newest ones, and the
 // revision to go on from.
@@ -172,12 +170,8 @@ func (b *bucket) newer(from, lacks uint64) (all []cluster.Change, next uint64) {
 		if before, lagging := older[key]; lagging {
 			e = before
 		}
-		if name, ok := strings.CutPrefix(key, recordKey); ok && e.revision >= from {
-			c := cluster.Change{Name: name, Revision: e.revision}
-			if !e.gone {
-				c.Record = e.record
-			}
-			all = append(all, c)
+		if strings.HasPrefix(key, recordKey) && e.revision >= from {
+			all = append(all, e.ofTopology(key))
 		}
 	}
 	slices.SortFunc(all, func(a, b cluster.Change) int { return cmp.Compare(a.Revision, b.Revision) })

@@ -40,7 +40,7 @@ type saved struct {
 // A login is a worker's credentials: the tasks that nimbus has given it.
 type login struct {
 	core.Login
-	granted map[msgid.Alias]bool
+	granted []msgid.Alias
 }
 
 func newHost(w *World, name string) *host {
@@ -316,14 +316,9 @@ func (s *supervisor) newManager(slot cluster.WorkerSlot) *manager {
 
 // adopt takes over the workers of an earlier run.
 func (s *supervisor) adopt() {
-	slots := map[cluster.WorkerSlot]bool{}
-	for slot := range s.host.saved {
-		slots[slot] = true
-	}
-	for slot := range s.host.logins {
-		slots[slot] = true
-	}
-	for _, slot := range slices.SortedFunc(maps.Keys(slots), core.Compare) {
+	slots := slices.AppendSeq(slices.Collect(maps.Keys(s.host.saved)), maps.Keys(s.host.logins))
+	slices.SortFunc(slots, core.Compare)
+	for _, slot := range slices.Compact(slots) {
 		m := s.newManager(slot)
 		if f, ok := s.host.saved[slot]; ok {
 			m.adopt(f)
@@ -405,14 +400,14 @@ func (m slotEnv) Prepare(w *core.Desired) {
 	m.after(m.w.between(2*time.Millisecond, 100*time.Millisecond), func() {
 		if !m.node.connected(m.w.now) {
 			p.Err = errUnreachable
-			m.prepared(p, nil)
+			m.prepared(p)
 			return
 		}
 		if l := m.host.logins[m.slot]; !m.w.scenario.Secured || l != nil && l.Covers(w.Tasks(), m.clock()) {
 			if l != nil {
 				p.Login = &l.Login
 			}
-			m.prepared(p, l)
+			m.prepared(p)
 			return
 		}
 		m.ask(p, w)
@@ -431,11 +426,11 @@ func (m *manager) ask(p core.Prepared, w *core.Desired) {
 			m.host.logins[m.slot] = l
 			p.Login = &l.Login
 		}
-		m.prepared(p, l)
+		m.prepared(p)
 	})
 }
 
-func (m *manager) prepared(p core.Prepared, _ *login) {
+func (m *manager) prepared(p core.Prepared) {
 	if !m.ended {
 		m.core.Prepared(m.clock(), p)
 		m.step()
@@ -455,11 +450,8 @@ func (t *term) issue(slot cluster.WorkerSlot, w *core.Desired, asked time.Time) 
 		return nil, err
 	}
 	t.w.oracle.granted(t, slot, tasks)
-	l := &login{granted: map[msgid.Alias]bool{}}
+	l := &login{granted: slices.Clone(tasks)}
 	l.Issued, l.Tasks = asked, core.Names(tasks)
-	for _, alias := range tasks {
-		l.granted[alias] = true
-	}
 	return l, nil
 }
 

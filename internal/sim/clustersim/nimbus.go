@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -566,12 +567,8 @@ func (t *term) restoreLog(i cluster.Instance) {
 
 // sweep passes the list of existing logs to the loop.
 func (t *term) sweep() {
-	call(&t.proc, 0, func() (found []cluster.Instance, _ error) {
-		for i := range t.w.logs {
-			found = append(found, i)
-		}
-		slices.Sort(found)
-		return found, nil
+	call(&t.proc, 0, func() ([]cluster.Instance, error) {
+		return slices.Sorted(maps.Keys(t.w.logs)), nil
 	}, func(found []cluster.Instance, err error) {
 		if err == nil {
 			t.swept = t.w.now

@@ -81,11 +81,7 @@ func (o *oracle) write(key string, e *entry) {
 	if !topology {
 		return
 	}
-	before := w.bucket.keys[key]
-	var was *cluster.Record
-	if !before.gone {
-		was = before.record
-	}
+	was := w.bucket.keys[key].record
 	if e.gone {
 		o.removed(name, was)
 		return
@@ -270,7 +266,7 @@ func (o *oracle) granted(t *term, slot cluster.WorkerSlot, tasks []msgid.Alias) 
 		return // it may lead until its next renewal: see onlyLeader
 	}
 	r := o.w.bucket.keys[recordKey+slot.Instance.Name()].record
-	if o.w.bucket.keys[recordKey+slot.Instance.Name()].gone || r == nil || r.Instance != slot.Instance {
+	if r == nil || r.Instance != slot.Instance {
 		o.w.violate("I10", "epoch %d gives worker %s permissions, but there is no such topology", t.epoch, slot)
 		return
 	}

@@ -38,11 +38,7 @@ func (t *trace) add(now time.Duration, who, format string, args ...any) {
 // last returns the last lines, oldest first.
 func (t *trace) last() string {
 	var b strings.Builder
-	from := uint64(0)
-	if t.n > traceLines {
-		from = t.n - traceLines
-	}
-	for i := from; i < t.n; i++ {
+	for i := t.n - min(t.n, traceLines); i < t.n; i++ {
 		l := &t.lines[i%traceLines]
 		text := fmt.Sprintf(l.format, l.args...)
 		if len(text) > 400 {

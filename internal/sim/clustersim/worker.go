@@ -1,6 +1,7 @@
 package clustersim
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -42,7 +43,7 @@ type worker struct {
 	core    *core.Core
 	wakes   timer
 	members map[msgid.Alias]*member
-	granted map[msgid.Alias]bool // nil: all
+	login   *login // nil: none
 
 	active   bool
 	quiesce  uint64
@@ -70,16 +71,10 @@ func newWorker(h *host, slot cluster.WorkerSlot, r *cluster.Record, a *cluster.A
 	name := fmt.Sprintf("worker %d in %s", h.w.pids, slot)
 	wk := &worker{
 		proc: proc{w: h.w, name: name, node: &node{name: name, below: h.node}, skew: h.skew()},
-		host: h, slot: slot, pid: h.w.pids, spec: &r.Spec, program: r.Artefact.SHA256, first: a, members: map[msgid.Alias]*member{},
+		host: h, slot: slot, pid: h.w.pids, spec: &r.Spec, program: r.Artefact.SHA256, first: a, login: l, members: map[msgid.Alias]*member{},
 	}
 	wk.stubborn = h.w.faulty && h.w.has(Stubborn) && h.w.chance(4)
 	wk.limit, wk.failsAt = behaviour(r)
-	if h.w.scenario.Secured {
-		wk.granted = map[msgid.Alias]bool{}
-		if l != nil {
-			wk.granted = l.granted
-		}
-	}
 	return wk
 }
 
@@ -130,26 +125,14 @@ func (wk *worker) step() {
 // assigned takes an assignment, with a login if it brings one.
 func (wk *worker) assigned(a *cluster.Assignment, l *login) {
 	if wk.w.bug(OldAssignment) {
-		wk.core = wk.again(a)
+		forged := *a // the core is to take it for no older than its own
+		forged.Revision = max(a.Revision, wk.core.Assignment().Revision)
+		_, _ = wk.core.Assign(&forged)
 	} else if ok, err := wk.core.Assign(a); !ok || err != nil {
 		return
 	}
-	if l != nil && wk.granted != nil {
-		wk.granted = l.granted
-	}
+	wk.login = cmp.Or(l, wk.login)
 	wk.step()
-}
-
-// again returns a core that does not compare an assignment with the one before.
-func (wk *worker) again(a *cluster.Assignment) *core.Core {
-	if a.Revision >= wk.core.Assignment().Revision {
-		_, _ = wk.core.Assign(a)
-		return wk.core
-	}
-	forged := *a
-	forged.Revision = wk.core.Assignment().Revision
-	_, _ = wk.core.Assign(&forged)
-	return wk.core
 }
 
 // terminate asks the process to end.
@@ -269,12 +252,15 @@ func (wk workerEnv) Leave(alias msgid.Alias) {
 	wk.after(wk.w.between(time.Millisecond, 60*time.Millisecond), func() { wk.worker.over(m, false) })
 }
 
-func (wk workerEnv) Left(alias msgid.Alias)   { delete(wk.members, alias) }
-func (wk workerEnv) Failed(msgid.Alias)       {}
-func (wk workerEnv) Stuck(msgid.Alias)        {}
-func (wk workerEnv) Settled(revision uint64)  { wk.worker.revision = revision }
-func (wk workerEnv) Heartbeat()               { wk.after(0, wk.worker.heartbeat) }
-func (wk *worker) permits(a msgid.Alias) bool { return wk.granted == nil || wk.granted[a] }
+func (wk workerEnv) Left(alias msgid.Alias)  { delete(wk.members, alias) }
+func (wk workerEnv) Failed(msgid.Alias)      {}
+func (wk workerEnv) Stuck(msgid.Alias)       {}
+func (wk workerEnv) Settled(revision uint64) { wk.worker.revision = revision }
+func (wk workerEnv) Heartbeat()              { wk.after(0, wk.worker.heartbeat) }
+
+func (wk *worker) permits(a msgid.Alias) bool {
+	return !wk.w.scenario.Secured || wk.login != nil && slices.Contains(wk.login.granted, a)
+}
 
 // over ends a member.
 func (wk *worker) over(m *member, fenced bool) {
@@ -290,16 +276,12 @@ func (wk *worker) over(m *member, fenced bool) {
 
 // beginTask begins the next incarnation of a task in its log, and tries again until that is done.
 func (wk *worker) beginTask(m *member) {
-	begun := uint64(0) // by its id the log stores a message once
 	before := wk.w.incarnation(wk.slot.Instance, m.alias)
-	call(&wk.proc, 0, func() (_ uint64, err error) {
+	call(&wk.proc, 0, func() (uint64, error) {
 		if !wk.permits(m.alias) {
 			return 0, errDenied
 		}
-		if begun == 0 {
-			begun, err = wk.w.beginTask(wk.slot.Instance, m.alias, before)
-		}
-		return begun, err
+		return wk.w.beginTask(wk.slot.Instance, m.alias, before)
 	}, func(incarnation uint64, err error) {
 		switch {
 		case m.over:
@@ -375,7 +357,7 @@ func (wk *worker) progressed(m *member) {
 
 // running returns the tasks that a worker runs, sorted by name.
 func (wk *worker) running() (all []string) {
-	for _, alias := range slices.SortedFunc(maps.Keys(wk.members), func(a, b msgid.Alias) int { return compareAlias(a, b) }) {
+	for _, alias := range slices.SortedFunc(maps.Keys(wk.members), compareAlias) {
 		if m := wk.members[alias]; !m.over && m.incarnation > 0 {
 			all = append(all, alias.String())
 		}

@@ -189,11 +189,6 @@ func (w *World) send(from, to *node, arrive func()) {
 	if to != nil && w.faulty && w.has(Duplicate) && w.chance(40) { // requests to NATS are repeated by who sends them
 		copies = 2
 	}
-	w.carry(from, to, copies, arrive)
-}
-
-// carry brings so many copies of a message to their receiver.
-func (w *World) carry(from, to *node, copies int, arrive func()) {
 	power := w.result.PowerCuts
 	for copy := range copies {
 		delay := w.latency()

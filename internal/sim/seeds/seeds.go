@@ -120,15 +120,12 @@ func (n Names) Parse(text string) (set uint64, err error) {
 	case "all":
 		return 1<<len(n) - 1, nil
 	}
-next:
 	for name := range strings.SplitSeq(text, ",") {
-		for i, known := range n {
-			if name == known {
-				set |= 1 << i
-				continue next
-			}
+		i := slices.Index(n, name)
+		if i < 0 {
+			return 0, fmt.Errorf("no fault is called %q: there are %s", name, strings.Join(n, ", "))
 		}
-		return 0, fmt.Errorf("no fault is called %q: there are %s", name, strings.Join(n, ", "))
+		set |= 1 << i
 	}
 	return set, nil
 }
