@@ -3,7 +3,6 @@ package checkpointtest
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/msgid"
@@ -33,19 +32,16 @@ type Flaky struct {
 	// Deaf is how many of the next readings get no answer.
 	Deaf int
 
-	mu   sync.Mutex
 	late func()
 }
 
 // Append implements checkpoint.Log.
 func (f *Flaky) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.Pos, data []byte) (checkpoint.Pos, error) {
 	f.arrive()
-	f.mu.Lock()
 	fate := Fine
 	if len(f.Fates) > 0 {
 		fate, f.Fates = f.Fates[0], f.Fates[1:]
 	}
-	f.mu.Unlock()
 	do := func(data []byte) (checkpoint.Pos, error) { return f.Log.Append(ctx, alias, expect, data) }
 	switch fate {
 	case Lost:
@@ -53,9 +49,7 @@ func (f *Flaky) Append(ctx context.Context, alias msgid.Alias, expect checkpoint
 	case Dropped:
 	case Late:
 		kept := append([]byte(nil), data...)
-		f.mu.Lock()
 		f.late = func() { _, _ = do(kept) }
-		f.mu.Unlock()
 	case Full:
 		return 0, fmt.Errorf("flaky: %w", checkpoint.ErrFull)
 	default:
@@ -102,11 +96,8 @@ func (f *Flaky) Settled(context.Context, msgid.Alias) (checkpoint.Pos, error) { 
 
 // arrive lets a late append arrive.
 func (f *Flaky) arrive() {
-	f.mu.Lock()
-	late := f.late
-	f.late = nil
-	f.mu.Unlock()
-	if late != nil {
+	if late := f.late; late != nil {
+		f.late = nil
 		late()
 	}
 }

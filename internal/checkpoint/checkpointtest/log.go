@@ -20,6 +20,13 @@ type Subject struct {
 	Vanish func()
 }
 
+// needVanish skips a test in which the log vanishes, unless it can.
+func (s Subject) needVanish(t *testing.T) {
+	if s.Vanish == nil {
+		t.Skip("this log cannot vanish")
+	}
+}
+
 // A Factory makes a subject, and arranges its end with t.Cleanup.
 type Factory func(t testing.TB) Subject
 
@@ -242,9 +249,7 @@ func concurrent(t *testing.T, s Subject) {
 	const aliases, n = 6, 40
 	var wg sync.WaitGroup
 	for i := range aliases {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			a := msgid.Alias{Operator: "task", Index: i}
 			pos := checkpoint.Pos(0)
 			for k := range n {
@@ -255,7 +260,7 @@ func concurrent(t *testing.T, s Subject) {
 				}
 				pos = next
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	for i := range aliases {
@@ -275,9 +280,7 @@ func rivals(t *testing.T, s Subject) {
 		var mu sync.Mutex
 		var won []checkpoint.Pos
 		for i := range 5 {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
+			wg.Go(func() {
 				p, err := s.Append(limited(t), count3, pos, fmt.Appendf(nil, "%d", i))
 				mu.Lock()
 				defer mu.Unlock()
@@ -286,7 +289,7 @@ func rivals(t *testing.T, s Subject) {
 				} else if !errors.Is(err, checkpoint.ErrConflict) {
 					t.Errorf("round %d: %v", round, err)
 				}
-			}()
+			})
 		}
 		wg.Wait()
 		if len(won) != 1 {
@@ -310,9 +313,7 @@ func cancelled(t *testing.T, s Subject) {
 }
 
 func vanished(t *testing.T, s Subject) {
-	if s.Vanish == nil {
-		t.Skip("this log cannot vanish")
-	}
+	s.needVanish(t)
 	pos := mustAppend(t, s, count3, 0, "a")
 	s.Vanish()
 	ctx := limited(t)

@@ -30,10 +30,14 @@ func goBack(t *testing.T, s Subject, old []checkpoint.Entry) {
 	}
 	at := checkpoint.Pos(0)
 	for _, e := range old {
-		var err error
-		if at, err = s.Log.Append(limited(t), count3, at, e.Data); err != nil {
-			t.Fatal(err)
-		}
+		at = mustAppend(t, s, count3, at, string(e.Data))
+	}
+}
+
+func mustRebegin(t *testing.T, w *checkpoint.Writer) {
+	t.Helper()
+	if err := w.Rebegin(limited(t)); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -60,9 +64,7 @@ func (v *vanishing) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Ent
 
 // logVanishedTwice: the log vanishes again while the task begins in it again.
 func logVanishedTwice(t *testing.T, s Subject) {
-	if s.Vanish == nil {
-		t.Skip("this log cannot vanish")
-	}
+	s.needVanish(t)
 	log := &vanishing{Log: s.Log, vanish: s.Vanish}
 	w, _ := mustOpen(t, log)
 	mustRecord(t, w, "1")
@@ -77,9 +79,7 @@ func logVanishedTwice(t *testing.T, s Subject) {
 // logVanished: the log is gone while the task lives. It begins again, and can be restored from its next full snapshot on;
 // until then a restart is refused, since the task has consumed inputs that no log holds.
 func logVanished(t *testing.T, s Subject) {
-	if s.Vanish == nil {
-		t.Skip("this log cannot vanish")
-	}
+	s.needVanish(t)
 	w, _ := mustOpen(t, s.Log)
 	mustRecord(t, w, "1")
 	mustUpload(t, w, true, "a")
@@ -89,9 +89,7 @@ func logVanished(t *testing.T, s Subject) {
 	if err := w.Append(limited(t), []byte("3")); !errors.Is(err, checkpoint.ErrGone) {
 		t.Fatalf("append: %v, want ErrGone", err)
 	}
-	if err := w.Rebegin(limited(t)); err != nil {
-		t.Fatal(err)
-	}
+	mustRebegin(t, w)
 	if w.Incarnation() != 1 {
 		t.Fatalf("incarnation %d after Rebegin, want 1", w.Incarnation())
 	}
@@ -117,16 +115,12 @@ func logVanished(t *testing.T, s Subject) {
 // A task that had recorded nothing loses nothing with the log, and can be restored at once. One that had cannot, also if the log is
 // lost once more.
 func nothingLost(t *testing.T, s Subject) {
-	if s.Vanish == nil {
-		t.Skip("this log cannot vanish")
-	}
+	s.needVanish(t)
 	w, _ := mustOpen(t, s.Log)
 	lose := func() {
 		t.Helper()
 		s.Vanish()
-		if err := w.Rebegin(limited(t)); err != nil {
-			t.Fatal(err)
-		}
+		mustRebegin(t, w)
 	}
 	lose()
 	w, h := mustOpen(t, s.Log)
@@ -142,26 +136,19 @@ func nothingLost(t *testing.T, s Subject) {
 
 // Records of before a loss that arrive after the task has begun again do not count: it has replaced what they hold.
 func strays(t *testing.T, s Subject) {
-	if s.Vanish == nil {
-		t.Skip("this log cannot vanish")
-	}
+	s.needVanish(t)
 	w, _ := mustOpen(t, s.Log)
 	mustRecord(t, w, "1")
 	mustUpload(t, w, true, "a", "2")
 	mustRecord(t, w, "3")
 	old := entries(t, s.Log)
 	s.Vanish()
-	if err := w.Rebegin(limited(t)); err != nil {
-		t.Fatal(err)
-	}
+	mustRebegin(t, w)
 	mustUpload(t, w, true, "b", "4")
 	mustRecord(t, w, "5")
 	at := w.Last()
 	for _, e := range old {
-		var err error
-		if at, err = s.Log.Append(limited(t), count3, at, e.Data); err != nil {
-			t.Fatal(err)
-		}
+		at = mustAppend(t, s, count3, at, string(e.Data))
 		h, err := checkpoint.Peek(limited(t), s.Log, count3, small)
 		if err != nil {
 			t.Fatal(err)
@@ -177,17 +164,13 @@ func strays(t *testing.T, s Subject) {
 // cannot be read. The records after it seem to continue those before the loss, but the task has lost what lay between: the number that
 // it skipped shows the break, and a restart is refused until the next full snapshot.
 func hiddenBreak(t *testing.T, s Subject) {
-	if s.Vanish == nil {
-		t.Skip("this log cannot vanish")
-	}
+	s.needVanish(t)
 	w, _ := mustOpen(t, s.Log)
 	mustRecord(t, w, "1")
 	old := entries(t, s.Log)
 	mustUpload(t, w, true, "a")
 	goBack(t, s, old)
-	if err := w.Rebegin(limited(t)); err != nil {
-		t.Fatal(err)
-	}
+	mustRebegin(t, w)
 	begun := w.Last()
 	mustRecord(t, w, "2")
 	for _, byteAt := range []int{0, 5, 20, 1 << 30} {
@@ -204,9 +187,7 @@ func hiddenBreak(t *testing.T, s Subject) {
 // otherPast: the log loses the begin record of the newest incarnation, and the one before, which was only paused, records one more input.
 // The newest finds there all that it had recorded, but what follows is not its past: a restart is refused until its next full snapshot.
 func otherPast(t *testing.T, s Subject) {
-	if s.Vanish == nil {
-		t.Skip("this log cannot vanish")
-	}
+	s.needVanish(t)
 	paused, _ := mustOpen(t, s.Log)
 	mustRecord(t, paused, "1")
 	old := entries(t, s.Log)
@@ -214,9 +195,7 @@ func otherPast(t *testing.T, s Subject) {
 	wantHistory(t, h, nil, []string{"1"})
 	goBack(t, s, old)
 	mustRecord(t, paused, "2 of another past")
-	if err := w.Rebegin(limited(t)); err != nil {
-		t.Fatal(err)
-	}
+	mustRebegin(t, w)
 	mustRecord(t, w, "2")
 	if _, h, err := checkpoint.Open(limited(t), s.Log, count3, small); !errors.Is(err, checkpoint.ErrDamaged) {
 		t.Fatalf("a restart gives %+v, %v, want ErrDamaged", h, err)

@@ -49,9 +49,17 @@ var errGaveUp = errors.New("gave up")
 // small makes small records, so that snapshots take several chunks.
 var small = checkpoint.Options{MaxRecord: 200, Pause: impatient}
 
+// once is small, and gives up after the first try.
+var once = checkpoint.Options{MaxRecord: small.MaxRecord, Pause: func(context.Context, int) error { return errGaveUp }}
+
 func mustOpen(t testing.TB, log checkpoint.Log) (*checkpoint.Writer, *checkpoint.History) {
 	t.Helper()
-	w, h, err := checkpoint.Open(limited(t), log, count3, small)
+	return mustOpenAs(t, log, count3, small)
+}
+
+func mustOpenAs(t testing.TB, log checkpoint.Log, alias msgid.Alias, opt checkpoint.Options) (*checkpoint.Writer, *checkpoint.History) {
+	t.Helper()
+	w, h, err := checkpoint.Open(limited(t), log, alias, opt)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,10 +78,16 @@ func mustRecord(t testing.TB, w *checkpoint.Writer, bodies ...string) {
 // mustUpload uploads a snapshot, and appends one record of determinants after each step.
 func mustUpload(t testing.TB, w *checkpoint.Writer, full bool, data string, determinants ...string) {
 	t.Helper()
-	for u := w.Begin([][]byte{[]byte(data)}, full); ; {
+	mustFinish(t, w, w.Begin([][]byte{[]byte(data)}, full), determinants...)
+}
+
+// mustFinish does so with an upload that is begun.
+func mustFinish(t testing.TB, w *checkpoint.Writer, u *checkpoint.Upload, determinants ...string) {
+	t.Helper()
+	for {
 		done, err := u.Step(limited(t))
 		if err != nil {
-			t.Fatalf("snapshot %.20q: %v", data, err)
+			t.Fatalf("snapshot: %v", err)
 		}
 		if done {
 			mustRecord(t, w, determinants...)
@@ -215,12 +229,7 @@ func givesUp(t *testing.T, s Subject) {
 		alias := count3
 		alias.Index = i
 		f := &Flaky{Log: s.Log}
-		opt := small
-		opt.Pause = func(context.Context, int) error { return errGaveUp }
-		w, _, err := checkpoint.Open(limited(t), f, alias, opt)
-		if err != nil {
-			t.Fatal(err)
-		}
+		w, _ := mustOpenAs(t, f, alias, once)
 		fail := func(call func() error) {
 			t.Helper()
 			f.Fates, f.Deaf = []Fate{fate}, 1
@@ -238,12 +247,13 @@ func givesUp(t *testing.T, s Subject) {
 				if between {
 					mustRecord(t, w, "x")
 				}
+				var err error
 				if done, err = u.Step(limited(t)); err != nil {
 					t.Fatalf("fate %v: step again: %v", fate, err)
 				}
 			}
 			mustUpload(t, w, false, "i")
-			_, h, err := checkpoint.Open(limited(t), readOnly{f}, alias, opt)
+			_, h, err := checkpoint.Open(limited(t), readOnly{f}, alias, once)
 			if err != nil || h.Damaged != 0 {
 				t.Fatalf("fate %v: %+v, %v", fate, h, err)
 			}
@@ -253,7 +263,7 @@ func givesUp(t *testing.T, s Subject) {
 			}
 			wantHistory(t, h, []string{long("f"), "i"}, determinants)
 		}
-		_, h, err := checkpoint.Open(limited(t), f, alias, opt)
+		_, h, err := checkpoint.Open(limited(t), f, alias, once)
 		if err != nil || h.Incarnation != 2 {
 			t.Fatalf("fate %v: %+v, %v", fate, h, err)
 		}
@@ -268,7 +278,6 @@ func fullLog(t *testing.T, s Subject) {
 	if !errors.Is(err, checkpoint.ErrFull) || errors.Is(err, checkpoint.ErrUnknown) {
 		t.Fatalf("append to a full log: %v, want ErrFull for sure", err)
 	}
-	f.Fates = []Fate{Late, Full}
 	f.Fates = []Fate{Dropped, Full}
 	err = w.Append(limited(t), []byte("1"))
 	if !errors.Is(err, checkpoint.ErrFull) || !errors.Is(err, checkpoint.ErrUnknown) {
@@ -392,18 +401,11 @@ func torn(t *testing.T, s Subject) {
 	if _, err := u.Step(limited(t)); !errors.Is(err, checkpoint.ErrAbandoned) {
 		t.Fatalf("step of an abandoned upload: %v", err)
 	}
-	for done, err := false, error(nil); !done; {
-		if done, err = other.Step(limited(t)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	mustFinish(t, w, other)
 	_, h = mustOpen(t, s.Log)
 	wantHistory(t, h, []string{"a", "c"}, []string{"2", "2", "2"})
 
-	fresh, _, err := checkpoint.Open(limited(t), s.Log, msgid.Alias{Operator: "fresh"}, small)
-	if err != nil {
-		t.Fatal(err)
-	}
+	fresh, _ := mustOpenAs(t, s.Log, msgid.Alias{Operator: "fresh"}, small)
 	if _, err := fresh.Begin(nil, false).Step(limited(t)); !errors.Is(err, checkpoint.ErrNeedsFull) {
 		t.Fatalf("an increment without a predecessor: %v, want ErrNeedsFull", err)
 	}
@@ -445,14 +447,13 @@ func damage(t *testing.T, s Subject) {
 	record("6")
 	last := at["determinants 6"]
 
-	whole := func(f *Flaky) ([]string, []string) { return []string{long("G"), long("J")}, []string{"5", "6"} }
 	for name, pos := range at {
 		for _, byteAt := range []int{0, 1, 5, 20, 45, 1 << 30} {
 			f := &Flaky{Log: s.Log, Damage: map[checkpoint.Pos]int{pos: byteAt}}
 			if byteAt > 1000 && pos == last {
 				continue // no trace of it is left
 			}
-			chain, determinants := whole(f)
+			chain, determinants := []string{long("G"), long("J")}, []string{"5", "6"}
 			refused := false
 			switch {
 			case name == "determinants 5", name == "determinants 6":
@@ -518,12 +519,7 @@ func purgeRule(t *testing.T, s Subject) {
 		if err := w.Purge(limited(t)); err != nil {
 			t.Fatal(err)
 		}
-		got := checkpoint.Pos(0)
-		_ = s.Read(limited(t), count3, 0, checkpoint.End, func(e checkpoint.Entry) error {
-			got = e.Pos
-			return checkpoint.ErrStop
-		})
-		if got <= want-1 || got > want+1 && want != 0 {
+		if got := entries(t, s)[0].Pos; got <= want-1 || got > want+1 && want != 0 {
 			t.Fatalf("the log begins at %d, want just after %d", got, want-1)
 		}
 	}
@@ -597,13 +593,8 @@ func purgeAfterRestarts(t *testing.T, s Subject) {
 		if err := w.Purge(limited(t)); err != nil {
 			t.Fatal(err)
 		}
-		kept, oldest := 0, checkpoint.Pos(0)
-		_ = s.Read(limited(t), count3, 0, checkpoint.End, func(e checkpoint.Entry) error {
-			if kept++; oldest == 0 {
-				oldest = e.Pos
-			}
-			return nil
-		})
+		all := entries(t, s)
+		kept, oldest := len(all), all[0].Pos
 		if most := 9 * 8; kept > most {
 			t.Fatalf("after %d restarts the log has %d entries, want %d at most", n, kept, most)
 		}
@@ -619,20 +610,13 @@ func sizes(t *testing.T, s Subject) {
 	for size := 130; size < 290; size += 13 {
 		data := []byte(long("0123456789")[:size])
 		u := w.Begin([][]byte{nil, data[:size/3], {}, data[size/3 : size/3+1], data[size/3+1:], nil}, true)
-		for done, err := false, error(nil); !done; {
-			if done, err = u.Step(limited(t)); err != nil {
-				t.Fatal(err)
-			}
-		}
+		mustFinish(t, w, u)
 		var h *checkpoint.History
 		w, h = mustOpen(t, s.Log)
 		wantHistory(t, h, []string{string(data)}, nil)
 	}
 	most := s.MaxEntry()
-	w, _, err := checkpoint.Open(limited(t), s.Log, count3, checkpoint.Options{MaxRecord: 2 * most}) // more than the log takes
-	if err != nil {
-		t.Fatal(err)
-	}
+	w, _ = mustOpenAs(t, s.Log, count3, checkpoint.Options{MaxRecord: 2 * most}) // more than the log takes
 	mustUpload(t, w, true, strings.Repeat("s", most+1))
 	huge := make([]byte, most)
 	if err := w.Append(limited(t), huge); !errors.Is(err, checkpoint.ErrTooLarge) {
@@ -645,12 +629,7 @@ func sizes(t *testing.T, s Subject) {
 // must be full, since a restore reads no entry before the one in the log.
 func abandoned(t *testing.T, s Subject) {
 	f := &Flaky{Log: s.Log}
-	opt := small
-	opt.Pause = func(context.Context, int) error { return errGaveUp }
-	w, _, err := checkpoint.Open(limited(t), f, count3, opt)
-	if err != nil {
-		t.Fatal(err)
-	}
+	w, _ := mustOpenAs(t, f, count3, once)
 	mustUpload(t, w, true, "a")
 	mustRecord(t, w, "1", "2")
 	u := w.Begin(nil, true)

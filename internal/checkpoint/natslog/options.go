@@ -1,6 +1,7 @@
 package natslog
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -58,12 +59,8 @@ const (
 )
 
 func (o *Options) check() error {
-	if o.Prefix == "" {
-		o.Prefix = DefaultPrefix
-	}
-	if o.Durability == "" {
-		o.Durability = Process
-	}
+	o.Prefix = cmp.Or(o.Prefix, DefaultPrefix)
+	o.Durability = cmp.Or(o.Durability, Process)
 	if o.Timeout <= 0 {
 		o.Timeout = defaultTimeout
 	}
