@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -51,11 +52,7 @@ func (c *Collector) Len() int {
 func (c *Collector) Rows() [][]any {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var tasks []Task
-	for task := range c.tasks {
-		tasks = append(tasks, task)
-	}
-	slices.SortFunc(tasks, func(a, b Task) int {
+	tasks := slices.SortedFunc(maps.Keys(c.tasks), func(a, b Task) int {
 		return cmp.Or(cmp.Compare(a.Topology, b.Topology), cmp.Compare(a.Alias.Operator, b.Alias.Operator),
 			cmp.Compare(a.Alias.Index, b.Alias.Index))
 	})

@@ -116,10 +116,8 @@ func (x *fused) Open(ctx bolt.Context) error {
 	if x.problems != nil {
 		return x.misuse()
 	}
-	if o, ok := x.from.(Opener); ok {
-		if err := o.Open(ctx); err != nil {
-			return err
-		}
+	if err := (wrapped{x.from}).Open(ctx); err != nil {
+		return err
 	}
 	task := ctx.Task()
 	x.in.channel = msgid.Channel{Source: task.Alias, Target: msgid.Alias{Operator: x.steps[0], Index: task.Alias.Index}}
@@ -196,33 +194,20 @@ func (x *fused) Seek(to []byte) error {
 }
 
 // Progress implements Progresser; a source that does not know its progress has none.
-func (x *fused) Progress() (done, total int64) {
-	if p, ok := x.from.(Progresser); ok {
-		return p.Progress()
-	}
-	return 0, 0
-}
+func (x *fused) Progress() (done, total int64) { return wrapped{x.from}.Progress() }
 
 // Lag implements Lagger; a source that does not know its lag has none.
-func (x *fused) Lag() (behind int64, known bool) { return lagOf(x.from) }
+func (x *fused) Lag() (behind int64, known bool) { return wrapped{x.from}.Lag() }
 
 // Hurry implements Pacer.
-func (x *fused) Hurry(on bool) {
-	if p, ok := x.from.(Pacer); ok {
-		p.Hurry(on)
-	}
-}
+func (x *fused) Hurry(on bool) { wrapped{x.from}.Hurry(on) }
 
 // Close implements io.Closer.
 func (x *fused) Close() error {
 	if x.problems != nil {
 		return nil
 	}
-	err := x.bolts.(io.Closer).Close()
-	if c, ok := x.from.(io.Closer); ok {
-		err = errors.Join(err, c.Close())
-	}
-	return err
+	return errors.Join(x.bolts.(io.Closer).Close(), wrapped{x.from}.Close())
 }
 
 // Unwrap implements position.Wrapper.

@@ -28,10 +28,8 @@ func (w wrapped) Progress() (done, total int64) {
 }
 
 // Lag implements Lagger; a spout that does not know its lag has none.
-func (w wrapped) Lag() (behind int64, known bool) { return lagOf(w.Spout) }
-
-func lagOf(s Spout) (behind int64, known bool) {
-	if l, ok := s.(Lagger); ok {
+func (w wrapped) Lag() (behind int64, known bool) {
+	if l, ok := w.Spout.(Lagger); ok {
 		return l.Lag()
 	}
 	return 0, false

@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/strategy"
+	"github.com/askback/askback/topology"
 )
 
 // The time of the recovery protocol passes a millisecond at a time: when there is no other work, and with every
@@ -62,11 +63,7 @@ func (h *Harness) killDue() {
 		if k := h.kills[i]; k.step <= h.steps {
 			h.kills = slices.Delete(h.kills, i, i+1)
 			i--
-			for _, name := range k.tasks {
-				for _, s := range h.find(name) {
-					h.bury(s)
-				}
-			}
+			h.Kill(k.tasks...)
 		}
 	}
 }
@@ -196,17 +193,8 @@ func (h *Harness) rests() bool {
 
 // anyDown reports whether any neighbour of a task is down.
 func (h *Harness) anyDown(s *slot) bool {
-	for _, ch := range s.task.In {
-		if h.tasks[ch.Source.Number].live == nil {
-			return true
-		}
-	}
-	for _, ch := range s.task.Out {
-		if h.tasks[ch.Target.Number].live == nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.task.In, func(ch *topology.Channel) bool { return h.tasks[ch.Source.Number].live == nil }) ||
+		slices.ContainsFunc(s.task.Out, func(ch *topology.Channel) bool { return h.tasks[ch.Target.Number].live == nil })
 }
 
 // covered reports whether a snapshot covers all processed tuples, in a run that rests.
@@ -227,12 +215,7 @@ func (h *Harness) covered() bool {
 
 // done reports whether every task has come to its end.
 func (h *Harness) done() bool {
-	for _, s := range h.tasks {
-		if s.live == nil || !s.live.core.Done() {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(h.tasks, func(s *slot) bool { return s.live == nil || !s.live.core.Done() })
 }
 
 // tick fires the operators' timers that are due. It reports whether there was one.

@@ -126,13 +126,7 @@ func Out[T any](h *Harness, name string, in stream.Stream[T]) *Output[T] {
 // Values returns the values that have reached the sink: those of its first task in the order in which they came, then those
 // of the second, and so on. After Settle each value is there exactly once, after any kills. Values that no snapshot covers
 // yet may come in another order after a kill, where the sink has several inputs or a step draws random numbers.
-func (o *Output[T]) Values() []T {
-	var all []T
-	for _, values := range o.tasks {
-		all = append(all, values...)
-	}
-	return all
-}
+func (o *Output[T]) Values() []T { return slices.Concat(o.tasks...) }
 
 type sink[T any] struct{ to *Output[T] }
 

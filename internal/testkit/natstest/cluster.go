@@ -80,11 +80,7 @@ func ServeThreeOf(t testing.TB, limit int64) *Cluster {
 	for _, m := range c.members {
 		m.Limit = limit
 	}
-	t.Cleanup(func() {
-		for i := range c.Servers {
-			c.Stop(i)
-		}
-	})
+	t.Cleanup(c.stopAll)
 	for i := range c.Servers {
 		c.Start(i)
 	}
@@ -114,6 +110,12 @@ func (c *Cluster) Stop(i int) {
 	if s := c.Servers[i]; s != nil {
 		s.Shutdown()
 		s.WaitForShutdown()
+	}
+}
+
+func (c *Cluster) stopAll() {
+	for i := range c.Servers {
+		c.Stop(i)
 	}
 }
 

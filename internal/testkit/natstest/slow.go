@@ -19,11 +19,7 @@ func ServeSlow(t testing.TB) (*Cluster, *Link) {
 	c := &Cluster{t: t, members: threeMembers(t)}
 	link := &Link{t: t}
 	t.Cleanup(link.close)
-	t.Cleanup(func() {
-		for i := range c.Servers {
-			c.Stop(i)
-		}
-	})
+	t.Cleanup(c.stopAll)
 	var fronts []int
 	for _, m := range c.members {
 		m.Front = link.forward(m.Route)
@@ -39,9 +35,7 @@ func ServeSlow(t testing.TB) (*Cluster, *Link) {
 		}
 		c.launch(i)
 	}
-	for _, s := range c.Servers {
-		Ready(t, s)
-	}
+	Ready(t, c.Servers[:]...)
 	return c, link
 }
 

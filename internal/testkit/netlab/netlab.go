@@ -46,7 +46,7 @@ func New(t testing.TB) *Lab {
 	l.hub = l.id + "-hub"
 	janitor.After(t, dismantle, l.id)
 	t.Cleanup(l.KillAll)
-	l.ip("netns", "add", l.hub)
+	l.run("ip", "netns", "add", l.hub)
 	l.in(l.hub, "link", "add", "bridge", "type", "bridge")
 	l.in(l.hub, "link", "set", "bridge", "up")
 	return l
@@ -76,9 +76,9 @@ func (l *Lab) Host(name string) *Host {
 	l.t.Helper()
 	n := len(l.hosts) + 1
 	h := &Host{lab: l, Name: name, IP: "10.77.0." + strconv.Itoa(n), space: l.id + "-" + name, port: "p" + strconv.Itoa(n)}
-	l.ip("netns", "add", h.space)
+	l.run("ip", "netns", "add", h.space)
 	l.hosts = append(l.hosts, h)
-	l.ip("link", "add", h.port, "netns", l.hub, "type", "veth", "peer", "name", "eth0", "netns", h.space)
+	l.run("ip", "link", "add", h.port, "netns", l.hub, "type", "veth", "peer", "name", "eth0", "netns", h.space)
 	l.in(l.hub, "link", "set", h.port, "master", "bridge", "up")
 	l.in(h.space, "addr", "add", h.IP+"/24", "dev", "eth0")
 	l.in(h.space, "link", "set", "eth0", "up")
@@ -93,16 +93,16 @@ func (l *Lab) KillAll() {
 	}
 }
 
-func (l *Lab) ip(args ...string) {
+func (l *Lab) run(program string, args ...string) {
 	l.t.Helper()
-	if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
-		l.t.Fatalf("ip %s: %v: %s", strings.Join(args, " "), err, bytes.TrimSpace(out))
+	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
+		l.t.Fatalf("%s %s: %v: %s", program, strings.Join(args, " "), err, bytes.TrimSpace(out))
 	}
 }
 
 func (l *Lab) in(space string, args ...string) {
 	l.t.Helper()
-	l.ip(append([]string{"-n", space}, args...)...)
+	l.run("ip", append([]string{"-n", space}, args...)...)
 }
 
 // A Host is one network namespace.
@@ -143,10 +143,7 @@ func (h *Host) Unmute() {
 
 func (h *Host) traffic(verb string, args ...string) {
 	h.lab.t.Helper()
-	args = append([]string{"-n", h.space, "qdisc", verb, "dev", "eth0"}, args...)
-	if out, err := exec.Command("tc", args...).CombinedOutput(); err != nil {
-		h.lab.t.Fatalf("tc %s: %v: %s", strings.Join(args, " "), err, bytes.TrimSpace(out))
-	}
+	h.lab.run("tc", append([]string{"-n", h.space, "qdisc", verb, "dev", "eth0"}, args...)...)
 }
 
 // command is a command on the host.
@@ -271,15 +268,9 @@ func (p *Process) Ended() <-chan struct{} { return p.ended }
 
 // Tail returns the last bytes of the process's output.
 func (p *Process) Tail(most int64) string {
-	f, err := os.Open(p.Log)
+	text, err := os.ReadFile(p.Log)
 	if err != nil {
 		return err.Error()
 	}
-	defer func() { _ = f.Close() }()
-	if info, err := f.Stat(); err == nil && info.Size() > most {
-		_, _ = f.Seek(-most, 2)
-	}
-	var b bytes.Buffer
-	_, _ = b.ReadFrom(f)
-	return b.String()
+	return string(text[max(0, int64(len(text))-most):])
 }

@@ -14,7 +14,7 @@
 // A pending message is on its way to one endpoint. Pending counts them and Peek shows them, oldest first. Deliverable
 // lists those that may arrive next if the network keeps its promise of order on Data; delivering another one reorders.
 // Faults are how often messages are lost, doubled, damaged, delayed or late, by the seeded source of chance in Config;
-// Sever and Heal partition the network.
+// Sever partitions the network, until HealAll.
 //
 // # Caller's duties
 //

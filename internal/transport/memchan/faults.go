@@ -1,6 +1,8 @@
 package memchan
 
 import (
+	"cmp"
+
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
@@ -31,13 +33,6 @@ func (t *Transport) Sever(from, to msgid.Alias) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.severed[pair{from, to}] = true
-}
-
-// Heal restores the way from one alias to another.
-func (t *Transport) Heal(from, to msgid.Alias) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.severed, pair{from, to})
 }
 
 // HealAll restores all ways.
@@ -84,11 +79,7 @@ func (t *Transport) queue(p parcel) {
 	}
 	if t.chance(f.Delay) {
 		t.stats.Delayed++
-		most := f.MaxDelay
-		if most == 0 {
-			most = 10
-		}
-		p.due = t.now + 1 + t.cfg.Rand.Uint64N(most)
+		p.due = t.now + 1 + t.cfg.Rand.Uint64N(cmp.Or(f.MaxDelay, 10))
 	}
 	t.stats.Sent++
 	t.pending = append(t.pending, p)

@@ -1,6 +1,7 @@
 package memchan
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -64,9 +65,7 @@ type parcel struct {
 
 // New returns an empty network.
 func New(cfg Config) *Transport {
-	if cfg.MaxPayload == 0 {
-		cfg.MaxPayload = 1 << 20
-	}
+	cfg.MaxPayload = cmp.Or(cfg.MaxPayload, 1<<20)
 	return &Transport{cfg: cfg, endpoints: map[msgid.Alias][]*Endpoint{}, severed: map[pair]bool{}, ways: map[pair]*way{}}
 }
 

@@ -112,7 +112,7 @@ func TestSeverOneWay(t *testing.T) {
 	send(t, a, channel.Data, count3, "lost")
 	send(t, b, channel.Data, split0, "other way")
 	n.Drain()
-	n.Heal(split0, count3)
+	n.HealAll()
 	send(t, a, channel.Data, count3, "healed")
 	n.Drain()
 	wantHeard(t, a, "other way")
