@@ -78,6 +78,8 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		return fmt.Errorf("%w; run the same command again to go on from here", errInterrupted)
 	case interrupted:
 		return errInterrupted
+	case errors.Is(err, bolt.ErrOutputExists): // it has its own remedy, and the program is not at fault
+		return err
 	case err != nil:
 		if tuple := (*bolt.TupleError)(nil); errors.As(err, &tuple) && l.drain {
 			err = fmt.Errorf("%w\nnothing is lost: first mend that step for this tuple, change nothing else, and drain with that program", err)
