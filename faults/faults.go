@@ -16,7 +16,7 @@ import (
 // Kill kills n random tasks while the topology runs, spread over the progress of its spouts, as a crash would: state and
 // buffers are dropped. Equal seeds choose equal tasks. The spouts pause for each kill, so all of them happen however
 // short the input is; of spouts that do not know how much input there is the kills come at once, one after another.
-// Report.Kills counts them.
+// A run that resumes reads such spouts while its tasks catch up, and may end before all kills. Report.Kills counts them.
 func Kill(n int, seed uint64) askback.Option {
 	return option(func(f *inject.Faults) { f.Kills, f.Pairs, f.Seed = n, false, seed })
 }

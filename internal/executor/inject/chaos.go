@@ -26,6 +26,7 @@ type Chaos struct {
 	// A bolt that is being restored may need more input before it can be killed again: the input that the earlier run
 	// had read beyond its spouts' snapshots.
 	starved bool
+	resumes bool // a task was restored before the first kill
 
 	// Only Loop reads these.
 	consumed uint64    // by all tasks
@@ -76,14 +77,15 @@ func (c *Chaos) holds(s spout.Spout, slot *gatedSpout) bool {
 		done += s.done
 		total += s.total
 	}
-	if total == 0 || c.asked == c.killed && done*int64(c.faults.Kills+1) >= total*int64(c.killed+1) {
+	if c.asked == c.killed && done*int64(c.faults.Kills+1) >= total*int64(c.killed+1) {
 		c.asked = c.killed + 1
 		select {
 		case c.due <- struct{}{}:
 		default:
 		}
 	}
-	held := c.asked > c.killed && slot.held(c.starved || slot.restoring)
+	// If no spout knows its size, all kills come before the first tuple. No task needs one then, unless the run resumes.
+	held := c.asked > c.killed && slot.held((c.starved || slot.restoring) && (total > 0 || c.resumes))
 	slot.ended = slot.ended || !held && slot.total > 0 && slot.done >= slot.total
 	return held
 }
@@ -94,10 +96,10 @@ func (s *gatedSpout) held(needed bool) bool {
 	switch {
 	case s.ended:
 		return false
-	case !needed || s.total == 0:
+	case !needed:
 		s.heldAt = time.Time{}
 		return true
-	case s.done < s.total:
+	case s.done < s.total || s.total == 0:
 		s.heldAt = time.Time{}
 		return false
 	case s.heldAt.IsZero():
@@ -135,19 +137,21 @@ const readyTimeout = 500 * time.Millisecond
 // be running, so that each kill leads to a recovery of its own.
 func (c *Chaos) kill(run Run) bool {
 	ready, starting, starved, consumed := true, false, false, uint64(0)
-	restoring := map[*topology.Task]bool{}
+	restoring, restored := map[*topology.Task]bool{}, false
 	plan := run.Plan()
 	for n, i := range run.Tasks() {
 		restoring[plan.Tasks[n]] = i.Recovering
 		ready = ready && !i.Recovering && (i.State == status.Running || i.State == status.Finishing || i.State == status.Complete)
 		starting = starting || i.State == status.Starting || i.State == status.Restarting
 		starved = starved || i.Starved != ""
+		restored = restored || i.Incarnation > 1
 		consumed += i.Consumed
 	}
 	if ready || starting || consumed != c.consumed { // a task that has not started needs no input, nor does one that has enough
 		c.waits, c.consumed = time.Now(), consumed
 	}
 	c.mu.Lock()
+	c.resumes = c.resumes || restored && c.killed == 0
 	c.starved = !ready && (starved || time.Since(c.waits) > readyTimeout)
 	for _, s := range c.spouts {
 		s.restoring = restoring[s.task]
