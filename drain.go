@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task/drain"
@@ -97,13 +98,8 @@ func (r *run) limitDrain(ctx context.Context, stop context.CancelCauseFunc) {
 	case <-ctx.Done():
 		return
 	}
-	if r.opt.drainLimit == 0 {
-		return
-	}
-	select {
-	case <-time.After(r.opt.drainLimit):
+	if r.opt.drainLimit != 0 && retry.Sleep(ctx, r.opt.drainLimit) == nil {
 		stop(fmt.Errorf("its time limit of %v has passed", r.opt.drainLimit))
-	case <-ctx.Done():
 	}
 }
 

@@ -54,11 +54,6 @@ func (e classified) Unwrap() []error { return []error{e.error, e.class} }
 
 // classify adds the error above that err is, if there is one.
 func classify(err error) error {
-	var diverged *recovery.DivergedError
-	var replay *recovery.ReplayError
-	var back *recovery.WentBackError
-	var claimed *natschan.ClaimedError
-	var plan *natslog.PlanError
 	switch {
 	case err == nil, errors.Is(err, ErrNewerFormat):
 		return err
@@ -66,15 +61,15 @@ func classify(err error) error {
 		return classified{err, ErrConnect}
 	case errors.Is(err, natscheck.ErrTooOld), errors.Is(err, natscheck.ErrNoJetStream):
 		return classified{err, ErrServer}
-	case errors.As(err, &plan):
+	case errors.As(err, new(*natslog.PlanError)):
 		return classified{err, ErrOtherPlan}
-	case errors.As(err, &claimed):
+	case errors.As(err, new(*natschan.ClaimedError)):
 		return classified{err, ErrExists}
 	case errors.Is(err, embed.ErrLocked):
 		return classified{err, ErrInUse}
-	case errors.As(err, &diverged), errors.As(err, &replay):
+	case errors.As(err, new(*recovery.DivergedError)), errors.As(err, new(*recovery.ReplayError)):
 		return classified{err, ErrNondeterministic}
-	case errors.As(err, &back), errors.Is(err, checkpoint.ErrDamaged), errors.Is(err, checkpoint.ErrWentBack):
+	case errors.As(err, new(*recovery.WentBackError)), errors.Is(err, checkpoint.ErrDamaged), errors.Is(err, checkpoint.ErrWentBack):
 		return classified{err, ErrLogDamaged}
 	case errors.Is(err, checkpoint.ErrFenced):
 		return classified{err, ErrSuperseded}

@@ -1,6 +1,7 @@
 package askback
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -145,12 +146,8 @@ func (c *config) settings() recovery.Config {
 	}
 	// On a busy machine an answer may take some hundred milliseconds. Asking again sooner would only have the same
 	// frames sent twice.
-	if s.RetryEvery == 0 {
-		s.RetryEvery = 1000
-	}
-	if s.RetryMax == 0 {
-		s.RetryMax = max(4000, s.RetryEvery)
-	}
+	s.RetryEvery = cmp.Or(s.RetryEvery, 1000)
+	s.RetryMax = cmp.Or(s.RetryMax, max(4000, s.RetryEvery))
 	return s
 }
 

@@ -115,9 +115,7 @@ func openCopy(t topology.Topology, c *config) (topology.Topology, *logCopy, erro
 	if err != nil {
 		return nil, nil, fmt.Errorf("askback: task log %s: %w; copy it again with \"askback replay\"", c.taskLog, err)
 	}
-	if c.frameSize == 0 {
-		c.frameSize = h.FrameSize
-	}
+	c.frameSize = cmp.Or(c.frameSize, h.FrameSize)
 	return b.Override(h.Parallel), &logCopy{h, c.taskLog, log}, nil
 }
 

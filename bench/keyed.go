@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 
 	"github.com/askback/askback/bolt"
@@ -106,10 +107,6 @@ func (k *keySink) ExecuteFrame(_ context.Context, tuples *tuple.Batch, _ bolt.Em
 
 // Finish hands the sums over.
 func (k *keySink) Finish(ctx context.Context, out bolt.Emitter) error {
-	got := make(map[int64]int64, k.sums.Len())
-	for key, n := range k.sums.All() {
-		got[key] = n
-	}
-	k.results[k.task] = got
+	k.results[k.task] = maps.Collect(k.sums.All())
 	return k.sink.Finish(ctx, out)
 }

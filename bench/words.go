@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"encoding/binary"
+	"maps"
 	"slices"
 
 	"github.com/askback/askback/bolt"
@@ -191,11 +192,7 @@ const batchSize = 256
 
 // Finish hands the counts over.
 func (w *wordSink) Finish(ctx context.Context, out bolt.Emitter) error {
-	got := make(map[string]int64, w.N.Len())
-	for word, n := range w.N.All() {
-		got[word] = n
-	}
-	w.results[w.task] = got
+	w.results[w.task] = maps.Collect(w.N.All())
 	return w.sink.Finish(ctx, out)
 }
 

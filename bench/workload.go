@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -62,12 +63,7 @@ func WorkloadNamed(name string) (*Workload, error) {
 }
 
 // RateUnit is what --rate counts.
-func (w *Workload) RateUnit() string {
-	if w.Rate != "" {
-		return w.Rate
-	}
-	return w.Unit
-}
+func (w *Workload) RateUnit() string { return cmp.Or(w.Rate, w.Unit) }
 
 // numbered begins a job whose results are numbered as the tuples of its sources are.
 func numbered(s *Spec, restores bool, sources, sinks int) *job {

@@ -176,8 +176,7 @@ func read(args []string, sets ...*flag.FlagSet) (rest []string, err error) {
 			value, args = args[0], args[1:]
 		}
 		if err := set.Set(name, value); err != nil {
-			var usage *usageError
-			if errors.As(err, &usage) {
+			if errors.As(err, new(*usageError)) {
 				return nil, err
 			}
 			return nil, wrong("--%s %.80q: %w", name, value, err)

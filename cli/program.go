@@ -71,11 +71,10 @@ func (p *Program) main(ctx context.Context, args []string, out, complaints io.Wr
 		p.Name = strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
 	}
 	err := p.dispatch(ctx, args, out, complaints)
-	var wrong *usageError
 	switch {
 	case err == nil:
 		return 0
-	case errors.As(err, &wrong):
+	case errors.As(err, new(*usageError)):
 		fmt.Fprintf(complaints, "%s: %v; --help lists the flags\n", p.Name, err)
 		return exitUsage
 	case errors.Is(err, errInterrupted):

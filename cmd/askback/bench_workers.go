@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bench"
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
@@ -153,10 +154,8 @@ func (w *wordRate) until(ctx context.Context, limit time.Duration, enough func()
 		if time.Now().After(late) {
 			return fmt.Errorf("no progress within %v", limit)
 		}
-		select {
-		case <-time.After(cluster.HeartbeatEvery / 2):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := retry.Sleep(ctx, cluster.HeartbeatEvery/2); err != nil {
+			return err
 		}
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,9 +44,7 @@ The replay begins at the oldest snapshot in the log, some minutes ago. It makes 
 		return err
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
-		if p.file == "" {
-			p.file = args[0] + "-" + args[1] + ".log"
-		}
+		p.file = cmp.Or(p.file, args[0]+"-"+args[1]+".log")
 		return p.copy(ctx, s, args[0])
 	}
 	return o.command()

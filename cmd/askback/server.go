@@ -318,9 +318,4 @@ func checkServer(o *server.Options) error {
 }
 
 // anyHost names the host that a server listens on.
-func anyHost(host string) string {
-	if host == "" {
-		return server.DEFAULT_HOST
-	}
-	return host
-}
+func anyHost(host string) string { return cmp.Or(host, server.DEFAULT_HOST) }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/askback/askback/internal/base/numeral"
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/status/activity"
@@ -106,10 +107,8 @@ func (t *top) next(ctx context.Context) (*view.Top, error) {
 			return nil, err
 		}
 	}
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(t.every):
+	if err := retry.Sleep(ctx, t.every); err != nil {
+		return nil, err
 	}
 	return t.look(ctx)
 }

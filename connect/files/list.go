@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -170,12 +171,7 @@ func probeAll(found []foundFile, sample int64) error {
 		})
 	}
 	wg.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return outage(err)
-		}
-	}
-	return nil
+	return outage(cmp.Or(errs...))
 }
 
 // probe looks at a file. One that may not be read stays without a mark: that is reported when its turn comes.

@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -41,18 +42,12 @@ type SinkConfig struct {
 
 // normalize applies the defaults and validates.
 func (c *SinkConfig) normalize() error {
-	if c.InFlight == 0 {
-		c.InFlight = 512
-	}
+	c.InFlight = cmp.Or(c.InFlight, 512)
 	if c.AtLeastOnce {
 		c.InFlight = 1
 	}
-	if c.Timeout == 0 {
-		c.Timeout = 10 * time.Second
-	}
-	if c.Window == 0 {
-		c.Window = 2 * time.Minute
-	}
+	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
+	c.Window = cmp.Or(c.Window, 2*time.Minute)
 	switch {
 	case c.Conn == nil:
 		return errors.New("jetstream: SinkConfig.Conn is missing: give it a connection of nats.Connect")

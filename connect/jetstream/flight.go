@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -186,16 +187,11 @@ func (s *sink) resend(ctx context.Context) error {
 		if s.heard = heard; err != nil {
 			return err
 		}
-		left := s.pending[:0]
-		for _, m := range s.pending {
-			if s.ledger.Stored.Contains(m.id) {
-				s.heard = time.Now()
-			} else {
-				left = append(left, m)
-			}
+		before := len(s.pending)
+		s.pending = slices.DeleteFunc(s.pending, func(m outgoing) bool { return s.ledger.Stored.Contains(m.id) })
+		if len(s.pending) < before {
+			s.heard = time.Now()
 		}
-		clear(s.pending[len(left):])
-		s.pending = left
 	}
 	for i := range s.pending {
 		m := &s.pending[i]

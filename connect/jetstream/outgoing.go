@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -70,9 +71,7 @@ func checkUnaltered(m *Message) error {
 
 // compose makes the message of a tuple. An error is the tuple's fault.
 func (s *sink) compose(id msgid.ID, msg Message) (m outgoing, err error) {
-	if msg.Subject == "" {
-		msg.Subject = s.Subject
-	}
+	msg.Subject = cmp.Or(msg.Subject, s.Subject)
 	if err := checkSubject(msg.Subject); err != nil {
 		return m, fmt.Errorf("nothing can be published to subject %.80q: %w", msg.Subject, err)
 	}

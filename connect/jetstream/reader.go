@@ -153,10 +153,9 @@ func newPauses() retry.Backoff { return retry.Backoff{Min: minPause, Max: maxPau
 // final reports whether asking again would not help. A connection that is away, a server without a leader or a
 // consumer that is forgotten are only a pause. So is a limit on consumers: those of dead tasks go by themselves.
 func final(err error) bool {
-	var missing *MissingError
 	var api *jetstream.APIError
 	switch {
-	case errors.As(err, &missing), errors.Is(err, ErrChanged), errors.Is(err, ErrUnfit), errors.Is(err, nats.ErrConnectionClosed):
+	case errors.As(err, new(*MissingError)), errors.Is(err, ErrChanged), errors.Is(err, ErrUnfit), errors.Is(err, nats.ErrConnectionClosed):
 		return true
 	case errors.Is(err, jetstream.ErrConsumerNotFound), errors.Is(err, jetstream.ErrMaximumConsumersLimit):
 		return false

@@ -101,15 +101,7 @@ func (j *Journal) admit(w http.ResponseWriter, r *http.Request) (subject, key st
 }
 
 func validKey(key string) bool {
-	if len(key) > maxKey {
-		return false
-	}
-	for _, c := range []byte(key) {
-		if c < ' ' || c > '~' {
-			return false
-		}
-	}
-	return true
+	return len(key) <= maxKey && !strings.ContainsFunc(key, func(c rune) bool { return c < ' ' || c > '~' })
 }
 
 func (j *Journal) tooLarge() error {
@@ -126,9 +118,8 @@ func (j *Journal) read(w http.ResponseWriter, r *http.Request, subject, key stri
 	} else {
 		body, err = io.ReadAll(limited)
 	}
-	var tooLarge *http.MaxBytesError
 	switch {
-	case errors.As(err, &tooLarge):
+	case errors.As(err, new(*http.MaxBytesError)):
 		return nil, 0, j.tooLarge()
 	case err != nil:
 		return nil, 0, &requestError{http.StatusBadRequest, "the body could not be read to its end"}

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,12 +61,8 @@ func (o *Options) check(maxPayload int64) error {
 	if o.Window <= 0 {
 		o.Window = 10 * time.Minute
 	}
-	if o.MaxBody == 0 {
-		o.MaxBody = int(min(512<<10, max(maxPayload-headroom, 1)))
-	}
-	if o.MaxPending == 0 {
-		o.MaxPending = 16 << 20
-	}
+	o.MaxBody = cmp.Or(o.MaxBody, int(min(512<<10, max(maxPayload-headroom, 1))))
+	o.MaxPending = cmp.Or(o.MaxPending, 16<<20)
 	if o.Timeout <= 0 {
 		o.Timeout = 5 * time.Second
 	}

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,7 +73,7 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options
 
 // config is the stream as Open makes it.
 func config(opt *Options) jetstream.StreamConfig {
-	c := jetstream.StreamConfig{
+	return jetstream.StreamConfig{
 		Name:        opt.Stream,
 		Description: "Askback: journal of pushed messages",
 		Metadata:    stored.Metadata(),
@@ -81,20 +82,13 @@ func config(opt *Options) jetstream.StreamConfig {
 		Retention:   jetstream.LimitsPolicy,
 		// A full journal must refuse. The default would drop its oldest lines, read or not.
 		Discard:     jetstream.DiscardNew,
-		MaxBytes:    opt.MaxBytes,
-		MaxAge:      opt.MaxAge,
+		MaxBytes:    cmp.Or(opt.MaxBytes, defaultMaxBytes),
+		MaxAge:      cmp.Or(opt.MaxAge, max(defaultMaxAge, opt.Window)),
 		MaxMsgs:     -1,
 		Replicas:    opt.Replicas,
 		Duplicates:  opt.Window,
 		AllowDirect: true,
 	}
-	if c.MaxBytes == 0 {
-		c.MaxBytes = defaultMaxBytes
-	}
-	if c.MaxAge == 0 {
-		c.MaxAge = max(defaultMaxAge, opt.Window)
-	}
-	return c
 }
 
 // checkOptions refuses a stream with which the journal cannot do what the options say.

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -69,18 +70,10 @@ const maxName = 63
 
 // normalize applies the defaults and validates.
 func (c *Config) normalize() error {
-	if c.Positions == "" {
-		c.Positions = "askback_positions"
-	}
-	if c.Held == "" {
-		c.Held = c.Table + "_held"
-	}
-	if c.Batch == 0 {
-		c.Batch = 500
-	}
-	if c.Timeout == 0 {
-		c.Timeout = 10 * time.Second
-	}
+	c.Positions = cmp.Or(c.Positions, "askback_positions")
+	c.Held = cmp.Or(c.Held, c.Table+"_held")
+	c.Batch = cmp.Or(c.Batch, 500)
+	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
 	switch {
 	case c.Open == nil:
 		return errors.New("postgres: Config.Open is missing: give a function that calls sql.Open")

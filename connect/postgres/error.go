@@ -44,8 +44,7 @@ func (e *RejectedError) Unwrap() error { return e.Err }
 
 // refuses reports whether rows are, or may be, to blame for an error.
 func refuses(err error) bool {
-	var rejected *RejectedError
-	return errors.As(err, &rejected) || isRefusal(err)
+	return errors.As(err, new(*RejectedError)) || isRefusal(err)
 }
 
 // in names where an error happened, and marks it as an outage or as permanent if it is one. A refusal stays as it is.
@@ -71,8 +70,7 @@ func (c *Config) in(task bolt.Task, err error) error {
 
 // whole marks the refusal of a row as permanent where it comes too late for the row alone to fail.
 func (c *Config) whole(err error) error {
-	var rejected *RejectedError
-	if !errors.As(err, &rejected) || bolt.IsPermanent(err) {
+	if !errors.As(err, new(*RejectedError)) || bolt.IsPermanent(err) {
 		return err
 	}
 	return bolt.Permanent(err)
@@ -95,10 +93,8 @@ func sqlState(err error) string {
 // again reports whether to try the same transaction again: the connection is lost, the server restarts, is full or only
 // read at the moment, or other transactions were in the way.
 func again(err error) bool {
-	var marked errAgain
-	var network net.Error
 	switch {
-	case errors.As(err, &marked), errors.As(err, &network), errors.Is(err, driver.ErrBadConn), errors.Is(err, sql.ErrConnDone),
+	case errors.As(err, new(errAgain)), errors.As(err, new(net.Error)), errors.Is(err, driver.ErrBadConn), errors.Is(err, sql.ErrConnDone),
 		errors.Is(err, sql.ErrTxDone), errors.Is(err, pgconn.ErrConnClosed),
 		errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, context.DeadlineExceeded):
 		return true

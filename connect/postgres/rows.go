@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,10 +37,7 @@ func (f *fields) read(r *rows, t tuple.Tuple) error {
 	if f.of == nil || f.of != t.Fields() {
 		f.of, f.at = nil, f.at[:0]
 		for _, col := range r.of.Columns {
-			name := col.Field
-			if name == "" {
-				name = col.Name
-			}
+			name := cmp.Or(col.Field, col.Name)
 			i := t.Fields().Index(name)
 			if i < 0 {
 				return fmt.Errorf("postgres: table %s: column %q takes field %q, and there is none in (%v)", r.of.Table, col.Name, name, t.Fields())

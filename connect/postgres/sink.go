@@ -274,9 +274,8 @@ func writable(zero reflect.Value) bool {
 	if hasForm(zero) {
 		return true
 	}
-	var unsupported *json.UnsupportedTypeError
 	_, err := json.Marshal(zero.Interface())
-	return !errors.As(err, &unsupported)
+	return !errors.As(err, new(*json.UnsupportedTypeError))
 }
 
 // snake returns a Go name in lower case with underlines between its words: UserID is user_id, HTTPCode http_code.

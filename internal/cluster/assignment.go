@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -105,10 +106,7 @@ const (
 
 // Check returns an error if a launch cannot be a worker's. The error shows nothing of the login.
 func (l *Launch) Check() error {
-	if err := l.Slot.Check(); err != nil {
-		return err
-	}
-	if err := CheckName("prefix", l.Prefix, msgid.MaxName); err != nil {
+	if err := cmp.Or(l.Slot.Check(), CheckName("prefix", l.Prefix, msgid.MaxName)); err != nil {
 		return err
 	}
 	if l.Assignment.Instance != l.Slot.Instance {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -105,10 +106,8 @@ func (r Role) String() string { return roles[r] }
 
 // ParseRole returns the role of that name.
 func ParseRole(name string) (Role, error) {
-	for i, n := range roles {
-		if n == name {
-			return Role(i), nil
-		}
+	if i := slices.Index(roles[:], name); i >= 0 {
+		return Role(i), nil
 	}
 	return 0, fmt.Errorf("%w: role %.80q: there are view, operate and admin", ErrName, name)
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -138,25 +139,15 @@ const (
 
 // Check returns an error that names the rule which an invalid submission breaks.
 func (q *SubmitRequest) Check() error {
-	if err := q.Spec.Check(); err != nil {
-		return err
-	}
-	if err := CheckName("nonce", q.Nonce, msgid.MaxName); err != nil {
-		return err
-	}
-	if err := q.Artefact.Check(); err != nil {
-		return err
-	}
-	if err := checkWorkers(q.Workers); err != nil {
-		return err
-	}
-	if err := checkTags(q.Tags); err != nil {
-		return err
-	}
-	if err := CheckTaskLogSize(q.TaskLogSize); err != nil {
-		return err
-	}
-	if err := q.Sealed.Check(); err != nil {
+	if err := cmp.Or(
+		q.Spec.Check(),
+		CheckName("nonce", q.Nonce, msgid.MaxName),
+		q.Artefact.Check(),
+		checkWorkers(q.Workers),
+		checkTags(q.Tags),
+		CheckTaskLogSize(q.TaskLogSize),
+		q.Sealed.Check(),
+	); err != nil {
 		return err
 	}
 	size := 0
@@ -217,10 +208,7 @@ type RebalanceRequest struct {
 
 // Check returns an error unless the numbers of workers and of tasks are valid.
 func (q *RebalanceRequest) Check() error {
-	if err := checkWorkers(q.Workers); err != nil {
-		return err
-	}
-	return CheckParallelism(q.Parallel)
+	return cmp.Or(checkWorkers(q.Workers), CheckParallelism(q.Parallel))
 }
 
 // A SpecRequest asks for the Spec that a program would have with other numbers of tasks.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 )
@@ -69,10 +70,7 @@ func (f *feeds) look(key string, read func(context.Context, *client.Client, *fee
 		defer cancel()
 		for ctx.Err() == nil {
 			its.end(f.read(ctx, its, read))
-			select {
-			case <-ctx.Done():
-			case <-time.After(againAfter):
-			}
+			_ = retry.Sleep(ctx, againAfter)
 		}
 		f.mu.Lock()
 		defer f.mu.Unlock()

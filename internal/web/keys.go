@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
 )
@@ -26,10 +27,8 @@ func (h *Page) keys(name, operator string) *hotKeys {
 				return err
 			}
 			f.set(view.OfKeys(operator, tasks))
-			select {
-			case <-ctx.Done():
+			if retry.Sleep(ctx, keysEvery) != nil {
 				return nil
-			case <-time.After(keysEvery):
 			}
 		}
 	})

@@ -2,6 +2,7 @@
 package build
 
 import (
+	"cmp"
 	"regexp"
 	"runtime"
 	"runtime/debug"
@@ -61,10 +62,7 @@ func of(info *debug.BuildInfo) Build {
 
 // String returns the build in words, such as "v1.2.0, commit cdf98fe543da, go1.26.8".
 func (b Build) String() string {
-	parts := []string{b.Version}
-	if b.Version == "" {
-		parts[0] = unknown
-	}
+	parts := []string{cmp.Or(b.Version, unknown)}
 	if b.Commit != "" {
 		parts = append(parts, "commit "+b.Commit)
 	}

@@ -1,6 +1,7 @@
 package artefact
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -48,10 +49,7 @@ func Of(r *cluster.Record) Statement {
 
 // Sign signs an artefact with a statement, for a user. Without a user, as in an open cluster, the artefact stays unsigned.
 func Sign(u *natscluster.User, s Statement, a *cluster.Artefact) error {
-	if err := cluster.CheckName("topology", s.Name, cluster.MaxName); err != nil {
-		return err
-	}
-	if err := check(*a); err != nil {
+	if err := cmp.Or(cluster.CheckName("topology", s.Name, cluster.MaxName), check(*a)); err != nil {
 		return err
 	}
 	if u.Key() == "" {
@@ -68,10 +66,7 @@ func Sign(u *natscluster.User, s Statement, a *cluster.Artefact) error {
 // Verify returns an error unless a trusted user has signed the artefact with that statement. It does not look at the bytes: see
 // Get.
 func Verify(a cluster.Artefact, s Statement, trust Trust) error {
-	if err := cluster.CheckName("topology", s.Name, cluster.MaxName); err != nil {
-		return err
-	}
-	if err := check(a); err != nil {
+	if err := cmp.Or(cluster.CheckName("topology", s.Name, cluster.MaxName), check(a)); err != nil {
 		return err
 	}
 	if trust.Open() && a.Signer == "" {

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -35,9 +36,7 @@ func AddUser(dir string, p natscluster.Subjects, name string, role cluster.Role,
 func supervisorFile(name string) string { return "supervisor-" + name + ".creds" }
 
 func addUser(dir string, f File, u user, validity time.Duration) (File, error) {
-	if validity == 0 {
-		validity = UserValidity
-	}
+	validity = cmp.Or(validity, UserValidity)
 	if validity < time.Minute || validity > caValidity {
 		return File{}, fmt.Errorf("%w: validity of %v: want a minute to ten years", ErrOptions, validity)
 	}

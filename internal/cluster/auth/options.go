@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -102,33 +103,17 @@ const (
 
 // normalize applies the defaults and validates.
 func (o *Options) normalize(dir string) error {
-	if o.Prefix == "" {
-		o.Prefix = natscluster.DefaultPrefix
-	}
-	if o.Validity == 0 {
-		o.Validity = 365 * 24 * time.Hour
-	}
-	if o.UserValidity == 0 {
-		o.UserValidity = UserValidity
-	}
-	if o.MaxPayload == 0 {
-		o.MaxPayload = 1 << 20
-	}
-	if o.MaxConnections == 0 {
-		o.MaxConnections = 4096
-	}
+	o.Prefix = cmp.Or(o.Prefix, natscluster.DefaultPrefix)
+	o.Validity = cmp.Or(o.Validity, 365*24*time.Hour)
+	o.UserValidity = cmp.Or(o.UserValidity, UserValidity)
+	o.MaxPayload = cmp.Or(o.MaxPayload, 1<<20)
+	o.MaxConnections = cmp.Or(o.MaxConnections, 4096)
 	if o.MaxConnections < leastConnections {
 		return fmt.Errorf("%w: MaxConnections is %d: want at least %d", ErrOptions, o.MaxConnections, leastConnections)
 	}
-	if o.SyncInterval == 0 {
-		o.SyncInterval = 10 * time.Second
-	}
-	if o.Installed == "" {
-		o.Installed = dir
-	}
-	if o.StoreDir == "" {
-		o.StoreDir = filepath.Join(o.Installed, "store")
-	}
+	o.SyncInterval = cmp.Or(o.SyncInterval, 10*time.Second)
+	o.Installed = cmp.Or(o.Installed, dir)
+	o.StoreDir = cmp.Or(o.StoreDir, filepath.Join(o.Installed, "store"))
 	if err := cluster.CheckName("prefix", o.Prefix, msgid.MaxName); err != nil {
 		return fmt.Errorf("%w: %w", ErrOptions, err)
 	}
@@ -176,12 +161,8 @@ func (o *Options) placeServers() error {
 			}
 		}
 		at := s.Hosts[0]
-		if s.Port == 0 {
-			s.Port = defaultPort + on[at]
-		}
-		if s.RoutePort == 0 {
-			s.RoutePort = routePort + on[at]
-		}
+		s.Port = cmp.Or(s.Port, defaultPort+on[at])
+		s.RoutePort = cmp.Or(s.RoutePort, routePort+on[at])
 		on[at]++
 		for _, port := range []int{s.Port, s.RoutePort} {
 			address := net.JoinHostPort(at, strconv.Itoa(port))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"
@@ -86,13 +87,18 @@ func (c *Client) onError(_ *nats.Conn, _ *nats.Subscription, err error) {
 // ask sends a request to the leading nimbus.
 func ask[Answer any](ctx context.Context, c *Client, role cluster.Role, verb string, question any) (answer Answer, err error) {
 	err = c.guarded(ctx, role, verb, func(ctx context.Context) error {
-		defer c.noticeWaiting()()
-		limited, stop := context.WithTimeout(ctx, c.opt.Timeout)
-		defer stop()
-		answer, err = natscluster.RequestAs[Answer](limited, c.nc, c.user, c.subjects.UserAPI(role, verb, c.user.Key()), question)
+		answer, err = request[Answer](ctx, c, role, verb, question)
 		return err
 	})
 	return answer, err
+}
+
+// request is ask for a caller that is guarded already.
+func request[Answer any](ctx context.Context, c *Client, role cluster.Role, verb string, question any) (Answer, error) {
+	defer c.noticeWaiting()()
+	ctx, stop := context.WithTimeout(ctx, c.opt.Timeout)
+	defer stop()
+	return natscluster.RequestAs[Answer](ctx, c.nc, c.user, c.subjects.UserAPI(role, verb, c.user.Key()), question)
 }
 
 // noticeWaiting calls OnWaiting after a while, unless stop is called before; after stop it is not called.
@@ -218,10 +224,8 @@ func (c *Client) Rescale(ctx context.Context, name string, parallel map[string]i
 	}
 	quiescing()
 	for {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, rescaleEvery) != nil {
 			return nil, &UnknownError{Check: "askback describe " + name, Err: ctx.Err()}
-		case <-time.After(rescaleEvery):
 		}
 		d, err := c.Describe(ctx, name)
 		if unavailable(err) || errors.Is(err, context.Canceled) {

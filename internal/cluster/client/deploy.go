@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 )
 
@@ -69,10 +70,8 @@ func (c *Client) deployed(ctx context.Context, s Submission, r *cluster.Record) 
 		case time.Since(switched) > startWait:
 			return r, nil
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, deployEvery) != nil {
 			return nil, fmt.Errorf("%w; the cluster goes on with the deploy, and \"askback describe %s\" shows its outcome", ctx.Err(), name)
-		case <-time.After(deployEvery):
 		}
 		d, err := c.Describe(ctx, name)
 		if err != nil {

@@ -97,10 +97,7 @@ func handOver(c *exec.Cmd, launch cluster.Launch) (wait func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("hand over the secrets: %w", err)
 	}
-	for len(c.ExtraFiles) < cluster.LaunchFD-3 {
-		c.ExtraFiles = append(c.ExtraFiles, nil)
-	}
-	c.ExtraFiles = append(c.ExtraFiles, in)
+	c.ExtraFiles = append(make([]*os.File, cluster.LaunchFD-3), in)
 	written := make(chan struct{})
 	go func() {
 		defer close(written)

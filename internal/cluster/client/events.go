@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 )
 
@@ -35,10 +36,8 @@ func (c *Client) FollowEvents(ctx context.Context, name string, limit int, f fun
 				return err
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, followEvery) != nil {
 			return nil
-		case <-time.After(followEvery):
 		}
 	}
 }

@@ -35,12 +35,8 @@ func (c *Client) Keys(ctx context.Context, name, operator string) (all []cluster
 		return nil, &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf("operator %s reads no stream by key", operator)}
 	}
 	consumed := map[msgid.Alias]uint64{}
-	for i := range d.Workers {
-		if b := d.Workers[i].Heartbeat; b != nil {
-			for j := range b.Tasks {
-				consumed[b.Tasks[j].Alias] = b.Tasks[j].Consumed
-			}
-		}
+	for _, t := range cluster.Reported(d.Workers...) {
+		consumed[t.Alias] = t.Consumed
 	}
 	for i := range spec.Operator(operator).Parallel {
 		task := msgid.Alias{Operator: operator, Index: i}

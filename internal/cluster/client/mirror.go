@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"
@@ -63,12 +64,7 @@ func indexOfEnd(tasks []msgid.Alias, operator string, index int) int {
 
 // renew repeats the request until ctx ends, wherever the tasks then run.
 func (m *mirror) renew(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(mirrorEvery):
-		}
+	for retry.Sleep(ctx, mirrorEvery) == nil {
 		d, err := m.client.Describe(ctx, m.query.Topology)
 		if err == nil {
 			err = m.request(ctx, d)

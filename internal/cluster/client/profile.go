@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/profile"
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/msgid"
 )
@@ -31,10 +32,8 @@ func (c *Client) Profile(ctx context.Context, name string, task msgid.Alias, q p
 		if time.Since(began) > q.Duration+profileLate {
 			return nil, fmt.Errorf("the profile of %v does not end: does its worker start again and again? \"askback explain %s\" shows it", task, name)
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(profileEvery):
+		if err := retry.Sleep(ctx, profileEvery); err != nil {
+			return nil, err
 		}
 	}
 }

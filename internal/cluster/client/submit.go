@@ -180,10 +180,7 @@ func (c *Client) trySubmit(ctx context.Context, s Submission, spec *cluster.Spec
 
 // listed is List within the timeout of a request.
 func (c *Client) listed(ctx context.Context) (*cluster.ListReply, error) {
-	limited, cancel := context.WithTimeout(ctx, c.opt.Timeout)
-	defer cancel()
-	defer c.noticeWaiting()()
-	return natscluster.RequestAs[*cluster.ListReply](limited, c.nc, c.user, c.subjects.UserAPI(cluster.View, cluster.VerbList, c.user.Key()), struct{}{})
+	return request[*cluster.ListReply](ctx, c, cluster.View, cluster.VerbList, struct{}{})
 }
 
 // requestSubmit signs a program, and requests that it be run.
@@ -196,10 +193,7 @@ func (c *Client) requestSubmit(ctx context.Context, s Submission, spec *cluster.
 	if err := artefact.Sign(c.user, artefact.Statement{Name: spec.Name, Args: s.Args, Sealed: sealed, Nonce: nonce}, &a); err != nil {
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, c.opt.Timeout)
-	defer cancel()
-	defer c.noticeWaiting()()
-	record, err := natscluster.RequestAs[*cluster.Record](limited, c.nc, c.user, c.subjects.UserAPI(cluster.Operate, cluster.VerbSubmit, c.user.Key()), cluster.SubmitRequest{
+	record, err := request[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbSubmit, cluster.SubmitRequest{
 		Spec: *spec, Artefact: a, Args: s.Args, Sealed: sealed, Workers: cmp.Or(s.Workers, 1), Tags: s.Tags, Inactive: s.Inactive, Resume: s.Resume, NoDrain: s.NoDrain, TaskLogSize: s.TaskLogSize, Nonce: nonce,
 	})
 	if err != nil {

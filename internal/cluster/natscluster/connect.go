@@ -1,6 +1,7 @@
 package natscluster
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -107,12 +108,7 @@ func (u *User) Sign(data []byte) ([]byte, error) {
 }
 
 // String returns the public key: the seed is kept out of logs and errors.
-func (u *User) String() string {
-	if u.key == "" {
-		return "anonymous"
-	}
-	return u.key
-}
+func (u *User) String() string { return cmp.Or(u.key, "anonymous") }
 
 // GoString is String.
 func (u *User) GoString() string { return u.String() }
@@ -140,12 +136,7 @@ func (c *Connection) reread(u *User) {
 }
 
 // Subjects returns the cluster's subjects.
-func (c *Connection) Subjects() Subjects {
-	if c.Prefix == "" {
-		return DefaultPrefix
-	}
-	return Subjects(c.Prefix)
-}
+func (c *Connection) Subjects() Subjects { return Subjects(cmp.Or(c.Prefix, DefaultPrefix)) }
 
 // Options returns the options by which a NATS client connects as a user, or ErrInsecure.
 func (c *Connection) Options(u *User) ([]nats.Option, error) {
@@ -217,12 +208,7 @@ func Loopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-func (c *Connection) servers() string {
-	if c.Servers == "" {
-		return nats.DefaultURL
-	}
-	return c.Servers
-}
+func (c *Connection) servers() string { return cmp.Or(c.Servers, nats.DefaultURL) }
 
 func (c *Connection) authority() ([]byte, error) {
 	if c.CA == "" {

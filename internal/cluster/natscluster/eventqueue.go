@@ -1,6 +1,7 @@
 package natscluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -137,9 +138,7 @@ const maxEventsRead = 8 << 20
 // ReadEvents returns the newest events of an instance, or of ClusterEvents, oldest first, and at most limit, or fewer if
 // they are very long. A limit of 0 is 1000.
 func ReadEvents(ctx context.Context, nc *nats.Conn, p Subjects, of string, limit int) ([]cluster.Event, error) {
-	if of == "" {
-		of = cluster.ClusterEvents
-	}
+	of = cmp.Or(of, cluster.ClusterEvents)
 	if err := cluster.CheckName("instance", of, msgid.MaxName); err != nil {
 		return nil, err
 	}

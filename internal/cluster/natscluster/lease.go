@@ -1,6 +1,7 @@
 package natscluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -27,9 +28,7 @@ func (p Subjects) LeaseChanged() string { return p.Changed(leaseKey) }
 // more: call Setup and try again; with cluster.ErrFull if the store has no room for the lease; and with ErrNoLeader. A TTL of 0 is
 // LeaseTTL. Package lease decides.
 func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl time.Duration) (*Leadership, error) {
-	if ttl == 0 {
-		ttl = LeaseTTL
-	}
+	ttl = cmp.Or(ttl, LeaseTTL)
 	if err := cluster.CheckName("nimbus", name, msgid.MaxName); err != nil {
 		return nil, err
 	}

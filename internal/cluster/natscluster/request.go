@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 )
 
@@ -79,10 +80,7 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 				}
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Until(next)):
-		}
+		_ = retry.Sleep(ctx, time.Until(next))
 		if ctx.Err() != nil {
 			if err = fmt.Errorf("%w on %s: %w", cluster.ErrNoNimbus, subject, err); refused != nil {
 				err = refused

@@ -221,6 +221,5 @@ func transient(err error) bool {
 	if errors.As(err, &e) && e.APIError() != nil {
 		return e.APIError().Code == 503
 	}
-	var config *natscheck.ConfigError
-	return !closed(err) && !OtherFormat(err) && !errors.As(err, &config)
+	return !closed(err) && !OtherFormat(err) && !errors.As(err, new(*natscheck.ConfigError))
 }

@@ -1,6 +1,7 @@
 package nimbus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -82,9 +83,7 @@ func (c *Config) check() error {
 	if c.Replicas < 0 || c.Replicas > 5 {
 		return fmt.Errorf("%w: Replicas is %d: want 0 to 5", ErrConfig, c.Replicas)
 	}
-	if c.Durability == "" {
-		c.Durability = natslog.Process
-	}
+	c.Durability = cmp.Or(c.Durability, natslog.Process)
 	if c.Durability != natslog.Process && c.Durability != natslog.Power {
 		return fmt.Errorf("%w: Durability is %.80q: want %q or %q", ErrConfig, c.Durability, natslog.Process, natslog.Power)
 	}

@@ -1,6 +1,7 @@
 package nimbus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,10 +132,7 @@ func (t *term) makeLog(ctx context.Context, i cluster.Instance, d natslog.Durabi
 	if err != nil {
 		return err
 	}
-	if size == 0 {
-		size = t.cfg.TaskLogSize
-	}
-	if size == 0 {
+	if size = cmp.Or(size, t.cfg.TaskLogSize); size == 0 {
 		if size, err = natscluster.Reserve(ctx, t.js, t.subjects, replicas, natscluster.TaskLogShare); err != nil {
 			return t.noRoom(ctx, natscluster.TaskLogShare.Least, err)
 		}

@@ -42,15 +42,7 @@ func (hs *hosts) named(name string) *host {
 
 // serves reports whether the host may be given work that asks for these tags.
 func (h *host) serves(tags []string) bool {
-	if h.gone {
-		return false
-	}
-	for _, tag := range tags {
-		if !slices.Contains(h.tags, tag) {
-			return false
-		}
-	}
-	return true
+	return !h.gone && !slices.ContainsFunc(tags, func(tag string) bool { return !slices.Contains(h.tags, tag) })
 }
 
 // fits reports whether the host has room for that much more. A task without demands fits even where others were given

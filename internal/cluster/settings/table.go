@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -73,9 +74,7 @@ func (t *Table) Add(variable any, s Setting) {
 	default:
 		panic(fmt.Sprintf("%s: a setting cannot be a %T", s.Name, variable))
 	}
-	if s.Unit == "" {
-		s.Unit = unit
-	}
+	s.Unit = cmp.Or(s.Unit, unit)
 	if s.Otherwise != "" { // the help text has it already
 		f := t.flags.Lookup(s.Name)
 		switch variable.(type) {

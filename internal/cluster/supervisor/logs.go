@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -113,10 +114,7 @@ func (l *logService) find(ask *cluster.LogsRequest) (*output, *cluster.RequestEr
 
 // answer sends the newest lines, and then those that are written.
 func (l *logService) answer(out *output, ask *cluster.LogsRequest, to string) {
-	tail := ask.Tail
-	if tail == 0 {
-		tail = defaultTail
-	}
+	tail := cmp.Or(ask.Tail, defaultTail)
 	p := &packer{send: func(text []byte) error { return l.nc.Publish(to, text) }}
 	lines, after, cut := out.tail(l.ctx, min(tail, mostTail), lineFilter(ask.Task))
 	defer after.close()

@@ -1,10 +1,13 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -74,11 +77,7 @@ func New(cfg Config) (*Supervisor, error) {
 			return nil, fmt.Errorf("%w: SecretsKey: %w", ErrConfig, err)
 		}
 	}
-	detection := cfg.Detection
-	if detection == 0 {
-		detection = cluster.MostDetection
-	}
-	s.detects.Store(int64(detection))
+	s.detects.Store(int64(cmp.Or(cfg.Detection, cluster.MostDetection)))
 	return s, nil
 }
 
@@ -135,9 +134,7 @@ func (s *Supervisor) connect() (err error) {
 	if s.user, err = c.User(); err != nil {
 		return err
 	}
-	if s.servers = c.Servers; s.servers == "" {
-		s.servers = nats.DefaultURL
-	}
+	s.servers = cmp.Or(c.Servers, nats.DefaultURL)
 	if s.authority = c.CAPEM; c.CA != "" {
 		if s.authority, err = os.ReadFile(c.CA); err != nil {
 			return fmt.Errorf("the authority's certificate: %w", err)
@@ -248,13 +245,10 @@ func (s *Supervisor) manager(slot cluster.WorkerSlot) *workerManager {
 }
 
 // all returns the worker managers.
-func (s *Supervisor) all() (all []*workerManager) {
+func (s *Supervisor) all() []*workerManager {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, m := range s.managers {
-		all = append(all, m)
-	}
-	return all
+	return slices.Collect(maps.Values(s.managers))
 }
 
 // oneLine makes an error fit for a line.

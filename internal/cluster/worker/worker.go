@@ -295,8 +295,7 @@ func (w *worker) openLog(ctx context.Context, instance string) (log checkpoint.L
 // retry tries until it is done, ctx has ended (it returns nil), or trying again would not help.
 func (w *worker) retry(ctx context.Context, what string, do func() error) error {
 	permanent := func(err error) bool {
-		var config *natslog.ConfigError
-		return errors.Is(err, natscluster.ErrInsecure) || errors.Is(err, natscluster.ErrCredentials) || errors.Is(err, channel.ErrAddress) || errors.As(err, &config) ||
+		return errors.Is(err, natscluster.ErrInsecure) || errors.Is(err, natscluster.ErrCredentials) || errors.Is(err, channel.ErrAddress) || errors.As(err, new(*natslog.ConfigError)) ||
 			errors.Is(err, stored.ErrNewer)
 	}
 	err := retry.Do(ctx, retry.Policy{

@@ -1,6 +1,9 @@
 package activity
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Bounds are the upper bounds of the buckets of a Latency; the last bucket has none.
 var Bounds = [...]time.Duration{
@@ -15,10 +18,7 @@ type Latency struct {
 
 // Observe counts one more.
 func (l *Latency) Observe(took time.Duration) {
-	i := 0
-	for i < len(Bounds) && took > Bounds[i] {
-		i++
-	}
+	i, _ := slices.BinarySearch(Bounds[:], took)
 	l.Counts[i]++
 	l.Sum += took
 }

@@ -162,15 +162,6 @@ func slot(p *cluster.Placement) schedule.Slot {
 	return schedule.Slot{Supervisor: p.Supervisor, Number: p.Slot}
 }
 
-func latest(times ...time.Time) (last time.Time) {
-	for _, t := range times {
-		if t.After(last) {
-			last = t
-		}
-	}
-	return last
-}
-
 // wall returns a moment in the form that records have.
 func wall(now time.Time) time.Time { return now.UTC().Round(0) }
 

@@ -1,7 +1,9 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -166,10 +168,7 @@ func (c *Core) Rebalance(now time.Time, q *cluster.RebalanceRequest) (*Write, *c
 // with returns a Core in which a topology's record is another one.
 func (c *Core) with(r *cluster.Record) *Core {
 	what := *c
-	what.topologies = make(map[string]*topology, len(c.topologies))
-	for name, t := range c.topologies {
-		what.topologies[name] = t
-	}
+	what.topologies = maps.Clone(c.topologies)
 	t := *c.topologies[r.Spec.Name]
 	t.record = r
 	what.topologies[r.Spec.Name] = &t
@@ -184,9 +183,7 @@ func (c *Core) Level(now time.Time, q *cluster.LevelRequest) (*Write, *cluster.R
 	if err := q.Check(); err != nil {
 		return nil, nil, badRequest("%v", err)
 	}
-	if q.For == 0 {
-		q.For = levelFor
-	}
+	q.For = cmp.Or(q.For, levelFor)
 	t, err := c.find(q.Name)
 	if err != nil {
 		return nil, nil, err

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -99,7 +100,7 @@ func (c *Core) lost(now time.Time, p *cluster.Placement, w *worker) (*cluster.Lo
 	if !c.silent(w.placed, &w.signs) || !c.silent(w.placed, &h.signs) {
 		return nil, false
 	}
-	last := latest(w.lastHeartbeat, h.lastHeartbeat)
+	last := slices.MaxFunc([]time.Time{w.lastHeartbeat, h.lastHeartbeat}, time.Time.Compare)
 	if last.IsZero() {
 		last = w.since
 	}

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -132,9 +131,7 @@ func (c *Core) Step(now time.Time) (o Outcome) {
 }
 
 func (c *Core) inOrder() []msgid.Alias {
-	return slices.SortedFunc(maps.Keys(c.members), func(a, b msgid.Alias) int {
-		return cmp.Or(cmp.Compare(a.Operator, b.Operator), cmp.Compare(a.Index, b.Index))
-	})
+	return slices.SortedFunc(maps.Keys(c.members), msgid.Alias.Compare)
 }
 
 func (c *Core) reconcile(now time.Time) {
