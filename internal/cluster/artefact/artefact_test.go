@@ -121,7 +121,7 @@ func TestPutFetch(t *testing.T) {
 		nc, _ := store(t)
 		path := program(t, 5<<20+17)
 		var reported []int64
-		a, err := artefact.Put(t.Context(), nc, p, path, func(done, all int64) {
+		a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, path, func(done, all int64) {
 			if all != 5<<20+17 {
 				t.Errorf("%d bytes in all", all)
 			}
@@ -135,7 +135,7 @@ func TestPutFetch(t *testing.T) {
 		}
 		reported = nil
 		sent := nc.Stats().OutBytes
-		if again, err := artefact.Put(t.Context(), nc, p, path, nil); err != nil || again.SHA256 != a.SHA256 {
+		if again, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, path, nil); err != nil || again.SHA256 != a.SHA256 {
 			t.Fatal(again, err)
 		}
 		if sent = nc.Stats().OutBytes - sent; sent > 4096 {
@@ -170,7 +170,7 @@ func TestMismatch(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			natstest.Bubble(t, func(t *testing.T) {
 				nc, o := store(t)
-				a, err := artefact.Put(t.Context(), nc, p, program(t, size), nil)
+				a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, size), nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -193,7 +193,7 @@ func TestMismatch(t *testing.T) {
 func TestFlippedChunk(t *testing.T) {
 	natstest.Bubble(t, func(t *testing.T) {
 		nc, o := store(t)
-		a, err := artefact.Put(t.Context(), nc, p, program(t, 300<<10), nil)
+		a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, 300<<10), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -235,7 +235,7 @@ func TestFlippedChunk(t *testing.T) {
 // A cached file that was changed, replaced by a link or made writable is not used, but fetched again.
 func TestCacheIsNotTrusted(t *testing.T) {
 	nc, _ := store(t)
-	a, err := artefact.Put(t.Context(), nc, p, program(t, 200<<10), nil)
+	a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, 200<<10), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -275,7 +275,7 @@ func TestCacheIsNotTrusted(t *testing.T) {
 func TestFetchTogether(t *testing.T) {
 	natstest.Bubble(t, func(t *testing.T) {
 		nc, _ := store(t)
-		a, err := artefact.Put(t.Context(), nc, p, program(t, 2<<20), nil)
+		a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, 2<<20), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -300,7 +300,7 @@ func TestFetchTogether(t *testing.T) {
 func TestFetchCancelled(t *testing.T) {
 	natstest.Bubble(t, func(t *testing.T) {
 		nc, _ := store(t)
-		a, err := artefact.Put(t.Context(), nc, p, program(t, 1<<20), nil)
+		a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, 1<<20), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -337,7 +337,7 @@ func TestLate(t *testing.T) {
 		var wait sync.WaitGroup
 		wait.Go(func() {
 			time.Sleep(200 * time.Millisecond)
-			if _, err := artefact.Put(t.Context(), nc, p, path, nil); err != nil {
+			if _, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, path, nil); err != nil {
 				t.Error(err)
 			}
 		})
@@ -380,7 +380,7 @@ func TestPrune(t *testing.T) {
 		c, dir := cache(t, nc)
 		var all []cluster.Artefact
 		for i := range 3 {
-			a, err := artefact.Put(t.Context(), nc, p, program(t, 1000+i), nil)
+			a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, 1000+i), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -426,7 +426,7 @@ func TestLostAnswer(t *testing.T) {
 		if _, err := nc.Subscribe("xxx.>", func(*nats.Msg) {}); err != nil {
 			t.Fatal(err)
 		}
-		a, err := artefact.Put(t.Context(), nc, p, program(t, 100), nil)
+		a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, 100), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -449,7 +449,7 @@ func TestPutDuringElection(t *testing.T) {
 			t.Fatal(err)
 		}
 		loses.Store(true)
-		if _, err := artefact.Put(t.Context(), nc, p, program(t, 100), nil); err != nil || time.Now().Before(elected) {
+		if _, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, 100), nil); err != nil || time.Now().Before(elected) {
 			t.Errorf("%v, %v before the election has ended", err, time.Until(elected))
 		}
 	})

@@ -1,6 +1,6 @@
 // Package artefact carries the program of a topology from the user who submits it to the hosts that run it.
 //
-//	a, err := artefact.Put(ctx, nc, subjects, path, progress)  // who submits: upload
+//	a, err := artefact.Put(ctx, nc, user, subjects, path, nil) // who submits: upload
 //	err = artefact.Sign(user, statement, &a)                   // who submits: sign
 //	err = artefact.Verify(a, statement, trust)                 // nimbus and each supervisor
 //	path, err := cache.Fetch(ctx, a)                           // each supervisor: download once

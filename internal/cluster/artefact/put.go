@@ -26,14 +26,9 @@ const inFlight = 1 << 20
 // patience is how long the network, and the servers' disks, may take for inFlight bytes.
 const patience = 30 * time.Second
 
-// Put is PutAs for a cluster without users.
-func Put(ctx context.Context, nc *nats.Conn, p natscluster.Subjects, path string, progress func(done, all int64)) (cluster.Artefact, error) {
-	return PutAs(ctx, nc, &natscluster.User{}, p, path, progress)
-}
-
-// PutAs uploads the file to the object store under its digest, unless it is there already, and returns its description,
+// Put uploads the file to the object store under its digest, unless it is there already, and returns its description,
 // unsigned; see Sign. The object names the user: see Uploader. It reports to progress how many bytes are uploaded of how many; progress may be nil.
-func PutAs(ctx context.Context, nc *nats.Conn, u *natscluster.User, p natscluster.Subjects, path string, progress func(done, all int64)) (cluster.Artefact, error) {
+func Put(ctx context.Context, nc *nats.Conn, u *natscluster.User, p natscluster.Subjects, path string, progress func(done, all int64)) (cluster.Artefact, error) {
 	sha, size, err := Sum(path)
 	if err != nil {
 		return cluster.Artefact{}, err

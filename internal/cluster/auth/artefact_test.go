@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/auth"
+	"github.com/askback/askback/internal/cluster/natscluster"
 )
 
 // People of role operate upload and sign, nimbus and supervisors verify and fetch; all others are refused.
@@ -27,12 +28,12 @@ func TestArtefacts(t *testing.T) {
 	}
 	for name, c := range map[string]*client{"view": view, "supervisor": host} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		if _, err := artefact.Put(ctx, c.Conn, p, program, nil); err == nil {
+		if _, err := artefact.Put(ctx, c.Conn, &natscluster.User{}, p, program, nil); err == nil {
 			t.Errorf("%s uploads", name)
 		}
 		cancel()
 	}
-	a, err := artefact.Put(t.Context(), operate.Conn, p, program, nil)
+	a, err := artefact.Put(t.Context(), operate.Conn, &natscluster.User{}, p, program, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +84,7 @@ func TestArtefacts(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	if _, err := artefact.Put(ctx, operate.Conn, p, program, nil); err != nil {
+	if _, err := artefact.Put(ctx, operate.Conn, &natscluster.User{}, p, program, nil); err != nil {
 		t.Error(err)
 	}
 	select {

@@ -168,7 +168,7 @@ func (c *Client) trySubmit(ctx context.Context, s Submission, spec *cluster.Spec
 			return record, err
 		} // the name is free by now
 	}
-	a, err := artefact.PutAs(ctx, c.nc, c.user, c.subjects, s.Path, s.Progress)
+	a, err := artefact.Put(ctx, c.nc, c.user, c.subjects, s.Path, s.Progress)
 	if err != nil {
 		if now, asked := c.listed(ctx); asked == nil && now.Store.Full != "" {
 			return nil, &cluster.RequestError{Code: cluster.CodeUnavailable, Text: fmt.Sprintf("%s cannot be uploaded: %s", s.Path, now.Store.Full)}

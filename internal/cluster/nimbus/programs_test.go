@@ -38,7 +38,7 @@ func TestUnusedPrograms(t *testing.T) {
 		if err := os.WriteFile(path, []byte(strings.Repeat("another program", 100_000)), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		unused, err := artefact.Put(t.Context(), s.nc, s.p, path, nil)
+		unused, err := artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +63,7 @@ func TestUnusedPrograms(t *testing.T) {
 		if !s.stored(s.program) {
 			t.Error("the topology's program is gone")
 		}
-		if _, err := artefact.Put(t.Context(), s.nc, s.p, path, nil); err != nil || !s.stored(unused) {
+		if _, err := artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, path, nil); err != nil || !s.stored(unused) {
 			t.Errorf("it cannot be uploaded again: %v", err)
 		}
 	})
@@ -101,7 +101,7 @@ func TestProgramsRemovedWhileSubmitted(t *testing.T) {
 	for i := range nightly.Pick(4, 12) {
 		name := fmt.Sprintf("words-%d", i)
 		for {
-			if _, err := artefact.Put(t.Context(), s.nc, s.p, path, nil); err != nil {
+			if _, err := artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, path, nil); err != nil {
 				t.Fatal(err)
 			}
 			_, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, s.request(name, name))
@@ -140,7 +140,7 @@ func TestProgramsOfUsers(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		a, err := artefact.PutAs(t.Context(), s.nc, by, s.p, path, nil)
+		a, err := artefact.Put(t.Context(), s.nc, by, s.p, path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
