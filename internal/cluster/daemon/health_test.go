@@ -137,7 +137,7 @@ func submit(t *testing.T, url string) {
 	if err := os.WriteFile(path, []byte("a program"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	program, err := artefact.Put(t.Context(), nc, natscluster.DefaultPrefix, path, nil)
+	program, err := artefact.Put(t.Context(), nc, &natscluster.User{}, natscluster.DefaultPrefix, path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

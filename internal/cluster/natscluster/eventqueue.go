@@ -66,10 +66,7 @@ func (e *EventQueue) Publish(event cluster.Event) {
 		e.dropped++
 	}
 	e.mu.Unlock()
-	select {
-	case e.wake <- struct{}{}:
-	default:
-	}
+	nudge(e.wake)
 }
 
 // Dropped returns the number of lost events: the stream of events could not be reached for too long, or rejected them.

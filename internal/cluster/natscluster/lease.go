@@ -36,12 +36,7 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 		return nil, fmt.Errorf("lease of %v: want %v to %v", ttl, lease.MinTTL, lease.MaxTTL)
 	}
 	wake := make(chan struct{}, 1)
-	sub, err := nc.Subscribe(p.LeaseChanged(), func(*nats.Msg) {
-		select {
-		case wake <- struct{}{}:
-		default:
-		}
-	})
+	sub, err := nc.Subscribe(p.LeaseChanged(), func(*nats.Msg) { nudge(wake) })
 	if err != nil {
 		return nil, fmt.Errorf("campaign: %w", err)
 	}
@@ -114,10 +109,15 @@ func wait(ctx context.Context, until time.Time, wake chan struct{}) {
 	case <-ctx.Done():
 	case <-timer.C:
 	case <-wake:
-		select {
-		case wake <- struct{}{}:
-		default:
-		}
+		nudge(wake)
+	}
+}
+
+// nudge ends a wait, now or when it begins. It never blocks.
+func nudge(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
 	}
 }
 

@@ -100,9 +100,7 @@ func (e mayBeDone) Unwrap() []error { return []error{e.error, cluster.ErrMayBeDo
 
 // awaitReply waits for an answer. If there is no subscriber, the server answers so.
 func awaitReply(ctx context.Context, answers *nats.Subscription, limit time.Duration) (*nats.Msg, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	m, err := answers.NextMsgWithContext(ctx)
+	m, err := nextMessage(ctx, answers, limit)
 	if err == nil && len(m.Data) == 0 && m.Header.Get("Status") == "503" {
 		err = nats.ErrNoResponders
 	}

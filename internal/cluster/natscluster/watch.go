@@ -52,10 +52,7 @@ func (b *Bucket) Watch(ctx context.Context, f func(cluster.Change), caughtUp fun
 func (w *watch) hint(m *nats.Msg) {
 	revision, _ := strconv.ParseUint(m.Header.Get("Nats-Sequence"), 10, 64)
 	w.hinted.Store(revision)
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	nudge(w.wake)
 }
 
 // step makes the next request, or waits.

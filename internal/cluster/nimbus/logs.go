@@ -64,16 +64,8 @@ func (t *term) logs(ctx context.Context) ([]*cluster.Record, []cluster.Instance)
 		records []*cluster.Record
 		over    []cluster.Instance
 	}
-	answers := make(chan answer, 1) // the loop may answer when the term has ended here
-	t.enqueueWait(ctx, func(context.Context) {
-		answers <- answer{t.Core.Logs(), t.Core.DeletableLogs()}
-	})
-	select {
-	case a := <-answers:
-		return a.records, a.over
-	case <-ctx.Done():
-		return nil, nil
-	}
+	a, _ := inLoop(ctx, t, func() answer { return answer{t.Core.Logs(), t.Core.DeletableLogs()} })
+	return a.records, a.over
 }
 
 // restoreLogs makes missing logs anew.
@@ -213,8 +205,12 @@ func (t *term) sweep(ctx context.Context) error {
 			use[i] = cluster.LogUse{Bytes: int64(s.State.Bytes), Limit: max(0, s.Config.MaxBytes)}
 		}
 	}
-	store, incomplete := storeStatus(all, t.full())
-	store.Behind, t.incomplete = behind(t.incomplete, incomplete), incomplete
+	incomplete := incompleteCopies(all)
+	store := cluster.StoreStatus{Behind: behind(t.incomplete, incomplete)}
+	t.incomplete = incomplete
+	if t.full() {
+		store.Full = describeFull(all)
+	}
 	t.enqueueWait(ctx, func(context.Context) {
 		t.Core.LogsFound(found)
 		t.Core.LogsUse(time.Now(), use)

@@ -103,13 +103,10 @@ func (t *term) programs(ctx context.Context, who sender, q *cluster.ProgramsRequ
 		ctx, cancel := context.WithTimeout(ctx, programsTimeout)
 		defer cancel()
 		list, err := t.listPrograms(ctx, q)
-		if err != nil {
-			err = unavailable(err)
-		}
 		if n := countRemoved(list); n > 0 {
 			t.publish(cluster.Event{At: time.Now().UTC(), Kind: cluster.ProgramsRemoved, By: who.name(), Text: fmt.Sprintf("%d unused programs were removed", n)})
 		}
-		r.send(&cluster.ProgramsReply{Programs: list}, err)
+		r.send(&cluster.ProgramsReply{Programs: list}, unavailable(err))
 	})
 }
 

@@ -70,10 +70,7 @@ func (t *term) explain(ctx context.Context, _ sender, q *cluster.ExplainRequest,
 			before, err = natscluster.ReadEvents(ctx, t.nc, t.subjects, string(earlier[i]), max(0, q.Limit-len(events)))
 			events = append(before, events...)
 		}
-		if err != nil {
-			err = &cluster.RequestError{Code: cluster.CodeUnavailable, Text: err.Error()}
-		}
-		r.send(cluster.ExplainReply{Events: events, Lost: lost, Failure: failure}, err)
+		r.send(cluster.ExplainReply{Events: events, Lost: lost, Failure: failure}, unavailable(err))
 	})
 }
 

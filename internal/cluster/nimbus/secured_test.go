@@ -84,7 +84,7 @@ func TestSecured(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	if s.program, err = artefact.Put(t.Context(), s.nc, s.p, path, nil); err != nil {
+	if s.program, err = artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, path, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, s.request("words", "n")); code(err) != cluster.CodeBadRequest || !strings.Contains(err.Error(), "not signed") {
@@ -145,7 +145,7 @@ func TestWhoAsks(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	if s.program, err = artefact.Put(t.Context(), alices, s.p, path, nil); err != nil {
+	if s.program, err = artefact.Put(t.Context(), alices, &natscluster.User{}, s.p, path, nil); err != nil {
 		t.Fatal(err)
 	}
 	s.hostAs("host-1", s.as("supervisor-host-1"))

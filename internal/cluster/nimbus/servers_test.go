@@ -31,7 +31,7 @@ func newSiteOn(t *testing.T, servers *natstest.Cluster) *site {
 	if err := os.WriteFile(path, []byte("a program"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if s.program, err = artefact.Put(t.Context(), s.nc, s.p, path, nil); err != nil {
+	if s.program, err = artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, path, nil); err != nil {
 		t.Fatal(err)
 	}
 	s.host("a")

@@ -77,7 +77,7 @@ func startSite(t *testing.T, listen string, limit int64) *site {
 	if err := os.WriteFile(path, []byte("a program"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if s.program, err = artefact.Put(t.Context(), s.nc, s.p, path, nil); err != nil {
+	if s.program, err = artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, path, nil); err != nil {
 		t.Fatal(err)
 	}
 	return s

@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
+	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 )
@@ -148,7 +149,7 @@ func TestSubmitSpoiledProgram(t *testing.T) {
 		if s.stored(s.program) {
 			t.Error("the spoiled program is still there")
 		}
-		if _, err := artefact.Put(t.Context(), s.nc, s.p, filepath.Join(s.dir, "program"), nil); err != nil {
+		if _, err := artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, filepath.Join(s.dir, "program"), nil); err != nil {
 			t.Fatal(err)
 		}
 		s.submit("words")

@@ -14,17 +14,6 @@ import (
 	"github.com/askback/askback/internal/cluster"
 )
 
-// A program is an executable to start, with its arguments, environment and owner.
-type program struct {
-	path   string
-	args   []string
-	env    []string
-	dir    string
-	output *os.File // the pipe of its output
-	launch *os.File // its input on cluster.LaunchFD
-	owner  *owner   // nil: the supervisor's own user
-}
-
 // A process is a running worker, the leader of a session, and all that it has forked into that session.
 //
 // It is watched by a pidfd, which stands for this process and no other. The process id stays its own until it is reaped,
@@ -83,10 +72,7 @@ func startOnce(p *program, prepare func(*process) error) (proc *process, err err
 func startHeld(p *program) (*process, error) {
 	cmd := exec.Command(p.path, p.args...)
 	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = p.env, p.dir, p.output, p.output
-	for len(cmd.ExtraFiles) < cluster.LaunchFD-3 {
-		cmd.ExtraFiles = append(cmd.ExtraFiles, nil)
-	}
-	cmd.ExtraFiles = append(cmd.ExtraFiles, p.launch)
+	cmd.ExtraFiles = append(make([]*os.File, cluster.LaunchFD-3), p.launch)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Ptrace: true} // a session, and so a process group, of its own
 	if p.owner != nil {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: p.owner.uid, Gid: p.owner.gid}
@@ -101,6 +87,11 @@ func startHeld(p *program) (*process, error) {
 	case err != nil:
 		return nil, fmt.Errorf("start the program: %w", err)
 	}
+	return watched(cmd)
+}
+
+// watched returns the process of a started command. One that cannot be watched is killed.
+func watched(cmd *exec.Cmd) (*process, error) {
 	defer func() { _ = cmd.Process.Release() }() // we wait for it in our own way
 	proc := &process{pid: cmd.Process.Pid}
 	if err := proc.watch(); err != nil {
@@ -116,16 +107,9 @@ func startHeld(p *program) (*process, error) {
 // hold waits until the process has stopped at its first instruction. From then on it is killed if this thread, or the
 // whole supervisor, ends before release.
 func (p *process) hold() error {
-	var status unix.WaitStatus
-	for {
-		_, err := unix.Wait4(p.pid, &status, unix.WALL, nil)
-		if errors.Is(err, unix.EINTR) {
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("hold the program: %w", err)
-		}
-		break
+	status, err := p.wait4(unix.WALL)
+	if err != nil {
+		return fmt.Errorf("hold the program: %w", err)
 	}
 	if !status.Stopped() {
 		return fmt.Errorf("hold the program: it has ended: wait status %#x", int(status))
@@ -148,9 +132,7 @@ func (p *process) release() error {
 func (p *process) discard() {
 	_ = unix.Kill(p.pid, unix.SIGKILL)
 	for {
-		var status unix.WaitStatus
-		_, err := unix.Wait4(p.pid, &status, unix.WALL, nil)
-		if err != nil && !errors.Is(err, unix.EINTR) || err == nil && !status.Stopped() {
+		if status, err := p.wait4(unix.WALL); err != nil || !status.Stopped() {
 			break
 		}
 	}
@@ -218,15 +200,26 @@ func (p *process) close() { _ = p.fd.Close() }
 // wait waits until the process has ended, kills the processes that it has left behind, and returns how it ended; false
 // if close came before.
 func (p *process) wait() (exit, bool) {
-	raw, err := p.fd.SyscallConn()
-	if err != nil {
-		return exit{}, false
-	}
-	if err := raw.Read(func(fd uintptr) bool { return readable(int(fd)) }); err != nil {
+	if !p.awaitEnd() {
 		return exit{}, false
 	}
 	sweep(p.pid) // before it is reaped: until then its number is its own
 	return p.reap(), true
+}
+
+// awaitEnd waits until the process has ended, and reports false if it is closed before.
+func (p *process) awaitEnd() bool {
+	raw, err := p.fd.SyscallConn()
+	return err == nil && raw.Read(func(fd uintptr) bool { return readable(int(fd)) }) == nil
+}
+
+// wait4 is the system call, made again when a signal interrupts it.
+func (p *process) wait4(options int) (status unix.WaitStatus, err error) {
+	for {
+		if _, err = unix.Wait4(p.pid, &status, options, nil); !errors.Is(err, unix.EINTR) {
+			return status, err
+		}
+	}
 }
 
 func readable(fd int) bool {
@@ -237,15 +230,8 @@ func readable(fd int) bool {
 // reap returns how the process ended. Another's child is reaped by another: until then its exit status may stand in its
 // stat, and afterwards newer systems report it.
 func (p *process) reap() exit {
-	for {
-		var status unix.WaitStatus
-		switch _, err := unix.Wait4(p.pid, &status, 0, nil); {
-		case err == nil:
-			return exitOf(syscall.WaitStatus(status))
-		case errors.Is(err, unix.EINTR):
-			continue
-		}
-		break
+	if status, err := p.wait4(0); err == nil {
+		return exitOf(syscall.WaitStatus(status))
 	}
 	raw, err := p.fd.SyscallConn()
 	if err != nil {

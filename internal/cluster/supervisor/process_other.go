@@ -9,16 +9,6 @@ import (
 
 // This file lets the package be compiled elsewhere: New refuses to work.
 
-type program struct {
-	path   string
-	args   []string
-	env    []string
-	dir    string
-	output *os.File
-	launch *os.File
-	owner  *owner
-}
-
 type process struct {
 	pid  int
 	born uint64
@@ -26,14 +16,7 @@ type process struct {
 
 type strays struct{}
 
-type relay struct {
-	*process
-	pipe  string
-	ended chan struct{}
-}
-
-func (r *relay) settle()    {}
-func (r *relay) over() bool { return true }
+func (r *relay) settle() {}
 
 func sealed([]byte) (*os.File, error)              { return nil, ErrSystem }
 func makePipe(string) (*os.File, error)            { return nil, ErrSystem }

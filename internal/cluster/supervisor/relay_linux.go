@@ -49,40 +49,16 @@ func startRelay(path string, o *output) (*process, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start the relay of the output: %w", err)
 	}
-	defer func() { _ = cmd.Process.Release() }()
-	p := &process{pid: cmd.Process.Pid}
-	if err := p.watch(); err != nil {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		return nil, err
-	}
-	s, _ := statOf(p.pid)
-	p.born = s.born
-	return p, nil
+	return watched(cmd)
 }
 
 // end waits until the process has ended, and reaps it; false if close came before.
 func (p *process) end() bool {
-	raw, err := p.fd.SyscallConn()
-	if err == nil {
-		err = raw.Read(func(fd uintptr) bool { return readable(int(fd)) })
-	}
-	if err != nil {
+	if !p.awaitEnd() {
 		return false
 	}
-	var status unix.WaitStatus
-	for {
-		if _, err := unix.Wait4(p.pid, &status, 0, nil); !errors.Is(err, unix.EINTR) {
-			return true
-		}
-	}
-}
-
-// A relay is the process that copies a worker's output to files.
-type relay struct {
-	*process
-	pipe  string        // that it reads
-	ended chan struct{} // closed when it has
+	_, _ = p.wait4(0)
+	return true
 }
 
 const (
@@ -129,14 +105,4 @@ func writerless(path string) bool {
 	polled := []unix.PollFd{{Fd: int32(in)}}
 	_, err = unix.Poll(polled, 0)
 	return err == nil && polled[0].Revents&unix.POLLHUP != 0
-}
-
-// over reports whether it has ended.
-func (r *relay) over() bool {
-	select {
-	case <-r.ended:
-		return true
-	default:
-		return false
-	}
 }

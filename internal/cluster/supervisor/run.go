@@ -33,6 +33,34 @@ type savedProcess struct {
 	RelayBorn uint64 `json:"relay_born"` // in ticks of the system's clock
 }
 
+// A program is an executable to start, with its arguments, environment and owner.
+type program struct {
+	path   string
+	args   []string
+	env    []string
+	dir    string
+	output *os.File // the pipe of its output
+	launch *os.File // its input on cluster.LaunchFD
+	owner  *owner   // nil: the supervisor's own user
+}
+
+// A relay is the process that copies a worker's output to files.
+type relay struct {
+	*process
+	pipe  string        // that it reads
+	ended chan struct{} // closed when it has
+}
+
+// over reports whether it has ended.
+func (r *relay) over() bool {
+	select {
+	case <-r.ended:
+		return true
+	default:
+		return false
+	}
+}
+
 // start starts a process. Its program has just been checked.
 func (m *workerManager) start(w *core.Desired, a *cluster.Assignment, now time.Time) (core.Run, error) {
 	path := m.path

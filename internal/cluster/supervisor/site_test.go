@@ -75,7 +75,7 @@ func newSite(t *testing.T) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.program, err = artefact.Put(t.Context(), s.nc, s.p, self, nil); err != nil {
+	if s.program, err = artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, self, nil); err != nil {
 		t.Fatal(err)
 	}
 	if s.leader, err = natscluster.Campaign(t.Context(), s.nc, s.p, "nimbus", time.Minute); err != nil { // nothing campaigns again if a stall ends the lease

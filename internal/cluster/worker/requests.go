@@ -126,13 +126,6 @@ func (w *worker) onSpec(m *nats.Msg, ask cluster.SpecRequest) {
 // onProfile answers with a profile of this process, or with none while it is being taken.
 func (w *worker) onProfile(m *nats.Msg, ask cluster.ProfileRequest) {
 	data, err := w.profiles.Ask(ask.Nonce, profile.Query{Kind: ask.Kind, Duration: ask.Duration})
-	reply := nats.NewMsg("")
-	if err == nil {
-		reply.Data, err = json.Marshal(cluster.ProfileReply{Slot: w.launch.Slot, Profile: data})
-	}
-	if err == nil {
-		err = natscluster.Pack(reply, w.nc.MaxPayload())
-	}
 	switch {
 	case errors.Is(err, profile.ErrQuery):
 		w.refuse(m, cluster.CodeBadRequest, status.OneLine(err))
@@ -141,7 +134,7 @@ func (w *worker) onProfile(m *nats.Msg, ask cluster.ProfileRequest) {
 	case err != nil:
 		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
 	default:
-		w.answer(m, reply.Header, string(reply.Data))
+		w.reply(m, cluster.ProfileReply{Slot: w.launch.Slot, Profile: data})
 	}
 }
 
@@ -160,12 +153,7 @@ func (w *worker) onKeys(m *nats.Msg, ask cluster.KeysRequest) {
 		reply.Keys = append(reply.Keys, cluster.HotKey(k))
 	}
 	reply.Sampled = of
-	text, err := json.Marshal(reply)
-	if err != nil {
-		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
-		return
-	}
-	w.answer(m, nats.Header{}, string(text))
+	w.reply(m, reply)
 }
 
 // onChannels answers with the channels of all tasks.
@@ -176,20 +164,11 @@ func (w *worker) onChannels(m *nats.Msg) {
 		all = append(all, ChannelsOf(member.Executor)...)
 	}
 	w.mu.Unlock()
-	reply := nats.NewMsg("")
-	var err error
-	switch reply.Data, err = json.Marshal(all); {
-	case len(all) > cluster.MaxChannels:
+	if len(all) > cluster.MaxChannels {
 		w.refuse(m, cluster.CodeConflict, fmt.Sprintf("the worker has %d ends of channels, more than %d", len(all), cluster.MaxChannels))
 		return
-	case err == nil:
-		err = natscluster.Pack(reply, w.nc.MaxPayload())
 	}
-	if err != nil {
-		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
-		return
-	}
-	w.answer(m, reply.Header, string(reply.Data))
+	w.reply(m, all)
 }
 
 // ChannelsOf returns the channels of a task.
@@ -203,6 +182,20 @@ func ChannelsOf(e *executor.Executor) (all []cluster.Channel) {
 // refuse answers with an error, as services do.
 func (w *worker) refuse(m *nats.Msg, code cluster.ErrCode, text string) {
 	w.answer(m, nats.Header{micro.ErrorHeader: {text}, micro.ErrorCodeHeader: {string(code)}}, "")
+}
+
+// reply answers with a value as JSON, packed if it is too long for a message.
+func (w *worker) reply(m *nats.Msg, value any) {
+	reply := nats.NewMsg("")
+	var err error
+	if reply.Data, err = json.Marshal(value); err == nil {
+		err = natscluster.Pack(reply, w.nc.MaxPayload())
+	}
+	if err != nil {
+		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
+		return
+	}
+	w.answer(m, reply.Header, string(reply.Data))
 }
 
 func (w *worker) answer(m *nats.Msg, header nats.Header, text string) {

@@ -162,6 +162,15 @@ func slot(p *cluster.Placement) schedule.Slot {
 	return schedule.Slot{Supervisor: p.Supervisor, Number: p.Slot}
 }
 
+// placed yields each placement of the record with its worker.
+func (t *topology) placed(yield func(*cluster.Placement, *worker) bool) {
+	for i := range t.record.Placement {
+		if p := &t.record.Placement[i]; !yield(p, t.workers[slot(p)]) {
+			return
+		}
+	}
+}
+
 // wall returns a moment in the form that records have.
 func wall(now time.Time) time.Time { return now.UTC().Round(0) }
 

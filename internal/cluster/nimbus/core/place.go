@@ -47,9 +47,8 @@ func (c *Core) place(now time.Time) (writes []Write) {
 func (c *Core) losses(now time.Time) losses {
 	all := losses{}
 	for _, t := range c.topologies {
-		for i := range t.record.Placement {
-			p := &t.record.Placement[i]
-			if loss, gone := c.lost(now, p, t.workers[slot(p)]); gone {
+		for p, w := range t.placed {
+			if loss, gone := c.lost(now, p, w); gone {
 				all[t.record.WorkerSlot(p)] = loss
 			}
 		}
@@ -91,8 +90,7 @@ func (c *Core) schedulerState(lost losses) (s schedule.State) {
 	}
 	for _, t := range c.inOrder() {
 		s.Topologies = append(s.Topologies, t.schedulerTopology())
-		for i := range t.record.Placement {
-			p := &t.record.Placement[i]
+		for p := range t.placed {
 			s.Workers = append(s.Workers, schedule.Worker{
 				Topology: t.record.Spec.Name, Slot: slot(p), Tasks: p.Tasks, Lost: lost[t.record.WorkerSlot(p)] != nil,
 			})
@@ -194,8 +192,7 @@ func (t *topology) placement(now time.Time, a *schedule.Assignment, lost losses)
 
 // movedFrom returns why tasks of a worker were elsewhere before; nil if none was.
 func (t *topology) movedFrom(now time.Time, p *cluster.Placement, lost losses) (why *cluster.Loss) {
-	for i := range t.record.Placement {
-		old := &t.record.Placement[i]
+	for old := range t.placed {
 		if slot(old) == slot(p) {
 			why = old.Lost
 		}
@@ -203,8 +200,7 @@ func (t *topology) movedFrom(now time.Time, p *cluster.Placement, lost losses) (
 			return why
 		}
 	}
-	for i := range t.record.Placement {
-		old := &t.record.Placement[i]
+	for old := range t.placed {
 		if slot(old) == slot(p) || !slices.ContainsFunc(old.Tasks, func(a msgid.Alias) bool { return slices.Contains(p.Tasks, a) }) {
 			continue
 		}
@@ -218,8 +214,7 @@ func (t *topology) movedFrom(now time.Time, p *cluster.Placement, lost losses) (
 
 // lossEvents returns the events of the lost workers whose tasks move.
 func (t *topology) lossEvents(now time.Time, next *cluster.Record, lost losses) (events []cluster.Event) {
-	for i := range t.record.Placement {
-		p := &t.record.Placement[i]
+	for p := range t.placed {
 		slot := t.record.WorkerSlot(p)
 		if loss := lost[slot]; loss != nil && !slices.ContainsFunc(next.Placement, func(n cluster.Placement) bool { return samePlace(*p, n) }) {
 			events = append(events, cluster.Event{At: wall(now), Kind: cluster.WorkerLost, Slot: &slot, Text: loss.Cause + ": its tasks move"})

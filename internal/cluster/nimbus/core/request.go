@@ -28,6 +28,18 @@ func (c *Core) find(name string) (*topology, error) {
 	return nil, notFound("no topology is called %s", name)
 }
 
+// findTask is find for a request about one of the topology's tasks.
+func (c *Core) findTask(name string, task msgid.Alias) (*topology, error) {
+	t, err := c.find(name)
+	if err != nil {
+		return nil, err
+	}
+	if o := t.record.Spec.Operator(task.Operator); o == nil || task.Index < 0 || task.Index >= o.Parallel {
+		return nil, notFound("topology %s has no task %.80s", t.record.Instance.Name(), task)
+	}
+	return t, nil
+}
+
 // Kill decides about the end of a topology. Without a Write, the record is as requested already, or was at its end.
 func (c *Core) Kill(now time.Time, q *cluster.KillRequest) (*Write, *cluster.Record, error) {
 	if err := q.Check(); err != nil {
@@ -213,11 +225,8 @@ func (c *Core) TaskLog(now time.Time, q *cluster.TaskLogRequest) (*Write, *clust
 
 // WorkerSlot returns where a task runs.
 func (c *Core) WorkerOf(name string, task msgid.Alias) (cluster.WorkerSlot, *cluster.Record, error) {
-	t, err := c.find(name)
+	t, err := c.findTask(name, task)
 	if err != nil {
-		return cluster.WorkerSlot{}, nil, err
-	}
-	if err := t.has(task); err != nil {
 		return cluster.WorkerSlot{}, nil, err
 	}
 	for i := range t.record.Placement {
@@ -231,21 +240,10 @@ func (c *Core) WorkerOf(name string, task msgid.Alias) (cluster.WorkerSlot, *clu
 	return cluster.WorkerSlot{}, nil, conflict("task %s runs nowhere: %s", task, t.record.Shortage)
 }
 
-// has returns an error unless the topology has a task.
-func (t *topology) has(task msgid.Alias) error {
-	if o := t.record.Spec.Operator(task.Operator); o == nil || task.Index < 0 || task.Index >= o.Parallel {
-		return notFound("topology %s has no task %.80s", t.record.Instance.Name(), task)
-	}
-	return nil
-}
-
 // LogOf returns the record of the topology whose log has the history of a task.
 func (c *Core) LogOf(name string, task msgid.Alias) (*cluster.Record, error) {
-	t, err := c.find(name)
+	t, err := c.findTask(name, task)
 	if err != nil {
-		return nil, err
-	}
-	if err := t.has(task); err != nil {
 		return nil, err
 	}
 	if t.record.From != nil {

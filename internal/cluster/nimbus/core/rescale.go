@@ -100,9 +100,7 @@ func (c *Core) checkRescale(t *topology, parallel map[string]int) error {
 
 // taskStates returns how all tasks stand by the newest heartbeats, or why not.
 func (c *Core) taskStates(t *topology) (all []status.Task, missing string) {
-	for i := range t.record.Placement {
-		p := &t.record.Placement[i]
-		w := t.workers[slot(p)]
+	for p, w := range t.placed {
 		if !c.responsive(w) || w.heartbeat.Revision != t.revision {
 			return nil, "worker " + slot(p).String() + " has sent no heartbeat yet"
 		}
@@ -248,9 +246,8 @@ const mostEarlier = 10
 // haveSnapshots reports whether all tasks have snapshots of their own.
 func (t *topology) haveSnapshots() bool {
 	n := 0
-	for i := range t.record.Placement {
-		p := &t.record.Placement[i]
-		if w := t.workers[slot(p)]; w.heartbeat != nil {
+	for p, w := range t.placed {
+		if w.heartbeat != nil {
 			for _, its := range w.heartbeat.Tasks {
 				if its.HasSnapshot && slices.Contains(p.Tasks, its.Alias) {
 					n++

@@ -61,9 +61,7 @@ const maxReason = 2000
 
 // failureReason returns why a topology cannot go on, "" if it can; and the error of the task that has failed, if one has.
 func (t *topology) failureReason() (reason string, failure *status.Failure) {
-	for i := range t.record.Placement {
-		p := &t.record.Placement[i]
-		w := t.workers[slot(p)]
+	for p, w := range t.placed {
 		if w.startFailures >= maxStartFailures {
 			return shorten("worker " + slot(p).String() + " cannot run: " + w.process.Error), nil
 		}
@@ -104,9 +102,7 @@ func shorten(reason string) string {
 // peers.
 func (c *Core) complete(t *topology) bool {
 	n := 0
-	for i := range t.record.Placement {
-		p := &t.record.Placement[i]
-		w := t.workers[slot(p)]
+	for p, w := range t.placed {
 		if w.heartbeat == nil || w.heartbeat.Revision != t.revision || !c.responsive(w) {
 			return false
 		}
@@ -165,8 +161,7 @@ func (t *topology) summary(now time.Time) string {
 // reissue returns the same record once more if a worker gave up a task that is nevertheless its own: it has been
 // elsewhere meanwhile, and its supervisor waits for another order.
 func (t *topology) reissue(now time.Time) *Write {
-	for i := range t.record.Placement {
-		w := t.workers[slot(&t.record.Placement[i])]
+	for _, w := range t.placed {
 		if w.process != nil && w.process.State == cluster.ProcessFailed && w.process.Fenced && now.Sub(w.since) > 4*cluster.HeartbeatEvery {
 			w.since, w.process = now, nil
 			return t.write(t.change())

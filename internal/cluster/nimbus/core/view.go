@@ -48,9 +48,7 @@ func (c *Core) summarise(now time.Time, t *topology) cluster.Summary {
 // healthy returns how many tasks run in workers that send heartbeats and do not end again and again, have not failed, and have
 // no problem.
 func (c *Core) healthy(now time.Time, t *topology) (n int) {
-	for i := range t.record.Placement {
-		p := &t.record.Placement[i]
-		w := t.workers[slot(p)]
+	for p, w := range t.placed {
 		if !c.responsive(w) || c.workerProblem(now, p, w) != nil {
 			continue
 		}
@@ -66,9 +64,7 @@ func (c *Core) healthy(now time.Time, t *topology) (n int) {
 // problems returns what keeps the topology's tasks from their work, without what follows from another problem.
 func (c *Core) problems(now time.Time, t *topology) []health.Problem {
 	var all []health.Problem
-	for i := range t.record.Placement {
-		p := &t.record.Placement[i]
-		w := t.workers[slot(p)]
+	for p, w := range t.placed {
 		if of := c.workerProblem(now, p, w); of != nil {
 			all = append(all, *of)
 			continue
@@ -163,9 +159,7 @@ func (c *Core) Describe(now time.Time, name string) (*cluster.Description, error
 		return nil, err
 	}
 	d := &cluster.Description{Record: *t.record, Workers: []cluster.WorkerStatus{}, Problems: c.problems(now, t), Lost: t.lostTuples(), Log: t.log}
-	for i := range t.record.Placement {
-		p := &t.record.Placement[i]
-		w := t.workers[slot(p)]
+	for p, w := range t.placed {
 		d.Workers = append(d.Workers, cluster.WorkerStatus{
 			Slot: t.record.WorkerSlot(p), Tasks: p.Tasks, State: c.workerState(w), LastHeartbeat: w.lastHeartbeat, Heartbeat: w.heartbeat, Process: w.process,
 		})

@@ -21,16 +21,21 @@ type worker struct {
 	startFailures int              // how many heartbeats in a row of its supervisor reported that it cannot run
 }
 
+// workerIn returns the worker that is placed in a slot, or nil, and its topology.
+func (c *Core) workerIn(s cluster.WorkerSlot) (*topology, *worker) {
+	t := c.topologies[s.Instance.Name()]
+	if t == nil || t.record.Instance != s.Instance {
+		return nil, nil
+	}
+	return t, t.workers[schedule.Slot{Supervisor: s.Supervisor, Number: s.Number}]
+}
+
 // WorkerHeartbeat records a worker's heartbeat, which arrived at a moment.
 func (c *Core) WorkerHeartbeat(now time.Time, b *cluster.Heartbeat) {
 	if e := c.retired[b.Slot.Instance]; e != nil {
 		e.last = c.clock.now
 	}
-	t := c.topologies[b.Slot.Instance.Name()]
-	if t == nil || t.record.Instance != b.Slot.Instance {
-		return
-	}
-	w := t.workers[schedule.Slot{Supervisor: b.Slot.Supervisor, Number: b.Slot.Number}]
+	t, w := c.workerIn(b.Slot)
 	if w == nil || w.outdated(now, b) {
 		return
 	}
@@ -44,11 +49,7 @@ func (c *Core) WorkerHeartbeat(now time.Time, b *cluster.Heartbeat) {
 
 // WorkerKeepalive records a keepalive of the worker in a slot, which arrived at a moment.
 func (c *Core) WorkerKeepalive(now time.Time, of cluster.WorkerSlot, k cluster.Keepalive) {
-	t := c.topologies[of.Instance.Name()]
-	if t == nil || t.record.Instance != of.Instance {
-		return
-	}
-	w := t.workers[schedule.Slot{Supervisor: of.Supervisor, Number: of.Number}]
+	_, w := c.workerIn(of)
 	if w != nil && w.heartbeat != nil && k.Of(w.heartbeat.Started) {
 		w.signs.add(&c.clock)
 		w.lastHeartbeat = now
@@ -69,12 +70,8 @@ const maxStartFailures = 3
 func (c *Core) noteProcesses(now time.Time, b *cluster.HostHeartbeat) {
 	for i := range b.Workers {
 		p := &b.Workers[i]
-		t := c.topologies[p.Slot.Instance.Name()]
-		if t == nil || t.record.Instance != p.Slot.Instance || p.Slot.Supervisor != b.Name {
-			continue
-		}
-		w := t.workers[schedule.Slot{Supervisor: b.Name, Number: p.Slot.Number}]
-		if w == nil {
+		_, w := c.workerIn(p.Slot)
+		if w == nil || p.Slot.Supervisor != b.Name {
 			continue
 		}
 		w.process = p
