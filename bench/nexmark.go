@@ -113,24 +113,12 @@ type eventSource struct {
 }
 
 func (s eventSource) New() stream.Reader[nexmark.Event] {
-	r := &eventReader{feed: feed{m: s.m}, player: s.rec.Play()}
+	r, player := &feedReader[nexmark.Event]{feed: feed{m: s.m}}, s.rec.Play()
 	r.emit = func(int64, spout.Emitter) error {
-		r.out(*r.player.Event(nexmark.PlaceOf(r.next, int(r.index), int(r.of))))
+		r.out(*player.Event(nexmark.PlaceOf(r.next, int(r.index), int(r.of))))
 		return nil
 	}
 	return r
-}
-
-// An eventReader is a feed of events.
-type eventReader struct {
-	feed
-	player *nexmark.Player
-	out    func(nexmark.Event)
-}
-
-func (r *eventReader) Next(ctx context.Context, out func(nexmark.Event)) error {
-	r.out = out
-	return r.feed.Next(ctx, nil)
 }
 
 // numberAt returns the number under which the sources emitted the event of a time: PlaceOf, the other way round.

@@ -141,9 +141,6 @@ func (f *benchFlags) run(ctx context.Context, chosen bool, out, progress io.Writ
 		Measurer: []string{self, "bench-measure"}, Server: []string{self, "bench-nats"},
 		OnStart: p.start, OnSample: p.sample, OnRun: p.run,
 	}
-	if ctx == nil {
-		ctx = context.Background()
-	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := c.Check(); err != nil {

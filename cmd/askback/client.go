@@ -64,6 +64,16 @@ func (c *clientFlags) dial(cmd *cobra.Command) (*session, error) {
 	return s, remedy(err, c.timeout)
 }
 
+// connected runs f with a session, and adds the remedy to its error.
+func (c *clientFlags) connected(cmd *cobra.Command, f func(*session) error) error {
+	s, err := c.dial(cmd)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return remedy(f(s), c.timeout)
+}
+
 // A session is a connection to the cluster, for one command, and where the command prints.
 type session struct {
 	*client.Client
@@ -144,12 +154,7 @@ func (o *oneTopology) command() *cobra.Command {
 					return usage(err)
 				}
 			}
-			s, err := o.dial(cmd)
-			if err != nil {
-				return err
-			}
-			defer s.Close()
-			return remedy(o.run(cmd.Context(), s, args), o.timeout)
+			return o.connected(cmd, func(s *session) error { return o.run(cmd.Context(), s, args) })
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			return o.completion(cmd, args)

@@ -180,16 +180,13 @@ takes it off the list. One that lives joins again by itself.`,
 			if err := cluster.CheckName("supervisor", args[0], msgid.MaxName); err != nil {
 				return usage(err)
 			}
-			s, err := c.dial(cmd)
-			if err != nil {
-				return err
-			}
-			defer s.Close()
-			h, err := s.RemoveHost(cmd.Context(), args[0])
-			if err != nil {
-				return remedy(err, c.timeout)
-			}
-			return s.print(view.OfHost(h), func() error { return s.say("supervisor %s is forgotten", args[0]) })
+			return c.connected(cmd, func(s *session) error {
+				h, err := s.RemoveHost(cmd.Context(), args[0])
+				if err != nil {
+					return err
+				}
+				return s.print(view.OfHost(h), func() error { return s.say("supervisor %s is forgotten", args[0]) })
+			})
 		},
 	}
 	c.bind(cmd)

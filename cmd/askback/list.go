@@ -27,16 +27,13 @@ func listCommand() *cobra.Command {
 		Long: `List shows all topologies, how many of their tasks are well, how many tuples they have lost (given to dead letters, or
 dropped as the program declares), how many came after their window was closed (late), and the supervisors that have joined.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := c.dial(cmd)
-			if err != nil {
-				return err
-			}
-			defer s.Close()
-			list, err := s.List(cmd.Context())
-			if err != nil {
-				return remedy(err, c.timeout)
-			}
-			return s.print(view.OfList(list), func() error { return writeList(s, list) })
+			return c.connected(cmd, func(s *session) error {
+				list, err := s.List(cmd.Context())
+				if err != nil {
+					return err
+				}
+				return s.print(view.OfList(list), func() error { return writeList(s, list) })
+			})
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}

@@ -27,16 +27,13 @@ A program that is submitted at the same time stays, or is uploaded once more.`,
 			}
 			q.Unused = q.Remove
 			q.Remove = q.Remove && !dry
-			s, err := c.dial(cmd)
-			if err != nil {
-				return err
-			}
-			defer s.Close()
-			r, err := s.Programs(cmd.Context(), q)
-			if err != nil {
-				return remedy(err, c.timeout)
-			}
-			return s.print(view.OfPrograms(r), func() error { return writePrograms(s, r, dry) })
+			return c.connected(cmd, func(s *session) error {
+				r, err := s.Programs(cmd.Context(), q)
+				if err != nil {
+					return err
+				}
+				return s.print(view.OfPrograms(r), func() error { return writePrograms(s, r, dry) })
+			})
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}

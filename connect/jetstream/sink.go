@@ -20,7 +20,9 @@ import (
 // Make a new one for each run.
 func Bolt(c SinkConfig, message func(t tuple.Tuple) Message) func() bolt.Bolt {
 	run := newRun()
-	return func() bolt.Bolt { return &rowWriter{sink: sink{SinkConfig: c, run: run}, message: message} }
+	return func() bolt.Bolt {
+		return &rowWriter{writer[tuple.Tuple]{sink: sink{SinkConfig: c, run: run}, message: message}}
+	}
 }
 
 // Encoded makes a message of a whole tuple, as msgpack. Its times are plain timestamps, without their zones.
@@ -58,16 +60,7 @@ func (s *typedSink[T]) New() stream.Writer[T] {
 }
 
 // rowWriter is the bolt of one task.
-type rowWriter struct {
-	sink
-	message func(t tuple.Tuple) Message
-}
-
-// Prepare checks that the stream is there and fit.
-func (w *rowWriter) Prepare(ctx bolt.Context) error { return w.prepare(ctx, w.message != nil) }
-
-// Verify refuses settings that cannot work, and a strategy under which messages would be dropped.
-func (w *rowWriter) Verify(s bolt.Strategy) error { return w.verify(s, w.message != nil) }
+type rowWriter struct{ writer[tuple.Tuple] }
 
 // Identifies implements bolt.Identifier.
 func (*rowWriter) Identifies() {}

@@ -174,7 +174,7 @@ func testSink(t *testing.T, atOnce bool) {
 			t.Errorf("error %v, want %v", err, bolt.ErrOutputExists)
 		}
 		check(t, s.Close())
-		next := &rowWriter{sink: sink{SinkConfig: c, run: s.run}, message: s.message}
+		next := &rowWriter{writer[tuple.Tuple]{sink: sink{SinkConfig: c, run: s.run}, message: s.message}}
 		check(t, next.Prepare(taskContext(2)))
 		if err := refusal(t, next, 1, "a"); !errors.Is(err, bolt.ErrOutputExists) {
 			t.Errorf("the next incarnation: error %v, want %v", err, bolt.ErrOutputExists)

@@ -69,14 +69,14 @@ func NewOperable(s Source, connect func() (*client.Client, error), key string) *
 func (h *Page) routes() map[string]http.HandlerFunc {
 	all := map[string]http.HandlerFunc{
 		"GET /{$}":                        h.list,
-		"GET /topology/{name}":            h.topology,
-		"GET /topology/{name}/{operator}": h.operator,
+		"GET /topology/{name}":            h.ofTopology(h.topology),
+		"GET /topology/{name}/{operator}": h.ofTopology(h.operator),
 	}
 	if h.connect != nil {
 		all["GET /do/{verb}/{name}"] = h.confirm
 		all["POST /do/{verb}/{name}"] = h.operate
-		all["GET /logs/{name}"] = h.logs
-		all["GET /tap/{name}"] = h.tap
+		all["GET /logs/{name}"] = h.ofTopology(h.logs)
+		all["GET /tap/{name}"] = h.ofTopology(h.tap)
 	}
 	for name, text := range map[string]string{"style.css": look.Style + style, "page.js": script, "icon.svg": look.Icon} {
 		all["GET /"+name] = func(w http.ResponseWriter, r *http.Request) {
@@ -88,6 +88,20 @@ func (h *Page) routes() map[string]http.HandlerFunc {
 		h.fail(w, &cluster.RequestError{Code: cluster.CodeNotFound, Text: "there is no such page"})
 	}
 	return all
+}
+
+// ofTopology makes a handler of the page of the topology that the path names. An error is shown
+// in its place.
+func (h *Page) ofTopology(page func(http.ResponseWriter, *http.Request, *moment) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		m, err := h.watched.topology(r.Context(), r.PathValue("name"))
+		if err == nil {
+			err = page(w, r, m)
+		}
+		if err != nil {
+			h.fail(w, err)
+		}
+	}
 }
 
 // Close ends what is read for the pages.

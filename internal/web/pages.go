@@ -59,12 +59,7 @@ type progress struct {
 	Lag         *int64 // of the task that is furthest behind; nil: unknown, or the input has an end
 }
 
-func (h *Page) topology(w http.ResponseWriter, r *http.Request) {
-	m, err := h.watched.topology(r.Context(), r.PathValue("name"))
-	if err != nil {
-		h.fail(w, err)
-		return
-	}
+func (h *Page) topology(w http.ResponseWriter, _ *http.Request, m *moment) error {
 	p := topologyPage{head: head{Title: m.Topology.Name, Trail: []link{{"/", "Topologies"}}}, moment: m, Graphs: drawn(m), EventTime: m.time}
 	p.Recoveries = recoveriesOf(m.events, "")
 	p.Here = m.Topology.Instance == ""
@@ -78,6 +73,7 @@ func (h *Page) topology(w http.ResponseWriter, r *http.Request) {
 	}
 	p.Spouts = m.spouts()
 	h.show(w, http.StatusOK, "topology.html", &p)
+	return nil
 }
 
 // row adds up the tasks of an operator.
@@ -226,15 +222,10 @@ const shareWidth = 56
 // mostTasks bounds the tasks that a page shows, unless more are asked for.
 const mostTasks = 200
 
-func (h *Page) operator(w http.ResponseWriter, r *http.Request) {
-	m, err := h.watched.topology(r.Context(), r.PathValue("name"))
+func (h *Page) operator(w http.ResponseWriter, r *http.Request, m *moment) error {
 	name := r.PathValue("operator")
-	if err == nil && !slices.ContainsFunc(m.Topology.Operators, func(o view.Operator) bool { return o.Name == name }) {
-		err = &cluster.RequestError{Code: cluster.CodeNotFound, Text: fmt.Sprintf("topology %s has no operator %.80q", m.Topology.Name, name)}
-	}
-	if err != nil {
-		h.fail(w, err)
-		return
+	if !slices.ContainsFunc(m.Topology.Operators, func(o view.Operator) bool { return o.Name == name }) {
+		return &cluster.RequestError{Code: cluster.CodeNotFound, Text: fmt.Sprintf("topology %s has no operator %.80q", m.Topology.Name, name)}
 	}
 	p := operatorPage{head: head{Title: name, Trail: []link{{"/", "Topologies"}, {pathOf(m.Topology.Name), m.Topology.Name}}}, moment: m, All: len(m.tasks[name]), Here: m.Topology.Instance == ""}
 	for i := range m.Topology.Operators {
@@ -271,6 +262,7 @@ func (h *Page) operator(w http.ResponseWriter, r *http.Request) {
 		p.Rows = p.Rows[:mostTasks]
 	}
 	h.show(w, http.StatusOK, "operator.html", &p)
+	return nil
 }
 
 // holding returns what keeps a task from its work, or its event time from going on, in words.

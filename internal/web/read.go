@@ -42,20 +42,14 @@ type logLine struct {
 const firstLines = 500
 
 // logs shows the newest lines, and follows them as long as somebody looks.
-func (h *Page) logs(w http.ResponseWriter, r *http.Request) {
-	m, err := h.watched.topology(r.Context(), r.PathValue("name"))
-	if err != nil {
-		h.fail(w, err)
-		return
-	}
+func (h *Page) logs(w http.ResponseWriter, r *http.Request, m *moment) error {
 	name, query := m.Topology.Name, r.URL.Query()
 	p := &logPage{head: head{Title: "Output of " + name, Trail: []link{{"/", "Topologies"}, {pathOf(name), name}}}, moment: m, Task: query.Get("task"), Search: query.Get("search")}
 	var task *msgid.Alias
 	if p.Task != "" {
 		alias, err := msgid.ParseAlias(p.Task)
 		if err != nil {
-			h.fail(w, invalid("%v", err))
-			return
+			return invalid("%v", err)
 		}
 		task = &alias
 	}
@@ -71,8 +65,7 @@ func (h *Page) logs(w http.ResponseWriter, r *http.Request) {
 		})
 	})
 	if err != nil {
-		h.fail(w, err)
-		return
+		return err
 	}
 	search := strings.ToLower(p.Search)
 	lines, kept, err := f.newest(func(text string) bool { return strings.Contains(strings.ToLower(text), search) })
@@ -85,6 +78,7 @@ func (h *Page) logs(w http.ResponseWriter, r *http.Request) {
 		p.Error = err.Error()
 	}
 	h.show(w, http.StatusOK, "logs.html", p)
+	return nil
 }
 
 // sortByTime brings the lines of several workers into the order of time. A line without one, such as those of a stack, stays behind the line
@@ -185,12 +179,7 @@ type tapped struct {
 }
 
 // tap shows the newest tuples of an edge, as long as somebody looks.
-func (h *Page) tap(w http.ResponseWriter, r *http.Request) {
-	m, err := h.watched.topology(r.Context(), r.PathValue("name"))
-	if err != nil {
-		h.fail(w, err)
-		return
-	}
+func (h *Page) tap(w http.ResponseWriter, r *http.Request, m *moment) error {
 	name, query := m.Topology.Name, r.URL.Query()
 	p := &tapPage{head: head{Title: "Tuples of " + name, Trail: []link{{"/", "Topologies"}, {pathOf(name), name}}}, moment: m, Edge: query.Get("edge")}
 	for i := range m.record.Spec.Edges {
@@ -201,17 +190,15 @@ func (h *Page) tap(w http.ResponseWriter, r *http.Request) {
 	}
 	route, err := client.ParseRoute(p.Edge)
 	if err != nil {
-		h.fail(w, invalid("%v", err))
-		return
+		return invalid("%v", err)
 	}
 	if query.Get("sample") == "" {
 		every := m.sampleOf(strings.FieldsFunc(p.Edge, func(r rune) bool { return strings.ContainsRune(":.>", r) })[0])
 		http.Redirect(w, r, h.link(tapPath(name))+"?"+url.Values{"edge": {p.Edge}, "sample": {strconv.FormatUint(every, 10)}}.Encode(), http.StatusSeeOther)
-		return
+		return nil
 	}
 	if p.Every, err = strconv.ParseUint(query.Get("sample"), 10, 64); err != nil || p.Every == 0 {
-		h.fail(w, invalid("sample %.40q: want a number n, for one tuple in n", query.Get("sample")))
-		return
+		return invalid("sample %.40q: want a number n, for one tuple in n", query.Get("sample"))
 	}
 	f, err := h.feeds.look(fmt.Sprintf("tap %s %v %d", name, route, p.Every), func(ctx context.Context, c *client.Client, f *feed) error {
 		q := client.TapQuery{Topology: name, Route: route, Every: p.Every, OnListening: func(cluster.Instance) { f.began() }}
@@ -223,8 +210,7 @@ func (h *Page) tap(w http.ResponseWriter, r *http.Request) {
 		return err
 	})
 	if err != nil {
-		h.fail(w, err)
-		return
+		return err
 	}
 	lines, _, err := f.newest(func(string) bool { return true })
 	if err != nil {
@@ -235,6 +221,7 @@ func (h *Page) tap(w http.ResponseWriter, r *http.Request) {
 	}
 	slices.Reverse(p.Tuples)
 	h.show(w, http.StatusOK, "tap.html", p)
+	return nil
 }
 
 // mostTuples bounds the tuples on a page.
