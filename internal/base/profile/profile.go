@@ -11,8 +11,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/askback/askback/internal/base/retry"
 )
 
 // The kinds of profiles.
@@ -72,7 +70,12 @@ func Take(ctx context.Context, q Query) ([]byte, error) {
 	if err := pprof.StartCPUProfile(&b); err != nil { // the program itself takes one
 		return nil, fmt.Errorf("%w: %w", ErrBusy, err)
 	}
-	_ = retry.Sleep(ctx, q.Duration)
+	enough := time.NewTimer(q.Duration)
+	defer enough.Stop()
+	select {
+	case <-enough.C:
+	case <-ctx.Done():
+	}
 	pprof.StopCPUProfile()
 	return b.Bytes(), nil
 }

@@ -205,12 +205,8 @@ func (t *term) sweep(ctx context.Context) error {
 			use[i] = cluster.LogUse{Bytes: int64(s.State.Bytes), Limit: max(0, s.Config.MaxBytes)}
 		}
 	}
-	incomplete := incompleteCopies(all)
-	store := cluster.StoreStatus{Behind: behind(t.incomplete, incomplete)}
-	t.incomplete = incomplete
-	if t.full() {
-		store.Full = describeFull(all)
-	}
+	store, incomplete := storeStatus(all, t.full())
+	store.Behind, t.incomplete = behind(t.incomplete, incomplete), incomplete
 	t.enqueueWait(ctx, func(context.Context) {
 		t.Core.LogsFound(found)
 		t.Core.LogsUse(time.Now(), use)

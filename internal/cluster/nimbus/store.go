@@ -35,6 +35,14 @@ func allStreams(ctx context.Context, js jetstream.JetStream) (all []*jetstream.S
 	return all, nil
 }
 
+// storeStatus returns the state of the store, which is full or not, and the copies that were incomplete.
+func storeStatus(all []*jetstream.StreamInfo, full bool) (s cluster.StoreStatus, incomplete map[string][]string) {
+	if full {
+		s.Full = describeFull(all)
+	}
+	return s, incompleteCopies(all)
+}
+
 // incompleteCopies returns, for each server, the streams of which it has no complete copy.
 func incompleteCopies(all []*jetstream.StreamInfo) map[string][]string {
 	of := map[string][]string{}
