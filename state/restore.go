@@ -86,14 +86,11 @@ func (m *table) load(s *section) error {
 	if s.key != m.kind.name {
 		return fmt.Errorf("%w: its keys are %.40q, not %s: %s", ErrKind, s.key, m.kind.name, keepType)
 	}
-	value := &m.value
-	if s.value != value.name {
-		older, err := value.olderNamed(s.value)
-		if err != nil {
-			return err
-		}
-		value = &older
+	named, err := m.valuesNamed(s.value)
+	if err != nil {
+		return err
 	}
+	value := &named
 	inserts := make([]insertion, 0, min(s.count, s.nextSeq-m.nextSeq, uint64(len(s.records)/4)))
 	var count, last uint64
 	for rest := s.records; len(rest) > 0; count++ {
@@ -130,6 +127,14 @@ func (m *table) load(s *section) error {
 	m.storedSeq, m.frozenSeq = m.nextSeq, m.nextSeq
 	m.dirty = false
 	return nil
+}
+
+// valuesNamed returns how the map reads values that were stored under a name.
+func (m *table) valuesNamed(name string) (valueKind, error) {
+	if name == m.value.name {
+		return m.value, nil
+	}
+	return m.value.olderNamed(name)
 }
 
 // inOrder returns insertions in the order of their numbers. Most are so already, and few numbers from the first to the

@@ -125,9 +125,10 @@ type untyped interface {
 	Untyped(find func(key []byte) unsafe.Pointer) reflect.Type
 }
 
-// An exporting Opener takes the functions by which a snapshot writes and reads a value.
+// An exporting Opener takes the name that a snapshot stores with the values, and the functions by
+// which it writes a value, and reads one that was stored under some name.
 type exporting interface {
-	Encodes(write func([]byte, unsafe.Pointer) ([]byte, error), read func([]byte, unsafe.Pointer) error)
+	Encodes(name string, write func([]byte, unsafe.Pointer) ([]byte, error), read func(string, []byte, unsafe.Pointer) error)
 }
 
 // open makes the table that of a map in a store.
@@ -162,7 +163,13 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 		form = formerKind(value, form)
 	}
 	if e, ok := o.(exporting); ok {
-		e.Encodes(form.write, form.read)
+		e.Encodes(form.name, m.writeValue, func(name string, src []byte, v unsafe.Pointer) error {
+			value, err := m.valuesNamed(name)
+			if err != nil {
+				return err
+			}
+			return m.readValue(&value, src, v)
+		})
 	}
 	*m = table{name: name, kind: keyKindOf(key, s.seed), value: form, memory: memoryOf(value)}
 	m.reset(s.epoch)

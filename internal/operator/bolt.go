@@ -59,7 +59,7 @@ func (x *Instance) Prepare(ctx bolt.Context) error {
 			}
 		}
 		if w, ok := p.Writer.(bolt.Preparer); ok {
-			if err := w.Prepare(own); err != nil {
+			if err := w.Prepare(userContext{own, p}); err != nil {
 				return x.named(p, err)
 			}
 		}
@@ -172,3 +172,15 @@ func (c stepContext) Task() bolt.Task {
 
 // State returns the step's own part of the task's keyed state, so names of maps need be unique within the step only.
 func (c stepContext) State() *state.Store { return c.Context.State().Within(c.step) }
+
+// A userContext is the context of a processor or writer. No table holds the maps that it opens in
+// the store by itself, so the step then refuses to export its state.
+type userContext struct {
+	bolt.Context
+	step *step
+}
+
+func (c userContext) State() *state.Store {
+	c.step.raw = true
+	return c.Context.State()
+}

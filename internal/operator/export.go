@@ -25,6 +25,7 @@ type Entry struct {
 	Key   []byte  // as KeyBy encodes it
 	Notes []int64 // what the step keeps beside the value: times and flags
 	Value []byte  // as a snapshot encodes it; empty if the table has no values
+	Form  string  // the name that a snapshot stores with such values: it tells a changed type how to read them
 }
 
 // A Scope tells which tasks import an entry.
@@ -69,34 +70,25 @@ type Table struct {
 	Export func(yield func(key []byte, v Ref, notes ...int64))
 	// Import adds an entry to the keyed state. The step builds its indexes as after a restore.
 	Import func(key []byte, v Ref, notes []int64)
-	// Refusal, if not "", tells why the step has state that cannot be exported.
-	Refusal string
 }
 
 // ByKey returns the table of a map whose keys are those that the step's values are routed by.
 func ByKey[V any](name string, m *state.Map[string, V]) Table {
-	return byKey(name, reflect.TypeFor[V](), copyOf[V],
-		func(n uint64) (uint64, string, Ref) {
-			n, key, v := m.From(n)
-			return n, key, RefTo(v)
-		}, func(key []byte) Ref { return RefTo(m.At(key)) })
+	return Table{Name: name, Type: reflect.TypeFor[V](),
+		Export: func(yield func([]byte, Ref, ...int64)) {
+			for n, key, v := m.From(0); v != nil; n, key, v = m.From(n + 1) {
+				yield([]byte(key), RefTo(v))
+			}
+		},
+		Import: func(key []byte, v Ref, _ []int64) { *m.At(key) = *As[V](v) },
+	}
 }
 
 // ByKey is the function ByKey for a Map.
 func (m *Map) ByKey(name string) Table {
-	return byKey(name, m.typ, func(to, from Ref) { reflected(m.typ, to).Set(reflected(m.typ, from)) },
-		func(n uint64) (uint64, string, Ref) { return m.From(n) }, func(key []byte) Ref { return m.At(key) })
-}
-
-func byKey(name string, t reflect.Type, set func(to, from Ref), from func(uint64) (uint64, string, Ref), at func([]byte) Ref) Table {
-	return Table{Name: name, Type: t,
-		Export: func(yield func([]byte, Ref, ...int64)) {
-			for n, key, v := from(0); v != nil; n, key, v = from(n + 1) {
-				yield([]byte(key), v)
-			}
-		},
-		Import: func(key []byte, v Ref, _ []int64) { set(at(key), v) },
-	}
+	t := ByKey(name, m.Map)
+	t.Type, t.Import = m.typ, func(key []byte, v Ref, _ []int64) { reflected(m.typ, m.At(key)).Set(reflected(m.typ, v)) }
+	return t
 }
 
 // After returns the table with a function that runs before each export.
@@ -152,18 +144,20 @@ func Flag(b bool) int64 {
 // result. The position of a source is no part of it. Yield may keep the entry.
 func (x *Instance) Export(name string, yield func(Entry)) error {
 	i := slices.IndexFunc(x.steps, func(s *step) bool { return s.Name == name })
-	switch {
-	case i < 0:
+	if i < 0 {
 		return fmt.Errorf("operator %q has no step %q", x.steps[0].Name, name)
+	}
+	s, task := x.steps[i], x.task.Task()
+	switch _, commits := s.User.(bolt.Committer); {
 	case x.rules != rules.Latest:
 		return fmt.Errorf("step %q has the state of an earlier release: drain the topology with this release first", name)
+	case commits:
+		return fmt.Errorf("step %q cannot export its state: its snapshot holds effects that only its own task can commit", name)
+	case s.raw:
+		return fmt.Errorf("step %q cannot export its state: it uses package state: keep its state in a stream.State, or in a snapshot", name)
 	}
-	x.err = nil
-	task, tables := x.task.Task(), x.tables(x.steps[i])
-	if i := slices.IndexFunc(tables, func(t Table) bool { return t.Refusal != "" }); i >= 0 {
-		return fmt.Errorf("step %q cannot export its state: %s", name, tables[i].Refusal)
-	}
-	for _, t := range tables {
+	x.err, x.exported = nil, true
+	for _, t := range x.tables(s) {
 		form, err := t.form()
 		t.Export(func(key []byte, v Ref, notes ...int64) {
 			e := Entry{Step: name, Table: t.Name, Scope: t.Scope, Hash: tuple.Hash(key), Key: slices.Clone(key), Notes: slices.Clone(notes)}
@@ -172,6 +166,7 @@ func (x *Instance) Export(name string, yield func(Entry)) error {
 				e.Scope, e.Hash = OfTask, uint64(task.Parallel)<<32|uint64(task.Alias.Index)
 			}
 			if form != nil && err == nil {
+				e.Form = form.form
 				e.Value, err = form.write(nil, pointer(v))
 			}
 			if err == nil {
@@ -189,6 +184,12 @@ func (x *Instance) Export(name string, yield func(Entry)) error {
 // steps have exported. It passes over the entries of other tasks and of other operators' steps. It
 // may emit, as a call of the task does.
 func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], out tuple.Emitter) error {
+	switch {
+	case x.rules != rules.Latest:
+		return fmt.Errorf("operator %q has the log of an earlier release: import into a new one", x.steps[0].Name)
+	case x.ctx != nil || x.exported || x.task.State().Len() > 0: // its indexes would not know the entries
+		return fmt.Errorf("operator %q has begun, or has state: import right after it is prepared", x.steps[0].Name)
+	}
 	x.begin(ctx, out)
 	type importer struct {
 		Table
@@ -222,7 +223,7 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], out tupl
 		var v Ref
 		if t.form != nil {
 			v = Ref(reflect.New(t.Type).UnsafePointer())
-			if err := t.form.read(e.Value, pointer(v)); err != nil {
+			if err := t.form.read(e.Form, e.Value, pointer(v)); err != nil {
 				return fmt.Errorf("step %q: %s: %w", e.Step, e.Table, err)
 			}
 		}
@@ -246,16 +247,26 @@ func (t *Table) form() (*Map, error) {
 	return OpenMap(state.NewStore(), "form", t.Type)
 }
 
-// tables returns those of a step. The snapshot of a user's processor or writer is one, too.
-func (x *Instance) tables(s *step) []Table {
-	all := slices.Clone(s.tables)
-	if _, prepares := s.Writer.(bolt.Preparer); prepares && s.Prepare == nil && x.task.State().Within(s.Name).Used() {
-		all = append(all, Table{Refusal: "its writers open maps of package state"})
+// tables returns those of a step. The first has the settings that the plan's version has too, since
+// the others mean nothing without them. The snapshot of a user's processor or writer is the last.
+func (x *Instance) tables(s *step) (all []Table) {
+	for _, m := range x.op.Meaning().Steps {
+		if m.Name != s.Name {
+			continue
+		}
+		settings := fmt.Sprintf("%+v", m)
+		all = append(all, Table{Name: "step.settings", Scope: OfStep,
+			Export: func(yield func([]byte, Ref, ...int64)) { yield([]byte(settings), nil) },
+			Import: func(was []byte, _ Ref, _ []int64) {
+				if string(was) != settings {
+					x.setErr(fmt.Errorf("step %q was exported with other settings: declare it as it was, %s", s.Name, was))
+				}
+			},
+		})
 	}
-	if _, commits := s.User.(bolt.Committer); commits {
-		all = append(all, Table{Refusal: "its snapshot holds effects that only its own task can commit"})
-	} else if own, saves := s.User.(bolt.Snapshotter); saves {
-		t := Table{Name: "snapshot", Scope: OfTask, Type: bytesType}
+	all = append(all, s.tables...)
+	if own, saves := s.User.(bolt.Snapshotter); saves {
+		t := Table{Name: "Snapshot()", Scope: OfTask, Type: bytesType} // no state can have that name
 		t.Export = func(yield func([]byte, Ref, ...int64)) {
 			data, err := own.Snapshot()
 			if x.setErr(err); err == nil {

@@ -116,7 +116,7 @@ func (h Host) FailValue(err error, t *Type, v Ref) {
 
 // FailFor fails the task for a value other than the one that the runtime is at. No policy applies.
 func (h Host) FailFor(err error, t *Type, v Ref) {
-	h.Fail(bolt.Permanent(&bolt.TupleError{Step: h.step.Name, Tuple: t.Summary(v), Err: err}))
+	h.Fail(bolt.Permanent(&bolt.TupleError{Step: h.step.Name, Tuple: t.summary(v), Err: err}))
 }
 
 // Escalate keeps retries and error policies from the error of the running call, if it has one.
@@ -178,3 +178,6 @@ func (h Host) Origin() *Origin {
 
 // Exports declares what the step's state is made of; see Table. It is called in Prepare.
 func (h Host) Exports(tables ...Table) { h.step.tables = append(h.step.tables, tables...) }
+
+// ForUser returns the context of Prepare as user code gets it.
+func (h Host) ForUser(ctx bolt.Context) bolt.Context { return userContext{ctx, h.step} }

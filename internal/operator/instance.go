@@ -17,8 +17,9 @@ type Instance struct {
 	emits   []*emitting
 	ids     Identifier // the sink that is the operator, if it needs message ids
 
-	task  bolt.Context // since Prepare
-	rules rules.Rules  // of the task's log, since Prepare
+	task     bolt.Context // since Prepare
+	rules    rules.Rules  // of the task's log, since Prepare
+	exported bool
 
 	// Of the running call.
 	ctx    context.Context
@@ -38,6 +39,7 @@ type step struct {
 	*Step
 	*Part
 	tables []Table
+	raw    bool // user code has asked for the store; see userContext
 }
 
 func (o *Operator) newInstance() *Instance {

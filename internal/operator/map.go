@@ -13,8 +13,9 @@ type Map struct {
 	*state.Map[string, value]
 	typ   reflect.Type
 	find  func(key []byte) unsafe.Pointer
+	form  string // see Entry.Form
 	write func(dst []byte, v unsafe.Pointer) ([]byte, error)
-	read  func(src []byte, v unsafe.Pointer) error
+	read  func(form string, src []byte, v unsafe.Pointer) error
 }
 
 // OpenMap is state.Open for values of a type.
@@ -38,6 +39,6 @@ func (o opener) Untyped(find func(key []byte) unsafe.Pointer) reflect.Type {
 	return o.of.typ
 }
 
-func (o opener) Encodes(write func([]byte, unsafe.Pointer) ([]byte, error), read func([]byte, unsafe.Pointer) error) {
-	o.of.write, o.of.read = write, read
+func (o opener) Encodes(form string, write func([]byte, unsafe.Pointer) ([]byte, error), read func(string, []byte, unsafe.Pointer) error) {
+	o.of.form, o.of.write, o.of.read = form, write, read
 }

@@ -13,7 +13,7 @@ type place struct {
 // traced returns the push as one that notes the step's place while it runs. After a panic it stays noted.
 func (p Push) traced(x *Instance, step string, t *Type) Push {
 	own := t.Make() // one for all: there is no allocation per value
-	at := &place{step, func() string { return t.Summary(own) }}
+	at := &place{step, func() string { return t.summary(own) }}
 	return Push{At: func(v Ref) {
 		before := x.at
 		t.Set(own, v)

@@ -190,8 +190,8 @@ func FormUnder(r rules.Rules, t reflect.Type, toExact bool) (*codec.Form, error)
 	return codec.For(t)
 }
 
-// Summary renders a value for an error of a step. It is called for a value that failed, and may be slow.
-func (t *Type) Summary(v Ref) string {
+// summary renders a value for an error of a step. It is called for a value that failed, and may be slow.
+func (t *Type) summary(v Ref) string {
 	if t, err := t.encoded(v); err == nil {
 		return t.Summary(maxSummary)
 	}

@@ -82,7 +82,7 @@ func (e *expiring) prepare(ctx bolt.Context) (err error) {
 	return e.fold.open(ctx)
 }
 
-// find makes the books of a restored task.
+// find makes the indexes of a restored task.
 func (e *expiring) find() {
 	if !e.Restored() {
 		return

@@ -3,6 +3,7 @@
 package join
 
 import (
+	"errors"
 	"math"
 	"reflect"
 	"time"
@@ -112,7 +113,9 @@ func (s *side[T]) table() operator.Table {
 		Import: func(_ []byte, h operator.Ref, closed []int64) {
 			s.newest++
 			s.values.Put(s.newest, *operator.As[held[T]](h))
-			if closed[0] != 0 && s.closed != nil {
+			if closed[0] != 0 && s.closed == nil { // it would be emitted again
+				s.x.Fail(s.x.Named(errors.New("the join was exported with CloseIdle: declare it as it was")))
+			} else if closed[0] != 0 {
 				s.closed.Put(s.newest, true)
 			}
 		},

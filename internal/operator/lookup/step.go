@@ -8,13 +8,12 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// A Question returns the call for a value, which shares no view with the value.
-type Question func(v operator.Ref) func(context.Context) (any, error)
-
 // Step makes the step of a Lookup, which is the only one of its operator. Key is that of the cache, or
 // nil. Since no step is fused behind it, a result is only encoded: no step can change an answer that
-// the cache holds.
-func Step(x operator.Host, calls *Calls, typ *operator.Type, key *operator.Keying, question Question, emit func(v operator.Ref, answer any)) *operator.Part {
+// the cache holds. Question returns the call for a value, which shares no view with the value.
+func Step(x operator.Host, calls *Calls, typ *operator.Type, key *operator.Keying, question func(operator.Ref) func(context.Context) (any, error),
+	emit func(v operator.Ref, answer any),
+) *operator.Part {
 	l, zero := &step{calls: calls}, typ.Make()
 	keyOf := func(operator.Ref) []byte { return nil }
 	if key != nil {

@@ -63,7 +63,7 @@ func (h *Hold) Has(until int64) bool {
 }
 
 // Take releases the earliest value; there must be one. The caller may change the value. Its address is valid until the
-// Next call of Take.
+// next call of Take.
 func (h *Hold) Take() (at int64, v operator.Ref) {
 	h.find()
 	d := h.due[0]

@@ -4,10 +4,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
-	"github.com/askback/askback/state"
 )
 
 // export declares tables whose keys are of a type. They are divided by key if all inputs come by keys
@@ -28,19 +26,4 @@ func (p *Task) exportTime() {
 		least = min(least, mark)
 		p.kept.Put("mark", least)
 	}))
-}
-
-// A processorContext is the context that a processor gets. The step does not know the maps that the
-// processor opens in the store by itself, and so refuses to export its state then.
-type processorContext struct {
-	bolt.Context
-	p *Task
-}
-
-func (c processorContext) State() *state.Store {
-	if !c.p.raw {
-		c.p.raw = true
-		c.p.x.Exports(operator.Table{Refusal: "its processor uses package state: keep its state in a stream.State"})
-	}
-	return c.Context.State()
 }

@@ -48,7 +48,6 @@ type Task struct {
 	late      int64            // how far a value can be ahead of the watermark that follows it
 	unknown   bool             // some lane has event time, and does not know the times of its values
 	copies    bool             // a state holds []byte, so those of the input values are copied
-	raw       bool             // the processor has asked for the store; see processorContext
 
 	// Only a step with timers or expiring state stores its time. Any other stays without state, so it can be rescaled.
 	active bool
@@ -68,7 +67,7 @@ func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operat
 	p := &Task{Spec: s, x: x, Time: expiry.Time{Now: timeline.Min, Mark: timeline.Min, Call: expiry.Call{At: timeline.Min}, Clock: x.Now}}
 	prepare := func(ctx bolt.Context) error {
 		p.own = ctx
-		if err := open(processorContext{ctx, p}); err != nil {
+		if err := open(x.ForUser(ctx)); err != nil {
 			return err
 		}
 		return p.open()

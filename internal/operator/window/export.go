@@ -19,6 +19,7 @@ func (f *Task) tables() []operator.Table {
 // imported closes the windows that a task still had whose time was behind that of another: CloseIdle
 // and processing time move each task by itself.
 func (f *Task) imported() {
+	defer func() { f.emitted = nil }()
 	now, ok := f.Kept.Get("now")
 	if !ok || f.least >= now {
 		return
@@ -47,9 +48,10 @@ func (u *Revisions) SetNotes(number uint64, of int64) {
 	}
 }
 
-// table exports the accumulators, each with the start of its slice in place of the slot.
+// table exports the accumulators, each with the start of its slice in place of the slot, and
+// with the time up to which the windows of its key were emitted.
 func (s *slicing) table() operator.Table {
-	return operator.Table{Name: "slices", Type: s.States.Type, Notes: 3,
+	return operator.Table{Name: "slices", Type: s.States.Type, Notes: 4,
 		Export: func(yield func([]byte, operator.Ref, ...int64)) {
 			bySlot := make(map[uint64]*slice)
 			for _, o := range s.open.AppendRange(nil, math.MinInt64, math.MaxInt64) {
@@ -59,7 +61,7 @@ func (s *slicing) table() operator.Table {
 				slot, head := slotOf(key)
 				o := bySlot[slot]
 				start := s.grid.start(timeline.FloorDiv(o.index, s.per)) + timeline.FloorMod(o.index, s.per)*s.cut
-				yield([]byte(key[head:]), acc, start, o.earliest, s.Revisions.Notes(number))
+				yield([]byte(key[head:]), acc, start, o.earliest, s.Revisions.Notes(number), s.Now)
 			}
 		},
 		Import: func(key []byte, acc operator.Ref, notes []int64) {
@@ -73,6 +75,9 @@ func (s *slicing) table() operator.Table {
 				if at, ok := s.earliest.Get(index); !ok || notes[1] < at {
 					s.earliest.Put(index, notes[1])
 				}
+			}
+			if s.rolling != nil {
+				s.emitted[string(key)] = notes[3]
 			}
 			s.Revisions.SetNotes(s.values.NextNumber(), notes[2])
 			s.States.Set(s.values.At(append(binary.AppendUvarint(nil, slot), key...)), acc)

@@ -200,7 +200,7 @@ func (r *rolling) between(from, to int64) []*slice {
 	return r.some
 }
 
-// merge merges what a key has in the window that begins with slice first to s.acc. It reports whether there is anything. Newest is the key's
+// merge merges what a key has in the window that begins with slice first to s.Acc. It reports whether there is anything. Newest is the key's
 // newest slice, and before the last slice of the window before.
 func (r *rolling) merge(o *roll, key string, first, newest, before int64) bool {
 	s := r.s

@@ -33,21 +33,21 @@ func (u *Revisions) Found(d timeline.Due) {
 	}
 }
 
-// Changed takes note of a value that was added to an accumulator.
-func (u *Revisions) Changed(d timeline.Due) {
+// changed takes note of a value that was added to an accumulator.
+func (u *Revisions) changed(d timeline.Due) {
 	if n := u.notes.Entry(d.Number); !n.Changed {
 		n.Changed = true
 		u.due.Add(d.At, d.Number)
 	}
 }
 
-// Revise is Changed for a session. If Leave has just withdrawn its revision, the next follows at once.
+// Revise is changed for a session. If Leave has just withdrawn its revision, the next follows at once.
 func (u *Revisions) Revise(d timeline.Due, key []byte, start int64, acc operator.Ref) {
 	if u.begins {
 		u.begins = false
 		u.tell(d.Number, string(key), start, d.At, acc)
 	} else {
-		u.Changed(d)
+		u.changed(d)
 	}
 }
 

@@ -195,7 +195,7 @@ func (s *slicing) beginEach(at int64, v operator.Ref) operator.Ref {
 
 // More goes on to the next window that holds the value.
 func (s *slicing) More(v operator.Ref) operator.Ref {
-	s.Revisions.Changed(timeline.Due{At: s.grid.end(s.window), Number: s.number})
+	s.Revisions.changed(timeline.Due{At: s.grid.end(s.window), Number: s.number})
 	if s.window++; s.window > s.until {
 		return nil
 	}

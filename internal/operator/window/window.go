@@ -71,7 +71,6 @@ type Task struct {
 	Former    func()       // if not nil, it replaces the aggregation under the rules DistinctByEquality
 
 	kind              Kind
-	least             int64 // after an import: the event time of the task that was furthest behind
 	adder             adder // the kind, or a combiner
 	again             bool  // there is more to do when a value has been added
 	to                Outputs
@@ -79,6 +78,11 @@ type Task struct {
 	text              []byte       // the key of the result that is emitted
 	out               operator.Ref // the result
 	start, end, value uintptr      // where its parts are
+
+	// During an import: the event time of the task that was furthest behind, and for hopping windows
+	// that of each key's task. The slices that a key has left are also parts of windows before then.
+	least   int64
+	emitted map[string]int64
 }
 
 func newTask(x operator.Host, s Spec) *Task {
@@ -88,7 +92,7 @@ func newTask(x operator.Host, s Spec) *Task {
 // New makes the step. Kind is Slices, or that of package session.
 func New(x operator.Host, s Spec, kind func(*Task) Kind, to Outputs) *operator.Part {
 	f := newTask(x, s)
-	f.to, f.out = to, s.Results.Make()
+	f.to, f.out, f.emitted = to, s.Results.Make(), make(map[string]int64)
 	f.start, f.end, f.value = s.Results.Field(1).Offset, s.Results.Field(2).Offset, s.Results.Field(3).Offset
 	if to.Revision != nil {
 		f.again, f.Revisions = true, &Revisions{f: f, event: timeline.Min}
@@ -198,7 +202,7 @@ func (f *Task) Missed(v operator.Ref) {
 
 // Put emits the result of a window for a key, made of f.Acc.
 func (f *Task) Put(key string, start, end int64) {
-	if f.fill(key, start, end) {
+	if (len(f.emitted) == 0 || end > f.emitted[key]) && f.fill(key, start, end) {
 		f.to.Result(f.out)
 	}
 }

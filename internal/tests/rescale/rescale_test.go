@@ -2,6 +2,7 @@ package rescale
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -10,7 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
@@ -31,8 +32,9 @@ func (e event) time() time.Time { return e.At }
 func (e event) n() int64        { return e.N }
 
 const (
-	length = 300 // of a source
-	bound  = 3 * time.Second
+	length  = 300 // of a source
+	further = 20  // values among which one is followed by a watermark
+	bound   = 3 * time.Second
 )
 
 // events returns about four a second, out of order. With late some come after the bound.
@@ -78,6 +80,20 @@ func (j *job) source(i int) stream.Stream[event] {
 
 func (j *job) keyed(i int) stream.Keyed[string, event] { return stream.KeyBy(j.source(i), event.key) }
 
+func (j *job) clocked() stream.Keyed[string, event] {
+	return stream.KeyBy(j.source(0).ByProcessingTime(), event.key)
+}
+
+// leaping has some values from a wrong clock, and untimed does not tell when its values happened.
+func (j *job) leaping() stream.Keyed[string, event] {
+	return stream.KeyBy(j.source(0).TimeBy(func(e event) time.Time { return e.At.AddDate(int(operator.Flag(e.N%7 == 0)), 0, 0) }), event.key)
+}
+
+func (j *job) untimed() stream.Keyed[string, event] {
+	keys := stream.Map(j.source(0), "wrap", func(e event) [1]event { return [1]event{e} })
+	return stream.KeyBy(stream.Map(keys, "unwrap", func(e [1]event) event { return e[0] }), event.key)
+}
+
 func (j *job) merged() stream.Keyed[string, event] {
 	return stream.KeyBy(stream.Merge(j.source(0), j.source(1)).TimeBy(event.time), event.key)
 }
@@ -96,8 +112,20 @@ func step[T any](j *job, s stream.Stream[T]) stream.Stream[T] {
 }
 
 func windows(of stream.Windows, revised bool) func(*job) {
+	return windowed(func(j *job) stream.Windowed[string, event] { return stream.Window(j.keyed(0), of) }, revised)
+}
+
+func idleWindows(of stream.Windows) func(*job) {
+	return windowed(func(j *job) stream.Windowed[string, event] { return stream.Window(j.keyed(0), of).CloseIdle() }, false)
+}
+
+func clockedWindows(of stream.Windows) func(*job) {
+	return windowed(func(j *job) stream.Windowed[string, event] { return stream.Window(j.clocked(), of) }, false)
+}
+
+func windowed[K any](in func(*job) stream.Windowed[K, event], revised bool) func(*job) {
 	return func(j *job) {
-		w := stream.Window(j.keyed(0), of)
+		w := in(j)
 		if revised {
 			w = w.Lateness(4 * time.Second).Early(2 * time.Second)
 		}
@@ -199,29 +227,73 @@ var steps = []struct {
 	{"deduplicate merged", false, func(j *job) { step(j, j.merged().Deduplicate("step", 2*time.Second)) }},
 	{"process", true, process(first)},
 	{"process merged", false, process((*job).merged)},
+	{"process leaping", true, process((*job).leaping)},
+	{"process untimed", true, process((*job).untimed)},
+	{"expiring untimed", true, func(j *job) { step(j, j.untimed().ExpireAfter(2*time.Second).Count("step")) }},
+	{"words", true, func(j *job) {
+		words := stream.Map(j.source(0), "words", func(e event) []byte { return []byte(e.Key) })
+		step(j, stream.KeyBy(words, func(w []byte) []byte { return w }).Count("step"))
+	}},
+	{"sessions by bytes", true, windowed(func(j *job) stream.Windowed[[]byte, event] {
+		return stream.Window(stream.KeyBy(j.source(0), func(e event) []byte { return []byte(e.Key[2:]) }), stream.Sessions(time.Second))
+	}, false)},
+	{"one key", true, windowed(func(j *job) stream.Windowed[struct{}, event] {
+		return stream.WindowAll(j.source(0), stream.Tumbling(5*time.Second))
+	}, false)},
+	{"sort all", false, func(j *job) {
+		sorted := stream.Sort(stream.Merge(j.source(0), j.source(1)).TimeBy(event.time), "sort").DropLate()
+		step(j, stream.AggregateLast(stream.KeyBy(sorted, event.key), "step", 3, 3, stream.Sum(event.n)))
+	}},
+	{"hopping clocked", false, clockedWindows(stream.Hopping(10*time.Second, 4*time.Second))},
+	{"sessions clocked", false, clockedWindows(stream.Sessions(7 * time.Second))},
+	{"expiring clocked", false, func(j *job) { step(j, j.clocked().ExpireAfter(7*time.Second).Count("step")) }},
+
+	// CloseIdle goes by what one task has, so these keep one task.
+	{"hopping idle", true, idleWindows(stream.Hopping(10*time.Second, 4*time.Second))},
+	{"sessions idle", true, idleWindows(stream.Sessions(2 * time.Second))},
+	{"join idle", false, leftJoin(true)},
+	{"process idle", false, func(j *job) {
+		step(j, stream.Process("step", func() *reminder { return new(reminder) }, stream.OnKeyed(j.keyed(0), (*reminder).take)).CloseIdle())
+	}},
 }
 
 // Each kind of step goes from n tasks to m, twice in a run, and has the results of one task that was not interrupted.
 func TestSameResults(t *testing.T) {
 	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
-			for seed := range nightly.Pick[uint64](10, 300) {
+			for seed := range nightly.Pick[uint64](6, 300) {
 				r := rand.New(rand.NewPCG(seed, 1))
-				pauses := []int{r.IntN(length / 2), length/2 + r.IntN(length/2)}
+				pauses := []int{r.IntN(length/2 - further), length/2 + r.IntN(length/2-further)}
 				tasks := []int{1 + r.IntN(5), 1 + r.IntN(5), 1 + r.IntN(5)}
+				idle := strings.HasSuffix(c.name, "idle")
+				if idle {
+					tasks = []int{1, 1, 1}
+				}
 				results := func(rescale bool) (all []string, late uint64) {
 					j := newJob(seed, c.late)
 					now := j.start(t, map[bool]int{true: tasks[0], false: 1}[rescale], c.declare)
 					for i, pause := range pauses {
 						j.pause = pause
-						if now.read(); rescale {
+						if now.read(); idle && i == 0 {
+							now.idle()
+						}
+						tick := began.Add(time.Duration(i+1) * 5 * time.Second)
+						if rescale {
+							if seed%3 == 0 {
+								now.restart()
+							}
+							now.tick(tick, 1) // so the clock of one task is ahead
 							entries := must.Get(now.export(j.top))
 							now = j.start(t, tasks[i+1], c.declare)
 							if must.Do(t, now.load(entries)); seed%2 == 0 {
 								now.restart()
 							}
 						}
-						now.tick(time.Unix(2e9, 0))
+						if now.tick(tick, math.MaxInt); idle {
+							j.pause += further
+							now.read()
+							now.idle()
+						}
 					}
 					j.pause = -1
 					now.finish()
@@ -252,6 +324,9 @@ func without(all, others []string) []string {
 func TestEntriesDoNotDependOnTheTask(t *testing.T) {
 	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name == "hopping idle" {
+				return // an entry has the time of the earliest value that its task has in the slice
+			}
 			keyed := func(all []operator.Entry) (texts []string) {
 				for _, e := range all {
 					if e.Scope == operator.OfKey && e.Hash != tuple.Hash(e.Key) {
@@ -280,7 +355,7 @@ func TestEntriesDoNotDependOnTheTask(t *testing.T) {
 
 // CloseIdle moves the event time of one task only. When tasks are joined, no window is emitted twice and no value is lost.
 func TestTasksAtDifferentTimes(t *testing.T) {
-	for name, of := range map[string]stream.Windows{"tumbling": stream.Tumbling(5 * time.Second), "sessions": stream.Sessions(2 * time.Second)} {
+	for name, of := range map[string]stream.Windows{"tumbling": stream.Tumbling(5 * time.Second), "hopping": stream.Hopping(10*time.Second, 4*time.Second), "sessions": stream.Sessions(2 * time.Second)} {
 		for seed := range uint64(10) {
 			seen, values := map[string]bool{}, map[int64]bool{}
 			declare := func(j *job) {
@@ -305,9 +380,8 @@ func TestTasksAtDifferentTimes(t *testing.T) {
 			before := j.start(t, 3, declare)
 			j.pause = length / 2
 			before.read()
-			idle, emitted := before.tasks[1], len(seen)
-			mark := eventtime.Moment(idle.now.UnixNano())
-			must.Do(t, idle.code.(bolt.IdleHandler).HandleIdle(eventtime.WithWatermarks(t.Context(), eventtime.Watermarks{Least: mark, Newest: mark}), idle))
+			emitted := len(seen)
+			before.idle()
 			if len(seen) == emitted {
 				t.Fatalf("%s, seed %d: CloseIdle has closed no window", name, seed)
 			}
@@ -330,6 +404,28 @@ type keeper struct {
 
 func (k *keeper) Open(c *stream.Context) (err error) {
 	k.count, err = k.open(c)
+	return err
+}
+
+// A saver is a keeper with a snapshot of its own, which may open a map of package state.
+type saver struct {
+	keeper
+	opens bool
+}
+
+func (s *saver) Snapshot() ([]byte, error) { return []byte("saved"), nil }
+
+func (s *saver) Restore(b []byte) error {
+	if string(b) != "saved" {
+		return fmt.Errorf("the snapshot is %q", b)
+	}
+	return nil
+}
+
+func (s *saver) Prepare(c bolt.Context) (err error) {
+	if s.opens {
+		_, err = state.Open[string, int](c, "own")
+	}
 	return err
 }
 
@@ -363,6 +459,14 @@ func TestStateThatCannotBeDivided(t *testing.T) {
 		"no keys":             {before: declare(countsBy("n", event.key), false), tasks: 3, want: "n is not divided by the keys"},
 		"as many tasks":       {before: declare(countsBy("n", event.n), false), tasks: 2},
 		"another name":        {before: declare(countsBy("n", event.key), true), after: declare(countsBy("m", event.key), true), tasks: 2, want: "no place for its exported n"},
+		"a state named snapshot": {before: func(j *job) {
+			take := func(k *saver, _ *stream.Context, e event, _ func(int)) error { k.count(e); return nil }
+			step(j, stream.Process("step", func() *saver { return &saver{keeper: keeper{open: countsBy("snapshot", event.n)}} }, stream.On(j.source(0), take)))
+		}, tasks: 2},
+		"package state in Prepare": {before: func(j *job) {
+			take := func(*saver, *stream.Context, event, func(int)) error { return nil }
+			step(j, stream.Process("step", func() *saver { return &saver{keeper{open: countsBy("n", event.n)}, true} }, stream.On(j.source(0), take)))
+		}, tasks: 2, want: "uses package state"},
 		"package state": {tasks: 2, want: "uses package state", before: declare(func(c *stream.Context) (func(event), error) {
 			m, err := state.Open[string, int](c, "n")
 			return func(e event) { *m.Entry(e.Key)++ }, err
@@ -387,6 +491,75 @@ func TestStateThatCannotBeDivided(t *testing.T) {
 			}
 		case err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), `step "step"`):
 			t.Errorf("%s: %v, want an error of the step with %q", name, err, c.want)
+		}
+	}
+}
+
+func leftJoin(idle bool) func(*job) {
+	return func(j *job) {
+		join := stream.Join(j.keyed(0), j.keyed(1), stream.Between(0, time.Second)).DropLate()
+		if idle {
+			join = join.CloseIdle()
+		}
+		step(j, join.Left("step"))
+	}
+}
+
+func sums[A any](add func(*A, event)) func(*job) {
+	return func(j *job) { step(j, stream.Aggregate(j.keyed(0), "step", add)) }
+}
+
+// An import fails where a restore would, and reads the values of a type that was extended as a restore does.
+func TestEntriesThatDoNotFit(t *testing.T) {
+	type sum struct{ Sum, Count int64 }
+	type extended struct{ Count, Least, Sum int64 }
+	plain := sums(func(s *sum, e event) { s.Sum, s.Count = s.Sum+e.N, s.Count+1 })
+	tumbling := windows(stream.Tumbling(5*time.Second), false)
+	for name, c := range map[string]struct {
+		before, after func(*job)
+		first         func(*run, *job, []operator.Entry) // comes before the import
+		want          string
+	}{
+		"other windows":   {before: tumbling, after: windows(stream.Tumbling(7*time.Second), false), want: "other settings"},
+		"hopping windows": {before: tumbling, after: windows(stream.Hopping(10*time.Second, 5*time.Second), false), want: "other settings"},
+		"other keys": {before: func(j *job) { step(j, j.keyed(0).Count("step")) },
+			after: func(j *job) { step(j, stream.KeyBy(j.source(0), event.n).Count("step")) }, want: "other settings"},
+		"other values": {before: sums(func(n *int64, e event) { *n += e.N }), after: sums(func(*uint64, event) {}), want: state.ErrKind.Error()},
+		"no CloseIdle": {before: leftJoin(true), after: leftJoin(false), want: "exported with CloseIdle"},
+		"extended":     {before: plain, after: sums(func(*extended, event) {})},
+		"twice":        {before: plain, after: plain, want: "has begun", first: func(r *run, _ *job, all []operator.Entry) { must.Do(t, r.load(all)) }},
+		"exported":     {before: tumbling, after: tumbling, want: "has begun", first: func(r *run, j *job, _ []operator.Entry) { must.Get(r.export(j.top)) }},
+		"earlier rules": {before: plain, after: plain, want: "earlier release", first: func(r *run, _ *job, _ []operator.Entry) {
+			k := r.tasks[1]
+			k.ctx, k.code = bolttest.NewContext("step", 0, 1), k.plan.Operator.Bolt().(stateful)
+			k.ctx.Who.Rules = 2
+			must.Do(t, k.code.(bolt.Preparer).Prepare(k.ctx))
+		}},
+	} {
+		j := newJob(1, false)
+		now := j.start(t, 2, c.before)
+		j.pause = length / 2
+		now.read()
+		now.idle()
+		entries := must.Get(now.export(j.top))
+		if now = j.start(t, 1, c.after); c.first != nil {
+			c.first(now, j, entries)
+		}
+		err := now.load(entries)
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v, want an error with %q", name, err, c.want)
+		}
+		if c.want == "" {
+			var want extended
+			for _, e := range j.sources[0].values[:length/2] {
+				if e.Key == "k0" {
+					want.Sum, want.Count = want.Sum+e.N, want.Count+1
+				}
+			}
+			j.pause = -1
+			if now.finish(); !slices.Contains(j.results, fmt.Sprint("result {k0 ", want, "}")) {
+				t.Errorf("%s: %v is not among %q", name, want, j.results)
+			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
@@ -74,10 +75,14 @@ func start(t *testing.T, top *stream.Topology) *run {
 	return r
 }
 
+// began is what the clock of each task shows.
+var began = time.Unix(2e9, 0)
+
 // open makes the task's code, without state.
 func (k *task) open() {
 	op := k.plan.Operator
 	k.ctx = bolttest.NewContext(op.Name, int(k.plan.Alias.Index), op.Parallel)
+	k.ctx.Time = began
 	if op.Spout != nil {
 		k.code = op.Spout.New().(stateful)
 		must.Do(k.run.t, k.code.(spout.Opener).Open(k.ctx))
@@ -164,11 +169,22 @@ func (r *run) finish() {
 	}
 }
 
-// tick ticks the bolts that ask for it.
-func (r *run) tick(now time.Time) {
+// tick ticks the first tasks of each operator that asks for it.
+func (r *run) tick(now time.Time, tasks int) {
 	for _, k := range r.tasks {
-		if k.plan.Operator.Tick > 0 {
+		if k.plan.Operator.Tick > 0 && int(k.plan.Alias.Index) < tasks {
 			must.Do(r.t, k.code.(bolt.Ticker).Tick(context.Background(), now, k))
+		}
+	}
+}
+
+// idle tells the first task of the step "step" that all sources are idle.
+func (r *run) idle() {
+	for _, k := range r.tasks {
+		if k.plan.Operator.Name == "step" && k.plan.Alias.Index == 0 && !k.now.IsZero() {
+			mark := eventtime.Moment(k.now.UnixNano())
+			ctx := eventtime.WithWatermarks(context.Background(), eventtime.Watermarks{Least: mark, Newest: mark})
+			must.Do(r.t, k.code.(bolt.IdleHandler).HandleIdle(ctx, k))
 		}
 	}
 }
