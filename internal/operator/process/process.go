@@ -86,7 +86,8 @@ func (p *Task) open() (err error) {
 	if p.kept, err = state.Open[string, int64](own, "time"); err != nil {
 		return err
 	}
-	if p.exportTime(); p.Clocked {
+	p.x.Exports(p.x.Greatest("process.time", p.kept).After(p.begin))
+	if p.Clocked {
 		return nil
 	}
 	p.late, p.Far = p.Trust.Bound(), p.Trust.Slack+p.Trust.Ahead

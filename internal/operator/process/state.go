@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -125,4 +126,15 @@ func (s *State) Read(text []byte, key operator.Ref) bool {
 		s.p.x.Fail(bolt.Permanent(fmt.Errorf("state %q holds a key of another type: open it with the type that it was written with: %w", s.name, err)))
 	}
 	return err == nil
+}
+
+// export declares tables whose keys are of a type. They are divided by key if all inputs come by keys
+// of that type. Nothing shows that these are the same keys, unless the step has several tasks.
+func (p *Task) export(keys reflect.Type, tables ...operator.Table) {
+	for _, t := range tables {
+		if slices.ContainsFunc(p.Ports, func(in Port) bool { return in.Key == nil || in.Key.Type != keys }) {
+			t.Scope = operator.OfTask
+		}
+		p.x.Exports(t.After(p.begin)) // which converts what formats 1 and 2 stored
+	}
 }

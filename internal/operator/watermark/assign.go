@@ -3,6 +3,7 @@ package watermark
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -72,18 +73,21 @@ func newAssigner(x operator.Host, step string, late, ahead time.Duration) (*assi
 	return a, &operator.Part{Prepare: prepare, Writer: a, Assigned: a.assigned}
 }
 
-// table exports the last watermark. A new task may get the input of any old one, so it goes on from
-// the least. The ledger begins anew.
+// table exports the last watermark, and the time that waits to be confirmed. A new task may get the
+// input of any old one, so it goes on from the least. The ledger begins anew.
 func (a *assigner) table() operator.Table {
 	first := true
-	return operator.Number("watermark", func() int64 { return a.last }, func(last int64) {
-		if first || last < a.last {
-			a.last, a.next, first = last, none, false
-		}
-		if a.last != none {
-			a.next = a.last + timeline.Step + a.late - 1
-		}
-	})
+	return operator.Table{Name: "watermark", Scope: operator.OfStep, Notes: 2,
+		Export: func(yield func([]byte, operator.Ref, ...int64)) { yield(nil, nil, a.last, a.leap) },
+		Import: func(_ []byte, _ operator.Ref, notes []int64) {
+			if first || slices.Compare(notes, []int64{a.last, a.leap}) < 0 {
+				a.last, a.leap, a.next, first = notes[0], notes[1], none, false
+			}
+			if a.last != none {
+				a.next = a.last + timeline.Step + a.late - 1
+			}
+		},
+	}
 }
 
 // pass takes note of a value's time, and reports whether a watermark, the last one, follows the value.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
@@ -94,8 +93,10 @@ func (j *job) untimed() stream.Keyed[string, event] {
 	return stream.KeyBy(stream.Map(keys, "unwrap", func(e [1]event) event { return e[0] }), event.key)
 }
 
+// merged has many values of the same time, which are ordered by their channels.
 func (j *job) merged() stream.Keyed[string, event] {
-	return stream.KeyBy(stream.Merge(j.source(0), j.source(1)).TimeBy(event.time), event.key)
+	second := func(e event) time.Time { return e.At.Truncate(time.Second).Add(time.Second) }
+	return stream.KeyBy(stream.Merge(j.source(0), j.source(1)).TimeBy(second), event.key)
 }
 
 func collect[T any](j *job, name string, s stream.Stream[T]) {
@@ -251,9 +252,9 @@ var steps = []struct {
 	// CloseIdle goes by what one task has, so these keep one task.
 	{"hopping idle", true, idleWindows(stream.Hopping(10*time.Second, 4*time.Second))},
 	{"sessions idle", true, idleWindows(stream.Sessions(2 * time.Second))},
-	{"join idle", false, leftJoin(true)},
+	{"join idle", false, fullJoin(true)},
 	{"process idle", false, func(j *job) {
-		step(j, stream.Process("step", func() *reminder { return new(reminder) }, stream.OnKeyed(j.keyed(0), (*reminder).take)).CloseIdle())
+		step(j, stream.Process("step", func() *reminder { return new(reminder) }, stream.OnKeyed(j.merged(), (*reminder).take)).CloseIdle())
 	}},
 }
 
@@ -265,6 +266,9 @@ func TestSameResults(t *testing.T) {
 				r := rand.New(rand.NewPCG(seed, 1))
 				pauses := []int{r.IntN(length/2 - further), length/2 + r.IntN(length/2-further)}
 				tasks := []int{1 + r.IntN(5), 1 + r.IntN(5), 1 + r.IntN(5)}
+				if seed == 1 {
+					pauses[0] = 1 // event time begins with the second value
+				}
 				idle := strings.HasSuffix(c.name, "idle")
 				if idle {
 					tasks = []int{1, 1, 1}
@@ -311,6 +315,37 @@ func TestSameResults(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A task that is restored from format 2 converts its state at its first call. An export before that has it all.
+func TestExportAfterUpgrade(t *testing.T) {
+	for name, declare := range map[string]func(*job){
+		"process":  process(first),
+		"expiring": func(j *job) { step(j, j.keyed(0).ExpireAfter(2*time.Second).Count("step")) },
+		"windows":  idleWindows(stream.Hopping(10*time.Second, 4*time.Second)),
+	} {
+		results := func(rescale bool) []string {
+			j := newJob(1, false)
+			now := j.start(t, 2, declare)
+			now.reopen(2)
+			j.pause = length / 2
+			now.read()
+			if _, err := now.export(j.top); err == nil {
+				t.Errorf("%s: the state of format 2 is exported", name)
+			}
+			if now.restart(); rescale {
+				entries := must.Get(now.export(j.top))
+				now = j.start(t, 3, declare)
+				must.Do(t, now.load(entries))
+			}
+			j.pause = -1
+			now.finish()
+			return slices.Sorted(slices.Values(j.results))
+		}
+		if got, want := results(true), results(false); !slices.Equal(got, want) {
+			t.Errorf("%s: missing %q, extra %q", name, without(want, got), without(got, want))
+		}
 	}
 }
 
@@ -411,16 +446,12 @@ func (k *keeper) Open(c *stream.Context) (err error) {
 type saver struct {
 	keeper
 	opens bool
+	seen  []byte
 }
 
-func (s *saver) Snapshot() ([]byte, error) { return []byte("saved"), nil }
+func (s *saver) Snapshot() ([]byte, error) { return s.seen, nil }
 
-func (s *saver) Restore(b []byte) error {
-	if string(b) != "saved" {
-		return fmt.Errorf("the snapshot is %q", b)
-	}
-	return nil
-}
+func (s *saver) Restore(b []byte) error { s.seen = b; return nil }
 
 func (s *saver) Prepare(c bolt.Context) (err error) {
 	if s.opens {
@@ -460,12 +491,20 @@ func TestStateThatCannotBeDivided(t *testing.T) {
 		"as many tasks":       {before: declare(countsBy("n", event.n), false), tasks: 2},
 		"another name":        {before: declare(countsBy("n", event.key), true), after: declare(countsBy("m", event.key), true), tasks: 2, want: "no place for its exported n"},
 		"a state named snapshot": {before: func(j *job) {
-			take := func(k *saver, _ *stream.Context, e event, _ func(int)) error { k.count(e); return nil }
+			take := func(k *saver, _ *stream.Context, e event, _ func(int)) error {
+				k.count(e)
+				k.seen = append(k.seen, e.Note...)
+				return nil
+			}
 			step(j, stream.Process("step", func() *saver { return &saver{keeper: keeper{open: countsBy("snapshot", event.n)}} }, stream.On(j.source(0), take)))
 		}, tasks: 2},
+		"a snapshot": {before: func(j *job) {
+			take := func(*saver, *stream.Context, event, func(int)) error { return nil }
+			step(j, stream.Process("step", func() *saver { return &saver{keeper: keeper{open: countsBy("n", event.n)}} }, stream.On(j.source(0), take)))
+		}, tasks: 3, want: "Snapshot() is not divided by the keys"},
 		"package state in Prepare": {before: func(j *job) {
 			take := func(*saver, *stream.Context, event, func(int)) error { return nil }
-			step(j, stream.Process("step", func() *saver { return &saver{keeper{open: countsBy("n", event.n)}, true} }, stream.On(j.source(0), take)))
+			step(j, stream.Process("step", func() *saver { return &saver{keeper: keeper{open: countsBy("n", event.n)}, opens: true} }, stream.On(j.source(0), take)))
 		}, tasks: 2, want: "uses package state"},
 		"package state": {tasks: 2, want: "uses package state", before: declare(func(c *stream.Context) (func(event), error) {
 			m, err := state.Open[string, int](c, "n")
@@ -495,13 +534,13 @@ func TestStateThatCannotBeDivided(t *testing.T) {
 	}
 }
 
-func leftJoin(idle bool) func(*job) {
+func fullJoin(idle bool) func(*job) {
 	return func(j *job) {
 		join := stream.Join(j.keyed(0), j.keyed(1), stream.Between(0, time.Second)).DropLate()
 		if idle {
 			join = join.CloseIdle()
 		}
-		step(j, join.Left("step"))
+		step(j, join.Full("step"))
 	}
 }
 
@@ -524,17 +563,12 @@ func TestEntriesThatDoNotFit(t *testing.T) {
 		"hopping windows": {before: tumbling, after: windows(stream.Hopping(10*time.Second, 5*time.Second), false), want: "other settings"},
 		"other keys": {before: func(j *job) { step(j, j.keyed(0).Count("step")) },
 			after: func(j *job) { step(j, stream.KeyBy(j.source(0), event.n).Count("step")) }, want: "other settings"},
-		"other values": {before: sums(func(n *int64, e event) { *n += e.N }), after: sums(func(*uint64, event) {}), want: state.ErrKind.Error()},
-		"no CloseIdle": {before: leftJoin(true), after: leftJoin(false), want: "exported with CloseIdle"},
-		"extended":     {before: plain, after: sums(func(*extended, event) {})},
-		"twice":        {before: plain, after: plain, want: "has begun", first: func(r *run, _ *job, all []operator.Entry) { must.Do(t, r.load(all)) }},
-		"exported":     {before: tumbling, after: tumbling, want: "has begun", first: func(r *run, j *job, _ []operator.Entry) { must.Get(r.export(j.top)) }},
-		"earlier rules": {before: plain, after: plain, want: "earlier release", first: func(r *run, _ *job, _ []operator.Entry) {
-			k := r.tasks[1]
-			k.ctx, k.code = bolttest.NewContext("step", 0, 1), k.plan.Operator.Bolt().(stateful)
-			k.ctx.Who.Rules = 2
-			must.Do(t, k.code.(bolt.Preparer).Prepare(k.ctx))
-		}},
+		"other values":  {before: sums(func(n *int64, e event) { *n += e.N }), after: sums(func(*uint64, event) {}), want: state.ErrKind.Error()},
+		"no CloseIdle":  {before: fullJoin(true), after: fullJoin(false), want: "exported with CloseIdle"},
+		"extended":      {before: plain, after: sums(func(*extended, event) {})},
+		"twice":         {before: plain, after: plain, want: "has begun", first: func(r *run, _ *job, all []operator.Entry) { must.Do(t, r.load(all)) }},
+		"exported":      {before: tumbling, after: tumbling, want: "has begun", first: func(r *run, j *job, _ []operator.Entry) { must.Get(r.export(j.top)) }},
+		"earlier rules": {before: plain, after: plain, want: "earlier release", first: func(r *run, _ *job, _ []operator.Entry) { r.reopen(2) }},
 	} {
 		j := newJob(1, false)
 		now := j.start(t, 2, c.before)

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
@@ -69,7 +70,7 @@ func start(t *testing.T, top *stream.Topology) *run {
 			}
 		}
 		k.emitter = cmp.Or(k.streams[""], &emitter{task: k})
-		k.open()
+		k.open(rules.Latest)
 		r.tasks = append(r.tasks, k)
 	}
 	return r
@@ -79,16 +80,25 @@ func start(t *testing.T, top *stream.Topology) *run {
 var began = time.Unix(2e9, 0)
 
 // open makes the task's code, without state.
-func (k *task) open() {
+func (k *task) open(under rules.Rules) {
 	op := k.plan.Operator
 	k.ctx = bolttest.NewContext(op.Name, int(k.plan.Alias.Index), op.Parallel)
-	k.ctx.Time = began
+	k.ctx.Time, k.ctx.Who.Rules = began, int(under)
 	if op.Spout != nil {
 		k.code = op.Spout.New().(stateful)
 		must.Do(k.run.t, k.code.(spout.Opener).Open(k.ctx))
 	} else {
 		k.code = op.Bolt().(stateful)
 		must.Do(k.run.t, k.code.(bolt.Preparer).Prepare(k.ctx))
+	}
+}
+
+// reopen makes the bolts anew, under other rules.
+func (r *run) reopen(under rules.Rules) {
+	for _, k := range r.tasks {
+		if k.plan.Operator.Bolt != nil {
+			k.open(under)
+		}
 	}
 }
 
@@ -101,7 +111,7 @@ func (r *run) restart() {
 		store := k.ctx.State()
 		for store.Begin(true); !must.Get(store.Step(1000)); {
 		}
-		k.open()
+		k.open(rules.Latest)
 		must.Do(r.t, k.ctx.State().Apply(store.Take()))
 	}
 }
