@@ -3,13 +3,12 @@ package stream
 import (
 	"time"
 
-	"github.com/askback/askback/internal/operator/process"
 	"github.com/askback/askback/internal/operator/timeline"
 )
 
 // A program compiles the generic code of the steps itself. It can inline there only the functions
 // that a package which it imports has inlined. These are called for each value.
-var _ = func(p *process.Task, at time.Time, n int64) {
+var _ = func(at time.Time, n int64) {
 	_, _ = timeline.Nanos(at)
-	_, _ = timeline.FloorDiv(n, n), p.Copies()
+	_ = timeline.FloorDiv(n, n)
 }

@@ -187,7 +187,7 @@ func inputOf[P, T, Out any](t *Topology, in port, f func(P, *Context, T, func(Ou
 	take := func(c *Context, p P, next func(Out)) func(operator.Ref) error {
 		detach := in.typ.Detach()
 		return func(v operator.Ref) error {
-			if detach != nil && c.run.Copies() {
+			if detach != nil && c.run.Copies {
 				detach(v)
 			}
 			return f(p, c, *operator.As[T](v), next)

@@ -152,9 +152,7 @@ func declared(t *Topology, step string) *Topology {
 // reader adds a step that reads one stream.
 func (t *Topology) reader(name string, k kind, from []edge, typ *operator.Type, has bool) *node {
 	n := declared(t, name).add(name, k, port{edges: from, typ: typ})
-	if !has {
-		n.t.reject(n.name, "its function is nil: give one")
-	}
+	n.needs(has)
 	return n
 }
 

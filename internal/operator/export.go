@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -250,11 +251,9 @@ func (t *Table) form() (*Map, error) {
 // tables returns those of a step. The first has the settings that the plan's version has too, since
 // the others mean nothing without them. The snapshot of a user's processor or writer is the last.
 func (x *Instance) tables(s *step) (all []Table) {
-	for _, m := range x.op.Meaning().Steps {
-		if m.Name != s.Name {
-			continue
-		}
-		settings := fmt.Sprintf("%+v", m)
+	steps := x.op.Meaning().Steps
+	if i := slices.IndexFunc(steps, func(m meaning.Step) bool { return m.Name == s.Name }); i >= 0 {
+		settings := fmt.Sprintf("%+v", steps[i])
 		all = append(all, Table{Name: "step.settings", Scope: OfStep,
 			Export: func(yield func([]byte, Ref, ...int64)) { yield([]byte(settings), nil) },
 			Import: func(was []byte, _ Ref, _ []int64) {

@@ -55,7 +55,7 @@ func (t *Type) emit(x *Instance, s Stream) Push {
 	if s.Key != nil {
 		key = s.Key.Keyer()
 	}
-	mayFail := key != nil && key.Form != nil && key.Form.MayFail()
+	mayFail := key != nil && key.Form.MayFail()
 	at := func(v Ref) {
 		if x.err != nil {
 			return // no step is executed after the first error of a call

@@ -45,9 +45,8 @@ type Task struct {
 	holding   []*lane          // a lane of each port that has a hold
 	waits     bool             // values wait there until event time has passed them
 	origin    *operator.Origin // orders the values of one port and time by their channels
-	late      int64            // how far a value can be ahead of the watermark that follows it
 	unknown   bool             // some lane has event time, and does not know the times of its values
-	copies    bool             // a state holds []byte, so those of the input values are copied
+	Copies    bool             // a state holds []byte, so those of the input values are copied
 
 	// Only a step with timers or expiring state stores its time. Any other stays without state, so it can be rescaled.
 	active bool
@@ -90,7 +89,7 @@ func (p *Task) open() (err error) {
 	if p.Clocked {
 		return nil
 	}
-	p.late, p.Far = p.Trust.Bound(), p.Trust.Slack+p.Trust.Ahead
+	p.Far = p.Trust.Slack + p.Trust.Ahead
 	p.unknown = slices.ContainsFunc(p.lanes, func(l lane) bool { return l.Timed && l.When == nil })
 	if len(p.lifetimes) == 0 {
 		return nil
@@ -106,7 +105,7 @@ func (p *Task) load() {
 			p.Now = now
 		}
 		for _, l := range p.lifetimes {
-			if now := l.Load(p.Tick, p.late); now != timeline.Min {
+			if now := l.Load(p.Tick, p.Trust.Bound()); now != timeline.Min {
 				p.Now, p.Mark = now, now
 				p.save()
 			}

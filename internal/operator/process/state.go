@@ -58,14 +58,10 @@ func OpenState[V any](p *Task, name string, typ reflect.Type, key operator.Ref) 
 		return nil, nil, err
 	}
 	s := &State{keys: k, Detach: operator.TypeOf[V]().Detach(), p: p, name: name}
-	p.copies = p.copies || s.Detach != nil
+	p.Copies = p.Copies || s.Detach != nil
 	p.export(typ, operator.ByKey(name, values))
 	return s, values, nil
 }
-
-// Copies reports whether the processor must be given copies of the []byte in its values, since a
-// state could keep them.
-func (p *Task) Copies() bool { return p.copies }
 
 // errOpenedLate occurs when a method opens timers or expiring state. Time would not pass for them, and no restore would find them.
 var errOpenedLate = errors.New("the step is running already: open it in the processor's method Open(*stream.Context) error")

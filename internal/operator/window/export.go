@@ -8,14 +8,6 @@ import (
 	"github.com/askback/askback/internal/operator/timeline"
 )
 
-// tables returns those of the task's times. The kind declares its own.
-func (f *Task) tables() []operator.Table {
-	return []operator.Table{
-		f.Host.Greatest("clock", f.Kept).After(f.kind.Find),
-		operator.Number("behind", func() int64 { return f.Now }, func(now int64) { f.least = min(f.least, now) }),
-	}
-}
-
 // imported closes the windows that a task still had whose time was behind that of another: CloseIdle
 // and processing time move each task by itself.
 func (f *Task) imported() {

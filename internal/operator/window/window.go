@@ -142,7 +142,8 @@ func (f *Task) prepare(ctx bolt.Context) (err error) {
 	if err := f.Open(ctx); err != nil {
 		return err
 	}
-	f.Host.Exports(f.tables()...)
+	f.Host.Exports(f.Host.Greatest("clock", f.Kept).After(f.kind.Find),
+		operator.Number("behind", func() int64 { return f.Now }, func(now int64) { f.least = min(f.least, now) }))
 	return f.kind.Prepare(ctx)
 }
 
