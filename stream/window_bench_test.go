@@ -3,6 +3,7 @@ package stream
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"runtime"
 	"testing"
 	"time"
@@ -26,8 +27,8 @@ func hitTime(h hit) time.Time { return h.At }
 
 // hits returns so many encoded hits, at a rate of 10,000 for each second of event time, of which a part is out of order.
 func hits(b testing.TB, n int, users uint64) []tuple.Tuple {
-	f := must.Get(tuple.NewFields(must.Get(codec.Of[hit]()).Fields()...))
-	form := must.Get(codec.Of[hit]())
+	form := must.Get(codec.For(reflect.TypeFor[hit]()))
+	f := must.Get(tuple.NewFields(form.Fields()...))
 	var kept operator.LastRow
 	row := tuple.NewRow(f, &kept)
 	all := make([]tuple.Tuple, n)
@@ -36,7 +37,7 @@ func hits(b testing.TB, n int, users uint64) []tuple.Tuple {
 		random = random*6364136223846793005 + 1442695040888963407
 		h := hit{User: random >> 33 % users, At: time.Unix(1.7e9, int64(i)*1e5-int64(random>>40%10)*1e7), Bytes: int64(i)}
 		row.Begin()
-		form.Append(row, &h)
+		form.Append(row, reflect.ValueOf(&h).UnsafePointer())
 		must.Do(b, row.Emit())
 		all[i] = sent(b, "hits", must.Get(tuple.Parse(f, append([]byte(nil), kept...))))
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"time"
 
@@ -156,7 +157,7 @@ func (k keyKind) hash(v item) uint64 {
 }
 
 func keyHash[K any](key K) uint64 {
-	return tuple.Hash(must(codec.KeyOf[K]()).Append(nil, &key)) // the types of keys are listed above
+	return tuple.Hash(must(codec.KeyFor(reflect.TypeFor[K]())).Append(nil, reflect.ValueOf(&key).UnsafePointer())) // the types of keys are listed above
 }
 
 // A flow is a stream of items in a shape that is being declared.

@@ -7,8 +7,7 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// A Codec is the Form of a type T that is known when the program is compiled. Package stream takes Forms: the
-// methods of a generic type are compiled for each type of a program.
+// A Codec is the Form of a type T that is known when a test is compiled.
 type Codec[T any] struct{ form Form }
 
 // Of returns the Codec of type T. It fails as For does.
