@@ -62,17 +62,25 @@ func (x *Instance) make(s *step) {
 	}
 	s.Part = s.Make(Host{x, s})
 	for i, port := range s.Step.Ports {
-		p := s.Part.Ports[i]
-		if detach := port.Type.Detach(); s.Detaches && detach != nil {
-			s.Part.Ports[i] = Push{At: func(v Ref) {
-				detach(v)
-				p.At(v)
-			}}
+		if s.Detaches {
+			s.Part.Ports[i] = s.Part.Ports[i].detached(port.Type)
 		}
 		if len(x.steps) > 1 && x.op.Traced.Load() {
 			s.Part.Ports[i] = s.Part.Ports[i].traced(x, s.Name, port.Type)
 		}
 	}
+}
+
+// detached returns the push as one that is given copies of the views in its values.
+func (p Push) detached(t *Type) Push {
+	detach := t.Detach()
+	if detach == nil {
+		return p
+	}
+	return Push{At: func(v Ref) {
+		detach(v)
+		p.At(v)
+	}}
 }
 
 // targets returns the functions that take the values of some edges.
