@@ -44,12 +44,10 @@ func (s snapshotting) Restore(data []byte) error {
 		if !ok {
 			continue
 		}
-		n, width := binary.Uvarint(data)
-		if width <= 0 || n > uint64(len(data)-width) {
+		var own []byte
+		if own, data, ok = Cut(data); !ok {
 			return ErrSnapshot
 		}
-		own := data[width : width+int(n)]
-		data = data[width+int(n):]
 		if err := w.Restore(own); err != nil {
 			return s.named(p, err)
 		}
@@ -58,6 +56,15 @@ func (s snapshotting) Restore(data []byte) error {
 		return ErrSnapshot
 	}
 	return nil
+}
+
+// Cut splits off the bytes that follow their length.
+func Cut(data []byte) (first, rest []byte, ok bool) {
+	n, width := binary.Uvarint(data)
+	if width <= 0 || n > uint64(len(data)-width) {
+		return nil, nil, false
+	}
+	return data[width : width+int(n)], data[width+int(n):], true
 }
 
 // Commit implements bolt.Committer.

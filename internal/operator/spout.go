@@ -102,14 +102,14 @@ func (r *reader) Seek(position []byte) error {
 	if !r.small {
 		return r.Reader.Seek(position)
 	}
-	n, width := binary.Uvarint(position)
-	if width <= 0 || n > uint64(len(position)-width) {
+	own, steps, ok := Cut(position)
+	if !ok {
 		return spout.ErrPosition
 	}
-	if err := r.Reader.Seek(position[width : width+int(n)]); err != nil {
+	if err := r.Reader.Seek(own); err != nil {
 		return err
 	}
-	return snapshotting{r.Instance}.Restore(position[width+int(n):])
+	return snapshotting{r.Instance}.Restore(steps)
 }
 
 // Unwrap implements position.Wrapper.
@@ -117,11 +117,11 @@ func (r *reader) Unwrap(position []byte) (source any, own []byte) {
 	if !r.small {
 		return r.Reader, position
 	}
-	n, width := binary.Uvarint(position)
-	if width <= 0 || n > uint64(len(position)-width) {
+	own, _, ok := Cut(position)
+	if !ok {
 		return nil, nil
 	}
-	return r.Reader, position[width : width+int(n)]
+	return r.Reader, own
 }
 
 // Open implements spout.Opener.

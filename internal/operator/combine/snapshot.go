@@ -48,11 +48,11 @@ func (c *Table) Restore(data []byte) error {
 			return operator.ErrSnapshot
 		}
 		s, age := c.place(i), data[n]
-		length, m := binary.Uvarint(data[n+1:])
-		if data = data[n+1:]; m <= 0 || length > uint64(len(data)-m) {
+		value, rest, ok := operator.Cut(data[n+1:])
+		if !ok {
 			return operator.ErrSnapshot
 		}
-		t, err := tuple.Parse(f, bytes.Clone(data[m:m+int(length)])) // a value may hold views of it
+		t, err := tuple.Parse(f, bytes.Clone(value)) // a value may hold views of it
 		if err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (c *Table) Restore(data []byte) error {
 			s.At = *operator.As[int64](operator.Field(out, c.form.At))
 		}
 		c.join(s.Value(), operator.Field(out, c.form.Value))
-		data = data[m+int(length):]
+		data = rest
 	}
 	return nil
 }
