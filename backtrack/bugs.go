@@ -15,6 +15,7 @@ const (
 	duplicateAccepted recovery.Bug = "duplicate_accepted" // T1: a duplicate is delivered
 	checksumIgnored   recovery.Bug = "checksum_ignored"   // T5: a frame of another history is accepted
 	orderForgotten    recovery.Bug = "order_forgotten"    // D5: a snapshot does not hold the determinants that it covers
+	noReads           recovery.Bug = "no_reads"           // D6: a spout's reads are not recorded
 )
 
 var bugs = []recovery.Bug{

@@ -20,6 +20,7 @@ import (
 // Invariant: durable <= last. Entries above durable are in flight or pending.
 type determinantLog struct {
 	turns   bool   // turns of inputs are recorded: several inputs, or timers
+	reads   bool   // the operator is a spout that records its reads
 	last    uint64 // the number of the newest entry
 	durable uint64
 
@@ -40,7 +41,7 @@ type entry struct {
 	kind   entryKind
 	input  recovery.Input
 	value  uint64
-	reason string // of a tuple given up
+	reason string // of a tuple given up; or a read
 }
 
 type entryKind uint8
@@ -56,7 +57,7 @@ func kindOf(d recovery.Determinant) entryKind { return requested + entryKind(d) 
 
 var (
 	givenUpKind = kindOf(recovery.DeterminantGivenUp)
-	lastKind    = kindOf(recovery.DeterminantIdle)
+	lastKind    = readKind
 )
 
 // begins reports whether an entry starts a run of the operator; the entries that the run requested follow it.
@@ -391,7 +392,7 @@ func encodeDeterminants(last uint64, entries []entry) []byte {
 		b = append(b, byte(e.kind))
 		b = binary.AppendUvarint(b, uint64(e.input))
 		b = binary.AppendUvarint(b, e.value)
-		if e.kind == givenUpKind {
+		if e.kind == givenUpKind || e.kind == readKind {
 			b = binary.AppendUvarint(b, uint64(len(e.reason)))
 			b = append(b, e.reason...)
 		}
@@ -411,7 +412,7 @@ func decodeDeterminants(b []byte, inputs int) (first uint64, entries []entry, er
 	for range n {
 		e := entry{kind: entryKind(d.Byte()), input: recovery.Input(min(d.Uvarint(), 1<<30)), value: d.Uvarint()}
 		switch {
-		case e.kind != givenUpKind:
+		case e.kind != givenUpKind && e.kind != readKind:
 		case version == determinants0:
 			e.reason = reason0
 		default:

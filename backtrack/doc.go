@@ -20,6 +20,7 @@
 //	output.go        the source's end: retention, release, flow control
 //	ask.go           how a target asks for lost tuples, and how its source answers the ASK
 //	determinants.go  the log of what a replay could not repeat
+//	reads.go         the determinants of a spout with partitions
 //	snapshot.go      when snapshots are taken, and their encoding
 //	urge.go          how a source requests a snapshot
 //	restore.go       the start from a snapshot and the determinants after it
@@ -121,6 +122,8 @@
 //   - D4: an append whose answer was lost is settled by reading the log. (Package checkpoint, Writer.)
 //   - D5: a snapshot holds the determinants that it covers and that were not appended. No restore needs them; but the log then has all, and a
 //     task can be executed again for a debugger exactly as it was. (replay.go)
+//   - D6: a spout with partitions records which it has found, which had its turn up to where, and which went idle or
+//     ended. Restored, it repeats these reads before it makes a new one, and waits for the partition that each names. (reads.go)
 //
 // Snapshots (snapshot.go):
 //

@@ -84,10 +84,19 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Ready:
 		m.onReady()
 	case recovery.Sealed:
+		if m.cfg.Spout {
+			m.checkReads()
+		}
 		m.onSealed(&m.out[ev.Output], ev.Frame)
 		if m.cfg.Spout { // a quiescent one is not polled again
 			m.checkCaughtUp()
 		}
+	case recovery.ReadAsked:
+		m.onReadAsked()
+	case recovery.ReadRepeated:
+		m.onReadRepeated()
+	case recovery.ReadMade:
+		m.onReadMade(ev.Reason)
 	case recovery.DeterminantRequested:
 		m.onDeterminant(entry{kind: kindOf(ev.Determinant), input: ev.Input, value: ev.Value, reason: ev.Reason})
 	case recovery.EndOfInput:

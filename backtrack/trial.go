@@ -46,7 +46,8 @@ func (m *machine) needed() bool { return m.inDebt() && !m.recordEnds() }
 // recordEnds reports whether the operator has repeated all runs whose output can have been released: its next one would have to be
 // recorded first.
 func (m *machine) recordEnds() bool {
-	return m.cfg.Pessimism != recovery.Optimistic || m.determinants.turns && !m.replaying() && !m.inputsEnded()
+	return m.cfg.Pessimism != recovery.Optimistic || m.determinants.reads && !m.replaying() ||
+		m.determinants.turns && !m.replaying() && !m.inputsEnded()
 }
 
 // exhausted reports whether the operator can repeat no more.

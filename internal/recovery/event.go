@@ -44,6 +44,9 @@ const (
 	Passed                                    // the trial of Config.Trial is over: no task was Unproven
 	Anchor                                    // a spout could not find its position again; backtrack has it stored before the next Poll
 	Written                                   // in a drain: a sink has written the tuples of Input up to Value outside, perhaps in an earlier incarnation
+	ReadAsked                                 // a spout with partitions asks for its next recorded read; no answer: it may go on as it likes
+	ReadRepeated                              // it has done that again
+	ReadMade                                  // Reason: it has made a choice that a replay could not make again
 )
 
 // An Event is something that happened to a task. It is a plain struct, not an interface, so that reporting one
@@ -77,6 +80,7 @@ const (
 	DeterminantGivenUp                        // a tuple is given up, as a dead letter or dropped: its sequence number on the input
 	DeterminantLocal                          // which targets of a local-or-shuffle edge are local: see package task
 	DeterminantIdle                           // which input does not hold event time back: see package task
+	DeterminantRead                           // which partition a spout has found, or read how far: see ReadMade
 )
 
 // MaxReason is the most bytes that the reason of a DeterminantGivenUp may have.
@@ -114,6 +118,7 @@ const (
 	Commit                                  // a sink makes the output visible that the last uploaded snapshot closed
 	Done                                    // all outputs are safe with their targets: the task may leave
 	Fail                                    // Err: stop for good
+	ReturnRead                              // Read: the answer to ReadAsked; empty: there is none, and the spout must wait
 )
 
 // An Action is something that a task must do.
@@ -128,6 +133,7 @@ type Action struct {
 	Frame     channel.Frame
 	Signal    channel.Signal
 	Data      []byte
+	Read      string
 	GivenUp   []GivenUp // tuples of Frame that were given up when they were consumed first; they are not to be executed again
 	Err       error
 }
