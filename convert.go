@@ -64,8 +64,8 @@ func recoveryOf(r *executor.Recovery) Recovery {
 }
 
 func givenUp(p *topology.Plan, t *topology.Task, g task.GivenUp) GivenUp {
-	lost := GivenUp{Task: t.Alias, Policy: t.Operator.OnError, ID: g.ID, Err: g.Err}
-	var fields *tuple.Fields
+	lost := GivenUp{Task: t.Alias, Policy: g.Policy, ID: g.ID, Err: g.Err}
+	fields := task.RecordFields
 	if from := p.Operator(g.ID.Channel.Source.Operator); from != nil {
 		if s := from.Stream(g.ID.Channel.Stream); s != nil {
 			fields = s.Fields

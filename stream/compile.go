@@ -113,10 +113,15 @@ func (c *compiler) connect(n *node) {
 	if n.panics && len(n.policies) == 0 && n.kind != source {
 		c.reject(n.name, "IncludePanics extends an error policy, and the step declares none: call Drop or DeadLetters as well")
 	}
-	if i := slices.IndexFunc(n.outputs, func(o *output) bool { return o.dead }); i >= 0 && !c.t.reads(n.outputs[i]) {
+	if i := slices.IndexFunc(n.outputs, func(o *output) bool { return o.dead || o.records }); i >= 0 && !c.t.reads(n.outputs[i]) {
 		c.reject(n.name, "no step reads its dead letters: read the stream that DeadLetters returns, or call Drop")
 	}
-	if n.kind == source && (n.hasPolicy() || n.panics) {
+	if n.assigns {
+		c.checkPartitions(n)
+	}
+	if n.partitioned() && (n.hasPolicy() || n.panics) {
+		c.reject(n.name, "a source takes neither Retry nor IncludePanics: it waits out outages by itself, and Drop or DeadLetters apply to records that it cannot decode")
+	} else if n.kind == source && (n.hasPolicy() || n.panics) {
 		c.reject(n.name, "a source has no error policy and no retries: declare them for the step that fails")
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // A Dead is a value that a step could not process.
 type Dead[T any] struct {
-	ID     string // the message id
+	ID     string // the message id; of a source, where the record is
 	Reason string // the text of the last error, cut to 1 KiB
 	Value  T
 }
@@ -17,6 +17,8 @@ type Dead[T any] struct {
 // DeadLetters declares that a value which the step cannot process goes to the returned stream, with the reason, and is
 // counted; the step continues with the next value. T is the type of the step's input, of which it must have one. Some step
 // must read the stream.
+//
+// For a source of package connect T is []byte: its dead letters are the records that it cannot decode.
 func DeadLetters[T, U any](of Stream[U]) Stream[Dead[T]] {
 	n := producer(of.t, of.from, "DeadLetters")
 	if n == nil {
@@ -27,6 +29,9 @@ func DeadLetters[T, U any](of Stream[U]) Stream[Dead[T]] {
 
 // deadLetters declares the policy, and returns the output for values of type t as dead ones.
 func (n *node) deadLetters(t, dead *operator.Type) *output {
+	if n.partitioned() {
+		return n.deadRecords(t, dead)
+	}
 	if i := slices.IndexFunc(n.ports, func(p port) bool { return p.typ != t }); i >= 0 {
 		n.t.reject(n.name, "its dead letters are values of %s: DeadLetters[%s] was called", n.ports[i].typ, t)
 	} else {

@@ -80,11 +80,12 @@ type port struct {
 
 // An output is one typed output of a step.
 type output struct {
-	node *node
-	tag  *tagging // of a side output
-	dead bool     // the dead letters of the step
-	typ  *operator.Type
-	when any // a func(T) time.Time that tells when a value happened; nil if the step does not know
+	node    *node
+	tag     *tagging // of a side output
+	dead    bool     // the dead letters of the step
+	records bool     // those of a source, which emits them itself
+	typ     *operator.Type
+	when    any // a func(T) time.Time that tells when a value happened; nil if the step does not know
 }
 
 // An edge leads from an output to a port.
@@ -140,14 +141,14 @@ func (n *node) checkPorts() {
 
 // policy returns the error policy of the step.
 func (n *node) policy() topology.ErrorPolicy {
-	if len(n.policies) > 0 {
+	if len(n.policies) > 0 && !n.partitioned() { // such a source applies its own
 		return n.policies[0]
 	}
 	return topology.Fail
 }
 
 // hasPolicy reports whether a failed value is tried again or given up, so that the step must begin an operator.
-func (n *node) hasPolicy() bool { return len(n.policies) > 0 || n.retry != topology.Retry{} }
+func (n *node) hasPolicy() bool { return n.policy() != topology.Fail || n.retry != topology.Retry{} }
 
 // reads reports whether a step reads an output.
 func (t *Topology) reads(o *output) bool {

@@ -8,6 +8,8 @@ import (
 
 // From begins a stream with the values of a source. The source and the steps after it are one operator as long as they only
 // compute: a step that keeps state, a sink, or a step with Retry, Drop or DeadLetters begins the next one.
+//
+// A source of package connect may declare Drop or DeadLetters[[]byte] for the records that it cannot decode.
 func From[T any](t *Topology, name string, from Source[T]) Stream[T] {
 	n := t.add(name, source)
 	out := n.output(operator.TypeOf[T]())
@@ -18,7 +20,8 @@ func From[T any](t *Topology, name string, from Source[T]) Stream[T] {
 	n.from = from
 	n.make = func(x site) *operator.Part {
 		r, next := from.New(), operator.ByValue[T](x.push(out))
-		return &operator.Part{Reading: &operator.Reading{Reader: r, Read: func(ctx context.Context) error { return r.Next(ctx, next) }}}
+		read := func(ctx context.Context) error { return r.Next(ctx, next) }
+		return &operator.Part{Reading: &operator.Reading{Reader: r, Read: read, Reject: n.rejecter(x)}}
 	}
 	return streamOf[T](out)
 }

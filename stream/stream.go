@@ -74,7 +74,7 @@ func (s Stream[T]) Restart(p topology.RestartPolicy) Stream[T] {
 }
 
 // IdleAfter declares that event time goes on without a task of the source that has had no value for that long, at least a millisecond.
-// Values that it reads later may then come late. Without this event time waits for every task of every source.
+// Behind a source of package connect that holds for each partition. Values that it reads later may then come late. Without this event time waits for every task of every source.
 func (s Stream[T]) IdleAfter(d time.Duration) Stream[T] {
 	if n := producer(s.t, s.from, "IdleAfter"); n != nil {
 		n.setIdleAfter(d)
@@ -109,7 +109,7 @@ func producer(t *Topology, from []edge, method string) *node {
 	case len(from) != 1:
 		t.reject("", "%s on the merge of several streams: call it on the step that reads them", method)
 		return nil
-	case from[0].from.tag != nil || from[0].from.dead:
+	case from[0].from.tag != nil || from[0].from.dead || from[0].from.records:
 		t.reject(from[0].from.node.name, "%s on a side output: call it on the step's own stream", method)
 		return nil
 	}

@@ -41,6 +41,9 @@ type Part struct {
 	Holds  func() bool
 	Vacate func()
 
+	// Partitions is reading.Steps.Assign, of the step that assigns event time.
+	Partitions func(*eventtime.Clocks) (settle func())
+
 	Late     func() uint64 // how many values came too late
 	Open     func() int    // how many windows are open
 	Assigned func() *eventtime.Assigned

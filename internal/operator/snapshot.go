@@ -103,6 +103,12 @@ func (s snapshotting) Flush(ctx context.Context) (bool, error) { return s.gather
 // Stored implements gather.Sink.
 func (s snapshotting) Stored() { s.gatherer().Stored() }
 
+// Background implements gather.Hosting. Such a sink needs message ids, so it is the first step.
+func (s snapshotting) Background() gather.Background {
+	b, _ := s.steps[0].Writer.(gather.Background)
+	return b
+}
+
 // WrittenIDs implements gather.Eager.
 func (s snapshotting) WrittenIDs(ctx context.Context) (msgid.Set, error) {
 	return gather.WrittenIDs(ctx, s.ids)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/spout"
 )
@@ -18,7 +19,8 @@ type Reading struct {
 		Position(dst []byte) []byte
 		Seek(position []byte) error
 	}
-	Read func(ctx context.Context) error // passes the next values to the steps
+	Read   func(ctx context.Context) error                      // passes the next values to the steps
+	Reject func(id string, raw []byte, cause error) (dead bool) // see reading.Steps
 }
 
 // A reader is a source and the steps that are fused with it, as a spout.
@@ -26,6 +28,8 @@ type reader struct {
 	*Instance
 	Reading
 	small bool // some steps keep a small state, which is part of the position
+
+	given, calls context.Context // of the last call, and the same with the steps
 }
 
 // Source returns an operator that begins with a source as a spout.Source.
@@ -36,7 +40,8 @@ type readers struct{ op *Operator }
 // New implements spout.Source.
 func (r readers) New() spout.Spout {
 	x := r.op.newInstance()
-	return &reader{x, *x.steps[0].Reading, slices.ContainsFunc(r.op.Steps, func(s Step) bool { return s.Small })}
+	small := slices.ContainsFunc(r.op.Steps, func(s Step) bool { return s.Small })
+	return &reader{Instance: x, Reading: *x.steps[0].Reading, small: small}
 }
 
 // Meaning implements meaning.Describer.
@@ -55,7 +60,10 @@ func (r readers) Verify(s bolt.Strategy) error {
 // Next implements spout.Spout.
 func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 	r.begin(ctx, out)
-	err := r.Read(ctx)
+	if !Same(r.given, ctx) {
+		r.given, r.calls = ctx, reading.WithSteps(ctx, r.forSource())
+	}
+	err := r.Read(r.calls)
 	if err == io.EOF && r.small && r.release() {
 		err = nil // the end comes with the next call, for a call that emits is not the last one
 	}
@@ -70,6 +78,17 @@ func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 		return r.err
 	}
 	return err
+}
+
+// forSource returns what a source with partitions sees of the steps.
+func (r *reader) forSource() reading.Steps {
+	steps := reading.Steps{Reject: r.Reject}
+	for _, p := range r.steps {
+		if p.Partitions != nil {
+			steps.Assign = p.Partitions
+		}
+	}
+	return steps
 }
 
 // release emits what the steps have combined, and reports whether there was any.
@@ -140,6 +159,12 @@ func (r *reader) Progress() (done, total int64) {
 		return p.Progress()
 	}
 	return 0, 0
+}
+
+// Sizing implements reading.Sizer.
+func (r *reader) Sizing() bool {
+	s, ok := r.Reader.(reading.Sizer)
+	return ok && s.Sizing()
 }
 
 // Lag implements spout.Lagger; a source that does not know its lag has none.

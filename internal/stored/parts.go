@@ -31,6 +31,11 @@ const (
 	JetStreamPosition = 2
 	ThroughPosition   = 1
 
+	// Partitions is that of the position of a source of package connect, and of its recorded reads.
+	// Transactions is that of the position of such a sink, in its snapshot and outside.
+	Partitions   = 1
+	Transactions = 1
+
 	// JetStreamSink is that of the state of the JetStream sink. In format 1 it had none.
 	JetStreamSink = 1
 )

@@ -10,7 +10,9 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/internal/status"
@@ -57,13 +59,15 @@ type Core struct {
 	scratch []byte           // for signals
 
 	// The operator's work; see Work.
-	work      recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
-	call      call
-	cursor    tuple.Cursor // over the frame of a Deliver
-	batch     tuple.Batch  // of the call of ExecuteFrame that runs or has failed
-	group     group
-	lookahead *lookahead // nil unless the operator makes outside calls
-	retry     struct {
+	work       recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
+	call       call
+	cursor     tuple.Cursor // over the frame of a Deliver
+	batch      tuple.Batch  // of the call of ExecuteFrame that runs or has failed
+	group      group
+	background gather.Background // nil unless the operator is such a sink
+	source     source
+	lookahead  *lookahead // nil unless the operator makes outside calls
+	retry      struct {
 		waits bool // the cursor is on a tuple that is to be tried again
 		tries int
 		at    recovery.Tick
@@ -146,7 +150,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	cfg.applyDefaults()
 	c := &Core{cfg: cfg, env: env, lost: cfg.Lost, store: state.NewStore()}
 	rules.SetForStore(c.store, cfg.Rules)
-	c.ctx = position.WithYield(ctx, &c.yielding)
+	c.ctx = reading.WithTask(position.WithYield(ctx, &c.yielding), sourceTask{c})
 	context.AfterFunc(ctx, c.Stop)
 	restored := false
 	defer func() {
@@ -298,6 +302,9 @@ func (c *Core) Tick(now recovery.Tick) {
 	}
 	c.seal(max(1, c.linger))
 	c.drain()
+	if at := c.tellAt(); at != 0 && now >= at && !c.source.woken.Load() {
+		c.polled(true)
+	}
 }
 
 // Idle seals the open frames that need not linger, so that no tuple waits for more input. The caller calls it when Work has reported false
@@ -341,6 +348,7 @@ func (c *Core) Wake() recovery.Tick {
 		sooner(c.outputs.due(c.linger))
 	}
 	sooner(c.pollAt)
+	sooner(c.tellAt())
 	if c.holdUntil > c.now {
 		sooner(c.holdUntil)
 	}

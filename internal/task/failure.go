@@ -165,19 +165,24 @@ func (c *Core) giveUp(t tuple.Tuple, reason string, err error) {
 	if c.tracker != nil {
 		c.tracker.Executed(id.Seq)
 	}
-	if n := c.lost.Dead + c.lost.Dropped; n <= 10 || n&(n-1) == 0 { // a log line for each of a million is of no use
-		c.cfg.Log.Warn("tuple given up", zap.String("id", id.String()), zap.Uint64("given up so far", n), zap.Error(err))
-	}
+	c.logGivenUp(zap.Stringer("id", id), err)
 	if c.cfg.OnLost != nil {
-		c.cfg.OnLost(GivenUp{ID: id, Err: err, Tuple: slices.Clone(t.Encoded())})
+		c.cfg.OnLost(GivenUp{ID: id, Policy: c.cfg.Task.Operator.OnError, Err: err, Tuple: slices.Clone(t.Encoded())})
+	}
+}
+
+func (c *Core) logGivenUp(id zap.Field, err error) {
+	if n := c.lost.Dead + c.lost.Dropped; n <= 10 || n&(n-1) == 0 { // a log line for each of a million is of no use
+		c.cfg.Log.Warn("tuple given up", id, zap.Uint64("given up so far", n), zap.Error(err))
 	}
 }
 
 // A GivenUp is a tuple that an operator could not process and gave up by its declared policy.
 type GivenUp struct {
-	ID    msgid.ID
-	Err   error  // of the last try
-	Tuple []byte // msgpack
+	ID     msgid.ID // zero for a record of a source; the tuple then has RecordFields
+	Policy topology.ErrorPolicy
+	Err    error  // of the last try
+	Tuple  []byte // msgpack
 }
 
 // failCall fails the task with the error of a call that concerns no tuple.

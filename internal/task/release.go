@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/spout"
 )
 
@@ -43,6 +44,9 @@ func (c *Core) release(at []byte, kept int) {
 		c.positions = slices.Delete(c.positions, maxPositions/2, maxPositions)
 	}
 	c.positions = append(c.positions, storedPosition{c.snapshots, at})
+	if r, ok := c.releaser.(reading.Reporter); ok {
+		r.Stored(at)
+	}
 	oldest, n := c.snapshots-kept+1, 0
 	for n < len(c.positions) && c.positions[n].snapshot <= oldest {
 		n++

@@ -73,7 +73,7 @@ func (c *Core) encodeSome() bool {
 // storeCapture passes the snapshot to Store, when it is complete and the machine has asked for its upload.
 func (c *Core) storeCapture() {
 	s := c.capture
-	if s == nil || !s.encoded || !s.due {
+	if s == nil || !s.encoded || !s.due || !c.covered() {
 		return
 	}
 	machine := c.machine.Capture(nil, s.full)
@@ -169,7 +169,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	c.follow()
 	c.gather()
 	c.startLookahead()
-	return nil
+	return c.beginBackground()
 }
 
 // restoreMachine makes the machine of a history. It also returns the newest core's part of its snapshots, and the keyed state of all of them.

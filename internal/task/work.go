@@ -20,6 +20,9 @@ func (c *Core) Work() (busy bool) {
 		c.heedTrial()
 	}
 	busy = c.encodeSome()
+	if c.background != nil && c.covered() {
+		c.storeCapture()
+	}
 	if l := c.lookahead; l != nil {
 		if busy = c.lookAhead() || busy; l.waits && !lookup.Done(c.calledFor()) {
 			return busy
@@ -77,7 +80,7 @@ func (c *Core) nextWork() {
 		c.handle(recovery.Event{Kind: recovery.TimerDue}) // refused, it comes again with the next hint
 	}
 	switch {
-	case c.work.Kind != 0 || c.pollAt > c.now:
+	case c.work.Kind != 0 || c.pollAt > c.now && !c.source.woken.Load():
 		return
 	case c.spout != nil && c.quiesce() != 0 && !c.repeating():
 		c.pollAt = c.now + quietPoll
@@ -203,6 +206,9 @@ func (c *Core) frameDone() {
 	if c.lookahead != nil {
 		c.lookahead.passFrame(c.work.Input, &c.work.Frame)
 	}
+	if c.background != nil {
+		c.passFrame()
+	}
 	raw := c.work.Frame.Raw
 	c.consumed()
 	c.cfg.Recycle(raw)
@@ -215,6 +221,8 @@ const pollCalls = 64
 // poll calls the spout until a frame is full. It reports whether the spout emitted a tuple, or has ended.
 func (c *Core) poll() bool {
 	c.hurry()
+	c.source.woken.Store(false)
+	c.source.rest, c.source.idle = 0, false
 	c.outputs.birth = c.cfg.Now().UnixNano()
 	sparing := c.quiesce() != 0
 	if sparing {
@@ -240,8 +248,7 @@ func (c *Core) poll() bool {
 			if err != spout.ErrIdle && bolt.IsOutage(err) {
 				c.away = err
 			}
-			c.pollAt = c.now + 1
-			c.polled(n == 0 && c.away == nil)
+			c.rest(n > 0)
 			c.consumed()
 			return n > 0
 		case err == nil:
@@ -278,9 +285,12 @@ func (c *Core) spare() {
 	}
 }
 
-// Away returns the outage that the task waits out: that of a spout's source (see spout.Away), or of an outside call. Only the
-// latter says since when, for the task may go on with other inputs meanwhile.
+// Away returns the outage that the task waits out: that of a spout's source (see spout.Away), of a partition, or of an outside
+// call. Only the last two say since when, for the task may go on with other inputs meanwhile.
 func (c *Core) Away() (since time.Time, err error) {
+	if s := &c.source; s.away != nil {
+		return s.awaySince, s.away
+	}
 	if c.lookahead != nil {
 		if o := c.lookahead.outage(); o != nil {
 			return o.Since, o.Err

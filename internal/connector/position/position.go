@@ -58,6 +58,20 @@ func (r *Reader) Uvarint() uint64 {
 	return v
 }
 
+// Varint reads a number as binary.AppendVarint writes it.
+func (r *Reader) Varint() int64 {
+	v := r.Uvarint()
+	return int64(v>>1) ^ -int64(v&1)
+}
+
+// Text reads the bytes that follow their length.
+func (r *Reader) Text() []byte {
+	if n := r.Uvarint(); n > 0 {
+		return r.take(int(min(n, uint64(len(r.B))+1)))
+	}
+	return nil
+}
+
 // A Wrapper is a source around another one, whose position is a part of its own.
 type Wrapper interface {
 	// Unwrap returns the other source, and its part of a position; nil if positions of the wrapper do not tell what of the other one's input is read again.

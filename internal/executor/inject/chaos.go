@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -57,6 +58,7 @@ func (c *Chaos) Gate(p *topology.Plan) {
 type gatedSpout struct {
 	task        *topology.Task
 	done, total int64
+	sizing      bool      // see reading.Sizer
 	restoring   bool      // it must first emit again the tuples that its targets have
 	ended       bool      // it was let past its end
 	heldAt      time.Time // since when its end is held although a task may need it
@@ -66,6 +68,10 @@ type gatedSpout struct {
 func (c *Chaos) holds(s spout.Spout, slot *gatedSpout) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	sizer, ok := s.(reading.Sizer)
+	if slot.sizing = ok && sizer.Sizing(); slot.sizing {
+		return false
+	}
 	if p, ok := s.(spout.Progresser); ok {
 		slot.done, slot.total = p.Progress()
 	}
@@ -73,11 +79,13 @@ func (c *Chaos) holds(s spout.Spout, slot *gatedSpout) bool {
 		return false
 	}
 	var done, total int64
+	sizing := false
 	for _, s := range c.spouts {
+		sizing = sizing || s.sizing
 		done += s.done
 		total += s.total
 	}
-	if c.asked == c.killed && done*int64(c.faults.Kills+1) >= total*int64(c.killed+1) {
+	if c.asked == c.killed && (total > 0 || !sizing) && done*int64(c.faults.Kills+1) >= total*int64(c.killed+1) {
 		c.asked = c.killed + 1
 		select {
 		case c.due <- struct{}{}:

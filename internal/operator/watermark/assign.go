@@ -27,14 +27,17 @@ func Assign[T any](x operator.Host, step string, of func(T) time.Time, late, ahe
 			return
 		}
 		next(v)
-		switch {
+		switch c := a.clocks.Current; {
 		case x.Failed():
-		case at > a.next:
-			if a.pass(at) {
-				x.Advance(a.last)
+		case at > c.Next:
+			if at < a.last { // its partition was idle, or is new
+				a.ledger.Note(a.last - at)
 			}
-		case a.leap != none:
-			a.leap = none
+			if a.pass(at) {
+				a.settle()
+			}
+		case c.Leap != none:
+			c.Leap = none
 			a.ledger.NoteAhead()
 			fallthrough
 		default:
@@ -50,19 +53,21 @@ const none = int64(eventtime.None)
 
 // An assigner decides when a watermark follows a value, and keeps the ledger of those that come behind it.
 type assigner struct {
+	x       operator.Host
 	step    string
 	late    int64
-	ahead   int64 // MaxAhead
-	forgets bool  // see rules.Rules.LeapsByTwoDays
-	next    int64 // no value up to this time is followed by a watermark
-	last    int64 // the last watermark
-	leap    int64 // the time of the last value, if that was too far ahead to move event time alone; else None
+	ahead   int64             // MaxAhead
+	forgets bool              // see rules.Rules.LeapsByTwoDays
+	last    int64             // the last watermark
+	own     eventtime.Clock   // of an input without partitions
+	clocks  *eventtime.Clocks // the own one, or those of the source's partitions, which the source stores
 	ledger  eventtime.Ledger
 	shown   *eventtime.Assigned // the last answer
 }
 
 func newAssigner(x operator.Host, step string, late, ahead time.Duration) (*assigner, *operator.Part) {
-	a := &assigner{step: step, late: int64(late), ahead: int64(ahead), next: none, last: none, leap: none}
+	a := &assigner{step: step, late: int64(late), ahead: int64(ahead), x: x}
+	a.set(none, none, none)
 	prepare := func(bolt.Context) error {
 		if a.forgets = x.Rules().LeapsByTwoDays(); a.forgets {
 			a.ahead = int64(DefaultMaxAhead)
@@ -70,7 +75,27 @@ func newAssigner(x operator.Host, step string, late, ahead time.Duration) (*assi
 		x.Exports(a.table())
 		return nil
 	}
-	return a, &operator.Part{Prepare: prepare, Writer: a, Assigned: a.assigned}
+	return a, &operator.Part{Prepare: prepare, Writer: a, Assigned: a.assigned, Partitions: a.partitions}
+}
+
+// set sets the own clock, and goes by it.
+func (a *assigner) set(next, last, leap int64) {
+	a.last, a.own = last, eventtime.Clock{Next: next, Last: last, Leap: leap}
+	a.clocks = &eventtime.Clocks{Current: &a.own, Newest: last}
+	a.clocks.Add(&a.own)
+}
+
+func (a *assigner) partitions(clocks *eventtime.Clocks) (settle func()) {
+	a.clocks = clocks
+	return a.settle
+}
+
+// settle emits a watermark if the least of the clocks has passed the last one.
+func (a *assigner) settle() {
+	if least := a.clocks.Least(); least > a.last && !a.x.Failed() {
+		a.last = least
+		a.x.Advance(least)
+	}
 }
 
 // table exports the last watermark, and the time that waits to be confirmed. A new task may get the
@@ -78,24 +103,28 @@ func newAssigner(x operator.Host, step string, late, ahead time.Duration) (*assi
 func (a *assigner) table() operator.Table {
 	first := true
 	return operator.Table{Name: "watermark", Scope: operator.OfStep, Notes: 2,
-		Export: func(yield func([]byte, operator.Ref, ...int64)) { yield(nil, nil, a.last, a.leap) },
+		Export: func(yield func([]byte, operator.Ref, ...int64)) { yield(nil, nil, a.last, a.own.Leap) },
 		Import: func(_ []byte, _ operator.Ref, notes []int64) {
-			if first || slices.Compare(notes, []int64{a.last, a.leap}) < 0 {
-				a.last, a.leap, a.next, first = notes[0], notes[1], none, false
+			if first || slices.Compare(notes, []int64{a.last, a.own.Leap}) < 0 {
+				a.set(none, notes[0], notes[1])
+				first = false
 			}
 			if a.last != none {
-				a.next = a.last + timeline.Step + a.late - 1
+				a.own.Next = a.last + timeline.Step + a.late - 1
 			}
 		},
 	}
 }
 
-// pass takes note of a value's time, and reports whether a watermark, the last one, follows the value.
+// pass takes note of a value's time, and reports whether that has moved the current clock.
 func (a *assigner) pass(at int64) bool {
-	before := a.leap
-	a.leap = none
+	c := a.clocks.Current
+	before, last := c.Leap, c.Last
+	if c.Leap = none; last == none {
+		last = a.clocks.Newest // other partitions confirm the first value of this one
+	}
 	switch {
-	case a.last != none && at-a.late <= a.last+a.ahead:
+	case last != none && at-a.late <= last+a.ahead:
 		if before != none && !a.forgets {
 			a.ledger.NoteAhead()
 		}
@@ -103,11 +132,11 @@ func (a *assigner) pass(at int64) bool {
 		if before != none {
 			a.ledger.NoteAhead()
 		}
-		a.leap = at
+		c.Leap = at
 		return false
 	case at > before+a.ahead: // it confirms the one before, but not itself
 		if !a.forgets {
-			a.leap = at
+			c.Leap = at
 		}
 		at = before
 	default:
@@ -115,18 +144,18 @@ func (a *assigner) pass(at int64) bool {
 	}
 	mark := at - a.late
 	mark -= timeline.FloorMod(mark, timeline.Step)
-	a.next = mark + timeline.Step + a.late - 1
-	if mark <= a.last {
+	c.Next = mark + timeline.Step + a.late - 1
+	if mark <= c.Last {
 		return false
 	}
-	a.last = mark
+	a.clocks.Raise(mark)
 	return true
 }
 
 // Snapshot implements bolt.Snapshotter.
 func (a *assigner) Snapshot() ([]byte, error) {
 	b := make([]byte, 0, 32)
-	for _, at := range []int64{a.next, a.last, a.leap} {
+	for _, at := range []int64{a.own.Next, a.last, a.own.Leap} {
 		b = binary.BigEndian.AppendUint64(b, uint64(at))
 	}
 	return a.ledger.Append(b), nil
@@ -137,9 +166,8 @@ func (a *assigner) Restore(b []byte) error {
 	if len(b) < 24 {
 		return operator.ErrSnapshot
 	}
-	for i, at := range []*int64{&a.next, &a.last, &a.leap} {
-		*at = int64(binary.BigEndian.Uint64(b[8*i:]))
-	}
+	at := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[8*i:])) }
+	a.set(at(0), at(1), at(2))
 	return a.ledger.Decode(b[24:])
 }
 

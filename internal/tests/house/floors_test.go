@@ -52,7 +52,7 @@ var house = []string{
 	"internal/operator/lookup",
 
 	// What a program declares a topology with.
-	"topology", "stream", "connect",
+	"topology", "stream", "format", "connect",
 
 	// Channels and logs.
 	"channel", "internal/transport", "internal/checkpoint", "internal/checkpoint/logfile",

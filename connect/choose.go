@@ -1,0 +1,225 @@
+package connect
+
+import (
+	"container/heap"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/spout"
+)
+
+const (
+	reviewEvery = time.Second           // while a partition is busy
+	reviewSoon  = 10 * time.Millisecond // after an outage has begun
+	silence     = 10 * time.Second      // after which a reader that does not return is an outage
+)
+
+// goOn ends the repetition of reads.
+func (r *reader[T, P]) goOn() {
+	r.task.Away(nil)
+	r.startLister()
+	for _, p := range r.all {
+		r.line.offer(p)
+	}
+	r.reviewAt = 0
+}
+
+// choose makes the next reads.
+func (r *reader[T, P]) choose(out func(T)) error {
+	if err := r.takeNews(); err != nil {
+		return err
+	}
+	if r.final && r.left == 0 {
+		r.made(r.record(readOver))
+		return io.EOF
+	}
+	now := r.task.Now()
+	if now >= r.reviewAt {
+		r.review(now)
+	}
+	if p := r.line.next(); p != nil {
+		return r.turn(p, out)
+	}
+	idle := r.listed && r.busy == 0 && r.unlisted == nil
+	switch {
+	case r.wake == nil:
+		r.task.Rest(time.Millisecond, idle)
+	case idle:
+		r.task.Rest(min(r.reviewAt-now, reading.Forever), idle)
+	default:
+		r.reviewAt = min(r.reviewAt, now+reviewEvery)
+		r.task.Rest(r.reviewAt-now, idle)
+	}
+	return spout.ErrIdle
+}
+
+// turn gives a partition its turn: for records, its end, or its error.
+func (r *reader[T, P]) turn(p *partition[T, P], out func(T)) error {
+	switch b := p.batches[0]; {
+	case b.taken < len(b.values):
+		n, err := r.emit(p, len(b.values), r.yield, out)
+		if err != nil {
+			return err
+		}
+		r.recordTurn(p, n)
+		r.tidy(p)
+	case b.err == io.EOF:
+		if err := r.recordEnded(p); err != nil {
+			return err
+		}
+		r.finish(p)
+	default:
+		return failure("partition "+p.name, b.err)
+	}
+	return nil
+}
+
+// errAnchor has the first listing stored at once. Its starts may be "now", and a task that lost them
+// would pass over what has come since.
+var errAnchor = errors.Join(spout.ErrIdle, position.ErrAnchor)
+
+// takeNews takes what the lister has found.
+func (r *reader[T, P]) takeNews() error {
+	n := r.lister.news()
+	if n == nil {
+		return nil
+	}
+	if n.err != nil && !isOutage(n.err) {
+		return failure("list the partitions", n.err)
+	}
+	if n.err != nil || r.unlisted != nil {
+		r.unlisted, r.reviewAt = n.err, 0
+	}
+	if len(n.forgotten) > 0 {
+		r.all = slices.DeleteFunc(r.all, func(p *partition[T, P]) bool { return n.forgotten[p] })
+	}
+	for _, p := range n.found {
+		if p.id = r.nextID; p.after != nil && p.after.ended {
+			p.after = nil
+		}
+		r.add(p)
+		r.admit(p)
+		if err := r.recordFound(p); err != nil {
+			return err
+		}
+	}
+	first := n.listed && !r.listed
+	if first || n.listed && (n.final != r.final || n.atOnce != r.atOnce) {
+		r.listed, r.final, r.atOnce = true, n.final, n.atOnce
+		r.made(r.appendListing(r.record(readListed)))
+	}
+	if r.beginWaiting(); first {
+		return errAnchor
+	}
+	return nil
+}
+
+// review looks at all partitions: which have gone idle, and which are away. It is seldom due.
+func (r *reader[T, P]) review(now time.Duration) {
+	after, due := r.task.IdleAfter(), time.Duration(math.MaxInt64)
+	var away error
+	absent := 0
+	for _, p := range r.all {
+		switch {
+		case p.fetcher == nil:
+		case !p.quiet():
+			if reason := r.absent(p, false); reason != nil {
+				if absent++; away == nil {
+					away = reason
+				}
+			}
+		case p.idle || after == 0 || r.settle == nil:
+		case now >= p.heardAt+after:
+			r.made(binary.AppendUvarint(r.record(readIdle), p.id))
+			r.goIdle(p)
+		default:
+			due = min(due, max(p.heardAt+after, now+after/16))
+		}
+	}
+	switch {
+	case r.unlisted != nil:
+		away = fmt.Errorf("list the partitions: %w", r.unlisted)
+	case absent > 1:
+		away = fmt.Errorf("%w (and %d more partitions)", away, absent-1)
+	case !r.listed && now >= silence:
+		away = fmt.Errorf("the partitions are not listed after %d s", int(now.Seconds()))
+	}
+	r.task.Away(away)
+	if r.busy > 0 || away != nil {
+		due = min(due, now+reviewEvery)
+	}
+	r.reviewAt = due
+}
+
+// absent returns why a partition has no batch for too long; nil if it has, or has caught up. One
+// that is owed must have more records, whatever its reader says.
+func (r *reader[T, P]) absent(p *partition[T, P], owed bool) error {
+	silent := r.task.Now() - p.heardAt
+	switch {
+	case p.away != nil:
+		return fmt.Errorf("partition %s: %w", p.name, p.away)
+	case len(p.batches) > 0:
+	case p.caughtUp && owed:
+		return fmt.Errorf("partition %s ends at offset %d, and had more records before the task was restored", p.name, p.at.At())
+	case !p.caughtUp && silent >= silence:
+		return fmt.Errorf("partition %s has not answered for %d s", p.name, int(silent.Seconds()))
+	}
+	return nil
+}
+
+// A line is the partitions that wait for a turn. The one that is furthest behind in event time goes
+// first, so that few windows are open while a backlog is read; among equals, the one that came first.
+type line[T any, P Position] struct {
+	places  []place[T, P]
+	tickets uint64
+}
+
+type place[T any, P Position] struct {
+	mark   int64
+	ticket uint64
+	of     *partition[T, P]
+}
+
+func (l *line[T, P]) offer(p *partition[T, P]) {
+	if p.lined || len(p.batches) == 0 {
+		return
+	}
+	p.lined = true
+	l.tickets++
+	l.places = append(l.places, place[T, P]{p.clock.Last, l.tickets, p})
+	heap.Fix(l, len(l.places)-1)
+}
+
+// next returns the partition whose turn it is; nil if none has a batch.
+func (l *line[T, P]) next() *partition[T, P] {
+	if len(l.places) == 0 {
+		return nil
+	}
+	p := l.places[0].of
+	heap.Pop(l)
+	p.lined = false
+	return p
+}
+
+// These implement heap.Interface. Push and Pop pass no value, since that would be allocated.
+
+func (l *line[T, P]) Len() int      { return len(l.places) }
+func (l *line[T, P]) Swap(i, j int) { l.places[i], l.places[j] = l.places[j], l.places[i] }
+func (l *line[T, P]) Push(any)      {}
+
+func (l *line[T, P]) Pop() any {
+	l.places = slices.Delete(l.places, len(l.places)-1, len(l.places))
+	return nil
+}
+
+func (l *line[T, P]) Less(i, j int) bool {
+	a, b := &l.places[i], &l.places[j]
+	return a.mark < b.mark || a.mark == b.mark && a.ticket < b.ticket
+}

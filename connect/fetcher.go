@@ -1,0 +1,174 @@
+package connect
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/msgid"
+)
+
+// A fetcher reads one partition ahead of its task. It has two batches, and waits while the task has both.
+type fetcher[T any, P Position] struct {
+	of       *reader[T, P]
+	name     string
+	at       P
+	reader   Reader[T, P] // nil until it is open, and after an error
+	free     chan *Batch[T, P]
+	caughtUp bool  // as it has reported last
+	failed   error // of Wait: it is the result of the next fetch
+	over     bool  // it has reported the end, or an error that is no outage
+	stop     func()
+}
+
+// An inbox holds the batches that have been fetched.
+type inbox[T any, P Position] struct {
+	mu      sync.Mutex
+	batches []*Batch[T, P]
+}
+
+func (in *inbox[T, P]) put(b *Batch[T, P]) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.batches = append(in.batches, b)
+}
+
+// take returns all batches. The slice that it took before is used again.
+func (in *inbox[T, P]) take(spare []*Batch[T, P]) []*Batch[T, P] {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	taken := in.batches
+	in.batches = spare[:0]
+	return taken
+}
+
+// begin gives a partition its fetcher. The caller has counted it in opened.
+func (r *reader[T, P]) begin(p *partition[T, P]) {
+	f := &fetcher[T, P]{of: r, name: p.name, at: p.at, free: make(chan *Batch[T, P], 2)}
+	p.fetcher, p.heardAt = f, r.task.Now()
+	for range cap(f.free) {
+		f.free <- &Batch[T, P]{of: p}
+	}
+	if r.wake == nil {
+		f.stop = f.close
+		return
+	}
+	ctx, stop := context.WithCancel(r.ctx)
+	f.stop = stop
+	r.others.Go(func() { f.run(ctx) })
+}
+
+// fetchAll fetches on the task's goroutine.
+func (r *reader[T, P]) fetchAll() {
+	for _, p := range r.all {
+		if f := p.fetcher; f != nil && !f.over && len(f.free) > 0 {
+			f.fetch(r.ctx, <-f.free)
+		}
+	}
+}
+
+// recycle takes back a batch that is done. Its values are dropped, so that they hold no memory.
+func (f *fetcher[T, P]) recycle(b *Batch[T, P]) {
+	clear(b.values)
+	f.free <- b
+}
+
+func (f *fetcher[T, P]) run(ctx context.Context) {
+	defer f.close()
+	polls, outage := retry.Backoff{Min: time.Millisecond, Max: 100 * time.Millisecond}, outagePauses()
+	for !f.over && ctx.Err() == nil {
+		var err error
+		select {
+		case b := <-f.free:
+			err = f.fetch(ctx, b)
+		case <-ctx.Done():
+			return
+		}
+		waiter, waits := f.reader.(Waiter)
+		switch {
+		case f.over:
+		case err != nil:
+			_ = outage.Wait(ctx) // the loop looks at ctx
+		case !f.caughtUp:
+			polls.Reset()
+			outage.Reset()
+		case waits:
+			f.failed = guarded(f.of.self.Alias, func() error { return waiter.Wait(ctx) })
+		default:
+			_ = polls.Wait(ctx)
+		}
+	}
+}
+
+func outagePauses() retry.Backoff {
+	return retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+}
+
+// fetch fills a batch, and passes it to the task unless it has no news.
+func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
+	b.reset(max(1, int(f.of.opened.Load())))
+	err := guarded(f.of.self.Alias, func() error { return f.read(ctx, b) })
+	if ctx.Err() != nil { // an error may be no more than that
+		f.over = true
+		return err
+	}
+	if b.err = err; b.moved {
+		f.at = b.last
+	}
+	if err != nil {
+		f.close()
+		f.over = !isOutage(err)
+	}
+	was := f.caughtUp
+	if f.caughtUp = err == nil && !b.moved; was && f.caughtUp {
+		f.free <- b
+		return nil
+	}
+	if f.of.inbox.put(b); f.of.wake != nil {
+		f.of.wake()
+	}
+	return err
+}
+
+func (f *fetcher[T, P]) read(ctx context.Context, b *Batch[T, P]) error {
+	if err := f.failed; err != nil {
+		f.failed = nil
+		return err
+	}
+	if f.reader == nil {
+		reader, err := f.of.input.Open(ctx, f.name, f.at)
+		if err != nil {
+			return err
+		}
+		f.reader = reader
+	}
+	err := f.reader.Read(ctx, b)
+	first := b.last
+	if len(b.next) > 0 {
+		first = b.next[0]
+	}
+	if back := min(first.At(), b.last.At()); b.moved && back < f.at.At() {
+		b.reset(1)
+		return bolt.Permanent(fmt.Errorf("its reader went back from offset %d to %d, so records would count twice", f.at.At(), back))
+	}
+	return err
+}
+
+func (f *fetcher[T, P]) close() {
+	_ = guarded(f.of.self.Alias, func() error { return closed(f.reader) }) // it has only read
+	f.reader = nil
+}
+
+// guarded calls a connector, and returns a panic of it as an error of the task.
+func guarded(task msgid.Alias, call func() error) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = &bolt.PanicError{Alias: task, Value: v, Stack: debug.Stack()}
+		}
+	}()
+	return call()
+}

@@ -1,0 +1,195 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/eventtime"
+)
+
+const (
+	listEvery  = time.Second
+	listInline = 50 * time.Millisecond // by the task's clock, in a repeatable run
+	listWithin = time.Minute
+)
+
+// A lister finds the partitions of a task, and their ends. It goes on while the task is held back, so
+// that the lag is true when it matters.
+type lister[T any, P Position] struct {
+	of      *reader[T, P]
+	last    news[T, P]  // without partitions; only the lister uses it
+	pending *news[T, P] // under the table's mu
+	some    atomic.Bool // pending is not nil
+	dueAt   time.Duration
+}
+
+// news are what listings have shown since the task has looked.
+type news[T any, P Position] struct {
+	found         []*partition[T, P]
+	forgotten     map[*partition[T, P]]bool
+	listed, final bool
+	atOnce        int
+	err           error
+}
+
+func (r *reader[T, P]) startLister() {
+	r.lister = &lister[T, P]{of: r, last: news[T, P]{listed: r.listed, final: r.final, atOnce: r.atOnce}}
+	if r.wake != nil && !(r.final && r.left == 0) {
+		r.others.Go(func() { r.lister.run(r.ctx) })
+	}
+}
+
+// news returns what is new; nil if nothing is.
+func (l *lister[T, P]) news() *news[T, P] {
+	r := l.of
+	if r.wake == nil && r.task.Now() >= l.dueAt {
+		l.dueAt = r.task.Now() + listInline
+		l.list(r.ctx)
+	}
+	if !l.some.Load() {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := l.pending
+	l.pending = nil
+	l.some.Store(false)
+	return n
+}
+
+func (l *lister[T, P]) run(ctx context.Context) {
+	waiter, waits := l.of.input.(Waiter)
+	for outage := outagePauses(); ctx.Err() == nil; {
+		began := time.Now()
+		l.list(ctx)
+		if err := l.last.err; err != nil {
+			if !isOutage(err) {
+				return
+			}
+			_ = outage.Wait(ctx) // the loop looks at ctx
+			continue
+		}
+		outage.Reset()
+		least := min(max(10*time.Since(began), 10*time.Millisecond), 5*listEvery) // listing takes a tenth of the time at most
+		if !waits {
+			_ = retry.Sleep(ctx, max(least, listEvery))
+			continue
+		}
+		pause, cancel := context.WithTimeout(ctx, listEvery)
+		if retry.Sleep(ctx, least) == nil && pause.Err() == nil {
+			if err := guarded(l.of.self.Alias, func() error { return waiter.Wait(pause) }); err != nil && pause.Err() == nil {
+				l.post(Known[P]{}, Listing[P]{}, err)
+			}
+		}
+		cancel()
+		if err := l.last.err; err != nil && !isOutage(err) {
+			return
+		}
+	}
+}
+
+// list takes one listing.
+func (l *lister[T, P]) list(ctx context.Context) {
+	known := l.known()
+	within, cancel := context.WithTimeout(ctx, listWithin)
+	defer cancel()
+	var listing Listing[P]
+	err := guarded(l.of.self.Alias, func() (err error) {
+		listing, err = l.of.input.List(within, known)
+		return err
+	})
+	if err != nil && within.Err() != nil {
+		err = bolt.Outage(fmt.Errorf("no answer within %v: %w", listWithin, err))
+	}
+	if ctx.Err() == nil {
+		l.post(known, listing, err)
+	}
+}
+
+func (l *lister[T, P]) known() Known[P] {
+	r := l.of
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	k := Known[P]{First: !l.last.listed, Positions: make(map[string]P, len(r.byName)), Ended: map[string]bool{}, Mine: l.mine}
+	for name, p := range r.byName {
+		if k.Positions[name] = p.at; p.ended {
+			k.Ended[name] = true
+		}
+	}
+	return k
+}
+
+func (l *lister[T, P]) mine(group string) bool {
+	return owner(group, l.of.self.Parallel) == int(l.of.self.Alias.Index)
+}
+
+// post tells the task of a listing or of its error, if either is news.
+func (l *lister[T, P]) post(known Known[P], listing Listing[P], err error) {
+	r := l.of
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	was, lag, n := l.last, r.lag.Load(), cmp.Or(l.pending, new(news[T, P]))
+	if err == nil {
+		err = l.merge(n, known, listing)
+	}
+	if l.last.err = err; err == nil {
+		l.last.listed, l.last.final, l.last.atOnce = true, listing.Final, min(max(0, listing.AtOnce), maxPartitions)
+	}
+	n.listed, n.final, n.atOnce, n.err = l.last.listed, l.last.final, l.last.atOnce, err
+	same := was.listed == n.listed && was.final == n.final && was.atOnce == n.atOnce && was.err == nil && err == nil
+	if !same || len(n.found)+len(n.forgotten) > 0 {
+		l.pending = n
+		l.some.Store(true)
+	}
+	sized := err == nil && !r.sized.Swap(true)
+	if r.wake != nil && (l.pending != nil || sized || r.lag.Load() != lag) {
+		r.wake()
+	}
+}
+
+// merge brings the table's names up to date with a listing. The caller holds mu.
+func (l *lister[T, P]) merge(n *news[T, P], known Known[P], listing Listing[P]) error {
+	r := l.of
+	listed := make(map[string]bool, len(listing.Partitions))
+	for i := range listing.Partitions {
+		x := &listing.Partitions[i]
+		if listed[x.Name] {
+			return bolt.Permanent(fmt.Errorf("partition %s is listed twice", x.Name))
+		}
+		listed[x.Name] = true
+	}
+	for name := range known.Ended {
+		if p := r.byName[name]; p != nil && !listed[name] {
+			if n.forgotten == nil {
+				n.forgotten = map[*partition[T, P]]bool{}
+			}
+			n.forgotten[p] = true
+			delete(r.byName, name)
+		}
+	}
+	for i := range listing.Partitions {
+		x := &listing.Partitions[i]
+		p := r.byName[x.Name]
+		if p == nil {
+			group := cmp.Or(x.Group, x.Name)
+			switch {
+			case l.last.final && listing.Final || !l.mine(group):
+				continue
+			case x.Name == "" || max(len(x.Name), len(group)) > maxText:
+				return bolt.Permanent(fmt.Errorf("partition %.100q: its name and its group must have 1 to %d bytes", x.Name, maxText))
+			case len(r.byName) >= maxPartitions:
+				return bolt.Permanent(fmt.Errorf("a task has more than %d partitions: read fewer, or give the source more tasks", maxPartitions))
+			}
+			p = &partition[T, P]{name: x.Name, group: x.Group, after: r.byName[x.After], base: x.Start.At(), at: x.Start, clock: eventtime.NewClock(x.Name)}
+			r.byName[x.Name], n.found = p, append(n.found, p)
+		}
+		p.end = x.End
+		r.measure(p)
+	}
+	return nil
+}

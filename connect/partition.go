@@ -1,0 +1,83 @@
+package connect
+
+import (
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/askback/askback/internal/eventtime"
+)
+
+// The limits of the package comment.
+const (
+	maxPartitions = 20_000
+	maxText       = 4 << 10
+)
+
+// A partition is one that a task reads. The task's goroutine owns it, but see table.
+type partition[T any, P Position] struct {
+	// What a snapshot holds.
+	id    uint64 // by which recorded reads name it
+	name  string
+	group string
+	after *partition[T, P] // that must end first
+	base  int64            // the offset at which it was found
+	at    P
+	ended bool
+	idle  bool
+	clock eventtime.Clock
+
+	encoded    []byte // at, as JSON; nil: it has moved
+	successors []*partition[T, P]
+	end        int64 // as listed last
+	lag        int64
+
+	fetcher  *fetcher[T, P] // nil until it is begun, and when it has ended
+	batches  []*Batch[T, P] // fetched and not emitted
+	caughtUp bool           // by the last batch
+	away     error          // likewise
+	heardAt  time.Duration  // when it was begun, or its last batch was done
+	lined    bool           // it is in reader.line
+	busy     bool           // it counts in reader.busy
+}
+
+// quiet reports whether the partition has nothing more for now. One that is continued has: the
+// records of its successor.
+func (p *partition[T, P]) quiet() bool {
+	return p.caughtUp && len(p.batches) == 0 && len(p.successors) == 0
+}
+
+// position returns at as JSON.
+func (p *partition[T, P]) position() (text []byte, err error) {
+	if p.encoded == nil {
+		p.encoded, err = encodePosition(p.name, p.at)
+	}
+	return p.encoded, err
+}
+
+func encodePosition[P Position](partition string, at P) ([]byte, error) {
+	text, err := json.Marshal(&at)
+	if err == nil && len(text) > maxText {
+		err = fmt.Errorf("it has %d bytes as JSON, and may have %d", len(text), maxText)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the position of partition %s cannot be stored: %w", partition, err)
+	}
+	return text, nil
+}
+
+// owner returns which of so many tasks reads a group. Stored positions depend on it.
+func owner(group string, tasks int) int {
+	stem := strings.TrimRight(group, "0123456789")
+	number, err := strconv.ParseUint(group[len(stem):], 10, 32)
+	if err != nil {
+		stem, number = group, 0
+	}
+	h := fnv.New64a()
+	h.Write([]byte(stem))
+	sum := h.Sum64()
+	return int(((sum^sum>>32)&(1<<32-1) + number) % uint64(tasks)) // the low bits of FNV alone are weak
+}

@@ -1,0 +1,177 @@
+package connect
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"reflect"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/spout"
+)
+
+// The position of a task is its table:
+//
+//	"partitions" version  tasks  flags  atOnce  nextID  newest watermark  count  partition …
+//	partition: id  name  group  id+1 of the one before  flags  base  clock (3 times)  position as JSON
+//
+// Numbers are varints, and texts follow their length.
+var positionForm = fmt.Append(nil, "partitions", stored.Partitions, " ")
+
+// The flags of a table, and of a partition.
+const (
+	flagListed, flagEnded = 1, 1
+	flagFinal, flagIdle   = 2, 2
+)
+
+func flag(on bool, bit byte) byte {
+	if on {
+		return bit
+	}
+	return 0
+}
+
+func appendText[S string | []byte](dst []byte, text S) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+}
+
+// appendPosition appends the table of one of so many tasks.
+func (t *table[T, P]) appendPosition(dst []byte, tasks int) ([]byte, error) {
+	dst = binary.AppendUvarint(append(dst, positionForm...), uint64(tasks))
+	dst = binary.AppendUvarint(t.appendListing(dst), t.nextID)
+	dst = binary.AppendVarint(dst, t.clocks.Newest)
+	dst = binary.AppendUvarint(dst, uint64(len(t.all)))
+	for _, p := range t.all {
+		var err error
+		if dst, err = p.append(dst); err != nil {
+			return nil, err
+		}
+	}
+	return dst, nil
+}
+
+func (t *table[T, P]) appendListing(dst []byte) []byte {
+	return binary.AppendUvarint(append(dst, flag(t.listed, flagListed)|flag(t.final, flagFinal)), uint64(t.atOnce))
+}
+
+func (t *table[T, P]) decodeListing(r *position.Reader) {
+	flags := r.Byte()
+	t.listed, t.final, t.atOnce = flags&flagListed != 0, flags&flagFinal != 0, int(min(r.Uvarint(), maxPartitions))
+}
+
+func (p *partition[T, P]) append(dst []byte) ([]byte, error) {
+	after := uint64(0)
+	if p.after != nil {
+		after = p.after.id + 1
+	}
+	dst = appendText(appendText(binary.AppendUvarint(dst, p.id), p.name), p.group)
+	dst = append(binary.AppendUvarint(dst, after), flag(p.ended, flagEnded)|flag(p.idle, flagIdle))
+	for _, n := range []int64{p.base, p.clock.Next, p.clock.Last, p.clock.Leap} {
+		dst = binary.AppendVarint(dst, n)
+	}
+	at, err := p.position()
+	return appendText(dst, at), err
+}
+
+// decodePartition adds the partition that comes next in r.
+func (t *table[T, P]) decodePartition(r *position.Reader) (*partition[T, P], error) {
+	p := &partition[T, P]{id: r.Uvarint(), name: string(r.Text()), group: string(r.Text())}
+	after, flags := r.Uvarint(), r.Byte()
+	p.ended, p.idle, p.base = flags&flagEnded != 0, flags&flagIdle != 0, r.Varint()
+	p.clock = eventtime.Clock{Next: r.Varint(), Last: r.Varint(), Leap: r.Varint(), Partition: p.name}
+	at := r.Text()
+	i, follows := t.index(after - 1)
+	if r.Bad || p.id < t.nextID || after != 0 && (!follows || t.all[i].ended) {
+		return nil, errPosition
+	}
+	if after != 0 {
+		p.after = t.all[i]
+	}
+	if err := decodePosition(p.name, at, &p.at); err != nil {
+		return nil, err
+	}
+	t.add(p)
+	return p, nil
+}
+
+func decodePosition[P Position](partition string, text []byte, at *P) error {
+	if err := json.Unmarshal(text, at); err != nil {
+		return bolt.Permanent(fmt.Errorf("%w: partition %s is at %.200s, which is no %T (%v): go on with the connector that has stored it, or give the source another name",
+			spout.ErrPosition, partition, text, *at, err))
+	}
+	return nil
+}
+
+var errPosition = bolt.Permanent(fmt.Errorf("%w: it is not that of a source with partitions: go on with the source that has stored it, or give this one another name", spout.ErrPosition))
+
+// decode reads the result of appendPosition.
+func (t *table[T, P]) decode(at []byte, tasks int) error {
+	t.reset()
+	rest, ok := bytes.CutPrefix(at, positionForm)
+	r := &position.Reader{B: rest}
+	if were := r.Uvarint(); !ok || r.Bad {
+		return errPosition
+	} else if were != uint64(tasks) {
+		return bolt.Permanent(fmt.Errorf("%w: it was made by one of %d tasks, and there are %d now", spout.ErrPosition, were, tasks))
+	}
+	t.decodeListing(r)
+	nextID := r.Uvarint()
+	t.clocks.Newest = r.Varint()
+	for range r.Uvarint() {
+		if _, err := t.decodePartition(r); err != nil {
+			return err
+		}
+	}
+	if r.Bad || len(r.B) > 0 || nextID < t.nextID {
+		return errPosition
+	}
+	t.nextID = nextID
+	return nil
+}
+
+// checkStorable refuses a type of positions of which JSON would keep only a part. A restored task
+// would begin elsewhere without a word.
+func checkStorable[P Position]() error {
+	t := reflect.TypeFor[P]()
+	if t.Kind() == reflect.Pointer {
+		return fmt.Errorf("connect: the position %v is a pointer, so that batches would share it: take %v", t, t.Elem())
+	}
+	if part := lostInJSON(t, t.String(), map[reflect.Type]bool{}); part != "" {
+		return fmt.Errorf("connect: a position is stored as JSON, which would not keep %s: export it, and give it a plain type", part)
+	}
+	return nil
+}
+
+// lostInJSON returns the path of a part of a type that JSON does not bring back; "" if there is none.
+func lostInJSON(t reflect.Type, path string, seen map[reflect.Type]bool) string {
+	p := reflect.PointerTo(t)
+	if seen[t] || p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
+		return ""
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Interface, reflect.Func, reflect.Chan, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
+		return path
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return lostInJSON(t.Elem(), path, seen)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			name := path + "." + f.Name
+			if f.Tag.Get("json") == "-" { // declared so
+				continue
+			}
+			if !f.IsExported() && !(f.Anonymous && f.Type.Kind() == reflect.Struct) {
+				return name
+			}
+			if lost := lostInJSON(f.Type, name, seen); lost != "" {
+				return lost
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,164 @@
+package connect
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/spout"
+)
+
+// A read is a choice of a task that depends on when records arrive. It is recorded as its kind and
+// what follows here. A position that moves without a record is none: it changes no output.
+const (
+	readFound  = iota + 1 // a partition, as in a position
+	readListed            // the flags of the table, and atOnce
+	readTurn              // id, how many records, the offset behind them
+	readIdle              // id
+	readEnded             // id, the position as JSON
+	readOver              // the source has ended
+)
+
+// record begins a read; made records it.
+func (r *reader[T, P]) record(kind byte) []byte { return append(r.read[:0], kind) }
+
+func (r *reader[T, P]) made(read []byte) {
+	r.read = read
+	r.task.Record(string(read))
+}
+
+func (r *reader[T, P]) recordFound(p *partition[T, P]) error {
+	read, err := p.append(r.record(readFound))
+	if err != nil {
+		return bolt.Permanent(err)
+	}
+	r.made(read)
+	return nil
+}
+
+func (r *reader[T, P]) recordTurn(p *partition[T, P], records int) {
+	read := binary.AppendUvarint(binary.AppendUvarint(r.record(readTurn), p.id), uint64(records))
+	r.made(binary.AppendVarint(read, p.at.At()))
+}
+
+func (r *reader[T, P]) recordEnded(p *partition[T, P]) error {
+	at, err := p.position()
+	if err != nil {
+		return bolt.Permanent(err)
+	}
+	r.made(appendText(binary.AppendUvarint(r.record(readEnded), p.id), at))
+	return nil
+}
+
+// goIdle takes a partition out of the account of event time.
+func (r *reader[T, P]) goIdle(p *partition[T, P]) {
+	if r.setIdle(p); r.settle != nil {
+		r.settle()
+	}
+}
+
+// finish ends a partition.
+func (r *reader[T, P]) finish(p *partition[T, P]) {
+	if p.fetcher != nil {
+		p.fetcher.stop()
+		r.opened.Add(-1)
+	}
+	p.fetcher, p.batches = nil, nil
+	for _, next := range r.end(p) {
+		r.admit(next)
+	}
+	r.count(p)
+	r.setAway(p, nil)
+	if r.beginWaiting(); r.settle != nil {
+		r.settle()
+	}
+}
+
+var errRead = bolt.Permanent(errors.New("connect: a recorded read does not fit the partitions of the snapshot: another source has written the log"))
+
+// repeat does again what an earlier incarnation has recorded.
+func (r *reader[T, P]) repeat(read string, out func(T)) error {
+	r.read = append(r.read[:0], read...)
+	d := &position.Reader{B: r.read}
+	var result error
+	switch kind := d.Byte(); kind {
+	case readFound:
+		p, err := r.decodePartition(d)
+		if err != nil {
+			return err
+		}
+		r.admit(p)
+		r.beginWaiting()
+	case readListed:
+		r.decodeListing(d)
+		r.beginWaiting()
+	case readOver:
+		result = io.EOF
+	default:
+		p := r.live(d.Uvarint())
+		switch {
+		case p == nil:
+			return errRead
+		case kind == readTurn:
+			return r.repeatTurn(p, int(d.Uvarint()), d.Varint(), out)
+		case kind == readIdle:
+			r.goIdle(p)
+		case kind == readEnded:
+			var at P
+			if err := decodePosition(p.name, d.Text(), &at); err != nil {
+				return err
+			}
+			r.move(p, at)
+			r.finish(p)
+		default:
+			return errRead
+		}
+	}
+	r.task.Repeated()
+	return result
+}
+
+// never is the yield of a recorded turn, which is short, and for which other tasks wait.
+var never atomic.Bool
+
+// repeatTurn emits the next records of a recorded turn, or waits for them.
+func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, out func(T)) error {
+	if p.fetcher == nil {
+		r.opened.Add(1)
+		r.begin(p)
+	}
+	differs := func(how string) error {
+		return bolt.Permanent(fmt.Errorf("partition %s has changed: before the task was restored it had %d records that ended at offset %d, and now %s. "+
+			"Later tasks may have processed them: bring these records back, or begin with another log", p.name, records, end, how))
+	}
+	if len(p.batches) == 0 {
+		r.task.Away(r.absent(p, true))
+		r.task.Rest(reviewEvery, false)
+		return spout.ErrIdle
+	}
+	switch b := p.batches[0]; {
+	case b.taken < len(b.values):
+	case b.err == io.EOF:
+		return differs(fmt.Sprintf("it ends at %d", p.at.At()))
+	default:
+		return failure("partition "+p.name, b.err)
+	}
+	r.task.Away(nil)
+	n, err := r.emit(p, records-r.repeated, &never, out)
+	if err != nil {
+		return err
+	}
+	r.repeated += n
+	if at := p.at.At(); at > end || r.repeated == records && at != end {
+		return differs(fmt.Sprintf("%d end at %d", r.repeated, at))
+	}
+	if r.tidy(p); r.repeated == records {
+		r.repeated = 0
+		r.task.Repeated()
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package connect
+
+import (
+	"context"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/stream"
+)
+
+// An Output is one task's access to a system with transactions. It takes values of type T, as records
+// of type R. Its methods must return when their context ends. It may also be an io.Closer.
+//
+// An error of Claim or Commit ends the task's incarnation, and the next one claims again. So a Commit
+// whose outcome is unknown needs no care: it returns a bolt.Outage.
+type Output[T, R any] interface {
+	// Claim makes this Output the task's only writer: from now on each Commit of an earlier one
+	// fails, also one that is under way. Then it returns the position of the last Commit that has
+	// succeeded; "" if there was none. Positions are kept by bolt.Task's Topology and Alias. Claim is
+	// called once, first.
+	Claim(ctx context.Context) (position string, err error)
+	// Encode returns the record of a value. It is called on the task's goroutine, also while Commit
+	// runs. A []byte inside v is valid during the call only.
+	//
+	// An error that is no bolt.Outage is the value's fault, and the sink's Retry, Drop and DeadLetters
+	// apply. So Encode refuses what the outside would, and the same values whenever it is called.
+	Encode(ctx context.Context, v T) (R, error)
+	// Commit writes records, in their order, and a position: all or nothing. There is one call at a
+	// time, and it must not keep the slice.
+	Commit(ctx context.Context, records []R, position string) error
+}
+
+// SinkOptions are the settings of NewSink. The zero value works.
+type SinkOptions struct {
+	// Interval is the least time from one Commit to the next, unless a snapshot waits. Default 10 ms.
+	Interval time.Duration
+	// Timeout ends the context of a Claim or a Commit, which then is an outage. Default one minute.
+	Timeout time.Duration
+	// MaxRecords bounds the records of one Commit. Default 65,536.
+	MaxRecords int
+	// AtLeastOnce is for a system without transactions. Commit is given no position and need not be
+	// atomic, and a restored task writes again what no snapshot covers.
+	AtLeastOnce bool
+}
+
+// NewSink returns the sink whose tasks each get an Output from open. Open checks the settings and does
+// no I/O. It is also called when the topology is built, with a task that has only a strategy.
+//
+// Each value is committed exactly once. That needs a strategy under which a restored task gets the
+// same values under the same message ids, such as the default one. A run that begins afresh takes the
+// output over from an earlier run of that name, and writes all its own values.
+func NewSink[T, R any](open func(task bolt.Task) (Output[T, R], error), o SinkOptions) stream.Sink[T] {
+	return &sink[T, R]{open, o}
+}
+
+type sink[T, R any] struct {
+	open func(bolt.Task) (Output[T, R], error)
+	SinkOptions
+}
+
+// New implements stream.Sink.
+func (s *sink[T, R]) New() stream.Writer[T] { return &writer[T, R]{sink: *s} }

@@ -1,0 +1,133 @@
+package connect
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/askback/askback/internal/eventtime"
+)
+
+// A table is the partitions of one task: all that its position holds. Reads change it, by the same
+// methods whether they are made or repeated.
+type table[T any, P Position] struct {
+	all    []*partition[T, P] // by id
+	nextID uint64
+	listed bool // a first listing is complete
+	final  bool
+	atOnce int
+	left   int // partitions that have not ended
+	clocks *eventtime.Clocks
+	done   int64 // see Progress
+
+	// The lister reads at and ended of the partitions, and sets their end and lag, under mu. It adds
+	// those that it finds to byName at once: the task may be held back, and take them much later.
+	mu     sync.Mutex
+	byName map[string]*partition[T, P]
+	lag    atomic.Int64
+	sized  atomic.Bool // the lister has set the ends
+}
+
+func (t *table[T, P]) reset() {
+	t.all, t.nextID, t.listed, t.final, t.atOnce, t.left, t.done = nil, 0, false, false, 0, 0, 0
+	t.clocks, t.byName = eventtime.NewClocks(), map[string]*partition[T, P]{}
+}
+
+// index returns the place in all of the partition with an id.
+func (t *table[T, P]) index(id uint64) (i int, found bool) {
+	return slices.BinarySearchFunc(t.all, id, func(p *partition[T, P], id uint64) int { return int(int64(p.id - id)) })
+}
+
+// live returns the partition with an id, unless it has ended or waits for another.
+func (t *table[T, P]) live(id uint64) *partition[T, P] {
+	if i, found := t.index(id); found && !t.all[i].ended && t.all[i].after == nil {
+		return t.all[i]
+	}
+	return nil
+}
+
+// add adds a partition behind those with lower ids.
+func (t *table[T, P]) add(p *partition[T, P]) {
+	t.mu.Lock()
+	before := t.byName[p.name]
+	t.byName[p.name] = p
+	t.mu.Unlock()
+	if before != nil && before != p { // it was forgotten, which is not recorded
+		t.all = slices.DeleteFunc(t.all, func(q *partition[T, P]) bool { return q == before })
+	}
+	t.all, t.nextID = append(t.all, p), p.id+1
+	t.done += p.at.At() - p.base
+	if p.ended {
+		return
+	}
+	if t.left++; p.after != nil {
+		p.after.successors = append(p.after.successors, p)
+		t.activate(p.after)
+	} else if !p.idle {
+		t.clocks.Add(&p.clock)
+	}
+}
+
+// activate makes an idle partition count for event time again.
+func (t *table[T, P]) activate(p *partition[T, P]) {
+	if p.idle {
+		p.idle = false
+		t.clocks.Add(&p.clock)
+	}
+}
+
+func (t *table[T, P]) setIdle(p *partition[T, P]) {
+	p.idle = true
+	t.clocks.Remove(&p.clock)
+}
+
+// move sets the position of a partition.
+func (t *table[T, P]) move(p *partition[T, P], to P) {
+	t.done += to.At() - p.at.At()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p.at, p.encoded = to, nil
+	t.measure(p)
+}
+
+// end ends a partition, and returns those that continue it.
+func (t *table[T, P]) end(p *partition[T, P]) (successors []*partition[T, P]) {
+	t.mu.Lock()
+	p.ended = true
+	t.measure(p)
+	t.mu.Unlock()
+	t.left--
+	t.clocks.Remove(&p.clock)
+	successors, p.successors = p.successors, nil
+	for _, next := range successors {
+		next.after = nil
+		t.clocks.Add(&next.clock)
+	}
+	return successors
+}
+
+// measure brings the lag up to date. The caller holds mu.
+func (t *table[T, P]) measure(p *partition[T, P]) {
+	lag := int64(0)
+	if !p.ended {
+		lag = max(0, p.end-p.at.At())
+	}
+	t.lag.Add(lag - p.lag)
+	p.lag = lag
+}
+
+// Lag implements spout.Lagger.
+func (t *table[T, P]) Lag() (behind int64, known bool) {
+	return t.lag.Load(), t.sized.Load() && !t.final
+}
+
+// Sizing implements reading.Sizer.
+func (t *table[T, P]) Sizing() bool { return !t.listed || !t.sized.Load() && !(t.final && t.left == 0) }
+
+// Progress implements spout.Progresser.
+func (t *table[T, P]) Progress() (done, total int64) {
+	if t.final && (t.sized.Load() || t.left == 0) {
+		total = t.done + t.lag.Load()
+	}
+	return t.done, total
+}

@@ -1,0 +1,110 @@
+package connect
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/msgid"
+)
+
+const (
+	tellEvery  = time.Second
+	tellWithin = 10 * time.Second
+	tellLast   = 2 * time.Second // how long the end of a task may wait for it
+)
+
+// A teller passes positions to a Reporter or a Releaser, on a goroutine of its own. The newest count.
+type teller[P Position] struct {
+	tell func(context.Context, map[string]P) error // nil: there is nobody to tell
+	task msgid.Alias
+
+	mu     sync.Mutex
+	newest func() map[string]P // nil: all is told
+	more   chan struct{}       // nil until the goroutine runs
+	stop   context.CancelFunc
+	done   sync.WaitGroup
+}
+
+// Stored implements reading.Reporter.
+func (r *reader[T, P]) Stored(at []byte) { r.pass(&r.reports, at) }
+
+// Release implements spout.Releaser.
+func (r *reader[T, P]) Release(at []byte) { r.pass(&r.releases, at) }
+
+func (r *reader[T, P]) pass(t *teller[P], at []byte) {
+	if t.tell == nil {
+		return
+	}
+	t.mu.Lock()
+	t.newest = func() map[string]P {
+		var then table[T, P]
+		_ = then.decode(at, r.self.Parallel) // it is this reader's own
+		positions := make(map[string]P, len(then.all))
+		for _, p := range then.all {
+			positions[p.name] = p.at
+		}
+		return positions
+	}
+	t.mu.Unlock()
+	if t.more == nil {
+		t.task = r.self.Alias
+		if r.task != nil && r.wake == nil { // a repeatable run
+			t.try(context.Background(), tellWithin)
+			return
+		}
+		ctx, stop := context.WithCancel(context.Background())
+		t.more, t.stop = make(chan struct{}, 1), stop
+		t.done.Go(func() { t.run(ctx) })
+	}
+	select {
+	case t.more <- struct{}{}:
+	default:
+	}
+}
+
+func (t *teller[P]) run(ctx context.Context) {
+	for {
+		select {
+		case <-t.more:
+		case <-ctx.Done():
+			return
+		}
+		for told := false; !told; {
+			told = t.try(ctx, tellWithin)
+			if retry.Sleep(ctx, tellEvery) != nil {
+				return
+			}
+		}
+	}
+}
+
+// try tells the newest positions, and reports whether that is done.
+func (t *teller[P]) try(ctx context.Context, within time.Duration) bool {
+	t.mu.Lock()
+	positions := t.newest
+	t.newest = nil
+	t.mu.Unlock()
+	if positions == nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	err := guarded(t.task, func() error { return t.tell(ctx, positions()) })
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err != nil && t.newest == nil {
+		t.newest = positions
+	}
+	return err == nil
+}
+
+// close tells the last positions, which no later snapshot would bring.
+func (t *teller[P]) close() {
+	if t.stop != nil {
+		t.stop()
+		t.done.Wait()
+		t.try(context.Background(), tellLast)
+	}
+}

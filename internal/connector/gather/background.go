@@ -1,0 +1,31 @@
+package gather
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/askback/askback/msgid"
+)
+
+// A Background sink writes on a goroutine of its own, while its task takes the next frames. The
+// task does not wait for it in Snapshot either: it stores the snapshot when the sink has caught up.
+// The methods are called on the goroutine of the task, and an error ends the incarnation.
+type Background interface {
+	// Begin is called once, when the sink is restored. Wake has the task call Covered again; it may
+	// be called from any goroutine. If it is nil, the sink starts no goroutine.
+	Begin(ctx context.Context, wake func()) error
+	// Pass follows the last tuple of a frame of that many bytes. It waits while much is unwritten.
+	Pass(bytes int) error
+	// Covered reports whether all tuples before the last Snapshot are written.
+	Covered() (bool, error)
+}
+
+// A Hosting operator may have a Background sink among its steps.
+type Hosting interface{ Background() Background }
+
+// A SupersededError reports that a sink has found the work of a later incarnation outside.
+type SupersededError struct{ By msgid.Incarnation }
+
+func (e *SupersededError) Error() string {
+	return fmt.Sprintf("incarnation %d of the task has taken over the output", e.By)
+}

@@ -1,0 +1,109 @@
+// Package reading holds the contract between a source with partitions (package connect) and what
+// runs it: its task, and the steps that are fused with it. Both come in the context of Next, so
+// they pass through a user's wrappers.
+package reading
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/askback/askback/internal/eventtime"
+)
+
+// A Task is what a source sees of its task. Its methods are called within Next.
+type Task interface {
+	// Waker returns a function that has the task call Next again. That may be called from any
+	// goroutine. Nil means that the run is to be repeatable: the source starts no goroutine.
+	Waker() func()
+	// Rest follows a call of Next that returns spout.ErrIdle: the next one is due after d, or when
+	// the task is woken. Idle reports that the source has read all that there is.
+	Rest(d time.Duration, idle bool)
+	// Away sets the outage that the source waits out, also while it emits; nil ends it.
+	Away(reason error)
+	// Now returns the time since the task began.
+	Now() time.Duration
+	// IdleAfter returns the source's IdleAfter; 0 if it declares none.
+	IdleAfter() time.Duration
+
+	// Recorded returns the next read that an earlier incarnation has recorded, until Repeated is
+	// called. If there is none, free reports whether the source may go on as it likes; it then need
+	// not ask again.
+	Recorded() (read string, free bool)
+	// Repeated reports that the source has done again what Recorded returned.
+	Repeated()
+	// Record records a read: a choice of the running call that a replay could not make again. No
+	// output of the call leaves the task before that is durable.
+	Record(read string)
+
+	// GiveUp counts a record that became a dead letter, or was dropped.
+	GiveUp(raw []byte, cause error, dead bool)
+}
+
+// Forever is the rest of a source that needs no call until it wakes its task.
+const Forever = time.Hour
+
+// Steps is what a source sees of the steps of its operator.
+type Steps struct {
+	// Reject applies the source's policy to a record that cannot be decoded. Nil: it has none.
+	Reject func(id string, raw []byte, cause error) (dead bool)
+	// Assign has AssignTime go by the clocks of the partitions. It returns the function that emits
+	// the watermark after a clock has been removed. Nil: no step assigns event time.
+	Assign func(*eventtime.Clocks) (settle func())
+}
+
+// Reason returns the reason of a dead letter: valid UTF-8 of at most 1 KiB.
+func Reason(cause error) string {
+	text := strings.ToValidUTF8(cause.Error(), "\ufffd")
+	return strings.ToValidUTF8(text[:min(len(text), 1<<10)], "")
+}
+
+// A Partitioned source is one of package connect.
+type Partitioned interface{ Partitioned() }
+
+// A Sizer is a reader that learns the size of its input only after some calls of Next.
+type Sizer interface{ Sizing() bool }
+
+// A Reporter is a reader that is told the position of each snapshot when that is durable.
+type Reporter interface{ Stored(position []byte) }
+
+type (
+	taskKey  struct{}
+	stepsKey struct{}
+)
+
+// WithTask returns the context for the calls of a task's source.
+func WithTask(ctx context.Context, t Task) context.Context {
+	return context.WithValue(ctx, taskKey{}, t)
+}
+
+// TaskOf returns the task of a call. Outside of a topology that is one which records nothing.
+func TaskOf(ctx context.Context) Task {
+	if t, ok := ctx.Value(taskKey{}).(Task); ok {
+		return t
+	}
+	return alone{time.Now()}
+}
+
+// WithSteps returns the context for the calls of an operator's source.
+func WithSteps(ctx context.Context, s Steps) context.Context {
+	return context.WithValue(ctx, stepsKey{}, s)
+}
+
+// StepsOf returns the steps of a call.
+func StepsOf(ctx context.Context) Steps {
+	s, _ := ctx.Value(stepsKey{}).(Steps)
+	return s
+}
+
+type alone struct{ began time.Time }
+
+func (alone) Waker() func()              { return nil }
+func (alone) Rest(time.Duration, bool)   {}
+func (alone) Away(error)                 {}
+func (a alone) Now() time.Duration       { return time.Since(a.began) }
+func (alone) IdleAfter() time.Duration   { return 0 }
+func (alone) Recorded() (string, bool)   { return "", true }
+func (alone) Repeated()                  {}
+func (alone) Record(string)              {}
+func (alone) GiveUp([]byte, error, bool) {}

@@ -1,0 +1,121 @@
+package task
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/topology"
+	"github.com/askback/askback/tuple"
+)
+
+// A source is what a spout has asked of its task through reading.Task.
+type source struct {
+	woken atomic.Bool
+	rest  recovery.Tick // that the running call has asked for; 0: none
+	idle  bool          // it rests, and has read all that there is
+
+	away      error
+	awaySince time.Time
+}
+
+// rest follows a call of the spout that had nothing to emit. Earlier calls of the poll may have had.
+func (c *Core) rest(emitted bool) {
+	s := &c.source
+	if s.rest == 0 {
+		c.pollAt = c.now + 1
+		c.polled(!emitted && c.away == nil)
+		return
+	}
+	c.pollAt = c.now + s.rest
+	if s.idle = s.idle && c.away == nil; emitted {
+		c.polled(false)
+	}
+	c.polled(s.idle)
+}
+
+// tellAt returns when a resting spout's targets are told next that it is idle; 0: never.
+func (c *Core) tellAt() recovery.Tick {
+	if !c.source.idle || c.idleness.since == 0 || c.pollAt <= c.now || c.quiesce() != 0 {
+		return 0
+	}
+	return c.idleness.tellAt
+}
+
+// sourceTask is the reading.Task of a core.
+type sourceTask struct{ c *Core }
+
+func (t sourceTask) Waker() func() {
+	woken, wake := &t.c.source.woken, t.c.cfg.Wake
+	if wake == nil {
+		return nil
+	}
+	return func() {
+		woken.Store(true)
+		wake()
+	}
+}
+
+func (t sourceTask) Rest(d time.Duration, idle bool) {
+	ms := (d + time.Millisecond - 1) / time.Millisecond
+	t.c.source.rest, t.c.source.idle = recovery.Tick(max(1, ms)), idle
+}
+
+func (t sourceTask) Away(reason error) {
+	s := &t.c.source
+	if s.away == nil {
+		s.awaySince = t.c.cfg.Now()
+	}
+	s.away = reason
+}
+
+func (t sourceTask) Now() time.Duration { return time.Duration(t.c.now) * time.Millisecond }
+
+func (t sourceTask) IdleAfter() time.Duration { return t.c.cfg.Task.Operator.IdleAfter }
+
+// Recorded asks the machine. One that repeats nothing does not answer.
+func (t sourceTask) Recorded() (read string, free bool) {
+	c := t.c
+	c.machine.Step(recovery.Event{Kind: recovery.ReadAsked}, &c.answers)
+	defer c.answers.Reset()
+	if len(c.answers.List) == 0 {
+		return "", true
+	}
+	return c.answers.List[0].Read, false
+}
+
+func (t sourceTask) Repeated() {
+	t.c.machine.Step(recovery.Event{Kind: recovery.ReadRepeated}, &t.c.answers)
+}
+
+func (t sourceTask) Record(read string) {
+	t.c.machine.Step(recovery.Event{Kind: recovery.ReadMade, Reason: read}, &t.c.answers)
+}
+
+func (t sourceTask) GiveUp(raw []byte, cause error, dead bool) {
+	c, g := t.c, GivenUp{Err: cause, Policy: topology.Drop}
+	if dead {
+		g.Policy = topology.DeadLetter
+		c.lost.Dead++
+	} else {
+		c.lost.Dropped++
+	}
+	c.logGivenUp(zap.Skip(), cause)
+	if c.cfg.OnLost != nil {
+		_ = tuple.NewRow(RecordFields, (*keptRow)(&g.Tuple)).Begin().Bytes(raw).Emit() // it has its one field
+		c.cfg.OnLost(g)
+	}
+}
+
+// RecordFields are those of a record that a source has given up.
+var RecordFields, _ = tuple.NewFields("record")
+
+type keptRow []byte
+
+func (k *keptRow) Take(r *tuple.Row) error {
+	*k = slices.Clone(r.Encoded())
+	return nil
+}
