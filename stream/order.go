@@ -29,16 +29,16 @@ func (x site) ordered(read timeReader) order.Input {
 	return in
 }
 
-// sequential reports whether one chain of single tasks leads from a source to each task of the operator.
+// sequential reports whether one chain of single tasks leads from a source without partitions to each task of the operator.
 func (o *chain) sequential() bool {
-	return len(o.inputs) == 0 || len(o.inputs) == 1 && o.inputs[0].from.parallel == 1 && o.inputs[0].from.sequential()
+	return len(o.inputs) == 0 && !o.nodes[0].partitioned() || len(o.inputs) == 1 && o.inputs[0].from.parallel == 1 && o.inputs[0].from.sequential()
 }
 
 // interleaves reports whether the order of an operator's values with event time depends on how far one task before it
-// is ahead of another.
+// is ahead of another, or one partition.
 func (o *chain) interleaves() bool {
 	if o.assigns() {
-		return false
+		return o.nodes[0].partitioned()
 	}
 	channels := 0
 	for _, in := range o.inputs {

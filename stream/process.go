@@ -123,7 +123,7 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 func (x site) process(readers []timeReader) process.Spec {
 	n, nodes := x.node, x.chain.nodes
 	s := process.Spec{Trust: trustOf(n), Clocked: n.clocked, InTime: n.clocked || n.hasEventTime(), CloseIdle: n.closeIdle, HasPolicy: n.hasPolicy(),
-		Interleaves: x.chain.interleaves(), Overtaken: n.overtaken, First: nodes[slices.IndexFunc(nodes, func(n *node) bool { return n.keeps })] == n}
+		Interleaves: x.chain.interleaves(), Partitions: n.behindPartitions(), Overtaken: n.overtaken, First: nodes[slices.IndexFunc(nodes, func(n *node) bool { return n.keeps })] == n}
 	if n.clocked {
 		s.Tick = n.tick
 	}

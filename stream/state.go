@@ -71,6 +71,8 @@ func (c *Context) expire(s *process.State, after time.Duration, forget func(key 
 		return fmt.Errorf("keys expire after %v: take 1ms to %v", after, timeline.MaxSpan)
 	case !c.run.InTime:
 		return c.untimed("keys expire")
+	case c.run.Unstampable():
+		return errUnknownTimes
 	}
 	return s.Expire(after, forget)
 }

@@ -25,7 +25,8 @@ type Clocks struct {
 
 	counted []*Clock
 	least   int64
-	holders int // how many clocks are at least; 0: least is out of date
+	holder  *Clock // the last result of Holder
+	holders int    // how many clocks are at least; 0: least is out of date
 }
 
 // NewClocks returns an empty set.
@@ -94,8 +95,11 @@ func (s *Clocks) Least() int64 {
 // Holder returns a clock at the least watermark; nil if none counts.
 func (s *Clocks) Holder() *Clock {
 	least := s.Least()
-	if i := slices.IndexFunc(s.counted, func(c *Clock) bool { return c.Last == least }); i >= 0 {
-		return s.counted[i]
+	if h := s.holder; h == nil || h.place == 0 || h.Last != least {
+		s.holder = nil
+		if i := slices.IndexFunc(s.counted, func(c *Clock) bool { return c.Last == least }); i >= 0 {
+			s.holder = s.counted[i]
+		}
 	}
-	return nil
+	return s.holder
 }

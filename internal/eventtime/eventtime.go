@@ -63,6 +63,8 @@ type Assigned struct {
 	Step  string        `json:"step"`
 	Now   Moment        `json:"now"`   // the last watermark
 	Bound time.Duration `json:"bound"` // how late values may come, as declared
+	// Partition is the one of the task's source that has the least watermark; "" if there is none.
+	Partition string `json:"partition,omitempty"`
 	Lateness
 }
 
@@ -72,6 +74,7 @@ func (a *Assigned) Sum(other *Assigned) *Assigned {
 		return cmp.Or(a, other)
 	}
 	sum := *a
+	sum.Partition = ""
 	sum.Join(other.Lateness)
 	return &sum
 }

@@ -150,6 +150,10 @@ func (e *explainer) reason(t *Task) (Cause, string) {
 	switch p := t.Progress; {
 	case p == nil || p.Assigned == nil:
 		return Timeless, "assigns no event time"
+	case p.Assigned.Partition != "" && p.Now == None:
+		return Empty, "has had no value from partition " + p.Assigned.Partition + ", or only one"
+	case p.Assigned.Partition != "" && e.now.Sub(p.Quiet) < patience:
+		return Old, "has had no newer value from partition " + p.Assigned.Partition
 	case p.Now == None:
 		return Empty, "has had no value, or only one"
 	case e.now.Sub(p.Quiet) >= patience:

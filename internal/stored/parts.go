@@ -10,7 +10,7 @@ const (
 	// Core is that of the task's own part of a snapshot. That part holds the position of a source or
 	// the state of a sink, whose reader cannot tell a newer version from the bytes of another
 	// operator. So raise Core with any of theirs.
-	Core = 5
+	Core = 6
 	// State is that of keyed state.
 	State = 2
 	// Backtrack, Ack and Barrier are those of the machines' parts of a snapshot. A snapshot does not

@@ -25,6 +25,7 @@ type Spec struct {
 	HasPolicy bool // a failed value is tried again or given up
 
 	Interleaves bool // the order of its values with event time depends on how far a task before it is ahead
+	Partitions  bool // a watermark may be far behind the values before it
 	Overtaken   bool // a later step goes on while its sources are idle
 	First       bool // no step with state comes before it in its operator
 }
@@ -205,3 +206,6 @@ func (p *Task) save() {
 		p.kept.Delete("mark")
 	}
 }
+
+// Unstampable reports whether the time of some values is unknown, and no watermark is near it.
+func (p *Task) Unstampable() bool { return p.unknown && p.Partitions }

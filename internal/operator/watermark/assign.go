@@ -173,9 +173,13 @@ func (a *assigner) Restore(b []byte) error {
 
 // assigned describes the event time as it is now. The description is made anew when that has changed.
 func (a *assigner) assigned() *eventtime.Assigned {
-	if a.shown == nil || a.shown.Now != eventtime.Moment(a.last) || a.shown.Behind != a.ledger.Behind() || a.shown.Ahead != a.ledger.Ahead() {
+	partition := ""
+	if c := a.clocks.Holder(); c != nil {
+		partition = c.Partition
+	}
+	if a.shown == nil || a.shown.Partition != partition || a.shown.Now != eventtime.Moment(a.last) || a.shown.Behind != a.ledger.Behind() || a.shown.Ahead != a.ledger.Ahead() {
 		late := time.Duration(a.late)
-		a.shown = &eventtime.Assigned{Step: a.step, Now: eventtime.Moment(a.last), Bound: late, Lateness: a.ledger.Lateness(late)}
+		a.shown = &eventtime.Assigned{Step: a.step, Now: eventtime.Moment(a.last), Bound: late, Partition: partition, Lateness: a.ledger.Lateness(late)}
 	}
 	return a.shown
 }

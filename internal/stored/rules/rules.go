@@ -23,6 +23,8 @@ const (
 	First Rules = 1
 	// Second are those of format 2.
 	Second Rules = 2
+	// Third are those of format 3. Format 4 only adds sources with partitions, and their sinks.
+	Third Rules = 3
 )
 
 // upTo reports whether these are the rules last, or earlier ones.
@@ -37,7 +39,7 @@ func OfFormat(format int) Rules {
 }
 
 // Formats lists a stored format for each of the rules, the newest first.
-func Formats() []int { return []int{stored.Format, 2, 1} }
+func Formats() []int { return []int{stored.Format, 3, 2, 1} }
 
 // Core returns the version that a task writes at the front of its snapshots. Version 4 differs from 3
 // only in the positions and states of operators that may follow.
@@ -47,6 +49,8 @@ func (r Rules) Core() byte {
 		return 3
 	case Second:
 		return 4
+	case Third:
+		return 5
 	}
 	return stored.Core
 }
