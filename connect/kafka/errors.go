@@ -1,0 +1,149 @@
+package kafka
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/askback/askback/bolt"
+)
+
+// A secretError is that of a function of the Config.
+type secretError struct {
+	what string
+	err  error
+}
+
+func (e *secretError) Error() string { return "read " + e.what + ": " + e.err.Error() }
+func (e *secretError) Unwrap() error { return e.err }
+
+// A handshakeError does not unwrap, since franz-go would replace one that is an io.EOF.
+type handshakeError struct {
+	broker string
+	err    error
+}
+
+func (e *handshakeError) Error() string {
+	return "TLS handshake with " + e.broker + ": " + e.err.Error()
+}
+
+// explain returns an error of the client with what was done ("read topic orders") and a remedy. It
+// is an outage if the cluster or its operator can end it while the topology runs: so are refused
+// credentials and missing ACLs. It is permanent if only another program can, and neither if it is
+// unknown. Nil stays nil, and so does an error that is classified already.
+func (c Config) explain(doing string, err error) error {
+	if err == nil || bolt.IsOutage(err) || bolt.IsPermanent(err) {
+		return err
+	}
+	class, remedy := c.classify(err)
+	if remedy != "" {
+		remedy = "; " + remedy
+	}
+	if errors.Is(err, io.EOF) { // which must not be taken for the end of an input
+		err = errors.New(err.Error())
+	}
+	return class(fmt.Errorf("kafka: %s: %w%s", doing, err, remedy))
+}
+
+func (c Config) classify(err error) (class func(error) error, remedy string) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		return classifyCode(code)
+	}
+	if e, ok := errors.AsType[*handshakeError](err); ok {
+		return bolt.Outage, handshakeRemedy(e.err)
+	}
+	switch text := err.Error(); {
+	case errors.Is(err, errExposed):
+		return bolt.Permanent, "set Config.TLS, or declare Config.Plaintext"
+	case is[*secretError](err):
+		return bolt.Outage, ""
+	case strings.Contains(text, "remote error: tls:"): // TLS 1.3 refuses a client after its handshake
+		return bolt.Outage, "give Config.Certificate and Config.Key that the broker trusts"
+	case strings.Contains(text, "OAUTHBEARER authentication failed"):
+		return bolt.Outage, "check the token of Config.SASL"
+	case strings.Contains(text, "broker is too old"):
+		return bolt.Permanent, "upgrade the brokers"
+	case is[*kgo.ErrFirstReadEOF](err), strings.Contains(text, "ApiVersions"), strings.Contains(text, "tls alert"):
+		return bolt.Outage, c.closedRemedy()
+	case is[*net.DNSError](err), errors.Is(err, syscall.ECONNREFUSED):
+		return bolt.Outage, "check that the broker runs, and that Config.Brokers and its advertised.listeners name it rightly"
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return bolt.Outage, "a broker does not answer"
+	}
+	// Most errors of the client's connections have no exported type.
+	return bolt.Outage, ""
+}
+
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+func classifyCode(code *kerr.Error) (class func(error) error, remedy string) {
+	switch code {
+	case kerr.SaslAuthenticationFailed:
+		return bolt.Outage, "check the user and the password or token of Config.SASL"
+	case kerr.UnsupportedSaslMechanism:
+		return bolt.Permanent, "set Config.SASL to one of the broker's sasl.enabled.mechanisms"
+	case kerr.IllegalSaslState:
+		return bolt.Permanent, "the broker's listener takes no SASL: leave Config.SASL out, or name the port of one that does"
+	case kerr.TopicAuthorizationFailed:
+		return bolt.Outage, "grant the user an ACL on the topic: Read and DescribeConfigs for a source, Write for a sink"
+	case kerr.GroupAuthorizationFailed:
+		return bolt.Outage, "grant the user the ACL Read on the group"
+	case kerr.TransactionalIDAuthorizationFailed:
+		return bolt.Outage, "grant the user the ACL Write on the transactional id"
+	case kerr.ClusterAuthorizationFailed:
+		return bolt.Outage, "grant the user the ACL on the cluster"
+	case kerr.UnknownTopicOrPartition:
+		return bolt.Outage, "create the topic, or correct its name"
+	case kerr.InvalidTopicException:
+		return bolt.Permanent, "correct the topic's name"
+	case kerr.UnsupportedVersion:
+		return bolt.Permanent, "upgrade the brokers"
+	case kerr.UnknownServerError:
+		return bolt.Outage, "see the broker's log"
+	}
+	if code.Retriable {
+		return bolt.Outage, ""
+	}
+	return func(err error) error { return err }, ""
+}
+
+func handshakeRemedy(err error) string {
+	switch {
+	case is[*tls.CertificateVerificationError](err):
+		return "set Config.CA to the certificate that signs the broker's, and Config.ServerName if that has another name than its host"
+	case strings.Contains(err.Error(), "remote error: tls:"):
+		return "give Config.Certificate and Config.Key that the broker trusts"
+	case errors.Is(err, context.DeadlineExceeded):
+		return "the broker does not answer"
+	}
+	return "if the broker's listener has no TLS, name the port of one that has, or declare Config.Plaintext"
+}
+
+// closedRemedy is for a broker that closes a connection without a word.
+func (c Config) closedRemedy() string {
+	var missing []string
+	if !c.usesTLS() {
+		missing = append(missing, "Config.TLS")
+	} else if c.Certificate == nil {
+		missing = append(missing, "Config.Certificate")
+	}
+	if c.SASL == nil {
+		missing = append(missing, "Config.SASL")
+	}
+	if len(missing) == 0 {
+		return ""
+	}
+	return "if this lasts, the broker may require " + strings.Join(missing, " or ")
+}
