@@ -1,16 +1,193 @@
 package format
 
-import "encoding/json"
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
 
-// JSON is the format of values as encoding/json reads and writes them: in a file, one on each line.
-func JSON[T any]() Format[T] {
-	return Func(
-		func(record []byte) (v T, err error) {
-			err = json.Unmarshal(record, &v)
-			return v, err
-		},
-		func(dst []byte, v T) ([]byte, error) {
-			record, err := json.Marshal(v)
-			return append(dst, record...), err
-		})
+	fast "github.com/goccy/go-json"
+
+	"github.com/askback/askback/internal/codec"
+)
+
+// JSON is the format of values as encoding/json reads them, and as it writes them by their address
+// without escapes for HTML. Unlike encoding/json it skips a byte order mark, and refuses a record
+// that is null.
+//
+// A file is written with one value on each line. It is also read if its values take several lines
+// each, or, where T is a struct or a map, if they are the elements of one array.
+func JSON[T any](options ...JSONOption) Format[T] {
+	f := jsonFormat[T]{jsonOptions{maxBytes: 4 << 20, maxDepth: 128}}
+	for _, set := range options {
+		set(&f.jsonOptions)
+	}
+	return f
+}
+
+// A JSONOption is a setting of JSON. It applies to what is read.
+type JSONOption func(*jsonOptions)
+
+type jsonOptions struct {
+	maxBytes, maxDepth int
+	strict             bool
+}
+
+// JSONKnownFields refuses a record with a field that its struct does not have. Without it such a
+// field is ignored.
+func JSONKnownFields() JSONOption { return func(o *jsonOptions) { o.strict = true } }
+
+// JSONMaxBytes limits the size of a record. The default is 4 MiB.
+func JSONMaxBytes(n int) JSONOption { return func(o *jsonOptions) { o.maxBytes = n } }
+
+// JSONMaxDepth limits how deep a record nests objects and arrays. The default is 128, and the most
+// 10,000.
+func JSONMaxDepth(n int) JSONOption { return func(o *jsonOptions) { o.maxDepth = n } }
+
+type jsonFormat[T any] struct{ jsonOptions }
+
+func (f jsonFormat[T]) NewDecoder() (Decoder[T], error) {
+	t := reflect.TypeFor[T]()
+	switch {
+	case f.maxBytes < 1:
+		return nil, fmt.Errorf("format.JSONMaxBytes(%d): give it 1 or more", f.maxBytes)
+	case f.maxDepth < 1 || f.maxDepth > 10_000: // the limit of encoding/json
+		return nil, fmt.Errorf("format.JSONMaxDepth(%d): give it 1 to 10000", f.maxDepth)
+	}
+	if err := jsonFits(t, jsonReading); err != nil {
+		return nil, fmt.Errorf("%v cannot be read from JSON: %w", t, err)
+	}
+	return &jsonDecoder[T]{
+		jsonFile: jsonFile{jsonOptions: f.jsonOptions, objects: jsonObject(t)},
+		fast:     jsonAgreed(t, jsonReading),
+	}, nil
+}
+
+func (jsonFormat[T]) NewEncoder() (Encoder[T], error) {
+	t := reflect.TypeFor[T]()
+	err := codec.LostInJSON(t, true)
+	if err == nil {
+		err = jsonFits(t, jsonWriting)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%v cannot be written as JSON: %w", t, err)
+	}
+	e := &jsonEncoder[T]{}
+	e.standard = json.NewEncoder(&e.out)
+	e.standard.SetEscapeHTML(false)
+	if jsonAgreed(t, jsonWriting) {
+		e.fast = fast.NewEncoder(&e.out)
+		e.fast.SetEscapeHTML(false)
+	}
+	return e, nil
+}
+
+// A jsonDecoder takes from the fast library only its successes. Whatever that refuses, encoding/json
+// reads again: an error is stored with a dead letter, so it must not depend on who found it.
+type jsonDecoder[T any] struct {
+	jsonFile
+	fast bool
+}
+
+const jsonMark = "\xef\xbb\xbf"
+
+func (d *jsonDecoder[T]) Decode(_ context.Context, record []byte, v *T) error {
+	if len(record) > d.maxBytes {
+		return fmt.Errorf("the record has %d bytes, and the limit is %d: raise it with format.JSONMaxBytes",
+			len(record), d.maxBytes)
+	}
+	text := record
+	if len(text) == 0 || text[0] != '{' {
+		text = bytes.TrimPrefix(text, []byte(jsonMark))
+		if err := jsonAbsent(text, v); err != nil {
+			return err
+		}
+	}
+	skipped := len(record) - len(text)
+	if at := jsonTooDeep(text, d.maxDepth); at >= 0 {
+		return fmt.Errorf("byte %d: objects and arrays are nested more than %d deep: "+
+			"raise the limit with format.JSONMaxDepth", skipped+at+1, d.maxDepth)
+	}
+	var zero T
+	if d.fast {
+		if d.quickly(text, v) {
+			return nil
+		}
+		*v = zero
+	}
+	err := d.standard(text, v)
+	if err == nil {
+		return nil
+	}
+	*v = zero
+	return jsonExplain(text, skipped, err, func(part []byte) error { return d.standard(part, new(T)) })
+}
+
+// quickly reports whether the fast library has decoded the text. Earlier versions of it have
+// panicked at invalid input.
+func (d *jsonDecoder[T]) quickly(text []byte, v *T) (ok bool) {
+	defer func() { _ = recover() }()
+	if !d.strict {
+		return fast.Unmarshal(text, v) == nil
+	}
+	stream := fast.NewDecoder(bytes.NewReader(text))
+	stream.DisallowUnknownFields()
+	return stream.Decode(v) == nil && jsonSpace(text, int(stream.InputOffset())) == len(text)
+}
+
+func (d *jsonDecoder[T]) standard(text []byte, v *T) error {
+	if !d.strict || !json.Valid(text) { // a stream would not look behind its first value
+		return json.Unmarshal(text, v)
+	}
+	stream := json.NewDecoder(bytes.NewReader(text))
+	stream.DisallowUnknownFields()
+	return stream.Decode(v)
+}
+
+// jsonAbsent returns an error for a record without a value, which would pass for the zero value.
+func jsonAbsent(text []byte, into any) error {
+	switch string(bytes.Trim(text, " \t\r\n")) {
+	case "":
+		return errors.New("the record is empty, and not a JSON value")
+	case "null":
+		if _, raw := into.(*json.RawMessage); !raw {
+			return fmt.Errorf("the record is null, and not a value of type %v", reflect.TypeOf(into).Elem())
+		}
+	}
+	return nil
+}
+
+type jsonEncoder[T any] struct {
+	out      jsonOutput
+	standard *json.Encoder
+	fast     *fast.Encoder // nil for a type that is left to encoding/json
+}
+
+func (e *jsonEncoder[T]) Append(_ context.Context, dst []byte, v *T) ([]byte, error) {
+	e.out = dst
+	var err error
+	if e.fast == nil || !e.quickly(v) {
+		err = e.standard.Encode(v)
+	}
+	out := e.out
+	e.out = nil
+	if err != nil {
+		return dst, fmt.Errorf("write as JSON: %s%w", jsonUnwritable(reflect.ValueOf(v)), err)
+	}
+	return out[:len(out)-1], nil // without the line feed
+}
+
+// quickly reports whether the fast library has written the value. If not, it has written nothing.
+func (e *jsonEncoder[T]) quickly(v *T) (ok bool) {
+	defer func() { _ = recover() }()
+	return e.fast.Encode(v) == nil
+}
+
+type jsonOutput []byte
+
+func (o *jsonOutput) Write(p []byte) (int, error) {
+	*o = append(*o, p...)
+	return len(p), nil
 }

@@ -1,0 +1,45 @@
+package format_test
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/must"
+)
+
+type jsonOrder struct {
+	ID       int64     `json:"id"`
+	Shop     string    `json:"shop"`
+	Customer string    `json:"customer"`
+	Product  string    `json:"product"`
+	Amount   float64   `json:"amount"`
+	Time     time.Time `json:"time"`
+}
+
+var jsonOrderRecord = []byte(`{"id":912345678,"shop":"shop-0417","customer":"3f2b8c1e-7a4d-4e0b-9c55-0d1e2f3a4b5c",` +
+	`"product":"Espresso machine, stainless steel","amount":249.95,"time":"2026-03-04T05:06:07.123Z"}`)
+
+func BenchmarkJSON(b *testing.B) {
+	ctx, v := b.Context(), new(jsonOrder)
+	run := func(name string, f func() error) {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if err := f(); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+	lax := must.Get(format.JSON[jsonOrder]().NewDecoder())
+	strict := must.Get(format.JSON[jsonOrder](format.JSONKnownFields()).NewDecoder())
+	run("decode", func() error { return lax.Decode(ctx, jsonOrderRecord, v) })
+	run("decode-known-fields", func() error { return strict.Decode(ctx, jsonOrderRecord, v) })
+	run("decode-standard", func() error { return json.Unmarshal(jsonOrderRecord, v) })
+	var out []byte
+	encoder := must.Get(format.JSON[jsonOrder]().NewEncoder())
+	run("encode", func() (err error) { out, err = encoder.Append(ctx, out[:0], v); return err })
+	run("encode-standard", func() (err error) { out, err = json.Marshal(v); return err })
+}

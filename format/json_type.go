@@ -1,0 +1,221 @@
+package format
+
+import (
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/askback/askback/internal/codec"
+)
+
+// A jsonWay is reading or writing: the interfaces by which a type does that itself.
+type jsonWay struct{ json, text reflect.Type }
+
+var (
+	jsonReading = jsonWay{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}
+	jsonWriting = jsonWay{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()}
+)
+
+// method returns the name of the method that encoding/json calls for a type, or "".
+func (w jsonWay) method(t reflect.Type) string {
+	for _, m := range []reflect.Type{w.json, w.text} {
+		if reflect.PointerTo(t).Implements(m) {
+			return m.Method(0).Name
+		}
+	}
+	return ""
+}
+
+// walk calls visit once for t and for each type that encoding/json reaches from it, with the field
+// that leads there. It ends at the first error.
+func (w jsonWay) walk(t reflect.Type, visit func(t reflect.Type, field string) error) error {
+	seen := map[reflect.Type]bool{}
+	var down func(t reflect.Type, field string) error
+	down = func(t reflect.Type, field string) error {
+		if seen[t] {
+			return nil
+		}
+		seen[t] = true
+		if err := visit(t, field); err != nil || w.method(t) != "" {
+			return err
+		}
+		switch t.Kind() {
+		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+			return down(t.Elem(), field)
+		case reflect.Struct:
+			for _, f := range jsonFields(t) {
+				if err := down(f.Type, strings.TrimPrefix(field+"."+f.Name, ".")); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+	return down(t, "")
+}
+
+// jsonFields returns the fields of a struct that encoding/json looks at.
+func jsonFields(t reflect.Type) (fields []reflect.StructField) {
+	for f := range t.Fields() {
+		if f.Tag.Get("json") != "-" && (f.IsExported() || f.Anonymous && jsonPointee(f.Type).Kind() == reflect.Struct) {
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}
+
+func jsonPointee(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
+}
+
+// jsonObject reports whether the values of a type are objects, so that an array is none of them.
+func jsonObject(t reflect.Type) bool {
+	t = jsonPointee(t)
+	return (t.Kind() == reflect.Struct || t.Kind() == reflect.Map) && jsonReading.method(t) == ""
+}
+
+// jsonFits returns why encoding/json would fail at each value of a type, or lose a part in silence.
+func jsonFits(t reflect.Type, w jsonWay) error {
+	return w.walk(t, func(t reflect.Type, field string) error {
+		what := "it"
+		if field != "" {
+			what = fmt.Sprintf("%v, in field %s,", t, field)
+		}
+		if m := w.method(t); m != "" {
+			if codec.Hides(t, m, "json") {
+				return fmt.Errorf("%s has the method %s of an embedded field, which leaves out its other fields: "+
+					"name that field instead of embedding it", what, m)
+			}
+			return nil
+		}
+		none := false
+		switch t.Kind() {
+		case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
+			none = true
+		case reflect.Interface:
+			none = w == jsonReading && t.NumMethod() > 0
+		case reflect.Map:
+			none = !jsonPlainKey(t.Key()) && !t.Key().Implements(w.text) && !reflect.PointerTo(t.Key()).Implements(w.text)
+		case reflect.Struct:
+			for f := range t.Fields() {
+				if tag := f.Tag.Get("json"); tag != "" && tag != "-" && !f.IsExported() && !f.Anonymous {
+					return fmt.Errorf("%s has a json tag on the field %s, which is not exported: "+
+						"begin its name with a capital letter", what, f.Name)
+				}
+			}
+			if field == "" && t.NumField() > 0 && len(jsonFields(t)) == 0 {
+				return fmt.Errorf("%v has no exported field: begin their names with capital letters", t)
+			}
+		}
+		switch {
+		case none && field != "":
+			return fmt.Errorf("%s has no JSON form: give the field another type, or the tag `json:\"-\"`", what)
+		case none:
+			return fmt.Errorf("%v has no JSON form", t)
+		}
+		return nil
+	})
+}
+
+func jsonPlainKey(t reflect.Type) bool {
+	return t.Kind() == reflect.String || t.Kind() >= reflect.Int && t.Kind() <= reflect.Uintptr
+}
+
+// jsonAgreed reports whether a type is made only of what FuzzJSON compares between the fast library
+// and encoding/json. That library follows a later Go in some corners, and has methods of its own.
+func jsonAgreed(t reflect.Type, w jsonWay) bool {
+	return w.walk(t, func(t reflect.Type, _ string) error {
+		if !w.agreed(t) {
+			return errJSONCorner
+		}
+		return nil
+	}) == nil
+}
+
+var errJSONCorner = errors.New("left to encoding/json")
+
+func (w jsonWay) agreed(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	for _, name := range []string{"MarshalJSONTo", "UnmarshalJSONFrom", w.json.Method(0).Name} {
+		if _, has := p.MethodByName(name); has && (name != w.json.Method(0).Name || !p.Implements(w.json)) {
+			return false
+		}
+	}
+	if w.method(t) != "" {
+		// Whether null empties a slice or a map, and whether a method that an unnamed struct has
+		// inherited is called, differs.
+		return t.Name() != "" && (p.Implements(w.json) || t.Kind() != reflect.Slice && t.Kind() != reflect.Map)
+	}
+	switch t.Kind() {
+	case reflect.Interface:
+		return w == jsonReading // what is written from it may be of any type
+	case reflect.Pointer:
+		return t.Name() == "" && t.Elem().Kind() != reflect.Pointer && t.Elem().Kind() != reflect.Interface
+	case reflect.Float32:
+		return w == jsonWriting // the library rounds twice: 16777217.0000000001
+	case reflect.Slice:
+		// The library lets null leave a []byte as it is.
+		return t.Elem().Kind() != reflect.Uint8 || w == jsonWriting && t.Elem() == reflect.TypeFor[byte]()
+	case reflect.Map:
+		k := t.Key()
+		return jsonPlainKey(k) && w.method(k) == "" && (w == jsonReading || jsonKeepsAddress(t.Elem()))
+	case reflect.Struct:
+		names, ok := jsonNames(t, nil)
+		slices.Sort(names)
+		return ok && len(slices.Compact(names)) == len(names)
+	}
+	return true
+}
+
+// jsonKeepsAddress reports whether a type is written the same where it has no address, as in a map.
+func jsonKeepsAddress(t reflect.Type) bool {
+	return jsonWriting.walk(t, func(t reflect.Type, _ string) error {
+		for _, m := range []reflect.Type{jsonWriting.json, jsonWriting.text} {
+			if reflect.PointerTo(t).Implements(m) && !t.Implements(m) {
+				return errJSONCorner
+			}
+		}
+		return nil
+	}) == nil
+}
+
+var jsonPlainName = regexp.MustCompile(`^[A-Za-z0-9_@$][A-Za-z0-9_@$.:/ -]*$`)
+
+// jsonNames appends the names of a struct's fields, those of embedded structs included, in lower
+// case and without _ and -. It reports whether names and tags are all of the usual kind.
+func jsonNames(t reflect.Type, names []string) (_ []string, ok bool) {
+	for _, f := range jsonFields(t) {
+		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if f.Anonymous {
+			if f.Tag.Get("json") != "" || f.Type.Kind() != reflect.Struct ||
+				jsonReading.method(f.Type) != "" || jsonWriting.method(f.Type) != "" {
+				return nil, false
+			}
+			if names, ok = jsonNames(f.Type, names); !ok {
+				return nil, false
+			}
+			continue
+		}
+		if name == "" {
+			name = f.Name
+		}
+		for option := range strings.SplitSeq(options, ",") {
+			if option != "" && option != "omitempty" && option != "omitzero" { // as "string", the library takes "+1"
+				return nil, false
+			}
+		}
+		if !jsonPlainName.MatchString(name) {
+			return nil, false
+		}
+		names = append(names, strings.NewReplacer("_", "", "-", "").Replace(strings.ToLower(name)))
+	}
+	return names, true
+}
