@@ -19,6 +19,7 @@ const (
 	formRaw                // as they are
 	formLF                 // decoded by package plaintext
 	formCR                 // the same, and the text has no line feed
+	formBinary             // decompressed, and nothing else; no position holds it
 )
 
 // end returns the byte that ends a line.
@@ -35,7 +36,9 @@ func (o *openedFile) text(f form, offset int64) (text io.Reader, disk *cursor, e
 	switch {
 	case f == formByName && strings.HasSuffix(o.path, ".gz"):
 		text, err = gzip.NewReader(disk)
-	case f >= formLF && !plaintext.Verbatim(o.head):
+	case f == formBinary && plaintext.Compressed(o.head):
+		text, err = plaintext.Decompress(disk)
+	case (f == formLF || f == formCR) && !plaintext.Verbatim(o.head):
 		text, err = plaintext.Decode(disk)
 	case offset > o.size:
 		return nil, nil, o.fail(errOther)

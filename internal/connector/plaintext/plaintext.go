@@ -35,13 +35,26 @@ func (e *ArchiveError) Error() string { return "the format " + e.Kind + " is not
 func Verbatim(head []byte) bool { return kindOf(head) == "" }
 
 // Decode returns the text of a content. Errors of src come back wrapped, or as damage. Nothing is to be closed.
-func Decode(src io.Reader) (io.Reader, error) {
+func Decode(src io.Reader) (io.Reader, error) { return decode(src, false) }
+
+// Decompress is Decode for a content that is no text: it takes off compression, and nothing else.
+func Decompress(src io.Reader) (io.Reader, error) { return decode(src, true) }
+
+// Compressed reports whether Decompress changes a content. Head is as for Verbatim.
+func Compressed(head []byte) bool { return compresses(kindOf(head)) }
+
+func compresses(kind string) bool { return kind == "gzip" || kind == "zstd" || kind == "bzip2" }
+
+func decode(src io.Reader, binary bool) (io.Reader, error) {
 	src = &layer{Reader: src}
 	for range maxLayers + 1 {
 		b := bufio.NewReaderSize(src, 32<<10)
 		head, _ := b.Peek(headBytes) // an error comes again, in its place
 		var err error
 		kind := kindOf(head)
+		if binary && !compresses(kind) {
+			kind = ""
+		}
 		switch kind {
 		case "":
 			return b, nil

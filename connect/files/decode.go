@@ -1,0 +1,74 @@
+package files
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/format"
+)
+
+const (
+	spansAtOnce = 32 // that a goroutine takes
+	spansEach   = 256
+	maxDecoders = 4
+)
+
+// decoding counts the goroutines of this process that decode lines. A scanner starts more only for
+// processors that are left.
+var decoding atomic.Int32
+
+// decodeSpans returns the values of the spans, and sets their errors. Decoding is most of the work
+// of a source, so several goroutines share a large batch.
+func (s *scanner[T, F]) decodeSpans(ctx context.Context) []T {
+	s.values = slices.Grow(s.values[:0], len(s.spans))[:len(s.spans)]
+	var taken atomic.Int64
+	work := func(d format.Decoder[T]) {
+		defer decoding.Add(-1)
+		for ok := true; ok; {
+			from := min(int(taken.Add(spansAtOnce))-spansAtOnce, len(s.spans))
+			to := min(from+spansAtOnce, len(s.spans))
+			ok = s.decodeRange(ctx, d, from, to) && to < len(s.spans)
+		}
+	}
+	free := runtime.GOMAXPROCS(0) - int(decoding.Add(1))
+	var others sync.WaitGroup
+	for i := 1; i <= free && i < min(maxDecoders, len(s.spans)/spansEach); i++ {
+		if i == len(s.decoders) {
+			d, err := s.format.NewDecoder()
+			if err != nil { // the first one does it all
+				break
+			}
+			s.decoders = append(s.decoders, d)
+		}
+		d := s.decoders[i]
+		decoding.Add(1)
+		others.Go(func() { work(d) })
+	}
+	work(s.decoders[0])
+	others.Wait()
+	return s.values
+}
+
+// decodeRange reports false if it has stopped at an error that ends the batch.
+func (s *scanner[T, F]) decodeRange(ctx context.Context, d format.Decoder[T], i, to int) (ok bool) {
+	defer func() {
+		if v := recover(); v != nil { // the same record would do it again after a restart
+			s.spans[i].err = bolt.Permanent(fmt.Errorf("the decoder panicked: %v\n%s", v, debug.Stack()))
+		}
+	}()
+	for ; i < to; i++ {
+		x := &s.spans[i]
+		if err := s.decode(ctx, d, s.buf[x.from:x.to:x.to], &s.values[i]); err != nil {
+			if x.err = err; ctx.Err() != nil || bolt.IsOutage(err) || bolt.IsPermanent(err) {
+				return false
+			}
+		}
+	}
+	return true
+}

@@ -1,0 +1,298 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/plaintext"
+)
+
+// A ReadSource reads the records of files, and ends. Read makes one, and its chained methods set it
+// up. It is not to be changed once a topology is built.
+type ReadSource[T any] struct {
+	*connect.Source[T]
+	selection
+	records recordFormat[T]
+	atOnce  int
+}
+
+// Read returns a bounded source of the records of files:
+//
+//	orders := stream.From(t, "orders", files.Read(format.JSON[Order](), "orders/*.jsonl.gz"))
+//
+// Patterns, compression and encodings are those of Lines. A record is a line that is not empty,
+// unless the format splits its files itself, as CSV does. A record that cannot be decoded fails the
+// topology with its file and line, unless the source declares Drop or DeadLetters.
+//
+// Each file is a partition, which one task reads up to the length that it had when the task listed
+// it. A task reads its files in the order of their names. A file that is still needed, and is gone,
+// shorter or replaced, fails the topology with ErrChanged. docs/connect/files.md has the limits.
+func Read[T any](f format.Format[T], patterns ...string) *ReadSource[T] {
+	s := &ReadSource[T]{selection: selection{patterns: slices.Clone(patterns)}, records: recordFormat[T]{f, defaultMaxRecord}, atOnce: 1}
+	s.Source = connect.NewSource(s.open)
+	return s
+}
+
+// Match is as Source.Match.
+func (s *ReadSource[T]) Match(pattern string) *ReadSource[T] {
+	s.match = append(s.match, pattern)
+	return s
+}
+
+// Exclude is as Source.Exclude.
+func (s *ReadSource[T]) Exclude(pattern string) *ReadSource[T] {
+	s.exclude = append(s.exclude, path.Clean(filepath.ToSlash(pattern)))
+	return s
+}
+
+// MaxRecord sets the longest record in bytes, without its line end: 1 MiB by default, and 64 MiB at
+// most. A longer one counts as one that cannot be decoded, with ErrLongLine.
+func (s *ReadSource[T]) MaxRecord(n int) *ReadSource[T] { s.records.maxRecord = n; return s }
+
+// AtOnce sets how many files a task reads side by side; 1 by default. Their records are interleaved,
+// those with the earliest event time first. A file that is not begun holds event time back.
+func (s *ReadSource[T]) AtOnce(n int) *ReadSource[T] { s.atOnce = n; return s }
+
+func (s *ReadSource[T]) open(task bolt.Task) (connect.Input[T, recordEnd[listedFile]], error) {
+	if s.atOnce < 1 {
+		return nil, fmt.Errorf("AtOnce(%d): give 1 or more", s.atOnce)
+	}
+	if err := s.checkFor(task); err != nil {
+		return nil, err
+	}
+	if _, err := s.records.check(); err != nil {
+		return nil, err
+	}
+	return &readInput[T]{ReadSource: s, topology: task.Topology}, nil
+}
+
+// checkFor refuses patterns that cannot work where a task runs.
+func (s selection) checkFor(task bolt.Task) error {
+	for _, p := range s.patterns {
+		if task.Strategy.InCluster && !filepath.IsAbs(p) {
+			return fmt.Errorf("pattern %q: a cluster's worker has a working directory of its own: give an absolute path", p)
+		}
+	}
+	return s.check()
+}
+
+// A listedFile is the evidence in a position of Read: the fields of inputFile, and of an extent.
+type listedFile struct {
+	Size     int64  `json:"size"`
+	Mark     uint32 `json:"mark"`
+	Sample   int64  `json:"of"`
+	Read     int64  `json:"read,omitempty"`
+	Sum      uint32 `json:"sum,omitempty"`
+	Modified int64  `json:"time,omitempty"`
+}
+
+// A readInput is a task's part of a ReadSource. The name of a partition is the path of its file.
+type readInput[T any] struct {
+	*ReadSource[T]
+	topology string
+	leave    func()   // see reads.enter
+	lengths  sync.Map // by path: the estimated length of a text that is not that of its file
+}
+
+// List looks at the file system only once. After that the positions are the list.
+func (in *readInput[T]) List(_ context.Context, known connect.Known[recordEnd[listedFile]]) (connect.Listing[recordEnd[listedFile]], error) {
+	l := connect.Listing[recordEnd[listedFile]]{Final: true, AtOnce: in.atOnce}
+	if !known.First {
+		for name, at := range known.Positions {
+			end := at.File.Size
+			if length, ok := in.lengths.Load(name); ok {
+				end = length.(int64)
+			}
+			l.Partitions = append(l.Partitions, connect.Partition[recordEnd[listedFile]]{Name: name, End: end})
+		}
+		return l, nil
+	}
+	list, err := in.list(false)
+	if err == nil && in.leave == nil && in.topology != "" {
+		in.leave, err = reads{in.topology, list, &in.selection}.enter()
+	}
+	if err != nil {
+		return l, final(err)
+	}
+	for _, f := range list.files {
+		start := recordEnd[listedFile]{File: &listedFile{Size: f.size, Mark: f.mark, Sample: list.sample}}
+		l.Partitions = append(l.Partitions, connect.Partition[recordEnd[listedFile]]{Name: f.path, End: f.size, Start: start, Group: numberLast(f.path)})
+	}
+	return l, nil
+}
+
+// numberLast moves the last number of a file's name to its end, so that numbered files are dealt out
+// evenly. The group follows from the path alone: two tasks may have listed different files.
+func numberLast(path string) string {
+	dir, name := filepath.Split(path)
+	const digits = "0123456789"
+	to := strings.LastIndexAny(strings.TrimSuffix(name, ".bz2"), digits) + 1
+	stem := strings.TrimRight(name[:to], digits)
+	return dir + stem + name[to:] + name[len(stem):to]
+}
+
+func (in *readInput[T]) Close() error {
+	if in.leave != nil {
+		in.leave()
+	}
+	return nil
+}
+
+var fileSpaces = sync.Pool{New: func() any { return new([readBytes + markBuffer]byte) }}
+
+func (in *readInput[T]) Open(ctx context.Context, name string, at recordEnd[listedFile]) (connect.Reader[T, recordEnd[listedFile]], error) {
+	f := inputFile{name, at.File.Size, at.File.Mark}
+	if in.excludes(name) {
+		return nil, io.EOF
+	}
+	if f.size == 0 {
+		if err := f.checkEmpty(); err != nil {
+			return nil, final(err)
+		}
+		return nil, io.EOF
+	}
+	s, err := newScanner[T, listedFile](in.records, name)
+	if err != nil {
+		return nil, final(err)
+	}
+	r := &fileReader[T]{scanner: s, of: in, seen: at.File, space: fileSpaces.Get().(*[readBytes + markBuffer]byte)}
+	if r.file, err = f.open(ctx, at.File.Sample, r.space[:]); err != nil {
+		return nil, final(err)
+	}
+	if err := r.seek(at); err != nil {
+		err = r.blame(err)
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// A fileReader reads one listed file.
+type fileReader[T any] struct {
+	*scanner[T, listedFile]
+	of    *readInput[T]
+	file  *openedFile
+	space *[readBytes + markBuffer]byte
+	disk  *cursor
+	seen  *listedFile
+}
+
+// seek reads the header, and goes to a position.
+func (r *fileReader[T]) seek(at recordEnd[listedFile]) error {
+	if f := at.File; f.Read > 0 {
+		if err := r.file.resume(extent{f.Read, f.Sum, f.Modified}); err != nil {
+			return err
+		}
+	}
+	form := formLF
+	if r.binary {
+		form = formBinary
+	}
+	if err := r.textFrom(form, 0); err != nil {
+		return err
+	}
+	if !r.binary && bytes.IndexByte(r.rest(), '\n') < 0 {
+		found, err := false, error(nil)
+		if !r.dry {
+			_, found, err = r.file.measure(form, 0, 1<<62)
+		}
+		if err == nil && !found {
+			form = formCR
+			err = r.textFrom(form, 0)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if _, err := r.header(); err != nil || at.Offset <= r.offset() {
+		return err
+	}
+	r.line = at.Line
+	return r.textFrom(form, at.Offset)
+}
+
+func (r *fileReader[T]) textFrom(f form, offset int64) error {
+	text, disk, err := r.file.text(f, offset)
+	if err != nil {
+		if r.file.failed == nil { // its words are those of Lines; this brings the cause itself
+			if _, cause := plaintext.Decode(&cursor{of: r.file}); cause != nil {
+				r.failed, err = cause, cause
+			}
+		}
+		return err
+	}
+	if r.disk = disk; f == formCR {
+		text = returnsAsFeeds{text}
+	}
+	r.attach(text, offset)
+	return r.fill()
+}
+
+func (r *fileReader[T]) Read(ctx context.Context, into *connect.Batch[T, recordEnd[listedFile]]) error {
+	r.file.ctx = ctx
+	return r.blame(r.scan(ctx, into, r.evidence))
+}
+
+func (r *fileReader[T]) evidence() *listedFile {
+	if read := r.file.read; read.size != r.seen.Read {
+		seen := *r.seen
+		seen.Read, seen.Sum, seen.Modified = read.size, read.sum, read.modified
+		r.seen = &seen
+		if text := r.base + int64(r.to); !plaintext.Verbatim(r.file.head) && r.disk.at > 0 {
+			r.of.lengths.Store(r.path, int64(float64(text)/float64(r.disk.at)*float64(r.file.size)))
+		}
+	}
+	return r.seen
+}
+
+// blame returns the cause of an error in the text: the file system, or else the content.
+func (r *fileReader[T]) blame(err error) error {
+	switch {
+	case err == nil || err == io.EOF:
+		return err
+	case err != r.failed:
+	case r.file.failed != nil:
+		err = r.file.failed
+	default:
+		err = damagedAt(r.where(r.line+1), err)
+	}
+	return final(err)
+}
+
+func damagedAt(where string, err error) error {
+	remedy := "start afresh with a sound copy"
+	if archive := new(plaintext.ArchiveError); errors.As(err, &archive) {
+		remedy = "start afresh with it unpacked"
+	}
+	return fmt.Errorf("%w: %s: %v: %s, or leave it out with Exclude", ErrContent, where, err, remedy)
+}
+
+func (r *fileReader[T]) Close() error {
+	r.release()
+	fileSpaces.Put(r.space)
+	return r.file.Close()
+}
+
+// returnsAsFeeds reads a text whose lines end in carriage returns as one with line feeds.
+type returnsAsFeeds struct{ io.Reader }
+
+func (r returnsAsFeeds) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	for i, c := range p[:n] {
+		if c == '\r' {
+			p[i] = '\n'
+		}
+	}
+	return n, err
+}

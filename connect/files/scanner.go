@@ -1,0 +1,351 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/plaintext"
+)
+
+const (
+	defaultMaxRecord = 1 << 20
+	// A format that splits its files itself must be shown a whole record to find its end.
+	maxSplit  = 64 << 20
+	maxLetter = 512 << 10 // of a dead letter, as in package connect
+)
+
+// A recordEnd is the position behind a record. F is the evidence that the file is still the same. The
+// records of a batch share it, and it is never changed.
+type recordEnd[F any] struct {
+	Offset int64 `json:"at,omitempty"`   // in the text: decompressed, in UTF-8, with its mark
+	Line   int64 `json:"line,omitempty"` // how many lines end before it; if binary, how many records
+	File   *F    `json:"file"`
+}
+
+// At implements connect.Position.
+func (p recordEnd[F]) At() int64 { return p.Offset }
+
+// A recordFormat is how a source turns text into values.
+type recordFormat[T any] struct {
+	format    format.Format[T]
+	maxRecord int
+}
+
+// check refuses settings that cannot work, and reports whether the format is binary.
+func (f recordFormat[T]) check() (binary bool, err error) {
+	if f.format == nil {
+		return false, errors.New("the source was given no format")
+	}
+	if f.maxRecord < 1 || f.maxRecord > maxSplit {
+		return false, fmt.Errorf("MaxRecord(%d): give 1 to %d bytes", f.maxRecord, maxSplit)
+	}
+	d, err := f.format.NewDecoder()
+	if err != nil {
+		return false, err
+	}
+	_, splits := d.(format.FileDecoder)
+	if binary = isBinary(f.format) || isBinary(d); binary && !splits {
+		return false, errors.New("the format is binary and does not say where a record of a file ends: take one whose decoder is a format.FileDecoder")
+	}
+	return binary, nil
+}
+
+func isBinary(x any) bool { _, is := x.(format.Binary); return is }
+
+// A scanner finds and decodes the records in the text of one file.
+type scanner[T, F any] struct {
+	recordFormat[T]
+	path     string // in the place of a rejected record
+	binary   bool
+	decoders []format.Decoder[T]
+	splitter format.FileDecoder // the first decoder; nil: a record is a line
+
+	src      io.Reader
+	buf      []byte // nil while it rests
+	from, to int    // buf[from:to] is read and not taken
+	base     int64  // where buf[0] lies in the text
+	line     int64  // see recordEnd
+	dry      bool   // src has nothing more for now
+	growing  bool   // and may have later: a record without its end is not taken
+	failed   error  // of src; it counts when all that came before it is taken
+	long     []byte // the beginning of a line that is too long, while its end is sought
+
+	spans  []span
+	values []T
+}
+
+// A span is a line in the buffer, of which the value is to be decoded.
+type span struct {
+	from, to, next int32
+	line           int64
+	err            error
+}
+
+var readBuffers = sync.Pool{New: func() any { return new([readBytes]byte) }}
+
+func newScanner[T, F any](f recordFormat[T], path string) (*scanner[T, F], error) {
+	d, err := f.format.NewDecoder()
+	if err != nil {
+		return nil, err
+	}
+	s := &scanner[T, F]{recordFormat: f, path: path, binary: isBinary(f.format) || isBinary(d), decoders: []format.Decoder[T]{d}}
+	s.splitter, _ = d.(format.FileDecoder)
+	return s, nil
+}
+
+// offset returns where the text begins that is not taken.
+func (s *scanner[T, F]) offset() int64 { return s.base + int64(s.from) }
+
+func (s *scanner[T, F]) rest() []byte { return s.buf[s.from:s.to] }
+
+// atEnd reports that the buffer holds all that the text will ever have.
+func (s *scanner[T, F]) atEnd() bool { return s.dry && !s.growing }
+
+// attach goes on with src, which begins at an offset of the text.
+func (s *scanner[T, F]) attach(src io.Reader, offset int64) {
+	s.src, s.base, s.from, s.to, s.dry, s.failed = src, offset, 0, 0, false, nil
+}
+
+// release gives up the memory. What was not taken must be attached again.
+func (s *scanner[T, F]) release() {
+	s.attach(nil, s.offset())
+	if len(s.buf) == readBytes {
+		readBuffers.Put((*[readBytes]byte)(s.buf))
+	}
+	s.buf, s.spans, s.values = nil, nil, nil
+}
+
+// fill reads until the buffer is full or the text is dry. A full buffer is doubled first, so that
+// a long record is searched only a few times.
+func (s *scanner[T, F]) fill() error {
+	if s.failed != nil {
+		return s.failed
+	}
+	if s.buf == nil {
+		s.buf = readBuffers.Get().(*[readBytes]byte)[:]
+	}
+	s.base, s.from, s.to = s.offset(), 0, copy(s.buf, s.rest())
+	if s.to == len(s.buf) {
+		s.buf = append(s.buf, make([]byte, len(s.buf))...)
+	}
+	for s.to < len(s.buf) && !s.dry && s.failed == nil {
+		n, err := s.src.Read(s.buf[s.to:])
+		if s.to += n; err == io.EOF {
+			s.dry = true
+		} else {
+			s.failed = err
+		}
+	}
+	return nil
+}
+
+// take passes over n bytes that are no record, or one that is dealt with.
+func (s *scanner[T, F]) take(n int) {
+	if !s.binary {
+		s.line += int64(bytes.Count(s.buf[s.from:s.from+n], []byte{'\n'}))
+	}
+	s.from += n
+}
+
+// header takes what comes before the first record of a text that is attached at its beginning. It
+// reports false, and takes nothing, if a growing text has not got that far.
+func (s *scanner[T, F]) header() (complete bool, err error) {
+	for {
+		text, mark, size := s.rest(), 0, -1
+		if !s.binary && bytes.HasPrefix(text, []byte(plaintext.Mark)) {
+			mark = len(plaintext.Mark)
+		}
+		switch {
+		case !s.atEnd() && len(text) < len(plaintext.Mark) && bytes.HasPrefix([]byte(plaintext.Mark), text):
+		case s.splitter == nil || s.atEnd() && len(text) == mark:
+			size = 0
+		default:
+			if size, err = s.splitter.Header(text[mark:], s.atEnd()); err != nil {
+				return false, s.fault(s.path, err)
+			}
+		}
+		switch {
+		case size >= 0:
+			s.take(mark + size)
+			return true, nil
+		case s.atEnd() || len(text) >= maxSplit:
+			return false, s.fault(s.path, fmt.Errorf("its header does not end within %d bytes", len(text)))
+		case s.dry:
+			return false, nil
+		}
+		if err := s.fill(); err != nil {
+			return false, err
+		}
+	}
+}
+
+// fault returns the error of a file that its format cannot read.
+func (s *scanner[T, F]) fault(where string, err error) error {
+	if bolt.IsOutage(err) {
+		return fmt.Errorf("%s: %w", where, err)
+	}
+	return bolt.Permanent(fmt.Errorf("%s: %w (to go on without this file, leave it out with Exclude)", where, err))
+}
+
+func (s *scanner[T, F]) where(line int64) string {
+	if s.binary {
+		return fmt.Sprintf("%s, record %d", s.path, line)
+	}
+	return fmt.Sprintf("%s:%d", s.path, line)
+}
+
+// scan adds the next records to a batch, or passes over what is none. It returns io.EOF at the end
+// of the text, and adds nothing only if a growing text has no complete record. Evidence is called
+// when the bytes of these records have been read.
+func (s *scanner[T, F]) scan(ctx context.Context, into *connect.Batch[T, recordEnd[F]], evidence func() *F) error {
+	for {
+		var moved bool
+		var err error
+		switch {
+		case s.from == s.to && s.long == nil:
+		case s.splitter != nil:
+			moved, err = s.scanRecords(ctx, into, evidence())
+		case s.long != nil:
+			moved = s.skipLong(into, evidence())
+		default:
+			moved, err = s.scanLines(ctx, into, evidence())
+		}
+		switch {
+		case moved || err != nil:
+			return err
+		case s.long != nil && s.from < s.to:
+			continue
+		case s.atEnd():
+			return io.EOF
+		case s.dry:
+			return nil
+		}
+		if err := s.fill(); err != nil {
+			return err
+		}
+	}
+}
+
+// scanLines takes the complete lines in the buffer.
+func (s *scanner[T, F]) scanLines(ctx context.Context, into *connect.Batch[T, recordEnd[F]], file *F) (moved bool, err error) {
+	records, room := into.Room()
+	buf, at, line, spans := s.buf[:s.to], s.from, s.line, s.spans[:0]
+	for stop := min(s.to, at+room); at < stop && len(spans) < records; {
+		end := at + bytes.IndexByte(buf[at:], '\n')
+		next := end + 1
+		if end < at {
+			if !s.atEnd() {
+				break
+			}
+			end, next = s.to, s.to
+		}
+		if end > at && buf[end-1] == '\r' {
+			end--
+		}
+		if line++; end > at {
+			spans = append(spans, span{from: int32(at), to: int32(end), next: int32(next), line: line})
+		}
+		at = next
+	}
+	if s.spans = spans; at == s.from {
+		if s.to-at > s.maxRecord+1 { // with a carriage return
+			s.long = bytes.Clone(buf[at:][:min(s.maxRecord, maxLetter)])
+		}
+		return false, nil
+	}
+	values := s.decodeSpans(ctx)
+	defer clear(values)
+	for i := range spans {
+		x := &spans[i]
+		next := recordEnd[F]{s.base + int64(x.next), x.line, file}
+		if x.err == nil {
+			into.Add(values[i], next)
+		} else if err := s.reject(ctx, into, buf[x.from:x.to], x.line, x.err, next); err != nil {
+			return true, err
+		}
+	}
+	s.from, s.line = at, line
+	into.Skip(recordEnd[F]{s.offset(), line, file})
+	return true, nil
+}
+
+// skipLong seeks the end of a line that is too long, without keeping it.
+func (s *scanner[T, F]) skipLong(into *connect.Batch[T, recordEnd[F]], file *F) (found bool) {
+	if i := bytes.IndexByte(s.rest(), '\n'); i >= 0 {
+		s.from += i + 1
+	} else if s.from = s.to; !s.atEnd() {
+		return false
+	}
+	s.line++
+	into.Reject(s.where(s.line), s.long, s.tooLong(), recordEnd[F]{s.offset(), s.line, file})
+	s.long = nil
+	return true
+}
+
+func (s *scanner[T, F]) tooLong() error {
+	return fmt.Errorf("%w: the record has more than %d bytes, which is MaxRecord (a dead letter has the first %d)",
+		ErrLongLine, s.maxRecord, min(s.maxRecord, maxLetter))
+}
+
+// scanRecords takes the complete records in the buffer, as the format splits them.
+func (s *scanner[T, F]) scanRecords(ctx context.Context, into *connect.Batch[T, recordEnd[F]], file *F) (moved bool, err error) {
+	if s.values == nil {
+		s.values = make([]T, 1)
+	}
+	records, room := into.Room()
+	for stop := min(s.to, s.from+room); s.from < stop && records > 0; moved = true {
+		text, line := s.rest(), s.line+1
+		size, record, err := s.splitter.Split(text[:min(len(text), maxSplit)], s.atEnd() && len(text) <= maxSplit)
+		switch {
+		case err != nil:
+			return moved, s.fault(s.where(line), err)
+		case size > 0:
+		case s.atEnd() || len(text) >= maxSplit:
+			return moved, s.fault(s.where(line), fmt.Errorf("the record does not end within %d bytes", min(len(text), maxSplit)))
+		default:
+			return moved, nil
+		}
+		if s.take(size); s.binary && record != nil {
+			s.line++
+		}
+		next := recordEnd[F]{s.offset(), s.line, file}
+		if record == nil {
+			into.Skip(next)
+			continue
+		}
+		records--
+		if err = s.decode(ctx, s.decoders[0], record, &s.values[0]); err == nil {
+			into.Add(s.values[0], next)
+		} else if err = s.reject(ctx, into, record, line, err, next); err != nil {
+			return moved, err
+		}
+		clear(s.values)
+	}
+	return moved, nil
+}
+
+func (s *scanner[T, F]) decode(ctx context.Context, d format.Decoder[T], record []byte, v *T) error {
+	if len(record) > s.maxRecord {
+		return s.tooLong()
+	}
+	return d.Decode(ctx, record, v)
+}
+
+// reject adds a record that cannot be decoded. It returns the cause if that is not the record's fault.
+func (s *scanner[T, F]) reject(ctx context.Context, into *connect.Batch[T, recordEnd[F]], record []byte, line int64, cause error, next recordEnd[F]) error {
+	if ctx.Err() != nil || bolt.IsOutage(cause) || bolt.IsPermanent(cause) {
+		return fmt.Errorf("%s: %w", s.where(line), cause)
+	}
+	if len(record) > s.maxRecord {
+		record = record[:min(s.maxRecord, maxLetter)]
+	}
+	into.Reject(s.where(line), record, cause, next)
+	return nil
+}
