@@ -1,0 +1,60 @@
+package connect
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/testkit/must"
+)
+
+// Stored positions name the task of each partition, so these results never change.
+func TestOwner(t *testing.T) {
+	var got []int
+	for _, group := range []string{"orders/0", "orders/1", "orders/2", "orders/3", "app.log", "7", "", "x99999999999"} {
+		got = append(got, owner(group, 4))
+	}
+	if want := []int{0}; !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
+	}
+	tasks := make([]int, 4)
+	for i := range 4000 {
+		tasks[owner(fmt.Sprintf("logs/%d.log", i), 4)]++
+	}
+	if slices.Min(tasks) < 900 {
+		t.Errorf("files by task: %v", tasks)
+	}
+}
+
+func FuzzPosition(f *testing.F) {
+	var sample table[int, Offset]
+	sample.reset()
+	old := &partition[int, Offset]{name: "old", group: "log", at: 7, base: 2, clock: eventtime.Clock{Next: 9, Last: -3, Leap: 11}}
+	sample.add(old)
+	sample.add(&partition[int, Offset]{id: 2, name: "new", group: "log", after: old})
+	sample.add(&partition[int, Offset]{id: 3, name: "done", ended: true, at: 1})
+	sample.add(&partition[int, Offset]{id: 4, name: "quiet", idle: true})
+	sample.listed, sample.atOnce = true, 16
+	position := must.Get(sample.appendPosition(nil, 2))
+	if got := hex.EncodeToString(position); got != "GOLDEN" {
+		f.Errorf("the stored form has changed: %s", got)
+	}
+	f.Add(position)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var first, second table[int, Offset]
+		if err := first.decode(data, 2); err != nil {
+			if bytes.Equal(data, position) {
+				t.Fatal(err)
+			}
+			return
+		}
+		again := must.Get(first.appendPosition(nil, 2))
+		must.Do(t, second.decode(again, 2))
+		if twice := must.Get(second.appendPosition(nil, 2)); !bytes.Equal(again, twice) || bytes.Equal(data, position) && !bytes.Equal(again, data) {
+			t.Errorf("%x became %x, and %x", data, again, twice)
+		}
+	})
+}
