@@ -17,7 +17,7 @@ func TestOwner(t *testing.T) {
 	for _, group := range []string{"orders/0", "orders/1", "orders/2", "orders/3", "app.log", "7", "", "x99999999999"} {
 		got = append(got, owner(group, 4))
 	}
-	if want := []int{0}; !slices.Equal(got, want) {
+	if want := []int{2, 3, 0, 1, 3, 0, 1, 1}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 	tasks := make([]int, 4)
@@ -29,6 +29,9 @@ func TestOwner(t *testing.T) {
 	}
 }
 
+const golden = "706172746974696f6e73312002011005ffffffffffffffffff010400036f6c64036c6f67000004120516013702036e6577036c6f67" +
+	"01000000000001300304646f6e6500000100000000013104057175696574000002000000000130"
+
 func FuzzPosition(f *testing.F) {
 	var sample table[int, Offset]
 	sample.reset()
@@ -39,7 +42,7 @@ func FuzzPosition(f *testing.F) {
 	sample.add(&partition[int, Offset]{id: 4, name: "quiet", idle: true})
 	sample.listed, sample.atOnce = true, 16
 	position := must.Get(sample.appendPosition(nil, 2))
-	if got := hex.EncodeToString(position); got != "GOLDEN" {
+	if got := hex.EncodeToString(position); got != golden {
 		f.Errorf("the stored form has changed: %s", got)
 	}
 	f.Add(position)

@@ -13,10 +13,10 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/faults"
-	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
+	"github.com/askback/askback/topology"
 )
 
 // A fickle output refuses each hundredth value, and some commits, before or after they take effect.
@@ -45,6 +45,7 @@ func TestCommitsWithUnknownOutcome(t *testing.T) {
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	out, dead, top := new(ledger[tick]), new(ledger[stream.Dead[tick]]), stream.New("fickle")
+	top.Restart(topology.RestartPolicy{Backoff: time.Millisecond, MaxBackoff: time.Millisecond})
 	out.sink(connect.SinkOptions{})
 	source := connect.NewSource(func(bolt.Task) (connect.Input[tick, connect.Offset], error) { return ticks{partitions, records}, nil })
 	sink := connect.NewSink(func(task bolt.Task) (connect.Output[tick, tick], error) {
@@ -131,7 +132,7 @@ func TestPositionOutsideHasChanged(t *testing.T) {
 		strings.Replace(was, "#1-3", "#1-2", 1): "lacks in.0>out.0#3",
 		strings.Replace(was, `"run":"`, `"run":"1`, 1):               "another run",
 		strings.Replace(was, `"version":1`, `"version":2`, 1):        "newer format",
-		strings.Replace(was, `"incarnation":`, `"incarnation":9`, 1): checkpoint.ErrFenced.Error(),
+		strings.Replace(was, `"incarnation":`, `"incarnation":9`, 1): "is fenced: incarnation 91",
 		"17": "which this sink has not written",
 	} {
 		out.positions["out.0"] = position

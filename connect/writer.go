@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -48,8 +49,11 @@ type progress struct {
 }
 
 func (w *writer[T, R]) position(written msgid.Set) string {
-	text, _ := json.Marshal(progress{stored.Transactions, w.run, w.task.Incarnation, written.String()}) // it has only numbers and a string
-	return string(text)
+	var text strings.Builder
+	e := json.NewEncoder(&text)
+	e.SetEscapeHTML(false)                                                                   // a channel has a ">"
+	_ = e.Encode(progress{stored.Transactions, w.run, w.task.Incarnation, written.String()}) // it has only numbers and a string
+	return strings.TrimSpace(text.String())
 }
 
 func parseProgress(what, text string) (p progress, written msgid.Set, err error) {
