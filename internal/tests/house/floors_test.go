@@ -82,7 +82,7 @@ var house = []string{
 	"internal/metrics", "internal/executor/inject",
 
 	// The runtime, and what stands on it.
-	".", "faults", "cli", "connect/journal",
+	".", "faults", "cli", "connect/connecttest", "connect/journal",
 
 	// Daemons, tools and tests: "internal" is each package there without a floor of its own.
 	"internal/cluster/settings", "internal/cluster/daemon", "internal/cluster/election",
@@ -141,11 +141,11 @@ var testKits = []string{
 	"faults", "cli", "internal/testkit/surface", "internal/testkit/must",
 	"internal/testkit/browsertest", "bolt/bolttest", "internal/recovery/recoverytest",
 	"internal/cluster/standin", "internal/testkit/storytest", "internal/metrics/metricstest",
-	"stream/streamtest", "internal/connector/plaintext/savedtest",
+	"stream/streamtest", "internal/connector/plaintext/savedtest", "connect/connecttest",
 }
 
 // usesTestKits are the programs and examples that show faults.
-var usesTestKits = []string{"cli", "examples", "internal/tools/wordcheck", "internal/compat"}
+var usesTestKits = []string{"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat"}
 
 // Imports run downward only.
 func TestImportFloors(t *testing.T) {

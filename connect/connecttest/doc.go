@@ -1,0 +1,51 @@
+// Package connecttest is the conformance suite of connectors. It runs any stream.Source or
+// stream.Sink in a topology, disturbs the run, and compares the result with the records that went in.
+// docs/connect/own.md has a complete example.
+//
+//	func TestConformance(t *testing.T) {
+//		connecttest.Source[files.Line]{
+//			New: func(t *testing.T) connecttest.Outside {
+//				dir := t.TempDir()
+//				return connecttest.Outside{Address: dir, Append: func(partition int, records []string) { … }}
+//			},
+//			Open: func(t *testing.T, dir string) stream.Source[files.Line] { return files.Lines(dir) },
+//			Text: func(l files.Line) string { return string(l.Text) },
+//		}.Test(t)
+//	}
+//
+// A record is a text of about 30 lower-case letters, digits and hyphens. The hooks may wrap it as
+// they like, for example in JSON.
+//
+// # The cases
+//
+// Each case is a subtest with an Outside of its own. They run one after another, under the default
+// strategy. A case is skipped, with the reason, if a hook that it needs is nil.
+//
+//	plain          no fault
+//	task_kills     the connector's task and its neighbour are killed in turn, between snapshots
+//	pair_kills     both are killed at once
+//	no_snapshot    kills before any periodic snapshot: all that was done is repeated
+//	tasks          the connector has three tasks, which are killed
+//	resume         the run is stopped three times, and resumed from its log
+//	process_kills  the same with SIGKILL
+//	live           a Live source gets its records while it runs and is killed
+//	bad_records    AppendBad: a record fails the run, or is exactly one dead letter
+//	outage         Down and Up: a problem is reported, nothing is given up, the run goes on by itself
+//	crash          Crash, or Down and Up at once: the same without a kill of a task
+//	bad_login      BadLogin: an error or a problem, and the secret is in no text
+//	damage         Damage: an error, a problem, or the right result
+//	zombie         a writer that was replaced goes on writing, or starts late
+//	goroutines     none that the cases have started is left
+//
+// # The child process
+//
+// Case process_kills starts the test binary again, with only that subtest. The child runs the test
+// function up to the call of Test, and then calls Open with the parent's Address. It never calls New.
+// So start servers in New and not before Test; sync.OnceValue shares one among the cases. No
+// TestMain is needed.
+//
+// # Seeds
+//
+// A failed case prints its seed. The environment variable CONNECTTEST_SEED sets it. The seed chooses
+// the records and the places of the kills; the timing of goroutines still differs.
+package connecttest

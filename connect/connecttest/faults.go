@@ -1,0 +1,135 @@
+package connecttest
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/status/health"
+)
+
+// outsideCases are for sources and sinks, and are faults of the Outside.
+var outsideCases = []testCase{{"outage", outage}, {"crash", crash}, {"bad_login", badLogin}, {"damage", damage}}
+
+// outage declares a policy for errors, so that a connector which blames a record loses it.
+func outage(c *trial) {
+	c.connect()
+	c.need(c.Down != nil && c.Up != nil, "Down and Up")
+	c.fill()
+	r := c.start(settings{Policy: true, Lazy: !c.sink})
+	c.advance(r)
+	c.Down()
+	c.release(r)
+	if !c.sink { // it may have fetched all its input; restored, it must read again
+		c.linger(r)
+		c.kill(r, true, false)
+	}
+	r.allow(all)
+	s := c.await(r, "a problem to be reported while the outside is down", func(s status) bool { return s.Problem != "" })
+	c.Up()
+	switch {
+	case s.Ended && !c.sink && c.got.count() == c.appended():
+		c.failf("the source has read all records while the outside was down: Down must cut it off")
+	case s.Ended:
+		c.failf("the run has ended without an error while the outside was down: the connector takes a failure for success, or for the end of its input")
+	case s.Kind == health.Restarts:
+		c.failf("the outage uses up the task's restarts, so a longer one would fail the topology: return it as a bolt.Outage. The problem: %s", s.Problem)
+	}
+	c.finish(r)
+}
+
+// linger gives a source a moment to meet an outage in the middle of its input.
+func (c *trial) linger(r run) {
+	soon := time.Now().Add(20 * time.Millisecond)
+	c.await(r, "a moment", func(status) bool { return time.Now().After(soon) })
+}
+
+func crash(c *trial) {
+	c.connect()
+	if c.Crash == nil {
+		c.need(c.Down != nil && c.Up != nil, "Crash, nor Down and Up")
+		c.Crash = func() { c.Down(); c.Up() }
+	}
+	more := func() { // what a live source has not fetched before the crash
+		for p := 0; p < Partitions && c.live; p++ {
+			c.append(p, c.each/4)
+		}
+	}
+	if more(); !c.live {
+		c.fill()
+	}
+	r := c.start(settings{Policy: true})
+	for range 2 {
+		c.advance(r)
+		c.release(r)
+		c.Crash()
+		more()
+	}
+	c.finish(r)
+}
+
+// loud reports whether a connector has told its user that it cannot go on.
+func loud(s status) bool { return s.Err != "" || s.Kind == health.Outage || s.Kind == health.Restarts }
+
+func badLogin(c *trial) {
+	c.connect()
+	c.need(c.BadLogin != nil, "BadLogin")
+	c.fill()
+	address, secret := c.BadLogin()
+	if len(secret) < 8 {
+		c.failf("connecttest: the secret of BadLogin is searched for in all texts, so it needs at least 8 bytes")
+	}
+	c.failing = true
+	r := c.start(settings{Address: address, Policy: true})
+	r.allow(all)
+	s := c.await(r, "an error or a problem about the credentials", func(s status) bool { return loud(s) || c.got.count() > 0 })
+	r.stop()
+	if !loud(s) {
+		c.failf("the credentials are refused, and the connector has reported neither an error nor a problem")
+	}
+	for line := range strings.Lines(strings.Join([]string{s.Err, s.Problem, s.LastError, r.status().Err, r.log.String()}, "\n")) {
+		if strings.Contains(line, secret) || strings.Contains(line, url.QueryEscape(secret)) {
+			c.failf("the secret is in an error or in the log: %s", line)
+		}
+	}
+}
+
+func damage(c *trial) {
+	c.connect()
+	c.need(len(c.Damage) > 0, "Damage")
+	for _, name := range slices.Sorted(maps.Keys(c.Damage)) {
+		c.sub(name, func(c *trial) { damaged(c, name) })
+	}
+}
+
+// sub runs a part of a case as a subtest.
+func (c *trial) sub(name string, f func(*trial)) {
+	c.t.Run(name, func(t *testing.T) {
+		part := c.trial(t, c.seed)
+		part.labels = c.labels
+		f(part)
+	})
+}
+
+func damaged(c *trial, how string) {
+	c.connect()
+	c.fill()
+	r := c.start(settings{})
+	c.snapshot(r)
+	c.end(r)
+	c.Damage[how]()
+	c.failing = true
+	r = c.start(settings{})
+	r.allow(all)
+	s := c.await(r, "an error or a problem about the damage", func(s status) bool { return loud(s) || c.live && c.got.count() == c.appended() })
+	if r.stop(); loud(s) {
+		c.t.Log("the connector reports: ", s.Err, s.Problem)
+		return
+	}
+	fail := c.fail
+	c.fail = func(text string) { fail("the connector has reported neither an error nor a problem, and " + text) }
+	c.check()
+}

@@ -1,0 +1,236 @@
+package connecttest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/status/health"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/spout"
+	"github.com/askback/askback/stream"
+)
+
+// settings describe one run of a topology. A child process gets them as JSON.
+type settings struct {
+	Tasks  int  // of the connector; default 1
+	Lazy   bool // no periodic snapshots
+	Policy bool // the connector's step gives up what it cannot process
+
+	Name, Address, Dir string
+	Seed               uint64
+	Seen               []bool // the records that earlier runs have brought to the output
+}
+
+// A run is a topology under way, in this process or in a child. Its source pauses between two calls
+// when it has emitted the records that are allowed, so a fault meets it in mid-stream at any speed.
+type run interface {
+	// allow sets how many different records may be emitted. At first it is none.
+	allow(records int)
+	status() status
+	// stop ends the run without a drain, and waits for that. It may be repeated.
+	stop()
+}
+
+// all allows all records, and the end of the input.
+const all = math.MaxInt32
+
+// A status is how a run stands.
+type status struct {
+	Started     bool
+	Emitted     int    // different records, those of settings.Seen included
+	Handled     int    // values that the connector has emitted or taken in this run, repeated ones included
+	Sent, Taken uint64 // tuples, by the sources and by the sinks; a restored task may count from less
+	Snapshots   uint64 // of the connector's tasks
+	Holds       bool   // the sink shows nothing before a snapshot
+	Problem     string // of a task of the connector
+	Kind        health.Kind
+	LastError   string // of a task of the connector
+	GivenUp     string // why the sink has dropped a value
+	Ended       bool
+	Err         string // why it has failed
+}
+
+// A probe is the suite's part of a topology.
+type probe struct {
+	records *records
+	record  func(channel string, seq msgid.Seq, text string)
+	holds   bool
+
+	mu               sync.Mutex
+	seen             []bool
+	emitted, handled int
+}
+
+// tap counts a record that the source emits.
+func (p *probe) tap(text string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n, known := p.records.number[text]; known && !p.seen[n] {
+		p.seen[n] = true
+		p.emitted++
+	}
+	p.handled++
+	return text
+}
+
+func (p *probe) counts() (emitted, handled int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.emitted, p.handled
+}
+
+// A local run is one in this process.
+type local struct {
+	probe
+	sink    bool
+	allowed atomic.Int64
+	cancel  context.CancelFunc
+	ended   chan struct{}
+	log     transcript
+
+	guard   sync.Mutex
+	tasks   inject.Run // nil until they start
+	givenUp string
+	err     error
+}
+
+func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *records, record func(string, msgid.Seq, string)) *local {
+	r := &local{probe: probe{records: of, record: record, seen: set.Seen}, sink: k.sink, ended: make(chan struct{})}
+	for _, seen := range set.Seen {
+		if seen {
+			r.emitted++
+		}
+	}
+	top := stream.New(set.Name)
+	k.declare(t, top, set, &r.probe)
+	every := 10 * time.Millisecond
+	if set.Lazy {
+		every = time.Hour
+	}
+	ctx, r.cancel = context.WithCancel(ctx)
+	go func() {
+		defer close(r.ended)
+		_, err := askback.Run(ctx, top, askback.WithDir(set.Dir), askback.WithSnapshotEvery(every), askback.WithStopTimeout(patience/2),
+			askback.WithLogger(slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))),
+			askback.OnLost(r.lost), inject.Option(func(f *inject.Faults) { f.Started = append(f.Started, r.started) }).(askback.Option))
+		var stuck *askback.StuckError
+		if ctx.Err() != nil && errors.Is(err, context.Canceled) && !errors.As(err, &stuck) {
+			err = nil
+		}
+		r.guard.Lock()
+		defer r.guard.Unlock()
+		r.err = err
+	}()
+	t.Cleanup(r.stop)
+	return r
+}
+
+// started puts the gate before the source. A restored task passes it: others wait for what it repeats.
+func (r *local) started(tasks inject.Run) {
+	for _, op := range tasks.Plan().Operators {
+		if op.Spout != nil {
+			op.Spout = spout.Gate(op.Spout, func(_ spout.Spout, i int) bool {
+				emitted, _ := r.counts()
+				return int64(emitted) >= r.allowed.Load() && !tasks.Tasks()[op.Tasks[i].Number].Recovering
+			})
+		}
+	}
+	r.guard.Lock()
+	defer r.guard.Unlock()
+	r.tasks = tasks
+}
+
+func (r *local) lost(g askback.GivenUp) {
+	r.guard.Lock()
+	defer r.guard.Unlock()
+	if r.sink {
+		r.givenUp = fmt.Sprint(g.Err)
+	}
+}
+
+func (r *local) allow(records int) { r.allowed.Store(int64(records)) }
+
+func (r *local) stop() {
+	r.cancel()
+	<-r.ended
+}
+
+func (r *local) status() (s status) {
+	select {
+	case <-r.ended:
+		s.Ended = true
+	default:
+	}
+	r.guard.Lock()
+	tasks, err := r.tasks, r.err
+	s.GivenUp, s.Holds = r.givenUp, r.holds
+	r.guard.Unlock()
+	if err != nil {
+		s.Ended, s.Err = true, err.Error()
+	}
+	if s.Emitted, s.Handled = r.counts(); r.sink {
+		s.Handled = 0
+	}
+	if s.Started = tasks != nil; !s.Started {
+		return s
+	}
+	for n, i := range tasks.Tasks() {
+		source := tasks.Plan().Tasks[n].Operator.Spout != nil
+		if source {
+			s.Sent += i.Emitted
+		} else {
+			s.Taken += i.Consumed
+		}
+		if source == r.sink {
+			continue
+		}
+		s.Snapshots += i.Counters.Snapshots
+		s.LastError = cmp.Or(i.Error, s.LastError)
+		if r.sink {
+			s.Handled += int(i.Counters.Consumed)
+		}
+		if p := i.Problem; p != nil && p.WaitsFor == nil {
+			s.Problem, s.Kind = p.Text, p.Kind
+		}
+	}
+	return s
+}
+
+// aliases returns the tasks of the connector, or the others. The run has started.
+func (r *local) aliases(connector bool) (list []msgid.Alias) {
+	for _, t := range r.tasks.Plan().Tasks {
+		if source := t.Operator.Spout != nil; (source != r.sink) == connector {
+			list = append(list, t.Alias)
+		}
+	}
+	return list
+}
+
+// A transcript gathers text from several goroutines.
+type transcript struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (t *transcript) Write(p []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.text.Write(p)
+}
+
+func (t *transcript) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.text.String()
+}

@@ -1,0 +1,54 @@
+package connecttest
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/stream"
+)
+
+// A Sink describes a sink to the suite. New, Open and Value are required. The sink must make its
+// output visible while the topology runs, at its snapshots or sooner.
+type Sink[T any] struct {
+	// New makes an empty output, which ends with t.
+	New func(t *testing.T) Outside
+	// Open returns a sink that adds one record for each value. It is called for each run, also in a
+	// child process. It leaves refused credentials for the sink to report.
+	Open func(t *testing.T, address string) stream.Sink[T]
+	// Value returns the value that the sink writes as this record.
+	Value func(record string) T
+	// Ordered declares that Read returns the records of a sink with one task in the order of its input.
+	Ordered bool
+	// AtLeastOnce declares that a record may be there twice after a failure.
+	AtLeastOnce bool
+	// Skip has the cases that are not to run, by name, each with the reason.
+	Skip map[string]string
+}
+
+// Test runs the cases as subtests of t.
+func (s Sink[T]) Test(t *testing.T) {
+	t.Helper()
+	if s.New == nil || s.Open == nil || s.Value == nil {
+		t.Fatal("connecttest: a Sink needs New, Open and Value")
+	}
+	s.connector().test(t)
+}
+
+func (s Sink[T]) connector() *connector {
+	return &connector{
+		outside: s.New, declare: s.declare, skip: s.Skip, sink: true, ordered: s.Ordered, repeats: s.AtLeastOnce, each: 1500,
+		cases: slices.Concat(killCases, outsideCases, []testCase{{"zombie", s.zombie}}),
+	}
+}
+
+// declare declares: generator, tap ─► sink.
+func (s Sink[T]) declare(t *testing.T, top *stream.Topology, set settings, p *probe) {
+	sink := s.Open(t, set.Address)
+	_, p.holds = sink.New().(bolt.Committer)
+	texts := stream.From(top, "records", stream.Slice(p.records.texts...)).Parallel(min(set.Tasks, 2))
+	values := stream.Map(texts, "value", func(text string) T { return s.Value(p.tap(text)) })
+	if step := stream.To(values.Rebalance(), "sink", sink).Parallel(set.Tasks); set.Policy {
+		step.Drop()
+	}
+}
