@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 )
 
@@ -25,6 +26,7 @@ type committer[T, R any] struct {
 	less    chan struct{} // has one when a commit has begun or ended
 
 	written msgid.Set // only commit uses these
+	checks  []gather.Check
 	batch   []R
 
 	mu        sync.Mutex
@@ -41,10 +43,11 @@ type committer[T, R any] struct {
 type piece struct {
 	records, bytes int
 	last           msgid.ID
+	end            gather.Check // zero within a frame
 }
 
 func newCommitter[T, R any](ctx context.Context, w *writer[T, R], wake func()) *committer[T, R] {
-	c := &committer[T, R]{of: w, wake: wake, written: w.claimed.Clone(), more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
+	c := &committer[T, R]{of: w, wake: wake, written: w.claimed.Clone(), checks: slices.Clone(w.checks), more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
 	if c.ctx, c.stop = context.WithCancel(ctx); wake != nil {
 		c.running.Go(c.run)
 	}
@@ -58,11 +61,11 @@ func signal(c chan struct{}) {
 	}
 }
 
-func (c *committer[T, R]) add(records []R, ch msgid.Channel, last msgid.Seq, bytes int) {
+func (c *committer[T, R]) add(records []R, p piece) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.records, c.pieces = append(c.records, records...), append(c.pieces, piece{len(records), bytes, msgid.ID{Channel: ch, Seq: last}})
-	c.bytes += bytes
+	c.records, c.pieces = append(c.records, records...), append(c.pieces, p)
+	c.bytes += p.bytes
 	if c.added += uint64(len(records)); len(c.pieces) == 1 || c.full() {
 		signal(c.more)
 	}
@@ -145,7 +148,7 @@ func (c *committer[T, R]) commit() {
 	signal(c.less)
 	position := ""
 	if !w.AtLeastOnce {
-		position = w.position(c.written)
+		position = w.position(c.written, c.checks)
 	}
 	err := w.call(c.ctx, "commit", func(ctx context.Context) error { return w.output.Commit(ctx, c.batch, position) })
 	clear(c.batch)
@@ -169,12 +172,24 @@ func (c *committer[T, R]) take() {
 		p := &c.pieces[k]
 		n, c.bytes = n+p.records, c.bytes-p.bytes
 		if !c.of.AtLeastOnce {
-			c.written.Advance(p.last.Channel, p.last.Seq)
+			c.note(p)
 		}
 	}
 	c.pieces = slices.Delete(c.pieces, 0, k)
 	c.batch, c.records = c.records[:n], append(c.batch[:0], c.records[n:]...)
 	clear(c.batch[n : n+len(c.records)])
+}
+
+// note moves the position behind a piece.
+func (c *committer[T, R]) note(p *piece) {
+	c.written.Advance(p.last.Channel, p.last.Seq)
+	switch i := slices.IndexFunc(c.checks, func(k gather.Check) bool { return k.Last.Channel == p.last.Channel }); {
+	case p.end.Last.Seq == 0:
+	case i < 0:
+		c.checks = append(c.checks, p.end)
+	default:
+		c.checks[i] = p.end
+	}
 }
 
 func (c *committer[T, R]) close() {

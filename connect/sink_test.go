@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -161,5 +162,38 @@ func TestStrategiesOfASink(t *testing.T) {
 				t.Errorf("%v, %+v: %v, %v", s, o, out.all(), err)
 			}
 		}
+	}
+}
+
+// The log goes back, as after a power cut, and the partitions are read in another order.
+func TestOtherValuesUnderTheSameIDs(t *testing.T) {
+	t.Parallel()
+	b, out, dir, earlier := newBoard("a", "b"), new(ledger[tick]), t.TempDir(), t.TempDir()
+	top := copying(b.source(), out.sink(connect.SinkOptions{}))
+	run := func(dir string, records int) {
+		drain := make(chan struct{})
+		j := start(t, top, askback.WithDir(dir), askback.WithDrain(drain, time.Minute))
+		j.until("all is committed", out.has(records))
+		close(drain)
+		<-j.ended
+		must.Do(t, j.err)
+	}
+	b.add("a", 1)
+	run(dir, 1)
+	must.Do(t, os.CopyFS(earlier, os.DirFS(dir)))
+	b.add("a", 2)
+	run(dir, 2)
+
+	b.add("b", 3)
+	b.broken["a"] = bolt.Outage(errors.New("later"))
+	if _, err := askback.Run(t.Context(), top, askback.WithDir(earlier)); err == nil || !strings.Contains(err.Error(), "gets other ones in their place") {
+		t.Fatal(err)
+	}
+	clear(b.broken)
+	b.final = true
+	again := new(ledger[tick])
+	_, err := askback.Run(t.Context(), copying(b.source(), again.sink(connect.SinkOptions{AtLeastOnce: true})), askback.WithDir(earlier))
+	if want := []tick{{"b", 3}, {"a", 2}}; err != nil || !slices.Equal(again.all(), want) {
+		t.Errorf("the remedy writes %v, %v: want %v", again.all(), err, want)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,9 +31,10 @@ type writer[T, R any] struct {
 	hosted bool             // the task calls the methods of gather.Background
 
 	run     uint64
-	counted msgid.Set // by the snapshot that it was restored from
-	claimed msgid.Set // what the outside had at Claim
-	taken   msgid.Set // the same, and what has been handed to the committer since
+	counted msgid.Set      // by the snapshot that it was restored from
+	claimed msgid.Set      // what the outside had at Claim
+	checks  []gather.Check // of that
+	taken   msgid.Set      // the same, and what has been handed to the committer since
 
 	id      msgid.ID  // of the value that comes next
 	skipTo  msgid.Seq // on its channel
@@ -45,14 +48,19 @@ type progress struct {
 	Version     int               `json:"version"`
 	Run         uint64            `json:"run,string"`
 	Incarnation msgid.Incarnation `json:"incarnation"`
-	Written     string            `json:"written"` // a msgid.Set
+	Written     string            `json:"written"`        // a msgid.Set
+	Sums        map[string]uint32 `json:"sums,omitempty"` // each gather.Check, by its message id; in no snapshot
 }
 
-func (w *writer[T, R]) position(written msgid.Set) string {
+func (w *writer[T, R]) position(written msgid.Set, checks []gather.Check) string {
+	sums := make(map[string]uint32, len(checks))
+	for _, c := range checks {
+		sums[c.Last.String()] = c.Sum
+	}
 	var text strings.Builder
 	e := json.NewEncoder(&text)
-	e.SetEscapeHTML(false)                                                                   // a channel has a ">"
-	_ = e.Encode(progress{stored.Transactions, w.run, w.task.Incarnation, written.String()}) // it has only numbers and a string
+	e.SetEscapeHTML(false)                                                                         // a channel has a ">"
+	_ = e.Encode(progress{stored.Transactions, w.run, w.task.Incarnation, written.String(), sums}) // it has only numbers and strings
 	return strings.TrimSpace(text.String())
 }
 
@@ -147,6 +155,11 @@ func (w *writer[T, R]) resume(position string) error {
 			return bolt.Permanent(&gather.SupersededError{By: p.Incarnation})
 		case p.Run == w.run:
 			w.claimed = written
+			for _, text := range slices.Sorted(maps.Keys(p.Sums)) {
+				if id, err := msgid.ParseID(text); err == nil {
+					w.checks = append(w.checks, gather.Check{Last: id, Sum: p.Sums[text]})
+				}
+			}
 		case later > 0, later == 0 && !w.counted.Empty():
 			return bolt.Permanent(fmt.Errorf("another run of topology %q, begun at %s, has taken over the output of %v: stop one of the two, or give it another name",
 				w.task.Topology, stored.RunBegan(p.Run).UTC().Format(time.RFC3339), w.task.Alias))
@@ -176,7 +189,7 @@ func (w *writer[T, R]) call(ctx context.Context, what string, f func(context.Con
 // Identify implements stream.Identifier.
 func (w *writer[T, R]) Identify(id msgid.ID) {
 	if id.Channel != w.id.Channel {
-		w.hand(0)
+		w.hand(gather.Check{}, 0)
 		w.skipTo = 0
 		if ids := w.claimed.Of(id.Channel); !ids.Empty() {
 			w.skipTo = ids.Last()
@@ -201,7 +214,7 @@ func (w *writer[T, R]) Write(ctx context.Context, v T) error {
 		return err
 	}
 	if w.records, w.last = append(w.records, record), w.id.Seq; len(w.records) >= w.MaxRecords {
-		w.hand(0)
+		w.hand(gather.Check{}, 0)
 		return notTheValue(w.commit.wait(false))
 	}
 	return nil
@@ -215,22 +228,25 @@ func notTheValue(err error) error {
 	return bolt.Outage(err)
 }
 
-// hand hands the records to the committer. They came in so many bytes of input.
-func (w *writer[T, R]) hand(bytes int) {
+// hand hands the records to the committer. They came in a frame of so many bytes, if that has ended.
+func (w *writer[T, R]) hand(end gather.Check, bytes int) {
 	if len(w.records) == 0 {
 		return
 	}
 	if !w.AtLeastOnce {
 		w.taken.Advance(w.id.Channel, w.last)
 	}
-	w.commit.add(w.records, w.id.Channel, w.last, bytes)
+	w.commit.add(w.records, piece{len(w.records), bytes, msgid.ID{Channel: w.id.Channel, Seq: w.last}, end})
 	clear(w.records)
 	w.records = w.records[:0]
 }
 
+// Checks implements gather.Background.
+func (w *writer[T, R]) Checks() []gather.Check { return w.checks }
+
 // Pass implements gather.Background.
-func (w *writer[T, R]) Pass(bytes int) error {
-	w.hand(bytes)
+func (w *writer[T, R]) Pass(end gather.Check, bytes int) error {
+	w.hand(end, bytes)
 	return w.commit.wait(w.commit.wake == nil)
 }
 
@@ -240,13 +256,13 @@ func (w *writer[T, R]) Snapshot() ([]byte, error) {
 	if err := w.claim(context.Background(), nil); err != nil {
 		return nil, err
 	}
-	w.hand(0)
+	w.hand(gather.Check{}, 0)
 	if w.covers = w.commit.hurry(); !w.hosted || w.commit.wake == nil {
 		if err := w.commit.wait(true); err != nil {
 			return nil, err
 		}
 	}
-	return []byte(w.position(w.taken)), nil
+	return []byte(w.position(w.taken, nil)), nil
 }
 
 // Covered implements gather.Background.
@@ -257,7 +273,7 @@ func (w *writer[T, R]) Finish(ctx context.Context, _ bolt.Emitter) error {
 	if err := w.claim(ctx, nil); err != nil {
 		return err
 	}
-	w.hand(0)
+	w.hand(gather.Check{}, 0)
 	w.commit.hurry()
 	return w.commit.wait(true)
 }

@@ -2,9 +2,15 @@ package task
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 )
 
 // beginBackground starts a sink that writes on a goroutine of its own; see gather.Background.
@@ -18,14 +24,54 @@ func (c *Core) beginBackground() error {
 	if late := new(gather.SupersededError); errors.As(err, &late) {
 		return &checkpoint.FencedError{Alias: c.cfg.Task.Alias, Mine: c.incarnation, By: late.By}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	for _, check := range c.background.Checks() {
+		in := slices.IndexFunc(c.cfg.Task.In, func(ch *topology.Channel) bool { return ch.ID == check.Last.Channel })
+		if in >= 0 && c.machine.Status().Inputs[in].Seq < check.Last.Seq {
+			c.unchecked = append(c.unchecked, unchecked{recovery.Input(in), check})
+		}
+	}
+	return nil
 }
 
-// passFrame hands the tuples of the consumed frame to that goroutine.
+// An unchecked is a place in an input up to which the sink skips tuples, and which has not come again.
+//
+// These are the tuples that it has written, unless the logs before it have gone back, as after a
+// power cut. No snapshot is stored until that is known, so none of them is lost.
+type unchecked struct {
+	input recovery.Input
+	gather.Check
+}
+
+// oweUnchecked makes these tuples a debt of the sources, which else might wait for a snapshot (C7).
+func (c *Core) oweUnchecked() {
+	for _, u := range c.unchecked {
+		c.handle(recovery.Event{Kind: recovery.Written, Input: u.input, Value: uint64(u.Last.Seq)})
+	}
+}
+
+// passFrame hands the tuples of the consumed frame to the sink's goroutine.
 func (c *Core) passFrame() {
-	if err := c.background.Pass(c.work.Frame.Len()); err != nil {
+	f, ch := &c.work.Frame, c.cfg.Task.In[c.work.Input].ID
+	if i := slices.IndexFunc(c.unchecked, func(u unchecked) bool { return u.input == c.work.Input }); i >= 0 && c.unchecked[i].Last.Seq <= f.Last() {
+		u := c.unchecked[i]
+		if upTo, err := f.Cut(f.First, u.Last.Seq); err != nil || upTo.After != u.Sum {
+			c.failUnchecked(u)
+			return
+		}
+		c.unchecked = slices.Delete(c.unchecked, i, i+1)
+	}
+	if err := c.background.Pass(gather.Check{Last: msgid.ID{Channel: ch, Seq: f.Last()}, Sum: f.After}, f.Len()); err != nil {
 		c.failCall("write", err)
 	}
+}
+
+func (c *Core) failUnchecked(u unchecked) {
+	c.fail(bolt.Permanent(fmt.Errorf("operator %q has committed the values up to %v, and now gets other ones in their place, which it would leave out. "+
+		"The log has gone back, as after a power cut, or the program was changed without a drain. Nothing is lost: "+
+		"run the earlier program with --drain, or go on once with the sink declared AtLeastOnce, which may write values twice", c.cfg.Task.Operator.Name, u.Last)))
 }
 
 // covered reports whether the sink has written all that the last snapshot counts on.
@@ -37,5 +83,5 @@ func (c *Core) covered() bool {
 	if err != nil {
 		c.failCall("write", err)
 	}
-	return covered && err == nil
+	return covered && err == nil && len(c.unchecked) == 0
 }

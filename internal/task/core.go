@@ -65,6 +65,7 @@ type Core struct {
 	batch      tuple.Batch  // of the call of ExecuteFrame that runs or has failed
 	group      group
 	background gather.Background // nil unless the operator is such a sink
+	unchecked  []unchecked
 	source     source
 	lookahead  *lookahead // nil unless the operator makes outside calls
 	retry      struct {
@@ -197,7 +198,10 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 }
 
 // Start begins the task's work: it has joined the transport.
-func (c *Core) Start() { c.handle(recovery.Event{Kind: recovery.Started}) }
+func (c *Core) Start() {
+	c.handle(recovery.Event{Kind: recovery.Started})
+	c.oweUnchecked()
+}
 
 // Receive takes a message that came for the task. A damaged, foreign or forged one is counted and dropped.
 func (c *Core) Receive(m channel.Message) {

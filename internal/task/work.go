@@ -341,6 +341,10 @@ func (c *Core) untilTick() recovery.Tick {
 }
 
 func (c *Core) finish() {
+	if len(c.unchecked) > 0 { // its input has ended before
+		c.failUnchecked(c.unchecked[0])
+		return
+	}
 	c.outputs.birth = 0
 	if b, ok := c.bolt.(bolt.Finisher); ok {
 		err := b.Finish(c.ctx, c.outputs.main)

@@ -14,10 +14,19 @@ type Background interface {
 	// Begin is called once, when the sink is restored. Wake has the task call Covered again; it may
 	// be called from any goroutine. If it is nil, the sink starts no goroutine.
 	Begin(ctx context.Context, wake func()) error
+	// Checks returns, after Begin, the last Check of each channel whose tuples the outside has.
+	Checks() []Check
 	// Pass follows the last tuple of a frame of that many bytes. It waits while much is unwritten.
-	Pass(bytes int) error
+	Pass(end Check, bytes int) error
 	// Covered reports whether all tuples before the last Snapshot are written.
 	Covered() (bool, error)
+}
+
+// A Check is the end of a frame, and the channel's running checksum there. It shows whether the
+// tuples that a restored sink skips are those that it has written.
+type Check struct {
+	Last msgid.ID
+	Sum  uint32
 }
 
 // A Hosting operator may have a Background sink among its steps.
