@@ -40,6 +40,7 @@ var house = []string{
 	"internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look",
 	"internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest",
 	"internal/testkit/disktest", "internal/testkit/nightly", "internal/transport/natscheck",
+	"internal/testkit/kafkatest/broker", "internal/testkit/kafkatest",
 
 	// Spouts and bolts.
 	"internal/connector", "bolt", "internal/tools/words", "spout",

@@ -1,0 +1,203 @@
+// Package broker runs a real Kafka: one process on loopback that is broker and controller. Maven
+// fetches it. The package is for tests (package kafkatest) and for benchmarks.
+//
+//	b, err := broker.Start(ctx, dir, broker.Options{})
+//	…
+//	defer b.Kill()
+//
+// The broker ends when this process does, unless it is frozen.
+package broker
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// Version is that of pom.xml.
+const Version = "4.4.0"
+
+// Options are the settings of a broker. The zero value gives Kafka's defaults, but for what a
+// single node needs, and a normal JVM with 1 GiB.
+type Options struct {
+	// Cheap makes a broker that starts fast and takes little, and is slow under load.
+	Cheap bool
+	// Settings are added to the broker's, and replace those of the same name.
+	Settings map[string]string
+	// Listeners are further listeners: for each name its security protocol, such as SASL_SSL.
+	Listeners map[string]string
+	// Format are further arguments of "kafka-storage format", such as --add-scram.
+	Format []string
+}
+
+// A Process is a broker. Its methods are for one goroutine at a time.
+type Process struct {
+	dir    string
+	args   []string
+	addrs  map[string]string // by listener
+	cmd    *exec.Cmd         // nil while it is dead
+	exited chan struct{}
+}
+
+// Start runs a broker in an empty directory, and returns when it serves. The context bounds the start only.
+func Start(ctx context.Context, dir string, o Options) (*Process, error) {
+	path, err := Install(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := &Process{dir: dir, addrs: map[string]string{}, args: []string{"-Xmx1g"}}
+	if o.Cheap {
+		p.args = append([]string{"-Xms128m", "-Xmx512m", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"}, cheap...)
+	}
+	// Native libraries are unpacked into the temporary directory, where a kill would leave them.
+	p.args = append(p.args, "-Djava.io.tmpdir=.", "-cp", path, "-Dorg.slf4j.simpleLogger.showDateTime=true", "Tool", "serve", "server.properties")
+	p.args = append(p.args, o.Format...)
+	settings, err := p.settings(o)
+	if err != nil {
+		return nil, err
+	}
+	var text []byte
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		text = fmt.Appendf(text, "%s=%s\n", name, settings[name])
+	}
+	if err := os.WriteFile(filepath.Join(dir, "server.properties"), text, 0o600); err != nil {
+		return nil, err
+	}
+	if err := p.Restart(ctx); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+func (p *Process) settings(o Options) (map[string]string, error) {
+	protocols := map[string]string{"PLAINTEXT": "PLAINTEXT", "CONTROLLER": "PLAINTEXT"}
+	maps.Copy(protocols, o.Listeners)
+	var listeners, protocolMap string
+	for name, protocol := range protocols {
+		l, err := listen()
+		if err != nil {
+			return nil, err
+		}
+		defer l.Close()
+		p.addrs[name] = l.Addr().String()
+		listeners, protocolMap = listeners+","+name+"://"+p.addrs[name], protocolMap+","+name+":"+protocol
+	}
+	s := map[string]string{
+		"process.roles":                            "broker,controller",
+		"node.id":                                  "1",
+		"listeners":                                listeners[1:],
+		"listener.security.protocol.map":           protocolMap[1:],
+		"inter.broker.listener.name":               "PLAINTEXT",
+		"controller.listener.names":                "CONTROLLER",
+		"controller.quorum.voters":                 "1@" + p.addrs["CONTROLLER"],
+		"log.dirs":                                 "data",
+		"offsets.topic.replication.factor":         "1",
+		"offsets.topic.num.partitions":             "1",
+		"transaction.state.log.replication.factor": "1",
+		"transaction.state.log.min.isr":            "1",
+		"transaction.state.log.num.partitions":     "1",
+	}
+	if o.Cheap {
+		maps.Copy(s, map[string]string{
+			"broker.session.timeout.ms":                                   "3000", // a restart waits for it
+			"broker.heartbeat.interval.ms":                                "250",
+			"group.initial.rebalance.delay.ms":                            "0",
+			"log.cleaner.dedupe.buffer.size":                              "4194304",
+			"log.cleaner.backoff.ms":                                      "500",
+			"log.initial.task.delay.ms":                                   "1000",
+			"log.retention.check.interval.ms":                             "1000",
+			"num.network.threads":                                         "1",
+			"transaction.abort.timed.out.transaction.cleanup.interval.ms": "500",
+		})
+	}
+	maps.Copy(s, o.Settings)
+	return s, nil
+}
+
+// listen takes a port below those of outgoing connections, one of which might take it while the
+// broker is dead.
+func listen() (l net.Listener, err error) {
+	for range 100 {
+		if l, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", 12000+rand.IntN(20000))); err == nil {
+			break
+		}
+	}
+	return l, err
+}
+
+// Addr returns host:port of the plain listener.
+func (p *Process) Addr() string { return p.addrs["PLAINTEXT"] }
+
+// Listener returns host:port of one of Options.Listeners.
+func (p *Process) Listener(name string) string { return p.addrs[name] }
+
+// Pid returns the id of the process; 0 after Kill. The file "pid" in its directory has it too.
+func (p *Process) Pid() int {
+	if p.cmd == nil {
+		return 0
+	}
+	return p.cmd.Process.Pid
+}
+
+// Log returns the end of what the broker has logged since it was last started.
+func (p *Process) Log() []byte {
+	said, _ := os.ReadFile(filepath.Join(p.dir, "log"))
+	return tail(said)
+}
+
+// Kill ends the broker as kill -9 does. Killing a dead one is allowed.
+func (p *Process) Kill() {
+	if p.cmd != nil {
+		_ = os.Remove(filepath.Join(p.dir, "pid"))
+		_ = p.cmd.Process.Kill() // it fails only if the process has ended
+		<-p.exited
+		p.cmd = nil
+	}
+}
+
+// Restart kills the broker if it runs, starts it with its data and ports, and returns when it serves.
+func (p *Process) Restart(ctx context.Context) error {
+	p.Kill()
+	log, err := os.Create(filepath.Join(p.dir, "log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	cmd, exited := exec.Command("java", p.args...), make(chan struct{})
+	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, log, log
+	if _, err = cmd.StdinPipe(); err == nil { // it is closed when this process ends
+		err = cmd.Start()
+	}
+	if err != nil {
+		return fmt.Errorf("start Kafka: %w", err)
+	}
+	p.cmd, p.exited = cmd, exited
+	go func() {
+		_ = cmd.Wait() // it was killed, or has logged the reason
+		close(exited)
+	}()
+	err = os.WriteFile(filepath.Join(p.dir, "pid"), []byte(strconv.Itoa(p.Pid())), 0o600)
+	for err == nil {
+		select {
+		case <-exited:
+			err = fmt.Errorf("it has ended: %v", cmd.ProcessState)
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-time.After(100 * time.Millisecond):
+			if said, _ := os.ReadFile(log.Name()); bytes.Contains(said, []byte("Kafka Server started")) {
+				return nil
+			}
+		}
+	}
+	p.Kill()
+	return fmt.Errorf("start Kafka: %w\n%s", err, p.Log())
+}
