@@ -152,7 +152,7 @@ func (c *trial) appended() (n int) {
 func (c *trial) complete(set settings) settings {
 	set.Tasks, set.Address = max(set.Tasks, 1), cmp.Or(set.Address, c.Address)
 	set.Name, set.Dir, set.Seed, set.Seen = c.name, c.dir, c.seed, c.got.which()
-	if c.sink {
+	if c.sink && !c.failing { // after Damage there may be nothing to read from
 		for _, text := range c.Read() {
 			if n, known := c.records.number[text]; known {
 				set.Seen[n] = true
