@@ -20,5 +20,5 @@ const (
 
 var bugs = []recovery.Bug{
 	earlyRelease, earlyTrim, earlyAck, noFence, noMark, noDeterminants, noRefusal, noCredit,
-	duplicateAccepted, checksumIgnored, orderForgotten,
+	duplicateAccepted, checksumIgnored, orderForgotten, noReads,
 }

@@ -24,6 +24,8 @@ func describeDeterminants(record []byte) string {
 		switch e.kind {
 		case turn:
 			what = fmt.Sprintf("input %d × %d", e.input, e.value)
+		case readKind:
+			what = "read " + e.reason
 		case givenUpKind:
 			what = fmt.Sprintf("#%d of input %d is given up: %s", e.value, e.input, e.reason)
 		}

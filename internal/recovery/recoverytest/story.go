@@ -300,6 +300,8 @@ func (s *script) operator(words []string) (op Operator) {
 			op.Time = true
 		case "rand":
 			op.Rand = true
+		case "reads":
+			op.Reads = true
 		case "secret":
 			op.Secret = true
 		default:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/askback/askback/channel"
@@ -19,6 +20,7 @@ type Operator struct {
 	Time      bool // it asks for the time at each tuple, and emits that too
 	Rand      bool // it asks for chance at each tuple, and emits that too
 	Secret    bool // it takes chance from elsewhere, unrecorded
+	Reads     bool // a spout whose output depends on when its input arrives; see read
 	Poison    string
 	Pessimism recovery.Pessimism
 	Backlog   int // if not 0, it makes an outside call for each tuple (World.Answer), and so many items fill a window of its inputs
@@ -83,6 +85,7 @@ type instance struct {
 	frozen      *snapshot // of a strategy with a coordinator: it waits for Upload
 	uploading   *snapshot
 	answered    msgid.Seq // see World.Answer
+	waits       bool      // a spout on trial has no recorded read left
 	done        bool
 	err         error
 }
@@ -384,7 +387,10 @@ func (x *instance) workOnce() bool {
 	case recovery.Deliver:
 		x.consume(&a)
 	case recovery.Poll:
-		x.poll()
+		if x.poll(); x.waits {
+			x.waits = false
+			return false
+		}
 	case recovery.RunTimer:
 		x.t.w.trace(x.t, "fires its timer of %d", a.Value)
 		x.emit(fmt.Sprintf("tick@%d", a.Value))
@@ -410,13 +416,40 @@ func (x *instance) poll() {
 		x.end()
 		return
 	}
-	texts := x.t.feed[x.state.polls]
-	x.state.polls++
-	for _, text := range texts {
-		x.emit(text)
+	if x.t.op.Reads {
+		x.read()
+	} else {
+		for _, text := range x.t.feed[x.state.polls] {
+			x.emit(text)
+		}
+		x.state.polls++
 	}
 	x.sealAll()
 	x.step(recovery.Event{Kind: recovery.Consumed})
+}
+
+// read emits all input that has come, the newest frame first, so the output depends on when it is
+// polled. It records up to which frame it has read, or repeats that.
+func (x *instance) read() {
+	var do recovery.Actions
+	x.machine.Step(recovery.Event{Kind: recovery.ReadAsked}, &do)
+	to := len(x.t.feed)
+	done := recovery.Event{Kind: recovery.ReadMade, Reason: strconv.Itoa(to)}
+	if len(do.List) > 0 {
+		if x.waits = do.List[0].Read == ""; x.waits {
+			return
+		}
+		to, _ = strconv.Atoi(do.List[0].Read) // as it was written above
+		done = recovery.Event{Kind: recovery.ReadRepeated}
+		x.t.w.trace(x.t, "repeats its read %d", to)
+	}
+	for _, texts := range slices.Backward(x.t.feed[x.state.polls:to]) {
+		for _, text := range texts {
+			x.emit(text)
+		}
+	}
+	x.state.polls = to
+	x.step(done)
 }
 
 func (x *instance) end() {
