@@ -3,6 +3,7 @@ package connect
 import (
 	"bytes"
 	"fmt"
+	"slices"
 )
 
 // A Batch takes the records of one Read. Each comes with the position behind it.
@@ -55,6 +56,22 @@ func (b *Batch[T, P]) Reject(where string, raw []byte, cause error, next P) {
 
 // Skip moves on over input that is no record, such as a header or a transaction's marker.
 func (b *Batch[T, P]) Skip(next P) { b.last, b.moved = next, true }
+
+// join appends the batch that was read next, and drops the records that the task has emitted.
+func (b *Batch[T, P]) join(next *Batch[T, P]) {
+	for _, x := range next.rejects {
+		x.index += len(b.values)
+		b.rejects = append(b.rejects, x)
+	}
+	for i := range b.rejects {
+		b.rejects[i].index -= b.taken
+	}
+	b.values = append(slices.Delete(b.values, 0, b.taken), next.values...)
+	b.next = append(slices.Delete(b.next, 0, b.taken), next.next...)
+	if b.taken, b.err = 0, next.err; next.moved {
+		b.last = next.last
+	}
+}
 
 // A task's batches hold about so much, two times over: one is emitted while the next is read.
 const (

@@ -130,7 +130,7 @@ func (r *reader[T, P]) review(now time.Duration) {
 		switch {
 		case p.fetcher == nil:
 		case !p.quiet():
-			if reason := r.absent(p, false); reason != nil {
+			if reason := r.absent(p); reason != nil {
 				if absent++; away == nil {
 					away = reason
 				}
@@ -158,16 +158,13 @@ func (r *reader[T, P]) review(now time.Duration) {
 	r.reviewAt = due
 }
 
-// absent returns why a partition has no batch for too long; nil if it has, or has caught up. One
-// that is owed must have more records, whatever its reader says.
-func (r *reader[T, P]) absent(p *partition[T, P], owed bool) error {
+// absent returns why a partition has no batch for too long; nil if it has, or has caught up.
+func (r *reader[T, P]) absent(p *partition[T, P]) error {
 	silent := r.task.Now() - p.heardAt
 	switch {
 	case p.away != nil:
 		return fmt.Errorf("partition %s: %w", p.name, p.away)
-	case len(p.batches) > 0:
-	case p.caughtUp && owed:
-		return fmt.Errorf("partition %s ends at offset %d, and had more records before the task was restored", p.name, p.at.At())
+	case len(p.batches) > 0 && r.lister != nil: // a recorded turn may wait for the rest
 	case !p.caughtUp && silent >= silence:
 		return fmt.Errorf("partition %s has not answered for %d s", p.name, int(silent.Seconds()))
 	}

@@ -43,8 +43,7 @@ type reader[T any, P Position] struct {
 	opened  atomic.Int32       // partitions that are begun and have not ended
 	busy    int                // partitions that could be read, and are not quiet
 
-	repeated int // records that have been emitted of the recorded turn
-	read     []byte
+	read []byte
 
 	lister   *lister[T, P] // nil while reads are repeated
 	unlisted error         // the outage of the last listing
@@ -189,6 +188,7 @@ func (r *reader[T, P]) tidy(p *partition[T, P]) {
 	for len(p.batches) > 0 {
 		b := p.batches[0]
 		if b.taken < len(b.values) {
+			p.caughtUp = false
 			r.setAway(p, nil)
 			break
 		}

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/position"
@@ -125,40 +127,74 @@ func (r *reader[T, P]) repeat(read string, out func(T)) error {
 // never is the yield of a recorded turn, which is short, and for which other tasks wait.
 var never atomic.Bool
 
-// repeatTurn emits the next records of a recorded turn, or waits for them.
+// repeatTurn emits the records of a recorded turn, or waits for them. It emits none before it has
+// all: a target would find the shifted records of a changed partition first, and blame the program.
 func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, out func(T)) error {
 	if p.fetcher == nil {
 		r.opened.Add(1)
 		r.begin(p)
 	}
-	differs := func(how string) error {
+	differs := func(how string, args ...any) error {
 		return bolt.Permanent(fmt.Errorf("partition %s has changed: before the task was restored it had %d records that ended at offset %d, and now %s. "+
-			"Later tasks may have processed them: bring these records back, or begin with another log", p.name, records, end, how))
+			"Later tasks may have processed them: bring these records back, or begin with another log", p.name, records, end, fmt.Sprintf(how, args...)))
 	}
 	if len(p.batches) == 0 {
-		r.task.Away(r.absent(p, true))
-		r.task.Rest(reviewEvery, false)
-		return spout.ErrIdle
+		return r.await(p, p.at.At())
 	}
-	switch b := p.batches[0]; {
-	case b.taken < len(b.values):
+	b := r.gather(p, records)
+	n, at := min(records, len(b.values)-b.taken), p.at.At()
+	if n > 0 {
+		at = b.next[b.taken+n-1].At()
+	}
+	switch {
+	case at > end || n == records && at != end:
+		return differs("%d end at %d", n, at)
+	case n == records:
 	case b.err == io.EOF:
-		return differs(fmt.Sprintf("it ends at %d", p.at.At()))
-	default:
+		return differs("it ends at %d", at)
+	case b.err != nil && !isOutage(b.err):
 		return failure("partition "+p.name, b.err)
+	default:
+		p.away = b.err
+		return r.await(p, at)
 	}
 	r.task.Away(nil)
-	n, err := r.emit(p, records-r.repeated, &never, out)
-	if err != nil {
-		return err
+	for records > 0 {
+		n, err := r.emit(p, records, &never, out)
+		if err != nil {
+			return err
+		}
+		records -= n
 	}
-	r.repeated += n
-	if at := p.at.At(); at > end || r.repeated == records && at != end {
-		return differs(fmt.Sprintf("%d end at %d", r.repeated, at))
-	}
-	if r.tidy(p); r.repeated == records {
-		r.repeated = 0
-		r.task.Repeated()
-	}
+	r.tidy(p)
+	r.task.Repeated()
 	return nil
+}
+
+// gather joins the batches of a partition until the first one has so many records, and returns that.
+func (r *reader[T, P]) gather(p *partition[T, P], records int) *Batch[T, P] {
+	b := p.batches[0]
+	for len(p.batches) > 1 && len(b.values)-b.taken < records {
+		next := p.batches[1]
+		b.join(next)
+		p.caughtUp, p.heardAt = !next.moved && next.err == nil, r.task.Now()
+		p.batches = slices.Delete(p.batches, 1, 2)
+		p.fetcher.recycle(next)
+	}
+	return b
+}
+
+// await waits for the records of a recorded turn that follow an offset.
+func (r *reader[T, P]) await(p *partition[T, P], at int64) error {
+	reason := r.absent(p)
+	if p.away == nil && p.caughtUp {
+		reason = fmt.Errorf("partition %s ends at offset %d, and had more records before the task was restored", p.name, at)
+	}
+	r.task.Away(reason)
+	if r.wake == nil {
+		r.task.Rest(time.Millisecond, false)
+	} else {
+		r.task.Rest(reviewEvery, false)
+	}
+	return spout.ErrIdle
 }
