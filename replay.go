@@ -39,7 +39,7 @@ type Replayed struct {
 //
 // Tuples are not in the log, so the tasks that this one descends from run again as well, and spouts read their input again. What these operators do
 // outside, such as a request to a service, they do again. A task without output, such as a file sink, would write again all it has written, and is refused. So is a topology that did not run under
-// strategy.Backtrack.
+// strategy.Backtrack. Sources release no input, and a sink of package connect whose dead letters are needed writes nothing.
 func Replay(ctx context.Context, t topology.Topology, name string, options ...Option) (Replayed, error) {
 	c := configured(options)
 	if err := c.check(); err != nil {

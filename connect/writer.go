@@ -118,6 +118,16 @@ func (w *writer[T, R]) Restore(data []byte) error {
 	return err
 }
 
+// Mute implements gather.Background.
+func (w *writer[T, R]) Mute() { w.output, w.AtLeastOnce = muted[T, R]{w.output}, true }
+
+// A muted output only encodes. A claim would fence the task that a debugger's replay repeats.
+type muted[T, R any] struct{ Output[T, R] }
+
+func (muted[T, R]) Claim(context.Context) (string, error)     { return "", nil }
+func (muted[T, R]) Commit(context.Context, []R, string) error { return nil }
+func (m muted[T, R]) Close() error                            { return closed(m.Output) }
+
 // Begin implements gather.Background.
 func (w *writer[T, R]) Begin(ctx context.Context, wake func()) error {
 	w.hosted = true

@@ -8,4 +8,6 @@
 // on do not run; drain answers for them.
 //
 // The log is copied to memory, and is not changed. A spout reads its input again, which must still be there.
+// It is told of no snapshot, so it releases nothing. A source with partitions repeats its recorded reads. A sink of package connect,
+// which runs if its dead letters are needed, only encodes: it neither claims its output nor commits.
 package replay

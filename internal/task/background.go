@@ -19,7 +19,9 @@ func (c *Core) beginBackground() error {
 	if !ok || op.Background() == nil {
 		return nil
 	}
-	c.background = op.Background()
+	if c.background = op.Background(); c.cfg.ReadOnly {
+		c.background.Mute()
+	}
 	err := c.background.Begin(c.ctx, c.cfg.Wake)
 	if late := new(gather.SupersededError); errors.As(err, &late) {
 		return &checkpoint.FencedError{Alias: c.cfg.Task.Alias, Mine: c.incarnation, By: late.By}

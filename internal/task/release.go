@@ -20,7 +20,7 @@ const maxPositions = 256
 
 // releasable returns the part of a spout's position that its Releaser is to get; nil if there is none.
 func (c *Core) releasable(at []byte) []byte {
-	if c.spout == nil {
+	if c.spout == nil || c.cfg.ReadOnly {
 		return nil
 	}
 	source, own := position.Innermost(c.spout, at)

@@ -11,6 +11,8 @@ import (
 // task does not wait for it in Snapshot either: it stores the snapshot when the sink has caught up.
 // The methods are called on the goroutine of the task, and an error ends the incarnation.
 type Background interface {
+	// Mute precedes Begin in a replay for a debugger: the sink then leaves the outside alone.
+	Mute()
 	// Begin is called once, when the sink is restored. Wake has the task call Covered again; it may
 	// be called from any goroutine. If it is nil, the sink starts no goroutine.
 	Begin(ctx context.Context, wake func()) error
