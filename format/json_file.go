@@ -38,6 +38,8 @@ func (f *jsonFile) Header(text []byte, atEnd bool) (int, error) {
 	case f.objects && text[first] == '[' && (text[second] == '{' || text[second] == ']'):
 		f.layout, f.indent = jsonArray, jsonIndent(text, second)
 		return 0, nil
+	case f.objects && text[first] == '[':
+		return 0, nil
 	}
 	f.indent = jsonIndent(text, first)
 	text = text[first:]
@@ -66,6 +68,8 @@ func (f *jsonFile) Split(text []byte, atEnd bool) (int, []byte, error) {
 		return start, nil, nil
 	}
 	switch c := text[0]; {
+	case c == jsonMark[0] && bytes.HasPrefix(text, []byte(jsonMark)): // of a file that was appended
+		return len(jsonMark), nil, nil
 	case f.layout == jsonArray && (c == '[' || c == ','):
 		return f.element(text, atEnd)
 	case f.layout == jsonArray && c == ']', f.layout == jsonValues && c == ',':

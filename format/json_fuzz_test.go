@@ -110,18 +110,20 @@ var jsonSeeds = []string{
 // JSON reads and writes what encoding/json does, and refuses what that refuses.
 func FuzzJSON(f *testing.F) {
 	for _, seed := range jsonSeeds {
-		f.Add([]byte(seed))
+		f.Add([]byte(seed), byte(0))
 	}
 	for _, value := range jsonSeedValues {
-		f.Add([]byte(value))
+		for field := range byte(len(jsonSeedKeys) + 1) {
+			f.Add([]byte(value), field)
+		}
 	}
 	checks := jsonComparisons(f)
-	f.Fuzz(func(t *testing.T, record []byte) {
+	f.Fuzz(func(t *testing.T, record []byte, field byte) {
+		if i := int(field) % (len(jsonSeedKeys) + 1); i > 0 { // so that the fuzzer need not find the names
+			record = []byte(`{"` + jsonSeedKeys[i-1] + `":` + string(record) + `}`)
+		}
 		for _, check := range checks {
 			check(t, record)
-			for _, key := range jsonSeedKeys { // so that the fuzzer need not find the fields
-				check(t, []byte(`{"`+key+`":`+string(record)+`}`))
-			}
 		}
 	})
 }

@@ -1,0 +1,66 @@
+// Package framing puts binary records into files: each behind its length as an unsigned varint, as
+// Protobuf's protodelim and writeDelimitedTo do.
+package framing
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+)
+
+// MaxRecord bounds a record, and with it what a decoder allocates for one.
+const MaxRecord = 16 << 20
+
+// CheckSize refuses a record that is too large.
+func CheckSize(n int) error {
+	if n > MaxRecord {
+		return fmt.Errorf("the record has %d bytes, and the limit is %d", n, MaxRecord)
+	}
+	return nil
+}
+
+// Delimited makes what embeds it a format.Binary, a format.FileDecoder and a format.FileEncoder.
+type Delimited struct{}
+
+// Binary implements format.Binary.
+func (Delimited) Binary() {}
+
+const container = "Obj\x01"
+
+// Header implements format.FileDecoder.
+func (Delimited) Header(text []byte, atEnd bool) (int, error) {
+	switch {
+	case bytes.HasPrefix(text, []byte(container)):
+		return 0, errors.New("it is an Avro object container file, which this format does not read: " +
+			"convert it to JSON lines, as with avro-tools tojson, and read those with format.JSON")
+	case !atEnd && bytes.HasPrefix([]byte(container), text):
+		return -1, nil
+	}
+	return 0, nil
+}
+
+// Split implements format.FileDecoder. Behind a wrong length no record can be found, so that is the
+// fault of the file.
+func (Delimited) Split(text []byte, atEnd bool) (int, []byte, error) {
+	size, n := binary.Uvarint(text)
+	switch {
+	case n < 0 || size > MaxRecord:
+		return 0, nil, fmt.Errorf("the length of a record is beyond the limit of %d bytes: "+
+			"the file is damaged, or its records do not each follow their length as a varint", MaxRecord)
+	case n > 0 && n+int(size) <= len(text):
+		return n + int(size), text[n : n+int(size)], nil
+	case atEnd && len(text) > 0:
+		return 0, nil, errors.New("the file ends within a record: " +
+			"it is cut off, or its records do not each follow their length as a varint")
+	}
+	return 0, nil, nil
+}
+
+// AppendHeader implements format.FileEncoder.
+func (Delimited) AppendHeader(dst []byte) []byte { return dst }
+
+// AppendRecord implements format.FileEncoder.
+func (Delimited) AppendRecord(dst, record []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(record))), record...)
+}

@@ -1,0 +1,27 @@
+package format
+
+// A Registry names a schema registry with Confluent's API, for packages avro and protobuf.
+//
+// The functions for secrets are called for each request, from any goroutine, so a rotated secret needs
+// no restart. See askback.Secret.
+type Registry struct {
+	// URL is the registry's address, such as https://registry.example.com:8081. Beyond loopback it must
+	// be https, unless Plaintext is set.
+	URL string
+	// Plaintext declares that schemas and passwords may cross the network unencrypted.
+	Plaintext bool
+	// CA returns the certificates, as PEM, that sign the registry's. The default is the system's.
+	CA func() ([]byte, error)
+	// Certificate and Key return the client's certificate chain and its private key, as PEM.
+	Certificate, Key func() ([]byte, error)
+
+	// User and Password log in with HTTP's basic authentication, and Token with a bearer token instead.
+	User            string
+	Password, Token func() ([]byte, error)
+
+	// Subject is where a sink finds its schema. Confluent's clients use "TOPIC-value" and "TOPIC-key" by
+	// default. A source needs none.
+	Subject string
+	// Register lets a sink add its Avro schema to the subject. By default it must be there already.
+	Register bool
+}
