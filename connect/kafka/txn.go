@@ -1,0 +1,315 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/askback/askback/bolt"
+)
+
+// A txnWriter commits records, and with them one record in the topic of positions. It is not used
+// after an error: the task's next incarnation claims the id again, which ends any transaction that
+// is open, and reads which one was the last to be committed.
+type txnWriter struct {
+	sinkSettings
+	id    string // the transactional id, and the key of the position
+	keyed bool
+
+	client  *kgo.Client     // nil before Claim
+	checked map[string]bool // topics of records
+	batch   []kgo.Record
+	now     epoch // of the transaction that is under way
+	open    bool  // the brokers may have that transaction
+	blind   bool  // the brokers do not tell when a transaction is complete
+
+	// The client calls produced for one record at a time.
+	pending sync.WaitGroup
+	failure error
+	failed  string // its topic
+}
+
+// An epoch is a producer id and its epoch. With transaction.version 2, each transaction has its own.
+type epoch struct {
+	producer int64
+	number   int16
+}
+
+// Claim implements connect.Output.
+func (w *txnWriter) Claim(ctx context.Context) (position string, err error) {
+	if w.client, err = w.config.client(w.options()...); err != nil {
+		return "", bolt.Permanent(fmt.Errorf("kafka: %w", err))
+	}
+	w.checked = map[string]bool{}
+	replicas := 1
+	if w.topic != "" {
+		if replicas, err = w.checkTopic(ctx, w.topic); err != nil {
+			return "", err
+		}
+	}
+	if w.atLeastOnce {
+		return "", nil
+	}
+	if err := w.preparePositions(ctx, replicas); err != nil {
+		return "", err
+	}
+	// The coordinator answers when the last transaction of this id has its markers in all partitions.
+	err = retryBriefly(ctx, func() error {
+		w.now.producer, w.now.number, err = w.client.ProducerID(ctx)
+		return err
+	})
+	if err == nil && w.now.producer < 0 {
+		err = kerr.UnsupportedVersion
+	}
+	if err != nil {
+		return "", w.explainWrite("claim the transactional id "+w.id, err)
+	}
+	if err := w.refuseHanging(ctx); err != nil {
+		return "", err
+	}
+	return w.readPosition(ctx)
+}
+
+func (w *txnWriter) options() []kgo.Opt {
+	options := []kgo.Opt{
+		kgo.ManualFlushing(), // one request to each broker takes all that is committed together
+		kgo.MaxBufferedRecords(math.MaxInt32),
+		kgo.RecordPartitioner(sinkPartitioner{w.positions}),
+		kgo.ProducerBatchCompression(compressions[w.compression]),
+		kgo.ProducerBatchMaxBytesFn(func(topic string) int32 {
+			if topic == w.positions {
+				return 1 << 20
+			}
+			return int32(w.maxRecord + batchOverhead)
+		}),
+		// The client's own pauses are seconds, which each change of a leader would cost.
+		kgo.MetadataMinAge(100 * time.Millisecond),
+		kgo.RetryBackoffFn(func(tries int) time.Duration { return 10 * time.Millisecond << min(tries, 6) }),
+		kgo.RetryTimeoutFn(func(key int16) time.Duration {
+			// Without transaction.version 2, a first EndTxn that was only delayed could end the next
+			// transaction half-way. So it is sent once, and the next Claim fences it.
+			if key == kmsg.EndTxn.Int16() {
+				return time.Nanosecond
+			}
+			return 5 * time.Second
+		}),
+	}
+	if w.atLeastOnce {
+		return options
+	}
+	return append(options, kgo.TransactionalID(w.id), kgo.TransactionTimeout(w.timeout), kgo.ConcurrentTransactionsBackoff(5*time.Millisecond))
+}
+
+// Commit implements connect.Output.
+func (w *txnWriter) Commit(ctx context.Context, records []outgoing, position string) (err error) {
+	for i, last := 0, w.topic; i < len(records); i++ {
+		if topic := records[i].topic; topic != last && !w.checked[topic] {
+			if _, err := w.checkTopic(ctx, topic); err != nil {
+				return err
+			}
+		}
+		last = records[i].topic
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	if w.atLeastOnce {
+		return w.produce(ctx, records, "")
+	}
+	if err = w.client.BeginTransaction(); err == nil {
+		w.now.producer, w.now.number, err = w.client.ProducerID(ctx)
+	}
+	if err != nil {
+		return w.explainWrite("begin a transaction of "+w.id, err)
+	}
+	w.open = true
+	if err := w.produce(ctx, records, position); err != nil {
+		return err
+	}
+	if err := w.client.EndTransaction(ctx, kgo.TryCommit); err != nil {
+		return w.explainWrite("commit a transaction of "+w.id, err)
+	}
+	w.open = false
+	w.awaitMarkers(ctx)
+	return nil
+}
+
+// produce returns when the brokers have the records, and the position unless that is empty.
+func (w *txnWriter) produce(ctx context.Context, records []outgoing, position string) error {
+	now := time.Now()
+	w.batch = slices.Grow(w.batch[:0], len(records)+1)
+	for i := range records {
+		r, at := &records[i], now
+		if r.millis >= 0 {
+			at = time.UnixMilli(r.millis)
+		}
+		w.batch = append(w.batch, kgo.Record{Topic: r.topic, Key: r.key, Value: r.value, Headers: r.headers, Timestamp: at})
+	}
+	if position != "" {
+		w.batch = append(w.batch, kgo.Record{Topic: w.positions, Key: []byte(w.id), Value: []byte(position), Timestamp: now})
+	}
+	w.pending.Add(len(w.batch))
+	for i, produced := 0, w.produced; i < len(w.batch); i++ {
+		w.client.Produce(ctx, &w.batch[i], produced)
+	}
+	if err := w.client.Flush(ctx); err != nil {
+		return w.explainWrite("write to "+w.describeTopics(), err)
+	}
+	w.pending.Wait() // Flush does not wait for a record that the client refuses at once
+	clear(w.batch)
+	return w.explainWrite("write to topic "+w.failed, w.failure)
+}
+
+func (w *txnWriter) describeTopics() string {
+	if len(w.checked) == 1 && w.topic != "" {
+		return "topic " + w.topic
+	}
+	return "the sink's topics"
+}
+
+// errNewEpoch reports that the client has begun anew within a transaction, as it may when a broker
+// has forgotten the producer. That aborts the records before, so the rest must not be committed.
+var errNewEpoch = errors.New("the producer's epoch has changed within the transaction")
+
+func (w *txnWriter) produced(r *kgo.Record, err error) {
+	if err == nil && !w.atLeastOnce && (epoch{r.ProducerID, r.ProducerEpoch}) != w.now {
+		err = errNewEpoch
+	}
+	if err != nil && w.failure == nil {
+		w.failure, w.failed = err, r.Topic
+	}
+	w.pending.Done()
+}
+
+// awaitMarkers waits until the coordinator has written the markers of the commit, which takes a few
+// milliseconds. A broker that gets the next records earlier holds them for 20 ms
+// (add.partitions.to.txn.retry.backoff.ms). Only latency depends on this, so it may give up.
+func (w *txnWriter) awaitMarkers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for pause := time.Millisecond; !w.blind && pauseFor(ctx, pause); pause += pause / 4 {
+		resp, err := (&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{w.id}}).RequestWith(ctx, w.client)
+		if err != nil || len(resp.TransactionStates) != 1 {
+			w.blind = !w.brokersKnow(ctx, kmsg.DescribeTransactions)
+			return
+		}
+		if resp.TransactionStates[0].State != "PrepareCommit" {
+			return
+		}
+	}
+}
+
+// brokersKnow is false only if a broker says that it lacks a request.
+func (w *txnWriter) brokersKnow(ctx context.Context, key kmsg.Key) bool {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "askback", "0"
+	resp, err := req.RequestWith(ctx, w.client)
+	return err != nil || resp.ErrorCode != 0 ||
+		slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() })
+}
+
+// Close aborts a transaction that is open, so that consumers need not wait for its timeout.
+func (w *txnWriter) Close() error {
+	if w.client == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	// A record that arrived behind the marker could open a transaction that no coordinator knows.
+	if w.open && w.client.AbortBufferedRecords(ctx) == nil {
+		// The client's own abort may claim the id again, by which a zombie would abort the transaction
+		// of its successor. If this one fails, the next Claim or the timeout aborts.
+		abort := &kmsg.EndTxnRequest{TransactionalID: w.id, ProducerID: w.now.producer, ProducerEpoch: w.now.number}
+		_, _ = abort.RequestWith(ctx, w.client)
+	}
+	w.client.Close()
+	return nil
+}
+
+// explainWrite is Config.explain for a sink. What it does not know is an outage, since a new
+// incarnation finds out what was committed.
+func (w *txnWriter) explainWrite(doing string, err error) error {
+	if err == nil {
+		return nil
+	}
+	class, remedy := bolt.Outage, ""
+	switch code, _ := errors.AsType[*kerr.Error](err); code {
+	case kerr.ProducerFenced, kerr.InvalidProducerEpoch:
+		remedy = fmt.Sprintf("the transaction took longer than the sink's Timeout of %v, or another producer has claimed the id %s. "+
+			"If this repeats, raise Timeout, or give one of the two topologies another name or IDPrefix", w.timeout, w.id)
+	case kerr.InvalidTransactionTimeout:
+		class, remedy = bolt.Permanent, fmt.Sprintf("the sink's Timeout is %v: lower it, or raise the brokers' transaction.max.timeout.ms", w.timeout)
+	case kerr.UnsupportedVersion, kerr.UnsupportedForMessageFormat:
+		class, remedy = bolt.Permanent, "if the brokers have no transactions, declare the sink AtLeastOnce"
+	case kerr.MessageTooLarge, kerr.RecordListTooLarge:
+		class, remedy = bolt.Permanent, fmt.Sprintf("raise the topic's max.message.bytes and segment.bytes to %d, or lower the sink's MaxRecordBytes, and start the topology again",
+			w.maxRecord+batchOverhead)
+	case kerr.InvalidTimestamp:
+		class, remedy = bolt.Permanent, "raise the topic's message.timestamp.before.max.ms or message.timestamp.after.max.ms, or correct the sink's Time, and start the topology again"
+	case kerr.InvalidRecord:
+		class, remedy = bolt.Permanent, "a compacted topic needs the sink's Key, and the broker's log names any other cause; correct that, and start the topology again"
+	case kerr.CoordinatorNotAvailable:
+		remedy = "if this lasts, check that the cluster has as many brokers as its transaction.state.log.replication.factor"
+	case kerr.UnknownTopicID:
+		remedy = "the topic was deleted"
+	case nil:
+		if errors.Is(err, context.DeadlineExceeded) {
+			remedy = "a broker does not answer, or a partition has no leader or fewer replicas in sync than its min.insync.replicas"
+		}
+	}
+	if remedy != "" {
+		return class(fmt.Errorf("kafka: %s: %w; %s", doing, err, remedy))
+	}
+	if err = w.config.explain(doing, err); !bolt.IsPermanent(err) && !bolt.IsOutage(err) {
+		return bolt.Outage(err)
+	}
+	return err
+}
+
+// retryBriefly repeats f for some seconds while the brokers ask for that, as they do for a topic
+// or a coordinator that is new.
+func retryBriefly(ctx context.Context, f func() error) error {
+	for pause := 10 * time.Millisecond; ; pause += pause / 2 {
+		if err := f(); !kerr.IsRetriable(err) || pause > time.Second || !pauseFor(ctx, pause) {
+			return err
+		}
+	}
+}
+
+// pauseFor reports whether d has passed before the context's end.
+func pauseFor(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// codeOf returns the error of a response with the broker's own words, if there are any.
+func codeOf(code int16, message *string) error {
+	err := kerr.ErrorForCode(code)
+	if text := *cmp.Or(message, new("")); err != nil && text != "" {
+		return fmt.Errorf("%w (%s)", err, text)
+	}
+	return err
+}
+
+// A sinkPartitioner partitions as Java's producer does: by murmur2 of the key, and without a key
+// one partition for each 16 KiB. Positions go to partition 0, so that partitions may be added.
+type sinkPartitioner struct{ positions string }
+
+func (p sinkPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
+	if topic == p.positions {
+		return kgo.ManualPartitioner().ForTopic(topic)
+	}
+	return kgo.UniformBytesPartitioner(16<<10, false, true, nil).ForTopic(topic)
+}

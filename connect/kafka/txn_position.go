@@ -1,0 +1,176 @@
+package kafka
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/askback/askback/bolt"
+)
+
+// firstSpan is how many offsets at the end of the topic are searched first. Each further search
+// takes 16 times as many.
+const firstSpan = 4096
+
+// readPosition returns the position that this id has committed last, or "".
+//
+// It searches from the end, so its cost follows from what others have written since, and not from
+// the topic's age. Only an id without a position reads the whole topic, which compaction keeps small.
+//
+// It reads uncommitted records and looks for their markers itself. A read of committed records
+// would stop at the open transaction of any other task, perhaps before our last commit.
+func (w *txnWriter) readPosition(ctx context.Context) (position string, err error) {
+	var s positionSearch
+	err = retryBriefly(ctx, func() error {
+		s = positionSearch{}
+		t, _, err := w.layout(ctx, w.positions)
+		if err != nil {
+			return err
+		}
+		if t.Partitions[0].Leader < 0 {
+			return kerr.LeaderNotAvailable
+		}
+		first, err := w.positionsOffset(ctx, -2)
+		if err != nil {
+			return err
+		}
+		// A new leader refuses this until its high watermark is as far as that of the old one.
+		end, err := w.positionsOffset(ctx, -1)
+		for span, from := int64(firstSpan), end; err == nil && from > first; span *= 16 {
+			from, s = max(first, end-span), positionSearch{id: w.id, undecided: map[int64]*kgo.Record{}}
+			if err = w.scanPositions(ctx, t, from, end, s.see); s.committed != nil {
+				break
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return "", w.explainPositions(err)
+	}
+	for _, r := range s.undecided {
+		if r.ProducerID == w.now.producer && r.ProducerEpoch >= w.now.number {
+			return "", w.explainWrite("claim the transactional id "+w.id, kerr.ProducerFenced)
+		}
+		return "", w.hanging(w.positions, 0, r.Offset)
+	}
+	if s.committed == nil {
+		return "", nil
+	}
+	return string(s.committed.Value), nil
+}
+
+// A positionSearch finds the last committed record of an id.
+type positionSearch struct {
+	id        string
+	undecided map[int64]*kgo.Record // by producer: its record whose marker has not come yet
+	committed *kgo.Record
+}
+
+func (s *positionSearch) see(r *kgo.Record) {
+	switch {
+	case r.Attrs.IsControl():
+		// The key of a marker is a version and a type, two bytes each. Type 1 commits.
+		if own := s.undecided[r.ProducerID]; own != nil && len(r.Key) >= 4 && r.Key[3] == 1 {
+			s.committed = own
+		}
+		delete(s.undecided, r.ProducerID)
+	case string(r.Key) != s.id:
+	case r.Attrs.IsTransactional():
+		s.undecided[r.ProducerID] = r
+	default: // copied from another topic, or deleted by a tombstone
+		s.committed = r
+	}
+}
+
+// positionsOffset returns the first offset of the positions (-2), or their high watermark (-1).
+func (w *txnWriter) positionsOffset(ctx context.Context, which int64) (int64, error) {
+	ask := kmsg.NewListOffsetsRequestTopicPartition()
+	ask.Timestamp = which
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: w.positions, Partitions: []kmsg.ListOffsetsRequestTopicPartition{ask}}}
+	resp, err := req.RequestWith(ctx, w.client)
+	t, err := theOne(err, func() []kmsg.ListOffsetsResponseTopic { return resp.Topics })
+	p, err := theOne(err, func() []kmsg.ListOffsetsResponseTopicPartition { return t.Partitions })
+	if err != nil {
+		return 0, err
+	}
+	return p.Offset, kerr.ErrorForCode(p.ErrorCode)
+}
+
+// scanPositions shows the records and markers from one offset up to at least another. It fetches by
+// itself, since a consumer does not tell when it has passed offsets that compaction has emptied.
+func (w *txnWriter) scanPositions(ctx context.Context, topic kmsg.MetadataResponseTopic, from, end int64, see func(*kgo.Record)) error {
+	leader := topic.Partitions[0]
+	for from < end {
+		ask := kmsg.NewFetchRequestTopicPartition()
+		ask.FetchOffset, ask.CurrentLeaderEpoch, ask.PartitionMaxBytes = from, leader.LeaderEpoch, 1<<20
+		req := kmsg.NewPtrFetchRequest()
+		req.Topics = []kmsg.FetchRequestTopic{{Topic: w.positions, TopicID: topic.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{ask}}}
+		resp, err := req.RequestWith(ctx, w.client.Broker(int(leader.Leader)))
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		t, err := theOne(err, func() []kmsg.FetchResponseTopic { return resp.Topics })
+		p, err := theOne(err, func() []kmsg.FetchResponseTopicPartition { return t.Partitions })
+		if err != nil {
+			return err
+		}
+		o := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: from, IsolationLevel: kgo.ReadUncommitted(), Topic: w.positions}
+		fetched, next := kgo.ProcessFetchPartition(o, &p, kgo.DefaultDecompressor(), nil)
+		if fetched.Err != nil {
+			return fetched.Err
+		}
+		if next <= from { // a quota holds the answer back
+			if !pauseFor(ctx, 100*time.Millisecond) {
+				return ctx.Err()
+			}
+			continue
+		}
+		for _, r := range fetched.Records {
+			see(r)
+		}
+		from = next
+	}
+	return nil
+}
+
+// refuseHanging looks for records of this id that have no marker, although the coordinator has ended
+// their transaction. Kafka 4.4.0 leaves such records in a partition that has no leader just then.
+// Our next marker would decide them, perhaps the other way. The request needs the ACL Read, so an
+// error is no reason to stop.
+func (w *txnWriter) refuseHanging(ctx context.Context) error {
+	if w.topic == "" {
+		return nil
+	}
+	t, _, err := w.layout(ctx, w.topic)
+	if err != nil {
+		return w.explainWrite("find topic "+w.topic, err)
+	}
+	ask := kmsg.DescribeProducersRequestTopic{Topic: w.topic}
+	for _, p := range t.Partitions {
+		ask.Partitions = append(ask.Partitions, p.Partition)
+	}
+	resp, _ := (&kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{ask}}).RequestWith(ctx, w.client)
+	if resp == nil {
+		return nil
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			for _, a := range p.ActiveProducers {
+				if a.ProducerID == w.now.producer && a.ProducerEpoch < int32(w.now.number) && a.CurrentTxnStartOffset >= 0 {
+					return w.hanging(t.Topic, p.Partition, a.CurrentTxnStartOffset)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (w *txnWriter) hanging(topic string, partition int32, offset int64) error {
+	return bolt.Outage(fmt.Errorf("kafka: a transaction of %s hangs at offset %d of %s/%d: its coordinator has ended it, but has written no marker there. "+
+		`If this lasts, see "A hanging transaction" in docs/connect/kafka-sink.md`, w.id, offset, topic, partition))
+}
