@@ -1,0 +1,233 @@
+package kafka
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/askback/askback/bolt"
+)
+
+// A run is committed records of one batch, decompressed and still in Kafka's encoding. So they take
+// no more memory than their bytes, and no allocation each.
+type run struct {
+	records  []byte // empty for a marker or an aborted batch
+	base     int64  // the offset from which those of the records count
+	millis   int64  // likewise, the timestamp
+	next     int64  // the offset behind the run
+	size     int    // in memory
+	epoch    int32
+	appended bool // all records have the time millis, from the broker
+}
+
+// The layout of a batch, and its attributes.
+const (
+	lengthEnd, magicAt, checkedFrom = 12, 16, 21
+
+	codecBits        = 0x07
+	appendTimeBit    = 0x08
+	transactionalBit = 0x10
+	controlBit       = 0x20
+
+	runOverhead = 64
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// unpacked is what a response has for one partition.
+type unpacked struct {
+	runs    []run
+	size    int     // of the runs
+	largest int     // batch, as it was sent
+	growth  float64 // of the batches by decompression
+}
+
+// unpack returns the runs from an offset on that fit into room bytes, and at least one record. What
+// is left out must be fetched again. The runs do not refer to the response, which is that of many
+// partitions. With an error it returns those before the faulty batch.
+func unpack(p *kmsg.FetchResponseTopicPartition, from int64, room int, d kgo.Decompressor) (u unpacked, err error) {
+	u.growth = 1
+	aborts := newAborts(p.AbortedTransactions)
+	for rest := p.RecordBatches; len(rest) > magicAt && u.size < room; {
+		length := int64(binary.BigEndian.Uint32(rest[lengthEnd-4:])) + lengthEnd
+		if u.largest = max(u.largest, int(min(length, maxResponse))); length > int64(len(rest)) {
+			break // the broker cuts the last one
+		}
+		var b kmsg.RecordBatch
+		if magic := rest[magicAt]; magic < 2 {
+			return u, bolt.Permanent(fmt.Errorf("kafka: the records at offset %d have the format of Kafka 0.10 or older: copy them to a new topic, or begin behind them with FromTime", from))
+		} else if magic > 2 || b.ReadFrom(rest[:length]) != nil || uint32(b.CRC) != crc32.Checksum(rest[checkedFrom:length], castagnoli) {
+			return u, damaged(from, errors.New("its header or its checksum is wrong"))
+		}
+		rest = rest[length:]
+		r := run{base: b.FirstOffset, millis: b.FirstTimestamp, next: b.FirstOffset + int64(b.LastOffsetDelta) + 1, epoch: b.PartitionLeaderEpoch}
+		hidden := aborts.hide(&b)
+		if r.next <= from {
+			continue
+		}
+		if r.appended = b.Attributes&appendTimeBit != 0; r.appended {
+			r.millis = b.MaxTimestamp
+		}
+		cut := false
+		if !hidden && b.NumRecords > 0 {
+			codec := kgo.CompressionCodecType(b.Attributes & codecBits)
+			if r.records, err = d.Decompress(b.Records, codec); errors.Is(err, kgo.ErrMaxDecompress) {
+				return u, bolt.Permanent(fmt.Errorf("kafka: the batch at offset %d has more than %d MiB once it is decompressed: give the producer a smaller batch.size, and begin behind it with FromTime", from, maxBatch>>20))
+			} else if err != nil {
+				return u, damaged(from, err)
+			}
+			whole := len(r.records)
+			u.growth = max(1, float64(whole)/float64(length))
+			if u.size > 0 && u.size+whole > room {
+				break
+			}
+			if cut, err = r.trim(from, room); err != nil {
+				return u, damaged(from, err)
+			}
+			if codec == kgo.CodecNone || len(r.records) < whole {
+				r.records = bytes.Clone(r.records)
+			}
+		}
+		r.size = cap(r.records) + runOverhead
+		u.runs, u.size, from = append(u.runs, r), u.size+r.size, r.next
+		if cut {
+			break
+		}
+	}
+	return u, nil
+}
+
+// damaged is an outage, since the next fetch or another replica may have the batch whole.
+func damaged(offset int64, cause error) error {
+	return bolt.Outage(fmt.Errorf("kafka: the batch at offset %d is damaged: %v; if this lasts, make another replica the leader", offset, cause))
+}
+
+var errRecord = errors.New("a record is malformed")
+
+// trim drops the records before an offset, and those beyond room bytes but for the first. It reports
+// whether it dropped any of the latter.
+func (r *run) trim(from int64, room int) (cut bool, err error) {
+	var record rawRecord
+	for rest := *r; r.base < from && len(rest.records) > 0; r.records = rest.records {
+		if !rest.pop(&record) {
+			return false, errRecord
+		}
+		if record.offset >= from {
+			break
+		}
+	}
+	if len(r.records) <= room {
+		return false, nil
+	}
+	rest := *r
+	for len(r.records)-len(rest.records) < room {
+		if !rest.pop(&record) {
+			return false, errRecord
+		}
+	}
+	if cut = len(rest.records) > 0; cut {
+		r.records, r.next = r.records[:len(r.records)-len(rest.records)], record.offset+1
+	}
+	return cut, nil
+}
+
+// A rawRecord refers to the bytes of its run.
+type rawRecord struct {
+	offset, millis int64
+	key, value     []byte
+	headers        []byte // their number, and each of them
+}
+
+// pop takes the first record off the run, unless it is malformed.
+func (r *run) pop(into *rawRecord) bool {
+	length, n := kbin.Varint(r.records)
+	if n <= 0 || length < 0 || int(length) > len(r.records)-n {
+		return false
+	}
+	b := kbin.Reader{Src: r.records[n : n+int(length)]}
+	b.Int8() // attributes, which are not in use
+	into.millis = r.millis
+	if delta := b.Varlong(); !r.appended {
+		into.millis += delta
+	}
+	into.offset = r.base + int64(b.Varint())
+	into.key, into.value = b.VarintBytes(), b.VarintBytes()
+	into.headers = b.Src
+	for range b.VarintArrayLen() {
+		b.VarintBytes()
+		b.VarintBytes()
+	}
+	if !b.Ok() || into.offset < r.base || into.offset >= r.next {
+		return false
+	}
+	r.records = r.records[n+int(length):]
+	return true
+}
+
+func (r *rawRecord) cloneHeaders(s *slab) []Header {
+	b := kbin.Reader{Src: r.headers}
+	n := b.VarintArrayLen()
+	if n <= 0 {
+		return nil
+	}
+	headers := make([]Header, n)
+	for i := range headers {
+		headers[i] = Header{b.VarintString(), s.clone(b.VarintBytes())}
+	}
+	return headers
+}
+
+// A slab copies keys with few allocations. It is small, since a key that is kept keeps all of it.
+type slab []byte
+
+func (s *slab) clone(b []byte) []byte {
+	const size = 512
+	switch {
+	case b == nil:
+		return nil
+	case len(b) == 0 || len(b) > size/4:
+		return append([]byte{}, b...)
+	}
+	if len(*s) < len(b) {
+		*s = make([]byte, size)
+	}
+	n := copy(*s, b)
+	b, *s = (*s)[:n:n], (*s)[n:]
+	return b
+}
+
+// aborts follows the aborted transactions of a response through its batches.
+type aborts struct {
+	ahead []kmsg.FetchResponseTopicPartitionAbortedTransaction // by their first offsets
+	open  map[int64]bool                                       // by producer
+}
+
+func newAborts(all []kmsg.FetchResponseTopicPartitionAbortedTransaction) aborts {
+	if len(all) == 0 {
+		return aborts{}
+	}
+	slices.SortFunc(all, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
+		return cmp.Compare(a.FirstOffset, b.FirstOffset)
+	})
+	return aborts{all, map[int64]bool{}}
+}
+
+// hide reports whether the next batch is a marker or aborted.
+func (a *aborts) hide(b *kmsg.RecordBatch) bool {
+	for len(a.ahead) > 0 && a.ahead[0].FirstOffset <= b.FirstOffset+int64(b.LastOffsetDelta) {
+		a.open[a.ahead[0].ProducerID], a.ahead = true, a.ahead[1:]
+	}
+	if b.Attributes&controlBit != 0 { // a producer has one transaction at a time, and this ends it
+		delete(a.open, b.ProducerID)
+		return true
+	}
+	return b.Attributes&transactionalBit != 0 && a.open[b.ProducerID]
+}

@@ -1,0 +1,98 @@
+package kafka
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/spout"
+)
+
+// A consumer is one task's access to the cluster:
+//
+//	broker ◄─ fetcher (fetch.go) ─► feed of each partition ─► reader (reader.go) ─► connect.Batch
+//
+// It sends fetch requests itself. The consumer of franz-go decompresses a whole response into
+// records, and has one for all partitions of a broker: its memory has no useful bound, and one
+// partition that waits must be paused and fetched anew. Nor does it tell when a partition has caught up.
+type consumer struct {
+	settings
+	client       *kgo.Client
+	decompressor kgo.Decompressor
+	tasks        int
+
+	ctx      context.Context // of the fetchers
+	stop     context.CancelFunc
+	fetching sync.WaitGroup
+
+	asking   chan struct{} // full while a goroutine uses metadata
+	metadata *metadata
+	lister   listState
+
+	mu       sync.Mutex
+	fetchers map[int32]*fetcher // by broker
+	feeds    map[partitionID]*feed
+	buffered int // bytes in all feeds
+	blocked  map[partitionID]blockage
+	warned   time.Time // of a failed report
+}
+
+const (
+	// maxBatch bounds a batch of records, compressed or not.
+	maxBatch = 100 << 20
+	// answerWithin is how long a broker may take, beside the time that a fetch may wait.
+	answerWithin = 10 * time.Second
+)
+
+func newConsumer(s settings, tasks int) (*consumer, error) {
+	// Package connect retries, and shows the error meanwhile. Two retries reach another broker.
+	client, err := s.config.client(kgo.RequestRetries(2), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
+		kgo.RequestTimeoutOverhead(answerWithin), kgo.BrokerMaxReadBytes(maxBatch+maxResponse), kgo.MaxDecompressBatchBytes(maxBatch))
+	if err != nil {
+		return nil, fmt.Errorf("kafka: %w", err)
+	}
+	c := &consumer{
+		settings: s, client: client, decompressor: client.OptValue(kgo.WithDecompressor).(kgo.Decompressor), tasks: max(1, tasks),
+		asking: make(chan struct{}, 1), fetchers: map[int32]*fetcher{}, feeds: map[partitionID]*feed{}, blocked: map[partitionID]blockage{},
+	}
+	c.ctx, c.stop = context.WithCancel(context.Background())
+	return c, nil
+}
+
+// Close implements io.Closer.
+func (c *consumer) Close() error {
+	c.stop()
+	c.client.Close()
+	c.fetching.Wait()
+	return nil
+}
+
+// An input is a consumer with the type of its values.
+type input[T any] struct {
+	*consumer
+	decoder func(partitionID) (decodeFunc[T], error)
+}
+
+// Open implements connect.Input.
+func (in input[T]) Open(_ context.Context, name string, at position) (connect.Reader[T, position], error) {
+	id, ok := parsePartition(name)
+	switch {
+	case !ok:
+		return nil, bolt.Permanent(fmt.Errorf("%w: it is no partition of Kafka: go on with the source that has stored it, or give this one another name", spout.ErrPosition))
+	case !in.wants(id.topic): // a deploy has removed it
+		return nil, io.EOF
+	case !in.bounded:
+		at.End = -1
+	}
+	decode, err := in.decoder(id)
+	if err != nil {
+		return nil, bolt.Permanent(err)
+	}
+	return &reader[T]{cursor: cursor{consumer: in.consumer, id: id, at: at}, decode: decode}, nil
+}

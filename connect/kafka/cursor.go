@@ -1,0 +1,240 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/retry"
+)
+
+// A cursor follows one partition from leader to leader, and checks that each has the log that was
+// read so far.
+type cursor struct {
+	*consumer
+	id   partitionID
+	at   position
+	feed *feed // nil between two leaders
+	runs []run // taken from the feed
+
+	failures int       // since a leader last answered
+	failedAt time.Time // metadata from before are of no use
+}
+
+// A blockage is an open transaction that a partition waits for.
+type blockage struct {
+	offset int64
+	since  time.Time
+}
+
+const (
+	// quietRetries is how often a cursor looks for a new leader before that is an outage.
+	quietRetries = 5
+	// hangsAfter is beyond the brokers' default for transaction.max.timeout.ms.
+	hangsAfter = 16 * time.Minute
+	// deletedAfter is how long a topic must be missing until AcceptLoss ends its partitions.
+	deletedAfter = 5 * time.Second
+)
+
+func (c *cursor) ended() bool { return c.at.End >= 0 && c.at.Offset >= c.at.End }
+
+// Close implements io.Closer.
+func (c *cursor) Close() error {
+	if c.feed != nil {
+		c.unsubscribe(c.feed)
+	}
+	c.feed, c.runs = nil, nil
+	return nil
+}
+
+// advance takes the runs that have come, or else deals with what keeps them from coming. It may move
+// the position, and leave the cursor without a feed.
+func (c *cursor) advance(ctx context.Context) (now progress, err error) {
+	switch {
+	case len(c.runs) > 0:
+		return behind, nil
+	case c.feed == nil:
+		err = c.attach(ctx)
+	default:
+		if now, err = c.take(); err != nil {
+			c.Close()
+		}
+	}
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		err = c.outOfRange(ctx)
+	}
+	if err == nil || err == io.EOF || bolt.IsOutage(err) || bolt.IsPermanent(err) {
+		return now, err
+	}
+	if c.failures, c.failedAt = c.failures+1, time.Now(); c.failures <= quietRetries && (kerr.IsRetriable(err) || errors.Is(err, kerr.OffsetOutOfRange)) {
+		return unknown, nil
+	}
+	if errors.Is(err, kerr.UnknownTopicOrPartition) && c.acceptLoss && c.pattern != nil && c.deleted(ctx) {
+		slog.Warn("kafka: the topic was deleted, and AcceptLoss ends its partition", "partition", c.id.String(), "offset", c.at.Offset)
+		return unknown, io.EOF
+	}
+	return unknown, c.explainTopic(c.id.topic, err, true)
+}
+
+// take takes the feed's runs. Its error comes after them.
+func (c *cursor) take() (progress, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.feed
+	if !f.heard.IsZero() {
+		if c.failures = 0; c.bounded && c.at.End < 0 { // it was found by an endless source
+			c.at.End = max(f.stable, c.at.Offset)
+		}
+	}
+	c.runs, f.runs = f.runs, nil
+	switch {
+	case len(c.runs) > 0:
+		return behind, nil
+	case f.err != nil:
+		return unknown, f.err
+	case f.progress != blocked:
+	case c.blocked[c.id].since.IsZero() || c.blocked[c.id].offset != f.stable:
+		c.blocked[c.id] = blockage{f.stable, time.Now()}
+	case time.Since(c.blocked[c.id].since) > hangsAfter:
+		return unknown, bolt.Outage(fmt.Errorf("kafka: a transaction at offset %d has been open for more than %d minutes, and hides the records behind it: "+
+			"end its producer, or see kafka-transactions.sh find-hanging", f.stable, hangsAfter/time.Minute))
+	}
+	return f.progress, nil
+}
+
+// attach subscribes to the partition's leader.
+func (c *cursor) attach(ctx context.Context) error {
+	after := time.Now().Add(-time.Second)
+	if c.failedAt.After(after) {
+		after = c.failedAt
+	}
+	m, err := c.describe(ctx, after)
+	if err != nil {
+		return err
+	}
+	t := m.topic(c.id.topic)
+	if t.err == nil && t.id.differs(c.at.Topic) {
+		return c.recreated(ctx, m)
+	}
+	l, err := t.leader(c.id.number)
+	if err != nil {
+		return err
+	}
+	if t.id != (topicID{}) {
+		c.at.Topic = t.id
+	}
+	if err := c.validate(ctx, l); err != nil {
+		return err
+	}
+	c.feed = c.subscribe(c.id, l, c.at)
+	return nil
+}
+
+// validate checks that a leader has the record before the position (KIP-320). A fetch names the
+// leader's epoch, so it fails once there is another leader.
+func (c *cursor) validate(ctx context.Context, l leader) error {
+	switch {
+	case c.at.Epoch < 0 || l.epoch < 0 || c.at.Epoch == l.epoch:
+		return nil
+	case c.at.Epoch > l.epoch:
+		return fmt.Errorf("the source has read leader epoch %d, and the cluster is at %d; if it was restored from a backup, give the source another name: %w",
+			c.at.Epoch, l.epoch, kerr.UnknownLeaderEpoch)
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	req.ReplicaID = -1
+	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: c.id.topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{
+		{Partition: c.id.number, CurrentLeaderEpoch: l.epoch, LeaderEpoch: c.at.Epoch},
+	}}}
+	resp, err := req.RequestWith(ctx, c.client.Broker(int(l.broker)))
+	if err != nil {
+		return err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return kerr.UnknownServerError
+	}
+	switch p := resp.Topics[0].Partitions[0]; {
+	case p.ErrorCode != 0 || p.EndOffset < 0:
+		return kerr.ErrorForCode(p.ErrorCode)
+	case p.EndOffset < c.at.Offset:
+		return c.truncated(p.EndOffset)
+	case p.LeaderEpoch >= 0 && p.LeaderEpoch < c.at.Epoch && !c.compacted: // it has older records there
+		return c.truncated(c.at.Offset)
+	}
+	return nil
+}
+
+// outOfRange finds out on which side of the log the position is.
+func (c *cursor) outOfRange(ctx context.Context) error {
+	m, err := c.describe(ctx, time.Now())
+	if err != nil {
+		return err
+	}
+	if m.topic(c.id.topic).id.differs(c.at.Topic) {
+		return c.recreated(ctx, m)
+	}
+	begins, err := c.listOffsets(ctx, m, []partitionID{c.id}, atEarliest, uncommitted)
+	if err != nil {
+		return err
+	}
+	if begin := begins[c.id]; begin > c.at.Offset {
+		return c.lost(c.at.reset(begin), fmt.Sprintf("offsets %d to %d were deleted, as by retention, before the source had done with them", c.at.Offset, begin-1))
+	}
+	ends, err := c.listOffsets(ctx, m, []partitionID{c.id}, atLatest, uncommitted)
+	if err != nil {
+		return err
+	}
+	if end := ends[c.id]; end < c.at.Offset {
+		return c.truncated(end)
+	}
+	return kerr.OffsetOutOfRange
+}
+
+func (c *cursor) truncated(to int64) error {
+	return c.lost(c.at.reset(to), fmt.Sprintf("the log was truncated, as by an unclean leader election, and no longer has the records that were read before offset %d", c.at.Offset))
+}
+
+func (c *cursor) recreated(ctx context.Context, m *metadata) error {
+	t := m.topic(c.id.topic)
+	what := fmt.Sprintf("topic %s was recreated, or this is another cluster: it had the id %v, and has %v", c.id.topic, c.at.Topic, t.id)
+	if int(c.id.number) >= len(t.leaders) {
+		if err := c.lost(c.at, what); err != nil {
+			return err
+		}
+		return io.EOF
+	}
+	begins, err := c.listOffsets(ctx, m, []partitionID{c.id}, atEarliest, uncommitted)
+	if err != nil {
+		return err
+	}
+	to := c.at.reset(begins[c.id])
+	to.Topic, to.End = t.id, -1
+	return c.lost(to, what)
+}
+
+// lost fails the topology, or under AcceptLoss goes on from another position.
+func (c *cursor) lost(to position, what string) error {
+	if !c.acceptLoss {
+		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on at offset %d, declare AcceptLoss", what, to.Offset))
+	}
+	slog.Warn("kafka: "+what+"; AcceptLoss goes on", "partition", c.id.String(), "offset", to.Offset)
+	c.at = to
+	return nil
+}
+
+// deleted asks for the topic by its name: a list of all also lacks those that ACLs hide.
+func (c *cursor) deleted(ctx context.Context) bool {
+	missing := func() bool {
+		m := c.askMetadata(ctx, []string{c.id.topic})
+		return m.err == nil && m.topic(c.id.topic).err == kerr.UnknownTopicOrPartition
+	}
+	return missing() && retry.Sleep(ctx, deletedAfter) == nil && missing()
+}

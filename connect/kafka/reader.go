@@ -1,0 +1,131 @@
+package kafka
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+)
+
+// A reader decodes the records of one partition.
+type reader[T any] struct {
+	cursor
+	decode decodeFunc[T]
+	record rawRecord // these two are here so that they are not allocated for each record
+	value  T
+	idle   bool // the last Read has reported that it has caught up
+}
+
+// blockedEvery is how often a reader that waits for a transaction shows that it is alive.
+const blockedEvery = 2 * time.Second
+
+// Read implements connect.Reader.
+func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) error {
+	wasIdle := r.idle
+	r.idle = false
+	for {
+		if r.ended() {
+			into.Skip(r.at)
+			return io.EOF
+		}
+		before := r.at
+		now, err := r.advance(ctx)
+		var alive <-chan time.Time
+		switch {
+		case err != nil:
+			return err
+		case len(r.runs) > 0:
+			return r.emit(ctx, into)
+		case r.at != before, wasIdle && now != caughtUp:
+			// A step, even of no length, keeps the partition from counting as idle.
+			into.Skip(r.at)
+			return nil
+		case now == caughtUp:
+			r.idle = true
+			return nil
+		case r.feed == nil:
+			continue
+		case now == blocked:
+			alive = time.After(blockedEvery)
+		}
+		select {
+		case <-r.feed.news:
+		case <-alive:
+			into.Skip(r.at)
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Wait implements connect.Waiter.
+func (r *reader[T]) Wait(ctx context.Context) error {
+	select {
+	case <-r.feed.news:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// emit adds records of the runs, as many as the batch has room for.
+func (r *reader[T]) emit(ctx context.Context, into *connect.Batch[T, position]) error {
+	records, bytes := into.Room()
+	freed := 0
+	defer func() { r.release(r.feed, freed) }()
+	for len(r.runs) > 0 && !r.ended() {
+		run := &r.runs[0]
+		for len(run.records) > 0 {
+			if records <= 0 || bytes <= 0 {
+				return nil
+			}
+			left := len(run.records)
+			if !run.pop(&r.record) || r.record.offset < r.at.Offset {
+				return damaged(r.at.Offset, errRecord)
+			}
+			if r.at.End >= 0 && r.record.offset >= r.at.End {
+				break
+			}
+			records, bytes = records-1, bytes-(left-len(run.records))
+			r.at.Offset, r.at.Epoch = r.record.offset+1, run.epoch
+			if err := r.add(ctx, into); err != nil {
+				return err
+			}
+		}
+		if r.at.End >= 0 && run.next > r.at.End {
+			r.at.Offset = r.at.End
+		} else {
+			r.at.Offset, r.at.Epoch = run.next, run.epoch
+		}
+		into.Skip(r.at)
+		freed += run.size
+		clear(r.runs[:1])
+		r.runs, r.record = r.runs[1:], rawRecord{}
+	}
+	return nil
+}
+
+// add adds the record before the position.
+func (r *reader[T]) add(ctx context.Context, into *connect.Batch[T, position]) error {
+	if r.record.value == nil && r.skipTombstones {
+		into.Skip(r.at)
+		return nil
+	}
+	var zero T
+	r.value = zero
+	err := r.decode(ctx, &r.record, &r.value)
+	if err == nil {
+		into.Add(r.value, r.at)
+		return nil
+	}
+	where := fmt.Sprintf("%v@%d", r.id, r.record.offset)
+	if bolt.IsOutage(err) || bolt.IsPermanent(err) || ctx.Err() != nil {
+		return fmt.Errorf("decode %s: %w", where, err)
+	}
+	into.Reject(where, r.record.value, err, r.at)
+	return nil
+}
