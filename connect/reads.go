@@ -19,7 +19,7 @@ import (
 const (
 	readFound  = iota + 1 // a partition, as in a position
 	readListed            // the flags of the table, and atOnce
-	readTurn              // id, how many records, the offset behind them
+	readTurn              // id, how many records, the offset behind them, its fingerprint unless 0
 	readIdle              // id
 	readEnded             // id, the position as JSON
 	readOver              // the source has ended
@@ -44,7 +44,18 @@ func (r *reader[T, P]) recordFound(p *partition[T, P]) error {
 
 func (r *reader[T, P]) recordTurn(p *partition[T, P], records int) {
 	read := binary.AppendUvarint(binary.AppendUvarint(r.record(readTurn), p.id), uint64(records))
-	r.made(binary.AppendVarint(read, p.at.At()))
+	read = binary.AppendVarint(read, p.at.At())
+	if mark := fingerprint(&p.at); mark != 0 {
+		read = binary.AppendUvarint(read, mark)
+	}
+	r.made(read)
+}
+
+func fingerprint(at any) uint64 {
+	if f, ok := at.(Fingerprinter); ok {
+		return uint64(f.Fingerprint())
+	}
+	return 0
 }
 
 func (r *reader[T, P]) recordEnded(p *partition[T, P]) error {
@@ -106,7 +117,11 @@ func (r *reader[T, P]) repeat(read string, out func(T)) error {
 		case p == nil:
 			return errRead
 		case kind == readTurn:
-			return r.repeatTurn(p, int(d.Uvarint()), d.Varint(), out)
+			records, end, mark := int(d.Uvarint()), d.Varint(), uint64(0)
+			if len(d.B) > 0 {
+				mark = d.Uvarint()
+			}
+			return r.repeatTurn(p, records, end, mark, out)
 		case kind == readIdle:
 			r.goIdle(p)
 		case kind == readEnded:
@@ -129,7 +144,7 @@ var never atomic.Bool
 
 // repeatTurn emits the records of a recorded turn, or waits for them. It emits none before it has
 // all: a target would find the shifted records of a changed partition first, and blame the program.
-func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, out func(T)) error {
+func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, mark uint64, out func(T)) error {
 	if p.fetcher == nil {
 		r.opened.Add(1)
 		r.begin(p)
@@ -149,6 +164,8 @@ func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, ou
 	switch {
 	case at > end || n == records && at != end:
 		return differs("%d end at %d", n, at)
+	case n == records && mark != 0 && fingerprint(&b.next[b.taken+n-1]) != mark:
+		return differs("it has others")
 	case n == records:
 	case b.err == io.EOF:
 		return differs("it ends at %d", at)

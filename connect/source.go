@@ -18,6 +18,13 @@ type Position interface {
 	At() int64
 }
 
+// A Fingerprinter is a Position that tells other records at the same offsets from those that were
+// read. A restored task fails if it repeats a read and gets another fingerprint.
+type Fingerprinter interface {
+	// Fingerprint is the same behind a record whenever that is read.
+	Fingerprint() uint32
+}
+
 // An Offset is a Position that is nothing but a number.
 type Offset int64
 
