@@ -40,7 +40,7 @@ func (c *consumer) describe(ctx context.Context, after time.Time) (*metadata, er
 		return nil, ctx.Err()
 	}
 	if m := c.metadata; m != nil {
-		if m.asked.After(after) && (m.err == nil || time.Since(m.asked) > answerWithin || time.Since(m.asked) < time.Second) {
+		if m.asked.After(after) {
 			return m, m.err
 		}
 		if err := retry.Sleep(ctx, time.Until(m.asked.Add(metadataGap))); err != nil {
