@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/reading"
 )
 
 // A Generator is a source that computes its tuples. Make one with Generate, and do not change it once a topology
@@ -79,7 +80,9 @@ func (g *generated) Next(ctx context.Context, out Emitter) error {
 		switch {
 		case g.next < 0 || g.next >= g.end: // below 0 after the largest number of all
 		case g.next >= due:
-			err = ErrIdle
+			if err = ErrIdle; made == 0 {
+				g.rest(reading.TaskOf(ctx))
+			}
 		default:
 			err = g.emit(g.next, out)
 		}
@@ -111,6 +114,13 @@ func (g *generated) due() int64 {
 		return math.MaxInt64
 	}
 	return g.first + int64(ahead) + 1
+}
+
+// rest lets the task sleep until the next call is due. A repeatable run has another clock.
+func (g *generated) rest(task reading.Task) {
+	if left := float64(g.next-g.first)/g.rate - time.Since(g.begin).Seconds(); left > 0.002 && task.Waker() != nil {
+		task.Rest(time.Duration(min(left, reading.Nap.Seconds())*float64(time.Second)), true)
+	}
 }
 
 // Hurry implements Pacer. The rate counts from the first number after the hurry.

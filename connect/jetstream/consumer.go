@@ -224,6 +224,7 @@ func (c *consumer) receive(ctx context.Context, silence *time.Timer) (*nats.Msg,
 		case m := <-c.inbox:
 			return m, nil
 		case offer <- c.batch():
+			c.wake()
 			c.handed()
 		case <-silence.C:
 			return nil, errSilent

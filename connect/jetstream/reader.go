@@ -55,6 +55,7 @@ type reader struct {
 	passed  uint64 // how many of the span's holes lie before next
 	bytes   int    // the most that one pull asks for
 	batches chan batch
+	wake    func() // tells the task of a batch
 	// unbound means that nothing has been handed over of a stream that rolls, so the reading may yet begin later; see overtaken.
 	unbound bool
 
@@ -70,11 +71,14 @@ type reader struct {
 	purged uint64        // those before it have been removed
 }
 
-func startReader(in *input, sp span, next, passed uint64) *reader {
+func startReader(in *input, sp span, next, passed uint64, wake func()) *reader {
+	if wake == nil {
+		wake = func() {}
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	r := &reader{
 		input: in, span: sp, next: next, passed: passed, bytes: pullBytes, unbound: sp.rolls && next == sp.start,
-		batches: make(chan batch, 1), stop: stop, done: make(chan struct{}), answered: time.Now(),
+		batches: make(chan batch, 1), wake: wake, stop: stop, done: make(chan struct{}), answered: time.Now(),
 	}
 	go r.run(ctx)
 	return r
@@ -235,6 +239,7 @@ func (r *reader) hand(ctx context.Context, b batch) error {
 	for {
 		select {
 		case r.batches <- b:
+			r.wake()
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()

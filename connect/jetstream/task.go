@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
 )
@@ -27,6 +28,9 @@ type task struct {
 	cursor
 	reader *reader
 	batch  batch // its messages before next have been emitted
+
+	host reading.Task // from the first call of Next on
+	wake func()       // of host; nil: the task polls
 
 	// Fields of a call of Next; see scan.
 	room    int    // bytes that it may still emit, about
@@ -63,7 +67,13 @@ func (t *task) Open(ctx bolt.Context) (err error) {
 const batchBytes = 16 << 10
 
 // begin prepares a call of Next, in which scan finds one message or line after the other.
-func (t *task) begin() { t.room, t.found, t.why, t.present = batchBytes, false, nil, false }
+func (t *task) begin(ctx context.Context) {
+	if t.host == nil {
+		t.host = reading.TaskOf(ctx)
+		t.wake = t.host.Waker()
+	}
+	t.room, t.found, t.why, t.present = batchBytes, false, nil, false
+}
 
 // scan goes to the next message or line that has come and belongs to this task. It returns false when Next is to return
 // t.why.
@@ -80,7 +90,9 @@ func (t *task) scan() bool {
 			case err == nil:
 				continue
 			case !t.found || !errors.Is(err, spout.ErrIdle) && !errors.Is(err, io.EOF):
-				t.why = err
+				if t.why = err; t.wake != nil && errors.Is(err, spout.ErrIdle) {
+					t.host.Rest(reading.Nap, true) // a batch wakes it; the lag and an outage can wait so long
+				}
 			} // else the next call returns it again, having emitted nothing
 			return false
 		}
@@ -134,7 +146,7 @@ func (t *task) load() error {
 		return errors.New("jetstream: Next before Open")
 	}
 	if t.reader == nil && !t.ended() {
-		t.reader = startReader(t.input, t.span, t.next, t.passed)
+		t.reader = startReader(t.input, t.span, t.next, t.passed, t.wake)
 	}
 	if t.batch.upTo >= t.next {
 		t.next, t.passed, t.batch.upTo = t.batch.upTo+1, t.batch.passed, 0
@@ -231,8 +243,8 @@ type messageReader struct {
 }
 
 // Next emits what has come and belongs to this task.
-func (r *messageReader) Next(_ context.Context, out func(Message)) error {
-	r.begin()
+func (r *messageReader) Next(ctx context.Context, out func(Message)) error {
+	r.begin(ctx)
 	for r.scan() {
 		m := &r.batch.messages[0]
 		if m.header != nil && r.rules.HeadersLoseOrders() {
@@ -277,8 +289,8 @@ func (r *messageReader) lineID(m *message, inHeader string) string {
 type rowReader struct{ task }
 
 // Next emits what has come and belongs to this task.
-func (r *rowReader) Next(_ context.Context, out spout.Emitter) error {
-	r.begin()
+func (r *rowReader) Next(ctx context.Context, out spout.Emitter) error {
+	r.begin(ctx)
 	for r.scan() {
 		m, row := &r.batch.messages[0], out.Row()
 		for _, c := range r.columns {

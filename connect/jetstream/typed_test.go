@@ -58,7 +58,7 @@ func TestMessages(t *testing.T) {
 		r = begun(t, source())
 		check(t, r.Seek(position))
 		inner := taskOf(r)
-		inner.begin()
+		inner.begin(t.Context())
 		inner.room = 1
 		for !ended && !inner.scan() {
 			ended = errors.Is(inner.why, io.EOF)
@@ -66,7 +66,7 @@ func TestMessages(t *testing.T) {
 				t.Fatal(inner.why)
 			}
 			time.Sleep(time.Millisecond)
-			inner.begin()
+			inner.begin(t.Context())
 			inner.room = 1
 		}
 		if !ended {

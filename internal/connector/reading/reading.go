@@ -43,6 +43,10 @@ type Task interface {
 // Forever is the rest of a source that needs no call until it wakes its task.
 const Forever = time.Hour
 
+// Nap is the longest rest of a source that once was polled each millisecond. A user's wrapper of
+// it may count on being called, as for a deadline or a second source.
+const Nap = 100 * time.Millisecond
+
 // Steps is what a source sees of the steps of its operator.
 type Steps struct {
 	// Reject applies the source's policy to a record that cannot be decoded. Nil: it has none.
