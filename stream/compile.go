@@ -122,7 +122,7 @@ func (c *compiler) connect(n *node) {
 	if n.state.Expires && !n.clocked && n.hasEventTime() && n.behindPartitions() && timesByOutput(n.ports[0]) == nil {
 		c.reject(n.name, "%v", errUnknownTimes)
 	}
-	if n.partitioned() && (n.hasPolicy() || n.panics) {
+	if n.rejects() && (n.hasPolicy() || n.panics) {
 		c.reject(n.name, "a source takes neither Retry nor IncludePanics: it waits out outages by itself, and Drop or DeadLetters apply to records that it cannot decode")
 	} else if n.kind == source && (n.hasPolicy() || n.panics) {
 		c.reject(n.name, "a source has no error policy and no retries: declare them for the step that fails")

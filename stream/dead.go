@@ -29,7 +29,7 @@ func DeadLetters[T, U any](of Stream[U]) Stream[Dead[T]] {
 
 // deadLetters declares the policy, and returns the output for values of type t as dead ones.
 func (n *node) deadLetters(t, dead *operator.Type) *output {
-	if n.partitioned() {
+	if n.rejects() {
 		return n.deadRecords(t, dead)
 	}
 	if i := slices.IndexFunc(n.ports, func(p port) bool { return p.typ != t }); i >= 0 {

@@ -141,7 +141,7 @@ func (n *node) checkPorts() {
 
 // policy returns the error policy of the step.
 func (n *node) policy() topology.ErrorPolicy {
-	if len(n.policies) > 0 && !n.partitioned() { // such a source applies its own
+	if len(n.policies) > 0 && !n.rejects() { // such a source applies its own
 		return n.policies[0]
 	}
 	return topology.Fail

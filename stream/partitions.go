@@ -17,6 +17,12 @@ func (n *node) partitioned() bool {
 	return is
 }
 
+// rejects reports whether the step is a source that applies its policy to undecodable records.
+func (n *node) rejects() bool {
+	_, is := n.from.(reading.Rejecter)
+	return is || n.partitioned()
+}
+
 // deadRecords is deadLetters for such a source.
 func (n *node) deadRecords(t, dead *operator.Type) *output {
 	if t.Type != reflect.TypeFor[[]byte]() {

@@ -65,6 +65,9 @@ func Reason(cause error) string {
 // A Partitioned source is one of package connect.
 type Partitioned interface{ Partitioned() }
 
+// A Rejecter is a source without partitions that calls Steps.Reject, as a Partitioned one does.
+type Rejecter interface{ Rejects() }
+
 // A Sizer is a reader that learns the size of its input only after some calls of Next.
 type Sizer interface{ Sizing() bool }
 

@@ -1,0 +1,184 @@
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/spout"
+	"github.com/askback/askback/stream"
+)
+
+// Read returns a source of the values that f decodes from the data of messages, or from each line
+// with Lines:
+//
+//	orders := stream.From(t, "orders", jetstream.Read(jetstream.Messages(nc, "ORDERS"), format.JSON[Order]()))
+//
+// A message that f cannot decode fails the topology with the name of the stream and its sequence
+// number, unless the source declares Drop or DeadLetters[[]byte]. Its positions are those of messages.
+func Read[T any](messages *Source[stream.Reader[Message]], f format.Format[T]) stream.Source[T] {
+	return &formattedSource[T]{messages, f}
+}
+
+type formattedSource[T any] struct {
+	messages *Source[stream.Reader[Message]]
+	format   format.Format[T]
+}
+
+var errFormat = errors.New("jetstream: the format is nil: give one such as format.JSON")
+
+// Verify implements bolt.Verifier.
+func (s *formattedSource[T]) Verify(under bolt.Strategy) error {
+	switch {
+	case s.messages == nil:
+		return errors.New("jetstream: Read was given no source: make one with Messages")
+	case s.format == nil:
+		return errFormat
+	}
+	_, err := s.format.NewDecoder()
+	return errors.Join(err, s.messages.Verify(under))
+}
+
+// Rejects implements reading.Rejecter.
+func (*formattedSource[T]) Rejects() {}
+
+// New implements stream.Source.
+func (s *formattedSource[T]) New() stream.Reader[T] {
+	r := &valueReader[T]{source: s}
+	if s.messages != nil {
+		r.input = &s.messages.input
+	}
+	return r
+}
+
+// valueReader is a task's reader of decoded values.
+type valueReader[T any] struct {
+	task
+	source  *formattedSource[T]
+	decoder format.Decoder[T]
+	value   T // a field, so that it is not allocated for each message
+}
+
+// Open implements spout.Opener.
+func (r *valueReader[T]) Open(ctx bolt.Context) (err error) {
+	if err = r.source.Verify(ctx.Task().Strategy); err == nil {
+		r.decoder, err = r.source.format.NewDecoder()
+	}
+	if err != nil {
+		return bolt.Permanent(err)
+	}
+	return r.task.Open(ctx)
+}
+
+// Next emits what has come and belongs to this task.
+func (r *valueReader[T]) Next(ctx context.Context, out func(T)) error {
+	r.begin(ctx)
+	for r.scan() {
+		r.value = *new(T)
+		if err := r.decoder.Decode(ctx, r.text, &r.value); err == nil {
+			out(r.value)
+		} else if err := r.reject(ctx, err); err != nil {
+			r.present = false // the position stays before it
+			return err
+		}
+	}
+	return r.why
+}
+
+// maxRaw bounds the bytes of a dead letter, which must fit into a frame.
+const maxRaw = 512 << 10
+
+// reject applies the source's policy to what scan has found. It returns nil if the source goes on.
+func (r *valueReader[T]) reject(ctx context.Context, cause error) error {
+	where := fmt.Sprintf("stream %s, message %d", r.stream, r.next)
+	if r.lines {
+		where += fmt.Sprintf(", byte %d", r.offset)
+	}
+	raw, policy := r.text, reading.StepsOf(ctx).Reject
+	named := fmt.Errorf("%s: %v", where, cause) // not wrapped: an io.EOF would end the source
+	switch {
+	case bolt.IsPermanent(cause):
+		return bolt.Permanent(named)
+	case bolt.IsOutage(cause) || ctx.Err() != nil:
+		if r.wake != nil {
+			r.host.Rest(reading.Nap, false)
+		}
+		return spout.Away(named)
+	case policy == nil:
+		return bolt.Permanent(&bolt.TupleError{
+			Tuple: fmt.Sprintf("%.200q", raw),
+			Err:   fmt.Errorf("%w; to go on without such messages, declare DeadLetters[[]byte] or Drop on the source", named),
+		})
+	case len(raw) > maxRaw:
+		raw, named = raw[:maxRaw], fmt.Errorf("%w (a dead letter has the first %d of its %d bytes)", named, maxRaw, len(raw))
+	}
+	r.host.GiveUp(raw, named, policy(where, raw, named))
+	return nil
+}
+
+// Write returns a sink that publishes each value to c.Subject, as f encodes it:
+//
+//	stream.To(orders, "out", jetstream.Write(c, format.JSON[Order]()))
+//
+// A value that f cannot encode follows the sink's error policy. In all else it is Sink, which can
+// also set a subject, headers and an id for each value. Make a new one for each run.
+func Write[T any](c SinkConfig, f format.Format[T]) stream.Sink[T] {
+	return &formattedSink[T]{SinkConfig: c, run: newRun(), format: f}
+}
+
+type formattedSink[T any] struct {
+	SinkConfig
+	run    *run
+	format format.Format[T]
+}
+
+// New returns the writer of one task.
+func (s *formattedSink[T]) New() stream.Writer[T] {
+	w := &valueWriter[T]{}
+	w.SinkConfig, w.run, w.message = s.SinkConfig, s.run, func(data []byte) Message { return Message{Data: data} }
+	switch {
+	case s.format == nil:
+		w.unfit = errFormat
+	case s.Subject == "":
+		w.unfit = errors.New("jetstream: SinkConfig.Subject is missing: Write publishes to it")
+	default:
+		w.encoder, w.unfit = s.format.NewEncoder()
+	}
+	return w
+}
+
+// valueWriter is one task's part of the sink of Write.
+type valueWriter[T any] struct {
+	writer[[]byte]
+	encoder format.Encoder[T]
+	unfit   error
+	value   T // a field, so that it is not allocated for each message
+	data    []byte
+}
+
+// Verify implements bolt.Verifier.
+func (w *valueWriter[T]) Verify(s bolt.Strategy) error {
+	return errors.Join(w.unfit, w.writer.Verify(s))
+}
+
+// Prepare checks that the stream is there and fit.
+func (w *valueWriter[T]) Prepare(ctx bolt.Context) error {
+	if w.unfit != nil {
+		return bolt.Permanent(w.unfit)
+	}
+	return w.writer.Prepare(ctx)
+}
+
+// Write publishes a value.
+func (w *valueWriter[T]) Write(ctx context.Context, v T) error {
+	w.value = v
+	data, err := w.encoder.Append(ctx, w.data[:0], &w.value)
+	if w.value = *new(T); err != nil {
+		return fmt.Errorf("jetstream: stream %s: encode tuple %v: %w", w.Stream, w.id, err)
+	}
+	w.data = data
+	return w.writer.Write(ctx, data)
+}
