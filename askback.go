@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
+	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/recovery/strategies"
@@ -97,6 +98,7 @@ type run struct {
 	claim     *natschan.Claim   // of the topology's name, on a server that others use
 	log       *natslog.Log      // nil: the strategy keeps none
 	linger    *linger.Linger
+	lent      *localrun.Run // to the sources
 
 	began   time.Time
 	tasks   []*executor.Executor
@@ -150,6 +152,10 @@ func (r *run) open(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	r.lent = &localrun.Run{
+		Conn: r.nats.Control(), Prefix: r.opt.prefix, Domain: r.opt.domain, Log: r.opt.log,
+		Temporary: r.server != nil && r.opt.dir == "",
+	}
 	if r.strategy.Log == nil {
 		return nil
 	}
@@ -190,6 +196,9 @@ const syncInterval = 5 * time.Second
 
 func (r *run) close() error {
 	var errs []error
+	if r.lent != nil {
+		r.lent.Close()
+	}
 	r.closing.Store(true)
 	if r.nats != nil {
 		if r.shared() && r.log != nil {
@@ -214,7 +223,7 @@ func (r *run) close() error {
 // run runs every task until all are complete or drained, one has failed, or ctx ends.
 func (r *run) run(ctx context.Context) error {
 	r.began = time.Now()
-	ctx, stop := context.WithCancelCause(ctx)
+	ctx, stop := context.WithCancelCause(localrun.With(ctx, r.lent))
 	defer stop(nil)
 	if r.opt.faults.Kills > 0 {
 		r.chaos = inject.NewChaos(r.opt.faults)

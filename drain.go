@@ -63,7 +63,10 @@ func (r *run) lead(ctx context.Context) error {
 		if !r.drains() {
 			return classified{fmt.Errorf("topology %q was stopped without a drain, which the strategy %v does not have", r.plan.Name, r.strategy), ErrNotDrained}
 		}
-		if err = r.standstill(ctx); err == nil {
+		if err = r.lent.Drain(ctx); err == nil {
+			err = r.standstill(ctx)
+		}
+		if err == nil {
 			r.drained = !r.all(complete)
 			r.noteRested(ctx)
 		}

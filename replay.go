@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/logfile"
 	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
@@ -67,6 +68,8 @@ func Replay(ctx context.Context, t topology.Topology, name string, options ...Op
 		return Replayed{}, fmt.Errorf("askback: task %v has no output, so its work is outside, and a replay would do it again: replay a task before it", alias)
 	}
 	cfg := replay.Config{Plan: p, Task: alias, FrameSize: c.frameSize, Logger: slogzap.New(c.log.Handler())}
+	lent := &localrun.Run{Prefix: c.prefix, Domain: c.domain, Log: c.log, Replay: true}
+	ctx = localrun.With(ctx, lent)
 	if copied != nil {
 		if err := copied.fits(p, alias); err != nil {
 			return Replayed{}, err
@@ -75,7 +78,7 @@ func Replay(ctx context.Context, t topology.Topology, name string, options ...Op
 		r, err := replay.Run(ctx, cfg)
 		return Replayed(r), classify(err)
 	}
-	log, end, err := openRecord(ctx, p, c)
+	log, end, err := openRecord(ctx, p, c, lent)
 	if err != nil {
 		return Replayed{}, classify(err)
 	}
@@ -138,8 +141,8 @@ func (l *logCopy) fits(p *topology.Plan, task msgid.Alias) error {
 	return nil
 }
 
-// openRecord opens the log that a run has left.
-func openRecord(ctx context.Context, p *topology.Plan, c *config) (log *natslog.Log, end func() error, err error) {
+// openRecord opens the log that a run has left, and lends its connection to the sources.
+func openRecord(ctx context.Context, p *topology.Plan, c *config, lent *localrun.Run) (log *natslog.Log, end func() error, err error) {
 	dial := c.dial(p.Name)
 	end = func() error { return nil }
 	if c.server == "" {
@@ -156,6 +159,7 @@ func openRecord(ctx context.Context, p *topology.Plan, c *config) (log *natslog.
 	if err != nil {
 		return nil, nil, errors.Join(err, end())
 	}
+	lent.Conn = transport.Control()
 	stop := end
 	end = func() error { return errors.Join(transport.Close(), stop()) }
 	log, err = natslog.Open(ctx, transport.Control(), natslog.Options{Domain: c.domain, Prefix: c.prefix, Topology: p.Name, Plan: p.Version, PlanOf: planOf(p), Attach: true})

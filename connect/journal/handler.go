@@ -22,25 +22,52 @@ func (j *Journal) Handler() http.Handler { return http.HandlerFunc(j.post) }
 // post takes one request. Each of its steps may refuse it, and only the last one writes.
 func (j *Journal) post(w http.ResponseWriter, r *http.Request) {
 	subject, key, err := j.admit(w, r)
+	if err == nil {
+		err = j.store(w, r, func(body []byte) (*nats.Msg, int, error) {
+			body, err := j.decompress(r, body)
+			if err != nil {
+				return nil, 0, err
+			}
+			kept, lines, err := parseBody(body)
+			if err != nil {
+				return nil, 0, &requestError{http.StatusBadRequest, err.Error()}
+			}
+			m := &nats.Msg{Subject: subject, Data: kept}
+			if key != "" {
+				m.Header = nats.Header{nats.MsgIdHdr: {messageID(subject, key, kept)}}
+			}
+			return m, lines, nil
+		})
+	}
 	if err != nil {
 		j.refuse(w, err)
-		return
 	}
+}
+
+// store reads the body, writes the message that compose makes of it, and answers when that is
+// durable. It has not answered if it returns an error.
+func (j *Journal) store(w http.ResponseWriter, r *http.Request, compose func(body []byte) (m *nats.Msg, lines int, err error)) error {
 	// Room is taken before the body is read, so that bodies cannot fill the memory.
 	room := int64(j.opt.MaxBody)
-	if r.ContentLength >= 0 {
+	if r.ContentLength >= 0 && !gzipped(r) {
 		room = r.ContentLength
 	}
 	if err := j.writer.reserve(room); err != nil {
 		j.stats.failed.Add(1)
-		j.refuse(w, err)
-		return
+		return err
 	}
-	m, lines, err := j.read(w, r, subject, key)
+	defer func() { j.writer.release(room) }() // also if compose panics
+	body, err := j.read(w, r)
 	if err != nil {
-		j.writer.release(room)
-		j.refuse(w, err)
-		return
+		return err
+	}
+	m, lines, err := compose(body)
+	if err != nil {
+		return err
+	}
+	if lines == 0 {
+		answer(w, `{"lines":0}`+"\n")
+		return nil
 	}
 	type result struct {
 		ack ack
@@ -48,14 +75,16 @@ func (j *Journal) post(w http.ResponseWriter, r *http.Request) {
 	}
 	outcome := make(chan result, 1)
 	j.writer.write(m, room, func(a ack, err error) { outcome <- result{a, err} })
-	switch got := <-outcome; { // the writer gives up after its timeout
+	room = 0         // the writer gives it back
+	got := <-outcome // the writer gives up after its timeout
+	switch {
 	case got.err != nil:
-		j.refuse(w, got.err)
 	case got.ack.duplicate:
 		answer(w, `{"lines":%d,"seq":%d,"duplicate":true}`+"\n", lines, got.ack.seq)
 	default:
 		answer(w, `{"lines":%d,"seq":%d}`+"\n", lines, got.ack.seq)
 	}
+	return got.err
 }
 
 func answer(w http.ResponseWriter, format string, args ...any) {
@@ -76,9 +105,8 @@ const maxKey = 200
 
 // admit looks at everything but the body.
 func (j *Journal) admit(w http.ResponseWriter, r *http.Request) (subject, key string, err error) {
-	if r.Method != http.MethodPost {
-		w.Header().Set("Allow", http.MethodPost)
-		return "", "", &requestError{http.StatusMethodNotAllowed, "want POST"}
+	if err := checkForm(w, r); err != nil {
+		return "", "", err
 	}
 	subject = "journal." + j.opt.Stream + ".http"
 	if topic := strings.TrimPrefix(r.URL.Path, "/"); topic != "" {
@@ -86,9 +114,6 @@ func (j *Journal) admit(w http.ResponseWriter, r *http.Request) (subject, key st
 			return "", "", &requestError{http.StatusNotFound, fmt.Sprintf("the path is /TOPIC, 1 to %d of A-Z a-z 0-9 _ -", msgid.MaxName)}
 		}
 		subject += "." + topic
-	}
-	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
-		return "", "", &requestError{http.StatusUnsupportedMediaType, "the body must not be compressed"}
 	}
 	key = r.Header.Get("Idempotency-Key")
 	if !validKey(key) {
@@ -100,6 +125,18 @@ func (j *Journal) admit(w http.ResponseWriter, r *http.Request) (subject, key st
 	return subject, key, nil
 }
 
+// checkForm refuses a method or a compression that is not taken.
+func checkForm(w http.ResponseWriter, r *http.Request) error {
+	if r.Method != http.MethodPost {
+		w.Header().Set("Allow", http.MethodPost)
+		return &requestError{http.StatusMethodNotAllowed, "want POST"}
+	}
+	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" && !gzipped(r) {
+		return &requestError{http.StatusUnsupportedMediaType, "the body must be compressed with gzip, or not at all"}
+	}
+	return nil
+}
+
 func validKey(key string) bool {
 	return len(key) <= maxKey && !strings.ContainsFunc(key, func(c rune) bool { return c < ' ' || c > '~' })
 }
@@ -108,10 +145,9 @@ func (j *Journal) tooLarge() error {
 	return &requestError{http.StatusRequestEntityTooLarge, fmt.Sprintf("the body has more than %d bytes: send less at a time", j.opt.MaxBody)}
 }
 
-// read reads the body and makes a message of it.
-func (j *Journal) read(w http.ResponseWriter, r *http.Request, subject, key string) (m *nats.Msg, lines int, err error) {
+// read returns the body as it was sent.
+func (j *Journal) read(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 	limited := http.MaxBytesReader(w, r.Body, int64(j.opt.MaxBody))
-	var body []byte
 	if r.ContentLength >= 0 {
 		body = make([]byte, r.ContentLength)
 		_, err = io.ReadFull(limited, body)
@@ -120,19 +156,11 @@ func (j *Journal) read(w http.ResponseWriter, r *http.Request, subject, key stri
 	}
 	switch {
 	case errors.As(err, new(*http.MaxBytesError)):
-		return nil, 0, j.tooLarge()
+		return nil, j.tooLarge()
 	case err != nil:
-		return nil, 0, &requestError{http.StatusBadRequest, "the body could not be read to its end"}
+		return nil, &requestError{http.StatusBadRequest, "the body could not be read to its end"}
 	}
-	kept, lines, err := parseLines(body)
-	if err != nil {
-		return nil, 0, &requestError{http.StatusBadRequest, err.Error()}
-	}
-	m = &nats.Msg{Subject: subject, Data: kept}
-	if key != "" {
-		m.Header = nats.Header{nats.MsgIdHdr: {messageID(subject, key, kept)}}
-	}
-	return m, lines, nil
+	return body, nil
 }
 
 // messageID makes JetStream's message id from a sender's key. The data is in it, so that a key which is used again for

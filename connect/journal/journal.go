@@ -117,6 +117,11 @@ type Stats struct {
 // Open opens a journal. It makes its stream if there is none, and otherwise checks that the stream would neither
 // lose nor refuse lines unnoticed.
 func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Journal, error) {
+	return open(ctx, nc, opt, max(defaultMaxAge, opt.Window))
+}
+
+// open is Open. A stream that it makes without a MaxAge gets maxAge; 0 is for ever.
+func open(ctx context.Context, nc *nats.Conn, opt Options, maxAge time.Duration) (*Journal, error) {
 	given := opt
 	if err := opt.check(nc.MaxPayload()); err != nil {
 		return nil, err
@@ -133,7 +138,7 @@ func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Journal, error) {
 		ctx, cancel = context.WithTimeout(ctx, opt.Timeout)
 		defer cancel()
 	}
-	if err := openStream(ctx, js, &opt, &given); err != nil {
+	if err := openStream(ctx, js, &opt, &given, maxAge); err != nil {
 		return nil, err
 	}
 	j := &Journal{opt: opt, nc: nc}

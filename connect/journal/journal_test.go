@@ -72,7 +72,7 @@ func TestPostRefuses(t *testing.T) {
 		{"/a.b", "1", nil, 404, "TOPIC"},
 		{"/a/b", "1", nil, 404, "TOPIC"},
 		{"/%3E", "1", nil, 404, "TOPIC"},
-		{"/", "1", []string{"Content-Encoding: gzip"}, 415, "compressed"},
+		{"/", "1", []string{"Content-Encoding: br"}, 415, "compressed"},
 		{"/", "1", []string{"Idempotency-Key: " + strings.Repeat("k", 201)}, 400, "at most 200"},
 		{"/", "1", []string{"Origin: http://evil.example"}, 403, "web pages"},
 	} {

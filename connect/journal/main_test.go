@@ -29,6 +29,8 @@ func TestMain(m *testing.M) {
 		beReady(err)
 	case "journal":
 		beReady(serveJournal(os.Getenv("JOURNAL_TEST_NATS"), os.Getenv("JOURNAL_TEST_ADDR")))
+	case "webhook":
+		beReady(serveWebhook(os.Getenv("JOURNAL_TEST_DIR"), os.Getenv("JOURNAL_TEST_ADDR")))
 	default:
 		goleak.VerifyTestMain(m)
 	}

@@ -43,13 +43,18 @@ func NewServer(j *Journal, opt ServerOptions) (*Server, error) {
 	if opt.Token != "" && len(opt.Token) < minToken {
 		return nil, fmt.Errorf("journal: the token has fewer than %d characters", minToken)
 	}
+	return newServer(j, opt, j.Handler(), opt.Token != "")
+}
+
+// newServer is NewServer for any handler. Known reports that only known senders get through.
+func newServer(j *Journal, opt ServerOptions, handler http.Handler, known bool) (*Server, error) {
 	listener, err := net.Listen("tcp", opt.Addr)
 	if err != nil {
 		return nil, fmt.Errorf("journal: %w", err)
 	}
 	// The address is judged after listening: a name may stand for any.
 	addr, ok := listener.Addr().(*net.TCPAddr)
-	if loopback := ok && addr.IP.IsLoopback(); !loopback && (opt.Token == "" || opt.TLS == nil) {
+	if loopback := ok && addr.IP.IsLoopback(); !loopback && (!known || opt.TLS == nil) {
 		_ = listener.Close()
 		return nil, fmt.Errorf("%w: %s", ErrExposed, listener.Addr())
 	}
@@ -59,7 +64,7 @@ func NewServer(j *Journal, opt ServerOptions) (*Server, error) {
 	return &Server{
 		listener: listener,
 		http: http.Server{
-			Handler: j.guard(opt.Token, j.Handler()),
+			Handler: j.guard(opt.Token, handler),
 			// A sender that dawdles holds room that others need.
 			ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: 30*time.Second + 2*j.opt.Timeout,
 			IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,

@@ -24,11 +24,13 @@ const (
 func subjects(stream string) string { return "journal." + stream + ".>" }
 
 // openStream makes the stream, or checks it and sets the limits that are given. Opt has the defaults too.
-func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options) error {
+func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options, maxAge time.Duration) error {
 	s, err := js.Stream(ctx, opt.Stream)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		err = natscheck.Create(ctx, func() (err error) {
-			s, err = js.CreateStream(ctx, config(opt))
+			c := config(opt)
+			c.MaxAge = cmp.Or(opt.MaxAge, maxAge)
+			s, err = js.CreateStream(ctx, c)
 			return err
 		})
 		if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) { // made by another process, otherwise
@@ -83,7 +85,6 @@ func config(opt *Options) jetstream.StreamConfig {
 		// A full journal must refuse. The default would drop its oldest lines, read or not.
 		Discard:     jetstream.DiscardNew,
 		MaxBytes:    cmp.Or(opt.MaxBytes, defaultMaxBytes),
-		MaxAge:      cmp.Or(opt.MaxAge, max(defaultMaxAge, opt.Window)),
 		MaxMsgs:     -1,
 		Replicas:    opt.Replicas,
 		Duplicates:  opt.Window,

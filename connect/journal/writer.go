@@ -27,6 +27,7 @@ type writer struct {
 	limit   int64
 	timeout time.Duration
 	stats   *stats
+	onStore func(seq uint64) // called before a sender learns of it; set before the first write
 	answers *nats.Subscription
 	inbox   string // a message's replies go to inbox.NUMBER
 
@@ -159,6 +160,9 @@ func (w *writer) finish(wrote write, a ack, err error) {
 	case err != nil:
 		w.stats.failed.Add(1)
 	default:
+		if w.onStore != nil {
+			w.onStore(a.seq)
+		}
 		w.stats.written.Add(1)
 		w.stats.bytes.Add(uint64(wrote.bytes))
 		if a.duplicate {

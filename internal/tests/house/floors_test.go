@@ -115,7 +115,7 @@ var natsUsers = []string{
 	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client",
 	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck",
 	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election",
-	"internal/metrics",
+	"internal/metrics", "internal/connector/localrun",
 }
 
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are

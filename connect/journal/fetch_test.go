@@ -1,0 +1,39 @@
+package journal
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/transport/natschan/embed"
+)
+
+// Requests come many at once, and alike from the leader where no replica answers.
+func TestRequests(t *testing.T) {
+	server := must.Get(embed.Start(embed.Options{}))
+	defer func() { _ = server.Stop() }()
+	nc := must.Get(nats.Connect("", nats.InProcessServer(server.InProcess()), nats.Timeout(time.Minute)))
+	defer nc.Close()
+	js, r := must.Get(jetstream.New(nc)), &receiver{nc: nc, opt: Options{Stream: "s"}}
+	c := config(&r.opt)
+	s := must.Get(js.CreateStream(t.Context(), c))
+	for range 10 {
+		must.Get(js.PublishMsg(t.Context(), &nats.Msg{Subject: "journal.s.http", Data: []byte("1"), Header: nats.Header{pathHeader: {"a"}}}))
+	}
+	must.Do(t, s.DeleteMsg(t.Context(), 8))
+	many := must.Get(r.requests(t.Context(), 2, 10))
+	c.AllowDirect = false
+	must.Get(js.UpdateStream(t.Context(), c))
+	two := must.Get(r.requests(t.Context(), 2, 10))
+	if len(many) != 6 || len(two) != 2 {
+		t.Fatalf("%d and %d requests, want 6 up to the hole, and 2", len(many), len(two))
+	}
+	show := func(m request) string { return fmt.Sprint(m.seq, m.data, m.delivery()) }
+	if a, b := show(many[1]), show(two[1]); a != b {
+		t.Errorf("%s, and from the leader %s", a, b)
+	}
+}

@@ -1,0 +1,274 @@
+package journal
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/localrun"
+)
+
+// partition is the name of a webhook's only partition. It is stored.
+const partition = "requests"
+
+// A position is a place within a request, or behind it. That request is the evidence that the
+// journal is still the same one, so it is not removed: a journal that was made anew, or has lost
+// its end in a power cut, would otherwise be read on behind requests that nobody has read.
+type position struct {
+	Seq    uint64 `json:"seq"`
+	Time   int64  `json:"time,omitempty"`   // of the request, in ns; 0 at the start, which has none
+	Values int    `json:"values,omitempty"` // that lie before it; 0: all
+}
+
+// At counts whole requests.
+func (p position) At() int64 {
+	if p.Values > 0 {
+		return int64(p.Seq) - 1
+	}
+	return int64(p.Seq)
+}
+
+// An input is the side of a webhook that reads, for one incarnation of its task.
+type input[T any] struct {
+	source *WebhookSource[T]
+	task   bolt.Task
+
+	mu        sync.Mutex
+	receiver  *receiver // nil until a call has brought the run
+	missing   time.Time // since when the server has said that a request is gone
+	missed    time.Time // when it has said so last
+	nextPurge time.Time // only Release uses it
+}
+
+// attach returns the receiver.
+func (in *input[T]) attach(ctx context.Context) (*receiver, error) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.receiver != nil {
+		return in.receiver, nil
+	}
+	name, prefix := in.task.Alias.Operator, ""
+	r := &receiver{webhook: &in.source.webhook, nc: in.source.conn, opt: in.source.journal, run: localrun.Of(ctx), log: slog.Default()}
+	if r.run != nil {
+		if r.log = r.run.Log; r.nc == nil {
+			r.nc, prefix, r.opt.Domain = r.run.Conn, r.run.Prefix, cmp.Or(r.opt.Domain, r.run.Domain)
+		}
+	}
+	if r.nc == nil {
+		return nil, bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", r.server.Addr, errNoServer))
+	}
+	r.log, r.opt.Stream = r.log.With("source", name), cmp.Or(r.opt.Stream, streamName(prefix, in.task.Topology, name))
+	if in.receiver = r; r.run != nil {
+		in.receiver = r.run.Service("webhook "+name+" "+r.server.Addr, func() localrun.Service { return r }).(*receiver)
+	}
+	return in.receiver, nil
+}
+
+func (in *input[T]) attached() *receiver {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.receiver
+}
+
+// List also keeps the port open, so that a port in use is shown as an outage and tried again.
+func (in *input[T]) List(ctx context.Context, known connect.Known[position]) (l connect.Listing[position], err error) {
+	r, err := in.attach(ctx)
+	if err != nil {
+		return l, err
+	}
+	r.emitted.raise(uint64(known.Positions[partition].At()))
+	if err := r.listen(ctx); err != nil {
+		return l, err
+	}
+	info, err := r.info(ctx)
+	if at := known.Positions[partition]; err == nil && info.State.LastSeq < at.Seq { // no new request would wake the reader
+		err = fmt.Errorf("request %d was read, and is not there: %w", at.Seq, errGone)
+	}
+	if err != nil {
+		return l, in.judge(r, err)
+	}
+	start := position{Seq: max(info.State.FirstSeq, 1) - 1}
+	l.Partitions = []connect.Partition[position]{{Name: partition, Start: start, End: int64(info.State.LastSeq)}}
+	return l, nil
+}
+
+// Open implements connect.Input.
+func (in *input[T]) Open(ctx context.Context, _ string, at position) (connect.Reader[T, position], error) {
+	r, err := in.attach(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_ = r.listen(ctx) // a restored task lists only when it has caught up; List reports the error
+	if _, err := r.info(ctx); err != nil {
+		return nil, in.judge(r, err)
+	}
+	decoder, err := in.source.format.NewDecoder()
+	if err != nil {
+		return nil, bolt.Permanent(err)
+	}
+	return &reader[T]{input: in, from: r, decoder: decoder, at: at}, nil
+}
+
+// doubtFor is how long the server must say that something is gone. It says so wrongly as it starts
+// and stops.
+const doubtFor = 3 * time.Second
+
+// judge returns an error of reading as an outage, or as final.
+func (in *input[T]) judge(r *receiver, err error) error {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	gone := errors.Is(err, errGone)
+	if gone {
+		if time.Since(in.missed) > 2*doubtFor { // outages are tried again more often
+			in.missing = time.Now()
+		}
+		in.missed = time.Now()
+	} else {
+		in.missed = time.Time{}
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, errChanged), gone && time.Since(in.missing) >= doubtFor:
+		return bolt.Permanent(fmt.Errorf("journal %s: %w; restore the stream, or begin the topology anew without its log", r.opt.Stream, err))
+	}
+	return r.away(err)
+}
+
+var errYoung = errors.New("some requests are within their window")
+
+// Release removes the requests before a position, but none within the stream's duplicate window: a
+// server that restarts knows only the keys of the messages that it still has.
+func (in *input[T]) Release(ctx context.Context, positions map[string]position) error {
+	r, at := in.attached(), positions[partition]
+	if r == nil || time.Now().Before(in.nextPurge) {
+		return errYoung
+	}
+	if at.Time == 0 || r.run != nil && r.run.Replay {
+		return nil
+	}
+	info, err := r.info(ctx)
+	if err != nil || info.State.FirstSeq >= at.Seq {
+		return err
+	}
+	if m, err := r.get(ctx, at.Seq); err != nil || m.time.UnixNano() != at.Time {
+		return cmp.Or(err, errChanged)
+	}
+	window := info.Config.Duplicates
+	in.nextPurge = time.Now().Add(min(window/16, time.Minute))
+	young, err := r.firstSince(ctx, info.TimeStamp.Add(-window), info.State.FirstSeq, at.Seq)
+	if err == nil && young > info.State.FirstSeq {
+		err = r.purge(ctx, young)
+	}
+	if err == nil && young < at.Seq {
+		return errYoung
+	}
+	return err
+}
+
+// Close ends the receiver, unless a local run does so.
+func (in *input[T]) Close() error {
+	if r := in.attached(); r != nil && r.run == nil {
+		r.Close()
+	}
+	return nil
+}
+
+// A reader decodes the requests of a journal.
+type reader[T any] struct {
+	*input[T]
+	from    *receiver
+	decoder format.Decoder[T]
+	at      position
+	checked bool      // the journal has had the request of the first position
+	fetched []request // the first may have lost the lines that were read
+}
+
+// Read implements connect.Reader.
+func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) error {
+	if len(r.fetched) == 0 {
+		if r.checked && r.at.Seq >= r.from.stored.get() {
+			return nil
+		}
+		if err := r.judge(r.from, r.fetch(ctx)); err != nil {
+			return err
+		}
+	}
+	records, size := into.Room()
+	var v T
+	for len(r.fetched) > 0 && records > 0 && size > 0 {
+		m := &r.fetched[0]
+		line, rest, more := bytes.Cut(m.data, []byte{'\n'})
+		number, next := r.at.Values+1, position{Seq: m.seq, Time: m.time.UnixNano()}
+		if more {
+			next.Values = number
+		}
+		v = *new(T)
+		switch err := r.decoder.Decode(ctx, line, &v); {
+		case err == nil:
+			if r.source.enrich != nil {
+				r.source.enrich(&v, m.delivery())
+			}
+			into.Add(v, next)
+		case bolt.IsOutage(err) || bolt.IsPermanent(err):
+			return err
+		default:
+			into.Reject(fmt.Sprintf("journal %s, request %d, value %d", r.from.opt.Stream, m.seq, number), line, err, next)
+		}
+		if r.at, m.data, records, size = next, rest, records-1, size-len(line); !more {
+			r.fetched[0], r.fetched = request{}, r.fetched[1:]
+		}
+	}
+	return nil
+}
+
+// fetch gets the requests from the position on. It begins with that of the position, as evidence.
+func (r *reader[T]) fetch(ctx context.Context) error {
+	first, last := r.at.Seq, r.from.stored.get()
+	if r.at.Time == 0 {
+		if first++; first > last {
+			r.checked = true
+			return nil
+		}
+	}
+	fetched, err := r.from.requests(ctx, first, max(first, last))
+	if err != nil {
+		return err
+	}
+	switch m := &fetched[0]; {
+	case r.at.Time == 0:
+	case m.time.UnixNano() != r.at.Time:
+		return fmt.Errorf("%w: request %d is not the one that was read", errChanged, first)
+	case r.at.Values == 0:
+		fetched = fetched[1:]
+	default:
+		for range r.at.Values {
+			_, m.data, _ = bytes.Cut(m.data, []byte{'\n'})
+		}
+	}
+	r.fetched, r.checked = fetched, true
+	return nil
+}
+
+// Wait returns when the receiver has stored a request, or List has found one of another writer.
+func (r *reader[T]) Wait(ctx context.Context) error { return r.from.stored.reach(ctx, r.at.Seq+1) }
+
+// delivery returns what is stored of the request beside its values.
+func (m *request) delivery() Delivery {
+	if m.described.Header == nil {
+		path, _ := url.QueryUnescape(m.header.Get(pathHeader)) // compose has escaped both
+		header, _ := url.ParseQuery(m.header.Get(headersHeader))
+		m.described = Delivery{Path: path, Header: http.Header(header), Time: m.time.UTC()}
+	}
+	return m.described
+}

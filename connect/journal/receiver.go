@@ -1,0 +1,289 @@
+package journal
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"runtime/debug"
+	"strconv"
+	"sync"
+	"syscall"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/localrun"
+	"github.com/askback/askback/internal/stored"
+)
+
+// A receiver is the side of a webhook that listens and writes. In a local run it outlives the
+// incarnations of its task, so that senders, of which many never retry, do not notice a restart.
+type receiver struct {
+	*webhook
+	nc  *nats.Conn
+	opt Options
+	run *localrun.Run // nil in a cluster
+	log *slog.Logger
+
+	stored  gauge // the last request that is known to be in the journal
+	emitted gauge // the last one that the task has emitted
+
+	mu     sync.Mutex
+	opened *Journal // nil until it is open
+	stop   func()   // ends the server and waits for it; nil: there is none
+	failed chan error
+	ended  bool // it listens no more
+}
+
+// listen opens the journal and the port, unless they are open.
+func (r *receiver) listen(ctx context.Context) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	select {
+	case err := <-r.failed:
+		r.hangUp()
+		return bolt.Outage(err)
+	default:
+	}
+	if r.stop != nil || r.ended || r.run != nil && r.run.Replay {
+		return nil
+	}
+	if err := r.open(ctx); err != nil {
+		return err
+	}
+	if r.temporary() && r.run.Draining() {
+		return nil
+	}
+	s, err := newServer(r.opened, r.server, http.HandlerFunc(r.post), r.knowsSenders())
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE): // as by a predecessor that has yet to end
+		return bolt.Outage(fmt.Errorf("%w: end the process that has the port, or choose another", err))
+	case errors.Is(err, ErrExposed):
+		return bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", r.server.Addr, errUnprotected))
+	case err != nil:
+		return bolt.Permanent(fmt.Errorf("%w: choose an address and a port on which this host may listen", err))
+	}
+	r.log.Info("webhook listens", "addr", s.Addr().String(), "journal", r.opt.Stream)
+	if r.temporary() {
+		r.log.Warn("the journal of the webhook is temporary: without --dir (WithDir) a crash loses requests that were acknowledged")
+	}
+	serving, stop := context.WithCancel(context.Background())
+	failed := make(chan error, 1)
+	var server sync.WaitGroup
+	server.Go(func() {
+		// A request that the shutdown cuts off was not acknowledged, which is no failure.
+		if err := s.Serve(serving); serving.Err() == nil {
+			_ = s.http.Close()
+			failed <- err
+		}
+	})
+	r.failed, r.stop = failed, func() { stop(); server.Wait() }
+	return nil
+}
+
+func (r *receiver) open(ctx context.Context) error {
+	if r.opened != nil {
+		return nil
+	}
+	if !r.nc.IsConnected() { // its max_payload is not known
+		return r.away(nats.ErrDisconnected)
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	j, err := open(ctx, r.nc, r.opt, 0)
+	var refusal *jetstream.APIError
+	switch {
+	case err == nil:
+		j.writer.onStore, r.opened = r.stored.raise, j
+		return nil
+	case errors.Unwrap(err) == nil, errors.Is(err, stored.ErrNewer), errors.As(err, &refusal) && refusal.Code == http.StatusBadRequest:
+		return bolt.Permanent(err) // the settings are at fault, not the way to the server
+	case refusal != nil:
+		err = fmt.Errorf("%w; the journal reserves its MaxBytes, 1 GiB by default", err)
+	}
+	return r.away(err)
+}
+
+// away returns an error of the way to the server as an outage.
+func (r *receiver) away(err error) error {
+	switch {
+	case r.nc.IsClosed():
+		return bolt.Permanent(fmt.Errorf("journal %s: the connection is closed: it must outlive the topology, and reconnect (nats.MaxReconnects(-1))", r.opt.Stream))
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf("%w: the server is slow or away, or the user lacks a permission (docs/connect/webhook.md)", err)
+	}
+	return bolt.Outage(fmt.Errorf("journal %s: %w", r.opt.Stream, err))
+}
+
+// temporary reports whether the journal ends with the run.
+func (r *receiver) temporary() bool { return r.run != nil && r.run.Temporary && r.conn == nil }
+
+// hangUp ends the server, when the requests that have begun are answered. The caller holds mu.
+func (r *receiver) hangUp() {
+	if r.stop != nil {
+		r.stop()
+	}
+	r.stop, r.failed = nil, nil
+}
+
+// Drain implements localrun.Service. A journal that lasts takes requests until the run ends, for
+// the next one. What a temporary one has acknowledged must be emitted now.
+func (r *receiver) Drain(ctx context.Context) error {
+	if !r.temporary() {
+		return nil
+	}
+	r.mu.Lock()
+	r.ended = true
+	r.hangUp()
+	r.mu.Unlock()
+	if err := r.emitted.reach(ctx, r.stored.get()); err != nil {
+		return fmt.Errorf("%w, with requests in the temporary journal %s that are lost now", err, r.opt.Stream)
+	}
+	return nil
+}
+
+// Close implements localrun.Service.
+func (r *receiver) Close() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ended = true
+	if r.hangUp(); r.opened != nil {
+		_ = r.opened.Close() // every request is answered
+	}
+}
+
+// post takes one request.
+func (r *receiver) post(w http.ResponseWriter, req *http.Request) {
+	defer func() {
+		if v := recover(); v != nil { // the HTTP server would drop the connection without a word
+			r.log.Error("a function of the webhook has panicked", "panic", v, "stack", string(debug.Stack()))
+			http.Error(w, "the receiver has failed", http.StatusInternalServerError)
+		}
+	}()
+	j := r.opened
+	err := checkForm(w, req)
+	if err == nil && req.ContentLength > int64(j.opt.MaxBody) {
+		err = j.tooLarge()
+	}
+	if err == nil {
+		err = j.store(w, req, func(body []byte) (*nats.Msg, int, error) { return r.compose(req, body) })
+	}
+	retry := retrySoon
+	switch {
+	case err == nil:
+	case errors.Is(err, ErrFull):
+		retry = retryLater
+		err = fmt.Errorf("%w: it has room again when the topology has caught up and Window has passed; else raise MaxBytes, or free the disk", ErrFull)
+		fallthrough
+	case errors.Is(err, ErrBusy): // senders of webhooks know 503 better than 507 and 429
+		w.Header().Set("Retry-After", strconv.Itoa(retry))
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	default:
+		j.refuse(w, err)
+	}
+}
+
+// deliveryIDs are the headers by which senders name a delivery that they may repeat.
+var deliveryIDs = []string{"Idempotency-Key", "Webhook-Id", "Svix-Id", "X-Github-Delivery", "X-Shopify-Webhook-Id"}
+
+// The headers of a stored request, for Enrich. They are escaped as in a URL's query.
+const (
+	pathHeader    = "Askback-Path"
+	headersHeader = "Askback-Headers"
+)
+
+// compose makes the message of a request: its values, one on each line.
+func (r *receiver) compose(req *http.Request, body []byte) (m *nats.Msg, lines int, err error) {
+	if r.authenticate != nil {
+		if err := r.authenticate(req, body); err != nil {
+			return nil, 0, &requestError{http.StatusUnauthorized, err.Error()}
+		}
+	}
+	if body, err = r.opened.decompress(req, body); err != nil {
+		return nil, 0, err
+	}
+	m = &nats.Msg{Subject: "journal." + r.opt.Stream + ".http", Header: nats.Header{}}
+	if m.Data, lines, err = parseValues(body, r.split); err != nil {
+		if bytes.HasPrefix(body, []byte("payload=")) {
+			err = errors.New("the body is a form: set the webhook's content type to application/json")
+		}
+		return nil, 0, &requestError{http.StatusBadRequest, err.Error()}
+	}
+	if id := r.id(req, body, m.Data); id != "" {
+		m.Header.Set(nats.MsgIdHdr, id)
+	}
+	if r.describes {
+		kept := url.Values{}
+		for _, name := range r.headers {
+			kept[name] = req.Header[name]
+		}
+		m.Header.Set(pathHeader, url.QueryEscape(req.URL.Path))
+		m.Header.Set(headersHeader, kept.Encode())
+	}
+	return m, lines, nil
+}
+
+// id returns the Nats-Msg-Id of a request; "" if it has no key.
+func (r *receiver) id(req *http.Request, body, values []byte) string {
+	if r.key != nil {
+		if key := r.key(req.Header, body); key != "" {
+			return messageID("", key, nil)
+		}
+		return ""
+	}
+	for _, name := range deliveryIDs {
+		if key := req.Header.Get(name); key != "" {
+			return messageID(req.URL.Path, key, values)
+		}
+	}
+	return ""
+}
+
+// A gauge is a number that only rises, and can be waited for.
+type gauge struct {
+	mu    sync.Mutex
+	value uint64
+	risen chan struct{} // closed when it rises; nil: nobody waits
+}
+
+func (g *gauge) get() uint64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.value
+}
+
+func (g *gauge) raise(to uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if to > g.value && g.risen != nil {
+		close(g.risen)
+		g.risen = nil
+	}
+	g.value = max(g.value, to)
+}
+
+// reach waits until the number is at least so high.
+func (g *gauge) reach(ctx context.Context, least uint64) error {
+	for {
+		g.mu.Lock()
+		if g.value >= least {
+			g.mu.Unlock()
+			return nil
+		}
+		if g.risen == nil {
+			g.risen = make(chan struct{})
+		}
+		risen := g.risen
+		g.mu.Unlock()
+		select {
+		case <-risen:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package journal
+
+import (
+	"crypto/sha256"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"net/http"
+	"net/netip"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/strategy"
+)
+
+// A WebhookSource takes HTTP requests. Webhook makes one, its chained methods set it up, and it is
+// not to be changed once a topology runs.
+type WebhookSource[T any] struct {
+	*connect.Source[T]
+	webhook
+	format format.Format[T]
+	enrich func(*T, Delivery)
+}
+
+// webhook is the settings that do not depend on the type of the values.
+type webhook struct {
+	server  ServerOptions
+	journal Options
+	conn    *nats.Conn // nil: the run's
+	split   bool       // an array is its elements
+
+	authenticate func(*http.Request, []byte) error
+	key          func(http.Header, []byte) string
+	describes    bool     // the path and the headers are stored
+	headers      []string // canonical
+	err          error    // of a chained method
+}
+
+// A Delivery is the request that brought a value.
+type Delivery struct {
+	Path   string      // of the URL, without the query
+	Header http.Header // those that Enrich names; not to be changed
+	Time   time.Time   // when the journal stored it, in UTC
+}
+
+// Webhook returns a source that listens on addr, and emits the JSON values that are posted to it:
+//
+//	hooks := stream.From(t, "hooks", journal.Webhook("127.0.0.1:8080", format.JSON[Event]()))
+//
+// It stores each request in a journal before it answers 200. A local run keeps that journal on its
+// own NATS server; a cluster needs Conn. A body is one value, JSON lines or an array, and may be
+// compressed with gzip. Each element of an array is a value, unless T is a slice or an array.
+//
+// A value that f cannot decode fails the topology, unless the source declares Drop or
+// DeadLetters[[]byte]. The source has one task. The manual is docs/connect/webhook.md.
+func Webhook[T any](addr string, f format.Format[T]) *WebhookSource[T] {
+	s := &WebhookSource[T]{format: f}
+	s.server.Addr, s.split = addr, !takesArrays(reflect.TypeFor[T]())
+	s.Source = connect.NewSource(s.open)
+	return s
+}
+
+// takesArrays reports whether a JSON array is one value of a type. Bytes may hold any JSON.
+func takesArrays(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Array) && t.Elem().Kind() != reflect.Uint8
+}
+
+// TLS serves HTTPS. An address other than loopback needs it, and also one of Token, Authenticate,
+// GitHub and Stripe.
+func (s *WebhookSource[T]) TLS(c *tls.Config) *WebhookSource[T] { s.server.TLS = c; return s }
+
+// Token admits only requests with "Authorization: Bearer TOKEN". It has at least 16 characters.
+func (s *WebhookSource[T]) Token(token string) *WebhookSource[T] {
+	if s.server.Token = token; len(token) < minToken {
+		s.err = fmt.Errorf("the token has fewer than %d characters", minToken)
+	}
+	return s
+}
+
+// Authenticate admits only requests for which check returns nil, as by a signature. Body is as it
+// was sent, also if it is compressed. Other senders get status 401 and the text of the error. Check
+// is called from many goroutines at once. Only one of Authenticate, GitHub and Stripe may be given.
+func (s *WebhookSource[T]) Authenticate(check func(r *http.Request, body []byte) error) *WebhookSource[T] {
+	switch {
+	case check == nil:
+		s.err = errors.New("the function of Authenticate is nil")
+	case s.authenticate != nil:
+		s.err = errors.New("more than one of Authenticate, GitHub and Stripe is given: take a source for each sender")
+	}
+	s.authenticate = check
+	return s
+}
+
+// Key names a delivery by its headers and its decompressed body. Requests with the same key are
+// stored once within Options.Window, whatever else they hold; "" is no key. The function is called
+// from many goroutines at once.
+//
+// The default is the first of the headers Idempotency-Key, Webhook-Id, Svix-Id, X-GitHub-Delivery
+// and X-Shopify-Webhook-Id, together with the path and the values.
+func (s *WebhookSource[T]) Key(key func(h http.Header, body []byte) string) *WebhookSource[T] {
+	s.key = key
+	return s
+}
+
+// Enrich calls f for each decoded value with the request that brought it. The journal then stores
+// the path of each request and the named headers; it never stores other headers. F must give the
+// same result whenever it is called, for a restored task calls it again.
+func (s *WebhookSource[T]) Enrich(f func(v *T, d Delivery), headers ...string) *WebhookSource[T] {
+	s.enrich, s.describes, s.headers = f, f != nil, slices.Clone(headers)
+	for i, name := range headers {
+		s.headers[i] = http.CanonicalHeaderKey(name)
+	}
+	return s
+}
+
+// Journal sets the options of the journal. Two defaults differ from those of Open: Stream is made
+// of the names of the topology and the source, and there is no MaxAge.
+func (s *WebhookSource[T]) Journal(o Options) *WebhookSource[T] { s.journal = o; return s }
+
+// Conn keeps the journal on the server of a connection, which outlives the topology and reconnects
+// (nats.MaxReconnects(-1)). The default, and that of nil, is the server of a local run.
+func (s *WebhookSource[T]) Conn(nc *nats.Conn) *WebhookSource[T] { s.conn = nc; return s }
+
+func (s *WebhookSource[T]) open(task bolt.Task) (connect.Input[T, position], error) {
+	err := s.check(task)
+	if err == nil {
+		err = checkFormat(s.format)
+	}
+	if err != nil {
+		return nil, bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", s.server.Addr, err))
+	}
+	return &input[T]{source: s, task: task}, nil
+}
+
+func checkFormat[T any](f format.Format[T]) error {
+	if f == nil {
+		return errors.New("the format is nil: give one such as format.JSON")
+	}
+	d, err := f.NewDecoder()
+	_, binaryFormat := f.(format.Binary)
+	if _, binary := d.(format.Binary); binary || binaryFormat {
+		return errors.New("a body is JSON, and the format is binary: give one such as format.JSON")
+	}
+	return err
+}
+
+var errNoServer = errors.New("its journal needs a NATS server with JetStream, and only a local run lends its own; " +
+	"the workers of a cluster may use no stream but their task log: connect to a server with nats.Connect, and give that to Conn")
+
+// check finds settings that cannot work.
+func (w *webhook) check(task bolt.Task) error {
+	host, _, err := net.SplitHostPort(w.server.Addr)
+	ip, notIP := netip.ParseAddr(host) // a name is judged when it is listened on
+	switch c := w.server.TLS; {
+	case w.err != nil:
+		return w.err
+	case err != nil:
+		return fmt.Errorf("%w: want an address such as 127.0.0.1:8080", err)
+	case (host == "" || notIP == nil && !ip.IsLoopback()) && (c == nil || !w.knowsSenders()):
+		return errUnprotected
+	case c != nil && len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil:
+		return errors.New("the configuration of TLS has no certificate")
+	case task.Parallel > 1:
+		return fmt.Errorf("one task listens, and there are %d: leave out Parallel, and set it on the next step", task.Parallel)
+	case task.Strategy.Name == strategy.None.String():
+		return errors.New("under the strategy none no log says which requests the journal may remove: take another strategy")
+	case task.Strategy.InCluster && w.conn == nil:
+		return errNoServer
+	}
+	o := w.journal
+	if o.Stream == "" {
+		o.Stream = "webhook"
+	}
+	return o.check(math.MaxInt32)
+}
+
+var errUnprotected = fmt.Errorf("%w: call TLS and one of Token, Authenticate, GitHub and Stripe, or listen on 127.0.0.1 behind a proxy", ErrExposed)
+
+func (w *webhook) knowsSenders() bool { return w.server.Token != "" || w.authenticate != nil }
+
+// streamName returns the default name of a journal. Stored journals depend on it. The digest keeps
+// apart names that are cut, or that join to the same text.
+func streamName(prefix, topology, source string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", prefix, topology, source))
+	return fmt.Sprintf("webhook-%.23s-%.23s-%x", topology, source, sum[:4])
+}

@@ -1,0 +1,90 @@
+// Package localrun holds what a local run lends to its sources: its NATS connection, and its
+// lifetime. It comes in the context of Next, so it passes through a user's wrappers. A worker of a
+// cluster lends nothing: its connection may use no stream but the task log.
+package localrun
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+)
+
+// A Run is one call of askback.Run or askback.Replay.
+type Run struct {
+	Conn           *nats.Conn // nil in the replay of a copied log
+	Prefix, Domain string
+	Log            *slog.Logger
+	Temporary      bool // the server's store is removed when the run ends
+	Replay         bool // sources read again, and change nothing
+
+	mu       sync.Mutex
+	services map[string]Service
+	draining bool
+}
+
+// A Service is a part of a source that outlives the incarnations of its task, such as a listener.
+type Service interface {
+	// Drain returns when the sources may stop.
+	Drain(ctx context.Context) error
+	// Close is called when the tasks have ended, and before the connection is closed.
+	Close()
+}
+
+// Service returns the service of a name. The first call makes it.
+func (r *Run) Service(name string, begin func() Service) Service {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.services == nil {
+		r.services = map[string]Service{}
+	}
+	if r.services[name] == nil {
+		r.services[name] = begin()
+	}
+	return r.services[name]
+}
+
+// Draining reports whether Drain has been called. It does not wait for a service that comes later.
+func (r *Run) Draining() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.draining
+}
+
+// Drain drains the services.
+func (r *Run) Drain(ctx context.Context) error {
+	for _, s := range r.ending() {
+		if err := s.Drain(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close closes the services.
+func (r *Run) Close() {
+	for _, s := range r.ending() {
+		s.Close()
+	}
+}
+
+func (r *Run) ending() []Service {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.draining = true
+	return slices.Collect(maps.Values(r.services))
+}
+
+type key struct{}
+
+// With returns the context for the tasks of a run.
+func With(ctx context.Context, r *Run) context.Context { return context.WithValue(ctx, key{}, r) }
+
+// Of returns the run of a call; nil if it is no local one.
+func Of(ctx context.Context) *Run {
+	r, _ := ctx.Value(key{}).(*Run)
+	return r
+}
