@@ -1,0 +1,103 @@
+package format
+
+import (
+	"time"
+
+	"github.com/askback/askback/internal/csv"
+)
+
+// CSV is the format of structs as rows of a table. The manual is docs/connect/csv.md.
+//
+// The header of a file says which column belongs to which field. A column's name is the field's, or
+// that of its tag. Case, spaces, underscores and hyphens do not count, and other columns are ignored:
+//
+//	type Sale struct {
+//		SoldAt   time.Time                       // "sold_at", "Sold At"
+//		Amount   float64  `csv:"Amount (EUR)"`
+//		Discount *float64                        // nil if the cell is empty
+//		Note     string   `csv:",optional"`      // the column may be missing
+//		Cache    []int    `csv:"-"`
+//	}
+//
+// A field is a string, a []byte, a number, a bool, a time.Time, a time.Duration, a type with the
+// methods UnmarshalText and MarshalText, a pointer to one of these, or a struct of such fields.
+//
+// A value with two readings, such as 03/04/2026 or 1.234, is an error that names the option which
+// decides it. A record has at most 512 KiB.
+//
+// A written file begins with a header. Text that a spreadsheet would take for a formula is written
+// behind an apostrophe, which reading takes away.
+func CSV[T any](options ...CSVOption) Format[T] {
+	var f csvFormat[T]
+	for _, o := range options {
+		o.set(&f.options)
+	}
+	return f
+}
+
+type csvFormat[T any] struct{ options csv.Options }
+
+func (f csvFormat[T]) NewDecoder() (Decoder[T], error) {
+	d, err := csv.NewDecoder[T](f.options)
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (f csvFormat[T]) NewEncoder() (Encoder[T], error) {
+	e, err := csv.NewEncoder[T](f.options)
+	if err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// A CSVOption changes how CSV reads or writes. Of two that contradict each other the later counts.
+type CSVOption struct{ set func(*csv.Options) }
+
+// Columns names the columns of records that have no header, such as those of Kafka, in their order.
+// A name that no field has stands for a column that is ignored. No header is written.
+func Columns(names ...string) CSVOption {
+	names = append([]string{}, names...) // not nil
+	return CSVOption{func(o *csv.Options) { o.Columns = names }}
+}
+
+// Separator sets what stands between cells: a tab, or an ASCII punctuation mark. By default the header
+// shows whether it is a comma, a semicolon, a tab or a pipe. In writing, and with Columns, the default
+// is a comma.
+func Separator(c rune) CSVOption { return CSVOption{func(o *csv.Options) { o.Separator = c }} }
+
+// DecimalPoint declares that 1,234.5 is how numbers are written. So 1.234 is less than two.
+func DecimalPoint() CSVOption { return CSVOption{func(o *csv.Options) { o.Decimal = '.' }} }
+
+// DecimalComma declares that 1.234,5 is how numbers are written. So 1,234 is less than two.
+func DecimalComma() CSVOption { return CSVOption{func(o *csv.Options) { o.Decimal = ',' }} }
+
+// DayFirst reads 03/04/2026 and 03/04/26 as 3 April. Two digits are a year from 1969 to 2068.
+func DayFirst() CSVOption { return CSVOption{func(o *csv.Options) { o.Order = csv.DayFirst }} }
+
+// MonthFirst reads 03/04/2026 and 03/04/26 as 4 March. Two digits are a year from 1969 to 2068.
+func MonthFirst() CSVOption { return CSVOption{func(o *csv.Options) { o.Order = csv.MonthFirst }} }
+
+// TimeLayout reads times by a layout of package time, in place of the usual spellings. The layouts
+// "unix" and "unixmilli" are seconds and milliseconds since 1970. RFC 3339 is still read, and written.
+func TimeLayout(layout string) CSVOption {
+	return CSVOption{func(o *csv.Options) { o.Layout = layout }}
+}
+
+// Zone sets the time zone of dates and times that have no offset; without it they are errors. All times
+// are returned and written in this zone. time.Local is refused, since it differs between machines.
+//
+// A time that the clocks skip is an error. So is one that they show twice, unless EarlierTime is given.
+func Zone(zone *time.Location) CSVOption {
+	return CSVOption{func(o *csv.Options) { o.Zone, o.HasZone = zone, true }}
+}
+
+// EarlierTime reads a time that the clocks of the Zone show twice, as when summer time ends, as the
+// first of the two.
+func EarlierTime() CSVOption { return CSVOption{func(o *csv.Options) { o.Earlier = true }} }
+
+// Windows1252 reads a row that is not UTF-8 as Windows-1252, which includes the letters of Latin-1.
+// Excel saves "CSV" so in western Europe and the Americas. What is written is always UTF-8.
+func Windows1252() CSVOption { return CSVOption{func(o *csv.Options) { o.Windows1252 = true }} }

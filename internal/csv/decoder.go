@@ -1,0 +1,311 @@
+package csv
+
+import (
+	"bytes"
+	"context"
+	"encoding"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/askback/askback/bolt"
+)
+
+var (
+	errTooLong = errors.New("a row has more than 512 KiB, which is the limit")
+	errNotUTF8 = errors.New("is not UTF-8: save the file as UTF-8, or give format.Windows1252() if that is its encoding")
+)
+
+// A Decoder decodes the rows of one file or partition, on one goroutine.
+type Decoder[T any] struct {
+	decoder
+	value T // the places of the fields are in it
+}
+
+// decoder is the part of a Decoder that does not depend on its type.
+type decoder struct {
+	Options
+	*table // nil until there is a header
+	fields []*field
+	row    row
+	buf    []byte // the text of a cell
+	utf8   []byte // a record that was Windows-1252
+	number number
+	clock  clock
+}
+
+// NewDecoder returns a decoder, or why the type or the options cannot work.
+func NewDecoder[T any](o Options) (*Decoder[T], error) {
+	d := &Decoder[T]{decoder: decoder{Options: o}}
+	d.clock.Options = &d.Options
+	err := o.check()
+	if err != nil {
+		return nil, err
+	}
+	if d.fields, err = fieldsOf(reflect.ValueOf(&d.value).Elem(), unmarshaler); err != nil {
+		return nil, err
+	}
+	if o.Columns != nil {
+		columns, err := given(d.fields, o.Columns)
+		if err != nil {
+			return nil, err
+		}
+		d.table = newTable(o.separator(), o.Columns, columns)
+		d.line = appendNames(nil, o.Columns, d.sep)
+	}
+	return d, nil
+}
+
+// Decode implements format.Decoder.
+func (d *Decoder[T]) Decode(_ context.Context, record []byte, v *T) error {
+	if d.table == nil {
+		return bolt.Permanent(errors.New("format.CSV: a record that is not in a file has no header: name its columns with format.Columns"))
+	}
+	if d.oneText() && d.Columns == nil && bytes.Equal(trim(record), d.line) {
+		return fmt.Errorf("%s is a value of the only column, or its header again: remove the row, or give it other quotes than the header", show(record))
+	}
+	var zero T
+	d.value = zero
+	if err := d.decode(record); err != nil {
+		return err
+	}
+	*v = d.value
+	err := d.checkBreaks(record) // it overwrites d.value
+	if err != nil {
+		*v = zero
+	}
+	return err
+}
+
+// decode sets the fields to the cells of a record.
+func (d *decoder) decode(record []byte) error {
+	valid := utf8.Valid(record)
+	if !valid && d.Windows1252 {
+		d.utf8 = fromWindows1252(d.utf8[:0], record)
+		record, valid = d.utf8, true
+	}
+	r := &d.row
+	switch found := r.scan(record, d.sep, len(d.columns), true); {
+	case found == tooLong || len(record) > maxRecord+len("\r\n"):
+		return errTooLong
+	case found == unclosed:
+		return fmt.Errorf("%s begins with a quote that is not closed, or not properly, or not within 512 KiB: "+
+			"put the cell in quotes, and double each quote in it", d.column(len(r.cells)))
+	case found == overrun:
+		return fmt.Errorf("%s goes on behind its closing quote: put the cell in quotes, and double each quote in it", d.column(len(r.cells)))
+	case len(trim(record[r.size:])) > 0:
+		return errors.New("the record has several rows: send one at a time, and put a cell with line breaks in quotes")
+	}
+	if len(r.cells) != len(d.columns) {
+		if err := d.checkWidth(); err != nil {
+			return err
+		}
+	}
+	var first error // of the values that only need an option
+	for i, f := range d.columns {
+		if f == nil {
+			continue
+		}
+		c := &r.cells[i]
+		text := c.value(&d.buf)
+		err := errNotUTF8
+		if valid || utf8.Valid(text) {
+			err = d.set(f, text, c.quoted)
+		}
+		if err == nil {
+			continue
+		}
+		_, needsOption := err.(unclear)
+		if err = fmt.Errorf("%s: %s %w%s", d.column(i), show(text), err, d.totalHint()); !needsOption {
+			return err
+		}
+		if first == nil {
+			first = unclear{err}
+		}
+	}
+	return first
+}
+
+// isData reports whether a row is a record, or would be with an option. It sets the fields.
+func (d *decoder) isData(line []byte) bool {
+	for _, f := range d.fields {
+		f.place.SetZero() // UnmarshalText may write to what the last value refers to
+	}
+	err := d.decode(line)
+	_, needsOption := err.(unclear)
+	return err == nil || needsOption
+}
+
+// column names a column for a message.
+func (d *decoder) column(i int) string {
+	if i < len(d.table.names) && d.table.names[i] != "" {
+		return "column " + show([]byte(d.table.names[i]))
+	}
+	return fmt.Sprintf("column %d", i+1)
+}
+
+// totalHint explains the error of a row that a spreadsheet has below its data.
+func (d *decoder) totalHint() string {
+	for _, c := range d.row.cells {
+		if len(c.text) > 0 {
+			if isWord(c.text, "total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt") {
+				return " (if this is a row of totals, remove it)"
+			}
+			break
+		}
+	}
+	return ""
+}
+
+// checkWidth refuses a row with more or fewer cells than there are columns, but for empty ones at its end.
+func (d *decoder) checkWidth() error {
+	cells, width := d.row.cells, len(d.columns)
+	counts := func() string {
+		counts := fmt.Sprintf("the row has %d cells", len(cells))
+		if len(cells) == 1 {
+			counts = fmt.Sprintf("the row has only the cell %s", show(cells[0].text))
+		}
+		if d.Columns != nil {
+			return fmt.Sprintf("%s, and format.Columns names %d, separated by %q (see format.Separator)", counts, width, d.sep)
+		}
+		return fmt.Sprintf("%s, and the header has %d, separated by %q", counts, width, d.sep)
+	}
+	if len(cells) < width {
+		return fmt.Errorf("%s: complete the row, or remove it", counts())
+	}
+	if slices.ContainsFunc(cells[width:], func(c cell) bool { return len(c.text) > 0 }) {
+		return fmt.Errorf("%s: put a value that has a %q in quotes, and give each column a name", counts(), d.sep)
+	}
+	// An empty cell too many may also be the last column's, pushed aside by a comma in a number.
+	if last := d.columns[width-1]; len(cells) <= d.cells || d.sep != ',' || last != nil && !last.mayBeEmpty() {
+		return nil
+	}
+	for i, f := range d.columns[:width-1] {
+		a, b := cells[i], cells[i+1]
+		if f == nil || f.kind < kindInt || f.kind > kindFloat || a.quoted || b.quoted || len(b.text) == 0 {
+			continue
+		}
+		joined := slices.Concat(a.text, []byte(","), b.text)
+		if d.number.parse(joined, '.') == nil || f.kind == kindFloat && d.Decimal != '.' && d.number.parse(joined, ',') == nil {
+			return fmt.Errorf("%s, so %s may be one number or two cells: put the number in quotes, or end the header with a comma too",
+				counts(), show(joined))
+		}
+	}
+	return nil
+}
+
+// checkBreaks refuses a cell whose lines are rows of the table: two stray quotes in one column are
+// well formed, and would swallow the rows between them. A program that quotes every cell leaves none.
+func (d *decoder) checkBreaks(record []byte) error {
+	i := slices.IndexFunc(d.row.cells, func(c cell) bool { return c.breaks })
+	if i < 0 || d.row.allQuoted() {
+		return nil
+	}
+	if d.Windows1252 && !utf8.Valid(record) {
+		record = d.utf8
+	}
+	c := d.row.cells[i]
+	without := slices.Concat(record[:c.at], c.text, record[c.at+len(c.text)+2:])
+	rows := 0
+	for line := range bytes.FieldsFuncSeq(without, endsLine) {
+		if len(bytes.Trim(line, string(d.sep)+" ")) == 0 {
+			continue
+		}
+		// A bad row between the first and the last does not make them text.
+		if d.isData(line) {
+			rows++
+		} else if rows == 0 {
+			return nil
+		}
+	}
+	if rows < 2 || rows < 3 && !d.typed {
+		return nil
+	}
+	return fmt.Errorf("%s: the quotes around %s enclose %d lines that read as rows: remove the stray quotes, or, if it is one value, "+
+		"put every cell of the row in quotes", d.column(i), show(c.text), rows)
+}
+
+// set sets a field. Its error goes on a sentence that begins with the cell's text.
+func (d *decoder) set(f *field, text []byte, quoted bool) error {
+	if f.kind.typed() {
+		text = trim(text)
+	}
+	v := f.place
+	if f.pointer {
+		if len(text) == 0 && !(quoted && f.quotesCount()) || f.kind.typed() && isNull(text) {
+			return nil
+		}
+		v.Set(reflect.New(v.Type().Elem()))
+		v = v.Elem()
+	} else if f.kind.typed() && (len(text) == 0 || isNull(text)) {
+		return fmt.Errorf("is no value: fill the cell, or make the field %s a *%v, which is then nil", f.path, v.Type())
+	}
+	switch f.kind {
+	case kindString:
+		v.SetString(string(unguard(text)))
+	case kindBytes:
+		if len(text) > 0 {
+			v.SetBytes(bytes.Clone(unguard(text)))
+		}
+	case kindText:
+		if err := v.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText(unguard(text)); err != nil {
+			return fmt.Errorf("is no %v: %w", v.Type(), err)
+		}
+	case kindBool:
+		yes := isWord(text, "true", "1", "yes", "y", "t", "on", "wahr", "ja", "vrai", "oui")
+		if !yes && !isWord(text, "false", "0", "no", "n", "f", "off", "falsch", "nein", "faux", "non") {
+			return errors.New("is no boolean: want true or false, yes or no, 1 or 0")
+		}
+		v.SetBool(yes)
+	case kindTime:
+		t, err := d.clock.parse(text)
+		*v.Addr().Interface().(*time.Time) = t
+		return err
+	case kindDuration:
+		span, err := time.ParseDuration(string(unguard(text)))
+		if err != nil {
+			return errors.New("is no duration: want a number and a unit, such as 90s or 1h30m")
+		}
+		v.SetInt(int64(span))
+	default:
+		if err := d.number.parse(text, d.Decimal); err != nil {
+			return err
+		}
+		return d.number.store(v, f.kind)
+	}
+	return nil
+}
+
+// isNull reports whether text is how databases and R write a missing value.
+func isNull(text []byte) bool {
+	return len(text) > 1 && !isDigit(text[0]) && isWord(text, "null", "na", "n/a", `\n`)
+}
+
+// isWord reports whether text is one of some words, in any case.
+func isWord(text []byte, words ...string) bool {
+next:
+	for _, word := range words {
+		if len(word) != len(text) {
+			continue
+		}
+		for i, c := range text {
+			if lower(c) != word[i] {
+				continue next
+			}
+		}
+		return true
+	}
+	return false
+}
+
+func fromWindows1252(dst, text []byte) []byte {
+	for _, c := range text {
+		dst = utf8.AppendRune(dst, charmap.Windows1252.DecodeByte(c))
+	}
+	return dst
+}

@@ -1,0 +1,223 @@
+package csv
+
+import (
+	"bytes"
+	"context"
+	"encoding"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+	"unicode/utf8"
+)
+
+// An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the same
+// values; what it would not is an error here.
+type Encoder[T any] struct {
+	encoder
+	value T // the places of the fields are in it
+}
+
+// encoder is the part of an Encoder that does not depend on its type.
+type encoder struct {
+	Options
+	*table
+	text   []byte // of a cell
+	number number
+}
+
+// NewEncoder returns an encoder, or why the type or the options cannot work.
+func NewEncoder[T any](o Options) (*Encoder[T], error) {
+	e := &Encoder[T]{encoder: encoder{Options: o}}
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	columns, err := fieldsOf(reflect.ValueOf(&e.value).Elem(), marshaler)
+	if err != nil {
+		return nil, err
+	}
+	names := o.Columns
+	if names == nil {
+		for _, f := range columns {
+			names = append(names, f.name)
+		}
+	} else if columns, err = given(columns, names); err != nil {
+		return nil, err
+	}
+	e.table = newTable(o.separator(), names, columns)
+	e.line = appendNames(nil, names, e.sep)
+	return e, nil
+}
+
+// Append implements format.Encoder.
+func (e *Encoder[T]) Append(_ context.Context, dst []byte, v *T) ([]byte, error) {
+	e.value = *v
+	return e.appendRow(dst)
+}
+
+// AppendHeader implements format.FileEncoder.
+func (e *encoder) AppendHeader(dst []byte) []byte {
+	if e.Columns != nil {
+		return dst
+	}
+	return e.AppendRecord(dst, e.line)
+}
+
+// AppendRecord implements format.FileEncoder.
+func (e *encoder) AppendRecord(dst, record []byte) []byte {
+	return append(append(dst, record...), '\n')
+}
+
+func appendNames(dst []byte, names []string, sep byte) []byte {
+	for i, name := range names {
+		if i > 0 {
+			dst = append(dst, sep)
+		}
+		dst = appendCell(dst, guard([]byte(name)), sep, false)
+	}
+	return dst
+}
+
+// appendRow appends the value. A row that a decoder would doubt has all its cells in quotes: one that
+// looks like a header, like several rows, or like an empty one.
+func (e *encoder) appendRow(dst []byte) ([]byte, error) {
+	row, doubtful, err := e.appendCells(dst, false)
+	if err == nil && (doubtful || len(row)-len(dst) < len(e.columns)) {
+		row, _, err = e.appendCells(row[:len(dst)], true)
+	}
+	switch record := row[len(dst):]; {
+	case err != nil:
+		return dst, err
+	case len(record) > maxRecord:
+		return dst, errTooLong
+	case len(record) < len(e.columns):
+		return dst, errors.New("all fields are nil, and an empty row is no record: leave such values out, or add a field that is no pointer")
+	case bytes.Equal(record, e.line):
+		return dst, fmt.Errorf("the row %s equals the header, and would be skipped with it: rename a column", show(record))
+	}
+	return row, nil
+}
+
+func (e *encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful bool, err error) {
+	for i, f := range e.columns {
+		if i > 0 {
+			dst = append(dst, e.sep)
+		}
+		if f == nil {
+			continue
+		}
+		v := f.place
+		if f.pointer {
+			if v = v.Elem(); !v.IsValid() {
+				if quoteAll && !f.quotesCount() {
+					dst = append(dst, `""`...)
+				}
+				continue
+			}
+		}
+		if e.text, err = e.appendValue(e.text[:0], f, v); err != nil {
+			return dst, false, fmt.Errorf("field %s: %w", f.path, err)
+		}
+		if !f.kind.typed() {
+			if !utf8.Valid(e.text) {
+				return dst, false, fmt.Errorf("field %s: %s is not UTF-8: convert it, as with strings.ToValidUTF8", f.path, show(e.text))
+			}
+			doubtful = doubtful || bytes.IndexByte(e.text, '\n') >= 0 || bytes.IndexByte(e.text, '\r') >= 0 || hasKey(e.text, e.probe)
+		}
+		dst = appendCell(dst, e.text, e.sep, quoteAll || len(e.text) == 0 && f.quotesCount())
+	}
+	return dst, doubtful, nil
+}
+
+// appendValue appends the text of a cell to dst, which is empty.
+func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, error) {
+	switch f.kind {
+	case kindString:
+		return guard(append(dst, v.String()...)), nil
+	case kindBytes:
+		return guard(append(dst, v.Bytes()...)), nil
+	case kindInt:
+		return strconv.AppendInt(dst, v.Int(), 10), nil
+	case kindUint:
+		return strconv.AppendUint(dst, v.Uint(), 10), nil
+	case kindFloat:
+		return e.appendFloat(dst, v.Float(), v.Type().Bits())
+	case kindBool:
+		return strconv.AppendBool(dst, v.Bool()), nil
+	case kindDuration:
+		return guard(append(dst, time.Duration(v.Int()).String()...)), nil
+	case kindTime:
+		return e.appendTime(dst, *v.Addr().Interface().(*time.Time))
+	}
+	text, err := v.Addr().Interface().(encoding.TextMarshaler).MarshalText()
+	switch dst = append(dst, text...); {
+	case err != nil:
+		return dst, err
+	case len(text) == 0 && f.pointer:
+		return dst, errors.New("its text is empty, and would be read as nil: make it nil")
+	case len(text) > 1 && text[0] == '-' && isDigit(text[len(text)-1]) && e.number.parse(text, '.') == nil:
+		return dst, nil // a negative number, as of a big.Int
+	}
+	return guard(dst), nil
+}
+
+// appendFloat appends the shortest form that reads back as x.
+func (e *encoder) appendFloat(dst []byte, x float64, bits int) ([]byte, error) {
+	if math.IsNaN(x) || math.IsInf(x, 0) {
+		return dst, fmt.Errorf("%v is no number that CSV has: make the field a pointer, and nil", x)
+	}
+	form := byte('f')
+	if abs := math.Abs(x); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
+		form = 'e'
+	}
+	dst = strconv.AppendFloat(dst, x, form, -1, bits)
+	switch point := bytes.IndexByte(dst, '.'); {
+	case point < 0:
+	case e.Decimal == ',':
+		dst[point] = ','
+	case e.Decimal == 0 && len(dst)-point == 4 && math.Abs(x) >= 1 && math.Abs(x) < 1000:
+		dst = append(dst, '0') // 1.234 has two readings, and 1.2340 has one
+	}
+	return dst, nil
+}
+
+func (e *encoder) appendTime(dst []byte, t time.Time) ([]byte, error) {
+	if e.Zone != nil {
+		t = t.In(e.Zone)
+	}
+	if _, offset := t.Zone(); offset%60 != 0 || t.IsZero() { // RFC 3339 has no seconds in an offset
+		t = t.UTC()
+	}
+	return t.AppendText(dst)
+}
+
+// guard puts an apostrophe before text that a spreadsheet would compute.
+func guard(text []byte) []byte {
+	if isFormula(text) {
+		return slices.Insert(text, 0, '\'')
+	}
+	return text
+}
+
+// appendCell appends text, in quotes if it needs them. It does with any of the usual separators, since a
+// spreadsheet divides rows by that of its country.
+func appendCell(dst, text []byte, sep byte, quote bool) []byte {
+	for i := 0; i < len(text) && !quote; i++ {
+		c := text[i]
+		quote = c == sep || c == '"' || c == ';' || c == '\t' || c == '|' || isBreak(c) ||
+			c == ',' && (i+1 == len(text) || !isDigit(text[i+1])) // not a decimal comma
+	}
+	if !quote && len(trim(text)) == len(text) {
+		return append(dst, text...)
+	}
+	dst = append(dst, '"')
+	for _, c := range text {
+		if dst = append(dst, c); c == '"' {
+			dst = append(dst, c)
+		}
+	}
+	return append(dst, '"')
+}
