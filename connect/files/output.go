@@ -1,6 +1,7 @@
 package files
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,7 @@ import (
 type output struct {
 	options
 	path     string
+	header   []byte // what each part begins with
 	dir      string
 	names    fileNames
 	ready    bool   // leftovers are removed and the way is clear
@@ -118,8 +120,17 @@ func (o *output) add(line []byte) error {
 			return err
 		}
 	}
+	o.beginPart()
 	o.buf = append(o.buf, line...)
 	return nil
+}
+
+// beginPart adds the header if the part is empty. The header is then staged like a line, so a snapshot
+// need not say whether it was written.
+func (o *output) beginPart() {
+	if len(o.buf) == 0 && o.file == nil && len(o.state.Segments) == 0 {
+		o.buf = append(o.buf, o.header...)
+	}
 }
 
 // Finish lets the next snapshot end the last part.
@@ -132,6 +143,9 @@ func (o *output) Finish(context.Context, bolt.Emitter) error {
 func (o *output) Snapshot() ([]byte, error) {
 	if err := o.begin(); err != nil {
 		return nil, err
+	}
+	if o.single && o.ended && !o.complete() {
+		o.beginPart()
 	}
 	if err := o.flush(); err != nil {
 		return nil, err
@@ -215,8 +229,35 @@ func (o *output) Restore(data []byte) error {
 			return o.lost(seg)
 		}
 	}
+	if len(state.Segments) > 0 && len(o.header) > 0 {
+		if err := o.checkHeader(state.Segments[0]); err != nil {
+			return err
+		}
+	}
 	o.state, o.garbage, o.ready, o.restored = state, state.Garbage, false, true
 	return nil
+}
+
+// checkHeader refuses to add to a part that an earlier program began with other columns.
+func (o *output) checkHeader(first stagedFile) error {
+	f, err := os.Open(filepath.Join(o.dir, first.Name))
+	if err != nil {
+		return outage(fmt.Errorf("restore sink: %w", err))
+	}
+	defer f.Close()
+	begins := make([]byte, min(int64(len(o.header)), first.Size))
+	if _, err := io.ReadFull(f, begins); err != nil {
+		return outage(fmt.Errorf("restore sink: %w", err))
+	}
+	if bytes.Equal(begins, o.header) {
+		return nil
+	}
+	remedy := "run the earlier program without files.Roll until the part has appeared"
+	if o.single {
+		remedy = "let the earlier program finish"
+	}
+	return bolt.Permanent(fmt.Errorf("restore sink %s: its open part begins with %.200q, and the header is now %.200q: %s, or start the topology afresh",
+		o.path, begins, o.header, remedy))
 }
 
 // Close closes the file that is open. It commits nothing.

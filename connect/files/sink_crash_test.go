@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/format"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -24,13 +25,16 @@ type fileMode struct {
 	name  string
 	opts  []Option
 	typed bool
+	csv   bool // by Write, with a header in each file
 }
 
 var fileModes = []fileMode{
-	{"parts", nil, false},
-	{"roll", []Option{Roll(15)}, false},
-	{"single", []Option{Single()}, false},
-	{"typed", nil, true},
+	{name: "parts"},
+	{name: "roll", opts: []Option{Roll(15)}},
+	{name: "single", opts: []Option{Single()}},
+	{name: "typed", typed: true},
+	{name: "csv roll", opts: []Option{Roll(22)}, csv: true},
+	{name: "csv single", opts: []Option{Single()}, csv: true},
 }
 
 // TestFileKilledAnywhere kills a sink at every step that it or its task takes, its successor too, and expects the
@@ -288,6 +292,11 @@ func (task *fileTask) sink() (o testedSink, put func(i int) error) {
 		}
 	}
 	path, opts := filepath.Join(w.dir, "out"), append(slices.Clone(w.mode.opts), seam)
+	if w.mode.csv {
+		s := Write(format.CSV[wordRow](format.Separator('\t')), path, opts...).New().(*formatWriter[wordRow])
+		core = &s.output
+		return s, func(i int) error { return s.Write(context.Background(), wordRow{"row", i}) }
+	}
 	if !w.mode.typed {
 		s := Bolt(path, opts...)().(*rowWriter)
 		core = &s.output
@@ -357,7 +366,11 @@ func (w *fileWorld) visible() (content string) {
 			if err != nil {
 				w.t.Fatal(err)
 			}
-			content += string(b)
+			rows, headed := strings.CutPrefix(string(b), "Word\tN\n")
+			if headed != w.mode.csv {
+				w.t.Fatalf("%s begins wrongly: %q", e, b)
+			}
+			content += rows
 		}
 	}
 	return content
