@@ -3,7 +3,7 @@ package format
 import (
 	"time"
 
-	"github.com/askback/askback/internal/csv"
+	"github.com/askback/askback/format/internal/csv"
 )
 
 // CSV is the format of structs as rows of a table. The manual is docs/connect/csv.md.
