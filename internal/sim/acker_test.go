@@ -7,7 +7,7 @@ func TestAckerLosesNothing(t *testing.T) {
 	lost := false
 	for seed := range scaled(160) {
 		s := under("acker", seed)
-		if shape := Shapes[seed%uint64(len(Shapes))]; !shape.planted && !shape.timed && (s.Form != Rows || shape.build != nil) {
+		if shape := Shapes[seed%uint64(len(foldedShapes))]; !shape.planted && !shape.timed && (s.Form != Rows || shape.build != nil) {
 			s.Shape = shape.Name
 		}
 		r, err := Run(s)

@@ -34,7 +34,9 @@ type instance struct {
 	storing snapshot // that the writer took last
 	era     int      // of the writer
 
-	trial *trial // on which its program has begun; nil: none
+	trial *trial      // on which its program has begun; nil: none
+	edit  edit        // of its operator in that program
+	reads *topicInput // nil unless it reads partitions
 
 	dead   bool
 	zombie bool // another incarnation has begun, or will
@@ -188,7 +190,11 @@ func (in *instance) do(f func()) {
 				in.w.violate("I9", "%v: %v", in.task.Alias, err)
 			}
 		}()
+		in.w.running = in
 		f()
+		if in.reads != nil {
+			in.reads.check()
+		}
 		return in.core.Err()
 	}()
 	if err != nil && !in.dead {

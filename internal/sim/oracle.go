@@ -20,6 +20,10 @@ import (
 // operator again, without the runtime. The fold's outputs must be the tuples that the target consumed, each once (I1, I2),
 // and its state must be the operator's (I3).
 func (w *World) judge() {
+	if w.parts != nil {
+		w.parts.judge()
+		return
+	}
 	switch w.strategy.Guarantee() {
 	case strategy.AtMostOnce:
 		w.judgeRoots(0, 1, w.arrived)

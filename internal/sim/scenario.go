@@ -40,7 +40,7 @@ const (
 )
 
 // Bugs lists all bugs that can be planted.
-var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs,
+var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs,
 	strategies.Backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
@@ -107,7 +107,7 @@ func (s Scenario) formed() Scenario {
 	r := rand.New(rand.NewPCG(s.Seed, 8))
 	s.Form = []string{Rows, Rows, Rows, Fused, Fused, Isolated, Mixed}[r.IntN(7)]
 	if s.Form != Rows && r.IntN(4) == 0 {
-		if shape := &Shapes[rowShapes+r.IntN(len(Shapes)-rowShapes)]; !shape.timed || s.Strategy != "acker" {
+		if shape := &Shapes[rowShapes+r.IntN(len(foldedShapes)-rowShapes)]; !shape.timed || s.Strategy != "acker" {
 			s.Shape = shape.Name
 		}
 	}

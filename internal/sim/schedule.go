@@ -194,6 +194,9 @@ func (w *World) crash(in *instance) {
 
 // undead makes a zombie, or resumes one.
 func (w *World) undead() {
+	if w.parts != nil && w.parts.rouse() {
+		return
+	}
 	if z := w.some(func(in *instance) bool { return in.zombie && in.paused }); z != nil && w.chance(2) {
 		w.event("back", z.task.Alias, z.inc, "it was paused")
 		z.paused = false

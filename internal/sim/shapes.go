@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
+	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -16,6 +17,8 @@ import (
 type Shape struct {
 	Name  string
 	About string
+
+	partitioned func(k *partitioned, in stream.Stream[record]) // in place of build and typed
 
 	build   func(k *kit)   // of rows; nil: it has no such form
 	typed   func(k *typed) // of package stream
@@ -79,7 +82,10 @@ func (k *kit) bolt(name string, l *logic) *topology.Node {
 }
 
 // Shapes are all shapes. Those that can be of rows stand in front.
-var Shapes = slices.Concat(untimedShapes, timedShapes, clockedShapes, countedShapes, lookupShapes)
+var Shapes = slices.Concat(foldedShapes, partitionedShapes)
+
+// foldedShapes are those whose histories the oracle folds again. ScenarioOf chooses among them.
+var foldedShapes = slices.Concat(untimedShapes, timedShapes, clockedShapes, countedShapes, lookupShapes)
 
 // untimedShapes are those without event time, the simplest first.
 var untimedShapes = []Shape{

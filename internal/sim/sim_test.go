@@ -10,8 +10,10 @@ import (
 	"github.com/askback/askback/internal/testkit/nightly"
 )
 
+var defaultSchedules = nightly.Pick[uint64](600, 1900)
+
 var (
-	schedules = flag.Uint64("seeds", nightly.Pick[uint64](600, 1900), "schedules of TestSweep")
+	schedules = flag.Uint64("seeds", defaultSchedules, "schedules of TestSweep or TestPartitions")
 	origin    = flag.Uint64("first", 1, "first seed of TestSweep")
 )
 

@@ -31,6 +31,9 @@ const stuckAfter = 20_000
 
 func (w *World) beginChange() {
 	if w.deploys() && !w.deploy.underWay() {
+		if w.parts != nil {
+			w.parts.deployed = true
+		}
 		w.start(w.changed(w.deploy.program), true, w.chance(2))
 	}
 }

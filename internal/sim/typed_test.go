@@ -39,7 +39,7 @@ func TestTypedBugs(t *testing.T) {
 
 // Isolated steps are operators each; fused ones are fewer operators, and every step reads the same in each form.
 func TestForms(t *testing.T) {
-	for i := range Shapes {
+	for i := range foldedShapes {
 		shape := &Shapes[i]
 		operators, steps := 0, 0
 		for _, form := range Forms[1:] {
@@ -67,7 +67,7 @@ func TestForms(t *testing.T) {
 // Every root of a source reaches the sinks of a typed shape as often as those of the row shape, in each form, without
 // faults.
 func TestTypedWithoutFaults(t *testing.T) {
-	for i := range Shapes {
+	for i := range foldedShapes {
 		for _, form := range Forms[1:] {
 			s := Scenario{Seed: uint64(i), Shape: Shapes[i].Name, Form: form, Strategy: "backtrack"}.Chosen()
 			s.Faults, s.Tuples = 0, 12

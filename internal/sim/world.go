@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -28,6 +29,8 @@ type World struct {
 	shape    *Shape
 	plan     *topology.Plan
 	kit      *kit
+	parts    *partitioned // nil unless the shape is
+	running  *instance    // whose core was called last
 
 	rand *rand.Rand // the schedule
 	luck *rand.Rand // of operators
@@ -150,6 +153,10 @@ func (w *World) clock() time.Time { return time.UnixMilli(1e12 + int64(w.now) + 
 func (w *World) build() (err error) {
 	w.kit = &kit{w: w, b: w.builder(), logics: map[string]*logic{}, sources: map[string]func(msgid.Alias, uint64, edit, tuple.Emitter){}}
 	x, s := broken(w.strategy.Extension, w.scenario.Bug), w.strategy.Described()
+	if w.shape.partitioned != nil {
+		w.plan, err = w.buildPartitioned().Builder().BuildWith(x, s)
+		return err
+	}
 	if !w.typed() {
 		w.shape.build(w.kit)
 		w.plan, err = w.kit.b.BuildWith(x, s)
@@ -223,7 +230,8 @@ func (w *World) open(s *slot) bool {
 	switch {
 	case w.power != power || w.result.over():
 		return true // the power failed meanwhile
-	case errors.Is(err, checkpoint.ErrFull), errors.Is(err, checkpoint.ErrGone), errors.Is(err, checkpoint.ErrUnknown), errors.Is(err, checkpoint.ErrFenced), errors.As(err, &back):
+	case errors.Is(err, checkpoint.ErrFull), errors.Is(err, checkpoint.ErrGone), errors.Is(err, checkpoint.ErrUnknown), errors.Is(err, checkpoint.ErrFenced), errors.As(err, &back),
+		errors.Is(err, errOutage):
 		s.restartAt = w.now + 1 + uint64(w.rand.IntN(20))
 	case err != nil:
 		w.permanent(s.task, err)
@@ -237,8 +245,7 @@ func (w *World) open(s *slot) bool {
 
 // incarnate restores a task from its log and joins it to the network.
 func (w *World) incarnate(s *slot) (*instance, error) {
-	in := &instance{w: w, task: s.task, trial: s.trial}
-	edit := s.program.editOf(s.task.Operator)
+	in := &instance{w: w, task: s.task, trial: s.trial, edit: s.program.editOf(s.task.Operator)}
 	history := &checkpoint.History{Incarnation: s.last + 1}
 	if w.strategy.Keeps(s.task.Operator) {
 		w.writer++
@@ -269,6 +276,19 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		w.result.Crashes++
 		return nil, checkpoint.ErrUnknown
 	}
+	if w.parts != nil && w.parts.stall(in, func() error { return w.restore(s, in, history) }) {
+		return nil, checkpoint.ErrUnknown
+	}
+	if err := w.restore(s, in, history); err != nil {
+		return nil, err
+	}
+	w.resumed(in)
+	s.current = in
+	return in, nil
+}
+
+// restore gives an instance its core, and joins it to the network.
+func (w *World) restore(s *slot, in *instance, history *checkpoint.History) error {
 	set := w.scenario.Settings
 	cfg := task.Config{
 		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.machine), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
@@ -285,28 +305,37 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		forgetLost(history)
 	}
 	w.changeTime(s.task, history)
-	w.deploy.making = edit
+	w.deploy.making, w.running = in.edit, in
 	core, err := task.NewCore(context.Background(), cfg, history, in)
 	if err != nil {
 		if task.Outdated(context.Background(), w.store, s.task.Alias, w.strategy.Base, history, checkpoint.Options{}) {
 			err = &recovery.RollbackError{Alias: s.task.Alias, To: "the newest checkpoint", Stale: true}
 		}
-		return nil, err
+		return err
 	}
 	in.core = core
-	if src := sourceOf(in); src != nil && s.position != nil {
-		if err := src.Seek(s.position); err != nil {
-			return nil, err
+	if s.position != nil {
+		if err := seekerOf(in).Seek(s.position); err != nil {
+			return err
 		}
 	}
 	if err := w.join(in); err != nil {
-		return nil, err
+		return err
 	}
-	w.resumed(in)
 	in.began = w.now
-	s.current = in
 	w.alive = append(w.alive, in)
-	return in, nil
+	return nil
+}
+
+// seekerOf returns what has the position of an instance; nil if it is no spout.
+func seekerOf(in *instance) spout.Spout {
+	if src := sourceOf(in); src != nil {
+		return src
+	}
+	if in.reads != nil {
+		return in.core.Operator().(spout.Spout)
+	}
+	return nil
 }
 
 // errGone ends the tries of a writer whose task is gone.
@@ -327,6 +356,8 @@ func (w *World) machine(cfg recovery.Config, h recovery.History) (recovery.Machi
 		m = forgetful{m, recovery.DeterminantLocal}
 	case bug == IdleUnrecorded:
 		m = forgetful{m, recovery.DeterminantIdle}
+	case bug == AnchorIgnored:
+		m = drifting{m}
 	case bug == TimerUnrecorded:
 		m = &careless{Machine: m}
 	case bug == WatermarkEarly && h.Incarnation > 1:
@@ -359,7 +390,7 @@ func (w *World) bury(in *instance) {
 	s := w.slots[in.task.Number]
 	w.result.count(in)
 	w.alive = slices.DeleteFunc(slices.Clone(w.alive), func(a *instance) bool { return a == in })
-	if src := sourceOf(in); src != nil && in.writer == nil {
+	if src := seekerOf(in); src != nil && in.writer == nil {
 		s.position = src.Position(nil)
 	}
 }
@@ -413,7 +444,7 @@ func (w *World) ended(in *instance, err error) {
 // permanent records an error that a restart cannot cure. Such an error is right when the log has lost records that the task
 // needs, and when an operator is secretly nondeterministic; else it is a violation.
 func (w *World) permanent(t *topology.Task, err error) {
-	if w.justified(t, err) || w.shape.secret && diverges(err) {
+	if w.justified(t, err) || w.shape.secret && diverges(err) || w.parts != nil && w.parts.justified(t, err) {
 		w.result.refuse("%v: %v", t.Alias, err)
 		return
 	}
