@@ -43,7 +43,7 @@ type committer[T, R any] struct {
 type piece struct {
 	records, bytes int
 	last           msgid.ID
-	end            gather.Check // zero within a frame
+	end            gather.Check // zero behind a user's wrapper
 }
 
 func newCommitter[T, R any](ctx context.Context, w *writer[T, R], wake func()) *committer[T, R] {

@@ -27,8 +27,9 @@ type writer[T, R any] struct {
 	sink[T, R]
 	task   bolt.Task
 	output Output[T, R]
-	commit *committer[T, R] // nil until the output is claimed
-	hosted bool             // the task calls the methods of gather.Background
+	commit *committer[T, R]    // nil until the output is claimed
+	hosted bool                // the task calls the methods of gather.Background
+	here   func() gather.Check // of that task
 
 	run     uint64
 	counted msgid.Set      // by the snapshot that it was restored from
@@ -129,8 +130,8 @@ func (muted[T, R]) Commit(context.Context, []R, string) error { return nil }
 func (m muted[T, R]) Close() error                            { return closed(m.Output) }
 
 // Begin implements gather.Background.
-func (w *writer[T, R]) Begin(ctx context.Context, wake func()) error {
-	w.hosted = true
+func (w *writer[T, R]) Begin(ctx context.Context, wake func(), here func() gather.Check) error {
+	w.hosted, w.here = true, here
 	return w.claim(ctx, wake)
 }
 
@@ -224,7 +225,11 @@ func (w *writer[T, R]) Write(ctx context.Context, v T) error {
 		return err
 	}
 	if w.records, w.last = append(w.records, record), w.id.Seq; len(w.records) >= w.MaxRecords {
-		w.hand(gather.Check{}, 0)
+		var end gather.Check
+		if w.hosted {
+			end = w.here()
+		}
+		w.hand(end, 0)
 		return notTheValue(w.commit.wait(false))
 	}
 	return nil

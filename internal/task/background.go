@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
@@ -22,7 +23,7 @@ func (c *Core) beginBackground() error {
 	if c.background = op.Background(); c.cfg.ReadOnly {
 		c.background.Mute()
 	}
-	err := c.background.Begin(c.ctx, c.cfg.Wake)
+	err := c.background.Begin(c.ctx, c.cfg.Wake, c.checkHere)
 	if late := new(gather.SupersededError); errors.As(err, &late) {
 		return &checkpoint.FencedError{Alias: c.cfg.Task.Alias, Mine: c.incarnation, By: late.By}
 	}
@@ -54,9 +55,10 @@ func (c *Core) oweUnchecked() {
 	}
 }
 
-// passFrame hands the tuples of the consumed frame to the sink's goroutine.
-func (c *Core) passFrame() {
-	f, ch := &c.work.Frame, c.cfg.Task.In[c.work.Input].ID
+// checkFrame compares the checksum of a frame that reaches such a place. It precedes the frame's
+// tuples, since the sink may commit some before the frame has ended.
+func (c *Core) checkFrame() {
+	f := &c.work.Frame
 	if i := slices.IndexFunc(c.unchecked, func(u unchecked) bool { return u.input == c.work.Input }); i >= 0 && c.unchecked[i].Last.Seq <= f.Last() {
 		u := c.unchecked[i]
 		if upTo, err := f.Cut(f.First, u.Last.Seq); err != nil || upTo.After != u.Sum {
@@ -65,6 +67,17 @@ func (c *Core) passFrame() {
 		}
 		c.unchecked = slices.Delete(c.unchecked, i, i+1)
 	}
+}
+
+// checkHere returns the Check behind the tuple that is being executed.
+func (c *Core) checkHere() gather.Check {
+	f, id := &c.work.Frame, msgid.ID{Channel: c.cfg.Task.In[c.work.Input].ID, Seq: c.cursor.Seq()}
+	return gather.Check{Last: id, Sum: channel.Checksum(f.Before, f.Payload()[:c.cursor.Offset()])}
+}
+
+// passFrame hands the tuples of the consumed frame to the sink's goroutine.
+func (c *Core) passFrame() {
+	f, ch := &c.work.Frame, c.cfg.Task.In[c.work.Input].ID
 	if err := c.background.Pass(gather.Check{Last: msgid.ID{Channel: ch, Seq: f.Last()}, Sum: f.After}, f.Len()); err != nil {
 		c.failCall("write", err)
 	}

@@ -107,6 +107,9 @@ func (c *Core) openFrame() {
 	if c.tracker != nil {
 		c.tracker.Deliver(ch.Number, f.Incarnation)
 	}
+	if len(c.unchecked) > 0 {
+		c.checkFrame()
+	}
 	c.outputs.birth = f.Birth
 	if c.now >= c.keyAt && c.bolt != nil {
 		c.sampleKey()

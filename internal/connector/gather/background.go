@@ -14,8 +14,9 @@ type Background interface {
 	// Mute precedes Begin in a replay for a debugger: the sink then leaves the outside alone.
 	Mute()
 	// Begin is called once, when the sink is restored. Wake has the task call Covered again; it may
-	// be called from any goroutine. If it is nil, the sink starts no goroutine.
-	Begin(ctx context.Context, wake func()) error
+	// be called from any goroutine. If it is nil, the sink starts no goroutine. Here returns,
+	// within a frame, the Check behind the tuple that is being executed.
+	Begin(ctx context.Context, wake func(), here func() Check) error
 	// Checks returns, after Begin, the last Check of each channel whose tuples the outside has.
 	Checks() []Check
 	// Pass follows the last tuple of a frame of that many bytes. It waits while much is unwritten.
@@ -24,7 +25,7 @@ type Background interface {
 	Covered() (bool, error)
 }
 
-// A Check is the end of a frame, and the channel's running checksum there. It shows whether the
+// A Check is a place in a channel, and the channel's running checksum there. It shows whether the
 // tuples that a restored sink skips are those that it has written.
 type Check struct {
 	Last msgid.ID
