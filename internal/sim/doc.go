@@ -27,6 +27,7 @@
 //	I9  what a task keeps is bounded by its settings, and nothing is kept at the end; its own account of that is right
 //	I10 the log holds the whole order in which each task consumed, under the default strategy
 //	I11 no restored spout reads input that was released
+//	I12 a source's watermark passes no partition but one that has had no record for IdleAfter
 //
 // and a deploy must keep its promise: after a drain no task repeats anything, and sinks have committed all (deploy.go); a changed
 // program that diverges leaves no trace, and the one before goes on (trial.go);
@@ -37,6 +38,17 @@
 //
 //	r, err := sim.Run(sim.ScenarioOf(42))
 //	fmt.Println(r)
+//
+// # Partitions
+//
+// The shapes in partition_shapes.go read a source of package connect and write to its sinks; PartitionedOf chooses their scenarios.
+// Records arrive by the world's time, so each incarnation finds other batches in another order. Partitions are found late, begin at
+// their latest record, continue each other, end, are forgotten, and are away. Commits fail before or after they take effect, and a
+// zombie may claim an output last. These operators keep no history: the oracle compares what the sinks have committed with what a
+// sequential program makes of the partitions. A sink may refuse other values under ids that it has committed, if the log has lost
+// records or the program has changed without a drain.
+//
+//	go test ./internal/sim -run 'TestPartitions$' -seeds 20000 -timeout 1h
 //
 // # Finding and keeping failures
 //

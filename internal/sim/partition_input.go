@@ -58,18 +58,17 @@ func (k *partitioned) draw() {
 	r, s := k.rand, &k.w.scenario
 	span, live := 1+s.Steps/6, r.IntN(3) > 0
 	grows, latest := live && r.IntN(2) == 0, live && k.exact() && r.IntN(3) == 0
+	var at time.Duration // of the last entry; a partition that continues another goes on from there
 	for i := range 1 + r.IntN(6) {
 		p := &partition{name: fmt.Sprint("p", i), rested: map[int]bool{}, starts: []int{0}}
-		at := time.Duration(r.IntN(2000)) * time.Millisecond
 		if grows && r.IntN(2) == 0 {
 			p.foundAt = uint64(r.IntN(span))
 		}
 		if i > 0 && r.IntN(4) == 0 {
 			p.after = k.partitions[i-1]
 			p.group, p.foundAt = p.after.group, max(p.foundAt, p.after.foundAt)
-			at = time.Duration(max(0, p.after.newest(len(p.after.entries)))) + itemLate
 		} else {
-			p.group = fmt.Sprint("g", r.IntN(4))
+			p.group, at = fmt.Sprint("g", r.IntN(4)), time.Duration(r.IntN(2000))*time.Millisecond
 		}
 		if p.latest = latest && p.foundAt == 0; p.latest {
 			p.starts = nil
@@ -96,6 +95,14 @@ func (k *partitioned) draw() {
 	if r.IntN(4) == 0 {
 		k.atOnce = 1 + r.IntN(2)
 	}
+}
+
+// now returns the time by which the input arrives. It hurries when the faults have ended.
+func (k *partitioned) now() uint64 {
+	if w := k.w; !w.faulty {
+		return w.now + 15*(w.now-w.deploy.quietAt)
+	}
+	return k.w.now
 }
 
 func (t *topic) named(name string) *partition {
@@ -169,14 +176,14 @@ func (x *topicInput) List(_ context.Context, known connect.Known[connect.Offset]
 	if err := x.down(&x.downUntil, 5); err != nil {
 		return l, err
 	}
-	l.Final, l.AtOnce = w.now >= x.finalAt, x.atOnce
+	l.Final, l.AtOnce = w.parts.now() >= x.finalAt, x.atOnce
 	for _, p := range x.partitions {
 		// As a file is removed when it has been released. A log that has lost records needs it again.
 		p.gone = p.gone || known.Ended[p.name] && p.released == len(p.entries) && p.released > 0 && !w.has(destructive)
-		if w.now < p.foundAt || p.gone {
+		if w.parts.now() < p.foundAt || p.gone {
 			continue
 		}
-		listed := connect.Partition[connect.Offset]{Name: p.name, Group: p.group, End: int64(p.arrived(w.now))}
+		listed := connect.Partition[connect.Offset]{Name: p.name, Group: p.group, End: int64(p.arrived(w.parts.now()))}
 		if p.after != nil {
 			listed.After = p.after.name
 		}
@@ -199,7 +206,7 @@ func (x *topicInput) begin(p *partition, first bool) {
 	if w := x.w; !x.in.zombie && !w.has(forgets) && (!first || p.opened) {
 		w.violate("I1", "%v begins %s at its latest record again, after %v", x.in.task.Alias, p.name, p.starts)
 	}
-	p.starts = append(p.starts, p.arrived(x.w.now))
+	p.starts = append(p.starts, p.arrived(x.now()))
 }
 
 // Open implements connect.Input.
@@ -219,7 +226,7 @@ func (x *topicInput) Open(_ context.Context, name string, at connect.Offset) (co
 	if err := x.down(&p.downUntil, 10); err != nil {
 		return nil, err
 	}
-	if int(at) == len(p.entries) && w.now >= p.endsAt {
+	if int(at) == len(p.entries) && w.parts.now() >= p.endsAt {
 		return nil, io.EOF
 	}
 	if x.readers++; x.atOnce > 0 && x.readers > x.atOnce && !x.in.core.Status().Recovery.Restored {
@@ -278,7 +285,7 @@ func (r *partitionReader) Read(_ context.Context, into *connect.Batch[record, co
 	w := r.input.w
 	away := w.faulty && w.now < r.downUntil
 	err := r.input.down(&r.downUntil, 40)
-	to := min(r.arrived(w.now), r.at+1+w.luck.IntN(1+w.luck.IntN(12)))
+	to := min(r.arrived(w.parts.now()), r.at+1+w.luck.IntN(1+w.luck.IntN(12)))
 	if away {
 		to = r.at
 	}
@@ -306,7 +313,7 @@ func (r *partitionReader) Read(_ context.Context, into *connect.Batch[record, co
 	switch {
 	case w.scenario.Bug == AwayIdle && bolt.IsOutage(err):
 		return nil
-	case err == nil && r.at == len(r.entries) && w.now >= r.endsAt && (idle || w.luck.IntN(2) == 0):
+	case err == nil && r.at == len(r.entries) && w.parts.now() >= r.endsAt && (idle || w.luck.IntN(2) == 0):
 		return io.EOF
 	}
 	return err

@@ -99,7 +99,8 @@ func (w *World) buildPartitioned() *stream.Topology {
 	}
 	values := stream.TryMap(a, "edit", k.emitted)
 	if w.scenario.Bug == OneWatermark {
-		a.Isolate()
+		tasks = 1 // so that the channel keeps the order
+		a.Parallel(tasks).Isolate()
 	}
 	in := values
 	if k.rand.IntN(2) == 0 {

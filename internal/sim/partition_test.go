@@ -93,7 +93,7 @@ func TestPartitionBugs(t *testing.T) {
 		{ReleaseEarly, "partitions", Cut},
 	} {
 		t.Run(string(c.bug), func(t *testing.T) {
-			mustCatch(t, c.bug, 300, func(seed uint64) Scenario { return partitionsOf(seed, c.shape, c.faults) })
+			mustCatch(t, c.bug, 400, func(seed uint64) Scenario { return partitionsOf(seed, c.shape, c.faults) })
 		})
 	}
 }

@@ -83,6 +83,7 @@ func nights() []step {
 		{name: "long", do: long.run},
 		{name: "race", needs: compiler, do: race.run},
 		sweep("sim", "./internal/sim"),
+		{name: "partitions", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestPartitions$", "-seeds", "20000"}},
 		sweep("clustersim", "./internal/sim/clustersim"),
 	}
 }
