@@ -42,8 +42,34 @@ public class Tool {
             if (kafka.tools.StorageTool.execute(args.toArray(String[]::new), System.err) != 0) {
                 System.exit(1);
             }
+        } else {
+            fence(config);
         }
         kafka.Kafka.main(new String[] {config});
+    }
+
+    /**
+     * Runs the controller alone until it has found the broker dead, as a controller of its own would
+     * have. Otherwise the broker begins as the leader that it was, and is then fenced. If it is
+     * ending a transaction at that moment, Kafka 4.4.0 writes no markers, and the transaction hangs.
+     */
+    static void fence(String config) throws Exception {
+        Properties p = org.apache.kafka.common.utils.Utils.loadProps(config);
+        p.put("process.roles", "controller");
+        p.put("listeners", p.getProperty("listeners").replaceAll(".*(CONTROLLER:[^,]*).*", "$1"));
+        p.put("broker.session.timeout.ms", "200");
+        p.put("broker.heartbeat.interval.ms", "50");
+        var server = new kafka.server.KafkaRaftServer(
+            kafka.server.KafkaConfig.fromProps(p, false), org.apache.kafka.common.utils.Time.SYSTEM);
+        server.startup();
+        var field = server.getClass().getDeclaredField("controller");
+        field.setAccessible(true);
+        var cache = ((kafka.server.ControllerServer) ((scala.Option<?>) field.get(server)).get()).metadataCache();
+        while (!cache.isBrokerFenced(1)) {
+            Thread.sleep(20);
+        }
+        server.shutdown();
+        server.awaitShutdown();
     }
 
     /** Prints the committed records of topics, up to the last stable offsets of now. */

@@ -46,6 +46,7 @@ type Process struct {
 	addrs  map[string]string // by listener
 	cmd    *exec.Cmd         // nil while it is dead
 	exited chan struct{}
+	served bool // it has been started before
 }
 
 // Start runs a broker in an empty directory, and returns when it serves. The context bounds the start only.
@@ -108,7 +109,6 @@ func (p *Process) settings(o Options) (map[string]string, error) {
 	}
 	if o.Cheap {
 		maps.Copy(s, map[string]string{
-			"broker.session.timeout.ms":                                   "3000", // a restart waits for it
 			"broker.heartbeat.interval.ms":                                "250",
 			"group.initial.rebalance.delay.ms":                            "0",
 			"log.cleaner.dedupe.buffer.size":                              "4194304",
@@ -185,6 +185,10 @@ func (p *Process) Restart(ctx context.Context) error {
 		_ = cmd.Wait() // it was killed, or has logged the reason
 		close(exited)
 	}()
+	starts := 1
+	if p.served {
+		starts++ // the controller first runs alone
+	}
 	err = os.WriteFile(filepath.Join(p.dir, "pid"), []byte(strconv.Itoa(p.Pid())), 0o600)
 	for err == nil {
 		select {
@@ -193,7 +197,8 @@ func (p *Process) Restart(ctx context.Context) error {
 		case <-ctx.Done():
 			err = ctx.Err()
 		case <-time.After(100 * time.Millisecond):
-			if said, _ := os.ReadFile(log.Name()); bytes.Contains(said, []byte("Kafka Server started")) {
+			if said, _ := os.ReadFile(log.Name()); bytes.Count(said, []byte("Kafka Server started")) == starts {
+				p.served = true
 				return nil
 			}
 		}
