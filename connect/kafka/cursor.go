@@ -43,6 +43,9 @@ const (
 	deletedAfter = 5 * time.Second
 )
 
+// errGone ends a partition. It is no io.EOF, which a broken connection also gives.
+var errGone = errors.New("the partition is gone")
+
 func (c *cursor) ended() bool { return c.at.End >= 0 && c.at.Offset >= c.at.End }
 
 // Close implements io.Closer.
@@ -70,7 +73,10 @@ func (c *cursor) advance(ctx context.Context) (now progress, err error) {
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		err = c.outOfRange(ctx)
 	}
-	if err == nil || err == io.EOF || bolt.IsOutage(err) || bolt.IsPermanent(err) {
+	if err == errGone {
+		return now, io.EOF
+	}
+	if err == nil || bolt.IsOutage(err) || bolt.IsPermanent(err) {
 		return now, err
 	}
 	if c.failures, c.failedAt = c.failures+1, time.Now(); c.failures <= quietRetries && (kerr.IsRetriable(err) || errors.Is(err, kerr.OffsetOutOfRange)) {
@@ -209,7 +215,7 @@ func (c *cursor) recreated(ctx context.Context, m *metadata) error {
 		if err := c.lost(c.at, what); err != nil {
 			return err
 		}
-		return io.EOF
+		return errGone
 	}
 	begins, err := c.listOffsets(ctx, m, []partitionID{c.id}, atEarliest, uncommitted)
 	if err != nil {

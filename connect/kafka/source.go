@@ -101,7 +101,7 @@ func newTopics[T, V any](config Config, f format.Format[V], topics []string, wit
 
 // Matching reads the topics whose whole name matches a regular expression, also those that are
 // created later. It takes the place of a list of topics. It leaves out names that begin with two
-// underscores, and the topic in which sinks keep their positions.
+// underscores, and "askback-positions", where sinks keep their positions.
 func (t *Topics[T]) Matching(pattern string) *Topics[T] {
 	_, err := regexp.Compile(pattern)
 	if err == nil {
