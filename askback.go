@@ -306,7 +306,11 @@ func (r *run) options(t *topology.Task) executor.Options {
 
 // watch reports progress, ten times a second, and logs problems, once a second.
 func (r *run) watch(ctx context.Context) {
-	tick := time.NewTicker(100 * time.Millisecond)
+	perSecond := 10
+	if r.opt.onProgress == nil { // each tick wakes an idle process
+		perSecond = 1
+	}
+	tick := time.NewTicker(time.Second / time.Duration(perSecond))
 	defer tick.Stop()
 	var known []health.Problem
 	for n := 0; ; n++ {
@@ -315,7 +319,7 @@ func (r *run) watch(ctx context.Context) {
 		case <-tick.C:
 		}
 		ended := ctx.Err() != nil // before the call, so that one more follows if the run ends during it
-		if n%10 == 0 {
+		if n%perSecond == 0 {
 			known = r.logProblems(known)
 		}
 		if r.opt.onProgress != nil {

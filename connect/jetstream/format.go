@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
@@ -88,8 +89,10 @@ func (r *valueReader[T]) Next(ctx context.Context, out func(T)) error {
 	return r.why
 }
 
-// maxRaw bounds the bytes of a dead letter, which must fit into a frame.
-const maxRaw = 512 << 10
+const (
+	maxRaw      = 512 << 10              // of a dead letter, which must fit into a frame
+	decodeAgain = 100 * time.Millisecond // during an outage of the decoder
+)
 
 // reject applies the source's policy to what scan has found. It returns nil if the source goes on.
 func (r *valueReader[T]) reject(ctx context.Context, cause error) error {
@@ -104,7 +107,7 @@ func (r *valueReader[T]) reject(ctx context.Context, cause error) error {
 		return bolt.Permanent(named)
 	case bolt.IsOutage(cause) || ctx.Err() != nil:
 		if r.wake != nil {
-			r.host.Rest(reading.Nap, false)
+			r.host.Rest(decodeAgain, false)
 		}
 		return spout.Away(named)
 	case policy == nil:

@@ -45,7 +45,7 @@ const Forever = time.Hour
 
 // Nap is the longest rest of a source that once was polled each millisecond. A user's wrapper of
 // it may count on being called, as for a deadline or a second source.
-const Nap = 100 * time.Millisecond
+const Nap = 500 * time.Millisecond
 
 // Steps is what a source sees of the steps of its operator.
 type Steps struct {
