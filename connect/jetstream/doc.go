@@ -17,6 +17,8 @@
 // A sink publishes a Message for each value or tuple. Sink makes a typed one, and Bolt one of rows.
 // A message is in flight until the stream has acknowledged it.
 //
+// Read and Write are a source and a sink of values in a format.Format, such as JSON.
+//
 // # An example
 //
 //	t := stream.New("orders")

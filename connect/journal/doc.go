@@ -4,12 +4,18 @@
 // write-ahead log. The manual is docs/connect/journal.md: subjects, options, guarantees, limits and
 // HTTP statuses.
 //
+// Webhook is all of that in one source; its manual is docs/connect/webhook.md:
+//
+//	hooks := stream.From(t, "hooks", journal.Webhook("127.0.0.1:8080", format.JSON[Event]()))
+//
+// The rest of the package is for a receiver that is a program of its own.
+//
 // # The nouns
 //
 // A Journal is a stream together with its writers. It is safe for concurrent use.
 //
-// A request is an HTTP POST with one JSON value on each line. It becomes one message of the stream,
-// so it is there whole or not at all.
+// A request is an HTTP POST with JSON values. It becomes one message of the stream, with one value
+// on each line, so it is there whole or not at all.
 //
 // A Server is an HTTP server for a journal.
 //

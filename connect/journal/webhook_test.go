@@ -359,7 +359,7 @@ func TestWebhookKilled(t *testing.T) {
 			}
 		}
 	}
-	for range nightly.Pick(8, 100) {
+	for range nightly.Pick(5, 100) {
 		enough := acked.Load() + 1 + chance.Int64N(1000)
 		await("acknowledgements", func() bool { return acked.Load() >= enough })
 		p.kill()

@@ -26,7 +26,7 @@ import (
 // connectPrograms are the main functions of docs/connect, by the names of their programs.
 var connectPrograms = map[string]func(){
 	"failures": failuresMain, "large": largeMain, "visits": visitsMain,
-	"receiver": receiverMain, "clicks": clicksMain,
+	"receiver": receiverMain, "clicks": clicksMain, "hooks": hooksMain,
 }
 
 // Under one of these names the test binary is that program. So the pages' commands run as they
