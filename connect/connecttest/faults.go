@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/askback/askback/internal/status/health"
@@ -23,12 +22,15 @@ func outage(c *trial) {
 	c.advance(r)
 	c.Down()
 	c.release(r)
-	if !c.sink { // it may have fetched all its input; restored, it must read again
+	if !c.sink && !c.live { // it may have fetched all its input; restored, it must read again
 		c.linger(r)
 		c.kill(r, true, false)
 	}
 	r.allow(all)
 	s := c.await(r, "a problem to be reported while the outside is down", func(s status) bool { return s.Problem != "" })
+	if c.kill(r, true, false); !s.Ended { // so it begins during the outage too
+		c.linger(r)
+	}
 	c.Up()
 	switch {
 	case s.Ended && !c.sink && c.got.count() == c.appended():
@@ -41,7 +43,7 @@ func outage(c *trial) {
 	c.finish(r)
 }
 
-// linger gives a source a moment to meet an outage in the middle of its input.
+// linger gives a connector a moment to meet the outage. The case holds without it, and tests less.
 func (c *trial) linger(r run) {
 	soon := time.Now().Add(20 * time.Millisecond)
 	c.await(r, "a moment", func(status) bool { return time.Now().After(soon) })
@@ -103,15 +105,6 @@ func damage(c *trial) {
 	for _, name := range slices.Sorted(maps.Keys(c.Damage)) {
 		c.sub(name, func(c *trial) { damaged(c, name) })
 	}
-}
-
-// sub runs a part of a case as a subtest.
-func (c *trial) sub(name string, f func(*trial)) {
-	c.t.Run(name, func(t *testing.T) {
-		part := c.trial(t, c.seed)
-		part.labels = c.labels
-		f(part)
-	})
 }
 
 func damaged(c *trial, how string) {

@@ -59,6 +59,7 @@ type status struct {
 	GivenUp     string // why the sink has dropped a value
 	Ended       bool
 	Err         string // why it has failed
+	Diverged    bool   // that is askback.ErrNondeterministic
 }
 
 // A probe is the suite's part of a topology.
@@ -177,7 +178,7 @@ func (r *local) status() (s status) {
 	s.GivenUp, s.Holds = r.givenUp, r.holds
 	r.guard.Unlock()
 	if err != nil {
-		s.Ended, s.Err = true, err.Error()
+		s.Ended, s.Err, s.Diverged = true, err.Error(), errors.Is(err, askback.ErrNondeterministic)
 	}
 	if s.Emitted, s.Handled = r.counts(); r.sink {
 		s.Handled = 0

@@ -82,6 +82,7 @@ type trial struct {
 	labels  pprof.LabelSet // of the goroutines of its runs
 	records *records
 	fail    func(text string) // does not return
+	sub     func(name string, part func(*trial))
 	wait    time.Duration
 
 	// Of the present Outside.
@@ -96,6 +97,13 @@ type trial struct {
 func (k *connector) trial(t *testing.T, seed uint64) *trial {
 	c := &trial{connector: k, ordered: k.ordered, t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 0)), records: newRecords(seed, k.each), wait: patience}
 	c.fail = func(text string) { t.Fatalf("%s\n(%s=%d)", text, seedVariable, seed) }
+	c.sub = func(name string, part func(*trial)) {
+		t.Run(name, func(t *testing.T) {
+			own := k.trial(t, seed)
+			own.labels = c.labels
+			part(own)
+		})
+	}
 	return c
 }
 
@@ -178,6 +186,8 @@ func (c *trial) await(r run, what string, holds func(status) bool) status {
 			c.fail(wrong)
 		case s.GivenUp != "":
 			c.failf("the sink has given up a value that is not at fault: %s\nReturn a fault of the outside as a bolt.Outage.", s.GivenUp)
+		case s.Diverged && !c.failing && !c.sink:
+			c.failf("a restored source has emitted other values than before: from a position it must emit the same values in the same order\n%s", s.Err)
 		case s.Err != "" && !c.failing:
 			c.failf("the run has failed while the suite waited for %s: %s", what, s.Err)
 		case s.Ended, s.Started && holds(s):
