@@ -31,7 +31,7 @@
 //	live           a Live source gets its records while it runs and is killed
 //	bad_records    AppendBad: a record fails the run, or is exactly one dead letter
 //	outage         Down and Up: a problem is reported, nothing is given up, the run goes on by itself
-//	crash          Crash, or Down and Up at once: the same without a kill of a task
+//	crash          Crash, or Down and Up at once; with two tasks, unless case tasks is skipped
 //	bad_login      BadLogin: an error or a problem, and the secret is in no text
 //	damage         Damage: an error, a problem, or the right result
 //	zombie         a writer that was replaced goes on writing, or starts late

@@ -22,13 +22,15 @@ func outage(c *trial) {
 	c.advance(r)
 	c.Down()
 	c.release(r)
-	if !c.sink && !c.live { // it may have fetched all its input; restored, it must read again
+	restart := func() { r.tasks.Kill(r.aliases(true)[0]) } // in vain if the outage has restarted it already
+	if !c.sink && !c.live {                                // it may have fetched all its input; restored, it must read again
 		c.linger(r)
-		c.kill(r, true, false)
+		restart()
 	}
 	r.allow(all)
 	s := c.await(r, "a problem to be reported while the outside is down", func(s status) bool { return s.Problem != "" })
-	if c.kill(r, true, false); !s.Ended { // so it begins during the outage too
+	if !s.Ended { // it begins during the outage too
+		restart()
 		c.linger(r)
 	}
 	c.Up()
@@ -63,12 +65,14 @@ func crash(c *trial) {
 	if more(); !c.live {
 		c.fill()
 	}
-	r := c.start(settings{Policy: true})
-	for range 2 {
+	r := c.start(settings{Tasks: c.several(2), Policy: true})
+	for round := range 2 {
 		c.advance(r)
 		c.release(r)
 		c.Crash()
-		more()
+		if more(); round == 0 { // the second time it must go on without that help
+			c.kill(r, true, true)
+		}
 	}
 	c.finish(r)
 }

@@ -27,13 +27,19 @@ func plain(c *trial) {
 func kills(c *trial, tasks int, pairs bool) {
 	c.connect()
 	c.fill()
-	if tasks > 1 {
-		c.got.allowSpread()
-		c.ordered = false
-	}
-	r := c.start(settings{Tasks: tasks})
+	r := c.start(settings{Tasks: c.several(tasks)})
 	c.killRounds(r, pairs)
 	c.finish(r)
+}
+
+// several returns how many tasks the connector gets. With more than one, only each task keeps the order.
+func (c *trial) several(tasks int) int {
+	if _, single := c.skip["tasks"]; single || tasks == 1 {
+		return 1
+	}
+	c.got.allowSpread()
+	c.ordered = false
+	return tasks
 }
 
 // killRounds kills behind a snapshot: right after an effect, or while records are on their way.
