@@ -25,6 +25,9 @@ func TestFiles(t *testing.T) {
 		"typed": func(path string) topology.Topology { return typed(numbers, files.Sink[Square](path)) },
 	} {
 		for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
+			if s == strategy.Backtrack && name == "typed" {
+				continue // package files runs connecttest
+			}
 			t.Run(fmt.Sprintf("%v, %s", s, name), func(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()

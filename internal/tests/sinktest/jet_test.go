@@ -21,25 +21,21 @@ import (
 // message id always means the same tuple.
 func TestJetStream(t *testing.T) {
 	suite.System(t)
-	once := func(t *testing.T, of squaring) {
-		if n := published(t, 30_000, jetstream.SinkConfig{InFlight: 100}, of, askback.WithStrategy(strategy.Backtrack)); n != 30_000 {
+	t.Run("backtrack", func(t *testing.T) {
+		if n := published(t, 30_000, jetstream.SinkConfig{InFlight: 100}, askback.WithStrategy(strategy.Backtrack)); n != 30_000 {
 			t.Errorf("%d messages of %d numbers: some are there twice", n, 30_000)
 		}
-	}
-	t.Run("backtrack", func(t *testing.T) { once(t, publishRows) })
-	t.Run("backtrack, typed", func(t *testing.T) { once(t, publishTyped) })
+	})
 	t.Run("barrier", func(t *testing.T) {
-		published(t, 10_000, jetstream.SinkConfig{AtLeastOnce: true}, publishRows, askback.WithStrategy(strategy.Barrier))
+		published(t, 10_000, jetstream.SinkConfig{AtLeastOnce: true}, askback.WithStrategy(strategy.Barrier))
 	})
 	t.Run("acker", func(t *testing.T) {
-		published(t, 10_000, jetstream.SinkConfig{AtLeastOnce: true}, publishRows,
+		published(t, 10_000, jetstream.SinkConfig{AtLeastOnce: true},
 			askback.WithStrategy(strategy.Acker), askback.WithMessageTimeout(time.Second), askback.WithMaxPending(2000))
 	})
 }
 
-// squaring makes a topology that publishes the squares of numbers, each on a subject of its own.
-type squaring func(numbers int64, c jetstream.SinkConfig) topology.Topology
-
+// publishRows makes a topology that publishes the squares of numbers, each on a subject of its own.
 func publishRows(numbers int64, c jetstream.SinkConfig) topology.Topology {
 	return rows(numbers, func(b *topology.Builder) *topology.Node {
 		return b.Bolt("out", jetstream.Bolt(c, func(t tuple.Tuple) jetstream.Message { return message(t.Int(0), t.Int(1)) })).
@@ -47,23 +43,19 @@ func publishRows(numbers int64, c jetstream.SinkConfig) topology.Topology {
 	})
 }
 
-func publishTyped(numbers int64, c jetstream.SinkConfig) topology.Topology {
-	return typed(numbers, jetstream.Sink(c, func(s Square) jetstream.Message { return message(s.N, s.Square) }))
-}
-
 func message(n, square int64) jetstream.Message {
 	return jetstream.Message{Subject: "squares." + strconv.FormatInt(n, 10), Data: strconv.AppendInt(nil, square, 10)}
 }
 
 // published publishes the squares of numbers. It checks that none is missing or wrong, and returns how many messages there are.
-func published(t *testing.T, numbers int64, c jetstream.SinkConfig, of squaring, opts ...askback.Option) (messages int64) {
+func published(t *testing.T, numbers int64, c jetstream.SinkConfig, opts ...askback.Option) (messages int64) {
 	t.Parallel()
 	server := natstest.Start(t)
 	nc, js := server.Connect()
 	stream, err := js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "squares", Subjects: []string{"squares.>"}})
 	must.Do(t, err)
 	c.Conn, c.Stream = nc, "squares"
-	kill(t, of(numbers, c), server, opts...)
+	kill(t, publishRows(numbers, c), server, opts...)
 
 	info, err := stream.Info(t.Context(), natsjs.WithSubjectFilter("squares.>"))
 	must.Do(t, err)

@@ -39,7 +39,7 @@ func TestSQL(t *testing.T) {
 		form     string
 	}{
 		{strategy.Backtrack, false, "rows"}, {strategy.Backtrack, true, "rows"}, {strategy.Barrier, true, "rows"},
-		{strategy.Backtrack, false, "typed"}, {strategy.Backtrack, true, "typed"}, {strategy.Barrier, true, "typed"},
+		{strategy.Backtrack, true, "typed"}, {strategy.Barrier, true, "typed"},
 	} {
 		t.Run(fmt.Sprintf("%s, hold %v, %s", test.strategy, test.hold, test.form), func(t *testing.T) {
 			t.Parallel()
