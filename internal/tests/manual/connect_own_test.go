@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
@@ -145,6 +147,9 @@ func (o *feedOutput[T]) Claim(ctx context.Context) (string, error) {
 
 func (o *feedOutput[T]) Encode(ctx context.Context, v T) (string, error) {
 	record, err := o.encoder.Append(ctx, nil, &v)
+	if err == nil && !utf8.Valid(record) {
+		err = errors.New("the record is not UTF-8, and a feed holds only text")
+	}
 	return string(record), err
 }
 
