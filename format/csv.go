@@ -8,8 +8,9 @@ import (
 
 // CSV is the format of structs as rows of a table. The manual is docs/connect/csv.md.
 //
-// The header of a file says which column belongs to which field. A column's name is the field's, or
-// that of its tag. Case, spaces, underscores and hyphens do not count, and other columns are ignored:
+// The header of a file says which column belongs to which field. A column's name is the field's,
+// or that of its tag. Case, spaces, underscores and hyphens do not count, and other columns are
+// ignored:
 //
 //	type Sale struct {
 //		SoldAt   time.Time                       // "sold_at", "Sold At"
@@ -30,7 +31,9 @@ import (
 func CSV[T any](options ...CSVOption) Format[T] {
 	var f csvFormat[T]
 	for _, o := range options {
-		o.set(&f.options)
+		if o.set != nil {
+			o.set(&f.options)
+		}
 	}
 	return f
 }
@@ -56,16 +59,16 @@ func (f csvFormat[T]) NewEncoder() (Encoder[T], error) {
 // A CSVOption changes how CSV reads or writes. Of two that contradict each other the later counts.
 type CSVOption struct{ set func(*csv.Options) }
 
-// Columns names the columns of records that have no header, such as those of Kafka, in their order.
-// A name that no field has stands for a column that is ignored. No header is written.
+// Columns names the columns of records that have no header, such as those of Kafka, in their
+// order. A name that no field has stands for a column that is ignored. No header is written.
 func Columns(names ...string) CSVOption {
 	names = append([]string{}, names...) // not nil
 	return CSVOption{func(o *csv.Options) { o.Columns = names }}
 }
 
-// Separator sets what stands between cells: a tab, or an ASCII punctuation mark. By default the header
-// shows whether it is a comma, a semicolon, a tab or a pipe. In writing, and with Columns, the default
-// is a comma.
+// Separator sets what stands between cells: a tab, or an ASCII punctuation mark. By default the
+// header shows whether it is a comma, a semicolon, a tab or a pipe. In writing, and with Columns,
+// the default is a comma.
 func Separator(c rune) CSVOption { return CSVOption{func(o *csv.Options) { o.Separator = c }} }
 
 // DecimalPoint declares that 1,234.5 is how numbers are written. So 1.234 is less than two.
@@ -81,23 +84,27 @@ func DayFirst() CSVOption { return CSVOption{func(o *csv.Options) { o.Order = cs
 func MonthFirst() CSVOption { return CSVOption{func(o *csv.Options) { o.Order = csv.MonthFirst }} }
 
 // TimeLayout reads times by a layout of package time, in place of the usual spellings. The layouts
-// "unix" and "unixmilli" are seconds and milliseconds since 1970. RFC 3339 is still read, and written.
+// "unix" and "unixmilli" are seconds and milliseconds since 1970, and "excel" is a spreadsheet's
+// days since 30 December 1899. RFC 3339 is still read, and written.
 func TimeLayout(layout string) CSVOption {
 	return CSVOption{func(o *csv.Options) { o.Layout = layout }}
 }
 
-// Zone sets the time zone of dates and times that have no offset; without it they are errors. All times
-// are returned and written in this zone. time.Local is refused, since it differs between machines.
+// Zone sets the time zone of dates and times that have no offset; without it they are errors. All
+// times are returned and written in this zone. time.Local is refused, since it differs between
+// machines.
 //
-// A time that the clocks skip is an error. So is one that they show twice, unless EarlierTime is given.
+// A time that the clocks skip is an error. So is one that they show twice, unless EarlierTime is
+// given.
 func Zone(zone *time.Location) CSVOption {
 	return CSVOption{func(o *csv.Options) { o.Zone, o.HasZone = zone, true }}
 }
 
-// EarlierTime reads a time that the clocks of the Zone show twice, as when summer time ends, as the
-// first of the two.
+// EarlierTime reads a time that the clocks of the Zone show twice, as when summer time ends, as
+// the first of the two.
 func EarlierTime() CSVOption { return CSVOption{func(o *csv.Options) { o.Earlier = true }} }
 
-// Windows1252 reads a row that is not UTF-8 as Windows-1252, which includes the letters of Latin-1.
-// Excel saves "CSV" so in western Europe and the Americas. What is written is always UTF-8.
+// Windows1252 reads a row that is not UTF-8 as Windows-1252, which includes the letters of
+// Latin-1. Excel saves "CSV" so in western Europe and the Americas. What is written is always
+// UTF-8.
 func Windows1252() CSVOption { return CSVOption{func(o *csv.Options) { o.Windows1252 = true }} }

@@ -121,7 +121,7 @@ func (d *decoder) decode(record []byte) error {
 			continue
 		}
 		_, needsOption := err.(unclear)
-		if err = fmt.Errorf("%s: %s %w%s", d.column(i), show(text), err, d.totalHint()); !needsOption {
+		if err = fmt.Errorf("%s: %s %w%s", d.column(i), show(text), err, d.rowHint()); !needsOption {
 			return err
 		}
 		if first == nil {
@@ -149,20 +149,22 @@ func (d *decoder) column(i int) string {
 	return fmt.Sprintf("column %d", i+1)
 }
 
-// totalHint explains the error of a row that a spreadsheet has below its data.
-func (d *decoder) totalHint() string {
-	for _, c := range d.row.cells {
-		if len(c.text) > 0 {
-			if isWord(c.text, "total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt") {
-				return " (if this is a row of totals, remove it)"
-			}
-			break
-		}
+// rowHint explains the error of a row that a spreadsheet has above or below its data.
+func (d *decoder) rowHint() string {
+	cells := d.row.cells
+	first := slices.IndexFunc(cells, func(c cell) bool { return len(c.text) > 0 })
+	switch {
+	case first < 0 || len(cells) < 2:
+	case isWord(cells[first].text, "total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt"):
+		return " (if this is a row of totals, remove it)"
+	case !slices.ContainsFunc(cells, func(c cell) bool { return slices.ContainsFunc(c.text, isDigit) }):
+		return " (if this is a row of units or notes, remove it)"
 	}
 	return ""
 }
 
-// checkWidth refuses a row with more or fewer cells than there are columns, but for empty ones at its end.
+// checkWidth refuses a row with more or fewer cells than there are columns, but for empty ones at
+// its end.
 func (d *decoder) checkWidth() error {
 	cells, width := d.row.cells, len(d.columns)
 	counts := func() string {
@@ -200,7 +202,8 @@ func (d *decoder) checkWidth() error {
 }
 
 // checkBreaks refuses a cell whose lines are rows of the table: two stray quotes in one column are
-// well formed, and would swallow the rows between them. A program that quotes every cell leaves none.
+// well formed, and would swallow the rows between them. A program that quotes every cell leaves
+// none.
 func (d *decoder) checkBreaks(record []byte) error {
 	i := slices.IndexFunc(d.row.cells, func(c cell) bool { return c.breaks })
 	if i < 0 || d.row.allQuoted() {

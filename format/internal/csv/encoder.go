@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 )
 
-// An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the same
-// values; what it would not is an error here.
+// An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the
+// same values; what it would not is an error here.
 type Encoder[T any] struct {
 	encoder
 	value T // the places of the fields are in it
@@ -81,8 +81,8 @@ func appendNames(dst []byte, names []string, sep byte) []byte {
 	return dst
 }
 
-// appendRow appends the value. A row that a decoder would doubt has all its cells in quotes: one that
-// looks like a header, like several rows, or like an empty one.
+// appendRow appends the value. A row that a decoder would doubt has all its cells in quotes: one
+// that looks like a header, like several rows, or like an empty one.
 func (e *encoder) appendRow(dst []byte) ([]byte, error) {
 	row, doubtful, err := e.appendCells(dst, false)
 	if err == nil && (doubtful || len(row)-len(dst) < len(e.columns)) {
@@ -202,8 +202,8 @@ func guard(text []byte) []byte {
 	return text
 }
 
-// appendCell appends text, in quotes if it needs them. It does with any of the usual separators, since a
-// spreadsheet divides rows by that of its country.
+// appendCell appends text, in quotes if it needs them. It does with any of the usual separators,
+// since a spreadsheet divides rows by that of its country.
 func appendCell(dst, text []byte, sep byte, quote bool) []byte {
 	for i := 0; i < len(text) && !quote; i++ {
 		c := text[i]

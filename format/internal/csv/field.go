@@ -56,8 +56,8 @@ var (
 	marshaler   = reflect.TypeFor[encoding.TextMarshaler]()
 )
 
-// fieldsOf returns the fields of the struct at a place. Needed is the interface of a type with a text
-// form of its own.
+// fieldsOf returns the fields of the struct at a place. Needed is the interface of a type with a
+// text form of its own.
 func fieldsOf(place reflect.Value, needed reflect.Type) ([]*field, error) {
 	if place.Kind() != reflect.Struct || place.Type() == reflect.TypeFor[time.Time]() {
 		return nil, fmt.Errorf("format.CSV[%v]: want a struct with a field for each column", place.Type())
@@ -126,8 +126,8 @@ func appendFields(fields []*field, of reflect.Value, outer field, needed reflect
 	return fields, nil
 }
 
-// kindOf returns the kind of a type, 0 if it has none. A type with only the other half of a text form
-// lacks a method: by its kind it would be read in one way and written in another.
+// kindOf returns the kind of a type, 0 if it has none. A type with only the other half of a text
+// form lacks a method: by its kind it would be read in one way and written in another.
 func kindOf(t, needed reflect.Type) (k kind, lacks bool) {
 	switch p := reflect.PointerTo(t); {
 	case t == reflect.TypeFor[time.Time]():
@@ -171,8 +171,8 @@ func fold(c rune) rune {
 	return unicode.ToLower(unicode.ToUpper(c))
 }
 
-// hasKey reports whether keyOf(name) is key. It is asked of each cell of a file, so it looks no further
-// than the first character that differs.
+// hasKey reports whether keyOf(name) is key. It is asked of each cell of a file, so it looks no
+// further than the first character that differs.
 func hasKey(name []byte, key string) bool {
 	rest := key
 	for text := unguard(name); len(text) > 0; {
@@ -186,7 +186,8 @@ func hasKey(name []byte, key string) bool {
 				return !isASCII(key) && keyOf(name) == key
 			}
 			if c = fold(c); c >= 0 {
-				return strings.ContainsRune(rest, c) && keyOf(name) == key
+				next, _ := utf8.DecodeRuneInString(rest)
+				return (c == next || unicode.IsMark(c)) && keyOf(name) == key // accents have an order of their own
 			}
 		} else if !isSpace(c) && c != '_' && c != '-' {
 			if rest == "" || rune(rest[0]) != c {
@@ -208,8 +209,8 @@ func lower(c byte) byte {
 	return c
 }
 
-// match returns the field of each column, nil where there is none, and the names of the required fields
-// without a column.
+// match returns the field of each column, nil where there is none, and the names of the required
+// fields without a column.
 func match(fields []*field, names []string) (columns []*field, found int, missing []string) {
 	byKey := make(map[string]*field, len(fields))
 	for _, f := range fields {

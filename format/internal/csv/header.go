@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// The header is one of the first maxAbove rows that are not empty, and begins within maxRecord bytes.
+// The header is one of the first maxAbove rows that are not empty, and begins within maxRecord
+// bytes.
 const maxAbove = 50
 
 // A table is what a header says.
@@ -58,7 +59,8 @@ func (c *candidate) beats(other *candidate) bool {
 	return other == nil || c.found > other.found || c.found == other.found && len(c.names) > len(other.names)
 }
 
-// Header implements format.FileDecoder. The header is the first row that names all required columns.
+// Header implements format.FileDecoder. The header is the first row that names all required
+// columns.
 func (d *decoder) Header(text []byte, atEnd bool) (int, error) {
 	if d.Columns != nil {
 		return 0, nil
@@ -112,7 +114,8 @@ func sepLine(line []byte) (rune, bool) {
 	return rune(line[4]), canSeparate(rune(line[4]))
 }
 
-// candidate returns the first row of text by the separator that finds most columns; nil asks for more.
+// candidate returns the first row of text by the separator that finds most columns; nil asks for
+// more.
 func (d *decoder) candidate(text []byte, seps string, atEnd bool) (best *candidate, err error) {
 	r := &d.row
 	for _, sep := range []byte(seps) {
@@ -250,11 +253,13 @@ func (d *decoder) Split(text []byte, atEnd bool) (size int, record []byte, err e
 	return size, record, nil
 }
 
-// oneText reports whether the table is one column of text, whose name may as well be one of its values.
+// oneText reports whether the table is one column of text, whose name may as well be one of its
+// values.
 func (t *table) oneText() bool { return len(t.columns) == 1 && !t.typed }
 
 // isHeader reports whether the row that was just scanned is the header again. Another header is an
-// error of the file, and not of the row: were it dropped, the rows below would go into the wrong fields.
+// error of the file, and not of the row: were it dropped, the rows below would go into the wrong
+// fields.
 func (d *decoder) isHeader(record []byte) (bool, error) {
 	if d.oneText() {
 		return false, nil
@@ -267,7 +272,7 @@ func (d *decoder) isHeader(record []byte) (bool, error) {
 	if slices.EqualFunc(names, d.table.names[:named(d.table.names)], func(a, b string) bool { return keyOf([]byte(a)) == keyOf([]byte(b)) }) {
 		return true, nil
 	}
-	if _, found, missing := match(d.fields, names); len(missing) == 0 && (found > 1 || d.typed) {
+	if _, found, missing := match(d.fields, names); len(missing) == 0 && (found > 1 || d.typed) || found > 1 && d.typed {
 		return false, fmt.Errorf("a second header has the columns %s, and the rows before it have %s: put each table into a file of its own",
 			list(names), list(d.table.names))
 	}

@@ -21,7 +21,8 @@ type number struct {
 	buf      []byte
 }
 
-// A mark is a separator within a number: a point, a comma, or a space for all that only group digits.
+// A mark is a separator within a number: a point, a comma, or a space for all that only group
+// digits.
 type mark struct {
 	is     byte
 	behind int // digits
@@ -101,7 +102,8 @@ func (n *number) cutSign(text []byte) []byte {
 	return bytes.TrimPrefix(text, []byte("+"))
 }
 
-// grouped reports whether marks divide the first end digits as thousands, or as in India: 12,34,567.
+// grouped reports whether marks divide the first end digits as thousands, or as in India:
+// 12,34,567.
 func (n *number) grouped(marks []mark, end int) bool {
 	if len(marks) == 0 {
 		return true

@@ -1,12 +1,12 @@
 // Package csv reads and writes structs as the rows of a table, for format.CSV.
 //
-// A restored task reads a file's header, and goes on in its middle. So the value of a row follows from
-// the header, the options and that row alone: nothing is learnt from other rows, such as whether days
-// come before months. What has two readings is an error.
+// A restored task reads a file's header, and goes on in its middle. So the value of a row follows
+// from the header, the options and that row alone: nothing is learnt from other rows, such as
+// whether days come before months. What has two readings is an error.
 //
-// Package encoding/csv is the oracle of the tests, but does not read here. It pulls from an io.Reader,
-// so it cannot tell an incomplete row from a bad one. It also ends no row at a lone carriage return,
-// changes the line ends within a cell, and does not tell which cells had quotes.
+// Package encoding/csv is the oracle of the tests, but does not read here. It pulls from an
+// io.Reader, so it cannot tell an incomplete row from a bad one. It also ends no row at a lone
+// carriage return, changes the line ends within a cell, and does not tell which cells had quotes.
 package csv
 
 import (

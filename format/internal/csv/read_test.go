@@ -31,7 +31,8 @@ type result[T any] struct {
 	ends   []int    // of the header, and of each record
 }
 
-// read reads a file as a source does, from an offset on. It is shown step more bytes whenever it asks.
+// read reads a file as a source does, from an offset on. It is shown step more bytes whenever it
+// asks.
 func read[T any](f format.Format[T], text string, step, from int) (r result[T]) {
 	d := must.Get(f.NewDecoder())
 	file, data := d.(format.FileDecoder), []byte(text)
@@ -71,7 +72,8 @@ func read[T any](f format.Format[T], text string, step, from int) (r result[T]) 
 	return r
 }
 
-// readAll reads a file, and expects the same if it grows byte by byte, and from behind each record.
+// readAll reads a file, and expects the same if it grows byte by byte, and from behind each
+// record.
 func readAll[T any](t *testing.T, text string, o ...format.CSVOption) result[T] {
 	t.Helper()
 	f := format.CSV[T](o...)
@@ -146,6 +148,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 }
 
 func TestBadFiles(t *testing.T) {
+	expect[struct{ A, B, C int }](t, "a,b,c\nb,a,x\n1,2,3\n", nil, "[]", "file: a second header")
 	for text, want := range map[string]string{
 		"Sales\nshop name;total;day\nA;1;2\n":             `file: no column "Amount": the header has "shop name", "total", "day" … optional`,
 		"A,1\nB,2\n":                                      `no header with the columns "ShopName", "Amount" … "A", "1" … format.Columns`,
@@ -285,7 +288,7 @@ func TestTimes(t *testing.T) {
 		"2026-03-14 00:00:00.1234567891": "2026-03-14T00:00:00.123456789Z", "04.03.2026": "2026-03-04T00:00:00Z", "4/4/2026": "2026-04-04T00:00:00Z",
 		"03/04/2026": `!column "v": "03/04/2026" is ambiguous: the day or the month may be first: give format.DayFirst() or format.MonthFirst()`,
 		"14/03/26":   "!two digits", "14-Mar-26": "!two digits", "03.14.2026": "!format.MonthFirst()", "2026-02-29": "!no day", "2026-14-03": "!no day",
-		"14/14/2026": "!no day", "46095": "!serial numbers", "46095,5": "!serial numbers", "1773446400": `!TimeLayout("unix")`, "14032026": "!is a number",
+		"14/14/2026": "!no day", "46095": "!excel", "46095,5": "!excel", "1773446400": `!"unix"`, "14032026": "!is a number",
 		"2026-03-14 12:05 CST": "!abbreviation", "2026-03-14 24:00": "!no date", "2026-03-14 13:05 PM": "!no date", "12:05": "!no date",
 		"Mar 4 10:15:20": "!no date", "2026-03": "!no date", "2026-03-14 12:05 +1 PM": "!no date", "2026-03-14 x": "!no date",
 	})
@@ -295,6 +298,7 @@ func TestTimes(t *testing.T) {
 	})
 	cells[time.Time](t, options{utc, format.MonthFirst()}, map[string]string{"03/04/2026": "2026-03-04T00:00:00Z", "3.14.26": day, "14/3/2026": "!does not fit"})
 	cells[time.Time](t, options{utc, format.TimeLayout("06-02-01 15h04")}, map[string]string{"26-14-03 12h05": noon, noon: noon, "2026-03-14": "!does not fit"})
+	cells[time.Time](t, options{utc, format.TimeLayout("excel")}, map[string]string{"46095": day, "46095,5034722222": noon, "2026": "!does not fit"})
 	cells[time.Time](t, options{format.TimeLayout("unix")}, map[string]string{"1773446400": day, "-1.5": "1969-12-31T23:59:58.5Z", "1773446400000": "!does not fit"})
 	cells[time.Time](t, options{format.TimeLayout("unixmilli")}, map[string]string{"1773446400000": day, "1773446400": "!does not fit"})
 
@@ -308,7 +312,8 @@ func TestTimes(t *testing.T) {
 		map[string]string{"2026-09-06": "2026-09-06T01:00:00-03:00", "2026-09-06 00:00": "!does not exist"})
 }
 
-// What the clocks of a zone show is read as that time, or as ambiguous, by one decoder for a whole year.
+// What the clocks of a zone show is read as that time, or as ambiguous, by one decoder for a whole
+// year.
 func TestEachHourOfAYear(t *testing.T) {
 	for name, want := range map[string]int{"Europe/Berlin": 2, "America/Santiago": 2, "Pacific/Auckland": 2, "Pacific/Kiritimati": 0} {
 		zone := must.Get(time.LoadLocation(name))

@@ -38,11 +38,11 @@ const (
 	tooLong            // the first line is longer than maxRecord
 )
 
-// scan reads the first row of text. Only the first width cells may have line breaks. A quote within a
-// cell that does not begin with one is text, as in 5" disk.
+// scan reads the first row of text. Only the first width cells may have line breaks. A quote
+// within a cell that does not begin with one is text, as in 5" disk.
 //
-// A row with a bad quote ends with its first line, so that a stray quote costs one row, and not the
-// rest of the file. Its cells are then those before the quote.
+// A row with a bad quote ends with its first line, so that a stray quote costs one row, and not
+// the rest of the file. Its cells are then those before the quote.
 //
 // Invariant: no outcome but incomplete changes when text grows.
 func (r *row) scan(text []byte, sep byte, width int, atEnd bool) outcome {
@@ -100,7 +100,8 @@ func (r *row) scanCells(text []byte, sep byte, width int, atEnd bool) outcome {
 			}
 			c.text = trim(text[from:i])
 		}
-		// One cell too many shows that there are too many; a row of separators takes no more memory.
+		// One cell too many shows that there are too many; a row of separators takes no more
+		// memory.
 		if len(r.cells) <= maxColumns {
 			r.cells = append(r.cells, c)
 		} else if len(c.text) > 0 {
@@ -204,8 +205,8 @@ func trim(text []byte) []byte {
 	return bytes.TrimFunc(text, isSpace)
 }
 
-// isFormula reports whether a spreadsheet would compute text. Apostrophes before it do not count: such
-// text gets one more too, so that reading can always take one away.
+// isFormula reports whether a spreadsheet would compute text. Apostrophes before it do not count:
+// such text gets one more too, so that reading can always take one away.
 func isFormula(text []byte) bool {
 	for _, c := range text {
 		if c != '\'' {

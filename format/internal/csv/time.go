@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -61,8 +62,8 @@ func (c *clock) at(wall time.Time, offset int) time.Time {
 	return wall.Add(-time.Duration(offset) * time.Second).In(c.Zone)
 }
 
-// inZone returns the time at which the clocks of the zone show r. time.Date would choose silently where
-// they skip it, or show it twice.
+// inZone returns the time at which the clocks of the zone show r. time.Date would choose silently
+// where they skip it, or show it twice.
 func (c *clock) inZone(r reading) (time.Time, error) {
 	const day = 24 * time.Hour
 	midnight := r.wall.Truncate(day)
@@ -97,6 +98,10 @@ func (c *clock) byLayout(text string) (reading, error) {
 		if t, ok := sinceEpoch(text, c.Layout == "unixmilli"); ok {
 			return reading{wall: t.UTC(), hasOffset: true}, nil
 		}
+	} else if c.Layout == "excel" {
+		if t, ok := serial(text); ok {
+			return reading{wall: t, dateOnly: !strings.ContainsAny(text, ".,")}, nil
+		}
 	} else if t, err := time.ParseInLocation(c.Layout, text, time.UTC); err == nil {
 		return reading{wall: t.UTC(), hasOffset: hasOffset(c.Layout), dateOnly: !strings.ContainsAny(c.Layout, "345")}, nil
 	}
@@ -106,8 +111,19 @@ func (c *clock) byLayout(text string) (reading, error) {
 	return reading{}, fmt.Errorf("does not fit format.TimeLayout(%q)", c.Layout)
 }
 
-// sinceEpoch reads a Unix time. It refuses what is likely of the other unit: seconds after the year 5000,
-// and milliseconds within three years of 1970, but 0.
+// serial reads a spreadsheet's count of days, to the millisecond. Those of other than five digits
+// are before 1927 or after 2173, and more likely something else.
+func serial(text string) (time.Time, bool) {
+	days, err := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64)
+	if err != nil || !(days >= 1e4 && days < 1e5) {
+		return time.Time{}, false
+	}
+	const epoch = 25569 // 1 January 1970
+	return time.UnixMilli(int64(math.Round((days - epoch) * 86400e3))).UTC(), true
+}
+
+// sinceEpoch reads a Unix time. It refuses what is likely of the other unit: seconds after the
+// year 5000, and milliseconds within three years of 1970, but 0.
 func sinceEpoch(text string, milli bool) (time.Time, bool) {
 	const border = 1e11
 	units, fraction, _ := strings.Cut(text, ".")
@@ -131,9 +147,11 @@ func (c *clock) read(text []byte) (r reading, err error) {
 	s := scanner{text}
 	year, month, day, doubt := c.date(&s)
 	if _, needsOption := doubt.(unclear); doubt != nil && !needsOption {
-		if _, err := strconv.ParseFloat(strings.Replace(string(text), ",", ".", 1), 64); err == nil && isDigit(text[0]) {
-			return r, errors.New(`is a number, and no date: give format.TimeLayout("unix") or ("unixmilli") for a Unix time; ` +
-				"in a spreadsheet, format a column of serial numbers as dates before you save it")
+		if _, ok := serial(string(text)); ok {
+			return r, errors.New(`is a number, and no date: if it is a spreadsheet's count of days, give format.TimeLayout("excel")`)
+		}
+		if _, err := strconv.ParseFloat(string(text), 64); err == nil && isDigit(text[0]) {
+			return r, errors.New(`is a number, and no date: give format.TimeLayout a layout such as "02012006", or "unix" or "unixmilli"`)
 		}
 		return r, doubt
 	}
@@ -192,7 +210,8 @@ func (c *clock) date(s *scanner) (year, month, day int, err error) {
 	return 0, 0, 0, errNoTime
 }
 
-// ordered returns the date of two numbers before a year. With points between them the day is first.
+// ordered returns the date of two numbers before a year. With points between them the day is
+// first.
 func (c *clock) ordered(a, b int, y part, dots bool) (year, month, day int, err error) {
 	switch {
 	case c.Order == DayFirst && b > 12 && a <= 12:
@@ -227,7 +246,8 @@ var (
 	weekdays = [...]string{"monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"}
 )
 
-// nameIn returns the number, from 1, of the name that begins with a word of three letters or more; or 0.
+// nameIn returns the number, from 1, of the name that begins with a word of three letters or more;
+// or 0.
 func nameIn(word []byte, names []string) int {
 	for i := 0; len(word) >= 3 && i < len(names); i++ {
 		if len(word) <= len(names[i]) && isWord(word, names[i][:len(word)]) {

@@ -73,7 +73,8 @@ func TestWhatCannotBeReadIsNotWritten(t *testing.T) {
 	}
 }
 
-// roundTrip expects that values are read as they were written, and that encoding/csv sees no formula.
+// roundTrip expects that values are read as they were written, and that encoding/csv sees no
+// formula.
 func roundTrip[T any](t *testing.T, o options, sep rune, values ...T) {
 	t.Helper()
 	text := must.Get(write(o, values...))
@@ -125,7 +126,8 @@ func FuzzRoundTrip(f *testing.F) {
 	})
 }
 
-// No text gives another result while it grows or from its middle. Where encoding/csv reads it, the cells are the same.
+// No text gives another result while it grows or from its middle. Where encoding/csv reads it, the
+// cells are the same.
 func FuzzRead(f *testing.F) {
 	for _, s := range []string{"1,2\n3,4", "\"x\ny\",\"\"\"\"\r\n", "\"1,2\n3,4\n", " \"1\"\u00a0,2\r3", "a,b\n,\nb,a", "x\"y,\"z\"w\n", "a;b\n1;2,5\n"} {
 		f.Add(s)
@@ -140,7 +142,8 @@ func FuzzRead(f *testing.F) {
 		readAll[typed](t, "a,b\n"+text, format.Zone(berlin))
 		got := readAll[texts](t, "a,b\n"+text)
 
-		// The two differ on purpose in spaces, apostrophes, carriage returns, headers and empty rows.
+		// The two differ on purpose in spaces, apostrophes, carriage returns, headers and empty
+		// rows.
 		if strings.ContainsFunc(text, func(c rune) bool { return c <= ' ' && c != '\n' || c > '~' || strings.ContainsRune("'aA", c) }) {
 			return
 		}
