@@ -15,9 +15,9 @@ import (
 //
 //	stream.To(totals, "out", files.Write(format.CSV[Total](), "out/totals.csv", files.Single()))
 //
-// If the format has a header, each part begins with it, and a Single file without values is only the
-// header. If the format has one record on each line, a record with a line feed is an error of its value.
-// The options JSON and Format do not apply.
+// If the format has a header, each part begins with it, and a Single file without values is only
+// the header. If the format has one record on each line, a record with a line feed is an error of
+// its value. The options JSON and Format do not apply.
 func Write[T any](f format.Format[T], path string, opts ...Option) stream.Sink[T] {
 	return &formatSink[T]{sink[T]{optionsOf(opts), path}, f}
 }
@@ -73,7 +73,8 @@ func (w *formatWriter[T]) Prepare(ctx bolt.Context) error {
 	return w.output.Prepare(ctx)
 }
 
-// Verify refuses a format that cannot write, and a strategy under which nothing would be published.
+// Verify refuses a format that cannot write, and a strategy under which nothing would be
+// published.
 func (w *formatWriter[T]) Verify(s bolt.Strategy) error {
 	if err := w.newEncoder(); err != nil {
 		return err

@@ -6,6 +6,7 @@ package main
 
 import (
 	"math"
+	"strings"
 	"time"
 	_ "time/tzdata"
 
@@ -43,10 +44,14 @@ func build(paths []string) (topology.Topology, error) {
 	}
 	t := stream.New("dailysums")
 	sales := stream.From(t, "sales", files.Read(format.CSV[Sale](format.Zone(berlin)), paths...))
-	// The rows may be in any order. NFKC joins names that differ only in how a space or an é is encoded.
-	groups := stream.KeyBy(sales, func(s Sale) group { return group{s.SoldAt.Format(time.DateOnly), norm.NFKC.String(s.Shop)} })
+	groups := stream.KeyBy(sales, func(s Sale) group { // no windows, so the rows may be in any order
+		shop := strings.ReplaceAll(norm.NFC.String(s.Shop), "\u00a0", " ") // one encoding of é, one of a space
+		return group{s.SoldAt.Format(time.DateOnly), shop}
+	})
 	cents := stream.Aggregate(groups, "cents", func(sum *int64, s Sale) { *sum += int64(math.Round(s.Amount * 100)) })
-	sums := stream.Map(cents, "sums", func(e stream.Entry[group, int64]) Sum { return Sum{e.Key.Day, e.Key.Shop, float64(e.Value) / 100} })
+	sums := stream.Map(cents, "sums", func(e stream.Entry[group, int64]) Sum {
+		return Sum{e.Key.Day, e.Key.Shop, float64(e.Value) / 100}
+	})
 	stream.To(sums, "out", files.Write(format.CSV[Sum](), "dailysums.csv", files.Single()))
 	return t, nil
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// The sales at 23:30 and 22:30 UTC are of the next day in Berlin, whose clocks change between them.
+// The sales at 23:30 and 22:30 UTC are of the next day in Berlin, whose clocks change between
+// them.
 const sums = `Day,Shop,Amount
 2026-03-28,Café Müller,1234.6
 2026-03-28,"Smith, Jones",19.99
@@ -52,6 +53,7 @@ func TestSampleAsPeopleSaveIt(t *testing.T) {
 		"day or month":  {with("2026-04-03", "03/04/2026"), `sales.csv:9: column "Sold at": "03/04/2026 10:00:00" is ambiguous`},
 		"Windows-1252":  {with("é", "\xe9"), "format.Windows1252()"},
 		"row of totals": {sample + "Total,,1567.04,21\n", "row of totals"},
+		"row of units":  {with("Items\n", "Items\n,,EUR,pieces\n"), "row of units"},
 		"other column":  {with("Amount", "Price"), `no column "Amount": the header has "Sold at", "Shop", "Price", "Items"`},
 	} {
 		t.Run(name, func(t *testing.T) {
