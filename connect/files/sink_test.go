@@ -242,7 +242,14 @@ func TestFileAbandonedSnapshot(t *testing.T) {
 			opts := append(slices.Clone(mode.opts), func(o *options) { o.fsync = noSync })
 			for rows := 1; rows <= 4; rows++ {
 				w := newFileWorld(t, mode)
-				s := sinkOf(t, filepath.Join(w.dir, "out"), 0, 1, opts...)
+				start := func() *rowWriter {
+					s := sinkOf(t, filepath.Join(w.dir, "out"), 0, 1, opts...)
+					if mode.csv {
+						s.header = []byte("Word\tN\n")
+					}
+					return s
+				}
+				s := start()
 				must.Do(t, s.Execute(context.Background(), fileTuple(t, 0), nil))
 				durable, err := s.Snapshot()
 				must.Do(t, errors.Join(err, s.Commit()))
@@ -253,7 +260,7 @@ func TestFileAbandonedSnapshot(t *testing.T) {
 				}
 				if rows%2 == 0 { // the task dies with them, and its successor does the same
 					must.Do(t, s.Close())
-					s = sinkOf(t, filepath.Join(w.dir, "out"), 0, 1, opts...)
+					s = start()
 					must.Do(t, errors.Join(s.Restore(durable), s.Commit()))
 					for i := 1; i <= rows; i++ {
 						must.Do(t, s.Execute(context.Background(), fileTuple(t, i), nil))
