@@ -100,7 +100,7 @@ func (w *txnWriter) options() []kgo.Opt {
 			if key == kmsg.EndTxn.Int16() {
 				return time.Nanosecond
 			}
-			return 5 * time.Second
+			return time.Second // the runtime tries again, and shows the cause meanwhile
 		}),
 	}
 	if w.atLeastOnce {
@@ -277,8 +277,8 @@ func (w *txnWriter) explainWrite(doing string, err error) error {
 // retryBriefly repeats f for some seconds while the brokers ask for that, as they do for a topic
 // or a coordinator that is new.
 func retryBriefly(ctx context.Context, f func() error) error {
-	for pause := 10 * time.Millisecond; ; pause += pause / 2 {
-		if err := f(); !kerr.IsRetriable(err) || pause > time.Second || !pauseFor(ctx, pause) {
+	for began, pause := time.Now(), 10*time.Millisecond; ; pause += pause / 2 {
+		if err := f(); !kerr.IsRetriable(err) || time.Since(began) > 3*time.Second || !pauseFor(ctx, pause) {
 			return err
 		}
 	}

@@ -1,0 +1,56 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/msgid"
+)
+
+// A SinkTask is the output of one task, for tests that call it as package connect does.
+type SinkTask[T any] struct{ *output[T] }
+
+func OpenSinkTask[T any](p *Producer[T], topology string, task int) (SinkTask[T], error) {
+	o, err := p.open(bolt.Task{Topology: topology, Alias: msgid.Alias{Operator: "out", Index: task}})
+	if err != nil {
+		return SinkTask[T]{}, err
+	}
+	return SinkTask[T]{o.(*output[T])}, nil
+}
+
+func (s SinkTask[T]) encodeAll(ctx context.Context, values []T) (records []outgoing, err error) {
+	records = make([]outgoing, len(values))
+	for i := 0; i < len(values) && err == nil; i++ {
+		records[i], err = s.Encode(ctx, values[i])
+	}
+	return records, err
+}
+
+// Write commits values and a position.
+func (s SinkTask[T]) Write(ctx context.Context, position string, values ...T) error {
+	records, err := s.encodeAll(ctx, values)
+	if err != nil {
+		return err
+	}
+	return s.Commit(ctx, records, position)
+}
+
+// Begin is Write without the end of the transaction.
+func (s SinkTask[T]) Begin(ctx context.Context, position string, values ...T) error {
+	records, err := s.encodeAll(ctx, values)
+	if err = cmp.Or(err, s.client.BeginTransaction()); err != nil {
+		return err
+	}
+	s.open = true
+	if s.now.producer, s.now.number, err = s.client.ProducerID(ctx); err != nil {
+		return err
+	}
+	return s.produce(ctx, records, position)
+}
+
+// Die ends the task as kill -9 does.
+func (s SinkTask[T]) Die() {
+	s.open = false
+	_ = s.Close()
+}
