@@ -32,6 +32,9 @@
 //
 // A stream.Lookup makes its calls one at a time. Its cache goes by the clock of operators, its timeout by that of the machine.
 //
+// A source of package connect is listed and read by its task, with no goroutine, so a Read that waits makes the test wait. A sink of
+// that package commits after each frame.
+//
 // # Errors
 //
 // An error that would fail the topology, such as one of a step without an error policy, fails the test in Settle, Advance
