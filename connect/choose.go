@@ -136,6 +136,9 @@ func (r *reader[T, P]) review(now time.Duration) {
 				}
 			}
 		case p.idle || after == 0 || r.settle == nil:
+		case now >= p.heardAt+after && p.fetcher.call.CompareAndSwap(inRead, awaited):
+			p.caughtUp, p.heardAt = false, now // the Read may be waiting for records that exist
+			r.count(p)
 		case now >= p.heardAt+after:
 			r.made(binary.AppendUvarint(r.record(readIdle), p.id))
 			r.goIdle(p)

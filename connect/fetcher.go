@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -23,7 +24,15 @@ type fetcher[T any, P Position] struct {
 	failed   error // of Wait: it is the result of the next fetch
 	over     bool  // it has reported the end, or an error that is no outage
 	stop     func()
+	call     atomic.Int32
 }
+
+// The states of fetcher.call.
+const (
+	notReading = iota
+	inRead
+	awaited // the task wants to hear how this Read ends, even if it has nothing
+)
 
 // An inbox holds the batches that have been fetched.
 type inbox[T any, P Position] struct {
@@ -111,7 +120,9 @@ func outagePauses() retry.Backoff {
 // fetch fills a batch, and passes it to the task unless it has no news.
 func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
 	b.reset(max(1, int(f.of.opened.Load())))
+	f.call.Store(inRead)
 	err := guarded(f.of.self.Alias, func() error { return f.read(ctx, b) })
+	wanted := f.call.Swap(notReading) == awaited
 	if ctx.Err() != nil { // an error may be no more than that
 		f.over = true
 		return err
@@ -124,7 +135,7 @@ func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
 		f.over = !isOutage(err)
 	}
 	was := f.caughtUp
-	if f.caughtUp = err == nil && !b.moved; was && f.caughtUp {
+	if f.caughtUp = err == nil && !b.moved; was && f.caughtUp && !wanted {
 		f.free <- b
 		return nil
 	}
