@@ -153,7 +153,7 @@ func (r *run) open(ctx context.Context) (err error) {
 		}
 	}
 	r.lent = &localrun.Run{
-		Conn: r.nats.Control(), Prefix: r.opt.prefix, Domain: r.opt.domain, Log: r.opt.log,
+		Conn: r.nats.Control(), Prefix: r.opt.prefix, Domain: r.opt.domain, Notice: r.onNotice,
 		Temporary: r.server != nil && r.opt.dir == "",
 	}
 	if r.strategy.Log == nil {
@@ -445,6 +445,14 @@ func (r *run) onUnsaved(operator string, f unsaved.Finding) {
 	}
 	e := Event{Kind: UnsavedState, Connection: operator, Err: errors.New(f.String())}
 	r.opt.log.Warn(e.String())
+	if r.opt.onEvent != nil {
+		r.opt.onEvent(e)
+	}
+}
+
+func (r *run) onNotice(level slog.Level, source, text string) {
+	e := Event{Kind: Notice, Connection: source, Err: errors.New(text)}
+	r.opt.log.Log(context.Background(), level, e.String())
 	if r.opt.onEvent != nil {
 		r.opt.onEvent(e)
 	}

@@ -68,7 +68,7 @@ func Replay(ctx context.Context, t topology.Topology, name string, options ...Op
 		return Replayed{}, fmt.Errorf("askback: task %v has no output, so its work is outside, and a replay would do it again: replay a task before it", alias)
 	}
 	cfg := replay.Config{Plan: p, Task: alias, FrameSize: c.frameSize, Logger: slogzap.New(c.log.Handler())}
-	lent := &localrun.Run{Prefix: c.prefix, Domain: c.domain, Log: c.log, Replay: true}
+	lent := &localrun.Run{Prefix: c.prefix, Domain: c.domain, Replay: true}
 	ctx = localrun.With(ctx, lent)
 	if copied != nil {
 		if err := copied.fits(p, alias); err != nil {

@@ -237,6 +237,8 @@ const (
 	// Undrained: another program wrote the log, and did not drain it. This one goes on, since it has repeated all that the
 	// log can check; Err says what it cannot.
 	Undrained
+	// Notice: a source tells its user something, in Err, such as where it listens.
+	Notice
 )
 
 // String returns the kind in words.
@@ -245,6 +247,7 @@ func (k EventKind) String() string {
 		Disconnected: "disconnected", Reconnected: "reconnected", SlowConsumer: "slow consumer", Denied: "denied",
 		Foreign: "foreign message", ConnectionError: "failed", Closed: "closed",
 		StoreFailed: "failed", StoreBack: "takes writes again", UnsavedState: "unsaved state?", Undrained: "not drained",
+		Notice: "notice",
 	}
 	if k < Disconnected || int(k) >= len(names) {
 		return fmt.Sprintf("event(%d)", uint8(k))

@@ -301,7 +301,7 @@ func (s *story) event(e askback.Event) {
 	switch e.Kind {
 	case askback.StoreFailed, askback.StoreBack:
 		what = "log"
-	case askback.UnsavedState, askback.Undrained:
+	case askback.UnsavedState, askback.Undrained, askback.Notice:
 		what = "hint"
 	}
 	s.line(what, "%v", e)

@@ -87,7 +87,7 @@ func (h *hook) Write(line []byte) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.log += string(line); bytes.Contains(line, []byte("webhook listens")) {
-		_, rest, _ := strings.Cut(string(line), "addr=")
+		_, rest, _ := strings.Cut(string(line), "listens on ")
 		h.addr, _, _ = strings.Cut(rest, " ")
 	}
 	return len(line), nil

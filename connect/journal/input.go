@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"sync"
@@ -58,16 +57,14 @@ func (in *input[T]) attach(ctx context.Context) (*receiver, error) {
 		return in.receiver, nil
 	}
 	name, prefix := in.task.Alias.Operator, ""
-	r := &receiver{webhook: &in.source.webhook, nc: in.source.conn, opt: in.source.journal, run: localrun.Of(ctx), log: slog.Default()}
-	if r.run != nil {
-		if r.log = r.run.Log; r.nc == nil {
-			r.nc, prefix, r.opt.Domain = r.run.Conn, r.run.Prefix, cmp.Or(r.opt.Domain, r.run.Domain)
-		}
+	r := &receiver{webhook: &in.source.webhook, nc: in.source.conn, opt: in.source.journal, run: localrun.Of(ctx), name: name}
+	if r.run != nil && r.nc == nil {
+		r.nc, prefix, r.opt.Domain = r.run.Conn, r.run.Prefix, cmp.Or(r.opt.Domain, r.run.Domain)
 	}
 	if r.nc == nil {
 		return nil, bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", r.server.Addr, errNoServer))
 	}
-	r.log, r.opt.Stream = r.log.With("source", name), cmp.Or(r.opt.Stream, streamName(prefix, in.task.Topology, name))
+	r.opt.Stream = cmp.Or(r.opt.Stream, streamName(prefix, in.task.Topology, name))
 	if in.receiver = r; r.run != nil {
 		in.receiver = r.run.Service("webhook "+name+" "+r.server.Addr, func() localrun.Service { return r }).(*receiver)
 	}

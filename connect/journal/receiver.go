@@ -25,10 +25,10 @@ import (
 // incarnations of its task, so that senders, of which many never retry, do not notice a restart.
 type receiver struct {
 	*webhook
-	nc  *nats.Conn
-	opt Options
-	run *localrun.Run // nil in a cluster
-	log *slog.Logger
+	nc   *nats.Conn
+	opt  Options
+	run  *localrun.Run // nil in a cluster
+	name string        // of the source
 
 	stored  gauge // the last request that is known to be in the journal
 	emitted gauge // the last one that the task has emitted
@@ -68,9 +68,9 @@ func (r *receiver) listen(ctx context.Context) error {
 	case err != nil:
 		return bolt.Permanent(fmt.Errorf("%w: choose an address and a port on which this host may listen", err))
 	}
-	r.log.Info("webhook listens", "addr", s.Addr().String(), "journal", r.opt.Stream)
+	r.notice(slog.LevelInfo, "the webhook listens on %s with the journal %s", s.Addr(), r.opt.Stream)
 	if r.temporary() {
-		r.log.Warn("the journal of the webhook is temporary: without --dir (WithDir) a crash loses requests that were acknowledged")
+		r.notice(slog.LevelWarn, "the journal is temporary: without --dir (WithDir) a crash loses requests that were acknowledged")
 	}
 	serving, stop := context.WithCancel(context.Background())
 	failed := make(chan error, 1)
@@ -120,6 +120,15 @@ func (r *receiver) away(err error) error {
 	return bolt.Outage(fmt.Errorf("journal %s: %w", r.opt.Stream, err))
 }
 
+// notice tells the user something. The default logger writes to the output of a worker.
+func (r *receiver) notice(level slog.Level, format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); r.run != nil {
+		r.run.Notice(level, r.name, text)
+	} else {
+		slog.Log(context.Background(), level, text, "source", r.name)
+	}
+}
+
 // temporary reports whether the journal ends with the run.
 func (r *receiver) temporary() bool { return r.run != nil && r.run.Temporary && r.conn == nil }
 
@@ -161,7 +170,7 @@ func (r *receiver) Close() {
 func (r *receiver) post(w http.ResponseWriter, req *http.Request) {
 	defer func() {
 		if v := recover(); v != nil { // the HTTP server would drop the connection without a word
-			r.log.Error("a function of the webhook has panicked", "panic", v, "stack", string(debug.Stack()))
+			r.notice(slog.LevelError, "a function of the webhook has panicked: %v\n%s", v, debug.Stack())
 			http.Error(w, "the receiver has failed", http.StatusInternalServerError)
 		}
 	}()

@@ -17,9 +17,10 @@ import (
 type Run struct {
 	Conn           *nats.Conn // nil in the replay of a copied log
 	Prefix, Domain string
-	Log            *slog.Logger
 	Temporary      bool // the server's store is removed when the run ends
 	Replay         bool // sources read again, and change nothing
+	// Notice tells the user something, by an event and in the log. It is nil in a replay.
+	Notice func(level slog.Level, source, text string)
 
 	mu       sync.Mutex
 	services map[string]Service
