@@ -32,7 +32,8 @@ type Encoder[T any] interface {
 // text: decompressed, and UTF-8 where the file has a byte order mark, without that mark.
 //
 // A file may grow, and is read again after a failure. So what these methods return must not depend
-// on how much of the file they are shown, once they have seen enough.
+// on how much of the file they are shown, once they have seen enough. Split runs ahead of Decode, and
+// a record may go to another decoder that was given the same header: Split must leave nothing for it.
 type FileDecoder interface {
 	// Header is called first, also if the file is read on from its middle, with its beginning. It returns
 	// how many bytes come before the first record, or -1 to be called again with more. AtEnd reports

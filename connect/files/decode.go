@@ -19,7 +19,7 @@ const (
 	maxDecoders = 4
 )
 
-// decoding counts the goroutines of this process that decode lines. A scanner starts more only for
+// decoding counts the goroutines of this process that decode records. A scanner starts more only for
 // processors that are left.
 var decoding atomic.Int32
 
@@ -39,12 +39,8 @@ func (s *scanner[T, F]) decodeSpans(ctx context.Context) []T {
 	free := runtime.GOMAXPROCS(0) - int(decoding.Add(1))
 	var others sync.WaitGroup
 	for i := 1; i <= free && i < min(maxDecoders, len(s.spans)/spansEach); i++ {
-		if i == len(s.decoders) {
-			d, err := s.format.NewDecoder()
-			if err != nil { // the first one does it all
-				break
-			}
-			s.decoders = append(s.decoders, d)
+		if i == len(s.decoders) && !s.addDecoder() {
+			break
 		}
 		d := s.decoders[i]
 		decoding.Add(1)
@@ -53,6 +49,21 @@ func (s *scanner[T, F]) decodeSpans(ctx context.Context) []T {
 	work(s.decoders[0])
 	others.Wait()
 	return s.values
+}
+
+// addDecoder reports false if the decoders that are there must do it all.
+func (s *scanner[T, F]) addDecoder() bool {
+	if s.splitter != nil && s.head == nil {
+		return false
+	}
+	d, err := s.format.NewDecoder()
+	if splitter, ok := d.(format.FileDecoder); ok && err == nil {
+		_, err = splitter.Header(s.head, s.headIsAll)
+	}
+	if err == nil {
+		s.decoders = append(s.decoders, d)
+	}
+	return err == nil
 }
 
 // decodeRange reports false if it has stopped at an error that ends the batch.
@@ -64,8 +75,10 @@ func (s *scanner[T, F]) decodeRange(ctx context.Context, d format.Decoder[T], i,
 	}()
 	for ; i < to; i++ {
 		x := &s.spans[i]
-		if err := s.decode(ctx, d, s.buf[x.from:x.to:x.to], &s.values[i]); err != nil {
-			if x.err = err; ctx.Err() != nil || bolt.IsOutage(err) || bolt.IsPermanent(err) {
+		if len(x.record) > s.maxRecord {
+			x.err = s.tooLong()
+		} else if err := d.Decode(ctx, x.record, &s.values[i]); err != nil {
+			if x.err = err; endsBatch(ctx, err) {
 				return false
 			}
 		}

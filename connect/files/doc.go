@@ -1,10 +1,12 @@
-// Package files reads the lines of text files, and writes values as lines to files, each exactly
-// once. The manual is docs/connect/files.md: options, guarantees, failures, limits and errors.
+// Package files reads the records of files, follows files that grow, and writes values to files, each
+// exactly once. The manuals are docs/connect/files.md and follow.md: options, guarantees, failures,
+// limits and errors.
 //
 // # The nouns
 //
-// A source names files by patterns. Lines makes a typed one, for package stream, and Spout one of
-// rows, for package topology; both are a Source, and read alike.
+// A source names files by patterns. Read decodes their records with a format, and ends. Follow does
+// the same for files that grow, appear and are rotated, and never ends. Lines emits undecoded lines
+// for package stream, and Spout for package topology; both are a Source, and read alike.
 //
 // A sink writes one line for each value. Sink makes a typed one, and Bolt one of rows.
 //
@@ -22,11 +24,11 @@
 //
 // # The caller's duties
 //
-// Let the input grow, but do not change, rename or remove it while a topology reads it. Make the
+// Let the input grow, but do not change it, and rename or remove it only under Follow. Make the
 // directory of the output, on a file system that all machines share which may run the task. Give
 // each sink a path of its own.
 //
-// # What a restored source reads
+// # What a restored Source reads
 //
 // A position holds the list of files: of each its path, its length and a checksum. So a restored
 // task reads what its predecessor had listed, also from a copy at the same path on another host.
@@ -39,6 +41,17 @@
 //     the list is found again among the files that are there.
 //   - A task stores its list before its first line. One that was killed sooner takes the list of
 //     another task in its process, or lists anew. Nothing compares the lists of two processes.
+//
+// # How Follow tells files apart
+//
+// What a log has held between two rotations is a generation, and is read as one partition. Its
+// position holds an inode and checksums of its text. Each listing finds the file that holds it now:
+//
+//	the same inode, birth and text    the original, under any name
+//	the same text, a rotated name     a copy or an archive
+//	the same text, the log's name     a replacement, as rsync makes it
+//
+// A file that holds no known generation, and is no copy of one that is still there, begins a new one.
 //
 // # How a line becomes visible once
 //

@@ -18,12 +18,14 @@ var (
 	// ErrNoFiles is returned by Open and Total when a pattern names no regular file.
 	ErrNoFiles = errors.New("no files")
 	// ErrChanged is returned by Seek and by Next when a file that is still to be read is gone, has become shorter, or has
-	// other content than when it was listed. Such input cannot be replayed.
+	// other content than when it was listed. Such input cannot be replayed. Read fails with it likewise, and
+	// Follow when a file with unread records is gone.
 	ErrChanged = errors.New("input files have changed")
 	// ErrContent is returned by Next for an archive of a format that is not supported, and for compressed or encoded text
 	// that is damaged or cut short.
 	ErrContent = errors.New("file cannot be read as text")
-	// ErrLongLine is returned by Next for a line longer than MaxLine, when Cut is not given.
+	// ErrLongLine is returned by Next for a line longer than MaxLine, when Cut is not given. For Read and Follow it
+	// is the cause of a record longer than MaxRecord.
 	ErrLongLine = errors.New("line is too long")
 	// ErrLongPiece is returned by Next when a line cannot be cut within MaxPiece bytes.
 	ErrLongPiece = errors.New("line cannot be cut")

@@ -241,7 +241,8 @@ func (r *fileReader[T]) textFrom(f form, offset int64) error {
 
 func (r *fileReader[T]) Read(ctx context.Context, into *connect.Batch[T, recordEnd[listedFile]]) error {
 	r.file.ctx = ctx
-	return r.blame(r.scan(ctx, into, r.evidence))
+	_, err := r.scan(ctx, into, r.evidence)
+	return r.blame(err)
 }
 
 func (r *fileReader[T]) evidence() *listedFile {

@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 )
 
@@ -186,5 +187,18 @@ func TestReadChangedFile(t *testing.T) {
 		if _, err := in.Open(t.Context(), path, l.Partitions[0].Start); !errors.Is(err, ErrChanged) || !bolt.IsPermanent(err) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestReadManyFiles(t *testing.T) {
+	suite.System(t)
+	dir := t.TempDir()
+	var want []string
+	for i := range 10_000 {
+		want = append(want, fmt.Sprintf("%05d", i))
+		put(t, dir, want[i], want[i])
+	}
+	if got, err := runRead(t, Read(format.Text(), dir), faults.Kill(2, 1)); err != nil || !slices.Equal(got, want) {
+		t.Errorf("%d lines of %d, %v", len(got), len(want), err)
 	}
 }

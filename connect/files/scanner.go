@@ -2,6 +2,7 @@ package files
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,10 +63,15 @@ func isBinary(x any) bool { _, is := x.(format.Binary); return is }
 // A scanner finds and decodes the records in the text of one file.
 type scanner[T, F any] struct {
 	recordFormat[T]
-	path     string // in the place of a rejected record
-	binary   bool
-	decoders []format.Decoder[T]
-	splitter format.FileDecoder // the first decoder; nil: a record is a line
+	path      string // in the place of a rejected record
+	binary    bool
+	decoders  []format.Decoder[T]
+	splitter  format.FileDecoder // the first decoder; nil: a record is a line
+	head      []byte             // what it has taken its header from, for further decoders; nil if that is not kept
+	headIsAll bool
+
+	chunk int   // the size of a new buffer
+	skip  int64 // records that end up to this offset are passed over
 
 	src      io.Reader
 	buf      []byte // nil while it rests
@@ -81,11 +87,12 @@ type scanner[T, F any] struct {
 	values []T
 }
 
-// A span is a line in the buffer, of which the value is to be decoded.
+// A span is a record that is found, and not yet added to the batch.
 type span struct {
-	from, to, next int32
-	line           int64
-	err            error
+	record      []byte
+	next        int   // in the buffer
+	first, line int64 // the line on which it begins; see recordEnd
+	err         error
 }
 
 var readBuffers = sync.Pool{New: func() any { return new([readBytes]byte) }}
@@ -95,7 +102,7 @@ func newScanner[T, F any](f recordFormat[T], path string) (*scanner[T, F], error
 	if err != nil {
 		return nil, err
 	}
-	s := &scanner[T, F]{recordFormat: f, path: path, binary: isBinary(f.format) || isBinary(d), decoders: []format.Decoder[T]{d}}
+	s := &scanner[T, F]{recordFormat: f, path: path, chunk: readBytes, binary: isBinary(f.format) || isBinary(d), decoders: []format.Decoder[T]{d}}
 	s.splitter, _ = d.(format.FileDecoder)
 	return s, nil
 }
@@ -128,7 +135,9 @@ func (s *scanner[T, F]) fill() error {
 	if s.failed != nil {
 		return s.failed
 	}
-	if s.buf == nil {
+	if s.buf == nil && s.chunk < readBytes {
+		s.buf = make([]byte, s.chunk)
+	} else if s.buf == nil {
 		s.buf = readBuffers.Get().(*[readBytes]byte)[:]
 	}
 	s.base, s.from, s.to = s.offset(), 0, copy(s.buf, s.rest())
@@ -167,7 +176,7 @@ func (s *scanner[T, F]) header() (complete bool, err error) {
 		case s.splitter == nil || s.atEnd() && len(text) == mark:
 			size = 0
 		default:
-			if size, err = s.splitter.Header(text[mark:], s.atEnd()); err != nil {
+			if size, err = s.showHeader(text[mark:]); err != nil {
 				return false, s.fault(s.path, err)
 			}
 		}
@@ -183,6 +192,21 @@ func (s *scanner[T, F]) header() (complete bool, err error) {
 		if err := s.fill(); err != nil {
 			return false, err
 		}
+	}
+}
+
+// showHeader shows the format as little of a text as it needs, since that is kept.
+func (s *scanner[T, F]) showHeader(text []byte) (size int, err error) {
+	for n := headSize; ; n *= 4 {
+		head := text[:min(n, len(text))]
+		s.headIsAll = s.atEnd() && len(head) == len(text)
+		if size, err = s.splitter.Header(head, s.headIsAll); size < 0 && err == nil && len(head) < len(text) {
+			continue
+		}
+		if size >= 0 && s.chunk >= readBytes && len(head) <= readBytes {
+			s.head = bytes.Clone(head)
+		}
+		return size, err
 	}
 }
 
@@ -204,10 +228,8 @@ func (s *scanner[T, F]) where(line int64) string {
 // scan adds the next records to a batch, or passes over what is none. It returns io.EOF at the end
 // of the text, and adds nothing only if a growing text has no complete record. Evidence is called
 // when the bytes of these records have been read.
-func (s *scanner[T, F]) scan(ctx context.Context, into *connect.Batch[T, recordEnd[F]], evidence func() *F) error {
+func (s *scanner[T, F]) scan(ctx context.Context, into *connect.Batch[T, recordEnd[F]], evidence func() *F) (moved bool, err error) {
 	for {
-		var moved bool
-		var err error
 		switch {
 		case s.from == s.to && s.long == nil:
 		case s.splitter != nil:
@@ -219,16 +241,16 @@ func (s *scanner[T, F]) scan(ctx context.Context, into *connect.Batch[T, recordE
 		}
 		switch {
 		case moved || err != nil:
-			return err
+			return moved, err
 		case s.long != nil && s.from < s.to:
 			continue
 		case s.atEnd():
-			return io.EOF
+			return false, io.EOF
 		case s.dry:
-			return nil
+			return false, nil
 		}
 		if err := s.fill(); err != nil {
-			return err
+			return false, err
 		}
 	}
 }
@@ -249,8 +271,8 @@ func (s *scanner[T, F]) scanLines(ctx context.Context, into *connect.Batch[T, re
 		if end > at && buf[end-1] == '\r' {
 			end--
 		}
-		if line++; end > at {
-			spans = append(spans, span{from: int32(at), to: int32(end), next: int32(next), line: line})
+		if line++; end > at && s.base+int64(next) > s.skip {
+			spans = append(spans, span{record: buf[at:end:end], next: next, first: line, line: line})
 		}
 		at = next
 	}
@@ -260,20 +282,35 @@ func (s *scanner[T, F]) scanLines(ctx context.Context, into *connect.Batch[T, re
 		}
 		return false, nil
 	}
+	s.from, s.line = at, line
+	return true, s.addSpans(ctx, into, file)
+}
+
+// addSpans decodes the spans, and moves the batch on to all that is taken.
+func (s *scanner[T, F]) addSpans(ctx context.Context, into *connect.Batch[T, recordEnd[F]], file *F) error {
 	values := s.decodeSpans(ctx)
 	defer clear(values)
-	for i := range spans {
-		x := &spans[i]
+	for i := range s.spans {
+		x := &s.spans[i]
 		next := recordEnd[F]{s.base + int64(x.next), x.line, file}
-		if x.err == nil {
+		switch {
+		case x.err == nil:
 			into.Add(values[i], next)
-		} else if err := s.reject(ctx, into, buf[x.from:x.to], x.line, x.err, next); err != nil {
-			return true, err
+		case endsBatch(ctx, x.err):
+			return fmt.Errorf("%s: %w", s.where(x.first), x.err)
+		case len(x.record) > s.maxRecord:
+			into.Reject(s.where(x.first), x.record[:min(s.maxRecord, maxLetter)], x.err, next)
+		default:
+			into.Reject(s.where(x.first), x.record, x.err, next)
 		}
 	}
-	s.from, s.line = at, line
-	into.Skip(recordEnd[F]{s.offset(), line, file})
-	return true, nil
+	into.Skip(recordEnd[F]{s.offset(), s.line, file})
+	return nil
+}
+
+// endsBatch reports whether an error of a decoder is not the fault of its record.
+func endsBatch(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || bolt.IsOutage(err) || bolt.IsPermanent(err)
 }
 
 // skipLong seeks the end of a line that is too long, without keeping it.
@@ -284,7 +321,11 @@ func (s *scanner[T, F]) skipLong(into *connect.Batch[T, recordEnd[F]], file *F) 
 		return false
 	}
 	s.line++
-	into.Reject(s.where(s.line), s.long, s.tooLong(), recordEnd[F]{s.offset(), s.line, file})
+	if next := (recordEnd[F]{s.offset(), s.line, file}); next.Offset > s.skip {
+		into.Reject(s.where(s.line), s.long, s.tooLong(), next)
+	} else {
+		into.Skip(next)
+	}
 	s.long = nil
 	return true
 }
@@ -296,56 +337,38 @@ func (s *scanner[T, F]) tooLong() error {
 
 // scanRecords takes the complete records in the buffer, as the format splits them.
 func (s *scanner[T, F]) scanRecords(ctx context.Context, into *connect.Batch[T, recordEnd[F]], file *F) (moved bool, err error) {
-	if s.values == nil {
-		s.values = make([]T, 1)
-	}
 	records, room := into.Room()
-	for stop := min(s.to, s.from+room); s.from < stop && records > 0; moved = true {
-		text, line := s.rest(), s.line+1
-		size, record, err := s.splitter.Split(text[:min(len(text), maxSplit)], s.atEnd() && len(text) <= maxSplit)
-		switch {
-		case err != nil:
-			return moved, s.fault(s.where(line), err)
-		case size > 0:
-		case s.atEnd() || len(text) >= maxSplit:
-			return moved, s.fault(s.where(line), fmt.Errorf("the record does not end within %d bytes", min(len(text), maxSplit)))
-		default:
-			return moved, nil
+	from, atEnd := s.from, s.atEnd()
+	s.spans = s.spans[:0]
+	for stop := min(s.to, from+room); s.from < stop && len(s.spans) < records; {
+		text, first := s.buf[s.from:min(s.to, s.from+maxSplit)], s.line+1
+		size, record, cause := s.splitter.Split(text, atEnd && s.to-s.from <= maxSplit)
+		if cause == nil && size <= 0 && (atEnd || len(text) == maxSplit) {
+			cause = fmt.Errorf("the record does not end within %d bytes", len(text))
+		}
+		if cause != nil {
+			err = s.fault(s.where(first), cause)
+		}
+		if err != nil || size <= 0 {
+			break
 		}
 		if s.take(size); s.binary && record != nil {
 			s.line++
 		}
-		next := recordEnd[F]{s.offset(), s.line, file}
-		if record == nil {
-			into.Skip(next)
-			continue
+		if record != nil && s.offset() > s.skip {
+			s.spans = append(s.spans, span{record: lasting(record, text), next: s.from, first: first, line: s.line})
 		}
-		records--
-		if err = s.decode(ctx, s.decoders[0], record, &s.values[0]); err == nil {
-			into.Add(s.values[0], next)
-		} else if err = s.reject(ctx, into, record, line, err, next); err != nil {
-			return moved, err
-		}
-		clear(s.values)
 	}
-	return moved, nil
+	if s.from == from {
+		return false, err
+	}
+	return true, cmp.Or(s.addSpans(ctx, into, file), err)
 }
 
-func (s *scanner[T, F]) decode(ctx context.Context, d format.Decoder[T], record []byte, v *T) error {
-	if len(record) > s.maxRecord {
-		return s.tooLong()
+// lasting returns a record that outlasts the next Split: itself if it lies within text, or a copy.
+func lasting(record, text []byte) []byte {
+	if i := cap(text) - cap(record); len(record) > 0 && 0 <= i && i < len(text) && &text[i] == &record[0] {
+		return record[:len(record):len(record)]
 	}
-	return d.Decode(ctx, record, v)
-}
-
-// reject adds a record that cannot be decoded. It returns the cause if that is not the record's fault.
-func (s *scanner[T, F]) reject(ctx context.Context, into *connect.Batch[T, recordEnd[F]], record []byte, line int64, cause error, next recordEnd[F]) error {
-	if ctx.Err() != nil || bolt.IsOutage(cause) || bolt.IsPermanent(cause) {
-		return fmt.Errorf("%s: %w", s.where(line), cause)
-	}
-	if len(record) > s.maxRecord {
-		record = record[:min(s.maxRecord, maxLetter)]
-	}
-	into.Reject(s.where(line), record, cause, next)
-	return nil
+	return bytes.Clone(record)
 }

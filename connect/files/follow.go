@@ -1,0 +1,128 @@
+package files
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/plaintext"
+)
+
+const defaultGrace = 2 * time.Second
+
+// A FollowSource reads the records of files as they are written, and never ends. Follow makes one,
+// and its chained methods set it up. It is not to be changed once a topology is built.
+type FollowSource[T any] struct {
+	*connect.Source[T]
+	records recordFormat[T]
+	followOptions
+}
+
+type followOptions struct {
+	selection
+	grace                          time.Duration
+	fromEnd, oldestFirst, skipLost bool
+	poll                           bool // for tests: as if the file system sent no events
+}
+
+// Follow returns an endless source of the records of files that grow, appear and are rotated:
+//
+//	events := stream.From(t, "events", files.Follow(format.JSON[Event](), "/var/log/app/*.log"))
+//
+// Patterns and records are those of Read, but a pattern need not match yet, and the text must be
+// UTF-8 with line feeds. A record is emitted when its end has been written.
+//
+// The source recognises a file by its inode and its content, after a rename, a copy or compression.
+// It finds the rotated forms of a file beside it, such as app.log.1 and app.log-20260131.gz, also if
+// no pattern matches them, and reads them before the new file. If records that it still needs are
+// gone, it fails the topology with ErrChanged. docs/connect/follow.md has the guarantee and the limits.
+func Follow[T any](f format.Format[T], patterns ...string) *FollowSource[T] {
+	s := &FollowSource[T]{records: recordFormat[T]{f, defaultMaxRecord}}
+	s.patterns, s.grace = slices.Clone(patterns), defaultGrace
+	s.Source = connect.NewSource(s.open)
+	return s
+}
+
+// Match is as Source.Match.
+func (s *FollowSource[T]) Match(pattern string) *FollowSource[T] {
+	s.match = append(s.match, pattern)
+	return s
+}
+
+// Exclude is as Source.Exclude. A file that was begun under another name is still read to its end.
+func (s *FollowSource[T]) Exclude(pattern string) *FollowSource[T] {
+	s.exclude = append(s.exclude, path.Clean(filepath.ToSlash(pattern)))
+	return s
+}
+
+// MaxRecord is as ReadSource.MaxRecord.
+func (s *FollowSource[T]) MaxRecord(n int) *FollowSource[T] { s.records.maxRecord = n; return s }
+
+// FromEnd passes over the records that are complete when the topology first starts. A resumed
+// topology goes on from its positions, and files that appear later are read from their beginning.
+func (s *FollowSource[T]) FromEnd() *FollowSource[T] { s.fromEnd = true; return s }
+
+// OldestFirst takes all files for one log, as when a writer begins a new file each day. A task reads
+// them one after another, by their time of modification. All but the newest count as rotated.
+func (s *FollowSource[T]) OldestFirst() *FollowSource[T] { s.oldestFirst = true; return s }
+
+// Grace sets how long a file that was renamed or deleted must not grow before the source goes on to
+// its successor; 2 s by default. What is appended to a renamed file later is read out of order.
+func (s *FollowSource[T]) Grace(d time.Duration) *FollowSource[T] { s.grace = d; return s }
+
+// SkipLost goes on without the unread records of a file that is gone, instead of failing with
+// ErrChanged. It does not cover records that a restored task must emit again.
+func (s *FollowSource[T]) SkipLost() *FollowSource[T] { s.skipLost = true; return s }
+
+func (s *FollowSource[T]) open(task bolt.Task) (connect.Input[T, followedEnd], error) {
+	if s.grace <= 0 {
+		return nil, fmt.Errorf("Grace(%v): give a time above zero", s.grace)
+	}
+	if err := s.checkFor(task); err != nil {
+		return nil, err
+	}
+	if slices.Contains(s.patterns, "") {
+		return nil, errors.New("a pattern is empty: give a file, a directory or a glob")
+	}
+	binary, err := s.records.check()
+	if err != nil {
+		return nil, err
+	}
+	groupOf := func(head []byte) (string, bool) { return s.records.groupOf(head, binary) }
+	return &followInput[T]{newTracker(&s.followOptions, task.Topology, groupOf), s.records}, nil
+}
+
+// groupOf returns the group of a text, which decides its task: a checksum up to the end of its first
+// line behind the header. Rename, copy and compression keep that, so one task alone judges a text in
+// all its forms. It is partial while the text is too short to have one.
+func (f recordFormat[T]) groupOf(head []byte, binary bool) (group string, partial bool) {
+	from := 0
+	if !binary && bytes.HasPrefix(head, []byte(plaintext.Mark)) {
+		from = len(plaintext.Mark)
+	}
+	d, _ := f.format.NewDecoder() // check has seen it work
+	if splitter, ok := d.(format.FileDecoder); ok {
+		if size, err := splitter.Header(head[from:], false); err == nil && size < 0 { // the reader reports an error
+			from = len(head)
+		} else if err == nil {
+			from += size
+		}
+	}
+	rest, end := bytes.TrimLeft(head[from:], "\r\n"), -1
+	if binary && from < len(head) {
+		end = from
+	} else if i := bytes.IndexByte(rest, '\n'); i >= 0 {
+		end = len(head) - len(rest) + i
+	}
+	if end >= 0 {
+		head = head[:end+1]
+	}
+	return fmt.Sprintf("%08x.", sumOf(head)), end < 0 && len(head) < headSize
+}

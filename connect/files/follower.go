@@ -1,0 +1,322 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/base/retry"
+)
+
+const (
+	pollRotated = 100 * time.Millisecond // a deleted file sends no events
+	pollLive    = 30 * time.Second       // in case that listings fail
+)
+
+// A followInput is a task's part of a FollowSource.
+type followInput[T any] struct {
+	*tracker
+	records recordFormat[T]
+}
+
+// Open implements connect.Input. The reader opens its file at its first Read, so that the readers of
+// a restored task share a survey.
+func (in *followInput[T]) Open(_ context.Context, name string, at followedEnd) (connect.Reader[T, followedEnd], error) {
+	g := in.generation(name, at, false)
+	if g == nil || in.leavesOut(g, at.File) {
+		return nil, io.EOF
+	}
+	s, err := newScanner[T, followedFile](in.records, g.found())
+	if err != nil {
+		return nil, final(err)
+	}
+	s.skip = at.File.Skip
+	return &follower[T]{scanner: s, of: in.tracker, g: g, start: at}, nil
+}
+
+// A follower reads one generation, from whichever file holds it.
+type follower[T any] struct {
+	*scanner[T, followedFile]
+	of     *tracker
+	g      *generation
+	start  followedEnd
+	headed bool // the scanner has got to start
+
+	file    *os.File // it stays open, so that a deleted file can be read to its end
+	home    home     // of file
+	stale   bool     // the last home has failed: it takes a new survey
+	rotated bool
+	quiet   time.Time // since when it is rotated and has not grown
+}
+
+// Read implements connect.Reader.
+func (r *follower[T]) Read(ctx context.Context, into *connect.Batch[T, followedEnd]) error {
+	_, r.chunk = into.Room()
+	for pause := (retry.Backoff{Min: time.Millisecond, Max: pollRotated}); ; {
+		again, err := r.step(ctx, into)
+		switch {
+		case err == errMoved:
+			r.Close()
+			r.stale = true
+			signal(r.of.news) // a truncated file holds a new generation
+			if err := pause.Wait(ctx); err != nil {
+				return err
+			}
+		case err == io.EOF:
+			into.Skip(r.position())
+			return err
+		case err != nil && err == r.failed && r.home.packed && isDamage(ctx, err):
+			return final(damagedAt(r.where(r.line+1), err))
+		case err != nil:
+			return final(outage(err))
+		case !again:
+			return nil
+		}
+	}
+}
+
+// step adds records, or catches up, or asks to be called again.
+func (r *follower[T]) step(ctx context.Context, into *connect.Batch[T, followedEnd]) (again bool, err error) {
+	if r.file == nil {
+		if err := r.connect(ctx); err != nil {
+			return false, err
+		}
+	}
+	if !r.headed {
+		err = r.begin(ctx)
+	}
+	if err == nil && r.headed && r.src == nil {
+		err = r.textFrom(ctx, r.offset())
+	}
+	if err != nil {
+		return false, err
+	}
+	if r.headed {
+		moved, err := r.scan(ctx, into, r.evidence)
+		if err == io.EOF {
+			_, h, _ := r.g.state()
+			r.adopt(h) // the file may be deleted, and have more than its archive
+		}
+		if moved || err != nil {
+			return false, err
+		}
+	}
+	r.release()
+	return r.caughtUp(ctx)
+}
+
+func (r *follower[T]) position() followedEnd {
+	if !r.headed {
+		return followedEnd{r.start.Offset, r.start.Line, r.evidence()}
+	}
+	return followedEnd{r.offset(), r.line, r.evidence()}
+}
+
+func (r *follower[T]) evidence() *followedFile {
+	file, _, _ := r.g.state()
+	return file
+}
+
+// connect opens the home. It returns io.EOF if there is nothing more to be read from it.
+func (r *follower[T]) connect(ctx context.Context) (err error) {
+	file, h, judged := r.g.state()
+	if judged == 0 || r.stale || h.logFile == nil {
+		if h, err = r.of.locate(ctx, r.g); err != nil {
+			return err
+		}
+	}
+	done := max(r.position().Offset, r.skip)
+	if h.logFile == nil {
+		return r.lost(file, max(file.Size, h.length)-done)
+	}
+	// Only the original may still have a writer.
+	original := !h.packed && h.inode.number == file.Inode
+	if !h.live && h.length <= done && (!original || h.length <= r.skip) {
+		r.adopt(h)
+		return io.EOF
+	}
+	if h.foreign && !r.binary {
+		return fmt.Errorf("%w: %s is neither UTF-8 nor gzip, zstd or bzip2 of it: leave %s out with Exclude", ErrContent, h.path, r.path)
+	}
+	if r.file, err = h.open(); err != nil {
+		return err
+	}
+	r.adopt(h)
+	r.home, r.stale, r.growing, r.rotated, r.quiet = h, false, h.live || original, !h.live, time.Now()
+	if modified := time.Unix(0, h.modified); modified.Before(r.quiet) {
+		r.quiet = modified // else each old file of a backlog would take the grace
+	}
+	return nil
+}
+
+// adopt makes the evidence that of another file.
+func (r *follower[T]) adopt(h home) {
+	r.g.mu.Lock()
+	defer r.g.mu.Unlock()
+	if h.logFile == nil {
+		return
+	}
+	file := *r.g.file
+	if h.inode.number != file.Inode || h.born != file.Born {
+		file.fingerprint, file.Inode, file.Born = h.text, h.inode.number, h.born
+	}
+	file.Log, file.Base = anyText(h.log), anyText(h.base)
+	r.g.file = &file
+}
+
+// lost returns the result of a generation that is in no file, and had so many bytes unread.
+func (r *follower[T]) lost(file *followedFile, unread int64) error {
+	if err := r.of.unmounted(file); err != nil {
+		return err
+	}
+	if unread <= 0 || r.of.skipLost {
+		return io.EOF
+	}
+	return bolt.Permanent(fmt.Errorf("%w: the file that was %s has been deleted, moved away or truncated with at least %d bytes still to be read, behind line %d: "+
+		"put it or its archive back as %s.old, go on without these bytes with SkipLost, or start the topology afresh",
+		ErrChanged, r.path, unread, r.position().Line, file.Base))
+}
+
+// begin reads the header, if it is complete, and goes to the start.
+func (r *follower[T]) begin(ctx context.Context) error {
+	if r.splitter != nil || r.start.Offset == 0 {
+		r.line = 0
+		if err := r.textFrom(ctx, 0); err != nil {
+			return err
+		}
+		// A writer without O_APPEND keeps its offset after a truncation, and leaves a hole of zeros.
+		for !r.binary && len(r.rest()) == 0 && !r.dry {
+			if err := r.fill(); err != nil {
+				return err
+			}
+			r.from = r.to - len(bytes.TrimLeft(r.rest(), "\x00"))
+		}
+		if complete, err := r.header(); !complete {
+			return err
+		}
+	}
+	if r.headed = true; r.start.Offset > r.offset() {
+		r.line = r.start.Line
+		r.attach(nil, r.start.Offset)
+	}
+	return nil
+}
+
+func (r *follower[T]) textFrom(ctx context.Context, offset int64) error {
+	if !r.home.packed {
+		r.attach(&growingText[T]{r, offset}, offset)
+		return nil
+	}
+	text, err := unpack(ctx, r.file, r.home.size)
+	if err == nil {
+		_, err = io.CopyN(io.Discard, text, offset)
+	}
+	if r.attach(text, offset); err != nil {
+		r.failed = err
+	}
+	return err
+}
+
+// caughtUp decides how to go on when the file has no further complete record.
+func (r *follower[T]) caughtUp(ctx context.Context) (again bool, err error) {
+	_, h, _ := r.g.state()
+	if !h.live && r.rotated && time.Since(r.quiet) >= r.of.grace {
+		if h, err = r.of.locate(ctx, r.g); err != nil {
+			return false, err
+		}
+		if !h.live && r.grown() {
+			return true, nil
+		}
+		r.growing = h.live // if not, a last record without its end counts
+		return true, nil
+	}
+	if h.live && h.inode != r.home.inode {
+		return false, errMoved
+	}
+	if !h.live && !r.rotated {
+		r.quiet = time.Now()
+	}
+	r.rotated = !h.live
+	return false, nil
+}
+
+// grown reports whether the file has more than was seen of it.
+func (r *follower[T]) grown() bool {
+	info, err := r.file.Stat()
+	return err == nil && info.Size() > r.evidence().Size
+}
+
+// Wait implements connect.Waiter.
+func (r *follower[T]) Wait(ctx context.Context) error {
+	pause := pollLive
+	if r.rotated {
+		pause = min(pollRotated, r.of.grace)
+	}
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case <-r.g.wake:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// Close implements io.Closer.
+func (r *follower[T]) Close() error {
+	r.release()
+	file := r.file
+	if r.file = nil; file == nil {
+		return nil
+	}
+	return file.Close()
+}
+
+// A growingText reads a plain file. After each read it checks that the file still has the text that
+// it had before: it may have been truncated, and have grown beyond the offset again.
+type growingText[T any] struct {
+	of *follower[T]
+	at int64
+}
+
+func (t *growingText[T]) Read(p []byte) (n int, err error) {
+	r := t.of
+	r.g.mu.Lock()
+	defer r.g.mu.Unlock()
+	known := r.g.file
+	seen := known.fingerprint
+	if r.growing {
+		info, err := r.file.Stat()
+		if err != nil {
+			return 0, err
+		}
+		seen.Size = max(seen.Size, info.Size())
+	}
+	p = p[:max(0, min(int64(len(p)), seen.Size-t.at))]
+	if _, err = r.file.ReadAt(p, t.at); err == nil && seen.Size > known.Size {
+		seen, err = fingerprintOf(r.file, seen.Size, nil)
+	}
+	var still fingerprint
+	if err == nil {
+		still, err = fingerprintOf(r.file, known.Size, nil)
+	}
+	if err == io.EOF || err == nil && still != known.fingerprint {
+		return 0, errMoved
+	} else if err != nil {
+		return 0, err
+	}
+	if seen.Size > known.Size {
+		file := *known
+		file.fingerprint = seen
+		r.g.file, r.quiet = &file, time.Now()
+	}
+	if t.at += int64(len(p)); t.at >= seen.Size {
+		err = io.EOF
+	}
+	return len(p), err
+}

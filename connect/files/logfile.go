@@ -1,0 +1,240 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/askback/askback/internal/connector/plaintext"
+)
+
+// errMoved: a file has been renamed, removed or truncated since it was looked at.
+var errMoved = errors.New("the file is being rotated")
+
+// A fileStat is what the file system says of a file. Times are Unix ns; born is 0 if it is unknown.
+type fileStat struct {
+	inode                inode
+	born, size, modified int64
+	regular              bool
+}
+
+func statPortably(path string) (fileStat, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return fileStat{}, err
+	}
+	return fileStat{inode: inodeOf(info), size: info.Size(), modified: info.ModTime().UnixNano(), regular: info.Mode().IsRegular()}, nil
+}
+
+// A logFile is a file as one survey has found it.
+type logFile struct {
+	fileStat
+	*content
+	path string // as the user knows it
+	real string // without links
+	log  string // the path of the file that it was rotated from, or else its own
+	base string // the same without links
+	role role
+
+	// What matching makes of it.
+	taken bool  // it is the home of a generation
+	err   error // it cannot be told what the file holds
+}
+
+// A role says why a survey has a file.
+type role byte
+
+const (
+	roleStray   role = iota // only as the possible home of a known generation
+	roleSibling             // its name is a rotated one of a followed file
+	roleRotated             // a pattern matches it, and it is rotated or compressed
+	roleLive                // a pattern matches it, and a writer may append to it at any time
+)
+
+// A content is what has been read of a file. It is kept for as long as the fileStat is the same.
+type content struct {
+	fingerprint // of the text; of an archive only Heads until it is measured
+	since       time.Time
+	group       string // see groupOf
+	partial     bool   // there is no complete record yet, so the group may change
+	packed      bool
+	foreign     bool   // it is UTF-16, or an archive of another kind
+	stated      uint32 // the length by the trailer of gzip
+	measured    bool
+	damage      error            // of an archive, which may still be written
+	tails       map[int64]uint32 // by size
+}
+
+// open opens the file, unless its path has become that of another.
+func (f *logFile) open() (*os.File, error) {
+	file, err := openFile(f.real)
+	if absent(err) {
+		return nil, errMoved
+	} else if err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	if err == nil && inodeOf(info) != f.inode {
+		err = errMoved
+	}
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
+}
+
+// probe reads both ends of a file, and the beginning of an archive's text.
+func (f *logFile) probe(ctx context.Context, groupOf func(head []byte) (group string, partial bool)) error {
+	c := &content{since: time.Now(), measured: true, partial: true}
+	if f.size == 0 {
+		f.content = c
+		return nil
+	}
+	file, err := f.open()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	var gzipped bool
+	c.fingerprint, err = fingerprintOf(file, f.size, func(head []byte) {
+		gzipped = bytes.HasPrefix(head, []byte("\x1f\x8b"))
+		if c.packed = plaintext.Compressed(head); !c.packed {
+			c.group, c.partial = groupOf(head)
+			c.foreign = !plaintext.Verbatim(head)
+		}
+	})
+	if err == io.EOF {
+		return errMoved
+	} else if err != nil {
+		return err
+	}
+	if c.packed {
+		var head bytes.Buffer
+		text, err := unpack(ctx, file, f.size)
+		if err == nil {
+			_, err = io.CopyN(&head, text, headSize)
+		}
+		if err != io.EOF && !isDamage(ctx, err) && err != nil {
+			return err
+		} else if err != io.EOF {
+			c.damage = err
+		}
+		c.fingerprint, c.measured, c.foreign = fingerprint{Heads: headsOf(head.Bytes())}, false, !plaintext.Verbatim(head.Bytes())
+		c.group, c.partial = groupOf(head.Bytes())
+		var trailer [4]byte
+		if _, err := file.ReadAt(trailer[:], f.size-4); err == nil && gzipped && head.Len() == headSize {
+			c.stated = binary.LittleEndian.Uint32(trailer[:])
+		}
+	}
+	f.content = c
+	return nil
+}
+
+// unpack returns the text of the first size bytes of an archive.
+func unpack(ctx context.Context, file *os.File, size int64) (io.Reader, error) {
+	return plaintext.Decompress(cancellable{ctx, io.NewSectionReader(file, 0, size)})
+}
+
+type cancellable struct {
+	ctx context.Context
+	io.Reader
+}
+
+func (r cancellable) Read(p []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return r.Reader.Read(p)
+}
+
+// isDamage reports whether an error of an archive's text is the fault of its content.
+func isDamage(ctx context.Context, err error) bool {
+	return err != nil && ctx.Err() == nil && !errors.As(err, new(*fs.PathError))
+}
+
+// measure finds the Size of the text, and the Tail of its first size bytes if it has so many. That
+// takes all of an archive. It reports false if the file is damaged, or has got an err.
+func (f *logFile) measure(ctx context.Context, size int64) bool {
+	if f.damage != nil || f.err != nil {
+		return false
+	}
+	if _, known := f.tails[size]; known || f.measured && (size == 0 || size >= f.Size) {
+		return true
+	}
+	tail, err := f.readTail(ctx, size)
+	switch {
+	case err == nil:
+		if f.tails == nil {
+			f.tails = map[int64]uint32{}
+		}
+		f.tails[size] = tail
+	case err == io.EOF:
+		f.err = errMoved
+	case f.packed && err != errMoved && isDamage(ctx, err):
+		f.damage = err
+	default:
+		f.err = err
+	}
+	return err == nil
+}
+
+func (f *logFile) readTail(ctx context.Context, size int64) (uint32, error) {
+	file, err := f.open()
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	if !f.packed {
+		return tailOf(file, size)
+	}
+	text, err := unpack(ctx, file, f.size)
+	if err != nil {
+		return 0, err
+	}
+	var w tailWriter
+	if _, err := io.CopyN(&w, text, size); err != nil && err != io.EOF {
+		return 0, err
+	}
+	tail := sumOf(w.tail)
+	if _, err := io.Copy(&w, text); err != nil {
+		return 0, err
+	}
+	f.Size, f.Tail, f.measured = w.size, sumOf(w.tail), true
+	return tail, nil
+}
+
+// A fit says how the text of a file compares with a fingerprint.
+type fit byte
+
+const (
+	fitNone    fit = iota
+	fitShorter     // it agrees as far as can be told
+	fitLonger
+	fitExact
+)
+
+// fits compares the text with a fingerprint. If no record is to be read from it, an archive is taken
+// at its word: else each start would decompress all that are kept.
+func (f *logFile) fits(ctx context.Context, p *fingerprint, done bool) fit {
+	switch {
+	case f.content == nil || f.size == 0 || !f.beginsLike(p):
+		return fitNone
+	case done && f.stated != 0 && f.stated == uint32(p.Size):
+		return fitExact
+	case !f.measure(ctx, p.Size):
+		return fitNone
+	case f.Size < p.Size:
+		return fitShorter
+	case f.Size == p.Size && f.Tail == p.Tail:
+		return fitExact
+	case f.Size > p.Size && f.tails[p.Size] == p.Tail:
+		return fitLonger
+	}
+	return fitNone
+}

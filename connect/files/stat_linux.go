@@ -1,0 +1,29 @@
+package files
+
+import (
+	"io/fs"
+
+	"golang.org/x/sys/unix"
+)
+
+// statFile follows links. It asks for the time of birth, which tells a reused inode.
+func statFile(path string) (fileStat, error) {
+	var s unix.Statx_t
+	switch err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BASIC_STATS|unix.STATX_BTIME, &s); err {
+	case nil:
+	case unix.ENOSYS, unix.EPERM, unix.EINTR: // the first two: an old kernel, or a filter of system calls
+		return statPortably(path)
+	default:
+		return fileStat{}, &fs.PathError{Op: "stat", Path: path, Err: err}
+	}
+	st := fileStat{
+		inode:    inode{unix.Mkdev(s.Dev_major, s.Dev_minor), s.Ino},
+		size:     int64(s.Size),
+		modified: s.Mtime.Sec*1e9 + int64(s.Mtime.Nsec),
+		regular:  s.Mode&unix.S_IFMT == unix.S_IFREG,
+	}
+	if s.Mask&unix.STATX_BTIME != 0 {
+		st.born = s.Btime.Sec*1e9 + int64(s.Btime.Nsec)
+	}
+	return st, nil
+}

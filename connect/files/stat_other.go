@@ -1,0 +1,5 @@
+//go:build !linux
+
+package files
+
+func statFile(path string) (fileStat, error) { return statPortably(path) }
