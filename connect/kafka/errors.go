@@ -74,6 +74,10 @@ func (c Config) classify(err error) (class func(error) error, remedy string) {
 		return bolt.Permanent, "upgrade the brokers"
 	case is[*kgo.ErrFirstReadEOF](err), strings.Contains(text, "ApiVersions"), strings.Contains(text, "tls alert"):
 		return bolt.Outage, c.closedRemedy()
+	case errors.Is(err, io.EOF) && c.SASL != nil: // as some brokers refuse a login
+		return bolt.Outage, "the broker closed the connection; if this lasts, check the user and the password or token of Config.SASL"
+	case errors.Is(err, io.EOF):
+		return bolt.Outage, "the broker closed the connection"
 	case is[*net.DNSError](err), errors.Is(err, syscall.ECONNREFUSED):
 		return bolt.Outage, "check that the broker runs, and that Config.Brokers and its advertised.listeners name it rightly"
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
