@@ -1,3 +1,22 @@
-// Package kafka reads and writes Kafka topics, each record exactly once. The manual is
-// docs/connect/kafka.md.
+// Package kafka reads and writes Kafka topics, each record exactly once. The manuals are
+// docs/connect/kafka.md for the connection and the source, and docs/connect/kafka-sink.md.
+//
+//	cluster := kafka.Config{Brokers: []string{"localhost:9092"}}
+//	orders := stream.From(t, "orders", kafka.Source(cluster, format.JSON[Order](), "orders"))
+//	stream.To(orders, "copy", kafka.Sink(cluster, format.JSON[Order](), "copies"))
+//
+// A Config names a cluster. Source reads the values of records, Records reads whole records, and
+// Sink writes them.
+//
+// # How the source reads
+//
+// It assigns the partitions to its tasks itself, and joins no consumer group. It reads only committed
+// records. Its snapshots hold three things for each partition:
+//
+//	the offset        retention has passed it  ─► the fetch is out of range
+//	the leader epoch  the log was truncated    ─► a new leader has less of that epoch
+//	the topic's id    the topic was recreated  ─► the id differs
+//
+// Each of these fails the topology, unless AcceptLoss is declared. Compaction leaves no such trace,
+// so a compacted topic must be declared too.
 package kafka

@@ -181,12 +181,10 @@ func (t *Topics[T]) AcceptLoss() *Topics[T] {
 	return t
 }
 
-var legalTopic = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
-
 func (s *settings) check() error {
 	for _, topic := range slices.Concat(s.topics, s.except) {
-		if !legalTopic.MatchString(topic) {
-			return fmt.Errorf("kafka: %q is no topic: a name has 1 to 249 letters, digits, '.', '_' or '-'; give each topic as an argument of its own, and a pattern to Matching", topic)
+		if !isTopicName(topic) {
+			return fmt.Errorf("kafka: %q is no topic: %s; give each topic as an argument of its own, and a pattern to Matching", topic, topicRule)
 		}
 	}
 	switch {
@@ -213,5 +211,5 @@ func (s *settings) wants(topic string) bool {
 		_, found := slices.BinarySearch(s.topics, topic)
 		return found
 	}
-	return !strings.HasPrefix(topic, "__") && topic != "askback-positions" && s.pattern.MatchString(topic)
+	return !strings.HasPrefix(topic, "__") && topic != defaultPositions && s.pattern.MatchString(topic)
 }
