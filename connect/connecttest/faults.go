@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/askback/askback/internal/status/health"
@@ -21,6 +22,8 @@ func outage(c *trial) {
 	r := c.start(settings{Policy: true, Lazy: !c.sink})
 	c.advance(r)
 	c.Down()
+	up := sync.OnceFunc(c.Up)
+	defer up() // later cases may share the server
 	c.release(r)
 	restart := func() { r.tasks.Kill(r.aliases(true)[0]) } // in vain if the outage has restarted it already
 	if !c.sink && !c.live {                                // it may have fetched all its input; restored, it must read again
@@ -33,7 +36,7 @@ func outage(c *trial) {
 		restart()
 		c.linger(r)
 	}
-	c.Up()
+	up()
 	switch {
 	case s.Ended && !c.sink && c.got.count() == c.appended():
 		c.failf("the source has read all records while the outside was down: Down must cut it off")

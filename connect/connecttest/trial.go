@@ -19,6 +19,7 @@ const (
 	// patience bounds each wait. Only a case that fails waits so long.
 	patience = time.Minute
 	poll     = 2 * time.Millisecond
+	nudge    = 100 * time.Millisecond // see advance
 
 	seedVariable = "CONNECTTEST_SEED"
 )
@@ -208,13 +209,23 @@ func (c *trial) release(r run) (before status, target int) {
 	return before, target
 }
 
-// advance has some more records emitted and taken. It reports whether there were any.
-func (c *trial) advance(r run) bool {
+// advance has some more records emitted and taken. It reports whether there were any. What a restored
+// source emits may all be duplicates for its target; then it is allowed more after a while.
+func (c *trial) advance(r run) (passed bool) {
 	before, target := c.release(r)
-	if target <= before.Emitted {
-		return false
-	}
-	return !c.await(r, "more records to pass", func(s status) bool { return s.Emitted >= target && s.Taken >= s.Sent && s.Taken > before.Taken }).Ended
+	again := time.Now().Add(nudge)
+	c.await(r, "more records to pass", func(s status) bool {
+		if s.Emitted < target || s.Taken < s.Sent {
+			return false
+		}
+		if passed = s.Taken > before.Taken; passed || time.Now().Before(again) {
+			return passed
+		}
+		target, again = min(s.Emitted+1, c.appended()), time.Now().Add(nudge)
+		r.allow(target)
+		return s.Emitted >= target
+	})
+	return passed
 }
 
 // snapshot advances until the connector has a snapshot in mid-stream. A task takes none without
@@ -224,8 +235,8 @@ func (c *trial) snapshot(r run) {
 	if c.sink {
 		c.await(r, "the sink's first records to be visible", func(status) bool { return len(c.Read()) > 0 })
 	}
-	if before := r.status().Snapshots; c.advance(r) {
-		c.await(r, "a snapshot of the connector", func(s status) bool { return s.Snapshots > before })
+	if before := r.status(); c.advance(r) && before.Emitted < c.appended() {
+		c.await(r, "a snapshot of the connector", func(s status) bool { return s.Snapshots > before.Snapshots })
 	}
 }
 
