@@ -69,8 +69,8 @@ type shopOrder struct {
 type shopSum = stream.Result[string, int64]
 
 const (
-	ordersWindow = 10      // seconds
-	ordersEnd    = 1 << 32 // the second of the order that closes all windows
+	ordersWindow = 10    // seconds
+	lastShop     = "end" // its orders close the windows of all others
 )
 
 // ordersProgram is the child. It kills a task for each number on its input, and stops at the end of that.
@@ -270,7 +270,7 @@ func (r *ordersRun) feed(enough *atomic.Bool) int {
 		}
 		if last = enough.Load(); last {
 			for partition := range int32(3) {
-				add(partition, shopOrder{"end", ordersEnd, 0})
+				add(partition, shopOrder{lastShop, second + 3*ordersWindow, 0})
 			}
 		}
 		if err := r.client.ProduceSync(r.ctx, records...).FirstErr(); err != nil && r.ctx.Err() == nil {
@@ -287,7 +287,7 @@ func (r *ordersRun) check(in, out []*kgo.Record) {
 		if err := json.Unmarshal(record.Value, &o); err != nil {
 			r.t.Fatal(err)
 		}
-		if o.Second != ordersEnd {
+		if o.Shop != lastShop {
 			sums[fmt.Sprint(o.Shop, " ", o.Second-o.Second%ordersWindow)] += o.Cents
 		}
 	}
