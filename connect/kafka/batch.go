@@ -112,8 +112,8 @@ func damaged(offset int64, cause error) error {
 
 var errRecord = errors.New("a record is malformed")
 
-// trim drops the records before an offset, and those beyond room bytes but for the first. It reports
-// whether it dropped any of the latter.
+// trim drops the records before an offset, and those beyond room bytes but for the first. It
+// reports whether it dropped any of the latter.
 func (r *run) trim(from int64, room int) (cut bool, err error) {
 	var record rawRecord
 	for rest := *r; r.base < from && len(rest.records) > 0; r.records = rest.records {

@@ -20,8 +20,9 @@ import (
 
 // A Config names a Kafka cluster, and how to log in to it.
 //
-// If a broker is beyond loopback, all connections use TLS unless Plaintext is set. The functions for
-// secrets are called for each new connection, from any goroutine, so a rotated secret needs no restart.
+// If a broker is beyond loopback, all connections use TLS unless Plaintext is set. The functions
+// for secrets are called for each new connection, from any goroutine, so a rotated secret needs no
+// restart.
 type Config struct {
 	// Brokers are the addresses, host:port, by which the cluster is found.
 	Brokers []string

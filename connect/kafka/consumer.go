@@ -20,7 +20,8 @@ import (
 //
 // It sends fetch requests itself. The consumer of franz-go decompresses a whole response into
 // records, and has one for all partitions of a broker: its memory has no useful bound, and one
-// partition that waits must be paused and fetched anew. Nor does it tell when a partition has caught up.
+// partition that waits must be paused and fetched anew. Nor does it tell when a partition has
+// caught up.
 type consumer struct {
 	settings
 	client       *kgo.Client

@@ -57,8 +57,8 @@ func (c *cursor) Close() error {
 	return nil
 }
 
-// advance takes the runs that have come, or else deals with what keeps them from coming. It may move
-// the position, and leave the cursor without a feed.
+// advance takes the runs that have come, or else deals with what keeps them from coming. It may
+// move the position, and leave the cursor without a feed.
 func (c *cursor) advance(ctx context.Context) (now progress, err error) {
 	switch {
 	case len(c.runs) > 0:

@@ -105,8 +105,8 @@ func (t topicInfo) leader(partition int32) (leader, error) {
 	return t.leaders[partition], nil
 }
 
-// followLeaders ends the feeds that metadata show to be outdated. A frozen broker would not tell, and
-// one before Kafka 3.1 fetches by the topic's name.
+// followLeaders ends the feeds that metadata show to be outdated. A frozen broker would not tell,
+// and one before Kafka 3.1 fetches by the topic's name.
 func (c *consumer) followLeaders(m *metadata) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

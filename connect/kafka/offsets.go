@@ -18,15 +18,15 @@ const (
 	atLatest   = -1
 )
 
-// The isolation levels. Under the first a partition ends at its high watermark, and under the second
-// where its oldest open transaction begins.
+// The isolation levels. Under the first a partition ends at its high watermark, and under the
+// second where its oldest open transaction begins.
 const (
 	uncommitted int8 = iota
 	committed
 )
 
-// listOffsets asks the leaders for the offsets of partitions at a time in milliseconds; -1 stands for
-// none. With an error it returns those that it has.
+// listOffsets asks the leaders for the offsets of partitions at a time in milliseconds; -1 stands
+// for none. With an error it returns those that it has.
 func (c *consumer) listOffsets(ctx context.Context, m *metadata, ids []partitionID, at int64, isolation int8) (map[partitionID]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()

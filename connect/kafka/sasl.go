@@ -29,8 +29,8 @@ func ScramSHA512(user string, password func() ([]byte, error)) sasl.Mechanism {
 	return withPassword(user, password, scram.Sha512(scramAuth(user, password)))
 }
 
-// OAuthBearer logs in by SASL/OAUTHBEARER. Token is called for each login, also when a broker asks for
-// a new one before the last expires. Extensions may be nil.
+// OAuthBearer logs in by SASL/OAUTHBEARER. Token is called for each login, also when a broker asks
+// for a new one before the last expires. Extensions may be nil.
 func OAuthBearer(token func(context.Context) ([]byte, error), extensions map[string]string) sasl.Mechanism {
 	l := login{Mechanism: oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		text, err := secret("the token", func() ([]byte, error) { return token(ctx) })

@@ -120,8 +120,8 @@ func (t *Topics[T]) Except(topics ...string) *Topics[T] {
 }
 
 // FromLatest begins at the end of each partition. Like FromTime and FromGroup, it holds when the
-// source first starts: a restored task goes on from its position, and a partition that is found later
-// is read from its beginning.
+// source first starts: a restored task goes on from its position, and a partition that is found
+// later is read from its beginning.
 func (t *Topics[T]) FromLatest() *Topics[T] {
 	t.latest = true
 	return t

@@ -339,7 +339,7 @@ func TestBoundedSourceConformsOnFake(t *testing.T) {
 func TestSourceConformsOnKafka(t *testing.T) {
 	suite.System(t)
 	s := sourceConformance(kafkatest.Real, true)
-	s.Skip = map[string]string{"outage": "case crash kills the broker, and each start takes seconds"}
+	s.Skip = map[string]string{"crash": "case outage kills the broker too, and each start takes seconds"}
 	s.Test(t)
 }
 

@@ -28,6 +28,7 @@ package kafkatest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -137,7 +138,13 @@ func (b *Broker) Create(topic string, partitions int, settings ...string) {
 		name, value, _ := strings.Cut(s, "=")
 		configs[name] = &value
 	}
-	_, err := b.Admin().CreateTopic(context.Background(), int32(partitions), 1, configs, topic)
+	var err error
+	b.until("the broker's heartbeat", func(ctx context.Context) error { // a long freeze has it fenced
+		if _, err = b.Admin().CreateTopic(ctx, int32(partitions), 1, configs, topic); errors.Is(err, kerr.InvalidReplicationFactor) {
+			return err
+		}
+		return nil
+	})
 	b.must(err)
 	b.until("topic "+topic, func(ctx context.Context) error {
 		ends, err := b.Admin().ListEndOffsets(ctx, topic)
