@@ -30,6 +30,7 @@ type logSite struct {
 	dir, store string
 	source     *FollowSource[string]
 	tasks      int
+	declare    func(*stream.Topology) stream.Stream[string]
 	header     string // of each file
 	out        book
 	want       []string
@@ -43,6 +44,9 @@ type logSite struct {
 func newLogSite(t *testing.T, f format.Format[string], pattern string) *logSite {
 	s := &logSite{t: t, dir: t.TempDir(), store: t.TempDir(), tasks: 1}
 	s.source = Follow(f, s.path(pattern)).Grace(50 * time.Millisecond)
+	s.declare = func(top *stream.Topology) stream.Stream[string] {
+		return stream.From(top, "in", s.source).Parallel(s.tasks)
+	}
 	t.Cleanup(func() {
 		if s.done != nil {
 			s.cancel()
@@ -56,7 +60,7 @@ func (s *logSite) path(name string) string { return filepath.Join(s.dir, name) }
 
 func (s *logSite) start(options ...askback.Option) {
 	top := stream.New("follow")
-	stream.To(stream.From(top, "in", s.source).Parallel(s.tasks).Global(), "out", s.out.sink()).Parallel(1)
+	stream.To(s.declare(top).Global(), "out", s.out.sink()).Parallel(1)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	s.drain, s.cancel, s.done = make(chan struct{}), cancel, done
@@ -214,6 +218,19 @@ func TestFollow(t *testing.T) {
 			s.rename("a.log", "a.log.1")
 			s.log("a.log", 1)
 			s.await(true)
+		},
+		"a rotated file gets its first record late": func(s *logSite) {
+			s.source, s.header, s.tasks = Follow(quoted{}, s.path("*.log*")).Grace(time.Millisecond), "head\n", 3
+			s.add("a.log", s.header)
+			s.add("a.log.1", s.header)
+			must.Do(s.t, os.Chtimes(s.path("a.log.1"), time.Time{}, time.Now().Add(-time.Hour)))
+			s.start()
+			for range 5 {
+				s.listed()
+			}
+			s.log("a.log.1", 2)
+			s.await(false)
+			s.gzip("a.log.1")
 		},
 		"three rotations while the job is down": func(s *logSite) {
 			s.log("a.log", 200)
@@ -425,6 +442,56 @@ func TestFollowRefuses(t *testing.T) {
 		s.start()
 		if err := s.ended(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
+		}
+	}
+}
+
+// Files with the same header are told apart, and a first row does not wait for a second one.
+func TestFollowCSV(t *testing.T) {
+	type row struct {
+		Name  string
+		Count int
+	}
+	s := newLogSite(t, format.Text(), "unused")
+	s.declare = func(top *stream.Topology) stream.Stream[string] {
+		rows := stream.From(top, "in", Follow(format.CSV[row](), s.path("*.csv")).Grace(50*time.Millisecond))
+		return stream.Map(rows, "text", func(r row) string { return fmt.Sprint(r.Name, r.Count) })
+	}
+	s.add("a.csv", "count;name\n1;a\n")
+	s.add("b.csv", "count;name\n2;\"b\n")
+	s.expect("a1")
+	s.start()
+	s.await(true)
+	s.add("b.csv", "b\"\n")
+	s.expect("b\nb2")
+	s.await(true)
+	s.stop()
+	for i := range 3000 { // enough for several decoders
+		s.add("a.csv", fmt.Sprintf("%d;c\n", i))
+		s.expect(fmt.Sprint("c", i))
+	}
+	s.copyTruncate("a.csv", "a.csv.1")
+	s.add("a.csv", "name,count\nd,4\n")
+	s.expect("d4")
+	s.start()
+	s.await(true)
+}
+
+func TestOwnOutputIsRefused(t *testing.T) {
+	for _, follows := range []bool{false, true} {
+		dir := t.TempDir()
+		put(t, dir, "a.log", "a\n")
+		var source stream.Source[string] = Follow(format.Text(), dir)
+		if !follows {
+			put(t, dir, "out.00000001", "a\n")
+			source = Read(format.Text(), dir)
+		}
+		top := stream.New("loop")
+		stream.To(stream.From(top, "in", source), "out", Sink[string](filepath.Join(dir, "out")))
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		_, err := askback.Run(ctx, top, askback.WithSnapshotEvery(10*time.Millisecond))
+		if stop(); err == nil || !strings.Contains(err.Error(), "own sink") && !strings.Contains(err.Error(), "exists already") {
+			t.Errorf("%T: %v", source, err)
 		}
 	}
 }

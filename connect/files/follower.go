@@ -135,7 +135,7 @@ func (r *follower[T]) connect(ctx context.Context) (err error) {
 		return r.lost(file, max(file.Size, h.length)-done)
 	}
 	// Only the original may still have a writer.
-	original := !h.packed && h.inode.number == file.Inode
+	original := !h.packed && !file.Partial && h.inode.number == file.Inode
 	if !h.live && h.length <= done && (!original || h.length <= r.skip) {
 		r.adopt(h)
 		return io.EOF
@@ -214,6 +214,9 @@ func (r *follower[T]) textFrom(ctx context.Context, offset int64) error {
 	}
 	text, err := unpack(ctx, r.file, r.home.size)
 	if err == nil {
+		if file := r.evidence(); file.Partial {
+			text = io.LimitReader(text, file.Size)
+		}
 		_, err = io.CopyN(io.Discard, text, offset)
 	}
 	if r.attach(text, offset); err != nil {
@@ -226,8 +229,11 @@ func (r *follower[T]) textFrom(ctx context.Context, offset int64) error {
 func (r *follower[T]) caughtUp(ctx context.Context) (again bool, err error) {
 	_, h, _ := r.g.state()
 	if !h.live && r.rotated && time.Since(r.quiet) >= r.of.grace {
-		if h, err = r.of.locate(ctx, r.g); err != nil {
-			return false, err
+		// A survey for each of many old files would take quadratic time.
+		if h.logFile == nil || h.fileStat != r.home.fileStat || h.length != r.evidence().Size {
+			if h, err = r.of.locate(ctx, r.g); err != nil {
+				return false, err
+			}
 		}
 		if !h.live && r.grown() {
 			return true, nil

@@ -17,12 +17,14 @@ type followedFile struct {
 	Inode       uint64 `json:"inode"` // without its device, whose number differs between boots and hosts
 	Born        int64  `json:"born,omitempty"`
 
-	Log     anyText `json:"log"`  // see logFile
-	Base    anyText `json:"base"` // likewise
-	Group   string  `json:"group"`
-	Partial bool    `json:"partial,omitempty"` // see content
-	Skip    int64   `json:"skip,omitempty"`    // see scanner
-	After   anyText `json:"after,omitempty"`   // the partition that was to end first
+	Log   anyText `json:"log"`  // see logFile
+	Base  anyText `json:"base"` // likewise
+	Group string  `json:"group"`
+	Skip  int64   `json:"skip,omitempty"`  // see scanner
+	After anyText `json:"after,omitempty"` // the partition that was to end first
+	// Partial marks a rotated text without a complete record. It is read up to Size and no further: if
+	// it grows, it gets another group, and perhaps another task takes it for a new generation.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // An anyText is kept by JSON also if it is not UTF-8, as a path may be.
@@ -119,6 +121,9 @@ func (c *claim) try(ctx context.Context, f *logFile, least fit) {
 	}
 	if fit := f.fits(ctx, &c.file.fingerprint, c.ended || c.file.Skip >= c.file.Size); fit >= least {
 		c.home, c.fit, f.taken = f, fit, true
+		if c.file.Partial {
+			c.fit, f.taken = fitExact, fit == fitExact
+		}
 	}
 }
 
@@ -177,7 +182,7 @@ func (c *claim) mayBeIn(f *logFile, by fit) bool {
 	case f.content == nil:
 		return false
 	case c.file.Partial:
-		return kin && by == fitExact
+		return kin && by >= fitLonger && f.role != roleLive
 	case by == fitShorter:
 		return kin && (!c.ended || f.Heads[headRungs-1] != 0) && (f.group == c.file.Group || f.partial && f.Heads[0] != 0)
 	}

@@ -167,7 +167,7 @@ func (t *tracker) settle(v verdict, survey uint64) {
 				if c.fit != fitExact {
 					h.text = f.fingerprint
 				}
-				h.length, h.live, g.missing = h.text.Size, f.role == roleLive && !awaited[c.name], time.Time{}
+				h.length, h.live, g.missing = h.text.Size, f.role == roleLive && !awaited[c.name] && !c.file.Partial, time.Time{}
 			} else if !c.gone {
 				g.missing = time.Now()
 			}

@@ -16,6 +16,7 @@ type watcher struct {
 	news    chan struct{}                            // for the listing
 	readers atomic.Pointer[map[string]chan struct{}] // who wants to know of a write, by real path
 	events  *fsnotify.Watcher
+	added   map[string]bool // a directory with two paths is in WatchList under one
 	running sync.WaitGroup
 }
 
@@ -46,7 +47,7 @@ func (w *watcher) watch(s *survey, claims []*claim) {
 		w.events = events
 		w.running.Go(w.run)
 	}
-	watched := map[string]bool{}
+	watched, added := map[string]bool{}, make(map[string]bool, len(s.dirs))
 	for _, dir := range w.events.WatchList() {
 		if _, wanted := s.dirs[dir]; !wanted {
 			_ = w.events.Remove(dir)
@@ -54,10 +55,11 @@ func (w *watcher) watch(s *survey, claims []*claim) {
 		watched[dir] = true
 	}
 	for dir := range s.dirs {
-		if !watched[dir] && w.events.Add(dir) == nil {
+		if added[dir] = watched[dir] || w.events.Add(dir) == nil; added[dir] && !w.added[dir] {
 			signal(w.news) // something may have happened since the survey
 		}
 	}
+	w.added = added
 }
 
 func (w *watcher) run() {
