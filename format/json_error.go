@@ -10,6 +10,7 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A jsonError is an error of encoding/json with its place.
@@ -68,7 +69,23 @@ func jsonExplain(text []byte, skipped int, err error, decode func([]byte) error)
 		return got != nil && got.Error() == want
 	})
 	field, start, _ := jsonPlace(text[:ends[n]])
-	return &jsonError{field, skipped + start + 1, err, ""}
+	return &jsonError{field, skipped + start + 1, err, jsonRemedy(err, text[start:ends[n]])}
+}
+
+// jsonRemedy names the remedy for the usual values that do not fit their field.
+func jsonRemedy(err error, value []byte) string {
+	if _, ok := errors.AsType[*time.ParseError](err); ok || strings.HasPrefix(err.Error(), "Time.UnmarshalJSON") {
+		return " (a time.Time needs RFC 3339, such as \"2026-03-04T05:06:07+01:00\": " +
+			"read another form into a string or a number)"
+	}
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	if !ok || wrong.Type == nil || wrong.Type.Kind() < reflect.Int || wrong.Type.Kind() > reflect.Float64 {
+		return ""
+	}
+	if _, bad := strconv.ParseFloat(strings.Trim(string(value), "\" \t\r\n"), 64); bad == nil && wrong.Value == "string" {
+		return " (read a number in quotes into a json.Number, or add the tag option \",string\")"
+	}
+	return ""
 }
 
 // jsonHint names the usual causes of a syntax error at an index.

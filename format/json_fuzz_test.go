@@ -5,12 +5,15 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/testkit/nightly"
 )
 
 // The types share their names of fields, so that one input means something to several of them.
@@ -112,10 +115,8 @@ func FuzzJSON(f *testing.F) {
 	for _, seed := range jsonSeeds {
 		f.Add([]byte(seed), byte(0))
 	}
-	for _, value := range jsonSeedValues {
-		for field := range byte(len(jsonSeedKeys) + 1) {
-			f.Add([]byte(value), field)
-		}
+	for i, value := range jsonSeedValues {
+		f.Add([]byte(value), byte(i))
 	}
 	checks := jsonComparisons(f)
 	f.Fuzz(func(t *testing.T, record []byte, field byte) {
@@ -126,6 +127,17 @@ func FuzzJSON(f *testing.F) {
 			check(t, record)
 		}
 	})
+}
+
+func TestJSONAgreesOnEachValueInEachField(t *testing.T) {
+	for _, check := range jsonComparisons(t) {
+		for _, value := range jsonSeedValues {
+			check(t, []byte(value))
+			for _, key := range jsonSeedKeys {
+				check(t, []byte(`{"`+key+`":`+value+`}`))
+			}
+		}
+	}
 }
 
 // A field that occurs twice is decoded into what the first has left.
@@ -140,6 +152,53 @@ func TestJSONAgreesOnRepeatedFields(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The fuzzer seldom builds nested values, long strings or long numbers, which have their own code.
+func TestJSONAgreesOnRandomDocuments(t *testing.T) {
+	checks := jsonComparisons(t)
+	for seed := range uint64(nightly.Pick(1000, 1_000_000)) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		record := []byte(jsonRandom(r, 3))
+		if r.IntN(5) == 0 {
+			record[r.IntN(len(record))] = "\"\\{}[],: 0-e.\x00\xffA"[r.IntN(16)]
+		}
+		for _, check := range checks {
+			if check(t, record); t.Failed() {
+				t.Fatalf("seed %d", seed)
+			}
+		}
+	}
+}
+
+func jsonRandom(r *rand.Rand, depth int) string {
+	pick := func(of ...string) string { return of[r.IntN(len(of))] }
+	some := func(most int, between string, part func() string) string {
+		parts := make([]string, r.IntN(most+1))
+		for i := range parts {
+			parts[i] = part()
+		}
+		return strings.Join(parts, between)
+	}
+	digits := func() string { return some(19, "", func() string { return pick("0", "0", "1", "4", "5", "9", "9") }) }
+	switch n := r.IntN(8); {
+	case depth == 3 && n > 1, depth > 0 && n == 7:
+		return "{" + some(3, ",", func() string {
+			key := pick(pick(jsonSeedKeys...), pick(jsonSeedKeys...), pick("a", "b", "1", "A", "K", `\u0062`))
+			return `"` + key + pick(`":`, `" : `) + jsonRandom(r, depth-1)
+		}) + "}"
+	case depth > 0 && n == 6:
+		return "[" + some(3, ",", func() string { return jsonRandom(r, depth-1) }) + "]"
+	case n == 0:
+		return `"` + some(12, "", func() string {
+			return pick("a", "sixteen letters.", "sixteen letters.", "é", "\u2028", "\xf0\x9f", `\n`, `\"`, `\\`, `\ud83d`, `\ude00`)
+		}) + `"`
+	case n == 1:
+		return pick("1", "-9", "17") + digits() + pick("", "", ".5"+digits()) + pick("", "", "e-20", "E+5", "e-325", "e290")
+	case n == 2:
+		return pick("null", "{}", "[]", "1")
+	}
+	return pick(jsonSeedValues...)
 }
 
 func jsonComparisons(t testing.TB) []func(*testing.T, []byte) {

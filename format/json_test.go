@@ -24,11 +24,12 @@ type jsonCart struct {
 func TestJSONErrorsNameFieldAndByte(t *testing.T) {
 	d := jsonDecoderOf[jsonCart](t, JSONKnownFields(), JSONMaxBytes(2000), JSONMaxDepth(4))
 	for record, want := range map[string]string{
-		`{"shop":"a","id":"7"}`:                    `field id, byte 18: cannot unmarshal string into Go struct field jsonCart.id of type int`,
+		`{"shop":"a","id":"7"}`:                    `field id, byte 18: cannot unmarshal string into Go struct field jsonCart.id of type int (read a number in quotes`,
 		`{"id":1.5,"shop":"a"}`:                    `field id, byte 7: cannot unmarshal number 1.5 into`,
 		jsonMark + `{"id":1.5}`:                    `field id, byte 10: cannot unmarshal number 1.5 into`,
 		`{"id":{"a":[1]},"shop":1}`:                `field id, byte 7: cannot unmarshal object into`,
 		`{"items":[{"price":1}, {"price" : "x"}]}`: `field items[1].price, byte 35: cannot unmarshal string into`,
+		`{"time":1772600767}`:                      `field time, byte 9: Time.UnmarshalJSON: input is not a JSON string (a time.Time needs RFC 3339`,
 		`{"items":[{},7]}`:                         `field items[1], byte 14: cannot unmarshal number into`,
 		`{"shop":",}\"","time":"4 March","id":1}`:  `field time, byte 23: parsing time "4 March"`,
 		`{"items":[{"cost":[1,2]}]}`:               `field items[0].cost, byte 19: unknown field "cost"`,
@@ -48,7 +49,7 @@ func TestJSONErrorsNameFieldAndByte(t *testing.T) {
 		`{"time":"` + strings.Repeat("9", 1900) + `"}`: `field time, byte 9: parsing time "999`,
 	} {
 		var v jsonCart
-		if err := d.Decode(t.Context(), []byte(record), &v); err == nil || !strings.HasPrefix(err.Error(), want) || len(err.Error()) > 500 {
+		if err := d.Decode(t.Context(), []byte(record), &v); err == nil || !strings.HasPrefix(err.Error(), want) || len(err.Error()) > 600 {
 			t.Errorf("%.60q:\n got %v\nwant %s", record, err, want)
 		}
 	}
