@@ -52,6 +52,7 @@ func public(t *testing.T) (dirs []string) {
 	t.Helper()
 	for _, f := range goFiles(t) {
 		hidden := slices.ContainsFunc(notForPrograms, func(dir string) bool { return within(f.dir, dir) })
+		hidden = hidden || strings.Contains(f.dir+"/", "/internal/") // such as format/internal/registry
 		if !f.test && !hidden && !slices.Contains(dirs, f.dir) {
 			dirs = append(dirs, f.dir)
 		}
@@ -74,6 +75,23 @@ func TestNoCommandLine(t *testing.T) {
 		for _, m := range commandLines {
 			if within(p.path, m) {
 				t.Errorf("programs that import the runtime receive %s", p.path)
+			}
+		}
+	}
+}
+
+// A program that reads JSON or CSV links neither Avro nor a client of Kafka or of a schema registry.
+func TestFormatsLinkOnlyTheirOwn(t *testing.T) {
+	suite.System(t)
+	t.Chdir(root)
+	for dir, foreign := range map[string][]string{
+		"./format":          {"github.com/twmb"},
+		"./format/avro":     {"github.com/twmb/franz-go/pkg/kgo"},
+		"./format/protobuf": {"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/avro"},
+	} {
+		for _, p := range list(t, dir) {
+			if slices.ContainsFunc(foreign, func(m string) bool { return within(p.path, m) }) {
+				t.Errorf("programs that import %s receive %s", dir, p.path)
 			}
 		}
 	}
