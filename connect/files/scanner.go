@@ -356,7 +356,11 @@ func (s *scanner[T, F]) scanRecords(ctx context.Context, into *connect.Batch[T, 
 			s.line++
 		}
 		if record != nil && s.offset() > s.skip {
-			s.spans = append(s.spans, span{record: lasting(record, text), next: s.from, first: first, line: s.line})
+			record, at := lasting(record, text)
+			if at > 0 && !s.binary { // as an element of a JSON array, behind its comma
+				first += int64(bytes.Count(text[:at], []byte{'\n'}))
+			}
+			s.spans = append(s.spans, span{record: record, next: s.from, first: first, line: s.line})
 		}
 	}
 	if s.from == from {
@@ -366,9 +370,10 @@ func (s *scanner[T, F]) scanRecords(ctx context.Context, into *connect.Batch[T, 
 }
 
 // lasting returns a record that outlasts the next Split: itself if it lies within text, or a copy.
-func lasting(record, text []byte) []byte {
+// At is where it lies; 0 for a copy.
+func lasting(record, text []byte) (_ []byte, at int) {
 	if i := cap(text) - cap(record); len(record) > 0 && 0 <= i && i < len(text) && &text[i] == &record[0] {
-		return record[:len(record):len(record)]
+		return record[:len(record):len(record)], i
 	}
-	return bytes.Clone(record)
+	return bytes.Clone(record), 0
 }

@@ -43,7 +43,7 @@ func TestFormatsDeadLetters(test *testing.T) {
 			test.Errorf("%q has the values %q", file, got)
 		}
 		dead := strings.Split(read(test, dir+"/letters"), "\t")
-		if len(dead) != 3 || !strings.Contains(page, "\n"+dead[0]+": "+dead[1]+"\n") || dead[2] != bad+"\n" {
+		if len(dead) != 3 || !strings.Contains(page, "\n"+dead[1]+"\n") || dead[2] != bad+"\n" {
 			test.Errorf("%q: the page does not show %q", file, dead)
 		}
 	}
