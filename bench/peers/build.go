@@ -81,7 +81,7 @@ func Build(ctx context.Context, system, dir string) error {
 
 // known checks a system's name, and returns the folder that is meant.
 func known(system, dir string) (string, error) {
-	if system != Storm && system != Flink {
+	if system != Storm && system != Flink && system != FlinkKafka && system != KafkaStreams {
 		return "", fmt.Errorf("peers: there is no system %q; choose of %q", system, Systems)
 	}
 	if dir == "" {

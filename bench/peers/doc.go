@@ -15,6 +15,8 @@
 // A Spec has the settings that the systems share and those of each. A figure that a system cannot report is nil in a
 // Result and never a guess.
 //
+// A KafkaJob is a job from Kafka to Kafka, in Flink or in Kafka Streams. Its caller measures it by its output.
+//
 // # Caveats
 //
 // Figures of such a run depend on the machine. README.md beside this file lists every place in which the comparison is

@@ -13,6 +13,8 @@
     <module>common</module>
     <module>storm</module>
     <module>flink</module>
+    <module>flinkkafka</module>
+    <module>streams</module>
   </modules>
 
   <properties>

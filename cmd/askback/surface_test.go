@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/connectbench"
 	"github.com/askback/askback/internal/report"
 	"github.com/askback/askback/internal/report/scores"
 	"github.com/askback/askback/internal/sim"
@@ -44,6 +45,8 @@ var printed = map[string]any{
 	"askback sim cluster":  clustersim.Report{},
 	"askback bench":        report.Report{},  // also the file of --json-file
 	"askback bench scores": scores.Results{}, // likewise
+
+	"askback bench connectors": connectbench.Results{},
 
 	"askback tap": nil, // it is written by hand: package client lists it
 	"askback ui":  nil, // it prints no JSON

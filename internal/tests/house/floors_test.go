@@ -90,7 +90,7 @@ var house = []string{
 	"internal/compat/scenario", "internal", "internal/report/scores",
 
 	// Programs.
-	"bench/nexmark", "bench/nexmark/queries", "bench", "cmd", "examples",
+	"bench/nexmark", "bench/nexmark/queries", "bench", "internal/connectbench", "cmd", "examples",
 }
 
 // machines decide and do not act: time reaches them as a tick, chance as a seed, and the rest as an event. Their
@@ -115,7 +115,7 @@ var natsUsers = []string{
 	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client",
 	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck",
 	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election",
-	"internal/metrics", "internal/connector/localrun",
+	"internal/metrics", "internal/connector/localrun", "internal/connectbench",
 }
 
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are

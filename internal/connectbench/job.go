@@ -1,0 +1,143 @@
+package connectbench
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"runtime/pprof"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/connect/files"
+	"github.com/askback/askback/connect/jetstream"
+	"github.com/askback/askback/connect/kafka"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/stream"
+)
+
+// A job is what a child process of Askback runs.
+type job struct {
+	Kind          string // loop, read, follow, jetstream, kafka or relay
+	Server        string // of Kafka or NATS
+	Input, Output string // directories, topics or a stream
+	Parallel      int
+	Profile       string // the file for a CPU profile; "": none
+}
+
+// A usage is what a child has used since its job began.
+type usage struct {
+	Wall, CPU time.Duration
+	Peak      int64 // resident bytes
+}
+
+// Child is the whole of a child process. It runs the job that spec describes, until that or in ends.
+// It prints its usage for each line of in, and at its end. Ctrl-C is for the parent.
+func Child(spec string, in io.Reader, out io.Writer) error {
+	signal.Ignore(os.Interrupt)
+	var j job
+	if err := json.Unmarshal([]byte(spec), &j); err != nil {
+		return fmt.Errorf("this process is started by askback bench connectors: %w", err)
+	}
+	if j.Profile != "" {
+		f, err := os.Create(j.Profile)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if err := pprof.StartCPUProfile(f); err != nil {
+			return err
+		}
+		defer pprof.StopCPUProfile()
+	}
+	began := time.Now()
+	report := func() error { return json.NewEncoder(out).Encode(usage{time.Since(began), cpuTime(), peakResident()}) }
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() { // it ends with the process
+		defer cancel()
+		for lines := bufio.NewScanner(in); lines.Scan() && report() == nil; {
+		}
+	}()
+	if err := j.run(ctx); err != nil && ctx.Err() == nil {
+		return err
+	}
+	return report()
+}
+
+func (j job) run(ctx context.Context) error {
+	t := stream.New(filepath.Base(j.Output))
+	orders, config := format.JSON[order](), kafka.Config{Brokers: []string{j.Server}}
+	toFiles := func(in stream.Stream[order], options ...files.Option) {
+		stream.To(sum(in), "out", files.Write(format.JSON[revenue](), filepath.Join(j.Output, "revenue"), options...))
+	}
+	switch j.Kind {
+	case "loop":
+		return j.loop()
+	case "read":
+		toFiles(stream.From(t, "orders", files.Read(orders, j.Input)), files.Single())
+	case "follow":
+		toFiles(stream.From(t, "orders", files.Follow(orders, j.Input)).Parallel(j.Parallel))
+	case "jetstream":
+		nc, err := nats.Connect(j.Server)
+		if err != nil {
+			return err
+		}
+		defer nc.Close()
+		messages := stream.From(t, "orders", jetstream.Messages(nc, j.Input)).Parallel(j.Parallel)
+		toFiles(stream.TryMap(messages, "decode", func(_ context.Context, m jetstream.Message) (o order, err error) {
+			err = json.Unmarshal(m.Data, &o)
+			return o, err
+		}))
+	case "kafka":
+		in := stream.From(t, "orders", kafka.Source(config, orders, j.Input)).Parallel(j.Parallel)
+		stream.To(sum(in), "out", kafka.Sink(config, format.JSON[revenue](), j.Output).Key(func(r revenue) string { return r.Shop }))
+	case "relay":
+		in := stream.From(t, "orders", kafka.Source(config, orders, j.Input)).Parallel(j.Parallel)
+		stream.To(in, "out", kafka.Sink(config, orders, j.Output).Key(func(o order) string { return o.Shop }))
+	}
+	_, err := askback.Run(ctx, t)
+	return err
+}
+
+// sum is the job: the revenue of each shop and minute.
+func sum(orders stream.Stream[order]) stream.Stream[revenue] {
+	timed := stream.AssignTime(orders, "time", func(o order) time.Time { return time.UnixMilli(o.Time) }, lateness)
+	minutes := stream.Window(stream.KeyBy(timed, func(o order) string { return o.Shop }), stream.Tumbling(time.Minute))
+	sums := stream.AggregateWindow(minutes.DropLate(), "sum", stream.Sum(func(o order) int64 { return o.Cents }))
+	return stream.Map(sums, "revenue", func(r stream.Result[string, int64]) revenue {
+		return revenue{r.Key, r.Start.UnixMilli(), r.Value}
+	})
+}
+
+// loop is the job as a plain program on one core.
+func (j job) loop() error {
+	runtime.GOMAXPROCS(1)
+	in, err := os.Open(filepath.Join(j.Input, "orders-0.jsonl"))
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	sums, lines := map[revenue]int64{}, bufio.NewScanner(bufio.NewReaderSize(in, 1<<16))
+	for lines.Scan() {
+		var o order
+		if err := json.Unmarshal(lines.Bytes(), &o); err != nil {
+			return err
+		}
+		sums[revenue{Shop: o.Shop, Minute: o.Time - o.Time%perMinute}] += o.Cents
+	}
+	var text []byte
+	for r, cents := range sums {
+		r.Cents = cents
+		line, _ := json.Marshal(r) // it cannot fail for this type
+		text = append(append(text, line...), '\n')
+	}
+	return errors.Join(lines.Err(), os.WriteFile(filepath.Join(j.Output, "revenue"), text, 0o644))
+}
