@@ -144,6 +144,9 @@ func (b *bench) kafkaRate(ctx context.Context, system string) (float64, error) {
 	}
 	last := points[len(points)-1]
 	fmt.Fprintf(b.Progress, "  results of %.0f records in %.1f s\n", last.orders, last.seconds)
+	if last.seconds < 5 {
+		fmt.Fprintln(b.Progress, "  that is too short for a rate to rely on: raise --records or --duration")
+	}
 	return lateRate(points), nil
 }
 

@@ -167,14 +167,14 @@ func Run(ctx context.Context, o Options) (r *Results, err error) {
 	return r, nil
 }
 
-// rows divides only figures of the same round.
+// rows divides only figures of the same round. A rate of 0 is that of a run too short to have one.
 func rows(figures map[string][]float64) (all []Row) {
 	for _, t := range targets {
 		var values []float64
 		for round, v := range figures[t.of] {
 			if by := figures[t.by]; t.by == "" {
 				values = append(values, v)
-			} else if round < len(by) && by[round] > 0 {
+			} else if round < len(by) && min(v, by[round]) > 0 {
 				values = append(values, v/by[round])
 			}
 		}
