@@ -1,6 +1,6 @@
 package eventtime
 
-import "slices"
+import "container/heap"
 
 // A Clock is how far event time has come in one partition of a source. Times are in Unix ns.
 type Clock struct {
@@ -22,11 +22,9 @@ func NewClock(partition string) Clock {
 type Clocks struct {
 	Current *Clock // of the value that is being processed; it counts
 	Newest  int64  // the highest watermark that any clock has had
+	Vacant  bool   // the task has no partition to read, and no IdleAfter that would excuse it
 
-	counted []*Clock
-	least   int64
-	holder  *Clock // the last result of Holder
-	holders int    // how many clocks are at least; 0: least is out of date
+	counted clockHeap
 }
 
 // NewClocks returns an empty set.
@@ -34,41 +32,24 @@ func NewClocks() *Clocks { return &Clocks{Newest: int64(None)} }
 
 // Add makes a clock count, if it does not.
 func (s *Clocks) Add(c *Clock) {
-	if c.place != 0 {
-		return
-	}
-	s.counted = append(s.counted, c)
-	c.place = len(s.counted)
-	switch {
-	case s.holders == 0:
-	case c.Last < s.least:
-		s.least, s.holders = c.Last, 1
-	case c.Last == s.least:
-		s.holders++
+	if c.place == 0 {
+		heap.Push(&s.counted, c)
 	}
 }
 
 // Remove takes a clock out of the account, if it is in it.
 func (s *Clocks) Remove(c *Clock) {
-	if c.place == 0 {
-		return
-	}
-	last := len(s.counted) - 1
-	s.counted[c.place-1], s.counted[last].place = s.counted[last], c.place
-	s.counted, c.place = slices.Delete(s.counted, last, last+1), 0
-	s.leave(c)
-}
-
-func (s *Clocks) leave(c *Clock) {
-	if s.holders > 0 && c.Last == s.least {
-		s.holders--
+	if c.place != 0 {
+		heap.Remove(&s.counted, c.place-1)
 	}
 }
 
 // Raise moves the current clock on to a watermark.
 func (s *Clocks) Raise(to int64) {
-	s.leave(s.Current)
 	s.Current.Last, s.Newest = to, max(s.Newest, to)
+	if len(s.counted) > 1 && s.Current.place != 0 {
+		heap.Fix(&s.counted, s.Current.place-1)
+	}
 }
 
 // Least returns the watermark of the task. If no clock counts, that is the newest one: event time
@@ -77,29 +58,37 @@ func (s *Clocks) Least() int64 {
 	if len(s.counted) == 0 {
 		return s.Newest
 	}
-	if s.holders > 0 {
-		return s.least
-	}
-	s.least = int64(End)
-	for _, c := range s.counted {
-		if c.Last < s.least {
-			s.least, s.holders = c.Last, 0
-		}
-		if c.Last == s.least {
-			s.holders++
-		}
-	}
-	return s.least
+	return s.counted[0].Last
 }
 
 // Holder returns a clock at the least watermark; nil if none counts.
 func (s *Clocks) Holder() *Clock {
-	least := s.Least()
-	if h := s.holder; h == nil || h.place == 0 || h.Last != least {
-		s.holder = nil
-		if i := slices.IndexFunc(s.counted, func(c *Clock) bool { return c.Last == least }); i >= 0 {
-			s.holder = s.counted[i]
-		}
+	if len(s.counted) == 0 {
+		return nil
 	}
-	return s.holder
+	return s.counted[0]
+}
+
+// A clockHeap has the least watermark first. That clock's partition is read next, so a search for
+// the least after each turn would cost the square of the partitions.
+type clockHeap []*Clock
+
+func (h clockHeap) Len() int           { return len(h) }
+func (h clockHeap) Less(i, j int) bool { return h[i].Last < h[j].Last }
+
+func (h clockHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].place, h[j].place = i+1, j+1
+}
+
+func (h *clockHeap) Push(c any) {
+	*h = append(*h, c.(*Clock))
+	c.(*Clock).place = len(*h)
+}
+
+func (h *clockHeap) Pop() any {
+	last := len(*h) - 1
+	c := (*h)[last]
+	c.place, (*h)[last], *h = 0, nil, (*h)[:last]
+	return c
 }

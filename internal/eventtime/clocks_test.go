@@ -39,3 +39,16 @@ func TestClocksAgainstAMap(t *testing.T) {
 		}
 	})
 }
+
+// The partition that is furthest behind has its turn, and then the least watermark is wanted.
+func BenchmarkTurnOf20000Clocks(b *testing.B) {
+	s, clocks := NewClocks(), make([]Clock, 20_000)
+	for i := range clocks {
+		clocks[i].Last = int64(i)
+		s.Add(&clocks[i])
+	}
+	for b.Loop() {
+		s.Current = s.Holder()
+		s.Raise(s.Least() + int64(len(clocks)))
+	}
+}

@@ -65,6 +65,8 @@ type Assigned struct {
 	Bound time.Duration `json:"bound"` // how late values may come, as declared
 	// Partition is the one of the task's source that has the least watermark; "" if there is none.
 	Partition string `json:"partition,omitempty"`
+	// Vacant reports that the task's source has no partition to read, and no IdleAfter.
+	Vacant bool `json:"vacant,omitempty"`
 	Lateness
 }
 
@@ -74,7 +76,7 @@ func (a *Assigned) Sum(other *Assigned) *Assigned {
 		return cmp.Or(a, other)
 	}
 	sum := *a
-	sum.Partition = ""
+	sum.Partition, sum.Vacant = "", false
 	sum.Join(other.Lateness)
 	return &sum
 }

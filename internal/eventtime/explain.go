@@ -150,6 +150,8 @@ func (e *explainer) reason(t *Task) (Cause, string) {
 	switch p := t.Progress; {
 	case p == nil || p.Assigned == nil:
 		return Timeless, "assigns no event time"
+	case p.Assigned.Vacant:
+		return Empty, "has no partition to read (declare IdleAfter on the source, or give it fewer tasks)"
 	case p.Assigned.Partition != "" && p.Now == None:
 		return Empty, "has had no value from partition " + p.Assigned.Partition + ", or only one"
 	case p.Assigned.Partition != "" && e.now.Sub(p.Quiet) < patience:

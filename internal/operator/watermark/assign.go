@@ -173,13 +173,13 @@ func (a *assigner) Restore(b []byte) error {
 
 // assigned describes the event time as it is now. The description is made anew when that has changed.
 func (a *assigner) assigned() *eventtime.Assigned {
-	partition := ""
+	partition, vacant := "", a.clocks.Vacant
 	if c := a.clocks.Holder(); c != nil {
-		partition = c.Partition
+		partition, vacant = c.Partition, false
 	}
-	if a.shown == nil || a.shown.Partition != partition || a.shown.Now != eventtime.Moment(a.last) || a.shown.Behind != a.ledger.Behind() || a.shown.Ahead != a.ledger.Ahead() {
+	if a.shown == nil || a.shown.Partition != partition || a.shown.Vacant != vacant || a.shown.Now != eventtime.Moment(a.last) || a.shown.Behind != a.ledger.Behind() || a.shown.Ahead != a.ledger.Ahead() {
 		late := time.Duration(a.late)
-		a.shown = &eventtime.Assigned{Step: a.step, Now: eventtime.Moment(a.last), Bound: late, Partition: partition, Lateness: a.ledger.Lateness(late)}
+		a.shown = &eventtime.Assigned{Step: a.step, Now: eventtime.Moment(a.last), Bound: late, Partition: partition, Vacant: vacant, Lateness: a.ledger.Lateness(late)}
 	}
 	return a.shown
 }
