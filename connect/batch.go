@@ -54,7 +54,8 @@ func (b *Batch[T, P]) Reject(where string, raw []byte, cause error, next P) {
 	b.Add(none, next)
 }
 
-// Skip moves on over input that is no record, such as a header or a transaction's marker.
+// Skip moves on over input that is no record, such as a header or a transaction's marker. The
+// reader has not caught up then, even if the position is the same: the partition does not go idle.
 func (b *Batch[T, P]) Skip(next P) { b.last, b.moved = next, true }
 
 // join appends the batch that was read next, and drops the records that the task has emitted.

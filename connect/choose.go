@@ -28,7 +28,7 @@ func (r *reader[T, P]) goOn() {
 	for _, p := range r.all {
 		r.line.offer(p)
 	}
-	r.reviewAt = 0
+	r.reviewAt, r.freeAt = 0, r.task.Now()
 }
 
 // choose makes the next reads.
@@ -37,16 +37,18 @@ func (r *reader[T, P]) choose(out func(T)) error {
 		return err
 	}
 	if r.final && r.left == 0 {
+		r.task.Away(nil)
 		r.made(r.record(readOver))
 		return io.EOF
 	}
 	now := r.task.Now()
-	if now >= r.reviewAt {
+	if now >= r.reviewAt || r.overdue.Load() {
 		r.review(now)
 	}
 	if p := r.line.next(); p != nil {
 		return r.turn(p, out)
 	}
+	r.clocks.Vacant = r.listed && r.left == 0 && r.task.IdleAfter() == 0
 	idle := r.listed && r.busy == 0 && r.unlisted == nil
 	switch {
 	case r.wake == nil:
@@ -76,7 +78,7 @@ func (r *reader[T, P]) turn(p *partition[T, P], out func(T)) error {
 		}
 		r.finish(p)
 	default:
-		return failure("partition "+p.name, b.err)
+		return p.failed(p.at.At(), b.err)
 	}
 	return nil
 }
@@ -92,7 +94,11 @@ func (r *reader[T, P]) takeNews() error {
 		return nil
 	}
 	if n.err != nil && !isOutage(n.err) {
-		return failure("list the partitions", n.err)
+		err := failure("list the partitions", n.err)
+		if !r.sized.Load() {
+			err = &reading.StuckError{At: "listing", Err: err}
+		}
+		return err
 	}
 	if n.err != nil || r.unlisted != nil {
 		r.unlisted, r.reviewAt = n.err, 0
@@ -116,6 +122,7 @@ func (r *reader[T, P]) takeNews() error {
 		r.made(r.appendListing(r.record(readListed)))
 	}
 	if r.beginWaiting(); first {
+		r.reviewAt = 0
 		return errAnchor
 	}
 	return nil
@@ -126,7 +133,12 @@ func (r *reader[T, P]) review(now time.Duration) {
 	after, due := r.task.IdleAfter(), time.Duration(math.MaxInt64)
 	var away error
 	absent := 0
+	r.overdue.Store(false)
 	for _, p := range r.all {
+		if p.fetcher != nil && p.quiet() && p.fetcher.call.Load() == overdue {
+			p.caughtUp, p.heardAt = false, now-silence
+			r.count(p)
+		}
 		switch {
 		case p.fetcher == nil:
 		case !p.quiet():
@@ -151,8 +163,8 @@ func (r *reader[T, P]) review(now time.Duration) {
 		away = fmt.Errorf("list the partitions: %w", r.unlisted)
 	case absent > 1:
 		away = fmt.Errorf("%w (and %d more partitions)", away, absent-1)
-	case !r.listed && now >= silence:
-		away = fmt.Errorf("the partitions are not listed after %d s", int(now.Seconds()))
+	case !r.listed && now >= r.freeAt+silence:
+		away = fmt.Errorf("the partitions are not listed after %d s", int((now - r.freeAt).Seconds()))
 	}
 	r.task.Away(away)
 	if r.busy > 0 || away != nil {

@@ -35,7 +35,8 @@ type committer[T, R any] struct {
 	bytes     int
 	added     uint64 // records in all
 	committed uint64
-	urgent    uint64 // a snapshot waits for so many
+	outside   msgid.Set // written, as of the last commit that has succeeded
+	urgent    uint64    // a snapshot waits for so many
 	err       error
 }
 
@@ -47,7 +48,7 @@ type piece struct {
 }
 
 func newCommitter[T, R any](ctx context.Context, w *writer[T, R], wake func()) *committer[T, R] {
-	c := &committer[T, R]{of: w, wake: wake, written: w.claimed.Clone(), checks: slices.Clone(w.checks), more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
+	c := &committer[T, R]{of: w, wake: wake, written: w.claimed.Clone(), outside: w.claimed, checks: slices.Clone(w.checks), more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
 	if c.ctx, c.stop = context.WithCancel(ctx); wake != nil {
 		c.running.Go(c.run)
 	}
@@ -90,6 +91,13 @@ func (c *committer[T, R]) done(records uint64) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.committed >= records, c.err
+}
+
+// progress returns what the outside has, and whether that is all that was added.
+func (c *committer[T, R]) progress() (ids msgid.Set, all bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.outside, c.committed == c.added
 }
 
 // wait waits until there is room, or until all records are committed.
@@ -155,7 +163,7 @@ func (c *committer[T, R]) commit() {
 	c.mu.Lock()
 	awaited := c.committed < c.urgent
 	if c.err = err; err == nil {
-		c.committed += uint64(len(c.batch))
+		c.committed, c.outside = c.committed+uint64(len(c.batch)), c.written.Clone()
 	}
 	c.mu.Unlock()
 	if signal(c.less); c.wake != nil && (awaited || err != nil) {
@@ -171,9 +179,7 @@ func (c *committer[T, R]) take() {
 	for ; k < len(c.pieces) && n+c.pieces[k].records <= c.of.MaxRecords; k++ {
 		p := &c.pieces[k]
 		n, c.bytes = n+p.records, c.bytes-p.bytes
-		if !c.of.AtLeastOnce {
-			c.note(p)
-		}
+		c.note(p)
 	}
 	c.pieces = slices.Delete(c.pieces, 0, k)
 	c.batch, c.records = c.records[:n], append(c.batch[:0], c.records[n:]...)
@@ -182,6 +188,9 @@ func (c *committer[T, R]) take() {
 
 // note moves the position behind a piece.
 func (c *committer[T, R]) note(p *piece) {
+	if p.last.Seq == 0 { // a user's wrapper of a sink that is AtLeastOnce need not pass ids on
+		return
+	}
 	c.written.Advance(p.last.Channel, p.last.Seq)
 	switch i := slices.IndexFunc(c.checks, func(k gather.Check) bool { return k.Last.Channel == p.last.Channel }); {
 	case p.end.Last.Seq == 0:
@@ -190,9 +199,4 @@ func (c *committer[T, R]) note(p *piece) {
 	default:
 		c.checks[i] = p.end
 	}
-}
-
-func (c *committer[T, R]) close() {
-	c.stop()
-	c.running.Wait()
 }

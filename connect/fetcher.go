@@ -21,10 +21,12 @@ type fetcher[T any, P Position] struct {
 	reader   Reader[T, P] // nil until it is open, and after an error
 	free     chan *Batch[T, P]
 	caughtUp bool  // as it has reported last
+	added    bool  // its last Read had records
 	failed   error // of Wait: it is the result of the next fetch
 	over     bool  // it has reported the end, or an error that is no outage
 	stop     func()
 	call     atomic.Int32
+	alarm    *time.Timer // makes it overdue; nil without a goroutine
 }
 
 // The states of fetcher.call.
@@ -32,6 +34,7 @@ const (
 	notReading = iota
 	inRead
 	awaited // the task wants to hear how this Read ends, even if it has nothing
+	overdue // likewise: the partition had caught up, and this Read has lasted for silence
 )
 
 // An inbox holds the batches that have been fetched.
@@ -89,8 +92,17 @@ func (f *fetcher[T, P]) recycle(b *Batch[T, P]) {
 func (f *fetcher[T, P]) run(ctx context.Context) {
 	defer f.close()
 	polls, outage := retry.Backoff{Min: time.Millisecond, Max: 100 * time.Millisecond}, outagePauses()
+	spins, futile := retry.Backoff{Min: time.Millisecond, Max: 8 * time.Millisecond}, 0
+	f.alarm = time.AfterFunc(silence, func() {
+		if f.call.CompareAndSwap(inRead, overdue) {
+			f.of.overdue.Store(true)
+			f.of.wake()
+		}
+	})
+	f.alarm.Stop()
 	for !f.over && ctx.Err() == nil {
 		var err error
+		from := f.at.At()
 		select {
 		case b := <-f.free:
 			err = f.fetch(ctx, b)
@@ -98,6 +110,13 @@ func (f *fetcher[T, P]) run(ctx context.Context) {
 			return
 		}
 		waiter, waits := f.reader.(Waiter)
+		// A Wait that returns at once, or a Read that only steps in place, must not take a processor.
+		if futile++; f.added || f.at.At() != from {
+			futile = 0
+			spins.Reset()
+		} else if futile > 2 && err == nil && (waits || !f.caughtUp) {
+			_ = spins.Wait(ctx)
+		}
 		switch {
 		case f.over:
 		case err != nil:
@@ -121,13 +140,20 @@ func outagePauses() retry.Backoff {
 func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
 	b.reset(max(1, int(f.of.opened.Load())))
 	f.call.Store(inRead)
+	timed := f.caughtUp && f.alarm != nil // the task watches the others itself
+	if timed {
+		f.alarm.Reset(silence)
+	}
 	err := guarded(f.of.self.Alias, func() error { return f.read(ctx, b) })
-	wanted := f.call.Swap(notReading) == awaited
+	if timed {
+		f.alarm.Stop()
+	}
+	wanted := f.call.Swap(notReading) != inRead
 	if ctx.Err() != nil { // an error may be no more than that
 		f.over = true
 		return err
 	}
-	if b.err = err; b.moved {
+	if b.err, f.added = err, len(b.values) > 0; b.moved {
 		f.at = b.last
 	}
 	if err != nil {

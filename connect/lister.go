@@ -156,13 +156,17 @@ func (l *lister[T, P]) post(known Known[P], listing Listing[P], err error) {
 func (l *lister[T, P]) merge(n *news[T, P], known Known[P], listing Listing[P]) error {
 	r := l.of
 	listed := make(map[string]bool, len(listing.Partitions))
+	ends, records := false, false
 	for i := range listing.Partitions {
 		x := &listing.Partitions[i]
 		if listed[x.Name] {
 			return bolt.Permanent(fmt.Errorf("partition %s is listed twice", x.Name))
 		}
 		listed[x.Name] = true
+		at, is := known.Positions[x.Name]
+		ends, records = ends || x.End > 0, records || is && at.At() > 0
 	}
+	r.blind.Store(records && !ends)
 	for name := range known.Ended {
 		if p := r.byName[name]; p != nil && !listed[name] {
 			if n.forgotten == nil {

@@ -38,6 +38,7 @@ type partition[T any, P Position] struct {
 	fetcher  *fetcher[T, P] // nil until it is begun, and when it has ended
 	batches  []*Batch[T, P] // fetched and not emitted
 	caughtUp bool           // by the last batch
+	passed   bool           // by any batch of this incarnation
 	away     error          // likewise
 	heardAt  time.Duration  // when it was begun, or its last batch was done
 	lined    bool           // it is in reader.line

@@ -41,12 +41,14 @@ type reader[T any, P Position] struct {
 	spare   []*Batch[T, P]
 	waiting []*partition[T, P] // to be begun, oldest first
 	opened  atomic.Int32       // partitions that are begun and have not ended
+	overdue atomic.Bool        // a fetcher has become so since the last review
 	busy    int                // partitions that could be read, and are not quiet
 
 	read []byte
 
 	lister   *lister[T, P] // nil while reads are repeated
 	unlisted error         // the outage of the last listing
+	freeAt   time.Duration // when the lister began
 	line     line[T, P]
 	reviewAt time.Duration
 
@@ -69,10 +71,10 @@ func (r *reader[T, P]) Open(ctx bolt.Context) error {
 	}
 	r.input = in
 	if to, ok := in.(Reporter[P]); ok {
-		r.reports.tell = to.Report
+		r.reports.tell, r.reports.what = to.Report, "the source cannot report its positions, will retry"
 	}
 	if to, ok := in.(Releaser[P]); ok {
-		r.releases.tell = to.Release
+		r.releases.tell, r.releases.what = to.Release, "the source cannot release its input, will retry"
 	}
 	return nil
 }
@@ -199,6 +201,7 @@ func (r *reader[T, P]) tidy(p *partition[T, P]) {
 			break
 		}
 		p.caughtUp, p.heardAt = !b.moved && b.err == nil, r.task.Now()
+		p.passed = p.passed || p.caughtUp
 		r.setAway(p, b.err)
 		if after := r.task.IdleAfter(); p.caughtUp && !p.idle && after > 0 {
 			r.reviewAt = min(r.reviewAt, p.heardAt+after)
@@ -262,20 +265,34 @@ func (r *reader[T, P]) reject(x *reject) error {
 func (r *reader[T, P]) Close() error {
 	if r.stop != nil {
 		r.stop()
-		r.others.Wait()
+	}
+	if r.task != nil && r.wake == nil { // a repeatable run
 		for _, p := range r.all {
 			if p.fetcher != nil {
 				p.fetcher.close()
 			}
 		}
+		r.reports.close()
+		r.releases.close()
+	} else {
+		r.others.Go(r.reports.close)
+		r.others.Go(r.releases.close)
+		join(&r.others)
 	}
-	r.reports.close()
-	r.releases.close()
 	return closed(r.input)
 }
 
 // isOutage reports whether an error of a connector is to be waited out.
 func isOutage(err error) bool { return bolt.IsOutage(err) && !bolt.IsPermanent(err) }
+
+// failed returns the error of a partition's Read for the task. That of a partition which had caught
+// up is new, whatever earlier incarnations have met.
+func (p *partition[T, P]) failed(at int64, err error) error {
+	if err = failure("partition "+p.name, err); p.passed {
+		return err
+	}
+	return &reading.StuckError{At: fmt.Sprint(p.name, "@", at), Err: err}
+}
 
 // failure returns an error of a connector for the task. That must not take it for the end of the
 // input, or for a pause, because of what it wraps: a broken connection often is an io.EOF.

@@ -170,7 +170,7 @@ func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, ma
 	case b.err == io.EOF:
 		return differs("it ends at %d", at)
 	case b.err != nil && !isOutage(b.err):
-		return failure("partition "+p.name, b.err)
+		return p.failed(at, b.err)
 	default:
 		p.away = b.err
 		return r.await(p, at)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/stream"
@@ -32,7 +34,8 @@ type Offset int64
 func (o Offset) At() int64 { return int64(o) }
 
 // An Input is one task's access to a source with values of type T. Its methods are called from
-// several goroutines at once, and must return when their context ends.
+// several goroutines at once, and must return when their context ends. A call that has not after five
+// seconds is left behind, and Close is called beside it.
 //
 // It may also be a Waiter, a Reporter, a Releaser or an io.Closer.
 type Input[T any, P Position] interface {
@@ -154,6 +157,23 @@ func (s *Source[T]) Verify(strategy bolt.Strategy) error { return s.verify(strat
 
 // Partitioned marks the source for package stream, which then allows Drop and DeadLetters.
 func (*Source[T]) Partitioned() {}
+
+// abandonAfter is how long the end of a task waits for a call that ignores its context.
+const abandonAfter = 5 * time.Second
+
+// join waits for goroutines whose context has ended. One that stays in a call of the connector is
+// left behind: it changes nothing that a later incarnation has, and Close may end its call.
+func join(goroutines *sync.WaitGroup) {
+	ended := make(chan struct{})
+	go func() {
+		goroutines.Wait()
+		close(ended)
+	}()
+	select {
+	case <-ended:
+	case <-time.After(abandonAfter):
+	}
+}
 
 // closed closes x if it is an io.Closer.
 func closed(x any) error {

@@ -26,6 +26,7 @@ type table[T any, P Position] struct {
 	byName map[string]*partition[T, P]
 	lag    atomic.Int64
 	sized  atomic.Bool // the lister has set the ends
+	blind  atomic.Bool // its last listing had none, although there are records
 }
 
 func (t *table[T, P]) reset() {
@@ -118,7 +119,7 @@ func (t *table[T, P]) measure(p *partition[T, P]) {
 
 // Lag implements spout.Lagger.
 func (t *table[T, P]) Lag() (behind int64, known bool) {
-	return t.lag.Load(), t.sized.Load() && !t.final
+	return t.lag.Load(), t.sized.Load() && !t.blind.Load() && !t.final
 }
 
 // Sizing implements reading.Sizer.
@@ -126,7 +127,7 @@ func (t *table[T, P]) Sizing() bool { return !t.listed || !t.sized.Load() && !(t
 
 // Progress implements spout.Progresser.
 func (t *table[T, P]) Progress() (done, total int64) {
-	if t.final && (t.sized.Load() || t.left == 0) {
+	if t.final && (t.sized.Load() && !t.blind.Load() || t.left == 0) {
 		total = t.done + t.lag.Load()
 	}
 	return t.done, total

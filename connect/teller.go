@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -18,10 +19,13 @@ const (
 // A teller passes positions to a Reporter or a Releaser, on a goroutine of its own. The newest count.
 type teller[P Position] struct {
 	tell func(context.Context, map[string]P) error // nil: there is nobody to tell
+	what string                                    // for the log
 	task msgid.Alias
+	warn func(what string, cause error) // nil until the source is called
 
 	mu     sync.Mutex
 	newest func() map[string]P // nil: all is told
+	fails  bool                // the last try has, and that is logged
 	more   chan struct{}       // nil until the goroutine runs
 	stop   context.CancelFunc
 	done   sync.WaitGroup
@@ -38,6 +42,9 @@ func (r *reader[T, P]) pass(t *teller[P], at []byte) {
 		return
 	}
 	t.mu.Lock()
+	if r.task != nil {
+		t.warn = r.task.Warn
+	}
 	t.newest = func() map[string]P {
 		var then table[T, P]
 		_ = then.decode(at, r.self.Parallel) // it is this reader's own
@@ -94,7 +101,10 @@ func (t *teller[P]) try(ctx context.Context, within time.Duration) bool {
 	err := guarded(t.task, func() error { return t.tell(ctx, positions()) })
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err != nil && t.newest == nil {
+	if err != nil && !t.fails && t.warn != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		t.warn(t.what, err)
+	}
+	if t.fails = err != nil; t.fails && t.newest == nil {
 		t.newest = positions
 	}
 	return err == nil

@@ -212,6 +212,9 @@ func (w *writer[T, R]) Identify(id msgid.ID) {
 // Write implements stream.Writer. It encodes also a value that it skips: one that was refused before
 // must be given up again.
 func (w *writer[T, R]) Write(ctx context.Context, v T) error {
+	if w.output == nil || w.id.Seq == 0 && !w.AtLeastOnce {
+		return errWrapped
+	}
 	if w.commit == nil {
 		if err := w.claim(ctx, nil); err != nil {
 			return notTheValue(err)
@@ -234,6 +237,9 @@ func (w *writer[T, R]) Write(ctx context.Context, v T) error {
 	}
 	return nil
 }
+
+var errWrapped = bolt.Permanent(errors.New("the sink's writer has had no call of Prepare or Identify, so it would commit values twice: " +
+	"a writer that wraps it must pass on Prepare, Identify, Snapshot, Restore, Finish and Close"))
 
 // notTheValue keeps a policy for errors from giving a value up for an error of the output.
 func notTheValue(err error) error {
@@ -283,6 +289,12 @@ func (w *writer[T, R]) Snapshot() ([]byte, error) {
 // Covered implements gather.Background.
 func (w *writer[T, R]) Covered() (bool, error) { return w.commit.done(w.covers) }
 
+// Committed implements gather.Background.
+func (w *writer[T, R]) Committed() (msgid.Set, bool) { return w.commit.progress() }
+
+// Anchored implements gather.Background.
+func (w *writer[T, R]) Anchored() bool { return !w.AtLeastOnce }
+
 // Finish implements bolt.Finisher.
 func (w *writer[T, R]) Finish(ctx context.Context, _ bolt.Emitter) error {
 	if err := w.claim(ctx, nil); err != nil {
@@ -299,7 +311,9 @@ func (w *writer[T, R]) WrittenIDs(context.Context) (msgid.Set, error) { return w
 // Close implements io.Closer. Records that are not committed are dropped: a restored task gets them again.
 func (w *writer[T, R]) Close() error {
 	if w.commit != nil {
-		w.commit.close()
+		if w.commit.stop(); w.commit.wake != nil {
+			join(&w.commit.running)
+		}
 	}
 	return closed(w.output)
 }

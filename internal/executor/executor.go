@@ -85,10 +85,12 @@ type Executor struct {
 	gone      status.Task        // its counts are those of the incarnations that have ended
 	goneCore  task.Counters
 	at        []recovery.Position // positions of the last incarnation
+	committed msgid.Set           // what its sink, or that of an earlier one, has committed
 	position  []byte              // of a spout without a log
 	changed   chan struct{}       // closed and made anew when info.State changes, or the task comes to stand still
 	lost      lost                // the last incarnation
 	first     bool                // the present incarnation is the first here
+	unbegun   bool                // the last one has failed before it ran
 	begunAt   time.Time
 	loaded    time.Time
 	reported  bool
@@ -150,6 +152,7 @@ func (e *Executor) Run(ctx context.Context) (err error) {
 func (e *Executor) run(ctx context.Context) error {
 	policy := e.opt.Config.Task.Operator.Restart.Defaulted()
 	pauses := retry.Backoff{Min: policy.Backoff, Max: policy.MaxBackoff}
+	var stuck stuck
 	for {
 		caughtUp, err := e.incarnate(ctx)
 		if ctx.Err() != nil {
@@ -162,7 +165,8 @@ func (e *Executor) run(ctx context.Context) error {
 		poisoned := e.poisoned(err)
 		outage := isOutage(err)
 		failures := e.failed(err, caughtUp || poisoned, !outage && !poisoned)
-		if caughtUp || poisoned {
+		again := stuck.again(err)
+		if failures = max(failures, again); (caughtUp || poisoned) && again <= 1 {
 			pauses.Reset()
 		}
 		final := permanent(err) || e.panics.Ended(e.opt.Config.Task.Operator, err)
@@ -327,7 +331,7 @@ func (e *Executor) ended(in *incarnation, err error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.current, e.begunAt = nil, time.Time{}
-	if in == nil {
+	if e.unbegun = in == nil; e.unbegun {
 		return err
 	}
 	e.lost, e.first = lost{cause: err, at: time.Now()}, false
@@ -339,6 +343,8 @@ func (e *Executor) ended(in *incarnation, err error) error {
 	e.goneCore.Add(in.core.Counters())
 	e.gone, i.Core = i.Task, e.goneCore
 	e.at = in.positions()
+	committed, _ := in.core.Committed()
+	e.committed = e.committed.Union(committed)
 	if s, ok := in.core.Operator().(spout.Spout); ok && e.opt.Log == nil {
 		e.position = s.Position(nil)
 	}
@@ -358,6 +364,12 @@ func (e *Executor) further(in *incarnation) bool {
 	rec := in.core.Status().Recovery
 	if !rec.Restored {
 		return true
+	}
+	// A sink that commits in the background consumes values before it fails at them.
+	if committed, all := in.core.Committed(); !committed.Minus(e.committed).Empty() {
+		return true
+	} else if !all {
+		return false
 	}
 	if e.reemits() && in.core.Status().Counters.Consumed == 0 { // its positions went up by what its predecessor had lost
 		return false

@@ -133,7 +133,7 @@ func (e *Executor) publish(in *incarnation) {
 	e.report(in, &st.Recovery)
 	in.waiting, in.restoring = in.waits(i, e.opt.Config.Settings.Defaulted().HardBound), i.Recovering
 	e.stall.look(in.published, in.waiting, &i.Counters)
-	if e.streak.err != nil && !i.Recovering && e.further(in) {
+	if e.streak.err != nil && !i.Recovering && (e.unbegun && e.streak.failures == 0 || e.further(in)) {
 		e.streak = streak{}
 	}
 }

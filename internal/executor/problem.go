@@ -1,11 +1,13 @@
 package executor
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
@@ -78,6 +80,26 @@ func (s *streak) add(err error, counts bool) {
 	if counts {
 		s.failures++
 	}
+}
+
+// A stuck is the last failures of a task, as far as they were at one place; see reading.StuckError.
+type stuck struct {
+	at       string
+	failures int
+}
+
+// again notes a failure, and returns how many there have been at its place; 0 if it names none.
+func (s *stuck) again(err error) int {
+	var e *reading.StuckError
+	switch {
+	case !errors.As(err, &e):
+		*s = stuck{}
+	case e.At == s.at:
+		s.failures++
+	default:
+		*s = stuck{e.At, 1}
+	}
+	return s.failures
 }
 
 // A refusal is the reason for which the log takes nothing. The logger sets it, any goroutine may read it.

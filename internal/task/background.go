@@ -89,6 +89,14 @@ func (c *Core) failUnchecked(u unchecked) {
 		"run the earlier program with --drain, or go on once with the sink declared AtLeastOnce, which may write values twice", c.cfg.Task.Operator.Name, u.Last)))
 }
 
+// Committed is gather.Background.Committed. Another operator has no tuple that waits for a commit.
+func (c *Core) Committed() (ids msgid.Set, all bool) {
+	if c.background == nil {
+		return msgid.Set{}, true
+	}
+	return c.background.Committed()
+}
+
 // covered reports whether the sink has written all that the last snapshot counts on.
 func (c *Core) covered() bool {
 	if c.background == nil {

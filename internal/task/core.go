@@ -353,6 +353,9 @@ func (c *Core) Wake() recovery.Tick {
 	}
 	sooner(c.pollAt)
 	sooner(c.tellAt())
+	if s := &c.source; s.away != nil && s.awayUntil > c.now {
+		sooner(s.awayUntil)
+	}
 	if c.holdUntil > c.now {
 		sooner(c.holdUntil)
 	}

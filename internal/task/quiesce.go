@@ -14,6 +14,9 @@ const Hold = math.MaxUint64
 
 // KeepsState returns the kind of state of the task's operator.
 func (c *Core) KeepsState() status.StateKind {
+	if c.background != nil && c.background.Anchored() {
+		return status.Anchored
+	}
 	switch b := c.bolt.(type) {
 	case bolt.RenameSafe:
 		return status.Effects

@@ -20,7 +20,12 @@ type source struct {
 
 	away      error
 	awaySince time.Time
+	awayUntil recovery.Tick // when it counts no more, unless the spout repeats it
 }
+
+// awayFor is how long a reported outage counts, in milliseconds. A spout that is held back or
+// deactivated is not called, so it could not report the end.
+const awayFor = 3000
 
 // rest follows a call of the spout that had nothing to emit. Earlier calls of the poll may have had.
 func (c *Core) rest(emitted bool) {
@@ -30,7 +35,9 @@ func (c *Core) rest(emitted bool) {
 		c.polled(!emitted && c.away == nil)
 		return
 	}
-	c.pollAt = c.now + s.rest
+	if c.pollAt = c.now + s.rest; len(c.cfg.Task.In) > 0 {
+		c.pollAt = c.now + 1 // the strategy's frames and timeouts have their turn only with a poll
+	}
 	if s.idle = s.idle && c.away == nil; emitted {
 		c.polled(false)
 	}
@@ -69,8 +76,10 @@ func (t sourceTask) Away(reason error) {
 	if s.away == nil {
 		s.awaySince = t.c.cfg.Now()
 	}
-	s.away = reason
+	s.away, s.awayUntil = reason, t.c.now+awayFor
 }
+
+func (t sourceTask) Warn(what string, cause error) { t.c.cfg.Log.Warn(what, zap.Error(cause)) }
 
 func (t sourceTask) Now() time.Duration { return time.Duration(t.c.now) * time.Millisecond }
 

@@ -291,7 +291,7 @@ func (c *Core) spare() {
 // Away returns the outage that the task waits out: that of a spout's source (see spout.Away), of a partition, or of an outside
 // call. Only the last two say since when, for the task may go on with other inputs meanwhile.
 func (c *Core) Away() (since time.Time, err error) {
-	if s := &c.source; s.away != nil {
+	if s := &c.source; s.away != nil && c.now < s.awayUntil {
 		return s.awaySince, s.away
 	}
 	if c.lookahead != nil {

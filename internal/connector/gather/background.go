@@ -23,6 +23,11 @@ type Background interface {
 	Pass(end Check, bytes int) error
 	// Covered reports whether all tuples before the last Snapshot are written.
 	Covered() (bool, error)
+	// Committed returns the tuples that the outside has, and whether these are all that were passed.
+	// It may be called after Close.
+	Committed() (ids msgid.Set, all bool)
+	// Anchored reports whether the outside keeps a position under the names of topology and task.
+	Anchored() bool
 }
 
 // A Check is a place in a channel, and the channel's running checksum there. It shows whether the

@@ -20,7 +20,10 @@ type Task interface {
 	// the task is woken. Idle reports that the source has read all that there is.
 	Rest(d time.Duration, idle bool)
 	// Away sets the outage that the source waits out, also while it emits; nil ends it.
+	// The source repeats it each second.
 	Away(reason error)
+	// Warn logs a failure that holds nothing back. It may be called from any goroutine.
+	Warn(what string, cause error)
 	// Now returns the time since the task began.
 	Now() time.Duration
 	// IdleAfter returns the source's IdleAfter; 0 if it declares none.
@@ -39,6 +42,16 @@ type Task interface {
 	// GiveUp counts a record that became a dead letter, or was dropped.
 	GiveUp(raw []byte, cause error, dead bool)
 }
+
+// A StuckError is a failure at a place that this incarnation has not passed. Failures at one place
+// count as in a row, however far the rest of the source has come meanwhile.
+type StuckError struct {
+	At  string
+	Err error
+}
+
+func (e *StuckError) Error() string { return e.Err.Error() }
+func (e *StuckError) Unwrap() error { return e.Err }
 
 // Forever is the rest of a source that needs no call until it wakes its task.
 const Forever = time.Hour
@@ -108,6 +121,7 @@ type alone struct{ began time.Time }
 func (alone) Waker() func()              { return nil }
 func (alone) Rest(time.Duration, bool)   {}
 func (alone) Away(error)                 {}
+func (alone) Warn(string, error)         {}
 func (a alone) Now() time.Duration       { return time.Since(a.began) }
 func (alone) IdleAfter() time.Duration   { return 0 }
 func (alone) Recorded() (string, bool)   { return "", true }
