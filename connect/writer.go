@@ -32,6 +32,7 @@ type writer[T, R any] struct {
 	here   func() gather.Check // of that task
 
 	run     uint64
+	era     uint64         // see progress
 	counted msgid.Set      // by the snapshot that it was restored from
 	claimed msgid.Set      // what the outside had at Claim
 	checks  []gather.Check // of that
@@ -51,6 +52,10 @@ type progress struct {
 	Incarnation msgid.Incarnation `json:"incarnation"`
 	Written     string            `json:"written"`        // a msgid.Set
 	Sums        map[string]uint32 `json:"sums,omitempty"` // each gather.Check, by its message id; in no snapshot
+
+	// Era rises with each restore under AtLeastOnce, which leaves the position outside as it was. One
+	// of an earlier era is void: after a power cut its ids may stand for other values.
+	Era uint64 `json:"era,omitempty"`
 }
 
 func (w *writer[T, R]) position(written msgid.Set, checks []gather.Check) string {
@@ -58,10 +63,14 @@ func (w *writer[T, R]) position(written msgid.Set, checks []gather.Check) string
 	for _, c := range checks {
 		sums[c.Last.String()] = c.Sum
 	}
+	p := progress{stored.Transactions, w.run, w.task.Incarnation, written.String(), sums, w.era}
+	if w.AtLeastOnce {
+		p.Era++
+	}
 	var text strings.Builder
 	e := json.NewEncoder(&text)
-	e.SetEscapeHTML(false)                                                                         // a channel has a ">"
-	_ = e.Encode(progress{stored.Transactions, w.run, w.task.Incarnation, written.String(), sums}) // it has only numbers and strings
+	e.SetEscapeHTML(false) // a channel has a ">"
+	_ = e.Encode(p)        // it has only numbers and strings
 	return strings.TrimSpace(text.String())
 }
 
@@ -115,7 +124,7 @@ func (w *writer[T, R]) Prepare(ctx bolt.Context) error {
 // Restore implements bolt.Snapshotter.
 func (w *writer[T, R]) Restore(data []byte) error {
 	p, counted, err := parseProgress("the snapshot of the sink", string(data))
-	w.run, w.counted = p.Run, counted
+	w.run, w.era, w.counted = p.Run, p.Era, counted
 	return err
 }
 
@@ -162,6 +171,7 @@ func (w *writer[T, R]) resume(position string) error {
 		switch later := stored.RunBegan(p.Run).Compare(stored.RunBegan(w.run)); {
 		case err != nil:
 			return err
+		case p.Run == w.run && p.Era < w.era:
 		case p.Run == w.run && p.Incarnation > w.task.Incarnation:
 			return bolt.Permanent(&gather.SupersededError{By: p.Incarnation})
 		case p.Run == w.run:
