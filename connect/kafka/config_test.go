@@ -4,11 +4,14 @@ package kafka_test
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -28,6 +31,7 @@ func TestLoginsOnFake(t *testing.T) {
 
 func TestLoginsOnKafka(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	loginCases(t, kafkatest.Real)
 }
 
@@ -69,12 +73,14 @@ func loginCases(t *testing.T, start kafkatest.Start) {
 
 func TestTLSToListenerWithout(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	b := kafkatest.Real(t, kafkatest.Options{})
 	startReading(t, kafka.Source(kafka.Config{Brokers: []string{b.Addr}, TLS: true}, format.Text(), b.Topic(1))).shows("TLS handshake", "listener has no TLS")
 }
 
 func TestMissingACLs(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	b := kafkatest.Real(t, kafkatest.Options{Security: kafkatest.SASL})
 	topic := b.Topic(1)
 	putTexts(b, topic, 0, "a")
@@ -113,13 +119,27 @@ func TestRotatedPassword(t *testing.T) {
 	r.has("a")
 }
 
-// Neither broker of the tests takes tokens, so this checks the message of RFC 7628.
-func TestOAuthBearerMessage(t *testing.T) {
-	m := kafka.OAuthBearer(func(context.Context) ([]byte, error) { return []byte("token"), nil }, map[string]string{"cluster": "a"})
-	_, first, err := m.Authenticate(t.Context(), "")
-	if want := "n,,\x01auth=Bearer token\x01cluster=a\x01\x01"; err != nil || m.Name() != "OAUTHBEARER" || string(first) != want {
-		t.Errorf("%s sends %q, %v; want %q", m.Name(), first, err, want)
+// The broker takes tokens without a signature, and kfake takes none.
+func TestOAuthBearer(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	b := kafkatest.Real(t, kafkatest.Options{Security: kafkatest.SASL})
+	topic := b.Topic(1)
+	putTexts(b, topic, 0, "a")
+	var expires atomic.Int64
+	expires.Store(time.Now().Add(-time.Hour).Unix())
+	encode := base64.RawURLEncoding.EncodeToString
+	header := encode([]byte(`{"alg":"none"}`))
+	cert, _ := kafkatest.Certificate()
+	config := kafka.Config{Brokers: []string{b.Addr}, CA: constant(string(cert)), SASL: kafka.OAuthBearer(func(context.Context) ([]byte, error) {
+		return []byte(header + "." + encode(fmt.Appendf(nil, `{"sub":%q,"exp":%d}`, kafkatest.User, expires.Load())) + "."), nil
+	}, map[string]string{"cluster": "a"})}
+	r := startReading(t, kafka.Source(config, format.Text(), topic).Bounded())
+	if r.shows("token of Config.SASL"); strings.Contains(r.problems(), header) {
+		t.Errorf("the token is shown: %s", r.problems())
 	}
+	expires.Store(time.Now().Add(time.Hour).Unix())
+	r.ends().has("a")
 }
 
 // Config.Dial leads every name to the test's broker, so nothing leaves loopback.

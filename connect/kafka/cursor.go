@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,9 +40,10 @@ const (
 	quietRetries = 5
 	// hangsAfter is beyond the brokers' default for transaction.max.timeout.ms.
 	hangsAfter = 16 * time.Minute
-	// deletedAfter is how long a topic must be missing until AcceptLoss ends its partitions.
-	deletedAfter = 5 * time.Second
 )
+
+// deletedAfter is how long a topic must be missing until AcceptLoss ends its partitions.
+var deletedAfter = 5 * time.Second
 
 // errGone ends a partition. It is no io.EOF, which a broken connection also gives.
 var errGone = errors.New("the partition is gone")
@@ -210,6 +212,14 @@ func (c *cursor) truncated(to int64) error {
 
 func (c *cursor) recreated(ctx context.Context, m *metadata) error {
 	t := m.topic(c.id.topic)
+	// A broker that lags behind may still have the id of an earlier topic, so a leader must agree.
+	l, err := t.leader(min(c.id.number, int32(max(0, len(t.leaders)-1))))
+	if err != nil {
+		return err
+	}
+	if again := c.askMetadata(ctx, c.client.Broker(int(l.broker)), []string{c.id.topic}); again.topic(c.id.topic).id != t.id {
+		return cmp.Or[error](again.err, kerr.UnknownTopicID)
+	}
 	what := fmt.Sprintf("topic %s was recreated, or this is another cluster: it had the id %v, and has %v", c.id.topic, c.at.Topic, t.id)
 	if int(c.id.number) >= len(t.leaders) {
 		if err := c.lost(c.at, what); err != nil {
@@ -239,7 +249,7 @@ func (c *cursor) lost(to position, what string) error {
 // deleted asks for the topic by its name: a list of all also lacks those that ACLs hide.
 func (c *cursor) deleted(ctx context.Context) bool {
 	missing := func() bool {
-		m := c.askMetadata(ctx, []string{c.id.topic})
+		m := c.askMetadata(ctx, c.client, []string{c.id.topic})
 		return m.err == nil && m.topic(c.id.topic).err == kerr.UnknownTopicOrPartition
 	}
 	return missing() && retry.Sleep(ctx, deletedAfter) == nil && missing()

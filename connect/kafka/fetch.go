@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -165,7 +166,7 @@ func (b *fetcher) run() {
 			b.each(asks, func(f *feed) { f.setProgress(unknown) })
 		})
 		ctx, cancel := context.WithTimeout(b.ctx, wait+2*answerWithin) // it may have to connect first
-		resp, err := req.RequestWith(ctx, b.client.Broker(int(b.broker)))
+		resp, err := fetch(ctx, b.client.Broker(int(b.broker)), req)
 		cancel()
 		if !alarm.Stop() {
 			<-alarmed
@@ -180,6 +181,22 @@ func (b *fetcher) run() {
 		b.distribute(resp, asks, int(req.MaxBytes))
 	}
 }
+
+// fetch sends a request, by the topics' names if one has no id. A cluster that was upgraded in place
+// offers fetching by id before it gives its topics ids.
+func fetch(ctx context.Context, broker *kgo.Broker, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+	var sent kmsg.Request = req
+	if slices.ContainsFunc(req.Topics, func(t kmsg.FetchRequestTopic) bool { return t.TopicID == [16]byte{} }) {
+		sent = fetchByName{req}
+	}
+	answer, err := broker.Request(ctx, sent)
+	resp, _ := answer.(*kmsg.FetchResponse)
+	return resp, err
+}
+
+type fetchByName struct{ *kmsg.FetchRequest }
+
+func (fetchByName) MaxVersion() int16 { return 12 }
 
 func (b *fetcher) each(asks []ask, do func(*feed)) {
 	b.mu.Lock()

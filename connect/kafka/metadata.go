@@ -47,7 +47,7 @@ func (c *consumer) describe(ctx context.Context, after time.Time) (*metadata, er
 			return nil, err
 		}
 	}
-	m := c.askMetadata(ctx, slices.DeleteFunc(slices.Clone(c.topics), func(topic string) bool { return !c.wants(topic) }))
+	m := c.askMetadata(ctx, c.client, slices.DeleteFunc(slices.Clone(c.topics), func(topic string) bool { return !c.wants(topic) }))
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -57,13 +57,13 @@ func (c *consumer) describe(ctx context.Context, after time.Time) (*metadata, er
 }
 
 // askMetadata asks for some topics; nil is all.
-func (c *consumer) askMetadata(ctx context.Context, topics []string) *metadata {
+func (c *consumer) askMetadata(ctx context.Context, whom kmsg.Requestor, topics []string) *metadata {
 	m := &metadata{asked: time.Now(), topics: map[string]topicInfo{}}
 	req := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
-	resp, err := req.RequestWith(ctx, c.client)
+	resp, err := req.RequestWith(ctx, whom)
 	if err != nil {
 		m.err = c.config.explain("ask for the topics", err)
 		return m

@@ -53,6 +53,11 @@ func (r *reading[T]) run(declare func(*stream.Topology) stream.Stream[T]) *readi
 	top := stream.New("reading")
 	sink := connect.NewSink(func(bolt.Task) (connect.Output[T, T], error) { return r, nil }, connect.SinkOptions{})
 	stream.To(declare(top), "out", sink)
+	return r.launch(top)
+}
+
+// launch runs a topology that has its own sink.
+func (r *reading[T]) launch(top *stream.Topology) *reading[T] {
 	ctx, stop := context.WithCancel(context.Background())
 	drain, ended := make(chan struct{}), make(chan struct{})
 	r.drain, r.ended, r.health, r.progress = func() { close(drain) }, ended, new(askback.Health), askback.Progress{}
@@ -140,13 +145,19 @@ func (r *reading[T]) has(want ...string) {
 
 func (r *reading[T]) lags(records int) {
 	r.t.Helper()
-	r.until(fmt.Sprint("the lag is ", records), func() bool {
-		page := httptest.NewRecorder()
-		r.health.Metrics().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
-		return slices.ContainsFunc(strings.Split(page.Body.String(), "\n"), func(line string) bool {
-			return strings.HasPrefix(line, "askback_task_source_lag") && strings.HasSuffix(line, fmt.Sprint("} ", records))
-		})
-	})
+	r.until(fmt.Sprint("the lag is ", records), func() bool { return r.lagging(records) > 0 })
+}
+
+// lagging returns how many tasks have a lag.
+func (r *reading[T]) lagging(records int) (tasks int) {
+	page := httptest.NewRecorder()
+	r.health.Metrics().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+	for line := range strings.SplitSeq(page.Body.String(), "\n") {
+		if strings.HasPrefix(line, "askback_task_source_lag") && strings.HasSuffix(line, fmt.Sprint("} ", records)) {
+			tasks++
+		}
+	}
+	return tasks
 }
 
 func (r *reading[T]) shows(texts ...string) {

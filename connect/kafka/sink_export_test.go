@@ -49,6 +49,9 @@ func (s SinkTask[T]) Begin(ctx context.Context, position string, values ...T) er
 	return s.produce(ctx, records, position)
 }
 
+// Unreachable reports whether a connection has failed.
+func (s SinkTask[T]) Unreachable() bool { return s.connects.failure.Load() != nil }
+
 // Die ends the task as kill -9 does.
 func (s SinkTask[T]) Die() {
 	s.open = false

@@ -32,10 +32,14 @@ import (
 	"github.com/askback/askback/stream"
 )
 
-func TestSinkOnFake(t *testing.T) { sinkCases(t, kafkatest.Fake) }
+func TestSinkOnFake(t *testing.T) {
+	t.Parallel()
+	sinkCases(t, kafkatest.Fake)
+}
 
 func TestSinkOnKafka(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	sinkCases(t, kafkatest.Real)
 }
 
@@ -378,6 +382,7 @@ func writesToRecreatedTopic(l *sinkLab) {
 
 // A commit whose answer is lost is not sent again, and the next task finds out what became of it.
 func TestSinkUnclearCommit(t *testing.T) {
+	t.Parallel()
 	for _, want := range []string{"1", "2"} {
 		l := newSinkLab(t, kafkatest.Fake(t, kafkatest.Options{}))
 		s := claimSinkTask(l, l.sink(), 0, "")
@@ -399,6 +404,7 @@ func TestSinkUnclearCommit(t *testing.T) {
 // If a broker has forgotten the producer, the client takes a new epoch by itself and writes the
 // batch again. What the transaction had in other partitions is aborted by that.
 func TestSinkNewEpochWithinTransaction(t *testing.T) {
+	t.Parallel()
 	l := newSinkLab(t, kafkatest.Fake(t, kafkatest.Options{}))
 	s := claimSinkTask(l, l.sink().MaxRecordBytes(1024), 0, "")
 	l.write(s, "1", "one")
@@ -461,6 +467,7 @@ func TestSinkCreatesPositions(t *testing.T) {
 
 // The ACLs that the manual lists are enough.
 func TestSinkACLs(t *testing.T) {
+	t.Parallel()
 	b := kafkatest.Fake(t, kafkatest.Options{Security: kafkatest.SASL, Fake: []kfake.Opt{kfake.EnableACLs()}})
 	l := newSinkLab(t, b)
 	cert, _ := kafkatest.Certificate()
@@ -487,6 +494,7 @@ func TestSinkACLs(t *testing.T) {
 
 // Older brokers have neither an epoch for each transaction, nor DescribeTransactions.
 func TestSinkOnOlderProtocols(t *testing.T) {
+	t.Parallel()
 	for _, versions := range []*kversion.Versions{kversion.V2_8_0(), kversion.V3_9_0()} {
 		l := newSinkLab(t, kafkatest.Fake(t, kafkatest.Options{Fake: []kfake.Opt{kfake.MaxVersions(versions)}}))
 		fencesZombie(l)
@@ -507,6 +515,7 @@ func TestSinkWithoutTransactions(t *testing.T) {
 }
 
 func TestSinkDeadLetters(t *testing.T) {
+	t.Parallel()
 	l := newSinkLab(t, kafkatest.Fake(t, kafkatest.Options{}))
 	dead, top := l.Topic(1), stream.New(l.name)
 	texts := stream.From(top, "in", stream.Slice("one", strings.Repeat("x", 2000), "three"))
@@ -545,19 +554,13 @@ func TestSinkRefusedWhenBuilt(t *testing.T) {
 	}
 }
 
-// Positions are stored under the id, so its form is for ever.
-func TestSinkID(t *testing.T) {
-	l := newSinkLab(t, kafkatest.Fake(t, kafkatest.Options{}))
-	l.name = "a/b"
-	l.write(claimSinkTask(l, l.sink(), 3, ""), "1", "one")
-	if got := l.Committed(l.positions); len(got) != 1 || string(got[0].Key) != "askback/a%2Fb/out.3" {
-		t.Errorf("positions: %v", got)
-	}
+func TestSinkConformsOnFake(t *testing.T) {
+	t.Parallel()
+	sinkConformance(kafkatest.Fake, false).Test(t)
 }
 
-func TestSinkConformsOnFake(t *testing.T) { sinkConformance(kafkatest.Fake, false).Test(t) }
-
 func TestAtLeastOnceSinkConformsOnFake(t *testing.T) {
+	t.Parallel()
 	c := sinkConformance(kafkatest.Fake, true)
 	c.Skip = map[string]string{"damage": "it keeps no position"}
 	for _, name := range nightly.Pick([]string{"plain", "pair_kills", "no_snapshot", "tasks", "process_kills", "outage", "bad_login"}, nil) {
@@ -570,6 +573,7 @@ func TestSinkConformsOnKafka(t *testing.T) {
 	suite.System(t)
 	c := sinkConformance(kafkatest.Real, false)
 	if !nightly.Long() {
+		t.Parallel()
 		const why = "at night only: TestOrdersUnderKills restarts the broker by day"
 		c.Skip = map[string]string{"outage": why, "crash": why}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/kafkatest"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 )
@@ -35,6 +36,7 @@ func TestSourceOnFake(t *testing.T) {
 
 func TestSourceOnKafka(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	sourceCases(t, kafkatest.Real)
 }
 
@@ -313,7 +315,7 @@ func holdsEventTime(t *testing.T, b *kafkatest.Broker, freeze bool) {
 	}
 	since := time.Now()
 	r.until("it could have gone idle", func() bool { return time.Since(since) > 8*idleAfter })
-	if freeze && b.Fake == nil {
+	if freeze && b.Fake == nil && nightly.Long() { // it takes 10 s
 		r.shows("answer")
 	}
 	b.Thaw()
@@ -340,6 +342,10 @@ func TestSourceConformsOnKafka(t *testing.T) {
 	suite.System(t)
 	s := sourceConformance(kafkatest.Real, true)
 	s.Skip = map[string]string{"crash": "case outage kills the broker too, and each start takes seconds"}
+	if !nightly.Long() {
+		t.Parallel()
+		s.Skip["outage"] = "at night only: TestOrdersUnderKills restarts the broker by day"
+	}
 	s.Test(t)
 }
 

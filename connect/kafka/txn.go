@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,10 +34,24 @@ type txnWriter struct {
 	open    bool  // the brokers may have that transaction
 	blind   bool  // the brokers do not tell when a transaction is complete
 
+	claimed  *claimedAt // until the first commit has confirmed it
+	connects connectWatch
+
 	// The client calls produced for one record at a time.
 	pending sync.WaitGroup
 	failure error
 	failed  string // its topic
+	wroteAt int64  // the offset of the position
+}
+
+// A connectWatch keeps why a connection has failed last. The client retries records in silence.
+type connectWatch struct{ failure atomic.Pointer[error] }
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (c *connectWatch) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil && !errors.Is(err, context.Canceled) {
+		c.failure.Store(&err)
+	}
 }
 
 // An epoch is a producer id and its epoch. With transaction.version 2, each transaction has its own.
@@ -82,6 +98,7 @@ func (w *txnWriter) Claim(ctx context.Context) (position string, err error) {
 func (w *txnWriter) options() []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.ManualFlushing(), // one request to each broker takes all that is committed together
+		kgo.WithHooks(&w.connects),
 		kgo.MaxBufferedRecords(math.MaxInt32),
 		kgo.RecordPartitioner(sinkPartitioner{w.positions}),
 		kgo.ProducerBatchCompression(compressions[w.compression]),
@@ -134,6 +151,11 @@ func (w *txnWriter) Commit(ctx context.Context, records []outgoing, position str
 	if err := w.produce(ctx, records, position); err != nil {
 		return err
 	}
+	if w.claimed != nil && position != "" {
+		if err := w.confirmPosition(ctx); err != nil {
+			return err
+		}
+	}
 	if err := w.client.EndTransaction(ctx, kgo.TryCommit); err != nil {
 		return w.explainWrite("commit a transaction of "+w.id, err)
 	}
@@ -156,11 +178,15 @@ func (w *txnWriter) produce(ctx context.Context, records []outgoing, position st
 	if position != "" {
 		w.batch = append(w.batch, kgo.Record{Topic: w.positions, Key: []byte(w.id), Value: []byte(position), Timestamp: now})
 	}
+	w.connects.failure.Store(nil)
 	w.pending.Add(len(w.batch))
 	for i, produced := 0, w.produced; i < len(w.batch); i++ {
 		w.client.Produce(ctx, &w.batch[i], produced)
 	}
 	if err := w.client.Flush(ctx); err != nil {
+		if cause := w.connects.failure.Load(); cause != nil {
+			err = *cause
+		}
 		return w.explainWrite("write to "+w.describeTopics(), err)
 	}
 	w.pending.Wait() // Flush does not wait for a record that the client refuses at once
@@ -185,6 +211,9 @@ func (w *txnWriter) produced(r *kgo.Record, err error) {
 	}
 	if err != nil && w.failure == nil {
 		w.failure, w.failed = err, r.Topic
+	}
+	if r.Topic == w.positions {
+		w.wroteAt = r.Offset
 	}
 	w.pending.Done()
 }

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -31,15 +32,13 @@ func (w *txnWriter) readPosition(ctx context.Context) (position string, err erro
 		if err != nil {
 			return err
 		}
-		if t.Partitions[0].Leader < 0 {
-			return kerr.LeaderNotAvailable
-		}
 		first, err := w.positionsOffset(ctx, -2)
 		if err != nil {
 			return err
 		}
 		// A new leader refuses this until its high watermark is as far as that of the old one.
 		end, err := w.positionsOffset(ctx, -1)
+		w.claimed = &claimedAt{end, -1}
 		for span, from := int64(firstSpan), end; err == nil && from > first; span *= 16 {
 			from, s = max(first, end-span), positionSearch{id: w.id, undecided: map[int64]*kgo.Record{}}
 			if err = w.scanPositions(ctx, t, from, end, s.see); s.committed != nil {
@@ -60,8 +59,35 @@ func (w *txnWriter) readPosition(ctx context.Context) (position string, err erro
 	if s.committed == nil {
 		return "", nil
 	}
+	w.claimed.offset = s.committed.Offset
 	return string(s.committed.Value), nil
 }
+
+// confirmPosition checks, within the first transaction, that Claim has read the last position. A
+// leader that was deposed and does not know it answers reads with an old log, but cannot acknowledge
+// a write. So the offset of this transaction's position is the true end.
+func (w *txnWriter) confirmPosition(ctx context.Context) error {
+	was := *w.claimed
+	if w.claimed = nil; w.wroteAt <= was.end {
+		return nil
+	}
+	var s positionSearch
+	err := retryBriefly(ctx, func() error {
+		s = positionSearch{id: w.id, undecided: map[int64]*kgo.Record{}}
+		t, _, err := w.layout(ctx, w.positions)
+		if err != nil {
+			return err
+		}
+		return w.scanPositions(ctx, t, was.end, w.wroteAt, s.see)
+	})
+	if err == nil && s.committed != nil && s.committed.Offset > was.offset {
+		err = errors.New("a broker that was out of date has given an old one, so the task reads it again")
+	}
+	return w.explainPositions(err)
+}
+
+// claimedAt is what readPosition has seen: the end of the positions, and the offset of ours or -1.
+type claimedAt struct{ end, offset int64 }
 
 // A positionSearch finds the last committed record of an id.
 type positionSearch struct {
@@ -105,12 +131,15 @@ func (w *txnWriter) positionsOffset(ctx context.Context, which int64) (int64, er
 // itself, since a consumer does not tell when it has passed offsets that compaction has emptied.
 func (w *txnWriter) scanPositions(ctx context.Context, topic kmsg.MetadataResponseTopic, from, end int64, see func(*kgo.Record)) error {
 	leader := topic.Partitions[0]
+	if leader.Leader < 0 {
+		return errNoLeader
+	}
 	for from < end {
 		ask := kmsg.NewFetchRequestTopicPartition()
 		ask.FetchOffset, ask.CurrentLeaderEpoch, ask.PartitionMaxBytes = from, leader.LeaderEpoch, 1<<20
 		req := kmsg.NewPtrFetchRequest()
 		req.Topics = []kmsg.FetchRequestTopic{{Topic: w.positions, TopicID: topic.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{ask}}}
-		resp, err := req.RequestWith(ctx, w.client.Broker(int(leader.Leader)))
+		resp, err := fetch(ctx, w.client.Broker(int(leader.Leader)), req)
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}

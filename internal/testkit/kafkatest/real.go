@@ -4,10 +4,12 @@ package kafkatest
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -104,6 +106,7 @@ func started(t testing.TB, err error) {
 // A process is a broker with its janitor.
 type process struct {
 	*broker.Process
+	dir   string
 	sweep func() error
 }
 
@@ -127,7 +130,8 @@ func launch(ctx context.Context, settings map[string]string) (*process, error) {
 			"ssl.truststore.type": "PEM", "ssl.truststore.certificates": oneLine(cert),
 			"listener.name.mutual.ssl.client.auth": "required",
 
-			"sasl.enabled.mechanisms":                            "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+			"sasl.enabled.mechanisms":                            "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+			"listener.name.login.oauthbearer.sasl.jaas.config":   `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker";`,
 			"listener.name.login.scram-sha-256.sasl.jaas.config": scram,
 			"listener.name.login.scram-sha-512.sasl.jaas.config": scram,
 			"listener.name.login.plain.sasl.jaas.config":         fmt.Sprintf("org.apache.kafka.common.security.plain.PlainLoginModule required user_%s=%q;", User, Password),
@@ -145,7 +149,21 @@ func launch(ctx context.Context, settings map[string]string) (*process, error) {
 	if err != nil {
 		return nil, errors.Join(err, sweep())
 	}
-	return &process{p, sweep}, nil
+	return &process{p, dir, sweep}, nil
+}
+
+// Truncate restarts a real broker with only the first batch of a partition, as after a power cut.
+func (b *Broker) Truncate(topic string, partition int) {
+	b.t.Helper()
+	b.Kill()
+	segments, err := filepath.Glob(filepath.Join(b.server.(*process).dir, "*", fmt.Sprint(topic, "-", partition), "*.log"))
+	if b.must(err); len(segments) != 1 {
+		b.t.Fatalf("kafkatest: the partition has the segments %q, want one", segments)
+	}
+	log, err := os.ReadFile(segments[0])
+	b.must(err)
+	b.must(os.Truncate(segments[0], 12+int64(binary.BigEndian.Uint32(log[8:])))) // offset, length, the rest
+	b.Restart()
 }
 
 func (p *process) end() error {
