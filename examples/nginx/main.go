@@ -43,12 +43,15 @@ func parse(line []byte) (Request, error) {
 
 func open() (*sql.DB, error) {
 	db, err := sql.Open("pgx", os.Getenv("DSN"))
-	if err == nil {
-		if _, err = db.Exec("CREATE TABLE IF NOT EXISTS requests (at timestamptz, client text, request text, status int)"); err != nil {
-			db.Close()
-		}
+	if err != nil {
+		return nil, err
 	}
-	return db, err
+	_, err = db.Exec("CREATE TABLE IF NOT EXISTS requests (at timestamptz, client text, request text, status int)")
+	if err != nil {
+		db.Close()
+		return nil, err
+	}
+	return db, nil
 }
 
 func build(logs []string) (topology.Topology, error) {
