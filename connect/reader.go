@@ -254,7 +254,8 @@ func (r *reader[T, P]) reject(x *reject) error {
 	if r.steps.Reject == nil {
 		return bolt.Permanent(&bolt.TupleError{
 			Tuple: fmt.Sprintf("%.200q", x.raw),
-			Err:   fmt.Errorf("%w; to go on without such records, declare DeadLetters[[]byte] or Drop on the source", cause),
+			Err: fmt.Errorf("%w; to go on without such records, declare DeadLetters[[]byte] or Drop on the source "+
+				"(a run that resumes from its log can add only Drop)", cause),
 		})
 	}
 	r.task.GiveUp(x.raw, cause, r.steps.Reject(x.where, x.raw, cause))

@@ -113,7 +113,8 @@ func (r *valueReader[T]) reject(ctx context.Context, cause error) error {
 	case policy == nil:
 		return bolt.Permanent(&bolt.TupleError{
 			Tuple: fmt.Sprintf("%.200q", raw),
-			Err:   fmt.Errorf("%w; to go on without such messages, declare DeadLetters[[]byte] or Drop on the source", named),
+			Err: fmt.Errorf("%w; to go on without such messages, declare DeadLetters[[]byte] or Drop on the source "+
+				"(a run that resumes from its log can add only Drop)", named),
 		})
 	case len(raw) > maxRaw:
 		raw, named = raw[:maxRaw], fmt.Errorf("%w (a dead letter has the first %d of its %d bytes)", named, maxRaw, len(raw))
