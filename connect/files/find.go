@@ -17,6 +17,7 @@ type selection struct {
 	patterns []string
 	match    []string
 	exclude  []string
+	entered  func(dir string) // if not nil, it is told where find looks
 }
 
 func (s selection) check() error {
@@ -136,9 +137,16 @@ func (t tree) path(name string) string {
 	return strings.TrimSuffix(t.root, "/") + "/" + name
 }
 
+func (t tree) enter(name string) {
+	if t.of.entered != nil {
+		t.of.entered(t.path(name))
+	}
+}
+
 func (t tree) Open(name string) (fs.File, error) { return os.Open(t.path(name)) }
 
 func (t tree) Stat(name string) (fs.FileInfo, error) {
+	t.enter(filepath.Dir(name))
 	info, err := os.Stat(t.path(name))
 	if err != nil && (absent(err) || t.of.excludes(filepath.Join(t.root, name))) {
 		return nil, fs.ErrNotExist
@@ -150,6 +158,7 @@ func (t tree) ReadDir(name string) ([]fs.DirEntry, error) {
 	if name != "." && t.of.excludes(filepath.Join(t.root, name)) {
 		return nil, nil
 	}
+	t.enter(name)
 	entries, err := os.ReadDir(t.path(name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

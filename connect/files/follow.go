@@ -30,6 +30,9 @@ type followOptions struct {
 	grace                          time.Duration
 	fromEnd, oldestFirst, skipLost bool
 	poll                           bool // for tests: as if the file system sent no events
+	// A generation whose file is gone is remembered, so that it is not read again if that comes back.
+	rememberFor time.Duration
+	rememberMax int
 }
 
 // Follow returns an endless source of the records of files that grow, appear and are rotated:
@@ -46,6 +49,7 @@ type followOptions struct {
 func Follow[T any](f format.Format[T], patterns ...string) *FollowSource[T] {
 	s := &FollowSource[T]{records: recordFormat[T]{f, defaultMaxRecord}}
 	s.patterns, s.grace = slices.Clone(patterns), defaultGrace
+	s.rememberFor, s.rememberMax = 10*time.Minute, 1000
 	s.Source = connect.NewSource(s.open)
 	return s
 }

@@ -12,10 +12,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/must"
@@ -232,6 +235,119 @@ func TestFollow(t *testing.T) {
 			s.await(false)
 			s.gzip("a.log.1")
 		},
+		"a rotated file's only record is completed late": func(s *logSite) {
+			s.source, s.tasks = Follow(format.Text(), s.path("*.log*")).Grace(time.Millisecond), 2
+			s.add("a.log", "")
+			s.add("a.log.1", "ha")
+			s.add("b.log.1.gz", string(compressed(s.t, []byte("it cannot grow"))))
+			s.expect("it cannot grow")
+			s.start()
+			for range 5 {
+				s.listed()
+			}
+			s.add("a.log.1", "lf\n")
+			s.expect("half")
+		},
+		"copies and archives in logrotate's olddir": func(s *logSite) {
+			s.source = Follow(format.Text(), s.path("*.log"), s.path("old")).Grace(50 * time.Millisecond)
+			s.log("a.log", 100)
+			s.log("b.log", 2)
+			s.start()
+			s.await(false)
+			s.add("old/a.log.1", string(s.text("a.log")))
+			s.rename("b.log", "old/b.log-20260131")
+			s.log("b.log", 1)
+			s.listed()
+			s.truncate("a.log")
+			s.log("a.log", 1)
+			s.listed()
+			s.stop()
+			s.gzip("old/a.log.1")
+			s.gzip("old/b.log-20260131")
+			s.start()
+		},
+		"log4j's archive has an unknown name": func(s *logSite) {
+			s.source = Follow(format.Text(), s.path("*.log"), s.path("b*.gz")).Grace(50 * time.Millisecond)
+			s.log("a.log", 2)
+			s.log("b.log", 2)
+			s.start()
+			s.await(false)
+			s.stop()
+			for _, stem := range []string{"a", "b"} {
+				s.log(stem+".log", 1)
+				s.rename(stem+".log", stem+"-01-31-2026-1.log")
+				s.gzip(stem + "-01-31-2026-1.log")
+				s.log(stem+".log", 1)
+			}
+			s.start()
+		},
+		"logrotate's copy, and later a truncation": func(s *logSite) {
+			s.log("a.log", 200)
+			s.start()
+			s.await(true)
+			s.stop()
+			for _, name := range []string{"a.log.9", "a.log.10", "a.log-20260131"} {
+				s.add(name, string(s.text("a.log")))
+				s.log("a.log", 10)
+			}
+			s.copyTruncate("a.log", "a.log-2026-02-01")
+			s.start()
+		},
+		"hard links, a pipe, and a name that is not UTF-8": func(s *logSite) {
+			name := "\xe4.log"
+			if os.WriteFile(s.path(name), nil, 0o666) != nil {
+				name = "a.log" // the file system refuses it
+			}
+			s.log(name, 2)
+			must.Do(s.t, errors.Join(os.Link(s.path(name), s.path("link.log")), syscall.Mkfifo(s.path("pipe.log"), 0o666)))
+			s.start()
+			s.await(true)
+			s.remove("link.log")
+			s.listed()
+			s.listed()
+			s.log(name, 1)
+			s.await(false)
+			s.stop()
+			s.log(name, 1)
+			s.copyTruncate(name, name+".1")
+			s.start()
+		},
+		"restored on another host": func(s *logSite) {
+			s.log("a.log", 2)
+			s.start()
+			s.await(true)
+			s.rename("a.log", "a.log.1")
+			s.log("a.log", 100)
+			s.await(true)
+			s.stop()
+			for _, name := range []string{"a.log", "a.log.1"} {
+				s.add("tmp", string(s.text(name)))
+				s.rename("tmp", name)
+			}
+			s.log("a.log", 1)
+			s.start()
+		},
+		"a mount point is empty for a while, with more files than are remembered": func(s *logSite) {
+			s.source.rememberFor, s.source.rememberMax = 0, 1
+			for _, name := range []string{"a.log", "b.log", "c.log"} {
+				s.log("mount/"+name, 2)
+			}
+			s.source.patterns = []string{s.path("mount/*.log"), s.path("probe*.log")}
+			s.start()
+			s.await(false)
+			s.stop()
+			s.rename("mount", "away")
+			must.Do(s.t, os.Mkdir(s.path("mount"), 0o777))
+			s.start()
+			for range 8 {
+				s.listed()
+			}
+			s.stop()
+			s.remove("mount")
+			s.rename("away", "mount")
+			s.log("mount/a.log", 1)
+			s.start()
+		},
 		"three rotations while the job is down": func(s *logSite) {
 			s.log("a.log", 200)
 			s.start()
@@ -443,6 +559,45 @@ func TestFollowRefuses(t *testing.T) {
 		if err := s.ended(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}
+	}
+}
+
+// An idle source takes no surveys, and still learns of what happens where no file was before.
+func TestFollowRests(t *testing.T) {
+	s := newLogSite(t, format.Text(), "*/logs/a.log")
+	if !sendsEvents(s.dir) {
+		t.Skip("the file system of the temporary directory sends no events")
+	}
+	must.Do(t, os.MkdirAll(s.path("x/logs"), 0o777))
+	in := must.Get(s.source.open(bolt.Task{})).(*followInput[string])
+	defer in.Close()
+	known := connect.Known[followedEnd]{Mine: func(string) bool { return true }}
+	for range 3 {
+		must.Get(in.List(t.Context(), known))
+	}
+	if in.events == nil || len(in.events.WatchList()) < 3 {
+		t.Skip("the system allows no more watches")
+	}
+	in.calm.until = in.calm.until.Add(time.Hour)
+	before := in.surveys.Load()
+	if must.Get(in.List(t.Context(), known)); in.surveys.Load() != before {
+		t.Fatal("it has taken a survey without an event")
+	}
+	s.log("x/logs/a.log", 1)
+	for end := time.Now().Add(time.Minute); len(must.Get(in.List(t.Context(), known)).Partitions) == 0; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the new file is not listed")
+		}
+	}
+}
+
+// Images of nginx link the log to their standard output.
+func TestFollowRefusesAPipeByName(t *testing.T) {
+	s := newLogSite(t, format.Text(), "a.log")
+	must.Do(t, syscall.Mkfifo(s.path("a.log"), 0o666))
+	s.start()
+	if err := s.ended(); !errors.Is(err, ErrNoFiles) {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 const (
 	pollRotated = 100 * time.Millisecond // a deleted file sends no events
-	pollLive    = 30 * time.Second       // in case that listings fail
+	pollLive    = time.Minute            // in case that listings fail
 )
 
 // A followInput is a task's part of a FollowSource.
@@ -63,7 +63,7 @@ func (r *follower[T]) Read(ctx context.Context, into *connect.Batch[T, followedE
 		case err == errMoved:
 			r.Close()
 			r.stale = true
-			signal(r.of.news) // a truncated file holds a new generation
+			r.of.relist() // a truncated file holds a new generation
 			if err := pause.Wait(ctx); err != nil {
 				return err
 			}
@@ -97,6 +97,12 @@ func (r *follower[T]) step(ctx context.Context, into *connect.Batch[T, followedE
 		return false, err
 	}
 	if r.headed {
+		// It is live under another name, beside which its copies will appear.
+		if file, h, _ := r.g.state(); h.live && h.inode == r.home.inode && h.base != string(file.Base) {
+			if r.adopt(h); r.long == nil {
+				into.Skip(r.position())
+			}
+		}
 		moved, err := r.scan(ctx, into, r.evidence)
 		if err == io.EOF {
 			_, h, _ := r.g.state()
@@ -135,7 +141,7 @@ func (r *follower[T]) connect(ctx context.Context) (err error) {
 		return r.lost(file, max(file.Size, h.length)-done)
 	}
 	// Only the original may still have a writer.
-	original := !h.packed && !file.Partial && h.inode.number == file.Inode
+	original := !h.packed && h.inode.number == file.Inode
 	if !h.live && h.length <= done && (!original || h.length <= r.skip) {
 		r.adopt(h)
 		return io.EOF
@@ -214,9 +220,6 @@ func (r *follower[T]) textFrom(ctx context.Context, offset int64) error {
 	}
 	text, err := unpack(ctx, r.file, r.home.size)
 	if err == nil {
-		if file := r.evidence(); file.Partial {
-			text = io.LimitReader(text, file.Size)
-		}
 		_, err = io.CopyN(io.Discard, text, offset)
 	}
 	if r.attach(text, offset); err != nil {

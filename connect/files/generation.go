@@ -22,8 +22,8 @@ type followedFile struct {
 	Group string  `json:"group"`
 	Skip  int64   `json:"skip,omitempty"`  // see scanner
 	After anyText `json:"after,omitempty"` // the partition that was to end first
-	// Partial marks a rotated text without a complete record. It is read up to Size and no further: if
-	// it grows, it gets another group, and perhaps another task takes it for a new generation.
+	// Partial marks an archive without a complete record. A longer text is never the same generation:
+	// it has another group, and perhaps another task.
 	Partial bool `json:"partial,omitempty"`
 }
 
@@ -119,10 +119,23 @@ func (c *claim) try(ctx context.Context, f *logFile, least fit) {
 	if c.home != nil || f == nil || f.taken {
 		return
 	}
-	if fit := f.fits(ctx, &c.file.fingerprint, c.ended || c.file.Skip >= c.file.Size); fit >= least {
+	if fit := f.fits(ctx, &c.file.fingerprint, c.ended || c.file.Skip >= c.file.Size); fit >= least && (fit == fitExact || !c.file.Partial) {
 		c.home, c.fit, f.taken = f, fit, true
-		if c.file.Partial {
-			c.fit, f.taken = fitExact, fit == fitExact
+	}
+}
+
+// takeLongest goes on from one copy to the longest, since logrotate's copy leaves several of a text.
+// The others then only repeat the home.
+func (c *claim) takeLongest(ctx context.Context, free []*logFile) {
+	for _, f := range free {
+		h := c.home
+		if h == nil || h.role == roleLive || h.Size < telling {
+			return
+		}
+		if !f.taken && f.role != roleLive && f.log == h.log && f.fits(ctx, &h.fingerprint, false) == fitLonger {
+			if fit := f.fits(ctx, &c.file.fingerprint, false); fit != fitNone {
+				c.home, c.fit, f.taken, h.taken = f, fit, true, false
+			}
 		}
 	}
 }
@@ -173,6 +186,9 @@ func (s *survey) match(ctx context.Context, claims []*claim) {
 			}
 		}
 	}
+	for _, c := range homeless {
+		c.takeLongest(ctx, free)
+	}
 }
 
 // mayBeIn reports whether another file than the original may count as the home by its text alone.
@@ -182,11 +198,12 @@ func (c *claim) mayBeIn(f *logFile, by fit) bool {
 	case f.content == nil:
 		return false
 	case c.file.Partial:
-		return kin && by >= fitLonger && f.role != roleLive
+		return kin && f.packed
 	case by == fitShorter:
 		return kin && (!c.ended || f.Heads[headRungs-1] != 0) && (f.group == c.file.Group || f.partial && f.Heads[0] != 0)
 	}
-	return kin || c.file.Size >= telling
+	// The name of an archive may not tell its log, as log4j's a-1.log.gz does not.
+	return kin || c.file.Size >= telling || !c.gone && f.packed && f.base == f.real
 }
 
 // fresh returns the files that hold a new generation of this task. Old reports those of which no
@@ -199,7 +216,8 @@ func (s *survey) fresh(ctx context.Context, grace time.Duration, mine func(strin
 		quiet := time.Since(time.Unix(0, f.modified)).Abs() >= grace || time.Since(f.since) >= grace
 		twin := s.twin(f)
 		switch {
-		case f.partial && (f.role == roleLive || !quiet && !f.packed && !old(f)):
+		case f.partial && !f.packed && !f.foreign: // its end would give it another group: it would be read twice
+		case f.partial && twin != nil: // likewise
 		case f.packed && twin != nil && twin.content != nil && !quiet && twin.role != roleLive && f.beginsLike(&twin.fingerprint):
 		case old(f) && f.stated != 0 && twin == nil:
 			fresh = append(fresh, f)

@@ -61,7 +61,8 @@ func (s *ReadSource[T]) Exclude(pattern string) *ReadSource[T] {
 func (s *ReadSource[T]) MaxRecord(n int) *ReadSource[T] { s.records.maxRecord = n; return s }
 
 // AtOnce sets how many files a task reads side by side; 1 by default. Their records are interleaved,
-// those with the earliest event time first. A file that is not begun holds event time back.
+// those with the earliest event time first. A file that is not begun holds event time back, so all
+// windows stay in memory until the task has begun its last file.
 func (s *ReadSource[T]) AtOnce(n int) *ReadSource[T] { s.atOnce = n; return s }
 
 func (s *ReadSource[T]) open(task bolt.Task) (connect.Input[T, recordEnd[listedFile]], error) {

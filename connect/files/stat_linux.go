@@ -27,3 +27,18 @@ func statFile(path string) (fileStat, error) {
 	}
 	return st, nil
 }
+
+// sendsEvents reports whether a directory is on a local file system. One on the network accepts a
+// watch too, but does not tell what other hosts write.
+func sendsEvents(dir string) bool {
+	const zfs = 0x2fc12fc1
+	var s unix.Statfs_t
+	if unix.Statfs(dir, &s) != nil {
+		return false
+	}
+	switch uint32(s.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC, unix.OVERLAYFS_SUPER_MAGIC, zfs:
+		return true
+	}
+	return false
+}

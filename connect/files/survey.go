@@ -2,6 +2,7 @@ package files
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -42,7 +44,10 @@ type survey struct {
 	byPath  map[string]*logFile // by real path; files also by that which a pattern has matched
 	dirs    map[string][]string // the names in each directory that was read
 	origins map[string]origin
-	shaken  map[string]bool // the logs of which a file has moved meanwhile
+	shaken  map[string]bool   // the logs of which a file has moved meanwhile
+	roots   []string          // of the patterns
+	entered map[string]string // the real paths of the directories in which a match could appear
+	blind   bool              // one of them is missing, so it cannot be watched
 
 	of      selection
 	last    *survey
@@ -61,7 +66,7 @@ func (last *survey) next(ctx context.Context, known []*claim) (*survey, error) {
 	n := len(last.files)
 	s := &survey{
 		byPath: make(map[string]*logFile, n), dirs: map[string][]string{}, origins: make(map[string]origin, n), shaken: map[string]bool{},
-		of: last.of, last: last, inodes: make(map[inode]*logFile, n), logs: make(map[string]followedLog, n), groupOf: last.groupOf,
+		entered: map[string]string{}, of: last.of, last: last, inodes: make(map[inode]*logFile, n), logs: make(map[string]followedLog, n), groupOf: last.groupOf,
 	}
 	defer func() { s.last = nil }()
 	for _, c := range known {
@@ -83,9 +88,29 @@ func (last *survey) next(ctx context.Context, known []*claim) (*survey, error) {
 	return s, ctx.Err()
 }
 
+// enter has a directory watched.
+func (s *survey) enter(dir string) {
+	real := s.last.entered[dir]
+	if real == "" {
+		real, _ = filepath.EvalSymlinks(dir) // if it is made later, its parent has an event
+	}
+	if s.entered[dir] = real; real != "" {
+		s.dirs[real] = nil
+	}
+}
+
 func (s *survey) addMatches() error {
+	of := s.of
+	of.entered = s.enter
 	for _, pattern := range s.of.patterns {
-		paths, err := s.of.find(pattern)
+		root := rootOf(pattern)
+		if dir, err := filepath.EvalSymlinks(root); err == nil {
+			s.dirs[dir] = nil // to be watched
+		} else {
+			s.blind = true
+		}
+		s.roots = append(s.roots, root)
+		paths, err := of.find(pattern)
 		if absent(err) { // between the rename and the new file, its rotated forms still count
 			path := filepath.Clean(pattern)
 			if dir, err := filepath.EvalSymlinks(filepath.Dir(path)); err == nil {
@@ -95,15 +120,16 @@ func (s *survey) addMatches() error {
 		} else if err != nil {
 			return err
 		}
-		if dir, err := filepath.EvalSymlinks(rootOf(pattern)); err == nil {
-			s.dirs[dir] = nil // to be watched
-		}
 		for _, path := range paths {
 			if s.of.excludes(path) || isStaged(filepath.Base(path)) {
 				continue
 			}
 			if f := s.add(&logFile{path: path, log: path, role: roleLive}); f != nil {
 				s.logs[f.real] = followedLog{path, true}
+			} else if s.of.spells(path) {
+				if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+					return fmt.Errorf("%w: %s is a pipe, a socket or a device, which cannot be read again after a crash: let its writer write to a file", ErrNoFiles, path)
+				}
 			}
 		}
 	}
@@ -116,12 +142,21 @@ func (s *survey) addSiblings() error {
 	for base := range s.logs {
 		dirs[filepath.Dir(base)] = true
 	}
+	byName := sync.OnceValue(func() map[string][]string {
+		bases := map[string][]string{}
+		for base := range s.logs {
+			bases[filepath.Base(base)] = append(bases[filepath.Base(base)], base)
+		}
+		return bases
+	})
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
 		names, err := namesIn(dir)
 		if err != nil && !absent(err) {
 			return outage(err)
 		}
-		s.dirs[dir] = names
+		if s.dirs[dir] = names; err != nil {
+			delete(s.dirs, dir) // it cannot be watched
+		}
 		for _, name := range names {
 			o, known := s.last.origins[name]
 			if !known {
@@ -132,6 +167,13 @@ func (s *survey) addSiblings() error {
 			}
 			base := filepath.Join(dir, o.first)
 			log, followed := s.logs[base]
+			if !followed && strings.HasPrefix(name, o.first) && o.plain != o.first && s.byPath[filepath.Join(dir, name)] != nil {
+				// It is in logrotate's olddir: its log is in the directory above, or the only one of that name.
+				if base = filepath.Join(dir, "..", o.first); len(byName()[o.first]) == 1 {
+					base = byName()[o.first][0]
+				}
+				log, followed = s.logs[base]
+			}
 			if !followed {
 				base = filepath.Join(dir, o.plain)
 				if log, followed = s.logs[base]; !followed || o.plain == name {
@@ -178,10 +220,11 @@ func (s *survey) addStrays(c *claim) {
 		stray(c.was.real, func(fileStat) bool { return true })
 	}
 	if c.sought {
-		dir := filepath.Dir(base)
+		dir, stem := filepath.Dir(base), strings.TrimSuffix(base, filepath.Ext(base))
 		for _, name := range s.dirs[dir] {
 			path := filepath.Join(dir, name)
-			stray(path, func(st fileStat) bool { return st.inode.number == c.file.Inode || strings.HasPrefix(path, base) })
+			alike := strings.HasPrefix(path, base) || strings.HasPrefix(path, stem+"-") && packedName.MatchString(name)
+			stray(path, func(st fileStat) bool { return alike || st.inode.number == c.file.Inode })
 		}
 	}
 }

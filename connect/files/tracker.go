@@ -23,11 +23,9 @@ import (
 )
 
 const (
-	maxSurveys = 5 // in a row, until two agree
-	// A generation whose file is gone is remembered, so that it is not read again if that comes back.
-	rememberFor = 10 * time.Minute
-	rememberMax = 1000
-	damagedFor  = time.Minute // until then an archive may still be written
+	maxSurveys = 5                // in a row, until two agree
+	calmFor    = 15 * time.Second // some changes send no event, such as a mount
+	damagedFor = time.Minute      // until then an archive may still be written
 )
 
 type followedEnd = recordEnd[followedFile]
@@ -46,6 +44,7 @@ type tracker struct {
 	surveying sync.Mutex // for the rest
 	last      *survey
 	digest    map[string]uint64
+	calm      calm
 	leave     func() // see reads.enter
 }
 
@@ -167,12 +166,12 @@ func (t *tracker) settle(v verdict, survey uint64) {
 				if c.fit != fitExact {
 					h.text = f.fingerprint
 				}
-				h.length, h.live, g.missing = h.text.Size, f.role == roleLive && !awaited[c.name] && !c.file.Partial, time.Time{}
+				h.length, h.live, g.missing = h.text.Size, f.role == roleLive && !awaited[c.name], time.Time{}
 			} else if !c.gone {
 				g.missing = time.Now()
 			}
 			g.home, g.judged = h, survey
-			if h.live != was.live || h.text != was.text || f != nil && (was.logFile == nil || f.fileStat != was.fileStat) {
+			if h.live != was.live || h.text != was.text || f != nil && (was.logFile == nil || f.fileStat != was.fileStat || f.base != was.base) {
 				signal(g.wake)
 			}
 		}
@@ -230,6 +229,12 @@ func (g *generation) state() (file *followedFile, h home, judged uint64) {
 func (t *tracker) List(ctx context.Context, known connect.Known[followedEnd]) (l connect.Listing[followedEnd], err error) {
 	t.surveying.Lock()
 	defer t.surveying.Unlock()
+	if t.calm.holds(known) && !t.stirred.Load() {
+		l.Partitions = t.calm.listed
+		return l, nil
+	}
+	t.calm = calm{}
+	t.stirred.Store(false)
 	t.learn(known)
 	old := func(f *logFile) bool { return known.First && (t.fromEnd || f.role == roleSibling) }
 	v, err := t.judge(ctx, func(s *survey) []*logFile { return s.fresh(ctx, t.grace, known.Mine, old) })
@@ -243,10 +248,23 @@ func (t *tracker) List(ctx context.Context, known connect.Known[followedEnd]) (l
 		return l, final(err)
 	}
 	l.Partitions = slices.Concat(t.listKnown(v, known), t.listFresh(v, old))
-	if !t.poll {
-		t.watch(t.last, v.claims)
+	if !t.poll && t.watch(t.last, v.claims) && v.all && len(v.fresh) == 0 {
+		t.calm = calm{l.Partitions, len(known.Ended), time.Now().Add(calmFor)}
 	}
 	return l, nil
+}
+
+// A calm is a listing that is repeated without a survey, for as long as there is no event.
+type calm struct {
+	listed []connect.Partition[followedEnd]
+	ended  int
+	until  time.Time
+}
+
+// holds reports whether the task has just these partitions, and no further one has ended.
+func (c *calm) holds(known connect.Known[followedEnd]) bool {
+	unknown := func(p connect.Partition[followedEnd]) bool { _, ok := known.Positions[p.Name]; return !ok }
+	return time.Now().Before(c.until) && len(known.Ended) == c.ended && len(known.Positions) == len(c.listed) && !slices.ContainsFunc(c.listed, unknown)
 }
 
 // learn brings the generations up to date with the task's partitions.
@@ -283,7 +301,7 @@ func (t *tracker) refuseOutput(fresh []*logFile) error {
 // listKnown returns the known generations, but for those that have long been gone. Of one that has
 // grown after its end, it returns the next partition.
 func (t *tracker) listKnown(v verdict, known connect.Known[followedEnd]) (listed []connect.Partition[followedEnd]) {
-	gone := 0
+	gone, inUse := 0, sync.OnceValue(t.last.dirsInUse)
 	for _, c := range v.claims {
 		g := c.of
 		g.mu.Lock()
@@ -293,7 +311,10 @@ func (t *tracker) listKnown(v verdict, known connect.Known[followedEnd]) (listed
 		switch {
 		case !c.ended || !v.sure(string(c.file.Log)):
 		case !missing.IsZero():
-			if gone++; (gone > rememberMax || time.Since(missing) > rememberFor) && t.unmounted(c.file) == nil {
+			// A mount point without its file system is an empty directory, so other files must show
+			// that this one was deleted.
+			if gone++; time.Since(missing) > t.rememberFor && inUse()[filepath.Dir(string(c.file.Base))] ||
+				gone > t.rememberMax && inUse()[t.rootFor(c.file)] {
 				continue
 			}
 		case h.length > done && !t.leavesOut(g, c.file):
@@ -331,7 +352,7 @@ func (t *tracker) listFresh(v verdict, old func(*logFile) bool) (listed []connec
 	for _, f := range fresh {
 		file := &followedFile{
 			fingerprint: f.fingerprint, Inode: f.inode.number, Born: f.born,
-			Log: anyText(f.log), Base: anyText(f.base), Group: f.group, Partial: f.partial,
+			Log: anyText(f.log), Base: anyText(f.base), Group: f.group, Partial: f.partial && f.packed,
 		}
 		if !f.measured {
 			file.Size = int64(f.stated)
@@ -400,6 +421,29 @@ func rootOf(pattern string) string {
 	}
 	root, _ := doublestar.SplitPattern(filepath.ToSlash(filepath.Clean(pattern)))
 	return filepath.FromSlash(root)
+}
+
+// rootFor returns the nearest directory of a pattern above a generation's log, or else the log's own.
+func (t *tracker) rootFor(file *followedFile) (nearest string) {
+	for _, root := range t.last.roots {
+		if len(root) > len(nearest) && (root == "." || strings.HasPrefix(string(file.Log), root+string(filepath.Separator))) {
+			nearest = root
+		}
+	}
+	return cmp.Or(nearest, filepath.Dir(string(file.Log)))
+}
+
+// dirsInUse returns the directories that have a file of the survey in or below them.
+func (s *survey) dirsInUse() map[string]bool {
+	dirs := map[string]bool{}
+	for _, f := range s.files {
+		for _, path := range []string{f.path, f.real} {
+			for dir := filepath.Dir(path); !dirs[dir]; dir = filepath.Dir(dir) {
+				dirs[dir] = true
+			}
+		}
+	}
+	return dirs
 }
 
 // unmounted returns an outage if the directory of a generation's pattern is missing. Its files then

@@ -10,18 +10,26 @@ import (
 )
 
 // A watcher wakes readers and the listing at events of the file system. It only makes them quicker:
-// each listing looks at all files, so an event that is lost or never sent costs a second. That is
-// why its errors are dropped, such as that the system allows no more watches.
+// a survey looks at all files, so an event that is never sent costs time and no record. That is why
+// its errors are dropped, such as that the system allows no more watches.
 type watcher struct {
 	news    chan struct{}                            // for the listing
 	readers atomic.Pointer[map[string]chan struct{}] // who wants to know of a write, by real path
 	events  *fsnotify.Watcher
 	added   map[string]bool // a directory with two paths is in WatchList under one
+	stirred atomic.Bool     // there has been an event since the last listing began
 	running sync.WaitGroup
 }
 
-// watch watches the directories of a survey.
-func (w *watcher) watch(s *survey, claims []*claim) {
+// relist asks for a listing with a survey.
+func (w *watcher) relist() {
+	w.stirred.Store(true)
+	signal(w.news)
+}
+
+// watch watches the directories of a survey. It reports whether events tell of all changes in them
+// since that began.
+func (w *watcher) watch(s *survey, claims []*claim) (complete bool) {
 	readers := make(map[string]chan struct{}, len(s.files))
 	for _, f := range s.files {
 		if f.role == roleLive {
@@ -42,7 +50,7 @@ func (w *watcher) watch(s *survey, claims []*claim) {
 	if w.events == nil {
 		events, err := fsnotify.NewWatcher()
 		if err != nil {
-			return
+			return false
 		}
 		w.events = events
 		w.running.Go(w.run)
@@ -54,12 +62,15 @@ func (w *watcher) watch(s *survey, claims []*claim) {
 		}
 		watched[dir] = true
 	}
+	complete = !s.blind
 	for dir := range s.dirs {
+		complete = complete && watched[dir] && !w.stirred.Load() && sendsEvents(dir)
 		if added[dir] = watched[dir] || w.events.Add(dir) == nil; added[dir] && !w.added[dir] {
 			signal(w.news) // something may have happened since the survey
 		}
 	}
 	w.added = added
+	return complete
 }
 
 func (w *watcher) run() {
@@ -69,12 +80,13 @@ func (w *watcher) run() {
 			if !open {
 				return
 			}
+			w.stirred.Store(true)
 			signal((*w.readers.Load())[filepath.Clean(e.Name)])
 			if e.Op&^(fsnotify.Write|fsnotify.Chmod) != 0 {
 				signal(w.news)
 			}
-		case <-w.events.Errors:
-			signal(w.news)
+		case <-w.events.Errors: // such as an overflow of the queue
+			w.relist()
 		}
 	}
 }

@@ -1,5 +1,6 @@
 // Nginx follows an access log in nginx's default format, through its rotations, and inserts each
-// request into PostgreSQL exactly once. It makes the table. DSN or the PG* variables name the database:
+// request into PostgreSQL exactly once. It makes the table, and drops lines of another form. DSN or the
+// PG* variables name the database:
 //
 //	DSN=postgres://localhost/logs go run ./examples/nginx --dir store /var/log/nginx/access.log
 package main
@@ -29,7 +30,7 @@ type Request struct {
 	Status          int
 }
 
-var combined = regexp.MustCompile(`^(\S+) \S+ .*? \[([^]]+)\] "([^"]*)" (\d{3}) `)
+var combined = regexp.MustCompile(`^(\S+) \S+ .*? \[([^][]+)\] "([^"]*)" (\d{3}) `)
 
 func parse(line []byte) (Request, error) {
 	m := combined.FindStringSubmatch(string(line))
