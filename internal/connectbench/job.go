@@ -107,11 +107,18 @@ func (j job) run(ctx context.Context) error {
 	return err
 }
 
+// A sale is what travels from task to task, as in Flink's job.
+type sale struct {
+	Shop        string
+	Time, Cents int64
+}
+
 // sum is the job: the revenue of each shop and minute.
 func sum(orders stream.Stream[order]) stream.Stream[revenue] {
-	timed := stream.AssignTime(orders, "time", func(o order) time.Time { return time.UnixMilli(o.Time) }, lateness)
-	minutes := stream.Window(stream.KeyBy(timed, func(o order) string { return o.Shop }), stream.Tumbling(time.Minute))
-	sums := stream.AggregateWindow(minutes.DropLate(), "sum", stream.Sum(func(o order) int64 { return o.Cents }))
+	sales := stream.Map(orders, "sale", func(o order) sale { return sale{o.Shop, o.Time, o.Cents} })
+	timed := stream.AssignTime(sales, "time", func(s sale) time.Time { return time.UnixMilli(s.Time) }, lateness)
+	minutes := stream.Window(stream.KeyBy(timed, func(s sale) string { return s.Shop }), stream.Tumbling(time.Minute))
+	sums := stream.AggregateWindow(minutes.DropLate(), "sum", stream.Sum(func(s sale) int64 { return s.Cents }))
 	return stream.Map(sums, "revenue", func(r stream.Result[string, int64]) revenue {
 		return revenue{r.Key, r.Start.UnixMilli(), r.Value}
 	})
