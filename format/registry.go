@@ -19,6 +19,11 @@ type Registry struct {
 	User            string
 	Password, Token func() ([]byte, error)
 
+	// RejectUnknown makes it a record's fault that the registry has no schema with its id. By default a
+	// source waits for the schema: a replica of the registry may lag, or URL may name the wrong registry.
+	// A replay emits a record that was rejected, if the registry has the id by then.
+	RejectUnknown bool
+
 	// Subject is where a sink finds its schema. Confluent's clients use "TOPIC-value" and "TOPIC-key" by
 	// default. A source needs none.
 	Subject string

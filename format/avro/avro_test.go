@@ -2,8 +2,12 @@ package avro_test
 
 import (
 	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"math/big"
 	"net/http"
+	"net/netip"
 	"reflect"
 	"runtime"
 	"strings"
@@ -101,6 +105,34 @@ func TestTypeMustFitSchema(t *testing.T) {
 	wantFault(t, err, `nothing to write for the field "id"`)
 }
 
+// A field of the wrong kind would make each record a bad one, and Drop would drop them all.
+func TestKindsMustFitSchema(t *testing.T) {
+	for want, err := range map[string]error{
+		"field v: string cannot hold long": refusal[string](`"long"`),
+		"time.Time cannot hold long":       refusal[time.Time](`["null","long"]`),
+		"int64 cannot hold string":         refusal[[]int64](`{"type":"array","items":"string"}`),
+		"bool cannot hold date":            refusal[bool](`{"type":"int","logicalType":"date"}`),
+		"string cannot hold array":         refusal[string](`{"type":"array","items":"string"}`),
+		"[]string cannot hold record":      refusal[[]string](`{"type":"record","name":"R","fields":[]}`),
+	} {
+		wantFault(t, err, want)
+	}
+	must.Do(t, errors.Join(refusal[any](`"long"`), refusal[*int8](`"long"`), refusal[float32](`"double"`), refusal[[]byte](`"string"`),
+		refusal[netip.Addr](`"string"`), refusal[[4]byte](`"bytes"`), refusal[[16]byte](`{"type":"string","logicalType":"uuid"}`),
+		refusal[time.Duration](`{"type":"int","logicalType":"time-millis"}`), refusal[json.Number](`"long"`),
+		refusal[big.Rat](`{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}`),
+		refusal[string](`{"type":"long","logicalType":"timestamp-micros"}`), refusal[int64](`{"type":"long","logicalType":"own"}`),
+		refusal[map[string]any](`{"type":"record","name":"R","fields":[]}`), refusal[any](`{"type":"map","values":"int"}`)))
+}
+
+// refusal returns why a field of type V cannot be read from an Avro type.
+func refusal[V any](typ string) error {
+	_, err := avro.Plain[struct {
+		V V `avro:"v"`
+	}](record(`{"name":"v","type":` + typ + `}`)).NewDecoder()
+	return err
+}
+
 func TestRegisteredResolves(t *testing.T) {
 	fake := srfake.New()
 	defer fake.Close()
@@ -122,10 +154,10 @@ func TestRegisteredResolves(t *testing.T) {
 		}
 		return down.Load()
 	})
-	f := avro.Registered[Order](format.Registry{URL: fake.URL()}, schema)
+	f := avro.Registered[Order](format.Registry{URL: fake.URL(), RejectUnknown: true}, schema)
 
 	down.Store(true)
-	if _, err := decode(t, f, "\x00\x00\x00\x00\x02"+body); !bolt.IsOutage(err) {
+	if _, err := decode(t, f, "\x00\x00\x00\x00\x63"+body); !bolt.IsOutage(err) {
 		t.Errorf("the registry is down: %v", err)
 	}
 	down.Store(false)

@@ -74,7 +74,10 @@ func fits(t reflect.Type, n *avro.SchemaNode, writing bool, seen map[any]bool) e
 	case n.Type == "map" && t.Kind() == reflect.Map:
 		return fits(t.Elem(), n.Values, writing, seen)
 	case n.Type != "record" || t.Kind() != reflect.Struct:
-		return nil
+		if holds(t, n, writing) {
+			return nil
+		}
+		return fmt.Errorf("%v cannot hold %s: change the type, or the schema", t, cmp.Or(n.LogicalType, n.Type))
 	}
 	fields := fieldsOf(t, nil)
 	if len(fields) == 0 && len(n.Fields) > 0 {
@@ -87,7 +90,7 @@ func fits(t reflect.Type, n *avro.SchemaNode, writing bool, seen map[any]bool) e
 				n.Name, f.Name, t)
 		}
 		if err := fits(f.Type, &n.Fields[i].Type, writing, seen); err != nil {
-			return err
+			return fmt.Errorf("field %s: %w", f.Name, err)
 		}
 	}
 	for _, g := range n.Fields {
@@ -96,6 +99,28 @@ func fits(t reflect.Type, n *avro.SchemaNode, writing bool, seen map[any]bool) e
 		}
 	}
 	return nil
+}
+
+// holds reports false if the library would refuse each value of a node for a type, which it finds
+// only at a record, and so as that record's fault.
+func holds(t reflect.Type, n *avro.SchemaNode, writing bool) bool {
+	switch kind := t.Kind(); n.Type {
+	case "record", "map", "array":
+		return kind == reflect.Interface || kind == reflect.Map && n.Type == "record"
+	case "string":
+		return kind > reflect.Complex128 || reflect.PointerTo(t).NumMethod() > 0 // all but numbers and booleans
+	case "boolean", "int", "long", "float", "double":
+		s, err := avro.Parse(fmt.Sprintf(`{"type":%q,"logicalType":%q}`, n.Type, n.LogicalType))
+		if err != nil {
+			return true
+		}
+		v := reflect.New(t).Interface()
+		if _, err = s.Decode(make([]byte, 8), v); err != nil && writing {
+			_, err = s.AppendEncode(nil, v)
+		}
+		return err == nil
+	}
+	return true
 }
 
 // fieldsOf returns the fields of a struct under their names in a schema. Above are those that embed it.

@@ -119,7 +119,7 @@ func registry(t testing.TB) format.Registry {
 	fake.SeedSchema("s", 1, 6, sr.Schema{Schema: "message Old {}", Type: sr.TypeProtobuf})
 	fake.SeedSchema("s", 2, 7, sr.Schema{Schema: file, Type: sr.TypeProtobuf})
 	fake.SeedSchema("avro", 1, 8, sr.Schema{Schema: `"int"`})
-	return format.Registry{URL: fake.URL(), Subject: "s"}
+	return format.Registry{URL: fake.URL(), RejectUnknown: true, Subject: "s"}
 }
 
 const seven = "\x00\x00\x00\x00\x07"

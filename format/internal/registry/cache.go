@@ -14,9 +14,9 @@ import (
 
 const (
 	maxCached = 1000 // when the cache is full, any one entry is dropped
-	// An unknown id is not asked for with each of its records. Nor is it unknown for good: a replica
-	// of the registry may lag.
-	unknownFor = time.Second
+	// An outage is not asked about by each of a thousand partitions, which a registry would answer with
+	// its rate limit, nor an unknown id with each of its records.
+	askAgain = time.Second
 )
 
 // A Cache holds what a format has made of each schema id. All decoders of the format share it, so a
@@ -33,7 +33,7 @@ type entry[V any] struct {
 	until time.Time // zero: for good
 }
 
-// NewCache returns a cache that calls load. It keeps errors too, but no outage.
+// NewCache returns a cache that calls load. It keeps errors too, but an outage only briefly.
 func NewCache[V any](load func(ctx context.Context, id uint32) (V, error)) *Cache[V] {
 	c := &Cache[V]{load: load, turn: make(chan struct{}, 1)}
 	c.entries.Store(&map[uint32]*entry[V]{})
@@ -74,12 +74,12 @@ func (c *Cache[V]) Get(ctx context.Context, id uint32) (v V, err error) {
 		return e.value, e.err
 	}
 	v, err = c.load(ctx, id)
-	if bolt.IsOutage(err) || bolt.IsPermanent(err) {
+	if err != nil && ctx.Err() != nil || bolt.IsPermanent(err) {
 		return v, err
 	}
 	e := &entry[V]{value: v, err: err}
-	if errors.Is(err, ErrUnknown) {
-		e.until = time.Now().Add(unknownFor)
+	if errors.Is(err, ErrUnknown) || bolt.IsOutage(err) {
+		e.until = time.Now().Add(askAgain)
 	}
 	entries := maps.Clone(*c.entries.Load())
 	for other := range entries {

@@ -1,8 +1,9 @@
 // Package registry asks a schema registry for the packages avro and protobuf, and decides whose
 // fault a failure is.
 //
-// Only the registry's own answer that it has no such id is the fault of a record. Whatever else goes
-// wrong, a 404 from a proxy included, is an outage: a source with Drop would lose all its records.
+// Whatever goes wrong is an outage: a source with Drop would lose all its records, and a replay that
+// gets another answer would emit others. That includes the answer that there is no such id, which a
+// lagging replica gives too, unless the user has set RejectUnknown.
 package registry
 
 import (
@@ -65,6 +66,9 @@ func loopback(host string) bool {
 var ErrUnknown = errors.New("the registry has no schema with this id: " +
 	"the record is not in the registry's wire format, or was written with another registry")
 
+var errNotYet = errors.New("it has no schema with this id, or not yet: check Registry.URL; " +
+	"if the record is at fault, set Registry.RejectUnknown, and declare DeadLetters[[]byte] or Drop on the source")
+
 // Schema returns the schema of an id. Its error is ErrUnknown or an outage.
 func (c Client) Schema(ctx context.Context, id uint32) (s sr.Schema, err error) {
 	if id > 1<<31-1 { // Java's are signed
@@ -76,8 +80,11 @@ func (c Client) Schema(ctx context.Context, id uint32) (s sr.Schema, err error) 
 		}
 		return err
 	})
-	if code(err) == 40403 {
+	switch {
+	case code(err) == 40403 && c.RejectUnknown:
 		return s, ErrUnknown
+	case code(err) == 40403:
+		err = errNotYet
 	}
 	return s, c.outage(err)
 }

@@ -53,7 +53,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// Only the registry's own "no such schema" is the fault of a record.
+// No answer of these is the fault of a record, also with RejectUnknown.
 func TestOutages(t *testing.T) {
 	for _, c := range []struct {
 		status     int
@@ -78,7 +78,7 @@ func TestOutages(t *testing.T) {
 		if c.status == 0 {
 			server.Close()
 		}
-		client := Client{URL: server.URL, Subject: "s", Register: true}
+		client := Client{URL: server.URL, Subject: "s", Register: true, RejectUnknown: true}
 		_, reading := client.Schema(t.Context(), 1)
 		_, writing := client.ID(t.Context(), `"int"`)
 		_, latest := client.Latest(t.Context())
@@ -117,6 +117,10 @@ func TestTLSAndLogin(t *testing.T) {
 	if s, err := c.Schema(t.Context(), 7); err != nil || s.Schema != `"int"` {
 		t.Errorf("with the rotated password: %v, %v", s, err)
 	}
+	if _, err := c.Schema(t.Context(), 8); !bolt.IsOutage(err) || !strings.Contains(err.Error(), "RejectUnknown") {
+		t.Errorf("an id that a replica may have yet to learn: %v", err)
+	}
+	c.RejectUnknown = true
 	if _, err := c.Schema(t.Context(), 8); err != ErrUnknown {
 		t.Errorf("an unknown id: %v", err)
 	}
@@ -143,13 +147,14 @@ func TestCache(t *testing.T) {
 		all.Wait()
 		answer = bolt.Outage(io.EOF)
 		get(2, 2)
-		get(2, 3)
+		get(2, 2)
+		time.Sleep(askAgain)
 		answer = ErrUnknown
-		get(2, 4)
-		get(2, 4)
-		time.Sleep(unknownFor)
+		get(2, 3)
+		get(2, 3)
+		time.Sleep(askAgain)
 		answer = nil
-		get(2, 5)
+		get(2, 4)
 		for id := range uint32(maxCached + 10) {
 			_, _ = c.Get(t.Context(), id)
 		}
