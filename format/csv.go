@@ -23,8 +23,8 @@ import (
 // A field is a string, a []byte, a number, a bool, a time.Time, a time.Duration, a type with the
 // methods UnmarshalText and MarshalText, a pointer to one of these, or a struct of such fields.
 //
-// A value with two readings, such as 03/04/2026 or 1.234, is an error that names the option which
-// decides it. A record has at most 512 KiB.
+// A value with two readings, such as 03/04/2026 or 1,234, is an error that names the option which
+// decides it. Between commas, floats have a decimal point. A record has at most 512 KiB.
 //
 // A written file begins with a header. Text that a spreadsheet would take for a formula is written
 // behind an apostrophe, which reading takes away.
@@ -103,6 +103,10 @@ func Zone(zone *time.Location) CSVOption {
 // EarlierTime reads a time that the clocks of the Zone show twice, as when summer time ends, as
 // the first of the two.
 func EarlierTime() CSVOption { return CSVOption{func(o *csv.Options) { o.Earlier = true }} }
+
+// KeepTotals reads a row that has only numbers behind a word such as "Total" as a record. Without it
+// that is an error, since a sum over the file would count everything twice.
+func KeepTotals() CSVOption { return CSVOption{func(o *csv.Options) { o.KeepTotals = true }} }
 
 // Windows1252 reads a row that is not UTF-8 as Windows-1252, which includes the letters of
 // Latin-1. Excel saves "CSV" so in western Europe and the Americas. What is written is always

@@ -74,6 +74,9 @@ func (d *Decoder[T]) Decode(_ context.Context, record []byte, v *T) error {
 	if err := d.decode(record); err != nil {
 		return err
 	}
+	if err := d.checkTotals(); err != nil {
+		return err
+	}
 	*v = d.value
 	err := d.checkBreaks(record) // it overwrites d.value
 	if err != nil {
@@ -155,12 +158,42 @@ func (d *decoder) rowHint() string {
 	first := slices.IndexFunc(cells, func(c cell) bool { return len(c.text) > 0 })
 	switch {
 	case first < 0 || len(cells) < 2:
-	case isWord(cells[first].text, "total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt"):
+	case isTotal(cells[first].text) || isWord(cells[first].text, "sum"):
 		return " (if this is a row of totals, remove it)"
 	case !slices.ContainsFunc(cells, func(c cell) bool { return slices.ContainsFunc(c.text, isDigit) }):
 		return " (if this is a row of units or notes, remove it)"
 	}
 	return ""
+}
+
+// isTotal reports whether text is how a spreadsheet labels a row of totals.
+func isTotal(text []byte) bool {
+	return isWord(bytes.TrimSuffix(text, []byte(":")), "total", "totals", "grand total", "subtotal", "summe", "gesamt", "gesamtergebnis")
+}
+
+// checkTotals refuses a row of a file that has only numbers behind such a label. Quotes that the
+// header lacks make it a record: an Encoder writes those.
+func (d *decoder) checkTotals() error {
+	cells := d.row.cells
+	first := slices.IndexFunc(cells, func(c cell) bool { return len(c.text) > 0 })
+	if first < 0 || !isTotal(cells[first].text) || d.KeepTotals || d.Columns != nil || cells[first].quoted && !d.quoted {
+		return nil
+	}
+	sums := false
+	for i := first + 1; i < len(d.columns); i++ {
+		switch f, text := d.columns[i], cells[i].text; {
+		case len(text) == 0:
+		case f != nil && kindInt <= f.kind && f.kind <= kindFloat:
+			sums = true
+		case d.number.parse(text, '.') != nil && d.number.parse(text, ',') != nil:
+			return nil
+		}
+	}
+	if !sums {
+		return nil
+	}
+	return fmt.Errorf("%s: %s has only numbers behind it, as a row of totals: remove the row, or give format.KeepTotals() if it is a record",
+		d.column(first), show(cells[first].text))
 }
 
 // checkWidth refuses a row with more or fewer cells than there are columns, but for empty ones at
@@ -276,12 +309,28 @@ func (d *decoder) set(f *field, text []byte, quoted bool) error {
 		}
 		v.SetInt(int64(span))
 	default:
-		if err := d.number.parse(text, d.Decimal); err != nil {
+		err := d.number.parse(text, d.Decimal)
+		if f.kind == kindFloat && d.pointed(d.table) {
+			err = d.byPoint(text, quoted, err)
+		}
+		if err != nil {
 			return err
 		}
 		return d.number.store(v, f.kind)
 	}
 	return nil
+}
+
+// byPoint judges a float between commas, which has been parsed by itself with an error or none. A
+// number that shows a decimal comma is refused: in another row of its file 1.234 is a thousand.
+func (d *decoder) byPoint(text []byte, quoted bool, err error) error {
+	if _, ambiguous := err.(unclear); ambiguous && !quoted {
+		return d.number.parse(text, '.')
+	}
+	if err == nil && d.number.showsComma() && !d.row.allQuoted() {
+		return unclearf("does not fit the decimal point of a table with commas between its cells: correct the cell, or give format.DecimalComma()")
+	}
+	return err
 }
 
 // isNull reports whether text is how databases and R write a missing value.

@@ -118,7 +118,7 @@ func (e *encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 				continue
 			}
 		}
-		if e.text, err = e.appendValue(e.text[:0], f, v); err != nil {
+		if e.text, err = e.appendValue(e.text[:0], f, v, quoteAll); err != nil {
 			return dst, false, fmt.Errorf("field %s: %w", f.path, err)
 		}
 		if !f.kind.typed() {
@@ -127,13 +127,13 @@ func (e *encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 			}
 			doubtful = doubtful || bytes.IndexByte(e.text, '\n') >= 0 || bytes.IndexByte(e.text, '\r') >= 0 || hasKey(e.text, e.probe)
 		}
-		dst = appendCell(dst, e.text, e.sep, quoteAll || len(e.text) == 0 && f.quotesCount())
+		dst = appendCell(dst, e.text, e.sep, quoteAll || len(e.text) == 0 && f.quotesCount() || isTotal(e.text))
 	}
 	return dst, doubtful, nil
 }
 
 // appendValue appends the text of a cell to dst, which is empty.
-func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, error) {
+func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value, quoted bool) ([]byte, error) {
 	switch f.kind {
 	case kindString:
 		return guard(append(dst, v.String()...)), nil
@@ -144,7 +144,7 @@ func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, er
 	case kindUint:
 		return strconv.AppendUint(dst, v.Uint(), 10), nil
 	case kindFloat:
-		return e.appendFloat(dst, v.Float(), v.Type().Bits())
+		return e.appendFloat(dst, v.Float(), v.Type().Bits(), quoted)
 	case kindBool:
 		return strconv.AppendBool(dst, v.Bool()), nil
 	case kindDuration:
@@ -165,7 +165,7 @@ func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, er
 }
 
 // appendFloat appends the shortest form that reads back as x.
-func (e *encoder) appendFloat(dst []byte, x float64, bits int) ([]byte, error) {
+func (e *encoder) appendFloat(dst []byte, x float64, bits int, quoted bool) ([]byte, error) {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return dst, fmt.Errorf("%v is no number that CSV has: make the field a pointer, and nil", x)
 	}
@@ -178,7 +178,7 @@ func (e *encoder) appendFloat(dst []byte, x float64, bits int) ([]byte, error) {
 	case point < 0:
 	case e.Decimal == ',':
 		dst[point] = ','
-	case e.Decimal == 0 && len(dst)-point == 4 && math.Abs(x) >= 1 && math.Abs(x) < 1000:
+	case e.Decimal == 0 && (quoted || !e.pointed(e.table)) && len(dst)-point == 4 && math.Abs(x) >= 1 && math.Abs(x) < 1000:
 		dst = append(dst, '0') // 1.234 has two readings, and 1.2340 has one
 	}
 	return dst, nil

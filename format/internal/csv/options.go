@@ -27,6 +27,7 @@ type Options struct {
 	HasZone     bool
 	Earlier     bool
 	Windows1252 bool
+	KeepTotals  bool
 }
 
 // An Order says whether a date begins with its day or its month; 0 leaves it to each date.
@@ -60,6 +61,10 @@ func (o *Options) check() error {
 const separators = ",;\t|:^~!#$%&*/\\"
 
 func canSeparate(c rune) bool { return strings.ContainsRune(separators, c) }
+
+// pointed reports whether a float without quotes has a decimal point, though no option says so:
+// programs write 12.345 between commas. One column shows no separator.
+func (o *Options) pointed(t *table) bool { return o.Decimal == 0 && t.sep == ',' && len(t.columns) > 1 }
 
 // separator returns the separator of records without a header.
 func (o *Options) separator() byte {

@@ -208,7 +208,11 @@ func trim(text []byte) []byte {
 // isFormula reports whether a spreadsheet would compute text. Apostrophes before it do not count:
 // such text gets one more too, so that reading can always take one away.
 func isFormula(text []byte) bool {
-	for _, c := range text {
+	for i, c := range text {
+		if c >= utf8.RuneSelf { // in East Asia the full-width signs count too
+			wide, _ := utf8.DecodeRune(text[i:])
+			return wide == '＝' || wide == '＋' || wide == '－' || wide == '＠'
+		}
 		if c != '\'' {
 			return c == '=' || c == '+' || c == '-' || c == '@' || c == '\t' || isBreak(c)
 		}

@@ -166,6 +166,37 @@ func TestBadFiles(t *testing.T) {
 	}
 }
 
+func TestDecimalPointBetweenCommas(t *testing.T) {
+	const head = "shop name,amount\n"
+	expect[sale](t, head+"A,12.345\nB,\"1,234.5\"\n\"C\",\"1,5\"\n", nil, "[{A 12.345} {B 1234.5} {C 1.5}]")
+	expect[sale](t, head+"A,\"12.345\"\nB,\"12,345\"\n", nil, "[]", "ambiguous", "ambiguous")
+	expect[sale](t, "shop name;amount\nA;12.345\n", nil, "[]", "ambiguous")
+	expect[struct{ Amount float64 }](t, "amount\n12.345\n", nil, "[]", "ambiguous")
+	expect[struct{ Amount int }](t, head+"A,12.000\n", nil, "[]", "ambiguous")
+	// A German spreadsheet that is saved with commas.
+	german := head + "A,\"1.234,5\"\nB,\"0,5\"\nC,1.234.567\n"
+	expect[sale](t, german, nil, "[]", "format.DecimalComma()", "format.DecimalComma()", "format.DecimalComma()")
+	expect[sale](t, german+"D,1.234\n", options{format.DecimalComma()}, "[{A 1234.5} {B 0.5} {C 1.234567e+06} {D 1234}]")
+}
+
+func TestTotals(t *testing.T) {
+	const sheet = "no,shop name,amount,count\n1,Total,1,1\n,Total,2,many\n,\"Total\",3,1\n,TOTAL:,6,2\nSumme,,6,\n"
+	expect[sale](t, sheet, nil, "[{Total 1} {Total 2} {Total 3}]", `"TOTAL:" … format.KeepTotals()`, `column "no": "Summe"`)
+	expect[sale](t, sheet, options{format.KeepTotals()}, "[{Total 1} {Total 2} {Total 3} {TOTAL: 6} { 6}]")
+	expect[sale](t, "\"shop name\",\"amount\"\n\"Total\",\"6\"\n", nil, "[]", "row of totals")
+
+	e, v := must.Get(format.CSV[sale]().NewEncoder()), sale{"Total", 1.234}
+	expect[sale](t, "shop name,amount\n"+string(must.Get(e.Append(t.Context(), nil, &v))), nil, "[{Total 1.234}]")
+}
+
+func TestFullWidthFormula(t *testing.T) {
+	e, v := must.Get(format.CSV[sale]().NewEncoder()), sale{"＝1+1", 1}
+	row := string(must.Get(e.Append(t.Context(), nil, &v)))
+	if expect[sale](t, "shop name,amount\n"+row, nil, "[{＝1+1 1}]"); row[0] != '\'' {
+		t.Errorf("%q is a formula", row)
+	}
+}
+
 // A bad row costs only itself.
 func TestBadRows(t *testing.T) {
 	for row, want := range map[string]string{
