@@ -213,7 +213,8 @@ func TestWebhookFull(t *testing.T) {
 	var want []string
 	send := func() *http.Response {
 		kind := strings.Repeat("x", 900)
-		answer, _ := post(t, url, fmt.Sprintf(`{"N":%d,"Kind":%q}`, len(want), kind))
+		// The key of a request that was refused must not make its repetition a duplicate.
+		answer, _ := post(t, url, fmt.Sprintf(`{"N":%d,"Kind":%q}`, len(want), kind), fmt.Sprint("Idempotency-Key: ", len(want)))
 		if answer.StatusCode == 200 {
 			want = append(want, fmt.Sprint(event{len(want), kind}))
 		}
