@@ -69,6 +69,11 @@ func (j *Journal) store(w http.ResponseWriter, r *http.Request, compose func(bod
 		answer(w, `{"lines":0}`+"\n")
 		return nil
 	}
+	// A body of unknown size has taken room for the largest, and 32 small ones would leave none.
+	if size := int64(len(m.Data)); size < room {
+		j.writer.release(room - size)
+		room = size
+	}
 	type result struct {
 		ack ack
 		err error
