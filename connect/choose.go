@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math"
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/spout"
@@ -48,7 +50,7 @@ func (r *reader[T, P]) choose(out func(T)) error {
 	if p := r.line.next(); p != nil {
 		return r.turn(p, out)
 	}
-	r.clocks.Vacant = r.listed && r.left == 0 && r.task.IdleAfter() == 0
+	r.clocks.Vacant = r.nextID > 0 && r.left == 0 && r.task.IdleAfter() == 0
 	idle := r.listed && r.busy == 0 && r.unlisted == nil
 	switch {
 	case r.wake == nil:
@@ -58,6 +60,9 @@ func (r *reader[T, P]) choose(out func(T)) error {
 	default:
 		r.reviewAt = min(r.reviewAt, now+reviewEvery)
 		r.task.Rest(r.reviewAt-now, idle)
+	}
+	if r.nextID == 0 {
+		r.task.Vacant()
 	}
 	return spout.ErrIdle
 }
@@ -120,6 +125,9 @@ func (r *reader[T, P]) takeNews() error {
 	if first || n.listed && (n.final != r.final || n.atOnce != r.atOnce) {
 		r.listed, r.final, r.atOnce = true, n.final, n.atOnce
 		r.made(r.appendListing(r.record(readListed)))
+	}
+	if run := localrun.Of(r.ctx); first && r.nextID == 0 && !r.final && run != nil && run.Notice != nil {
+		run.Notice(slog.LevelInfo, r.self.Alias.Operator, fmt.Sprintf("task %v has found no partition or file to read yet, and keeps looking", r.self.Alias))
 	}
 	if r.beginWaiting(); first {
 		r.reviewAt = 0

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -186,10 +187,10 @@ func TestRestingSourceUnderOtherStrategies(t *testing.T) {
 func TestEventTimeNamesATaskWithoutPartitions(t *testing.T) {
 	t.Parallel()
 	b, top := newBoard("only"), stream.New("minutes")
-	b.add("only", 0, 1, 61)
-	j := start(t, minutes(top, stream.From(top, "in", b.source()).Parallel(2), new(ledger[int64])))
+	b.broken["only"] = io.EOF
+	j := start(t, minutes(top, stream.From(top, "in", b.source()), new(ledger[int64])))
 	j.until("the remedy is named", func(p *askback.Progress, _ int) bool {
-		return strings.Contains(fmt.Sprint(p.EventTime()), "has no partition to read (declare IdleAfter")
+		return strings.Contains(fmt.Sprint(p.EventTime()), "has no partition left to read (declare IdleAfter")
 	})
 }
 

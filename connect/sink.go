@@ -41,14 +41,16 @@ type SinkOptions struct {
 	// AtLeastOnce is for a system without transactions. Commit is given no position and need not be
 	// atomic, and a restored task writes again what no snapshot covers.
 	AtLeastOnce bool
+	// TakeOver lets a run that begins afresh write where an earlier run of its name has. It writes all
+	// its own values, and the earlier run cannot be resumed. The default is bolt.ErrOutputExists.
+	TakeOver bool
 }
 
 // NewSink returns the sink whose tasks each get an Output from open. Open checks the settings and does
 // no I/O. It is also called when the topology is built, with a task that has only a strategy.
 //
 // Each value is committed exactly once. That needs a strategy under which a restored task gets the
-// same values under the same message ids, such as the default one. A run that begins afresh takes the
-// output over from an earlier run of that name, and writes all its own values.
+// same values under the same message ids, such as the default one.
 func NewSink[T, R any](open func(task bolt.Task) (Output[T, R], error), o SinkOptions) stream.Sink[T] {
 	return &sink[T, R]{open, o}
 }

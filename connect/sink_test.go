@@ -197,3 +197,20 @@ func TestOtherValuesUnderTheSameIDs(t *testing.T) {
 		t.Errorf("the remedy writes %v, %v: want %v", again.all(), err, want)
 	}
 }
+
+func TestFreshRunMustDeclareATakeOver(t *testing.T) {
+	t.Parallel()
+	b, out := newBoard(), new(ledger[tick])
+	b.add("a", 1)
+	b.final = true
+	plain, takingOver := out.sink(connect.SinkOptions{}), out.sink(connect.SinkOptions{TakeOver: true})
+	for i, run := range []struct {
+		to      stream.Sink[tick]
+		err     error
+		records int
+	}{{plain, nil, 1}, {plain, bolt.ErrOutputExists, 1}, {takingOver, nil, 2}} {
+		if _, err := askback.Run(t.Context(), copying(b.source(), run.to)); !errors.Is(err, run.err) || len(out.all()) != run.records {
+			t.Errorf("run %d: %v, with %v", i, err, out.all())
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -221,4 +222,18 @@ func TestTooManyPartitions(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "more than 20000 partitions") {
 		t.Error(err)
 	}
+}
+
+func TestTaskWithoutPartitionsHoldsNothingBack(t *testing.T) {
+	t.Parallel()
+	b, out, top := newBoard(), new(ledger[int64]), stream.New("minutes")
+	b.add("only", 0, 1, 61)
+	var notices atomic.Int32
+	j := start(t, minutes(top, stream.From(top, "in", b.source()).Parallel(3), out), askback.OnEvent(func(e askback.Event) {
+		if e.Kind == askback.Notice {
+			notices.Add(1)
+		}
+	}))
+	j.until("the window is closed", out.has(1))
+	j.until("both other tasks have said so", func(*askback.Progress, int) bool { return notices.Load() == 2 })
 }

@@ -168,6 +168,7 @@ func (w *writer[T, R]) claim(ctx context.Context, wake func()) error {
 func (w *writer[T, R]) resume(position string) error {
 	if position != "" {
 		p, written, err := parseProgress("the position of the output", position)
+		began := stored.RunBegan(p.Run).UTC().Format(time.RFC3339)
 		switch later := stored.RunBegan(p.Run).Compare(stored.RunBegan(w.run)); {
 		case err != nil:
 			return err
@@ -182,8 +183,11 @@ func (w *writer[T, R]) resume(position string) error {
 				}
 			}
 		case later > 0, later == 0 && !w.counted.Empty():
-			return bolt.Permanent(fmt.Errorf("another run of topology %q, begun at %s, has taken over the output of %v: stop one of the two, or give it another name",
-				w.task.Topology, stored.RunBegan(p.Run).UTC().Format(time.RFC3339), w.task.Alias))
+			return bolt.Permanent(fmt.Errorf("another run of topology %q, begun at %s, has taken over the output of %v: go on with the log of that run",
+				w.task.Topology, began, w.task.Alias))
+		case !w.TakeOver && w.counted.Empty():
+			return bolt.Permanent(fmt.Errorf("%w: an earlier run of topology %q, begun at %s, has written it, and this one would write its values again. "+
+				"Go on with the log of that run (--dir), give this topology another name, or declare the sink TakeOver", bolt.ErrOutputExists, w.task.Topology, began))
 		}
 	}
 	if lost := w.counted.Minus(w.claimed); !lost.Empty() {

@@ -34,7 +34,7 @@ type sinkSettings struct {
 	compression              string
 	maxRecord                int
 	interval, timeout        time.Duration
-	atLeastOnce              bool
+	atLeastOnce, takeOver    bool
 }
 
 const (
@@ -142,9 +142,16 @@ func (p *Producer[T]) AtLeastOnce() *Producer[T] {
 	return p
 }
 
+// TakeOver lets a run that begins afresh follow an earlier run of the topology's name. It writes all its
+// own values, and the earlier run cannot be resumed. Without it such a run fails with bolt.ErrOutputExists.
+func (p *Producer[T]) TakeOver() *Producer[T] {
+	p.takeOver = true
+	return p
+}
+
 // New implements stream.Sink.
 func (p *Producer[T]) New() stream.Writer[T] {
-	o := connect.SinkOptions{Interval: p.interval, Timeout: max(time.Minute, 2*p.timeout), AtLeastOnce: p.atLeastOnce}
+	o := connect.SinkOptions{Interval: p.interval, Timeout: max(time.Minute, 2*p.timeout), AtLeastOnce: p.atLeastOnce, TakeOver: p.takeOver}
 	return connect.NewSink(p.open, o).New()
 }
 

@@ -22,7 +22,7 @@ func NewClock(partition string) Clock {
 type Clocks struct {
 	Current *Clock // of the value that is being processed; it counts
 	Newest  int64  // the highest watermark that any clock has had
-	Vacant  bool   // the task has no partition to read, and no IdleAfter that would excuse it
+	Vacant  bool   // the task has no partition left to read, and no IdleAfter that would excuse it
 
 	counted clockHeap
 }

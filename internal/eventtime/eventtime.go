@@ -65,7 +65,7 @@ type Assigned struct {
 	Bound time.Duration `json:"bound"` // how late values may come, as declared
 	// Partition is the one of the task's source that has the least watermark; "" if there is none.
 	Partition string `json:"partition,omitempty"`
-	// Vacant reports that the task's source has no partition to read, and no IdleAfter.
+	// Vacant reports that the task's source has no partition left to read, and no IdleAfter.
 	Vacant bool `json:"vacant,omitempty"`
 	Lateness
 }

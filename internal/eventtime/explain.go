@@ -151,9 +151,9 @@ func (e *explainer) reason(t *Task) (Cause, string) {
 	case p == nil || p.Assigned == nil:
 		return Timeless, "assigns no event time"
 	case p.Assigned.Vacant:
-		return Empty, "has no partition to read (declare IdleAfter on the source, or give it fewer tasks)"
+		return Empty, "has no partition left to read (declare IdleAfter on the source)"
 	case p.Assigned.Partition != "" && p.Now == None:
-		return Empty, "has had no value from partition " + p.Assigned.Partition + ", or only one"
+		return Empty, "has had no value from partition " + p.Assigned.Partition + ", or only one (if that is normal, declare IdleAfter on the source)"
 	case p.Assigned.Partition != "" && e.now.Sub(p.Quiet) < patience:
 		return Old, "has had no newer value from partition " + p.Assigned.Partition
 	case p.Now == None:

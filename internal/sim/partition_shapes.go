@@ -165,6 +165,6 @@ func (k *partitioned) to(name string, in stream.Stream[record]) *stream.SinkStep
 	if k.w.strategy.Described().Reemits { // it takes no sink of package connect
 		return stream.To(in, name, stream.Sink[record](plainSink(open))).Parallel(1)
 	}
-	o := connect.SinkOptions{AtLeastOnce: !k.exact(), MaxRecords: []int{0, 1, 3}[k.rand.IntN(3)]}
+	o := connect.SinkOptions{AtLeastOnce: !k.exact(), TakeOver: true, MaxRecords: []int{0, 1, 3}[k.rand.IntN(3)]}
 	return stream.To(in, name, connect.NewSink(open, o)).Parallel(1)
 }

@@ -42,9 +42,11 @@ type hint struct {
 // polled takes note of whether a spout had something to emit.
 func (c *Core) polled(idle bool) {
 	after := recovery.Tick(c.cfg.Task.Operator.IdleAfter / time.Millisecond)
+	if after == 0 && c.source.vacant {
+		after = repeatIdle
+	}
 	switch i := &c.idleness; {
-	case after == 0 || c.tracker != nil:
-	case !idle:
+	case after == 0 || c.tracker != nil || !idle:
 		i.since = 0
 	case i.since == 0:
 		i.since, i.tellAt, i.told = max(1, c.now), c.now+after, 0

@@ -14,9 +14,10 @@ import (
 
 // A source is what a spout has asked of its task through reading.Task.
 type source struct {
-	woken atomic.Bool
-	rest  recovery.Tick // that the running call has asked for; 0: none
-	idle  bool          // it rests, and has read all that there is
+	woken  atomic.Bool
+	rest   recovery.Tick // that the running call has asked for; 0: none
+	idle   bool          // it rests, and has read all that there is
+	vacant bool          // see reading.Task
 
 	away      error
 	awaySince time.Time
@@ -70,6 +71,8 @@ func (t sourceTask) Rest(d time.Duration, idle bool) {
 	ms := (d + time.Millisecond - 1) / time.Millisecond
 	t.c.source.rest, t.c.source.idle = recovery.Tick(max(1, ms)), idle
 }
+
+func (t sourceTask) Vacant() { t.c.source.vacant = true }
 
 func (t sourceTask) Away(reason error) {
 	s := &t.c.source

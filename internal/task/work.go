@@ -225,7 +225,7 @@ const pollCalls = 64
 func (c *Core) poll() bool {
 	c.hurry()
 	c.source.woken.Store(false)
-	c.source.rest, c.source.idle = 0, false
+	c.source.rest, c.source.idle, c.source.vacant = 0, false, false
 	c.outputs.birth = c.cfg.Now().UnixNano()
 	sparing := c.quiesce() != 0
 	if sparing {

@@ -19,6 +19,9 @@ type Task interface {
 	// Rest follows a call of Next that returns spout.ErrIdle: the next one is due after d, or when
 	// the task is woken. Idle reports that the source has read all that there is.
 	Rest(d time.Duration, idle bool)
+	// Vacant follows Rest if the source has never had a partition. Event time then goes on without the
+	// task, even if no IdleAfter is declared: it holds no value, and owes none.
+	Vacant()
 	// Away sets the outage that the source waits out, also while it emits; nil ends it.
 	// The source repeats it each second.
 	Away(reason error)
@@ -120,6 +123,7 @@ type alone struct{ began time.Time }
 
 func (alone) Waker() func()              { return nil }
 func (alone) Rest(time.Duration, bool)   {}
+func (alone) Vacant()                    {}
 func (alone) Away(error)                 {}
 func (alone) Warn(string, error)         {}
 func (a alone) Now() time.Duration       { return time.Since(a.began) }
