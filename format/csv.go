@@ -23,8 +23,8 @@ import (
 // A field is a string, a []byte, a number, a bool, a time.Time, a time.Duration, a type with the
 // methods UnmarshalText and MarshalText, a pointer to one of these, or a struct of such fields.
 //
-// A value with two readings, such as 03/04/2026 or 1,234, is an error that names the option which
-// decides it. Between commas, floats have a decimal point. A record has at most 512 KiB.
+// A value with two readings, such as 03/04/2026 or 1.234, is an error that names the option which
+// decides it. A record has at most 512 KiB.
 //
 // A written file begins with a header. Text that a spreadsheet would take for a formula is written
 // behind an apostrophe, which reading takes away.

@@ -309,28 +309,12 @@ func (d *decoder) set(f *field, text []byte, quoted bool) error {
 		}
 		v.SetInt(int64(span))
 	default:
-		err := d.number.parse(text, d.Decimal)
-		if f.kind == kindFloat && d.pointed(d.table) {
-			err = d.byPoint(text, quoted, err)
-		}
-		if err != nil {
+		if err := d.number.parse(text, d.Decimal); err != nil {
 			return err
 		}
 		return d.number.store(v, f.kind)
 	}
 	return nil
-}
-
-// byPoint judges a float between commas, which has been parsed by itself with an error or none. A
-// number that shows a decimal comma is refused: in another row of its file 1.234 is a thousand.
-func (d *decoder) byPoint(text []byte, quoted bool, err error) error {
-	if _, ambiguous := err.(unclear); ambiguous && !quoted {
-		return d.number.parse(text, '.')
-	}
-	if err == nil && d.number.showsComma() && !d.row.allQuoted() {
-		return unclearf("does not fit the decimal point of a table with commas between its cells: correct the cell, or give format.DecimalComma()")
-	}
-	return err
 }
 
 // isNull reports whether text is how databases and R write a missing value.

@@ -118,7 +118,7 @@ func (e *encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 				continue
 			}
 		}
-		if e.text, err = e.appendValue(e.text[:0], f, v, quoteAll); err != nil {
+		if e.text, err = e.appendValue(e.text[:0], f, v); err != nil {
 			return dst, false, fmt.Errorf("field %s: %w", f.path, err)
 		}
 		if !f.kind.typed() {
@@ -133,7 +133,7 @@ func (e *encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 }
 
 // appendValue appends the text of a cell to dst, which is empty.
-func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value, quoted bool) ([]byte, error) {
+func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, error) {
 	switch f.kind {
 	case kindString:
 		return guard(append(dst, v.String()...)), nil
@@ -144,7 +144,7 @@ func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value, quoted bool
 	case kindUint:
 		return strconv.AppendUint(dst, v.Uint(), 10), nil
 	case kindFloat:
-		return e.appendFloat(dst, v.Float(), v.Type().Bits(), quoted)
+		return e.appendFloat(dst, v.Float(), v.Type().Bits())
 	case kindBool:
 		return strconv.AppendBool(dst, v.Bool()), nil
 	case kindDuration:
@@ -165,7 +165,7 @@ func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value, quoted bool
 }
 
 // appendFloat appends the shortest form that reads back as x.
-func (e *encoder) appendFloat(dst []byte, x float64, bits int, quoted bool) ([]byte, error) {
+func (e *encoder) appendFloat(dst []byte, x float64, bits int) ([]byte, error) {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return dst, fmt.Errorf("%v is no number that CSV has: make the field a pointer, and nil", x)
 	}
@@ -178,7 +178,7 @@ func (e *encoder) appendFloat(dst []byte, x float64, bits int, quoted bool) ([]b
 	case point < 0:
 	case e.Decimal == ',':
 		dst[point] = ','
-	case e.Decimal == 0 && (quoted || !e.pointed(e.table)) && len(dst)-point == 4 && math.Abs(x) >= 1 && math.Abs(x) < 1000:
+	case e.Decimal == 0 && len(dst)-point == 4 && math.Abs(x) >= 1 && math.Abs(x) < 1000:
 		dst = append(dst, '0') // 1.234 has two readings, and 1.2340 has one
 	}
 	return dst, nil

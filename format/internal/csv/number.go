@@ -86,15 +86,6 @@ func (n *number) parse(text []byte, decimal byte) error {
 	return nil
 }
 
-// showsComma reports whether the number has a decimal comma, or points between its thousands.
-func (n *number) showsComma() bool {
-	if len(n.marks) == 0 {
-		return false
-	}
-	last := n.marks[len(n.marks)-1].is
-	return n.decimals > 0 && last == ',' || n.decimals == 0 && last == '.'
-}
-
 // cutSign takes the sign from text, also as accountants write it: (5) and 5-.
 func (n *number) cutSign(text []byte) []byte {
 	if len(text) < 2 || isDigit(text[0]) && isDigit(text[len(text)-1]) {

@@ -62,10 +62,6 @@ const separators = ",;\t|:^~!#$%&*/\\"
 
 func canSeparate(c rune) bool { return strings.ContainsRune(separators, c) }
 
-// pointed reports whether a float without quotes has a decimal point, though no option says so:
-// programs write 12.345 between commas. One column shows no separator.
-func (o *Options) pointed(t *table) bool { return o.Decimal == 0 && t.sep == ',' && len(t.columns) > 1 }
-
 // separator returns the separator of records without a header.
 func (o *Options) separator() byte {
 	if o.Separator == 0 {

@@ -166,19 +166,6 @@ func TestBadFiles(t *testing.T) {
 	}
 }
 
-func TestDecimalPointBetweenCommas(t *testing.T) {
-	const head = "shop name,amount\n"
-	expect[sale](t, head+"A,12.345\nB,\"1,234.5\"\n\"C\",\"1,5\"\n", nil, "[{A 12.345} {B 1234.5} {C 1.5}]")
-	expect[sale](t, head+"A,\"12.345\"\nB,\"12,345\"\n", nil, "[]", "ambiguous", "ambiguous")
-	expect[sale](t, "shop name;amount\nA;12.345\n", nil, "[]", "ambiguous")
-	expect[struct{ Amount float64 }](t, "amount\n12.345\n", nil, "[]", "ambiguous")
-	expect[struct{ Amount int }](t, head+"A,12.000\n", nil, "[]", "ambiguous")
-	// A German spreadsheet that is saved with commas.
-	german := head + "A,\"1.234,5\"\nB,\"0,5\"\nC,1.234.567\n"
-	expect[sale](t, german, nil, "[]", "format.DecimalComma()", "format.DecimalComma()", "format.DecimalComma()")
-	expect[sale](t, german+"D,1.234\n", options{format.DecimalComma()}, "[{A 1234.5} {B 0.5} {C 1.234567e+06} {D 1234}]")
-}
-
 func TestTotals(t *testing.T) {
 	const sheet = "no,shop name,amount,count\n1,Total,1,1\n,Total,2,many\n,\"Total\",3,1\n,TOTAL:,6,2\nSumme,,6,\n"
 	expect[sale](t, sheet, nil, "[{Total 1} {Total 2} {Total 3}]", `"TOTAL:" … format.KeepTotals()`, `column "no": "Summe"`)
@@ -480,4 +467,12 @@ func BenchmarkRead(b *testing.B) {
 	for row := readRow(b); b.Loop(); {
 		row()
 	}
+}
+
+// A German spreadsheet may be saved with commas between its cells, so these do not decide.
+func TestPointBetweenCommas(t *testing.T) {
+	const file = "shop name,amount\nA,1.234\n"
+	expect[sale](t, file, nil, "[]", "ambiguous")
+	expect[sale](t, file, options{format.DecimalPoint()}, "[{A 1.234}]")
+	expect[sale](t, file, options{format.DecimalComma()}, "[{A 1234}]")
 }

@@ -44,7 +44,7 @@ func TestWritten(t *testing.T) {
 	at := time.Date(2026, 3, 14, 12, 5, 0, 0, time.UTC)
 	rows := []row{{"=1+1", -5, -1.234, big.NewInt(-7), at, -time.Second}, {Text: "a;@b", X: 1e6}}
 	for want, o := range map[string]options{
-		"'=text,N,X,Big,At,Took\n'=1+1,-5,-1.234,-7,2026-03-14T12:05:00Z,'-1s\n\"a;@b\",0,1000000,,0001-01-01T00:00:00Z,0s\n": nil,
+		"'=text,N,X,Big,At,Took\n'=1+1,-5,-1.2340,-7,2026-03-14T12:05:00Z,'-1s\n\"a;@b\",0,1000000,,0001-01-01T00:00:00Z,0s\n": nil,
 		"'=text;N;X;Big;At;Took\n'=1+1;-5;-1,234;-7;2026-03-14T13:05:00+01:00;'-1s\n\"a;@b\";0;1000000;;0001-01-01T00:00:00Z;0s\n": {
 			format.Separator(';'), format.DecimalComma(), format.Zone(berlin)},
 	} {
