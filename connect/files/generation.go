@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"hash/maphash"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -153,7 +154,9 @@ func (s *survey) match(ctx context.Context, claims []*claim) {
 	for _, c := range claims { // the same file, under any name
 		for _, f := range byNumber[c.file.Inode] {
 			if (f.born == c.file.Born || f.born == 0 || c.file.Born == 0) && (c.file.Inode != 0 || f.real == string(c.file.Base)) {
-				c.try(ctx, f, fitLonger)
+				if c.try(ctx, f, fitLonger); f.err != nil && !c.ended {
+					f.needed = !s.of.excludes(f.real) && !s.of.excludes(filepath.Join(filepath.Dir(f.log), filepath.Base(f.real)))
+				}
 			}
 		}
 	}

@@ -42,8 +42,9 @@ type logFile struct {
 	role role
 
 	// What matching makes of it.
-	taken bool  // it is the home of a generation
-	err   error // it cannot be told what the file holds
+	taken  bool  // it is the home of a generation
+	needed bool  // by its inode it is that of one that has not ended, and Exclude does not name it
+	err    error // it cannot be told what the file holds
 }
 
 // A role says why a survey has a file.

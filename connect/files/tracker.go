@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/bmatcuk/doublestar/v4"
@@ -183,7 +184,10 @@ func (t *tracker) settle(v verdict, survey uint64) {
 func (s *survey) unreadable(log string) error {
 	for _, f := range s.files {
 		switch {
-		case f.role == roleStray || log != "" && f.log != log:
+		case log != "" && f.log != log:
+		case errors.Is(f.err, syscall.EMFILE) || errors.Is(f.err, syscall.ENFILE): // any file may be a home
+			return fmt.Errorf("%w: each live file stays open, so raise the limit (ulimit -Hn, fs.file-max), or follow fewer files", outage(f.err))
+		case f.role == roleStray && !f.needed:
 		case errors.Is(f.err, fs.ErrPermission):
 			return fmt.Errorf("%w: allow it, or leave the file out with Exclude", outage(f.err))
 		case f.err != nil && f.err != errMoved:
