@@ -274,6 +274,8 @@ func (w *txnWriter) explainWrite(doing string, err error) error {
 	case kerr.ProducerFenced, kerr.InvalidProducerEpoch:
 		remedy = fmt.Sprintf("the transaction took longer than the sink's Timeout of %v, or another producer has claimed the id %s. "+
 			"If this repeats, raise Timeout, or give one of the two topologies another name or IDPrefix", w.timeout, w.id)
+	case kerr.InvalidProducerIDMapping:
+		remedy = "the brokers forget an id that is idle for transactional.id.expiration.ms, so the task claims it again"
 	case kerr.InvalidTransactionTimeout:
 		class, remedy = bolt.Permanent, fmt.Sprintf("the sink's Timeout is %v: lower it, or raise the brokers' transaction.max.timeout.ms", w.timeout)
 	case kerr.UnsupportedVersion, kerr.UnsupportedForMessageFormat:
@@ -291,7 +293,8 @@ func (w *txnWriter) explainWrite(doing string, err error) error {
 		remedy = "the topic was deleted"
 	case nil:
 		if errors.Is(err, context.DeadlineExceeded) {
-			remedy = "a broker does not answer, or a partition has no leader or fewer replicas in sync than its min.insync.replicas"
+			remedy = "a broker does not answer, or a partition has no leader or fewer replicas in sync than its min.insync.replicas; " +
+				"if the network or a quota is too slow for a commit, raise the sink's Timeout"
 		}
 	}
 	if remedy != "" {
