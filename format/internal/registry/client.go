@@ -191,7 +191,7 @@ func (c Client) ask(f func(*sr.Client) error) error {
 	secret := func(name string, get func() ([]byte, error)) []byte {
 		value, err := get()
 		if err != nil {
-			failed = fmt.Errorf("Registry.%s: %w", name, err)
+			failed = fmt.Errorf("format.Registry.%s: %w", name, err)
 		}
 		return value
 	}
