@@ -13,6 +13,10 @@ import (
 // maxPending is how many bytes of input may wait for a commit before the task waits too.
 const maxPending = 16 << 20
 
+// longestHold is the longest interval that a snapshot waits for. Under load there are dozens a second,
+// so a commit for each would ignore the interval.
+const longestHold = time.Second
+
 // A committer commits the records of a writer. While one commit is under way the next one gathers, so
 // a slow outside gets larger transactions and not a longer queue. Without wake it has no goroutine,
 // and wait commits.
@@ -77,7 +81,7 @@ func (c *committer[T, R]) full() bool {
 	return len(c.records) >= c.of.MaxRecords || c.bytes >= maxPending
 }
 
-// hurry has all records committed without a pause, and returns how many there have been.
+// hurry has all records committed within longestHold, and returns how many there have been.
 func (c *committer[T, R]) hurry() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,19 +126,23 @@ func (c *committer[T, R]) wait(all bool) error {
 }
 
 func (c *committer[T, R]) run() {
-	var dueAt time.Time
+	var last time.Time
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
 		c.mu.Lock()
-		failed, some, now := c.err != nil, len(c.pieces) > 0, c.committed < c.urgent || c.full()
+		failed, some, now := c.err != nil, len(c.pieces) > 0, c.full()
+		interval := c.of.Interval
+		if c.committed < c.urgent {
+			interval = min(interval, longestHold)
+		}
 		c.mu.Unlock()
-		pause := time.Until(dueAt)
+		pause := interval - time.Since(last)
 		switch {
 		case failed:
 			return
 		case some && (now || pause <= 0):
-			dueAt = time.Now().Add(c.of.Interval)
+			last = time.Now()
 			c.commit()
 			continue
 		case some:

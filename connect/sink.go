@@ -32,7 +32,8 @@ type Output[T, R any] interface {
 
 // SinkOptions are the settings of NewSink. The zero value works.
 type SinkOptions struct {
-	// Interval is the least time from one Commit to the next, unless a snapshot waits. Default 10 ms.
+	// Interval is the least time from one Commit to the next. A snapshot waits for it, but at most for
+	// a second. Default 10 ms.
 	Interval time.Duration
 	// Timeout ends the context of a Claim or a Commit, which then is an outage. Default one minute.
 	Timeout time.Duration

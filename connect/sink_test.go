@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -212,5 +213,34 @@ func TestFreshRunMustDeclareATakeOver(t *testing.T) {
 		if _, err := askback.Run(t.Context(), copying(b.source(), run.to)); !errors.Is(err, run.err) || len(out.all()) != run.records {
 			t.Errorf("run %d: %v, with %v", i, err, out.all())
 		}
+	}
+}
+
+// A counted output counts its commits.
+type counted struct {
+	*ledgerOutput[tick]
+	commits *atomic.Int32
+}
+
+func (c counted) Commit(ctx context.Context, records []tick, position string) error {
+	c.commits.Add(1)
+	return c.ledgerOutput.Commit(ctx, records, position)
+}
+
+func TestSnapshotsKeepTheInterval(t *testing.T) {
+	t.Parallel()
+	const interval = 200 * time.Millisecond
+	b, out, commits, began := newBoard("a"), new(ledger[tick]), new(atomic.Int32), time.Now()
+	out.sink(connect.SinkOptions{})
+	sink := connect.NewSink(func(bolt.Task) (connect.Output[tick, tick], error) {
+		return counted{&ledgerOutput[tick]{ledger: out}, commits}, nil
+	}, connect.SinkOptions{Interval: interval})
+	j := start(t, copying(b.source(), sink), askback.WithSnapshotEvery(time.Millisecond))
+	for n := range 4 {
+		b.add("a", n)
+		j.until("the record is committed", out.has(n+1))
+	}
+	if n, took := commits.Load(), time.Since(began); took < time.Duration(n-1)*interval {
+		t.Errorf("%d commits in %v", n, took)
 	}
 }

@@ -94,7 +94,8 @@ func (p *Producer[T]) Topic(of func(T) string) *Producer[T] {
 	return p
 }
 
-// Interval is the least time from one transaction of a task to its next. The default is 10 ms.
+// Interval is the least time from one transaction of a task to its next. The default is 10 ms. A
+// snapshot waits for it, but at most for a second.
 func (p *Producer[T]) Interval(d time.Duration) *Producer[T] {
 	p.interval = d
 	return p

@@ -98,7 +98,9 @@ func (j job) run(ctx context.Context) error {
 		}))
 	case "kafka":
 		in := stream.From(t, "orders", kafka.Source(config, orders, j.Input)).Parallel(j.Parallel)
-		stream.To(sum(in), "out", kafka.Sink(config, format.JSON[revenue](), j.Output).Key(func(r revenue) string { return r.Shop }))
+		// It commits once a second, as Flink's job does. The broker shares the cores, and pays for each commit.
+		sink := kafka.Sink(config, format.JSON[revenue](), j.Output).Interval(time.Second)
+		stream.To(sum(in), "out", sink.Key(func(r revenue) string { return r.Shop }))
 	case "relay":
 		in := stream.From(t, "orders", kafka.Source(config, orders, j.Input)).Parallel(j.Parallel)
 		stream.To(in, "out", kafka.Sink(config, orders, j.Output).Key(func(o order) string { return o.Shop }))
