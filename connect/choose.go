@@ -55,7 +55,7 @@ func (r *reader[T, P]) choose(out func(T)) error {
 	switch {
 	case r.wake == nil:
 		r.task.Rest(time.Millisecond, idle)
-	case idle:
+	case idle && r.releases.tell == nil: // only later snapshots release a position, and only a call leads to one
 		r.task.Rest(min(r.reviewAt-now, reading.Forever), idle)
 	default:
 		r.reviewAt = min(r.reviewAt, now+reviewEvery)

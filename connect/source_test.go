@@ -237,3 +237,24 @@ func TestTaskWithoutPartitionsHoldsNothingBack(t *testing.T) {
 	j.until("the window is closed", out.has(1))
 	j.until("both other tasks have said so", func(*askback.Progress, int) bool { return notices.Load() == 2 })
 }
+
+// A releasing board notes what it may remove.
+type releasing struct {
+	*board
+	released *atomic.Int64
+}
+
+func (r releasing) Release(_ context.Context, positions map[string]connect.Offset) error {
+	r.released.Store(int64(positions["a"]))
+	return nil
+}
+
+// Only later snapshots release a position, and an outside that is full sends nothing that leads to one.
+func TestIdleSourceReleasesAllThatItHasRead(t *testing.T) {
+	t.Parallel()
+	in := releasing{newBoard(), new(atomic.Int64)}
+	in.add("a", 1, 2, 3)
+	source := connect.NewSource(func(bolt.Task) (connect.Input[tick, connect.Offset], error) { return in, nil })
+	j := start(t, copying(source, new(ledger[tick]).sink(connect.SinkOptions{})))
+	j.until("all is released", func(*askback.Progress, int) bool { return in.released.Load() == 3 })
+}
