@@ -46,6 +46,7 @@ type broker struct {
 	mu         sync.Mutex
 	down       bool
 	partitions [connecttest.Partitions][]string
+	served     [connecttest.Partitions]int // how far each was read
 	output     []string
 	positions  map[string]string
 	claims     map[string]int
@@ -167,7 +168,7 @@ func (r *reader) Read(_ context.Context, into *connect.Batch[string, connect.Off
 	if errors.Is(err, errDown) {
 		switch r.planted {
 		case outageIsEnd:
-			return io.EOF
+			return r.reread(into)
 		case hidesOutage:
 			return nil
 		case outageIsBadRecord:
@@ -177,6 +178,18 @@ func (r *reader) Read(_ context.Context, into *connect.Batch[string, connect.Off
 		}
 	}
 	return err
+}
+
+// reread ends the partition where it was read to. The runtime would notice an end before that.
+func (r *reader) reread(into *connect.Batch[string, connect.Offset]) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, text := range r.partitions[r.partition][r.next:r.served[r.partition]] {
+		r.next++
+		r.at++
+		into.Add(text, r.at)
+	}
+	return io.EOF
 }
 
 func (r *reader) read(into *connect.Batch[string, connect.Offset]) error {
@@ -206,6 +219,7 @@ func (r *reader) read(into *connect.Batch[string, connect.Offset]) error {
 			into.Reject(fmt.Sprint(r.partition, ":", r.next), []byte(text), errors.New("it is no record"), r.at)
 		}
 	}
+	r.served[r.partition] = max(r.served[r.partition], r.next)
 	if r.next == len(all) && !r.live {
 		return io.EOF
 	}
