@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/retry"
 )
 
 // A txnWriter commits records, and with them one record in the topic of positions. It is not used
@@ -224,7 +225,7 @@ func (w *txnWriter) produced(r *kgo.Record, err error) {
 func (w *txnWriter) awaitMarkers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	for pause := time.Millisecond; !w.blind && pauseFor(ctx, pause); pause += pause / 4 {
+	for pause := time.Millisecond; !w.blind && retry.Sleep(ctx, pause) == nil; pause += pause / 4 {
 		resp, err := (&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{w.id}}).RequestWith(ctx, w.client)
 		if err != nil || len(resp.TransactionStates) != 1 {
 			w.blind = !w.brokersKnow(ctx, kmsg.DescribeTransactions)
@@ -310,19 +311,9 @@ func (w *txnWriter) explainWrite(doing string, err error) error {
 // or a coordinator that is new.
 func retryBriefly(ctx context.Context, f func() error) error {
 	for began, pause := time.Now(), 10*time.Millisecond; ; pause += pause / 2 {
-		if err := f(); !kerr.IsRetriable(err) || time.Since(began) > 3*time.Second || !pauseFor(ctx, pause) {
+		if err := f(); !kerr.IsRetriable(err) || time.Since(began) > 3*time.Second || retry.Sleep(ctx, pause) != nil {
 			return err
 		}
-	}
-}
-
-// pauseFor reports whether d has passed before the context's end.
-func pauseFor(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

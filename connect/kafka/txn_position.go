@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/retry"
 )
 
 // firstSpan is how many offsets at the end of the topic are searched first. Each further search
@@ -154,7 +155,7 @@ func (w *txnWriter) scanPositions(ctx context.Context, topic kmsg.MetadataRespon
 			return fetched.Err
 		}
 		if next <= from { // a quota holds the answer back
-			if !pauseFor(ctx, 100*time.Millisecond) {
+			if retry.Sleep(ctx, 100*time.Millisecond) != nil {
 				return ctx.Err()
 			}
 			continue

@@ -1,12 +1,12 @@
 package task
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -117,17 +117,10 @@ func (t sourceTask) GiveUp(raw []byte, cause error, dead bool) {
 	}
 	c.logGivenUp(zap.Skip(), cause)
 	if c.cfg.OnLost != nil {
-		_ = tuple.NewRow(RecordFields, (*keptRow)(&g.Tuple)).Begin().Bytes(raw).Emit() // it has its one field
+		_ = tuple.NewRow(RecordFields, (*operator.LastRow)(&g.Tuple)).Begin().Bytes(raw).Emit() // it has its one field
 		c.cfg.OnLost(g)
 	}
 }
 
 // RecordFields are those of a record that a source has given up.
 var RecordFields, _ = tuple.NewFields("record")
-
-type keptRow []byte
-
-func (k *keptRow) Take(r *tuple.Row) error {
-	*k = slices.Clone(r.Encoded())
-	return nil
-}
