@@ -459,21 +459,29 @@ func TestFilesGzip(t *testing.T) {
 	}
 }
 
-func FuzzFilesSeek(f *testing.F) {
-	dir := f.TempDir()
+// The paths are relative, since a position holds them and the fuzzer keeps its inputs for later runs.
+// Each input has a source of its own, since that remembers the list of the last position.
+func FuzzFilesPosition(f *testing.F) {
+	dir, back := f.TempDir(), must.Get(os.Getwd())
 	write(f, filepath.Join(dir, "a"), []byte("one\ntwo\n"))
 	write(f, filepath.Join(dir, "b.gz"), []byte("three\n"))
-	source := Spout(dir)
-	source.batch = 1
-	s := opened(f, source, 0, 1)
+	open := func(t must.T) *rowReader {
+		source := Spout(".")
+		source.batch = 1
+		return opened(t, source, 0, 1)
+	}
+	must.Do(f, os.Chdir(dir))
+	s := open(f)
 	f.Add(s.Position(nil))
 	must.Get(next(f, s))
 	f.Add(s.Position(nil))
 	all(f, s)
 	f.Add(s.Position(nil))
 	f.Add([]byte{})
+	must.Do(f, os.Chdir(back)) // where the fuzzer finds testdata
 	f.Fuzz(func(t *testing.T, position []byte) {
-		s := opened(t, source, 0, 1)
+		t.Chdir(dir)
+		s := open(t)
 		defer s.Close()
 		if err := s.Seek(position); err != nil {
 			return
