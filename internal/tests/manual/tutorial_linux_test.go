@@ -18,18 +18,21 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// TestTutorial types docs/tutorial.md into a shell. Only the folder is the test's own. The Go block
-// becomes main.go, and each text block is the whole output of the shell block before it.
+// TestTutorial types docs/tutorial.md into a shell. The Go block becomes main.go, and each text block
+// is the whole output of the shell block before it. The folder is the test's own, and its shell polls
+// without a pause: then the kill often falls between the snapshots of two tasks, as a reader's may.
 func TestTutorial(t *testing.T) {
 	suite.System(t)
 	dir := janitor.Dir(t, "askback-tutorial-")
 	all := blocks(read(t, filepath.Join(root, "docs", "tutorial.md")))
 	const next = "--- next block\n"
+	own := strings.NewReplacer("/tmp/orders", filepath.Join(dir, "orders"),
+		"ls out | grep -q '[0-9]$'; do sleep 0.1", "compgen -G 'out/*[0-9]' >/dev/null; do :")
 	var script strings.Builder
 	for _, b := range all {
 		switch b.language {
 		case "sh":
-			script.WriteString(strings.ReplaceAll(b.text, "/tmp/orders", filepath.Join(dir, "orders")))
+			script.WriteString(own.Replace(b.text))
 		case "go":
 			fmt.Fprintf(&script, "cat > main.go <<'END'\n%sEND\n", b.text)
 		}
