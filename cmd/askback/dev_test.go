@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -81,8 +82,13 @@ type user struct {
 	args []string // of every command
 }
 
+// run runs a command. On a busy machine nimbus may take longer to answer than the default timeout allows.
+func (u user) run(verb string, args ...string) (out, progress string, err error) {
+	return compared(u.t.Context(), slices.Concat([]string{verb, "--timeout", "30s"}, args, u.args)...)
+}
+
 func (u user) try(args ...string) (string, error) {
-	out, progress, err := compared(u.t.Context(), append(args, u.args...)...)
+	out, progress, err := u.run(args[0], args[1:]...)
 	return out + progress, err
 }
 

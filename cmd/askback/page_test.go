@@ -238,7 +238,7 @@ func (v viewer) inspect(name string) {
 // jsonOf returns the output of a command with --json.
 func jsonOf[T any](u user, args ...string) *T {
 	u.t.Helper()
-	out, _, err := compared(u.t.Context(), slices.Concat(args, u.args, []string{"--json"})...)
+	out, _, err := u.run(args[0], append([]string{"--json"}, args[1:]...)...)
 	v := new(T)
 	if err == nil {
 		err = json.Unmarshal([]byte(out), v)
