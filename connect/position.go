@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"math"
 	"reflect"
 
 	"github.com/askback/askback/bolt"
@@ -78,7 +79,7 @@ func (p *partition[T, P]) append(dst []byte) ([]byte, error) {
 	return appendText(dst, at), err
 }
 
-// decodePartition adds the partition that comes next in r.
+// decodePartition adds the partition that comes next in r. No lister runs meanwhile.
 func (t *table[T, P]) decodePartition(r *position.Reader) (*partition[T, P], error) {
 	p := &partition[T, P]{id: r.Uvarint(), name: string(r.Text()), group: string(r.Text())}
 	after, flags := r.Uvarint(), r.Byte()
@@ -86,7 +87,10 @@ func (t *table[T, P]) decodePartition(r *position.Reader) (*partition[T, P], err
 	p.clock = eventtime.Clock{Next: r.Varint(), Last: r.Varint(), Leap: r.Varint(), Partition: p.name}
 	at := r.Text()
 	i, follows := t.index(after - 1)
-	if r.Bad || p.id < t.nextID || after != 0 && (!follows || t.all[i].ended) {
+	if r.Bad || p.id < t.nextID || p.id == math.MaxUint64 || after != 0 && (!follows || t.all[i].ended) {
+		return nil, errPosition
+	}
+	if before := t.byName[p.name]; before != nil && !before.ended { // a name comes again only when its partition has ended
 		return nil, errPosition
 	}
 	if after != 0 {

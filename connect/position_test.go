@@ -3,7 +3,9 @@ package connect
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -31,6 +33,29 @@ func TestOwner(t *testing.T) {
 
 const golden = "706172746974696f6e73312002011005ffffffffffffffffff010400036f6c64036c6f67000004120516013702036e6577036c6f67" +
 	"01000000000001300304646f6e6500000100000000013104057175696574000002000000000130"
+
+// A damaged position is refused, where it would else give a table that no reads lead to.
+func TestPositionOfNoTable(t *testing.T) {
+	type part = partition[int, Offset]
+	first := &part{name: "a"}
+	for name, c := range map[string]struct {
+		all  []*part
+		want error
+	}{
+		"a name again, behind its end": {[]*part{{name: "a", ended: true}, {id: 1, name: "a"}}, nil},
+		"ids far apart":                {[]*part{first, {id: 1 << 63, name: "b"}, {id: 1<<63 + 1, name: "c"}, {id: 1<<63 + 2, name: "d", after: first}}, nil},
+		"a name twice":                 {[]*part{first, {id: 1, name: "a"}}, errPosition},
+		"a name that follows itself":   {[]*part{first, {id: 1, name: "a", after: first}}, errPosition},
+		"ids that begin again":         {[]*part{{id: math.MaxUint64, name: "b"}, first}, errPosition},
+	} {
+		var stored, read table[int, Offset]
+		stored.reset()
+		stored.all, stored.nextID = c.all, c.all[len(c.all)-1].id+1
+		if err := read.decode(must.Get(stored.appendPosition(nil, 2)), 2); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+}
 
 func FuzzPosition(f *testing.F) {
 	var sample table[int, Offset]

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,7 +37,7 @@ func (t *table[T, P]) reset() {
 
 // index returns the place in all of the partition with an id.
 func (t *table[T, P]) index(id uint64) (i int, found bool) {
-	return slices.BinarySearchFunc(t.all, id, func(p *partition[T, P], id uint64) int { return int(int64(p.id - id)) })
+	return slices.BinarySearchFunc(t.all, id, func(p *partition[T, P], id uint64) int { return cmp.Compare(p.id, id) })
 }
 
 // live returns the partition with an id, unless it has ended or waits for another.
