@@ -133,6 +133,7 @@ func FuzzRead(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
+		text = text[:min(len(text), 500)] // it is read hundreds of times, and the fuzzer fails an input that takes 10 s
 		type typed struct {
 			A *time.Time `csv:",optional"`
 			B float64
