@@ -141,11 +141,15 @@ func (b *bench) consume(ctx context.Context, topic string, each func(records []*
 // A point says that the results until a moment cover so many orders.
 type point struct{ seconds, orders float64 }
 
-// follow checks the results in a topic until all have come, or for so long after the first.
+// follow checks the results in a topic until all have come, or for so long after the first. The tasks of a
+// sink commit one by one, so a result may overtake an earlier one of its shop: it then waits for that one, without counting it.
 func (b *bench) follow(c *child, topic string, n int, limit time.Duration) (points []point, err error) {
 	t := newTally(n, true)
 	var first time.Time
-	err = b.consume(c.ctx, topic, func(records []*kgo.Record) (bool, error) {
+	var cut bool
+	ctx, cancel := context.WithCancelCause(c.ctx)
+	defer cancel(nil)
+	err = b.consume(ctx, topic, func(records []*kgo.Record) (bool, error) {
 		if first.IsZero() {
 			first = time.Now()
 		}
@@ -155,10 +159,20 @@ func (b *bench) follow(c *child, topic string, n int, limit time.Duration) (poin
 				return false, err
 			}
 		}
-		points = append(points, point{at.Seconds(), float64(t.results) * perMinute / shops})
-		return !t.complete() && at < limit, nil
+		if !cut {
+			points = append(points, point{at.Seconds(), float64(t.results) * perMinute / shops})
+			if cut = at >= limit; !cut {
+				return !t.complete(), nil
+			}
+			t.cut()
+			time.AfterFunc(time.Minute, func() { cancel(errors.New("waited a minute after a later result")) })
+		}
+		return t.gaps() != nil, nil
 	})
-	return points, cmp.Or(err, t.gaps(!t.complete()))
+	if cut {
+		return points, errors.Join(t.gaps(), err)
+	}
+	return points, err
 }
 
 // lateRate returns the orders a second in the second half of a run. Results come in bursts, one for

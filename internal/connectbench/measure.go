@@ -128,7 +128,7 @@ func (b *bench) fileRate(ctx context.Context, kind string) (float64, error) {
 		return 0, err
 	}
 	t := newTally(b.Lines, false)
-	return float64(b.Lines) / used.Wall.Seconds(), cmp.Or(collect(out, t), t.gaps(false))
+	return float64(b.Lines) / used.Wall.Seconds(), cmp.Or(collect(out, t), t.gaps())
 }
 
 // kafkaRate returns the records a second of a system's job. The empty system is Askback.

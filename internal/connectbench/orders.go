@@ -103,8 +103,9 @@ func writeOrders(dir string, n, files int) (err error) {
 type tally struct {
 	want    [][shops]int64 // by minute
 	seen    [][shops]bool
-	due     int // the minutes that the job must report
-	results int // of those minutes
+	due     int        // the minutes that the job must report
+	results int        // of those minutes
+	owed    [shops]int // those minutes, or fewer after cut
 }
 
 // newTally expects the results of n orders. An endless job keeps the last windows open.
@@ -113,6 +114,9 @@ func newTally(n int, endless bool) *tally {
 	t := &tally{want: make([][shops]int64, minutes), seen: make([][shops]bool, minutes), due: minutes}
 	if endless {
 		t.due = (n - tail) / perMinute
+	}
+	for shop := range shops {
+		t.owed[shop] = t.due
 	}
 	for i := range n {
 		t.want[i/perMinute][shopOf(i)] += centsOf(i)
@@ -144,16 +148,22 @@ func (t *tally) add(record []byte) error {
 
 func (t *tally) complete() bool { return t.results == t.due*shops }
 
-// gaps fails if a result is missing that is due, or, of a job that was cut short, one that precedes
-// another of its shop.
-func (t *tally) gaps(cut bool) error {
+// cut ends a job early. Of each shop, only the results before the newest that has come are still owed.
+func (t *tally) cut() {
 	for shop := range shops {
-		needed := !cut
-		for minute := t.due - 1; minute >= 0; minute-- {
-			if needed && !t.seen[minute][shop] && t.want[minute][shop] > 0 {
+		for t.owed[shop] > 0 && !t.seen[t.owed[shop]-1][shop] {
+			t.owed[shop]--
+		}
+	}
+}
+
+// gaps fails if a result is missing that is owed.
+func (t *tally) gaps() error {
+	for shop, owed := range t.owed {
+		for minute := range owed {
+			if !t.seen[minute][shop] && t.want[minute][shop] > 0 {
 				return fmt.Errorf("the result of %s in minute %d is missing", shopNames[shop], minute)
 			}
-			needed = needed || t.seen[minute][shop]
 		}
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strings"
 	"testing"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // results are those of n orders, by way of their JSON.
@@ -48,13 +50,29 @@ func TestTally(t *testing.T) {
 		for i := 0; i < len(test.results) && err == nil; i++ {
 			err = tally.add([]byte(test.results[i]))
 		}
+		if test.cut {
+			tally.cut()
+		}
 		if err == nil {
-			err = tally.gaps(test.cut)
+			err = tally.gaps()
 		}
 		if !strings.Contains(fmt.Sprint(err), test.want) {
 			t.Errorf("got %v, want %s", err, test.want)
 		}
 	}
+}
+
+// A result that was overtaken at the cut is owed until it comes. Those that come meanwhile add no debt.
+func TestTallyOfOvertakenResults(t *testing.T) {
+	all, tally := results(t, 2*perMinute), newTally(2*perMinute, false)
+	must.Do(t, tally.add([]byte(all[shops+2])))
+	tally.cut()
+	must.Do(t, tally.add([]byte(all[shops+3])))
+	if err := tally.gaps(); !strings.Contains(fmt.Sprint(err), "shop-002 in minute 0 is missing") {
+		t.Errorf("before it has come: %v", err)
+	}
+	must.Do(t, tally.add([]byte(all[2])))
+	must.Do(t, tally.gaps())
 }
 
 // A slow first half does not count, and neither does how polls cut a commit up.
