@@ -29,7 +29,9 @@ func (b *bench) startKafka(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprintln(b.Progress, "starting Kafka", broker.Version)
-	if b.broker, err = broker.Start(ctx, dir, broker.Options{}); err != nil {
+	// Retention waits for a year. Kafka Streams dates its results and its changelog by the orders, which are old.
+	settings := map[string]string{"log.initial.task.delay.ms": "31536000000"}
+	if b.broker, err = broker.Start(ctx, dir, broker.Options{Settings: settings}); err != nil {
 		return err
 	}
 	b.brokerDir = dir
