@@ -293,7 +293,9 @@ func TestDrainBesideCompleteTasks(t *testing.T) {
 		b.Spout("few", spout.Slice("one")).Fields("word")
 		b.Spout("many", endlessNumbers()).Fields("n")
 		b.Bolt("sink", sink).Global("few").Global("many")
-		report, err := askback.Run(t.Context(), b, askback.WithStrategy(s), askback.WithDrain(start, time.Minute))
+		// Little is on its way: strategy ack pays a round trip for each tuple of it.
+		report, err := askback.Run(t.Context(), b, askback.WithStrategy(s), askback.WithDrain(start, time.Minute),
+			askback.WithFrameSize(1<<10), askback.WithWindow(4<<10))
 		if err != nil || !report.Drained {
 			t.Errorf("%v: %v", s, err)
 		}
