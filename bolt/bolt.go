@@ -184,7 +184,11 @@ type Identifier interface {
 
 // Task identifies a task: the operator and the instance.
 type Task struct {
+	// Topology names the topology for as long as its message ids go on. They begin again when the state has moved to
+	// another plan, by an upgrade, a rescale or a savepoint, and the topology has another name then.
 	Topology string
+	// Job is the first of these names. It stays for as long as the state does.
+	Job      string
 	Alias    msgid.Alias
 	Parallel int // how many instances the operator has
 	// Strategy is the recovery strategy under which the task runs.

@@ -82,6 +82,11 @@ type Record struct {
 	Rescale  *Rescale       `json:"rescale,omitempty"` // the topology quiesces, to become another instance
 	From     *Origin        `json:"from,omitempty"`    // its previous instance, until all tasks have snapshots of their own
 	Drain    *Drain         `json:"drain,omitempty"`   // the topology quiesces, for another program or other rules
+	// Job is bolt.Task.Job; "": the instance.
+	Job string `json:"job,omitempty"`
+	// Handover is under way, and Handovers are those that have ended, the newest last.
+	Handover  *Handover        `json:"handover,omitempty"`
+	Handovers []HandoverResult `json:"handovers,omitempty"`
 	// Written is the version under which the log is written. Zero: Spec.Plan, in the format that has this version.
 	Written Version `json:"written,omitzero"`
 	// Writer names the program that has written the log, if that was not drained and the record has another one.

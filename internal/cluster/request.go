@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/build"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
@@ -121,6 +122,14 @@ type SubmitRequest struct {
 	Resume bool `json:"resume,omitempty"`
 	// NoDrain has a topology go on at once with Resume.
 	NoDrain bool `json:"no_drain,omitempty"`
+	// Upgrade asks, with Resume, that the topology's state move to this program, which may have any plan. Its Spec is that
+	// for Parallel. The answer has Record.Handover set, or a HandoverResult with the Nonce.
+	Upgrade  bool           `json:"upgrade,omitempty"`
+	Parallel map[string]int `json:"parallel,omitempty"`
+	// From is the savepoint that a new topology begins from, which is uploaded; see WriteSavepointRequest.
+	From *savepoint.Manifest `json:"from,omitempty"`
+	// Choices count with Upgrade and From.
+	Choices savepoint.Choices `json:"choices,omitzero"`
 	// TaskLogSize is the room of the topology's log in bytes; 0 is nimbus's choice. It does not count with Resume.
 	TaskLogSize int64  `json:"task_log_size,omitempty"`
 	By          string `json:"-"`     // the name of the user whose request it is; nimbus sets it

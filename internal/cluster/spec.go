@@ -21,7 +21,9 @@ type Spec struct {
 	Settings  Settings   `json:"settings"`
 	FrameSize int        `json:"frame_size,omitempty"` // bytes; 0 is the default
 	Operators []Operator `json:"operators"`            // in the order of the plan
-	Edges     []Edge     `json:"edges"`                // in the order in which the plan numbers their channels
+	// Savepoint is the savepoint.Version that the program writes; 0: it is of an earlier release, and writes none.
+	Savepoint int    `json:"savepoint,omitempty"`
+	Edges     []Edge `json:"edges"` // in the order in which the plan numbers their channels
 }
 
 // An Operator is one operator of a Spec.

@@ -51,10 +51,11 @@ type Options struct {
 	// recovery like any other, if it finds an earlier one in the log. Default: it is the run that resumes.
 	Lost *Loss
 
-	OnRecovery func(Recovery)  // called for each recovery when the task has caught up
-	OnFailure  func(err error) // called for each failure that leads to a restart
-	OnProven   func()          // called when Info.Proven has changed, on the task's goroutine
-	OnQuiesced func()          // called when the task has come to stand still, under the executor's lock
+	OnRecovery  func(Recovery)  // called for each recovery when the task has caught up
+	OnFailure   func(err error) // called for each failure that leads to a restart
+	OnProven    func()          // called when Info.Proven has changed, on the task's goroutine
+	OnProbation func()          // called when a task on probation has begun, and when it has become Eager, under the executor's lock
+	OnQuiesced  func()          // called when the task has come to stand still, under the executor's lock
 }
 
 func (opt *Options) applyDefaults() {
@@ -230,7 +231,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	}
 	calls, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end}
+	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end, over: calls.Done()}
 	cfg.Wake = in.inbox.wake
 	err = task.Guard(cfg.Task.Alias, func() (err error) {
 		in.core, err = task.NewCore(calls, cfg, history, in)
@@ -283,6 +284,9 @@ func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Wri
 	info := e.Info()
 	opt := e.opt.LogOption
 	opt.AtLeast = max(opt.AtLeast, info.Incarnation+1) // a log that went back has lost some
+	if cfg.Start != nil {
+		opt.AtLeast = max(opt.AtLeast, cfg.Start.Incarnation+1)
+	}
 	switch {
 	case e.opt.Log != nil:
 		w, h, cfg.Seed, err = migrate.Open(ctx, e.opt.Log, cfg, e.opt.Base, e.opt.From, opt)
@@ -317,7 +321,7 @@ func (e *Executor) begun(in *incarnation, h *checkpoint.History, under rules.Rul
 		}
 	}
 	e.setState(status.Running)
-	if e.info.Recovering = h.Incarnation > 1; e.info.Recovering {
+	if e.info.Recovering = h.Incarnation > 1 && (h.Restarted || e.opt.Config.Start == nil); e.info.Recovering {
 		e.setState(status.Restoring)
 	}
 	if under != e.rules { // they have changed while it was restored

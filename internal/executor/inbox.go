@@ -17,10 +17,11 @@ type inbox struct {
 	notify  chan struct{} // holds a token while in may be non-empty
 }
 
-// A letter is a message, or an answer of the log.
+// A letter is a message, an answer of the log, or a visit.
 type letter struct {
 	message channel.Message
 	answer  *answer
+	visit   *visit
 }
 
 const (

@@ -42,6 +42,7 @@ type incarnation struct {
 
 	// end ends the context of the operator's calls, with the reason: the incarnation was killed, or superseded.
 	end     context.CancelCauseFunc
+	over    <-chan struct{} // is closed then
 	killed  atomic.Bool
 	loggers sync.WaitGroup
 	cancel  context.CancelFunc
@@ -193,6 +194,10 @@ func (in *incarnation) sleeps() {
 
 // open passes one letter to the core.
 func (in *incarnation) open(l *letter) error {
+	if l.visit != nil {
+		l.visit.run(in.core)
+		return in.core.Err()
+	}
 	a := l.answer
 	if a == nil {
 		in.core.Receive(l.message)

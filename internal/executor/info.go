@@ -130,6 +130,7 @@ func (e *Executor) publish(in *incarnation) {
 		e.setState(status.Running)
 	}
 	e.publishQuiesced(in)
+	e.publishProbation(in)
 	e.report(in, &st.Recovery)
 	in.waiting, in.restoring = in.waits(i, e.opt.Config.Settings.Defaulted().HardBound), i.Recovering
 	e.stall.look(in.published, in.waiting, &i.Counters)

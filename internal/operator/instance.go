@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
@@ -20,6 +21,7 @@ type Instance struct {
 	task     bolt.Context // since Prepare
 	rules    rules.Rules  // of the task's log, since Prepare
 	exported bool
+	choices  savepoint.Choices // of Import
 
 	// Of the running call.
 	ctx    context.Context
@@ -39,7 +41,8 @@ type step struct {
 	*Step
 	*Part
 	tables []Table
-	raw    bool // user code has asked for the store; see userContext
+	raw    bool     // user code has asked for the store; see userContext
+	left   [][]byte // for its Carrier, during Import
 }
 
 func (o *Operator) newInstance() *Instance {

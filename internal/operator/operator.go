@@ -29,6 +29,7 @@ type Step struct {
 	Make    func(Host) *Part // makes the step's part of one task
 
 	Source any // the stream.Source, if the step is one
+	Sink   bool
 
 	Ticks     bool
 	Clocked   bool // it goes by processing time

@@ -57,6 +57,10 @@ type Task struct {
 	QuiescePositions uint64 `json:"quiesce_positions,string,omitempty"`
 	// Proven is the last trial in which the task has repeated its log; see task.Core.Proven.
 	Proven uint64 `json:"proven,omitempty"`
+	// Probation is set when the task has begun on probation, and Eager while it has work that waits for
+	// the end of that; see task.Config.Probation.
+	Probation bool `json:"probation,omitempty"`
+	Eager     bool `json:"eager,omitempty"`
 }
 
 // Figures are the fields of a Task that heartbeats and --json have in the same form. New figures go

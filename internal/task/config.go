@@ -1,11 +1,13 @@
 package task
 
 import (
+	"cmp"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status/hotkeys"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/unsaved"
@@ -19,6 +21,16 @@ type Config struct {
 	Task     *topology.Task
 	Strategy recovery.Factory
 	Settings recovery.Config // bounds and delays of the strategy; the task's part of the plan is filled in
+
+	// Instance is bolt.Task.Topology; default: the plan's name. Job is bolt.Task.Job; default: Instance.
+	Instance, Job string
+	// Start is what the task begins from, unless its history has a snapshot; nil: nothing. NewCore reads
+	// it until it is complete, or its context ends.
+	Start *savepoint.Start
+	// Probation reports whether the earlier program may yet go on in place of this one. Until it reports
+	// false, which is for good, the task does nothing that would rule that out: see Core.Eager. It is
+	// called often, from all tasks' goroutines. Default: it may not.
+	Probation func() bool
 
 	// Rules are those of the topology's log. Default: the latest.
 	Rules rules.Rules
@@ -100,6 +112,8 @@ func (cfg *Config) mostReceived() int {
 }
 
 func (cfg *Config) applyDefaults() {
+	cfg.Instance = cmp.Or(cfg.Instance, cfg.Plan.Name)
+	cfg.Job = cmp.Or(cfg.Job, cfg.Instance)
 	if cfg.Panics == nil {
 		cfg.Panics = new(Panics)
 	}

@@ -45,7 +45,8 @@ type Core struct {
 	incarnation msgid.Incarnation
 	run         uint64 // see checkpoint.History
 	trial       uint64 // see Proven; 0: none, or it is over
-	away        error  // see Away
+	probation   probation
+	away        error // see Away
 	now         recovery.Tick
 
 	bolt    bolt.Bolt

@@ -86,13 +86,13 @@ type taskContext struct{ c *Core }
 func (x taskContext) Task() bolt.Task {
 	t := x.c.cfg.Task
 	return bolt.Task{
-		Topology: x.c.cfg.Plan.Name, Alias: t.Alias, Parallel: t.Operator.Parallel, Strategy: x.c.cfg.Plan.Strategy, Incarnation: x.c.incarnation, Run: x.c.run,
+		Topology: x.c.cfg.Instance, Job: x.c.cfg.Job, Alias: t.Alias, Parallel: t.Operator.Parallel, Strategy: x.c.cfg.Plan.Strategy, Incarnation: x.c.incarnation, Run: x.c.run,
 		Drained: x.c.followsDrain(), Rules: int(x.c.cfg.Rules),
 	}
 }
 
-// Restored reports, while the operator is prepared, whether the task goes on from a snapshot.
-func (x taskContext) Restored() bool { return x.c.chain > 0 }
+// Restored reports, while the operator is prepared, whether the task goes on from a snapshot or a savepoint.
+func (x taskContext) Restored() bool { return x.c.chain > 0 || x.c.cfg.Start != nil }
 
 func (x taskContext) State() *state.Store { return x.c.store }
 

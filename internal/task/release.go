@@ -44,6 +44,9 @@ func (c *Core) release(at []byte, kept int) {
 		c.positions = slices.Delete(c.positions, maxPositions/2, maxPositions)
 	}
 	c.positions = append(c.positions, storedPosition{c.snapshots, at})
+	if c.onProbation() {
+		return
+	}
 	if r, ok := c.releaser.(reading.Reporter); ok {
 		r.Stored(at)
 	}

@@ -156,6 +156,10 @@ func (c *Core) restore(h *checkpoint.History) error {
 		if err := c.decode(own); err != nil {
 			return err
 		}
+	} else if c.cfg.Start != nil {
+		if err := c.importStart(); err != nil {
+			return err
+		}
 	} else if c.cfg.Seed != nil {
 		if err := c.adopt(c.cfg.Seed); err != nil {
 			return err
@@ -169,6 +173,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	c.follow()
 	c.gather()
 	c.startLookahead()
+	c.beginProbation()
 	return c.beginBackground()
 }
 

@@ -41,7 +41,7 @@ func (c *Core) Work() (busy bool) {
 	if c.err != nil {
 		return false
 	}
-	if c.work.Kind == 0 {
+	if c.work.Kind == 0 || c.probation.on && c.withheld() {
 		return busy
 	}
 	c.call.begin(&c.work)

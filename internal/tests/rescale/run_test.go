@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
@@ -45,7 +46,7 @@ type task struct {
 // stateful is what the bolts and spouts of package stream have in common.
 type stateful interface {
 	Export(step string, yield func(operator.Entry)) error
-	Import(ctx context.Context, entries iter.Seq[operator.Entry], out tuple.Emitter) error
+	Import(ctx context.Context, entries iter.Seq[operator.Entry], choices savepoint.Choices, out tuple.Emitter) error
 }
 
 type emitter struct {
@@ -216,7 +217,7 @@ func (r *run) export(top *stream.Topology) (all []operator.Entry, err error) {
 // load imports it. An import may emit, so the tasks behind come first.
 func (r *run) load(all []operator.Entry) (err error) {
 	for _, k := range slices.Backward(r.tasks) {
-		err = errors.Join(err, k.code.Import(context.Background(), slices.Values(all), k))
+		err = errors.Join(err, k.code.Import(context.Background(), slices.Values(all), savepoint.Choices{}, k))
 	}
 	return err
 }

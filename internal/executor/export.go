@@ -1,0 +1,125 @@
+package executor
+
+import (
+	"context"
+	"time"
+
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/task"
+)
+
+// An Export describes a task's part of a savepoint. Its functions may be nil, and must not block.
+type Export struct {
+	ID       string
+	Store    savepoint.Store
+	MaxBlock int // in bytes; 0: as package savepoint likes
+
+	// OnAhead is called once, when all is stored that can be while the task works. The task goes on
+	// writing what changes.
+	OnAhead func()
+	// Cut is closed when the whole topology stands still, as package drain confirms it.
+	Cut <-chan struct{}
+	// OnTaken is called when the task has written its end. The topology may go on once all tasks have.
+	OnTaken func()
+}
+
+const (
+	exportQueue = 256                   // blocks that wait to be stored at a standstill; then the task waits
+	exportEvery = 10 * time.Millisecond // how often changes are written
+)
+
+// Export writes the task's part of a savepoint, and returns when all of it is stored. It fails with
+// ErrNotRunning if the task is restored before that: the savepoint cannot be completed then.
+func (e *Executor) Export(ctx context.Context, x Export) error {
+	in, err := e.running()
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	queue, stored := make(chan []byte, exportQueue), make(chan struct{})
+	storedOne := make(chan struct{}, 1)
+	go func() {
+		defer close(stored)
+		for block := range queue {
+			if ctx.Err() == nil {
+				if err := x.Store.Put(ctx, block); err != nil {
+					stop(err)
+				}
+			}
+			select {
+			case storedOne <- struct{}{}:
+			default:
+			}
+		}
+	}()
+	err = in.export(ctx, &x, queue, storedOne)
+	if err != nil {
+		stop(err)
+	}
+	close(queue)
+	<-stored
+	return context.Cause(ctx)
+}
+
+func (in *incarnation) export(ctx context.Context, x *Export, queue chan []byte, storedOne <-chan struct{}) error {
+	var out *task.Export
+	err := in.visit(ctx, func(c *task.Core) (err error) {
+		out, err = c.Export(x.ID, x.MaxBlock, func(block []byte) { queue <- block })
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { // without waiting for a task that is in a long call
+		in.inbox.mu.Lock()
+		in.inbox.put(letter{visit: &visit{f: func(*task.Core) error { out.Close(); return nil }, done: make(chan error, 1)}})
+	}()
+	if err := in.exportAhead(ctx, x, out, func() int { return len(queue) }, storedOne); err != nil {
+		return err
+	}
+	if err := in.visit(ctx, func(*task.Core) error { return out.Rest() }); err != nil {
+		return err
+	}
+	if x.OnTaken != nil {
+		x.OnTaken()
+	}
+	return nil
+}
+
+// exportAhead has the task write between its frames, no faster than the store takes it, until the cut.
+func (in *incarnation) exportAhead(ctx context.Context, x *Export, out *task.Export, queued func() int, storedOne <-chan struct{}) error {
+	tick := time.NewTicker(exportEvery)
+	defer tick.Stop()
+	for ahead, more := false, true; ; {
+		if queued() < exportQueue/16 {
+			err := in.visit(ctx, func(*task.Core) (err error) {
+				more, err = out.Ahead()
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			if more {
+				continue
+			}
+		}
+		if !ahead && !more && queued() <= 1 {
+			if ahead = true; x.OnAhead != nil {
+				x.OnAhead()
+			}
+		}
+		var room <-chan struct{}
+		if more {
+			room = storedOne
+		}
+		select {
+		case <-x.Cut:
+			return nil
+		case <-room:
+		case <-tick.C:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"reflect"
+
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/tuple"
+)
+
+// Import gives a task that is prepared, and has no state, its share of what all tasks of the same
+// steps have exported. It passes over the entries of other tasks and of other operators' steps. It
+// may emit, as a call of the task does. It keeps nothing of an entry.
+func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices savepoint.Choices, out tuple.Emitter) error {
+	switch {
+	case x.rules != rules.Latest:
+		return fmt.Errorf("operator %q has the log of an earlier release: import into a new one", x.steps[0].Name)
+	case x.ctx != nil || x.exported || x.task.State().Len() > 0: // its indexes would not know the entries
+		return fmt.Errorf("operator %q has begun, or has state: import right after it is prepared", x.steps[0].Name)
+	}
+	x.begin(ctx, out)
+	x.choices = choices
+	type importer struct {
+		Table
+		form *Map
+	}
+	steps := make(map[string]map[string]importer)
+	for _, s := range x.steps {
+		steps[s.Name] = make(map[string]importer)
+		for _, t := range x.tables(s) {
+			form, err := t.form()
+			if err != nil {
+				return fmt.Errorf("step %q: %s: %w", s.Name, t.Name, err)
+			}
+			steps[s.Name][t.Name] = importer{t, form}
+		}
+	}
+	task := x.task.Task()
+	for e := range entries {
+		if steps[e.Step] == nil {
+			continue
+		}
+		t := steps[e.Step][e.Table]
+		if t.Import == nil || len(e.Notes) != t.Notes {
+			return fmt.Errorf("step %q has no place for its exported %s: declare it as it was", e.Step, e.Table)
+		}
+		if own, err := e.For(int(task.Alias.Index), task.Parallel); err != nil {
+			return err
+		} else if !own {
+			continue
+		}
+		var v Ref
+		if t.form != nil {
+			v = Ref(reflect.New(t.Type).UnsafePointer())
+			if err := t.form.read(e.Form, e.Value, pointer(v)); err != nil {
+				return fmt.Errorf("step %q: %s: %w", e.Step, e.Table, err)
+			}
+		}
+		if t.Import(e.Key, v, e.Notes); x.err != nil {
+			return x.err
+		}
+	}
+	for _, s := range x.steps {
+		if x.err == nil {
+			x.enter(s)
+		}
+		if s.Imported != nil && x.err == nil {
+			s.Imported()
+		}
+	}
+	return x.err
+}

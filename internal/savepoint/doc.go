@@ -1,0 +1,17 @@
+// Package savepoint holds the state of a topology in a form that depends on no plan. Savepoints, upgrades and
+// rescaling all move state in it (ADR 0067).
+//
+// The nouns:
+//
+//   - An Entry is one item of a step's state. A Step describes that state, and a Manifest lists the steps.
+//   - A Writer turns the entries of one task into blocks: a Head, the entries of its steps, and an End.
+//   - A lane is the blocks of one task and step. They are numbered, and each has a checksum.
+//   - A savepoint is the blocks of all tasks of a plan, in one order. It is complete when each task has its End.
+//   - A Store keeps the blocks in that order while they are written and read. A file is a copy of them.
+//   - A Start is what the tasks of another plan begin from: a store, and the user's Choices.
+//
+// A task may write entries while it works, and revise them later. Its End follows when the topology stands
+// still, so the last revisions of all tasks are of one moment.
+//
+// Neither a writer nor a reader holds more than a block for each lane, and one entry.
+package savepoint

@@ -1,0 +1,148 @@
+package savepoint
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+)
+
+// A File is the path of a savepoint on disk: fileMagic, and each block after its length.
+type File string
+
+const fileMagic = "askback savepoint\n"
+
+// Read implements Blocks.
+func (f File) Read(ctx context.Context, _ []string) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		if err := f.read(ctx, yield); err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+func (f File) read(ctx context.Context, yield func([]byte, error) bool) error {
+	file, err := os.Open(string(f))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	in, block := bufio.NewReaderSize(file, 1<<16), make([]byte, maxBlock)
+	if _, err := io.ReadFull(in, block[:len(fileMagic)]); string(block[:len(fileMagic)]) != fileMagic {
+		return orSystem(err, errors.New(`it is no savepoint: "askback savepoint" writes one`))
+	}
+	for ctx.Err() == nil {
+		n, err := binary.ReadUvarint(in)
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil || n > maxBlock {
+			return orSystem(err, damaged("a block has no valid length"))
+		}
+		if _, err := io.ReadFull(in, block[:n]); err != nil {
+			return orSystem(err, damaged("it is cut short"))
+		}
+		if !yield(block[:n], nil) {
+			return nil
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// orSystem returns err if the operating system has reported it, and else other.
+func orSystem(err, other error) error {
+	if _, system := errors.AsType[*fs.PathError](err); system {
+		return err
+	}
+	return other
+}
+
+// Check reads the whole file, and returns its manifest.
+func (f File) Check(ctx context.Context) (*Manifest, error) {
+	m, err := Copy(ctx, f, func(context.Context, []byte) error { return nil })
+	if err != nil {
+		return nil, fmt.Errorf("read savepoint %s: %w", f, err)
+	}
+	return m, nil
+}
+
+// Write makes the file, which only its owner may read. It is there whole or not at all, also after a
+// power cut. A file that exists is not replaced.
+func (f File) Write(ctx context.Context, from Blocks) (m *Manifest, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("write savepoint %s: %w", f, err)
+		}
+	}()
+	dir := filepath.Dir(string(f))
+	part, err := os.CreateTemp(dir, "."+filepath.Base(string(f))+".part-*")
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(part.Name())
+	out := bufio.NewWriterSize(part, 1<<16)
+	_, _ = out.WriteString(fileMagic) // the error stays for the next call
+	m, err = Copy(ctx, from, func(_ context.Context, block []byte) error {
+		_, _ = out.Write(binary.AppendUvarint(nil, uint64(len(block))))
+		_, err := out.Write(block)
+		return err
+	})
+	if err == nil {
+		err = errors.Join(out.Flush(), part.Sync())
+	}
+	if err = errors.Join(err, part.Close()); err != nil {
+		return nil, err
+	}
+	if err := f.Free(); err != nil {
+		return nil, err
+	}
+	if err := os.Rename(part.Name(), string(f)); err != nil {
+		return nil, err
+	}
+	d, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	return m, errors.Join(d.Sync(), d.Close())
+}
+
+// Free returns an error if the file exists.
+func (f File) Free() error {
+	if _, err := os.Lstat(string(f)); err == nil {
+		return fmt.Errorf("%w: take another name, or remove it", fs.ErrExist)
+	}
+	return nil
+}
+
+// Copy checks the blocks of a savepoint and puts them, until it is complete. Put may keep none.
+func Copy(ctx context.Context, from Blocks, put func(context.Context, []byte) error) (*Manifest, error) {
+	var r Reader
+	if err := r.Read(ctx, copying{from, put}); err != nil {
+		return nil, err
+	}
+	return &r.Manifest, nil
+}
+
+type copying struct {
+	from Blocks
+	put  func(context.Context, []byte) error
+}
+
+func (c copying) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for block, err := range c.from.Read(ctx, steps) {
+			if err == nil {
+				err = c.put(ctx, block)
+			}
+			if !yield(block, err) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package savepoint
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/msgid"
+)
+
+// A Manifest lists the steps of a savepoint, of a running topology, or of a program.
+type Manifest struct {
+	ID       string    `json:"id,omitempty"` // of the savepoint
+	Topology string    `json:"topology"`     // bolt.Task.Topology of its tasks
+	Job      string    `json:"job"`          // and bolt.Task.Job
+	Created  time.Time `json:"created,omitzero"`
+	// Incarnation is the highest of its tasks.
+	Incarnation msgid.Incarnation `json:"incarnation,omitempty"`
+	Steps       []Step            `json:"steps"` // by name, also those without state
+}
+
+// A Step describes the state of one step. An operator of package topology is one step.
+type Step struct {
+	Name     string       `json:"name"`
+	Role     Role         `json:"role,omitempty"`
+	Tasks    int          `json:"tasks"`
+	Settings meaning.Step `json:"settings,omitzero"` // its kind, keys and windows
+	Tables   []Table      `json:"tables,omitempty"`  // none: it keeps no state
+
+	// Entries and Bytes count what its tasks have written, revisions too.
+	Entries int64 `json:"entries,omitempty"`
+	Bytes   int64 `json:"bytes,omitempty"`
+}
+
+// A Role is where a step stands in its topology. That of a step in between is "".
+type Role string
+
+// The roles.
+const (
+	Source Role = "source"
+	Sink   Role = "sink"
+)
+
+// A Table describes one part of a step's state.
+type Table struct {
+	Name  string `json:"name"`
+	Scope Scope  `json:"scope"`
+	Form  string `json:"form,omitempty"` // as in its entries
+	// Identity is how many of an entry's first notes, with its key, tell it from the others of the table.
+	Identity int `json:"identity,omitempty"`
+}
+
+// Step returns the step of a name, or nil.
+func (m *Manifest) Step(name string) *Step {
+	if i, ok := m.find(name); ok {
+		return &m.Steps[i]
+	}
+	return nil
+}
+
+func (m *Manifest) find(name string) (int, bool) {
+	return slices.BinarySearchFunc(m.Steps, name, func(s Step, name string) int { return strings.Compare(s.Name, name) })
+}
+
+// Add adds the manifest of other tasks of the same topology.
+func (m *Manifest) Add(other *Manifest) {
+	m.ID, m.Topology, m.Job = other.ID, other.Topology, other.Job
+	m.Incarnation = max(m.Incarnation, other.Incarnation)
+	if other.Created.After(m.Created) {
+		m.Created = other.Created
+	}
+	for _, s := range other.Steps {
+		i, known := m.find(s.Name)
+		if !known {
+			s.Tables = slices.Clone(s.Tables)
+			m.Steps = slices.Insert(m.Steps, i, s)
+			continue
+		}
+		own := &m.Steps[i]
+		own.Entries, own.Bytes = own.Entries+s.Entries, own.Bytes+s.Bytes
+		for _, t := range s.Tables {
+			if !slices.Contains(own.Tables, t) {
+				own.Tables = append(own.Tables, t)
+			}
+		}
+	}
+}

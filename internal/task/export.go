@@ -1,0 +1,85 @@
+package task
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/msgid"
+)
+
+// Describe returns the task's steps.
+func (c *Core) Describe() (*savepoint.Manifest, error) {
+	op, err := c.portable()
+	if err != nil {
+		return nil, err
+	}
+	steps, err := op.Describe()
+	m := new(savepoint.Manifest)
+	m.Add(&savepoint.Manifest{Topology: c.cfg.Instance, Job: c.cfg.Job, Created: c.cfg.Now().UTC(), Incarnation: c.incarnation, Steps: steps})
+	return m, err
+}
+
+// An Export writes a task's part of a savepoint. It changes no result. Its methods are called as those
+// of the core are.
+type Export struct {
+	c   *Core
+	id  string
+	op  portable
+	out *savepoint.Writer
+}
+
+// Export begins the task's part of the savepoint id. Put takes blocks of at most maxBlock bytes, and may keep them.
+func (c *Core) Export(id string, maxBlock int, put func(block []byte)) (*Export, error) {
+	e := &Export{c: c, id: id}
+	m, err := e.describe()
+	if err != nil {
+		return nil, err
+	}
+	e.op, _ = c.portable()
+	t := c.cfg.Task
+	e.out = savepoint.NewWriter(m, savepoint.Options{
+		Task: t.Alias.String(), Number: t.Number, Tasks: len(c.cfg.Plan.Tasks), Writer: uint64(c.incarnation), MaxBlock: maxBlock, Put: put,
+	})
+	return e, nil
+}
+
+func (e *Export) describe() (*savepoint.Manifest, error) {
+	m, err := e.c.Describe()
+	if err == nil {
+		m.ID = e.id
+	}
+	return m, err
+}
+
+// Ahead writes some of what can be written while the task works: about as much as takes a frame's time.
+// It reports whether more of that is left.
+func (e *Export) Ahead() (more bool, err error) { return false, nil }
+
+// ErrMoving occurs when a task is to end its export, and does not stand still.
+var ErrMoving = errors.New("does not stand still")
+
+// Rest writes all that is left, and the end. The whole topology must stand still; see package drain.
+func (e *Export) Rest() error {
+	c := e.c
+	if _, still := c.Quiesced(); !still && !c.done {
+		return fmt.Errorf("task %v %w", c.cfg.Task.Alias, ErrMoving)
+	}
+	m, err := e.describe()
+	if err != nil {
+		return err
+	}
+	for _, s := range m.Steps {
+		if err := e.op.Export(s.Name, func(entry savepoint.Entry) { e.out.Add(&entry) }); err != nil {
+			return err
+		}
+	}
+	e.out.End(m)
+	return nil
+}
+
+// Close ends the export, whether it is complete or not.
+func (e *Export) Close() {}
+
+// Alias returns the task's.
+func (c *Core) Alias() msgid.Alias { return c.cfg.Task.Alias }
