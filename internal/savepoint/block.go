@@ -27,7 +27,7 @@ type block struct {
 }
 
 // Version is that of blocks. Later ones keep it in front, and the checksum at the end.
-const Version = 1
+const Version = stored.Savepoint
 
 // The first byte of a record in a step's lane.
 const (

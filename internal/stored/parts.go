@@ -10,7 +10,7 @@ const (
 	// Core is that of the task's own part of a snapshot. That part holds the position of a source or
 	// the state of a sink, whose reader cannot tell a newer version from the bytes of another
 	// operator. So raise Core with any of theirs.
-	Core = 6
+	Core = 7
 	// State is that of keyed state.
 	State = 2
 	// Backtrack, Ack and Barrier are those of the machines' parts of a snapshot. A snapshot does not
@@ -38,4 +38,7 @@ const (
 
 	// JetStreamSink is that of the state of the JetStream sink. In format 1 it had none.
 	JetStreamSink = 1
+
+	// Savepoint is that of the blocks of a savepoint, and of the tables of its steps.
+	Savepoint = 1
 )

@@ -25,6 +25,8 @@ const (
 	Second Rules = 2
 	// Third are those of format 3. Format 4 only adds sources with partitions, and their sinks.
 	Third Rules = 3
+	// Fourth are those of format 4. Format 5 only adds savepoints, and what goes on from them.
+	Fourth Rules = 4
 )
 
 // upTo reports whether these are the rules last, or earlier ones.
@@ -39,7 +41,7 @@ func OfFormat(format int) Rules {
 }
 
 // Formats lists a stored format for each of the rules, the newest first.
-func Formats() []int { return []int{stored.Format, 3, 2, 1} }
+func Formats() []int { return []int{stored.Format, 4, 3, 2, 1} }
 
 // Core returns the version that a task writes at the front of its snapshots. Version 4 differs from 3
 // only in the positions and states of operators that may follow.
@@ -51,6 +53,8 @@ func (r Rules) Core() byte {
 		return 4
 	case Third:
 		return 5
+	case Fourth:
+		return 6
 	}
 	return stored.Core
 }
