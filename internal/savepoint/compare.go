@@ -1,52 +1,35 @@
 package savepoint
 
-import (
-	"errors"
-	"fmt"
-	"slices"
-)
+import "fmt"
 
-// A Change is what becomes of the state of one step.
-type Change struct {
-	Step   string `json:"step"`
-	Action Action `json:"action"`
-	Detail string `json:"detail,omitempty"` // of Refused the reason, with the remedy
-}
-
-// An Action is the kind of a Change.
-type Action string
-
-// The actions.
-const (
-	Kept    Action = "kept"
-	Added   Action = "added"
-	Dropped Action = "dropped"
-	Refused Action = "refused"
-)
-
-// Changes are the plan of changes from some state to a program.
-type Changes []Change
-
-// Err returns the refusals, or nil.
-func (all Changes) Err() error {
-	var errs []error
-	for _, c := range all {
-		if c.Action == Refused {
-			errs = append(errs, fmt.Errorf("step %q: %s", c.Step, c.Detail))
+// Compare returns what becomes of the state that was, if the steps of now begin from it.
+func Compare(was, now *Manifest, choices Choices) (all Changes) {
+	claimed := map[string]bool{}
+	for _, s := range now.Steps {
+		old := was.Step(choices.Was(s.Name))
+		switch {
+		case old == nil:
+			all = append(all, Change{s.Name, Added, ""})
+			continue
+		case old.Name != s.Name:
+			all = append(all, Change{s.Name, Renamed, "from " + old.Name})
+		case old.Tasks != s.Tasks:
+			all = append(all, Change{s.Name, Rescaled, fmt.Sprintf("%d -> %d tasks", old.Tasks, s.Tasks)})
+		case len(old.Tables) > 0:
+			all = append(all, Change{s.Name, Kept, ""})
+		}
+		claimed[old.Name] = true
+	}
+	for _, s := range was.Steps {
+		switch {
+		case claimed[s.Name]:
+		case len(s.Tables) == 0:
+			all = append(all, Change{s.Name, Removed, ""})
+		case choices.Was(s.Name) == "":
+			all = append(all, Change{s.Name, Dropped, ""})
+		default:
+			all = append(all, Change{s.Name, Refused, "no step takes its state: give it up with --drop-state " + s.Name})
 		}
 	}
-	return errors.Join(errs...)
-}
-
-// Was returns the name that a step's state is found under; "" if the step begins empty.
-func (c *Choices) Was(step string) string {
-	for was, is := range c.Rename {
-		if is == step {
-			return was
-		}
-	}
-	if _, renamed := c.Rename[step]; renamed || slices.Contains(c.Drop, step) {
-		return ""
-	}
-	return step
+	return all
 }
