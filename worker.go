@@ -69,7 +69,7 @@ func work(b *topology.Builder, launch []byte) (exit int, err error) {
 	return worker.Run(ctx, b, bytes.NewReader(launch))
 }
 
-// describe prints what the topology is, in one line. The launch may name other numbers of tasks.
+// describe prints what the topology is, in one line. The launch may name other numbers of tasks, and state to compare with.
 func describe(out io.Writer, b *topology.Builder, launch []byte, options []Option) error {
 	c := configured(options)
 	if err := c.check(); err != nil {
@@ -77,7 +77,7 @@ func describe(out io.Writer, b *topology.Builder, launch []byte, options []Optio
 	}
 	var l cluster.Launch
 	_ = json.Unmarshal(launch, &l) // there may be none
-	spec, err := worker.Describe(b.Override(l.Parallel), c.strategy.String(), c.settings(), c.frameSize)
+	spec, err := worker.DescribeFor(b.Override(l.Parallel), c.strategy.String(), c.settings(), c.frameSize, l.State, l.Choices)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 )
 
@@ -43,6 +44,9 @@ type Launch struct {
 	Detection  time.Duration  `json:"detection"`
 	// StopWait is how long the supervisor waits for the worker to end before it kills it.
 	StopWait time.Duration `json:"stop_wait"`
+	// State and Choices ask a program that describes its topology for Spec.Changes.
+	State   *savepoint.Manifest `json:"state,omitempty"`
+	Choices savepoint.Choices   `json:"choices,omitzero"`
 }
 
 // Secrets are values by name. They do not print.

@@ -81,3 +81,11 @@ type SavepointRequest struct {
 	Dest  string `json:"dest,omitempty"` // for HandoverResult.Detail
 	Nonce string `json:"nonce"`
 }
+
+// A Previous is the program that a topology had before an upgrade.
+type Previous struct {
+	Deploy
+	Parallel map[string]int `json:"parallel,omitempty"` // that its Spec is for
+	// Rename undoes the renames of the upgrade, as savepoint.Choices.Rename.
+	Rename map[string]string `json:"rename,omitempty"`
+}

@@ -87,6 +87,8 @@ type Record struct {
 	// Handover is under way, and Handovers are those that have ended, the newest last.
 	Handover  *Handover        `json:"handover,omitempty"`
 	Handovers []HandoverResult `json:"handovers,omitempty"`
+	// Previous is the program before the last upgrade, to which a rollback returns.
+	Previous *Previous `json:"previous,omitempty"`
 	// Written is the version under which the log is written. Zero: Spec.Plan, in the format that has this version.
 	Written Version `json:"written,omitzero"`
 	// Writer names the program that has written the log, if that was not drained and the record has another one.

@@ -209,10 +209,11 @@ func (q *KillRequest) Check() error {
 type RebalanceRequest struct {
 	Name    string `json:"name"`
 	Workers int    `json:"workers,omitempty"` // 0: as many as before
-	// Parallel gives stateless operators other numbers of tasks. The topology quiesces for that, and goes on as another
-	// instance. When the request is answered this has only begun: Record.Rescale is set until it is done or given up;
-	// Record.Reason then says why.
+	// Parallel gives steps other numbers of tasks. The topology goes on as another instance. When the request is answered
+	// this has only begun: Record.Handover is set until there is a HandoverResult with the Nonce. With a program of an
+	// earlier release Record.Rescale is set until it is done or given up, and Record.Reason then says why.
 	Parallel map[string]int `json:"parallel,omitempty"`
+	Nonce    string         `json:"nonce,omitempty"`
 }
 
 // Check returns an error unless the numbers of workers and of tasks are valid.
@@ -222,7 +223,8 @@ func (q *RebalanceRequest) Check() error {
 
 // A SpecRequest asks for the Spec that a program would have with other numbers of tasks.
 type SpecRequest struct {
-	Parallel map[string]int `json:"parallel"`
+	Parallel map[string]int      `json:"parallel"`
+	State    *savepoint.Manifest `json:"state,omitempty"` // asks for Spec.Changes
 }
 
 // A RestartRequest asks to end one task as by a crash.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 )
 
@@ -24,6 +25,8 @@ type Spec struct {
 	// Savepoint is the savepoint.Version that the program writes; 0: it is of an earlier release, and writes none.
 	Savepoint int    `json:"savepoint,omitempty"`
 	Edges     []Edge `json:"edges"` // in the order in which the plan numbers their channels
+	// Changes is what becomes of the state that the program was asked about; see Launch.State. No record keeps it.
+	Changes savepoint.Changes `json:"changes,omitempty"`
 }
 
 // An Operator is one operator of a Spec.

@@ -7,13 +7,20 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/topology"
 )
 
 // Describe returns a topology program's description of its topology. Nimbus places its tasks, and workers must agree
 // with it. The name is the program's own; a submission may give another.
 func Describe(b *topology.Builder, strategyName string, settings recovery.Config, frameSize int) (*cluster.Spec, error) {
+	return DescribeFor(b, strategyName, settings, frameSize, nil, savepoint.Choices{})
+}
+
+// DescribeFor is Describe with Spec.Changes for some state, unless that is nil.
+func DescribeFor(b *topology.Builder, strategyName string, settings recovery.Config, frameSize int, state *savepoint.Manifest, choices savepoint.Choices) (*cluster.Spec, error) {
 	s, err := strategies.Named(strategyName)
 	if err != nil {
 		return nil, err
@@ -27,12 +34,15 @@ func Describe(b *topology.Builder, strategyName string, settings recovery.Config
 	if err := spec.Check(); err != nil {
 		return nil, fmt.Errorf("describe: %w", err)
 	}
+	if state != nil {
+		spec.Changes = task.Compare(plan, state, choices)
+	}
 	return spec, nil
 }
 
 // SpecOf returns the description of a plan, without settings.
 func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
-	spec := &cluster.Spec{Name: plan.Name, Plan: plan.Version, Layout: plan.Layout(), Strategy: s.String()}
+	spec := &cluster.Spec{Name: plan.Name, Plan: plan.Version, Layout: plan.Layout(), Strategy: s.String(), Savepoint: savepoint.Version}
 	for _, format := range rules.Formats() {
 		spec.Versions = append(spec.Versions, cluster.Version{Format: format, Plan: plan.VersionUnder(int(rules.OfFormat(format)))})
 	}
