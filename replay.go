@@ -119,7 +119,7 @@ func openCopy(t topology.Topology, c *config) (topology.Topology, *logCopy, erro
 		return nil, nil, fmt.Errorf("askback: task log %s: %w; copy it again with \"askback replay\"", c.taskLog, err)
 	}
 	c.frameSize = cmp.Or(c.frameSize, h.FrameSize)
-	return b.Override(h.Parallel), &logCopy{h, c.taskLog, log}, nil
+	return b.Override(h.Parallel).Rescale(h.Rescaled), &logCopy{h, c.taskLog, log}, nil
 }
 
 // rules returns those that the log was written under. If the header does not name them, its plan tells.

@@ -77,7 +77,7 @@ func describe(out io.Writer, b *topology.Builder, launch []byte, options []Optio
 	}
 	var l cluster.Launch
 	_ = json.Unmarshal(launch, &l) // there may be none
-	spec, err := worker.DescribeFor(b.Override(l.Parallel), c.strategy.String(), c.settings(), c.frameSize, l.State, l.Choices)
+	spec, err := worker.DescribeFor(b.Override(l.Parallel).Rescale(l.Rescaled), c.strategy.String(), c.settings(), c.frameSize, l.State, l.Choices)
 	if err != nil {
 		return err
 	}

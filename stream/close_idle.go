@@ -92,11 +92,13 @@ func (c *compiler) planIdle(n *node) {
 	}
 	own := n.ancestors()
 	beside := func(m *node) bool { return m.assigns && !slices.Contains(own, m) && !slices.Contains(m.ancestors(), n) }
-	n.overtaken = slices.ContainsFunc(c.t.nodes, func(later *node) bool {
+	overtaken := slices.ContainsFunc(c.t.nodes, func(later *node) bool {
 		before := later.ancestors()
 		return later.timed && !later.clocked && slices.Contains(before, n) && (later.closeIdle || slices.ContainsFunc(before, beside))
 	})
-	n.closeIdle = n.closeIdle || n.overtaken && kind == meaning.Deduplicate
+	if overtaken != n.overtaken { // a later compilation writes nothing: tasks may run meanwhile
+		n.overtaken, n.closeIdle = overtaken, n.closeIdle || overtaken && kind == meaning.Deduplicate
+	}
 }
 
 // trustOf collects the settings of the steps before a step.

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,9 +13,10 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-// compile makes the operators of a topology's steps.
-func compile(t *Topology) *topology.Builder {
-	c := operatorsOf(t)
+// compile makes the operators of a topology's steps. Parallel has numbers of tasks in place of the declared ones.
+func compile(t *Topology, parallel map[string]int) *topology.Builder {
+	c := operatorsOf(t, parallel)
+	c.checkRescaled()
 	b := topology.New(t.name).Restart(t.restart)
 	if t.maxDrift > 0 {
 		b.MaxDrift(t.maxDrift)
@@ -47,6 +49,7 @@ func compile(t *Topology) *topology.Builder {
 
 type compiler struct {
 	t        *Topology
+	rescaled map[string]int // tasks by step, in place of the declared numbers
 	chains   []*chain
 	of       map[*node]*chain
 	problems []error
@@ -54,6 +57,21 @@ type compiler struct {
 
 func (c *compiler) reject(step, format string, args ...any) {
 	c.problems = append(c.problems, &Error{Topology: c.t.name, Step: step, Problem: fmt.Sprintf(format, args...)})
+}
+
+// checkRescaled rejects numbers of tasks that Parallel would reject, and names that no step has.
+func (c *compiler) checkRescaled() {
+	var steps []string
+	for _, n := range c.t.nodes {
+		steps = append(steps, n.name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.rescaled)) {
+		if tasks := c.rescaled[name]; !slices.Contains(steps, name) {
+			c.reject("", "there is no step %.80q whose number of tasks could be another: the steps are %s", name, strings.Join(steps, ", "))
+		} else if tasks < 1 || tasks > topology.MaxParallel {
+			c.reject(name, "%d tasks: take 1 to %d", tasks, topology.MaxParallel)
+		}
+	}
 }
 
 // connect joins a step to those that it reads: by calls within an operator, by streams between two.

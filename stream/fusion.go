@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -71,8 +72,8 @@ func (in *channelIn) streamName() string {
 }
 
 // operatorsOf places the steps of a topology.
-func operatorsOf(t *Topology) *compiler {
-	c := &compiler{t: t, of: make(map[*node]*chain)}
+func operatorsOf(t *Topology, rescaled map[string]int) *compiler {
+	c := &compiler{t: t, rescaled: rescaled, of: make(map[*node]*chain)}
 	for _, n := range t.nodes {
 		c.place(n)
 	}
@@ -95,8 +96,8 @@ func (c *compiler) place(n *node) {
 
 // parallel returns how many tasks a step has.
 func (c *compiler) parallel(n *node) int {
-	if n.parallel > 0 {
-		return n.parallel
+	if tasks := c.declaredTasks(n); tasks > 0 {
+		return tasks
 	}
 	if len(n.ports) == 0 || len(n.ports[0].edges) == 0 {
 		return 1
@@ -107,6 +108,9 @@ func (c *compiler) parallel(n *node) int {
 	}
 	return 1
 }
+
+// declaredTasks returns the number that Parallel or Rescale has given a step; 0 if there is none.
+func (c *compiler) declaredTasks(n *node) int { return cmp.Or(c.rescaled[n.name], n.parallel) }
 
 // fused returns the operator that a step is fused with, nil if it begins one.
 func (c *compiler) fused(n *node, parallel int) *chain {

@@ -57,8 +57,8 @@ func (g *grouped) sort(name string, values *operator.Type, read timeReader) *out
 
 // checkSort rejects a Sort that would not do what it says.
 func (c *compiler) checkSort(n *node) {
-	if n.ports[0].key == nil && n.parallel > 1 {
-		c.reject(n.name, "Parallel(%d): one task sorts all values: leave it out, or sort the values of each key by KeyBy(…).Sort", n.parallel)
+	if tasks := c.declaredTasks(n); n.ports[0].key == nil && tasks > 1 {
+		c.reject(n.name, "Parallel(%d): one task sorts all values: leave it out, or sort the values of each key by KeyBy(…).Sort", tasks)
 	}
 	if !n.dropsLate && !c.t.reads(n.late[0]) {
 		c.reject(n.name, "no step reads the values that come too late to be sorted: read them with Late, or call DropLate")

@@ -21,7 +21,7 @@ type stepTask struct {
 // lowered returns the operator that begins with a step.
 func lowered(t testing.TB, top *Topology, step string) *operator.Operator {
 	t.Helper()
-	c := operatorsOf(top)
+	c := operatorsOf(top, nil)
 	for _, n := range top.nodes {
 		c.connect(n)
 	}

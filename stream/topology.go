@@ -45,7 +45,12 @@ func (t *Topology) MaxDrift(d time.Duration) *Topology {
 
 // Builder returns the topology as operators: consecutive steps that can be fused are one operator. It implements
 // topology.Topology.
-func (t *Topology) Builder() *topology.Builder { return compile(t) }
+func (t *Topology) Builder() *topology.Builder {
+	declared := *t // steps that are declared later are not part of this builder
+	b := compile(t, nil)
+	b.OnRescale(func(parallel map[string]int) *topology.Builder { return compile(&declared, parallel) })
+	return b
+}
 
 // An Error reports a step that cannot be part of its topology.
 type Error struct {
@@ -70,7 +75,7 @@ func (t *Topology) reject(step, format string, args ...any) {
 // one names the operator, and so its tasks: the first task of [a b] is a.0. The order is that of declaration.
 func (t *Topology) Operators() [][]string {
 	var all [][]string
-	for _, o := range operatorsOf(t).chains {
+	for _, o := range operatorsOf(t, nil).chains {
 		names := make([]string, len(o.nodes))
 		for i, n := range o.nodes {
 			names[i] = n.name

@@ -15,6 +15,7 @@ type Builder struct {
 	problems []error // reported by Build, beside the errors that it finds itself
 	nodes    []*Node
 	override map[string]int // tasks of operators, in place of the declared numbers
+	steps    *steps         // nil: each operator is one step
 	restart  RestartPolicy
 	maxDrift time.Duration
 }

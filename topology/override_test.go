@@ -43,7 +43,6 @@ func TestOverride(t *testing.T) {
 	for says, parallel := range map[string]map[string]int{
 		"Parallel(0)":          {"split": 0},
 		"no operator \"none\"": {"none": 1},
-		"a spout's tasks":      {"lines": 2},
 	} {
 		if _, err := b.Override(parallel).Build(); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v: %v, want %q", parallel, err, says)

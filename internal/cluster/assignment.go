@@ -36,8 +36,9 @@ type Launch struct {
 	Assignment Assignment `json:"assignment"`
 	// Secrets of the topology, by name.
 	Secrets Secrets `json:"secrets,omitempty"`
-	// Parallel and From are those of the Record.
+	// Parallel, Rescaled and From are those of the Record.
 	Parallel   map[string]int `json:"parallel,omitempty"`
+	Rescaled   map[string]int `json:"rescaled,omitempty"`
 	From       *Origin        `json:"from,omitempty"`
 	Durability string         `json:"durability"`
 	Runtime    string         `json:"runtime"`

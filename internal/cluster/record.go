@@ -77,6 +77,8 @@ type Record struct {
 	Placement []Placement      `json:"placement,omitempty"`
 	Shortage  string           `json:"shortage,omitempty"` // resources that were requested and are missing
 	Level     Level            `json:"level,omitzero"`
+	// Rescaled holds numbers of tasks by step. The plan is that of Override(Parallel).Rescale(Rescaled).
+	Rescaled map[string]int `json:"rescaled,omitempty"`
 	// Parallel holds the numbers of tasks that differ from the program's own, by operator.
 	Parallel map[string]int `json:"parallel,omitempty"`
 	Rescale  *Rescale       `json:"rescale,omitempty"` // the topology quiesces, to become another instance

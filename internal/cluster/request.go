@@ -223,6 +223,7 @@ func (q *RebalanceRequest) Check() error {
 
 // A SpecRequest asks for the Spec that a program would have with other numbers of tasks.
 type SpecRequest struct {
+	Rescaled map[string]int      `json:"rescaled,omitempty"` // as in a Record; programs of earlier releases pass over it
 	Parallel map[string]int      `json:"parallel"`
 	State    *savepoint.Manifest `json:"state,omitempty"` // asks for Spec.Changes
 }

@@ -32,6 +32,7 @@ type Header struct {
 	Rules     int            // the stored format whose rules hold for the log; 0: unknown
 	Written   uint64         // version of the plan under these; 0: Plan
 	Parallel  map[string]int // numbers of tasks that differ from the program's own, by operator
+	Rescaled  map[string]int // and by step
 	FrameSize int            // bytes; 0 is the default
 	Task      string         // the one that can be executed again
 }

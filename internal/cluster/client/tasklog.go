@@ -33,7 +33,7 @@ func (c *Client) CopyLog(ctx context.Context, name string, task msgid.Alias, out
 		return nil, 0, err
 	}
 	w, err := logfile.NewWriter(out, logfile.Header{
-		Topology: name, Plan: record.Spec.Plan, Rules: record.Written.Format, Written: record.Written.Plan, Parallel: record.Parallel, FrameSize: record.Spec.FrameSize, Task: task.String(),
+		Topology: name, Plan: record.Spec.Plan, Rules: record.Written.Format, Written: record.Written.Plan, Parallel: record.Parallel, Rescaled: record.Rescaled, FrameSize: record.Spec.FrameSize, Task: task.String(),
 	})
 	if err != nil {
 		return nil, 0, err

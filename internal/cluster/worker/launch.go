@@ -43,7 +43,7 @@ func planOf(b *topology.Builder, l *cluster.Launch) (*topology.Plan, *strategies
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	plan, err := versionOf(b.Override(l.Parallel), s, l.Spec.Plan, l.Spec.Versions...)
+	plan, err := versionOf(b.Override(l.Parallel).Rescale(l.Rescaled), s, l.Spec.Plan, l.Spec.Versions...)
 	if err != nil {
 		return nil, nil, err
 	}

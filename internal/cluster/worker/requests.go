@@ -110,7 +110,7 @@ func (w *worker) endWith(alias msgid.Alias, m *member) {
 // onSpec answers with the program's Spec at other numbers of tasks.
 func (w *worker) onSpec(m *nats.Msg, ask cluster.SpecRequest) {
 	is := &w.launch.Spec
-	spec, err := DescribeFor(w.builder.Override(ask.Parallel), is.Strategy, configOf(&is.Settings), is.FrameSize, ask.State, savepoint.Choices{})
+	spec, err := DescribeFor(w.builder.Override(ask.Parallel).Rescale(ask.Rescaled), is.Strategy, configOf(&is.Settings), is.FrameSize, ask.State, savepoint.Choices{})
 	if err != nil {
 		w.refuse(m, cluster.CodeConflict, status.OneLine(err))
 		return
