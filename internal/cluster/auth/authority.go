@@ -137,8 +137,8 @@ func join(account, workers *jwt.AccountClaims, p natscluster.Subjects, n int) {
 		answers jwt.ResponseType
 		within  time.Duration
 	}{
-		{string(p) + ".*.log.*.*", jwt.ResponseTypeSingleton, logAnswer},
-		{"$JS.API.DIRECT.GET.>", jwt.ResponseTypeStream, logAnswer}, // a batch
+		{string(p) + ".*.log.*.*", jwt.ResponseTypeSingleton, logAnswer}, // and the blocks of savepoints
+		{"$JS.API.DIRECT.GET.>", jwt.ResponseTypeStream, logAnswer},      // a batch
 		{string(p) + ".api.worker.*.*.*.*", jwt.ResponseTypeSingleton, apiAnswer},
 		{p.Event("*"), jwt.ResponseTypeSingleton, apiAnswer},
 		// Not a stream: answers that a worker has JetStream send in its name pass on to streams, and not to services.

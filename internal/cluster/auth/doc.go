@@ -58,6 +58,9 @@
 // configurations, where revocations can be put. A worker's tasks are safe from an earlier worker of the same slot by
 // the task log's fence, not by permissions.
 //
+// A worker may write to every savepoint of its topology, and read the one that its instance begins from. People reach
+// savepoints through nimbus only.
+//
 // Purging is granted for a topology's log as a whole, and so is reading it: the workers of one topology trust each
 // other that far. Supervisors answer people, so they may publish to any inbox; to forge an answer they would have to
 // guess the inbox it is awaited at.

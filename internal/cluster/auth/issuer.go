@@ -94,8 +94,8 @@ type issuerAccount struct {
 func (i *Issuer) Account(of cluster.Instance) string { return i.accounts[of.Account()].account }
 
 // IssueWorker returns the JWT of a worker's public key, which may be those tasks in that slot for ttl. From is the instance
-// that the topology was before, if its log is still needed.
-func (i *Issuer) IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.Alias, from cluster.Instance, ttl time.Duration) (string, error) {
+// that the topology was before, if its log is still needed. Savepoints are the IDs of those that the worker may read.
+func (i *Issuer) IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.Alias, from cluster.Instance, ttl time.Duration, savepoints ...string) (string, error) {
 	if !nkeys.IsValidPublicUserKey(key) {
 		return "", fmt.Errorf("%w: the key given is no user's public key", ErrIssue) // it may be a seed: not repeated
 	}
@@ -104,6 +104,11 @@ func (i *Issuer) IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.
 	}
 	if from != "" && (from.Check() != nil || from.Name() != slot.Instance.Name()) {
 		return "", fmt.Errorf("%w: %.80q is no earlier instance of %s", ErrIssue, string(from), slot.Instance)
+	}
+	for _, id := range savepoints {
+		if err := cluster.CheckName("savepoint", id, msgid.MaxName); err != nil {
+			return "", fmt.Errorf("%w: %w", ErrIssue, err)
+		}
 	}
 	for _, task := range tasks {
 		if !msgid.ValidName(task.Operator) || task.Index < 0 {
@@ -120,10 +125,10 @@ func (i *Issuer) IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.
 	claims.Expires = time.Now().Add(ttl).Unix()
 	claims.Tags.Add("role:worker")
 	claims.Limits.Subs = workerOwnSubscriptions + workerTaskSubscriptions*int64(len(tasks))
-	claims.Permissions = WorkerPermissions(i.p, key, slot, namesOf(tasks), from)
+	claims.Permissions = WorkerPermissions(i.p, key, slot, namesOf(tasks), from, savepoints...)
 	token, err := encode(claims, by.pair)
 	if err == nil && len(token) > maxToken {
-		claims.Permissions = WorkerPermissions(i.p, key, slot, operatorsOf(tasks), from)
+		claims.Permissions = WorkerPermissions(i.p, key, slot, operatorsOf(tasks), from, savepoints...)
 		token, err = encode(claims, by.pair)
 	}
 	if err == nil && len(token) > maxToken {

@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/savepoint/natsstore"
 )
 
 // inboxes are the subjects of all answers. A client that may publish there can answer requests; to forge an answer it
@@ -19,8 +20,9 @@ const inboxes = "_INBOX.>"
 const answers = "_R_.>"
 
 // WorkerPermissions lets a worker be its tasks, given by name or as "operator.*", and nothing else. From, unless it is "", is the topology's previous
-// instance, whose log the worker may read.
-func WorkerPermissions(p natscluster.Subjects, key string, slot cluster.WorkerSlot, tasks []string, from cluster.Instance) jwt.Permissions {
+// instance, whose log the worker may read. It may write to each savepoint of its topology, and read those whose IDs are given: a
+// permission cannot name streams by a part of their names.
+func WorkerPermissions(p natscluster.Subjects, key string, slot cluster.WorkerSlot, tasks []string, from cluster.Instance, savepoints ...string) jwt.Permissions {
 	topology := string(p) + "." + string(slot.Instance) + "."
 	log := natslog.StreamName(string(p), string(slot.Instance))
 	publish := []string{
@@ -37,6 +39,11 @@ func WorkerPermissions(p natscluster.Subjects, key string, slot cluster.WorkerSl
 	if from != "" {
 		old := natslog.StreamName(string(p), string(from))
 		publish = append(publish, "$JS.API.DIRECT.GET."+old, "$JS.API.DIRECT.GET."+old+".>", mapped(p, "STREAM.INFO", old), mapped(p, "STREAM.MSG.GET", old))
+	}
+	store := natsstore.Name{Prefix: string(p), Topology: slot.Instance.Name(), ID: "*"}
+	publish = append(publish, store.Subjects())
+	for _, store.ID = range savepoints {
+		publish = append(publish, "$JS.API.DIRECT.GET."+store.Stream(), mapped(p, "STREAM.INFO", store.Stream()))
 	}
 	subscribe := []string{inbox(key), p.Worker(slot, "*")}
 	for _, task := range tasks {

@@ -14,7 +14,7 @@ import (
 
 // An Issuer issues a JWT with the permissions of a worker's tasks, for a time. It does not block.
 type Issuer interface {
-	IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.Alias, from cluster.Instance, ttl time.Duration) (jwt string, err error)
+	IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.Alias, from cluster.Instance, ttl time.Duration, savepoints ...string) (jwt string, err error)
 }
 
 // login issues a JWT to a supervisor, for a worker that is placed with it.
@@ -45,7 +45,11 @@ func (t *term) issue(q *cluster.LoginRequest) (*cluster.LoginReply, error) {
 	if record.From != nil {
 		from = record.From.Instance
 	}
-	token, err := t.cfg.Issuer.IssueWorker(q.Key, q.Slot, tasks, from, t.cfg.LoginFor)
+	var reads []string // the savepoints that its tasks may begin from
+	if h := record.Handover; h != nil && h.ID != "" {
+		reads = append(reads, h.ID)
+	}
+	token, err := t.cfg.Issuer.IssueWorker(q.Key, q.Slot, tasks, from, t.cfg.LoginFor, reads...)
 	if err != nil {
 		return nil, fmt.Errorf("issue a login for %v: %w", q.Slot, err)
 	}

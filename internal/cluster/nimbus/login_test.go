@@ -18,7 +18,7 @@ import (
 
 type issuer struct{}
 
-func (issuer) IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.Alias, _ cluster.Instance, _ time.Duration) (string, error) {
+func (issuer) IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.Alias, _ cluster.Instance, _ time.Duration, _ ...string) (string, error) {
 	return fmt.Sprintf("%s %v %v", key[:1], slot, tasks), nil
 }
 

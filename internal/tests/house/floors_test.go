@@ -57,6 +57,7 @@ var house = []string{
 
 	// Channels and logs.
 	"channel", "internal/transport", "internal/checkpoint", "internal/checkpoint/logfile",
+	"internal/savepoint/natsstore",
 
 	// The recovery protocols.
 	"internal/recovery", "backtrack", "internal/recovery/recoverytest",
@@ -115,7 +116,7 @@ var natsUsers = []string{
 	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client",
 	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck",
 	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election",
-	"internal/metrics", "internal/connector/localrun", "internal/connectbench",
+	"internal/metrics", "internal/connector/localrun", "internal/connectbench", "internal/savepoint/natsstore",
 }
 
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are

@@ -1,0 +1,209 @@
+package natsstore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/base/retry"
+)
+
+// Bounds of what a reader holds: all its batches together, and the blocks of one, which are fewer than a subscription queues.
+const (
+	heldBytes   = 2 << 20
+	batchBlocks = 256
+)
+
+// Read implements savepoint.Blocks. It ends with ErrGone when the stream is deleted.
+func (s *Store) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		switch err := s.read(ctx, s.cursors(steps), yield); {
+		case err == nil:
+		case ctx.Err() != nil:
+			yield(nil, context.Cause(ctx))
+		default:
+			yield(nil, fmt.Errorf("read stream %s: %w", s.name.Stream(), err))
+		}
+	}
+}
+
+// A cursor is a reader's place among the blocks of a subject.
+type cursor struct {
+	subject        string
+	fetched, count uint64 // how many it has fetched, of how many
+	last           uint64 // the sequence number of the last one fetched
+	held           []held
+}
+
+type held struct {
+	seq   uint64
+	block []byte
+}
+
+func (s *Store) cursors(steps []string) (all []*cursor) {
+	if steps == nil {
+		return []*cursor{{subject: s.name.Subjects()}}
+	}
+	for _, step := range append([]string{""}, steps...) {
+		if subject := s.name.subjectOf(step); !slices.ContainsFunc(all, func(c *cursor) bool { return c.subject == subject }) {
+			all = append(all, &cursor{subject: subject})
+		}
+	}
+	return all
+}
+
+func (s *Store) read(ctx context.Context, cursors []*cursor, yield func([]byte, error) bool) (err error) {
+	for seen := (counts{}); ; {
+		if seen, err = s.countsAfter(ctx, seen); err != nil {
+			return err
+		}
+		for _, c := range cursors {
+			c.count = seen.of[c.subject]
+		}
+		// The counts are of one moment, so each block that they leave out comes after all that they count.
+		for {
+			var first *cursor
+			for _, c := range cursors {
+				if len(c.held) == 0 && c.fetched < c.count {
+					if err := s.insist(ctx, func(ctx context.Context) error { return s.fetch(ctx, c, heldBytes/len(cursors)) }); err != nil {
+						return err
+					}
+				}
+				if len(c.held) > 0 && (first == nil || c.held[0].seq < first.held[0].seq) {
+					first = c
+				}
+			}
+			if first == nil {
+				break
+			}
+			block := first.held[0].block
+			first.held[0], first.held = held{}, first.held[1:]
+			if !yield(block, nil) {
+				return nil
+			}
+		}
+	}
+}
+
+// fetch gets the next blocks of a cursor, at least one, from any replica.
+func (s *Store) fetch(ctx context.Context, c *cursor, bytes int) error {
+	err := s.batch(ctx, c, bytes)
+	if len(c.held) > 0 {
+		return nil
+	}
+	if err == nil { // a replica that lags, unless the blocks are lost
+		if _, err = s.count(ctx); err == nil {
+			err = errors.New("no replica has the next block")
+		}
+	}
+	return err
+}
+
+func (s *Store) batch(ctx context.Context, c *cursor, bytes int) error {
+	sub, err := s.nc.SubscribeSync(s.nc.NewInbox())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = sub.Unsubscribe() }()
+	want := min(c.count-c.fetched, batchBlocks)
+	ask, _ := json.Marshal(map[string]any{"seq": c.last + 1, "next_by_subj": c.subject, "batch": want, "max_bytes": bytes})
+	if err := s.nc.PublishRequest(s.api("DIRECT.GET"), sub.Subject, ask); err != nil {
+		return err
+	}
+	for last := uint64(0); uint64(len(c.held)) < want; last = c.last {
+		m, err := sub.NextMsgWithContext(ctx)
+		if err != nil {
+			return err
+		}
+		switch status := m.Header.Get("Status"); status {
+		case "":
+		case "204", "404": // the batch ends, or is empty
+			return nil
+		default:
+			return fmt.Errorf("status %s %s", status, m.Header.Get("Description"))
+		}
+		seq, _ := strconv.ParseUint(m.Header.Get("Nats-Sequence"), 10, 64)
+		before, _ := strconv.ParseUint(m.Header.Get("Nats-Last-Sequence"), 10, 64)
+		if m.Header.Get("Nats-Stream") != s.name.Stream() || seq <= c.last || before != last {
+			return errors.New("a block was lost on its way, or a mirror has answered")
+		}
+		c.held, c.last, c.fetched = append(c.held, held{seq, m.Data}), seq, c.fetched+1
+	}
+	return nil
+}
+
+// counts tell how many blocks the stream had at one moment.
+type counts struct {
+	of           map[string]uint64 // by subject, and by Name.Subjects of all; it does not change
+	all          uint64
+	asked, grown time.Time
+}
+
+// Readers at the end ask this often: the longer nothing has come, the less.
+const (
+	quickest = 2 * time.Millisecond
+	slowest  = 50 * time.Millisecond
+)
+
+// countsAfter waits for counts with more blocks than those seen.
+func (s *Store) countsAfter(ctx context.Context, seen counts) (counts, error) {
+	for {
+		select {
+		case s.asking <- struct{}{}:
+		case <-ctx.Done():
+			return seen, ctx.Err()
+		}
+		var err error
+		if s.counts.all <= seen.all {
+			err = s.recount(ctx)
+		}
+		now := s.counts
+		<-s.asking
+		if err != nil || now.all > seen.all {
+			return now, err
+		}
+	}
+}
+
+func (s *Store) recount(ctx context.Context) error {
+	pause := min(max(time.Since(s.counts.grown)/256, quickest), slowest)
+	if err := retry.Sleep(ctx, pause-time.Since(s.counts.asked)); err != nil {
+		return err
+	}
+	return s.insist(ctx, func(ctx context.Context) error {
+		s.counts.asked = time.Now()
+		now, err := s.count(ctx)
+		if err == nil && (now.all > s.counts.all || s.counts.of == nil) {
+			s.counts.of, s.counts.all, s.counts.grown = now.of, now.all, time.Now()
+		}
+		return err
+	})
+}
+
+// count asks the stream's leader.
+func (s *Store) count(ctx context.Context) (counts, error) {
+	var info jetstream.StreamInfo
+	ask, _ := json.Marshal(map[string]string{"subjects_filter": s.name.Subjects()})
+	if err := s.request(ctx, s.api("STREAM.INFO"), ask, &info); err != nil {
+		return counts{}, err
+	}
+	if err := s.checkFormat(&info); err != nil {
+		return counts{}, final{err}
+	}
+	if info.State.Msgs != info.State.LastSeq {
+		return counts{}, final{fmt.Errorf("%w: %d of its blocks have been removed", ErrGone, info.State.LastSeq-info.State.Msgs)}
+	}
+	c := counts{of: map[string]uint64{}}
+	for subject, n := range info.State.Subjects {
+		c.of[subject], c.all = n, c.all+n
+	}
+	c.of[s.name.Subjects()] = c.all
+	return c, nil
+}

@@ -1,0 +1,162 @@
+package natsstore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/natscheck"
+)
+
+var (
+	// ErrGone occurs when the stream does not exist, or has lost blocks.
+	ErrGone = errors.New("the savepoint is no longer in NATS")
+	// ErrFull occurs in Put when the stream or the server has no room.
+	ErrFull = errors.New("NATS has no room for the savepoint")
+)
+
+// How long an answer may take. A server that dies takes requests with it, so the first one is soon sent again.
+const (
+	firstPatience = 500 * time.Millisecond
+	longest       = 10 * time.Second
+	giveUp        = 30 * time.Second // an election of the stream's leader takes a third of that
+)
+
+// A Store is a savepoint.Store in a stream. It has no goroutine, and the connection remains the caller's.
+type Store struct {
+	nc   *nats.Conn
+	js   jetstream.JetStream
+	name Name
+
+	asking chan struct{} // its holder owns counts
+	counts counts
+}
+
+var _ savepoint.Store = (*Store)(nil)
+
+// Open returns a store that another party makes. It sends nothing, so one that only puts needs no other permission.
+func Open(nc *nats.Conn, name Name) (*Store, error) {
+	if err := name.check(); err != nil {
+		return nil, err
+	}
+	js, err := name.jetStream(nc)
+	if err != nil {
+		return nil, fmt.Errorf("open stream %s: %w", name.Stream(), err)
+	}
+	return &Store{nc: nc, js: js, name: name, asking: make(chan struct{}, 1)}, nil
+}
+
+// MaxBlock returns the size of the largest block: the server's max_payload, less room for the headers that a reader gets.
+func (s *Store) MaxBlock() int { return max(int(s.nc.MaxPayload())-1024, 1) }
+
+// Put implements savepoint.Store. It sends the block again while no answer comes, for half a minute.
+func (s *Store) Put(ctx context.Context, block []byte) error {
+	if len(block) > s.MaxBlock() {
+		return fmt.Errorf("write to stream %s: a block has %d bytes, and at most %d fit: raise the server's max_payload", s.name.Stream(), len(block), s.MaxBlock())
+	}
+	subject := s.name.subjectOf(savepoint.StepOf(block))
+	err := s.insist(ctx, func(ctx context.Context) error {
+		var ack struct{ Stream string }
+		err := s.request(ctx, subject, block, &ack)
+		if err == nil && ack.Stream != s.name.Stream() {
+			return final{fmt.Errorf("stream %q listens to its subject %s: delete that one", ack.Stream, subject)}
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("write to stream %s: %w", s.name.Stream(), err)
+	}
+	return nil
+}
+
+// A final error does not pass by itself.
+type final struct{ error }
+
+// insist calls try until it succeeds, or fails for good, with more patience each time.
+func (s *Store) insist(ctx context.Context, try func(context.Context) error) error {
+	for began, patience, pause := time.Now(), firstPatience, time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+		limited, cancel := context.WithTimeout(ctx, patience)
+		err := try(limited)
+		late := limited.Err() != nil
+		cancel()
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if f, ok := errors.AsType[final](err); ok {
+			return f.error
+		}
+		if errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, nats.ErrConnectionDraining) {
+			return err
+		}
+		if (late || errors.Is(err, nats.ErrNoResponders)) && s.gone(ctx) {
+			return ErrGone
+		}
+		if time.Since(began) > giveUp {
+			if denied := natscheck.Denied(s.nc); denied != nil {
+				return fmt.Errorf("no answer for %v: %w; the server's last complaint: %v", giveUp, err, denied)
+			}
+			return fmt.Errorf("no answer for %v: %w", giveUp, natscheck.Explain(err))
+		}
+		if late {
+			patience = min(2*patience, longest)
+		}
+		if retry.Sleep(ctx, pause) != nil {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// gone reports whether the stream does not exist, and not only has no leader.
+func (s *Store) gone(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, firstPatience)
+	defer cancel()
+	return errors.Is(s.request(ctx, s.api("STREAM.INFO"), nil, new(struct{})), final{ErrGone})
+}
+
+// request sends a request that JetStream answers with JSON.
+func (s *Store) request(ctx context.Context, subject string, body []byte, answer any) error {
+	m, err := s.nc.RequestWithContext(ctx, subject, body)
+	if err != nil {
+		return err
+	}
+	var refusal struct{ Error *jetstream.APIError }
+	if err := json.Unmarshal(m.Data, &refusal); err != nil {
+		return fmt.Errorf("unreadable answer: %w", err)
+	}
+	e := refusal.Error
+	if e == nil {
+		return json.Unmarshal(m.Data, answer)
+	}
+	switch remedy, kind := natscheck.Lack(int(e.ErrorCode)); {
+	case e.ErrorCode == jetstream.JSErrCodeStreamNotFound:
+		return final{ErrGone}
+	case kind == natscheck.ErrNoRoom:
+		return final{fmt.Errorf("%w: %w; %s", ErrFull, e, remedy)}
+	case e.Code >= 500 || e.Code == 429: // no leader yet, or too much to do
+		return e
+	}
+	return final{e}
+}
+
+// api returns the subject of a request about the stream.
+func (s *Store) api(request string) string {
+	if s.name.Domain == "" {
+		return "$JS.API." + request + "." + s.name.Stream()
+	}
+	return "$JS." + s.name.Domain + ".API." + request + "." + s.name.Stream()
+}
+
+func (s *Store) checkFormat(info *jetstream.StreamInfo) error {
+	return stored.CheckStamp("the savepoint in stream "+s.name.Stream(), info.Config.Metadata[stored.Key])
+}
