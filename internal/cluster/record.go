@@ -112,6 +112,7 @@ type OperatorTotals struct {
 	Operator string `json:"operator"`
 	Consumed uint64 `json:"consumed"`
 	Emitted  uint64 `json:"emitted"`
+	status.Marks
 	// Assigned is the event time that a step of the operator assigned, and how late values came; nil if there is none.
 	Assigned *eventtime.Assigned `json:"assigned,omitempty"`
 }

@@ -17,4 +17,15 @@ func (u LogUse) Full() bool { return u.Limit > 0 && u.Bytes >= u.Limit-max(u.Lim
 type StoreStatus struct {
 	Full   string   `json:"full,omitempty"`   // why nothing can be written, with the streams that take most room; "": it can be
 	Behind []string `json:"behind,omitempty"` // servers whose copies are incomplete, and why
+	// Servers are those that hold a copy of a stream, by name.
+	Servers []Server `json:"servers,omitempty"`
+}
+
+// A Server is a NATS server, as the streams of the account show it.
+type Server struct {
+	Name    string `json:"name"`
+	State   string `json:"state"`   // up, behind, down
+	Streams int    `json:"streams"` // of which it holds a copy
+	Leads   int    `json:"leads"`   // of these
+	Bytes   int64  `json:"bytes"`   // of these, when its copies are complete
 }

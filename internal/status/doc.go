@@ -3,7 +3,7 @@
 //
 // # Where a figure comes from
 //
-//	task.Core.Measure   internal/task/status.go        operator, state, buffers, lost tuples
+//	task.Core.Measure   internal/task/status.go        operator, state, buffers, lost tuples, marks
 //	task.Core.Count     internal/task/status.go        counters of one incarnation
 //	Executor.publish    internal/executor/info.go      state, positions, event time
 //	Executor.Info       internal/executor/info.go      activity, problem, error of the log

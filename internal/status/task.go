@@ -22,6 +22,7 @@ type Task struct {
 	// between tuples: ends of inputs, barriers.
 	Consumed uint64 `json:"consumed"`
 	Emitted  uint64 `json:"emitted"`
+	Marks
 	Lost
 
 	// Of all incarnations in this process, repeated work included.
@@ -38,11 +39,12 @@ type Task struct {
 	EventTime   *eventtime.Progress `json:"event_time,omitempty"`   // nil: it has met none
 
 	// Its state, as of the last snapshot.
-	KeepsState  StateKind `json:"keeps_state,omitempty"`
-	StateKeys   int       `json:"state_keys,omitempty"`   // entries of keyed state
-	StateBytes  int       `json:"state_bytes,omitempty"`  // and the memory that they take
-	Snapshot    time.Time `json:"snapshot,omitzero"`      // when it was durable; zero: none here
-	HasSnapshot bool      `json:"has_snapshot,omitempty"` // its own log has one: it needs no Origin
+	KeepsState  StateKind   `json:"keeps_state,omitempty"`
+	StateKeys   int         `json:"state_keys,omitempty"`   // entries of keyed state
+	StateBytes  int         `json:"state_bytes,omitempty"`  // and the memory that they take
+	Steps       []StepState `json:"steps,omitempty"`        // the same, of each step that has some
+	Snapshot    time.Time   `json:"snapshot,omitzero"`      // when it was durable; zero: none here
+	HasSnapshot bool        `json:"has_snapshot,omitempty"` // its own log has one: it needs no Origin
 
 	// What is wrong.
 	Blocked  string          `json:"blocked,omitempty"`   // the channel without credit
@@ -69,6 +71,9 @@ type Figures struct {
 	Done  int64  `json:"done,omitempty"`  // a spout's progress, in its own unit
 	Total int64  `json:"total,omitempty"` // a spout's input, in the same unit
 	Lag   *int64 `json:"lag,omitempty"`   // how far a spout is behind the present end of an input that has none, in the same unit
+
+	ProcessConsumedMarks uint64 `json:"process_consumed_marks,omitempty"` // of process_consumed_tuples
+	ProcessEmittedMarks  uint64 `json:"process_emitted_marks,omitempty"`  // of process_emitted_tuples
 }
 
 // Healthy reports whether the task has not failed and has no problem.
@@ -77,6 +82,8 @@ func (t *Task) Healthy() bool { return t.State != Failed && t.Problem == nil }
 // AddCounts adds what earlier incarnations have counted: all that task.Core.Count sets.
 func (t *Task) AddCounts(earlier *Task) {
 	t.Counters.Add(earlier.Counters)
+	t.ProcessConsumedMarks += earlier.ProcessConsumedMarks
+	t.ProcessEmittedMarks += earlier.ProcessEmittedMarks
 	t.Snapshots.Bytes += earlier.Snapshots.Bytes
 	t.Snapshots.Took += earlier.Snapshots.Took
 }

@@ -103,7 +103,9 @@ type Core struct {
 	snapshots int               // stored by this incarnation
 	chain     int               // snapshots since the last full one, that one included
 
-	stateKeys, stateBytes int              // of keyed state, at the last snapshot
+	stateKeys, stateBytes int                // of keyed state, at the last snapshot
+	steps                 []status.StepState // the same by step; never changed, only replaced
+	marks                 marks
 	durable               status.Snapshots // of this incarnation
 
 	stopping atomic.Bool // ctx has ended

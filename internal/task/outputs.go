@@ -70,6 +70,8 @@ type outputChannel struct {
 	call     uint64 // in which mark was set last
 	mark     transport.Place
 
+	marks, marksBefore, marksSealed uint64 // items that are no tuples: now, before the running call, in sealed frames
+
 	// Tuple trees: the root of the open frame's last item, now and at the mark.
 	followed bool
 	root     uint64
@@ -240,7 +242,7 @@ func (o *outputs) put(ch *outputChannel, item []byte) {
 	if ch.call != o.call {
 		ch.call = o.call
 		ch.mark = ch.builder.Mark()
-		ch.markRoot = ch.root
+		ch.markRoot, ch.marksBefore = ch.root, ch.marks
 	}
 	if ch.builder.Empty() {
 		ch.openedAt = o.now
@@ -276,6 +278,7 @@ func (o *outputs) anchor(ch *outputChannel, size int) {
 		ch.root = root
 		o.scratch = tuple.AppendRoot(o.scratch[:0], root)
 		ch.builder.Append(o.scratch)
+		ch.marks++
 	}
 	if root != 0 {
 		o.tracker.Anchored(ch.number, ch.salt, ch.builder.Next())
@@ -299,6 +302,7 @@ func (o *outputs) sealChannel(ch *outputChannel) {
 		return
 	}
 	o.sealed = append(o.sealed, sealedFrame{ch.number, ch.builder.Seal()})
+	ch.marksSealed = ch.marks
 	ch.root = 0 // each frame can be read alone
 	ch.builder.SetBirth(o.birth)
 	ch.openedAt = o.now
@@ -329,7 +333,7 @@ func (o *outputs) restoreMarks() {
 		} else {
 			ch.builder.Rollback(ch.mark)
 		}
-		ch.root = ch.markRoot
+		ch.root, ch.marks, ch.marksSealed = ch.markRoot, ch.marksBefore, min(ch.marksSealed, ch.marksBefore)
 	}
 	for _, s := range o.streams {
 		for i := range s.routes {
@@ -372,7 +376,7 @@ func (o *outputs) seal(age recovery.Tick) {
 		ch.opened, ch.appends = false, 0
 		if !ch.builder.Empty() {
 			o.sealed = append(o.sealed, sealedFrame{ch.number, ch.builder.Seal()})
-			ch.root = 0
+			ch.root, ch.marksSealed = 0, ch.marks
 			o.early++
 		}
 	}
@@ -389,9 +393,6 @@ func (o *outputs) due(linger recovery.Tick) recovery.Tick {
 
 // end appends the end mark to every channel and seals it.
 func (o *outputs) end() {
-	mark := tuple.AppendEnd(nil)
-	for i := range o.channels {
-		o.put(&o.channels[i], mark)
-	}
+	o.putMark(tuple.AppendEnd(nil))
 	o.seal(0)
 }

@@ -48,7 +48,8 @@ func (c *Core) freeze(full bool) {
 	c.findUnsaved()
 	c.store.Begin(full)
 	c.capture = &capture{full: full, began: c.now, own: own, position: c.releasable(own[at:])}
-	c.stateKeys, c.stateBytes = c.store.Len(), c.store.Size()
+	c.measureState()
+	c.tallyMarks()
 	c.events = append(c.events, recovery.Event{Kind: recovery.Frozen})
 }
 
@@ -169,6 +170,8 @@ func (c *Core) restore(h *checkpoint.History) error {
 		return fmt.Errorf("%w: it holds keyed state %q, which operator %q does not open when it is prepared: open it under that name, or begin with another log",
 			ErrSnapshot, names, c.cfg.Task.Operator.Name)
 	}
+	c.measureState()
+	c.resumeMarks()
 	c.planTime()
 	c.follow()
 	c.gather()

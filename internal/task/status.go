@@ -1,6 +1,9 @@
 package task
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
@@ -22,12 +25,32 @@ func (c *Core) Measure(t *status.Task) {
 	}
 	t.Done, t.Total = c.Progress()
 	t.Lag = c.lag()
+	t.Steps, t.Marks = c.steps, c.measureMarks()
+}
+
+// measureState notes the size of keyed state. A map belongs to the step that its name begins with,
+// or else to the operator.
+func (c *Core) measureState() {
+	c.stateKeys, c.stateBytes, c.steps = c.store.Len(), c.store.Size(), nil
+	c.store.Sizes(func(name string, entries, bytes int) {
+		step, _, within := strings.Cut(name, ".")
+		if !within {
+			step = c.cfg.Task.Operator.Name
+		}
+		i := slices.IndexFunc(c.steps, func(s status.StepState) bool { return s.Step == step })
+		if i < 0 {
+			i, c.steps = len(c.steps), append(c.steps, status.StepState{Step: step})
+		}
+		c.steps[i].Keys += entries
+		c.steps[i].Bytes += bytes
+	})
 }
 
 // Count sets the counts of a task's record to those of this incarnation alone. The caller adds
 // those of earlier ones, with status.Task.AddCounts.
 func (c *Core) Count(t *status.Task) {
 	t.Counters, t.Snapshots = c.Status().Counters, c.durable
+	t.ProcessConsumedMarks, t.ProcessEmittedMarks = c.marks.in, c.outputs.sealedMarks()
 }
 
 // Progress returns the progress of a spout that reports one.

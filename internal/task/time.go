@@ -329,9 +329,6 @@ func (s *stream) EmitWatermark(at time.Time) error {
 	if s.to.tracker != nil {
 		return s.to.refuse(errFollowed)
 	}
-	mark := tuple.AppendWatermark(nil, at.UnixNano())
-	for i := range s.to.channels {
-		s.to.put(&s.to.channels[i], mark)
-	}
+	s.to.putMark(tuple.AppendWatermark(nil, at.UnixNano()))
 	return nil
 }

@@ -144,16 +144,20 @@ func (c *Core) executeFrame() {
 				c.frameDone()
 				return
 			case item == tuple.Watermark:
+				c.marks.frame++
 				c.watermark(cur.Watermark())
 				continue
 			case item == tuple.End:
+				c.marks.frame++
 				c.watermark(allTime)
 				c.handle(recovery.Event{Kind: recovery.EndOfInput, Input: c.work.Input})
 				continue
 			case item == tuple.Root && c.tracker != nil:
+				c.marks.frame++
 				c.turn(cur.Root())
 				continue
 			case item != tuple.Data:
+				c.marks.frame++
 				continue
 			}
 			if len(c.work.GivenUp) > 0 && c.giveUpAgain(cur.Tuple()) {
@@ -200,6 +204,7 @@ func (c *Core) executeFrame() {
 }
 
 func (c *Core) frameDone() {
+	c.marks.in, c.marks.frame = c.marks.in+c.marks.frame, 0
 	if c.tracker != nil {
 		c.turn(0)
 	}

@@ -206,6 +206,7 @@ func (t *term) sweep(ctx context.Context) error {
 		}
 	}
 	store, incomplete := storeStatus(all, t.full())
+	store.Servers = servers(all, t.nc.ConnectedServerName(), t.incomplete)
 	store.Behind, t.incomplete = behind(t.incomplete, incomplete), incomplete
 	t.enqueueWait(ctx, func(context.Context) {
 		t.Core.LogsFound(found)

@@ -15,6 +15,16 @@ type List struct {
 	Supervisors []Supervisor `json:"supervisors"`
 	StoreFull   string       `json:"store_full,omitempty"`   // why nothing can be written to the servers' store; left out: it can be
 	StoreBehind []string     `json:"store_behind,omitempty"` // NATS servers whose copies are incomplete, in words
+	Servers     []Server     `json:"nats_servers,omitempty"` // that hold a part of the store; left out until nimbus has looked
+}
+
+// A Server is a NATS server of a List.
+type Server struct {
+	Name    string `json:"name"`
+	State   string `json:"state"`        // up, behind, down
+	Streams int    `json:"streams"`      // of which it holds a copy
+	Leads   int    `json:"led_streams"`  // of these, those that it leads
+	Bytes   int64  `json:"stored_bytes"` // of its streams, when its copies are complete
 }
 
 // A Summary is one topology of a List.
@@ -68,6 +78,9 @@ type Process struct {
 // OfList returns the view of a list.
 func OfList(l *cluster.ListReply) *List {
 	v := &List{Leader: l.Leader, Epoch: l.Epoch, NimbusBuild: Build(l.Build), StoreFull: l.Store.Full, StoreBehind: l.Store.Behind, Topologies: []Summary{}, Supervisors: []Supervisor{}}
+	for _, s := range l.Store.Servers {
+		v.Servers = append(v.Servers, Server(s))
+	}
 	for i := range l.Topologies {
 		t := &l.Topologies[i]
 		s := Summary{

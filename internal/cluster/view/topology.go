@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -70,6 +71,7 @@ type Operator struct {
 	ConsumedTuples *uint64    `json:"consumed_tuples,omitempty"`
 	EmittedTuples  *uint64    `json:"emitted_tuples,omitempty"`
 	Activity       []Activity `json:"activity,omitempty"` // what its tasks do with their time, the largest share first; left out where it is not known: describe has it
+	status.Marks
 }
 
 // An Edge is one subscription.
@@ -128,7 +130,7 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 	for i := range r.Totals {
 		sum := &r.Totals[i]
 		if o := v.operator(sum.Operator); o != nil {
-			o.ConsumedTuples, o.EmittedTuples = &sum.Consumed, &sum.Emitted
+			o.ConsumedTuples, o.EmittedTuples, o.Marks = &sum.Consumed, &sum.Emitted, sum.Marks
 		}
 	}
 	for _, e := range r.Spec.Edges {

@@ -249,7 +249,7 @@ func TestRules(t *testing.T) {
 			t.Errorf("%v is an internal type", v)
 		}
 		for _, f := range reflect.VisibleFields(v) {
-			if f.Anonymous && f.Type == reflect.TypeFor[status.Figures]() {
+			if f.Anonymous && (f.Type == reflect.TypeFor[status.Figures]() || f.Type == reflect.TypeFor[status.Marks]()) {
 				continue // its fields follow, and keep the rules as the view's own
 			}
 			key, _, _ := strings.Cut(f.Tag.Get("json"), ",")

@@ -122,6 +122,7 @@ func (c *Core) complete(t *topology) bool {
 func (t *topology) totals() (all []cluster.OperatorTotals) {
 	for _, o := range t.record.Spec.Operators {
 		sum := cluster.OperatorTotals{Operator: o.Name}
+		sum.AllMarks = true
 		for _, w := range t.workers {
 			if w.heartbeat == nil {
 				continue
@@ -129,6 +130,7 @@ func (t *topology) totals() (all []cluster.OperatorTotals) {
 			for i := range w.heartbeat.Tasks {
 				if its := &w.heartbeat.Tasks[i]; its.Alias.Operator == o.Name {
 					sum.Consumed, sum.Emitted = sum.Consumed+its.Consumed, sum.Emitted+its.Emitted
+					sum.AddMarks(its.Marks)
 					if its.EventTime != nil {
 						sum.Assigned = sum.Assigned.Sum(its.EventTime.Assigned)
 					}
