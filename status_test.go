@@ -280,8 +280,10 @@ func TestPage(t *testing.T) {
 	if !run.Kill(msgid.Alias{Operator: "match", Index: 2}) {
 		t.Fatal("match.2 is not there to be killed")
 	}
-	tab.Until(`document.querySelector("tr[data-task='match.2']")`)
+	tab.Until(`document.querySelector("#last")?.textContent.includes("match.2")`)
 	tab.Shoot("topology")
+	tab.Follow(".tabs a", "Recoveries")
+	tab.Until(`document.querySelector("tr[data-task='match.2']")`)
 	tab.Audit()
 	tab.Go(server.URL + "/topology/shop/match")
 	tab.Until(`document.querySelectorAll("tr[data-of]").length === 4`)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -18,7 +19,7 @@ import (
 const pageLines = `(() => {
 	const main = document.querySelector("main").cloneNode(true)
 	const text = n => n.dateTime ?? n.data ?? [...n.childNodes].map(text).join(" ")
-	const lines = [...main.querySelectorAll("tr, p, li, .node, .edge")]
+	const lines = [...main.querySelectorAll("tr, p, li, summary, .node, .edge")]
 	lines.forEach(e => e.remove())
 	return [...lines, main].map(text).filter(line => /\d/.test(line))
 })()`
@@ -128,6 +129,9 @@ func listLines(u user) (e expected) {
 	l := jsonOf[view.List](u, "list")
 	t, s := &l.Topologies[0], &l.Supervisors[0]
 	e.add(t.HealthyTasks, t.Tasks, t.Workers)
+	d := jsonOf[view.Description](u, "describe", "visits")
+	e.add(atRest)
+	e.add(100 * d.Tasks[0].Done / max(1, d.Tasks[0].Total))
 	e.add(nonzero(t.DeadTuples), nonzero(t.DroppedTuples), t.LateTuples)
 	e.add(t.SubmittedAt)
 	row := []any{s.UsedSlots, s.Slots, nonzero(s.MemoryBytes), s.LastHeartbeatAt}
@@ -136,42 +140,117 @@ func listLines(u user) (e expected) {
 	}
 	e.add(row...)
 	e.add(l.Leader, l.Epoch)
+	for _, s := range l.Servers {
+		e.add(s.Name, s.Streams, s.Leads, s.Bytes)
+	}
 	return e
 }
 
-func topologyLines(u user) (e expected) {
+func topologyLines(u user, tab string) (e expected) {
 	d, times, events := jsonOf[view.Description](u, "describe", "visits"), jsonOf[view.EventTime](u, "time", "visits"), jsonOf[view.Events](u, "explain", "visits")
 	e.add(len(d.Tasks), len(d.Workers), d.Topology.SubmittedAt)
-	percent := 100 * d.Tasks[0].Done / max(1, d.Tasks[0].Total)
-	e.add(percent, percent) // in the bar, and beside it
-	e.graph(d, times)       // the wide one
-	e.graph(d, times)       // the narrow one
-	for _, o := range d.Topology.Operators {
-		var sum view.Task
-		for _, t := range tasksIn(d, o.Name) {
-			sum.Consumed, sum.Emitted, sum.Restarts = sum.Consumed+t.Consumed, sum.Emitted+t.Emitted, sum.Restarts+t.Restarts
+	switch tab {
+	case "Overview":
+		percent := 100 * d.Tasks[0].Done / max(1, d.Tasks[0].Total)
+		e.add(percent, percent) // in the bar, and beside it
+		last := incidents(events, "")[0]
+		e.add(last.tasks(), last.ended)
+		e.graph(d, times) // the wide one
+		e.graph(d, times) // the narrow one
+		e.operators(d)
+	case "Recoveries":
+		e.graph(d, times)
+		e.graph(d, times)
+		e.recoveries(u, events, "")
+	case "State":
+		e.steps(u, d)
+	case "Event time":
+		for _, o := range times.Operators {
+			e.add(o.Operator, o.EventTimeAt, nonzero(o.BehindSeconds), o.LateTuples, o.DroppedLateTuples, o.OpenWindows, o.Text)
 		}
-		e.add(o.Name, o.Tasks, o.Tasks, atRest, o.Activity, sum.Consumed, sum.Emitted, sum.Restarts, o.DeadTuples, o.DroppedTuples, o.LateTuples)
-	}
-	e.recoveries(u, events, "")
-	for _, o := range times.Operators {
-		e.add(o.Operator, o.EventTimeAt, nonzero(o.BehindSeconds), o.LateTuples, o.DroppedLateTuples, o.OpenWindows, o.Text)
-	}
-	for _, c := range times.Clocks {
-		e.add(c.Step, c.BoundSeconds, c.BehindTuples, c.Catch99Seconds, "99 %", c.CatchAllSeconds)
-	}
-	for _, w := range d.Workers {
-		e.add(w.Supervisor, w.Slot, w.PID, w.MemoryBytes, w.Restarts, w.StartedAt, len(w.Tasks), w.Error)
-	}
-	if d.TaskLog != nil {
-		e.add(d.TaskLog.Bytes, nonzero(d.TaskLog.LimitBytes))
-	}
-	for _, event := range slices.Backward(events.Events) {
-		if event.Recovery == nil {
-			e.add(event.At, event.Task, event.Text)
+		for _, c := range times.Clocks {
+			e.add(c.Step, c.BoundSeconds, c.BehindTuples, c.Catch99Seconds, "99 %", c.CatchAllSeconds)
+		}
+	case "Workers":
+		for _, w := range d.Workers {
+			e.add(w.Supervisor, w.Slot, w.PID, w.MemoryBytes, w.Restarts, w.StartedAt, len(w.Tasks), w.Error)
+		}
+		if d.TaskLog != nil {
+			e.add(d.TaskLog.Bytes, nonzero(d.TaskLog.LimitBytes))
+		}
+	case "Events":
+		for _, event := range slices.Backward(events.Events) {
+			if event.Recovery == nil {
+				e.add(event.At, event.Task, event.Text)
+			}
 		}
 	}
 	return e
+}
+
+func (e *expected) operators(d *view.Description) {
+	for _, o := range d.Topology.Operators {
+		var sum view.Task
+		for _, t := range tasksIn(d, o.Name) {
+			sum.Consumed, sum.Emitted, sum.Restarts = sum.Consumed+t.Consumed-t.ConsumedMarks, sum.Emitted+t.Emitted-t.EmittedMarks, sum.Restarts+t.Restarts
+		}
+		e.add(o.Name, o.Tasks, o.Tasks, atRest, o.Activity, sum.Consumed, sum.Emitted, sum.Restarts, o.DeadTuples, o.DroppedTuples, o.LateTuples)
+	}
+}
+
+// steps adds a row for each operator: the spout has no keyed state, and each other one has it in the step of its name.
+func (e *expected) steps(u user, d *view.Description) {
+	for _, o := range d.Topology.Operators {
+		var keys, bytes, largest int
+		tasks := tasksIn(d, o.Name)
+		for _, t := range tasks {
+			if o.Kind != "spout" && (len(t.Steps) != 1 || t.Steps[0].Step != o.Name) {
+				u.t.Fatalf("%v has the steps %+v", t.Task, t.Steps)
+			}
+			keys, bytes, largest = keys+t.StateKeys, bytes+t.StateBytes, max(largest, t.StateBytes)
+		}
+		oldest := slices.MinFunc(tasks, func(a, b view.Task) int { return a.SnapshotAt.Compare(b.SnapshotAt) })
+		e.add(o.Tasks, onlyIf(bytes > 0, keys, bytes, largest), oldest.SnapshotAt)
+	}
+}
+
+// An incident is the events of recoveries that overlap, or nearly, the slowest first.
+type incident struct {
+	began, ended time.Time
+	cause        string
+	events       []view.Event
+}
+
+// incidents returns those of an operator, or of all (""), the newest first.
+func incidents(events *view.Events, operator string) (all []incident) {
+	began := func(e view.Event) time.Time {
+		return e.At.Add(-time.Duration(e.Recovery.TotalSeconds * float64(time.Second)))
+	}
+	back := slices.DeleteFunc(slices.Clone(events.Events), func(e view.Event) bool {
+		return e.Recovery == nil || operator != "" && e.Recovery.Task.Operator != operator
+	})
+	slices.SortStableFunc(back, func(a, b view.Event) int { return began(a).Compare(began(b)) })
+	for _, e := range back {
+		if len(all) == 0 || began(e).Sub(all[0].ended) > 250*time.Millisecond {
+			all = slices.Insert(all, 0, incident{began: began(e), cause: e.Recovery.Cause})
+		}
+		if all[0].events = append(all[0].events, e); e.At.After(all[0].ended) {
+			all[0].ended = e.At
+		}
+		slices.SortStableFunc(all[0].events, func(a, b view.Event) int { return cmp.Compare(b.Recovery.TotalSeconds, a.Recovery.TotalSeconds) })
+	}
+	return all
+}
+
+// tasks names the first three, and counts the others.
+func (in *incident) tasks() string {
+	var all []msgid.Alias
+	for _, e := range in.events {
+		if !slices.Contains(all, e.Recovery.Task) {
+			all = append(all, e.Recovery.Task)
+		}
+	}
+	return valuesText(all[:min(len(all), 3)], nonzero(len(all)-3))
 }
 
 func (e *expected) graph(d *view.Description, times *view.EventTime) {
@@ -195,28 +274,30 @@ func (e *expected) graph(d *view.Description, times *view.EventTime) {
 
 // recoveries adds those of an operator, or of all ("").
 func (e *expected) recoveries(u user, events *view.Events, operator string) {
-	for _, event := range slices.Backward(events.Events) {
-		r := event.Recovery
-		if r == nil || operator != "" && r.Task.Operator != operator {
-			continue
-		}
-		type source struct {
-			task   string
-			tuples uint64
-		}
-		var asked []source
-		for _, text := range r.Asked {
-			set, err := msgid.ParseSet(text)
-			if err != nil {
-				u.t.Fatal(err)
+	phases := func(r *view.Recovery) string {
+		return valuesText(nonzero(r.DetectSeconds), nonzero(r.StartSeconds), nonzero(r.LoadSeconds), nonzero(r.ReplaySeconds))
+	}
+	for _, in := range incidents(events, operator) {
+		e.add(in.ended, in.tasks(), phases(in.events[0].Recovery), in.ended.Sub(in.began).Seconds(), in.cause)
+		for _, event := range in.events {
+			r := event.Recovery
+			type source struct {
+				task   string
+				tuples uint64
 			}
-			for c, ranges := range set.All() {
-				asked = append(asked, source{c.Source.String(), ranges.Count()})
+			var asked []source
+			for _, text := range r.Asked {
+				set, err := msgid.ParseSet(text)
+				if err != nil {
+					u.t.Fatal(err)
+				}
+				for c, ranges := range set.All() {
+					asked = append(asked, source{c.Source.String(), ranges.Count()})
+				}
 			}
+			slices.SortStableFunc(asked, func(a, b source) int { return int(b.tuples) - int(a.tuples) })
+			e.add(event.At, r.Task, phases(r), r.TotalSeconds, asked, r.Missed, r.Replayed, r.Reprocessed, r.Cause)
 		}
-		slices.SortStableFunc(asked, func(a, b source) int { return int(b.tuples) - int(a.tuples) })
-		e.add(event.At, r.Task, nonzero(r.DetectSeconds), nonzero(r.StartSeconds), nonzero(r.LoadSeconds), nonzero(r.ReplaySeconds), r.TotalSeconds,
-			asked, r.Missed, r.Replayed, r.Reprocessed, r.Cause)
 	}
 }
 
@@ -235,7 +316,7 @@ func operatorLines(u user) (e expected) {
 				held = valuesText(its.Culprit, its.Text)
 			}
 		}
-		e.add(t.Task, atRest, t.Activity, held, t.Consumed, t.Emitted, t.StateKeys, t.RetainedBytes, t.Restarts, t.ProcessMissed, t.ProcessReplayed,
+		e.add(t.Task, atRest, t.Activity, held, t.Consumed-t.ConsumedMarks, t.Emitted-t.EmittedMarks, t.StateKeys, t.RetainedBytes, t.Restarts, t.ProcessMissed, t.ProcessReplayed,
 			t.ProcessSnapshots, t.DeadTuples, t.DroppedTuples, t.LateTuples, t.Supervisor, t.Slot)
 	}
 	for _, edge := range d.Topology.Edges {

@@ -98,6 +98,7 @@ func TestEveryPage(t *testing.T) {
 // losesWorker kills a worker twice: one recovery runs freely, and the gate prolongs the other until the graph shows it.
 func (v viewer) losesWorker(gate string) {
 	const rows = `[...document.querySelectorAll("tr[data-task='count.1']:has(.bar rect)")]`
+	v.Follow(".tabs a", "Recoveries")
 	v.flows()
 	pid, _ := v.processes(0)
 	killed := time.Now()
@@ -118,8 +119,12 @@ func (v viewer) losesWorker(gate string) {
 	}
 	v.Until(rows + `.length >= 2`)
 	v.flows()
+	v.Eval(rows+`.find(row => row.dataset.edges).closest("details").open = true`, nil)
 	v.Eval(rows+`.find(row => row.dataset.edges).dispatchEvent(new Event("pointerover", {bubbles: true}))`, nil)
 	v.Until(`[...document.querySelectorAll(".wide [data-shown]")].map(e => e.dataset.edge ?? e.dataset.node).join() === "hits>count,count"`)
+	v.inspect("recoveries")
+	v.Follow(".tabs a", "Overview")
+	v.flows()
 	v.inspect("topology")
 }
 
@@ -174,17 +179,22 @@ func (v viewer) readsTuplesAndOutput() {
 
 // comparesNumbers stops the input, and compares each page that has figures with the JSON of the commands.
 func (v viewer) comparesNumbers() {
+	v.Follow(".tabs a", "Event time")
 	v.shows("section > p", "would have caught") // some tuples were late
 	v.confirm("Deactivate", "")
 	v.shows(".status", "inactive")
-	v.equals(topologyLines)
-	v.Shoot("cluster-inactive")
+	for _, tab := range []string{"Recoveries", "State", "Event time", "Workers", "Events", "Overview"} {
+		v.Follow(".tabs a", tab)
+		v.equals(func(u user) expected { return topologyLines(u, tab) })
+		v.Shoot("cluster-tab-" + tab)
+	}
 	v.Follow("th a", "count")
 	v.Follow("main a", "Hottest keys")
 	v.shows(".key", "/cart")
 	v.equals(operatorLines)
 	v.inspect("operator")
 	v.Follow("header a", "Topologies")
+	v.shows("#servers", "NATS servers")
 	v.equals(listLines)
 	v.inspect("list")
 	v.Follow("article a", "visits")

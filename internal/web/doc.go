@@ -1,4 +1,4 @@
-// Package web shows topologies in a browser: a live graph, each recovery with what was asked for, event time, workers and events.
+// Package web shows topologies in a browser: a live graph, each recovery with what was asked for, state, event time, workers and events.
 //
 //	http.Handle("/", web.New(client))
 //

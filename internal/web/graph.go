@@ -102,9 +102,11 @@ type pip struct {
 
 // A graphEdge is all streams from one operator to another.
 type graphEdge struct {
-	ID, Path, Title string
-	Width           float64
-	Tone            tone
+	ID, Path, Arrow, Title string
+	Grouping               string
+	Label                  layout.Point // the middle of Grouping
+	Width                  float64
+	Tone                   tone
 }
 
 // Sizes in the drawing.
@@ -139,6 +141,9 @@ func drawn(m *moment) (graphs []graph) {
 		its := edgeOf(m, e, rates[i])
 		if at := slices.IndexFunc(wide.Edges, func(e graphEdge) bool { return e.ID == its.ID }); at >= 0 {
 			wide.Edges[at].Title += "; " + its.Title
+			if wide.Edges[at].Grouping != its.Grouping {
+				wide.Edges[at].Grouping = "several"
+			}
 			continue
 		}
 		wide.Edges, ways = append(wide.Edges, its), append(ways, layout.Edge{From: index[e.From], To: index[e.To]})
@@ -168,13 +173,14 @@ func (g *graph) placed(boxes []layout.Box, ways []layout.Edge) graph {
 		its.Nodes[i].Point = at(l.Boxes[i])
 	}
 	for i := range its.Edges {
-		its.Edges[i].Path = curve(l.Edges[i], at)
+		its.Edges[i].draw(l.Edges[i], at)
+		its.Edges[i].label(l.Edges[i], at, its.Edges[:i])
 	}
 	return its
 }
 
 func edgeOf(m *moment, e *view.Edge, r edgeRate) graphEdge {
-	its := graphEdge{ID: e.From + ">" + e.To, Title: fmt.Sprintf("%s → %s, %s", e.From, e.To, e.Grouping), Width: 1.5, Tone: done}
+	its := graphEdge{ID: e.From + ">" + e.To, Title: fmt.Sprintf("%s → %s, %s", e.From, e.To, e.Grouping), Grouping: short(e.Grouping, shortName), Width: 1.5, Tone: done}
 	if e.Stream != "" {
 		its.Title += ", stream " + e.Stream
 	}

@@ -94,7 +94,7 @@ func (h *Page) routes() map[string]http.HandlerFunc {
 // in its place.
 func (h *Page) ofTopology(page func(http.ResponseWriter, *http.Request, *moment) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		m, err := h.watched.topology(r.Context(), r.PathValue("name"))
+		m, err := h.watched.topology(r.Context(), r.PathValue("name"), fresh)
 		if err == nil {
 			err = page(w, r, m)
 		}

@@ -137,7 +137,7 @@ func (h *Page) ask(w http.ResponseWriter, r *http.Request, status int, refused, 
 		h.fail(w, &cluster.RequestError{Code: cluster.CodeNotFound, Text: "there is no such operation"})
 		return
 	}
-	m, err := h.watched.topology(r.Context(), r.PathValue("name"))
+	m, err := h.watched.topology(r.Context(), r.PathValue("name"), fresh)
 	if err != nil {
 		h.fail(w, err)
 		return

@@ -14,41 +14,31 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// list shows all topologies and supervisors.
-func (h *Page) list(w http.ResponseWriter, r *http.Request) {
-	l, err := h.watched.cluster(r.Context())
-	if err != nil {
-		h.fail(w, err)
-		return
-	}
-	h.show(w, http.StatusOK, "list.html", struct {
-		head
-		*view.List
-	}{head{Title: "Topologies"}, view.OfList(l)})
-}
-
-// A topologyPage is one topology.
+// A topologyPage is one tab of a topology. It has only the fields that the tab fills.
 type topologyPage struct {
 	head
 	*moment
+	Tab        string
+	Tabs       []tab
 	Graphs     []graph
 	Operators  []operatorRow
-	Recoveries []recovery
+	Recoveries []incident
 	Events     []view.Event
 	Spouts     []progress
 	EventTime  *view.EventTime
-	Here       bool // it runs in the process that serves the page
+	Steps      []stepRow
 }
 
 // An operatorRow is an operator with the sums of its tasks.
 type operatorRow struct {
 	*view.Operator
-	To                           string
-	Tone                         tone
-	Rate, Line, Doing            string
-	Marks                        []float64 // of recoveries, on the line
-	Well                         int
-	Consumed, Emitted, Restarted uint64
+	To                string
+	Tone              tone
+	Rate, Line, Doing string
+	Marks             []float64 // of recoveries, on the line
+	Well              int
+	Restarted         uint64
+	Tuples            tally
 }
 
 // A progress is how far a spout is in its input.
@@ -59,19 +49,11 @@ type progress struct {
 	Lag         *int64 // of the task that is furthest behind; nil: unknown, or the input has an end
 }
 
-func (h *Page) topology(w http.ResponseWriter, _ *http.Request, m *moment) error {
-	p := topologyPage{head: head{Title: m.Topology.Name, Trail: []link{{"/", "Topologies"}}}, moment: m, Graphs: drawn(m), EventTime: m.time}
-	p.Recoveries = recoveriesOf(m.events, "")
-	p.Here = m.Topology.Instance == ""
-	for i := range m.Topology.Operators {
-		p.Operators = append(p.Operators, m.row(&m.Topology.Operators[i]))
+func (h *Page) topology(w http.ResponseWriter, r *http.Request, m *moment) error {
+	p := topologyPage{head: head{Title: m.Topology.Name, Trail: []link{{"/", "Topologies"}}}, moment: m}
+	if err := p.open(r.URL.Query().Get("tab")); err != nil {
+		return err
 	}
-	for _, e := range slices.Backward(m.events.Events) {
-		if e.Recovery == nil {
-			p.Events = append(p.Events, e)
-		}
-	}
-	p.Spouts = m.spouts()
 	h.show(w, http.StatusOK, "topology.html", &p)
 	return nil
 }
@@ -94,12 +76,12 @@ func (m *moment) row(o *view.Operator) operatorRow {
 		if its := toneOf(t); its != bad && its != lost {
 			row.Well++
 		}
-		row.Consumed += t.Consumed
-		row.Emitted += t.Emitted
+		its, sum := m.tally(t.Consumed, t.Emitted, t.Marks), row.Tuples
+		row.Tuples = tally{sum.Consumed + its.Consumed, sum.Emitted + its.Emitted, sum.AtMost || its.AtMost}
 		row.Restarted += uint64(t.Restarts)
 	}
 	if o.ConsumedTuples != nil && o.EmittedTuples != nil { // it is complete, and no task is left
-		row.Well, row.Consumed, row.Emitted = o.Tasks, *o.ConsumedTuples, *o.EmittedTuples
+		row.Well, row.Tuples = o.Tasks, m.tally(*o.ConsumedTuples, *o.EmittedTuples, o.Marks)
 	}
 	return row
 }
@@ -172,9 +154,8 @@ type operatorPage struct {
 	*moment
 	Row        operatorRow
 	Rows       []taskRow
-	All        int  // tasks; Rows has the first of them
-	Here       bool // in the process that serves the page
-	Recoveries []recovery
+	All        int // tasks; Rows has the first of them
+	Recoveries []incident
 	Streams    []stream
 	Skew       string
 	ByKey      bool     // it reads a stream by key
@@ -209,11 +190,12 @@ func (m *moment) streamsOf(operator string) (all []stream) {
 
 type taskRow struct {
 	*view.Task
-	Tone  tone
-	Rate  string
-	Share float64 // of the rate of the fastest task, of shareWidth
-	Doing string
-	Held  string // what holds it back
+	Tuples tally
+	Tone   tone
+	Rate   string
+	Share  float64 // of the rate of the fastest task, of shareWidth
+	Doing  string
+	Held   string // what holds it back
 }
 
 // shareWidth is the width of the bar that compares the tasks of an operator.
@@ -227,7 +209,7 @@ func (h *Page) operator(w http.ResponseWriter, r *http.Request, m *moment) error
 	if !slices.ContainsFunc(m.Topology.Operators, func(o view.Operator) bool { return o.Name == name }) {
 		return &cluster.RequestError{Code: cluster.CodeNotFound, Text: fmt.Sprintf("topology %s has no operator %.80q", m.Topology.Name, name)}
 	}
-	p := operatorPage{head: head{Title: name, Trail: []link{{"/", "Topologies"}, {pathOf(m.Topology.Name), m.Topology.Name}}}, moment: m, All: len(m.tasks[name]), Here: m.Topology.Instance == ""}
+	p := operatorPage{head: head{Title: name, Trail: []link{{"/", "Topologies"}, {pathOf(m.Topology.Name), m.Topology.Name}}}, moment: m, All: len(m.tasks[name])}
 	for i := range m.Topology.Operators {
 		if o := &m.Topology.Operators[i]; o.Name == name {
 			p.Row = m.row(o)
@@ -242,7 +224,7 @@ func (h *Page) operator(w http.ResponseWriter, r *http.Request, m *moment) error
 		fastest = max(fastest, m.rates[t.Task].work(p.Row.Kind == spout))
 	}
 	for _, t := range m.tasks[name] {
-		row := taskRow{Task: t, Tone: toneOf(t), Held: holding(t, times[t.Task])}
+		row := taskRow{Task: t, Tuples: m.tally(t.Consumed, t.Emitted, t.Marks), Tone: toneOf(t), Held: holding(t, times[t.Task])}
 		_, row.Doing = usesOf(t.Activity, 0)
 		if r := m.rates[t.Task]; r.known {
 			row.Rate = rateText(r.work(p.Row.Kind == spout))
@@ -253,7 +235,7 @@ func (h *Page) operator(w http.ResponseWriter, r *http.Request, m *moment) error
 	if mean := m.rateOf(name).work(p.Row.Kind == spout) / float64(max(1, len(m.tasks[name]))); mean >= 1 && fastest > notable*mean {
 		p.Skew = fmt.Sprintf("the busiest task takes %.1f times the mean", fastest/mean)
 	}
-	p.Recoveries, p.Streams = recoveriesOf(m.events, name), m.streamsOf(name)
+	p.Recoveries, p.Streams = incidentsOf(m.events, name), m.streamsOf(name)
 	if p.ByKey = h.connect != nil && client.ByKey(&m.record.Spec, name); p.ByKey && r.URL.Query().Has("keys") {
 		p.Keys = h.keys(m.Topology.Name, name)
 	}

@@ -58,6 +58,7 @@ type moment struct {
 	*view.Description
 	events *view.Events
 	time   *view.EventTime
+	marked bool // see hasMarks
 	rates  map[msgid.Alias]rate
 	series map[string][]rateAt     // of operators
 	tasks  map[string][]*view.Task // of operators, in the order of the plan
@@ -72,7 +73,8 @@ type counts struct {
 
 type count struct {
 	at                time.Time // by the clock of its worker
-	consumed, emitted uint64
+	consumed, emitted uint64    // without marks
+	marks             uint64
 }
 
 // A rate is in tuples a second.
@@ -110,12 +112,12 @@ func (w *watched) cluster(ctx context.Context) (*cluster.ListReply, error) {
 	return list, err
 }
 
-// topology returns the present moment of a topology.
-func (w *watched) topology(ctx context.Context, name string) (*moment, error) {
+// topology returns a moment of a topology that is younger than age.
+func (w *watched) topology(ctx context.Context, name string, age time.Duration) (*moment, error) {
 	its := w.watch(name)
 	its.mu.Lock()
 	defer its.mu.Unlock()
-	if m := its.last; m != nil && time.Since(m.at) < fresh {
+	if m := its.last; m != nil && time.Since(m.at) < age {
 		return m, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestLimit)
@@ -139,6 +141,7 @@ func (w *watched) topology(ctx context.Context, name string) (*moment, error) {
 		t := &m.Tasks[i]
 		m.tasks[t.Task.Operator] = append(m.tasks[t.Task.Operator], t)
 	}
+	m.marked = m.hasMarks()
 	its.measure(m)
 	its.last = m
 	return m, nil
@@ -190,7 +193,8 @@ func (w *watch) measure(m *moment) {
 		at := heard[slot{t.Supervisor, t.Slot}]
 		// A task counts 0 until it has read its log. A rate since then would include its whole history.
 		if loading := (toneOf(t) == back || toneOf(t) == lost) && t.Consumed+t.Emitted == 0; !at.IsZero() && !loading {
-			now.tasks[t.Task] = count{at, t.Consumed, t.Emitted}
+			its := without(t.Consumed, t.Emitted, t.Marks)
+			now.tasks[t.Task] = count{at, its.Consumed, its.Emitted, t.ConsumedMarks + t.EmittedMarks}
 		}
 	}
 	w.counts = slices.DeleteFunc(w.counts, func(c counts) bool { return c.instance != now.instance || m.at.Sub(c.at) > forgetAfter })
@@ -212,6 +216,7 @@ func ratesOf(earlier []counts, now *counts) map[msgid.Alias]rate {
 		was, known := count{}, false
 		for i := 0; i < len(earlier) && !known; i++ {
 			was, known = earlier[i].tasks[task]
+			known = known && was.marks <= c.marks // a new process has forgotten marks, which would count as new tuples
 		}
 		seconds := c.at.Sub(was.at).Seconds()
 		if !known || seconds <= 0 {

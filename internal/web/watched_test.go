@@ -27,6 +27,23 @@ func TestRateAfterStart(t *testing.T) {
 	}
 }
 
+// Watermarks are no part of a rate, also when a new process has forgotten earlier ones.
+func TestRateWithoutMarks(t *testing.T) {
+	task, began := msgid.Alias{Operator: "count"}, time.Now()
+	var w watch
+	for i, c := range []struct {
+		consumed, marks uint64
+		want            rate
+	}{{1000, 900, rate{}}, {1050, 940, rate{known: true, consumed: 10}}, {1100, 40, rate{}}, {1150, 80, rate{known: true, consumed: 10}}} {
+		at, its := began.Add(time.Duration(i)*time.Second), view.Task{Task: task, State: "running", Consumed: c.consumed}
+		its.ConsumedMarks = c.marks
+		m := &moment{at: at, Description: &view.Description{Tasks: []view.Task{its}, Workers: []view.Worker{{LastHeartbeatAt: at}}}}
+		if w.measure(m); m.rates[task] != c.want {
+			t.Errorf("second %d: %+v, want %+v", i, m.rates[task], c.want)
+		}
+	}
+}
+
 // A task that has read its log has a rate while it still recovers.
 func TestRateWhileRestoring(t *testing.T) {
 	task, began := msgid.Alias{Operator: "count"}, time.Now()

@@ -96,7 +96,7 @@ func TestHostile(t *testing.T) {
 	server := httptest.NewServer(web.New(s))
 	defer server.Close()
 	tab := browser.Open(server.URL)
-	for _, page := range []string{"list", "topology", "operator"} {
+	for _, page := range []string{"list", "recoveries", "state", "workers", "events", "topology", "operator"} {
 		tab.Until(`document.querySelector("#live").textContent === "live"`) // the page has been updated, too
 		var found struct {
 			Ran, Shown, Controls           bool
@@ -112,9 +112,14 @@ func TestHostile(t *testing.T) {
 		if all := tab.Complaints(); len(all) > 0 {
 			t.Errorf("the page of the %s complains: %s", page, strings.Join(all, "\n"))
 		}
-		if next := map[string]string{"list": "article h2 a", "topology": ".wide a.node"}[page]; next != "" {
+		if next := map[string]string{
+			"list": "article h2 a", "recoveries": "#tab-state", "state": "#tab-workers", "workers": "#tab-events", "events": "#tab-", "topology": ".wide a.node",
+		}[page]; next != "" {
 			to := ""
 			tab.Eval(fmt.Sprintf(`(a => new URL(a.href.baseVal ?? a.href, location).href)(document.querySelector(%q))`, next), &to)
+			if page == "list" {
+				to += "?tab=recoveries"
+			}
 			tab.Go(to)
 		}
 	}
@@ -133,6 +138,7 @@ func big(tasks int) *source {
 		w.Tasks = append(w.Tasks, alias)
 		w.Heartbeat.Tasks = append(w.Heartbeat.Tasks, status.Task{
 			Alias: alias, State: "running", Incarnation: 2, Restarts: i, Consumed: n, Emitted: n + 1, Retained: i + 2, StateKeys: i + 9,
+			Marks:    status.Marks{ConsumedMarks: uint64(i + 11), EmittedMarks: uint64(i + 13), AllMarks: true},
 			Lost:     status.Lost{Dead: uint64(i + 3), Dropped: uint64(i + 4), Late: uint64(i + 5)},
 			Counters: recovery.Counters{Missed: n + 6, Replayed: n + 7, Snapshots: uint64(i + 8)},
 		})
@@ -172,7 +178,13 @@ func TestSameAsJSON(t *testing.T) {
 			t.Errorf("%s has only %v", task, fields)
 		}
 		for name, shown := range fields {
-			if value := fmt.Sprint(want[task][name]); shown != value {
+			value := fmt.Sprint(want[task][name])
+			if all, marks, less := strings.Cut(name, "-"); less {
+				a, _ := want[task][all].(json.Number).Int64()
+				b, _ := want[task][marks].(json.Number).Int64()
+				value = fmt.Sprint(a - b)
+			}
+			if shown != value {
 				t.Errorf("%s, %s: the page shows %s, the JSON has %s", task, name, shown, value)
 			}
 		}
@@ -183,7 +195,7 @@ func TestSameAsJSON(t *testing.T) {
 func TestWeight(t *testing.T) {
 	server := httptest.NewServer(web.New(big(1000)))
 	defer server.Close()
-	for _, page := range []string{"/", "/topology/words", "/topology/words/count"} {
+	for _, page := range []string{"/", "/topology/words", "/topology/words?tab=state", "/topology/words/count"} {
 		weight := 0
 		for _, path := range []string{page, "/style.css", "/page.js", "/icon.svg"} {
 			r, err := http.Get(server.URL + path)
@@ -211,7 +223,7 @@ func TestOtherBuild(t *testing.T) {
 	for version, want := range map[string]bool{"v1.1.0": true, "v1.2.0": false} {
 		s.topo.Workers[0].Heartbeat.Build = build.Build{Version: version}
 		server := httptest.NewServer(web.New(s))
-		r, err := http.Get(server.URL + "/topology/words")
+		r, err := http.Get(server.URL + "/topology/words?tab=workers")
 		if err != nil {
 			t.Fatal(err)
 		}

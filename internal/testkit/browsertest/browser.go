@@ -193,6 +193,21 @@ func (t *Tab) Follow(selector, text string) {
 	t.Until(`!window.leaving && document.readyState === "complete"`)
 }
 
+// Press presses the key Tab or Enter.
+func (t *Tab) Press(key string) {
+	t.b.t.Helper()
+	code := map[string]int{"Tab": '\t', "Enter": '\r'}[key]
+	for _, event := range []string{"keyDown", "keyUp"} {
+		t.call("Input.dispatchKeyEvent", map[string]any{"type": event, "key": key, "windowsVirtualKeyCode": code, "text": string(rune(code))}, nil)
+	}
+}
+
+// Script allows or forbids the scripts of pages. Eval works without them, but timers do not.
+func (t *Tab) Script(allowed bool) {
+	t.b.t.Helper()
+	t.call("Emulation.setScriptExecutionDisabled", map[string]any{"value": !allowed}, nil)
+}
+
 // Eval returns the value of a JavaScript expression in result, as JSON does. It waits for a promise.
 func (t *Tab) Eval(expression string, result any) {
 	t.b.t.Helper()

@@ -20,6 +20,9 @@ function localise(root) {
   }
 }
 
+// viewers are the attributes that the viewer has set, not the server.
+const viewers = new Set(["data-shown", "open"])
+
 // update makes the children of a node those of another one, and touches only what differs: focus, scrolling and selection stay.
 // An element with an id is moved, not rewritten.
 function update(old, now) {
@@ -32,6 +35,11 @@ function update(old, now) {
       old.insertBefore(next, at)
       continue
     }
+    while (at && at !== same && !at.id) { // what has gone above it; moving an element would take its focus
+      const gone = at
+      at = at.nextSibling
+      gone.remove()
+    }
     if (same === at) at = at.nextSibling
     else old.insertBefore(same, at)
     if (same.nodeType !== Node.ELEMENT_NODE) {
@@ -39,7 +47,7 @@ function update(old, now) {
       continue
     }
     for (const a of next.attributes) if (same.getAttribute(a.name) !== a.value) same.setAttribute(a.name, a.value)
-    for (const a of [...same.attributes]) if (!next.hasAttribute(a.name) && a.name !== "data-shown") same.removeAttribute(a.name)
+    for (const a of [...same.attributes]) if (!next.hasAttribute(a.name) && !viewers.has(a.name)) same.removeAttribute(a.name)
     update(same, next)
   }
   while (at) {
@@ -87,12 +95,12 @@ function seen() {
   else refresh()
 }
 
-// point shows on the graph which operator a recovery was of, and over which edges it asked.
+// point shows on the graph which operators an incident or a recovery was of, and over which edges it asked.
 function point(event) {
-  const row = event.type === "pointerout" || event.type === "focusout" ? null : event.target.closest("tr[data-edges]")
+  const row = event.type === "pointerout" || event.type === "focusout" ? null : event.target.closest("[data-edges]")
   const edges = row ? row.dataset.edges.split(" ") : []
   for (const e of main.querySelectorAll("[data-edge], [data-node]")) {
-    const shown = row && (edges.includes(e.dataset.edge) || e.dataset.node === row.dataset.nodeOf)
+    const shown = row && (edges.includes(e.dataset.edge) || row.dataset.nodes.split(" ").includes(e.dataset.node))
     if (shown) e.dataset.shown = ""
     else delete e.dataset.shown
   }

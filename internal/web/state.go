@@ -1,0 +1,62 @@
+package web
+
+import (
+	"slices"
+	"time"
+
+	"github.com/askback/askback/internal/cluster/view"
+)
+
+// A stepRow is the state of one step in all tasks of its operator.
+type stepRow struct {
+	view.StepState
+	Operator string
+	Keyed    bool // else it is an operator without keyed state
+	Tasks    int
+	Largest  int       // bytes, in one task
+	Oldest   time.Time // of the last snapshots of the tasks
+	Unknown  int       // tasks that have stored none in their present process
+}
+
+func (m *moment) hasState() bool {
+	return slices.ContainsFunc(m.Tasks, func(t view.Task) bool { return t.StateBytes > 0 || !t.SnapshotAt.IsZero() })
+}
+
+// steps returns a row for each step with keyed state, and one for each other operator that stores snapshots.
+func (m *moment) steps() (all []stepRow) {
+	for i := range m.Topology.Operators {
+		o := &m.Topology.Operators[i]
+		whole := stepRow{StepState: view.StepState{Step: o.Name}, Operator: o.Name, Tasks: o.Tasks}
+		for _, t := range m.tasks[o.Name] {
+			if t.SnapshotAt.IsZero() {
+				whole.Unknown++
+			} else if whole.Oldest.IsZero() || t.SnapshotAt.Before(whole.Oldest) {
+				whole.Oldest = t.SnapshotAt
+			}
+		}
+		var rows []stepRow
+		for _, t := range m.tasks[o.Name] {
+			for _, s := range stepsOf(t) {
+				at := slices.IndexFunc(rows, func(r stepRow) bool { return r.Step == s.Step })
+				if at < 0 {
+					at, rows = len(rows), append(rows, whole)
+				}
+				r := &rows[at]
+				r.Step, r.Keyed, r.Keys, r.Bytes, r.Largest = s.Step, true, r.Keys+s.Keys, r.Bytes+s.Bytes, max(r.Largest, s.Bytes)
+			}
+		}
+		if len(rows) == 0 && !whole.Oldest.IsZero() {
+			rows = append(rows, whole)
+		}
+		all = append(all, rows...)
+	}
+	return all
+}
+
+// stepsOf returns the keyed state of a task by step. A worker of an earlier release reports only the sum.
+func stepsOf(t *view.Task) []view.StepState {
+	if len(t.Steps) == 0 && t.StateBytes > 0 {
+		return []view.StepState{{Step: t.Task.Operator, Keys: t.StateKeys, Bytes: t.StateBytes}}
+	}
+	return t.Steps
+}
