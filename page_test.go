@@ -50,12 +50,17 @@ func TestPageCountsValues(t *testing.T) {
 				return
 			}
 			if time.Now().After(deadline) {
-				t.Fatalf("row %s has %q", row, cells)
+				t.Fatalf("row %s has %q:\n%s", row, cells, page)
 			}
 		}
 	}
+	var run *faults.Controller
+	select {
+	case run = <-running:
+	case err := <-ended:
+		t.Fatal(err)
+	}
 	until("?tab=state", "state-count-count", func(cells []string) bool { return cells[1] == "7" })
-	run := <-running
 	run.Kill(msgid.Alias{Operator: "numbers"})
 	run.Kill(msgid.Alias{Operator: "count", Index: 1})
 	must.Do(t, <-ended)

@@ -120,6 +120,7 @@ const (
 	useHeight  = 12 // of the bar of uses, with the space above it
 	margin     = 8
 	shortName  = 18
+	shortLabel = 12
 )
 
 // mostTall bounds the operators of a graph that is drawn from top to bottom, too.
@@ -180,7 +181,8 @@ func (g *graph) placed(boxes []layout.Box, ways []layout.Edge) graph {
 }
 
 func edgeOf(m *moment, e *view.Edge, r edgeRate) graphEdge {
-	its := graphEdge{ID: e.From + ">" + e.To, Title: fmt.Sprintf("%s → %s, %s", e.From, e.To, e.Grouping), Grouping: short(e.Grouping, shortName), Width: 1.5, Tone: done}
+	its := graphEdge{ID: e.From + ">" + e.To, Title: fmt.Sprintf("%s → %s, %s", e.From, e.To, e.Grouping), Width: 1.5, Tone: done}
+	its.Grouping = short(strings.TrimSuffix(e.Grouping, " or shuffle"), shortLabel) // the title has all of it
 	if e.Stream != "" {
 		its.Title += ", stream " + e.Stream
 	}

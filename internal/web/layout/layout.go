@@ -31,7 +31,7 @@ type Layout struct {
 
 // Distances in the unit of the boxes.
 const (
-	layerGap = 88 // between layers, where edges bend and have their labels
+	layerGap = 80 // between layers, where edges bend and have their labels
 	boxGap   = 26 // between boxes of a layer
 	edgeGap  = 18 // between an edge that passes a layer and its neighbour
 	portGap  = 12 // between the ends of edges at one side of a box
