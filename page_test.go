@@ -2,6 +2,7 @@ package askback_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http/httptest"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 )
@@ -19,10 +21,12 @@ import (
 // The page counts the values of a program without the watermarks between them, also in tasks that
 // were restored, and shows the state of each step.
 func TestPageCountsValues(t *testing.T) {
+	suite.System(t)
 	st := stream.New("timed")
-	numbers := stream.From(st, "numbers", stream.Generate(3000, func(i int64) int64 { return i }).Rate(3000))
+	numbers := stream.From(st, "numbers", stream.Generate(1<<40, func(i int64) int64 { return i }).Rate(3000))
 	timed := stream.AssignTime(numbers, "clock", func(i int64) time.Time { return time.Unix(i, 0) }, 0)
-	stream.KeyBy(timed, func(i int64) int64 { return i % 7 }).Count("count").Parallel(2)
+	first := timed.Filter("first", func(i int64) bool { return i < 3000 }) // then only watermarks follow
+	stream.KeyBy(first, func(i int64) int64 { return i % 7 }).Count("count").Parallel(2)
 	var h askback.Health
 	server := httptest.NewServer(h.Page())
 	defer server.Close()
@@ -63,7 +67,9 @@ func TestPageCountsValues(t *testing.T) {
 	until("?tab=state", "state-count-count", func(cells []string) bool { return cells[1] == "7" })
 	run.Kill(msgid.Alias{Operator: "numbers"})
 	run.Kill(msgid.Alias{Operator: "count", Index: 1})
-	must.Do(t, <-ended)
-	until("", "operator-numbers", func(cells []string) bool { return slices.Equal(cells[2:4], []string{"0", "3,000"}) })
-	until("", "operator-count", func(cells []string) bool { return cells[2] == "3,000" })
+	until("", "operator-numbers", func(cells []string) bool { return slices.Equal(cells[1:5], []string{"0/s", "0", "3,000", "1"}) })
+	until("", "operator-count", func(cells []string) bool { return cells[1] == "0/s" && cells[2] == "3,000" && cells[4] == "1" })
+	if stop(); !errors.Is(<-ended, context.Canceled) {
+		t.Error("the run has ended by itself")
+	}
 }
