@@ -25,7 +25,7 @@ func TestPageCountsValues(t *testing.T) {
 	st := stream.New("timed")
 	numbers := stream.From(st, "numbers", stream.Generate(1<<40, func(i int64) int64 { return i }).Rate(3000))
 	timed := stream.AssignTime(numbers, "clock", func(i int64) time.Time { return time.Unix(i, 0) }, 0)
-	first := timed.Filter("first", func(i int64) bool { return i < 3000 }) // then only watermarks follow
+	first := stream.Filter(timed, "first", func(i int64) bool { return i < 3000 }) // then only watermarks follow
 	stream.KeyBy(first, func(i int64) int64 { return i % 7 }).Count("count").Parallel(2)
 	var h askback.Health
 	server := httptest.NewServer(h.Page())

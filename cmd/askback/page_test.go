@@ -205,6 +205,7 @@ func (v viewer) operates() {
 	v.flows()
 	v.Follow("th a", "totals")
 	v.confirm("Restart", "")
+	v.Follow(".tabs a", "Recoveries")
 	v.Until(`[...document.querySelectorAll("tr[data-task='totals.0'] .cause")].some(e => e.textContent === "killed")`)
 	v.confirm("Rebalance", "1")
 	v.shows(".title", "4 tasks in 1 worker")
