@@ -37,6 +37,7 @@ type table struct {
 	wasDirty  bool   // dirty at the last Begin
 
 	snapshot progress
+	watches  []*watch // nil if there is none; else nil in the place of one that is closed
 }
 
 // A cell is an entry without its value, which follows it in memory. It is small, for a search is as slow as the memory it touches: all
@@ -175,6 +176,9 @@ func (m *table) touch(at place, c *cell) {
 		m.snapshot.left--
 		m.encodeEntry(c, p.seqs[i], true)
 	}
+	if m.watches != nil {
+		m.outdate(p, i)
+	}
 	p.changed.set(i)
 	c.mark = m.epoch
 	m.dirty = true
@@ -221,7 +225,9 @@ func (m *table) delete(q probe) bool {
 	if c == nil {
 		return false
 	}
-	m.touch(at, c)
+	if m.touch(at, c); m.watches != nil {
+		m.withdraw(at, c)
+	}
 	m.index.remove(q.hash, at)
 	m.len--
 	m.left++

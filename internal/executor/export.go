@@ -2,6 +2,8 @@ package executor
 
 import (
 	"context"
+	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/internal/savepoint"
@@ -37,35 +39,49 @@ func (e *Executor) Export(ctx context.Context, x Export) error {
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	queue, stored := make(chan []byte, exportQueue), make(chan struct{})
-	storedOne := make(chan struct{}, 1)
+	queue, ended := &blockQueue{blocks: make(chan []byte, exportQueue), storedOne: make(chan struct{}, 1)}, make(chan struct{})
 	go func() {
-		defer close(stored)
-		for block := range queue {
+		defer close(ended)
+		for block := range queue.blocks {
 			if ctx.Err() == nil {
 				if err := x.Store.Put(ctx, block); err != nil {
 					stop(err)
+					continue
 				}
+				queue.stored.Add(1)
 			}
 			select {
-			case storedOne <- struct{}{}:
+			case queue.storedOne <- struct{}{}:
 			default:
 			}
 		}
 	}()
-	err = in.export(ctx, &x, queue, storedOne)
+	err = in.export(ctx, &x, queue)
 	if err != nil {
 		stop(err)
 	}
-	close(queue)
-	<-stored
+	close(queue.blocks)
+	<-ended
 	return context.Cause(ctx)
 }
 
-func (in *incarnation) export(ctx context.Context, x *Export, queue chan []byte, storedOne <-chan struct{}) error {
+// A blockQueue holds the blocks between the task and the store.
+type blockQueue struct {
+	blocks    chan []byte
+	put       int64 // by the task, during visits
+	stored    atomic.Int64
+	storedOne chan struct{}
+}
+
+func (q *blockQueue) add(block []byte) {
+	q.put++
+	q.blocks <- block
+}
+
+func (in *incarnation) export(ctx context.Context, x *Export, queue *blockQueue) error {
 	var out *task.Export
 	err := in.visit(ctx, func(c *task.Core) (err error) {
-		out, err = c.Export(x.ID, x.MaxBlock, func(block []byte) { queue <- block })
+		out, err = c.Export(x.ID, x.MaxBlock, queue.add)
 		return err
 	})
 	if err != nil {
@@ -75,7 +91,7 @@ func (in *incarnation) export(ctx context.Context, x *Export, queue chan []byte,
 		in.inbox.mu.Lock()
 		in.inbox.put(letter{visit: &visit{f: func(*task.Core) error { out.Close(); return nil }, done: make(chan error, 1)}})
 	}()
-	if err := in.exportAhead(ctx, x, out, func() int { return len(queue) }, storedOne); err != nil {
+	if err := in.exportAhead(ctx, x, out, queue); err != nil {
 		return err
 	}
 	if err := in.visit(ctx, func(*task.Core) error { return out.Rest() }); err != nil {
@@ -88,11 +104,13 @@ func (in *incarnation) export(ctx context.Context, x *Export, queue chan []byte,
 }
 
 // exportAhead has the task write between its frames, no faster than the store takes it, until the cut.
-func (in *incarnation) exportAhead(ctx context.Context, x *Export, out *task.Export, queued func() int, storedOne <-chan struct{}) error {
+func (in *incarnation) exportAhead(ctx context.Context, x *Export, out *task.Export, queue *blockQueue) error {
 	tick := time.NewTicker(exportEvery)
 	defer tick.Stop()
-	for ahead, more := false, true; ; {
-		if queued() < exportQueue/16 {
+	ahead, onAhead := int64(math.MaxInt64), x.OnAhead // so many blocks were put when the task had no more for the first time
+	for more := true; ; {
+		room := len(queue.blocks) < exportQueue/16
+		if room {
 			err := in.visit(ctx, func(*task.Core) (err error) {
 				more, err = out.Ahead()
 				return err
@@ -100,23 +118,24 @@ func (in *incarnation) exportAhead(ctx context.Context, x *Export, out *task.Exp
 			if err != nil {
 				return err
 			}
-			if more {
-				continue
-			}
 		}
-		if !ahead && !more && queued() <= 1 {
-			if ahead = true; x.OnAhead != nil {
-				x.OnAhead()
-			}
+		if !more {
+			ahead = min(ahead, queue.put)
 		}
-		var room <-chan struct{}
-		if more {
-			room = storedOne
+		if onAhead != nil && queue.stored.Load() >= ahead {
+			onAhead()
+			onAhead = nil
+		}
+		var storedOne <-chan struct{}
+		if more && room {
+			continue // after the cut too: nothing changes then, and Rest would write the same
+		} else if more || onAhead != nil {
+			storedOne = queue.storedOne
 		}
 		select {
 		case <-x.Cut:
 			return nil
-		case <-room:
+		case <-storedOne:
 		case <-tick.C:
 		case <-ctx.Done():
 			return context.Cause(ctx)

@@ -25,7 +25,7 @@ func (x *Instance) Describe() (all []savepoint.Step, err error) {
 			if err != nil {
 				return nil, fmt.Errorf("step %q: %s: %w", s.Name, t.Name, err)
 			}
-			table := savepoint.Table{Name: t.Name, Scope: t.Scope}
+			table := savepoint.Table{Name: t.Name, Scope: t.Scope, Identity: t.Identity}
 			if form != nil {
 				table.Form = form.form
 			}
@@ -54,39 +54,109 @@ func (x *Instance) HasSink() bool {
 // Export yields the state of one of the operator's steps. It is called between calls, and changes no
 // result. Yield may keep the entry.
 func (x *Instance) Export(name string, yield func(Entry)) error {
-	i := slices.IndexFunc(x.steps, func(s *step) bool { return s.Name == name })
-	if i < 0 {
-		return fmt.Errorf("operator %q has no step %q", x.steps[0].Name, name)
+	s, err := x.readable(name)
+	if err == nil {
+		err = s.exportable()
 	}
-	s, task := x.steps[i], x.task.Task()
-	switch _, commits := s.User.(bolt.Committer); {
-	case x.rules != rules.Latest:
-		return fmt.Errorf("step %q has the state of an earlier release: drain the topology with this release first", name)
-	case commits && s.carrier() == nil:
-		return fmt.Errorf("step %q cannot export its state: its snapshot holds effects that only its own task can commit", name)
-	case s.raw:
-		return fmt.Errorf("step %q cannot export its state: it uses package state: keep its state in a stream.State, or in a snapshot", name)
+	if err != nil {
+		return err
 	}
-	x.err, x.exported = nil, true
 	for _, t := range x.tables(s) {
-		form, err := t.form()
-		t.Export(func(key []byte, v Ref, notes ...int64) {
-			e := Entry{Step: name, Table: t.Name, Scope: t.Scope, Hash: tuple.Hash(key), Key: slices.Clone(key), Notes: slices.Clone(notes)}
-			// A key that is not routed here shows that the state goes by other keys than the input.
-			if t.Scope == OfTask || t.Scope == OfKey && savepoint.Owner(e.Hash, task.Parallel) != int(task.Alias.Index) {
-				e.Scope, e.Hash = OfTask, savepoint.TaskHash(task.Alias.Index, task.Parallel)
-			}
-			if form != nil && err == nil {
-				e.Form = form.form
-				e.Value, err = form.write(nil, pointer(v))
-			}
-			if err == nil {
-				yield(e)
-			}
-		})
-		if err = cmp.Or(err, x.err); err != nil {
-			return fmt.Errorf("step %q: %s: %w", name, t.Name, err)
+		if err := x.outlet(s, t, func(e *Entry) { yield(e.Clone()) }).all(); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// readable returns the step of a name, if its tables hold its state.
+func (x *Instance) readable(name string) (*step, error) {
+	i := slices.IndexFunc(x.steps, func(s *step) bool { return s.Name == name })
+	switch {
+	case i < 0:
+		return nil, fmt.Errorf("operator %q has no step %q", x.steps[0].Name, name)
+	case x.rules != rules.Latest:
+		return nil, fmt.Errorf("step %q has the state of an earlier release: drain the topology with this release first", name)
+	}
+	return x.steps[i], nil
+}
+
+// exportable returns why other tasks cannot go on with the step's state; nil if they can.
+func (s *step) exportable() error {
+	switch _, commits := s.User.(bolt.Committer); {
+	case commits && s.carrier() == nil:
+		return fmt.Errorf("step %q cannot export its state: its snapshot holds effects that only its own task can commit", s.Name)
+	case s.raw:
+		return fmt.Errorf("step %q cannot export its state: it uses package state: keep its state in a stream.State, or in a snapshot", s.Name)
+	}
+	return nil
+}
+
+// An outlet makes the entries of a table, one at a time in the same memory.
+type outlet struct {
+	Table
+	x           *Instance
+	yield       func(*Entry)
+	values      *Map // has their encoding; nil if there are none
+	task, tasks int
+	entry       Entry
+	notes       []int64
+	err         error
+}
+
+func (x *Instance) outlet(s *step, t Table, yield func(*Entry)) *outlet {
+	x.err, x.exported = nil, true
+	o := &outlet{Table: t, x: x, yield: yield, entry: Entry{Step: s.Name, Table: t.Name}, notes: make([]int64, t.Notes)}
+	o.task, o.tasks = Host{x, s}.Place()
+	if o.values, o.err = t.form(); o.values != nil {
+		o.entry.Form = o.values.form
+	}
+	if t.first != nil {
+		t.first()
+	}
+	o.err = cmp.Or(o.err, x.err)
+	return o
+}
+
+// put yields an entry. V is nil for one that is gone.
+func (o *outlet) put(key []byte, v Ref, notes ...int64) {
+	e := &o.entry
+	e.Scope, e.Hash, e.Key, e.Notes, e.Value = o.Scope, tuple.Hash(key), key, notes, e.Value[:0]
+	// A key that is not routed here shows that the state goes by other keys than the input.
+	if o.Scope == OfTask || o.Scope == OfKey && savepoint.Owner(e.Hash, o.tasks) != o.task {
+		e.Scope, e.Hash = OfTask, savepoint.TaskHash(o.task, o.tasks)
+	}
+	if o.values != nil && o.err == nil && !e.Gone {
+		e.Value, o.err = o.values.write(e.Value, pointer(v))
+	}
+	if o.err == nil {
+		o.yield(e)
+	}
+}
+
+func (o *outlet) row(r Row) {
+	key, v := o.Split(r, o.notes)
+	o.put(key, v, o.notes...)
+}
+
+// all yields all entries.
+func (o *outlet) all() error {
+	switch {
+	case o.err != nil:
+	case o.Rows == nil:
+		o.Export(o.put)
+		o.err = cmp.Or(o.err, o.x.err)
+	default:
+		for r := o.Rows.From(0); r.Value != nil && o.err == nil; r = o.Rows.From(r.Number + 1) {
+			o.row(r)
+		}
+	}
+	return o.failure()
+}
+
+func (o *outlet) failure() error {
+	if o.err != nil {
+		return fmt.Errorf("step %q: %s: %w", o.entry.Step, o.Name, o.err)
 	}
 	return nil
 }
@@ -97,7 +167,7 @@ func (x *Instance) tables(s *step) (all []Table) {
 	steps := x.op.Meaning().Steps
 	if i := slices.IndexFunc(steps, func(m meaning.Step) bool { return m.Name == s.Name }); i >= 0 {
 		settings := fmt.Sprintf("%+v", steps[i])
-		all = append(all, Table{Name: "step.settings", Scope: OfStep,
+		all = append(all, Table{Name: "step.settings", Scope: OfStep, fixed: true,
 			Export: func(yield func([]byte, Ref, ...int64)) { yield([]byte(settings), nil) },
 			Import: func(was []byte, _ Ref, _ []int64) {
 				if string(was) != settings {

@@ -25,17 +25,22 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 	x.choices = choices
 	type importer struct {
 		Table
-		form *Map
+		form  *Map
+		value reflect.Value // takes that of each entry in turn
 	}
-	steps := make(map[string]map[string]importer)
+	steps := make(map[string]map[string]*importer)
 	for _, s := range x.steps {
-		steps[s.Name] = make(map[string]importer)
+		steps[s.Name] = make(map[string]*importer)
 		for _, t := range x.tables(s) {
 			form, err := t.form()
 			if err != nil {
 				return fmt.Errorf("step %q: %s: %w", s.Name, t.Name, err)
 			}
-			steps[s.Name][t.Name] = importer{t, form}
+			in := &importer{Table: t, form: form}
+			if form != nil {
+				in.value = reflect.New(t.Type).Elem()
+			}
+			steps[s.Name][t.Name] = in
 		}
 	}
 	task := x.task.Task()
@@ -44,7 +49,7 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 			continue
 		}
 		t := steps[e.Step][e.Table]
-		if t.Import == nil || len(e.Notes) != t.Notes {
+		if t == nil || len(e.Notes) != t.Notes || e.Gone && t.Remove == nil {
 			return fmt.Errorf("step %q has no place for its exported %s: declare it as it was", e.Step, e.Table)
 		}
 		if own, err := e.For(int(task.Alias.Index), task.Parallel); err != nil {
@@ -52,15 +57,28 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		} else if !own {
 			continue
 		}
-		var v Ref
-		if t.form != nil {
-			v = Ref(reflect.New(t.Type).UnsafePointer())
+		switch {
+		case e.Gone:
+			t.Remove(e.Key, e.Notes)
+		case t.form == nil:
+			t.Import(e.Key, nil, e.Notes)
+		default:
+			t.value.SetZero()
+			v := Ref(t.value.Addr().UnsafePointer())
 			if err := t.form.read(e.Form, e.Value, pointer(v)); err != nil {
 				return fmt.Errorf("step %q: %s: %w", e.Step, e.Table, err)
 			}
+			t.Import(e.Key, v, e.Notes)
 		}
-		if t.Import(e.Key, v, e.Notes); x.err != nil {
+		if x.err != nil {
 			return x.err
+		}
+	}
+	for _, s := range x.steps {
+		for _, t := range s.tables {
+			if t.Done != nil {
+				t.Done()
+			}
 		}
 	}
 	for _, s := range x.steps {

@@ -3,7 +3,9 @@ package operator
 import (
 	"reflect"
 
+	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/state"
 )
 
@@ -21,28 +23,52 @@ const (
 	OfTask = savepoint.OfTask
 )
 
-// A Table is one part of a step's state, as the step exports and imports it.
-type Table struct {
-	Name  string
-	Scope Scope
-	Type  reflect.Type // of the values; nil if there are none
-	Notes int          // how many an entry has
+// A Row is an entry of the map that a table is made of.
+type Row = rows.Row
 
-	// Export yields the entries. Importing them in that order restores the order of the state.
+// A Table is one part of a step's state, as the step exports and imports it. It has either Rows or Export.
+type Table struct {
+	Name     string
+	Scope    Scope
+	Type     reflect.Type // of the values; nil if there are none
+	Notes    int          // how many an entry has
+	Identity int          // how many of the first notes, with the key, tell an entry from the others; these never change
+
+	// Rows is the map with one row for each entry. Such a table is copied while the task works (ADR 0064).
+	Rows rows.Map
+	// Split returns the key and the value of a row's entry, and sets its notes. It is also called in the midst of the
+	// step's work, as the row is deleted. If a note changes and the row does not, the step calls Rows.Revise.
+	Split func(r Row, notes []int64) (key []byte, v Ref)
+	// Find yields the rows of a key, and for those that are not there rows without a value. If it is nil, all are looked at.
+	Find func(key []byte, yield func(Row))
+
+	// Export yields all entries of a small table, at the standstill.
 	Export func(yield func(key []byte, v Ref, notes ...int64))
-	// Import adds an entry to the keyed state. The step builds its indexes as after a restore.
+
+	// Import adds an entry to the keyed state and to the step's indexes, or replaces that of the same identity in its
+	// place. Importing the entries in their order restores the order of the state. It keeps none of the addresses.
 	Import func(key []byte, v Ref, notes []int64)
+	// Remove removes an entry that Import has added, by its identity. A table with Rows has it.
+	Remove func(key []byte, notes []int64)
+	// Done, if not nil, is called after the last entry of all tables.
+	Done func()
+
+	first func() // see After
+	fixed bool   // it never changes, and is written before all others
 }
 
 // ByKey returns the table of a map whose keys are those that the step's values are routed by.
 func ByKey[V any](name string, m *state.Map[string, V]) Table {
-	return Table{Name: name, Type: reflect.TypeFor[V](),
-		Export: func(yield func([]byte, Ref, ...int64)) {
-			for n, key, v := m.From(0); v != nil; n, key, v = m.From(n + 1) {
-				yield([]byte(key), RefTo(v))
-			}
-		},
-		Import: func(key []byte, v Ref, _ []int64) { *m.At(key) = *As[V](v) },
+	t := byKey(name, reflect.TypeFor[V](), rows.Of(m), m.Delete)
+	t.Import = func(key []byte, v Ref, _ []int64) { *m.At(key) = *As[V](v) }
+	return t
+}
+
+func byKey(name string, typ reflect.Type, m rows.Map, remove func(key string) bool) Table {
+	return Table{Name: name, Type: typ, Rows: m,
+		Split:  func(r Row, _ []int64) ([]byte, Ref) { return r.Key(), Ref(r.Value) },
+		Find:   func(key []byte, yield func(Row)) { yield(m.ByText(key)) },
+		Remove: func(key []byte, _ []int64) { remove(View(key)) },
 	}
 }
 
@@ -53,14 +79,50 @@ func (m *Map) ByKey(name string) Table {
 	return t
 }
 
-// After returns the table with a function that runs before each export.
-func (t Table) After(first func()) Table {
-	export := t.Export
-	t.Export = func(yield func([]byte, Ref, ...int64)) {
-		first()
-		export(yield)
+// Rows returns the rows of a Map.
+func (m *Map) Rows() rows.Map { return rows.Of(m.Map) }
+
+// Scheduled is ByKey for a map whose entries are also in a heap, by their numbers. Due returns an entry's time
+// there, which never goes back.
+func Scheduled[V any](name string, m *state.Map[string, V], heap *timeline.Heap, due func(*V) int64) Table {
+	t := ByKey(name, m)
+	dueOf := func(number uint64) (int64, bool) {
+		if _, v := m.ByNumber(number); v != nil {
+			return due(v), true
+		}
+		return 0, false
+	}
+	t.Import = func(key []byte, v Ref, _ []int64) {
+		number := m.NextNumber()
+		if *m.At(key) = *As[V](v); m.NextNumber() != number {
+			heap.Add(due(As[V](v)), number)
+		} else {
+			heap.Mend(dueOf)
+		}
+	}
+	t.Remove = func(key []byte, _ []int64) {
+		m.Delete(View(key))
+		heap.Mend(dueOf)
 	}
 	return t
+}
+
+// After returns the table with a function that runs before its entries are read.
+func (t Table) After(first func()) Table {
+	t.first = first
+	return t
+}
+
+// Place returns the index of the step's task, and how many tasks it has.
+func (h Host) Place() (index, tasks int) {
+	task := h.x.task.Task()
+	return int(task.Alias.Index), task.Parallel
+}
+
+// Serial returns a note that tells a row from all others of its map in all tasks. It is the identity of an entry that has no other.
+func (h Host) Serial(r Row) int64 {
+	task := h.x.task.Task()
+	return int64(r.Number)*int64(task.Parallel) + int64(task.Alias.Index)
 }
 
 // Number returns the table of a number that each task of a step has. Take gets those of all tasks.

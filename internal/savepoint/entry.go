@@ -22,6 +22,13 @@ type Entry struct {
 	Revises, Gone bool
 }
 
+// Clone returns a copy that shares no memory with the entry.
+func (e *Entry) Clone() Entry {
+	c := *e
+	c.Key, c.Notes, c.Value = append([]byte(nil), e.Key...), append([]int64(nil), e.Notes...), append([]byte(nil), e.Value...)
+	return c
+}
+
 // A Scope tells which tasks import an entry.
 type Scope uint8
 

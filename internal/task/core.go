@@ -101,6 +101,7 @@ type Core struct {
 	releaser  spout.Releaser    // the spout, or the source in it, if it is one; see release.go
 	positions []storedPosition  // in snapshots that a restore may begin at
 	snapshots int               // stored by this incarnation
+	exports   int               // how many are under way
 	chain     int               // snapshots since the last full one, that one included
 
 	stateKeys, stateBytes int                // of keyed state, at the last snapshot

@@ -36,7 +36,7 @@ const (
 // freeze begins a snapshot of the task as it is now.
 func (c *Core) freeze(full bool) {
 	c.seal(0)
-	full = full || c.chain == 0 || c.chain >= maxChain || c.store.Size() < c.cfg.SmallState || c.store.WantFull()
+	full = full || c.chain == 0 || c.store.Size() < c.cfg.SmallState || c.wantsFull()
 	if full {
 		c.chain = 0
 	}
@@ -51,6 +51,15 @@ func (c *Core) freeze(full bool) {
 	c.measureState()
 	c.tallyMarks()
 	c.events = append(c.events, recovery.Event{Kind: recovery.Frozen})
+}
+
+// wantsFull reports whether the chain of increments is long enough. A full snapshot is put off during an export, since
+// the drain at its end would wait for one that is under way.
+func (c *Core) wantsFull() bool {
+	if c.exports > 0 {
+		return c.chain >= 8*maxChain
+	}
+	return c.chain >= maxChain || c.store.WantFull()
 }
 
 // encodeSome encodes some of the frozen state. It reports whether there was any.

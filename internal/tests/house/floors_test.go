@@ -25,7 +25,7 @@ const root = "../../.."
 // internal/transport/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
 	// Helpers and values, which import little or nothing of ours.
-	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules",
+	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules", "internal/stored/rows",
 	"internal/stored/meaning", "internal/task/drain",
 	"msgid", "strategy", "internal/codec/wire", "internal/codec/short", "internal/task/unsaved",
 	"internal/task/linger",
