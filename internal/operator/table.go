@@ -163,11 +163,3 @@ func Flag(b bool) int64 {
 	}
 	return 0
 }
-
-// form returns an empty map that has the encoding of the table's values; nil if it has none.
-func (t *Table) form() (*Map, error) {
-	if t.Type == nil {
-		return nil, nil
-	}
-	return OpenMap(state.NewStore(), "form", t.Type)
-}

@@ -1,35 +1,181 @@
 package savepoint
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
 
-// Compare returns what becomes of the state that was, if the steps of now begin from it.
-func Compare(was, now *Manifest, choices Choices) (all Changes) {
-	claimed := map[string]bool{}
-	for _, s := range now.Steps {
-		old := was.Step(choices.Was(s.Name))
-		switch {
-		case old == nil:
-			all = append(all, Change{s.Name, Added, ""})
+// Compare returns what becomes of the state that was, if a program begins from it. The changes are sorted by step.
+func Compare(was *Manifest, now []Declared, choices Choices) Changes {
+	c := &comparison{was: was, now: now, Choices: choices}
+	c.walk(was)
+	for i := range now {
+		if s := &now[i]; !c.matched[s.Name] {
+			c.added(s)
+		}
+	}
+	c.checkChoices()
+	slices.SortStableFunc(c.all, func(a, b Change) int { return strings.Compare(a.Step, b.Step) })
+	return c.all
+}
+
+// Refusals returns those of Compare that some of the steps that were already show.
+func Refusals(some *Manifest, now []Declared, choices Choices) error {
+	c := &comparison{now: now, Choices: choices}
+	c.walk(some)
+	return c.all.Err()
+}
+
+type comparison struct {
+	Choices
+	was     *Manifest // nil if only a part is known
+	now     []Declared
+	all     Changes
+	matched map[string]bool // the new steps that have an old one
+	used    map[string]bool // the texts of Drop that name something, and "step." if that is not known for its parts
+}
+
+func (c *comparison) walk(was *Manifest) {
+	c.matched, c.used = map[string]bool{}, map[string]bool{}
+	for i := range was.Steps {
+		old := &was.Steps[i]
+		heir := c.find(func(s *Step) bool { return c.from(s) == old.Name && s.combines() == old.combines() })
+		if heir == nil {
+			c.unclaimed(old)
 			continue
-		case old.Name != s.Name:
-			all = append(all, Change{s.Name, Renamed, "from " + old.Name})
-		case old.Tasks != s.Tasks:
-			all = append(all, Change{s.Name, Rescaled, fmt.Sprintf("%d -> %d tasks", old.Tasks, s.Tasks)})
-		case len(old.Tables) > 0:
-			all = append(all, Change{s.Name, Kept, ""})
 		}
-		claimed[old.Name] = true
+		c.matched[heir.Name] = true
+		c.compare(old, heir)
 	}
-	for _, s := range was.Steps {
-		switch {
-		case claimed[s.Name]:
-		case len(s.Tables) == 0:
-			all = append(all, Change{s.Name, Removed, ""})
-		case choices.Was(s.Name) == "":
-			all = append(all, Change{s.Name, Dropped, ""})
-		default:
-			all = append(all, Change{s.Name, Refused, "no step takes its state: give it up with --drop-state " + s.Name})
+}
+
+func (c *comparison) find(is func(*Step) bool) *Declared {
+	for i := range c.now {
+		if is(&c.now[i].Step) {
+			return &c.now[i]
 		}
 	}
-	return all
+	return nil
+}
+
+func (c *comparison) named(name string) *Declared {
+	return c.find(func(s *Step) bool { return s.Name == name })
+}
+
+// note adds a change, unless another table has had the same.
+func (c *comparison) note(step string, a Action, format string, args ...any) {
+	if change := (Change{step, a, fmt.Sprintf(format, args...)}); !slices.Contains(c.all, change) {
+		c.all = append(c.all, change)
+	}
+}
+
+// holdsValues reports whether a step has more state than a clock.
+func (s *Step) holdsValues() bool {
+	return slices.ContainsFunc(s.Tables, func(t Table) bool { return !t.isClock() })
+}
+
+// unclaimed notes an old step that no new one takes the place of.
+func (c *comparison) unclaimed(old *Step) {
+	again, dropped := c.named(old.Name), slices.Contains(c.Drop, old.Name)
+	_, renamed := c.Rename[old.Name]
+	switch {
+	case dropped && again != nil && c.from(&again.Step) == "" && again.Err == nil:
+		c.matched[old.Name] = true
+		c.note(old.Name, Dropped, "%s", cmp.Or(begins(&again.Step), "it begins empty"))
+	case dropped:
+		c.note(old.Name, Dropped, "")
+	case old.combines():
+		c.uncombined(old)
+	case renamed && c.named(c.Rename[old.Name]) == nil: // for checkChoices
+	case !old.holdsValues():
+		c.note(old.Name, Removed, "")
+	default:
+		c.used[old.Name+"."] = true
+		c.note(old.Name, Refused, "no step takes its state: %sgive the state up with --drop-state %s", c.suggest(old), old.Name)
+	}
+}
+
+// suggest returns the flags that give some state to a new step of the same kind.
+func (c *comparison) suggest(old *Step) string {
+	var flags []string
+	for _, s := range c.now {
+		if c.was != nil && c.was.Step(c.Was(s.Name)) == nil && s.Role == old.Role && s.Settings.Kind == old.Settings.Kind && (s.Unseen || s.holdsValues()) {
+			flags = append(flags, "--rename-state "+old.Name+"="+s.Name)
+		}
+	}
+	if len(flags) == 0 {
+		return ""
+	}
+	return "if the step has a new name, say " + strings.Join(flags, " or ") + "; or "
+}
+
+// uncombined notes a step that has combined values, and has no successor.
+func (c *comparison) uncombined(old *Step) {
+	owner := c.find(func(s *Step) bool { return c.Was(s.Name) == old.owner() })
+	if owner == nil || owner.Err != nil { // it shares the fate of its owner
+		return
+	}
+	t := old.Table(Combined)
+	if c.absorbed(&owner.Step, c.now) == old.Name && (owner.Unseen || t == nil || c.compareValues(old.owner(), t, owner)) {
+		c.note(owner.Name, Kept, "with the values that Combine held")
+		return
+	}
+	c.note(owner.Name, Refused, "Combine has held values back, which the step cannot take now: remove Combine before other changes to the step, "+
+		"or give these values up with --drop-state %s", old.Name)
+}
+
+func (c *comparison) added(s *Declared) {
+	switch {
+	case s.Err != nil:
+		c.note(s.Name, Refused, "it cannot be prepared: %v", s.Err)
+	case s.combines():
+		if c.matched[s.owner()] && c.was.Step(c.Was(s.owner())) != nil {
+			c.note(s.owner(), Added, "Combine")
+		}
+	default:
+		c.note(s.Name, Added, "%s", begins(&s.Step))
+	}
+}
+
+// begins tells how a step begins without state.
+func begins(s *Step) string {
+	switch {
+	case s.Role == Source:
+		return "it reads its input from the start"
+	case s.Role != Sink && s.holdsValues():
+		return "it begins empty"
+	}
+	return ""
+}
+
+// checkChoices refuses those that name nothing: they may be mistyped.
+func (c *comparison) checkChoices() {
+	var renames []string
+	for _, was := range slices.Sorted(maps.Keys(c.Rename)) {
+		is := c.Rename[was]
+		if renames = append(renames, was+"="+is); c.was.Step(was) == nil {
+			c.note(was, Refused, "--rename-state %s=%s: the state has no step %q: correct the flag, or leave it out", was, is, was)
+		} else if c.named(is) == nil {
+			c.note(was, Refused, "--rename-state %s=%s: the program has no step %q: correct the flag", was, is, is)
+		}
+	}
+	if _, err := ParseChoices(c.Drop, renames, c.Again); err != nil {
+		c.note("", Refused, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	for _, name := range c.Drop {
+		switch step, part, _ := strings.Cut(name, "."); {
+		case c.was.Step(step) == nil:
+			c.note(step, Refused, "--drop-state %s: the state has no step %q: correct the flag, or leave it out", name, step)
+		case name != step && !c.used[name] && !c.used[step+"."] && !slices.Contains(c.Drop, step):
+			c.note(step, Refused, "--drop-state %s: nothing of the name %q would be lost: correct the flag, or leave it out", name, part)
+		}
+	}
+	for _, name := range c.Again {
+		if s := c.named(name); s == nil || s.Role == Source || s.Role != Sink && !s.Unseen {
+			c.note(name, Refused, "--write-again %s: the program has no sink %q: correct the flag, or leave it out", name, name)
+		}
+	}
 }

@@ -46,9 +46,20 @@ const (
 type Table struct {
 	Name  string `json:"name"`
 	Scope Scope  `json:"scope"`
-	Form  string `json:"form,omitempty"` // as in its entries
+	Form  string `json:"form,omitempty"` // of its values, as in its entries: the text of a shape.Form, by which they can be printed
 	// Identity is how many of an entry's first notes, with its key, tell it from the others of the table.
 	Identity int `json:"identity,omitempty"`
+	// Key is the layout of the keys of a Process's state or timers. Other tables have those of the step's Settings.
+	Key    string `json:"key,omitempty"`
+	Timers bool   `json:"timers,omitempty"` // its values are the times of timers, in Unix nanoseconds
+}
+
+// Table returns the table of a name, or nil.
+func (s *Step) Table(name string) *Table {
+	if i := slices.IndexFunc(s.Tables, func(t Table) bool { return t.Name == name }); i >= 0 {
+		return &s.Tables[i]
+	}
+	return nil
 }
 
 // Step returns the step of a name, or nil.
@@ -80,8 +91,10 @@ func (m *Manifest) Add(other *Manifest) {
 		own := &m.Steps[i]
 		own.Entries, own.Bytes = own.Entries+s.Entries, own.Bytes+s.Bytes
 		for _, t := range s.Tables {
-			if !slices.Contains(own.Tables, t) {
+			if same := own.Table(t.Name); same == nil {
 				own.Tables = append(own.Tables, t)
+			} else if t.Scope == OfTask { // one task has seen that it is
+				same.Scope = OfTask
 			}
 		}
 	}

@@ -1,0 +1,266 @@
+package shape
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"unsafe"
+)
+
+// A Conversion is a function of the user's from one type to another.
+type Conversion struct {
+	Old, New reflect.Type
+	Do       func(from, to unsafe.Pointer) error
+}
+
+// A Target is what stored values are to be read into.
+type Target struct {
+	Type        reflect.Type
+	ShapeOf     func(reflect.Type) *Shape // as the encoding of the stored values sees a type
+	Conversions []Conversion
+	Drops       func(path string) bool // reports whether the user gives up a field that cannot be kept
+}
+
+// A Fit tells what becomes of the values of a form in a target. Paths are the names of fields as users know them,
+// such as ".Order.Price"; "" is the whole value.
+type Fit struct {
+	Added, Dropped []string // paths
+	Converted      []Conversion
+	Misfits        []Misfit // if there are any, no value can be read
+
+	form Form
+	set  setter
+}
+
+// A Misfit is a part of the stored values that has no place.
+type Misfit struct {
+	Path      string
+	Was, Now  *Shape      // Now is nil if the field is gone
+	Alike     *Conversion // would apply to its own results, since Was is the shape of both its types
+	Droppable bool
+}
+
+// A setter sets the zero value at p to a decoded one.
+type setter func(v any, p unsafe.Pointer) error
+
+// Fit matches the form to a target. Without a conversion only those changes fit that lose nothing, whatever the values are.
+func (f Form) Fit(to Target) *Fit {
+	fit := &Fit{form: f}
+	fit.set = matcher{to, fit, false}.match(f.Shape, to.ShapeOf(to.Type), "")
+	return fit
+}
+
+// Read reads a stored value into the zero value at p, and shares nothing with src.
+func (f *Fit) Read(src []byte, p unsafe.Pointer) error {
+	v, err := f.form.decode(src)
+	if err != nil {
+		return err
+	}
+	return f.set(v, p)
+}
+
+type matcher struct {
+	Target
+	fit   *Fit
+	inKey bool // of a map: without one of their fields, keys would fall together
+}
+
+func (m matcher) match(was, now *Shape, path string) setter {
+	if set := m.convert(was, now, path, len(m.Conversions)); set != nil {
+		return set
+	}
+	t := now.Type
+	switch a, b := numbers[was.Kind], numbers[now.Kind]; {
+	case a.class != 0 && (a.class == b.class && a.bits <= b.bits || a.class == 'u' && b.class == 'i' && a.bits < b.bits):
+		return setLeaf(t)
+	case was.Kind != now.Kind || was.Len != now.Len || !slices.Equal(ours(was), ours(now)):
+		m.misfit(Misfit{Path: path, Was: was, Now: now})
+		return nil
+	case was.Kind == Struct:
+		return m.matchStruct(was, now, path)
+	case was.Kind == List || was.Kind == Array:
+		return setElements(t, m.match(was.Elem, now.Elem, path))
+	case was.Kind == Map:
+		return setMap(t, matcher{m.Target, m.fit, true}.match(was.Key, now.Key, path), m.match(was.Elem, now.Elem, path))
+	case was.Kind == Pointer:
+		return setPointer(t, m.match(was.Elem, now.Elem, path))
+	case was.Kind.opaque():
+		return func(v any, p unsafe.Pointer) error { return now.Read(v.(raw), p) }
+	}
+	return setLeaf(t)
+}
+
+func (m matcher) misfit(f Misfit) {
+	f.Droppable = f.Path != "" && !m.inKey
+	m.fit.Misfits = append(m.fit.Misfits, f)
+}
+
+// ours returns the names of the fields that are ours. If they differ, the step has another aggregation.
+func ours(s *Shape) (names []string) {
+	for _, f := range s.Fields {
+		if f.Ours {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+// convert returns the setter of a chain of at most so many conversions from what is stored; nil if there is none.
+func (m matcher) convert(was, now *Shape, path string, most int) setter {
+	for _, c := range m.Conversions {
+		if c.New != now.Type || most == 0 {
+			continue
+		}
+		var set setter
+		switch old, same := m.ShapeOf(c.Old), was.Equal(now); {
+		case was.Equal(old):
+			if same {
+				m.misfit(Misfit{Path: path, Was: was, Now: now, Alike: &c})
+			}
+			set = matcher{Target{Drops: m.Drops}, m.fit, m.inKey}.match(was, old, path)
+		case !same:
+			set = m.convert(was, old, path, most-1)
+		}
+		if set != nil {
+			m.fit.Converted = append(m.fit.Converted, c)
+			return c.after(set)
+		}
+	}
+	return nil
+}
+
+// after returns the setter that converts what another one has read.
+func (c Conversion) after(read setter) setter {
+	return func(v any, p unsafe.Pointer) (err error) {
+		old := reflect.New(c.Old).UnsafePointer()
+		if err := read(v, old); err != nil {
+			return err
+		}
+		defer func() {
+			if r := recover(); r != nil {
+				err = fmt.Errorf("panic: %v", r)
+			}
+			if err != nil {
+				err = fmt.Errorf("convert %v to %v: %w", c.Old, c.New, err)
+			}
+		}()
+		return c.Do(old, p)
+	}
+}
+
+func (m matcher) matchStruct(was, now *Shape, path string) setter {
+	sets, offsets := make([]setter, len(was.Fields)), make([]uintptr, len(was.Fields))
+	found := make([]bool, len(now.Fields))
+	for i, f := range was.Fields {
+		at, before := path+"."+f.Name, *m.fit
+		if f.Ours {
+			at = path
+		}
+		if j := find(was, now, f.Name, found); j >= 0 {
+			found[j] = true
+			sets[i], offsets[i] = m.match(f.Shape, now.Fields[j].Shape, at), now.Fields[j].Offset
+		} else if f.Name != "_" {
+			m.misfit(Misfit{Path: at, Was: f.Shape})
+		}
+		if len(m.fit.Misfits) > len(before.Misfits) && !f.Ours && !m.inKey && m.Drops(at) {
+			*m.fit, sets[i] = before, nil
+			m.fit.Dropped = append(m.fit.Dropped, at)
+		}
+	}
+	for j, f := range now.Fields {
+		if !found[j] && f.Name != "_" {
+			m.fit.Added = append(m.fit.Added, path+"."+f.Name)
+		}
+	}
+	return func(v any, p unsafe.Pointer) error {
+		for i, part := range v.([]any) {
+			if sets[i] == nil {
+				continue
+			}
+			if err := sets[i](part, unsafe.Add(p, offsets[i])); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// find returns the field that is not found yet and has a stored name, or else has it as an alias; -1 if there is none.
+func find(was, now *Shape, name string, found []bool) int {
+	for j, f := range now.Fields {
+		if !found[j] && f.Name == name {
+			return j
+		}
+	}
+	for j, f := range now.Fields {
+		if !found[j] && slices.Contains(f.Aliases, name) && !slices.ContainsFunc(was.Fields, func(g Field) bool { return g.Name == f.Name }) {
+			return j
+		}
+	}
+	return -1
+}
+
+func setLeaf(t reflect.Type) setter {
+	return func(v any, p unsafe.Pointer) error {
+		switch to := reflect.NewAt(t, p).Elem(); v := v.(type) {
+		case []byte:
+			to.SetBytes(v)
+		case nil:
+		default:
+			to.Set(reflect.ValueOf(v).Convert(t))
+		}
+		return nil
+	}
+}
+
+func setElements(t reflect.Type, elem setter) setter {
+	size := t.Elem().Size()
+	return func(v any, p unsafe.Pointer) error {
+		parts, some := v.([]any)
+		if some && t.Kind() == reflect.Slice {
+			s := reflect.MakeSlice(t, len(parts), len(parts))
+			reflect.NewAt(t, p).Elem().Set(s)
+			p = s.UnsafePointer()
+		}
+		for i, part := range parts {
+			if err := elem(part, unsafe.Add(p, uintptr(i)*size)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func setMap(t reflect.Type, key, elem setter) setter {
+	return func(v any, p unsafe.Pointer) error {
+		parts, some := v.([]any)
+		if !some {
+			return nil
+		}
+		all := reflect.MakeMapWithSize(t, len(parts)/2)
+		reflect.NewAt(t, p).Elem().Set(all)
+		for pair := range slices.Chunk(parts, 2) {
+			k, e := reflect.New(t.Key()), reflect.New(t.Elem())
+			if err := errors.Join(key(pair[0], k.UnsafePointer()), elem(pair[1], e.UnsafePointer())); err != nil {
+				return err
+			}
+			if all.MapIndex(k.Elem()).IsValid() {
+				return fmt.Errorf("two keys of a %v have become one: convert the whole map", t)
+			}
+			all.SetMapIndex(k.Elem(), e.Elem())
+		}
+		return nil
+	}
+}
+
+func setPointer(t reflect.Type, elem setter) setter {
+	return func(v any, p unsafe.Pointer) error {
+		if v == nil {
+			return nil
+		}
+		at := reflect.New(t.Elem()).UnsafePointer()
+		*(*unsafe.Pointer)(p) = at
+		return elem(v, at)
+	}
+}
