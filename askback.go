@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task"
@@ -36,13 +36,16 @@ import (
 // spouts are finite), it is drained (see WithDrain), ctx ends, or a task has FAILED. The report is not nil once the topology has started, even if an
 // error is returned with it; a run ended by ctx returns ctx's error. See the errors of this package for others.
 func Run(ctx context.Context, t topology.Topology, options ...Option) (*Report, error) {
-	r := &run{last: map[msgid.Alias]*Problem{}, opt: configured(options), linger: linger.New()}
+	r := &run{last: map[msgid.Alias]*Problem{}, opt: configured(options), linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
 	err := r.opt.check()
 	if err != nil {
 		return nil, err
 	}
 	r.zap = slogzap.New(r.opt.log.Handler())
 	if r.plan, r.strategy, err = plan(t, r.opt); err != nil {
+		return nil, err
+	}
+	if err := r.checkFile(ctx); err != nil {
 		return nil, err
 	}
 	if err := r.open(ctx); err != nil {
@@ -116,6 +119,16 @@ type run struct {
 	looks   uint64
 	drained bool
 
+	// See move.go and parting.go.
+	file    *savepoint.Manifest // of WithSavepoint
+	stopped natslog.Stop        // how the last run has ended
+	start   *savepoint.Start    // of tasks without a snapshot; nil: they begin empty
+	move    *move               // nil: the run goes on from the log that it has found
+
+	// See savepoint.go.
+	requests chan *request
+	ending   chan struct{} // closed when no more of them are taken
+
 	ended time.Time                // before the tasks were stopped, which may take long
 	last  map[msgid.Alias]*Problem // at that time
 
@@ -160,22 +173,25 @@ func (r *run) open(ctx context.Context) (err error) {
 		return nil
 	}
 	opt := natslog.Options{Prefix: r.opt.prefix, Topology: r.plan.Name, Plan: r.plan.Version, Durability: natslog.Durability(r.opt.durability)}
-	opt.Domain, opt.Probe = r.opt.domain, true
+	opt.Domain, opt.Probe, opt.AnyPlan = r.opt.domain, true, true
 	opt.PlanOf, opt.Layout, opt.Program = planOf(r.plan), r.plan.Layout(), r.program()
 	if r.server != nil {
 		opt.SyncInterval = syncInterval
 	}
 	if r.shared() {
-		if err := natslog.DeleteIn(ctx, r.nats.Control(), r.opt.domain, r.opt.prefix, r.plan.Name); err != nil {
+		if err := r.deleteLog(ctx); err != nil {
 			return err
 		}
 	}
 	log, err := natslog.Open(ctx, r.nats.Control(), opt)
 	if err == nil {
-		err = r.beginTrial(ctx, log)
+		r.log = log
+		err = r.choose(ctx)
 	}
 	if err == nil {
-		r.log = log
+		err = r.beginTrial(ctx, r.log)
+	}
+	if err == nil {
 		return r.follow(ctx)
 	}
 	if r.server != nil {
@@ -203,7 +219,7 @@ func (r *run) close() error {
 	if r.nats != nil {
 		if r.shared() && r.log != nil {
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-			errs = append(errs, natslog.DeleteIn(ctx, r.nats.Control(), r.opt.domain, r.opt.prefix, r.plan.Name))
+			errs = append(errs, r.deleteLog(ctx))
 			cancel()
 		}
 		if r.transport != nil {
@@ -242,6 +258,10 @@ func (r *run) run(ctx context.Context) error {
 		h.run.Store(r)
 		defer h.run.CompareAndSwap(r, nil)
 	}
+	if j := r.opt.job; j != nil {
+		j.run.Store(r)
+		defer j.run.CompareAndSwap(r, nil)
+	}
 	for _, started := range r.opt.faults.Started {
 		started(control{r})
 	}
@@ -257,11 +277,15 @@ func (r *run) run(ctx context.Context) error {
 	if r.chaos != nil {
 		group.Go(func() { r.chaos.Loop(ctx, control{r}) })
 	}
-	err := r.lead(ctx)
+	stopped, err := r.lead(ctx)
 	r.keepProblems()
 	stop(errComplete)
 	group.Wait()
-	return errors.Join(err, tasks.wait(r.opt.stopTimeout))
+	stuck := tasks.wait(r.opt.stopTimeout)
+	if err == nil {
+		r.rest(context.WithoutCancel(ctx), stopped)
+	}
+	return errors.Join(err, stuck)
 }
 
 var errComplete = errors.New("askback: complete")
@@ -285,6 +309,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 			OnLatency: r.opt.onLatency,
 			Strategy:  r.strategy.New,
 			Quiesce:   r.quiesce.Load, Changed: r.changed, Reshaped: r.reshaped,
+			Start: r.start, ReadOnly: r.opt.noOutput,
 		},
 		Transport:  r.transport,
 		Linger:     r.linger,
@@ -296,6 +321,13 @@ func (r *run) options(t *topology.Task) executor.Options {
 	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }
 	if r.opt.onLost != nil {
 		o.Config.OnLost = func(g task.GivenUp) { r.opt.onLost(givenUp(r.plan, t, g)) }
+	}
+	if r.log != nil {
+		life := r.log.Life()
+		o.Config.Instance, o.Config.Job = life.Instance, life.Job
+	}
+	if r.move != nil {
+		r.move.describe(&o)
 	}
 	if r.strategy.Keeps(t.Operator) {
 		o.Log, o.Config.Rules = r.log, rules.OfFormat(r.found.Format)
@@ -406,75 +438,6 @@ func (r *run) problem(n int, p *health.Problem, store error) *health.Problem {
 	return p
 }
 
-// onStore reports that the store of the server in this process takes no writes, and why, or that it takes them again.
-func (r *run) onStore(err error) {
-	if err != nil {
-		err = fmt.Errorf("%w; make room there or remove the cause, and the run goes on by itself", err)
-	}
-	r.mu.Lock()
-	if r.store == nil { // else only the reason has changed
-		r.storeSince = time.Now()
-	}
-	r.store = err
-	r.mu.Unlock()
-	e := Event{Kind: StoreBack, Connection: "store"}
-	if err != nil {
-		e = Event{Kind: StoreFailed, Connection: "store", Err: err}
-		r.opt.log.Warn(e.String())
-	} else {
-		r.opt.log.Info(e.String())
-	}
-	r.note(cluster.Event{Kind: cluster.StoreFull, Text: e.String()})
-	if r.opt.onEvent != nil {
-		r.opt.onEvent(e)
-	}
-}
-
-// onUnsaved reports a field of an operator that no snapshot holds, once for all its tasks and incarnations.
-func (r *run) onUnsaved(operator string, f unsaved.Finding) {
-	r.mu.Lock()
-	key := operator + "\x00" + f.Step + "\x00" + f.Field
-	known := r.unsaved[key]
-	if r.unsaved == nil {
-		r.unsaved = make(map[string]bool)
-	}
-	r.unsaved[key] = true
-	r.mu.Unlock()
-	if known {
-		return
-	}
-	e := Event{Kind: UnsavedState, Connection: operator, Err: errors.New(f.String())}
-	r.opt.log.Warn(e.String())
-	if r.opt.onEvent != nil {
-		r.opt.onEvent(e)
-	}
-}
-
-func (r *run) onNotice(level slog.Level, source, text string) {
-	e := Event{Kind: Notice, Connection: source, Err: errors.New(text)}
-	r.opt.log.Log(context.Background(), level, e.String())
-	if r.opt.onEvent != nil {
-		r.opt.onEvent(e)
-	}
-}
-
-func (r *run) onEvent(e natschan.Event) {
-	if r.closing.Load() {
-		return // the run itself ends the connections
-	}
-	level, attrs := slog.LevelWarn, []any{"connection", e.Conn}
-	if e.Err != nil {
-		attrs = append(attrs, "error", e.Err)
-	}
-	if e.Kind == natschan.Reconnected {
-		level = slog.LevelInfo
-	}
-	r.opt.log.Log(context.Background(), level, "connection "+e.Kind.String(), attrs...)
-	if r.opt.onEvent != nil {
-		r.opt.onEvent(event(e))
-	}
-}
-
 func (r *run) report() *Report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -483,6 +446,7 @@ func (r *run) report() *Report {
 		Plan: r.plan, Strategy: r.strategy.Strategy, Elapsed: time.Since(r.began), Recoveries: r.recoveries, Drained: r.drained, ended: r.ended,
 		LostMessages: traffic.Lost + traffic.Dropped, Reconnects: traffic.Reconnects,
 	}
+	rep.Changes, rep.Moved = r.moved()
 	for n, s := range r.tasks {
 		i := s.Info()
 		rep.Resumed = rep.Resumed || i.Resumed

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task/drain"
@@ -15,7 +17,8 @@ import (
 
 // WithDrain drains the run when start is closed, and then ends it: sources stop, the tuples on their
 // way are processed, every task takes a snapshot, and sinks commit. Windows stay open. The log then
-// holds nothing to replay, so the next run may have other functions. Run returns nil, and
+// holds nothing to replay, so the next run may have other functions. A run that keeps its log also
+// leaves a savepoint beside it, so the next one may have another plan too. Run returns nil, and
 // Report.Drained tells this end from that of the input.
 //
 // If that takes longer than limit (0: no limit), or Run's context ends first, the run stops at once
@@ -46,22 +49,23 @@ func (r *run) draining() bool {
 }
 
 // lead returns when every task is complete or the topology is drained, or why that will not be.
-func (r *run) lead(ctx context.Context) error {
+func (r *run) lead(ctx context.Context) (natslog.Stop, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	limiter := make(chan struct{})
 	go func() { defer close(limiter); r.limitDrain(ctx, stop) }()
 	defer func() { stop(nil); <-limiter }()
 
-	err := r.takeOver(ctx)
+	err := r.passProbation(ctx)
 	if err == nil {
-		if !r.draining() {
-			r.quiesceFor(0)
-		}
-		err = r.until(ctx, r.opt.drain, complete)
+		err = r.takeOver(ctx)
 	}
+	if err == nil {
+		err = r.work(ctx)
+	}
+	close(r.ending)
 	if err == nil && r.draining() && !r.all(complete) {
 		if !r.drains() {
-			return classified{fmt.Errorf("topology %q was stopped without a drain, which the strategy %v does not have", r.plan.Name, r.strategy), ErrNotDrained}
+			return natslog.Stop{}, classified{fmt.Errorf("topology %q was stopped without a drain, which the strategy %v does not have", r.plan.Name, r.strategy), ErrNotDrained}
 		}
 		if err = r.lent.Drain(ctx); err == nil {
 			err = r.standstill(ctx)
@@ -71,10 +75,31 @@ func (r *run) lead(ctx context.Context) error {
 			r.noteRested(ctx)
 		}
 	}
-	if err != nil && r.draining() && ctx.Err() != nil && !r.failed.Load() {
-		return r.notDrained(err)
+	switch {
+	case err == nil:
+		return r.part(ctx), nil
+	case r.draining() && ctx.Err() != nil && !r.failed.Load():
+		err = r.notDrained(err)
 	}
-	return err
+	return natslog.Stop{}, err
+}
+
+// work lets the topology run until it is complete or shall be drained. It takes savepoints meanwhile.
+func (r *run) work(ctx context.Context) error {
+	if r.stopped.Drained && r.found != r.own {
+		r.noteStop(ctx, natslog.Stop{})
+	}
+	if r.draining() {
+		return nil
+	}
+	r.quiesceFor(0)
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	meanwhile, stop := context.WithCancelCause(ctx)
+	defer stop(errEnding)
+	beside.Go(func() { r.settle(meanwhile) })
+	beside.Go(func() { r.serve(meanwhile) })
+	return r.until(ctx, r.opt.drain, complete)
 }
 
 // noteRested lets the sinks of the next run know that these have done nothing after their snapshots; see
@@ -138,9 +163,13 @@ func (r *run) quiesceFor(number uint64) {
 // mostMoving bounds the tasks that the error of a drain names.
 const mostMoving = 3
 
-// notDrained returns the error of a drain that was cut short. It names the tasks that it waited for: if
-// some have a reason of their own, these.
+// notDrained returns the error of a drain that was cut short.
 func (r *run) notDrained(cause error) error {
+	return classified{fmt.Errorf("the stop was not clean, topology %q is not drained: %w%s", r.plan.Name, cause, r.moving()), ErrNotDrained}
+}
+
+// moving names the tasks that a drain waits for: if some have a reason of their own, these.
+func (r *run) moving() string {
 	var moving, waiting []string
 	for _, t := range r.tasks {
 		if i := t.Info(); i.Stands(r.quiesce.Load()) != 0 {
@@ -155,8 +184,7 @@ func (r *run) notDrained(cause error) error {
 	if len(moving) == 0 {
 		moving = waiting
 	}
-	moving = moving[:min(len(moving), mostMoving)]
-	return classified{fmt.Errorf("the stop was not clean, topology %q is not drained: %w%s", r.plan.Name, cause, strings.Join(moving, "")), ErrNotDrained}
+	return strings.Join(moving[:min(len(moving), mostMoving)], "")
 }
 
 func complete(i *executor.Info) bool { return i.State == status.Complete }

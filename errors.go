@@ -31,8 +31,8 @@ var (
 	// ErrExists occurs when another run of a topology of that name is connected to the server. Its frames and its log stay
 	// untouched.
 	ErrExists = errors.New("askback: the topology runs already")
-	// ErrOtherPlan occurs when the log that the run is to go on from was made by a program with another plan. The log stays
-	// untouched.
+	// ErrOtherPlan occurs when the log that the run is to go on from was made by a program with another plan, which has left
+	// no savepoint (see WithDrain), or when this program cannot take some state (see WithDropState). The log stays untouched.
 	ErrOtherPlan = errors.New("askback: the log is of another plan")
 	// ErrNotDrained occurs when a drain was cut short; see WithDrain. The same program goes on from the log, and one with
 	// other functions may fail with ErrNondeterministic.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/strategy"
 )
@@ -51,6 +52,10 @@ type config struct {
 	faults     inject.Faults
 	drain      <-chan struct{}
 	drainLimit time.Duration
+	job        *Job
+	from       savepoint.File
+	choices    []string // see choice
+	noOutput   bool
 
 	window, retainSoft, retainHard int
 	frameSize, maxPayload          int
@@ -99,6 +104,15 @@ func (c *config) check() error {
 	c.checkServer(wrong)
 	if c.keep && c.server == "" {
 		wrong("WithKeep is for WithServer; the server in this process keeps its log with WithDir")
+	}
+	if c.noOutput && (c.dir != "" || c.keep) {
+		wrong("a run without output (--no-output, WithoutOutput) keeps no log, since the next run would take its output for written: leave out --dir and --keep, " +
+			`and begin --from a savepoint, which "askback savepoint --dir" writes`)
+	}
+	for i := range c.choices { // together they may be of several starts
+		if _, err := parseChoices(c.choices[i : i+1]); err != nil {
+			wrong("%w", err)
+		}
 	}
 	if c.taskLog != "" && (c.server != "" || c.dir != "") {
 		wrong("WithTaskLog(%q) has the whole log: leave out WithServer and WithDir", c.taskLog)

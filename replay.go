@@ -14,6 +14,8 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/replay"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/natschan"
@@ -84,6 +86,15 @@ func Replay(ctx context.Context, t topology.Topology, name string, options ...Op
 	}
 	if cfg.Since, err = log.Since(ctx); err != nil {
 		return Replayed{}, classify(errors.Join(err, end()))
+	}
+	life := log.Life()
+	cfg.Continued, cfg.Instance, cfg.Job = life.Instance != "", life.Instance, life.Job
+	if s := life.Start; s != nil {
+		store, err := natsstore.Open(lent.Conn, natsstore.Name{Domain: c.domain, Prefix: c.prefix, Topology: p.Name, ID: s.Store})
+		if err != nil {
+			return Replayed{}, errors.Join(err, end())
+		}
+		cfg.Continued, cfg.Start = false, &savepoint.Start{Blocks: store.Written(), Choices: s.Choices, Incarnation: s.Incarnation}
 	}
 	cfg.Log, cfg.Rules, p.Version = log, rules.OfFormat(log.Label().Format), log.Label().Messages
 	r, err := replay.Run(ctx, cfg)

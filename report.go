@@ -18,6 +18,8 @@ type Report struct {
 	Elapsed    time.Duration
 	Resumed    bool       // the log of an earlier run was there, and this run went on from it
 	Drained    bool       // the run ended by a drain, before the end of its input; see WithDrain
+	Moved      bool       // the state has moved to this program, from a savepoint or from one with another plan
+	Changes    []Change   // what has become of it then
 	Kills      int        // tasks killed by package faults
 	Recoveries []Recovery // in the order in which they ended
 	Tasks      []TaskInfo // in the order of the plan
@@ -237,8 +239,15 @@ const (
 	// Undrained: another program wrote the log, and did not drain it. This one goes on, since it has repeated all that the
 	// log can check; Err says what it cannot.
 	Undrained
-	// Notice: a source tells its user something, in Err, such as where it listens.
+	// Notice: a source or the run tells its user something, in Err, such as where it listens.
 	Notice
+	// StateMoves: the tasks begin from a savepoint, or from the state of a program with another plan. Err says from which, and
+	// has a line for each Change.
+	StateMoves
+	// Saved: a savepoint of WithSavepointEvery is written, to the file in Err.
+	Saved
+	// NotSaved: such a savepoint, or the one that a drain leaves, has failed for the reason in Err.
+	NotSaved
 )
 
 // String returns the kind in words.
@@ -247,7 +256,7 @@ func (k EventKind) String() string {
 		Disconnected: "disconnected", Reconnected: "reconnected", SlowConsumer: "slow consumer", Denied: "denied",
 		Foreign: "foreign message", ConnectionError: "failed", Closed: "closed",
 		StoreFailed: "failed", StoreBack: "takes writes again", UnsavedState: "unsaved state?", Undrained: "not drained",
-		Notice: "notice",
+		Notice: "notice", StateMoves: "moves", Saved: "saved", NotSaved: "not saved",
 	}
 	if k < Disconnected || int(k) >= len(names) {
 		return fmt.Sprintf("event(%d)", uint8(k))
@@ -259,7 +268,7 @@ func (k EventKind) String() string {
 // this process; or something that was noticed about an operator.
 type Event struct {
 	Kind       EventKind
-	Connection string // "data" or "control"; "store" for the store; "log" for the log; for an operator its name
+	Connection string // "data" or "control"; "store" for the store; "log" and "state" for these; for an operator its name
 	Err        error  // may be nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -45,6 +46,9 @@ func (r *run) follow(ctx context.Context) error {
 			return err
 		}
 	}
+	if r.found == r.own || !r.drains() { // input is read at once
+		r.noteStop(ctx, natslog.Stop{})
+	}
 	if r.found == r.own || r.drains() {
 		return nil
 	}
@@ -74,15 +78,18 @@ func (r *run) takeOver(ctx context.Context) error {
 	return r.standstill(ctx) // until no task under the earlier rules is left
 }
 
-// warnUndrained tells the user if the tasks had work of another program to repeat.
+// notesStops is the first stored format whose logs note a drain.
+const notesStops = 5
+
+// warnUndrained tells the user if another program has left the log without a drain. Of an earlier release that
+// shows only if the tasks had work to repeat.
 func (r *run) warnUndrained() {
-	if _, other := r.changed(); !other || r.all(func(i *executor.Info) bool { return i.Counters.Consumed == 0 }) {
-		return
+	drained := r.stopped.Drained
+	if r.found.Format < notesStops {
+		drained = r.all(func(i *executor.Info) bool { return i.Counters.Consumed == 0 })
 	}
-	e := Event{Kind: Undrained, Connection: "log", Err: errors.New(drain.Unchecked)}
-	r.opt.log.Warn(e.String())
-	if r.opt.onEvent != nil {
-		r.opt.onEvent(e)
+	if _, other := r.changed(); other && !drained {
+		r.tell(slog.LevelWarn, Event{Kind: Undrained, Connection: "log", Err: errors.New(drain.Unchecked)})
 	}
 }
 
@@ -95,16 +102,21 @@ func (r *run) relabel(ctx context.Context) error {
 		}
 		return nil
 	}
-	err := retry.Do(ctx, retry.Policy{
-		Min: 50 * time.Millisecond, Max: 2 * time.Second,
-		Again: func(err error) bool { return errors.Is(err, checkpoint.ErrUnknown) },
-	}, func() error { return r.log.Relabel(ctx, r.own) })
+	err := r.insist(ctx, func() error { return r.log.Relabel(ctx, r.own) })
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	} else if err != nil {
 		return fmt.Errorf("take over the log of topology %q: %w", r.plan.Name, err)
 	}
 	return nil
+}
+
+// insist repeats a change of the log's label for as long as it gets no answer.
+func (r *run) insist(ctx context.Context, change func() error) error {
+	return retry.Do(ctx, retry.Policy{
+		Min: 50 * time.Millisecond, Max: 2 * time.Second,
+		Again: func(err error) bool { return errors.Is(err, checkpoint.ErrUnknown) },
+	}, change)
 }
 
 // changed implements task.Config.Changed.

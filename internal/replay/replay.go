@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/localchan"
@@ -31,6 +32,9 @@ type Config struct {
 	// Continued reports that the tasks may have begun with the state of another instance of the topology. So the replay begins at snapshots, even if the log
 	// goes back to the beginning.
 	Continued bool
+	// Instance, Job and Start are those of task.Config.
+	Instance, Job string
+	Start         *savepoint.Start
 	// Since is the position before which the log was written under other rules, or with other values. The replay begins no earlier.
 	Since checkpoint.Pos
 

@@ -6,6 +6,8 @@
 //	subjects askback.wordcount.log.>
 //	entry    askback.wordcount.log.count.3
 //
+// After the state of a local run has moved to another plan, the name of the instance stands before the alias; see Life.
+//
 // One stream, and not one for each task, since its order is then a global one: a server that loses its newest entries
 // sends the whole topology back to one consistent earlier moment. Positions are the stream's sequence numbers, and an
 // append is one published message with a compare-and-set on the last sequence number of its subject.

@@ -45,18 +45,16 @@ const (
 type PlanError struct {
 	Topology   string
 	Made, Mine string // versions of the plans, in hexadecimal
-	Earlier    bool   // the log has an earlier format
+	Remedy     string // default: that for a reader of the log
 }
 
 func (e *PlanError) Error() string {
-	upgrade := ""
-	if e.Earlier {
-		upgrade = "; an earlier release wrote the log, so even the fields of values and the steps must be the same until the program has run once with this release"
-	}
-	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: strategy, operators, streams, groupings, windows and numbers of tasks "+
-		"must be the same to go on from a log (--plan prints the operators; a new step or a policy such as Drop may make or rename one)%s; run the program that made it, "+
-		"or begin anew in another directory or under another name", e.Topology, e.Made, e.Mine, upgrade)
+	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: they differ in strategy, operators, streams, groupings, windows or numbers of tasks "+
+		"(--plan prints the operators; a new step or a policy such as Drop may make or rename one); %s", e.Topology, e.Made, e.Mine, cmp.Or(e.Remedy, "run the program that made it"))
 }
+
+// OtherPlan returns the error that Open has left out because of Options.AnyPlan, or nil.
+func (l *Log) OtherPlan() *PlanError { return l.other }
 
 // Label returns the label that the log was opened with, or has been given since.
 func (l *Log) Label() Label {
@@ -111,7 +109,10 @@ func (l *Log) openLabel(ctx context.Context, info *jetstream.StreamInfo) error {
 		mine = l.opt.PlanOf(label.Format)
 	}
 	if label.Plan != 0 && label.Plan != mine {
-		return &PlanError{Topology: l.opt.Topology, Made: hex(label.Plan), Mine: hex(mine), Earlier: label.Format < stored.Format}
+		if l.other = (&PlanError{Topology: l.opt.Topology, Made: hex(label.Plan), Mine: hex(mine)}); l.opt.AnyPlan {
+			return nil
+		}
+		return l.other
 	}
 	label.Messages = cmp.Or(label.Messages, mine)
 	l.stream.label, l.rested = label, restedOf(info.Config.Metadata)

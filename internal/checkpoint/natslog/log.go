@@ -25,7 +25,9 @@ type Log struct {
 	opt  Options
 	name string // of the stream
 
-	rested map[string]msgid.Incarnation // see Rested
+	rested   map[string]msgid.Incarnation // see Rested
+	instance string                       // Life.Instance
+	other    *PlanError                   // see OtherPlan
 
 	stream   streamFacts
 	sync     syncMarks
@@ -44,10 +46,15 @@ func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the task log: %w", err)
 	}
+	l := newLog(nc, js, opt)
+	return l, l.open(ctx, true)
+}
+
+func newLog(nc *nats.Conn, js jetstream.JetStream, opt Options) *Log {
 	l := &Log{nc: nc, js: js, opt: opt, name: StreamName(opt.Prefix, opt.Topology)}
 	l.sync.init(nc, opt)
 	l.stream.label = Label{Format: stored.Format, Plan: opt.Plan, Messages: opt.Plan, Layout: opt.Layout, Program: opt.Program}
-	return l, l.open(ctx, true)
+	return l
 }
 
 // Stream returns the name of the JetStream stream.
@@ -106,9 +113,13 @@ func (l *Log) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.Pos
 	if below <= 1 {
 		below = 1 // to JetStream 0 means the whole stream
 	}
+	return l.purge(ctx, map[string]any{"filter": l.subject(alias), "seq": uint64(below)})
+}
+
+func (l *Log) purge(ctx context.Context, request map[string]any) error {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
-	body, _ := json.Marshal(map[string]any{"filter": l.subject(alias), "seq": uint64(below)})
+	body, _ := json.Marshal(request)
 	reply, err := l.nc.RequestWithContext(ctx, l.api("STREAM.PURGE"), body)
 	if err != nil {
 		return fmt.Errorf("purge task log %s: %w", l.name, l.noAnswer(ctx, err))
@@ -127,7 +138,7 @@ func (l *Log) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.Pos
 
 // subject returns where alias's entries are: "askback.wordcount.log.count.3".
 func (l *Log) subject(alias msgid.Alias) string {
-	return l.opt.Prefix + "." + l.opt.Topology + ".log." + alias.String()
+	return l.root(l.instance) + alias.String()
 }
 
 // limit gives an operation the default time limit, unless ctx has its own, and ends it when the connection breaks: requests

@@ -21,6 +21,8 @@ type Options struct {
 	Probe bool
 	// Plan is the version of the topology's plan, which the stream keeps. A stream of another plan is rejected. Default: none.
 	Plan uint64
+	// AnyPlan opens a stream of another plan too. No task may write to it: see Log.OtherPlan.
+	AnyPlan bool
 	// PlanOf returns the version that the plan had in an earlier stored format. Default: Plan.
 	PlanOf func(format int) uint64
 	// Layout and Program go into the Label of a stream that is made.

@@ -26,6 +26,7 @@ type streamFacts struct {
 	limit    int64 // of its bytes; 0: none
 
 	label Label
+	life  Life
 }
 
 func (f *streamFacts) get() (direct bool, replicas int) {
@@ -70,6 +71,9 @@ func (l *Log) open(ctx context.Context, first bool) error {
 		return err
 	}
 	if first {
+		if err := l.openLife(c.Metadata); err != nil {
+			return err
+		}
 		if err := l.openLabel(ctx, s.CachedInfo()); err != nil {
 			return err
 		}
@@ -92,6 +96,12 @@ func (l *Log) Limit() int64 {
 	return l.stream.limit
 }
 
+// Replicas returns how many the log had when it was opened.
+func (l *Log) Replicas() int {
+	_, replicas := l.stream.get()
+	return replicas
+}
+
 // config is the stream as natslog makes it.
 func (l *Log) config() jetstream.StreamConfig {
 	maxBytes := l.opt.MaxBytes
@@ -100,7 +110,7 @@ func (l *Log) config() jetstream.StreamConfig {
 	}
 	metadata := stored.Metadata()
 	maps.Copy(metadata, l.opt.Metadata)
-	metadata = l.Label().into(metadata)
+	metadata = l.Life().into(l.Label().into(metadata))
 	if l.opt.SyncInterval > 0 {
 		metadata[syncKey] = l.opt.SyncInterval.String()
 	}

@@ -66,6 +66,14 @@ func (l *Log) Settled(ctx context.Context, alias msgid.Alias) (checkpoint.Pos, e
 	return low, nil
 }
 
+// SyncLag returns how long after it was written an entry is synced.
+func (l *Log) SyncLag() time.Duration {
+	if l.sync.always {
+		return 0
+	}
+	return 2 * l.sync.every()
+}
+
 // Epoch implements checkpoint.Log. It changes when the connection was lost, when a request was not answered, and when
 // positions are seen to go back, for then the server may have lost power. In a cluster it can miss that another server,
 // with the only replica of the stream, lost power while this log was idle; three replicas lose no acknowledged entry unless

@@ -1,0 +1,210 @@
+package natslog
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/msgid"
+)
+
+// A Life says where the state in the log of a local run has come from, and how the last run has ended. It is kept
+// beside the Label.
+//
+// When the state moves to another plan, the new tasks write to the same stream, under subjects that have the name of
+// their instance. So one update of the metadata replaces the log, and until then the earlier one is whole.
+type Life struct {
+	// Instance and Job are those of task.Config; "": the state has never moved.
+	Instance string `json:"instance,omitempty"`
+	Job      string `json:"job,omitempty"`
+	// From is the ID of the savepoint file that the state has begun from.
+	From string `json:"from,omitempty"`
+	// Start is there until each task has a snapshot that a power cut leaves.
+	Start *Start `json:"start,omitempty"`
+	// Spent has the user's choices that have had their effect, each as often as it has.
+	Spent []string `json:"spent,omitempty"`
+	// Stores has the ID of each store that may exist. It is noted before the store is made.
+	Stores []string `json:"stores,omitempty"`
+	// Stop is as it was noted. Log.Stopped tells whether it holds.
+	Stop Stop `json:"stop,omitzero"`
+}
+
+// A Start is a savepoint.Start, with the ID of its store.
+type Start struct {
+	Store       string            `json:"store"`
+	Choices     savepoint.Choices `json:"choices,omitzero"`
+	Incarnation msgid.Incarnation `json:"incarnation"`
+}
+
+// A Stop is a clean end of a run.
+type Stop struct {
+	Drained  bool `json:"drained,omitempty"`  // nothing is left to replay
+	Complete bool `json:"complete,omitempty"` // since the input has ended
+	// Parting is the ID of a store with the state of all tasks. Failed is why there is none.
+	Parting string `json:"parting,omitempty"`
+	Failed  string `json:"failed,omitempty"`
+	// At is the position of the log's last entry. A power cut may take entries and leave the metadata, or the other way round.
+	At checkpoint.Pos `json:"at,omitempty"`
+}
+
+const lifeKey = "askback.life"
+
+// Life returns the one that the log was opened with, or has been given since.
+func (l *Log) Life() Life {
+	l.stream.Lock()
+	defer l.stream.Unlock()
+	life := l.stream.life
+	life.Spent, life.Stores = slices.Clone(life.Spent), slices.Clone(life.Stores)
+	return life
+}
+
+// Note stores a change of the Life, other than of its Instance. One goroutine at a time calls it.
+func (l *Log) Note(ctx context.Context, edit func(*Life)) error {
+	life := l.Life()
+	was := life.text()
+	if edit(&life); life.text() == was {
+		return nil
+	}
+	err := l.updateMetadata(ctx, func(info *jetstream.StreamInfo) map[string]string { return life.into(info.Config.Metadata) })
+	if err == nil {
+		l.stream.Lock()
+		defer l.stream.Unlock()
+		l.stream.life = life
+	}
+	return err
+}
+
+// NoteStop notes a stop for the log as it stands. Its tasks must have ended.
+func (l *Log) NoteStop(ctx context.Context, stop Stop) (err error) {
+	if stop.At, err = l.end(ctx); err != nil {
+		return err
+	}
+	return l.Note(ctx, func(life *Life) { life.Stop = stop })
+}
+
+// Stopped returns the stop that is noted, or none if the log has gone on or back since.
+func (l *Log) Stopped(ctx context.Context) (Stop, error) {
+	stop := l.Life().Stop
+	if stop.At == 0 {
+		return Stop{Drained: stop.Drained}, nil
+	}
+	if at, err := l.end(ctx); err != nil || at != stop.At {
+		return Stop{}, err
+	}
+	return stop, nil
+}
+
+// end returns the position of the instance's last entry.
+func (l *Log) end(ctx context.Context) (checkpoint.Pos, error) {
+	e, err := l.fromLeader(ctx, getRequest{LastFor: l.root(l.instance) + anyTask})
+	if err != nil {
+		return 0, l.readError(err)
+	}
+	return e.Pos, nil
+}
+
+// Successor returns an empty log in the same stream, with the plan of the options. Life.Instance must be new, unless
+// this log is empty. Whoever opens the stream finds this log, until Succeed is called.
+func (l *Log) Successor(ctx context.Context, life Life) (*Log, error) {
+	next := newLog(l.nc, l.js, l.opt)
+	next.instance, next.stream.life = life.Instance, life
+	return next, next.open(ctx, false)
+}
+
+// Succeed makes a Successor the topology's log.
+func (l *Log) Succeed(ctx context.Context) error {
+	return l.updateMetadata(ctx, func(info *jetstream.StreamInfo) map[string]string {
+		m := l.Life().into(l.Label().into(info.Config.Metadata))
+		delete(m, beforeKey)
+		delete(m, restedKey)
+		return m
+	})
+}
+
+// PurgeOthers removes the entries of other instances: of earlier ones, and of successors that have not succeeded.
+func (l *Log) PurgeOthers(ctx context.Context) error {
+	all, err := l.written(ctx, l.subjects())
+	if err != nil {
+		return err
+	}
+	others := map[string]bool{}
+	for _, subject := range all {
+		switch parts := strings.Split(strings.TrimPrefix(subject, l.root("")), "."); len(parts) {
+		case 2:
+			others[""] = true
+		case 3:
+			others[parts[0]] = true
+		}
+	}
+	delete(others, l.instance)
+	for instance := range others {
+		if err := l.purge(ctx, map[string]any{"filter": l.root(instance) + anyTask}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// anyTask matches each alias in a subject.
+const anyTask = "*.*"
+
+// root returns what the subjects of an instance begin with.
+func (l *Log) root(instance string) string {
+	if instance != "" {
+		instance += "."
+	}
+	return l.opt.Prefix + "." + l.opt.Topology + ".log." + instance
+}
+
+// openLife reads the Life from the metadata.
+func (l *Log) openLife(metadata map[string]string) error {
+	life := &l.stream.life
+	if text := metadata[lifeKey]; text != "" && (json.Unmarshal([]byte(text), life) != nil || life.Instance != "" && !msgid.ValidName(life.Instance)) {
+		return fmt.Errorf("%w: %s in the metadata of stream %s cannot be read", checkpoint.ErrDamaged, lifeKey, l.name)
+	}
+	l.instance = life.Instance
+	return nil
+}
+
+func (life Life) text() string {
+	text, _ := json.Marshal(life)
+	return string(text)
+}
+
+// into returns metadata with the life in place of theirs.
+func (life Life) into(metadata map[string]string) map[string]string {
+	m := map[string]string{}
+	maps.Copy(m, metadata)
+	if m[lifeKey] = life.text(); m[lifeKey] == "{}" {
+		delete(m, lifeKey)
+	}
+	return m
+}
+
+// Local returns the options that attach to each log of a local run on a server.
+func Local(ctx context.Context, nc *nats.Conn) (all []Options, err error) {
+	js, err := jetStream(nc, "")
+	if err != nil {
+		return nil, err
+	}
+	list := js.ListStreams(ctx)
+	for s := range list.Info() {
+		parts := strings.Split(strings.Join(s.Config.Subjects, " "), ".")
+		if m := s.Config.Metadata; len(parts) == 4 && s.Config.Name == StreamName(parts[0], parts[1]) && m[planKey] != "" && m[stored.Key] != "" {
+			all = append(all, Options{Prefix: parts[0], Topology: parts[1], Attach: true})
+		}
+	}
+	if err := list.Err(); err != nil {
+		return nil, fmt.Errorf("list the task logs: %w", apiFailure(err))
+	}
+	return all, nil
+}
