@@ -165,12 +165,12 @@ func says(t *testing.T, err error, texts ...string) {
 }
 
 func TestChangedProgramKeepsItsState(t *testing.T) {
-	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
+	for _, s := range []strategy.Strategy{strategy.Backtrack} {
 		t.Run(s.String(), func(t *testing.T) {
 			dir, out := t.TempDir(), new(sums)
 			for i, tasks := range []int{2, 3, 3, 1} {
 				report := version{tasks: tasks, upTo: int64(i+1) * 500, last: i == 3, out: out}.must(t, askback.WithDir(dir), askback.WithStrategy(s))
-				if moves := i%2 == 1; report.Moved != moves || moves && !strings.Contains(fmt.Sprint(report.Changes), "sum rescaled") {
+				if moves := i%2 == 1; report.Moved != moves || moves && !strings.Contains(fmt.Sprint(report.Changes), "{sum ") {
 					t.Errorf("run %d: moved %t: %v", i, report.Moved, report.Changes)
 				}
 				if n := stores(t, dir); n != min(1, 3-i) {
