@@ -55,13 +55,18 @@ func (c *clientFlags) dial(cmd *cobra.Command) (*session, error) {
 	if c.timeout <= 0 {
 		return nil, usage(errTimeout)
 	}
-	s := &session{timeout: c.timeout, json: c.json, out: cmd.OutOrStdout(), err: cmd.ErrOrStderr()}
+	s := c.offline(cmd)
 	var err error
 	s.Client, err = client.Dial(client.Options{
 		Connection: c.Connection, Name: "askback " + cmd.Name(), Timeout: c.timeout,
 		OnWaiting: func() { fmt.Fprintln(s.err, "waiting for an answer of nimbus …") },
 	})
 	return s, remedy(err, c.timeout)
+}
+
+// offline returns a session that only prints.
+func (c *clientFlags) offline(cmd *cobra.Command) *session {
+	return &session{timeout: c.timeout, json: c.json, out: cmd.OutOrStdout(), err: cmd.ErrOrStderr()}
 }
 
 // connected runs f with a session, and adds the remedy to its error.

@@ -34,15 +34,28 @@ func (o *oneTopology) completion(cmd *cobra.Command, args []string) ([]string, c
 			}
 			return o.complete(s, ctx, args[0])
 		}
-		list, err := s.List(ctx)
-		if err != nil {
-			return nil
-		}
-		for _, t := range list.Topologies {
-			names = append(names, t.Name+"\t"+printable(string(t.Status)))
-		}
-		return names
+		return topologies(ctx, s)
 	})
+}
+
+// nameThenFile completes the name of a topology, and then files.
+func (c *clientFlags) nameThenFile(cmd *cobra.Command, args []string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	return c.completing(cmd, topologies)
+}
+
+// topologies completes the name of a topology.
+func topologies(ctx context.Context, s *session) (names []string) {
+	list, err := s.List(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, t := range list.Topologies {
+		names = append(names, t.Name+"\t"+printable(string(t.Status)))
+	}
+	return names
 }
 
 // tasksOf completes the name of a task of a topology.

@@ -130,7 +130,8 @@ func describeCommand() *cobra.Command {
 		long: `Describe shows the state of each worker and task of a topology: where it runs, its incarnation, how many tuples it has
 consumed, emitted, replayed and lost, and on which channel it is blocked; and of each operator, for how much of the time its
 tasks are busy, and what they wait for. Of a failed topology it shows the error: operator,
-task, message id, tuple and cause. Of a completed one, which has no workers any more, it shows the counts of each operator.`,
+task, message id, tuple and cause. Of a completed one, which has no workers any more, it shows the counts of each operator.
+It also lists the last upgrades, rescales and savepoints, and shows how far one has come that is under way.`,
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
 		d, err := s.Describe(ctx, args[0])
@@ -153,6 +154,9 @@ func writeDescription(s *session, d *cluster.Description) error {
 		numeral.Plural(len(r.Spec.Tasks()), "task"), r.Spec.Strategy, r.Durability, view.PlanID(r.Plan()), r.Artefact.SHA256, size(r.Artefact.Size))
 	if text := view.DrainText(r); text != "" {
 		_ = s.say("%s", text)
+	}
+	if text := view.HandoverText(r); text != "" {
+		_ = s.say("%s · for %s", text, span(time.Since(r.Handover.Since)))
 	}
 	writeFailure(s.out, "", r.Failure)
 	if lost := lostText(d.Lost); lost != "" {
@@ -183,6 +187,9 @@ func writeDescription(s *session, d *cluster.Description) error {
 			text += "; nimbus is " + d.Build.String()
 		}
 		_ = s.say("%s", text)
+	}
+	if err := writeHandovers(s, r); err != nil {
+		return err
 	}
 	if r.Status == cluster.Completed {
 		return writeTotals(s, d)

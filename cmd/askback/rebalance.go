@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
 )
 
@@ -21,14 +23,14 @@ func rebalanceCommand() *cobra.Command {
 		long: `Rebalance spreads a topology over the supervisors as they are now, with another number of workers if --workers asks
 so. Tasks that move are restored from their logs, as after a failure; the others go on.
 
-With --parallel an operator that keeps nothing from tuple to tuple gets another number of tasks. For that the topology
-comes to a standstill, which takes some seconds, and goes on as another instance: all other operators keep their state.
-If it does not come to a standstill within half a minute, it goes on as it was.`,
+With --parallel a step gets another number of tasks, and its state is divided anew. New workers load the state while the old
+ones work, so the cluster needs free slots for both. After a short pause the topology goes on as another instance. If that
+fails, it goes on as it was.`,
 		example: `  askback rebalance wordcount --workers 4
   askback rebalance wordcount --parallel split=4`,
 		flags: func(cmd *cobra.Command) {
 			cmd.Flags().IntVar(&workers, "workers", 0, "how many workers it is to have (default: as many as before)")
-			cmd.Flags().StringArrayVar(&parallel, "parallel", nil, "how many tasks an operator is to have, such as split=4; may be given again")
+			cmd.Flags().StringArrayVar(&parallel, "parallel", nil, "how many tasks a step is to have, such as split=4; may be given again")
 		},
 	}
 	var numbers map[string]int
@@ -44,8 +46,12 @@ If it does not come to a standstill within half a minute, it goes on as it was.`
 	}
 	o.run = func(ctx context.Context, s *session, args []string) (err error) {
 		var r *cluster.Record
+		var pause time.Duration
 		if len(numbers) > 0 {
-			r, err = s.Rescale(ctx, args[0], numbers, func() { fmt.Fprintln(s.err, printable(args[0]+" comes to a standstill …")) })
+			var done *client.Outcome
+			if done, err = s.Rescaled(ctx, args[0], numbers, func() { s.doing(args[0] + " is being rescaled") }, s.doing); err == nil {
+				r, pause = done.Record, done.Pause
+			}
 		} else {
 			r, err = s.Rebalance(ctx, args[0], workers)
 		}
@@ -57,7 +63,7 @@ If it does not come to a standstill within half a minute, it goes on as it was.`
 				fmt.Fprintln(s.err, printable("short: "+r.Shortage))
 			}
 			if len(numbers) > 0 {
-				return s.say("%s has %s; \"askback describe %[1]s\" shows where", args[0], numeral.Plural(len(r.Spec.Tasks()), "task"))
+				return s.say("%s has %s%s; \"askback describe %[1]s\" shows where", args[0], numeral.Plural(len(r.Spec.Tasks()), "task"), after(pause))
 			}
 			has := numeral.Plural(len(r.Placement), "worker")
 			if len(r.Placement) < r.Workers {
@@ -87,7 +93,7 @@ func parseParallel(all []string) (map[string]int, error) {
 		operator, text, ok := strings.Cut(one, "=")
 		n, err := strconv.Atoi(text)
 		if _, twice := numbers[operator]; !ok || err != nil || twice {
-			return nil, fmt.Errorf("--parallel %.80q: want an operator and a number of tasks, such as split=4, once for each operator", one)
+			return nil, fmt.Errorf("--parallel %.80q: want a step and a number of tasks, such as split=4, once for each step", one)
 		}
 		numbers[operator] = n
 	}

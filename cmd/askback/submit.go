@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/settings"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/savepoint"
 )
 
 func submitCommand() *cobra.Command {
@@ -21,16 +23,21 @@ func submitCommand() *cobra.Command {
 	var s client.Submission
 	var taskLog settings.Bytes
 	var secrets []string
+	var from string
+	var chosen choiceFlags
 	cmd := &cobra.Command{
 		Use: "submit BINARY", Short: "Run a topology program on the cluster", GroupID: groupTopologies,
 		Long: `Submit uploads a topology program and runs it on the cluster until its input has ended, or until it is killed. The
 program is an executable whose main calls cli.Main ("askback new" writes one). It is run here for its description, so
 it must run on this machine too. Arguments after -- are given to it, here and on every worker.
 
+With --from, it begins with the state and the positions of a savepoint ("askback savepoint"). The file is checked, and the plan of
+changes is printed, before anything is uploaded. State that no step takes is refused, unless --drop-state or --rename-state names it.
+
 With --resume, the topology of that name goes on from its log with this program, in the workers that it has. It is
 drained first, so any function may change; if it cannot be within 30 s, it goes on as it was and the submission is refused.
 A topology that has failed goes on without a drain, at the very tuple that failed. The plan must be the same. Its secrets
-must be given again.
+must be given again. "askback upgrade" takes any plan.
 
 Passwords and the like belong into --secret-file, and not into arguments, which all users who may describe the topology can
 read: they are sealed here with --secrets-key, and only supervisors can open them.
@@ -38,6 +45,7 @@ read: they are sealed here with --secrets-key, and only supervisors can open the
 It is uploaded once: the cluster knows programs by their SHA-256. The program does the same by itself: ./wordcount submit`,
 		Example: `  askback submit ./wordcount --name words --workers 2
   askback submit ./wordcount --name words --resume
+  askback submit ./wordcount --from words.savepoint
   askback submit ./wordcount --inactive -- --strategy barrier`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if n := cmd.ArgsLenAtDash(); n >= 0 {
@@ -64,15 +72,27 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 			if s.NoDrain && !s.Resume {
 				return usage(errors.New("--no-drain is for --resume"))
 			}
+			choices, err := chosen.parse()
+			if err != nil {
+				return usage(err)
+			}
+			if from == "" && (cmd.Flags().Changed("from") || !choices.IsZero()) {
+				return usage(errors.New("--from needs a file, and --drop-state, --rename-state and --write-again need --from"))
+			}
 			session, err := c.dial(cmd)
 			if err != nil {
 				return err
 			}
 			defer session.Close()
 			s.TaskLogSize = int64(taskLog)
-			s.Path, s.Progress = args[0], uploading(cmd.ErrOrStderr())
+			s.Path, s.Progress = args[0], moving(cmd.ErrOrStderr(), "uploaded")
 			s.Draining = func() { fmt.Fprintln(cmd.ErrOrStderr(), "draining …") }
-			r, err := session.Submit(cmd.Context(), s)
+			var r *cluster.Record
+			if from != "" {
+				r, err = session.submitFrom(cmd.Context(), s, savepoint.File(from), choices)
+			} else {
+				r, err = session.Submit(cmd.Context(), s)
+			}
 			if err != nil {
 				return remedy(err, c.timeout)
 			}
@@ -94,16 +114,43 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 	flags.StringSliceVar(&s.Tags, "tags", nil, "only on supervisors that have these tags")
 	flags.Var(&taskLog, "task-log-size", "room of its log in the servers' store (default: nimbus's --task-log-size)")
 	flags.BoolVar(&s.Inactive, "inactive", false, `let its spouts wait for "askback activate"`)
-	flags.StringArrayVar(&secrets, "secret-file", nil, "a secret, `NAME=PATH`, which the program gets by askback.Secret(NAME); repeatable. It is sealed for supervisors")
-	flags.StringVar(&s.SecretsKey, "secrets-key", os.Getenv(client.SecretsKeyVariable), "the `file` secrets.pub, with which secrets are sealed (or "+client.SecretsKeyVariable+")")
+	bindSecrets(cmd, &secrets, &s)
+	flags.StringVar(&from, "from", "", "begin with the state of this savepoint `file`")
+	chosen.bind(cmd)
 	flags.BoolVar(&s.Resume, "resume", false, "the topology of that name goes on from its log with this program")
 	flags.BoolVar(&s.NoDrain, "no-drain", false, "with --resume: do not drain first; the program must emit the same for the tuples under way")
+	cmd.MarkFlagsMutuallyExclusive("resume", "from")
 	cmd.MarkFlagsMutuallyExclusive("resume", "workers")
 	cmd.MarkFlagsMutuallyExclusive("resume", "tags")
 	cmd.MarkFlagsMutuallyExclusive("resume", "inactive")
 	cmd.MarkFlagsMutuallyExclusive("resume", "task-log-size")
 	c.bind(cmd)
 	return cmd
+}
+
+// submitFrom prints the plan of changes from a savepoint to a program, and submits both.
+func (s *session) submitFrom(ctx context.Context, program client.Submission, from savepoint.File, choices savepoint.Choices) (*cluster.Record, error) {
+	m, err := client.PlanStart(ctx, program, from, choices)
+	if err != nil {
+		return nil, err
+	}
+	if s.json {
+		fmt.Fprint(s.err, m.Changes)
+	} else {
+		fmt.Fprint(s.out, m.Changes)
+	}
+	done, err := s.Move(ctx, m, s.doing)
+	if err != nil {
+		return nil, err
+	}
+	return done.Record, nil
+}
+
+// bindSecrets adds the flags of a program's secrets.
+func bindSecrets(cmd *cobra.Command, files *[]string, s *client.Submission) {
+	flags := cmd.Flags()
+	flags.StringArrayVar(files, "secret-file", nil, "a secret, `NAME=PATH`, which the program gets by askback.Secret(NAME); repeatable. It is sealed for supervisors")
+	flags.StringVar(&s.SecretsKey, "secrets-key", os.Getenv(client.SecretsKeyVariable), "the `file` secrets.pub, with which secrets are sealed (or "+client.SecretsKeyVariable+")")
 }
 
 // secretFiles reads NAME=PATH of each secret.
@@ -119,13 +166,13 @@ func secretFiles(all []string) (map[string]string, error) {
 	return files, nil
 }
 
-// uploading prints the progress of an upload that takes long, a line each second.
-func uploading(out io.Writer) func(done, all int64) {
+// moving prints the progress of an upload or a download that takes long, a line each second.
+func moving(out io.Writer, verb string) func(done, all int64) {
 	reported := time.Now()
 	return func(done, all int64) {
 		if time.Since(reported) > time.Second && all > 0 {
 			reported = time.Now()
-			fmt.Fprintf(out, "uploaded %.0f of %.0f MB\n", float64(done)/1e6, float64(all)/1e6)
+			fmt.Fprintf(out, "%s %.0f of %.0f MB\n", verb, float64(done)/1e6, float64(all)/1e6)
 		}
 	}
 }

@@ -126,6 +126,7 @@ type SubmitRequest struct {
 	// for Parallel. The answer has Record.Handover set, or a HandoverResult with the Nonce.
 	Upgrade  bool           `json:"upgrade,omitempty"`
 	Parallel map[string]int `json:"parallel,omitempty"`
+	Rescaled map[string]int `json:"rescaled,omitempty"` // as in a Record; the Spec is for it, too
 	// From is the savepoint that a new topology begins from, which is uploaded; see WriteSavepointRequest.
 	From *savepoint.Manifest `json:"from,omitempty"`
 	// Choices count with Upgrade and From.

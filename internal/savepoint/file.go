@@ -65,11 +65,21 @@ func orSystem(err, other error) error {
 
 // Check reads the whole file, and returns its manifest.
 func (f File) Check(ctx context.Context) (*Manifest, error) {
-	m, err := Copy(ctx, f, func(context.Context, []byte) error { return nil })
-	if err != nil {
-		return nil, fmt.Errorf("read savepoint %s: %w", f, err)
+	var r Reader
+	for block, err := range f.Read(ctx, nil) {
+		if r.Complete() && (err == nil || errors.Is(err, ErrDamaged)) {
+			err = damaged("other bytes follow its end")
+		} else if err == nil {
+			err = r.Add(block)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read savepoint %s: %w", f, err)
+		}
 	}
-	return m, nil
+	if !r.Complete() {
+		return nil, fmt.Errorf("read savepoint %s: %w", f, r.short())
+	}
+	return &r.Manifest, nil
 }
 
 // Write makes the file, which only its owner may read. It is there whole or not at all, also after a
@@ -80,8 +90,7 @@ func (f File) Write(ctx context.Context, from Blocks) (m *Manifest, err error) {
 			err = fmt.Errorf("write savepoint %s: %w", f, err)
 		}
 	}()
-	dir := filepath.Dir(string(f))
-	part, err := os.CreateTemp(dir, "."+filepath.Base(string(f))+".part-*")
+	part, err := f.part()
 	if err != nil {
 		return nil, err
 	}
@@ -105,11 +114,35 @@ func (f File) Write(ctx context.Context, from Blocks) (m *Manifest, err error) {
 	if err := os.Rename(part.Name(), string(f)); err != nil {
 		return nil, err
 	}
-	d, err := os.Open(dir)
+	d, err := os.Open(filepath.Dir(string(f)))
 	if err != nil {
 		return nil, err
 	}
 	return m, errors.Join(d.Sync(), d.Close())
+}
+
+// partInfix is in the name of a file while it is written.
+const partInfix = ".part-"
+
+func (f File) part() (*os.File, error) {
+	return os.CreateTemp(filepath.Dir(string(f)), "."+filepath.Base(string(f))+partInfix+"*")
+}
+
+// Writable returns the error that Write would have, if that can be told before a topology is asked for its state.
+func (f File) Writable() error {
+	err := f.Free()
+	if err == nil {
+		var part *os.File
+		if part, err = f.part(); err == nil {
+			err = errors.Join(part.Close(), os.Remove(part.Name()))
+		} else if of, ok := errors.AsType[*fs.PathError](err); ok {
+			err = fmt.Errorf("directory %s: %w", filepath.Dir(string(f)), of.Err)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("write savepoint %s: %w", f, err)
+	}
+	return nil
 }
 
 // Free returns an error if the file exists.

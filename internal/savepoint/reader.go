@@ -58,6 +58,10 @@ func (r *Reader) Read(ctx context.Context, from Blocks) error {
 			return err
 		}
 	}
+	return r.short()
+}
+
+func (r *Reader) short() error {
 	return damaged("it is cut short: %d of %d tasks have written all their state", r.ended, max(1, r.of))
 }
 

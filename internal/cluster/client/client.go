@@ -214,15 +214,37 @@ func (c *Client) Rebalance(ctx context.Context, name string, workers int) (*clus
 // rescaleEvery is how often the progress of a Rescale is read.
 const rescaleEvery = 200 * time.Millisecond
 
-// Rescale gives stateless operators other numbers of tasks, and waits until the topology has them. It calls quiescing when
-// the change has begun. If the topology does not quiesce in time, it goes on as before, and the error is a
-// *cluster.RequestError of CodeConflict.
-func (c *Client) Rescale(ctx context.Context, name string, parallel map[string]int, quiescing func()) (*cluster.Record, error) {
-	begun, err := c.change(ctx, cluster.VerbRebalance, name, cluster.RebalanceRequest{Name: name, Parallel: parallel})
-	if err != nil || begun.Rescale == nil {
-		return begun, err
+// Rescale gives steps other numbers of tasks, and waits until the topology has them. It calls begins when the change has
+// begun. If it fails, the topology goes on as before, and the error is a *cluster.RequestError of CodeConflict.
+func (c *Client) Rescale(ctx context.Context, name string, parallel map[string]int, begins func()) (*cluster.Record, error) {
+	done, err := c.Rescaled(ctx, name, parallel, begins, nil)
+	if err != nil {
+		return nil, err
 	}
-	quiescing()
+	return done.Record, nil
+}
+
+// Rescaled is Rescale with the handover's result, which is empty if there was none. Doing, which may be nil, is called with each stage.
+func (c *Client) Rescaled(ctx context.Context, name string, parallel map[string]int, begins func(), doing func(string)) (*Outcome, error) {
+	q := cluster.RebalanceRequest{Name: name, Parallel: parallel, Nonce: rand.Text()}
+	r, err := c.change(ctx, cluster.VerbRebalance, name, q)
+	switch {
+	case err != nil:
+	case r.Handover != nil && r.Handover.Nonce == q.Nonce || r.Handed(q.Nonce) != nil:
+		begins()
+		return c.handed(ctx, r, q.Nonce, doing)
+	case r.Rescale != nil:
+		begins()
+		r, err = c.quiesced(ctx, name, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Outcome{Record: r}, nil
+}
+
+// quiesced waits for the rescale of a program of an earlier release, which has no handovers.
+func (c *Client) quiesced(ctx context.Context, name string, begun *cluster.Record) (*cluster.Record, error) {
 	for {
 		if retry.Sleep(ctx, rescaleEvery) != nil {
 			return nil, &UnknownError{Check: "askback describe " + name, Err: ctx.Err()}

@@ -20,12 +20,12 @@ const (
 // resubmit submits a program again that was refused, if the topology has other numbers of tasks than the program's own. It keeps them.
 func (c *Client) resubmit(ctx context.Context, s Submission, own *cluster.Spec, values cluster.Secrets, refusal error) (*cluster.Record, error) {
 	d, err := c.Describe(ctx, own.Name)
-	if err != nil || maps.Equal(own.Parallelism(d.Record.Parallel), own.Parallelism(nil)) {
+	if err != nil || len(d.Record.Rescaled) == 0 && maps.Equal(own.Parallelism(d.Record.Parallel), own.Parallelism(nil)) {
 		return nil, refusal
 	}
-	spec, err := specOf(ctx, s.Path, s.Args, cluster.Launch{Secrets: values, Parallel: d.Record.Parallel})
+	spec, err := specOf(ctx, s.Path, s.Args, cluster.Launch{Secrets: values, Parallel: d.Record.Parallel, Rescaled: d.Record.Rescaled})
 	if err != nil {
-		return nil, fmt.Errorf("%s has the numbers of tasks %v: %w", own.Name, d.Record.Parallel, err)
+		return nil, fmt.Errorf("%s has the numbers of tasks %v: %w", own.Name, d.Record.Spec.Parallelism(nil), err)
 	}
 	spec.Name = own.Name
 	return c.trySubmit(ctx, s, spec, values)

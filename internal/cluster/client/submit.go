@@ -44,6 +44,8 @@ type Submission struct {
 	Timeout time.Duration
 	// Progress is called with the number of uploaded bytes of the program. It may be nil.
 	Progress func(done, all int64)
+
+	move cluster.SubmitRequest // the fields that a Move sets
 }
 
 // Submit connects to a cluster and submits a program; see Client.Submit.
@@ -136,11 +138,8 @@ func (s *Submission) seal(values cluster.Secrets, topology, sha string) (*cluste
 
 func (c *Client) submit(ctx context.Context, s Submission, spec *cluster.Spec, values cluster.Secrets) (record *cluster.Record, err error) {
 	err = c.guarded(ctx, cluster.Operate, cluster.VerbSubmit, func(ctx context.Context) error {
-		record, err = c.trySubmit(ctx, s, spec, values)
+		record, err = c.submitProgram(ctx, s, spec, values)
 		var refused *cluster.RequestError
-		if errors.As(err, &refused) && refused.Code == cluster.CodeNotFound { // the program was there, and was just removed as unused
-			record, err = c.trySubmit(ctx, s, spec, values)
-		}
 		if s.Resume && errors.As(err, &refused) && refused.Code == cluster.CodeConflict {
 			record, err = c.resubmit(ctx, s, spec, values, err)
 		}
@@ -150,6 +149,15 @@ func (c *Client) submit(ctx context.Context, s Submission, spec *cluster.Spec, v
 		return record, err
 	}
 	return c.deployed(ctx, s, record)
+}
+
+// submitProgram is trySubmit, again if the program was there and was just removed as unused.
+func (c *Client) submitProgram(ctx context.Context, s Submission, spec *cluster.Spec, values cluster.Secrets) (*cluster.Record, error) {
+	record, err := c.trySubmit(ctx, s, spec, values)
+	if refused := (*cluster.RequestError)(nil); errors.As(err, &refused) && refused.Code == cluster.CodeNotFound {
+		return c.trySubmit(ctx, s, spec, values)
+	}
+	return record, err
 }
 
 // trySubmit uploads the program unless the cluster has it, and submits it. A submission that nimbus refuses for its name is not uploaded.
@@ -189,12 +197,13 @@ func (c *Client) requestSubmit(ctx context.Context, s Submission, spec *cluster.
 	if err != nil {
 		return nil, err
 	}
-	nonce := rand.Text()
+	nonce := cmp.Or(s.move.Nonce, rand.Text())
 	if err := artefact.Sign(c.user, artefact.Statement{Name: spec.Name, Args: s.Args, Sealed: sealed, Nonce: nonce}, &a); err != nil {
 		return nil, err
 	}
 	record, err := request[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbSubmit, cluster.SubmitRequest{
 		Spec: *spec, Artefact: a, Args: s.Args, Sealed: sealed, Workers: cmp.Or(s.Workers, 1), Tags: s.Tags, Inactive: s.Inactive, Resume: s.Resume, NoDrain: s.NoDrain, TaskLogSize: s.TaskLogSize, Nonce: nonce,
+		Upgrade: s.move.Upgrade, Rescaled: s.move.Rescaled, From: s.move.From, Choices: s.move.Choices,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("submit %s: %w", spec.Name, unknown(err, "askback describe "+spec.Name))

@@ -32,6 +32,8 @@ not apply.
 | ` + "`top [NAME]`" + ` | Top |
 | ` + "`time NAME`" + ` | EventTime |
 | ` + "`remove-host NAME`" + ` | Supervisor |
+| ` + "`savepoint`" + ` | Savepoint; with ` + "`--every`" + ` one a line |
+| ` + "`upgrade`, `rollback`" + ` | Move |
 | ` + "`programs`" + ` | Programs |
 | ` + "`profile NAME TASK`" + ` | Profile |
 | ` + "`keys NAME OPERATOR`" + ` | Keys |

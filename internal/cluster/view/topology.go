@@ -36,9 +36,12 @@ type Topology struct {
 	Operators         []Operator       `json:"operators"`
 	Edges             []Edge           `json:"edges"`
 	Placement         []Placement      `json:"placement"`
-	LogLevel          *LogLevel        `json:"log_level,omitempty"` // left out: info
-	Rescale           *Rescale         `json:"rescale,omitempty"`   // other numbers of tasks, as soon as it has quiesced
-	Drain             *Drain           `json:"drain,omitempty"`     // a deploy is under way: its spouts read nothing new
+	LogLevel          *LogLevel        `json:"log_level,omitempty"`        // left out: info
+	Rescale           *Rescale         `json:"rescale,omitempty"`          // other numbers of tasks, as soon as it has quiesced
+	Drain             *Drain           `json:"drain,omitempty"`            // a deploy is under way: its spouts read nothing new
+	Handover          *Handover        `json:"handover,omitempty"`         // is under way
+	Handovers         []Handover       `json:"handovers,omitempty"`        // the last ones that have ended, the newest last
+	PreviousProgram   *Program         `json:"previous_program,omitempty"` // to which a rollback returns
 }
 
 // A Request is what a user has asked for.
@@ -153,6 +156,7 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 	if s := r.Rescale; s != nil {
 		v.Rescale = &Rescale{Instance: s.Instance, BeganAt: s.Since, Tasks: s.Spec.Parallelism(nil)}
 	}
+	v.handovers(r)
 	return v
 }
 

@@ -34,6 +34,29 @@ func (s *Store) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, erro
 	}
 }
 
+// Page returns the blocks that follow the first ones, as many as have at most so many bytes, but at least one. It does not wait:
+// at the end there are none. All is about the size of the whole store.
+func (s *Store) Page(ctx context.Context, after uint64, bytes int) (blocks [][]byte, all int64, err error) {
+	c := &cursor{subject: s.name.Subjects(), fetched: after, last: after} // no sequence number is missing
+	err = s.insist(ctx, func(ctx context.Context) error {
+		now, err := s.count(ctx)
+		if c.count, all = now.all, now.bytes; err != nil || c.count <= after {
+			return err
+		}
+		return s.fetch(ctx, c, bytes)
+	})
+	if err != nil {
+		return nil, 0, fmt.Errorf("read stream %s: %w", s.name.Stream(), err)
+	}
+	for _, h := range c.held {
+		if bytes -= len(h.block); bytes < 0 && len(blocks) > 0 {
+			break
+		}
+		blocks = append(blocks, h.block)
+	}
+	return blocks, all, nil
+}
+
 // A cursor is a reader's place among the blocks of a subject.
 type cursor struct {
 	subject        string
@@ -143,6 +166,7 @@ func (s *Store) batch(ctx context.Context, c *cursor, bytes int) error {
 type counts struct {
 	of           map[string]uint64 // by subject, and by Name.Subjects of all; it does not change
 	all          uint64
+	bytes        int64
 	asked, grown time.Time
 }
 
@@ -200,7 +224,7 @@ func (s *Store) count(ctx context.Context) (counts, error) {
 	if info.State.Msgs != info.State.LastSeq {
 		return counts{}, final{fmt.Errorf("%w: %d of its blocks have been removed", ErrGone, info.State.LastSeq-info.State.Msgs)}
 	}
-	c := counts{of: map[string]uint64{}}
+	c := counts{of: map[string]uint64{}, bytes: int64(info.State.Bytes)}
 	for subject, n := range info.State.Subjects {
 		c.of[subject], c.all = n, c.all+n
 	}

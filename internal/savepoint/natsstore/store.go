@@ -54,8 +54,9 @@ func Open(nc *nats.Conn, name Name) (*Store, error) {
 	return &Store{nc: nc, js: js, name: name, asking: make(chan struct{}, 1)}, nil
 }
 
-// MaxBlock returns the size of the largest block: the server's max_payload, less room for the headers that a reader gets.
-func (s *Store) MaxBlock() int { return max(int(s.nc.MaxPayload())-1024, 1) }
+// MaxBlock returns the size of the largest block: half the server's max_payload, so that it also fits into a message of JSON.
+// It is 2 MiB at most.
+func (s *Store) MaxBlock() int { return min(int(s.nc.MaxPayload())/2, heldBytes) }
 
 // Put implements savepoint.Store. It sends the block again while no answer comes, for half a minute.
 func (s *Store) Put(ctx context.Context, block []byte) error {

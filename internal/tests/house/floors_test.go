@@ -122,7 +122,7 @@ var natsUsers = []string{
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are
 // free.
 var pure = map[string][]string{
-	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime"},
+	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime", "internal/savepoint"},
 	"internal/cluster/schedule":        {"msgid"},
 	"internal/cluster/lease":           {"internal/cluster"},
 	"internal/cluster/follow":          {"internal/cluster/lease"},
@@ -134,7 +134,7 @@ var pure = map[string][]string{
 		"internal/cluster/supervisor/core", "internal/cluster/worker/core",
 	},
 	"internal/cluster/worker/core": {"msgid", "internal/cluster"},
-	"internal/cluster/view":        {"msgid", "internal/status", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime"},
+	"internal/cluster/view":        {"msgid", "internal/status", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime", "internal/savepoint"},
 }
 
 // testKits are for tests, which may import them from any floor. Other code may not, but for the places in

@@ -1,0 +1,73 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/savepoint"
+)
+
+// An Outcome is a handover that is done, with the record of its topology then.
+type Outcome struct {
+	Record *cluster.Record
+	cluster.HandoverResult
+}
+
+// Steps returns the steps of a running topology, with the forms of their state.
+func (c *Client) Steps(ctx context.Context, name string) (*savepoint.Manifest, error) {
+	return ask[*savepoint.Manifest](ctx, c, cluster.Operate, cluster.VerbSteps, cluster.NameRequest{Name: name})
+}
+
+// Rollback moves the state of a topology to the program that it had before its last upgrade, and waits for that. Doing, which may
+// be nil, is called with each stage.
+func (c *Client) Rollback(ctx context.Context, name string, choices savepoint.Choices, doing func(string)) (*Outcome, error) {
+	q := cluster.RollbackRequest{Name: name, Choices: choices, Nonce: rand.Text()}
+	r, err := c.change(ctx, cluster.VerbRollback, name, q)
+	if err != nil {
+		return nil, err
+	}
+	return c.handed(ctx, r, q.Nonce, doing)
+}
+
+// handoverEvery is how often the progress of a handover is read.
+const handoverEvery = 50 * time.Millisecond
+
+// handed waits for the handover that a request has begun. If it has failed, the error is a *cluster.RequestError of CodeConflict.
+func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, doing func(string)) (*Outcome, error) {
+	name, said := r.Spec.Name, ""
+	refused := func(format string, args ...any) (*Outcome, error) {
+		return nil, &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf(format, args...)}
+	}
+	for {
+		switch result, h := r.Handed(nonce), r.Handover; {
+		case result != nil && result.Failed == "":
+			return &Outcome{r, *result}, nil
+		case result != nil && (r.Status == cluster.Active || r.Status == cluster.Inactive) && result.Kind != cluster.ForStart:
+			return refused("the %s has failed, and %s goes on as it was: %s", result.Kind, name, result.Failed)
+		case result != nil:
+			return refused("the %s has failed, and %s is %s: %s", result.Kind, name, r.Status, result.Failed)
+		case r.Status == cluster.Killing:
+			return refused("%s was killed meanwhile", name)
+		case h == nil || h.Nonce != nonce:
+			return refused("%s is %s, and knows no result of this request: it may have been submitted anew; \"askback explain %[1]s\" shows what has happened", name, r.Status)
+		case h.Doing != said && h.Doing != "" && doing != nil:
+			said = h.Doing
+			doing(said)
+		}
+		if retry.Sleep(ctx, handoverEvery) != nil {
+			return nil, &UnknownError{Check: "askback describe " + name, Err: ctx.Err()}
+		}
+		d, err := c.Describe(ctx, name)
+		if gone, ok := errors.AsType[*cluster.RequestError](err); ok && gone.Code == cluster.CodeNotFound {
+			return refused("%s was killed meanwhile", name)
+		} else if err != nil {
+			return nil, &UnknownError{Check: "askback describe " + name, Err: err}
+		}
+		r = &d.Record
+	}
+}

@@ -1,0 +1,159 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/savepoint"
+)
+
+// A Move is a program with what becomes of some state in it: that of a running topology, or of a savepoint. Nothing in the
+// cluster has changed before Client.Move.
+type Move struct {
+	Changes savepoint.Changes
+	// Tasks are the numbers of tasks, by step, that are not the program's own.
+	Tasks map[string]int
+	// State lists the steps whose state moves.
+	State *savepoint.Manifest
+
+	s      Submission
+	spec   *cluster.Spec
+	values cluster.Secrets
+	file   savepoint.File // "": it is an upgrade
+}
+
+// PlanUpgrade runs a program for its description, and compares it with the state of the topology s.Name. Steps keep the numbers
+// of tasks that a rebalance has given them, unless parallel has others.
+func (c *Client) PlanUpgrade(ctx context.Context, s Submission, choices savepoint.Choices, parallel map[string]int) (*Move, error) {
+	d, err := c.Describe(ctx, s.Name)
+	if err != nil {
+		return nil, err
+	}
+	state, err := c.Steps(ctx, s.Name)
+	if err != nil {
+		return nil, err
+	}
+	s.Resume, s.move.Upgrade = true, true
+	m, err := plan(ctx, s, state, choices)
+	if err != nil {
+		return nil, err
+	}
+	if m.Tasks, err = m.kept(ctx, &d.Record); err != nil {
+		return nil, err
+	}
+	if maps.Copy(m.Tasks, parallel); len(m.Tasks) > 0 {
+		if err := m.describe(ctx); err != nil {
+			return nil, fmt.Errorf("with the numbers of tasks %v, which --parallel STEP=N changes: %w", m.Tasks, err)
+		}
+	}
+	return m, nil
+}
+
+// kept returns the numbers of tasks that a record has for steps which the program has too.
+func (m *Move) kept(ctx context.Context, r *cluster.Record) (map[string]int, error) {
+	tasks := map[string]int{}
+	if len(r.Parallel)+len(r.Rescaled) == 0 {
+		return tasks, nil
+	}
+	// A Spec lists operators, into which steps are fused. Compared with no state at all, each step is added.
+	own, err := specOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.values, State: &savepoint.Manifest{}})
+	if err != nil {
+		return nil, err
+	}
+	for _, numbers := range []map[string]int{r.Parallel, r.Rescaled} {
+		for was, n := range numbers {
+			step := cmp.Or(m.s.move.Choices.Rename[was], was)
+			if own.Operator(step) != nil || slices.ContainsFunc(own.Changes, func(c savepoint.Change) bool { return c.Step == step }) {
+				tasks[step] = n
+			}
+		}
+	}
+	return tasks, nil
+}
+
+// PlanStart reads a whole savepoint, runs a program for its description, and compares the two.
+func PlanStart(ctx context.Context, s Submission, from savepoint.File, choices savepoint.Choices) (*Move, error) {
+	state, err := from.Check(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m, err := plan(ctx, s, state, choices)
+	if err == nil {
+		m.file = from
+	}
+	return m, err
+}
+
+func plan(ctx context.Context, s Submission, state *savepoint.Manifest, choices savepoint.Choices) (m *Move, err error) {
+	s.move.Choices = choices
+	m = &Move{State: state, s: s}
+	if m.values, err = s.readSecrets(); err != nil {
+		return nil, err
+	}
+	return m, m.describe(ctx)
+}
+
+func (m *Move) describe(ctx context.Context) error {
+	spec, err := specOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.values, Rescaled: m.Tasks, State: m.State, Choices: m.s.move.Choices})
+	if err != nil {
+		return err
+	}
+	if spec.Savepoint == 0 {
+		return fmt.Errorf("%s was built with a release of Askback that has no savepoints, so no state can move to it: build it with this one", m.s.Path)
+	}
+	spec.Name = cmp.Or(m.s.Name, spec.Name)
+	m.spec, m.Changes, m.s.move.Rescaled = spec, spec.Changes, m.Tasks
+	return spec.Check()
+}
+
+// Err returns a *cluster.RequestError of CodeConflict if the program refuses some of the state. Changes has the reasons.
+func (m *Move) Err() error {
+	var steps []string
+	for _, c := range m.Changes {
+		if c.Action == savepoint.Refused && !slices.Contains(steps, c.Step) {
+			steps = append(steps, c.Step)
+		}
+	}
+	if steps == nil {
+		return nil
+	}
+	return &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf("nothing was changed: the plan of changes refuses %q, and says what to do", steps)}
+}
+
+// Move submits the program, after its savepoint if it has one, and waits until it runs with the state. Doing, which may be nil,
+// is called with each stage. If the program does not come to run, the error is a *cluster.RequestError of CodeConflict.
+func (c *Client) Move(ctx context.Context, m *Move, doing func(string)) (_ *Outcome, err error) {
+	if err := m.Err(); err != nil {
+		return nil, err
+	}
+	s, spec := m.s, m.spec
+	s.move.Nonce = rand.Text()
+	if m.file != "" {
+		from := *m.State
+		from.ID = rand.Text()
+		store := cluster.StoreName{Name: spec.Name, ID: from.ID}
+		defer func() {
+			if err != nil && !errors.As(err, new(*UnknownError)) {
+				c.drop(ctx, store)
+			}
+		}()
+		if err := c.upload(ctx, m.file, store, s.Progress); err != nil {
+			return nil, err
+		}
+		s.move.From = &from
+	}
+	var r *cluster.Record
+	if err := c.guarded(ctx, cluster.Operate, cluster.VerbSubmit, func(ctx context.Context) (err error) {
+		r, err = c.submitProgram(ctx, s, spec, m.values)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return c.handed(ctx, r, s.move.Nonce, doing)
+}
