@@ -319,6 +319,13 @@ func (c *chain) Steps() (names []string) {
 	return names
 }
 
+// Parts calls yield for each step. The runtime moves their state by their names.
+func (c *chain) Parts(yield func(step string, b Bolt)) {
+	for _, p := range c.parts {
+		yield(p.name, p.bolt)
+	}
+}
+
 // Problems implements Composition.
 func (c *chain) Problems() []error { return slices.Clone(c.problems) }
 

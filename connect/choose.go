@@ -28,7 +28,10 @@ func (r *reader[T, P]) goOn() {
 	r.task.Away(nil)
 	r.startLister()
 	for _, p := range r.all {
-		r.line.offer(p)
+		if r.line.offer(p); p.idle && !p.ended && r.task.IdleAfter() == 0 { // an earlier program has declared it
+			r.made(binary.AppendUvarint(r.record(readAwaited), p.id))
+			r.activate(p)
+		}
 	}
 	r.reviewAt, r.freeAt = 0, r.task.Now()
 }

@@ -124,7 +124,11 @@ func (r *reader[T, P]) start(ctx context.Context) {
 	r.wake = r.task.Waker()
 	r.ctx, r.stop = context.WithCancel(ctx)
 	if r.steps.Assign != nil {
-		r.settle = r.steps.Assign(r.clocks)
+		// Partitions that have come from other tasks may be ahead of the watermark. A call that ends
+		// the input must not emit.
+		if r.settle = r.steps.Assign(r.clocks); r.left > 0 || !r.final {
+			r.settle()
+		}
 	}
 	for _, p := range r.all {
 		r.admit(p)

@@ -17,12 +17,13 @@ import (
 // A read is a choice of a task that depends on when records arrive. It is recorded as its kind and
 // what follows here. A position that moves without a record is none: it changes no output.
 const (
-	readFound  = iota + 1 // a partition, as in a position
-	readListed            // the flags of the table, and atOnce
-	readTurn              // id, how many records, the offset behind them, its fingerprint unless 0
-	readIdle              // id
-	readEnded             // id, the position as JSON
-	readOver              // the source has ended
+	readFound   = iota + 1 // a partition, as in a position
+	readListed             // the flags of the table, and atOnce
+	readTurn               // id, how many records, the offset behind them, its fingerprint unless 0
+	readIdle               // id
+	readEnded              // id, the position as JSON
+	readOver               // the source has ended
+	readAwaited            // id: it is idle no more
 )
 
 // record begins a read; made records it.
@@ -124,6 +125,8 @@ func (r *reader[T, P]) repeat(read string, out func(T)) error {
 			return r.repeatTurn(p, records, end, mark, out)
 		case kind == readIdle:
 			r.goIdle(p)
+		case kind == readAwaited:
+			r.activate(p)
 		case kind == readEnded:
 			var at P
 			if err := decodePosition(p.name, d.Text(), &at); err != nil {

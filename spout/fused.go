@@ -220,3 +220,6 @@ func (x *fused) Unwrap(at []byte) (source any, own []byte) {
 	}
 	return x.from, r.B[counts:]
 }
+
+// Source returns the spout that the rows come from. Only its position moves to another plan.
+func (x *fused) Source() Spout { return x.from }

@@ -50,8 +50,9 @@ type generated struct {
 	*Generator
 	index, parallel int64
 	next            int64
-	begin           time.Time // when the first call since Seek was due; zero until then
-	first           int64     // the number of that call
+	begin           time.Time       // when the first call since Seek was due; zero until then
+	first           int64           // the number of that call
+	earlier         position.Passed // the calls from next on that the tasks of earlier plans have made
 	hurry           bool
 	yield           *atomic.Bool // the task wants Next to return, as for a drain
 }
@@ -79,6 +80,8 @@ func (g *generated) Next(ctx context.Context, out Emitter) error {
 		err := io.EOF
 		switch {
 		case g.next < 0 || g.next >= g.end: // below 0 after the largest number of all
+		case len(g.earlier) > 0 && g.madeEarlier():
+			err = nil
 		case g.next >= due:
 			if err = ErrIdle; made == 0 {
 				g.rest(reading.TaskOf(ctx))
@@ -138,10 +141,22 @@ func (g *generated) Progress() (done, total int64) {
 	return calls(g.next), total
 }
 
-// Position appends the parallelism and the number of the next call.
+// Position appends the parallelism, the number of the next call, and the later calls that are made already.
 func (g *generated) Position(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(g.parallel))
-	return binary.AppendUvarint(dst, uint64(g.next))
+	dst = binary.AppendUvarint(dst, uint64(g.next))
+	if g.earlier = g.earlier.From(uint64(g.next)); len(g.earlier) > 0 {
+		dst = g.earlier.Append(dst)
+	}
+	return dst
+}
+
+func readPosition(at []byte) (parallel, next int64, earlier position.Passed, ok bool) {
+	r := position.Reader{B: at}
+	if parallel, next = int64(r.Uvarint()), int64(r.Uvarint()); len(r.B) > 0 {
+		earlier = r.Passed()
+	}
+	return parallel, next, earlier, !r.Bad && len(r.B) == 0 && parallel > 0 && next >= 0
 }
 
 // Seek goes to the call of that number.
@@ -149,16 +164,15 @@ func (g *generated) Seek(at []byte) error {
 	if g.parallel == 0 {
 		return errors.New("spout: Seek before Open")
 	}
-	r := position.Reader{B: at}
-	parallel, next := int64(r.Uvarint()), int64(r.Uvarint())
+	parallel, next, earlier, ok := readPosition(at)
 	switch {
-	case r.Bad || len(r.B) > 0 || parallel <= 0 || next < 0:
+	case !ok:
 		return fmt.Errorf("%w: %.40x", ErrPosition, at)
 	case parallel != g.parallel:
 		return fmt.Errorf("%w: it was made by one of %d tasks, and there are %d now", ErrPosition, parallel, g.parallel)
 	case next%parallel != g.index, next-g.end >= g.parallel:
 		return fmt.Errorf("%w: number %d of %d", ErrPosition, next, g.end)
 	}
-	g.next, g.begin = next, time.Time{}
+	g.next, g.earlier, g.begin = next, earlier, time.Time{}
 	return nil
 }

@@ -64,6 +64,9 @@ type Store struct {
 
 	of     *Store // of a view: the store whose maps it opens
 	prefix string // of a view: of their names
+	user   bool   // of a view: user code has it
+
+	ofUsers []*table // those that were opened through such a view
 }
 
 func init() { rules.SetForStore = func(s any, r rules.Rules) { s.(*Store).rules = r } }
@@ -101,7 +104,7 @@ func (s *Store) Within(name string) *Store {
 	if s.of != nil {
 		of = s.of
 	}
-	return &Store{of: of, prefix: s.prefix + name + "."}
+	return &Store{of: of, prefix: s.prefix + name + ".", user: s.user}
 }
 
 // NewStore returns an empty store.
@@ -143,6 +146,7 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 	case !validName(name):
 		return fmt.Errorf("open map %.80q: %w: want 1 to 64 of A-Z a-z 0-9 _ -", name, ErrName)
 	}
+	user := s.user
 	if s.of != nil {
 		s, name = s.of, s.prefix+name
 	}
@@ -182,7 +186,9 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 		}
 	}
 	s.kept = slices.DeleteFunc(s.kept, func(k kept) bool { return k.name == name })
-	s.tables = append(s.tables, m)
+	if s.tables = append(s.tables, m); user {
+		s.ofUsers = append(s.ofUsers, m)
+	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/spout"
 )
 
@@ -61,6 +62,7 @@ type generatedSpout interface {
 	spout.Opener
 	spout.Progresser
 	spout.Pacer
+	savepoint.Carrier
 }
 
 // generated is one task's part of a Generator: a spout that computes the numbers of the values.

@@ -20,6 +20,34 @@ type spot struct {
 	read   extent
 }
 
+func (at spot) append(dst []byte) []byte {
+	for _, n := range [...]int64{int64(at.number), at.offset, at.above, int64(at.form), at.read.size, int64(at.read.sum), at.read.modified} {
+		dst = binary.AppendUvarint(dst, uint64(n))
+	}
+	return dst
+}
+
+func readSpot(p *position.Reader) spot {
+	next := func() int64 { return int64(p.Uvarint()) }
+	return spot{int(next()), next(), next(), form(next()), extent{next(), uint32(next()), next()}}
+}
+
+// How far a task is with its list.
+const (
+	listUnsettled = iota
+	listSettled
+	listInherited // settled, and what earlier tasks have read follows the spot
+)
+
+// readPlace reads what a position has between the parallelism and the manifest.
+func readPlace(p *position.Reader) (settled bool, at spot, earlier position.Passed) {
+	how, at := p.Uvarint(), readSpot(p)
+	if how == listInherited {
+		earlier = p.Passed()
+	}
+	return how != listUnsettled, at, earlier
+}
+
 func (r *reader) spot() spot {
 	if r.file == nil || r.lines.offset() == 0 {
 		return spot{number: r.number}
@@ -32,15 +60,14 @@ func (r *reader) Position(dst []byte) []byte {
 	if r.byName {
 		return r.position1(dst)
 	}
-	at, settled := r.spot(), int64(0)
-	if r.settled {
-		settled = 1
-	}
-	dst = append(dst, stored.FilesPosition)
-	for _, n := range [...]int64{
-		int64(r.parallel), settled, int64(at.number), at.offset, at.above, int64(at.form), at.read.size, int64(at.read.sum), at.read.modified,
-	} {
-		dst = binary.AppendUvarint(dst, uint64(n))
+	dst = binary.AppendUvarint(append(dst, stored.FilesPosition), uint64(r.parallel))
+	switch r.earlier = r.earlier.From(uint64(r.number)); {
+	case len(r.earlier) > 0:
+		dst = r.earlier.Append(r.spot().append(append(dst, listInherited)))
+	case r.settled:
+		dst = r.spot().append(append(dst, listSettled))
+	default:
+		dst = r.spot().append(append(dst, listUnsettled))
 	}
 	return append(dst, r.list.manifest...)
 }
@@ -62,12 +89,11 @@ func (r *reader) seek(data []byte) error {
 	case version == position1:
 		return r.seek1(p)
 	}
-	next := func() int64 { return int64(p.Uvarint()) }
-	settled := next() != 0
-	at := spot{int(next()), next(), next(), form(next()), extent{next(), uint32(next()), next()}}
+	settled, at, earlier := readPlace(p)
 	if p.Bad || at.form > formCR || !settled && at.offset != 0 {
 		return fmt.Errorf("%w: %.40x", spout.ErrPosition, data)
 	}
+	r.earlier = earlier
 	r.byName = false // the task has been under later rules
 	if r.settled && !settled {
 		return r.goTo(at) // it reads its files once more, as for spout.Repeat: those that it has settled on since

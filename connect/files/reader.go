@@ -28,9 +28,10 @@ type reader struct {
 	lenient         bool // its faults become dead letters
 
 	list    *fileList
-	settled bool      // it keeps that list; see input
-	waited  time.Time // since when it waits for the other tasks
-	leave   func()    // see running
+	settled bool            // it keeps that list; see input
+	waited  time.Time       // since when it waits for the other tasks
+	leave   func()          // see running
+	earlier position.Passed // what the tasks of earlier plans have read, from number on
 
 	number int         // of the file that is read now or next; len(list.files) or more at the end
 	file   *openedFile // nil: not opened yet
@@ -217,6 +218,9 @@ func (r *reader) next() bool {
 
 // beginFile opens the file whose turn it is, or passes it.
 func (r *reader) beginFile(f inputFile) error {
+	if has, err := r.resumeEarlier(); has {
+		return err
+	}
 	switch {
 	case r.input.excludes(f.path): // since it was listed
 		return r.nextFile()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
@@ -19,6 +20,8 @@ type cursor struct {
 	// loose means that offset is in the first selected message from next on. A position of the first form may name any
 	// number between the message before and that one.
 	loose bool
+	// earlier is what the tasks of earlier plans have emitted beyond next.
+	earlier position.Passed
 }
 
 // The forms of a position. The first ends with the offset.
@@ -31,6 +34,7 @@ const (
 const (
 	flagCounted = 1 << iota
 	flagLoose
+	flagEarlier
 )
 
 // Position appends: version, the identity of source and stream, parallelism, the span, where Next goes on.
@@ -41,6 +45,9 @@ func (t *task) Position(dst []byte) []byte {
 	}
 	if t.loose {
 		flags |= flagLoose
+	}
+	if t.earlier = t.earlier.From(t.next); len(t.earlier) > 0 {
+		flags |= flagEarlier
 	}
 	form, numbers := byte(positionForm), []uint64{
 		uint64(t.parallel), t.span.start, t.span.end, t.next, uint64(t.offset),
@@ -55,6 +62,9 @@ func (t *task) Position(dst []byte) []byte {
 	for _, n := range numbers {
 		dst = binary.AppendUvarint(dst, n)
 	}
+	if len(t.earlier) > 0 {
+		dst = t.earlier.Append(dst)
+	}
 	return dst
 }
 
@@ -67,7 +77,7 @@ func (t *task) print() uint64 {
 // Release implements spout.Releaser. The reader removes the messages, when it asks the server next.
 func (t *task) Release(position []byte) {
 	// Before anything is read there is nothing to remove, and older servers take "before 1" for "all".
-	if of, at, err := t.parse(position); err == nil && t.purges && t.reader != nil && at.next > of.start {
+	if of, at, err := t.parse(position, t.parallel); err == nil && t.purges && t.reader != nil && at.next > of.start {
 		t.reader.needed.Store(at.next)
 	}
 }
@@ -77,7 +87,7 @@ func (t *task) Seek(position []byte) error {
 	if t.parallel == 0 {
 		return errors.New("jetstream: Seek before Open")
 	}
-	of, at, err := t.parse(position)
+	of, at, err := t.parse(position, t.parallel)
 	if err != nil {
 		return err
 	}
@@ -85,15 +95,15 @@ func (t *task) Seek(position []byte) error {
 	return t.Close() // a reader that went on from elsewhere
 }
 
-// parse reads a position of either form.
-func (t *task) parse(position []byte) (span, cursor, error) {
+// parse reads a position of either form, which one of so many tasks has made.
+func (t *task) parse(data []byte, tasks int) (span, cursor, error) {
 	bad := func(format string, args ...any) (span, cursor, error) {
 		return span{}, cursor{}, fmt.Errorf("%w: %s", spout.ErrPosition, fmt.Sprintf(format, args...))
 	}
-	if len(position) < 17 || position[0] != firstForm && position[0] != positionForm {
-		return bad("%.40x", position)
+	if len(data) < 17 || data[0] != firstForm && data[0] != positionForm {
+		return bad("%.40x", data)
 	}
-	print, created := binary.BigEndian.Uint64(position[1:]), binary.BigEndian.Uint64(position[9:])
+	print, created := binary.BigEndian.Uint64(data[1:]), binary.BigEndian.Uint64(data[9:])
 	var (
 		of                                   = span{created: int64(created)}
 		at                                   cursor
@@ -103,28 +113,32 @@ func (t *task) parse(position []byte) (span, cursor, error) {
 		&parallel, &of.start, &of.end, &at.next, &offset,
 		&flags, &since, &of.witness.seq, &when, &of.base, &of.holes, &at.passed,
 	}
-	if position[0] == firstForm {
+	if data[0] == firstForm {
 		numbers = numbers[:5]
 	}
-	rest := position[17:]
+	rest := data[17:]
 	for _, number := range numbers {
 		n, size := binary.Uvarint(rest)
 		if size <= 0 {
-			return bad("%.80x", position)
+			return bad("%.80x", data)
 		}
 		*number, rest = n, rest[size:]
 	}
+	r := position.Reader{B: rest}
+	if flags&flagEarlier != 0 {
+		at.earlier = r.Passed()
+	}
 	switch {
-	case len(rest) > 0 || of.start == 0 || at.next < of.start || of.end == math.MaxUint64 || offset > math.MaxInt32 || offset > 0 && !t.lines,
-		flags > flagCounted|flagLoose || at.passed > of.holes:
-		return bad("%.80x", position)
+	case r.Bad || len(r.B) > 0 || of.start == 0 || at.next < of.start || of.end == math.MaxUint64 || offset > math.MaxInt32 || offset > 0 && !t.lines,
+		flags > flagCounted|flagLoose|flagEarlier || at.passed > of.holes:
+		return bad("%.80x", data)
 	case print != t.print():
 		return bad("the stream's name, subjects or columns, or what is read of it, were others")
-	case parallel != uint64(t.parallel):
-		return bad("it was made by one of %d tasks, and there are %d now", parallel, t.parallel)
+	case parallel != uint64(tasks):
+		return bad("it was made by one of %d tasks, and there are %d now", parallel, tasks)
 	}
 	of.since, of.witness.time, of.counted = int64(since), int64(when), flags&flagCounted != 0
 	at.offset = int(offset)
-	at.loose = flags&flagLoose != 0 || position[0] == firstForm && offset > 0 && len(t.subjects) > 0
+	at.loose = flags&flagLoose != 0 || data[0] == firstForm && offset > 0 && len(t.subjects) > 0
 	return of, at, nil
 }

@@ -98,8 +98,9 @@ func (t *task) scan() bool {
 		}
 		m := &t.batch.messages[0]
 		t.next, t.passed = m.seq, m.passed
+		due := t.mine(m, t.index, t.parallel) && (len(t.earlier) == 0 || !t.emittedEarlier(m))
 		switch rest := m.data[t.offset:]; {
-		case !t.mine(m, t.index, t.parallel):
+		case !due:
 			t.pass(m)
 			t.room -= 16
 		case !t.lines:

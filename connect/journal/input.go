@@ -27,6 +27,8 @@ type position struct {
 	Seq    uint64 `json:"seq"`
 	Time   int64  `json:"time,omitempty"`   // of the request, in ns; 0 at the start, which has none
 	Values int    `json:"values,omitempty"` // that lie before it; 0: all
+	// Source is the name that the source had when it made the journal; "": its present one.
+	Source string `json:"source,omitempty"`
 }
 
 // At counts whole requests.
@@ -49,8 +51,17 @@ type input[T any] struct {
 	nextPurge time.Time // only Release uses it
 }
 
-// attach returns the receiver.
-func (in *input[T]) attach(ctx context.Context) (*receiver, error) {
+// SourceKind implements reading.Kinded.
+func (*input[T]) SourceKind() string { return "webhook" }
+
+// Leaving implements reading.Leaver, so that a source keeps its journal under another name.
+func (in *input[T]) Leaving(at position) position {
+	at.Source = cmp.Or(at.Source, in.task.Alias.Operator)
+	return at
+}
+
+// attach returns the receiver of the journal that a position is in.
+func (in *input[T]) attach(ctx context.Context, at position) (*receiver, error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.receiver != nil {
@@ -64,7 +75,7 @@ func (in *input[T]) attach(ctx context.Context) (*receiver, error) {
 	if r.nc == nil {
 		return nil, bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", r.server.Addr, errNoServer))
 	}
-	r.opt.Stream = cmp.Or(r.opt.Stream, streamName(prefix, in.task.Topology, name))
+	r.opt.Stream = cmp.Or(r.opt.Stream, streamName(prefix, cmp.Or(in.task.Job, in.task.Topology), cmp.Or(at.Source, name)))
 	if in.receiver = r; r.run != nil {
 		in.receiver = r.run.Service("webhook "+name+" "+r.server.Addr, func() localrun.Service { return r }).(*receiver)
 	}
@@ -79,7 +90,7 @@ func (in *input[T]) attached() *receiver {
 
 // List also keeps the port open, so that a port in use is shown as an outage and tried again.
 func (in *input[T]) List(ctx context.Context, known connect.Known[position]) (l connect.Listing[position], err error) {
-	r, err := in.attach(ctx)
+	r, err := in.attach(ctx, known.Positions[partition])
 	if err != nil {
 		return l, err
 	}
@@ -101,7 +112,7 @@ func (in *input[T]) List(ctx context.Context, known connect.Known[position]) (l 
 
 // Open implements connect.Input.
 func (in *input[T]) Open(ctx context.Context, _ string, at position) (connect.Reader[T, position], error) {
-	r, err := in.attach(ctx)
+	r, err := in.attach(ctx, at)
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +217,7 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 	for len(r.fetched) > 0 && records > 0 && size > 0 {
 		m := &r.fetched[0]
 		line, rest, more := bytes.Cut(m.data, []byte{'\n'})
-		number, next := r.at.Values+1, position{Seq: m.seq, Time: m.time.UnixNano()}
+		number, next := r.at.Values+1, position{Seq: m.seq, Time: m.time.UnixNano(), Source: r.at.Source}
 		if more {
 			next.Values = number
 		}

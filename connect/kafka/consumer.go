@@ -97,3 +97,6 @@ func (in input[T]) Open(_ context.Context, name string, at position) (connect.Re
 	}
 	return &reader[T]{cursor: cursor{consumer: in.consumer, id: id, at: at}, decode: decode}, nil
 }
+
+// SourceKind implements reading.Kinded.
+func (input[T]) SourceKind() string { return "kafka" }

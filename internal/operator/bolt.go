@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
@@ -173,14 +174,16 @@ func (c stepContext) Task() bolt.Task {
 // State returns the step's own part of the task's keyed state, so names of maps need be unique within the step only.
 func (c stepContext) State() *state.Store { return c.Context.State().Within(c.step) }
 
-// A userContext is the context of a processor or writer. No table holds the maps that it opens in
-// the store by itself, so the step then refuses to export its state.
+// A userContext is the context of a processor or writer. The maps that it opens in the store by
+// itself are told from those of the step; see rawTables.
 type userContext struct {
 	bolt.Context
 	step *step
 }
 
 func (c userContext) State() *state.Store {
-	c.step.raw = true
-	return c.Context.State()
+	if c.step.raw == nil {
+		c.step.raw = rows.ForUser(c.Context.State()).(*state.Store)
+	}
+	return c.step.raw
 }

@@ -46,6 +46,14 @@ func (s *step) role() savepoint.Role {
 	return ""
 }
 
+// Finishes reports whether a step may emit when its input ends.
+func (x *Instance) Finishes(name string) bool {
+	return slices.ContainsFunc(x.steps, func(s *step) bool {
+		_, own := s.User.(bolt.Finisher)
+		return s.Name == name && (own || s.Finish != nil)
+	})
+}
+
 // HasSink reports whether one of the steps has effects outside.
 func (x *Instance) HasSink() bool {
 	return slices.ContainsFunc(x.steps, func(s *step) bool { return s.Sink })
@@ -83,11 +91,8 @@ func (x *Instance) readable(name string) (*step, error) {
 
 // exportable returns why other tasks cannot go on with the step's state; nil if they can.
 func (s *step) exportable() error {
-	switch _, commits := s.User.(bolt.Committer); {
-	case commits && s.carrier() == nil:
+	if _, commits := s.User.(bolt.Committer); commits && s.carrier() == nil {
 		return fmt.Errorf("step %q cannot export its state: its snapshot holds effects that only its own task can commit", s.Name)
-	case s.raw:
-		return fmt.Errorf("step %q cannot export its state: it uses package state: keep its state in a stream.State, or in a snapshot", s.Name)
 	}
 	return nil
 }

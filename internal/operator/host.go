@@ -43,6 +43,8 @@ type Part struct {
 
 	// Partitions is reading.Steps.Assign, of the step that assigns event time.
 	Partitions func(*eventtime.Clocks) (settle func())
+	// KeptTime reports whether that step has imported its event time.
+	KeptTime func() bool
 
 	Late     func() uint64 // how many values came too late
 	Open     func() int    // how many windows are open

@@ -18,7 +18,7 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 	switch {
 	case x.rules != rules.Latest:
 		return fmt.Errorf("operator %q has the log of an earlier release: import into a new one", x.steps[0].Name)
-	case x.ctx != nil || x.exported || x.task.State().Len() > 0: // its indexes would not know the entries
+	case x.ctx != nil || x.exported || x.hasEntries(): // its indexes would not know the entries
 		return fmt.Errorf("operator %q has begun, or has state: import right after it is prepared", x.steps[0].Name)
 	}
 	x.begin(ctx, out)

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
 )
 
@@ -41,8 +42,9 @@ type step struct {
 	*Step
 	*Part
 	tables []Table
-	raw    bool     // user code has asked for the store; see userContext
-	left   [][]byte // for its Carrier, during Import
+	raw    *state.Store // as user code has it; nil: it has not asked
+	ofRows bool         // it is of package topology, so all maps in raw are its own
+	left   [][]byte     // for its Carrier, during Import
 }
 
 func (o *Operator) newInstance() *Instance {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/savepoint"
 )
 
@@ -17,9 +18,11 @@ func (s *step) carrier() savepoint.Carrier {
 	return c
 }
 
-// own returns the table of what a reader, a processor or a writer keeps by itself, if it does. No state
-// can have the name of such a table.
-func (x *Instance) own(s *step) []Table {
+// own returns the tables of what a reader, a processor or a writer keeps by itself. No state can have
+// the name of such a table. Its maps come first, as at a restore.
+func (x *Instance) own(s *step) []Table { return append(x.rawTables(s), x.ownBytes(s)...) }
+
+func (x *Instance) ownBytes(s *step) []Table {
 	if c := s.carrier(); c != nil {
 		task := x.task.Task()
 		t := x.bytesTable("Leave()", c.Leave, nil, int64(task.Alias.Index), int64(task.Parallel))
@@ -62,4 +65,7 @@ func (x *Instance) enter(s *step) {
 		x.setErr(x.named(s, err))
 	}
 	s.left = nil
+	if r, ok := s.carrier().(reading.Timed); ok && !slices.ContainsFunc(x.steps, func(s *step) bool { return s.KeptTime != nil && s.KeptTime() }) {
+		r.ForgetTime()
+	}
 }

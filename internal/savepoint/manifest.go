@@ -31,6 +31,11 @@ type Step struct {
 	// Entries and Bytes count what its tasks have written, revisions too.
 	Entries int64 `json:"entries,omitempty"`
 	Bytes   int64 `json:"bytes,omitempty"`
+	// Dead and Dropped count the tuples that it has given up.
+	Dead    uint64 `json:"dead,omitempty"`
+	Dropped uint64 `json:"dropped,omitempty"`
+	// Finished reports that the input of a step has ended, and that it has emitted what it does then.
+	Finished bool `json:"finished,omitempty"`
 }
 
 // A Role is where a step stands in its topology. That of a step in between is "".
@@ -90,6 +95,7 @@ func (m *Manifest) Add(other *Manifest) {
 		}
 		own := &m.Steps[i]
 		own.Entries, own.Bytes = own.Entries+s.Entries, own.Bytes+s.Bytes
+		own.Dead, own.Dropped, own.Finished = own.Dead+s.Dead, own.Dropped+s.Dropped, own.Finished || s.Finished
 		for _, t := range s.Tables {
 			if same := own.Table(t.Name); same == nil {
 				own.Tables = append(own.Tables, t)

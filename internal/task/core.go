@@ -52,6 +52,7 @@ type Core struct {
 	bolt    bolt.Bolt
 	watches []*unsaved.Watch // over the fields of the bolt that no snapshot holds
 	spout   spout.Spout
+	moves   portable // nil until it is needed
 	store   *state.Store
 	outputs *outputs
 

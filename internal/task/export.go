@@ -17,6 +17,7 @@ func (c *Core) Describe() (*savepoint.Manifest, error) {
 		return nil, err
 	}
 	steps, err := op.Describe()
+	c.noteCourse(steps)
 	m := new(savepoint.Manifest)
 	m.Add(&savepoint.Manifest{Topology: c.cfg.Instance, Job: c.cfg.Job, Created: c.cfg.Now().UTC(), Incarnation: c.incarnation, Steps: steps})
 	return m, err

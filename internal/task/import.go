@@ -14,16 +14,9 @@ import (
 // A portable operator exports and imports its state step by step, as an operator.Instance does.
 type portable interface {
 	Describe() ([]savepoint.Step, error)
+	Finishes(step string) bool
 	Export(step string, yield func(savepoint.Entry)) error
 	Import(ctx context.Context, entries iter.Seq[savepoint.Entry], choices savepoint.Choices, out tuple.Emitter) error
-}
-
-func (c *Core) portable() (portable, error) {
-	p, ok := c.Operator().(portable)
-	if !ok {
-		return nil, fmt.Errorf("operator %q cannot export its state", c.cfg.Task.Operator.Name)
-	}
-	return p, nil
 }
 
 var errEnough = errors.New("the operator takes no more entries")
@@ -47,8 +40,14 @@ func (c *Core) importStart() error {
 		}
 	}
 	var unread error
+	held := map[string]int{}
 	err = op.Import(c.ctx, func(yield func(savepoint.Entry) bool) {
 		r.OnEntry = func(e *savepoint.Entry) error {
+			if e.Gone {
+				held[e.Step]--
+			} else if e.Scope != savepoint.OfStep && !e.Revises {
+				held[e.Step]++
+			}
 			if e.Step = names[e.Step]; !yield(*e) {
 				return errEnough
 			}
@@ -63,6 +62,11 @@ func (c *Core) importStart() error {
 		}
 	case err == nil:
 		err = c.outputs.err
+		for _, name := range r.Steps {
+			if was := r.Manifest.Step(name); was != nil && err == nil {
+				err = c.inherit(was, names[name], held[name])
+			}
+		}
 	}
 	if bolt.IsOutage(err) {
 		return err

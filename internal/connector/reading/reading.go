@@ -5,6 +5,8 @@ package reading
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -89,6 +91,26 @@ type Sizer interface{ Sizing() bool }
 
 // A Reporter is a reader that is told the position of each snapshot when that is durable.
 type Reporter interface{ Stored(position []byte) }
+
+// A Timed reader carries clocks to the next program.
+type Timed interface {
+	// ForgetTime follows Enter, unless the step that has set the clocks goes on with them.
+	ForgetTime()
+}
+
+// A Kinded input names its connector. It takes no positions that another one has left.
+type Kinded interface{ SourceKind() string }
+
+// A Leaver is an input that adds to a position what the next program could not know.
+type Leaver[P any] interface{ Leaving(at P) P }
+
+// ErrOtherSource occurs when a reader gets what another kind of source has left.
+var ErrOtherSource = OtherInput(errors.New("its positions are those of another kind of source"))
+
+// OtherInput adds the remedy to the reason why a reader cannot take what was left.
+func OtherInput(reason error) error {
+	return fmt.Errorf("%w: declare the source as it was, or begin it anew with --drop-state and its name", reason)
+}
 
 type (
 	taskKey  struct{}

@@ -61,6 +61,7 @@ type assigner struct {
 	last    int64             // the last watermark
 	own     eventtime.Clock   // of an input without partitions
 	clocks  *eventtime.Clocks // the own one, or those of the source's partitions, which the source stores
+	carried bool              // it has imported a watermark
 	ledger  eventtime.Ledger
 	shown   *eventtime.Assigned // the last answer
 }
@@ -75,7 +76,7 @@ func newAssigner(x operator.Host, step string, late, ahead time.Duration) (*assi
 		x.Exports(a.table())
 		return nil
 	}
-	return a, &operator.Part{Prepare: prepare, Writer: a, Assigned: a.assigned, Partitions: a.partitions}
+	return a, &operator.Part{Prepare: prepare, Writer: a, Assigned: a.assigned, Partitions: a.partitions, KeptTime: func() bool { return a.carried }}
 }
 
 // set sets the own clock, and goes by it.
@@ -101,13 +102,12 @@ func (a *assigner) settle() {
 // table exports the last watermark, and the time that waits to be confirmed. A new task may get the
 // input of any old one, so it goes on from the least. The ledger begins anew.
 func (a *assigner) table() operator.Table {
-	first := true
 	return operator.Table{Name: "watermark", Scope: operator.OfStep, Notes: 2,
 		Export: func(yield func([]byte, operator.Ref, ...int64)) { yield(nil, nil, a.last, a.own.Leap) },
 		Import: func(_ []byte, _ operator.Ref, notes []int64) {
-			if first || slices.Compare(notes, []int64{a.last, a.own.Leap}) < 0 {
+			if !a.carried || slices.Compare(notes, []int64{a.last, a.own.Leap}) < 0 {
 				a.set(none, notes[0], notes[1])
-				first = false
+				a.carried = true
 			}
 			if a.last != none {
 				a.own.Next = a.last + timeline.Step + a.late - 1

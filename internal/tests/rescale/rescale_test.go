@@ -505,8 +505,8 @@ func TestStateThatCannotBeDivided(t *testing.T) {
 		"package state in Prepare": {before: func(j *job) {
 			take := func(*saver, *stream.Context, event, func(int)) error { return nil }
 			step(j, stream.Process("step", func() *saver { return &saver{keeper: keeper{open: countsBy("n", event.n)}, opens: true} }, stream.On(j.source(0), take)))
-		}, tasks: 2, want: "uses package state"},
-		"package state": {tasks: 2, want: "uses package state", before: declare(func(c *stream.Context) (func(event), error) {
+		}, tasks: 3, want: "is not divided by the keys"},
+		"package state": {tasks: 3, want: "state.Map[string] n is not divided by the keys", before: declare(func(c *stream.Context) (func(event), error) {
 			m, err := state.Open[string, int](c, "n")
 			return func(e event) { *m.Entry(e.Key)++ }, err
 		}, true)},

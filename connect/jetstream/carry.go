@@ -1,0 +1,66 @@
+package jetstream
+
+import (
+	"errors"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/tuple"
+)
+
+const leftForm = "jetstream "
+
+// Leave implements savepoint.Carrier.
+func (t *task) Leave() ([]byte, error) { return t.Position([]byte(leftForm)), nil }
+
+// Enter implements savepoint.Carrier. With another number of tasks, each goes on where the slowest
+// earlier one was, and passes over what the others have emitted.
+func (t *task) Enter(left [][]byte, _ bool) error {
+	var (
+		all     position.Handover
+		slowest span
+		from    cursor
+		end     uint64
+	)
+	for i, data := range left {
+		if len(data) < len(leftForm) || string(data[:len(leftForm)]) != leftForm {
+			return reading.ErrOtherSource
+		}
+		of, at, err := t.parse(data[len(leftForm):], len(left))
+		switch {
+		case err != nil:
+			return bolt.Permanent(reading.OtherInput(err))
+		case len(left) == t.parallel:
+			if i == t.index {
+				t.span, t.cursor = of, at
+				return nil
+			}
+		case at.loose:
+			return bolt.Permanent(errors.New("its position is one of an earlier release: keep the number of its tasks until it has read a message"))
+		case i == 0 || at.next < from.next:
+			slowest, from = of, at
+		}
+		all.Add(position.Mark{Next: at.next, Offset: uint64(at.offset)}, at.earlier)
+		end = max(end, of.end) // tasks in several processes have each decided on one
+	}
+	t.span, t.cursor = slowest, cursor{next: from.next, passed: from.passed}
+	t.span.end = end
+	t.earlier, _ = all.Passed()
+	return nil
+}
+
+// emittedEarlier reports whether an earlier task has emitted a message of this one. If that has emitted
+// some of its lines, the task goes behind them.
+func (t *task) emittedEarlier(m *message) bool {
+	key := m.seq
+	if t.bySubject {
+		key = tuple.Hash([]byte(m.subject))
+	}
+	t.earlier = t.earlier.From(m.seq)
+	done, within := t.earlier.Of(key, m.seq)
+	if within != nil {
+		t.offset = max(t.offset, int(min(within.Offset, uint64(len(m.data)))))
+	}
+	return done
+}

@@ -1,0 +1,100 @@
+package operator
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/spout"
+)
+
+// Rows describes an operator of package topology in one task.
+type Rows struct {
+	Name      string
+	Made      any      // the bolt or the spout, prepared
+	Fused     []string // the bolts that a spout's rows run through, which keep no state
+	Sink      bool     // no operator reads it
+	Semantics string   // as declared
+}
+
+// Stateless returns the instance of an operator without steps.
+func Stateless(ctx bolt.Context) *Instance {
+	return &Instance{op: &Operator{Meaning: func() *meaning.Operator { return new(meaning.Operator) }}, task: ctx, rules: rules.Rules(ctx.Task().Rules)}
+}
+
+// Instance returns what exports and imports the operator's state. It executes nothing. A bolt or a spout is one
+// step, and so is each bolt of a chain.
+func (r Rows) Instance(ctx bolt.Context) *Instance {
+	x := Stateless(ctx)
+	add := func(name string, user any) *step {
+		_, commits := user.(bolt.Committer)
+		s := &step{Step: &Step{Name: name, Sink: commits}, Part: &Part{User: user}, ofRows: true}
+		x.steps = append(x.steps, s)
+		return s
+	}
+	switch made := r.Made.(type) {
+	case spout.Spout:
+		source := unwrapped(made)
+		if typed, ok := source.(*reader); ok {
+			return typed.Instance
+		}
+		s := add(r.Name, nil)
+		s.Source, s.Reading, s.raw = source, &Reading{Reader: source}, ctx.State()
+		for _, name := range r.Fused {
+			add(name, nil)
+		}
+	case interface {
+		Parts(yield func(step string, b bolt.Bolt))
+	}:
+		made.Parts(func(name string, b bolt.Bolt) { add(name, b).raw = ctx.State().Within(name) })
+	default:
+		add(r.Name, made).raw = ctx.State()
+	}
+	if last := x.steps[len(x.steps)-1]; r.Sink {
+		last.Sink = true
+	}
+	for _, s := range x.steps {
+		if len(x.own(s)) > 0 {
+			s.tables = []Table{x.semantics(s, r.Semantics)}
+		}
+	}
+	return x
+}
+
+// unwrapped returns the spout in all wrappers that add nothing of worth to its position. Any other
+// wrapper, such as spout.Repeat, is the source itself, and its position stays with its task.
+func unwrapped(s spout.Spout) spout.Spout {
+	for {
+		switch w := s.(type) {
+		case *reader:
+			return s
+		case interface{ Source() spout.Spout }:
+			s = w.Source()
+		case position.Wrapper:
+			at := s.Position(nil)
+			source, own := w.Unwrap(at)
+			inner, ok := source.(spout.Spout)
+			if !ok || !bytes.Equal(own, at) {
+				return s
+			}
+			s = inner
+		default:
+			return s
+		}
+	}
+}
+
+// semantics returns the table of the settings that give a step's state its meaning.
+func (x *Instance) semantics(s *step, declared string) Table {
+	return Table{Name: "Semantics()", Scope: OfStep, fixed: true,
+		Export: func(yield func([]byte, Ref, ...int64)) { yield([]byte(declared), nil) },
+		Import: func(was []byte, _ Ref, _ []int64) {
+			if string(was) != declared {
+				x.setErr(fmt.Errorf("step %q had Semantics(%.200q), and has %.200q now: declare it as it was, or give its state up with --drop-state %[1]s", s.Name, was, declared))
+			}
+		},
+	}
+}
