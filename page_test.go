@@ -64,7 +64,7 @@ func TestPageCountsValues(t *testing.T) {
 	case err := <-ended:
 		t.Fatal(err)
 	}
-	until("?tab=state", "state-count-count", func(cells []string) bool { return cells[1] == "7" })
+	until("?tab=state", "state-count-count", func(cells []string) bool { return cells[0] == "7" })
 	run.Kill(msgid.Alias{Operator: "numbers"})
 	run.Kill(msgid.Alias{Operator: "count", Index: 1})
 	until("", "operator-numbers", func(cells []string) bool { return slices.Equal(cells[1:5], []string{"0/s", "0", "3,000", "1"}) })

@@ -210,7 +210,7 @@ func (e *expected) steps(u user, d *view.Description) {
 			keys, bytes, largest = keys+t.StateKeys, bytes+t.StateBytes, max(largest, t.StateBytes)
 		}
 		oldest := slices.MinFunc(tasks, func(a, b view.Task) int { return a.SnapshotAt.Compare(b.SnapshotAt) })
-		e.add(o.Tasks, onlyIf(bytes > 0, keys, bytes, largest), oldest.SnapshotAt)
+		e.add(onlyIf(bytes > 0, keys, bytes), oldest.SnapshotAt, o.Tasks, nonzero(largest))
 	}
 }
 

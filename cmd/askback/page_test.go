@@ -188,6 +188,7 @@ func (v viewer) comparesNumbers() {
 		v.equals(func(u user) expected { return topologyLines(u, tab) })
 		v.Shoot("cluster-tab-" + tab)
 	}
+	v.Until(`!document.querySelector("main").textContent.includes("≤")`) // the snapshots of the lost workers had their counts of marks
 	v.Follow("th a", "count")
 	v.Follow("main a", "Hottest keys")
 	v.shows(".key", "/cart")

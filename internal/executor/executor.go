@@ -112,7 +112,6 @@ func New(opt Options) *Executor {
 	opt.applyDefaults()
 	e := &Executor{opt: opt, changed: make(chan struct{}), first: true, rules: opt.Config.Rules, rested: opt.Config.Rested}
 	e.opt.Config.Keys, e.opt.Config.Recycle = &e.keys, transport.Recycle
-	e.opt.Config.Tallies = new(task.Tallies)
 	if e.opt.LogOption.Pause == nil {
 		e.opt.LogOption.Pause = e.pause
 	}

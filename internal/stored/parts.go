@@ -9,7 +9,7 @@ const (
 	Record = 1
 	// Core is that of the task's own part of a snapshot. That part holds the position of a source or
 	// the state of a sink, whose reader cannot tell a newer version from the bytes of another
-	// operator. So raise Core with any of theirs.
+	// operator. So raise Core with any of theirs. Version 7 adds the counts of marks.
 	Core = 7
 	// State is that of keyed state.
 	State = 2

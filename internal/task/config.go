@@ -37,9 +37,6 @@ type Config struct {
 	// Rested is an incarnation of the task that a drain has ended, and that reported Core.Rests; 0: none is known.
 	Rested msgid.Incarnation
 
-	// Tallies carries the counts of marks from one incarnation to the next. Default: they begin anew.
-	Tallies *Tallies
-
 	// FrameSize is the length, in bytes, at which a frame is full. Default 16 KiB.
 	FrameSize int
 	// MaxPayload is the longest message that the transport carries, in bytes. Default 1 MiB.

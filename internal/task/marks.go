@@ -1,8 +1,8 @@
 package task
 
 import (
-	"slices"
-	"sync"
+	"encoding/binary"
+	"fmt"
 
 	"github.com/askback/askback/internal/status"
 )
@@ -10,71 +10,59 @@ import (
 // marks counts the items of a task's channels that are no tuples: watermarks, ends of inputs, roots
 // of tuple trees. Each output channel counts its own.
 type marks struct {
-	before tally  // at the snapshot that this incarnation began with
-	in     uint64 // of this incarnation, in consumed frames
-	frame  uint64 // in the frame that is being consumed
+	before status.Marks // at the snapshot that this incarnation began with
+	in     uint64       // of this incarnation, in consumed frames
+	frame  uint64       // in the frame that is being consumed
 }
 
-// A tally is the marks among the first items of a task's inputs and outputs.
-type tally struct {
-	items   [2]uint64 // consumed, emitted
-	in, out uint64
-	all     bool // else those before some snapshot are missing
-}
+// coreWithMarks is the first version of the core's part of a snapshot that has the counts of marks, behind its version.
+const coreWithMarks = 7
 
-// Tallies keeps the counts of marks at the newest snapshots of a task, for its next incarnation in
-// the same process. A snapshot does not hold them. The zero value is ready, and safe for concurrent use.
-type Tallies struct {
-	mu     sync.Mutex
-	newest []tally
-}
-
-// maxTallies bounds Tallies; the oldest goes. A task is restored from one of its last few snapshots.
-const maxTallies = 16
-
-// tallyMarks notes the counts of marks for a snapshot. All frames are sealed.
-func (c *Core) tallyMarks() {
-	ts := c.cfg.Tallies
-	if ts == nil {
-		return
+// appendMarks appends the counts of marks to the version of a snapshot. All frames are sealed.
+func (c *Core) appendMarks(version []byte) []byte {
+	if version[0] < coreWithMarks {
+		return version
 	}
-	t := c.marks.before
-	t.items, t.in, t.out = c.items(), t.in+c.marks.in, t.out+c.outputs.sealedMarks()
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	ts.newest = append(slices.Delete(ts.newest, 0, max(0, len(ts.newest)+1-maxTallies)), t)
+	m, all := c.measureMarks(), byte(0)
+	if m.AllMarks {
+		all = 1
+	}
+	return append(binary.AppendUvarint(binary.AppendUvarint(version, m.ConsumedMarks), m.EmittedMarks), all)
 }
 
-// resumeMarks finds the counts of marks at the snapshot that the task was restored from.
-func (c *Core) resumeMarks() {
-	at := c.items()
-	c.marks.before.all = at == [2]uint64{}
-	if ts := c.cfg.Tallies; ts != nil {
-		ts.mu.Lock()
-		defer ts.mu.Unlock()
-		for _, t := range ts.newest {
-			if t.items == at {
-				c.marks.before = t
-			}
+// cutMarks splits the version and the counts of marks off the core's part of a snapshot.
+func cutMarks(own []byte) (m status.Marks, rest []byte, err error) {
+	if rest = own[1:]; own[0] < coreWithMarks {
+		return m, rest, nil
+	}
+	for _, n := range []*uint64{&m.ConsumedMarks, &m.EmittedMarks} {
+		v, width := binary.Uvarint(rest)
+		if width <= 0 || width == len(rest) {
+			return m, nil, fmt.Errorf("%w: its counts are cut short", ErrSnapshot)
 		}
+		*n, rest = v, rest[width:]
 	}
+	m.AllMarks = rest[0] == 1
+	return m, rest[1:], nil
 }
 
-// items returns how many items the task has consumed and emitted.
-func (c *Core) items() (at [2]uint64) {
-	for _, p := range c.machine.Status().Inputs {
-		at[0] += uint64(p.Seq)
+// resumeMarks goes on from the counts in the core's part of the snapshot that was decoded; nil: there is none.
+func (c *Core) resumeMarks(own []byte) {
+	m := status.Marks{AllMarks: true}
+	if len(own) > 0 {
+		m, _, _ = cutMarks(own)
 	}
-	for i := range c.outputs.channels {
-		at[1] += uint64(c.outputs.channels[i].builder.Next() - 1)
-	}
-	return at
+	// Other strategies skip what the last incarnation has passed, with the marks in it.
+	m.AllMarks = m.AllMarks && (c.cfg.Plan.Strategy.ExactlyOnce || c.incarnation <= 1)
+	c.marks.before = m
 }
 
 // measureMarks returns the marks among all items that the task has consumed and emitted.
 func (c *Core) measureMarks() status.Marks {
-	m := &c.marks
-	return status.Marks{ConsumedMarks: m.before.in + m.in, EmittedMarks: m.before.out + c.outputs.sealedMarks(), AllMarks: m.before.all}
+	m := c.marks.before
+	m.ConsumedMarks += c.marks.in
+	m.EmittedMarks += c.outputs.sealedMarks()
+	return m
 }
 
 // putMark appends a mark to the open frame of every channel.

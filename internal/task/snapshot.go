@@ -49,7 +49,6 @@ func (c *Core) freeze(full bool) {
 	c.store.Begin(full)
 	c.capture = &capture{full: full, began: c.now, own: own, position: c.releasable(own[at:])}
 	c.measureState()
-	c.tallyMarks()
 	c.events = append(c.events, recovery.Event{Kind: recovery.Frozen})
 }
 
@@ -110,7 +109,7 @@ func (c *Core) commit() {
 
 // encode returns the core's own part of a snapshot: counts, routing cursors, and from at on the operator's position or state.
 func (c *Core) encode() (b []byte, at int, err error) {
-	b = []byte{c.cfg.Rules.Core()}
+	b = c.appendMarks([]byte{c.cfg.Rules.Core()})
 	b = binary.AppendUvarint(b, c.lost.Dead)
 	b = binary.AppendUvarint(b, c.lost.Dropped)
 	b = c.eventTime.append(b)
@@ -180,7 +179,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 			ErrSnapshot, names, c.cfg.Task.Operator.Name)
 	}
 	c.measureState()
-	c.resumeMarks()
+	c.resumeMarks(own)
 	c.planTime()
 	c.follow()
 	c.gather()
@@ -261,7 +260,9 @@ func (l *Lost) decode(b []byte) (rest []byte, err error) {
 	if len(b) == 0 || b[0] < rules.First.Core() || b[0] > stored.Core {
 		return nil, fmt.Errorf("%w: unknown version", ErrSnapshot)
 	}
-	b = b[1:]
+	if _, b, err = cutMarks(b); err != nil {
+		return nil, err
+	}
 	for _, n := range []*uint64{&l.Dead, &l.Dropped} {
 		v, width := binary.Uvarint(b)
 		if width <= 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -88,9 +89,10 @@ func TestTabs(t *testing.T) {
 	tab.Follow(".tabs a", "State")
 	tab.Shoot("state")
 	var rows []string
-	tab.Eval(`[...document.querySelectorAll("tbody tr")].map(row => [...row.cells].map(c => c.textContent).join("|"))`, &rows)
-	want := []string{"seen|count|30|60|30 KiB|1 KiB|30", "count|count|30|435|2.93 KiB|100 B|30"} // and the unit of the age
-	if len(rows) != 2 || !strings.HasPrefix(rows[0], want[0]) || !strings.HasPrefix(rows[1], want[1]) {
+	tab.Eval(`[...document.querySelectorAll("tbody tr")].map(row => [...row.cells].map(c => c.querySelector("time")?.dateTime ?? c.textContent).join("|"))`, &rows)
+	oldest := s.Load().topo.Workers[0].Heartbeat.Tasks[30].Snapshot.UTC().Format("2006-01-02T15:04:05.000Z")
+	want := []string{"seen|60|30 KiB|" + oldest + "|30|1 KiB|count", "count|435|2.93 KiB|" + oldest + "|30|100 B|count"}
+	if !slices.Equal(rows, want) {
 		t.Errorf("the steps are %q, want %q", rows, want)
 	}
 	tab.Until(fmt.Sprintf(`[...document.querySelectorAll(".tabs a")].map(a => a.textContent).join() === %q`, "Overview,Recoveries,State,Workers,Events"))

@@ -216,7 +216,7 @@ func ratesOf(earlier []counts, now *counts) map[msgid.Alias]rate {
 		was, known := count{}, false
 		for i := 0; i < len(earlier) && !known; i++ {
 			was, known = earlier[i].tasks[task]
-			known = known && was.marks <= c.marks // a new process has forgotten marks, which would count as new tuples
+			known = known && was.marks <= c.marks // a restored task may have forgotten marks, which would count as new tuples
 		}
 		seconds := c.at.Sub(was.at).Seconds()
 		if !known || seconds <= 0 {

@@ -27,7 +27,7 @@ func TestRateAfterStart(t *testing.T) {
 	}
 }
 
-// Watermarks are no part of a rate, also when a new process has forgotten earlier ones.
+// Watermarks are no part of a rate, also when a restored task has forgotten earlier ones.
 func TestRateWithoutMarks(t *testing.T) {
 	task, began := msgid.Alias{Operator: "count"}, time.Now()
 	var w watch
