@@ -28,6 +28,8 @@ type Lifetimes struct {
 	fallback *state.Map[string, int64]
 
 	clock *state.Map[string, int64] // of formats 1 and 2; see upgrade
+
+	imported bool
 }
 
 // OpenLifetimes opens the lifetimes of a state by the state's name. Forget deletes a key there.
@@ -44,7 +46,9 @@ func OpenLifetimes(ctx state.Opener, name string, after time.Duration, t *Time, 
 
 // Tables returns those of the lifetimes, with names that begin with that of their state.
 func (l *Lifetimes) Tables(name string) []operator.Table {
-	return []operator.Table{operator.ByKey(name+".written", l.written), operator.ByKey(name+".unstamped", l.unstamped), operator.ByKey(name+".fallback", l.fallback)}
+	written := operator.Scheduled(name+".written", l.written, &l.due, func(at *int64) int64 { return *at + l.after })
+	written.Done = func() { l.imported = true }
+	return []operator.Table{written, operator.ByKey(name+".unstamped", l.unstamped), operator.ByKey(name+".fallback", l.fallback)}
 }
 
 // Unstamped reports whether a key waits for Stamp.
@@ -218,6 +222,9 @@ func (l *Lifetimes) schedule() {
 // Load reads the state of a restored task, and returns the event time that a snapshot of format 1 or 2 holds; else timeline.Min.
 // Tick is the interval of a step that goes by processing time, else 0; late is the bound of AssignTime.
 func (l *Lifetimes) Load(tick time.Duration, late int64) (now int64) {
+	if l.imported { // the heap is made
+		return timeline.Min
+	}
 	now, old := l.clock.Get("now")
 	if old {
 		l.upgrade(now, int64(tick), late)

@@ -4,6 +4,7 @@
 package expiry
 
 import (
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/state"
 )
@@ -27,6 +28,14 @@ func (l *Spans) Open(ctx state.Opener) (err error) {
 	l.Keys, err = state.Open[string, Span](ctx, "spans")
 	return err
 }
+
+// Table returns that of the keys. Those that it imports are in the heap.
+func (l *Spans) Table(name string) operator.Table {
+	return operator.Scheduled(name, l.Keys, &l.due, func(s *Span) int64 { return s.Last + l.After })
+}
+
+// Found reports whether there are keys in the heap. Before Find these are imported ones.
+func (l *Spans) Found() bool { return len(l.due) > 0 }
 
 // Find puts the keys of a restored task into the heap.
 func (l *Spans) Find() {

@@ -1,6 +1,7 @@
 package fold
 
 import (
+	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -78,13 +79,38 @@ func (e *expiring) prepare(ctx bolt.Context) (err error) {
 	if err := e.Open(own); err != nil {
 		return err
 	}
-	e.x.Exports(operator.ByKey("spans", e.keys.Keys).After(e.find))
+	e.x.Exports(e.table())
 	return e.fold.open(ctx)
+}
+
+// table is that of the spans. Its import also finds those that are Fresh.
+func (e *expiring) table() operator.Table {
+	t, fresh := e.keys.Table("spans"), make(map[string]bool)
+	put, remove := t.Import, t.Remove
+	t.Import = func(key []byte, v operator.Ref, _ []int64) {
+		if put(key, v, nil); operator.As[expiry.Span](v).Fresh {
+			fresh[string(key)] = true
+		} else {
+			delete(fresh, operator.View(key))
+		}
+	}
+	t.Remove = func(key []byte, _ []int64) {
+		remove(key, nil)
+		delete(fresh, operator.View(key))
+	}
+	t.Done = func() {
+		for key := range fresh {
+			e.fresh = append(e.fresh, e.keys.Keys.Number([]byte(key)))
+		}
+		slices.Sort(e.fresh)
+		fresh = nil
+	}
+	return t.After(e.find)
 }
 
 // find makes the indexes of a restored task.
 func (e *expiring) find() {
-	if !e.Restored() {
+	if !e.Restored() || e.keys.Found() {
 		return
 	}
 	e.upgrade()

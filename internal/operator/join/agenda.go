@@ -54,6 +54,11 @@ func (c *agenda[E]) next(now int64) *day[E] {
 	if len(c.order) == 0 || !c.over(c.order[0].At, now) {
 		return nil
 	}
+	return c.take()
+}
+
+// take takes out the first day.
+func (c *agenda[E]) take() *day[E] {
 	d := c.days[c.order[0].At]
 	delete(c.days, d.number)
 	c.order.Remove()

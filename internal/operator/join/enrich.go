@@ -23,6 +23,7 @@ func newTable[L, R any](x operator.Host, left Input[L], versions Input[R], valid
 	j := &joining{x: x}
 	t := &table[L, R]{joining: j, left: newSide(j, 0, left, 0), right: newSide(j, 1, versions, timeline.Step), valid: int64(valid), deletes: deletes, emit: emit}
 	t.waiting.length, t.restore = timeline.Step, t.find
+	t.indexed()
 	return t
 }
 

@@ -47,6 +47,8 @@ func newIntervals[L, R any](x operator.Host, left Input[L], right Input[R], b Bo
 	r := &interval[R, L]{side: newSide(j, 1, right, l.length), lower: -upper, upper: -lower, size: size, closeIdle: b.CloseIdle,
 		emit: func(r *R, l *L, at int64) { emit(l, r, at) }}
 	l.other, r.other = r.side, l.side
+	l.indexed()
+	r.indexed()
 	j.restore = func() {
 		l.find()
 		r.find()

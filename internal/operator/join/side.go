@@ -3,7 +3,6 @@
 package join
 
 import (
-	"errors"
 	"math"
 	"reflect"
 	"time"
@@ -38,8 +37,9 @@ type joining struct {
 	runs map[string]*run // by key
 	idle []*run          // to use again
 
-	ready   bool   // a restored task has found its runs again
-	restore func() // finds them
+	ready    bool   // a restored task has found its runs again
+	restore  func() // finds them
+	imported bool   // an import has made them
 }
 
 // A run is the marks of a key's values on both sides.
@@ -63,6 +63,7 @@ type side[T any] struct {
 	closed  *state.Map[uint64, bool] // the values that CloseIdle has emitted without a partner; nil if it emits none
 	newest  uint64                   // the last value's id
 	found   held[T]                  // the value that was looked up last
+	index   index[T]
 	agenda[*run]
 }
 
@@ -93,33 +94,10 @@ func (j *joining) open(ctx bolt.Context, sides ...func(bolt.Context) error) (err
 }
 
 func (s *side[T]) prepare(ctx bolt.Context) (err error) {
-	s.values, err = state.Open[uint64, held[T]](ctx, s.name)
-	s.x.Exports(s.table())
-	return err
-}
-
-// table exports the values, in the order in which they came, without their ids.
-func (s *side[T]) table() operator.Table {
-	return operator.Table{Name: s.name, Type: reflect.TypeFor[held[T]](), Notes: 1,
-		Export: func(yield func([]byte, operator.Ref, ...int64)) {
-			for id, h := range s.values.All() {
-				closed := false
-				if s.closed != nil {
-					closed, _ = s.closed.Get(id)
-				}
-				yield(s.text(&h.Value), operator.RefTo(&h), operator.Flag(closed))
-			}
-		},
-		Import: func(_ []byte, h operator.Ref, closed []int64) {
-			s.newest++
-			s.values.Put(s.newest, *operator.As[held[T]](h))
-			if closed[0] != 0 && s.closed == nil { // it would be emitted again
-				s.x.Fail(s.x.Named(errors.New("the join was exported with CloseIdle: declare it as it was")))
-			} else if closed[0] != 0 {
-				s.closed.Put(s.newest, true)
-			}
-		},
+	if s.values, err = state.Open[uint64, held[T]](ctx, s.name); err == nil {
+		s.x.Exports(s.table())
 	}
+	return err
 }
 
 // begin comes before the first use of the state: a restored task has it only after Prepare.
@@ -128,8 +106,9 @@ func (j *joining) begin() {
 		return
 	}
 	j.ready = true
-	j.Clock.Read()
-	j.restore()
+	if j.Clock.Read(); !j.imported {
+		j.restore()
+	}
 }
 
 // progress takes note of the progress of event time. After CloseIdle the join may be further than its inputs.

@@ -39,22 +39,35 @@ func (f *deduplicating) prepare(ctx bolt.Context) error {
 
 // table exports the times of the values that have passed, without their slots.
 func (f *deduplicating) table() operator.Table {
-	return operator.Table{Name: "passed", Notes: 1,
-		Export: func(yield func([]byte, operator.Ref, ...int64)) {
-			for key, s := range f.passed.Keys.All() {
-				yield([]byte(key[:len(key)-8]), nil, s.Last)
-			}
-		},
-		Import: func(key []byte, _ operator.Ref, at []int64) {
-			f.buf = binary.BigEndian.AppendUint64(append(f.buf[:0], key...), 0)
-			*f.passed.Keys.At(f.slot(at[0])) = expiry.Span{First: at[0], Last: at[0]}
-		},
+	t := f.passed.Table("passed")
+	put, remove, span := t.Import, t.Remove, new(expiry.Span)
+	slot := func(key []byte, at int64) (text []byte, other expiry.Span, taken bool) {
+		f.buf = binary.BigEndian.AppendUint64(append(f.buf[:0], key...), 0)
+		other, taken = f.passed.Keys.Peek(f.slot(at))
+		return f.buf, other, taken
 	}
+	t.Type, t.Notes, t.Identity, t.Find = nil, 1, 1, nil
+	t.Split = func(r operator.Row, at []int64) ([]byte, operator.Ref) {
+		at[0] = (*expiry.Span)(r.Value).Last
+		return r.Key()[:len(r.Text)-8], nil
+	}
+	t.Import = func(key []byte, _ operator.Ref, at []int64) {
+		if text, other, taken := slot(key, at[0]); !taken || other.Last < at[0] { // as in find
+			*span = expiry.Span{First: at[0], Last: at[0]}
+			put(text, operator.RefTo(span), nil)
+		}
+	}
+	t.Remove = func(key []byte, at []int64) {
+		if text, other, taken := slot(key, at[0]); taken && other.Last == at[0] {
+			remove(text, nil)
+		}
+	}
+	return t.After(f.find)
 }
 
 // find makes the heap of a restored task. If the program has another d now, it moves the values to their slots.
 func (f *deduplicating) find() {
-	if !f.Restored() {
+	if !f.Restored() || f.passed.Found() {
 		return
 	}
 	spans := f.passed.Keys

@@ -22,6 +22,7 @@ type Hold struct {
 	out    operator.Ref  // the value that was released last
 	due    timeline.Heap // its numbers have the rank above rankShift, and the arrival below it
 	ready  bool          // the values of a restored task are in the heap
+	dead   int           // how many in the heap are of values that an import has removed again
 	key    [16]byte
 }
 
@@ -38,7 +39,9 @@ func OpenHold(ctx state.Opener, name string, t *operator.Type) (*Hold, error) {
 }
 
 // Put keeps a copy of a value. It leaves after those of the same time and a lower rank, whenever these come.
-func (h *Hold) Put(rank int, at int64, v operator.Ref) {
+func (h *Hold) Put(rank int, at int64, v operator.Ref) { h.put(rank, at, v) }
+
+func (h *Hold) put(rank int, at int64, v operator.Ref) timeline.Due {
 	h.find()
 	d := timeline.Due{At: at, Number: uint64(min(rank, 1<<(64-rankShift)-1))<<rankShift | h.values.NextNumber()}
 	kept := h.values.At(h.text(d))
@@ -46,6 +49,7 @@ func (h *Hold) Put(rank int, at int64, v operator.Ref) {
 		h.detach(kept)
 	}
 	h.due.Add(d.At, d.Number)
+	return d
 }
 
 // Next returns the time of the value that Take would release, and whether there is one.
@@ -85,7 +89,7 @@ func (h *Hold) Last(limit int64) int64 {
 	h.find()
 	last := timeline.Min
 	for _, d := range h.due {
-		if d.At <= limit {
+		if d.At <= limit && h.has(d) {
 			last = max(last, d.At)
 		}
 	}
@@ -99,8 +103,14 @@ func (h *Hold) text(d timeline.Due) []byte {
 	return h.key[:]
 }
 
-// find puts the values of a restored task into the heap.
+// has reports whether an entry of the heap has its value.
+func (h *Hold) has(d timeline.Due) bool { return h.dead == 0 || h.values.Find(h.text(d)) != nil }
+
+// find puts the values of a restored task into the heap, and sees to it that the first one there is not dead.
 func (h *Hold) find() {
+	for ; h.dead > 0 && !h.has(h.due[0]); h.dead-- {
+		h.due.Remove()
+	}
 	if h.ready {
 		return
 	}
@@ -120,19 +130,29 @@ func asSent(t reflect.Type) reflect.Type {
 	return reflect.StructOf([]reflect.StructField{{Name: "Sent", Type: reflect.TypeFor[codec.Sent]()}, {Name: "Value", Type: t}})
 }
 
-// Table exports the values, in the order of their arrival. Key is nil unless they come by key.
-func (h *Hold) Table(name string, key *operator.Keying) operator.Table {
-	t := operator.Table{Name: name, Scope: operator.OfTask, Type: asSent(h.typ.Type), Notes: 2}
+// Table exports the values, in the order of their arrival, each with its serial, its time and its rank. Key is nil unless
+// they come by key. A value never changes, so none is imported twice.
+func (h *Hold) Table(x operator.Host, name string, key *operator.Keying) operator.Table {
+	t := operator.Table{Name: name, Scope: operator.OfTask, Type: asSent(h.typ.Type), Notes: 3, Identity: 1, Rows: h.values.Rows()}
 	text := func(operator.Ref) []byte { return nil }
 	if key != nil {
 		t.Scope, text = operator.OfKey, key.Keyer().Text
 	}
-	t.Export = func(yield func([]byte, operator.Ref, ...int64)) {
-		for number, key, v := h.values.From(0); v != nil; number, key, v = h.values.From(number + 1) {
-			d := dueOf(key)
-			yield(text(v), v, d.At, int64(d.Number>>rankShift))
+	t.Split = func(r operator.Row, notes []int64) ([]byte, operator.Ref) {
+		d := dueOf(r.Text)
+		notes[0], notes[1], notes[2] = x.Serial(r), d.At, int64(d.Number>>rankShift)
+		return text(operator.Ref(r.Value)), operator.Ref(r.Value)
+	}
+	imported := make(map[int64]timeline.Due) // by serial
+	t.Import = func(_ []byte, v operator.Ref, notes []int64) { imported[notes[0]] = h.put(int(notes[2]), notes[1], v) }
+	t.Remove = func(_ []byte, notes []int64) {
+		if d, ok := imported[notes[0]]; ok {
+			delete(imported, notes[0])
+			h.values.Delete(operator.View(h.text(d)))
+			h.dead++
+			h.find()
 		}
 	}
-	t.Import = func(_ []byte, v operator.Ref, notes []int64) { h.Put(int(notes[1]), notes[0], v) }
+	t.Done = func() { imported = nil }
 	return t
 }

@@ -43,7 +43,7 @@ func (o *Order) Open(ctx state.Opener) (err error) {
 		return err
 	}
 	if o.Held, err = OpenHold(ctx, "held", o.Type); err == nil {
-		o.x.Exports(o.x.Greatest("clock", o.Kept), o.Held.Table("held", o.Key))
+		o.x.Exports(o.x.Greatest("clock", o.Kept), o.Held.Table(o.x, "held", o.Key))
 	}
 	return err
 }

@@ -82,7 +82,7 @@ func (p *Task) openHolds(own state.Opener) (err error) {
 			return err
 		default:
 			p.holding = append(p.holding, l)
-			p.x.Exports(l.hold.Table("process.held"+strconv.Itoa(l.port), p.Ports[l.port].Key))
+			p.x.Exports(l.hold.Table(p.x, "process.held"+strconv.Itoa(l.port), p.Ports[l.port].Key))
 		}
 	}
 	// A step with state before this one may emit at a watermark, which comes from no channel.

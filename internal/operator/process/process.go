@@ -119,9 +119,7 @@ func (p *Task) load() {
 		_, p.ended = p.kept.Get("ended")
 	}
 	for _, t := range p.timers {
-		if !p.ended { // timers that are left then never fire
-			t.Index()
-		}
+		t.Find(p.ended)
 	}
 }
 

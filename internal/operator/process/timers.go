@@ -35,7 +35,7 @@ func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire 
 		return nil, err
 	}
 	p.timers = append(p.timers, t)
-	p.export(typ, operator.ByKey(name, t.Times))
+	p.export(typ, t.Table(name))
 	return t, nil
 }
 

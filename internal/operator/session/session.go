@@ -58,7 +58,7 @@ const (
 
 // New returns the sessions of a task.
 func New(f *window.Task) window.Kind {
-	return &sessions{Task: f, gap: int64(f.Size), moved: f.States.Make()}
+	return &sessions{Task: f, gap: int64(f.Size), moved: f.States.Make(), older: make(map[string]timeline.Tree[span])}
 }
 
 func (s *sessions) Prepare(ctx bolt.Context) (err error) {
@@ -67,7 +67,7 @@ func (s *sessions) Prepare(ctx bolt.Context) (err error) {
 	}
 	if s.Host.Exports(s.table()); s.ReportsMissed() {
 		s.closed, err = state.Open[string, int64](ctx, "closed")
-		s.Host.Exports(operator.ByKey("closed", s.closed))
+		s.Host.Exports(operator.Scheduled("closed", s.closed, &s.forget, func(end *int64) int64 { return s.forgetting(*end) }))
 	}
 	return err
 }
@@ -78,8 +78,10 @@ func (s *sessions) Find() {
 		return
 	}
 	s.ready = true
-	s.Read()
-	s.older, s.due = make(map[string]timeline.Tree[span]), make(timeline.Heap, 0, s.open.Len())
+	if s.Read(); len(s.due)+len(s.forget) > 0 { // they were imported
+		return
+	}
+	s.due = make(timeline.Heap, 0, s.open.Len())
 	for number, key, o := s.from(0); o != nil; number, key, o = s.from(number + 1) {
 		s.due.Add(o.Last+s.gap, number)
 		s.Revisions.Found(timeline.Due{At: o.Last + s.gap, Number: number})
@@ -216,25 +218,4 @@ func (s *sessions) End(limit int64) int64 {
 		}
 	}
 	return end
-}
-
-// table exports the sessions, each with its first and its last time.
-func (s *sessions) table() operator.Table {
-	return operator.Table{Name: "sessions", Type: s.States.Type, Notes: 4,
-		Export: func(yield func([]byte, operator.Ref, ...int64)) {
-			for number, key, o := s.from(0); o != nil; number, key, o = s.from(number + 1) {
-				yield([]byte(textOf(key)), o.value(), o.Start, o.Last, int64(key[0]), s.Revisions.Notes(number))
-			}
-		},
-		Import: func(key []byte, acc operator.Ref, notes []int64) {
-			s.buf = append(append(s.buf[:0], newest), key...)
-			if s.held = s.buf; notes[2] == older {
-				s.held = s.olderKey(notes[0])
-			}
-			s.Revisions.SetNotes(s.open.NextNumber(), notes[3])
-			o := s.at(s.held)
-			*o = session{notes[0], notes[1]}
-			s.States.Set(o.value(), acc)
-		},
-	}
 }

@@ -12,6 +12,8 @@ import (
 type Set struct {
 	Times *state.Map[string, int64] // by the texts of the keys
 	due   timeline.Heap             // by the numbers of Times; entries of timers that were set anew or deleted are passed over
+
+	imported bool
 }
 
 // Put sets the timer of a key, and reports whether that has changed it. It fires only after Schedule.
@@ -41,6 +43,22 @@ func (t *Set) Index() {
 	t.due = t.due[:0]
 	for number, _, at := t.Times.From(0); at != nil; number, _, at = t.Times.From(number + 1) {
 		t.due.Add(*at, number)
+	}
+}
+
+// Table returns that of the timers. Those that it imports are scheduled.
+func (t *Set) Table(name string) operator.Table {
+	table := operator.Scheduled(name, t.Times, &t.due, func(at *int64) int64 { return *at })
+	table.Done = func() { t.imported = true }
+	return table
+}
+
+// Find schedules the timers of a restored task, unless they were imported. If time has ended, none will fire.
+func (t *Set) Find(ended bool) {
+	if ended {
+		t.due = nil
+	} else if !t.imported {
+		t.Index()
 	}
 }
 

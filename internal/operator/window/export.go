@@ -3,10 +3,31 @@ package window
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/stored/rows"
 )
+
+// behind is the table of each task's event time, with the task's place.
+func (f *Task) behind() operator.Table {
+	return operator.Table{Name: "behind", Scope: operator.OfStep, Notes: 3,
+		Export: func(yield func([]byte, operator.Ref, ...int64)) {
+			index, tasks := f.Host.Place()
+			yield(nil, nil, f.Now, int64(index), int64(tasks))
+		},
+		Import: func(_ []byte, _ operator.Ref, notes []int64) {
+			if f.least = min(f.least, notes[0]); !f.hops {
+				return
+			}
+			if f.emitted == nil {
+				f.emitted = make([]int64, notes[2])
+			}
+			f.emitted[notes[1]] = notes[0]
+		},
+	}
+}
 
 // imported closes the windows that a task still had whose time was behind that of another: CloseIdle
 // and processing time move each task by itself.
@@ -33,46 +54,143 @@ func (u *Revisions) Notes(number uint64) int64 {
 	return operator.Flag(n.Changed) | operator.Flag(n.Shown)<<1
 }
 
-// SetNotes imports the result of Notes.
-func (u *Revisions) SetNotes(number uint64, of int64) {
+// SetNotes imports the result of Notes, for an accumulator that is due then.
+func (u *Revisions) SetNotes(d timeline.Due, of int64) {
+	if u == nil {
+		return
+	}
+	n, is := u.notes.Entry(d.Number), notes{Changed: of&1 != 0, Shown: of&2 != 0}
+	if is.Changed && !n.Changed {
+		u.due.Add(d.At, d.Number)
+	}
+	*n = is
+	u.mend()
+}
+
+// RemoveNotes takes back SetNotes.
+func (u *Revisions) RemoveNotes(number uint64) {
 	if u != nil {
-		u.notes.Put(number, notes{Changed: of&1 != 0, Shown: of&2 != 0})
+		u.notes.Delete(number)
+		u.mend()
 	}
 }
 
-// table exports the accumulators, each with the start of its slice in place of the slot, and
-// with the time up to which the windows of its key were emitted.
-func (s *slicing) table() operator.Table {
-	return operator.Table{Name: "slices", Type: s.States.Type, Notes: 4,
-		Export: func(yield func([]byte, operator.Ref, ...int64)) {
-			bySlot := make(map[uint64]*slice)
-			for _, o := range s.open.AppendRange(nil, math.MinInt64, math.MaxInt64) {
-				bySlot[o.slot] = o
-			}
-			for number, key, acc := s.values.From(0); acc != nil; number, key, acc = s.values.From(number + 1) {
-				slot, head := slotOf(key)
-				o := bySlot[slot]
-				start := s.grid.start(timeline.FloorDiv(o.index, s.per)) + timeline.FloorMod(o.index, s.per)*s.cut
-				yield([]byte(key[head:]), acc, start, o.earliest, s.Revisions.Notes(number), s.Now)
-			}
-		},
-		Import: func(key []byte, acc operator.Ref, notes []int64) {
-			index := s.indexOf(notes[0])
-			slot, ok := s.slots.Get(index)
-			if !ok {
-				slot = uint64(s.slots.Len())
-				s.slots.Put(index, slot)
-			}
-			if s.earliest != nil {
-				if at, ok := s.earliest.Get(index); !ok || notes[1] < at {
-					s.earliest.Put(index, notes[1])
-				}
-			}
-			if s.rolling != nil {
-				s.emitted[string(key)] = notes[3]
-			}
-			s.Revisions.SetNotes(s.values.NextNumber(), notes[2])
-			s.States.Set(s.values.At(append(binary.AppendUvarint(nil, slot), key...)), acc)
-		},
+func (u *Revisions) mend() {
+	u.due.Mend(func(number uint64) (int64, bool) {
+		n, _ := u.notes.Get(number)
+		return timeline.Min, n.Changed
+	})
+}
+
+// Of tells the revisions whose rows the accumulators are. These have changed for an export when their notes have.
+func (u *Revisions) Of(accumulators rows.Map) {
+	if u != nil {
+		u.rows = accumulators
 	}
+}
+
+// startOf returns when a slice begins.
+func (s *slicing) startOf(index int64) int64 {
+	return s.grid.start(timeline.FloorDiv(index, s.per)) + timeline.FloorMod(index, s.per)*s.cut
+}
+
+// slicesMove is the export and the import of the slices of one task.
+type slicesMove struct {
+	*slicing
+	rows     rows.Map
+	text     []byte
+	start    int64           // of the last entry that was imported
+	removed  map[*slice]int  // how many of its entries
+	earliest map[int64]int64 // of all old tasks, by the start of the slice
+}
+
+// tables returns that of the accumulators, each with the start of its slice in place of the slot, and that of the slices.
+func (s *slicing) tables() []operator.Table {
+	m := &slicesMove{slicing: s, rows: s.values.Rows(), removed: make(map[*slice]int), earliest: make(map[int64]int64)}
+	s.Revisions.Of(m.rows)
+	return []operator.Table{
+		operator.Table{Name: "slices", Type: s.States.Type, Notes: 2, Identity: 1, Rows: m.rows,
+			Split: m.split, Find: m.find, Import: m.put, Remove: m.remove, Done: m.done}.After(s.Find),
+		{Name: "earliest", Scope: operator.OfStep, Notes: 2, Identity: 1, Export: m.exportEarliest, Import: m.putEarliest},
+	}
+}
+
+func (m *slicesMove) all() []*slice { return m.open.AppendRange(nil, math.MinInt64, math.MaxInt64) }
+
+func (m *slicesMove) split(r operator.Row, notes []int64) ([]byte, operator.Ref) {
+	slot, head := slotOf(r.Text)
+	notes[0], notes[1] = m.starts[slot], m.Revisions.Notes(r.Number)
+	return r.Key()[head:], operator.Ref(r.Value)
+}
+
+func (m *slicesMove) find(key []byte, yield func(operator.Row)) {
+	for _, o := range m.all() {
+		m.text = append(binary.AppendUvarint(m.text[:0], o.slot), key...)
+		yield(m.rows.ByText(m.text))
+	}
+}
+
+// enter makes the slice that begins then the last one, and returns the text of a key in it.
+func (m *slicesMove) enter(start int64, key []byte) []byte {
+	if m.last == nil || start != m.start {
+		m.start = start
+		m.use(m.indexOf(start))
+	}
+	m.buf = append(m.buf[:m.head], key...)
+	return m.buf
+}
+
+func (m *slicesMove) put(key []byte, acc operator.Ref, notes []int64) {
+	text, number := m.enter(notes[0], key), m.values.NextNumber()
+	if m.States.Set(m.values.At(text), acc); m.values.NextNumber() != number {
+		m.last.entries = append(m.last.entries, number)
+	}
+	if m.Revisions != nil {
+		m.Revisions.SetNotes(timeline.Due{At: m.grid.end(m.last.index), Number: m.values.Number(text)}, notes[1])
+	}
+}
+
+func (m *slicesMove) remove(key []byte, notes []int64) {
+	text := m.enter(notes[0], key)
+	if r := m.rows.ByText(text); r.Value != nil {
+		m.values.Delete(operator.View(text))
+		m.Revisions.RemoveNotes(r.Number)
+		m.removed[m.last]++
+	}
+	if o := m.last; m.removed[o] == len(o.entries) {
+		delete(m.removed, o)
+		m.last = nil
+		m.drop(o)
+	}
+}
+
+func (m *slicesMove) exportEarliest(yield func([]byte, operator.Ref, ...int64)) {
+	for _, o := range m.all() {
+		if m.slicing.earliest != nil {
+			yield(nil, nil, m.starts[o.slot], o.earliest)
+		}
+	}
+}
+
+func (m *slicesMove) putEarliest(_ []byte, _ operator.Ref, notes []int64) {
+	if at, ok := m.earliest[notes[0]]; !ok || notes[1] < at {
+		m.earliest[notes[0]] = notes[1]
+	}
+}
+
+func (m *slicesMove) done() {
+	for o := range m.removed { // one old task has closed it, and another has not
+		o.entries = slices.DeleteFunc(o.entries, func(number uint64) bool {
+			_, acc := m.values.ByNumber(number)
+			return acc == nil
+		})
+	}
+	for _, o := range m.all() {
+		o.earliest = math.MinInt64
+		if at, ok := m.earliest[m.starts[o.slot]]; ok && m.slicing.earliest != nil {
+			o.earliest = at
+			m.slicing.earliest.Put(o.index, at)
+		}
+	}
+	m.removed, m.earliest = nil, nil
 }

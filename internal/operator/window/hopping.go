@@ -99,7 +99,6 @@ func (r *rolling) change(key []byte) {
 }
 
 func (r *rolling) find() {
-	r.last = math.MinInt64
 	for number, key, v := r.keys.From(0); v != nil; number, key, v = r.keys.From(number + 1) {
 		r.rolls = append(r.rolls, r.begin(number, []byte(key)))
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/state"
 )
 
@@ -17,6 +18,7 @@ type notes struct {
 // Revisions tell the results of one task before they are final. They know accumulators by their numbers in the task's state.
 type Revisions struct {
 	f      *Task
+	rows   rows.Map // of the accumulators
 	notes  *state.Map[uint64, notes]
 	due    timeline.Heap // the accumulators that have changed, by the ends of their windows
 	event  int64         // how far event time has come: further than that which closes windows, by the lateness
@@ -101,6 +103,7 @@ func (u *Revisions) tellUntil(until int64) {
 // tell emits a revision. The accumulator goes on, and its result is made of a copy.
 func (u *Revisions) tell(number uint64, key string, start, end int64, acc operator.Ref) {
 	u.notes.Put(number, notes{Shown: true})
+	u.rows.Revise(number)
 	u.f.States.Set(u.f.Acc, u.f.None)
 	u.f.Merge(u.f.Acc, acc)
 	if u.f.fill(key, start, end) {

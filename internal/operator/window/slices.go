@@ -33,6 +33,7 @@ type slicing struct {
 	earliest *state.Map[int64, int64]  // of the open slices where CloseIdle may close them; else nil
 
 	open   timeline.Tree[*slice] // by their index
+	starts []int64               // when they begin, by their slots
 	free   timeline.Heap         // the slots below unused that no slice has, as numbers
 	unused uint64                // the slot after the highest that was ever taken
 	first  int64                 // the first window that is not closed
@@ -68,7 +69,7 @@ func Slices(f *Task) Kind {
 		s.per, s.width = 2, 2*s.width+1
 	}
 	if s.width > 1 {
-		s.rolling = &rolling{s: s}
+		s.rolling, f.hops = &rolling{s: s, last: math.MinInt64}, true
 	}
 	if w.Size == timeline.End { // all values are at 0
 		f.Now = 0
@@ -80,7 +81,7 @@ func (s *slicing) Prepare(ctx bolt.Context) (err error) {
 	if s.values, err = operator.OpenMap(ctx, "values", s.States.Type); err != nil {
 		return err
 	}
-	s.Host.Exports(s.table())
+	s.Host.Exports(s.tables()...)
 	if s.spare != nil {
 		if s.earliest, err = state.Open[int64, int64](ctx, "earliest"); err != nil {
 			return err
@@ -162,10 +163,19 @@ func (s *slicing) use(index int64) {
 			s.last.earliest = timeline.End
 		}
 		s.slots.Put(index, s.last.slot)
-		s.open.Put(index, s.last)
+		s.add(s.last)
 	}
 	s.buf = binary.AppendUvarint(s.buf[:0], s.last.slot)
 	s.head = len(s.buf)
+}
+
+// add adds a slice to the open ones.
+func (s *slicing) add(o *slice) {
+	s.open.Put(o.index, o)
+	for uint64(len(s.starts)) <= o.slot {
+		s.starts = append(s.starts, 0)
+	}
+	s.starts[o.slot] = s.startOf(o.index)
 }
 
 // takeSlot returns the least slot that is free.
@@ -233,7 +243,9 @@ func (s *slicing) Find() {
 	}
 	s.ready = true
 	s.Read()
-	s.first = s.grid.first(s.Now)
+	if s.first = s.grid.first(s.Now); s.unused > 0 { // they were imported; the keys of hopping windows sleep at first
+		return
+	}
 	bySlot := make(map[uint64]*slice)
 	for index, slot := range s.slots.All() {
 		o := &slice{index: index, slot: slot, earliest: math.MinInt64}
@@ -243,7 +255,7 @@ func (s *slicing) Find() {
 			}
 		}
 		bySlot[slot] = o
-		s.open.Put(index, o)
+		s.add(o)
 		s.unused = max(s.unused, slot+1)
 	}
 	for slot := range s.unused {
@@ -322,6 +334,11 @@ func (s *slicing) close(o *slice, start, end int64) {
 			s.Put(key[head:], start, end)
 		}
 	}
+	s.drop(o)
+}
+
+// drop removes a slice that has no accumulators any more.
+func (s *slicing) drop(o *slice) {
 	s.slots.Delete(o.index)
 	if s.earliest != nil {
 		s.earliest.Delete(o.index)

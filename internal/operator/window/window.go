@@ -10,7 +10,9 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/state"
+	"github.com/askback/askback/tuple"
 )
 
 // A Spec describes an aggregation by windows to code that is not compiled for its types.
@@ -80,9 +82,10 @@ type Task struct {
 	start, end, value uintptr      // where its parts are
 
 	// During an import: the event time of the task that was furthest behind, and for hopping windows
-	// that of each key's task. The slices that a key has left are also parts of windows before then.
+	// that of each old task. The slices that a key has left are also parts of windows before then.
 	least   int64
-	emitted map[string]int64
+	emitted []int64
+	hops    bool
 }
 
 func newTask(x operator.Host, s Spec) *Task {
@@ -92,7 +95,7 @@ func newTask(x operator.Host, s Spec) *Task {
 // New makes the step. Kind is Slices, or that of package session.
 func New(x operator.Host, s Spec, kind func(*Task) Kind, to Outputs) *operator.Part {
 	f := newTask(x, s)
-	f.to, f.out, f.emitted = to, s.Results.Make(), make(map[string]int64)
+	f.to, f.out = to, s.Results.Make()
 	f.start, f.end, f.value = s.Results.Field(1).Offset, s.Results.Field(2).Offset, s.Results.Field(3).Offset
 	if to.Revision != nil {
 		f.again, f.Revisions = true, &Revisions{f: f, event: timeline.Min}
@@ -142,8 +145,7 @@ func (f *Task) prepare(ctx bolt.Context) (err error) {
 	if err := f.Open(ctx); err != nil {
 		return err
 	}
-	f.Host.Exports(f.Host.Greatest("clock", f.Kept).After(f.kind.Find),
-		operator.Number("behind", func() int64 { return f.Now }, func(now int64) { f.least = min(f.least, now) }))
+	f.Host.Exports(f.Host.Greatest("clock", f.Kept).After(f.kind.Find), f.behind())
 	return f.kind.Prepare(ctx)
 }
 
@@ -203,7 +205,7 @@ func (f *Task) Missed(v operator.Ref) {
 
 // Put emits the result of a window for a key, made of f.Acc.
 func (f *Task) Put(key string, start, end int64) {
-	if (len(f.emitted) == 0 || end > f.emitted[key]) && f.fill(key, start, end) {
+	if (f.emitted == nil || end > f.emitted[savepoint.Owner(tuple.Hash([]byte(key)), len(f.emitted))]) && f.fill(key, start, end) {
 		f.to.Result(f.out)
 	}
 }

@@ -258,10 +258,12 @@ var steps = []struct {
 	}},
 }
 
-// Each kind of step goes from n tasks to m, twice in a run, and has the results of one task that was not interrupted.
+// Each kind of step goes from n tasks to m, twice in a run, and has the results of one task that was not interrupted. Its
+// state is exported whole, or copied ahead. A new task that is restored at once emits the same in the same order.
 func TestSameResults(t *testing.T) {
 	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
+			revised := 0
 			for seed := range nightly.Pick[uint64](6, 300) {
 				r := rand.New(rand.NewPCG(seed, 1))
 				pauses := []int{r.IntN(length/2 - further), length/2 + r.IntN(length/2-further)}
@@ -273,23 +275,31 @@ func TestSameResults(t *testing.T) {
 				if idle {
 					tasks = []int{1, 1, 1}
 				}
-				results := func(rescale bool) (all []string, late uint64) {
-					j := newJob(seed, c.late)
+				results := func(rescale, ahead, restart bool) (all []string, late uint64) {
+					j, chance := newJob(seed, c.late), rand.New(rand.NewPCG(seed, 2))
 					now := j.start(t, map[bool]int{true: tasks[0], false: 1}[rescale], c.declare)
 					for i, pause := range pauses {
+						var copies *copies
+						if ahead {
+							copies = now.copyAhead(chance)
+						}
 						j.pause = pause
 						if now.read(); idle && i == 0 {
 							now.idle()
 						}
 						tick := began.Add(time.Duration(i+1) * 5 * time.Second)
 						if rescale {
-							if seed%3 == 0 {
+							if seed%3 == 0 && !ahead {
 								now.restart()
 							}
 							now.tick(tick, 1) // so the clock of one task is ahead
 							entries := must.Get(now.export(j.top))
+							if ahead {
+								entries = copies.rest()
+								revised += copies.revised
+							}
 							now = j.start(t, tasks[i+1], c.declare)
-							if must.Do(t, now.load(entries)); seed%2 == 0 {
+							if must.Do(t, now.load(entries)); restart {
 								now.restart()
 							}
 						}
@@ -305,14 +315,26 @@ func TestSameResults(t *testing.T) {
 						n, _ := k.code.(bolt.LateCounter).Late()
 						late += n
 					}
-					return slices.Sorted(slices.Values(j.results)), late
+					return j.results, late
 				}
-				want, wantLate := results(false)
-				got, late := results(true)
-				if len(want) < 10 || !slices.Equal(got, want) || late != wantLate {
-					t.Fatalf("seed %d, tasks %v, pauses %v: %d results and %d late, want %d and %d\nmissing %q\nextra %q",
-						seed, tasks, pauses, len(got), late, len(want), wantLate, without(want, got), without(got, want))
+				want, wantLate := results(false, false, false)
+				slices.Sort(want)
+				check := func(how string, got []string, late uint64) {
+					if got = slices.Sorted(slices.Values(got)); len(want) < 10 || !slices.Equal(got, want) || late != wantLate {
+						t.Fatalf("seed %d, %s, tasks %v, pauses %v: %d results and %d late, want %d and %d\nmissing %q\nextra %q",
+							seed, how, tasks, pauses, len(got), late, len(want), wantLate, without(want, got), without(got, want))
+					}
 				}
+				got, late := results(true, false, seed%2 == 0)
+				check("whole", got, late)
+				got, late = results(true, true, false)
+				check("ahead", got, late)
+				if again, _ := results(true, true, true); !slices.Equal(again, got) {
+					t.Fatalf("seed %d, tasks %v, pauses %v: restored tasks emit other results, or in another order\n%q\n%q", seed, tasks, pauses, without(again, got), without(got, again))
+				}
+			}
+			if revised == 0 && c.name != "count combined" && c.name != "reduce combined" { // their few keys stay in the combiner
+				t.Error("no entry was revised")
 			}
 		})
 	}
@@ -354,18 +376,18 @@ func without(all, others []string) []string {
 	return rest[:min(len(rest), 3)]
 }
 
-// An export does not depend on the slots and the numbers that a task has given out: one that went through
+// But for serials, an export does not depend on the slots and the numbers that a task has given out: one that went through
 // other tasks is the same, but for its order.
 func TestEntriesDoNotDependOnTheTask(t *testing.T) {
 	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
-			if c.name == "hopping idle" {
-				return // an entry has the time of the earliest value that its task has in the slice
-			}
 			keyed := func(all []operator.Entry) (texts []string) {
 				for _, e := range all {
 					if e.Scope == operator.OfKey && e.Hash != tuple.Hash(e.Key) {
 						t.Errorf("%+v has not the hash of its key", e)
+					}
+					if e.Table == "left" || e.Table == "right" || strings.Contains(e.Table, "held") {
+						e.Notes = e.Notes[1:] // the serial, by which a revision names the entry
 					}
 					if e.Scope == operator.OfKey && !strings.HasSuffix(c.name, "combined") { // an import passes these on
 						texts = append(texts, fmt.Sprint(e))

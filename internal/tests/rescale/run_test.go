@@ -28,6 +28,8 @@ import (
 type run struct {
 	t     *testing.T
 	tasks []*task
+
+	between func() // if not nil, it is called before each call of a source
 }
 
 // A task is one task of a run, and its own emitter.
@@ -46,6 +48,10 @@ type task struct {
 // stateful is what the bolts and spouts of package stream have in common.
 type stateful interface {
 	Export(step string, yield func(operator.Entry)) error
+	Describe() ([]savepoint.Step, error)
+	Copy(piece int, yield func(*operator.Entry)) (*operator.Copy, error)
+	Find(step string, key []byte, yield func(*operator.Entry)) error
+	Scan(step string, from operator.Cursor, most int, yield func(*operator.Entry)) (operator.Cursor, bool, error)
 	Import(ctx context.Context, entries iter.Seq[operator.Entry], choices savepoint.Choices, out tuple.Emitter) error
 }
 
@@ -156,6 +162,9 @@ func (r *run) read() {
 		more = false
 		for _, k := range r.tasks {
 			if source, ok := k.code.(spout.Spout); ok && !k.ended {
+				if r.between != nil {
+					r.between()
+				}
 				switch err := source.Next(context.Background(), k); {
 				case errors.Is(err, spout.ErrIdle):
 				case errors.Is(err, io.EOF):
