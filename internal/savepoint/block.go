@@ -80,7 +80,7 @@ func decodeBlock(raw []byte) (block, error) {
 		return block{}, damaged("a block has a wrong checksum")
 	}
 	if raw[0] > Version {
-		return block{}, &stored.NewerError{What: "the savepoint"}
+		return block{}, &stored.NewerError{What: fmt.Sprintf("the savepoint, of version %d,", raw[0])}
 	}
 	b, ok := cutBlock(raw[:n])
 	if !ok {

@@ -112,7 +112,9 @@ func (t *Table) serves(kind meaning.Kind) string {
 	return t.Name
 }
 
-func folds(k meaning.Kind) bool { return k == meaning.Count || k == meaning.Reduce || k == meaning.Aggregate }
+func folds(k meaning.Kind) bool {
+	return k == meaning.Count || k == meaning.Reduce || k == meaning.Aggregate
+}
 
 // An Intake picks the entries for the steps of one task.
 type Intake struct {
