@@ -36,7 +36,8 @@ type Launch struct {
 	Assignment Assignment `json:"assignment"`
 	// Secrets of the topology, by name.
 	Secrets Secrets `json:"secrets,omitempty"`
-	// Parallel, Rescaled and From are those of the Record.
+	// Job, Parallel, Rescaled and From are those of the Record.
+	Job        string         `json:"job,omitempty"`
 	Parallel   map[string]int `json:"parallel,omitempty"`
 	Rescaled   map[string]int `json:"rescaled,omitempty"`
 	From       *Origin        `json:"from,omitempty"`
@@ -95,6 +96,9 @@ type Assignment struct {
 	Trial uint64 `json:"trial,omitempty"`
 	// Changed reports that another program has written the log, and has not drained it.
 	Changed bool `json:"changed,omitempty"`
+	// Start is that of the Record, and Export that of its Handover.
+	Start  *Start  `json:"start,omitempty"`
+	Export *Export `json:"export,omitempty"`
 	// Lost is the reason why the tasks have left their previous worker.
 	Lost *Loss `json:"lost,omitempty"`
 	// JWT replaces the one of the Login when it is not empty: permissions follow the tasks.

@@ -1,9 +1,13 @@
 package cluster
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/msgid"
 )
 
 // Verbs that move or read the state of a topology, as those of request.go.
@@ -36,6 +40,118 @@ type Handover struct {
 	By    string    `json:"by,omitempty"`
 	// Doing tells a user which step it is at.
 	Doing string `json:"doing,omitempty"`
+
+	Step    HandoverStep `json:"step,omitempty"`
+	Attempt int          `json:"attempt,omitempty"` // from 1
+	Stop    bool         `json:"stop,omitempty"`    // see SavepointRequest
+	Detail  string       `json:"detail,omitempty"`  // for the result
+	Next    *Successor   `json:"next,omitempty"`    // nil: there is no next instance
+	// Look is the drain.Look.Sum of the last time that all tasks stood still; 0: they have not yet.
+	Look uint64 `json:"look,string,omitempty"`
+	// Paused is when the drain of this attempt began, and Pause how long the pauses took that are over.
+	Paused time.Time     `json:"paused,omitzero"`
+	Pause  time.Duration `json:"pause,omitempty"`
+}
+
+// A HandoverStep is how far a handover has come. Package nimbus/core has their order.
+type HandoverStep string
+
+// The steps.
+const (
+	Preparing HandoverStep = "preparing" // nimbus makes the store and the next log, and waits until all tasks run
+	Writing   HandoverStep = "writing"   // the tasks write ahead
+	Loading   HandoverStep = "loading"   // the next tasks read what was written ahead
+	Draining  HandoverStep = "draining"
+	Cutting   HandoverStep = "cutting"  // the tasks write the rest, and the next ones begin on probation
+	Storing   HandoverStep = "storing"  // the topology goes on, and the last blocks are on their way
+	Starting  HandoverStep = "starting" // a new topology is on probation
+	Resuming  HandoverStep = "resuming" // no state moves: Record.Drain has the next program go on from the log
+)
+
+// Pauses reports whether the topology stands still for the handover, which may be nil.
+func (h *Handover) Pauses() bool {
+	return h != nil && (h.Step == Draining || h.Step == Cutting || h.Step == Storing && h.Stop)
+}
+
+// Export returns what the topology's workers write for the handover, which may be nil.
+func (h *Handover) Export() *Export {
+	if h == nil || h.Step == Preparing || h.Step == Starting || h.Step == Resuming {
+		return nil
+	}
+	return &Export{ID: h.ID, Cut: h.Step == Cutting || h.Step == Storing}
+}
+
+// A Successor is what a topology becomes in a handover.
+type Successor struct {
+	Deploy
+	Parallel map[string]int    `json:"parallel,omitempty"`
+	Rescaled map[string]int    `json:"rescaled,omitempty"`
+	Choices  savepoint.Choices `json:"choices,omitzero"`
+
+	// Of this attempt.
+	Instance    Instance          `json:"instance,omitempty"`
+	Placement   []Placement       `json:"placement,omitempty"`
+	Incarnation msgid.Incarnation `json:"incarnation,omitempty"` // see Start
+}
+
+// Successor returns the record that the topology would have if its handover were done, but on probation; nil if the next
+// instance has no workers. Supervisors run it beside the record itself.
+func (r *Record) Successor() *Record {
+	h := r.Handover
+	if h == nil || h.Next == nil || len(h.Next.Placement) == 0 {
+		return nil
+	}
+	n := h.Next
+	s := &Record{
+		Instance: n.Instance, Job: cmp.Or(r.Job, string(r.Instance)), Parallel: n.Parallel, Rescaled: n.Rescaled, Placement: n.Placement,
+		Spec: n.Spec, Artefact: n.Artefact, Args: n.Args, Sealed: n.Sealed, By: n.By, Nonce: n.Nonce,
+		Start: &Start{ID: h.ID, Choices: n.Choices, Incarnation: n.Incarnation, Tasks: len(r.Spec.Tasks()), Written: h.Step != Writing, Probation: true},
+
+		Durability: r.Durability, TaskLogSize: r.TaskLogSize, Workers: r.Workers, Tags: r.Tags, Last: r.Last, Submitted: r.Submitted,
+		Status: r.Status, Since: r.Since, Stopped: r.Stopped, Revivals: r.Revivals, Level: r.Level, Epoch: r.Epoch,
+	}
+	if len(n.Spec.Versions) > 0 {
+		s.Written = n.Spec.Versions[0]
+	}
+	return s
+}
+
+// A Start is the savepoint that the tasks of an instance begin from.
+type Start struct {
+	ID      string            `json:"id"`
+	Choices savepoint.Choices `json:"choices,omitzero"`
+	// Incarnation is the highest of the tasks that write it, and Tasks their number; 0: it is complete already.
+	Incarnation msgid.Incarnation `json:"incarnation,omitempty"`
+	Tasks       int               `json:"tasks,omitempty"`
+	Written     bool              `json:"written,omitempty"`   // all is stored that could be written ahead
+	Probation   bool              `json:"probation,omitempty"` // see task.Config.Probation
+}
+
+// An Export orders a worker's tasks to write a savepoint.
+type Export struct {
+	ID  string `json:"id"`
+	Cut bool   `json:"cut,omitempty"` // the topology stands still, or did: they write the rest
+}
+
+// An ExportStatus is how far all tasks of a worker have come with an Export.
+type ExportStatus struct {
+	ID     string `json:"id"`
+	Ahead  bool   `json:"ahead,omitempty"`  // see executor.Export
+	Taken  bool   `json:"taken,omitempty"`  // likewise
+	Stored bool   `json:"stored,omitempty"` // all of it is in the store
+	// Blocks counts what they have stored, except while they only revise it.
+	Blocks uint64 `json:"blocks,omitempty"`
+	// Error is why they cannot complete it. With Broken, another attempt may succeed.
+	Error  string `json:"error,omitempty"`
+	Broken bool   `json:"broken,omitempty"`
+}
+
+// An ImportStatus is how far the tasks of a worker on probation have come with their Start.
+type ImportStatus struct {
+	Changes string `json:"changes,omitempty"` // what becomes of the state, in one line
+	Refused string `json:"refused,omitempty"` // why the program cannot take the state: no task is started
+	Loaded  bool   `json:"loaded,omitempty"`  // they have read what was written ahead
+	Blocks  uint64 `json:"blocks,omitempty"`  // grows while they read that, and once Loaded while they read anything
 }
 
 // A HandoverResult is how a handover has ended.
@@ -86,6 +202,25 @@ type SavepointRequest struct {
 type Previous struct {
 	Deploy
 	Parallel map[string]int `json:"parallel,omitempty"` // that its Spec is for
+	Rescaled map[string]int `json:"rescaled,omitempty"` // likewise
 	// Rename undoes the renames of the upgrade, as savepoint.Choices.Rename.
 	Rename map[string]string `json:"rename,omitempty"`
+}
+
+// maxJob bounds the name of a job in bytes.
+const maxJob = 256
+
+// checkState returns an error unless it is clear what state a submission goes on with.
+func (q *SubmitRequest) checkState() error {
+	switch {
+	case q.Upgrade && !q.Resume:
+		return errors.New("an upgrade resumes a topology: the request must say both")
+	case q.From == nil:
+		return nil
+	case q.Resume:
+		return errors.New("a topology goes on from its own state, or begins from a savepoint: leave out --from or --resume")
+	case q.From.Job == "" || len(q.From.Job) > maxJob:
+		return fmt.Errorf("the savepoint is of job %.80q: want a name of 1 to %d bytes", q.From.Job, maxJob)
+	}
+	return CheckName("savepoint", q.From.ID, msgid.MaxName)
 }

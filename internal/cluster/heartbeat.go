@@ -56,6 +56,9 @@ type Heartbeat struct {
 	// Reconnects counts the connections to NATS that broke and were replaced, and Lost the messages that were lost on the way.
 	Reconnects uint64 `json:"reconnects,omitempty"`
 	Lost       uint64 `json:"lost,omitempty"`
+
+	Export *ExportStatus `json:"export,omitempty"`
+	Import *ImportStatus `json:"import,omitempty"`
 }
 
 // A HostHeartbeat is a supervisor's report of itself, sent every HeartbeatEvery.
@@ -64,6 +67,8 @@ type HostHeartbeat struct {
 	Runtime string    `json:"runtime"`
 	Started time.Time `json:"started"`
 	Workers []Process `json:"workers"`
+	// Handovers is set by a supervisor that can take part in them. Those of earlier releases cannot.
+	Handovers bool `json:"handovers,omitempty"`
 }
 
 // A Process is the state of a worker, as its supervisor reports it.

@@ -89,6 +89,10 @@ type Record struct {
 	// Handover is under way, and Handovers are those that have ended, the newest last.
 	Handover  *Handover        `json:"handover,omitempty"`
 	Handovers []HandoverResult `json:"handovers,omitempty"`
+	// Start is what the instance begins from, until all tasks have snapshots of their own.
+	Start *Start `json:"start,omitempty"`
+	// Stopped is set while the topology stays at a savepoint: no timer fires until it is activated.
+	Stopped bool `json:"stopped,omitempty"`
 	// Previous is the program before the last upgrade, to which a rollback returns.
 	Previous *Previous `json:"previous,omitempty"`
 	// Written is the version under which the log is written. Zero: Spec.Plan, in the format that has this version.

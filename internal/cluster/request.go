@@ -123,10 +123,10 @@ type SubmitRequest struct {
 	// NoDrain has a topology go on at once with Resume.
 	NoDrain bool `json:"no_drain,omitempty"`
 	// Upgrade asks, with Resume, that the topology's state move to this program, which may have any plan. Its Spec is that
-	// for Parallel. The answer has Record.Handover set, or a HandoverResult with the Nonce.
+	// for Parallel and Rescaled, which the record gets. The answer has Record.Handover set, or a HandoverResult with the Nonce.
 	Upgrade  bool           `json:"upgrade,omitempty"`
 	Parallel map[string]int `json:"parallel,omitempty"`
-	Rescaled map[string]int `json:"rescaled,omitempty"` // as in a Record; the Spec is for it, too
+	Rescaled map[string]int `json:"rescaled,omitempty"`
 	// From is the savepoint that a new topology begins from, which is uploaded; see WriteSavepointRequest.
 	From *savepoint.Manifest `json:"from,omitempty"`
 	// Choices count with Upgrade and From.
@@ -157,6 +157,9 @@ func (q *SubmitRequest) Check() error {
 		checkTags(q.Tags),
 		CheckTaskLogSize(q.TaskLogSize),
 		q.Sealed.Check(),
+		CheckParallelism(q.Parallel),
+		CheckParallelism(q.Rescaled),
+		q.checkState(),
 	); err != nil {
 		return err
 	}

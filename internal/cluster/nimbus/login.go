@@ -46,8 +46,8 @@ func (t *term) issue(q *cluster.LoginRequest) (*cluster.LoginReply, error) {
 		from = record.From.Instance
 	}
 	var reads []string // the savepoints that its tasks may begin from
-	if h := record.Handover; h != nil && h.ID != "" {
-		reads = append(reads, h.ID)
+	if record.Start != nil {
+		reads = append(reads, record.Start.ID)
 	}
 	token, err := t.cfg.Issuer.IssueWorker(q.Key, q.Slot, tasks, from, t.cfg.LoginFor, reads...)
 	if err != nil {

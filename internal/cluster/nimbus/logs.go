@@ -44,7 +44,7 @@ func (t *term) keepLogs(ctx context.Context) {
 			cleaned = time.Now()
 		}
 		if time.Since(swept) >= sweepEvery {
-			if t.sweep(ctx) == nil {
+			if t.sweep(ctx) == nil && t.sweepStores(ctx) == nil {
 				swept = time.Now()
 			}
 		}
@@ -55,6 +55,7 @@ func (t *term) keepLogs(ctx context.Context) {
 		for _, i := range over {
 			t.deleteLog(ctx, i)
 		}
+		t.deleteStores(ctx)
 	}
 }
 

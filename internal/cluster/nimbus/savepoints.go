@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/savepoint/natsstore"
 )
 
@@ -98,7 +99,7 @@ func (t *term) makeUpload(ctx context.Context, name natsstore.Name, room int64) 
 }
 
 func (t *term) dropSavepoint(ctx context.Context, _ sender, q *cluster.StoreName, r reply) {
-	if record := t.Record(q.Name); record != nil && record.Handover != nil && record.Handover.ID == q.ID {
+	if t.NeedsStore(core.Store{Topology: q.Name, ID: q.ID}) {
 		r.send(nil, &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf("topology %s uses savepoint %.80s: nimbus removes it afterwards", q.Name, q.ID)})
 		return
 	}

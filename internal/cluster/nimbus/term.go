@@ -81,7 +81,8 @@ func (t *term) newLoop(ctx context.Context) *loop.Loop {
 				t.log.Error("a decision cannot be written", zap.Error(err))
 			}
 		},
-		Prepare: func(s *core.Submission) bool { return t.prepareAsync(ctx, s) },
+		Prepare:         func(s *core.Submission) bool { return t.prepareAsync(ctx, s) },
+		PrepareHandover: func(r *cluster.Record) { t.group.Go(func() { t.prepareHandover(ctx, r) }) },
 	})
 }
 
@@ -142,7 +143,9 @@ func (t *term) follow(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case subject := <-t.heartbeats.subjects:
-			t.heartbeats.take(subject)()
+			if t.heartbeats.take(subject)(); t.Urgent() && len(t.heartbeats.subjects) == 0 {
+				t.Decide(ctx)
+			}
 		case do := <-t.steps:
 			t.CheckLease()
 			do(ctx)

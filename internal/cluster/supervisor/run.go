@@ -232,7 +232,7 @@ func (m *workerManager) launch(w *core.Desired, o *cluster.Assignment) ([]byte, 
 	r := w.Record
 	l := &cluster.Launch{
 		Slot: m.slot, Prefix: string(m.subjects), Servers: m.servers, CA: m.authority, Spec: r.Spec, Assignment: *o,
-		Parallel: r.Parallel, Rescaled: r.Rescaled, From: r.From,
+		Job: r.Job, Parallel: r.Parallel, Rescaled: r.Rescaled, From: r.From,
 		Durability: r.Durability, Runtime: cluster.Runtime, Detection: m.detection(), StopWait: m.cfg.StopWait,
 	}
 	if m.login != nil {

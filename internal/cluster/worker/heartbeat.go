@@ -56,6 +56,10 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	b.Revision = w.revision.Load()
+	b.Export = w.export.Load().status() // before the tasks: it is of no later incarnations than theirs
+	if w.importer != nil && w.probation.Load() {
+		b.Import = w.importer.status()
+	}
 	for _, t := range w.plan.Tasks {
 		if m := w.members[t.Alias]; m != nil && !m.fenced() { // a fenced one has not FAILED, but runs elsewhere
 			b.Tasks = append(b.Tasks, m.status(w.quiesce.Load()))

@@ -133,6 +133,11 @@ func (w env) Apply(o *cluster.Assignment) {
 	w.active.Store(o.Active)
 	w.changed.Store(o.Changed)
 	w.trial.Store(o.Trial)
+	w.probation.Store(o.Start != nil && o.Start.Probation)
+	w.followExport(o.Export)
+	if w.importer != nil && o.Start != nil && o.Start.Written {
+		w.importer.written()
+	}
 	if !o.Quiesce {
 		w.quiesce.Store(0)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/migrate"
@@ -66,6 +67,9 @@ func (w *worker) runMember(ctx context.Context, alias msgid.Alias, e *executor.E
 		close(m.done)
 		w.wakeUp()
 	})
+	if w.probation.Load() {
+		w.group.Go(func() { w.watchProbation(m) })
+	}
 	return m
 }
 
@@ -82,7 +86,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 	t := w.plan.Task(alias)
 	o := executor.Options{
 		Config: task.Config{
-			Plan: w.plan, Task: t, Settings: w.settings(), FrameSize: w.launch.Spec.FrameSize,
+			Plan: w.plan, Task: t, Job: w.launch.Job, Settings: w.settings(), FrameSize: w.launch.Spec.FrameSize,
 			MaxPayload: w.transport.MaxPayload(), Log: w.log.Logger, Strategy: w.strategy.New,
 			Local:   func(other msgid.Alias) bool { return (*w.local.Load())[other] },
 			Quiesce: w.quiesce.Load, Rules: w.rulesOf(w.core.Assignment()), Changed: w.wayOut, Trial: w.trial.Load,
@@ -97,10 +101,15 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		Lost:         w.loss(),
 		OnRecovery:   w.onRecovery,
 		OnProven:     env{w}.Heartbeat,
+		OnProbation:  env{w}.Heartbeat,
 		OnQuiesced:   env{w}.Heartbeat,
 		OnFailure: func(err error) {
 			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + status.OneLine(err)})
 		},
+	}
+	if start := w.core.Assignment().Start; start != nil && w.importer != nil {
+		o.Config.Start = &savepoint.Start{Blocks: w.importer.blocksOf(alias), Choices: start.Choices, Incarnation: start.Incarnation}
+		o.Config.Probation = w.probation.Load
 	}
 	if w.strategy.Keeps(t.Operator) {
 		o.Log = w.tasklog

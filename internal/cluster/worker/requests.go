@@ -24,6 +24,7 @@ func (w *worker) listen() error {
 	for verb, f := range map[string]nats.MsgHandler{
 		cluster.VerbAssign: w.onAssignment, cluster.VerbCrash: decoded(w, w.onCrash), cluster.VerbSpec: decoded(w, w.onSpec),
 		cluster.VerbProfile: decoded(w, w.onProfile), cluster.VerbKeys: decoded(w, w.onKeys), cluster.VerbMirror: decoded(w, w.onMirror),
+		cluster.VerbSteps: w.onSteps,
 	} {
 		_, err := w.nc.Subscribe(w.subjects.Worker(w.launch.Slot, verb), func(m *nats.Msg) {
 			if !natscluster.FromStream(m) {
@@ -116,12 +117,7 @@ func (w *worker) onSpec(m *nats.Msg, ask cluster.SpecRequest) {
 		return
 	}
 	spec.Name = is.Name
-	text, err := json.Marshal(spec)
-	if err != nil {
-		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
-		return
-	}
-	w.answer(m, nats.Header{}, string(text))
+	w.reply(m, spec)
 }
 
 // onProfile answers with a profile of this process, or with none while it is being taken.

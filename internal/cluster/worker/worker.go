@@ -113,6 +113,9 @@ type worker struct {
 	heartbeatNow chan struct{}                 // something is worth a heartbeat at once; one is enough
 	denials      atomic.Uint64                 // by the server's permissions
 	profiles     profile.Taker
+	probation    atomic.Bool            // see cluster.Start
+	export       atomic.Pointer[export] // that the assignment asks for; nil: none
+	importer     *importer              // of the launch's Start; nil: there is none
 
 	mu      sync.Mutex // the loop changes members, others look
 	members map[msgid.Alias]*member
@@ -150,6 +153,9 @@ func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, 
 		if o.Spout != nil {
 			o.Spout = spout.Gate(o.Spout, func(_ spout.Spout, task int) bool { return !w.active.Load() && !w.repeats(o.Tasks[task].Alias) })
 		}
+	}
+	if l.Assignment.Start != nil {
+		w.importer = newImporter(env{w}.Heartbeat)
 	}
 	w.core = core.New(env{w}, w.stopWait())
 	_, err = w.core.Assign(&l.Assignment)
@@ -274,8 +280,10 @@ func (w *worker) open(ctx context.Context) error {
 			return err
 		}
 	}
-	w.tasklog, err = w.openLog(ctx, instance)
-	return err
+	if w.tasklog, err = w.openLog(ctx, instance); err != nil || w.importer == nil {
+		return err
+	}
+	return w.openStart(ctx)
 }
 
 // openLog opens the log of an instance. It returns nil if ctx ends first.

@@ -57,6 +57,19 @@ func (s *Store) Page(ctx context.Context, after uint64, bytes int) (blocks [][]b
 	return blocks, all, nil
 }
 
+// Holds returns how many blocks a Read of these steps would yield now.
+func (s *Store) Holds(ctx context.Context, steps []string) (n uint64, err error) {
+	var now counts
+	err = s.insist(ctx, func(ctx context.Context) (err error) {
+		now, err = s.count(ctx)
+		return err
+	})
+	for _, c := range s.cursors(steps) {
+		n += now.of[c.subject]
+	}
+	return n, err
+}
+
 // A cursor is a reader's place among the blocks of a subject.
 type cursor struct {
 	subject        string

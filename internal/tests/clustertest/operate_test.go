@@ -22,6 +22,7 @@ func TestOperate(t *testing.T) {
 	parts(t, start, []part{
 		{"rebalance from one worker to three", (*fixture).rebalanced},
 		{"deactivate and activate", (*fixture).deactivated},
+		{"upgrade, rescale, roll back, and move", (*fixture).handedOver},
 		{"logs", (*fixture).logged},
 		{"log-level", (*fixture).leveled},
 		{"tap", (*fixture).tapped},

@@ -30,6 +30,8 @@ type Core struct {
 	hosts        map[string]*host
 	pending      map[string]*Submission
 	retired      map[cluster.Instance]*retiredLog
+	spent        map[Store]bool  // stores that are to be deleted
+	urgent       bool            // a heartbeat has come that a handover may wait for
 	unchangedFor []string        // the hosts that were up and the workers that were lost when the scheduler had nothing to change; nil: ask it
 	events       []cluster.Event // events of the cluster, yet to be returned
 }
@@ -43,6 +45,12 @@ type topology struct {
 	killAt         time.Time                   // as this process's clock runs: the wall's may jump
 	log            cluster.LogUse              // as it was read last
 	quiescingSince time.Time                   // when it began to come to a standstill, likewise
+	next           *topology                   // of record.Successor; nil: there is none
+	attempt        attempt                     // of its handover
+}
+
+func newTopology() *topology {
+	return &topology{workers: map[schedule.Slot]*worker{}, lost: map[msgid.Alias]status.Lost{}}
 }
 
 // A Write is the new state of a record.
@@ -69,7 +77,7 @@ func New(cfg Config) *Core {
 	}
 	return &Core{
 		cfg: cfg, clock: clock{servers: map[string]*server{}}, topologies: map[string]*topology{}, hosts: map[string]*host{},
-		pending: map[string]*Submission{}, retired: map[cluster.Instance]*retiredLog{},
+		pending: map[string]*Submission{}, retired: map[cluster.Instance]*retiredLog{}, spent: map[Store]bool{},
 	}
 }
 
@@ -108,6 +116,11 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	t := c.topologies[w.Name]
 	if t != nil {
 		c.retireInstances(t.record, w.Record)
+		c.retireStores(t.record, w.Record)
+	}
+	if t != nil && t.next != nil && w.Record != nil && w.Record.Instance == t.next.record.Instance {
+		t = t.next // its workers are known
+		c.topologies[w.Name] = t
 	}
 	if t != nil && (w.Record == nil || w.Record.Instance != t.record.Instance) {
 		delete(c.topologies, w.Name)
@@ -116,11 +129,11 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	if w.Record == nil {
 		return
 	}
-	if s := c.pending[w.Name]; s != nil && submitted(w.Record, s.Request.Nonce) {
+	if s := c.pending[w.Name]; s != nil && answered(w.Record, s.Request.Nonce) {
 		delete(c.pending, w.Name)
 	}
 	if t == nil {
-		t = &topology{workers: map[schedule.Slot]*worker{}, lost: map[msgid.Alias]status.Lost{}}
+		t = newTopology()
 		c.topologies[w.Name] = t
 	}
 	if t.record == nil || !t.record.KillAt.Equal(w.Record.KillAt) {
@@ -134,6 +147,7 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	}
 	t.record, t.revision = w.Record, revision
 	t.updateWorkers(now, c.clock.now)
+	t.updateSuccessor(now, c.clock.now)
 	if w.Record.Status == cluster.Completed {
 		c.retireLog(w.Record)
 	}
@@ -184,12 +198,16 @@ func (c *Core) Record(name string) *cluster.Record {
 
 // Decide returns the records to be written now. When they are written, call it again: it may return more.
 func (c *Core) Decide(now time.Time) []Write {
+	c.urgent = false
 	c.reportSilentHosts(now)
 	if writes := c.changeStatus(now); len(writes) > 0 {
 		return writes
 	}
 	return c.place(now)
 }
+
+// Urgent reports whether Decide should be called at once: a topology may stand still until it is.
+func (c *Core) Urgent() bool { return c.urgent }
 
 func (c *Core) clusterEvent(now time.Time, kind cluster.EventKind, format string, args ...any) {
 	c.events = append(c.events, cluster.Event{At: wall(now), Kind: kind, Text: fmt.Sprintf(format, args...)})

@@ -17,6 +17,7 @@
 //  4. Call Decide now and then and after each request, until it has nothing to write. See Core.Decide.
 //  5. Call RestartDetection when messages may have been missed: silence before does not count.
 //  6. Where there are several NATS servers, call ServerHeard and ServerClosed: a server's silence is not its clients'.
+//  7. After Decide, make what Unprepared returns and call Prepared. Call Decide after a heartbeat that is Urgent.
 //
 // All methods belong to one goroutine. Records that it gives are shared: they are replaced, never changed.
 package core

@@ -106,6 +106,9 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, drained bool) *Wri
 	next.Written, _ = versionFor(r, &p.Spec)
 	next.Spec, next.Artefact, next.Args, next.Sealed, next.By, next.Nonce = p.Spec, p.Artefact, p.Args, p.Sealed, p.By, p.Nonce
 	next.Spec.Plan = r.Spec.Plan // frames in its snapshots carry it
+	if h := r.Handover; h != nil && h.Step == cluster.Resuming && h.Next.Nonce == p.Nonce {
+		next.Parallel, next.Rescaled, next.Previous = h.Next.Parallel, h.Next.Rescaled, previous(r)
+	}
 	drained = drained || clean(r)
 	next.Drain = &cluster.Drain{Since: at, Hold: true, Clean: drained}
 	if next.Status == cluster.Failed {

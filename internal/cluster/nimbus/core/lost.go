@@ -45,6 +45,11 @@ func (t *topology) lostTuples() (all []cluster.LostTuples) {
 			all = append(all, sum)
 		}
 	}
+	for _, l := range t.record.LostTuples {
+		if t.record.Spec.Operator(l.Operator) == nil { // of an earlier plan
+			all = append(all, l)
+		}
+	}
 	return all
 }
 
@@ -61,7 +66,7 @@ func (t *topology) lostBefore(operator string) cluster.LostTuples {
 // tasks begin empty, and older ones.
 func (t *topology) lostBeforeRescale(to *cluster.Spec) (all []cluster.LostTuples) {
 	for _, l := range t.lostTuples() {
-		if t.record.Spec.Operator(l.Operator).Parallel == to.Operator(l.Operator).Parallel {
+		if o := t.record.Spec.Operator(l.Operator); o != nil && o.Parallel == to.Operator(l.Operator).Parallel {
 			l = t.lostBefore(l.Operator)
 		}
 		if !l.None() {

@@ -90,6 +90,9 @@ func (c *Core) schedulerState(lost losses) (s schedule.State) {
 	}
 	for _, t := range c.inOrder() {
 		s.Topologies = append(s.Topologies, t.schedulerTopology())
+		if t.next != nil {
+			t.next.reserve(&s, true)
+		}
 		for p := range t.placed {
 			s.Workers = append(s.Workers, schedule.Worker{
 				Topology: t.record.Spec.Name, Slot: slot(p), Tasks: p.Tasks, Lost: lost[t.record.WorkerSlot(p)] != nil,

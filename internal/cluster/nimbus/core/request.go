@@ -75,6 +75,7 @@ func (c *Core) Kill(now time.Time, q *cluster.KillRequest) (*Write, *cluster.Rec
 func (t *topology) killing(now time.Time, next *cluster.Record) *cluster.Record {
 	next.Status, next.Since, next.Reason, next.Rescale = cluster.Killing, wall(now), "", nil
 	next.Drain = withoutNext(next.Drain)
+	endHandover(now, next, "the topology was killed")
 	return next
 }
 
@@ -137,7 +138,7 @@ func become(r *cluster.Record, to cluster.Status, at time.Time) {
 	if r.Status == cluster.Failed {
 		r.Revivals++
 	}
-	r.Status, r.Since, r.Reason, r.Failure = to, at, "", nil
+	r.Status, r.Since, r.Reason, r.Failure, r.Stopped = to, at, "", nil, false
 }
 
 // Rebalance decides how a topology is placed afresh.
@@ -154,6 +155,9 @@ func (c *Core) Rebalance(now time.Time, q *cluster.RebalanceRequest) (*Write, *c
 	}
 	if t.record.Rescale != nil {
 		return nil, nil, unavailable("%s comes to a standstill for other numbers of tasks: try again in a moment", q.Name)
+	}
+	if h := t.record.Handover; h != nil && h.Step != cluster.Resuming && h.Step != cluster.Starting {
+		return nil, nil, busy(t.record)
 	}
 	if !c.ready(now) {
 		return nil, nil, unavailable("nimbus has just begun to lead, and waits for its supervisors' heartbeats")
@@ -246,7 +250,7 @@ func (c *Core) LogOf(name string, task msgid.Alias) (*cluster.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.record.From != nil {
+	if t.record.From != nil || t.record.Start != nil {
 		return nil, unavailable("topology %s has become another instance a moment ago, and some tasks have no snapshots of their own yet: try again in some seconds", name)
 	}
 	return t.record, nil
@@ -257,8 +261,8 @@ func (c *Core) TasksOf(s cluster.WorkerSlot) ([]msgid.Alias, *cluster.Record, er
 	if err := s.Check(); err != nil {
 		return nil, nil, badRequest("%v", err)
 	}
-	t := c.topologies[s.Instance.Name()]
-	if t == nil || t.record.Instance != s.Instance {
+	t := c.instance(s.Instance)
+	if t == nil {
 		return nil, nil, notFound("there is no %s: it was killed", s.Instance)
 	}
 	for i := range t.record.Placement {

@@ -12,7 +12,8 @@ import (
 	"github.com/askback/askback/internal/task/drain"
 )
 
-// Other numbers of tasks. The topology becomes another instance, in steps, each of them one write:
+// Other numbers of tasks for a program of an earlier release, which cannot take part in a handover. The topology
+// becomes another instance, in steps, each of them one write:
 //
 //	asked      Rescale: what it is to become; spouts and timers are shut
 //	still      Rescale.Stands: where each task stood still, once all did
@@ -33,6 +34,9 @@ func (c *Core) CheckRescale(now time.Time, q *cluster.RebalanceRequest) (slot cl
 	t, err := c.find(q.Name)
 	if err != nil {
 		return slot, nil, nil, err
+	}
+	if t.record.Spec.Savepoint != 0 {
+		return c.checkRescaleSteps(now, t, q)
 	}
 	r = t.record
 	parallel = maps.Clone(r.Parallel)
@@ -157,6 +161,9 @@ func (c *Core) StartRescale(now time.Time, q *cluster.RebalanceRequest, as clust
 	if err := spec.Check(); err != nil {
 		return nil, nil, badRequest("%v", err)
 	}
+	if t.record.Spec.Savepoint != 0 {
+		return c.rescaleSteps(now, t, q, parallel, spec)
+	}
 	if !t.record.Spec.SameProgram(spec) || !maps.Equal(spec.Parallelism(nil), t.record.Spec.Parallelism(q.Parallel)) || spec.Plan == t.record.Spec.Plan {
 		return nil, nil, conflict("the program of %s is not the same with other numbers of tasks", q.Name)
 	}
@@ -232,7 +239,7 @@ func (t *topology) completeRescale(now time.Time) *Write {
 	next.Instance, next.Spec, next.Parallel = r.Rescale.Instance, r.Rescale.Spec, r.Rescale.Parallel
 	next.Written = newest(&next.Spec)
 	next.From, next.Rescale, next.Placement, next.Shortage, next.LostTuples = from, nil, nil, "", t.lostBeforeRescale(&r.Rescale.Spec)
-	next.Earlier = append(slices.Clone(r.Earlier[max(0, len(r.Earlier)-mostEarlier+1):]), r.Instance)
+	next.Earlier = appendLast(r.Earlier, r.Instance, mostEarlier)
 	text := parallelismChange(&r.Spec, &next.Spec)
 	return &Write{Name: r.Spec.Name, Record: next, Events: []cluster.Event{
 		{At: wall(now), Kind: cluster.StatusChanged, Instance: r.Instance, Text: "goes on as " + string(next.Instance) + ": " + text},
@@ -267,6 +274,9 @@ func (c *Core) retireInstances(was, is *cluster.Record) {
 	if was.Rescale != nil {
 		old = append(old, was.Rescale.Instance)
 	}
+	if i := nextInstance(was); i != "" {
+		old = append(old, i)
+	}
 	for _, i := range old {
 		switch {
 		case is != nil && usesLog(is, i):
@@ -283,5 +293,5 @@ func (c *Core) retireInstances(was, is *cluster.Record) {
 
 // usesLog reports whether a record needs the log of an instance.
 func usesLog(r *cluster.Record, i cluster.Instance) bool {
-	return r.Instance == i || r.From != nil && r.From.Instance == i || r.Rescale != nil && r.Rescale.Instance == i
+	return r.Instance == i || r.From != nil && r.From.Instance == i || r.Rescale != nil && r.Rescale.Instance == i || nextInstance(r) == i
 }

@@ -26,6 +26,9 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 				w = c.advanceRescale(now, t)
 			}
 			if w == nil {
+				w = c.advanceHandover(now, t)
+			}
+			if w == nil {
 				w = c.advanceDrain(now, t)
 			}
 		}
@@ -44,13 +47,15 @@ func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
 		next := t.change()
 		next.Status, next.Since, next.Reason, next.Failure, next.Rescale = cluster.Failed, wall(now), reason, failure, nil
 		next.Drain = withoutNext(next.Drain)
+		endHandover(now, next, failedDuring(next))
 		return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: "failed: " + reason})
 	}
 	if c.complete(t) {
 		next := t.change()
 		next.Status, next.Since, next.Reason = cluster.Completed, wall(now), t.summary(now)
 		next.Placement, next.Shortage, next.Rescale, next.LostTuples = nil, "", nil, t.lostTuples()
-		next.Totals, next.Drain = t.totals(), nil
+		next.Totals, next.Drain, next.Start, next.Previous = t.totals(), nil, nil, nil
+		endHandover(now, next, completedDuring(next))
 		return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: "completed: " + next.Reason})
 	}
 	return nil
@@ -64,6 +69,9 @@ func (t *topology) failureReason() (reason string, failure *status.Failure) {
 	for p, w := range t.placed {
 		if w.startFailures >= maxStartFailures {
 			return shorten("worker " + slot(p).String() + " cannot run: " + w.process.Error), nil
+		}
+		if refused := w.imports().Refused; refused != "" {
+			return shorten(refused), nil
 		}
 		if w.heartbeat == nil || w.heartbeat.Revision < t.revision { // it may yet restart failed tasks
 			continue
@@ -115,7 +123,7 @@ func (c *Core) complete(t *topology) bool {
 		}
 		n += len(p.Tasks)
 	}
-	return n > 0 && n == len(t.record.Spec.Tasks())
+	return n > 0 && !onProbation(t.record) && n == len(t.record.Spec.Tasks())
 }
 
 // totals counts the tuples of all operators, as the tasks that the topology has now report them.

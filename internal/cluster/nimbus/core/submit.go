@@ -23,15 +23,18 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 	if err := q.Check(); err != nil {
 		return nil, false, nil, badRequest("%v", err)
 	}
+	if err := checkState(q); err != nil {
+		return nil, false, nil, err
+	}
 	name := q.Spec.Name
 	if t := c.topologies[name]; t != nil {
-		if submitted(t.record, q.Nonce) {
+		if answered(t.record, q.Nonce) {
 			return nil, false, t.record, nil
 		}
 		if !q.Resume {
 			return nil, false, nil, conflict("exists: %s; %s, or choose another name", statusSince(t.record), freeing(t.record))
 		}
-		if err := t.resumable(q); err != nil {
+		if _, err := c.changeable(t, q); err != nil {
 			return nil, false, nil, err
 		}
 	}
@@ -59,6 +62,9 @@ func submitted(r *cluster.Record, nonce string) bool {
 	return r.Nonce == nonce || r.Next() != nil && r.Next().Nonce == nonce
 }
 
+// answered reports whether a request has had its effect on a record.
+func answered(r *cluster.Record, nonce string) bool { return submitted(r, nonce) || handed(r, nonce) }
+
 // tries bounds how often an instance is named anew.
 const tries = 1000
 
@@ -67,6 +73,9 @@ func (c *Core) NewInstance(name string) (i cluster.Instance) {
 	used := map[int]bool{}
 	for _, t := range c.topologies {
 		used[t.record.Instance.Account()] = true
+		if next := nextInstance(t.record); next != "" {
+			used[next.Account()] = true
+		}
 	}
 	for _, s := range c.pending {
 		used[s.Instance.Account()] = true
@@ -84,10 +93,8 @@ func (t *topology) resumable(q *cluster.SubmitRequest) error {
 	r, spec := t.record, &q.Spec
 	written, fits := versionFor(r, spec)
 	switch {
-	case r.Status == cluster.Completed || r.Status == cluster.Killing:
-		return conflict("%s: it cannot go on", statusSince(r))
-	case r.Rescale != nil:
-		return unavailable("%s comes to a standstill for other numbers of tasks: try again in a moment", spec.Name)
+	case r.Start != nil && spec.Savepoint < r.Spec.Savepoint:
+		return conflict("some tasks of %s have no snapshots of their own yet, and the program, of an earlier release of Askback, cannot read what they began from: use a later one", spec.Name)
 	case r.Spec.Strategy != spec.Strategy:
 		return conflict("%s with strategy %s, and the program has strategy %s: it cannot go on from that log", statusSince(r), r.Spec.Strategy, spec.Strategy)
 	case !fits && written.Format > max(1, newest(spec).Format):
@@ -139,11 +146,12 @@ func statusSince(r *cluster.Record) string {
 func (c *Core) Accept(now time.Time, s *Submission, by, durability string) (*Write, error) {
 	q, at := s.Request, wall(now)
 	if q.Resume {
-		return c.resume(at, s, by)
+		return c.resume(now, s, by)
 	}
 	r := &cluster.Record{
 		Instance: s.Instance, Spec: q.Spec, Artefact: q.Artefact, Args: q.Args, Sealed: q.Sealed, Durability: durability, TaskLogSize: q.TaskLogSize, Workers: max(1, q.Workers),
 		Tags: q.Tags, By: by, Nonce: q.Nonce, Submitted: at, Status: cluster.Active, Since: at, Written: newest(&q.Spec),
+		Parallel: q.Parallel, Rescaled: q.Rescaled,
 	}
 	if q.Inactive {
 		r.Status = cluster.Inactive
@@ -152,33 +160,38 @@ func (c *Core) Accept(now time.Time, s *Submission, by, durability string) (*Wri
 	if by != "" {
 		text += " by " + by
 	}
+	if r.Spec.Changes = nil; q.From != nil {
+		startFrom(r, q)
+		text += ", to begin from savepoint " + q.From.ID
+	}
 	return &Write{Name: q.Spec.Name, Record: r, Events: []cluster.Event{{At: at, Kind: cluster.Submitted, Instance: r.Instance, Text: text}}}, nil
 }
 
 // resume returns the record of a topology that goes on with another program.
-func (c *Core) resume(at time.Time, s *Submission, by string) (*Write, error) {
+func (c *Core) resume(now time.Time, s *Submission, by string) (*Write, error) {
 	q := s.Request
 	t := c.topologies[q.Spec.Name]
-	if t == nil || t.record.Instance != s.Instance {
+	switch {
+	case t != nil && slices.Contains(t.record.Earlier, s.Instance):
+		return nil, conflict("%s has become another instance meanwhile: ask again", q.Spec.Name)
+	case t == nil || t.record.Instance != s.Instance:
 		return nil, conflict("%s was killed meanwhile", q.Spec.Name)
 	}
-	if err := t.resumable(q); err != nil {
-		return nil, err
+	var h *cluster.Handover
+	if q.Upgrade {
+		h = &cluster.Handover{Kind: cluster.ForUpgrade, Nonce: q.Nonce, By: by}
 	}
-	p := &cluster.Deploy{Spec: q.Spec, Artefact: q.Artefact, Args: q.Args, Sealed: q.Sealed, By: by, Nonce: q.Nonce}
-	if t.mustDrain(q) {
-		return t.startDrain(at, p), nil
-	}
-	return t.switchTo(at, p, false), nil
+	return c.changeProgram(now, t, q, by, h)
 }
 
-// Programs returns the digests of the programs that topologies have, or are about to have.
+// Programs returns the digests of the programs that topologies have, are about to have, or may return to.
 func (c *Core) Programs() map[string][]string {
 	used := map[string][]string{}
 	for name, t := range c.topologies {
-		used[t.record.Artefact.SHA256] = append(used[t.record.Artefact.SHA256], name)
-		if p := t.record.Next(); p != nil && !slices.Contains(used[p.Artefact.SHA256], name) {
-			used[p.Artefact.SHA256] = append(used[p.Artefact.SHA256], name)
+		for _, sha := range programs(t.record) {
+			if !slices.Contains(used[sha], name) {
+				used[sha] = append(used[sha], name)
+			}
 		}
 	}
 	for name, s := range c.pending {
@@ -190,6 +203,20 @@ func (c *Core) Programs() map[string][]string {
 		slices.Sort(names)
 	}
 	return used
+}
+
+func programs(r *cluster.Record) []string {
+	all := []string{r.Artefact.SHA256}
+	if p := r.Next(); p != nil {
+		all = append(all, p.Artefact.SHA256)
+	}
+	if h := r.Handover; h != nil && h.Next != nil {
+		all = append(all, h.Next.Artefact.SHA256)
+	}
+	if r.Previous != nil {
+		all = append(all, r.Previous.Artefact.SHA256)
+	}
+	return all
 }
 
 // Reject gives up a submission: its name is free again.

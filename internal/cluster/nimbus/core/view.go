@@ -20,6 +20,11 @@ func (c *Core) List(now time.Time) *cluster.ListReply {
 		for i := range t.record.Placement {
 			used[t.record.Placement[i].Supervisor]++
 		}
+		for i := 0; t.next != nil && i < len(t.next.record.Placement); i++ {
+			if p := &t.next.record.Placement[i]; t.workers[slot(p)] == nil {
+				used[p.Supervisor]++
+			}
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
 		h := c.hosts[name]

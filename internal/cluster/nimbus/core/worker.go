@@ -23,8 +23,8 @@ type worker struct {
 
 // workerIn returns the worker that is placed in a slot, or nil, and its topology.
 func (c *Core) workerIn(s cluster.WorkerSlot) (*topology, *worker) {
-	t := c.topologies[s.Instance.Name()]
-	if t == nil || t.record.Instance != s.Instance {
+	t := c.instance(s.Instance)
+	if t == nil {
 		return nil, nil
 	}
 	return t, t.workers[schedule.Slot{Supervisor: s.Supervisor, Number: s.Number}]
@@ -45,6 +45,7 @@ func (c *Core) WorkerHeartbeat(now time.Time, b *cluster.Heartbeat) {
 	w.signs.add(&c.clock)
 	w.lastHeartbeat, w.heartbeat = now, b
 	t.countLost(b)
+	c.urgent = c.urgent || t.record.Handover != nil || onProbation(t.record)
 }
 
 // WorkerKeepalive records a keepalive of the worker in a slot, which arrived at a moment.

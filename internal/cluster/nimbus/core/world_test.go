@@ -49,10 +49,12 @@ type world struct {
 	dead      map[string]bool                     // workers that send no heartbeats, by slot, and supervisors, by name
 	process   map[string]cluster.Process          // states that supervisors report of workers, by slot
 	events    []cluster.Event
-	story     *story                      // nil: it is not written down
-	keeps     map[string]status.StateKind // the state that operators keep
-	stands    map[msgid.Alias]uint64      // where tasks stand still when they are to
-	rooted    bool                        // all tasks have snapshots of their own
+	story     *story                                    // nil: it is not written down
+	keeps     map[string]status.StateKind               // the state that operators keep
+	stands    map[msgid.Alias]uint64                    // where tasks stand still when they are to
+	rooted    bool                                      // all tasks have snapshots of their own
+	outdated  string                                    // a supervisor of an earlier release
+	report    func(*cluster.Record, *cluster.Heartbeat) // changes the heartbeats of an instance's workers
 }
 
 func newWorld(f fatal, hosts ...string) *world {
@@ -128,7 +130,7 @@ func (w *world) heartbeat(name string) {
 	if w.silent[name] {
 		return
 	}
-	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started}
+	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started, Handovers: name != w.outdated}
 	for _, p := range w.process {
 		if p.Slot.Supervisor == name {
 			b.Workers = append(b.Workers, p)
@@ -137,7 +139,7 @@ func (w *world) heartbeat(name string) {
 	if !w.dead[name] {
 		w.core.HostHeartbeat(w.now, b)
 	}
-	for _, r := range w.records {
+	for _, r := range w.instances() {
 		for i := range r.Record.Placement {
 			p := &r.Record.Placement[i]
 			slot := r.Record.WorkerSlot(p)
@@ -163,9 +165,22 @@ func (w *world) heartbeat(name string) {
 				}
 				b.Tasks = append(b.Tasks, t)
 			}
+			if w.report != nil {
+				w.report(r.Record, b)
+			}
 			w.core.WorkerHeartbeat(w.now, b)
 		}
 	}
+}
+
+// instances returns the records, and their successors.
+func (w *world) instances() (all []cluster.Change) {
+	for _, r := range w.records {
+		if all = append(all, r); r.Record.Successor() != nil {
+			all = append(all, cluster.Change{Name: r.Name, Record: r.Record.Successor(), Revision: r.Revision})
+		}
+	}
+	return all
 }
 
 // keepAlive delivers the keepalives of a supervisor and its workers.
@@ -194,6 +209,9 @@ func (w *world) settle() {
 		w.events = append(w.events, events...)
 		w.story.published(events)
 		if len(writes) == 0 {
+			for _, r := range w.core.Unprepared(w.now) {
+				w.core.Prepared(core.Store{Topology: r.Spec.Name, ID: r.Handover.ID}, nil)
+			}
 			return
 		}
 		for i := range writes {

@@ -24,6 +24,8 @@ type Config struct {
 	NotWritten func(error) // is called with the error of a write that had no effect
 	// Prepare begins the preparation of a submission; Submitted must follow. It returns false if too many are under way.
 	Prepare func(*core.Submission) bool
+	// PrepareHandover begins to make the store of a record's handover, and the log of its next instance; Prepared must follow.
+	PrepareHandover func(*cluster.Record)
 }
 
 // A Loop holds the knowledge of a term, and performs its steps.
@@ -86,6 +88,9 @@ func (l *Loop) Decide(ctx context.Context) {
 		writes := l.Core.Decide(l.cfg.Now())
 		l.cfg.Publish(l.Core.Events()...)
 		if len(writes) == 0 {
+			for _, r := range l.Unprepared(l.cfg.Now()) {
+				l.cfg.PrepareHandover(r)
+			}
 			return
 		}
 		for i := range writes {

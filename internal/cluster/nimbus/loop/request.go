@@ -52,7 +52,19 @@ func (l *Loop) Rebalance(ctx context.Context, q *cluster.RebalanceRequest) (*clu
 // StartRescale has a topology come to a standstill, to become an instance with that Spec.
 func (l *Loop) StartRescale(ctx context.Context, q *cluster.RebalanceRequest, as cluster.Instance, spec *cluster.Spec) (*cluster.Record, error) {
 	w, r, err := l.Core.StartRescale(l.cfg.Now(), q, as, spec)
-	return l.commit(ctx, cluster.VerbRebalance, w, r, err)
+	return l.commit(ctx, cluster.VerbRebalance, begunBy(ctx, w), r, err)
+}
+
+// Savepoint has the tasks of a topology write their state.
+func (l *Loop) Savepoint(ctx context.Context, q *cluster.SavepointRequest) (*cluster.Record, error) {
+	w, r, err := l.Core.Savepoint(l.cfg.Now(), q)
+	return l.commit(ctx, cluster.VerbSavepoint, begunBy(ctx, w), r, err)
+}
+
+// Rollback returns a topology to the program before its last upgrade.
+func (l *Loop) Rollback(ctx context.Context, q *cluster.RollbackRequest) (*cluster.Record, error) {
+	w, r, err := l.Core.Rollback(l.cfg.Now(), q)
+	return l.commit(ctx, cluster.VerbRollback, begunBy(ctx, w), r, err)
 }
 
 // Level sets how much the workers of a topology log.

@@ -36,3 +36,11 @@ func (l *Loop) attribute(ctx context.Context, verb string, r *cluster.Record, w 
 	w.Events[0].By = by
 	w.Events[0].Text += ", by " + by
 }
+
+// begunBy records who has asked for the handover that a decision begins, if it does.
+func begunBy(ctx context.Context, w *core.Write) *core.Write {
+	if w != nil && w.Record.Handover != nil {
+		w.Record.Handover.By = userOf(ctx)
+	}
+	return w
+}

@@ -19,18 +19,26 @@ type Desired struct {
 // DesiredBy returns the slots that a change desires of a supervisor. A record that is gone, or done, asks for nothing.
 func DesiredBy(c *cluster.Change, supervisor string) map[cluster.WorkerSlot]*Desired {
 	wants := map[cluster.WorkerSlot]*Desired{}
-	if c.Record == nil || !c.Record.Status.Running() {
-		return wants
-	}
-	for i := range c.Record.Placement {
-		p := &c.Record.Placement[i]
-		slot := c.Record.WorkerSlot(p)
-		if p.Supervisor != supervisor || slot.Check() != nil {
-			continue
+	for _, r := range instances(c.Record) {
+		for i := range r.Placement {
+			p := &r.Placement[i]
+			if slot := r.WorkerSlot(p); p.Supervisor == supervisor && slot.Check() == nil {
+				wants[slot] = &Desired{Record: r, Revision: c.Revision, Placement: p}
+			}
 		}
-		wants[slot] = &Desired{Record: c.Record, Revision: c.Revision, Placement: p}
 	}
 	return wants
+}
+
+// instances returns a record for each instance of a topology that has workers: two during a handover.
+func instances(r *cluster.Record) []*cluster.Record {
+	if r == nil || !r.Status.Running() {
+		return nil
+	}
+	if next := r.Successor(); next != nil && next.Check(r.Instance.Name()) == nil {
+		return []*cluster.Record{r, next}
+	}
+	return []*cluster.Record{r}
 }
 
 // Assignment returns the worker's tasks and their circumstances. Lost is how its last process ended, if it was here.
@@ -41,7 +49,8 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	}
 	return &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
-		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil || r.Drain != nil,
+		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil || r.Drain != nil || r.Handover.Pauses() || r.Stopped,
+		Start: r.Start, Export: r.Handover.Export(),
 		Format: r.Written.Format, Trial: r.Trial(), Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
 }

@@ -109,11 +109,11 @@ func (r *Reconciler) Ended(slot cluster.WorkerSlot) {
 	}
 }
 
-// Running returns the records of the topologies that run, here or elsewhere, by name.
+// Running returns the records of the instances that run, here or elsewhere, by name.
 func (r *Reconciler) Running() []*cluster.Record {
 	var all []*cluster.Record
 	for _, name := range slices.Sorted(maps.Keys(r.running)) {
-		all = append(all, r.running[name])
+		all = append(all, instances(r.running[name])...)
 	}
 	return all
 }

@@ -34,6 +34,7 @@ var (
 	out  = flag.String("out", "", "directory in which the file counts appears")
 	gate = flag.String("gate", "", "directory of the links that end the input")
 	rate = flag.Float64("rate", 1000, "lines a second")
+	step = flag.String("step", "", `one more step before the split: "pass", or "panic"`)
 )
 
 func main() {
@@ -42,6 +43,14 @@ func main() {
 	t := stream.New("counter")
 	lines := stream.From(t, "lines", source{files.Lines(flag.Args()...).Cut(64<<10, betweenWords)}).Parallel(1)
 	text := stream.Map(lines, "text", func(l files.Line) []byte { return l.Text })
+	if *step != "" {
+		text = stream.Map(text, *step, func(line []byte) []byte {
+			if *step == "panic" {
+				panic("a bad program")
+			}
+			return line
+		})
+	}
 	split := stream.FlatMap(text, "split", func(line []byte, out func([]byte)) {
 		for word := range words.Of(line) {
 			out(word)

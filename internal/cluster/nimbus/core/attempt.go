@@ -1,0 +1,168 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/status"
+)
+
+// What heartbeats tell of the attempt of a handover.
+
+// exports returns how a worker stands with a savepoint.
+func (w *worker) exports(id string) cluster.ExportStatus {
+	if w.heartbeat == nil || w.heartbeat.Export == nil || w.heartbeat.Export.ID != id {
+		return cluster.ExportStatus{}
+	}
+	return *w.heartbeat.Export
+}
+
+// imports returns how a worker on probation stands with its Start.
+func (w *worker) imports() cluster.ImportStatus {
+	if w.heartbeat == nil || w.heartbeat.Import == nil {
+		return cluster.ImportStatus{}
+	}
+	return *w.heartbeat.Import
+}
+
+// exporting names a worker that has not come so far; "" if all have.
+func (t *topology) exporting(far func(cluster.ExportStatus) bool) string {
+	for p, w := range t.placed {
+		if !far(w.exports(t.record.Handover.ID)) {
+			return w.withProblem(fmt.Sprintf("worker %s has yet to write its state", slot(p)))
+		}
+	}
+	return ""
+}
+
+// loading names a worker of a next instance that has not read what was written ahead; "" if all have.
+func (t *topology) loading() string {
+	for p, w := range t.placed {
+		switch {
+		case w.heartbeat == nil && w.process != nil && w.process.Error != "":
+			return fmt.Sprintf("the new worker %s has not started: %s", slot(p), w.process.Error)
+		case w.heartbeat == nil:
+			return fmt.Sprintf("the new worker %s has sent no heartbeat", slot(p))
+		case !w.imports().Loaded:
+			return w.withProblem(fmt.Sprintf("the new worker %s has yet to load the state", slot(p)))
+		}
+	}
+	return ""
+}
+
+// withProblem adds the first problem of the worker's tasks to a text.
+func (w *worker) withProblem(text string) string {
+	for i := 0; w.heartbeat != nil && i < len(w.heartbeat.Tasks); i++ {
+		if p := w.heartbeat.Tasks[i].Problem; p != nil {
+			return text + ": " + p.Text
+		}
+	}
+	return text
+}
+
+// changes returns what becomes of the state, as the workers of an instance on probation have found.
+func (t *topology) changes() (text string) {
+	for _, w := range t.placed {
+		text = cmp.Or(text, w.imports().Changes)
+	}
+	return text
+}
+
+// progress returns a number that changes while the step of a handover comes nearer to its end.
+func (t *topology) progress() (n uint64) {
+	h := t.record.Handover
+	if h.Step == cluster.Draining {
+		return 0
+	}
+	for _, w := range t.placed {
+		n += w.exports(h.ID).Blocks
+	}
+	if t.next == nil {
+		return n
+	}
+	for _, w := range t.next.placed {
+		if i := w.imports(); !i.Loaded || h.Step == cluster.Cutting {
+			n += i.Blocks
+		}
+	}
+	return n
+}
+
+// obstacle returns why the attempt cannot succeed, "" if it may; and whether another one could. Only what was heard counts, and
+// long silence: a new leader has heard nothing yet.
+func (c *Core) obstacle(now time.Time, t *topology) (why string, again bool) {
+	h := t.record.Handover
+	if why = c.outdatedHost(t); why != "" {
+		return why, false
+	}
+	if h.Step == cluster.Preparing {
+		return t.follow(now).lack, true
+	}
+	for p, w := range t.placed {
+		if c.away(now, p, w) {
+			return fmt.Sprintf("worker %s is silent", slot(p)), true
+		}
+		if x := w.exports(h.ID); x.Error != "" {
+			return fmt.Sprintf("worker %s: %s", slot(p), x.Error), x.Broken
+		}
+		for i := 0; h.Next != nil && w.heartbeat != nil && i < len(w.heartbeat.Tasks); i++ {
+			if its := &w.heartbeat.Tasks[i]; its.Incarnation > h.Next.Incarnation { // the next tasks must begin above it
+				return fmt.Sprintf("task %s was restored", its.Alias), true
+			}
+		}
+	}
+	if t.next == nil {
+		return "", false
+	}
+	return c.fault(now, t.next, h.Attempt)
+}
+
+// fault is obstacle for a next instance.
+func (c *Core) fault(now time.Time, t *topology, attempt int) (why string, again bool) {
+	for _, w := range t.placed {
+		if refused := w.imports().Refused; refused != "" {
+			return refused, false
+		}
+	}
+	if why, _ = t.failureReason(); why != "" {
+		return "the new program has failed: " + why, false
+	}
+	for p, w := range t.placed {
+		if w.process != nil && w.process.Restarts > 0 {
+			return fmt.Sprintf("the new worker %s has ended: %s", slot(p), w.process.Error), true
+		}
+		if _, lost := c.lost(now, p, w); lost || w.heartbeat != nil && c.away(now, p, w) {
+			return fmt.Sprintf("the new worker %s is silent", slot(p)), true
+		}
+		for i := 0; w.heartbeat != nil && i < len(w.heartbeat.Tasks); i++ {
+			switch its := &w.heartbeat.Tasks[i]; {
+			case its.Error != "": // once may be an outage
+				return "the new program has failed: " + taskFailure(its), attempt == 1 && its.State != status.Failed
+			case its.Restarts > 0:
+				return fmt.Sprintf("task %s of the new program was restored", its.Alias), true
+			}
+		}
+	}
+	return "", false
+}
+
+// away reports whether a worker is lost, or has long been silent beside its supervisor.
+func (c *Core) away(now time.Time, p *cluster.Placement, w *worker) bool {
+	_, lost := c.lost(now, p, w)
+	return lost || c.silence(w.placed, &w.signs) >= c.cfg.MostDetection
+}
+
+// outdated reports whether a supervisor is known to be of a release without handovers.
+func (h *host) outdated() bool { return h != nil && h.heartbeat != nil && !h.heartbeat.Handovers }
+
+// outdatedHost names such a one that has a worker of a topology, with the remedy; "" if none has.
+func (c *Core) outdatedHost(t *topology) string {
+	for p := range t.placed {
+		if c.hosts[p.Supervisor].outdated() {
+			return fmt.Sprintf("supervisor %s is of an earlier release of Askback, and cannot take part: start it again with this release, its workers go on meanwhile", p.Supervisor)
+		}
+	}
+	return ""
+}

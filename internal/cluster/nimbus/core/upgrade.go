@@ -1,0 +1,315 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/msgid"
+)
+
+// The requests that begin a handover.
+
+// handed reports whether a request has begun a handover.
+func handed(r *cluster.Record, nonce string) bool {
+	return nonce != "" && (r.Handover != nil && r.Handover.Nonce == nonce || r.Handed(nonce) != nil)
+}
+
+// busy is the refusal of a topology that has a handover.
+func busy(r *cluster.Record) error {
+	h := r.Handover
+	return conflict("%s is in the middle of its %s (%s): ask again when \"askback describe %s\" shows that it has ended", r.Spec.Name, h.Kind, h.Doing, r.Spec.Name)
+}
+
+// immobile returns why the tasks of a topology cannot export their state, with what would make them able; "" if they can.
+func immobile(r *cluster.Record) (why, remedy string) {
+	switch {
+	case r.Status == cluster.Failed:
+		return "has failed, and cannot be drained", "remove the cause and activate it, or upgrade it to a program with the same steps and numbers of tasks first"
+	case r.Spec.Savepoint == 0:
+		return "runs a program of an earlier release of Askback, which cannot export its state",
+			"build that program with this release, with the same steps and numbers of tasks, and upgrade to it first"
+	case !drains(&r.Spec):
+		return "runs with strategy " + r.Spec.Strategy + ", under which not every task keeps its state", "submit it anew with strategy backtrack"
+	case r.Drain != nil:
+		return "is changing its program", "ask again when all tasks run the new one"
+	}
+	return "", ""
+}
+
+// idle returns an error if a topology is over, or has another change under way.
+func idle(r *cluster.Record) error {
+	switch {
+	case r.Status == cluster.Completed || r.Status == cluster.Killing:
+		return conflict("%s: it cannot go on", statusSince(r))
+	case r.Handover != nil && r.Handover.Step != cluster.Resuming:
+		return busy(r)
+	case onProbation(r):
+		return conflict("%s has not begun from its savepoint: remove the cause and activate it, or kill it and submit again", r.Spec.Name)
+	case r.Rescale != nil:
+		return unavailable("%s comes to a standstill for other numbers of tasks: try again in a moment", r.Spec.Name)
+	}
+	return nil
+}
+
+// exportable returns an error unless a handover can begin that has the tasks of a topology write their state.
+func (c *Core) exportable(t *topology) error {
+	r := t.record
+	if err := idle(r); err != nil {
+		return err
+	}
+	if why, remedy := immobile(r); why != "" {
+		return conflict("%s %s: %s", r.Spec.Name, why, remedy)
+	}
+	if t.unplaced() > 0 && r.Shortage != "" {
+		return conflict("the state of %s cannot move before all of its tasks run: %s", r.Spec.Name, r.Shortage)
+	}
+	if why := c.outdatedHost(t); why != "" {
+		return conflict("%s", why)
+	}
+	return nil
+}
+
+// begin returns the record of a topology whose handover begins.
+func (c *Core) begin(now time.Time, t *topology, h *cluster.Handover, what string) *Write {
+	next := t.change()
+	endHandover(now, next, overtaken)
+	c.newAttempt(next.Spec.Name, h)
+	h.Since, h.Nonce, next.Handover = wall(now), cmp.Or(h.Nonce, h.ID), h
+	return t.write(next, news(now, "the %s begins%s", h.Kind, what))
+}
+
+// Savepoint decides that the tasks of a topology write their state. Without a Write they do so already, or have.
+func (c *Core) Savepoint(now time.Time, q *cluster.SavepointRequest) (*Write, *cluster.Record, error) {
+	t, err := c.findFor(q.Name, q.Nonce)
+	if err != nil {
+		return nil, nil, err
+	}
+	if handed(t.record, q.Nonce) {
+		return nil, t.record, nil
+	}
+	if err := c.exportable(t); err != nil {
+		return nil, nil, err
+	}
+	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForSavepoint, Nonce: q.Nonce, Stop: q.Stop, Detail: shorten(q.Dest)}, "")
+	return w, w.Record, nil
+}
+
+// findFor is find for a request with a nonce.
+func (c *Core) findFor(name, nonce string) (*topology, error) {
+	if err := cluster.CheckName("nonce", nonce, msgid.MaxName); err != nil {
+		return nil, badRequest("%v", err)
+	}
+	return c.find(name)
+}
+
+// Rollback decides that a topology returns to the program before its last upgrade, with the numbers of tasks that it had.
+func (c *Core) Rollback(now time.Time, q *cluster.RollbackRequest) (*Write, *cluster.Record, error) {
+	t, err := c.findFor(q.Name, q.Nonce)
+	if err != nil {
+		return nil, nil, err
+	}
+	p := t.record.Previous
+	if handed(t.record, q.Nonce) {
+		return nil, t.record, nil
+	}
+	if err := idle(t.record); err != nil {
+		return nil, nil, err
+	}
+	if p == nil {
+		return nil, nil, conflict("%s has no earlier program: it was not upgraded, or was rolled back already; name a program with \"askback upgrade\"", q.Name)
+	}
+	back := &cluster.SubmitRequest{
+		Spec: p.Spec, Artefact: p.Artefact, Args: p.Args, Sealed: p.Sealed, Nonce: p.Nonce,
+		Resume: true, Upgrade: true, Parallel: p.Parallel, Rescaled: p.Rescaled, Choices: q.Choices,
+	}
+	back.Choices.Rename = undoing(p.Rename, q)
+	w, err := c.changeProgram(now, t, back, p.By, &cluster.Handover{Kind: cluster.ForRollback, Nonce: q.Nonce})
+	if err != nil {
+		return nil, nil, err
+	}
+	return w, w.Record, nil
+}
+
+// undoing returns the renames of a rollback. The user's word on a step comes first.
+func undoing(undo map[string]string, q *cluster.RollbackRequest) map[string]string {
+	all := map[string]string{}
+	for was, is := range undo {
+		if q.Choices.Was(was) == was && q.Choices.Was(is) == is {
+			all[was] = is
+		}
+	}
+	maps.Copy(all, q.Choices.Rename)
+	return all
+}
+
+// previous returns Record.Previous for when the handover of a record is done.
+func previous(r *cluster.Record) *cluster.Previous {
+	switch r.Handover.Kind {
+	case cluster.ForRescale:
+		return r.Previous
+	case cluster.ForRollback:
+		return nil // a second one would return to the program that was just given up
+	}
+	p := &cluster.Previous{Deploy: deployOf(r), Parallel: r.Parallel, Rescaled: r.Rescaled, Rename: map[string]string{}}
+	p.Spec.Plan = r.Plan() // not that of the instance's frames
+	for was, is := range r.Handover.Next.Choices.Rename {
+		p.Rename[is] = was
+	}
+	return p
+}
+
+func deployOf(r *cluster.Record) cluster.Deploy {
+	return cluster.Deploy{Spec: r.Spec, Artefact: r.Artefact, Args: r.Args, Sealed: r.Sealed, By: r.By, Nonce: r.Nonce}
+}
+
+// changeable returns an error unless a topology can go on with the program of a request. It reports whether the state moves
+// through a store for that; else the program goes on from the log.
+func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, err error) {
+	r := t.record
+	if err := idle(r); err != nil {
+		return false, err
+	}
+	if !q.Upgrade {
+		return false, t.resumable(q)
+	}
+	why, remedy := immobile(r)
+	if why == "" {
+		why, remedy = unfit(&q.Spec, r.Spec.Savepoint)
+	}
+	_, fits := versionFor(r, &q.Spec)
+	switch outdated := c.outdatedHost(t); {
+	case why == "":
+		return true, c.exportable(t)
+	case !fits || r.Spec.Strategy != q.Spec.Strategy:
+		return false, conflict("%s %s, so its plan cannot change: %s", r.Spec.Name, why, remedy)
+	case !q.Choices.IsZero():
+		return false, conflict("%s %s, so no state can be dropped or renamed, and no output written again: %s", r.Spec.Name, why, remedy)
+	case outdated != "":
+		return false, conflict("%s", outdated)
+	}
+	return false, t.resumable(q)
+}
+
+// unfit returns why a program cannot begin from a savepoint of a version, as immobile does.
+func unfit(s *cluster.Spec, version int) (why, remedy string) {
+	switch {
+	case s.Savepoint < version:
+		return "is to get a program of an earlier release of Askback, which cannot import its state", "build the program with this release"
+	case !drains(s):
+		return "is to get a program with strategy " + s.Strategy + ", under which not every task keeps its state", "give it strategy backtrack"
+	}
+	return "", ""
+}
+
+// checkState returns an error if a submission cannot take the state that it is to go on with.
+func checkState(q *cluster.SubmitRequest) error {
+	if err := q.Spec.Changes.Err(); err != nil {
+		return conflict("%v", err)
+	}
+	if why, remedy := unfit(&q.Spec, 1); why != "" && q.From != nil {
+		return conflict("%s %s: %s", q.Spec.Name, why, remedy)
+	}
+	return nil
+}
+
+// changeProgram returns the record of a topology that is to go on with the program of a request, by a handover unless that is nil.
+func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitRequest, by string, h *cluster.Handover) (*Write, error) {
+	moves, err := c.changeable(t, q)
+	if err != nil {
+		return nil, err
+	}
+	p := &cluster.Deploy{Spec: q.Spec, Artefact: q.Artefact, Args: q.Args, Sealed: q.Sealed, By: by, Nonce: q.Nonce}
+	if p.Spec.Changes = nil; h != nil {
+		h.Next = &cluster.Successor{Deploy: *p, Parallel: q.Parallel, Rescaled: q.Rescaled, Choices: q.Choices}
+		if moves {
+			return c.begin(now, t, h, fmt.Sprintf(", to program %.12s", p.Artefact.SHA256)), nil
+		}
+		h.Since, h.Step, h.Doing, h.Detail = wall(now), cluster.Resuming, doing[cluster.Resuming], "the program goes on from the log"
+		with := *t
+		with.record = t.change()
+		endHandover(now, with.record, overtaken)
+		with.record.Handover, t = h, &with
+	}
+	if t.mustDrain(q) {
+		return t.startDrain(wall(now), p), nil
+	}
+	return t.switchTo(wall(now), p, false), nil
+}
+
+// startFrom has a new topology begin from the savepoint of its submission.
+func startFrom(r *cluster.Record, q *cluster.SubmitRequest) {
+	r.Job = q.From.Job
+	r.Start = &cluster.Start{ID: q.From.ID, Choices: q.Choices, Incarnation: q.From.Incarnation, Probation: true}
+	r.Handover = &cluster.Handover{
+		Kind: cluster.ForStart, Nonce: q.Nonce, ID: q.From.ID, Since: r.Since, By: r.By, Step: cluster.Starting, Doing: doing[cluster.Starting],
+	}
+}
+
+// checkRescaleSteps is CheckRescale for a program that takes part in handovers. Its numbers are the record's next Rescaled.
+func (c *Core) checkRescaleSteps(now time.Time, t *topology, q *cluster.RebalanceRequest) (slot cluster.WorkerSlot, steps map[string]int, r *cluster.Record, err error) {
+	r, steps = t.record, map[string]int{}
+	maps.Copy(steps, r.Rescaled)
+	maps.Copy(steps, q.Parallel)
+	switch h := r.Handover; {
+	case handed(r, q.Nonce), q.Nonce == "" && h != nil && h.Kind == cluster.ForRescale && maps.Equal(h.Next.Rescaled, steps):
+		return slot, nil, r, nil
+	case q.Workers != 0:
+		err = badRequest("--workers and --parallel: ask for one after the other")
+	case q.Nonce != "" && !msgid.ValidName(q.Nonce):
+		err = badRequest("%v", cluster.CheckName("nonce", q.Nonce, msgid.MaxName))
+	default:
+		err = c.exportable(t)
+	}
+	if err == nil && (len(r.Placement) == 0 || !c.ready(now)) {
+		err = unavailable("the tasks of %s are yet to begin: try again in a moment", q.Name)
+	}
+	if err != nil {
+		return slot, nil, nil, err
+	}
+	return r.WorkerSlot(&r.Placement[0]), steps, nil, nil
+}
+
+// rescaleSteps is StartRescale for the same.
+func (c *Core) rescaleSteps(now time.Time, t *topology, q *cluster.RebalanceRequest, steps map[string]int, spec *cluster.Spec) (*Write, *cluster.Record, error) {
+	r := t.record
+	if err := spec.Changes.Err(); err != nil {
+		return nil, nil, conflict("%v", err)
+	}
+	if spec.Name != r.Spec.Name {
+		return nil, nil, conflict("a worker of %s describes topology %s", q.Name, spec.Name)
+	}
+	if spec.Plan == r.Plan() {
+		return nil, r, nil
+	}
+	n := &cluster.Successor{Deploy: deployOf(r), Parallel: r.Parallel, Rescaled: steps}
+	n.Spec = *spec
+	n.Spec.Changes = nil
+	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForRescale, Nonce: q.Nonce, Next: n}, "")
+	return w, w.Record, nil
+}
+
+// Exporters returns the workers that together know the steps of a topology.
+func (c *Core) Exporters(name string) (all []cluster.WorkerSlot, err error) {
+	t, err := c.find(name)
+	if err != nil {
+		return nil, err
+	}
+	r := t.record
+	switch why, remedy := immobile(r); {
+	case r.Status == cluster.Completed:
+		return nil, conflict("%s: it has no state any more", statusSince(r))
+	case why != "":
+		return nil, conflict("%s %s: %s", name, why, remedy)
+	case t.unplaced() > 0 && r.Shortage != "":
+		return nil, conflict("not all tasks of %s run: %s", name, r.Shortage)
+	case t.unplaced() > 0:
+		return nil, unavailable("the tasks of %s are yet to begin: try again in a moment", name)
+	}
+	for p := range t.placed {
+		all = append(all, r.WorkerSlot(p))
+	}
+	return all, nil
+}

@@ -1,0 +1,114 @@
+package nimbus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/savepoint/natsstore"
+	"github.com/askback/askback/internal/stored"
+)
+
+func (t *term) savepoint(ctx context.Context, _ sender, q *cluster.SavepointRequest) (*cluster.Record, error) {
+	return t.Savepoint(ctx, q)
+}
+
+func (t *term) rollback(ctx context.Context, _ sender, q *cluster.RollbackRequest) (*cluster.Record, error) {
+	return t.Rollback(ctx, q)
+}
+
+// listSteps answers with the steps of a topology, as its tasks describe them.
+func (t *term) listSteps(ctx context.Context, _ sender, q *cluster.NameRequest, r reply) {
+	workers, err := t.Exporters(q.Name)
+	if err != nil {
+		r.send(nil, err)
+		return
+	}
+	t.runAsyncFor(r, func() { r.send(t.gatherSteps(ctx, workers)) })
+}
+
+// gatherSteps asks all workers at once for their steps.
+func (t *term) gatherSteps(ctx context.Context, workers []cluster.WorkerSlot) (*savepoint.Manifest, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	parts, errs := make([]savepoint.Manifest, len(workers)), make([]error, len(workers))
+	var asking sync.WaitGroup
+	for i, slot := range workers {
+		asking.Go(func() {
+			parts[i], errs[i] = natscluster.Request[savepoint.Manifest](ctx, t.nc, t.subjects.Worker(slot, cluster.VerbSteps), struct{}{})
+		})
+	}
+	asking.Wait()
+	all := new(savepoint.Manifest)
+	for i, err := range errs {
+		if refused, ok := errors.AsType[*cluster.RequestError](err); ok {
+			return nil, refused
+		} else if err != nil {
+			return nil, unavailable(fmt.Errorf("worker %v does not describe its state", workers[i]))
+		}
+		all.Add(&parts[i])
+	}
+	return all, nil
+}
+
+// prepareHandover makes the store of an attempt, and the log of its next instance.
+func (t *term) prepareHandover(ctx context.Context, r *cluster.Record) {
+	h := r.Handover
+	s := core.Store{Topology: r.Spec.Name, ID: h.ID}
+	err := t.makeStore(ctx, s)
+	if err == nil && h.Next != nil {
+		if err = t.makeLog(ctx, h.Next.Instance, natslog.Durability(r.Durability), r.TaskLogSize); err != nil {
+			err = fmt.Errorf("no task log can be made for the next instance: %w", err)
+		}
+	}
+	t.enqueueWait(ctx, func(context.Context) { t.Prepared(s, err) })
+}
+
+// makeStore makes a store with as many replicas as the bucket has. It reserves no room, since nobody knows how much it needs.
+func (t *term) makeStore(ctx context.Context, s core.Store) error {
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	defer cancel()
+	replicas, err := t.replicas(ctx)
+	if err == nil {
+		_, err = natsstore.Create(ctx, t.nc, t.nameOf(s), natsstore.Options{Replicas: replicas, Metadata: map[string]string{logOwnerKey: string(t.subjects)}})
+	}
+	return err
+}
+
+func (t *term) nameOf(s core.Store) natsstore.Name {
+	return natsstore.Name{Prefix: string(t.subjects), Topology: s.Topology, ID: s.ID}
+}
+
+// sweepStores passes the cluster's stores to the loop.
+func (t *term) sweepStores(ctx context.Context) error {
+	all, err := natsstore.List(ctx, t.nc, t.nameOf(core.Store{}))
+	t.enqueueWait(ctx, func(context.Context) {
+		for _, s := range all {
+			if s.Metadata[logOwnerKey] == string(t.subjects) {
+				t.StoreFound(time.Now(), core.Store{Topology: s.Topology, ID: s.ID}, s.Written)
+			}
+		}
+	})
+	return err
+}
+
+// deleteStores deletes the stores that are not needed any more.
+func (t *term) deleteStores(ctx context.Context) {
+	spent, _ := inLoop(ctx, t, t.DeletableStores)
+	for _, s := range spent {
+		if err := natsstore.Delete(ctx, t.nc, t.nameOf(s)); err != nil && !errors.Is(err, stored.ErrNewer) {
+			t.log.Warn("the store of a savepoint cannot be deleted, will try again", zap.String("savepoint", s.ID), zap.Error(err))
+			return
+		}
+		t.enqueueWait(ctx, func(context.Context) { t.StoreDeleted(s) })
+	}
+}
