@@ -103,42 +103,44 @@ func (in *incarnation) export(ctx context.Context, x *Export, queue *blockQueue)
 	return nil
 }
 
-// exportAhead has the task write between its frames, no faster than the store takes it, until the cut.
+// exportAhead has the task write between its frames until the cut: no faster than the store takes it, and for half of
+// the time at most, since a frame takes much less than a piece.
 func (in *incarnation) exportAhead(ctx context.Context, x *Export, out *task.Export, queue *blockQueue) error {
-	tick := time.NewTicker(exportEvery)
-	defer tick.Stop()
+	next := time.NewTimer(0)
+	defer next.Stop()
 	ahead, onAhead := int64(math.MaxInt64), x.OnAhead // so many blocks were put when the task had no more for the first time
-	for more := true; ; {
-		room := len(queue.blocks) < exportQueue/16
-		if room {
+	for full := false; ; {
+		select {
+		case <-x.Cut:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-queue.storedOne:
+			if full {
+				next.Reset(0)
+			}
+		case <-next.C:
+			if full = len(queue.blocks) >= exportQueue/16; full {
+				continue
+			}
+			more, took := false, time.Duration(0)
 			err := in.visit(ctx, func(*task.Core) (err error) {
+				began := time.Now()
 				more, err = out.Ahead()
+				took = time.Since(began)
 				return err
 			})
 			if err != nil {
 				return err
 			}
-		}
-		if !more {
-			ahead = min(ahead, queue.put)
+			if !more {
+				ahead, took = min(ahead, queue.put), exportEvery
+			}
+			next.Reset(min(took, exportEvery))
 		}
 		if onAhead != nil && queue.stored.Load() >= ahead {
 			onAhead()
 			onAhead = nil
-		}
-		var storedOne <-chan struct{}
-		if more && room {
-			continue // after the cut too: nothing changes then, and Rest would write the same
-		} else if more || onAhead != nil {
-			storedOne = queue.storedOne
-		}
-		select {
-		case <-x.Cut:
-			return nil
-		case <-storedOne:
-		case <-tick.C:
-		case <-ctx.Done():
-			return context.Cause(ctx)
 		}
 	}
 }

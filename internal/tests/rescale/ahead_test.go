@@ -89,7 +89,7 @@ func texts(entries []operator.Entry) (all []string) {
 }
 
 // revise returns the entries of a table as their revisions leave them.
-func revise(t *testing.T, written []operator.Entry, table savepoint.Table) (all []operator.Entry) {
+func revise(t testing.TB, written []operator.Entry, table savepoint.Table) (all []operator.Entry) {
 	for _, e := range written {
 		i := slices.IndexFunc(all, func(o operator.Entry) bool {
 			return bytes.Equal(o.Key, e.Key) && slices.Equal(o.Notes[:table.Identity], e.Notes[:table.Identity])
@@ -107,6 +107,66 @@ func revise(t *testing.T, written []operator.Entry, table savepoint.Table) (all 
 		}
 	}
 	return all
+}
+
+// An import keeps what the steps note beside their values: exported again, it is the same.
+func TestNotesAreKept(t *testing.T) {
+	unseen := map[string]bool{"earliest ": true, "time ": true, "clock deleted": true, "process.time reach": true, "watermark ": true}
+	for _, c := range steps {
+		j := newJob(1, c.late)
+		before := j.start(t, 1, c.declare)
+		j.pause = length / 2
+		before.read()
+		notes := func(all []operator.Entry) (noted []operator.Entry) {
+			for _, e := range all {
+				if e.Scope == operator.OfStep && len(e.Notes) > 0 {
+					noted = append(noted, e)
+					if last := e.Notes[len(e.Notes)-1]; last > 0 || e.Table == "watermark" && e.Notes[0] > 0 {
+						delete(unseen, e.Table+" "+string(e.Key))
+					}
+				}
+			}
+			return noted
+		}
+		entries := must.Get(before.export(j.top))
+		after := j.start(t, 1, c.declare)
+		must.Do(t, after.load(entries))
+		if got, want := notes(must.Get(after.export(j.top))), notes(entries); !slices.Equal(texts(got), texts(want)) {
+			t.Errorf("%s: the notes are\n%v, and were\n%v", c.name, got, want)
+		}
+	}
+	if len(unseen) > 0 {
+		t.Errorf("no step has noted %v", unseen)
+	}
+}
+
+// However long a task waits for the cut, and though each of its keys changes all the time, it says that it is ahead, and
+// its revisions come to an end. A few hot keys are not revised at all.
+func TestRevisionsComeToAnEnd(t *testing.T) {
+	const keys = 100
+	for hot, most := range map[int]int{keys: 42 * keys, 5: keys} {
+		j := newJob(1, false)
+		j.sources[0].values = nil
+		for i := range 201 * keys {
+			j.sources[0].values = append(j.sources[0].values, event{Key: fmt.Sprint("k", map[bool]int{true: i, false: i % hot}[i < keys]), At: began})
+		}
+		now := j.start(t, 1, steps[0].declare)
+		written, rested := 0, 0
+		c := must.Get(now.task("step").code.Copy(500, func(e *operator.Entry) { written += int(operator.Flag(e.Table == "results")) }))
+		for j.pause = keys; j.pause <= 200*keys; j.pause += 20 {
+			if now.read(); !must.Get(c.Ahead()) && rested == 0 {
+				rested = written
+			}
+		}
+		if rested < keys || rested > 10*keys || written > most {
+			t.Errorf("%d hot keys: it was ahead after %d entries, and has written %d", hot, rested, written)
+		}
+	}
+}
+
+// task returns the first task of an operator.
+func (r *run) task(name string) *task {
+	return r.tasks[slices.IndexFunc(r.tasks, func(k *task) bool { return k.plan.Operator.Name == name })]
 }
 
 // Find has what the export has of a key, Scan has all of it, and neither changes a result.

@@ -26,7 +26,7 @@ import (
 // A run executes a plan on one goroutine. A tuple is executed as soon as it is emitted, so the run is
 // drained between any two calls of a source.
 type run struct {
-	t     *testing.T
+	t     testing.TB
 	tasks []*task
 
 	between func() // if not nil, it is called before each call of a source
@@ -61,7 +61,7 @@ type emitter struct {
 	routers []*topology.Router
 }
 
-func start(t *testing.T, top *stream.Topology) *run {
+func start(t testing.TB, top *stream.Topology) *run {
 	plan, err := top.Builder().Build()
 	must.Do(t, err)
 	r := &run{t: t}
