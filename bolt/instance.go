@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -404,6 +405,11 @@ func (x stepContext) Task() Task {
 }
 
 func (x stepContext) State() *state.Store { return x.store }
+
+// Adopt implements gather.Adopter.
+func (x stepContext) Adopt(step string, h gather.Heir) gather.Move {
+	return gather.Adopt(x.Context, step, h)
+}
 
 // A chain's snapshot is, for each step in order: its name after its length, the number of the tuples that it has handed to the next
 // step, and 0, or 1 followed by its own snapshot after its length. All numbers are varints.

@@ -17,7 +17,8 @@ type Output[T, R any] interface {
 	// Claim makes this Output the task's only writer: from now on each Commit of an earlier one
 	// fails, also one that is under way. Then it returns the position of the last Commit that has
 	// succeeded; "" if there was none. Positions are kept by bolt.Task's Topology and Alias. Claim is
-	// called once, first.
+	// called once, first. When the job's state moves, these names stay, and a task also claims the
+	// positions of indexes that the sink has had, or might have had.
 	Claim(ctx context.Context) (position string, err error)
 	// Encode returns the record of a value. It is called on the task's goroutine, also while Commit
 	// runs. A []byte inside v is valid during the call only.
@@ -26,7 +27,7 @@ type Output[T, R any] interface {
 	// apply. So Encode refuses what the outside would, and the same values whenever it is called.
 	Encode(ctx context.Context, v T) (R, error)
 	// Commit writes records, in their order, and a position: all or nothing. There is one call at a
-	// time, and it must not keep the slice.
+	// time, and it must not keep the slice. After a move of the state the first one has no records.
 	Commit(ctx context.Context, records []R, position string) error
 }
 

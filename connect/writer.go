@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/lineage"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
@@ -25,11 +26,15 @@ import (
 // those that Encode has refused.
 type writer[T, R any] struct {
 	sink[T, R]
-	task   bolt.Task
+	task   bolt.Task // under its lasting name
 	output Output[T, R]
 	commit *committer[T, R]    // nil until the output is claimed
 	hosted bool                // the task calls the methods of gather.Background
 	here   func() gather.Check // of that task
+
+	lineage lineage.Lineage
+	retired map[int]Output[T, R] // claimed, until they are taken over
+	found   string               // the mark of the position outside, while it has no value of this run
 
 	run     uint64
 	era     uint64         // see progress
@@ -56,6 +61,8 @@ type progress struct {
 	// Era rises with each restore under AtLeastOnce, which leaves the position outside as it was. One
 	// of an earlier era is void: after a power cut its ids may stand for other values.
 	Era uint64 `json:"era,omitempty"`
+	// Moved marks a run that has begun from a savepoint.
+	Moved bool `json:"moved,omitempty"`
 }
 
 func (w *writer[T, R]) position(written msgid.Set, checks []gather.Check) string {
@@ -63,7 +70,7 @@ func (w *writer[T, R]) position(written msgid.Set, checks []gather.Check) string
 	for _, c := range checks {
 		sums[c.Last.String()] = c.Sum
 	}
-	p := progress{stored.Transactions, w.run, w.task.Incarnation, written.String(), sums, w.era}
+	p := progress{stored.Transactions, w.run, w.task.Incarnation, written.String(), sums, w.era, w.lineage.Moved()}
 	if w.AtLeastOnce {
 		p.Era++
 	}
@@ -112,7 +119,8 @@ func (w *writer[T, R]) Verify(s bolt.Strategy) error {
 func (w *writer[T, R]) Prepare(ctx bolt.Context) error {
 	w.Interval, w.Timeout = cmp.Or(w.Interval, 10*time.Millisecond), cmp.Or(w.Timeout, time.Minute)
 	w.MaxRecords = cmp.Or(w.MaxRecords, 1<<16)
-	w.task = ctx.Task()
+	w.lineage.Prepare(ctx, "connect", heir[T, R]{w})
+	w.task, w.retired = w.lineage.Task(), map[int]Output[T, R]{}
 	w.run = w.task.Run
 	out, err := w.open(w.task)
 	if err == nil {
@@ -123,6 +131,13 @@ func (w *writer[T, R]) Prepare(ctx bolt.Context) error {
 
 // Restore implements bolt.Snapshotter.
 func (w *writer[T, R]) Restore(data []byte) error {
+	data, err := w.lineage.Unwrap(data)
+	if err == nil {
+		err = w.reopen()
+	}
+	if err != nil {
+		return err
+	}
 	p, counted, err := parseProgress("the snapshot of the sink", string(data))
 	w.run, w.era, w.counted = p.Run, p.Era, counted
 	return err
@@ -149,11 +164,10 @@ func (w *writer[T, R]) claim(ctx context.Context, wake func()) error {
 	if w.commit != nil {
 		return nil
 	}
-	var position string
-	err := w.call(ctx, "claim the output", func(ctx context.Context) (err error) {
-		position, err = w.output.Claim(ctx)
-		return err
-	})
+	position, err := w.claimOne(ctx, w.output)
+	if err == nil && !w.AtLeastOnce && w.lineage.Pending != nil {
+		err = w.inspect(ctx, position)
+	}
 	if err == nil && !w.AtLeastOnce {
 		err = w.resume(position)
 	}
@@ -164,17 +178,30 @@ func (w *writer[T, R]) claim(ctx context.Context, wake func()) error {
 	return err
 }
 
+func (w *writer[T, R]) claimOne(ctx context.Context, out Output[T, R]) (position string, err error) {
+	err = w.call(ctx, "claim the output", func(ctx context.Context) (err error) {
+		position, err = out.Claim(ctx)
+		return err
+	})
+	return position, err
+}
+
+func (w *writer[T, R]) superseded(p progress) error {
+	return bolt.Permanent(&gather.SupersededError{By: p.Incarnation})
+}
+
 // resume goes on from the position that the outside has.
 func (w *writer[T, R]) resume(position string) error {
 	if position != "" {
 		p, written, err := parseProgress("the position of the output", position)
+		w.found = p.mark()
 		began := stored.RunBegan(p.Run).UTC().Format(time.RFC3339)
 		switch later := stored.RunBegan(p.Run).Compare(stored.RunBegan(w.run)); {
 		case err != nil:
 			return err
 		case p.Run == w.run && p.Era < w.era:
 		case p.Run == w.run && p.Incarnation > w.task.Incarnation:
-			return bolt.Permanent(&gather.SupersededError{By: p.Incarnation})
+			return w.superseded(p)
 		case p.Run == w.run:
 			w.claimed = written
 			for _, text := range slices.Sorted(maps.Keys(p.Sums)) {
@@ -182,6 +209,10 @@ func (w *writer[T, R]) resume(position string) error {
 					w.checks = append(w.checks, gather.Check{Last: id, Sum: p.Sums[text]})
 				}
 			}
+		case w.lineage.Pending != nil: // inspect has judged it
+		case w.lineage.Moved() && later <= 0 && p.Incarnation <= w.lineage.Floor: // of a plan before
+		case w.lineage.Moved(), p.Moved && (later >= 0 || !w.counted.Empty()):
+			return w.lineage.Replaced(fmt.Sprintf("the position of %v, of a run begun at %s,", w.task.Alias, began))
 		case later > 0, later == 0 && !w.counted.Empty():
 			return bolt.Permanent(fmt.Errorf("another run of topology %q, begun at %s, has taken over the output of %v: go on with the log of that run",
 				w.task.Topology, began, w.task.Alias))
@@ -229,8 +260,12 @@ func (w *writer[T, R]) Write(ctx context.Context, v T) error {
 	if w.output == nil || w.id.Seq == 0 && !w.AtLeastOnce {
 		return errWrapped
 	}
-	if w.commit == nil {
-		if err := w.claim(ctx, nil); err != nil {
+	if w.commit == nil || w.lineage.Pending != nil {
+		err := w.claim(ctx, nil)
+		if err == nil {
+			err = w.takeOver(ctx)
+		}
+		if err != nil {
 			return notTheValue(err)
 		}
 		id := w.id
@@ -297,7 +332,7 @@ func (w *writer[T, R]) Snapshot() ([]byte, error) {
 			return nil, err
 		}
 	}
-	return []byte(w.position(w.taken, nil)), nil
+	return w.lineage.Wrap([]byte(w.position(w.taken, nil)), nil)
 }
 
 // Covered implements gather.Background.
@@ -329,7 +364,7 @@ func (w *writer[T, R]) Close() error {
 			join(&w.commit.running)
 		}
 	}
-	return closed(w.output)
+	return errors.Join(closed(w.output), w.closeRetired())
 }
 
 var (

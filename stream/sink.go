@@ -27,7 +27,7 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 		w := to.New()
 		ids, _ := w.(Identifier)
 		return &operator.Part{Writer: w, User: w, IDs: ids, Ports: []operator.Push{operator.InPlace(func(v *T) {
-			if x.Failed() {
+			if x.Failed() || x.Muted() {
 				return
 			}
 			if err := w.Write(x.Context(), *v); err != nil {

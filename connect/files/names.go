@@ -54,8 +54,11 @@ func (n fileNames) staged(part int) string {
 	return fmt.Sprintf("%s%08d.%d-%s.tmp", n.stagedPrefix, part, n.incarnation, rand.Text()[:8])
 }
 
+// note returns the name of one of the task's notes; see receipt.go.
+func (n fileNames) note(kind string) string { return n.stagedPrefix + kind }
+
 // ofStaged is the end of the name of any sink's staged file or receipt.
-var ofStaged = regexp.MustCompile(`\.[\w-]+\.\d+\.(\d{8,}\.\d+-[A-Z2-7]{8}|published)\.tmp$`)
+var ofStaged = regexp.MustCompile(`\.[\w-]+\.\d+\.(\d{8,}\.\d+-[A-Z2-7]{8}|published|owner)\.tmp$`)
 
 func isStaged(name string) bool { return strings.HasSuffix(name, ".tmp") && ofStaged.MatchString(name) }
 

@@ -11,9 +11,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/lineage"
 )
 
 // An output is one task's files: it stages lines, and publishes what a snapshot covers. It is the core of both forms of
@@ -36,6 +36,7 @@ type output struct {
 	restored bool   // from a snapshot
 	broken   error  // a sync has failed: the content of the disk is unknown from then on
 
+	lineage lineage.Lineage
 	state   outputState
 	file    *os.File // nil: this incarnation has staged nothing
 	staged  stagedFile
@@ -50,6 +51,10 @@ type outputState struct {
 	Segments []stagedFile `json:"segments,omitempty"` // its staged parts
 	Closed   []stagedFile `json:"closed,omitempty"`   // complete parts that Commit makes visible
 	Garbage  []string     `json:"garbage,omitempty"`  // staged files that were joined to closed parts, which Commit removes
+
+	// Of a task that has moved; see heir.go.
+	Others    map[int]int `json:"others,omitempty"`    // the next part of each other series
+	Inherited string      `json:"inherited,omitempty"` // the receipt that it has found
 }
 
 // stagedFile is a file in the sink's directory, or its beginning.
@@ -57,12 +62,14 @@ type stagedFile struct {
 	Name string `json:"name"`
 	Part int    `json:"part"`
 	Size int64  `json:"size"`
+	Skip int64  `json:"skip,omitempty"` // a header, in the segment of another task
 }
 
 // Prepare checks the path.
 func (o *output) Prepare(ctx bolt.Context) error {
 	o.dir = filepath.Dir(o.path)
-	o.names = namesOf(filepath.Base(o.path), ctx.Task(), o.single)
+	o.lineage.Prepare(ctx, o.kind(), o)
+	o.names = o.namesFor(o.series())
 	o.state.Part = 1
 	info, err := os.Stat(o.dir)
 	switch {
@@ -104,6 +111,9 @@ func (o *output) Verify(s bolt.Strategy) error {
 
 // accept is called before each line is formatted.
 func (o *output) accept() error {
+	if err := o.TakeOver(context.Background()); err != nil {
+		return err
+	}
 	if err := o.begin(); err != nil {
 		return err
 	}
@@ -134,13 +144,19 @@ func (o *output) beginPart() {
 }
 
 // Finish lets the next snapshot end the last part.
-func (o *output) Finish(context.Context, bolt.Emitter) error {
+func (o *output) Finish(ctx context.Context, _ bolt.Emitter) error {
+	if err := o.TakeOver(ctx); err != nil {
+		return err
+	}
 	o.ended = true
 	return o.begin()
 }
 
 // Snapshot makes what is staged durable, and ends the part if it is time.
 func (o *output) Snapshot() ([]byte, error) {
+	if o.lineage.Pending != nil {
+		return o.lineage.Wrap(json.Marshal(o.state))
+	}
 	if err := o.begin(); err != nil {
 		return nil, err
 	}
@@ -175,7 +191,9 @@ func (o *output) Snapshot() ([]byte, error) {
 	if err := o.syncDir(); err != nil { // a created file must survive by name too
 		return nil, err
 	}
-	return json.Marshal(outputState{Part: o.state.Part, Segments: segments, Closed: o.state.Closed, Garbage: o.garbage})
+	state := o.state
+	state.Segments, state.Garbage = segments, o.garbage
+	return o.lineage.Wrap(json.Marshal(state))
 }
 
 // RenameSafe declares that the files do not depend on the topology's name.
@@ -185,6 +203,9 @@ func (o *output) RenameSafe() {}
 func (o *output) Commit() error {
 	if len(o.state.Closed) == 0 {
 		return nil
+	}
+	if err := o.checkOwner(); err != nil {
+		return err
 	}
 	for i := range o.state.Closed {
 		if err := o.publish(o.state.Closed[i:]); err != nil {
@@ -206,19 +227,28 @@ func (o *output) Commit() error {
 
 // Restore goes on from a snapshot. It removes nothing: the snapshot may yet turn out not to count, see bolt.Snapshotter.
 func (o *output) Restore(data []byte) error {
+	data, err := o.lineage.Unwrap(data)
+	if err != nil {
+		return err
+	}
+	o.names = o.namesFor(o.series())
 	var state outputState
 	if err := json.Unmarshal(data, &state); err != nil {
 		return bolt.Permanent(fmt.Errorf("restore sink %s: %w", o.path, err))
 	}
 	for _, f := range slices.Concat(state.Segments, state.Closed) {
-		if _, _, ok := o.names.parseStaged(f.Name); !ok || f.Part < 1 || f.Part > state.Part || f.Size < 0 {
+		if !o.staging(f.Name) || f.Part < 1 || f.Part > state.Part || f.Skip < 0 || f.Size < f.Skip {
 			return bolt.Permanent(fmt.Errorf("restore sink %s: the snapshot names %.100q, which is no staged file of it", o.path, f.Name))
 		}
 	}
 	for _, name := range state.Garbage {
-		if _, _, ok := o.names.parseStaged(name); !ok {
+		if !o.staging(name) {
 			return bolt.Permanent(fmt.Errorf("restore sink %s: the snapshot names %.100q, which is no staged file of it", o.path, name))
 		}
+	}
+	if o.lineage.Pending != nil { // Inspect looks at its segments
+		o.state = state
+		return nil
 	}
 	for _, seg := range state.Segments {
 		info, err := os.Stat(filepath.Join(o.dir, seg.Name))
@@ -252,6 +282,10 @@ func (o *output) checkHeader(first stagedFile) error {
 	if bytes.Equal(begins, o.header) {
 		return nil
 	}
+	return o.otherHeader(begins)
+}
+
+func (o *output) otherHeader(begins []byte) error {
 	remedy := "run the earlier program without files.Roll until the part has appeared"
 	if o.single {
 		remedy = "let the earlier program finish"
@@ -282,6 +316,9 @@ func (o *output) closeFile() error {
 func (o *output) begin() error {
 	if o.ready || o.broken != nil {
 		return o.broken
+	}
+	if err := o.checkOwner(); err != nil {
+		return err
 	}
 	var entries []os.DirEntry
 	err := o.try("list", func() (err error) {
@@ -317,123 +354,6 @@ func (o *output) begin() error {
 	}
 	o.ready = true
 	return nil
-}
-
-// create begins to stage a part.
-func (o *output) create() (err error) {
-	o.file, o.staged, err = o.stage()
-	return err
-}
-
-// stage makes a new staged file for the present part.
-func (o *output) stage() (file *os.File, staged stagedFile, err error) {
-	name := o.names.staged(o.state.Part)
-	err = o.try("create", func() (err error) {
-		file, err = os.OpenFile(filepath.Join(o.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
-		return err
-	})
-	return file, stagedFile{Name: name, Part: o.state.Part}, err
-}
-
-// flush writes what is buffered. When it fails, half a write perhaps, the next flush writes the same place again.
-func (o *output) flush() error {
-	if len(o.buf) == 0 {
-		return nil
-	}
-	if o.file == nil {
-		if err := o.create(); err != nil {
-			return err
-		}
-	}
-	err := o.try("write", func() error {
-		_, err := o.file.WriteAt(o.buf, o.staged.Size)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	o.staged.Size += int64(len(o.buf))
-	o.buf = o.buf[:0]
-	return nil
-}
-
-// sync makes what is written durable. After a failure the kernel may have dropped what it could not write, and
-// would not report that again: only a restored task can write it once more.
-func (o *output) sync(f *os.File) error {
-	o.broken = o.try("sync", func() error { return o.fsync(f) })
-	return o.broken
-}
-
-// syncDir makes the names in the directory durable.
-func (o *output) syncDir() error {
-	var d *os.File
-	err := o.try("open directory", func() (err error) {
-		d, err = os.Open(o.dir)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	if err := o.sync(d); !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
-		return err
-	}
-	o.broken = nil // the file system has no such thing, as some of those on a network
-	return nil
-}
-
-// closePart completes the part. It is joined from its segments if earlier incarnations began it, even if there is
-// only one: a paused predecessor may still append to that.
-func (o *output) closePart(segments []stagedFile) error {
-	whole := o.staged
-	if len(o.state.Segments) > 0 {
-		var err error
-		if whole, err = o.join(segments); err != nil {
-			return err
-		}
-		for _, seg := range segments {
-			o.garbage = append(o.garbage, seg.Name)
-		}
-	}
-	if err := o.try("close", o.closeFile); err != nil {
-		return err
-	}
-	o.state.Closed = append(slices.Clip(o.state.Closed), whole)
-	o.state.Part++
-	o.state.Segments = nil
-	return nil
-}
-
-// join copies segments, as far as they are covered, into a new staged file.
-func (o *output) join(segments []stagedFile) (stagedFile, error) {
-	f, whole, err := o.stage()
-	if err != nil {
-		return whole, err
-	}
-	defer f.Close()
-	for _, seg := range segments {
-		if err := o.copySegment(f, seg); err != nil {
-			return whole, err
-		}
-		whole.Size += seg.Size
-	}
-	return whole, o.sync(f)
-}
-
-func (o *output) copySegment(to *os.File, seg stagedFile) error {
-	err := o.try("copy segment", func() error {
-		from, err := os.Open(filepath.Join(o.dir, seg.Name))
-		if err != nil {
-			return err
-		}
-		defer from.Close()
-		_, err = io.CopyN(to, from, seg.Size)
-		return err
-	})
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) {
-		return o.lost(seg)
-	}
-	return err
 }
 
 // publish gives the first of some closed parts its name. Once that has happened it does nothing; a paused predecessor may

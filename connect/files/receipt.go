@@ -17,48 +17,65 @@ import (
 // the rename, when the staged file is known to be there. Names of staged files are never used twice, so the receipt of
 // another run, or in the directory of another host, proves nothing.
 //
-// It is an extended attribute of the directory, so that there is only output in it. Where that cannot be set, it is a file.
+// It is a note: an extended attribute of the directory, so that there is only output in it. Where that cannot be set, it is a file.
 
-func (o *output) receiptAttr() string { return "user.askback." + o.names.stagedPrefix + "published" }
-func (o *output) receiptFile() string { return o.names.stagedPrefix + "published.tmp" }
+// The kinds of notes.
+const (
+	receiptNote = "published"
+	ownerNote   = "owner" // see heir.go
+)
 
-// writeReceipt makes a part the last that was published. The attribute becomes durable with the directory.
+func attrOf(note string) string { return "user.askback." + note }
+func fileOf(note string) string { return note + ".tmp" }
+
+// writeReceipt makes a part the last that was published.
 func (o *output) writeReceipt(part stagedFile) error {
+	return o.writeNote(o.names.note(receiptNote), part.Name)
+}
+
+// writeNote sets a note. The attribute becomes durable with the directory.
+func (o *output) writeNote(note, text string) error {
 	return o.try("write receipt", func() error {
-		if !o.noAttr && setAttr(o.dir, o.receiptAttr(), part.Name) == nil {
+		if !o.noAttr && setAttr(o.dir, attrOf(note), text) == nil {
 			return nil
 		}
-		f, err := os.OpenFile(filepath.Join(o.dir, o.receiptFile()), os.O_CREATE|os.O_WRONLY, 0o666)
+		f, err := os.OpenFile(filepath.Join(o.dir, fileOf(note)), os.O_CREATE|os.O_WRONLY, 0o666)
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		if _, err := f.WriteString(part.Name + "\n"); err != nil { // over the last one: it is never empty again
+		if _, err := f.WriteString(text + "\n"); err != nil { // over the last one: it is never empty again
 			return err
 		}
-		removeAttr(o.dir, o.receiptAttr())
+		removeAttr(o.dir, attrOf(note))
 		return o.fsync(f)
 	})
 }
 
 // receipt returns the name in the receipt, "" if there is none, and the command that removes it.
 func (o *output) receipt() (name, removal string, err error) {
-	if name := getAttr(o.dir, o.receiptAttr()); name != "" {
-		return name, fmt.Sprintf("setfattr -x %q %q", o.receiptAttr(), o.dir), nil
+	return o.readNote(o.names.note(receiptNote))
+}
+
+func (o *output) readNote(note string) (text, removal string, err error) {
+	if text := getAttr(o.dir, attrOf(note)); text != "" {
+		return text, fmt.Sprintf("setfattr -x %q %q", attrOf(note), o.dir), nil
 	}
-	path := filepath.Join(o.dir, o.receiptFile())
+	path := filepath.Join(o.dir, fileOf(note))
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", "", outage(fmt.Errorf("sink: read receipt: %w", err))
 	}
-	name, _, _ = strings.Cut(string(data), "\n")
-	return name, fmt.Sprintf("rm %q", path), nil
+	text, _, _ = strings.Cut(string(data), "\n")
+	return text, fmt.Sprintf("rm %q", path), nil
 }
 
 // dropReceipt removes the receipt.
-func (o *output) dropReceipt() error {
-	removeAttr(o.dir, o.receiptAttr())
-	return o.remove("remove receipt", o.receiptFile())
+func (o *output) dropReceipt() error { return o.dropNote(o.names.note(receiptNote)) }
+
+func (o *output) dropNote(note string) error {
+	removeAttr(o.dir, attrOf(note))
+	return o.remove("remove receipt", fileOf(note))
 }
 
 // published reports whether the first of some closed parts was published. They are in their order.
@@ -70,11 +87,11 @@ func (o *output) published(parts []stagedFile) (bool, error) {
 // checkReceipt refuses to write parts again that were published and taken away: the log has gone back in time, and the
 // consumer would get their lines twice. A run that begins has nothing to do with the receipt of an earlier one.
 func (o *output) checkReceipt() error {
-	if !o.restored {
+	if !o.restored && !o.lineage.Moved() {
 		return o.dropReceipt()
 	}
 	name, removal, err := o.receipt()
-	if part, _, ok := o.names.parseStaged(name); ok && !o.single && part >= o.state.Part {
+	if part, _, ok := o.names.parseStaged(name); ok && !o.single && part >= o.state.Part && name != o.state.Inherited {
 		return bolt.Permanent(fmt.Errorf("%w: %s was published and taken away, and the next to be written is part %d: the log is older than the output: "+
 			"start the topology afresh, or have those lines written again after %s",
 			bolt.ErrOutputExists, filepath.Join(o.dir, o.names.final(part)), o.state.Part, removal))

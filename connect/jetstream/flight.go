@@ -16,6 +16,11 @@ import (
 
 // publish publishes the message of a tuple, and waits while too much is without an acknowledgement.
 func (s *sink) publish(ctx context.Context, id msgid.ID, msg Message) error {
+	if s.lineage.Pending != nil || s.left {
+		if err := s.goOn(ctx); err != nil {
+			return err
+		}
+	}
 	s.begin(false)
 	if !s.AtLeastOnce {
 		s.ledger.taken.Advance(id.Channel, id.Seq)

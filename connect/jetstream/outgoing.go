@@ -110,10 +110,14 @@ func (s *sink) label(m *outgoing, given string) {
 	m.Header[jetstream.ExpectedStreamHeader] = values[0:1:1]
 	delete(m.Header, jetstream.MsgIDHeader)
 	delete(m.Header, markHeader)
+	delete(m.Header, originHeader)
 	if !s.AtLeastOnce {
 		id := m.id.String()
 		if !m.given {
-			values[1] = messageID(s.task.Topology, id, m.Msg)
+			values[1] = messageID(s.task.Topology, id, m.Msg) + s.origin.suffix
+		}
+		if s.origin.header != nil {
+			m.Header[originHeader] = s.origin.header
 		}
 		values[2] = mark{s.signature, s.ledger.Start, id}.String()
 		m.Header[markHeader] = values[2:3:3]

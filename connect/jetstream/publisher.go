@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/lineage"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
@@ -27,6 +29,12 @@ type sink struct {
 	SinkConfig
 	run  *run
 	task bolt.Task
+
+	lineage  lineage.Lineage
+	origin   origin // of its messages
+	cut      cut    // of the savepoint, while the task is pending
+	left     bool   // a savepoint was taken since its last message
+	replaced bool   // it has read a message of a later plan
 
 	leader  *streamLeader
 	js      jetstream.JetStream
@@ -62,8 +70,14 @@ type run struct {
 	js jetstream.JetStream
 	// ended has the ledger of each task's last incarnation. With it the next one knows what was
 	// published even where the stream has not kept it.
-	ended map[msgid.Alias]bequest
+	ended map[taskName]bequest
 	end   sighting // of the stream, when the first task began
+}
+
+// A taskName tells a task from that of another plan in the same process.
+type taskName struct {
+	topology string
+	alias    msgid.Alias
 }
 
 type bequest struct {
@@ -71,7 +85,7 @@ type bequest struct {
 	ledger *ledger
 }
 
-func newRun() *run { return &run{resendAfter: 2 * time.Second, ended: map[msgid.Alias]bequest{}} }
+func newRun() *run { return &run{resendAfter: 2 * time.Second, ended: map[taskName]bequest{}} }
 
 func (r *run) publisher(of *streamLeader) (js jetstream.JetStream, err error) {
 	r.mu.Lock()
@@ -99,9 +113,9 @@ func (r *run) firstEnd(now *jetstream.StreamInfo) sighting {
 func (r *run) inherit(t bolt.Task) *ledger {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	b := r.ended[t.Alias]
-	delete(r.ended, t.Alias)
-	if b.ledger != nil && b.from+1 == t.Incarnation && b.ledger.Topology == t.Topology {
+	b := r.ended[taskName{t.Topology, t.Alias}]
+	delete(r.ended, taskName{t.Topology, t.Alias})
+	if b.ledger != nil && b.from+1 == t.Incarnation {
 		return b.ledger
 	}
 	return newLedger(t)
@@ -131,6 +145,7 @@ func (s *sink) prepare(ctx bolt.Context, made bool) (err error) {
 		return bolt.Permanent(err)
 	}
 	s.task = ctx.Task()
+	s.lineage.Prepare(ctx, "jetstream", s)
 	// Where an id may come again with another tuple, to skip by it would lose that tuple. InFlight stays
 	// as it is: verify has made sure of snapshots, and these wait for all acknowledgements.
 	if under := s.task.Strategy; under.Name != "" && !under.KeepsIDs() {
@@ -185,8 +200,12 @@ func (s *sink) check() error {
 // Restore takes the ledger of a snapshot, or the inherited one if that knows as much, and reads the stream back from
 // where it ends.
 func (s *sink) Restore(data []byte) error {
-	if s.AtLeastOnce {
-		return nil
+	data, err := s.lineage.Unwrap(data)
+	switch {
+	case err != nil || s.AtLeastOnce:
+		return err
+	case s.lineage.Pending != nil:
+		return s.restoreCut(data)
 	}
 	if len(data) == 0 { // of release 0.1
 		s.begin(true)
@@ -226,6 +245,7 @@ func (s *sink) begin(unmarked bool) {
 func (s *sink) adopt(searches bool) {
 	s.begun, s.adopted = true, s.now()
 	s.signature = s.ledger.Run ^ tuple.Hash([]byte(s.task.Topology+"/"+s.task.Alias.String()))
+	s.origin = s.ownOrigin()
 	if searches || !rules.Rules(s.task.Rules).MarksMessages() && s.task.Incarnation > 1 {
 		s.unmarked = &unmarked{searched: map[msgid.Channel]bool{}, ids: map[uint64]bool{}}
 	}
@@ -236,6 +256,13 @@ func (s *sink) adopt(searches bool) {
 
 // Snapshot waits until everything that it covers is acknowledged: that is not consumed again. It keeps the ledger.
 func (s *sink) Snapshot() ([]byte, error) {
+	if s.lineage.Pending != nil {
+		return s.lineage.Wrap(json.Marshal(s.cut))
+	}
+	return s.lineage.Wrap(s.snapshot())
+}
+
+func (s *sink) snapshot() ([]byte, error) {
 	if err := s.settle(context.Background(), 0); err != nil || s.AtLeastOnce {
 		return nil, err
 	}
@@ -265,7 +292,7 @@ func (s *sink) current() *ledger {
 	// A restored task need not read what others have published since this one's last message. This one
 	// must: it may have been replaced, and then its snapshot is not stored.
 	l := *s.ledger
-	if info.State.LastSeq == l.Seen || info.State.LastSeq > l.Seen && time.Now().After(s.rivalled) {
+	if info.State.LastSeq == l.Seen || info.State.LastSeq > l.Seen && time.Now().After(s.rivalled) && !s.left {
 		l.Seen, l.Sure = info.State.LastSeq, instantOf(info.TimeStamp)
 	}
 	return &l
@@ -273,7 +300,7 @@ func (s *sink) current() *ledger {
 
 // WrittenIDs implements gather.Eager.
 func (s *sink) WrittenIDs(ctx context.Context) (msgid.Set, error) {
-	if s.AtLeastOnce {
+	if s.AtLeastOnce || s.lineage.Pending != nil {
 		return msgid.Set{}, nil
 	}
 	if s.begin(false); s.ledger.stale {
@@ -292,13 +319,13 @@ func (s *sink) Finish(ctx context.Context, _ bolt.Emitter) error { return s.sett
 
 // Close leaves the ledger to the next incarnation.
 func (s *sink) Close() error {
-	if s.ledger == nil || s.AtLeastOnce || s.js == nil {
+	if s.ledger == nil || s.AtLeastOnce || s.js == nil || s.lineage.Pending != nil {
 		return nil
 	}
 	_ = s.harvest() // the next incarnation gets the same answer
 	s.run.mu.Lock()
 	defer s.run.mu.Unlock()
-	s.run.ended[s.task.Alias] = bequest{s.task.Incarnation, s.ledger}
+	s.run.ended[taskName{s.task.Topology, s.task.Alias}] = bequest{s.task.Incarnation, s.ledger}
 	s.js = nil
 	return nil
 }

@@ -80,6 +80,9 @@ func (s *sink) admit(ctx context.Context, m *outgoing) (send bool, err error) {
 			}
 		}
 	}
+	if s.replaced {
+		return false, s.lineage.Replaced("stream " + s.Stream)
+	}
 	if l.Stored.Contains(m.id) || s.unmarked.has(m) {
 		return false, nil
 	}
@@ -226,6 +229,7 @@ func (s *sink) reread(ctx context.Context) error {
 // note enters the task's own messages in the ledger, and returns how many they are.
 func (s *sink) note(found []sighting) (own int) {
 	for _, m := range found {
+		s.replaced = s.replaced || s.origin.precedes(originOf(m.header))
 		if mark, ok := markOf(m.header); ok && mark.signature == s.signature {
 			if id, err := msgid.ParseID(mark.id); err == nil {
 				s.ledger.found(id)

@@ -31,6 +31,9 @@ func (*directBolt) Identifies() {}
 
 // Execute gathers a row, and writes the gathered rows when there are enough.
 func (b *directBolt) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) error {
+	if err := b.own(ctx); err != nil {
+		return err
+	}
 	if err := b.fields.read(&b.rows, t); err != nil { // first, so that a bad tuple is one on a replay too
 		return err
 	}
@@ -48,6 +51,9 @@ func (b *heldBolt) Prepare(ctx bolt.Context) error { return b.held.prepare(ctx) 
 
 // Execute gathers a row, and holds what is gathered when it is enough.
 func (b *heldBolt) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) error {
+	if err := b.own(ctx); err != nil {
+		return err
+	}
 	if err := b.fields.read(&b.rows, t); err != nil {
 		return err
 	}

@@ -15,8 +15,9 @@ import (
 type database struct {
 	open      func() (*sql.DB, error)
 	timeout   time.Duration
-	positions string // quoted
-	task      bolt.Task
+	positions string    // quoted
+	task      bolt.Task // under its lasting name
+	owner     string    // precedes its position, if it has moved; see carrier
 
 	db      *sql.DB
 	conn    *sql.Conn // nil after an error
@@ -56,18 +57,16 @@ func (d *database) retry(ctx context.Context, f func(ctx context.Context) error)
 // by a later one, which may yet be restored, with its first row.
 func (d *database) claim(ctx context.Context, restored bool) (position string, err error) {
 	d.refused = nil
-	if err := d.create(ctx, d.positions, "topology text, task text, run bigint NOT NULL, incarnation bigint NOT NULL, position text NOT NULL, "+
-		"PRIMARY KEY (topology, task)"); err != nil {
+	if err := d.ready(ctx); err != nil {
 		return "", err
 	}
-	if err := d.checkFormat(ctx); err != nil {
-		return "", err
+	if d.doing("claim"); d.owner != "" {
+		return d.claimMoved(ctx)
 	}
-	d.doing("claim")
 	run := int64(d.task.Run) // 0: it has a snapshot
 	err = d.row(ctx, d.conn, "INSERT INTO "+d.positions+" AS p (topology, task, run, incarnation, position) VALUES ($1, $2, $3, $4, '') "+
 		"ON CONFLICT (topology, task) DO UPDATE SET run = EXCLUDED.run, incarnation = EXCLUDED.incarnation "+
-		"WHERE p.incarnation <= EXCLUDED.incarnation AND (p.position = '' OR $5 OR p.run = EXCLUDED.run AND p.run <> 0) RETURNING position",
+		"WHERE p.incarnation <= EXCLUDED.incarnation AND p.position NOT LIKE '@%' AND (p.position = '' OR $5 OR p.run = EXCLUDED.run AND p.run <> 0) RETURNING position",
 		d.task.Topology, d.task.Alias.String(), run, int64(d.task.Incarnation), restored).Scan(&position)
 	if !errors.Is(err, sql.ErrNoRows) {
 		d.doing("claimed")
@@ -81,6 +80,8 @@ func (d *database) claim(ctx context.Context, restored bool) (position string, e
 		return "", errAgain{err} // the user has just deleted it
 	case err != nil:
 		return "", err
+	case d.foreign(position, by) != nil:
+		return "", d.foreign(position, by)
 	case position == "" || restored || of == run && run != 0:
 		return "", d.fenced(by)
 	}
@@ -90,6 +91,15 @@ func (d *database) claim(ctx context.Context, restored bool) (position string, e
 		return "", d.refused
 	}
 	return position, nil
+}
+
+// ready makes sure of the table of positions.
+func (d *database) ready(ctx context.Context) error {
+	if err := d.create(ctx, d.positions, "topology text, task text, run bigint NOT NULL, incarnation bigint NOT NULL, position text NOT NULL, "+
+		"PRIMARY KEY (topology, task)"); err != nil {
+		return err
+	}
+	return d.checkFormat(ctx)
 }
 
 // create creates a table unless it is there. Its name is quoted.
@@ -118,7 +128,7 @@ func (d *database) advance(ctx context.Context, from, to string, also func(trans
 	defer func() { _ = tx.tx.Rollback() }() // after a commit there is nothing to roll back
 	// The row is locked from here on, so a later incarnation waits, and reads the position that is true then.
 	n, err := tx.count("UPDATE "+d.positions+" SET position = $4 WHERE topology = $1 AND task = $2 AND incarnation = $3 AND position = $5",
-		d.task.Topology, d.task.Alias.String(), int64(d.task.Incarnation), to, from)
+		d.task.Topology, d.task.Alias.String(), int64(d.task.Incarnation), d.owner+to, d.owner+from)
 	switch {
 	case err != nil:
 		return err
@@ -137,7 +147,7 @@ func (d *database) advance(ctx context.Context, from, to string, also func(trans
 }
 
 // look finds out why the position was not where it was expected.
-func (d *database) look(ctx context.Context, tx *sql.Tx, from, to string) error {
+func (d *database) look(ctx context.Context, tx querier, from, to string) error {
 	var by int64
 	var position string
 	err := d.row(ctx, tx, "SELECT incarnation, position FROM "+d.positions+" WHERE topology = $1 AND task = $2",
@@ -147,10 +157,12 @@ func (d *database) look(ctx context.Context, tx *sql.Tx, from, to string) error 
 		return fmt.Errorf("%w: %s has no position of it any more", ErrLost, d.positions)
 	case err != nil:
 		return err
+	case d.foreign(position, by) != nil:
+		return d.foreign(position, by)
 	case by != int64(d.task.Incarnation):
 		return d.fenced(by)
-	case position != to:
-		return fmt.Errorf("%w: %s is at %q, want %q: does another run of %s write to it?", ErrFenced, d.positions, position, from, d.task.Topology)
+	case position != d.owner+to:
+		return fmt.Errorf("%w: %s is at %q, want %q: does another run of %s write to it?", ErrFenced, d.positions, position, d.owner+from, d.task.Topology)
 	}
 	return nil
 }

@@ -20,9 +20,8 @@ import (
 type direct struct {
 	Config
 	rows
-	task bolt.Task
+	carrier
 
-	db       database
 	position string // as the database has it: the text of a msgid.Set
 	inputs   map[msgid.Channel]*input
 	gaps     msgid.Set
@@ -41,12 +40,13 @@ type input struct {
 
 // prepare opens the database and reads the position. It fences earlier incarnations that may still be about to write.
 func (s *direct) prepare(ctx bolt.Context) error {
-	if err := s.normalize(); err != nil {
-		return bolt.Permanent(err)
+	s.of, s.reclaim = &s.Config, s.claim
+	s.describe = func(ctx context.Context) (err error) {
+		s.types, err = s.db.describe(ctx, &s.Config)
+		return err
 	}
-	s.task, s.of = ctx.Task(), &s.Config
-	s.db.open, s.db.timeout, s.db.positions, s.db.task = s.Open, s.Timeout, table(s.Positions), s.task
-	return s.claim(false)
+	s.stands = func() (string, bool) { return s.position, len(s.ids) == 0 && s.broken == nil }
+	return s.open(ctx, &s.Config)
 }
 
 // claim makes this incarnation the one that writes; see database.claim.
@@ -55,15 +55,14 @@ func (s *direct) claim(restored bool) error {
 		if s.position, err = s.db.claim(ctx, restored); err != nil {
 			return err
 		}
-		s.types, err = s.db.describe(ctx, &s.Config)
-		return err
+		return s.describe(ctx)
 	})
 	if err != nil {
-		return s.in(s.task, err)
+		return s.in(s.db.task, err)
 	}
 	written, err := msgid.ParseSet(s.position)
 	if err != nil {
-		return bolt.Permanent(fmt.Errorf("postgres: table %s holds no position of %v: %w", s.Positions, s.task.Alias, err))
+		return bolt.Permanent(fmt.Errorf("postgres: table %s holds no position of %v: %w", s.Positions, s.db.task.Alias, err))
 	}
 	s.inputs = make(map[msgid.Channel]*input)
 	var all msgid.Set
@@ -80,22 +79,21 @@ func (s *direct) Verify(of bolt.Strategy) error { return s.Config.verify(of) }
 
 // Restore checks that the database has the rows that the snapshot counts on.
 func (s *direct) Restore(data []byte) error {
+	data, err := s.restore(data)
+	if err != nil {
+		return err
+	}
 	counted, err := msgid.ParseSet(string(data))
 	if err != nil {
-		return bolt.Permanent(fmt.Errorf("postgres: restore %v: %w", s.task.Alias, err))
-	}
-	if s.db.refused != nil { // the positions are this run's all the same: it has a snapshot
-		if err := s.claim(true); err != nil {
-			return err
-		}
+		return bolt.Permanent(fmt.Errorf("postgres: restore %v: %w", s.db.task.Alias, err))
 	}
 	written, err := msgid.ParseSet(s.position)
 	if err != nil {
-		return bolt.Permanent(fmt.Errorf("postgres: restore %v: %w", s.task.Alias, err))
+		return bolt.Permanent(fmt.Errorf("postgres: restore %v: %w", s.db.task.Alias, err))
 	}
 	if lost := counted.Minus(written); !lost.Empty() {
 		return bolt.Permanent(fmt.Errorf("%w: table %s is at %q for %v and lacks %v: was it put back to an older state?",
-			ErrLost, s.Positions, s.position, s.task.Alias, lost))
+			ErrLost, s.Positions, s.position, s.db.task.Alias, lost))
 	}
 	return nil
 }
@@ -159,11 +157,11 @@ var errRefusedBefore = errors.New("it was refused before the task was restarted,
 // refuseAgain returns the error of the row that was read, which is in a gap. It is not written even if it could be by now: it
 // might undo a later row with its key.
 func (s *direct) refuseAgain(ctx context.Context, id msgid.ID) error {
-	one := &rows{of: s.of, ids: []msgid.ID{id}, values: s.row}
+	one := &rows{of: s.rows.of, ids: []msgid.ID{id}, values: s.row}
 	if err := one.rehearse(ctx, &s.db, s.position); isRefusal(err) {
 		return one.rejected(0, errors.Unwrap(err))
 	} else if err != nil {
-		return bolt.Outage(s.in(s.task, err))
+		return bolt.Outage(s.in(s.db.task, err))
 	}
 	return one.rejected(0, errRefusedBefore)
 }
@@ -199,7 +197,7 @@ func (s *direct) Snapshot() ([]byte, error) {
 		}
 	}
 	s.covered = s.gaps.Intersect(taken)
-	return []byte(s.position), nil
+	return s.lineage.Wrap([]byte(s.position), nil)
 }
 
 // Close lets go of the database. Rows that are gathered are dropped; a restored task gets them again.
@@ -219,7 +217,7 @@ func (s *direct) flush(ctx context.Context) error {
 	}
 	err := s.write(ctx, &s.db, s.position, next, func(tx transaction) error { return together.insert(tx, together.all()) }, s.rows.insert)
 	if err != nil {
-		return s.in(s.task, err)
+		return s.in(s.db.task, err)
 	}
 	s.position = next
 	for _, id := range s.ids {

@@ -24,9 +24,8 @@ import (
 type held struct {
 	Config
 	rows
-	task bolt.Task
+	carrier
 
-	db     database
 	table  string // of the rows that are held, quoted
 	moved  int64  // the last batch in the target
 	closed batches
@@ -53,12 +52,24 @@ const heldNumber = "askback_row"
 // prepare opens the database and reads which batch was the last. It fences earlier incarnations that may still be about to
 // write.
 func (s *held) prepare(ctx bolt.Context) error {
-	if err := s.normalize(); err != nil {
-		return bolt.Permanent(err)
+	s.of, s.reclaim, s.describe = &s.Config, s.claim, s.describeHeld
+	s.stands = func() (string, bool) { return batch(s.moved), s.n == 0 && s.closed.Last == s.moved && s.broken == nil }
+	s.discard = func(tx transaction, task msgid.Alias) error {
+		return tx.exec("DELETE FROM "+s.table+s.mine(">"), s.db.task.Topology, task.String(), int64(0))
 	}
-	s.task, s.of, s.table = ctx.Task(), &s.Config, table(s.Held)
-	s.db.open, s.db.timeout, s.db.positions, s.db.task = s.Open, s.Timeout, table(s.Positions), s.task
-	return s.claim(false)
+	return s.open(ctx, &s.Config)
+}
+
+// describeHeld reads the columns and rules of the target, and makes the table of held rows.
+func (s *held) describeHeld(ctx context.Context) (err error) {
+	if s.types, err = s.db.describe(ctx, &s.Config); err != nil {
+		return err
+	}
+	s.table = table(s.Held)
+	if s.rivals, err = s.findRivals(ctx); err != nil {
+		return err
+	}
+	return s.db.create(ctx, s.table, s.definition())
 }
 
 // claim makes this incarnation the one that writes; see database.claim.
@@ -68,20 +79,14 @@ func (s *held) claim(restored bool) error {
 		if position, err = s.db.claim(ctx, restored); err != nil {
 			return err
 		}
-		if s.types, err = s.db.describe(ctx, &s.Config); err != nil {
-			return err
-		}
-		if s.rivals, err = s.findRivals(ctx); err != nil {
-			return err
-		}
-		return s.db.create(ctx, s.table, s.definition())
+		return s.describe(ctx)
 	})
 	if err != nil {
-		return s.in(s.task, err)
+		return s.in(s.db.task, err)
 	}
 	if s.moved, err = parseBatch(position); err != nil {
 		return bolt.Permanent(fmt.Errorf("postgres: table %s is at %q for %v: it was written without Config.Hold, which must not change in a run",
-			s.Positions, position, s.task.Alias))
+			s.Positions, position, s.db.task.Alias))
 	}
 	return nil
 }
@@ -101,14 +106,13 @@ func (s *held) definition() string {
 
 // Restore goes on after a snapshot. Commit follows.
 func (s *held) Restore(data []byte) error {
+	data, err := s.restore(data)
+	if err != nil {
+		return err
+	}
 	var b batches
 	if err := json.Unmarshal(data, &b); err != nil || b.After < 0 || b.Last < b.After || b.Rows < 0 {
-		return bolt.Permanent(fmt.Errorf("postgres: restore %v: the snapshot %.100q is of no sink with Config.Hold: it must not change in a run", s.task.Alias, data))
-	}
-	if s.db.refused != nil { // the position is this run's all the same: it has a snapshot
-		if err := s.claim(true); err != nil {
-			return err
-		}
+		return bolt.Permanent(fmt.Errorf("postgres: restore %v: the snapshot %.100q is of no sink with Config.Hold: it must not change in a run", s.db.task.Alias, data))
 	}
 	s.closed, s.ready = b, false
 	return s.compare()
@@ -132,7 +136,7 @@ func (s *held) begin(ctx context.Context) error {
 	switch {
 	case s.db.refused != nil:
 		return s.db.refused
-	case s.ready || s.broken != nil:
+	case s.ready || s.broken != nil || s.lineage.Pending != nil:
 		return s.broken
 	}
 	if err := s.compare(); err != nil {
@@ -140,11 +144,11 @@ func (s *held) begin(ctx context.Context) error {
 	}
 	err := s.db.retry(ctx, func(ctx context.Context) error {
 		return s.db.advance(ctx, batch(s.moved), batch(s.moved), func(tx transaction) error {
-			return tx.exec("DELETE FROM "+s.table+s.mine(">"), s.task.Topology, s.task.Alias.String(), s.closed.Last)
+			return tx.exec("DELETE FROM "+s.table+s.mine(">"), s.db.task.Topology, s.db.task.Alias.String(), s.closed.Last)
 		})
 	})
 	if err != nil {
-		return s.in(s.task, err)
+		return s.in(s.db.task, err)
 	}
 	s.ready = true
 	return nil
@@ -154,10 +158,10 @@ func (s *held) begin(ctx context.Context) error {
 func (s *held) elsewhere() error {
 	if s.moved < s.closed.After {
 		return bolt.Permanent(fmt.Errorf("%w: table %s has %d batches of %v, and the snapshot counts on %d: was it put back to an older state?",
-			ErrLost, s.Positions, s.moved, s.task.Alias, s.closed.After))
+			ErrLost, s.Positions, s.moved, s.db.task.Alias, s.closed.After))
 	}
 	return bolt.Permanent(fmt.Errorf("%w: table %s has %d batches of %v, and its log only %d: delete the topology's positions, and its rows, or choose another name",
-		bolt.ErrOutputExists, s.Positions, s.moved, s.task.Alias, s.closed.Last))
+		bolt.ErrOutputExists, s.Positions, s.moved, s.db.task.Alias, s.closed.Last))
 }
 
 // take gathers the row that was read, and holds what is gathered when it is enough.
@@ -225,7 +229,7 @@ func (s *held) flush(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return s.in(s.task, err)
+		return s.in(s.db.task, err)
 	}
 	s.clear()
 	return nil
@@ -251,7 +255,7 @@ func (s *held) number(i int) int64 { return s.n - int64(len(s.ids)-1-i) }
 
 // owner returns the values of the condition of mine.
 func (s *held) owner(batch int64, more ...any) []any {
-	return append([]any{s.task.Topology, s.task.Alias.String(), batch}, more...)
+	return append([]any{s.db.task.Topology, s.db.task.Alias.String(), batch}, more...)
 }
 
 // Snapshot closes the open batch, if there is anything in it.
@@ -267,7 +271,7 @@ func (s *held) Snapshot() ([]byte, error) {
 		s.closed.Rows += s.n
 		s.n = 0
 	}
-	return json.Marshal(s.closed)
+	return s.lineage.Wrap(json.Marshal(s.closed))
 }
 
 // Commit moves what the last snapshot closed to the target. Once that has happened it does nothing.
@@ -279,7 +283,7 @@ func (s *held) Commit() error {
 		return s.db.advance(ctx, batch(s.moved), batch(s.closed.Last), s.move)
 	})
 	if err != nil {
-		return s.in(s.task, err)
+		return s.in(s.db.task, err)
 	}
 	s.moved = s.closed.Last
 	s.closed = batches{After: s.moved, Last: s.moved}
@@ -291,7 +295,7 @@ func (s *held) move(tx transaction) error {
 	mine, who := s.mine("<="), s.owner(s.closed.Last)
 	if err := s.copy(tx, mine, who); isRefusal(err) {
 		return bolt.Permanent(fmt.Errorf("it refuses rows that the checkpoint has: %w: they stand in %s, with %s = '%v' and %s <= %d: put right what is in their way, and start again",
-			errors.Unwrap(err), s.table, heldBy[1], s.task.Alias, heldBy[2], s.closed.Last))
+			errors.Unwrap(err), s.table, heldBy[1], s.db.task.Alias, heldBy[2], s.closed.Last))
 	} else if err != nil {
 		return err
 	}

@@ -183,7 +183,7 @@ func (p *play) shuffled() [][]int {
 
 // row gives the sink a number, marked with the incarnation.
 func (p *play) row(s *heldBolt, n int) string {
-	mark := fmt.Sprintf("by-%d", s.task.Incarnation)
+	mark := fmt.Sprintf("by-%d", s.db.task.Incarnation)
 	row(p.t, s, n, int64(n), mark)
 	return fmt.Sprint(n, " ", mark)
 }

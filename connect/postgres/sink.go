@@ -82,6 +82,9 @@ func (w *directWriter[T]) Identify(id msgid.ID) { w.id = id }
 
 // Write gathers a row, and writes what is gathered when it is enough.
 func (w *directWriter[T]) Write(ctx context.Context, v T) error {
+	if err := w.own(ctx); err != nil {
+		return err
+	}
 	if err := w.values.read(&w.rows, v); err != nil { // first, so that a bad value is one on a replay too
 		return err
 	}
@@ -119,6 +122,9 @@ func (w *heldWriter[T]) Flush(ctx context.Context) (refused bool, err error) {
 
 // Write gathers a row, and holds what is gathered when it is enough.
 func (w *heldWriter[T]) Write(ctx context.Context, v T) error {
+	if err := w.own(ctx); err != nil {
+		return err
+	}
 	if err := w.values.read(&w.rows, v); err != nil {
 		return err
 	}

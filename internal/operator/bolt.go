@@ -47,6 +47,7 @@ func (o *Operator) Bolt() bolt.Bolt {
 // Prepare implements bolt.Preparer.
 func (x *Instance) Prepare(ctx bolt.Context) error {
 	x.task, x.rules = ctx, rules.Rules(ctx.Task().Rules)
+	x.mute()
 	for _, e := range x.emits {
 		if err := e.follow(x.rules); err != nil {
 			return err

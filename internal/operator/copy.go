@@ -63,9 +63,6 @@ func (c *Copy) enrol() error {
 		if _, err := c.x.readable(s.Name); err != nil {
 			return err
 		}
-		if err := s.exportable(); err != nil {
-			return err
-		}
 		for _, t := range c.x.tables(s) {
 			name := [2]string{s.Name, t.Name}
 			if t.Rows == nil && !t.fixed || c.known[name] {

@@ -31,6 +31,7 @@ func (x *Instance) Describe() (all []savepoint.Step, err error) {
 			}
 			d.Tables = append(d.Tables, table)
 		}
+		s.describeSink(&d)
 		all = append(all, d)
 	}
 	return all, nil
@@ -63,9 +64,6 @@ func (x *Instance) HasSink() bool {
 // result. Yield may keep the entry.
 func (x *Instance) Export(name string, yield func(Entry)) error {
 	s, err := x.readable(name)
-	if err == nil {
-		err = s.exportable()
-	}
 	if err != nil {
 		return err
 	}
@@ -87,14 +85,6 @@ func (x *Instance) readable(name string) (*step, error) {
 		return nil, fmt.Errorf("step %q has the state of an earlier release: drain the topology with this release first", name)
 	}
 	return x.steps[i], nil
-}
-
-// exportable returns why other tasks cannot go on with the step's state; nil if they can.
-func (s *step) exportable() error {
-	if _, commits := s.User.(bolt.Committer); commits && s.carrier() == nil {
-		return fmt.Errorf("step %q cannot export its state: its snapshot holds effects that only its own task can commit", s.Name)
-	}
-	return nil
 }
 
 // An outlet makes the entries of a table, one at a time in the same memory.

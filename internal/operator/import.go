@@ -30,6 +30,9 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 	}
 	steps := make(map[string]map[string]*importer)
 	for _, s := range x.steps {
+		if s.muted != nil {
+			continue
+		}
 		steps[s.Name] = make(map[string]*importer)
 		for _, t := range x.tables(s) {
 			form, err := t.form()

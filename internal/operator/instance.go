@@ -44,6 +44,8 @@ type step struct {
 	tables []Table
 	raw    *state.Store // as user code has it; nil: it has not asked
 	ofRows bool         // it is of package topology, so all maps in raw are its own
+	heir   bool         // its writer has called Adopt
+	muted  *muted       // nil unless it is such a sink
 	left   [][]byte     // for its Carrier, during Import
 }
 

@@ -23,6 +23,9 @@ func (s *step) carrier() savepoint.Carrier {
 func (x *Instance) own(s *step) []Table { return append(x.rawTables(s), x.ownBytes(s)...) }
 
 func (x *Instance) ownBytes(s *step) []Table {
+	if why := s.stuck(); why != "" {
+		return []Table{x.stuckTable(s, why)}
+	}
 	if c := s.carrier(); c != nil {
 		task := x.task.Task()
 		t := x.bytesTable("Leave()", c.Leave, nil, int64(task.Alias.Index), int64(task.Parallel))
@@ -38,7 +41,13 @@ func (x *Instance) ownBytes(s *step) []Table {
 		return []Table{x.bytesTable("Position()", func() ([]byte, error) { return r.Reader.Position(nil), nil }, r.Reader.Seek)}
 	}
 	if own, saves := s.User.(bolt.Snapshotter); saves {
-		return []Table{x.bytesTable("Snapshot()", own.Snapshot, own.Restore)}
+		return []Table{x.bytesTable("Snapshot()", own.Snapshot, func(data []byte) error {
+			err := own.Restore(data)
+			if c, commits := own.(bolt.Committer); commits && err == nil { // as after each Restore
+				return c.Commit()
+			}
+			return err
+		})}
 	}
 	return nil
 }

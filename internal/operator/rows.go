@@ -32,6 +32,9 @@ func (r Rows) Instance(ctx bolt.Context) *Instance {
 	add := func(name string, user any) *step {
 		_, commits := user.(bolt.Committer)
 		s := &step{Step: &Step{Name: name, Sink: commits}, Part: &Part{User: user}, ofRows: true}
+		if task, ok := ctx.(interface{ Adopted(step string) bool }); ok {
+			s.heir = task.Adopted(name)
+		}
 		x.steps = append(x.steps, s)
 		return s
 	}
@@ -50,6 +53,8 @@ func (r Rows) Instance(ctx bolt.Context) *Instance {
 		Parts(yield func(step string, b bolt.Bolt))
 	}:
 		made.Parts(func(name string, b bolt.Bolt) { add(name, b).raw = ctx.State().Within(name) })
+	case MutedBolt:
+		add(r.Name, nil).muted = &muted{saves: true}
 	default:
 		add(r.Name, made).raw = ctx.State()
 	}

@@ -22,6 +22,9 @@ func (s snapshotting) Snapshot() ([]byte, error) {
 	var all []byte
 	for _, p := range s.steps {
 		w, ok := p.Writer.(bolt.Snapshotter)
+		if p.muted != nil && p.muted.saves {
+			all = append(binary.AppendUvarint(all, uint64(len(Muted))), Muted...)
+		}
 		if !ok {
 			continue
 		}
@@ -41,15 +44,20 @@ var ErrSnapshot = errors.New("stream: the snapshot was made of other steps")
 func (s snapshotting) Restore(data []byte) error {
 	for _, p := range s.steps {
 		w, ok := p.Writer.(bolt.Snapshotter)
-		if !ok {
+		if !ok && (p.muted == nil || !p.muted.saves) {
 			continue
 		}
 		var own []byte
-		if own, data, ok = Cut(data); !ok {
+		switch own, data, ok = Cut(data); {
+		case !ok:
 			return ErrSnapshot
-		}
-		if err := w.Restore(own); err != nil {
-			return s.named(p, err)
+		case w == nil:
+		case string(own) == Muted:
+			return s.named(p, ErrMuted)
+		default:
+			if err := w.Restore(own); err != nil {
+				return s.named(p, err)
+			}
 		}
 	}
 	if len(data) > 0 {

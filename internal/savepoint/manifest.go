@@ -27,6 +27,10 @@ type Step struct {
 	Tasks    int          `json:"tasks"`
 	Settings meaning.Step `json:"settings,omitzero"` // its kind, keys and windows
 	Tables   []Table      `json:"tables,omitempty"`  // none: it keeps no state
+	// Stuck is why the state of a sink cannot go to another plan, so that the user must drop it.
+	Stuck string `json:"stuck,omitempty"`
+	// Lasting is the name under which a sink keeps its positions outside; see Named.
+	Lasting string `json:"lasting,omitempty"`
 
 	// Entries and Bytes count what its tasks have written, revisions too.
 	Entries int64 `json:"entries,omitempty"`

@@ -38,6 +38,8 @@ const (
 
 	// JetStreamSink is that of the state of the JetStream sink. In format 1 it had none.
 	JetStreamSink = 1
+	// Lineage is that of what a sink leaves in a savepoint, and of what it keeps of that in its snapshots.
+	Lineage = 1
 
 	// Savepoint is that of the blocks of a savepoint, and of the tables of its steps.
 	Savepoint = 1

@@ -1,13 +1,11 @@
 package task
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/channel"
-	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
@@ -23,12 +21,8 @@ func (c *Core) beginBackground() error {
 	if c.background = op.Background(); c.cfg.ReadOnly {
 		c.background.Mute()
 	}
-	err := c.background.Begin(c.ctx, c.cfg.Wake, c.checkHere)
-	if late := new(gather.SupersededError); errors.As(err, &late) {
-		return &checkpoint.FencedError{Alias: c.cfg.Task.Alias, Mine: c.incarnation, By: late.By}
-	}
-	if err != nil {
-		return err
+	if err := c.background.Begin(c.ctx, c.cfg.Wake, c.checkHere); err != nil {
+		return c.superseded(err)
 	}
 	for _, check := range c.background.Checks() {
 		in := slices.IndexFunc(c.cfg.Task.In, func(ch *topology.Channel) bool { return ch.ID == check.Last.Channel })

@@ -81,9 +81,11 @@ type Config struct {
 	// Keys takes a sample of the keys of the tuples that come to the task by key. Default: they are not looked at.
 	Keys *hotkeys.Sample
 
-	// ReadOnly is for a debugger's replay, whose log is a copy: the spout releases no input and reports
-	// no progress, and a sink of package connect neither claims nor commits.
+	// ReadOnly is for debugging: the spout releases no input and reports no progress, and no sink is run.
 	ReadOnly bool
+	// Replay has a ReadOnly task run its sink, which a debugger may be meant for. One of package connect
+	// neither claims nor commits.
+	Replay bool
 
 	Hurry  bool    // a spout that paces itself never holds back: it repeats old output
 	Panics *Panics // shared by the task's incarnations, on one goroutine. Default: none has panicked

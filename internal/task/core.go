@@ -68,6 +68,8 @@ type Core struct {
 	group      group
 	background gather.Background // nil unless the operator is such a sink
 	unchecked  []unchecked
+	heirs      []gather.Heir // until they have taken over
+	adopted    []string      // their steps
 	source     source
 	lookahead  *lookahead // nil unless the operator makes outside calls
 	retry      struct {

@@ -39,6 +39,9 @@ func (c *Core) makeOperator() error {
 	if c.bolt == nil {
 		return fmt.Errorf("the factory of operator %q returned nil", op.Name)
 	}
+	if err := c.mute(); err != nil {
+		return err
+	}
 	if b, ok := c.bolt.(System); ok && op.System {
 		c.tickEvery = b.Join(c.cfg.Plan, c.cfg.Settings.Defaulted())
 	}

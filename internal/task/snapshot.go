@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/internal/stored"
@@ -185,7 +186,10 @@ func (c *Core) restore(h *checkpoint.History) error {
 	c.gather()
 	c.startLookahead()
 	c.beginProbation()
-	return c.beginBackground()
+	if err := c.beginBackground(); err != nil {
+		return err
+	}
+	return c.inspect()
 }
 
 // restoreMachine makes the machine of a history. It also returns the newest core's part of its snapshots, and the keyed state of all of them.
@@ -277,6 +281,9 @@ func (l *Lost) decode(b []byte) (rest []byte, err error) {
 func (c *Core) resume(b []byte) error {
 	if c.spout != nil {
 		return c.spout.Seek(b)
+	}
+	if _, muted := c.bolt.(operator.MutedBolt); !muted && string(b) == operator.Muted {
+		return operator.ErrMuted
 	}
 	if s, ok := c.bolt.(bolt.Snapshotter); ok {
 		if err := s.Restore(b); err != nil {

@@ -19,6 +19,11 @@ func (c *Core) Work() (busy bool) {
 	if c.trial != 0 {
 		c.heedTrial()
 	}
+	if c.heirs != nil && !c.onProbation() {
+		if c.takeOver(); c.err != nil {
+			return false
+		}
+	}
 	busy = c.encodeSome()
 	if c.background != nil && c.covered() {
 		c.storeCapture()

@@ -1,0 +1,130 @@
+package files
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+)
+
+// create begins to stage a part.
+func (o *output) create() (err error) {
+	o.file, o.staged, err = o.stage()
+	return err
+}
+
+// stage makes a new staged file for the present part.
+func (o *output) stage() (file *os.File, staged stagedFile, err error) {
+	name := o.names.staged(o.state.Part)
+	err = o.try("create", func() (err error) {
+		file, err = os.OpenFile(filepath.Join(o.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
+		return err
+	})
+	return file, stagedFile{Name: name, Part: o.state.Part}, err
+}
+
+// flush writes what is buffered. When it fails, half a write perhaps, the next flush writes the same place again.
+func (o *output) flush() error {
+	if len(o.buf) == 0 {
+		return nil
+	}
+	if o.file == nil {
+		if err := o.create(); err != nil {
+			return err
+		}
+	}
+	err := o.try("write", func() error {
+		_, err := o.file.WriteAt(o.buf, o.staged.Size)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	o.staged.Size += int64(len(o.buf))
+	o.buf = o.buf[:0]
+	return nil
+}
+
+// sync makes what is written durable. After a failure the kernel may have dropped what it could not write, and
+// would not report that again: only a restored task can write it once more.
+func (o *output) sync(f *os.File) error {
+	o.broken = o.try("sync", func() error { return o.fsync(f) })
+	return o.broken
+}
+
+// syncDir makes the names in the directory durable.
+func (o *output) syncDir() error {
+	var d *os.File
+	err := o.try("open directory", func() (err error) {
+		d, err = os.Open(o.dir)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	if err := o.sync(d); !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	o.broken = nil // the file system has no such thing, as some of those on a network
+	return nil
+}
+
+// closePart completes the part. It is joined from its segments if earlier incarnations began it, even if there is
+// only one: a paused predecessor may still append to that.
+func (o *output) closePart(segments []stagedFile) error {
+	whole := o.staged
+	if len(o.state.Segments) > 0 {
+		var err error
+		if whole, err = o.join(segments); err != nil {
+			return err
+		}
+		for _, seg := range segments {
+			o.garbage = append(o.garbage, seg.Name)
+		}
+	}
+	if err := o.try("close", o.closeFile); err != nil {
+		return err
+	}
+	o.state.Closed = append(slices.Clip(o.state.Closed), whole)
+	o.state.Part++
+	o.state.Segments = nil
+	return nil
+}
+
+// join copies segments, as far as they are covered, into a new staged file.
+func (o *output) join(segments []stagedFile) (stagedFile, error) {
+	f, whole, err := o.stage()
+	if err != nil {
+		return whole, err
+	}
+	defer f.Close()
+	for _, seg := range segments {
+		if err := o.copySegment(f, seg); err != nil {
+			return whole, err
+		}
+		whole.Size += seg.Size - seg.Skip
+	}
+	return whole, o.sync(f)
+}
+
+func (o *output) copySegment(to *os.File, seg stagedFile) error {
+	err := o.try("copy segment", func() error {
+		from, err := os.Open(filepath.Join(o.dir, seg.Name))
+		if err != nil {
+			return err
+		}
+		defer from.Close()
+		if _, err = from.Seek(seg.Skip, io.SeekStart); err == nil {
+			_, err = io.CopyN(to, from, seg.Size-seg.Skip)
+		}
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) {
+		return o.lost(seg)
+	}
+	return err
+}

@@ -1,0 +1,41 @@
+package gather
+
+import (
+	"context"
+
+	"github.com/askback/askback/msgid"
+)
+
+// An Heir is a sink that keeps a position outside, and so must take its output over when the job's state
+// has moved to another plan. See package lineage. An error ends the incarnation.
+type Heir interface {
+	// Inspect is called while the task begins, after Restore or Enter. The earlier job may yet go on.
+	Inspect(ctx context.Context) error
+	// TakeOver is called when the probation is over, before the operator runs.
+	TakeOver(ctx context.Context) error
+}
+
+// A Move is what a task tells an Heir of its beginning.
+type Move struct {
+	Begins      bool              // from a savepoint: it has no snapshot of its own
+	Incarnation msgid.Incarnation // the savepoint's
+	Again       bool              // the user's word: the sink goes on, whatever its output has
+	Dropped     bool              // the savepoint has the sink, and the user has given its state up
+
+	Probation func() bool
+	Warn      func(text string)
+}
+
+// An Adopter is the context of a task, or of a step in it. A sink calls it in Prepare, so the task
+// reaches the sink also within a chain or a user's wrapper.
+type Adopter interface {
+	Adopt(step string, h Heir) Move
+}
+
+// Adopt calls a context that is an Adopter.
+func Adopt(ctx any, step string, h Heir) Move {
+	if a, ok := ctx.(Adopter); ok {
+		return a.Adopt(step, h)
+	}
+	return Move{Probation: func() bool { return false }, Warn: func(string) {}}
+}

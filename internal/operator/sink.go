@@ -1,0 +1,108 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/tuple"
+)
+
+// stuck returns why the state of a writer or a bolt cannot go to another plan; "" if it can. Heir
+// reports that a sink with a position outside has called Adopt in its Prepare.
+func stuck(writer any, heir bool) string {
+	_, carries := writer.(savepoint.Carrier)
+	_, commits := writer.(bolt.Committer)
+	_, safe := writer.(bolt.RenameSafe)
+	_, typed := writer.(Identifier)
+	_, rows := writer.(bolt.Identifier)
+	_, saves := writer.(bolt.Snapshotter)
+	switch {
+	case carries:
+		return ""
+	case heir && (saves || typed || rows):
+		return "it wraps a sink that keeps a position outside"
+	case typed || rows:
+		return "it recognizes values by their message ids, which begin again in another plan"
+	case commits && !safe:
+		return "it is a bolt.Committer and not bolt.RenameSafe, and the topology gets another name"
+	}
+	return ""
+}
+
+func (s *step) stuck() string {
+	if s.muted != nil && s.muted.saves {
+		return "it has run with --no-output"
+	}
+	return stuck(s.User, s.heir)
+}
+
+// describeSink adds what only a sink has.
+func (s *step) describeSink(d *savepoint.Step) {
+	d.Stuck = s.stuck()
+	if w, ok := s.User.(savepoint.Named); ok {
+		d.Lasting = w.LastingName()
+	}
+}
+
+// stuckTable stands for the state of such a sink. So its job has savepoints, and only the user can leave it behind.
+func (x *Instance) stuckTable(s *step, why string) Table {
+	return x.bytesTable("stuck", func() ([]byte, error) { return nil, nil }, func([]byte) error {
+		return fmt.Errorf("step %q: %w", s.Name, savepoint.StuckError(s.Name, why))
+	})
+}
+
+// Adopt implements gather.Adopter.
+func (c userContext) Adopt(step string, h gather.Heir) gather.Move {
+	c.step.heir = true
+	return gather.Adopt(c.Context, step, h)
+}
+
+// Adopt implements gather.Adopter.
+func (c stepContext) Adopt(step string, h gather.Heir) gather.Move {
+	return gather.Adopt(c.Context, step, h)
+}
+
+// A muted sink is not run. Its writer is gone, and its part of a snapshot is Muted.
+type muted struct{ saves bool }
+
+// Muted is the snapshot of a sink that was not run.
+const Muted = "\x00askback: no output"
+
+// ErrMuted occurs when a sink is to go on from that.
+var ErrMuted = bolt.Permanent(errors.New("the log is of a run with --no-output, whose values the sink has not written: go on with --no-output, or begin with another log"))
+
+// mute takes the writers away, if the task asks for that.
+func (x *Instance) mute() {
+	if task, ok := x.task.(interface{ Muted() bool }); !ok || !task.Muted() {
+		return
+	}
+	for _, s := range x.steps {
+		if s.Sink {
+			_, saves := s.Writer.(bolt.Snapshotter)
+			s.Writer, s.User, s.muted, x.ids = nil, nil, &muted{saves}, nil
+		}
+	}
+}
+
+// Muted reports whether the step is a sink that must not be run.
+func (h Host) Muted() bool { return h.step.muted != nil }
+
+// A MutedBolt stands for a sink of package topology. It takes any tuple and any snapshot, and does nothing.
+type MutedBolt struct{}
+
+// Execute implements bolt.Bolt.
+func (MutedBolt) Execute(context.Context, tuple.Tuple, bolt.Emitter) error { return nil }
+
+// Tick implements bolt.Ticker.
+func (MutedBolt) Tick(context.Context, time.Time, bolt.Emitter) error { return nil }
+
+// Snapshot implements bolt.Snapshotter.
+func (MutedBolt) Snapshot() ([]byte, error) { return []byte(Muted), nil }
+
+// Restore implements bolt.Snapshotter.
+func (MutedBolt) Restore([]byte) error { return nil }
