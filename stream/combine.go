@@ -4,6 +4,7 @@ import (
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/combine"
 	"github.com/askback/askback/internal/operator/window"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
@@ -32,7 +33,7 @@ func (w Windowed[K, T]) Combine() Windowed[K, T] {
 // combining adds the step that combines values for the step of a name, as a part of the operator where
 // they are made if that can be. From then on g is the stream of its output, by the keys that the values had.
 func (g *grouped) combining(name string, values *operator.Type, form combine.Partial) (*node, *output) {
-	n := g.t.add(name+"-combine", step, port{edges: regrouped(g.from, forward), typ: values})
+	n := g.t.add(name+savepoint.CombineSuffix, step, port{edges: regrouped(g.from, forward), typ: values})
 	n.keeps, n.small, n.combines = true, true, true
 	n.state.Kind = meaning.Combine
 	out := n.output(form.Type)

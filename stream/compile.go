@@ -17,6 +17,7 @@ import (
 func compile(t *Topology, parallel map[string]int) *topology.Builder {
 	c := operatorsOf(t, parallel)
 	c.checkRescaled()
+	c.checkConversions()
 	b := topology.New(t.name).Restart(t.restart)
 	if t.maxDrift > 0 {
 		b.MaxDrift(t.maxDrift)

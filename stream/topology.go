@@ -16,6 +16,8 @@ type Topology struct {
 	problems []error
 	restart  topology.RestartPolicy
 	maxDrift time.Duration
+
+	conversions []conversion
 }
 
 // New begins a topology. A name here, as every name in a topology, is 1 to 64 of A-Z a-z 0-9 _ -.

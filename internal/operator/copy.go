@@ -17,7 +17,7 @@ type Copy struct {
 	piece  int
 	yield  func(*Entry)
 	tables []*copying
-	known  map[[2]string]bool // those and the fixed ones, by step and name
+	known  map[[2]string]bool // those, by step and name
 
 	rounds  int  // how many have begun
 	running bool // the last of them is not over
@@ -65,16 +65,10 @@ func (c *Copy) enrol() error {
 		}
 		for _, t := range c.x.tables(s) {
 			name := [2]string{s.Name, t.Name}
-			if t.Rows == nil && !t.fixed || c.known[name] {
+			if t.Rows == nil || c.known[name] {
 				continue
 			}
 			c.known[name] = true
-			if t.fixed {
-				if err := c.x.outlet(s, t, c.yield).all(); err != nil {
-					return err
-				}
-				continue
-			}
 			k := new(copying)
 			k.outlet = c.x.outlet(s, t, func(e *Entry) {
 				work := entryCost + len(e.Key) + len(e.Value)
@@ -188,7 +182,7 @@ func (c *Copy) Rest() error {
 	}
 	for _, s := range c.x.steps {
 		for _, t := range c.x.tables(s) {
-			if t.Rows != nil || t.fixed {
+			if t.Rows != nil {
 				continue
 			}
 			if err := c.x.outlet(s, t, c.yield).all(); err != nil {

@@ -7,25 +7,20 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
 
 // Describe returns the steps of a task that is prepared, each after those that it reads.
 func (x *Instance) Describe() (all []savepoint.Step, err error) {
-	settings := x.op.Meaning().Steps
-	for _, s := range x.steps {
-		d := savepoint.Step{Name: s.Name, Role: s.role(), Tasks: x.task.Task().Parallel}
-		if i := slices.IndexFunc(settings, func(m meaning.Step) bool { return m.Name == s.Name }); i >= 0 {
-			d.Settings = settings[i]
-		}
+	for i, outline := range x.Outline(x.task.Task().Parallel) {
+		s, d := x.steps[i], outline.Step
 		for _, t := range x.tables(s) {
 			form, err := t.form()
 			if err != nil {
 				return nil, fmt.Errorf("step %q: %s: %w", s.Name, t.Name, err)
 			}
-			table := savepoint.Table{Name: t.Name, Scope: t.Scope, Identity: t.Identity}
+			table := savepoint.Table{Name: t.Name, Scope: t.Scope, Identity: t.Identity, Key: t.Key, Timers: t.Timers}
 			if form != nil {
 				table.Form = form.form
 			}
@@ -156,20 +151,13 @@ func (o *outlet) failure() error {
 	return nil
 }
 
-// tables returns those of a step. The first has the settings that the plan's version has too, since
-// the others mean nothing without them. The last has what user code keeps by itself.
-func (x *Instance) tables(s *step) (all []Table) {
-	steps := x.op.Meaning().Steps
-	if i := slices.IndexFunc(steps, func(m meaning.Step) bool { return m.Name == s.Name }); i >= 0 {
-		settings := fmt.Sprintf("%+v", steps[i])
-		all = append(all, Table{Name: "step.settings", Scope: OfStep, fixed: true,
-			Export: func(yield func([]byte, Ref, ...int64)) { yield([]byte(settings), nil) },
-			Import: func(was []byte, _ Ref, _ []int64) {
-				if string(was) != settings {
-					x.setErr(fmt.Errorf("step %q was exported with other settings: declare it as it was, %s", s.Name, was))
-				}
-			},
-		})
+// tables returns those of a step. The last have what user code keeps by itself.
+func (x *Instance) tables(s *step) []Table {
+	all := slices.Concat(s.tables, x.own(s))
+	for i, t := range all {
+		if t.Strays != nil && *t.Strays {
+			all[i].Scope = OfTask
+		}
 	}
-	return append(append(all, s.tables...), x.own(s)...)
+	return all
 }

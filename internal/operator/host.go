@@ -60,6 +60,7 @@ type Part struct {
 
 	// Imported is called when the step's state has been imported. It may emit.
 	Imported func()
+	Absorber *Absorber // nil unless Combine could come before the step
 }
 
 // An Identifier is stream.Identifier.

@@ -13,7 +13,8 @@ import (
 
 // Import gives a task that is prepared, and has no state, its share of what all tasks of the same
 // steps have exported. It passes over the entries of other tasks and of other operators' steps. It
-// may emit, as a call of the task does. It keeps nothing of an entry.
+// may emit, as a call of the task does. It keeps nothing of an entry. Whether the entries mean to its
+// steps what they meant is for savepoint.Compare to tell.
 func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices savepoint.Choices, out tuple.Emitter) error {
 	switch {
 	case x.rules != rules.Latest:
@@ -23,23 +24,18 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 	}
 	x.begin(ctx, out)
 	x.choices = choices
-	type importer struct {
-		Table
-		form  *Map
-		value reflect.Value // takes that of each entry in turn
-	}
 	steps := make(map[string]map[string]*importer)
 	for _, s := range x.steps {
 		if s.muted != nil {
 			continue
 		}
 		steps[s.Name] = make(map[string]*importer)
-		for _, t := range x.tables(s) {
+		for _, t := range x.imports(s) {
 			form, err := t.form()
 			if err != nil {
 				return fmt.Errorf("step %q: %s: %w", s.Name, t.Name, err)
 			}
-			in := &importer{Table: t, form: form}
+			in := &importer{Table: t, step: s, form: form}
 			if form != nil {
 				in.value = reflect.New(t.Type).Elem()
 			}
@@ -66,9 +62,8 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		case t.form == nil:
 			t.Import(e.Key, nil, e.Notes)
 		default:
-			t.value.SetZero()
-			v := Ref(t.value.Addr().UnsafePointer())
-			if err := t.form.read(e.Form, e.Value, pointer(v)); err != nil {
+			v, err := t.read(&e, &choices)
+			if err != nil {
 				return fmt.Errorf("step %q: %s: %w", e.Step, e.Table, err)
 			}
 			t.Import(e.Key, v, e.Notes)
@@ -76,6 +71,9 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		if x.err != nil {
 			return x.err
 		}
+	}
+	if err := context.Cause(ctx); err != nil { // the entries have broken off
+		return err
 	}
 	for _, s := range x.steps {
 		for _, t := range s.tables {
@@ -90,6 +88,9 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		}
 		if s.Imported != nil && x.err == nil {
 			s.Imported()
+		}
+		if x.err == nil {
+			s.absorb()
 		}
 	}
 	return x.err

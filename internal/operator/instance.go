@@ -19,6 +19,8 @@ type Instance struct {
 	emits   []*emitting
 	ids     Identifier // the sink that is the operator, if it needs message ids
 
+	semantics string // of an operator of package topology
+
 	task     bolt.Context // since Prepare
 	rules    rules.Rules  // of the task's log, since Prepare
 	exported bool

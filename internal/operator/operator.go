@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec/shape"
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
@@ -40,6 +41,8 @@ type Step struct {
 	Detaches  bool // it could keep a view of a frame, so it is given copies
 	DropsLate bool
 	Lateness  time.Duration // event time is that much later behind it
+
+	Conversions []shape.Conversion // of the values that it imports
 }
 
 // A Port is one input of a step.

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/position"
@@ -29,6 +28,7 @@ func Stateless(ctx bolt.Context) *Instance {
 // step, and so is each bolt of a chain.
 func (r Rows) Instance(ctx bolt.Context) *Instance {
 	x := Stateless(ctx)
+	x.semantics = r.Semantics
 	add := func(name string, user any) *step {
 		_, commits := user.(bolt.Committer)
 		s := &step{Step: &Step{Name: name, Sink: commits}, Part: &Part{User: user}, ofRows: true}
@@ -61,11 +61,6 @@ func (r Rows) Instance(ctx bolt.Context) *Instance {
 	if last := x.steps[len(x.steps)-1]; r.Sink {
 		last.Sink = true
 	}
-	for _, s := range x.steps {
-		if len(x.own(s)) > 0 {
-			s.tables = []Table{x.semantics(s, r.Semantics)}
-		}
-	}
 	return x
 }
 
@@ -89,17 +84,5 @@ func unwrapped(s spout.Spout) spout.Spout {
 		default:
 			return s
 		}
-	}
-}
-
-// semantics returns the table of the settings that give a step's state its meaning.
-func (x *Instance) semantics(s *step, declared string) Table {
-	return Table{Name: "Semantics()", Scope: OfStep, fixed: true,
-		Export: func(yield func([]byte, Ref, ...int64)) { yield([]byte(declared), nil) },
-		Import: func(was []byte, _ Ref, _ []int64) {
-			if string(was) != declared {
-				x.setErr(fmt.Errorf("step %q had Semantics(%.200q), and has %.200q now: declare it as it was, or give its state up with --drop-state %[1]s", s.Name, was, declared))
-			}
-		},
 	}
 }

@@ -34,6 +34,11 @@ type Table struct {
 	Notes    int          // how many an entry has
 	Identity int          // how many of the first notes, with the key, tell an entry from the others; these never change
 
+	// Of a Process: see savepoint.Table. Strays is set when keys have turned out not to be those of its inputs.
+	Key    string
+	Timers bool
+	Strays *bool
+
 	// Rows is the map with one row for each entry. Such a table is copied while the task works (ADR 0064).
 	Rows rows.Map
 	// Split returns the key and the value of a row's entry, and sets its notes. It is also called in the midst of the
@@ -54,7 +59,6 @@ type Table struct {
 	Done func()
 
 	first func() // see After
-	fixed bool   // it never changes, and is written before all others
 }
 
 // ByKey returns the table of a map whose keys are those that the step's values are routed by.

@@ -17,6 +17,7 @@ func Compare(was *Manifest, now []Declared, choices Choices) Changes {
 			c.added(s)
 		}
 	}
+	c.checkSinks()
 	c.checkChoices()
 	slices.SortStableFunc(c.all, func(a, b Change) int { return strings.Compare(a.Step, b.Step) })
 	return c.all
@@ -149,6 +150,14 @@ func begins(s *Step) string {
 		return "it begins empty"
 	}
 	return ""
+}
+
+func (c *comparison) checkSinks() {
+	var steps []Step
+	for _, s := range c.now {
+		steps = append(steps, s.Step)
+	}
+	c.all = append(c.all, slices.DeleteFunc(c.RefusedSinks(c.was, steps), func(ch Change) bool { return c.named(ch.Step).Ignored })...)
 }
 
 // checkChoices refuses those that name nothing: they may be mistyped.

@@ -12,13 +12,20 @@ import (
 
 // compare notes what becomes of a step's state in the step that takes its place.
 func (c *comparison) compare(old *Step, s *Declared) {
-	if s.Unseen {
+	if s.Unseen || old.Stuck != "" {
 		c.used[old.Name+"."] = true
+	}
+	if s.Ignored || old.Stuck != "" { // see checkSinks
+		return
 	}
 	if s.combines() { // whatever else is true of it, its owner has too
 		if t := old.Table(Combined); t != nil && !s.Unseen {
 			c.compareValues(old.owner(), t, s)
 		}
+		return
+	}
+	if old.Finished && folds(old.Settings.Kind) && !old.Settings.Expires && old.Entries > 0 { // of other steps only their tasks can tell
+		c.note(s.Name, Refused, "it has emitted its final results, since its input had ended, and would emit them again: give its state up with --drop-state %s", old.Name)
 		return
 	}
 	if reason := obstacle(old, s); reason != "" {
@@ -65,10 +72,17 @@ func obstacle(old *Step, s *Declared) string {
 	switch {
 	case s.Err != nil:
 		return fmt.Sprintf("it cannot be prepared: %v", s.Err)
-	case s.Unseen || !old.holdsValues():
+	case !old.holdsValues():
 		return ""
 	}
-	if changes := differences(old, &s.Step); len(changes) > 0 {
+	var changes []string
+	if !s.Unseen {
+		changes = differences(old, &s.Step)
+	}
+	if len(changes) == 0 && old.Semantics != s.Semantics {
+		changes = append(changes, fmt.Sprintf("it had Semantics(%.200q), and has %.200q now", old.Semantics, s.Semantics))
+	}
+	if len(changes) > 0 {
 		return fmt.Sprintf("%s: declare the step as it was, or give its state up with --drop-state %s", strings.Join(changes, ", and "), old.Name)
 	}
 	return ""
@@ -135,9 +149,13 @@ func (t *Table) title() string {
 	switch {
 	case t.Timers:
 		return fmt.Sprintf("the set of timers %q", t.Name)
+	case t.isRaw():
+		return "the " + t.Name
 	case strings.HasSuffix(t.Name, "()"):
 		return "the result of " + t.Name
-	case t.Name == "held" || strings.HasPrefix(t.Name, "process.held"):
+	case t.Key == "" && t.Name == "closed":
+		return "its notes of what CloseIdle has emitted"
+	case t.Key == "" && t.Name == "held" || strings.HasPrefix(t.Name, "process.held"):
 		return "the queue of values that wait for event time"
 	}
 	return fmt.Sprintf("the state %q", t.Name)
@@ -146,13 +164,11 @@ func (t *Table) title() string {
 func (c *comparison) compareTable(old *Step, t *Table, s *Declared) {
 	fate, name := c.fate(&s.Step, *t)
 	now, own := s.Table(t.Name), t.serves(s.Settings.Kind) == t.Name
-	if s.Unseen {
-		if fate == givenUp {
-			return
-		}
-		fate, now = taken, t
+	unseen := s.Unseen || s.Unprepared && t.isRaw() && now == nil
+	if unseen && fate != givenUp {
+		fate, now, c.used[old.Name+"."] = taken, t, true
 	}
-	if s.Settings.Kind != meaning.Process && fate != homeless && fate != givenUp {
+	if s.Settings.Kind != meaning.Process && !t.isRaw() && fate != homeless && fate != givenUp {
 		name = old.Name
 	}
 	switch {
@@ -174,7 +190,7 @@ func (c *comparison) compareTable(old *Step, t *Table, s *Declared) {
 	case old.Tasks != s.Tasks && (t.Scope == OfTask || now.Scope == OfTask):
 		c.note(s.Name, Refused, "%s is not divided by the keys of the step's inputs, so it cannot go from %d to %d tasks: keep their number, or give it up with --drop-state %s",
 			t.title(), old.Tasks, s.Tasks, name)
-	case !s.Unseen:
+	case !unseen:
 		c.compareValues(old.Name, t, s)
 	}
 }
@@ -206,6 +222,9 @@ func (c *comparison) compareValues(was string, t *Table, s *Declared) bool {
 	for _, by := range fit.Converted {
 		c.note(step, Converted, "%v -> %v", by.Old, by.New)
 	}
+	for _, w := range fit.Widened {
+		c.note(step, Converted, "%s: %v -> %v", part(w.Path)+in, w.Was, w.Now)
+	}
 	for _, path := range fit.Added {
 		c.note(step, Added, "field %s%s, which begins at zero", path[1:], in)
 	}
@@ -216,10 +235,7 @@ func (c *comparison) compareValues(was string, t *Table, s *Declared) bool {
 		c.note(step, Dropped, "field %s%s", path[1:], in)
 	}
 	for _, m := range fit.Misfits {
-		what, drop := "each value"+in, "all values up with --drop-state "+whole
-		if m.Path != "" {
-			what = "field " + m.Path[1:] + in
-		}
+		what, drop := part(m.Path)+in, "all values up with --drop-state "+whole
 		if m.Droppable {
 			drop = "the field up with --drop-state " + whole + m.Path
 		}
@@ -234,6 +250,14 @@ func (c *comparison) compareValues(was string, t *Table, s *Declared) bool {
 		}
 	}
 	return true
+}
+
+// part names what a path leads to.
+func part(path string) string {
+	if path == "" {
+		return "each value"
+	}
+	return "field " + path[1:]
 }
 
 func plain(s *shape.Shape) string { return strings.ReplaceAll(s.String(), "~", "") }

@@ -14,6 +14,10 @@ type Declared struct {
 	Step
 	// Unseen marks a step that is not prepared here, so that its tables are unknown. Its own tasks compare them.
 	Unseen bool
+	// Ignored marks one that is Unseen, and only claims its state: it is another task's, or a sink that is not run.
+	Ignored bool
+	// Unprepared marks one whose writer is not prepared, so that the maps of package state which that opens are unknown.
+	Unprepared bool
 	// Err is why it cannot be prepared.
 	Err error
 	// Fit matches stored values to those of one of its tables, or to Combined; nil if it takes none of that name.
@@ -84,9 +88,9 @@ const (
 // fate tells what a step does with a stored table, and returns the text of Drop that names it.
 func (c *Choices) fate(s *Step, t Table) (fate, string) {
 	main, placed := t.serves(s.Settings.Kind), s.Table(t.Name) != nil
-	name := c.from(s) + "." + strings.TrimSuffix(main, "()")
+	name := c.from(s) + "." + strings.TrimSuffix(main[strings.LastIndex(main, " ")+1:], "()")
 	// The tables of other steps than a Process depend on each other.
-	switch alone := s.Settings.Kind == meaning.Process || !placed && main == t.Name; {
+	switch alone := s.Settings.Kind == meaning.Process || t.isRaw() || !placed && main == t.Name; {
 	case alone && !t.isClock() && slices.Contains(c.Drop, name):
 		return givenUp, name
 	case placed:
@@ -100,10 +104,15 @@ func (c *Choices) fate(s *Step, t Table) (fate, string) {
 // isClock reports whether a table holds only times of its step. What user code keeps by itself has the name of a method.
 func (t *Table) isClock() bool { return t.Scope == OfStep && !strings.HasSuffix(t.Name, "()") }
 
+// isRaw reports whether user code has opened the table's map by package state. The last word of its name is the map's.
+func (t *Table) isRaw() bool { return strings.HasPrefix(t.Name, "state.Map[") }
+
 // serves returns the table whose keys this one only notes times or changes of; else its own name.
 func (t *Table) serves(kind meaning.Kind) string {
 	state, note, _ := strings.Cut(t.Name, ".")
 	switch {
+	case t.isRaw():
+		return strings.TrimSuffix(t.Name, " NextNumber()")
 	case kind == meaning.Process && (note == "written" || note == "unstamped" || note == "fallback"):
 		return state
 	case folds(kind) && (t.Name == "changed" || t.Name == "spans"):

@@ -31,6 +31,8 @@ type Step struct {
 	Stuck string `json:"stuck,omitempty"`
 	// Lasting is the name under which a sink keeps its positions outside; see Named.
 	Lasting string `json:"lasting,omitempty"`
+	// Semantics stands for the Settings of an operator of package topology.
+	Semantics string `json:"semantics,omitempty"`
 
 	// Entries and Bytes count what its tasks have written, revisions too.
 	Entries int64 `json:"entries,omitempty"`

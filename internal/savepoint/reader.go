@@ -29,6 +29,7 @@ type Reader struct {
 	tasks     map[uint64]*taskIn
 	id        string
 	of, ended int
+	heads     int
 	entry     Entry
 }
 
@@ -47,6 +48,9 @@ type laneIn struct {
 
 // Complete reports whether all tasks have ended.
 func (r *Reader) Complete() bool { return r.of > 0 && r.ended == r.of }
+
+// Begun reports whether all tasks have their heads.
+func (r *Reader) Begun() bool { return r.of > 0 && r.heads == r.of }
 
 // Read adds blocks until the savepoint is complete.
 func (r *Reader) Read(ctx context.Context, from Blocks) error {
@@ -123,6 +127,7 @@ func (r *Reader) note(number uint64, t *taskIn, text []byte) error {
 		if json.Unmarshal(text, &h) != nil || h.Task == "" || h.Tasks < 1 || number >= uint64(h.Tasks) || r.of > 0 && (h.Tasks != r.of || h.ID != r.id) {
 			return damaged("the head of task %d does not belong to it", number)
 		}
+		r.heads++
 		if t.name, r.of, r.id = h.Task, h.Tasks, h.ID; r.OnHead != nil {
 			var m Manifest
 			m.Add(&h.Manifest)

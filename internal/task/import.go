@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 // A portable operator exports and imports its state step by step, as an operator.Instance does.
 type portable interface {
 	Describe() ([]savepoint.Step, error)
+	Declare() ([]savepoint.Declared, error)
 	Finishes(step string) bool
 	Export(step string, yield func(savepoint.Entry)) error
 	Import(ctx context.Context, entries iter.Seq[savepoint.Entry], choices savepoint.Choices, out tuple.Emitter) error
@@ -28,43 +30,61 @@ func (c *Core) importStart() error {
 	if err != nil {
 		return bolt.Permanent(err)
 	}
-	steps, err := op.Describe()
+	steps, err := c.declared(op)
 	if err != nil {
 		return bolt.Permanent(err)
 	}
-	from, names := c.cfg.Start, map[string]string{}
-	r := savepoint.Reader{Steps: []string{}}
-	for _, s := range steps {
-		if was := from.Choices.Was(s.Name); was != "" {
-			r.Steps, names[was] = append(r.Steps, was), s.Name
+	from := c.cfg.Start
+	in := savepoint.NewIntake(steps, from.Choices)
+	r := savepoint.Reader{Steps: in.Steps()}
+	// Each task refuses what Compare would of its own steps, and state that no step of the plan claims.
+	var heads savepoint.Manifest
+	var unread, refused error
+	r.OnHead = func(m *savepoint.Manifest) error {
+		if heads.Add(m); r.Begun() {
+			refused = savepoint.Compare(&heads, steps, from.Choices).Err()
+		} else {
+			refused = savepoint.Refusals(m, steps, from.Choices)
 		}
+		return refused
 	}
-	var unread error
+	ctx, breakOff := context.WithCancelCause(c.ctx)
+	defer breakOff(nil)
 	held := map[string]int{}
-	err = op.Import(c.ctx, func(yield func(savepoint.Entry) bool) {
+	err = op.Import(ctx, func(yield func(savepoint.Entry) bool) {
 		r.OnEntry = func(e *savepoint.Entry) error {
+			if !in.Take(e) {
+				return nil
+			}
 			if e.Gone {
 				held[e.Step]--
 			} else if e.Scope != savepoint.OfStep && !e.Revises {
 				held[e.Step]++
 			}
-			if e.Step = names[e.Step]; !yield(*e) {
+			if !yield(*e) {
 				return errEnough
 			}
 			return nil
 		}
-		unread = r.Read(c.ctx, from.Blocks)
+		if unread = r.Read(c.ctx, from.Blocks); unread == nil { // the ends may list more than the heads
+			refused = savepoint.Compare(&r.Manifest, steps, from.Choices).Err()
+		}
+		if err := cmp.Or(unread, refused); err != nil {
+			breakOff(err)
+		}
 	}, from.Choices, c.outputs.main)
 	switch {
+	case refused != nil:
+		return bolt.Permanent(refused)
 	case unread != nil && unread != errEnough:
 		if err = fmt.Errorf("read the state to begin with: %w", unread); !errors.Is(err, savepoint.ErrDamaged) && !errors.Is(err, savepoint.ErrBroken) {
 			return bolt.Outage(err)
 		}
 	case err == nil:
 		err = c.outputs.err
-		for _, name := range r.Steps {
-			if was := r.Manifest.Step(name); was != nil && err == nil {
-				err = c.inherit(was, names[name], held[name])
+		for _, s := range steps {
+			if was := r.Manifest.Step(from.Choices.Was(s.Name)); was != nil && !s.Unseen && err == nil {
+				err = c.inherit(was, s.Name, held[s.Name])
 			}
 		}
 	}

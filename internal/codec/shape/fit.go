@@ -26,6 +26,7 @@ type Target struct {
 // such as ".Order.Price"; "" is the whole value.
 type Fit struct {
 	Added, Dropped []string // paths
+	Widened        []Misfit // numbers that fit all the same
 	Converted      []Conversion
 	Misfits        []Misfit // if there are any, no value can be read
 
@@ -73,6 +74,9 @@ func (m matcher) match(was, now *Shape, path string) setter {
 	t := now.Type
 	switch a, b := numbers[was.Kind], numbers[now.Kind]; {
 	case a.class != 0 && (a.class == b.class && a.bits <= b.bits || a.class == 'u' && b.class == 'i' && a.bits < b.bits):
+		if a != b {
+			m.fit.Widened = append(m.fit.Widened, Misfit{Path: path, Was: was, Now: now})
+		}
 		return setLeaf(t)
 	case was.Kind != now.Kind || was.Len != now.Len || !slices.Equal(ours(was), ours(now)):
 		m.misfit(Misfit{Path: path, Was: was, Now: now})

@@ -51,6 +51,9 @@ func (l *Lifetimes) Tables(name string) []operator.Table {
 	return []operator.Table{written, operator.ByKey(name+".unstamped", l.unstamped), operator.ByKey(name+".fallback", l.fallback)}
 }
 
+// Len returns how many keys have a lifetime.
+func (l *Lifetimes) Len() int { return l.written.Len() }
+
 // Unstamped reports whether a key waits for Stamp.
 func (l *Lifetimes) Unstamped() bool { return l.unstamped.Len() > 0 }
 

@@ -38,6 +38,7 @@ func Expiring(x operator.Host, s Spec, in order.Input, how Expiry, next func(ope
 	}
 	p.Imported = func() {
 		e.find()
+		e.adopt()
 		e.Release(e.apply) // the clock may be another task's, which was further
 	}
 	p.Prepare = func(ctx bolt.Context) (err error) {
@@ -204,6 +205,17 @@ func (e *expiring) aside(v operator.Ref) operator.Ref {
 	e.add(v)
 	e.fold.aside = nil
 	return s
+}
+
+// adopt gives spans to results that were exported without any, as if each had just had a value of unknown time.
+func (e *expiring) adopt() {
+	if e.keys.Keys.Len() > 0 {
+		return
+	}
+	for number, key, s := e.fold.kept.From(0); s != nil; number, key, s = e.fold.kept.From(number + 1) {
+		e.fresh = append(e.fresh, e.keys.Keys.NextNumber())
+		e.keys.Begin([]byte(key), expiry.Span{First: timeline.Min, Last: timeline.Min, Fresh: true})
+	}
 }
 
 // takeUntimed adds a value whose time is unknown. The next watermark will stand for it.

@@ -68,6 +68,9 @@ func New(x operator.Host, s Spec, next func(operator.Ref)) *operator.Part {
 	f := newTask(x, s, next)
 	f.plain = !s.Changes
 	p := &operator.Part{Ports: []operator.Push{s.take(f)}, Prepare: f.open, Finish: f.finish}
+	if s.Join != nil && !s.combined {
+		p.Absorber = &operator.Absorber{States: s.States, Take: func(key []byte, _ int64, other operator.Ref) { s.Join(f.state(key), operator.Field(other, s.At)) }}
+	}
 	if s.Changes {
 		p.Tick = func(time.Time) { f.flush() }
 	} else if s.counts {

@@ -1,7 +1,6 @@
 package join
 
 import (
-	"errors"
 	"math"
 	"reflect"
 	"slices"
@@ -65,6 +64,9 @@ func (s *side[T]) table() operator.Table {
 
 // admit imports a value. One that comes again has had a partner since, or is closed.
 func (s *side[T]) admit(id uint64, h *held[T], again, closed bool) {
+	if closed && s.closed == nil { // the user has given CloseIdle up, and the value must not be emitted alone again
+		h.Met, closed = true, false
+	}
 	s.values.Put(id, *h)
 	switch m := markOf(s.Time(h.Value).UnixNano(), id, h.Met); {
 	case !again:
@@ -77,9 +79,7 @@ func (s *side[T]) admit(id uint64, h *held[T], again, closed bool) {
 			return *other != m
 		})
 	}
-	if closed && s.closed == nil { // it would be emitted again
-		s.x.Fail(s.x.Named(errors.New("the join was exported with CloseIdle: declare it as it was")))
-	} else if closed {
+	if closed {
 		s.closed.Put(id, true)
 	}
 }

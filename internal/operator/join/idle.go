@@ -2,6 +2,7 @@ package join
 
 import (
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/state"
@@ -10,6 +11,10 @@ import (
 func (i *interval[A, B]) openClosed(ctx bolt.Context) (err error) {
 	if i.closeIdle && i.Outer {
 		i.closed, err = state.Open[uint64, bool](ctx, i.name+"-closed")
+		// The values have the flags. This table has no entries: it tells beforehand that the step needs its CloseIdle.
+		if i.number == 0 || i.other.closed == nil {
+			i.x.Exports(operator.Table{Name: "closed", Export: func(func([]byte, operator.Ref, ...int64)) {}})
+		}
 	}
 	return err
 }

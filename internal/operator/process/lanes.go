@@ -39,6 +39,7 @@ type lane struct {
 // Port makes the lanes of a port, and returns its push. Call calls the processor.
 func (p *Task) Port(number int, call func(operator.Ref) error) operator.Push {
 	in, x := p.Ports[number], p.x
+	call = p.watch.around(call, in.Key)
 	first, merged := len(p.lanes), len(in.Edges) > 1
 	for _, e := range in.Edges {
 		p.lanes = append(p.lanes, lane{Edge: e, port: number, typ: in.Type, call: call})

@@ -39,9 +39,11 @@ type Task struct {
 	own   state.Opener // the step's part of the store
 	lanes []lane
 	edge  int // of the value that comes to a port with several edges
+	watch watch
 
 	timers    []*Timers
 	lifetimes []*expiry.Lifetimes
+	expiring  []*State         // that have these
 	expiries  []*expiry.Former // in place of lifetimes, under the rules of formats 1 and 2
 	holding   []*lane          // a lane of each port that has a hold
 	waits     bool             // values wait there until event time has passed them
@@ -72,7 +74,7 @@ func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operat
 		}
 		return p.open()
 	}
-	return p, &operator.Part{Prepare: prepare, Advance: p.advance, End: p.end, Settle: p.settle, Edge: &p.edge}
+	return p, &operator.Part{Prepare: prepare, Advance: p.advance, End: p.end, Settle: p.settle, Edge: &p.edge, Imported: p.imported}
 }
 
 // open is called when the processor has opened its timers and its state.

@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/expiry"
+	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 )
@@ -20,6 +21,8 @@ type keys struct {
 	Views bool         // a decoded key refers to its text
 	key   operator.Ref // of the running method
 	buf   []byte
+
+	strays bool // see watch
 }
 
 // openKeys checks the name and the keys of a state or of timers.
@@ -43,6 +46,7 @@ type State struct {
 	Detach    func(operator.Ref) // of values; nil: they hold no views
 	p         *Task
 	name      string
+	values    rows.Map
 	lifetimes *expiry.Lifetimes // nil: keys are kept until they are deleted
 	former    *expiry.Former    // in place of lifetimes, under the rules of formats 1 and 2
 }
@@ -59,7 +63,8 @@ func OpenState[V any](p *Task, name string, typ reflect.Type, key operator.Ref) 
 	}
 	s := &State{keys: k, Detach: operator.TypeOf[V]().Detach(), p: p, name: name}
 	p.Copies = p.Copies || s.Detach != nil
-	p.export(typ, operator.ByKey(name, values))
+	s.values = rows.Of(values)
+	p.export(&s.keys, operator.ByKey(name, values))
 	return s, values, nil
 }
 
@@ -77,14 +82,15 @@ func (s *State) Expire(after time.Duration, forget func(key string)) (err error)
 	default:
 		s.lifetimes, err = expiry.OpenLifetimes(p.own, s.name, after, &p.Time, forget)
 		p.lifetimes = append(p.lifetimes, s.lifetimes)
-		p.export(s.Type, s.lifetimes.Tables(s.name)...)
+		p.expiring = append(p.expiring, s)
+		p.export(&s.keys, s.lifetimes.Tables(s.name)...)
 	}
 	return err
 }
 
 // Written is Text for a key that is written.
 func (s *State) Written() []byte {
-	text := s.Text()
+	text := s.written(&s.p.watch)
 	switch {
 	case s.lifetimes != nil:
 		s.lifetimes.Write(text)
@@ -124,13 +130,28 @@ func (s *State) Read(text []byte, key operator.Ref) bool {
 	return err == nil
 }
 
-// export declares tables whose keys are of a type. They are divided by key if all inputs come by keys
-// of that type. Nothing shows that these are the same keys, unless the step has several tasks.
-func (p *Task) export(keys reflect.Type, tables ...operator.Table) {
+// export declares tables. They are divided by key if all inputs come by keys of their type, until the watch
+// finds that these are not the same keys.
+func (p *Task) export(k *keys, tables ...operator.Table) {
 	for _, t := range tables {
-		if slices.ContainsFunc(p.Ports, func(in Port) bool { return in.Key == nil || in.Key.Type != keys }) {
+		if slices.ContainsFunc(p.Ports, func(in Port) bool { return in.Key == nil || in.Key.Type != k.Type }) {
 			t.Scope = operator.OfTask
 		}
+		t.Key, t.Strays = k.Form.Layout(), &k.strays
 		p.x.Exports(t.After(p.begin)) // which converts what formats 1 and 2 stored
+	}
+}
+
+// imported begins the lifetimes of keys that were exported without any: they are written at an unknown time.
+func (p *Task) imported() {
+	for _, s := range p.expiring {
+		if s.lifetimes.Len() == s.values.Len() {
+			continue
+		}
+		p.begin()
+		p.Call = expiry.Call{At: p.Mark, Kind: expiry.AtUnknown}
+		for r := s.values.From(0); r.Value != nil; r = s.values.From(r.Number + 1) {
+			s.lifetimes.Write(r.Key())
+		}
 	}
 }

@@ -35,7 +35,9 @@ func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire 
 		return nil, err
 	}
 	p.timers = append(p.timers, t)
-	p.export(typ, t.Table(name))
+	table := t.Table(name)
+	table.Timers = true
+	p.export(&t.keys, table)
 	return t, nil
 }
 
@@ -47,7 +49,7 @@ func (t *Timers) SetTo(at time.Time) {
 		p.x.Fail(bolt.Permanent(errTimer(at)))
 		return
 	}
-	if !t.Put(t.Text(), ns) || p.once && p.Call.Kind == expiry.AtTimer {
+	if !t.Put(t.written(&p.watch), ns) || p.once && p.Call.Kind == expiry.AtTimer {
 		return
 	}
 	if p.CloseIdle && p.kept != nil {

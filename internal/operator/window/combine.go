@@ -139,3 +139,22 @@ func (c *sliceCombiner) Restore(data []byte) error {
 	c.now = int64(binary.BigEndian.Uint64(data))
 	return c.Table.Restore(data[8:])
 }
+
+// absorber returns what takes the values that were combined for windows which are not combined any more; nil if they cannot be merged.
+// Late ones are counted and dropped, as they would have been.
+func (f *Task) absorber() *operator.Absorber {
+	if f.Merge == nil {
+		return nil
+	}
+	encoded := f.Key.Encoded().Keyer()
+	return &operator.Absorber{States: f.States, Take: func(key []byte, at int64, other operator.Ref) {
+		keyer, late, spare, v := f.Keyer, f.to.Late, f.spare, operator.RefTo(&key)
+		f.Keyer, f.to.Late, f.spare = encoded, func(operator.Ref) {}, nil
+		defer func() { f.Keyer, f.to.Late, f.spare = keyer, late, spare }()
+		for acc := f.adder.Begin(at, v); acc != nil; acc = f.adder.More(v) {
+			if f.Merge(acc, other); !f.again {
+				return
+			}
+		}
+	}}
+}

@@ -102,7 +102,8 @@ func New(x operator.Host, s Spec, kind func(*Task) Kind, to Outputs) *operator.P
 	}
 	f.kind = kind(f)
 	f.adder = f.kind
-	return &operator.Part{Ports: []operator.Push{s.Take(f)}, Prepare: f.prepare, Advance: f.advance, End: f.waitsUntil, Late: f.LateSoFar, Open: f.kind.Count, Imported: f.imported}
+	return &operator.Part{Ports: []operator.Push{s.Take(f)}, Prepare: f.prepare, Advance: f.advance, End: f.waitsUntil, Late: f.LateSoFar, Open: f.kind.Count, Imported: f.imported,
+		Absorber: f.absorber()}
 }
 
 // Add returns the port that adds values by the function at add. When is nil if their windows need no time.
@@ -199,6 +200,10 @@ func (f *Task) ReportsMissed() bool { return f.spare != nil }
 // Missed reports a value as late that goes into open windows, too. Other steps may run meanwhile, so
 // the caller must not hold an accumulator.
 func (f *Task) Missed(v operator.Ref) {
+	if f.spare == nil { // see absorber
+		f.CountLate()
+		return
+	}
 	f.Values.Set(f.spare, v) // they may change what they get
 	f.Reject(f.spare)
 }

@@ -583,12 +583,7 @@ func TestEntriesThatDoNotFit(t *testing.T) {
 		first         func(*run, *job, []operator.Entry) // comes before the import
 		want          string
 	}{
-		"other windows":   {before: tumbling, after: windows(stream.Tumbling(7*time.Second), false), want: "other settings"},
-		"hopping windows": {before: tumbling, after: windows(stream.Hopping(10*time.Second, 5*time.Second), false), want: "other settings"},
-		"other keys": {before: func(j *job) { step(j, j.keyed(0).Count("step")) },
-			after: func(j *job) { step(j, stream.KeyBy(j.source(0), event.n).Count("step")) }, want: "other settings"},
 		"other values":  {before: sums(func(n *int64, e event) { *n += e.N }), after: sums(func(*uint64, event) {}), want: state.ErrKind.Error()},
-		"no CloseIdle":  {before: fullJoin(true), after: fullJoin(false), want: "exported with CloseIdle"},
 		"extended":      {before: plain, after: sums(func(*extended, event) {})},
 		"twice":         {before: plain, after: plain, want: "has begun", first: func(r *run, _ *job, all []operator.Entry) { must.Do(t, r.load(all)) }},
 		"exported":      {before: tumbling, after: tumbling, want: "has begun", first: func(r *run, j *job, _ []operator.Entry) { must.Get(r.export(j.top)) }},
