@@ -22,6 +22,7 @@
 //   - A Host is all that a step may call: outputs, failure, event time and the export of its state.
 //   - A Push takes the values of a port, each as a Ref: the address of a value of some Type.
 //   - An Entry is one item of a step's exported state.
+//   - A Copy writes the entries of an Instance while it works, and revises those that change.
 //
 // One goroutine owns an instance. Code that does not look into values is not generic (ADR 0048).
 // A function that returns the closure for a value is marked go:noinline: inlining copies the closure,
