@@ -45,7 +45,7 @@ func Run(ctx context.Context, t topology.Topology, options ...Option) (*Report, 
 	if r.plan, r.strategy, err = plan(t, r.opt); err != nil {
 		return nil, err
 	}
-	if err := r.checkFile(ctx); err != nil {
+	if err := errors.Join(r.checkSchedule(), r.checkFile(ctx)); err != nil {
 		return nil, err
 	}
 	if err := r.open(ctx); err != nil {
@@ -262,6 +262,7 @@ func (r *run) run(ctx context.Context) error {
 		j.run.Store(r)
 		defer j.run.CompareAndSwap(r, nil)
 	}
+	defer r.listen()()
 	for _, started := range r.opt.faults.Started {
 		started(control{r})
 	}

@@ -99,6 +99,7 @@ func (r *run) work(ctx context.Context) error {
 	defer stop(errEnding)
 	beside.Go(func() { r.settle(meanwhile) })
 	beside.Go(func() { r.serve(meanwhile) })
+	beside.Go(func() { r.backUp(meanwhile) })
 	return r.until(ctx, r.opt.drain, complete)
 }
 

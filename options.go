@@ -56,6 +56,7 @@ type config struct {
 	from       savepoint.File
 	choices    []string // see choice
 	noOutput   bool
+	schedule   *savepoint.Schedule
 
 	window, retainSoft, retainHard int
 	frameSize, maxPayload          int

@@ -78,14 +78,11 @@ func (r *run) takeOver(ctx context.Context) error {
 	return r.standstill(ctx) // until no task under the earlier rules is left
 }
 
-// notesStops is the first stored format whose logs note a drain.
-const notesStops = 5
-
 // warnUndrained tells the user if another program has left the log without a drain. Of an earlier release that
 // shows only if the tasks had work to repeat.
 func (r *run) warnUndrained() {
 	drained := r.stopped.Drained
-	if r.found.Format < notesStops {
+	if r.found.Format < natslog.NotesStops {
 		drained = r.all(func(i *executor.Info) bool { return i.Counters.Consumed == 0 })
 	}
 	if _, other := r.changed(); other && !drained {

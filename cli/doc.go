@@ -39,8 +39,9 @@
 // # Stopping and deploying
 //
 // Ctrl-C and SIGTERM drain a run that keeps its log (--dir, or --server and --keep): see askback.WithDrain. The next run
-// may then have other functions. A second signal, or --drain-timeout, stops it at once. After that, or a crash, run the
-// same program with --drain before you change it. Any other run stops at the first signal.
+// may then be a changed program: it takes the state of its steps by their names, and prints what it has kept, added and
+// dropped. A second signal, or --drain-timeout, stops it at once. After that, or a crash, run the same program with
+// --drain before you change it. Any other run stops at the first signal.
 //
 // # Exit statuses
 //

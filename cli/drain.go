@@ -50,7 +50,7 @@ func (l *line) stopOf(ctx context.Context, t topology.Topology, options []askbac
 	case !s.drains:
 		return s, wrong("--drain: the strategy %s repeats nothing from a log, so its functions may change without a drain", plan.Strategy.Name)
 	default:
-		if _, err := os.Stat(dir); dir != "" && err != nil { // the run would make it
+		if _, err := os.Stat(dir); dir != "" && err != nil && l.state.from == "" { // the run would make it
 			return s, fmt.Errorf("--drain finds no log: %w", err)
 		}
 		now := make(chan struct{})
@@ -72,7 +72,7 @@ func (l *line) ended(s *story, name string, r *askback.Report, err error) error 
 			return err
 		}
 		return fmt.Errorf("%w; %w", errInterrupted, err)
-	case l.drain && !r.Resumed:
+	case l.drain && !r.Resumed && !r.Moved:
 		return fmt.Errorf("--drain has found no log of topology %q: give it the --dir, or the --server and --keep, that the run had", name)
 	}
 	s.line("drained", "%s · nothing is left to replay, so the next run may have other functions", name)

@@ -31,6 +31,7 @@ type line struct {
 	env                                                                 environment
 	secrets                                                             secretFiles
 	secretEnv                                                           secretVariables
+	state                                                               stateFlags
 
 	given      map[string]bool // flags of every program that were given
 	chosen     strategy.Strategy
@@ -48,6 +49,7 @@ func (l *line) later() *flag.FlagSet {
 	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
 	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")
 	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
+	l.state.declare(f)
 	return f
 }
 
@@ -225,6 +227,9 @@ func (l *line) check() (err error) {
 			return wrong("--%s is for --server; the server in this process needs none", f[0])
 		}
 	}
+	if err := l.state.check(l.given); err != nil {
+		return err
+	}
 	d := askback.Durability(l.durability)
 	switch {
 	case l.given["durability"] && d != askback.Process && d != askback.Power:
@@ -290,7 +295,7 @@ func (l *line) options() []askback.Option {
 	if l.keep {
 		options = append(options, askback.WithKeep())
 	}
-	return options
+	return append(options, l.state.options()...)
 }
 
 // strategies lists the strategies with what they promise.

@@ -128,6 +128,9 @@ func (p *Program) build(l *line) (topology.Topology, []askback.Option, error) {
 	if t == nil {
 		return nil, nil, errors.New("cli: Build returned neither a topology nor an error")
 	}
+	if len(l.state.parallel) > 0 && t.Builder() != nil {
+		t = t.Builder().Rescale(l.state.parallel)
+	}
 	var options []askback.Option
 	if p.Options != nil {
 		options = p.Options()

@@ -80,6 +80,8 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		return errInterrupted
 	case errors.Is(err, bolt.ErrOutputExists): // it has its own remedy, and the program is not at fault
 		return err
+	case errors.As(err, new(*bolt.TupleError)) && report != nil && s.moves && !report.Moved: // so has that of a move
+		return err
 	case err != nil:
 		if tuple := (*bolt.TupleError)(nil); errors.As(err, &tuple) && l.drain {
 			err = fmt.Errorf("%w\nnothing is lost: first mend that step for this tuple, change nothing else, and drain with that program", err)
@@ -109,6 +111,8 @@ type result struct {
 	Seconds    float64          `json:"seconds"`
 	Resumed    bool             `json:"resumed"`
 	Drained    bool             `json:"drained"` // the run ended by a drain, before the end of its input
+	Moved      bool             `json:"moved"`   // the state has, from a savepoint or another plan
+	Changes    []askback.Change `json:"changes,omitempty"`
 	Kills      int              `json:"kills"`
 	Seed       uint64           `json:"seed"`
 	Recoveries int              `json:"recoveries"`
@@ -150,7 +154,7 @@ func countsOf(c askback.Counts) counts {
 func resultOf(name string, r *askback.Report, seed uint64, err error) result {
 	res := result{
 		Topology: name, Plan: fmt.Sprintf("%016x", r.Plan.Version), Strategy: r.Strategy.String(), Seconds: r.Elapsed.Seconds(),
-		Format: stored.Format, Resumed: r.Resumed, Drained: r.Drained, Kills: r.Kills, Seed: seed, Recoveries: len(r.Recoveries),
+		Format: stored.Format, Resumed: r.Resumed, Drained: r.Drained, Moved: r.Moved, Changes: r.Changes, Kills: r.Kills, Seed: seed, Recoveries: len(r.Recoveries),
 		LostOnWay: r.LostMessages, Reconnects: r.Reconnects, counts: countsOf(r.Totals()),
 	}
 	if err != nil {
@@ -174,6 +178,7 @@ type story struct {
 	mu       sync.Mutex
 	out, err io.Writer
 	shown    bool // a progress line, which the next line wipes
+	moves    bool // the state does; it is told before the tasks begin
 
 	// Only the goroutine that reports progress uses these.
 	told  bool   // that the run was resumed
@@ -301,6 +306,16 @@ func (s *story) event(e askback.Event) {
 	switch e.Kind {
 	case askback.StoreFailed, askback.StoreBack:
 		what = "log"
+	case askback.StateMoves:
+		s.moves = true
+		s.line("state", "%v", e.Err)
+		return
+	case askback.Saved:
+		s.line("saved", "%v", e.Err)
+		return
+	case askback.NotSaved:
+		s.line("NOT SAVED", "%v", e.Err)
+		return
 	case askback.UnsavedState, askback.Undrained, askback.Notice:
 		what = "hint"
 	}

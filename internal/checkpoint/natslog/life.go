@@ -56,6 +56,9 @@ type Stop struct {
 	At checkpoint.Pos `json:"at,omitempty"`
 }
 
+// NotesStops is the first stored format whose logs have a Life.
+const NotesStops = 5
+
 const lifeKey = "askback.life"
 
 // Life returns the one that the log was opened with, or has been given since.

@@ -81,7 +81,7 @@ var house = []string{
 
 	// What looks at a run, or disturbs it.
 	"internal/cluster/client", "internal/cluster/view", "internal/web/layout", "internal/web",
-	"internal/metrics", "internal/executor/inject",
+	"internal/metrics", "internal/executor/inject", "internal/jobdir",
 
 	// The runtime, and what stands on it.
 	".", "faults", "cli", "connect/connecttest", "connect/journal",

@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"errors"
+	"flag"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/internal/savepoint"
+)
+
+// stateFlags say where a run's state comes from, and where it is saved.
+type stateFlags struct {
+	from, saveDir string
+	noOutput      bool
+	saveEvery     time.Duration
+	saveKeep      int
+	parallel      map[string]int
+	choices       []askback.Option
+}
+
+func (s *stateFlags) declare(f *flag.FlagSet) {
+	f.StringVar(&s.from, "from", "", "begin with the state and positions of this savepoint `file`; a log that has begun from it is resumed")
+	f.BoolVar(&s.noOutput, "no-output", false, "for debugging: sinks write nothing and sources release nothing; not with --dir or --keep")
+	f.StringVar(&s.saveDir, "savepoint-dir", "", "write savepoints into this `directory` while the run goes on")
+	f.DurationVar(&s.saveEvery, "savepoint-every", time.Hour, "with --savepoint-dir, the interval")
+	f.IntVar(&s.saveKeep, "savepoint-keep", 0, "with --savepoint-dir, the `number` of files to keep (default: all)")
+	f.Func("parallel", "give a step another number of tasks, `STEP=N`, for as long as the flag is given; repeatable", s.setParallel)
+	f.Func("drop-state", "give up the state of a `STEP`, or of STEP.Field; repeatable. It counts once: later starts pass over it", func(name string) error {
+		return s.choose(askback.WithDropState(name), []string{name}, nil, nil)
+	})
+	f.Func("rename-state", "give the state of a step to the one with its new name, `OLD=NEW`; repeatable, and counts once", func(names string) error {
+		was, is, _ := strings.Cut(names, "=")
+		return s.choose(askback.WithRenameState(was, is), nil, []string{names}, nil)
+	})
+	f.Func("write-again", "let a `SINK` go on although its output is not as the savepoint has left it; repeatable, and counts once", func(name string) error {
+		return s.choose(askback.WithWriteAgain(name), nil, nil, []string{name})
+	})
+}
+
+func (s *stateFlags) choose(o askback.Option, drop, rename, again []string) error {
+	if _, err := savepoint.ParseChoices(drop, rename, again); err != nil {
+		return &usageError{err}
+	}
+	s.choices = append(s.choices, o)
+	return nil
+}
+
+func (s *stateFlags) setParallel(text string) error {
+	step, number, _ := strings.Cut(text, "=")
+	tasks, err := strconv.Atoi(number)
+	if step == "" || err != nil || tasks < 1 {
+		return errors.New("want STEP=N, such as count=3")
+	}
+	if s.parallel == nil {
+		s.parallel = map[string]int{}
+	}
+	s.parallel[step] = tasks
+	return nil
+}
+
+func (s *stateFlags) check(given map[string]bool) error {
+	switch {
+	case given["from"] && s.from == "":
+		return wrong("--from is empty: name a savepoint, or leave the flag out")
+	case s.saveDir == "" && (given["savepoint-dir"] || given["savepoint-every"] || given["savepoint-keep"]):
+		return wrong("savepoints on a schedule need a directory: name it by --savepoint-dir")
+	case given["savepoint-every"] && s.saveEvery <= 0:
+		return wrong("--savepoint-every %v: want more than 0, such as 1h", s.saveEvery)
+	case s.saveKeep < 0:
+		return wrong("--savepoint-keep %d: want 1 or more, or 0 for all", s.saveKeep)
+	}
+	return nil
+}
+
+func (s *stateFlags) options() (all []askback.Option) {
+	if s.from != "" {
+		all = append(all, askback.WithSavepoint(s.from))
+	}
+	if s.noOutput {
+		all = append(all, askback.WithoutOutput())
+	}
+	if s.saveDir != "" {
+		all = append(all, askback.WithSavepointEvery(s.saveDir, s.saveEvery, s.saveKeep))
+	}
+	return append(all, s.choices...)
+}

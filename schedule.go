@@ -1,0 +1,67 @@
+package askback
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/savepoint"
+)
+
+// WithSavepointEvery writes a savepoint into a directory at each interval, and keeps the newest files (0: all). The first
+// one is due an interval after the newest that is there, so restarts do not push older ones out. The events Saved and NotSaved
+// tell of each; one that fails is tried again within a minute.
+func WithSavepointEvery(dir string, interval time.Duration, keep int) Option {
+	return func(c *config) { c.schedule = &savepoint.Schedule{Dir: dir, Every: interval, Keep: keep} }
+}
+
+// checkSchedule refuses a schedule that could never write a file.
+func (r *run) checkSchedule() error {
+	s := r.opt.schedule
+	if s == nil {
+		return nil
+	}
+	if s.Dir == "" || s.Check() != nil {
+		return fmt.Errorf("askback: WithSavepointEvery(%q, %v, %d): want a directory, an interval above 0, and 0 or more files", s.Dir, s.Every, s.Keep)
+	}
+	if err := r.canSave(); err != nil {
+		return fmt.Errorf("askback: WithSavepointEvery: %w", err)
+	}
+	return s.MakeDir()
+}
+
+// backUp runs the schedule until ctx ends.
+func (r *run) backUp(ctx context.Context) {
+	if r.opt.schedule == nil {
+		return
+	}
+	s := *r.opt.schedule
+	s.Name = r.plan.Name
+	s.Take = func(ctx context.Context, to savepoint.File) error {
+		_, err := r.save(ctx, to)
+		return err
+	}
+	failed := func(err error) { r.tell(slog.LevelWarn, Event{Kind: NotSaved, Connection: "state", Err: err}) }
+	s.Report = func(t savepoint.Turn) error {
+		switch {
+		case errors.Is(t.Err, errEnding):
+		case t.Err != nil:
+			failed(fmt.Errorf("%w; the next try is at %s", t.Err, t.Next.Format(time.TimeOnly)))
+		default:
+			r.tell(slog.LevelInfo, Event{Kind: Saved, Connection: "state", Err: errors.New(string(t.File))})
+		}
+		if t.Stuck != nil {
+			r.onNotice(slog.LevelWarn, "state", "older savepoints stay: "+t.Stuck.Error())
+		}
+		return nil
+	}
+	if retry.Sleep(ctx, time.Until(s.Due())) != nil {
+		return
+	}
+	if err := s.Run(ctx); err != nil {
+		failed(err)
+	}
+}
