@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/jobdir"
 	"github.com/askback/askback/internal/savepoint"
 )
 
@@ -21,6 +22,7 @@ import (
 type saving struct {
 	clientFlags
 	check    string
+	dir      string
 	stop     bool
 	schedule savepoint.Schedule
 }
@@ -42,9 +44,13 @@ cluster. "askback activate" lets it go on, and "askback kill" ends it.
 With --every, DEST is a directory, and the command takes savepoints until it is interrupted: that is the backup. One that fails is
 reported, and tried again within a minute. --keep removes older files of this schedule's own naming, after a newer one is whole.
 
+With --dir and no NAME it asks the program that runs by itself with that --dir. If that was stopped by a drain, the savepoint
+is of that moment.
+
 With --check it reads a whole file, and lists its steps. That needs no cluster.`,
 		Example: `  askback savepoint wordcount words.savepoint
   askback savepoint wordcount backups --every 1h --keep 24
+  askback savepoint --dir store words.savepoint
   askback savepoint --check words.savepoint`,
 		Args: p.args,
 		RunE: p.run,
@@ -56,6 +62,7 @@ With --check it reads a whole file, and lists its steps. That needs no cluster.`
 	flags.BoolVar(&p.stop, "stop", false, "leave the topology stopped at the savepoint")
 	flags.DurationVar(&p.schedule.Every, "every", 0, "take one now and at this interval, into the directory DEST")
 	flags.IntVar(&p.schedule.Keep, "keep", 0, "with --every: how many files to keep (default: all)")
+	flags.StringVar(&p.dir, "dir", "", "the `directory` of a local run, in place of NAME")
 	flags.StringVar(&p.check, "check", "", "verify this `file` and list its steps, instead of taking a savepoint")
 	p.bind(cmd)
 	return cmd
@@ -64,9 +71,15 @@ With --check it reads a whole file, and lists its steps. That needs no cluster.`
 func (p *saving) args(cmd *cobra.Command, args []string) error {
 	given := cmd.Flags().Changed
 	switch {
-	case given("check") && (p.check == "" || len(args) > 0 || p.stop || given("every") || given("keep")):
+	case given("check") && (p.check == "" || len(args) > 0 || p.stop || given("every") || given("keep") || given("dir")):
 		return usage(errors.New("--check takes a file, and nothing else"))
 	case given("check"):
+		return nil
+	case given("dir") && (p.stop || given("every") || given("keep")):
+		return usage(errors.New("--dir takes one savepoint: SIGTERM stops a local run, and its own --savepoint-dir has a schedule"))
+	case given("dir") && (p.dir == "" || len(args) != 1):
+		return usage(errors.New("--dir takes a directory, and DEST without NAME"))
+	case given("dir"):
 		return nil
 	case given("keep") && !given("every"):
 		return usage(errors.New("--keep is for --every"))
@@ -85,6 +98,9 @@ func (p *saving) run(cmd *cobra.Command, args []string) error {
 	ctx := cmd.Context()
 	if p.check != "" {
 		return checkSavepoint(ctx, p.offline(cmd), savepoint.File(p.check))
+	}
+	if p.dir != "" {
+		return p.take(ctx, p.offline(cmd), p.dir, args[0], p.takeLocal)
 	}
 	return p.connected(cmd, func(s *session) error {
 		name := args[0]
@@ -108,6 +124,16 @@ func (p *saving) run(cmd *cobra.Command, args []string) error {
 			return m, done.Pause, err
 		})
 	})
+}
+
+// takeLocal is the taker of --dir.
+func (p *saving) takeLocal(ctx context.Context, to savepoint.File) (*savepoint.Manifest, time.Duration, error) {
+	job, err := jobdir.Open(ctx, p.dir)
+	if err != nil {
+		return nil, 0, err
+	}
+	m, err := job.Save(ctx, to)
+	return m, 0, errors.Join(err, job.Close())
 }
 
 // take takes one savepoint, or runs the schedule.

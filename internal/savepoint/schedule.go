@@ -58,8 +58,8 @@ func (s *Schedule) Run(ctx context.Context) error {
 	if err := s.Check(); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(s.Dir, 0o700); err != nil {
-		return fmt.Errorf("make the directory for savepoints: %w", err)
+	if err := s.MakeDir(); err != nil {
+		return err
 	}
 	for {
 		began := time.Now()
@@ -80,6 +80,25 @@ func (s *Schedule) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// MakeDir makes the directory, if need be.
+func (s *Schedule) MakeDir() error {
+	if err := os.MkdirAll(s.Dir, 0o700); err != nil {
+		return fmt.Errorf("make the directory for savepoints: %w", err)
+	}
+	return nil
+}
+
+// Due returns when the newest of its files is an interval old; the zero time if there is none.
+func (s *Schedule) Due() (due time.Time) {
+	all, _ := os.ReadDir(s.Dir) // by name, and so by time
+	for _, file := range all {
+		if at, own := s.takenAt(file.Name()); own && !at.After(time.Now()) {
+			due = at.Add(s.Every)
+		}
+	}
+	return due
 }
 
 // prune removes the schedule's own files that are older than the newest one and beyond Keep, and what a process has left
@@ -113,7 +132,12 @@ func (s *Schedule) prune(newest string) (removed []File, err error) {
 
 // owns reports whether the schedule could have given a file that name.
 func (s *Schedule) owns(name string) bool {
+	_, own := s.takenAt(name)
+	return own
+}
+
+func (s *Schedule) takenAt(name string) (at time.Time, own bool) {
 	stamp := strings.TrimSuffix(strings.TrimPrefix(name, s.Name+"-"), extension)
 	at, err := time.Parse(stampLayout, stamp)
-	return err == nil && name == s.Name+"-"+at.Format(stampLayout)+extension
+	return at, err == nil && name == s.Name+"-"+at.Format(stampLayout)+extension
 }
