@@ -33,8 +33,9 @@
 //		fmt.Println(report.Elapsed, report.Totals().Consumed)
 //	}
 //
-// With WithDir it may be killed at any moment and run again: it goes on where it was. Before its functions change,
-// drain it: see WithDrain.
+// With WithDir it may be killed at any moment and run again: it goes on where it was. Before the program changes,
+// drain it: see WithDrain. The changed one then takes the state of its steps by their names. A Job writes that state to
+// a file, and WithSavepoint begins from one.
 //
 // # In a cluster
 //
@@ -52,8 +53,8 @@
 //
 // # The caller's duties
 //
-//   - Build the topology alike in every run that shares a log: its names, parallelism, streams and groupings are its
-//     version, and a log belongs to one version.
+//   - Build the topology alike until it is drained: its names, parallelism, streams and groupings are its version, and
+//     a log belongs to one version.
 //   - Keep bolts deterministic: time and chance come from bolt.Context, and what a bolt emits does not follow the
 //     order of a Go map, or answers of the outside. One that cannot promise this is declared Nondeterministic.
 //   - Give spouts input that can be read again, and sinks whose effects are repeatable or committed with a snapshot

@@ -130,11 +130,7 @@ func (r *run) serve(ctx context.Context) {
 		case q := <-r.requests:
 			both, stop := context.WithCancelCause(ctx)
 			unhook := context.AfterFunc(q.ctx, func() { stop(context.Cause(q.ctx)) })
-			q.err = r.export(both, executor.Export{ID: newID(), Store: q}, func() {
-				if !r.draining() {
-					r.quiesceFor(0)
-				}
-			})
+			q.err = r.export(both, executor.Export{ID: newID(), Store: q}, func() { r.quiesceFor(0) })
 			unhook()
 			stop(nil)
 			close(q.blocks)

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/jobdir"
@@ -153,9 +155,9 @@ func TestLostPartingSavepoint(t *testing.T) {
 
 func TestMoveOnServer(t *testing.T) {
 	suite.System(t)
-	server, out := askback.WithServer(natstest.Start(t, natstest.Options{}).URL()), new(sums)
+	on, out := askback.WithServer(natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir()}).ClientURL()), new(sums)
 	for i, tasks := range []int{2, 3, 1} {
-		version{tasks: tasks, upTo: int64(100 + 100*i), out: out}.must(t, server, askback.WithKeep())
+		version{tasks: tasks, upTo: int64(100 + 100*i), out: out}.must(t, on, askback.WithKeep())
 	}
 	out.check(t, 0, 0, 300)
 }

@@ -116,7 +116,7 @@ func (l *Log) end(ctx context.Context) (checkpoint.Pos, error) {
 }
 
 // Successor returns an empty log in the same stream, with the plan of the options. Life.Instance must be new, unless
-// this log is empty. Whoever opens the stream finds this log, until Succeed is called.
+// this log is empty. Whoever opens the stream finds this log until Succeed is called, so nothing may be noted before that.
 func (l *Log) Successor(ctx context.Context, life Life) (*Log, error) {
 	next := newLog(l.nc, l.js, l.opt)
 	next.instance, next.stream.life = life.Instance, life
