@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/askback/askback/internal/jobdir"
 	"github.com/askback/askback/internal/savepoint"
@@ -21,8 +22,8 @@ func unique(t *testing.T, step string, args ...string) (exit int, printed string
 	p := Program{Name: "unique", Build: func([]string) (topology.Topology, error) {
 		top := stream.New("unique")
 		in := stream.From(top, "in", stream.Generate(0, func(i int64) int64 { return i }).Rate(5000))
-		counts := stream.KeyBy(in, func(n int64) int64 { return n % 7 }).Count(step)
-		stream.Filter(counts, "seen", func(stream.Pair[int64, int64]) bool { interrupt(); return true })
+		counts := stream.KeyBy(in, func(n int64) int64 { return n % 7 }).Every(time.Millisecond).Count(step)
+		stream.Filter(counts, "seen", func(stream.Entry[int64, int64]) bool { interrupt(); return true })
 		return top, nil
 	}}
 	var out bytes.Buffer
