@@ -16,8 +16,8 @@
 //   - An Instance names one submission, "wordcount-3k9x2m7q". Subjects, log and permissions belong to it: leftovers of
 //     an earlier submission of the same name cannot touch a later one.
 //   - A WorkerSlot is a worker's place: an instance, a supervisor, and the number of a slot there.
-//   - A Rescale is another Instance that a topology is to become, with other numbers of tasks; an Origin is its
-//     previous instance.
+//   - A Handover moves a topology's state to a savepoint, and from there to its Successor: another Instance, which begins
+//     from that Start. A program of an earlier release has a Rescale instead, and the Origin that it goes on from.
 //   - An Assignment lists the tasks that a worker is to run, and how. A Heartbeat reports how a worker and its tasks stand,
 //     a HostHeartbeat how a supervisor and its processes stand.
 //   - An Event records something worth explaining afterwards.

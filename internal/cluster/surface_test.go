@@ -30,13 +30,18 @@ func TestSurface(t *testing.T) {
 		"request logs":      LogsRequest{},
 		"request crash":     TaskRequest{},
 		"request spec":      SpecRequest{},
+		"request rollback":  RollbackRequest{},
+		"request savepoint": SavepointRequest{},
 
 		"request profile": ProfileRequest{}, "reply profile": ProfileReply{},
 		"request keys": KeysRequest{}, "reply keys": KeysReply{},
 		"request read-log": ReadLogRequest{}, "reply read-log": ReadLogReply{},
 		"request programs": ProgramsRequest{}, "reply programs": ProgramsReply{},
 		"request explain": ExplainRequest{}, "reply explain": ExplainReply{},
-		"request login": LoginRequest{}, "reply login": LoginReply{},
+		"request read-savepoint": ReadSavepointRequest{}, "reply read-savepoint": ReadSavepointReply{},
+		"request write-savepoint": WriteSavepointRequest{}, "reply write-savepoint": WriteSavepointReply{},
+		"request drop-savepoint": StoreName{},
+		"request login":          LoginRequest{}, "reply login": LoginReply{},
 		"reply list": ListReply{}, "reply describe": Description{}, "reply join": JoinReply{},
 	} {
 		l.JSON(name, message)

@@ -23,8 +23,9 @@
 //
 // # Goroutines
 //
-// Run waits for all of them. A term has the loop; keepLogs, which makes and deletes task logs; one for each asynchronous
-// operation, at most 16; one that waits for the end of the lease; hear; hearServers, with one for each NATS server of several.
+// Run waits for all of them. A term has the loop; keepLogs, which makes and deletes task logs and deletes stores; one for each
+// asynchronous operation, at most 16; one for each handover that is being prepared; one that waits for the end of the lease;
+// hear; hearServers, with one for each NATS server of several.
 // The client library reads the connections, and calls the handlers of heartbeats and requests, which only enqueue work for the loop.
 //
 // # Caveats

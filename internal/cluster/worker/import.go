@@ -21,6 +21,7 @@ import (
 // An importer gives a worker's tasks the savepoint that they begin from, and measures how far they have read.
 type importer struct {
 	store   *natsstore.Store // set before a task starts
+	needed  func() bool      // nimbus may wait for the measure
 	changed func()           // there is news for nimbus
 	ahead   chan struct{}    // closed when all is stored that could be written ahead
 	written func()           // closes it
@@ -36,8 +37,8 @@ type reading struct {
 	blocks atomic.Uint64
 }
 
-func newImporter(changed func()) *importer {
-	i := &importer{changed: changed, ahead: make(chan struct{}), readers: map[msgid.Alias]*reading{}}
+func newImporter(needed func() bool, changed func()) *importer {
+	i := &importer{needed: needed, changed: changed, ahead: make(chan struct{}), readers: map[msgid.Alias]*reading{}}
 	i.written = sync.OnceFunc(func() { close(i.ahead) })
 	return i
 }
@@ -170,7 +171,7 @@ func (i *importer) awaitLoaded(ctx context.Context, tasks []msgid.Alias) {
 func (i *importer) catchUp(ctx context.Context, alias msgid.Alias) error {
 	var of *reading // that the goal is for
 	var goal, counted uint64
-	for {
+	for i.needed() {
 		i.mu.Lock()
 		r := i.readers[alias]
 		i.mu.Unlock()
@@ -190,6 +191,7 @@ func (i *importer) catchUp(ctx context.Context, alias msgid.Alias) error {
 			return err
 		}
 	}
+	return nil
 }
 
 // blocksOf returns the store as one task reads it.

@@ -155,7 +155,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, 
 		}
 	}
 	if l.Assignment.Start != nil {
-		w.importer = newImporter(env{w}.Heartbeat)
+		w.importer = newImporter(w.probation.Load, env{w}.Heartbeat)
 	}
 	w.core = core.New(env{w}, w.stopWait())
 	_, err = w.core.Assign(&l.Assignment)

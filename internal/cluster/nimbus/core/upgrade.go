@@ -179,10 +179,12 @@ func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, er
 	if why == "" {
 		why, remedy = unfit(&q.Spec, r.Spec.Savepoint)
 	}
-	_, fits := versionFor(r, &q.Spec)
+	written, fits := versionFor(r, &q.Spec)
 	switch outdated := c.outdatedHost(t); {
 	case why == "":
 		return true, c.exportable(t)
+	case !fits && written.Format > max(1, newest(&q.Spec).Format):
+		return false, t.resumable(q) // it names the formats
 	case !fits || r.Spec.Strategy != q.Spec.Strategy:
 		return false, conflict("%s %s, so its plan cannot change: %s", r.Spec.Name, why, remedy)
 	case !q.Choices.IsZero():
