@@ -14,8 +14,9 @@ import (
 // The remedies of ErrKind. A new name alone is none: a task must open every map that its snapshot holds.
 const (
 	secondMap = "keep opening this map with its old types, and open a second one under a new name"
-	keepType  = "go on with the type of the last program, or " + secondMap
-	keepField = "go on with a type that has all stored fields, such as that of the last program (fields may only be added), or " + secondMap
+	keepType  = "go on with the type of the last program, or " + secondMap + moveState
+	keepField = "go on with a type that has all stored fields, such as that of the last program, or " + secondMap + moveState
+	moveState = "; or drain the last program, and let its state move to this one: then --drop-state STEP.Field gives a field up, and stream.Convert changes a type"
 )
 
 // within puts the error of a field into the part of a value that has the field.

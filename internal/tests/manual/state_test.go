@@ -3,6 +3,7 @@ package manual_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 	"testing"
@@ -103,7 +104,7 @@ func valued[V any](v V) version {
 }
 
 func grouped[G any](g G) version {
-	return job[G, int, int]{g, 1, 7, "keep", []string{"s"}, 1}.declare
+	return job[G, int, int]{g, 1, 7, "keep", []string{"s"}, 2}.declare
 }
 
 func keyed[K any](k K) version {
@@ -114,7 +115,7 @@ func shaped(step string, tasks int, states ...string) version {
 	return job[int, int, int]{1, 1, 7, step, states, tasks}.declare
 }
 
-// A mover follows the remedy of state.ErrKind: it keeps opening the old State, and moves an entry to a
+// A mover keeps opening the old State, and moves an entry to a
 // second one when its key comes.
 type mover struct {
 	old *stream.State[int, int]
@@ -163,7 +164,7 @@ func TestChanges(t *testing.T) {
 			valued(7)(in, found)
 		}
 	}
-	const kind, plan, unopened = "snapshot holds another type", "this program's plan is", "does not open"
+	const kind, key, unopened = "stream.Convert", "the type of its key was", "has no place for the state"
 	for _, c := range []struct {
 		name          string
 		from, to      version
@@ -177,36 +178,35 @@ func TestChanges(t *testing.T) {
 		{"field renamed", valued(ab{1, 2}), valued(ax{}), "", kind},
 		{"field removed", valued(abc{1, 2, 0}), valued(ab{}), "", kind},
 		{"wider integer", valued(one[int32]{300}), valued(one[int64]{}), "{A:300}", ""},
-		{"narrower integer", valued(one[int64]{100}), valued(one[int8]{}), "{A:100}", ""},
-		{"too narrow an integer", valued(one[int64]{300}), valued(one[int8]{}), "", kind},
-		{"narrower float in a map", valued(map[int]float64{0: 1<<24 + 1}), valued(map[int]float32{}), "map[0:1.6777216e+07]", ""},
-		{"signed to unsigned in a map", valued(map[int]int{0: 1}), valued(map[int]uint{}), "map[0:1]", ""},
+		{"narrower integer", valued(one[int64]{100}), valued(one[int8]{}), "", kind},
+		{"narrower float in a map", valued(map[int]float64{0: 1<<24 + 1}), valued(map[int]float32{}), "", kind},
+		{"signed to unsigned in a map", valued(map[int]int{0: 1}), valued(map[int]uint{}), "", kind},
 		{"signed to unsigned", valued(one[int64]{1}), valued(one[uint64]{}), "", kind},
-		{"wider byte", valued(one[uint8]{1}), valued(one[uint64]{}), "", kind},
-		{"wider float", valued(one[float32]{1}), valued(one[float64]{}), "", kind},
+		{"wider byte", valued(one[uint8]{1}), valued(one[uint64]{}), "{A:1}", ""},
+		{"wider float", valued(one[float32]{1}), valued(one[float64]{}), "{A:1}", ""},
 		{"string to bytes", valued(one[string]{"x"}), valued(one[[]byte]{}), "", kind},
 		{"value to pointer", valued(one[int64]{1}), valued(one[*int64]{}), "", kind},
 		{"number to struct", valued(int64(1)), valued(one[int64]{}), "", kind},
 
 		{"wider key", grouped(int32(1)), grouped(int64(1)), "7", ""},
 		{"key field renamed with a tag", grouped(ab{}), grouped(tagged{}), "7", ""},
-		{"key field renamed", grouped(ab{}), grouped(ax{}), "", plan},
-		{"key field added", grouped(ab{}), grouped(abc{}), "", plan},
-		{"key fields reordered", grouped(ab{}), grouped(ba{}), "", plan},
-		{"key retyped", grouped(1), grouped("1"), "", plan},
+		{"key field renamed", grouped(ab{}), grouped(ax{}), "", key},
+		{"key field added", grouped(ab{}), grouped(abc{}), "", key},
+		{"key fields reordered", grouped(ab{}), grouped(ba{}), "", key},
+		{"key retyped", grouped(1), grouped("1"), "", key},
 		{"too narrow a key", keyed(int64(1 << 40)), keyed(int32(0)), "0", ""},
-		{"key of a State retyped", keyed(1), keyed("1"), "0", ""},
+		{"key of a State retyped", keyed(1), keyed("1"), "", "--drop-state keep.s"},
 
 		{"state added", shaped("keep", 1, "s"), shaped("keep", 1, "t", "s"), "7", ""},
 		{"entry moved to a second state", valued(7), moved, "was 7", ""},
 		{"state renamed", shaped("keep", 1, "s"), shaped("keep", 1, "t"), "", unopened},
 		{"empty state removed", shaped("keep", 1, "t", "s"), shaped("keep", 1, "s"), "", unopened},
-		{"step renamed", shaped("keep", 1, "s"), shaped("hold", 1, "s"), "", plan},
-		{"more tasks", shaped("keep", 1, "s"), shaped("keep", 2, "s"), "", plan},
-		{"more tasks without state", mapped(2, false), mapped(3, false), "", plan},
+		{"step renamed", shaped("keep", 1, "s"), shaped("hold", 1, "s"), "", "--rename-state keep=hold"},
+		{"more tasks", shaped("keep", 1, "s"), shaped("keep", 2, "s"), "7", ""},
+		{"more tasks without state", mapped(2, false), mapped(3, false), "7", ""},
 		{"fused step added", valued(7), mapped(1, false), "7", ""},
-		{"operator added", valued(7), mapped(2, false), "", plan},
-		{"Drop on a fused step", mapped(1, false), mapped(1, true), "", plan},
+		{"operator added", valued(7), mapped(2, false), "7", ""},
+		{"Drop on a fused step", mapped(1, false), mapped(1, true), "7", ""},
 		{"Drop on an operator", mapped(2, false), mapped(2, true), "7", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -226,14 +226,41 @@ func TestChanges(t *testing.T) {
 	}
 }
 
+type BalanceV1 struct {
+	Payments int64
+	Euros    float64
+}
+
+func convertBalances(top *stream.Topology) {
+	stream.Convert(top, "ledger", func(old BalanceV1) (Balance, error) {
+		return Balance{Payments: old.Payments, Cents: int64(math.Round(old.Euros * 100))}, nil
+	})
+}
+
+// The conversion applies once, and may stay in the program.
+func TestConversion(t *testing.T) {
+	dir := t.TempDir()
+	_, err := deploy(t, dir, job[int, int, BalanceV1]{1, 1, BalanceV1{2, 0.29}, "ledger", []string{"balances"}, 1}.declare, 1)
+	must.Do(t, err)
+	for i, want := range []string{"{Payments:2 Cents:29}", "{Payments:3 Cents:50}"} {
+		now := job[int, int, Balance]{1, 1, Balance{3, 50}, "ledger", []string{"balances"}, 1 + i}
+		if found, err := deploy(t, dir, now.declare, byte(2+i), convertBalances); found != want || err != nil {
+			t.Fatalf("found %q, error %v; want %q", found, err, want)
+		}
+	}
+}
+
 // deploy runs a version until it has taken value n, drains it, and returns what it has found.
-func deploy(t *testing.T, dir string, v version, n byte) (found string, err error) {
+func deploy(t *testing.T, dir string, v version, n byte, more ...func(*stream.Topology)) (found string, err error) {
 	taken := make(chan struct{})
 	var once sync.Once
 	top := stream.New("job")
 	v(stream.From(top, "in", &counter{last: n}), func(old any) {
 		once.Do(func() { found = fmt.Sprintf("%+v", old); close(taken) })
 	})
+	for _, declare := range more {
+		declare(top)
+	}
 	_, err = askback.Run(t.Context(), top, askback.WithDir(dir), askback.WithDrain(taken, 0))
 	return found, err
 }
