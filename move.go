@@ -1,6 +1,7 @@
 package askback
 
 import (
+	"slices"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -78,7 +79,9 @@ func (r *run) choose(ctx context.Context) error {
 	case moves && (was == nil || !r.drains()):
 		return r.cannotMove()
 	case was != nil:
-		if changes := task.Compare(r.plan, was, choices); moves || !changes.Plain() {
+		// With such a sink the same plan stays on its log, where a restore checks the types.
+		stuck := slices.ContainsFunc(was.Steps, func(s savepoint.Step) bool { return s.Stuck != "" })
+		if changes := task.Compare(r.plan, was, choices); moves || !stuck && !changes.Plain() {
 			if err := changes.Err(); err != nil {
 				return classified{r.refused("that the earlier program has left", err, life.Spent), ErrOtherPlan}
 			}

@@ -70,7 +70,8 @@
 //
 // # Changing a program
 //
-// A program goes on from a log if its plan has the version that the log names; --plan prints it. Another plan is
+// After a drain, state moves to any changed program by the names of its steps; docs/state.md lists what needs the
+// user's word, or Convert. A log that is not drained needs a plan of the version that it names; --plan prints it. Another plan is
 // refused with askback.ErrOtherPlan, and the log stays as it is. These must stay the same:
 //
 //   - the strategy, the operators with their numbers of tasks, and which reads which by which grouping;
@@ -89,8 +90,8 @@
 // that is not drained holds work to repeat and tuples to read, and these need the program that wrote them.
 //
 // Values in state are stored with the names of their fields, so their types may gain fields, and lose none; see package
-// state. Values that wait for event time are state, too. No plan shows what a key function computes, nor the type of
-// the keys that a Process gives to OpenState and OpenTimers. Keep both: with other keys a step does not find its state.
+// state. Values that wait for event time are state, too. No plan shows what a key function computes. Keep it: with
+// other keys a step does not find its state.
 //
 // # The user's duties
 //
