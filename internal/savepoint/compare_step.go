@@ -96,7 +96,11 @@ func differences(old, now *Step) (all []string) {
 			all = append(all, fmt.Sprintf("%s was %v and is %v now", what, was, is))
 		}
 	}
-	if differ("it", old.kind(), now.kind()); len(all) > 0 {
+	// A bolt of package topology is a sink only for as long as no other reads it.
+	if a.Kind != "" || b.Kind != "" || old.Role == Source || now.Role == Source {
+		differ("it", old.kind(), now.kind())
+	}
+	if len(all) > 0 {
 		return all
 	}
 	if a.Kind != meaning.Process {
