@@ -19,8 +19,10 @@ const forgets = Cut | destructive
 // With the fault Drain all tasks quiesce until they stand still, and are stopped. A changed program then goes on: each task must be
 // restored exactly where it stood, so the topology switches at one input, as a sequential program would. For the fault Change see trial.
 type deploy struct {
-	program program // that the log belongs to
-	trial   *trial  // under way
+	program  program   // that the log belongs to
+	trial    *trial    // under way
+	handover *handover // likewise
+	kept     []*saved  // savepoints from which no plan has gone on, or has already
 
 	quiesce  uint64 // see task.Config
 	begunAt  uint64 // ms
@@ -33,7 +35,8 @@ type deploy struct {
 // deploys counts those of a run.
 type deploys struct {
 	drained, passed, rejected int
-	longest                   uint64 // ms that a drain took after the faults had ended
+	moves
+	longest uint64 // ms that a drain took after the faults had ended
 }
 
 // A standing is where a task stands after a drain.
@@ -54,7 +57,7 @@ func standingOf(in *instance) *standing {
 // deploys reports whether the program may change in this world.
 func (w *World) deploys() bool { return w.has(Drain|Change) && !w.has(forgets) && w.remembers() }
 
-func (d *deploy) underWay() bool { return d.quiesce != 0 || d.trial != nil }
+func (d *deploy) underWay() bool { return d.quiesce != 0 || d.trial != nil || d.handover != nil }
 
 func (w *World) beginDrain() {
 	if w.deploys() && !w.deploy.underWay() {
@@ -65,6 +68,10 @@ func (w *World) beginDrain() {
 
 // advanceDeploy takes the next step of a deploy, and reports whether there was one.
 func (w *World) advanceDeploy() bool {
+	w.settleStage()
+	if w.deploy.handover != nil {
+		return w.advanceHandover()
+	}
 	if w.deploy.trial != nil {
 		return w.advanceTrial()
 	}

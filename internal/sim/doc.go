@@ -28,6 +28,7 @@
 //	I10 the log holds the whole order in which each task consumed, under the default strategy
 //	I11 no restored spout reads input that was released
 //	I12 a source's watermark passes no partition but one that has had no record for IdleAfter
+//	I13 a plan on probation commits and releases nothing, and none begins from a savepoint that its sinks have passed
 //
 // and a deploy must keep its promise: after a drain no task repeats anything, and sinks have committed all (deploy.go); a changed
 // program that diverges leaves no trace, and the one before goes on (trial.go);
@@ -49,6 +50,11 @@
 // records or the program has changed without a drain.
 //
 //	go test ./internal/sim -run 'TestPartitions$' -seeds 20000 -timeout 1h
+//
+// With the fault Move their state goes to savepoints and to other plans, with other numbers of tasks, other fusion, and steps that are
+// added, dropped and renamed (handover.go). MovingOf chooses such scenarios.
+//
+//	go test ./internal/sim -run 'TestHandovers$' -seeds 20000 -timeout 1h
 //
 // # Finding and keeping failures
 //

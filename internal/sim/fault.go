@@ -35,18 +35,19 @@ const (
 	Again                         // a loss of the log (Vanish, Regress) is followed by another, while tasks recover from it
 	Drain                         // the topology is drained and stopped, and a changed program goes on; see deploy
 	Change                        // a changed program starts without a drain; if it diverges, the one before goes on
+	Move                          // the state of a shape with partitions goes to a savepoint, and to another plan; see handover
 	AllFaults  Faults = 1<<iota - 1
 )
 
 var faultNames = seeds.Names{"drop", "duplicate", "reorder", "corrupt", "late", "crash", "pair", "restoring", "zombie",
-	"lost_answer", "cut", "damage", "vanish", "regress", "full", "partition", "slow", "poison", "panic", "clock", "outage", "again", "drain", "change"}
+	"lost_answer", "cut", "damage", "vanish", "regress", "full", "partition", "slow", "poison", "panic", "clock", "outage", "again", "drain", "change", "move"}
 
 // destructive faults take records from the log that it has acknowledged as safe. A task that needs them may refuse to continue; see
 // memory.
 const destructive = Damage | Vanish | Regress | Again
 
 // scheduled faults happen at random steps; the others befall single messages, appends or calls.
-const scheduled = Crash | Pair | Zombie | Cut | Damage | Vanish | Regress | Full | Partition | Slow | Clock | Drain | Change
+const scheduled = Crash | Pair | Zombie | Cut | Damage | Vanish | Regress | Full | Partition | Slow | Clock | Drain | Change | Move
 
 // String returns the names of the faults, "drop,crash", or "none".
 func (f Faults) String() string { return faultNames.Text(uint64(f)) }

@@ -157,6 +157,7 @@ func (in *instance) write() {
 				a.Kept = 1
 			}
 			in.w.stored(in)
+			in.w.slots[in.task.Number].saved = true
 		}
 		in.w.log(line{what: "written", who: in.task.Alias, inc: in.inc, a: uint64(a.Kind), b: uint64(in.w.store.end)})
 		in.answers = append(in.answers, a)

@@ -237,6 +237,9 @@ func (x *topicInput) Open(_ context.Context, name string, at connect.Offset) (co
 
 // Release implements connect.Releaser.
 func (x *topicInput) Release(_ context.Context, positions map[string]connect.Offset) error {
+	if x.w.onProbation() {
+		x.w.violate("I13", "%v releases input while the earlier program may go on", x.in.task.Alias)
+	}
 	for name, at := range positions {
 		p := x.named(name)
 		p.released = max(p.released, int(at))

@@ -98,7 +98,8 @@ func (k *partitioned) judge() {
 	w.judgeOrder()
 }
 
-func (k *partitioned) lost() (all task.Lost) {
+func (k *partitioned) lost() task.Lost {
+	all := k.w.lostBefore
 	for _, s := range k.w.slots {
 		l := s.current.core.Lost()
 		all.Dead, all.Dropped, all.Late = all.Dead+l.Dead, all.Dropped+l.Dropped, all.Late+l.Late

@@ -72,6 +72,9 @@ func (o *bookOutput) Commit(_ context.Context, records []record, position string
 	if before, _, has := strings.Cut(position, `,"sums"`); has && w.scenario.Bug == ChecksumsLost {
 		position = before + "}"
 	}
+	if w.onProbation() {
+		w.violate("I13", "%v commits while the earlier program may go on", o.task.Alias)
+	}
 	l.records, l.position = append(l.records, records...), position
 	w.event("commit", o.task.Alias, o.task.Incarnation, position)
 	return o.fails()

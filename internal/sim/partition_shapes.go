@@ -16,7 +16,7 @@ import (
 var partitionedShapes = []Shape{
 	{Name: "partitions", About: "typed: partitions, copied to a transactional sink", partitioned: func(*partitioned, stream.Stream[record]) {}},
 	{Name: "partition_counts", About: "typed: partitions, counted with Combine", timed: true, partitioned: func(k *partitioned, in stream.Stream[record]) {
-		counts := stream.KeyBy(in, record.key).Combine().Count("b").Parallel(2)
+		counts := stream.KeyBy(in, record.key).Combine().Count(k.keeper).Parallel(k.tasks(2))
 		k.to("z", stream.Map(counts, "c", func(e stream.Entry[string, int64]) record { return record{Partition: e.Key, Count: e.Value} }))
 		k.counts = true
 	}},
@@ -63,6 +63,9 @@ type partitioned struct {
 	topic
 	books map[string][]*book // by sink and task
 
+	plans int // that it has drawn
+	variant
+
 	drops    bool // the source drops rejected records; else they go to sink "dead"
 	refuses  bool // sink "y" refuses some records
 	buries   bool // and they go to sink "refused"; else it drops them
@@ -83,6 +86,24 @@ func (w *World) buildPartitioned() *stream.Topology {
 	k := &partitioned{w: w, rand: rand.New(rand.NewPCG(w.scenario.Seed, 62)), books: map[string][]*book{}}
 	w.parts = k
 	k.draw()
+	k.keeper = "b"
+	return k.program()
+}
+
+// tasks returns the number of a step's tasks: in the first plan that one.
+func (k *partitioned) tasks(first int) int {
+	if k.plans == 1 {
+		return first
+	}
+	return 1 + k.rand.IntN(maxTasks)
+}
+
+const maxTasks = 3
+
+// program returns the topology. Each call draws another plan, which has the same results.
+func (k *partitioned) program() *stream.Topology {
+	w := k.w
+	k.plans++
 	t := stream.New("sim")
 	if drift := w.scenario.maxDrift(); drift > 0 {
 		t.MaxDrift(drift)
@@ -92,7 +113,10 @@ func (w *World) buildPartitioned() *stream.Topology {
 	if after := w.scenario.idleAfter(); after > 0 {
 		a.IdleAfter(after)
 	}
-	if k.drops = k.rand.IntN(2) == 0; k.drops {
+	if k.plans == 1 {
+		k.drops = k.rand.IntN(2) == 0
+	}
+	if k.drops {
 		a.Drop()
 	} else {
 		k.to("dead", stream.Map(stream.DeadLetters[[]byte](a), "letters", k.deadRecord))
@@ -107,11 +131,17 @@ func (w *World) buildPartitioned() *stream.Topology {
 		in, tasks = values.Global(), 1
 	}
 	y := k.to("y", in).Parallel(tasks)
-	switch k.refuses, k.buries = w.has(Poison), k.rand.IntN(2) == 0; {
+	if k.plans == 1 {
+		k.refuses, k.buries = w.has(Poison), k.rand.IntN(2) == 0
+	}
+	switch {
 	case k.refuses && k.buries:
 		k.to("refused", stream.Map(y.DeadLetters(), "refusals", func(d stream.Dead[record]) record { return d.Value }))
 	case k.refuses:
 		y.Drop()
+	}
+	if k.extra {
+		stream.KeyBy(values, record.key).Count("extra").Parallel(k.tasks(1))
 	}
 	w.shape.partitioned(k, values)
 	return t
@@ -146,8 +176,8 @@ func (k *partitioned) window(in stream.Stream[record]) stream.Windowed[string, r
 }
 
 func (k *partitioned) windows(w stream.Windowed[string, record]) stream.Stream[stream.Result[string, int64]] {
-	sums := stream.AggregateWindow(w, "b", stream.Sum(record.weight)).Parallel(1 + k.rand.IntN(2))
-	if k.w.scenario.Form == Isolated {
+	sums := stream.AggregateWindow(w, k.keeper, stream.Sum(record.weight)).Parallel(k.tasks(1 + k.rand.IntN(2)))
+	if k.w.scenario.Form == Isolated != (k.plans > 1 && k.rand.IntN(3) == 0) {
 		sums.Isolate()
 	}
 	k.to("z", stream.Map(sums, "c", func(r stream.Result[string, int64]) record {
@@ -158,7 +188,9 @@ func (k *partitioned) windows(w stream.Windowed[string, record]) stream.Stream[s
 
 // to ends a stream in a book.
 func (k *partitioned) to(name string, in stream.Stream[record]) *stream.SinkStep[record] {
-	k.books[name] = []*book{{}, {}, {}}
+	if k.books[name] == nil {
+		k.books[name] = []*book{{}, {}, {}}
+	}
 	open := func(task bolt.Task) (connect.Output[record, record], error) {
 		return &bookOutput{k: k, sink: name, task: task, book: k.books[name][task.Alias.Index]}, nil
 	}
@@ -166,5 +198,5 @@ func (k *partitioned) to(name string, in stream.Stream[record]) *stream.SinkStep
 		return stream.To(in, name, stream.Sink[record](plainSink(open))).Parallel(1)
 	}
 	o := connect.SinkOptions{AtLeastOnce: !k.exact(), TakeOver: true, MaxRecords: []int{0, 1, 3}[k.rand.IntN(3)]}
-	return stream.To(in, name, connect.NewSink(open, o)).Parallel(1)
+	return stream.To(in, name, connect.NewSink(open, o)).Parallel(k.tasks(1))
 }

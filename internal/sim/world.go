@@ -27,7 +27,7 @@ type World struct {
 	scenario Scenario
 	strategy *strategies.Implementation
 	shape    *Shape
-	plan     *topology.Plan
+	stage    // see handover.go
 	kit      *kit
 	parts    *partitioned // nil unless the shape is
 	running  *instance    // whose core was called last
@@ -36,16 +36,13 @@ type World struct {
 	luck *rand.Rand // of operators
 
 	places *rand.Rand
-	place  []int  // by task number: the worker that it runs in
 	now    uint64 // ms
 	skew   int64  // ms by which the wall clock is wrong
 	step   uint64
 
 	net       *memchan.Transport
 	processes [workers]*process // nil without Settings.Memory
-	store     *store
-	slots     []*slot     // by task number
-	alive     []*instance // every instance that is not dead, zombies too
+	alive     []*instance       // every instance that is not dead, zombies too
 	faulty    bool
 	depth     int // of steps that happen while another waits for the log
 	power     int // how many times it has failed
@@ -56,18 +53,12 @@ type World struct {
 
 	crashAt uint64 // a step at which one task crashes, for tests
 
-	damaged bool     // a destructive fault has happened
-	againAt uint64   // the step of another one
-	memory  []memory // by task number: what the log has forgotten
+	damaged bool   // a destructive fault has happened
+	againAt uint64 // the step of another one
 	deploy  deploy
 	trace   trace
 	result  *Result
 	outside
-
-	// For the oracle.
-	delivered []msgid.Seq // by channel: up to where any incarnation of the target has consumed it
-	losses    [][]loss    // by task number: the tuples that it gave up
-	met       [][][]byte  // by channel: dead letters as they were consumed
 }
 
 // A slot is the world's record of a task alias, in all its incarnations.
@@ -81,6 +72,7 @@ type slot struct {
 	panics    task.Panics
 	program   program   // that its next incarnation runs
 	trial     *trial    // on which that begins, unless it is passed
+	saved     bool      // its log has a snapshot
 	drained   *standing // where a drain has left it, until it is restored
 }
 
@@ -118,7 +110,6 @@ func newWorld(s Scenario) (*World, error) {
 		scenario: s, strategy: chosen, shape: shape,
 		rand: rand.New(rand.NewPCG(s.Seed, 3)), luck: rand.New(rand.NewPCG(s.Seed, 4)),
 		places: rand.New(rand.NewPCG(s.Seed, 7)),
-		store:  newStore(s.Settings.SyncLag, s.Bug),
 		result: &Result{Scenario: s},
 		outside: outside{
 			highest: map[msgid.Alias]uint64{}, released: map[msgid.Alias]uint64{}, resting: map[msgid.Alias]uint64{}, verdicts: map[msgid.ID]bool{}, dead: map[msgid.ID]bool{},
@@ -130,18 +121,13 @@ func newWorld(s Scenario) (*World, error) {
 	if err := w.build(); err != nil {
 		return nil, fmt.Errorf("sim: shape %s: %w", s.Shape, err)
 	}
-	w.trace.plan = w.plan
 	for i := range faultNames {
 		if kind := Faults(1) << i; w.has(kind) && scheduled&kind != 0 {
 			w.kinds = append(w.kinds, kind)
 		}
 	}
-	for _, t := range w.plan.Tasks {
-		w.slots = append(w.slots, &slot{task: t})
-	}
-	w.place = make([]int, len(w.slots))
-	w.memory, w.delivered = make([]memory, len(w.slots)), make([]msgid.Seq, len(w.plan.Channels))
-	w.losses, w.met = make([][]loss, len(w.slots)), make([][][]byte, len(w.plan.Channels))
+	w.stage = w.stageOf(w.plan)
+	w.trace.plan = w.plan
 	w.connect()
 	return w, nil
 }
@@ -251,7 +237,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		w.writer++
 		power := w.power
 		writer, h, err := task.Open(context.Background(), w.store, s.task.Alias, w.strategy.Base, checkpoint.Options{
-			AtLeast: s.last + 1, MaxRecord: w.scenario.Settings.MaxRecord, ID: w.writer,
+			AtLeast: max(s.last, w.above) + 1, MaxRecord: w.scenario.Settings.MaxRecord, ID: w.writer,
 			Pause: func(context.Context, int) error {
 				if w.power != power || in.dead || w.result.over() {
 					return errGone
@@ -301,6 +287,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		},
 	}
 	w.move(s.task, &cfg)
+	w.handOver(&cfg)
 	if w.scenario.Bug == LostForgotten {
 		forgetLost(history)
 	}
@@ -444,6 +431,9 @@ func (w *World) ended(in *instance, err error) {
 // permanent records an error that a restart cannot cure. Such an error is right when the log has lost records that the task
 // needs, and when an operator is secretly nondeterministic; else it is a violation.
 func (w *World) permanent(t *topology.Task, err error) {
+	if w.refusesStart(err) {
+		return
+	}
 	if w.justified(t, err) || w.shape.secret && diverges(err) || w.parts != nil && w.parts.justified(t, err) {
 		w.result.refuse("%v: %v", t.Alias, err)
 		return

@@ -174,6 +174,8 @@ func (c *Core) restore(h *checkpoint.History) error {
 		if err := c.adopt(c.cfg.Seed); err != nil {
 			return err
 		}
+	} else if t := c.cfg.Task; c.cfg.Job != c.cfg.Instance && !t.Operator.System { // it must not begin empty
+		return &checkpoint.DamagedError{Alias: t.Alias, What: "the snapshot with the state that it took over from an earlier plan is not there: begin from a savepoint"}
 	}
 	if names := c.store.Unopened(); len(names) > 0 {
 		return fmt.Errorf("%w: it holds keyed state %q, which operator %q does not open when it is prepared: open it under that name, or begin with another log",

@@ -1,0 +1,48 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/askback/askback/internal/testkit/nightly"
+)
+
+// TestHandovers is TestSweep for changes of plan. With -seeds it runs that many.
+func TestHandovers(t *testing.T) {
+	n := *schedules
+	if n == defaultSchedules {
+		n = nightly.Pick[uint64](200, 2000)
+	}
+	var all moves
+	changed, failed := 0, 0
+	_, err := Sweep(*origin, n, 1, MovingOf, func(r *Result) bool {
+		m := r.deploys.moves
+		all = moves{all.saved + m.saved, all.moved + m.moved, all.fallen + m.fallen, all.refused + m.refused, all.broken + m.broken}
+		changed += min(1, m.moved)
+		if r.over() { // no fault of these scenarios justifies a refusal
+			failed++
+			t.Errorf("%v\n%v", r.Scenario, r)
+		}
+		return failed < 3
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%d of %d runs ended under another plan: %+v", changed, n, all)
+	if n >= 200 && (uint64(changed) < n/4 || min(all.saved, all.fallen, all.refused, all.broken) == 0) {
+		t.Errorf("too little has happened")
+	}
+}
+
+func TestHandoversRepeat(t *testing.T) {
+	for seed := range uint64(10) {
+		if a, b := must(Run(MovingOf(seed))), must(Run(MovingOf(seed))); a.Hash != b.Hash {
+			t.Errorf("seed %d: hash %x, then %x", seed, a.Hash, b.Hash)
+		}
+	}
+}
+
+func TestHandoverBugs(t *testing.T) {
+	for _, bug := range HandoverBugs {
+		t.Run(string(bug), func(t *testing.T) { mustCatch(t, bug, 400, MovingOf) })
+	}
+}
