@@ -57,7 +57,6 @@ type handover struct {
 type saved struct {
 	blocks *savepoint.Memory
 	variant
-	lost    task.Lost
 	records int // that all sinks had committed
 }
 
@@ -147,7 +146,7 @@ func (w *World) cutState(h *handover) {
 		w.deploy.handover = nil
 		return
 	}
-	h.lost, h.records = w.parts.lost(), w.parts.records()
+	h.records = w.parts.records()
 	from := &h.saved
 	if kept := w.deploy.kept; len(kept) > 0 && w.chance(3) {
 		from = kept[w.rand.IntN(len(kept))]
@@ -195,7 +194,6 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	}
 	next, before := w.stageOf(plan), w.stage
 	next.name, next.from, next.above = fmt.Sprint("sim-", w.step), start, start.Incarnation
-	next.lostBefore = task.Lost{Dead: from.lost.Dead, Dropped: from.lost.Dropped}
 	h.before, h.begun, h.records = &before, make([]bool, len(plan.Tasks)), k.records()
 	w.deploy.quiesce = 0
 	if from != &h.saved {

@@ -98,8 +98,7 @@ func (k *partitioned) judge() {
 	w.judgeOrder()
 }
 
-func (k *partitioned) lost() task.Lost {
-	all := k.w.lostBefore
+func (k *partitioned) lost() (all task.Lost) {
 	for _, s := range k.w.slots {
 		l := s.current.core.Lost()
 		all.Dead, all.Dropped, all.Late = all.Dead+l.Dead, all.Dropped+l.Dropped, all.Late+l.Late

@@ -189,7 +189,7 @@ func (k *partitioned) windows(w stream.Windowed[string, record]) stream.Stream[s
 // to ends a stream in a book.
 func (k *partitioned) to(name string, in stream.Stream[record]) *stream.SinkStep[record] {
 	if k.books[name] == nil {
-		k.books[name] = []*book{{}, {}, {}}
+		k.books[name] = []*book{{}, {}, {}, {}} // a sink also looks behind its last task
 	}
 	open := func(task bolt.Task) (connect.Output[record, record], error) {
 		return &bookOutput{k: k, sink: name, task: task, book: k.books[name][task.Alias.Index]}, nil

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -21,10 +20,9 @@ type stage struct {
 	met       [][][]byte  // by channel: dead letters as they were consumed
 
 	// Of a plan that has gone on from another.
-	name       string            // task.Config.Instance
-	from       *savepoint.Start  // until all tasks have snapshots
-	above      msgid.Incarnation // that of from
-	lostBefore task.Lost         // the tuples that earlier plans have given up
+	name  string            // task.Config.Instance
+	from  *savepoint.Start  // until all tasks have snapshots
+	above msgid.Incarnation // that of from
 }
 
 // stageOf returns the stage of a plan that has yet to begin.
