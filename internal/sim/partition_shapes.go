@@ -95,10 +95,8 @@ func (k *partitioned) tasks(first int) int {
 	if k.plans == 1 {
 		return first
 	}
-	return 1 + k.rand.IntN(maxTasks)
+	return 1 + k.rand.IntN(3)
 }
-
-const maxTasks = 3
 
 // program returns the topology. Each call draws another plan, which has the same results.
 func (k *partitioned) program() *stream.Topology {
@@ -189,9 +187,12 @@ func (k *partitioned) windows(w stream.Windowed[string, record]) stream.Stream[s
 // to ends a stream in a book.
 func (k *partitioned) to(name string, in stream.Stream[record]) *stream.SinkStep[record] {
 	if k.books[name] == nil {
-		k.books[name] = []*book{{}, {}, {}, {}} // a sink also looks behind its last task
+		k.books[name] = []*book{{}}
 	}
 	open := func(task bolt.Task) (connect.Output[record, record], error) {
+		for len(k.books[name]) <= task.Alias.Index {
+			k.books[name] = append(k.books[name], new(book))
+		}
 		return &bookOutput{k: k, sink: name, task: task, book: k.books[name][task.Alias.Index]}, nil
 	}
 	if k.w.strategy.Described().Reemits { // it takes no sink of package connect
