@@ -19,10 +19,11 @@ const forgets = Cut | destructive
 // With the fault Drain all tasks quiesce until they stand still, and are stopped. A changed program then goes on: each task must be
 // restored exactly where it stood, so the topology switches at one input, as a sequential program would. For the fault Change see trial.
 type deploy struct {
-	program  program   // that the log belongs to
-	trial    *trial    // under way
-	handover *handover // likewise
-	kept     []*saved  // savepoints from which no plan has gone on, or has already
+	program    program   // that the log belongs to
+	trial      *trial    // under way
+	handover   *handover // likewise
+	quietMoves int       // handovers begun after the faults had ended
+	kept       []*saved  // savepoints from which no plan has gone on, or has already
 
 	quiesce  uint64 // see task.Config
 	begunAt  uint64 // ms
@@ -69,6 +70,7 @@ func (w *World) beginDrain() {
 // advanceDeploy takes the next step of a deploy, and reports whether there was one.
 func (w *World) advanceDeploy() bool {
 	w.settleStage()
+	w.beginHandover()
 	if w.deploy.handover != nil {
 		return w.advanceHandover()
 	}

@@ -47,7 +47,7 @@ var faultNames = seeds.Names{"drop", "duplicate", "reorder", "corrupt", "late", 
 const destructive = Damage | Vanish | Regress | Again
 
 // scheduled faults happen at random steps; the others befall single messages, appends or calls.
-const scheduled = Crash | Pair | Zombie | Cut | Damage | Vanish | Regress | Full | Partition | Slow | Clock | Drain | Change | Move
+const scheduled = Crash | Pair | Zombie | Cut | Damage | Vanish | Regress | Full | Partition | Slow | Clock | Drain | Change
 
 // String returns the names of the faults, "drop,crash", or "none".
 func (f Faults) String() string { return faultNames.Text(uint64(f)) }

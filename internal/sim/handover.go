@@ -28,7 +28,7 @@ func MovingOf(seed uint64) Scenario {
 	r := rand.New(rand.NewPCG(seed, 67))
 	s := Scenario{Seed: seed, Strategy: "backtrack", Shape: partitionedShapes[r.IntN(4)].Name, Form: []string{Fused, Isolated}[r.IntN(2)]}.Chosen()
 	s.Faults = s.Faults&^(forgets|Change) | Move
-	s.Steps, s.Settings.SnapshotEvery = 3000+r.IntN(5000), min(s.Settings.SnapshotEvery, 100)
+	s.Steps, s.Settings.SnapshotEvery = 2000+r.IntN(6000), min(s.Settings.SnapshotEvery, 100)
 	s.Settings.Linger = min(s.Settings.Linger, 20)
 	return s
 }
@@ -69,9 +69,16 @@ type variant struct {
 // moves counts the handovers of a run.
 type moves struct{ saved, moved, fallen, refused, broken int }
 
+// beginHandover begins one now and then, and a few more when the faults have ended.
 func (w *World) beginHandover() {
-	if w.parts == nil || !w.parts.exact() || !w.deploys() || w.deploy.underWay() || w.from != nil || !w.every(func(*instance) bool { return true }) {
+	if !w.has(Move) || w.parts == nil || !w.parts.exact() || w.has(forgets) || w.deploy.underWay() || w.from != nil || w.deploy.quietMoves == 3 {
 		return
+	}
+	if w.faulty && !w.chance(150) || !w.faulty && !w.chance(5) || !w.every(func(*instance) bool { return true }) {
+		return
+	}
+	if !w.faulty {
+		w.deploy.quietMoves++
 	}
 	h := &handover{saved: saved{blocks: new(savepoint.Memory), variant: w.parts.variant}}
 	w.deploy.handover = h
@@ -140,10 +147,11 @@ func (w *World) cutState(h *handover) {
 	}
 	w.endExport(h)
 	if err != nil {
-		if !slices.ContainsFunc(h.tasks, func(in *instance) bool { return in.core.Status().Finished }) {
-			w.violate("I8", "a topology that has not ended refuses a savepoint: %v", err)
-		}
-		w.deploy.handover = nil
+		w.violate("I8", "a topology that stands still refuses a savepoint: %v", err)
+		return
+	}
+	if slices.ContainsFunc(h.tasks, func(in *instance) bool { return in.task.Operator.Bolt != nil && in.core.Status().Finished }) {
+		w.deploy.handover = nil // a step has emitted its final results, so its state cannot move
 		return
 	}
 	h.records = w.parts.records()

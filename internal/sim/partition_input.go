@@ -57,6 +57,9 @@ const (
 func (k *partitioned) draw() {
 	r, s := k.rand, &k.w.scenario
 	span, live := 1+s.Steps/6, r.IntN(3) > 0
+	if k.w.has(Move) { // it outlasts the faults
+		span, live = 8*span, true
+	}
 	grows, latest := live && r.IntN(2) == 0, live && k.exact() && r.IntN(3) == 0
 	var at time.Duration // of the last entry; a partition that continues another goes on from there
 	for i := range 1 + r.IntN(6) {

@@ -170,8 +170,6 @@ func (w *World) fault() bool {
 		w.beginDrain()
 	case Change:
 		w.beginChange()
-	case Move:
-		w.beginHandover()
 	case Clock:
 		w.skew = int64(w.rand.IntN(7200_000)) - 3600_000
 		w.event("clock", msgid.Alias{}, 0, fmt.Sprintf("the wall clock is %d ms off", w.skew))
