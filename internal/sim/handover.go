@@ -49,7 +49,7 @@ type handover struct {
 	was     variant
 	fails   bool // the next program does
 	stale   bool // the sinks have passed its savepoint
-	refused bool // and one of them has said so
+	refused bool // a task has; see refusesStart
 	begun   []bool
 }
 
@@ -238,13 +238,15 @@ func (w *World) advanceProbation(h *handover) bool {
 	return true
 }
 
-// refusesStart reports whether an error is a sink's refusal of a savepoint that it has passed.
+// refusesStart reports whether an error rightly ends a probation: a sink has passed the savepoint, or a
+// source had not begun in all its tasks.
 func (w *World) refusesStart(err error) bool {
-	h := w.deploy.handover
-	if h == nil || w.deploy.quiesce != task.Hold || !strings.Contains(err.Error(), "--write-again") {
+	says := func(text string) bool { return strings.Contains(err.Error(), text) }
+	older := w.deploy.quiesce == task.Hold
+	if !w.onProbation() || !(older && says("--write-again") || says("only some of its tasks had listed")) {
 		return false
 	}
-	h.refused = true
+	w.deploy.handover.refused = true
 	return true
 }
 
