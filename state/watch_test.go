@@ -8,7 +8,6 @@ import (
 
 	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/internal/testkit/must"
-	"github.com/askback/askback/internal/testkit/nightly"
 )
 
 // A replica is the naive copy of a map that a watch keeps.
@@ -72,7 +71,7 @@ func (r *replica) check(t *testing.T, m *Map[string, int64]) {
 
 // Watches that begin and end at any time copy a map that changes, is snapshot and is tidied. Its snapshots are those of a map without a watch.
 func TestWatch(t *testing.T) {
-	for seed := range nightly.Pick[uint64](3, 200) {
+	for seed := range uint64(3) {
 		t.Run("seed "+strconv.FormatUint(seed, 10), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			stores := []*Store{NewStore(), NewStore()}

@@ -78,8 +78,8 @@ func byKey(name string, typ reflect.Type, m rows.Map, remove func(key string) bo
 
 // ByKey is the function ByKey for a Map.
 func (m *Map) ByKey(name string) Table {
-	t := ByKey(name, m.Map)
-	t.Type, t.Import = m.typ, func(key []byte, v Ref, _ []int64) { reflected(m.typ, m.At(key)).Set(reflected(m.typ, v)) }
+	t, set := ByKey(name, m.Map), TypeFor(m.typ).Set
+	t.Type, t.Import = m.typ, func(key []byte, v Ref, _ []int64) { set(m.At(key), v) }
 	return t
 }
 
