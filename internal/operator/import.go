@@ -43,11 +43,15 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		}
 	}
 	task := x.task.Task()
+	var t *importer // of the entry before: most have the same
+	var step string
 	for e := range entries {
-		if steps[e.Step] == nil {
-			continue
+		if t == nil || e.Table != t.Name || e.Step != step {
+			if steps[e.Step] == nil {
+				continue
+			}
+			step, t = e.Step, steps[e.Step][e.Table]
 		}
-		t := steps[e.Step][e.Table]
 		if t == nil || len(e.Notes) != t.Notes || e.Gone && t.Remove == nil {
 			return fmt.Errorf("step %q has no place for its exported %s: declare it as it was", e.Step, e.Table)
 		}
