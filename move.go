@@ -26,7 +26,7 @@ import (
 // is refused.
 func WithSavepoint(file string) Option { return func(c *config) { c.from = savepoint.File(file) } }
 
-// WithoutOutput is for debugging: the sinks of Askback write nothing, and sources release no input. Since its state
+// WithoutOutput is for debugging: no sink is run, and sources release no input. Since its state
 // would tell of output that was never written, such a run keeps no log and takes no savepoint.
 func WithoutOutput() Option { return func(c *config) { c.noOutput = true } }
 
