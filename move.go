@@ -260,7 +260,7 @@ func (r *run) passProbation(ctx context.Context) error {
 		})
 		if !begun {
 			since = time.Now()
-		} else if !r.all(func(i *executor.Info) bool { return !i.Eager }) || r.all(complete) || r.draining() || time.Since(since) >= quietProbation {
+		} else if !r.all(func(i *executor.Info) bool { return !i.Eager }) || r.all(complete) || time.Since(since) >= quietProbation {
 			break
 		}
 		select {
@@ -272,14 +272,14 @@ func (r *run) passProbation(ctx context.Context) error {
 	}
 	// The store is on the disk before the label that needs it, and that before any output.
 	_, err := r.sync()
-	if err != nil {
+	if err = cmp.Or(context.Cause(ctx), err); err != nil {
 		return r.notMoved(err)
 	}
-	if err = r.insist(ctx, func() error { return r.log.Succeed(ctx) }); err == nil {
+	if err = r.insist(ctx, func() error { return r.log.Succeed(context.WithoutCancel(ctx)) }); err == nil {
 		_, err = r.sync()
 	}
 	if err != nil {
-		return fmt.Errorf("note that the state of topology %q has moved: %w; no output was written, so start either program again", r.plan.Name, err)
+		return fmt.Errorf("note that the state of topology %q has moved: %w; no output was written, so start this program again", r.plan.Name, err)
 	}
 	r.move.probation.Store(false)
 	for _, t := range r.tasks {

@@ -70,9 +70,12 @@
 //
 // # Changing a program
 //
-// After a drain, state moves to any changed program by the names of its steps; docs/state.md lists what needs the
-// user's word, or Convert. A log that is not drained needs a plan of the version that it names; --plan prints it. Another plan is
-// refused with askback.ErrOtherPlan, and the log stays as it is. These must stay the same:
+// After a drain, state moves to any changed program by the names of its steps, and new steps begin empty. State that the
+// program cannot take stops the start, until askback.WithDropState or WithRenameState names it, or Convert reads it;
+// docs/state.md has the cases. The program prints what it has kept, added and dropped.
+//
+// A log that is not drained needs a plan of the version that it names; --plan prints it. Another plan is refused with
+// askback.ErrOtherPlan, and the log stays as it is. The version covers:
 //
 //   - the strategy, the operators with their numbers of tasks, and which reads which by which grouping;
 //   - the names, kinds and order of the steps with state, among them AssignTime, Combine and sinks with a snapshot;
@@ -80,7 +83,7 @@
 //   - the kind, size, offset and zone of windows, Lateness, Early and CloseIdle; the kind and bounds of Join; Expire of Enrich;
 //   - whether a step goes by processing time, whether it has Every or ExpireAfter, and whether it is Nondeterministic.
 //
-// All else may change: functions, the fields of values, the intervals of Every, ExpireAfter, Deduplicate and ticks, the
+// All else keeps the version: functions, the fields of values, the intervals of Every, ExpireAfter, Deduplicate and ticks, the
 // bound of AssignTime, MaxAhead, IdleAfter, the options of Lookup, a sink's batch size, and Retry, Drop and Restart
 // where the operators stay the same. Steps that only compute may be added, removed and renamed wherever they are fused
 // behind another step. The first step of an operator gives the operator its name, and must stay. So must the step
@@ -89,7 +92,7 @@
 // Drain the run before a change of what a step emits, or of the fields of values that travel between operators. A log
 // that is not drained holds work to repeat and tuples to read, and these need the program that wrote them.
 //
-// Values in state are stored with the names of their fields, so their types may gain fields, and lose none; see package
+// Values in state are stored with the names of their fields, so their types may gain fields; see package
 // state. Values that wait for event time are state, too. No plan shows what a key function computes. Keep it: with
 // other keys a step does not find its state.
 //
