@@ -35,6 +35,9 @@
 //	bad_login      BadLogin: an error or a problem, and the secret is in no text
 //	damage         Damage: an error, a problem, or the right result
 //	zombie         a writer that was replaced goes on writing, or starts late
+//	moves          a sink goes from savepoints to 3, 2, 4 and 1 tasks, is killed, and renamed
+//	second_start   after a start from a savepoint, a second one and the first job are refused
+//	old_savepoint  a start is refused when the job has gone on, and does that no harm
 //	goroutines     none that the cases have started is left
 //
 // # The child process

@@ -27,9 +27,35 @@ type settings struct {
 	Lazy   bool // no periodic snapshots
 	Policy bool // the connector's step gives up what it cannot process
 
+	// Of the cases in moves.go.
+	Moves           bool   // the input has one task
+	From            string // a savepoint
+	Again           bool
+	Rename, Renamed bool // the sink gets its second name now; has it
+
 	Name, Address, Dir string
 	Seed               uint64
 	Seen               []bool // the records that earlier runs have brought to the output
+}
+
+func (set settings) moveOptions() (all []askback.Option) {
+	if set.From != "" {
+		all = append(all, askback.WithSavepoint(set.From))
+	}
+	if set.Again {
+		all = append(all, askback.WithWriteAgain(set.sinkName()))
+	}
+	if set.Rename {
+		all = append(all, askback.WithRenameState(settings{}.sinkName(), set.sinkName()))
+	}
+	return all
+}
+
+func (set settings) sinkName() string {
+	if set.Renamed {
+		return "renamed"
+	}
+	return "sink"
 }
 
 // A run is a topology under way, in this process or in a child. Its source pauses between two calls
@@ -99,6 +125,7 @@ type local struct {
 	cancel  context.CancelFunc
 	ended   chan struct{}
 	log     transcript
+	job     askback.Job
 
 	guard   sync.Mutex
 	tasks   inject.Run // nil until they start
@@ -122,9 +149,9 @@ func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *rec
 	ctx, r.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(r.ended)
-		_, err := askback.Run(ctx, top, askback.WithDir(set.Dir), askback.WithSnapshotEvery(every), askback.WithStopTimeout(patience/2),
+		_, err := askback.Run(ctx, top, append(set.moveOptions(), askback.WithJob(&r.job), askback.WithDir(set.Dir), askback.WithSnapshotEvery(every), askback.WithStopTimeout(patience/2),
 			askback.WithLogger(slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))),
-			askback.OnLost(r.lost), inject.Option(func(f *inject.Faults) { f.Started = append(f.Started, r.started) }).(askback.Option))
+			askback.OnLost(r.lost), inject.Option(func(f *inject.Faults) { f.Started = append(f.Started, r.started) }).(askback.Option))...)
 		var stuck *askback.StuckError
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) && !errors.As(err, &stuck) {
 			err = nil

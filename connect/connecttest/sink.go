@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/stream"
 )
 
@@ -38,17 +39,26 @@ func (s Sink[T]) Test(t *testing.T) {
 func (s Sink[T]) connector() *connector {
 	return &connector{
 		outside: s.New, declare: s.declare, skip: s.Skip, sink: true, ordered: s.Ordered, repeats: s.AtLeastOnce, each: 1500,
-		cases: slices.Concat(killCases, outsideCases, []testCase{{"zombie", s.zombie}}),
+		cases: slices.Concat(killCases, outsideCases, []testCase{{"zombie", s.zombie}}, moveCases), carried: s.carried,
 	}
+}
+
+func (s Sink[T]) carried(t *testing.T, address string) bool {
+	_, is := s.Open(t, address).New().(savepoint.Carrier)
+	return is
 }
 
 // declare declares: generator, tap ─► sink.
 func (s Sink[T]) declare(t *testing.T, top *stream.Topology, set settings, p *probe) {
 	sink := s.Open(t, set.Address)
 	_, p.holds = sink.New().(bolt.Committer)
-	texts := stream.From(top, "records", stream.Slice(p.records.texts...)).Parallel(min(set.Tasks, 2))
+	sources := min(set.Tasks, 2)
+	if set.Moves {
+		sources = 1
+	}
+	texts := stream.From(top, "records", stream.Slice(p.records.texts...)).Parallel(sources)
 	values := stream.Map(texts, "value", func(text string) T { return s.Value(p.tap(text)) })
-	if step := stream.To(values.Rebalance(), "sink", sink).Parallel(set.Tasks); set.Policy {
+	if step := stream.To(values.Rebalance(), set.sinkName(), sink).Parallel(set.Tasks); set.Policy {
 		step.Drop()
 	}
 }

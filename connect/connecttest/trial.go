@@ -28,6 +28,7 @@ const (
 type connector struct {
 	outside func(*testing.T) Outside
 	declare func(*testing.T, *stream.Topology, settings, *probe)
+	carried func(t *testing.T, address string) bool // of a sink: whether its state can move
 	cases   []testCase
 	skip    map[string]string
 	each    int // records in a partition: several times what a source emits in one call
