@@ -256,7 +256,8 @@ func (r *run) passProbation(ctx context.Context) error {
 	defer tick.Stop()
 	for since := time.Now(); ; {
 		begun := r.all(func(i *executor.Info) bool {
-			return complete(i) || i.Probation && (i.State == status.Running || i.State == status.Finishing)
+			// A restored sink cannot catch up before it may write.
+			return complete(i) || i.Probation && (i.State == status.Running || i.State == status.Finishing || i.State == status.Restoring && i.Recovering)
 		})
 		if !begun {
 			since = time.Now()

@@ -121,6 +121,7 @@ func (p *probe) counts() (emitted, handled int) {
 type local struct {
 	probe
 	sink    bool
+	moves   bool // its source is never killed, and has nothing to repeat when it begins from a savepoint
 	allowed atomic.Int64
 	cancel  context.CancelFunc
 	ended   chan struct{}
@@ -134,7 +135,7 @@ type local struct {
 }
 
 func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *records, record func(string, msgid.Seq, string)) *local {
-	r := &local{probe: probe{records: of, record: record, seen: set.Seen}, sink: k.sink, ended: make(chan struct{})}
+	r := &local{probe: probe{records: of, record: record, seen: set.Seen}, sink: k.sink, moves: set.Moves, ended: make(chan struct{})}
 	for _, seen := range set.Seen {
 		if seen {
 			r.emitted++
@@ -170,7 +171,7 @@ func (r *local) started(tasks inject.Run) {
 		if op.Spout != nil {
 			op.Spout = spout.Gate(op.Spout, func(_ spout.Spout, i int) bool {
 				emitted, _ := r.counts()
-				return int64(emitted) >= r.allowed.Load() && !tasks.Tasks()[op.Tasks[i].Number].Recovering
+				return int64(emitted) >= r.allowed.Load() && (r.moves || !tasks.Tasks()[op.Tasks[i].Number].Recovering)
 			})
 		}
 	}

@@ -330,7 +330,7 @@ func FuzzFileRestore(f *testing.F) {
 	sub := filepath.Join(dir, "sub")
 	must.Do(f, errors.Join(os.Mkdir(sub, 0o777), os.WriteFile(outside, []byte("x"), 0o666)))
 	for _, name := range []string{"../outside.tmp", "out.sink.0.00000001.1-ABCD.tmp", "out.sink.0.1.1-../x.tmp", ""} {
-		data, err := json.Marshal(outputState{Part: 2, Segments: []stagedFile{{name, 1, 0}}, Closed: []stagedFile{{name, 1, 1}}})
+		data, err := json.Marshal(outputState{Part: 2, Segments: []stagedFile{{Name: name, Part: 1, Size: 0}}, Closed: []stagedFile{{Name: name, Part: 1, Size: 1}}})
 		must.Do(f, err)
 		f.Add(data)
 	}

@@ -60,6 +60,8 @@
 // Only the newest incarnation of a task writes. An earlier one, paused and back, finds that the
 // position is not its own any more and gets ErrFenced; its transaction is rolled back.
 //
+// After a move of the state, a position begins with the run that owns it ("@6b30f1a2c4d5e6f7 "); see heir.go.
+//
 // The sink leaves neither a setting nor a prepared statement in its session, for poolers' sake.
 //
 // # How a refused row is found
