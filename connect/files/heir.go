@@ -140,6 +140,11 @@ func (o *output) Enter(left [][]byte, again bool) error {
 		if o.single && max(b.Next[lone], b.Next[i]) > 1 {
 			complete++
 		}
+		for _, seg := range b.Segments {
+			if cell, _ := o.cellOf(seg.Name); o.lineage.Has(cell) && !o.lineage.Has(i) {
+				o.state.Spared = append(o.state.Spared, seg.Name)
+			}
+		}
 		if len(b.Segments) == 0 || !o.lineage.Has(i) {
 			continue
 		}
@@ -334,7 +339,7 @@ func (o *output) sweep(entries []os.DirEntry, retired []int) error {
 		cell, _ := o.cellOf(e.Name())
 		_, by, staged := o.namesFor(max(cell, 0)).parseStaged(e.Name())
 		kept := slices.ContainsFunc(o.state.Segments, func(f stagedFile) bool { return f.Name == e.Name() })
-		if staged && !kept && by <= o.names.incarnation && slices.Contains(retired, cell) {
+		if staged && !kept && !slices.Contains(o.state.Spared, e.Name()) && by <= o.names.incarnation && slices.Contains(retired, cell) {
 			if err := o.remove("remove leftover", e.Name()); err != nil {
 				return err
 			}

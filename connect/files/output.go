@@ -55,6 +55,7 @@ type outputState struct {
 	// Of a task that has moved; see heir.go.
 	Others    map[int]int `json:"others,omitempty"`    // the next part of each other series
 	Inherited string      `json:"inherited,omitempty"` // the receipt that it has found
+	Spared    []string    `json:"spared,omitempty"`    // staged files of its cells that are segments of other tasks
 }
 
 // stagedFile is a file in the sink's directory, or its beginning.
@@ -342,7 +343,7 @@ func (o *output) begin() error {
 		}
 		// A file of a higher incarnation is in use: then this one is the paused predecessor.
 		_, incarnation, ok := o.names.parseStaged(e.Name())
-		if !ok || keep[e.Name()] || incarnation > o.names.incarnation {
+		if !ok || keep[e.Name()] || slices.Contains(o.state.Spared, e.Name()) || incarnation > o.names.incarnation {
 			continue
 		}
 		if err := o.remove("remove leftover", e.Name()); err != nil {

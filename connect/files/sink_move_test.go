@@ -56,7 +56,7 @@ type plan struct {
 	sink         stream.Sink[moved]
 	tasks, limit int
 	from         string
-	last         bool
+	last, muted  bool
 }
 
 func (p plan) run(t *testing.T, options ...askback.Option) (savepoint string, err error) {
@@ -81,7 +81,12 @@ func (p plan) run(t *testing.T, options ...askback.Option) (savepoint string, er
 	if p.from != "" {
 		options = append(options, askback.WithSavepoint(p.from))
 	}
-	_, err = askback.Run(ctx, top, append(options, askback.WithJob(&job), askback.WithDir(t.TempDir()))...)
+	if p.muted {
+		options = append(options, askback.WithoutOutput())
+	} else {
+		options = append(options, askback.WithDir(t.TempDir()))
+	}
+	_, err = askback.Run(ctx, top, append(options, askback.WithJob(&job))...)
 	stop()
 	if saving.Wait(); !p.last && unsaved == nil && strings.Contains(fmt.Sprint(err), context.Canceled.Error()) {
 		err = nil
@@ -133,7 +138,7 @@ func TestWithoutOutputASinkNeedsNoDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	from := must.Get(plan{sink: files.Write(format.CSV[moved](), filepath.Join(dir, "out")), tasks: 2, limit: 100}.run(t))
-	must.Get(plan{sink: files.Write(format.CSV[moved](), filepath.Join(dir, "none", "out")), tasks: 1, limit: 200, from: from, last: true}.run(t, askback.WithoutOutput()))
+	must.Get(plan{sink: files.Write(format.CSV[moved](), filepath.Join(dir, "none", "out")), tasks: 1, limit: 200, from: from, last: true, muted: true}.run(t))
 	wantNumbers(t, dir, 0, 100)
 }
 
