@@ -15,6 +15,9 @@
 // the positions by partition. It records in the task's log which partition had its turn up to where,
 // so a restored task emits the same values in the same order.
 //
+// When the state moves to another number of tasks, each partition goes to the task of its group, with
+// its position and its watermark. It waits for a predecessor only if that has the same task.
+//
 // The connector owes one thing: from a position, a partition has the same records whenever it is
 // read. If it cannot have, as after retention, the connector fails and says so.
 //

@@ -52,5 +52,6 @@
 //
 // Caveats: input that cannot be read again from a position (a socket, a push) is no spout; write it to a journal first and
 // read that. The number of tasks decides which task reads which part, so a position is valid only for the parallelism that
-// it was made with.
+// it was made with: a spout of your own keeps its number of tasks when its state moves to another program. Generate, Slice, Rows
+// and the spouts of Askback's connectors can have any number then, also behind Gate or Through, but not behind Repeat.
 package spout

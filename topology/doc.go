@@ -52,6 +52,17 @@
 // MaxDrift, notes and the tasks' needs (CPU, Memory). A custom grouping is in the version by name only: a function with
 // other picks needs a new one. Package stream has its own list for typed topologies.
 //
+// # Another plan
+//
+// An upgrade or a savepoint moves state to a plan of another version, by the names of steps. A spout or a bolt is one
+// step, and so is each bolt of a bolt.Chain, so a bolt may join or leave a chain. A position, a Snapshot and the maps of
+// package state go whole to the task of the same index. So a step that has one of them keeps its number of tasks, its
+// Semantics, and the grouping of its inputs; of these the grouping is not checked. Other steps can have any number, as
+// can the sources and sinks of Askback. Builder.Rescale sets numbers from outside the program.
+//
+// A spout that has ended stays so. Finish is called again in the new plan, so the state of a bolt that has finished must be
+// given up, and the bolt then finishes without it.
+//
 // # Routing
 //
 // Routers are for the runtime. Replay must repeat their picks, so their state is checkpointed (AppendState, SetState),

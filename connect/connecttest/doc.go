@@ -28,6 +28,7 @@
 //	tasks          the connector has three tasks, which are killed
 //	resume         the run is stopped three times, and resumed from its log
 //	process_kills  the same with SIGKILL
+//	rescale        a source is drained, renamed and given other numbers of tasks, and killed between
 //	live           a Live source gets its records while it runs and is killed
 //	bad_records    AppendBad: a record fails the run, or is exactly one dead letter
 //	outage         Down and Up: a problem is reported, nothing is given up, the run goes on by itself

@@ -23,9 +23,10 @@ import (
 
 // settings describe one run of a topology. A child process gets them as JSON.
 type settings struct {
-	Tasks  int  // of the connector; default 1
-	Lazy   bool // no periodic snapshots
-	Policy bool // the connector's step gives up what it cannot process
+	Tasks   int  // of the connector; default 1
+	Lazy    bool // no periodic snapshots
+	Policy  bool // the connector's step gives up what it cannot process
+	Renames int  // how often the source has got another name
 
 	// Of the cases in moves.go.
 	Moves           bool   // the input has one task
@@ -124,6 +125,8 @@ type local struct {
 	moves   bool // its source is never killed, and has nothing to repeat when it begins from a savepoint
 	allowed atomic.Int64
 	cancel  context.CancelFunc
+	drain   chan struct{}
+	drained bool // valid when it has ended
 	ended   chan struct{}
 	log     transcript
 	job     askback.Job
@@ -135,7 +138,7 @@ type local struct {
 }
 
 func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *records, record func(string, msgid.Seq, string)) *local {
-	r := &local{probe: probe{records: of, record: record, seen: set.Seen}, sink: k.sink, moves: set.Moves, ended: make(chan struct{})}
+	r := &local{probe: probe{records: of, record: record, seen: set.Seen}, sink: k.sink, moves: set.Moves, drain: make(chan struct{}), ended: make(chan struct{})}
 	for _, seen := range set.Seen {
 		if seen {
 			r.emitted++
@@ -147,10 +150,14 @@ func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *rec
 	if set.Lazy {
 		every = time.Hour
 	}
+	options := append(set.moveOptions(), askback.WithDrain(r.drain, patience/2))
+	if set.Renames > 0 {
+		options = append(options, askback.WithRenameState(sourceName(set.Renames-1), sourceName(set.Renames)))
+	}
 	ctx, r.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(r.ended)
-		_, err := askback.Run(ctx, top, append(set.moveOptions(), askback.WithJob(&r.job), askback.WithDir(set.Dir), askback.WithSnapshotEvery(every), askback.WithStopTimeout(patience/2),
+		report, err := askback.Run(ctx, top, append(options, askback.WithJob(&r.job), askback.WithDir(set.Dir), askback.WithSnapshotEvery(every), askback.WithStopTimeout(patience/2),
 			askback.WithLogger(slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))),
 			askback.OnLost(r.lost), inject.Option(func(f *inject.Faults) { f.Started = append(f.Started, r.started) }).(askback.Option))...)
 		var stuck *askback.StuckError
@@ -159,7 +166,7 @@ func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *rec
 		}
 		r.guard.Lock()
 		defer r.guard.Unlock()
-		r.err = err
+		r.err, r.drained = err, report != nil && report.Drained
 	}()
 	t.Cleanup(r.stop)
 	return r

@@ -38,7 +38,7 @@ func (s Source[T]) Test(t *testing.T) {
 func (s Source[T]) connector() *connector {
 	return &connector{
 		outside: s.New, declare: s.declare, skip: s.Skip, live: s.Live, each: 2500,
-		cases: slices.Concat(killCases, []testCase{{"live", live}, {"bad_records", badRecords}}, outsideCases),
+		cases: slices.Concat(killCases, []testCase{{"rescale", s.rescale}, {"live", live}, {"bad_records", badRecords}}, outsideCases),
 	}
 }
 
@@ -48,7 +48,7 @@ const deadLetter = "dead letter "
 // declare declares: source, tap ─► recorder.
 func (s Source[T]) declare(t *testing.T, top *stream.Topology, set settings, p *probe) {
 	source := s.Open(t, set.Address)
-	values := stream.From(top, "source", source).Parallel(set.Tasks)
+	values := stream.From(top, sourceName(set.Renames), source).Parallel(set.Tasks)
 	texts := stream.Map(values, "text", func(v T) string { return p.tap(strings.Clone(s.Text(v))) })
 	if _, can := source.(reading.Partitioned); can && set.Policy {
 		texts = stream.Merge(texts, stream.Map(stream.DeadLetters[[]byte](values), "dead", func(d stream.Dead[[]byte]) string {
