@@ -142,7 +142,7 @@ func TestOperatorsOfRows(t *testing.T) {
 	}
 	must.Get(y.run(edition{sources: 2, checks: 1, sums: 2, name: "sum"}, 3000))
 	moves(edition{sources: 3, checks: 4, sums: 2, name: "sum", chained: true}, 6000)
-	refused(edition{sources: 3, checks: 4, sums: 3, name: "sum", chained: true}, `"sum"`, "as many tasks as before")
+	refused(edition{sources: 3, checks: 4, sums: 3, name: "sum", chained: true}, `"sum"`, "cannot go from 2 to 3 tasks")
 	refused(edition{sources: 1, checks: 4, sums: 2, name: "sum", semantics: "other"}, `"sum"`, "Semantics")
 	refused(edition{sources: 1, checks: 4, sums: 2, name: "sum", repeated: true}, `"numbers"`)
 	last := edition{sources: 1, checks: 2, sums: 2, name: "total"}
