@@ -32,6 +32,9 @@ func TestMain(m *testing.M) {
 			if len(args) == 2 && args[0] == "visits" {
 				return visits(args[1]), nil
 			}
+			if len(args) == 3 && args[0] == "tallied" {
+				return tallied(args[1], args[2]), nil
+			}
 			if len(args) == 3 && args[0] == "relayed" {
 				return relayed(args[1], args[2]), nil
 			}

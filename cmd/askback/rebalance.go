@@ -24,7 +24,7 @@ func rebalanceCommand() *cobra.Command {
 so. Tasks that move are restored from their logs, as after a failure; the others go on.
 
 With --parallel a step gets another number of tasks, and its state is divided anew. New workers load the state while the old
-ones work, so the cluster needs free slots for both. After a short pause the topology goes on as another instance. If that
+ones work, so the cluster needs memory for both. After a short pause the topology goes on as another instance. If that
 fails, it goes on as it was.`,
 		example: `  askback rebalance wordcount --workers 4
   askback rebalance wordcount --parallel split=4`,

@@ -47,7 +47,7 @@ func upgradeCommand() *cobra.Command {
 		Long: `Upgrade compares PROGRAM with the state of the running topology, step by step and by name, and prints the plan of changes.
 Steps may be added, removed and changed. State that no step takes is refused, unless --drop-state or --rename-state names it.
 
-Then new workers load the state while the old ones work, so the cluster needs free slots for both. After a short pause the new ones
+Then new workers load the state while the old ones work, so the cluster needs memory for both. After a short pause the new ones
 take over. If they fail before any of their output is committed, the old program goes on by itself. "askback rollback" returns to it later.
 
 PROGRAM gets the arguments that the topology has, unless -- is given: then those after it. Secrets must be given again. Steps keep
@@ -109,7 +109,12 @@ func (p *upgrading) run(cmd *cobra.Command, args []string) error {
 				fmt.Fprintln(s.err, printable(fmt.Sprintf("%s keeps the %s that it was given in the cluster", step, numeral.Plural(m.Tasks[step], "task"))))
 			}
 		}
-		if !s.json {
+		switch {
+		case m.Blind != nil && p.dryRun:
+			return fmt.Errorf("the state cannot be compared, and only a program with the same plan can take over: %w", m.Blind)
+		case m.Blind != nil:
+			fmt.Fprintln(s.err, "the state cannot be moved now: the program goes on from the log, if it has the same plan")
+		case !s.json:
 			fmt.Fprint(s.out, m.Changes)
 		}
 		if p.dryRun || m.Err() != nil {
@@ -139,7 +144,11 @@ func (s *session) moved(changes savepoint.Changes, done *client.Outcome) error {
 		if changes == nil && done.Detail != "" {
 			_ = s.say("%s", done.Detail)
 		}
-		return s.say("%s has program %.12s%s; \"askback rollback %[1]s\" returns to the one before", v.Topology.Name, v.Topology.Program.SHA256, after(done.Pause))
+		back := ""
+		if done.Record.Previous != nil {
+			back = fmt.Sprintf("; \"askback rollback %s\" returns to the one before", v.Topology.Name)
+		}
+		return s.say("%s has program %.12s%s%s", v.Topology.Name, v.Topology.Program.SHA256, after(done.Pause), back)
 	})
 }
 
@@ -150,7 +159,7 @@ func rollbackCommand() *cobra.Command {
 		use: "rollback NAME", short: "Return to the program before the last upgrade, with the present state",
 		long: `Rollback is an upgrade to the program that the topology had before its last one, with that program's arguments and secrets.
 The state is that of now: nothing is computed again, and no output is taken back. State that the earlier program has no step for
-is refused, unless --drop-state names it. A second rollback undoes the first.`,
+is refused, unless --drop-state names it. There is one step back: after it, "askback upgrade" names a program.`,
 		example: `  askback rollback wordcount
   askback rollback wordcount --drop-state top`,
 		flags: flags.bind,

@@ -55,9 +55,14 @@ func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, do
 			return refused("%s was killed meanwhile", name)
 		case h == nil || h.Nonce != nonce:
 			return refused("%s is %s, and knows no result of this request: it may have been submitted anew; \"askback explain %[1]s\" shows what has happened", name, r.Status)
-		case h.Doing != said && h.Doing != "" && doing != nil:
-			said = h.Doing
-			doing(said)
+		}
+		stage := r.Handover.Doing
+		if r.Shortage != "" {
+			stage += " (short: " + r.Shortage + ")"
+		}
+		if stage != said && doing != nil {
+			said = stage
+			doing(stage)
 		}
 		if retry.Sleep(ctx, handoverEvery) != nil {
 			return nil, &UnknownError{Check: "askback describe " + name, Err: ctx.Err()}

@@ -19,12 +19,14 @@ type Move struct {
 	Changes savepoint.Changes
 	// Tasks are the numbers of tasks, by step, that are not the program's own.
 	Tasks map[string]int
-	// State lists the steps whose state moves.
-	State *savepoint.Manifest
+	// Blind is why no state can move, such as that the topology has failed. There are no Changes then, and only a program with
+	// the same plan can go on, from the log.
+	Blind error
 
 	s      Submission
 	spec   *cluster.Spec
 	values cluster.Secrets
+	state  *savepoint.Manifest
 	file   savepoint.File // "": it is an upgrade
 }
 
@@ -35,19 +37,22 @@ func (c *Client) PlanUpgrade(ctx context.Context, s Submission, choices savepoin
 	if err != nil {
 		return nil, err
 	}
-	state, err := c.Steps(ctx, s.Name)
-	if err != nil {
-		return nil, err
+	state, blind := c.Steps(ctx, s.Name)
+	if refused, ok := errors.AsType[*cluster.RequestError](blind); blind != nil && (!ok || refused.Code != cluster.CodeConflict) {
+		return nil, blind
 	}
 	s.Resume, s.move.Upgrade = true, true
 	m, err := plan(ctx, s, state, choices)
 	if err != nil {
 		return nil, err
 	}
-	if m.Tasks, err = m.kept(ctx, &d.Record); err != nil {
+	m.Blind = cmp.Or(blind, m.Blind)
+	if err := m.keep(ctx, &d.Record); err != nil {
 		return nil, err
 	}
-	if maps.Copy(m.Tasks, parallel); len(m.Tasks) > 0 {
+	maps.Copy(m.s.move.Rescaled, parallel)
+	m.Tasks = maps.Clone(m.s.move.Parallel)
+	if maps.Copy(m.Tasks, m.s.move.Rescaled); len(m.Tasks) > 0 {
 		if err := m.describe(ctx); err != nil {
 			return nil, fmt.Errorf("with the numbers of tasks %v, which --parallel STEP=N changes: %w", m.Tasks, err)
 		}
@@ -55,26 +60,29 @@ func (c *Client) PlanUpgrade(ctx context.Context, s Submission, choices savepoin
 	return m, nil
 }
 
-// kept returns the numbers of tasks that a record has for steps which the program has too.
-func (m *Move) kept(ctx context.Context, r *cluster.Record) (map[string]int, error) {
-	tasks := map[string]int{}
-	if len(r.Parallel)+len(r.Rescaled) == 0 {
-		return tasks, nil
+// keep takes over the numbers of tasks that a record has for steps which the program has too.
+func (m *Move) keep(ctx context.Context, r *cluster.Record) error {
+	q := &m.s.move
+	if q.Parallel, q.Rescaled = (map[string]int{}), (map[string]int{}); len(r.Parallel)+len(r.Rescaled) == 0 {
+		return nil
 	}
 	// A Spec lists operators, into which steps are fused. Compared with no state at all, each step is added.
 	own, err := specOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.values, State: &savepoint.Manifest{}})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	for _, numbers := range []map[string]int{r.Parallel, r.Rescaled} {
+	for i, numbers := range []map[string]int{r.Parallel, r.Rescaled} {
 		for was, n := range numbers {
-			step := cmp.Or(m.s.move.Choices.Rename[was], was)
-			if own.Operator(step) != nil || slices.ContainsFunc(own.Changes, func(c savepoint.Change) bool { return c.Step == step }) {
-				tasks[step] = n
+			step := cmp.Or(q.Choices.Rename[was], was)
+			switch operator := own.Operator(step) != nil; {
+			case operator && i == 0:
+				q.Parallel[step] = n
+			case operator || slices.ContainsFunc(own.Changes, func(c savepoint.Change) bool { return c.Step == step }):
+				q.Rescaled[step] = n
 			}
 		}
 	}
-	return tasks, nil
+	return nil
 }
 
 // PlanStart reads a whole savepoint, runs a program for its description, and compares the two.
@@ -84,15 +92,16 @@ func PlanStart(ctx context.Context, s Submission, from savepoint.File, choices s
 		return nil, err
 	}
 	m, err := plan(ctx, s, state, choices)
-	if err == nil {
-		m.file = from
+	if err != nil {
+		return nil, err
 	}
-	return m, err
+	m.file = from
+	return m, m.Blind
 }
 
 func plan(ctx context.Context, s Submission, state *savepoint.Manifest, choices savepoint.Choices) (m *Move, err error) {
 	s.move.Choices = choices
-	m = &Move{State: state, s: s}
+	m = &Move{state: state, s: s}
 	if m.values, err = s.readSecrets(); err != nil {
 		return nil, err
 	}
@@ -100,15 +109,16 @@ func plan(ctx context.Context, s Submission, state *savepoint.Manifest, choices 
 }
 
 func (m *Move) describe(ctx context.Context) error {
-	spec, err := specOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.values, Rescaled: m.Tasks, State: m.State, Choices: m.s.move.Choices})
+	q := &m.s.move
+	spec, err := specOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.values, Parallel: q.Parallel, Rescaled: q.Rescaled, State: m.state, Choices: q.Choices})
 	if err != nil {
 		return err
 	}
 	if spec.Savepoint == 0 {
-		return fmt.Errorf("%s was built with a release of Askback that has no savepoints, so no state can move to it: build it with this one", m.s.Path)
+		m.Blind = &cluster.RequestError{Code: cluster.CodeConflict, Text: m.s.Path + " was built with a release of Askback that has no savepoints, so no state can move to it: build it with this one"}
 	}
 	spec.Name = cmp.Or(m.s.Name, spec.Name)
-	m.spec, m.Changes, m.s.move.Rescaled = spec, spec.Changes, m.Tasks
+	m.spec, m.Changes = spec, spec.Changes
 	return spec.Check()
 }
 
@@ -135,7 +145,7 @@ func (c *Client) Move(ctx context.Context, m *Move, doing func(string)) (_ *Outc
 	s, spec := m.s, m.spec
 	s.move.Nonce = rand.Text()
 	if m.file != "" {
-		from := *m.State
+		from := *m.state
 		from.ID = rand.Text()
 		store := cluster.StoreName{Name: spec.Name, ID: from.ID}
 		defer func() {
