@@ -40,7 +40,8 @@ func TestRequests(t *testing.T) {
 			return reflect.DeepEqual(standin.Question[cluster.RebalanceRequest](s.Cluster), cluster.RebalanceRequest{Name: "words", Workers: 4})
 		}, "2 workers"},
 		{"rebalance words --parallel split=4 --parallel out=1", func() bool {
-			return reflect.DeepEqual(standin.Question[cluster.RebalanceRequest](s.Cluster), cluster.RebalanceRequest{Name: "words", Parallel: map[string]int{"split": 4, "out": 1}})
+			q := standin.Question[cluster.RebalanceRequest](s.Cluster)
+			return q.Nonce != "" && reflect.DeepEqual(q, cluster.RebalanceRequest{Name: "words", Parallel: map[string]int{"split": 4, "out": 1}, Nonce: q.Nonce})
 		}, "tasks"},
 		{"restart words count.1", func() bool {
 			q := standin.Question[cluster.RestartRequest](s.Cluster)
