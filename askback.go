@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/inspect"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status/health"
@@ -101,7 +102,8 @@ type run struct {
 	claim     *natschan.Claim   // of the topology's name, on a server that others use
 	log       *natslog.Log      // nil: the strategy keeps none
 	linger    *linger.Linger
-	lent      *localrun.Run // to the sources
+	lent      *localrun.Run  // to the sources
+	source    inspect.Source // see state; under mu
 
 	began   time.Time
 	tasks   []*executor.Executor

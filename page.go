@@ -9,13 +9,14 @@ import (
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
+	"github.com/askback/askback/internal/inspect"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/web"
 )
 
 // Page returns a handler that shows the run in a browser: a live graph of its operators, each recovery with the tuples it asked for,
-// and event time. It is the handler of the path / and of all below it. It answers only requests that come to an address of loopback
+// event time, and the state of its steps. It is the handler of the path / and of all below it. It answers only requests that come to an address of loopback
 // under a name of loopback, since it asks for no credentials.
 func (h *Health) Page() http.Handler { return web.New(local{h}) }
 
@@ -69,6 +70,15 @@ func (l local) named(name string) (*run, error) {
 		return r, nil
 	}
 	return nil, &cluster.RequestError{Code: cluster.CodeNotFound, Text: "topology " + name + " does not run in this process"}
+}
+
+// LocalState implements web.Local.
+func (l local) LocalState(name string) (inspect.Source, error) {
+	r, err := l.named(name)
+	if err != nil {
+		return nil, err
+	}
+	return r.state(), nil
 }
 
 // describe returns the run as a topology with one worker, this process.

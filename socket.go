@@ -14,6 +14,7 @@ func (r *run) listen() (stop func()) {
 	}
 	mux := http.NewServeMux()
 	jobdir.HandleSavepoints(mux, live{r}, broken)
+	jobdir.HandleState(mux, asked{r})
 	stop, err := jobdir.Serve(r.opt.dir, mux)
 	if err != nil {
 		r.onNotice(slog.LevelWarn, "state", err.Error()+"; commands with --dir reach it only when the run has stopped")

@@ -350,6 +350,9 @@ func TestSecured(t *testing.T) {
 	}
 	view.do("logs", "numbers", "--tail", "3")
 	profiles(t, operate, dir, health)
+	if out := operate.do("state", "numbers", "all"); !strings.Contains(out, `{"next":`) {
+		t.Errorf("the position of the source:\n%s", out)
+	}
 	operate.do("restart", "numbers", "even.0")
 	view.do("explain", "numbers")
 	view.do("time", "numbers")
@@ -359,7 +362,7 @@ func TestSecured(t *testing.T) {
 		args string
 	}{
 		{view, "kill numbers"}, {view, "restart numbers even.0"}, {view, "submit " + program + " --name other"}, {view, "tap numbers even>last --for 2s"}, {view, "profile numbers even.0"},
-		{operate, "remove-host s1"}, {user{t, with("nimbus.creds")[:4]}, "list"},
+		{view, "state numbers all"}, {operate, "remove-host s1"}, {user{t, with("nimbus.creds")[:4]}, "list"},
 	} {
 		if out, err := c.who.try(strings.Fields(c.args)...); exitStatus(err) != exitDenied {
 			t.Errorf("%s with %s: status %d, %v\n%s", c.args, c.who.args, exitStatus(err), err, out)

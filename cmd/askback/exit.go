@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/inspect"
 )
 
 // Exit statuses, for scripts.
@@ -23,6 +24,7 @@ const (
 	exitConflict    = 4
 	exitUnreachable = 5
 	exitDenied      = 6
+	exitNoKey       = 7   // of state
 	exitInterrupted = 130 // as a shell reports a command that Ctrl-C ended
 )
 
@@ -40,6 +42,10 @@ func exitStatus(err error) int {
 		return 0
 	case errors.Is(err, context.Canceled):
 		return exitInterrupted
+	case errors.Is(err, errNoKey):
+		return exitNoKey
+	case errors.As(err, new(*inspect.KeyError)), errors.As(err, new(*inspect.NoStepError)):
+		return exitUsage
 	case errors.Is(err, cluster.ErrName), errors.Is(err, auth.ErrOptions), errors.Is(err, auth.ErrUnknownUser), errors.Is(err, daemon.ErrUsage),
 		errors.Is(err, natscluster.ErrAddress), strings.HasPrefix(err.Error(), "unknown command"):
 		return exitUsage

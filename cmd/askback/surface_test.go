@@ -35,6 +35,7 @@ var printed = map[string]any{
 	"askback time":         view.EventTime{},
 	"askback logs":         client.LogLine{},
 	"askback keys":         view.Keys{},
+	"askback state":        view.State{}, // a line is one of its steps or entries
 	"askback profile":      view.Profile{},
 	"askback replay":       view.Replay{},
 	"askback savepoint":    view.Savepoint{},
@@ -84,6 +85,7 @@ func TestSurface(t *testing.T) {
 		"unusable credentials":      natscluster.ErrCredentials,
 		"no server answers":         client.ErrUnreachable,
 		"no nimbus answers":         cluster.ErrNoNimbus,
+		"no such key":               errNoKey,
 		"no such topology":          &cluster.RequestError{Code: cluster.CodeNotFound},
 		"not in a state for this":   &cluster.RequestError{Code: cluster.CodeConflict},
 		"no room, try later":        &cluster.RequestError{Code: cluster.CodeUnavailable},

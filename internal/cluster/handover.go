@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -13,6 +14,7 @@ import (
 // Verbs that move or read the state of a topology, as those of request.go.
 const (
 	VerbSteps     = "steps"     // Operate: NameRequest, savepoint.Manifest. Nimbus asks each worker the same, without a request
+	VerbState     = "state"     // Operate: StateRequest, inspect.Answer. Nimbus passes it on to the worker of the task
 	VerbRollback  = "rollback"  // Operate: RollbackRequest, Record
 	VerbSavepoint = "savepoint" // Operate: SavepointRequest, Record
 )
@@ -196,6 +198,13 @@ type SavepointRequest struct {
 	Stop  bool   `json:"stop,omitempty"`
 	Dest  string `json:"dest,omitempty"` // for HandoverResult.Detail
 	Nonce string `json:"nonce"`
+}
+
+// A StateRequest asks a task of a topology about its state.
+type StateRequest struct {
+	Name     string          `json:"name"`
+	Task     msgid.Alias     `json:"task"`
+	Question json.RawMessage `json:"question"` // an inspect.Question, which only the worker reads
 }
 
 // A Previous is the program that a topology had before an upgrade.

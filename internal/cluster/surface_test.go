@@ -34,7 +34,8 @@ func TestSurface(t *testing.T) {
 		"request savepoint": SavepointRequest{},
 
 		"request profile": ProfileRequest{}, "reply profile": ProfileReply{},
-		"request keys": KeysRequest{}, "reply keys": KeysReply{},
+		"request state": StateRequest{},
+		"request keys":  KeysRequest{}, "reply keys": KeysReply{},
 		"request read-log": ReadLogRequest{}, "reply read-log": ReadLogReply{},
 		"request programs": ProgramsRequest{}, "reply programs": ProgramsReply{},
 		"request explain": ExplainRequest{}, "reply explain": ExplainReply{},

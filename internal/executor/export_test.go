@@ -10,7 +10,6 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/testkit/must"
@@ -74,7 +73,7 @@ func TestExportUnderLoad(t *testing.T) {
 	for _, name := range []string{"count.0", "count.1"} {
 		must.Do(t, old.tasks[name].Visit(context.Background(), func(c *task.Core) error {
 			var some []byte
-			_, _, err := c.Scan("count", operator.Cursor{}, 10, func(e *savepoint.Entry) { some = e.Clone().Key })
+			_, _, err := c.List("count", "results", 0, 10, func(e *savepoint.Entry) { some = e.Clone().Key })
 			if err != nil {
 				return err
 			}

@@ -1,6 +1,9 @@
 package operator
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // Find yields the entries that a step has of one encoded key. It is called between calls, and changes no result. An
 // entry is valid during the call of yield.
@@ -9,8 +12,8 @@ func (x *Instance) Find(name string, key []byte, yield func(*Entry)) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range s.tables {
-		if t.Scope == OfStep {
+	for _, t := range slices.Concat(s.tables, x.rawTables(s)) {
+		if t.Scope == OfStep || t.Scope == OfTask && t.Rows == nil {
 			continue
 		}
 		o := x.outlet(s, t, func(e *Entry) {
@@ -46,43 +49,32 @@ func (o *outlet) find(key []byte) error {
 	return o.failure()
 }
 
-// A Cursor is a place in the listing of a step's state in one task. The zero value is its beginning.
-type Cursor struct {
-	Table  int
-	Number uint64
-}
-
-// Scan is Find for all entries from a cursor on, or about the most of them. The task may work between two calls: each
-// entry that is there all the time is yielded once, as it is then. A table without rows is yielded at once.
-func (x *Instance) Scan(name string, from Cursor, most int, yield func(*Entry)) (next Cursor, more bool, err error) {
+// List is Find for the entries of one table from a number on, or the most of them. The task may work between two calls:
+// each entry that is there all the time is yielded once, as it is then. A table without rows is yielded at once. One that
+// only a standstill may ask a sink or a processor for has one entry without a value.
+func (x *Instance) List(name, table string, from uint64, most int, yield func(*Entry)) (next uint64, more bool, err error) {
 	s, err := x.readable(name)
 	if err != nil {
-		return from, false, err
+		return 0, false, err
 	}
-	count := func(e *Entry) {
-		most--
-		yield(e)
+	tables, is := x.tables(s), func(t Table) bool { return t.Name == table }
+	i := slices.IndexFunc(tables, is)
+	switch {
+	case i < 0:
+		return 0, false, nil
+	case s.Reading == nil && slices.ContainsFunc(x.ownBytes(s), is):
+		yield(&Entry{Step: name, Table: table, Scope: tables[i].Scope})
+		return 0, false, nil
 	}
-	for tables := x.tables(s); from.Table >= 0 && from.Table < len(tables); from = (Cursor{Table: from.Table + 1}) {
-		if most <= 0 {
-			return from, true, nil
-		}
-		o := x.outlet(s, tables[from.Table], count)
-		if o.Rows == nil {
-			if err := o.all(); err != nil {
-				return from, false, err
-			}
-			continue
-		}
-		for r := o.Rows.From(from.Number); r.Value != nil && o.err == nil; r = o.Rows.From(r.Number + 1) {
-			if most <= 0 {
-				return Cursor{from.Table, r.Number}, true, nil
-			}
-			o.row(r)
-		}
-		if o.err != nil {
-			return from, false, o.failure()
-		}
+	o := x.outlet(s, tables[i], yield)
+	if o.Rows == nil {
+		return 0, false, o.all()
 	}
-	return from, false, nil
+	for r := o.Rows.From(from); r.Value != nil && o.err == nil; r = o.Rows.From(r.Number + 1) {
+		if most--; most < 0 {
+			return r.Number, true, nil
+		}
+		o.row(r)
+	}
+	return 0, false, o.failure()
 }

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"strconv"
 
 	"github.com/askback/askback/internal/stored/rows"
 )
@@ -32,6 +33,15 @@ func (x *Instance) rawTables(s *step) (all []Table) {
 			Split: func(r Row, notes []int64) ([]byte, Ref) {
 				notes[0] = int64(r.Number)
 				return m.KeyOf(r), Ref(r.Value)
+			},
+			Find: func(key []byte, yield func(Row)) {
+				if keys == "string" {
+					yield(m.ByText(key))
+				} else if n, err := strconv.ParseInt(View(key), 10, 64); err == nil {
+					yield(m.ByID(uint64(n)))
+				} else if n, err := strconv.ParseUint(View(key), 10, 64); err == nil {
+					yield(m.ByID(n))
+				}
 			},
 			Import: func(key []byte, v Ref, notes []int64) {
 				clearOnce()

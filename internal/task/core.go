@@ -114,6 +114,7 @@ type Core struct {
 
 	stopping atomic.Bool // ctx has ended
 	yielding atomic.Bool // see Yield
+	looks    chan func() // see Between
 	counters Counters
 	lost     Lost
 	done     bool
@@ -158,6 +159,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	cfg.applyDefaults()
 	c := &Core{cfg: cfg, env: env, lost: cfg.Lost, store: state.NewStore()}
 	rules.SetForStore(c.store, cfg.Rules)
+	c.looks = make(chan func(), mostLooks)
 	c.ctx = reading.WithTask(position.WithYield(ctx, &c.yielding), sourceTask{c})
 	context.AfterFunc(ctx, c.Stop)
 	restored := false

@@ -39,7 +39,7 @@ type Export struct {
 type copier interface {
 	Copy(piece int, yield func(*savepoint.Entry)) (*operator.Copy, error)
 	Find(step string, key []byte, yield func(*savepoint.Entry)) error
-	Scan(step string, from operator.Cursor, most int, yield func(*savepoint.Entry)) (next operator.Cursor, more bool, err error)
+	List(step, table string, from uint64, most int, yield func(*savepoint.Entry)) (next uint64, more bool, err error)
 }
 
 // Export begins the task's part of the savepoint id. Put takes blocks of at most maxBlock bytes, and may keep them.
@@ -143,16 +143,20 @@ func (c *Core) Find(step string, key []byte, yield func(*savepoint.Entry)) error
 	})
 }
 
-// Scan lists a step's entries in parts, as operator.Instance.Scan does. Another operator yields all at once.
-func (c *Core) Scan(step string, from operator.Cursor, most int, yield func(*savepoint.Entry)) (next operator.Cursor, more bool, err error) {
+// List yields a table's entries in parts, as operator.Instance.List does. Another operator yields all at once.
+func (c *Core) List(step, table string, from uint64, most int, yield func(*savepoint.Entry)) (next uint64, more bool, err error) {
 	op, err := c.portable()
 	if err != nil {
 		return from, false, err
 	}
 	if op, ok := op.(copier); ok {
-		return op.Scan(step, from, most, yield)
+		return op.List(step, table, from, most, yield)
 	}
-	return from, false, op.Export(step, func(e savepoint.Entry) { yield(&e) })
+	return from, false, op.Export(step, func(e savepoint.Entry) {
+		if e.Table == table {
+			yield(&e)
+		}
+	})
 }
 
 // Alias returns the task's.

@@ -16,7 +16,7 @@ import (
 
 // Work runs the operator once: over one frame, or for one poll of the spout. It reports whether there was work.
 func (c *Core) Work() (busy bool) {
-	if c.trial != 0 {
+	if c.look(); c.trial != 0 {
 		c.heedTrial()
 	}
 	if c.heirs != nil && !c.onProbation() {
@@ -204,7 +204,9 @@ func (c *Core) executeFrame() {
 		if c.tracker != nil {
 			c.tracker.Executed(cur.Seq())
 		}
-		c.called()
+		if c.called(); len(c.looks) > 0 {
+			c.look()
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/inspect"
 	"github.com/askback/askback/internal/metrics/probe"
 	"github.com/askback/askback/internal/web/look"
 )
@@ -43,6 +44,7 @@ type Page struct {
 	watched *watched
 	mux     *http.ServeMux
 	limit   limiter
+	states  states
 	feeds   feeds
 	foreign http.CrossOriginProtection
 }
@@ -56,6 +58,8 @@ func New(s Source) *Page { return NewOperable(s, nil, "") }
 // empty, it is the first part of all paths, and only who knows it is served. The caller calls Close at the end.
 func NewOperable(s Source, connect func() (*client.Client, error), key string) *Page {
 	h := &Page{connect: connect, key: key, watched: newWatched(s), mux: http.NewServeMux(), feeds: feeds{connect: connect, all: map[string]*feed{}}}
+	h.states.local, _ = s.(Local)
+	h.states.connect = connect
 	own := template.FuncMap{"link": h.link, "operable": func() bool { return connect != nil }}
 	maps.Copy(own, funcs)
 	h.pages = template.Must(template.New("").Funcs(own).ParseFS(files, "templates/*.html"))
@@ -77,6 +81,10 @@ func (h *Page) routes() map[string]http.HandlerFunc {
 		all["POST /do/{verb}/{name}"] = h.operate
 		all["GET /logs/{name}"] = h.ofTopology(h.logs)
 		all["GET /tap/{name}"] = h.ofTopology(h.tap)
+	}
+	if h.connect != nil || h.states.local != nil {
+		all["GET /state/{name}"] = h.state
+		all["GET /state/{name}/{step}"] = h.state
 	}
 	for name, text := range map[string]string{"style.css": look.Style + style, "page.js": script, "icon.svg": look.Icon} {
 		all["GET /"+name] = func(w http.ResponseWriter, r *http.Request) {
@@ -105,7 +113,10 @@ func (h *Page) ofTopology(page func(http.ResponseWriter, *http.Request, *moment)
 }
 
 // Close ends what is read for the pages.
-func (h *Page) Close() { h.feeds.close() }
+func (h *Page) Close() {
+	h.feeds.close()
+	h.states.close()
+}
 
 // link returns the path of a page as a browser asks for it.
 func (h *Page) link(path string) string {
@@ -179,6 +190,8 @@ func statusOf(err error) int {
 	switch {
 	case errors.Is(err, client.ErrDenied):
 		return http.StatusForbidden
+	case errors.As(err, new(*inspect.KeyError)), errors.As(err, new(*inspect.NoStepError)):
+		return http.StatusBadRequest
 	case !errors.As(err, &refused):
 	case refused.Code == cluster.CodeNotFound:
 		return http.StatusNotFound

@@ -27,6 +27,8 @@ type topologyPage struct {
 	Spouts     []progress
 	EventTime  *view.EventTime
 	Steps      []stepRow
+	Lookup     *lookup // nil: the page cannot read state
+	Versions   *versions
 }
 
 // An operatorRow is an operator with the sums of its tasks.
@@ -53,6 +55,9 @@ func (h *Page) topology(w http.ResponseWriter, r *http.Request, m *moment) error
 	p := topologyPage{head: head{Title: m.Topology.Name, Trail: []link{{"/", "Topologies"}}}, moment: m}
 	if err := p.open(r.URL.Query().Get("tab")); err != nil {
 		return err
+	}
+	if p.Tab == "state" && h.states.readable() {
+		p.Lookup = h.lookUp(r, &p)
 	}
 	h.show(w, http.StatusOK, "topology.html", &p)
 	return nil

@@ -23,6 +23,7 @@ var tabs = []tab{
 	{"recoveries", "Recoveries", nil, (*topologyPage).recoveries},
 	{"state", "State", (*moment).hasState, func(p *topologyPage) { p.Steps = p.steps() }},
 	{"time", "Event time", (*moment).timed, func(p *topologyPage) { p.EventTime = p.time }},
+	{"versions", "Versions", func(m *moment) bool { return !m.Here() }, func(p *topologyPage) { p.Versions = p.versions() }},
 	{"workers", "Workers", func(m *moment) bool { return !m.Here() }, func(*topologyPage) {}},
 	{"events", "Events", nil, (*topologyPage).otherEvents},
 }

@@ -95,7 +95,7 @@ func TestTabs(t *testing.T) {
 	if !slices.Equal(rows, want) {
 		t.Errorf("the steps are %q, want %q", rows, want)
 	}
-	tab.Until(fmt.Sprintf(`[...document.querySelectorAll(".tabs a")].map(a => a.textContent).join() === %q`, "Overview,Recoveries,State,Workers,Events"))
+	tab.Until(fmt.Sprintf(`[...document.querySelectorAll(".tabs a")].map(a => a.textContent).join() === %q`, "Overview,Recoveries,State,Versions,Workers,Events"))
 	if all := tab.Complaints(); len(all) > 0 {
 		t.Errorf("the page complains: %s", strings.Join(all, "\n"))
 	}

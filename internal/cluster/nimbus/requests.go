@@ -2,6 +2,7 @@ package nimbus
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -92,6 +93,11 @@ func (t *term) profile(ctx context.Context, _ sender, q *cluster.ProfileRequest,
 // keys passes the request for a task's most frequent keys on to its worker.
 func (t *term) keys(ctx context.Context, _ sender, q *cluster.KeysRequest, r reply) {
 	askWorker(ctx, t, q.Name, q.Task, cluster.VerbKeys, q, r, func(_ *cluster.Record, k cluster.KeysReply) any { return k })
+}
+
+// state passes a question about a task's state on to its worker.
+func (t *term) state(ctx context.Context, _ sender, q *cluster.StateRequest, r reply) {
+	askWorker(ctx, t, q.Name, q.Task, cluster.VerbState, q, r, func(_ *cluster.Record, a json.RawMessage) any { return a })
 }
 
 // mirror passes the request of a tap on to the worker of a task.

@@ -76,6 +76,7 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.Operate, cluster.VerbTaskLog, handle(t, maxRequest, t.taskLog)),
 		user(cluster.Operate, cluster.VerbProfile, handle(t, maxRequest, t.profile)),
 		user(cluster.Operate, cluster.VerbKeys, handle(t, maxRequest, t.keys)),
+		user(cluster.Operate, cluster.VerbState, handle(t, maxRequest, t.state)),
 		user(cluster.Operate, cluster.VerbMirror, handle(t, maxRequest, t.mirror)),
 		user(cluster.Operate, cluster.VerbReadLog, handle(t, maxRequest, t.readLog)),
 		user(cluster.Operate, cluster.VerbReadSavepoint, handle(t, maxRequest, t.readSavepoint)),

@@ -37,6 +37,7 @@ not apply.
 | ` + "`programs`" + ` | Programs |
 | ` + "`profile NAME TASK`" + ` | Profile |
 | ` + "`keys NAME OPERATOR`" + ` | Keys |
+| ` + "`state NAME [STEP [KEY]]`" + ` | a StateStep a line; with STEP a StateEntry a line; over HTTP State |
 | ` + "`version`" + ` | Version |
 `
 

@@ -24,7 +24,7 @@ func (w *worker) listen() error {
 	for verb, f := range map[string]nats.MsgHandler{
 		cluster.VerbAssign: w.onAssignment, cluster.VerbCrash: decoded(w, w.onCrash), cluster.VerbSpec: decoded(w, w.onSpec),
 		cluster.VerbProfile: decoded(w, w.onProfile), cluster.VerbKeys: decoded(w, w.onKeys), cluster.VerbMirror: decoded(w, w.onMirror),
-		cluster.VerbSteps: w.onSteps,
+		cluster.VerbSteps: w.onSteps, cluster.VerbState: decoded(w, w.onState),
 	} {
 		_, err := w.nc.Subscribe(w.subjects.Worker(w.launch.Slot, verb), func(m *nats.Msg) {
 			if !natscluster.FromStream(m) {

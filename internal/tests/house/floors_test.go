@@ -65,7 +65,7 @@ var house = []string{
 
 	// Tasks, and what runs them.
 	"internal/status", "internal/task", "internal/task/migrate", "internal/executor",
-	"internal/replay", "internal/sim", "stream/streamtest",
+	"internal/inspect", "internal/replay", "internal/sim", "stream/streamtest",
 
 	// The cluster: what its roles share.
 	"internal/cluster/schedule", "internal/cluster", "internal/cluster/lease",

@@ -169,8 +169,8 @@ func (r *run) task(name string) *task {
 	return r.tasks[slices.IndexFunc(r.tasks, func(k *task) bool { return k.plan.Operator.Name == name })]
 }
 
-// Find has what the export has of a key, Scan has all of it, and neither changes a result.
-func TestFindAndScan(t *testing.T) {
+// Find has what the export has of a key, List has all of it, and neither changes a result.
+func TestFindAndList(t *testing.T) {
 	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
 			found := 0
@@ -199,20 +199,23 @@ func TestFindAndScan(t *testing.T) {
 	}
 }
 
-// look checks Find and Scan of a step, and returns how many entries were found.
+// look checks Find and List of a step, and returns how many entries were found.
 func (k *task) look(step string) (n int) {
 	t := k.run.t
 	var got []operator.Entry
 	keep := func(e *operator.Entry) { got = append(got, e.Clone()) }
 	must.Do(t, k.code.Find(step, []byte("nobody"), keep)) // the first call of a restored task
 	whole := k.export(step)
-	for from, more := (operator.Cursor{}), true; more; {
-		var err error
-		from, more, err = k.code.Scan(step, from, 3, keep)
-		must.Do(t, err)
+	whole = slices.DeleteFunc(whole, func(e operator.Entry) bool { return e.Table == "Snapshot()" }) // a listing does not call it
+	for _, e := range slices.CompactFunc(slices.Clone(whole), func(a, b operator.Entry) bool { return a.Table == b.Table }) {
+		for from, more := uint64(0), true; more; {
+			var err error
+			from, more, err = k.code.List(step, e.Table, from, 3, keep)
+			must.Do(t, err)
+		}
 	}
 	if !slices.Equal(texts(got), texts(whole)) {
-		t.Fatalf("%v: the scan has\n%v, and the export\n%v", k.plan.Alias, got, whole)
+		t.Fatalf("%v: the listing has\n%v, and the export\n%v", k.plan.Alias, got, whole)
 	}
 	keyed := map[string][]operator.Entry{}
 	for _, e := range whole {

@@ -51,7 +51,7 @@ type stateful interface {
 	Describe() ([]savepoint.Step, error)
 	Copy(piece int, yield func(*operator.Entry)) (*operator.Copy, error)
 	Find(step string, key []byte, yield func(*operator.Entry)) error
-	Scan(step string, from operator.Cursor, most int, yield func(*operator.Entry)) (operator.Cursor, bool, error)
+	List(step, table string, from uint64, most int, yield func(*operator.Entry)) (uint64, bool, error)
 	Import(ctx context.Context, entries iter.Seq[operator.Entry], choices savepoint.Choices, out tuple.Emitter) error
 }
 

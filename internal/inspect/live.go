@@ -1,0 +1,170 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
+)
+
+// Tasks are those of a topology that runs.
+type Tasks interface {
+	// Operators returns the names of all operators.
+	Operators(ctx context.Context) ([]string, error)
+	// Ask takes a question to its task; see Reply.
+	Ask(ctx context.Context, q *Question) (*Answer, error)
+}
+
+// Live returns the state of tasks that run. It remembers where the steps are, so that a lookup is one question.
+func Live(tasks Tasks) Source {
+	return &live{tasks: tasks, places: map[string]*home{}, met: map[msgid.Alias]msgid.Incarnation{}}
+}
+
+type live struct {
+	tasks Tasks
+
+	mu     sync.Mutex
+	places map[string]*home                  // by step
+	met    map[msgid.Alias]msgid.Incarnation // the last one that has answered a lookup
+}
+
+// Steps implements Source.
+func (l *live) Steps(ctx context.Context) ([]savepoint.Step, error) { return l.search(ctx, "") }
+
+// search asks the first task of one operator after another for its steps, until it has found the step of a name.
+func (l *live) search(ctx context.Context, name string) ([]savepoint.Step, error) {
+	operators, err := l.tasks.Operators(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.Index(operators, name); i > 0 {
+		operators = slices.Concat(operators[i:], operators[:i])
+	}
+	var all savepoint.Manifest
+	var failed error
+	for _, operator := range operators {
+		a, err := l.tasks.Ask(ctx, &Question{Task: msgid.Alias{Operator: operator}})
+		if err != nil && (name == "" || name == operator || ctx.Err() != nil) {
+			return nil, err
+		} else if err != nil { // the step may be in another one
+			failed = cmp.Or(failed, err)
+			continue
+		}
+		l.mu.Lock()
+		for _, s := range a.Steps {
+			l.places[s.Name] = &home{step: s, operator: operator, instance: a.Instance}
+		}
+		l.mu.Unlock()
+		if all.Add(&savepoint.Manifest{Steps: a.Steps}); all.Step(name) != nil {
+			return all.Steps, nil
+		}
+	}
+	return all.Steps, failed
+}
+
+func (l *live) home(step string) *home {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.places[step]
+}
+
+func (l *live) find(ctx context.Context, name string, fresh bool) (*home, error) {
+	if fresh = fresh || l.home(name) == nil; fresh {
+		all, err := l.search(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(all, func(s savepoint.Step) bool { return s.Name == name }) {
+			return nil, &NoStepError{name, all}
+		}
+	}
+	h := *l.home(name)
+	h.remembered = !fresh
+	return &h, nil
+}
+
+func (l *live) entries(ctx context.Context, s *selection, yield func(*savepoint.Entry) bool) (err error) {
+	all := questions(s)
+	first := make([]*Answer, len(all))
+	if s.keys != nil {
+		if err := l.lookUp(ctx, s, all, first); err != nil {
+			return err
+		}
+	}
+	for i, q := range all {
+		for a := first[i]; ; a = nil {
+			if a == nil {
+				if a, err = l.tasks.Ask(ctx, &q); err != nil {
+					return err
+				}
+			}
+			for i := range a.Entries {
+				if e := &a.Entries[i]; s.has(e) && !yield(e) {
+					return nil
+				}
+			}
+			if !a.More {
+				break
+			}
+			q.From, q.Incarnation = a.Next, a.Incarnation
+		}
+	}
+	return nil
+}
+
+// lookUp gets the first answers of a lookup. An incarnation that it has not met may be of another program
+// with the same plan, whose step has other tables than those that are remembered.
+func (l *live) lookUp(ctx context.Context, s *selection, all []Question, answers []*Answer) (err error) {
+	changed := false
+	for i := range all {
+		if answers[i], err = l.tasks.Ask(ctx, &all[i]); err != nil {
+			return err
+		}
+		l.mu.Lock()
+		if task := all[i].Task; l.met[task] != answers[i].Incarnation {
+			l.met[task], changed = answers[i].Incarnation, true
+		}
+		l.mu.Unlock()
+	}
+	if changed && s.remembered {
+		return ErrChanged
+	}
+	return nil
+}
+
+// questions returns the first question of each part of a selection.
+func questions(s *selection) (all []Question) {
+	ask := func(task int) Question {
+		return Question{Task: msgid.Alias{Operator: s.operator, Index: task}, Instance: s.instance, Tasks: s.step.Tasks, Step: s.step.Name}
+	}
+	tables := slices.SortedFunc(maps.Values(s.tables), func(a, b *table) int { return cmp.Compare(a.number, b.number) })
+	// A Process may write any key in any task, and only that task would know.
+	divided := s.step.Settings.Kind != meaning.Process && !slices.ContainsFunc(tables, func(t *table) bool { return t.Scope != savepoint.OfKey })
+	for _, key := range s.keys {
+		for task := range s.step.Tasks {
+			if q := ask(task); !divided || task == savepoint.Owner(tuple.Hash(key), s.step.Tasks) {
+				q.Lookup, q.Key = true, key
+				all = append(all, q)
+			}
+		}
+	}
+	if s.keys != nil {
+		return all
+	}
+	for _, ofStep := range []bool{true, false} {
+		for _, t := range tables {
+			for task := 0; task < s.step.Tasks && ofStep == (t.Scope == savepoint.OfStep); task++ {
+				q := ask(task)
+				q.Table = t.Name
+				all = append(all, q)
+			}
+		}
+	}
+	return all
+}

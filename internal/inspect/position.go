@@ -1,0 +1,83 @@
+package inspect
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored"
+)
+
+// positions puts a row for each partition that one task of a source reads, or one for the task.
+func (t *table) positions(e *savepoint.Entry, put func(Row) bool) bool {
+	task := int64(uint32(e.Hash))
+	if len(e.Notes) > 0 {
+		task = e.Notes[0]
+	}
+	r := position.Reader{B: e.Value} // a []byte of package state
+	r.Byte()
+	at := r.Text()
+	if r.Bad || len(r.B) > 0 {
+		at = e.Value
+	}
+	rows, ok := partitions(at)
+	if !ok || t.Name == "Position()" {
+		row := Row{Key: textJSON(fmt.Sprint("task ", task))}
+		if row.Value, ok = place(at); !ok || t.Name == "Position()" {
+			row.Value, row.Note = hexJSON(at), "only the source can read its position: it is shown as bytes"
+		}
+		rows = []Row{row}
+	}
+	for _, row := range rows {
+		if row.Kind, row.State = kindPosition, t.title; !put(row) {
+			return false
+		}
+	}
+	return true
+}
+
+// partitions reads what a task of a source of package connect leaves; see appendPosition there.
+func partitions(left []byte) (all []Row, ok bool) {
+	r := position.Reader{B: left}
+	r.Text() // the connector
+	if r.B, ok = bytes.CutPrefix(r.B, fmt.Append(nil, "partitions", stored.Partitions, " ")); !ok {
+		return nil, false
+	}
+	_, _, _, _, _ = r.Uvarint(), r.Byte(), r.Uvarint(), r.Uvarint(), r.Varint() // tasks, the listing, the next id, the newest time
+	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
+		_, name, _, _, flags := r.Uvarint(), r.Text(), r.Text(), r.Uvarint(), r.Byte() // id, name, group, predecessor
+		_, _, _, _ = r.Varint(), r.Varint(), r.Varint(), r.Varint()                    // its ids, and its clock
+		at := r.Text()
+		if !json.Valid(at) {
+			return nil, false
+		}
+		row := Row{Key: textJSON(string(name)), Value: plainJSON(at)}
+		if flags&1 != 0 {
+			row.Note = "it has ended"
+		}
+		all = append(all, row)
+	}
+	return all, !r.Bad && len(r.B) == 0
+}
+
+// place reads what a task of spout.Generate, files.Lines or a source of package jetstream leaves.
+func place(left []byte) (value json.RawMessage, ok bool) {
+	form, rest, _ := bytes.Cut(left, []byte(" "))
+	r := position.Reader{B: rest}
+	switch string(form) {
+	case "generate":
+		r.Uvarint()
+		value = fmt.Appendf(nil, `{"next":%d}`, r.Uvarint())
+	case "jetstream":
+		_, _, _, _, _, _ = r.Byte(), r.Uint64(), r.Uint64(), r.Uvarint(), r.Uvarint(), r.Uvarint() // the stream, tasks, the range
+		value = fmt.Appendf(nil, `{"next_sequence":%d}`, r.Uvarint())
+	case "files.Lines":
+		if version, _, _ := r.Byte(), r.Uvarint(), r.Byte(); version != stored.FilesPosition { // tasks, the kind of list
+			return nil, false
+		}
+		value = fmt.Appendf(nil, `{"file":%d,"offset":%d}`, r.Uvarint(), r.Uvarint())
+	}
+	return value, value != nil && !r.Bad
+}
