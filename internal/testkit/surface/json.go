@@ -107,6 +107,8 @@ func kindOf(t reflect.Type) string {
 		return "time"
 	case t == reflect.TypeFor[time.Duration]():
 		return "nanoseconds"
+	case t == reflect.TypeFor[json.RawMessage]():
+		return "any"
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()):
 		return ""
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]()):
