@@ -147,7 +147,7 @@ var testKits = []string{
 }
 
 // usesTestKits are the programs and examples that show faults.
-var usesTestKits = []string{"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat"}
+var usesTestKits = []string{"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop"}
 
 // Imports run downward only.
 func TestImportFloors(t *testing.T) {
