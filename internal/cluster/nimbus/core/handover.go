@@ -78,6 +78,9 @@ func (c *Core) advanceHandover(now time.Time, t *topology) *Write {
 	case onProbation(r):
 		return c.advanceStart(now, t)
 	case h == nil && r.Start != nil && t.haveSnapshots():
+		if _, missing := c.taskStates(t); missing != "" { // a supervisor that lags would start a worker on probation, which needs the store
+			return nil
+		}
 		next := t.change()
 		next.Start = nil
 		return t.write(next, news(now, "all tasks have snapshots of their own: savepoint %s is not needed any more", r.Start.ID))

@@ -35,8 +35,12 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 		if w == nil {
 			w = t.reissue(now)
 		}
-		if w != nil {
-			writes = append(writes, *w)
+		if w == nil {
+			continue
+		}
+		writes = append(writes, *w)
+		if t.next == nil && w.Record != nil && w.Record.Successor() != nil {
+			break // it takes slots, which count as free until it is written
 		}
 	}
 	return writes
