@@ -32,7 +32,10 @@ func TestPlantedBugs(t *testing.T) {
 		{NoKill, 500, nil},
 		{AssignedOnce, 500, func(s *Scenario) { s.Faults, s.Users, s.Busy = Loss, 4, 1 }},
 		{OldAssignment, 1000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Duplicate, 4, 1 }},
-		{FencedStays, 2000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Stubborn|Late|WorkerCrash, 4, 1 }},
+		{FencedStays, 2000, func(s *Scenario) {
+			*s = ScenarioOf(s.Seed + 790) // it shows in one of many hundreds, so the search begins near one
+			s.Faults, s.Users, s.Busy = Stubborn|Late|WorkerCrash, 4, 1
+		}},
 		{PauseIsSilence, 500, func(s *Scenario) { s.Faults = NimbusPause }},
 		{GapsForgotten, 500, func(s *Scenario) { s.Faults = Starvation }},
 		{FreezeIsSilence, 500, func(s *Scenario) { s.Faults = ServerFreeze }},
@@ -47,6 +50,35 @@ func TestPlantedBugs(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Each bug of a handover must be caught by the invariant that it is about.
+func TestPlantedHandoverBugs(t *testing.T) {
+	for bug, invariant := range map[Bug]string{
+		OneLook: "I12", CutResumes: "I12", NoProbation: "I12", BegunEarly: "I12", StopForgets: "I8", ResultLost: "I8", StoreDeletedEarly: "I1", StoreLeft: "I9",
+	} {
+		t.Run(string(bug), func(t *testing.T) {
+			for seed := uint64(2); seed <= 1000; seed += 2 {
+				s := ScenarioOf(seed)
+				s.Bug, s.Busy, s.Names, s.Slots = bug, 2, 1, 3
+				if r, err := Run(s); err != nil {
+					t.Fatal(err)
+				} else if r.Invariant == invariant {
+					t.Logf("caught in schedule %d: %s", seed, r.Violation)
+					if s.Bug = ""; !good(s) {
+						t.Errorf("without the bug too: %v", s)
+					}
+					return
+				}
+			}
+			t.Error("not caught")
+		})
+	}
+}
+
+func good(s Scenario) bool {
+	r, err := Run(s)
+	return err == nil && r.Violation == ""
 }
 
 // Spouts that are not held break other invariants too, so this bug must be caught by its own.

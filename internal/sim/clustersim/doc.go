@@ -10,22 +10,29 @@
 // may be wrong. A run has two phases: in the first, users make requests and faults happen at random; in the second neither
 // does any more, and within a stated time everything must be as users were promised.
 //
-// Models, not code of production, are: NATS, the bucket, task logs, executors, programs, and nimbus's care for logs. The
-// goroutines of production are events here, except a leader's loop: it blocks in its writes, and is a coroutine of the world.
+// Models, not code of production, are: NATS, the bucket, task logs, the stores of savepoints, executors, programs, and
+// nimbus's care for logs and stores. The goroutines of production are events here, except a leader's loop: it blocks in its
+// writes, and is a coroutine of the world.
+//
+// With an even seed users also ask for handovers: savepoints, upgrades, rollbacks, other numbers of tasks, and starts from a
+// savepoint. Some programs fail on probation, refuse the state, crash, hang or cannot be started, and a fault often follows
+// a step at once. Programs of earlier releases, which change their numbers of tasks without a handover, occur with all seeds.
 //
 // # What is judged
 //
 // An oracle judges each write, answer, permission and start as it happens, and the whole at the end. A Result is a success, or
 // a violation of one of these:
 //
-//	I1   a log is deleted only when no record needs it, and no worker writes
+//	I1   a log or a store is deleted only when no record needs it, and no worker writes
 //	I4   one nimbus leads; a task has one place, and only its newest incarnation commits
 //	I6   after the faults all topologies run, all requests are answered, and a worker that no fault has hurt is not given up
 //	I7   tasks that wait are shown
-//	I8   a write is of the newest epoch; a topology has one final state; answers are true
-//	I9   queues are bounded; no manager, file or log is left over
+//	I8   a write is of the newest epoch; a topology has one final state; answers are true, and each handover has one true result
+//	I9   queues are bounded; no manager, file, log or store is left over
 //	I10  two topologies share no slot, two processes no place; permissions are for tasks that are placed there
 //	I11  no spout reads while a worker with a former program of its topology has a task
+//	I12  a cut is ordered at a standstill, and a complete store has all tasks as they were then; an instance commits nothing
+//	     on probation, leaves it once, and only if the one before has not gone on, which it then never does
 //
 // # Finding and keeping failures
 //
@@ -37,4 +44,7 @@
 //
 // If NATS loses writes that it has acknowledged (a power cut), promises that users were given before are not judged, and all
 // processes of the cluster start again with it. Resources, tags and levels of logs are not simulated.
+//
+// A supervisor with an outdated record may start a task that has moved to another host. That one fences its successor and works
+// until the record arrives, so I12 is not judged for its instance.
 package clustersim

@@ -78,6 +78,18 @@ func ParseFaults(s string) (Faults, error) {
 
 // faults has a fault happen now and again, for as long as the run is faulty.
 func (w *World) faults() {
+	w.faultWithin(20*time.Second/time.Duration(max(1, w.scenario.Rate)), w.faults)
+}
+
+// faultSoon may have one happen at once: a step of a handover is too short to be hit by chance.
+func (w *World) faultSoon() {
+	if w.chance(8) {
+		w.faultWithin(some(w, []time.Duration{time.Millisecond, 300 * time.Millisecond}), func() {})
+	}
+}
+
+// faultWithin has one of the scenario's faults happen, and then something else.
+func (w *World) faultWithin(d time.Duration, then func()) {
 	var kinds []Faults
 	for i := range faultNames {
 		if kind := Faults(1) << i; w.has(kind) && scheduled&kind != 0 {
@@ -87,11 +99,11 @@ func (w *World) faults() {
 	if len(kinds) == 0 || w.scenario.Rate == 0 {
 		return
 	}
-	w.at(w.between(0, 20*time.Second/time.Duration(w.scenario.Rate)), func() {
+	w.at(w.between(0, d), func() {
 		if w.faulty {
 			w.result.Faults++
-			w.fault(kinds[w.rand.IntN(len(kinds))])
-			w.faults()
+			w.fault(some(w, kinds))
+			then()
 		}
 	})
 }

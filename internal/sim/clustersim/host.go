@@ -128,7 +128,7 @@ func (h *host) skew() time.Duration { return h.supervisor.skew }
 
 // beat sends heartbeats, and learns from the server's answers whether it is punctual.
 func (s *supervisor) beat() {
-	b := &cluster.HostHeartbeat{Name: s.host.name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}}
+	b := &cluster.HostHeartbeat{Name: s.host.name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}, Handovers: true}
 	for _, slot := range s.Managed() {
 		b.Workers = append(b.Workers, s.managers[slot].core.Status())
 	}
@@ -458,6 +458,9 @@ func (t *term) issue(slot cluster.WorkerSlot, w *core.Desired, asked time.Time) 
 func (m slotEnv) Start(w *core.Desired, a *cluster.Assignment) (core.Run, error) {
 	if m.w.faulty && m.w.has(StartError) && m.w.chance(10) {
 		return core.Run{}, errors.New("clustersim: fork: resource temporarily unavailable")
+	}
+	if flawOf(w.Record.Args) == absent && onProbation(a.Start) {
+		return core.Run{}, core.PermanentError{Err: errors.New("clustersim: exec format error")}
 	}
 	m.spare = ""
 	wk := newWorker(m.host, m.slot, w.Record, a, m.host.logins[m.slot])

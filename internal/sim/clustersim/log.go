@@ -10,13 +10,15 @@ import (
 
 // A taskLog is a model of a topology's task log: an append is refused unless it is of the newest incarnation of its task.
 type taskLog struct {
-	tasks map[msgid.Alias]*taskState
+	tasks  map[msgid.Alias]*taskState
+	flight flight
 }
 
 // A taskState is what a log knows of one task.
 type taskState struct {
 	incarnation uint64
 	appended    int
+	snapshot    bool
 	last        time.Duration // of the last append
 }
 
@@ -28,10 +30,18 @@ var (
 	errDenied   = errors.New("clustersim: the permissions do not allow it")
 )
 
+// taskState returns what its log knows of a task, or nil.
+func (w *World) taskState(i cluster.Instance, alias msgid.Alias) *taskState {
+	if l := w.logs[i]; l != nil {
+		return l.tasks[alias]
+	}
+	return nil
+}
+
 // incarnation returns the newest incarnation of a task.
 func (w *World) incarnation(i cluster.Instance, alias msgid.Alias) uint64 {
-	if l := w.logs[i]; l != nil && l.tasks[alias] != nil {
-		return l.tasks[alias].incarnation
+	if s := w.taskState(i, alias); s != nil {
+		return s.incarnation
 	}
 	return 0
 }
@@ -68,6 +78,6 @@ func (w *World) appendTask(i cluster.Instance, alias msgid.Alias, incarnation ui
 	}
 	w.oracle.append(i, alias, incarnation, s.incarnation)
 	s.appended++
-	s.last = w.now
+	s.last, s.snapshot = w.now, true
 	return s.appended, nil
 }

@@ -212,7 +212,7 @@ func newTerm(n *nimbus, h *lease.Holder) *term {
 		Core:       core.Config{MostDetection: n.w.mostDetection(), Grace: n.w.grace(), NewInstance: n.w.newInstance},
 		Durability: "process", Writer: writer{t}, Now: n.clock,
 		Publish: func(events ...cluster.Event) { n.publish(events) }, Depose: t.depose,
-		NotWritten: func(error) {}, Prepare: t.prepare,
+		NotWritten: func(error) {}, Prepare: t.prepare, PrepareHandover: t.prepareHandover,
 	})
 	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
 		t.block = func() bool { return yield(struct{}{}) }
@@ -295,7 +295,9 @@ func (t *term) turn() {
 	switch {
 	case t.ctx.Err() != nil:
 	case len(t.order) > 0:
-		t.hear()
+		if t.hear(); t.loop.Urgent() && len(t.order) == 0 {
+			t.loop.Decide(t.ctx)
+		}
 	case len(t.steps) > 0:
 		do := t.steps[0]
 		t.steps = t.steps[1:]
@@ -446,6 +448,7 @@ func (t writer) PutRecord(_ context.Context, r *cluster.Record) (uint64, error) 
 	if t.w.bug(PlacedTwice) {
 		placedTwice(r)
 	}
+	t.w.miswrite(r)
 	return t.write(recordKey+r.Instance.Name(), entry{record: stored(r)})
 }
 
@@ -547,6 +550,7 @@ func (t *term) keep() {
 		t.keep()
 		if t.w.now-t.swept >= sweeping && !t.w.bug(LogLeft) {
 			t.sweep()
+			t.sweepStores()
 		}
 		t.enqueue(func(context.Context) {
 			for _, r := range t.loop.Logs() {
@@ -554,6 +558,9 @@ func (t *term) keep() {
 			}
 			for _, i := range t.loop.DeletableLogs() {
 				t.deleteLog(i)
+			}
+			for _, name := range t.loop.DeletableStores() {
+				t.deleteStore(name)
 			}
 		})
 	})

@@ -15,14 +15,16 @@ import (
 // An oracle judges what happens, and what there is in the end. It shares no code with the parts that it judges.
 type oracle struct {
 	w       *World
-	ended   map[cluster.Instance]bool          // whose record was removed, or became another instance's
-	born    map[cluster.Instance]time.Duration // when an instance was written first
-	killed  map[cluster.Instance]bool          // whose end was promised to a user
-	wanted  map[cluster.Instance]bool          // whose start was promised to a user
-	killAsk map[string]time.Duration           // when the end of a topology was asked for last
-	starts  map[taskOf]int                     // how often a task was started
-	causes  map[taskOf]int                     // how often it should be
-	damaged bool                               // NATS has lost writes: promises may be broken
+	ended   map[cluster.Instance]bool            // whose record was removed, or became another instance's
+	born    map[cluster.Instance]time.Duration   // when an instance was written first
+	killed  map[cluster.Instance]bool            // whose end was promised to a user
+	wanted  map[cluster.Instance]bool            // whose start was promised to a user
+	killAsk map[string]time.Duration             // when the end of a topology was asked for last
+	starts  map[taskOf]int                       // how often a task was started
+	causes  map[taskOf]int                       // how often it should be
+	damaged bool                                 // NATS has lost writes: promises may be broken
+	last    map[cluster.Instance]*cluster.Record // its newest record
+	handovers
 }
 
 // A taskOf names a task of an instance.
@@ -35,6 +37,7 @@ func (o *oracle) init(w *World) {
 	*o = oracle{
 		w: w, ended: map[cluster.Instance]bool{}, born: map[cluster.Instance]time.Duration{}, killed: map[cluster.Instance]bool{},
 		wanted: map[cluster.Instance]bool{}, killAsk: map[string]time.Duration{}, starts: map[taskOf]int{}, causes: map[taskOf]int{},
+		last: map[cluster.Instance]*cluster.Record{}, handovers: newHandovers(),
 	}
 }
 
@@ -96,7 +99,16 @@ func (o *oracle) write(key string, e *entry) {
 	if was != nil {
 		o.follows(was, r)
 	}
+	o.last[r.Instance] = r
+	o.handing(was, r)
 	o.placed(r)
+	if n := nextOf(r); n != nil {
+		o.placed(n)
+		o.moved(nextOf(was), n)
+	}
+	if n := nextOf(was); n != nil && n.Instance == r.Instance {
+		was = n
+	}
 	o.moved(was, r)
 	w.log("bucket", "%s is %s, %d places, rebalance %v, rescale %v", r.Instance, r.Status, len(r.Placement), r.Rebalance, r.Rescale != nil)
 }
@@ -127,7 +139,8 @@ func (o *oracle) removed(name string, was *cluster.Record) {
 // follows judges that a record may follow another one of its name.
 func (o *oracle) follows(was, r *cluster.Record) {
 	if was.Instance != r.Instance {
-		if was.Rescale == nil || was.Rescale.Instance != r.Instance || r.From == nil || r.From.Instance != was.Instance {
+		rescaled := was.Rescale != nil && was.Rescale.Instance == r.Instance && r.From != nil && r.From.Instance == was.Instance
+		if n := nextOf(was); !rescaled && (n == nil || n.Instance != r.Instance) {
 			o.w.violate("I8", "%s takes the name of %s, which has not ended", r.Instance, was.Instance)
 		}
 		o.ended[was.Instance] = true
@@ -155,6 +168,11 @@ func (o *oracle) placed(r *cluster.Record) {
 		}
 		for _, p := range c.Record.Placement {
 			used[place{p.Supervisor, p.Slot}] = c.Record.Instance
+		}
+		if n := nextOf(c.Record); n != nil {
+			for _, p := range n.Placement {
+				used[place{p.Supervisor, p.Slot}] = n.Instance
+			}
 		}
 	}
 	seen := map[msgid.Alias]bool{}
@@ -265,8 +283,8 @@ func (o *oracle) granted(t *term, slot cluster.WorkerSlot, tasks []msgid.Alias) 
 	if o.w.has(FullBucket) && t.epoch != o.w.bucket.epoch() {
 		return // it may lead until its next renewal: see onlyLeader
 	}
-	r := o.w.bucket.keys[recordKey+slot.Instance.Name()].record
-	if r == nil || r.Instance != slot.Instance {
+	r := o.recordOf(slot.Instance)
+	if r == nil {
 		o.w.violate("I10", "epoch %d gives worker %s permissions, but there is no such topology", t.epoch, slot)
 		return
 	}
@@ -297,7 +315,7 @@ func (o *oracle) fenced(wk *worker) {
 func (o *oracle) taskStarted(wk *worker, alias msgid.Alias) {
 	of := taskOf{wk.slot.Instance, alias}
 	o.starts[of]++
-	if o.starts[of] > o.causes[of] && o.w.scenario.Faults&^gentle == 0 {
+	if o.starts[of] > o.causes[of] && o.w.scenario.Faults&^gentle == 0 && wk.flaw != crashes {
 		o.w.violate("I6", "%s starts task %v for the %d. time, and there were %d reasons", wk.name, alias, o.starts[of], o.causes[of])
 	}
 }
@@ -320,8 +338,9 @@ func (o *oracle) deleted(i cluster.Instance) {
 
 // uses reports whether a record needs the log of an instance.
 func uses(r *cluster.Record, i cluster.Instance) bool {
+	n := nextOf(r)
 	return r.Status != cluster.Completed &&
-		(r.Instance == i || r.From != nil && r.From.Instance == i || r.Rescale != nil && r.Rescale.Instance == i)
+		(r.Instance == i || n != nil && n.Instance == i || r.From != nil && r.From.Instance == i || r.Rescale != nil && r.Rescale.Instance == i)
 }
 
 // asked notes a user's request.
@@ -376,7 +395,7 @@ func (o *oracle) listed(t *term, l *cluster.ListReply) {
 
 // judge returns what is not yet as it must be when all faults have healed; "" if nothing is.
 func (w *World) judge() string {
-	for _, f := range []func() string{w.judgeLeader, w.judgeUsers, w.judgeRecords, w.judgeWorkers, w.judgeLogs} {
+	for _, f := range []func() string{w.judgeLeader, w.judgeUsers, w.judgeHandovers, w.judgeRecords, w.judgeWorkers, w.judgeLogs} {
 		if why := f(); why != "" {
 			return why
 		}
@@ -497,7 +516,7 @@ func (w *World) judgePlacement(c *cluster.Change, p *cluster.Placement) string {
 		want = append(want, alias.String())
 	}
 	wk := found[0]
-	if wk.revision != c.Revision {
+	if wk.revision != c.Revision && (wk.refused == "" || !onProbation(r.Start)) {
 		return fmt.Sprintf("I6 %s follows revision %d, and the record has %d", wk.name, wk.revision, c.Revision)
 	}
 	if r.Status == cluster.Failed {

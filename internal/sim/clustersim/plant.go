@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/lease"
+	"github.com/askback/askback/internal/status"
 )
 
 // A Bug is planted around the code of production, which has no branches for it.
@@ -13,39 +14,48 @@ type Bug string
 
 // The bugs.
 const (
-	NoEpochCondition  Bug = "no_epoch_condition" // writes are not conditional on the epoch
-	UnknownIsDone     Bug = "unknown_is_done"    // a write whose outcome is unknown is taken for done
-	RenewAfterEnd     Bug = "renew_after_end"    // a leader goes on when its lease has ended
-	LeaseTaken        Bug = "lease_taken"        // a candidate does not wait until the lease has ended
-	LeaseDropped      Bug = "lease_dropped"      // a leader that ends gives up the lease though it is another's
-	DeposedAnswers    Bug = "deposed_answers"    // a leader whose lease has ended goes on to answer requests
-	KillForgotten     Bug = "kill_forgotten"     // a new leader does not know that a topology is being killed
-	PlacedTwice       Bug = "placed_twice"       // a task is placed with two workers
-	LogDeletedEarly   Bug = "log_deleted_early"  // a log is deleted while workers may write
-	LogLeft           Bug = "log_left"           // nimbus looks for no logs of no topology
-	LogNotRemade      Bug = "log_not_remade"     // a log that has vanished is not made anew
-	PermissionUnasked Bug = "permission_unasked" // nimbus gives permissions for tasks that are placed elsewhere
-	NoLogFence        Bug = "no_log_fence"       // a task log accepts appends of older incarnations
-	AdoptAnother      Bug = "adopt_another"      // a supervisor adopts the worker of another slot
-	AdoptNone         Bug = "adopt_none"         // a supervisor forgets the workers of its earlier run
-	StopForgotten     Bug = "stop_forgotten"     // a supervisor does not stop workers that are in no record any more
-	CaughtUpEarly     Bug = "caught_up_early"    // a supervisor takes the records of a lagging replica for all
-	OlderRecord       Bug = "older_record"       // a supervisor follows a record that is older than the one it knows
-	SlotReused        Bug = "slot_reused"        // a process is taken for ended when it is asked to end
-	NoKill            Bug = "no_kill"            // a process that does not end is not killed
-	AssignedOnce      Bug = "assigned_once"      // an assignment is not sent again
-	OldAssignment     Bug = "old_assignment"     // a worker follows an assignment that is older than its own
-	FencedStays       Bug = "fenced_stays"       // a worker stays though its task runs elsewhere
-	PauseIsSilence    Bug = "pause_is_silence"   // nimbus takes its own pauses for the silence of others
-	GapsForgotten     Bug = "gaps_forgotten"     // nimbus gives those whose signs of life come with gaps no more time
-	NoHold            Bug = "no_hold"            // the spouts of a new program read before all workers are replaced
-	FreezeIsSilence   Bug = "freeze_is_silence"  // nimbus takes a frozen NATS server for the silence of its clients
+	NoEpochCondition  Bug = "no_epoch_condition"  // writes are not conditional on the epoch
+	UnknownIsDone     Bug = "unknown_is_done"     // a write whose outcome is unknown is taken for done
+	RenewAfterEnd     Bug = "renew_after_end"     // a leader goes on when its lease has ended
+	LeaseTaken        Bug = "lease_taken"         // a candidate does not wait until the lease has ended
+	LeaseDropped      Bug = "lease_dropped"       // a leader that ends gives up the lease though it is another's
+	DeposedAnswers    Bug = "deposed_answers"     // a leader whose lease has ended goes on to answer requests
+	KillForgotten     Bug = "kill_forgotten"      // a new leader does not know that a topology is being killed
+	PlacedTwice       Bug = "placed_twice"        // a task is placed with two workers
+	LogDeletedEarly   Bug = "log_deleted_early"   // a log is deleted while workers may write
+	LogLeft           Bug = "log_left"            // nimbus looks for no logs of no topology
+	LogNotRemade      Bug = "log_not_remade"      // a log that has vanished is not made anew
+	PermissionUnasked Bug = "permission_unasked"  // nimbus gives permissions for tasks that are placed elsewhere
+	NoLogFence        Bug = "no_log_fence"        // a task log accepts appends of older incarnations
+	AdoptAnother      Bug = "adopt_another"       // a supervisor adopts the worker of another slot
+	AdoptNone         Bug = "adopt_none"          // a supervisor forgets the workers of its earlier run
+	StopForgotten     Bug = "stop_forgotten"      // a supervisor does not stop workers that are in no record any more
+	CaughtUpEarly     Bug = "caught_up_early"     // a supervisor takes the records of a lagging replica for all
+	OlderRecord       Bug = "older_record"        // a supervisor follows a record that is older than the one it knows
+	SlotReused        Bug = "slot_reused"         // a process is taken for ended when it is asked to end
+	NoKill            Bug = "no_kill"             // a process that does not end is not killed
+	AssignedOnce      Bug = "assigned_once"       // an assignment is not sent again
+	OldAssignment     Bug = "old_assignment"      // a worker follows an assignment that is older than its own
+	FencedStays       Bug = "fenced_stays"        // a worker stays though its task runs elsewhere
+	PauseIsSilence    Bug = "pause_is_silence"    // nimbus takes its own pauses for the silence of others
+	GapsForgotten     Bug = "gaps_forgotten"      // nimbus gives those whose signs of life come with gaps no more time
+	NoHold            Bug = "no_hold"             // the spouts of a new program read before all workers are replaced
+	FreezeIsSilence   Bug = "freeze_is_silence"   // nimbus takes a frozen NATS server for the silence of its clients
+	OneLook           Bug = "one_look"            // the cut is ordered after the first look
+	CutResumes        Bug = "cut_resumes"         // spouts read again when the cut is ordered
+	NoProbation       Bug = "no_probation"        // tasks commit on probation
+	BegunEarly        Bug = "begun_early"         // a task on probation is taken for begun before it has its state
+	StopForgets       Bug = "stop_forgets"        // a topology goes on after a savepoint that was to stop it
+	ResultLost        Bug = "result_lost"         // a handover that is given up leaves no result
+	StoreDeletedEarly Bug = "store_deleted_early" // a store is deleted before all tasks have snapshots
+	StoreLeft         Bug = "store_left"          // stores are not deleted
 )
 
 // Bugs lists all bugs.
 var Bugs = []Bug{NoEpochCondition, UnknownIsDone, RenewAfterEnd, LeaseTaken, LeaseDropped, DeposedAnswers, KillForgotten, PlacedTwice,
 	LogDeletedEarly, LogLeft, LogNotRemade, PermissionUnasked, NoLogFence, AdoptAnother, AdoptNone, StopForgotten, CaughtUpEarly,
-	OlderRecord, SlotReused, NoKill, AssignedOnce, OldAssignment, FencedStays, PauseIsSilence, GapsForgotten, NoHold, FreezeIsSilence}
+	OlderRecord, SlotReused, NoKill, AssignedOnce, OldAssignment, FencedStays, PauseIsSilence, GapsForgotten, NoHold, FreezeIsSilence,
+	OneLook, CutResumes, NoProbation, BegunEarly, StopForgets, ResultLost, StoreDeletedEarly, StoreLeft}
 
 // grace is how long the workers of a topology must have been silent before its log is deleted.
 func (w *World) grace() time.Duration {
@@ -81,6 +91,24 @@ func (w *World) readRecords(all []cluster.Change) []cluster.Change {
 		}
 	}
 	return all
+}
+
+// misreport changes how a task is said to stand.
+func (w *World) misreport(wk *worker, t *status.Task) {
+	t.Probation = t.Probation || wk.probation && w.bug(BegunEarly)
+	t.HasSnapshot = t.HasSnapshot || w.bug(StoreDeletedEarly)
+}
+
+// miswrite changes the handover of a record that is about to be written.
+func (w *World) miswrite(r *cluster.Record) {
+	switch h, n := r.Handover, len(r.Handovers); {
+	case w.bug(OneLook) && h != nil && h.Step == cluster.Draining && h.Look != 0:
+		h.Step = cluster.Cutting
+	case w.bug(StopForgets) && r.Stopped:
+		r.Status, r.Stopped = cluster.Active, false
+	case w.bug(ResultLost) && n > 0 && r.Handovers[n-1].Failed != "":
+		r.Handovers = r.Handovers[:n-1]
+	}
 }
 
 // placedTwice places a task with two workers of a record.

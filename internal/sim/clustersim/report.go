@@ -40,6 +40,7 @@ func (r *Report) String() string {
 	fmt.Fprintf(&b, "faults %d, crashes %d, power cuts %d, messages lost %d, answers lost %d\n", t.Faults, t.Crashes, t.PowerCuts, t.Lost, t.LostAnswers)
 	fmt.Fprintf(&b, "terms %d, requests %d, granted %d, workers started %d, adopted %d, appends fenced %d, events %d\n",
 		t.Terms, t.Requests, t.Answers, t.Starts, t.Adopted, t.Fenced, t.Events)
+	fmt.Fprintf(&b, "%v\n", &t.handovers)
 	return b.String()
 }
 

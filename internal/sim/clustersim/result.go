@@ -34,6 +34,8 @@ type Tally struct {
 	Adopted     int `json:"adopted"`
 	Fenced      int `json:"fenced"` // appends
 	Events      int `json:"events"`
+
+	handovers outcomes
 }
 
 func (t *Tally) add(x *Tally) {
@@ -49,6 +51,9 @@ func (t *Tally) add(x *Tally) {
 	t.Adopted += x.Adopted
 	t.Fenced += x.Fenced
 	t.Events += x.Events
+	for i, n := range x.handovers.all() {
+		*t.handovers.all()[i] += *n
+	}
 }
 
 func (r *Result) over() bool { return r.Violation != "" }
@@ -117,7 +122,7 @@ func (w *World) settle() {
 		w.until(w.now + 500*time.Millisecond)
 		why := w.judge()
 		switch {
-		case why != "" && w.now-healed > healedWithin:
+		case why != "" && w.now > w.deadline(healed):
 			invariant, what, _ := strings.Cut(why, " ")
 			w.violate(invariant, "%v after all faults have healed: %s", w.now-healed, what)
 		case why != "":

@@ -72,5 +72,8 @@ func (s *Scenario) check() error {
 	return nil
 }
 
+// hands reports whether users ask for handovers. In the other scenarios all programs are of earlier releases.
+func (s *Scenario) hands() bool { return s.Seed%2 == 0 }
+
 // every is the longest time between two requests of a user.
 func (s *Scenario) every() time.Duration { return time.Duration(s.Busy) * time.Second }

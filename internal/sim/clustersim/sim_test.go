@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +38,9 @@ func TestSweep(t *testing.T) {
 	if c.Crashes == 0 || c.PowerCuts == 0 || c.Lost == 0 || c.LostAnswers == 0 || c.Terms == 0 || c.Answers == 0 || c.Starts == 0 ||
 		c.Adopted == 0 || c.Fenced == 0 {
 		t.Errorf("some fault did not happen at all: %+v", c)
+	}
+	if slices.ContainsFunc(c.handovers.all(), func(n *int) bool { return *n == 0 }) {
+		t.Errorf("some handover did not happen at all: %v", &c.handovers)
 	}
 }
 

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 )
 
@@ -139,6 +141,10 @@ func (u *user) do(verb, name string, ask func(*term, context.Context, func(*clus
 func (u *user) act() {
 	w := u.w
 	name := string(rune('a' + w.rand.IntN(w.scenario.Names)))
+	if w.scenario.hands() && !w.chance(4) {
+		u.hand(name)
+		return
+	}
 	record := func(f func(t *term, ctx context.Context) (*cluster.Record, error)) func(*term, context.Context, func(*cluster.Record, error)) {
 		return func(t *term, ctx context.Context, answer func(*cluster.Record, error)) { answer(f(t, ctx)) }
 	}
@@ -176,15 +182,25 @@ func (u *user) act() {
 
 // submit submits a topology, or has one go on with another program.
 func (u *user) submit(name string, resume bool) {
+	q, verb := u.program(name, resume), "submit"
+	if resume {
+		verb = "resume"
+	}
+	u.do(verb, name, func(t *term, _ context.Context, answer func(*cluster.Record, error)) { t.loop.Submit(q, answer) })
+}
+
+// program returns the submission of a new program.
+func (u *user) program(name string, resume bool) *cluster.SubmitRequest {
 	w := u.w
 	w.names++
 	q := &cluster.SubmitRequest{
 		Spec: specOf(name, 1+w.rand.IntN(2)), Workers: 1 + w.rand.IntN(3), Nonce: fmt.Sprintf("n%d", w.names), Resume: resume, Inactive: w.chance(8),
 		Artefact: cluster.Artefact{SHA256: fmt.Sprintf("%064x", w.names), Size: 1},
 	}
-	if q.NoDrain = resume && w.chance(4); w.chance(2) { // else it is a program of release 0.1
-		q.Spec.Versions = []cluster.Version{{Format: 2, Plan: q.Spec.Plan + 100}, {Format: 1, Plan: q.Spec.Plan}}
-		q.Spec.Plan += 100
+	if q.NoDrain = resume && w.chance(4); w.scenario.hands() && !w.chance(8) {
+		q.Spec = versioned(q.Spec, 1)
+	} else if w.chance(2) { // else it is a program of release 0.1
+		q.Spec = versioned(q.Spec, 0)
 	}
 	switch w.rand.IntN(8) {
 	case 0:
@@ -192,11 +208,57 @@ func (u *user) submit(name string, resume bool) {
 	case 1:
 		q.Args = []string{"fail"}
 	}
-	verb := "submit"
-	if resume {
-		verb = "resume"
+	return q
+}
+
+// versioned returns the Spec of a program that names its formats, and knows savepoints of a version.
+func versioned(s cluster.Spec, savepoints int) cluster.Spec {
+	s.Versions = []cluster.Version{{Format: 2, Plan: s.Plan + 100}, {Format: 1, Plan: s.Plan}}
+	s.Plan, s.Savepoint = s.Plan+100, savepoints
+	return s
+}
+
+// hand asks for a handover that may suit the topology.
+func (u *user) hand(name string) {
+	w := u.w
+	r, q := w.bucket.keys[recordKey+name].record, u.program(name, false)
+	var ask func(*term, context.Context, func(*cluster.Record, error))
+	verb, submit := "", func(t *term, _ context.Context, answer func(*cluster.Record, error)) { t.loop.Submit(q, answer) }
+	switch k := w.rand.IntN(10); {
+	case r == nil && k < 7:
+		u.submit(name, false)
+		return
+	case r == nil:
+		verb, ask, q.From = "start from a savepoint", submit, &savepoint.Manifest{ID: "upload-" + q.Nonce, Job: "elsewhere"}
+		w.makeStore(core.Store{Topology: name, ID: q.From.ID}).uploaded = true
+		if w.chance(4) {
+			q.Args = []string{some(w, []string{flunks, refuses})}
+		}
+	case k < 1 || k < 5 && r.Previous != nil:
+		verb, ask = "roll back", func(t *term, ctx context.Context, answer func(*cluster.Record, error)) {
+			answer(t.loop.Rollback(ctx, &cluster.RollbackRequest{Name: name, Nonce: q.Nonce}))
+		}
+	case k < 6:
+		verb, ask, q.Resume, q.Upgrade = "upgrade", submit, true, true
+		if w.chance(4) {
+			q.Args = []string{some(w, []string{flunks, flunks, refuses, refuses, crashes, crashes, absent, absent, hangs})}
+		}
+	case k < 8:
+		u.rescale(name, 1+w.rand.IntN(3))
+		return
+	default:
+		verb, ask = "save", func(t *term, ctx context.Context, answer func(*cluster.Record, error)) {
+			answer(t.loop.Savepoint(ctx, &cluster.SavepointRequest{Name: name, Nonce: q.Nonce, Stop: k == 9}))
+		}
 	}
-	u.do(verb, name, func(t *term, _ context.Context, answer func(*cluster.Record, error)) { t.loop.Submit(q, answer) })
+	u.do(verb, name, func(t *term, ctx context.Context, answer func(*cluster.Record, error)) {
+		ask(t, ctx, func(r *cluster.Record, err error) {
+			if err == nil && r != nil && r.Handed(q.Nonce) == nil && (r.Handover == nil || r.Handover.Nonce != q.Nonce) {
+				w.violate("I8", "the request to %s %s is granted, and neither under way nor over", verb, name)
+			}
+			answer(r, err)
+		})
+	})
 }
 
 // behaviour returns after how many appends the tasks of a program are complete, or fail; 0 is never.
@@ -212,24 +274,34 @@ func behaviour(r *cluster.Record) (limit, failsAt int) {
 
 // rescale gives a topology other numbers of tasks.
 func (u *user) rescale(name string, tasks int) {
-	q := &cluster.RebalanceRequest{Name: name, Parallel: map[string]int{"count": tasks}}
+	u.w.names++
+	q := &cluster.RebalanceRequest{Name: name, Parallel: map[string]int{"count": tasks}, Nonce: fmt.Sprintf("n%d", u.w.names)}
 	u.do("rescale", name, func(t *term, _ context.Context, answer func(*cluster.Record, error)) {
 		_, _, r, err := t.loop.CheckRescale(t.clock(), q)
 		if err != nil || r != nil {
 			answer(r, err)
 			return
 		}
-		as, spec := t.w.newInstance(name), specOf(name, tasks)
-		t.after(t.w.between(time.Millisecond, 50*time.Millisecond), func() {
-			t.makeLog(as, func(err error) {
-				t.enqueue(func(ctx context.Context) {
-					if err != nil {
-						answer(nil, err)
-						return
-					}
-					answer(t.loop.StartRescale(ctx, q, as, &spec))
-				})
+		of, as, spec := t.loop.Record(name), t.w.newInstance(name), specOf(name, tasks)
+		prepared := func(err error) {
+			t.enqueue(func(ctx context.Context) {
+				if is := t.loop.Record(name); is != nil && (is.Instance != of.Instance || is.Nonce != of.Nonce) {
+					err = &cluster.RequestError{Code: cluster.CodeUnavailable, Text: name + " has changed meanwhile"}
+				}
+				if err != nil {
+					answer(nil, err)
+					return
+				}
+				answer(t.loop.StartRescale(ctx, q, as, &spec))
 			})
+		}
+		t.after(t.w.between(time.Millisecond, 50*time.Millisecond), func() {
+			if of.Spec.Savepoint == 0 {
+				t.makeLog(as, prepared)
+				return
+			}
+			spec = versioned(spec, of.Spec.Savepoint)
+			prepared(nil)
 		})
 	})
 }

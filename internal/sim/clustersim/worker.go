@@ -52,6 +52,11 @@ type worker struct {
 	stubborn bool // it ignores the signal to end
 	limit    int  // appends after which a task is complete; 0: never
 	failsAt  int  // appends after which a task fails for good; 0: never
+
+	flaw      string // of its program
+	probation bool
+	refused   string // why it cannot begin from its savepoint
+	export    *export
 }
 
 // A member is the model of one task's executor.
@@ -60,7 +65,12 @@ type member struct {
 	incarnation uint64
 	appended    int
 	complete    bool
-	failed      bool
+	failed      string // why
+	start       *cluster.Start
+	begun       bool // it has its state
+	snapshot    bool
+	busy        bool // an append is under way
+	appends     int  // that are over
 	over        bool
 	fenced      bool
 	quiescedAt  time.Duration
@@ -75,6 +85,7 @@ func newWorker(h *host, slot cluster.WorkerSlot, r *cluster.Record, a *cluster.A
 	}
 	wk.stubborn = h.w.faulty && h.w.has(Stubborn) && h.w.chance(4)
 	wk.limit, wk.failsAt = behaviour(r)
+	wk.flaw = flawOf(r.Args)
 	return wk
 }
 
@@ -100,8 +111,10 @@ func (wk *worker) open() {
 			wk.after(200*time.Millisecond, wk.open)
 			return
 		}
-		wk.core.Ready()
-		wk.step()
+		wk.openStart(func() {
+			wk.core.Ready()
+			wk.step()
+		})
 	})
 }
 
@@ -177,6 +190,7 @@ func (wk *worker) keepAlive() {
 
 func (wk *worker) heartbeat() {
 	b := &cluster.Heartbeat{Slot: wk.slot, PID: wk.pid, Started: wk.started, Revision: wk.revision, Runtime: cluster.Runtime}
+	b.Export, b.Import = wk.export.status(), wk.imports()
 	for _, alias := range wk.spec.Tasks() {
 		if m := wk.members[alias]; m != nil && !m.fenced {
 			b.Tasks = append(b.Tasks, wk.status(m))
@@ -189,17 +203,24 @@ func (wk *worker) heartbeat() {
 
 // status is how a task stands.
 func (wk *worker) status(m *member) status.Task {
-	t := status.Task{Alias: m.alias, State: "running", Incarnation: msgid.Incarnation(m.incarnation), HasSnapshot: m.appended > 0}
+	t := status.Task{Alias: m.alias, State: "running", Incarnation: msgid.Incarnation(m.incarnation), HasSnapshot: m.snapshot}
+	t.Probation = wk.probation && m.begun
+	t.Eager = t.Probation && wk.pid%2 == 0
 	switch {
-	case m.failed:
-		t.State, t.Error = status.Failed, "poison"
+	case m.failed != "":
+		t.State, t.Error = status.Failed, m.failed
+	case !m.begun:
+		t.State = status.Starting
 	case m.complete:
 		t.State = status.Complete
 	}
-	if wk.quiesce > 0 && m.quiescedAt > 0 && wk.w.now >= m.quiescedAt {
-		t.QuiescePositions = uint64(m.appended)*2 + 1
-		t.Proven = wk.trial
+	if wk.quiesce > 0 && m.quiescedAt > 0 && wk.w.now >= m.quiescedAt && wk.stands(m) {
+		t.QuiescePositions, t.Proven = 3, wk.trial
+		if s := wk.w.taskState(wk.slot.Instance, m.alias); s != nil {
+			t.QuiescePositions += uint64(s.appended)
+		}
 	}
+	wk.w.misreport(wk, &t)
 	return t
 }
 
@@ -220,7 +241,9 @@ func (wk workerEnv) Check(a *cluster.Assignment) error {
 func (wk workerEnv) Apply(a *cluster.Assignment) {
 	wk.active, wk.quiesce = a.Active && !a.Quiesce, 0
 	wk.active = wk.active || a.Active && wk.w.bug(NoHold)
-	wk.trial = a.Trial
+	wk.active = wk.active || a.Active && a.Export != nil && a.Export.Cut && wk.w.bug(CutResumes)
+	wk.trial, wk.probation = a.Trial, onProbation(a.Start)
+	wk.followExport(a.Export)
 	if wk.active {
 		wk.w.oracle.reads(wk.worker, a)
 	}
@@ -236,7 +259,7 @@ func (wk workerEnv) Apply(a *cluster.Assignment) {
 }
 
 func (wk workerEnv) Start(alias msgid.Alias) {
-	m := &member{alias: alias}
+	m := &member{alias: alias, start: wk.core.Assignment().Start}
 	if wk.quiesce > 0 {
 		m.quiescedAt = wk.w.now + 200*time.Millisecond
 	}
@@ -281,7 +304,11 @@ func (wk *worker) beginTask(m *member) {
 		if !wk.permits(m.alias) {
 			return 0, errDenied
 		}
-		return wk.w.beginTask(wk.slot.Instance, m.alias, before)
+		incarnation, err := wk.w.beginTask(wk.slot.Instance, m.alias, before)
+		if err == nil {
+			wk.w.oracle.taskBegun(wk, m)
+		}
+		return incarnation, err
 	}, func(incarnation uint64, err error) {
 		switch {
 		case m.over:
@@ -292,18 +319,22 @@ func (wk *worker) beginTask(m *member) {
 				}
 			})
 		default:
-			m.incarnation = incarnation
-			wk.work(m)
+			m.incarnation, m.busy = incarnation, false
+			wk.restore(m)
 		}
 	})
 }
 
 // work appends to the log now and again.
 func (wk *worker) work(m *member) {
-	wk.after(wk.w.between(700*time.Millisecond, 1100*time.Millisecond), func() {
+	after := wk.w.between(700*time.Millisecond, 1100*time.Millisecond)
+	if wk.quiesce > 0 && m.alias == receiver && wk.flight() != arrived {
+		after /= 3
+	}
+	wk.after(after, func() {
 		switch {
 		case m.over:
-		case !wk.active:
+		case wk.probation && !wk.w.bug(NoProbation), !wk.active && (m.alias != receiver || wk.flight() == arrived):
 			wk.work(m)
 		default:
 			wk.append(m)
@@ -312,11 +343,20 @@ func (wk *worker) work(m *member) {
 }
 
 func (wk *worker) append(m *member) {
+	m.busy = true
+	before, incarnation := m.appends, m.incarnation
 	call(&wk.proc, 0, func() (int, error) {
-		if !wk.permits(m.alias) {
+		switch {
+		case !wk.permits(m.alias):
 			return 0, errDenied
+		case m.appends != before: // a log takes no late copy
+			return 0, errConflict
 		}
-		return wk.w.appendTask(wk.slot.Instance, m.alias, m.incarnation)
+		n, err := wk.w.appendTask(wk.slot.Instance, m.alias, incarnation)
+		if err == nil {
+			wk.moved(m)
+		}
+		return n, err
 	}, func(n int, err error) {
 		switch {
 		case m.over:
@@ -328,7 +368,8 @@ func (wk *worker) append(m *member) {
 		case err != nil:
 			wk.appendLater(m)
 		default:
-			m.appended = max(m.appended, n)
+			m.appended, m.snapshot, m.busy = max(m.appended, n), true, false
+			m.appends++
 			wk.progressed(m)
 		}
 	})
@@ -346,7 +387,7 @@ func (wk *worker) appendLater(m *member) {
 func (wk *worker) progressed(m *member) {
 	switch {
 	case wk.failsAt > 0 && m.appended >= wk.failsAt:
-		m.failed = true
+		m.failed = "poison"
 		wk.over(m, false)
 		return
 	case wk.limit > 0 && m.appended >= wk.limit:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/nimbus/core"
 )
 
 // A World is one simulated cluster: nimbuses, hosts with supervisors and workers, users, NATS with the bucket and the task
@@ -24,6 +25,7 @@ type World struct {
 	bucket   *bucket
 	frozen   freeze // the last one
 	logs     map[cluster.Instance]*taskLog
+	stores   map[core.Store]*store
 	nimbuses []*nimbus
 	hosts    []*host
 	users    []*user
@@ -68,6 +70,7 @@ func newWorld(s Scenario) (*World, error) {
 	w := &World{
 		scenario: s, rand: rand.New(rand.NewPCG(s.Seed, 1)), links: map[[2]*node]time.Duration{},
 		logs: map[cluster.Instance]*taskLog{}, result: &Result{Scenario: s}, clients: &node{name: "users"}, pids: 100,
+		stores: map[core.Store]*store{},
 	}
 	w.bucket = newBucket(w)
 	w.oracle.init(w)

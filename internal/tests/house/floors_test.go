@@ -131,7 +131,7 @@ var pure = map[string][]string{
 	"internal/cluster/supervisor/core": {"msgid", "internal/cluster"},
 	"internal/sim/clustersim": {
 		"msgid", "internal/status", "internal/sim/seeds", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/nimbus/core", "internal/cluster/nimbus/loop",
-		"internal/cluster/supervisor/core", "internal/cluster/worker/core",
+		"internal/cluster/supervisor/core", "internal/cluster/worker/core", "internal/savepoint",
 	},
 	"internal/cluster/worker/core": {"msgid", "internal/cluster"},
 	"internal/cluster/view":        {"msgid", "internal/status", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime", "internal/savepoint"},
