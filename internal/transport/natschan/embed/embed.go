@@ -219,6 +219,9 @@ func (s *Server) run() error {
 	if err := setListen(o, opts.Listen); err != nil {
 		return err
 	}
+	if err := mendChecksums(s.dir); err != nil {
+		return fmt.Errorf("%w: %w", ErrStart, err)
+	}
 	n, err := server.NewServer(o)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrStart, err)
