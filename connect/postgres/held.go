@@ -69,7 +69,14 @@ func (s *held) describeHeld(ctx context.Context) (err error) {
 	if s.rivals, err = s.findRivals(ctx); err != nil {
 		return err
 	}
-	return s.db.create(ctx, s.table, s.definition())
+	if err := s.db.create(ctx, s.table, s.definition()); err != nil || s.lineage.Pending == nil {
+		return err
+	}
+	// The earlier program has made that table. Its first row would tell too late for that program to go on.
+	if err = s.db.exec(ctx, "SELECT "+strings.Join(s.names(), ", ")+" FROM "+s.table+" LIMIT 0"); sqlState(err) == "42703" {
+		return bolt.Permanent(fmt.Errorf("%w: add it to table %s too, which holds rows for this one", err, s.Held))
+	}
+	return err
 }
 
 // claim makes this incarnation the one that writes; see database.claim.
