@@ -84,8 +84,7 @@ func NimbusPermissions(p natscluster.Subjects, key string) jwt.Permissions {
 			"$JS.API.>", "$JS.ACK.>", "$JS.FC.>",
 			"$KV." + p.Bucket() + ".>",
 			"$O." + p.Artefacts() + ".>",
-			natsstore.Name{Prefix: string(p), Topology: "*", ID: "*"}.Subjects(), // uploads; no wildcard tells them from task logs
-			string(p) + ".worker.>",
+			string(p) + ".worker.>", // and p.Uploads
 			p.Host("*", "*"),
 			p.Event("*"),
 			inboxes, answers,

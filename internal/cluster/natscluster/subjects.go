@@ -76,6 +76,10 @@ func (p Subjects) Worker(s cluster.WorkerSlot, verb string) string {
 	return string(p) + ".worker." + strconv.Itoa(s.Instance.Account()) + "." + tokens(s) + "." + verb
 }
 
+// Uploads returns what the subjects begin with by which nimbus stores an uploaded savepoint. They are among those of its requests
+// to workers, since credentials of every release let nimbus alone publish there.
+func (p Subjects) Uploads() string { return string(p) + ".worker.upload" }
+
 // Event returns the subject of events of an instance, or of cluster.ClusterEvents.
 func (p Subjects) Event(of string) string { return string(p) + ".event." + of }
 

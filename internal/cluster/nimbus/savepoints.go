@@ -31,7 +31,7 @@ func (t *term) withStore(ctx context.Context, q *cluster.StoreName, r reply, do 
 	t.runAsyncFor(r, func() {
 		ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 		defer cancel()
-		answer, err := do(ctx, natsstore.Name{Prefix: string(t.subjects), Topology: q.Name, ID: q.ID})
+		answer, err := do(ctx, natsstore.Name{Prefix: string(t.subjects), Topology: q.Name, ID: q.ID, Inlet: t.subjects.Uploads()})
 		switch {
 		case errors.Is(err, natsstore.ErrGone):
 			err = &cluster.RequestError{Code: cluster.CodeNotFound, Text: fmt.Sprintf("savepoint %s of %s is no longer in the cluster: begin again", q.ID, q.Name)}

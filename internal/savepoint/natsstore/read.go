@@ -88,7 +88,7 @@ func (s *Store) cursors(steps []string) (all []*cursor) {
 		return []*cursor{{subject: s.name.Subjects()}}
 	}
 	for _, step := range append([]string{""}, steps...) {
-		if subject := s.name.subjectOf(step); !slices.ContainsFunc(all, func(c *cursor) bool { return c.subject == subject }) {
+		if subject := s.name.subject(tokenOf(step)); !slices.ContainsFunc(all, func(c *cursor) bool { return c.subject == subject }) {
 			all = append(all, &cursor{subject: subject})
 		}
 	}
@@ -233,6 +233,9 @@ func (s *Store) count(ctx context.Context) (counts, error) {
 	}
 	if err := s.checkFormat(&info); err != nil {
 		return counts{}, final{err}
+	}
+	if c := info.Cluster; c != nil && c.Leader == "" && info.Config.Replicas > 1 { // any replica answers then, however far it lags
+		return counts{}, errors.New("the stream has no leader")
 	}
 	if info.State.Msgs != info.State.LastSeq {
 		return counts{}, final{fmt.Errorf("%w: %d of its blocks have been removed", ErrGone, info.State.LastSeq-info.State.Msgs)}

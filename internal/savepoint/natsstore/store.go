@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -63,7 +64,7 @@ func (s *Store) Put(ctx context.Context, block []byte) error {
 	if len(block) > s.MaxBlock() {
 		return fmt.Errorf("write to stream %s: a block has %d bytes, and at most %d fit: raise the server's max_payload", s.name.Stream(), len(block), s.MaxBlock())
 	}
-	subject := s.name.subjectOf(savepoint.StepOf(block))
+	subject := s.name.inlet(tokenOf(savepoint.StepOf(block)))
 	err := s.insist(ctx, func(ctx context.Context) error {
 		var ack struct{ Stream string }
 		err := s.request(ctx, subject, block, &ack)
@@ -142,6 +143,9 @@ func (s *Store) request(ctx context.Context, subject string, body []byte, answer
 	switch remedy, kind := natscheck.Lack(int(e.ErrorCode)); {
 	case e.ErrorCode == jetstream.JSErrCodeStreamNotFound:
 		return final{ErrGone}
+	case kind == natscheck.ErrNoRoom && strings.Contains(e.Description, "maximum bytes"):
+		return final{fmt.Errorf("%w: %w; it reserves up to twice the room of the task log, if the servers have that: "+
+			`raise their max_file_store, or that room with "askback task-log"`, ErrFull, e)}
 	case kind == natscheck.ErrNoRoom:
 		return final{fmt.Errorf("%w: %w; %s", ErrFull, e, remedy)}
 	case e.Code >= 500 || e.Code == 429: // no leader yet, or too much to do

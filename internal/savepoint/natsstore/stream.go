@@ -27,6 +27,9 @@ type Name struct {
 	Prefix   string // default "askback"
 	Topology string // its name, which all its instances have
 	ID       string // of the savepoint: 1 to 64 of A-Z a-z 0-9 _ -
+	// Inlet is for a party that may not publish to Subjects. It puts blocks to INLET.TOPOLOGY.ID.STEP, and the stream that it makes
+	// stores those under Subjects.
+	Inlet string
 }
 
 // Stream returns the name of the stream.
@@ -43,14 +46,22 @@ func (n Name) subject(last string) string {
 	return n.prefix() + "." + topology + ".log." + n.ID + "." + last
 }
 
-// subjectOf returns the subject of a step's blocks. Steps may share one.
-func (n Name) subjectOf(step string) string {
+// inlet returns the subject that Put sends to.
+func (n Name) inlet(last string) string {
+	if n.Inlet == "" {
+		return n.subject(last)
+	}
+	return n.Inlet + "." + n.Topology + "." + n.ID + "." + last
+}
+
+// tokenOf returns the end of the subject of a step's blocks. Steps may share one.
+func tokenOf(step string) string {
 	if msgid.ValidName(step) {
-		return n.subject(step)
+		return step
 	}
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(step))
-	return n.subject("~" + strconv.FormatUint(h.Sum64(), 36))
+	return "~" + strconv.FormatUint(h.Sum64(), 36)
 }
 
 func (n Name) prefix() string { return cmp.Or(n.Prefix, natslog.DefaultPrefix) }
@@ -98,6 +109,10 @@ func Create(ctx context.Context, nc *nats.Conn, name Name, o Options) (*Store, e
 		Replicas:    max(o.Replicas, 1),
 		Duplicates:  100 * time.Millisecond, // the least there is: blocks have no message ids
 		AllowDirect: true,
+	}
+	if name.Inlet != "" {
+		config.Subjects = append(config.Subjects, name.inlet("*"))
+		config.SubjectTransform = &jetstream.SubjectTransformConfig{Source: name.inlet("*"), Destination: name.subject("{{wildcard(1)}}")}
 	}
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
@@ -150,7 +165,7 @@ func List(ctx context.Context, nc *nats.Conn, like Name) ([]Info, error) {
 	list := js.ListStreams(ctx, jetstream.WithStreamListSubject(like.Subjects()))
 	for s := range list.Info() {
 		if parts := strings.Split(s.Config.Name, "~"); len(parts) == 3 && parts[0] == like.prefix() {
-			i := Info{Name{like.Domain, like.Prefix, parts[1], parts[2]}, s.Created, s.Created, int64(s.State.Bytes), s.Config.Metadata}
+			i := Info{Name{Domain: like.Domain, Prefix: like.Prefix, Topology: parts[1], ID: parts[2]}, s.Created, s.Created, int64(s.State.Bytes), s.Config.Metadata}
 			if s.State.Msgs > 0 {
 				i.Written = s.State.LastTime
 			}
