@@ -43,6 +43,9 @@ var (
 	TaskLogShare = Share{4, 16 << 20, 4 << 30}
 )
 
+// SavepointShare returns the share of the store of a savepoint, given the room of the log that holds the state.
+func SavepointShare(log int64) Share { return Share{2, leastRoom, max(2*min(log, mostRoom), 256<<20)} }
+
 // Reserve returns how many bytes a new stream with that many replicas can reserve as its share of what is free; cluster.ErrFull
 // occurs when that is less than its least share.
 func Reserve(ctx context.Context, js jetstream.JetStream, p Subjects, replicas int, s Share) (int64, error) {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/checkpoint/natslog"
@@ -64,24 +65,42 @@ func (t *term) gatherSteps(ctx context.Context, workers []cluster.WorkerSlot) (*
 func (t *term) prepareHandover(ctx context.Context, r *cluster.Record) {
 	h := r.Handover
 	s := core.Store{Topology: r.Spec.Name, ID: h.ID}
-	err := t.makeStore(ctx, s)
-	if err == nil && h.Next != nil {
+	var err error
+	if h.Next != nil {
 		if err = t.makeLog(ctx, h.Next.Instance, natslog.Durability(r.Durability), r.TaskLogSize); err != nil {
 			err = fmt.Errorf("no task log can be made for the next instance: %w", err)
 		}
 	}
+	if err == nil { // after the log, which keeps its share for good
+		err = t.makeStore(ctx, s, r.Instance)
+	}
 	t.enqueueWait(ctx, func(context.Context) { t.Prepared(s, err) })
 }
 
-// makeStore makes a store with as many replicas as the bucket has. It reserves no room, since nobody knows how much it needs.
-func (t *term) makeStore(ctx context.Context, s core.Store) error {
+// makeStore makes a store with as many replicas as the bucket has, for the state that the log of an instance holds. Without a limit
+// it could fill the servers, which then refuse the write that gives the attempt up.
+func (t *term) makeStore(ctx context.Context, s core.Store, of cluster.Instance) error {
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	replicas, err := t.replicas(ctx)
-	if err == nil {
-		_, err = natsstore.Create(ctx, t.nc, t.nameOf(s), natsstore.Options{Replicas: replicas, Metadata: map[string]string{logOwnerKey: string(t.subjects)}})
+	if err != nil {
+		return err
 	}
-	return err
+	logRoom := natscluster.TaskLogShare.Most
+	if log, err := t.js.Stream(ctx, natslog.StreamName(string(t.subjects), string(of))); err == nil && log.CachedInfo().Config.MaxBytes > 0 {
+		logRoom = log.CachedInfo().Config.MaxBytes
+	}
+	room, err := natscluster.Reserve(ctx, t.js, t.subjects, replicas, natscluster.SavepointShare(logRoom))
+	if err == nil {
+		_, err = natsstore.Create(ctx, t.nc, t.nameOf(s), natsstore.Options{Replicas: replicas, MaxBytes: room, Metadata: map[string]string{logOwnerKey: string(t.subjects)}})
+	}
+	switch {
+	case errors.Is(err, jetstream.ErrStreamNameAlreadyInUse): // an earlier leader has made it
+		return nil
+	case natscluster.NoRoom(err):
+		err = cluster.ErrFull
+	}
+	return t.noRoom(ctx, room, err)
 }
 
 func (t *term) nameOf(s core.Store) natsstore.Name {

@@ -218,7 +218,7 @@ func (h *host) become(state status.State) {
 func (h *host) heartbeat(nc *nats.Conn, p natscluster.Subjects) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	say(nc, p.HostHeartbeat(h.name), cluster.HostHeartbeat{Name: h.name, Runtime: cluster.Runtime, Started: h.started})
+	say(nc, p.HostHeartbeat(h.name), cluster.HostHeartbeat{Name: h.name, Runtime: cluster.Runtime, Started: h.started, Handovers: true})
 	for _, c := range h.records {
 		for i := range c.Record.Placement {
 			placed := &c.Record.Placement[i]
