@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/lineage"
 	"github.com/askback/askback/internal/savepoint"
@@ -74,6 +75,7 @@ func (w *writer[T, R]) inspect(ctx context.Context, position string) error {
 	if err := w.judge(w.task.Alias.Index, position); err != nil {
 		return err
 	}
+	own, same := position, 0
 	for cell := w.task.Alias.Index + l.Tasks(); ; cell += l.Tasks() {
 		out, err := w.open(l.TaskOf(cell))
 		if err != nil {
@@ -86,12 +88,22 @@ func (w *writer[T, R]) inspect(ctx context.Context, position string) error {
 		if err != nil {
 			return err
 		}
-		if _, known := l.Marks[cell]; !known && position == "" {
+		switch _, known := l.Marks[cell]; {
+		case known:
+		case position == "":
 			delete(w.retired, cell)
 			return closed(out)
+		case position == own:
+			if same++; same == mostAlike {
+				return bolt.Permanent(fmt.Errorf("the output has the position of %v for %v too, a task that the sink has never had: "+
+					"have it keep one position for each bolt.Task.Alias", w.task.Alias, l.TaskOf(cell).Alias))
+			}
 		}
 	}
 }
+
+// mostAlike is how many unknown cells show that an output has one position for all tasks, so that no empty one will come.
+const mostAlike = 256
 
 func (w *writer[T, R]) judge(cell int, position string) error {
 	l, f := &w.lineage, lineage.Finding{Cell: cell, Where: "the output"}

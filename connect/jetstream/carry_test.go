@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	natsjs "github.com/nats-io/nats.go/jetstream"
+
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
 	"github.com/askback/askback/internal/savepoint"
@@ -58,6 +60,26 @@ func TestLinesComeOnceUnderAnyNumberOfTasks(t *testing.T) {
 		}
 		if slices.Sort(got); !slices.Equal(got, sequence(0, messages*lines-1)) {
 			t.Errorf("by subject %t: %d lines, of which %d differ; want %d", bySubject, len(got), len(slices.Compact(got)), messages*lines)
+		}
+	}
+}
+
+// The stream has lost messages that follow the position of an old savepoint.
+func TestSavepointWhoseInputIsGone(t *testing.T) {
+	t.Parallel()
+	nc, js := fixture(t, nil)
+	publish(t, js, "s.a", 1, 4)
+	source := jetstream.Spout(nc, "s", jetstream.Data)
+	first := open(t, source, 0, 1)
+	must.Do(t, read(t, first, bolttest.NewEmitter("data"), 4))
+	left := [][]byte{must.Get(first.(savepoint.Carrier).Leave())}
+	publish(t, js, "s.a", 5, 12)
+	must.Do(t, must.Get(js.Stream(t.Context(), "s")).Purge(t.Context(), natsjs.WithPurgeSequence(9)))
+	for _, tasks := range []int{1, 2} {
+		s, out := open(t, source, 0, tasks), bolttest.NewEmitter("data")
+		must.Do(t, s.(savepoint.Carrier).Enter(left, false))
+		if missing, is := errors.AsType[*jetstream.MissingError](read(t, s, out, 1)); !is || missing.From != 5 || len(out.Rows("")) > 0 {
+			t.Errorf("%d tasks: %v after %v, want a loss from 5 on", tasks, missing, out.Rows(""))
 		}
 	}
 }

@@ -28,6 +28,7 @@ import (
 type reading[T any] struct {
 	t      *testing.T
 	dir    string
+	more   []askback.Option
 	health *askback.Health
 	drain  func()
 	ended  chan struct{}
@@ -51,7 +52,12 @@ func (r *reading[T]) start(source *kafka.Topics[T]) *reading[T] {
 
 func (r *reading[T]) run(declare func(*stream.Topology) stream.Stream[T]) *reading[T] {
 	top := stream.New("reading")
-	sink := connect.NewSink(func(bolt.Task) (connect.Output[T, T], error) { return r, nil }, connect.SinkOptions{})
+	sink := connect.NewSink(func(task bolt.Task) (connect.Output[T, T], error) {
+		if task.Alias.Index > 0 { // a start from a savepoint looks there too
+			return new(reading[T]), nil
+		}
+		return r, nil
+	}, connect.SinkOptions{})
 	stream.To(declare(top), "out", sink)
 	return r.launch(top)
 }
@@ -63,12 +69,12 @@ func (r *reading[T]) launch(top *stream.Topology) *reading[T] {
 	r.drain, r.ended, r.health, r.progress = func() { close(drain) }, ended, new(askback.Health), askback.Progress{}
 	go func() {
 		defer close(ended)
-		_, r.err = askback.Run(ctx, top, askback.WithDir(r.dir), askback.WithDrain(drain, time.Minute), askback.WithHealth(r.health),
+		_, r.err = askback.Run(ctx, top, append(r.more, askback.WithDir(r.dir), askback.WithDrain(drain, time.Minute), askback.WithHealth(r.health),
 			askback.WithSnapshotEvery(50*time.Millisecond), askback.OnProgress(func(p askback.Progress) {
 				r.mu.Lock()
 				defer r.mu.Unlock()
 				r.progress = p
-			}))
+			}))...)
 	}()
 	r.t.Cleanup(func() { stop(); <-ended })
 	return r
