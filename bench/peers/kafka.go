@@ -31,23 +31,29 @@ func (j KafkaJob) Command(ctx context.Context) (*exec.Cmd, error) {
 	if j.System != FlinkKafka && j.System != KafkaStreams {
 		return nil, fmt.Errorf("peers: system %q has no job for Kafka; choose %s or %s", j.System, FlinkKafka, KafkaStreams)
 	}
+	return command(ctx, j.System, "Main", j.Scratch, []string{"-Xms2g", "-Xmx4g"},
+		"--brokers", j.Brokers, "--input", j.Input, "--output", j.Output, "--parallel", strconv.Itoa(j.Parallel))
+}
+
+// command builds a system's program if need be, and returns the command that runs one of its classes.
+func command(ctx context.Context, system, class, scratch string, heap []string, options ...string) (*exec.Cmd, error) {
 	java, err := FindJava()
 	if err != nil {
 		return nil, err
 	}
 	dir, err := Dir()
 	if err == nil {
-		err = Build(ctx, j.System, dir)
+		err = Build(ctx, system, dir)
 	}
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"-Xms2g", "-Xmx4g", "-XX:+UseParallelGC", "-Djava.io.tmpdir=" + j.Scratch}
+	args := append(heap, "-XX:+UseParallelGC", "-Djava.io.tmpdir="+scratch)
 	for _, of := range opened[Flink] {
 		args = append(args, "--add-opens", of+"=ALL-UNNAMED")
 	}
-	target := filepath.Join(dir, j.System, "target")
+	target := filepath.Join(dir, system, "target")
 	path := filepath.Join(target, "classes") + string(filepath.ListSeparator) + filepath.Join(target, "lib", "*")
-	return exec.Command(java, append(args, "-cp", path, "askback.peers."+j.System+".Main",
-		"--brokers", j.Brokers, "--input", j.Input, "--output", j.Output, "--parallel", strconv.Itoa(j.Parallel))...), nil
+	args = append(args, "-cp", path, "askback.peers."+system+"."+class)
+	return exec.Command(java, append(args, options...)...), nil
 }

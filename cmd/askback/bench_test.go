@@ -24,6 +24,10 @@ import (
 
 // TestMain lets the test binary be the processes that bench starts, and a topology program.
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && (strings.HasPrefix(os.Args[1], "bench-") || os.Args[1] == "dev") {
+		main()
+		return
+	}
 	if askback.InCluster() {
 		program := cli.Program{Name: "numbers", Args: "[bad]", Build: func(args []string) (topology.Topology, error) {
 			if len(args) > 0 && faulty[args[0]] != nil {
@@ -49,10 +53,6 @@ func TestMain(m *testing.M) {
 			return b, nil
 		}}
 		program.Main()
-		return
-	}
-	if len(os.Args) > 1 && (strings.HasPrefix(os.Args[1], "bench-") || os.Args[1] == "dev") {
-		main()
 		return
 	}
 	os.Exit(m.Run())

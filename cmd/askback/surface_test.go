@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/connectbench"
+	"github.com/askback/askback/internal/lifebench"
 	"github.com/askback/askback/internal/report"
 	"github.com/askback/askback/internal/report/scores"
 	"github.com/askback/askback/internal/sim"
@@ -51,6 +52,7 @@ var printed = map[string]any{
 	"askback bench scores": scores.Results{}, // likewise
 
 	"askback bench connectors": connectbench.Results{},
+	"askback bench life":       lifebench.Results{},
 
 	"askback tap": nil, // it is written by hand: package client lists it
 	"askback ui":  nil, // it prints no JSON
