@@ -98,11 +98,11 @@ func (o *oracle) exact(i cluster.Instance) bool { return !o.damaged && !o.usurpe
 
 // moving returns why an instance does not stand still; "" if it does.
 func (o *oracle) moving(i cluster.Instance) string {
-	if l := o.w.logs[i]; l != nil && l.flight != arrived && !o.w.has(LostLog) {
-		return "a tuple is on its way"
-	}
 	for _, h := range o.w.hosts {
 		for _, wk := range h.workers {
+			if wk.slot.Instance == i && wk.flight() != arrived && !o.w.has(LostLog) {
+				return "a tuple is on its way"
+			}
 			for _, alias := range wk.spec.Tasks() {
 				m := wk.members[alias]
 				if wk.slot.Instance == i && m != nil && !m.over && !m.complete && m.begun && m.incarnation == o.w.incarnation(i, alias) && (m.busy || wk.active) {

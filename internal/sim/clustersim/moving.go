@@ -232,6 +232,7 @@ const (
 // receiver is the task that all tuples go to.
 var receiver = msgid.Alias{Operator: "count"}
 
+// flight returns that of the worker's log. A program that comes to an end, or is of an earlier release, knows of none.
 func (wk *worker) flight() flight {
 	if l := wk.w.logs[wk.slot.Instance]; l != nil && wk.limit == 0 && wk.spec.Savepoint != 0 {
 		return l.flight
