@@ -4,7 +4,8 @@
 // format has a directory of them in testdata, whose file COMMIT names the commit that wrote them.
 // The tests resume each fixture with the present code, and compare with a sequential result.
 // The fixture "cluster" is a whole cluster, with a copy of a task log by "askback replay".
-// TestUpgrade needs none: it builds release 0.1 from the history, and upgrades a running cluster.
+// A fixture "SHAPE.saved" is what a drain left: the directory, and a savepoint of it.
+// The tests TestUpgrade… need none: they build release 0.1 from the history, and upgrade a running cluster.
 //
 // The tests TestDeploy… change the functions of a running job, locally and on a cluster; -deploys 20 repeats that.
 //

@@ -35,7 +35,9 @@ func fixturePath(format int, name string) string {
 // fixtureNames returns the names of the fixtures that a format must have.
 func fixtureNames() (names []string) {
 	for _, s := range scenario.All {
-		names = append(names, s.Name())
+		if names = append(names, s.Name()); saves(s) {
+			names = append(names, s.Shape+savedSuffix)
+		}
 	}
 	return append(names, clusterFixture)
 }

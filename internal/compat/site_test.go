@@ -278,7 +278,7 @@ func (s *site) finish(bin, name string, size int64) {
 	s.Helper()
 	s.write(name+"/hurry", "", 0o644)
 	s.shows(bin, name, "its end", func(d *view.Description) bool { return d.Topology.Status == cluster.Completed })
-	compareResult(s.T, scenario.Cluster, &scenario.Env{Dir: s.path(name), Size: size})
+	compareResult(s.T, scenario.OfDirectory(name), &scenario.Env{Dir: s.path(name), Size: size})
 }
 
 // checkResumed fails unless the newest process of each source began within a range of values.

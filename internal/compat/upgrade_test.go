@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/compat/scenario"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -84,6 +86,38 @@ func TestUpgrade(t *testing.T) {
 	}
 	s.finish(old, "lasting", size)
 	s.checkResumed("lasting", 1, size)
+}
+
+// A job that release 0.1 has begun is upgraded, and its joins then go to other numbers of tasks.
+func TestUpgradeAndRescale(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	old, _ := buildCommit(t, release01)
+	present := buildPresent(t)
+	s := newSite(t)
+	s.makeSecretsKey(old)
+	s.startOpen(old)
+
+	const name, size = "joins-backtrack", 60_000 // four minutes, unless it hurries
+	s.submit(old, filepath.Join(old, "program"), name, size)
+	s.reaches(old, name, 100)
+	for _, daemon := range []string{"nimbus", "supervisor-a", "supervisor-b"} {
+		s.replace(present, daemon)
+		s.awaitUp(present)
+	}
+	s.write("word", scenario.Secret, 0o600)
+	s.ask(present, "upgrade", name, filepath.Join(present, "program"), "--secrets-key", "keys/secrets.pub", "--secret-file", "word=word")
+	s.ask(present, "rebalance", name, "--parallel", "between=3", "--parallel", "enrich=2")
+	d := s.reaches(present, name, 1)
+	for _, task := range []string{"between.2", "enrich.1"} {
+		if !slices.ContainsFunc(d.Tasks, func(t view.Task) bool { return t.Task.String() == task }) {
+			t.Errorf("there is no task %s", task)
+		}
+	}
+	s.finish(present, name, size)
+	if first := must.Get(os.ReadFile(s.path(name, "first-left"))); string(first) == "0" {
+		t.Error("the source has begun anew")
+	}
 }
 
 // startSecured starts three servers, two nimbuses and the supervisors, with keys of their release.

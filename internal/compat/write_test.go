@@ -45,6 +45,9 @@ func TestWriteFixtures(t *testing.T) {
 				fixture = runClusterHalf(t, bin)
 				resumeCluster(t, buildPresent(t), fixture)
 				replayCopy(t, fixture)
+			} else if s, ok := savedScenario(name); ok {
+				fixture = runSaved(t, bin, s, pg)
+				beginFrom(t, s, fixture, pg)
 			} else {
 				s := must.Get(scenario.Named(name))
 				fixture = runHalf(t, bin, s, pg)

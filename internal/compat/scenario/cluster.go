@@ -23,3 +23,12 @@ var Cluster = Scenario{
 		return t
 	},
 }
+
+// OfDirectory returns the scenario that runs on a cluster with a directory of a name: the one of All
+// that has this name, or else Cluster.
+func OfDirectory(name string) Scenario {
+	if s, err := Named(name); err == nil {
+		return s
+	}
+	return Cluster
+}

@@ -1,5 +1,5 @@
 // Program runs a scenario slowly in the working directory, and kills itself half-way with SIGKILL.
-// Submitted to a cluster, it runs scenario.Cluster.
+// With -drain it is drained early instead. Submitted to a cluster, it runs scenario.OfDirectory.
 package main
 
 import (
@@ -23,9 +23,19 @@ func main() {
 	e := &scenario.Env{Size: scenario.Size, Pauses: true}
 	flag.StringVar(&e.DSN, "dsn", "", "connection string of PostgreSQL")
 	server := flag.String("server", "", "URL of the NATS server")
+	drain := flag.Bool("drain", false, "end with a drain, which leaves a savepoint")
 	flag.Parse()
+	if *drain {
+		if err := runDrained(e, flag.Arg(0)); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	log.Fatal(runHalf(e, flag.Arg(0), *server))
 }
+
+// runDrained is set by a release that writes savepoints.
+var runDrained = func(*scenario.Env, string) error { return errors.ErrUnsupported }
 
 // runHalf returns only if the process was not killed.
 func runHalf(e *scenario.Env, name, server string) error {

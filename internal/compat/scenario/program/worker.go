@@ -14,7 +14,7 @@ import (
 	"github.com/askback/askback/internal/compat/scenario"
 )
 
-// work runs scenario.Cluster in a cluster. It is slow until its directory has a file "hurry", and
+// work runs scenario.OfDirectory in a cluster. It is slow until its directory has a file "hurry", and
 // notes in the file "first-SOURCE" at which value the newest process of a source began.
 //
 // The last two arguments are the directory's name and the size. The directory lies beside the first
@@ -43,5 +43,5 @@ func work(args []string) {
 			time.Sleep(4 * time.Millisecond)
 		}
 	}
-	askback.RunIfWorker(scenario.Cluster.Build(e), askback.WithSnapshotEvery(200*time.Millisecond))
+	askback.RunIfWorker(scenario.OfDirectory(args[0]).Build(e), askback.WithSnapshotEvery(200*time.Millisecond))
 }

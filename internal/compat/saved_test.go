@@ -1,0 +1,126 @@
+package compat
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/internal/compat/scenario"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/pgtest"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/strategy"
+)
+
+const (
+	savedSuffix = ".saved" // of a fixture's name
+	savedFile   = "savepoint"
+)
+
+// saves reports whether a scenario has a fixture with a savepoint. That does not depend on the strategy.
+func saves(s scenario.Scenario) bool {
+	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS
+}
+
+// savedScenario returns the scenario of such a fixture.
+func savedScenario(name string) (s scenario.Scenario, ok bool) {
+	if shape, ok := strings.CutSuffix(name, savedSuffix); ok {
+		return must.Get(scenario.Named(shape + "-backtrack")), true
+	}
+	return s, false
+}
+
+// runSaved returns what a scenario leaves when it is drained, with a savepoint of that.
+func runSaved(t *testing.T, bin string, s scenario.Scenario, pg *pgtest.Server) []byte {
+	dir := t.TempDir()
+	must.Do(t, os.Mkdir(filepath.Join(dir, "out"), 0o755))
+	output(t, dir, filepath.Join(bin, "program"), "-drain", "-dsn", emptied(t, pg), s.Name())
+	output(t, dir, filepath.Join(bin, "askback"), "savepoint", "--dir", "store", savedFile)
+	if s.Outside == scenario.Postgres {
+		must.Do(t, os.WriteFile(filepath.Join(dir, "tables.sql"), dump(t, pg), 0o644))
+	}
+	return pack(t, dir)
+}
+
+func TestSavepoints(t *testing.T) { beginAll(t, nil) }
+
+func TestSavepointsPostgres(t *testing.T) {
+	suite.System(t)
+	beginAll(t, pgtest.Start(t))
+}
+
+// beginAll begins from the savepoints of all formats: those that need PostgreSQL, or with nil the others.
+func beginAll(t *testing.T, pg *pgtest.Server) {
+	paths := must.Get(filepath.Glob("testdata/format*/*" + savedSuffix + ".tar.gz"))
+	if len(paths) == 0 {
+		t.Fatal("testdata has no savepoints")
+	}
+	for _, path := range paths {
+		if s, _ := savedScenario(strings.TrimSuffix(filepath.Base(path), ".tar.gz")); (s.Outside == scenario.Postgres) == (pg != nil) {
+			t.Run(filepath.Base(filepath.Dir(path))+"/"+s.Shape, func(t *testing.T) { beginFrom(t, s, must.Get(os.ReadFile(path)), pg) })
+		}
+	}
+}
+
+// beginFrom runs a fixture to its end from its file, and again from the savepoint in its directory.
+func beginFrom(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Server) {
+	for _, fromFile := range []bool{true, false} {
+		var early atomic.Bool
+		e := &scenario.Env{Size: scenario.Size, Read: func(_ string, n int64) {
+			if n == 0 {
+				early.Store(true)
+			}
+		}}
+		t.Chdir(unpack(t, fixture))
+		if s.Outside == scenario.Postgres {
+			e.DSN = emptied(t, pg)
+			must.Do(t, e.Exec(string(must.Get(os.ReadFile("tables.sql")))))
+		}
+		plan := must.Get(askback.Plan(s.Build(e)))
+		from := askback.WithWriteAgain(plan.Operators[len(plan.Operators)-1].Name) // any choice makes the state move
+		if fromFile {
+			must.Do(t, os.RemoveAll("store"))
+			from = askback.WithSavepoint(savedFile)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		report, err := askback.Run(ctx, s.Build(e), append(s.Options(e), from)...)
+		cancel()
+		must.Do(t, err)
+		if !report.Moved || early.Load() || report.Totals().Dropped != s.Dropped {
+			t.Errorf("moved: %v; a source began at its first value: %v; %d tuples dropped, want %d", report.Moved, early.Load(), report.Totals().Dropped, s.Dropped)
+		}
+		compareResult(t, s, e)
+	}
+}
+
+// What release 0.1 left at a kill is drained by the same program, and then goes to other numbers of tasks.
+func TestRescaleFormat1(t *testing.T) {
+	for shape, steps := range map[string]map[string]int{
+		"windows": {"tumbling": 3, "hopping": 2, "sessions": 3, "revised": 2, "greatest": 3, "combined": 2},
+		"joins":   {"between": 3, "same": 2, "enrich": 3},
+	} {
+		t.Run(shape, func(t *testing.T) {
+			s := must.Get(scenario.Named(shape + "-backtrack"))
+			t.Chdir(unpack(t, must.Get(os.ReadFile(fixturePath(1, s.Name())))))
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			e, now := &scenario.Env{Size: scenario.Size, Read: func(string, int64) {}}, make(chan struct{})
+			close(now)
+			if !must.Get(askback.Run(ctx, s.Build(e), append(s.Options(e), askback.WithDrain(now, 0))...)).Drained {
+				t.Fatal("the input has ended before the drain")
+			}
+			report := must.Get(askback.Run(ctx, s.Build(e).Builder().Rescale(steps), s.Options(e)...))
+			for step := range steps {
+				if !slices.ContainsFunc(report.Changes, func(c askback.Change) bool { return c.Step == step && c.Action == "rescaled" }) {
+					t.Errorf("%s is not rescaled: %v", step, report.Changes)
+				}
+			}
+			compareResult(t, s, e)
+		})
+	}
+}
