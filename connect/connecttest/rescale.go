@@ -51,6 +51,10 @@ func (s Source[T]) rescale(c *trial) {
 	}
 }
 
+// Leave and Enter make the recorder a savepoint.Carrier: it keeps no ids, and the suite calls beginIDs.
+func (*recording) Leave() ([]byte, error)     { return nil, nil }
+func (*recording) Enter([][]byte, bool) error { return nil }
+
 // beginIDs notes that the state has moved to another plan, whose message ids begin again.
 func (g *received) beginIDs() {
 	g.mu.Lock()
