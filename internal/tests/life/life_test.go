@@ -210,13 +210,22 @@ func (l *life) insist(s *site, verb string, args func() []string, done func(answ
 	}
 }
 
-// disturbed runs a command, and kills something soon after it has printed one of its stages, or else after its end.
+// stages has how far a handover has come when a command prints a stage.
+var stages = map[string]int{
+	"preparing": 1, "writing the state": 2, "loading the state into the new workers": 3, "draining": 4,
+	"moving the last changes": 5, "storing the last changes": 5, "loading the savepoint": 5,
+}
+
+// moments are the stages at which something is killed. Most can go wrong in the last.
+var moments = []int{1, 2, 3, 4, 4, 5, 5, 5, 5}
+
+// disturbed runs a command, and kills something soon after it has reached a stage, or else after its end.
 func (l *life) disturbed(s *site, verb string, args []string) answer {
 	if len(l.next) == 0 {
 		l.next = slices.Clone(victims)
 		l.random.Shuffle(len(l.next), func(a, b int) { l.next[a], l.next[b] = l.next[b], l.next[a] })
 	}
-	v, stages, delay := l.next[0], 1+l.random.IntN(4), time.Duration(l.random.IntN(60))*time.Millisecond
+	v, moment, delay := l.next[0], moments[l.random.IntN(len(moments))], time.Duration(l.random.IntN(100))*time.Millisecond
 	which := rand.New(rand.NewPCG(l.random.Uint64(), 0))
 	due, ended := make(chan struct{}), make(chan struct{})
 	var killing sync.WaitGroup
@@ -234,15 +243,16 @@ func (l *life) disturbed(s *site, verb string, args []string) answer {
 		case <-ended:
 			l.t.Logf("a %s is killed after %s", v, verb)
 		default:
-			l.t.Logf("a %s is killed during %s", v, verb)
+			l.t.Logf("a %s is killed during %s, at stage %d or later", v, verb, moment)
 			l.midway++
 		}
 	})
 	defer killing.Wait()
 	defer close(ended)
-	return s.run(func() {
-		if stages--; stages == 0 {
-			close(due)
+	reached := sync.OnceFunc(func() { close(due) })
+	return s.run(func(stage string) {
+		if stages[stage] >= moment {
+			reached()
 		}
 	}, verb, args...)
 }

@@ -186,7 +186,7 @@ const (
 func (a answer) into(v any) bool { return a.status == 0 && json.Unmarshal([]byte(a.out), v) == nil }
 
 // run runs the command line. Stage, which may be nil, is called for each stage that it prints.
-func (s *site) run(stage func(), verb string, args ...string) answer {
+func (s *site) run(stage func(string), verb string, args ...string) answer {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	var out, said bytes.Buffer
@@ -197,8 +197,9 @@ func (s *site) run(stage func(), verb string, args ...string) answer {
 		s.t.Fatal(err)
 	}
 	for lines.Scan() {
-		if fmt.Fprintln(&said, lines.Text()); stage != nil && strings.HasSuffix(lines.Text(), " …") {
-			stage()
+		fmt.Fprintln(&said, lines.Text())
+		if doing, is := strings.CutSuffix(lines.Text(), " …"); is && stage != nil {
+			stage(doing)
 		}
 	}
 	_ = cmd.Wait() // the status tells
