@@ -75,7 +75,7 @@ func (l *line) ended(s *story, name string, r *askback.Report, err error) error 
 	case l.drain && !r.Resumed && !r.Moved:
 		return fmt.Errorf("--drain has found no log of topology %q: give it the --dir, or the --server and --keep, that the run had", name)
 	}
-	s.line("drained", "%s · nothing is left to replay, so the next run may have other functions", name)
+	s.line("drained", "%s · nothing is left to replay, so the next run may be a changed program", name)
 	s.lost(r)
 	if l.drain {
 		return nil

@@ -316,7 +316,10 @@ func (s *story) event(e askback.Event) {
 	case askback.NotSaved:
 		s.line("NOT SAVED", "%v", e.Err)
 		return
-	case askback.UnsavedState, askback.Undrained, askback.Notice:
+	case askback.Notice:
+		s.line("hint", "%s: %v", e.Connection, e.Err)
+		return
+	case askback.UnsavedState, askback.Undrained:
 		what = "hint"
 	}
 	s.line(what, "%v", e)

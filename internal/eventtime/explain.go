@@ -92,6 +92,9 @@ func (e *explainer) explain(t *Task) Standing {
 		}
 		if source.now() > at.now() {
 			s.Culprit, s.Cause, s.Text = at.Alias, Slow, fmt.Sprintf("has yet to consume what %v has sent", source.Alias)
+			if at.now() == None { // a source does not repeat the watermark that it has imported
+				s.Text = fmt.Sprintf("has had no watermark from %v yet (after a move of the state, the first comes with a newer value)", source.Alias)
+			}
 			if cause, text := at.hindrance(); cause != "" {
 				s.Cause, s.Text = cause, text
 			}

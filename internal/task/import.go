@@ -41,11 +41,11 @@ func (c *Core) importStart() error {
 	var heads savepoint.Manifest
 	var unread, refused error
 	r.OnHead = func(m *savepoint.Manifest) error {
-		if heads.Add(m); r.Begun() {
-			refused = savepoint.Compare(&heads, steps, from.Choices).Err()
-		} else {
-			refused = savepoint.Refusals(m, steps, from.Choices)
+		if heads.Add(m); !r.Begun() { // it reads on, to tell all that it refuses at once
+			refused = cmp.Or(refused, savepoint.Refusals(m, steps, from.Choices))
+			return nil
 		}
+		refused = cmp.Or(savepoint.Compare(&heads, steps, from.Choices).Err(), refused)
 		return refused
 	}
 	ctx, breakOff := context.WithCancelCause(c.ctx)
@@ -53,7 +53,7 @@ func (c *Core) importStart() error {
 	held := map[string]int{}
 	err = op.Import(ctx, func(yield func(savepoint.Entry) bool) {
 		r.OnEntry = func(e *savepoint.Entry) error {
-			if !in.Take(e) {
+			if refused != nil || !in.Take(e) {
 				return nil
 			}
 			if e.Gone {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -49,6 +50,8 @@ func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, do
 			return &Outcome{r, *result}, nil
 		case result != nil && (r.Status == cluster.Active || r.Status == cluster.Inactive) && result.Kind != cluster.ForStart:
 			return refused("the %s has failed, and %s goes on as it was: %s", result.Kind, name, result.Failed)
+		case result != nil && r.Status == cluster.Failed && result.Kind == cluster.ForStart:
+			return refused("%s has not begun from the savepoint: %s\nremove it with \"askback kill %[1]s --wait 0s\" before you submit it again", name, cmp.Or(r.Reason, result.Failed))
 		case result != nil:
 			return refused("the %s has failed, and %s is %s: %s", result.Kind, name, r.Status, result.Failed)
 		case r.Status == cluster.Killing:

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/savepoint"
@@ -126,14 +128,14 @@ func (m *Move) describe(ctx context.Context) error {
 func (m *Move) Err() error {
 	var steps []string
 	for _, c := range m.Changes {
-		if c.Action == savepoint.Refused && !slices.Contains(steps, c.Step) {
-			steps = append(steps, c.Step)
+		if c.Action == savepoint.Refused && !slices.Contains(steps, strconv.Quote(c.Step)) {
+			steps = append(steps, strconv.Quote(c.Step))
 		}
 	}
 	if steps == nil {
 		return nil
 	}
-	return &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf("nothing was changed: the plan of changes refuses %q, and says what to do", steps)}
+	return &cluster.RequestError{Code: cluster.CodeConflict, Text: "nothing was changed: the program cannot take the state of " + strings.Join(steps, ", ") + "; the plan of changes says what to do"}
 }
 
 // Move submits the program, after its savepoint if it has one, and waits until it runs with the state. Doing, which may be nil,

@@ -43,7 +43,7 @@ var ErrLacks = errors.New("the output lacks values")
 
 // Refuse is Judge for an output that has more than the savepoint knows of, or less.
 func (l *Lineage) Refuse(facts string, less bool) error {
-	what, cause, outcome := bolt.ErrOutputExists, "The savepoint is older than the output, or another job has begun from it",
+	what, cause, outcome := bolt.ErrOutputExists, "The savepoint is older than the output, or the state has moved since: by an upgrade, a rescaling, or another job that has begun from it",
 		"what was written since the savepoint is written again"
 	if less {
 		what, cause, outcome = ErrLacks, "This is another output, or it was put back to an older state", "values from before the savepoint stay missing"

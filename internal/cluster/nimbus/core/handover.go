@@ -292,7 +292,7 @@ func (c *Core) succeed(now time.Time, t *topology) (w *Write, waits string) {
 	next.Handover, next.Handovers, next.Previous = &h, r.Handovers, previous(r)
 	next.Earlier, next.LostTuples = appendLast(r.Earlier, r.Instance, mostEarlier), t.lostTuples()
 	if next.Stopped {
-		next.Reason = r.Reason
+		next.Reason = "stopped at a savepoint, and changed since: take another one to move it"
 	}
 	endHandover(now, next, "")
 	text := fmt.Sprintf("%s to program %.12s after a pause of %v: %s", h.Kind, next.Artefact.SHA256, h.Pause.Round(time.Millisecond), h.Detail)
