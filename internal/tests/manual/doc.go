@@ -5,5 +5,5 @@
 // or in an Example with an Output, and copy it to the page. All pages share this one package,
 // because linking a program takes seconds.
 //
-// The tutorial is a system test: TestTutorial types its commands into a shell.
+// Two pages are system tests: TestTutorial and TestLife type their commands into a shell.
 package manual

@@ -18,40 +18,15 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// TestTutorial types docs/tutorial.md into a shell. The Go block becomes main.go, and each text block
-// is the whole output of the shell block before it. The folder is the test's own, and its shell polls
+// TestTutorial types docs/tutorial.md into a shell. The folder is the test's own, and its shell polls
 // without a pause: then the kill often falls between the snapshots of two tasks, as a reader's may.
 func TestTutorial(t *testing.T) {
 	suite.System(t)
 	dir := janitor.Dir(t, "askback-tutorial-")
-	all := blocks(read(t, filepath.Join(root, "docs", "tutorial.md")))
-	const next = "--- next block\n"
 	own := strings.NewReplacer("/tmp/orders", filepath.Join(dir, "orders"),
 		"ls out | grep -q '[0-9]$'; do sleep 0.1", "compgen -G 'out/*[0-9]' >/dev/null; do :")
-	var script strings.Builder
-	for _, b := range all {
-		switch b.language {
-		case "sh":
-			script.WriteString(own.Replace(b.text))
-		case "go":
-			fmt.Fprintf(&script, "cat > main.go <<'END'\n%sEND\n", b.text)
-		}
-		script.WriteString("echo " + next)
-	}
-	output := shell(t, dir, script.String())
-
-	printed := strings.Split(output, next)
-	for i, b := range all {
-		if b.language != "text" {
-			continue
-		}
-		// On a busy machine a run also reports which task it waits for.
-		got := regexp.MustCompile(`(?m)^(waiting|goes on) .*\n`).ReplaceAllString(printed[i-1], "")
-		want := "^" + strings.ReplaceAll(regexp.QuoteMeta(b.text), "…", ".+") + "$"
-		if !regexp.MustCompile(want).MatchString(got) {
-			t.Errorf("line %d shows\n%sbut the commands print\n%s", b.line, b.text, got)
-		}
-	}
+	// On a busy machine a run also reports which task it waits for.
+	output := typeIn(t, dir, "tutorial.md", "", own, regexp.MustCompile(`(?m)^(waiting|goes on) .*\n`))
 
 	kill := regexp.MustCompile(`exit status 137\n(\d+) of (\d+) orders`).FindStringSubmatch(output)
 	if kill == nil {
@@ -64,6 +39,39 @@ func TestTutorial(t *testing.T) {
 	if story := read(t, filepath.Join(dir, "orders", "story.txt")); !strings.Contains(story, "restored") {
 		t.Errorf("no task was restored:\n%s", story)
 	}
+}
+
+// typeIn types a page into a shell, after the preamble and with the test's own replacements, and returns
+// all output. The Go block becomes main.go, and each text block is the whole output of the shell block
+// before it, but for the noise.
+func typeIn(t *testing.T, dir, page, preamble string, own *strings.Replacer, noise *regexp.Regexp) string {
+	t.Helper()
+	all := blocks(read(t, filepath.Join(root, "docs", page)))
+	const next = "--- next block\n"
+	var script strings.Builder
+	for _, b := range all {
+		switch b.language {
+		case "sh":
+			script.WriteString(own.Replace(b.text))
+		case "go":
+			fmt.Fprintf(&script, "cat > main.go <<'END'\n%sEND\n", own.Replace(b.text))
+		}
+		script.WriteString("echo " + next)
+	}
+	output := shell(t, dir, preamble+script.String())
+
+	printed := strings.Split(output, next)
+	for i, b := range all {
+		if b.language != "text" {
+			continue
+		}
+		got := noise.ReplaceAllString(printed[i-1], "")
+		want := "^" + strings.ReplaceAll(regexp.QuoteMeta(b.text), "…", ".+") + "$"
+		if !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("line %d shows\n%sbut the commands print\n%s", b.line, b.text, got)
+		}
+	}
+	return output
 }
 
 // shell runs a script in the root of the checkout, without a module proxy, and returns its standard
