@@ -201,13 +201,20 @@ func TestEveryFieldIsSet(t *testing.T) {
 	d.Workers[0].Heartbeat.Build.Commit = "another"
 	completed := filled[cluster.Record]()
 	completed.Status = cluster.Completed // its losses are known
+	// A handover under way has no result, and one that has ended does nothing.
+	either := func(of string) (fields []string) {
+		for _, f := range strings.Fields("Handover.EndedAt Handover.Failed Handover.SHA256 Handover.Detail Handover.PauseSeconds Handovers.BeganAt Handovers.Doing") {
+			fields = append(fields, of+"."+f)
+		}
+		return fields
+	}
 	for _, c := range []struct {
 		view any
 		but  []string
 	}{
 		{view.OfList(filled[cluster.ListReply]()), nil},
-		{view.OfDescription(d), nil},
-		{view.OfRecord(completed), []string{".Operators.Activity"}},
+		{view.OfDescription(d), either(".Topology")},
+		{view.OfRecord(completed), append(either(""), ".Operators.Activity")},
 		{view.OfEvents("words", filled[cluster.ExplainReply]()), []string{".Events.Recovery.AskedMore"}},
 	} {
 		if all := empty(reflect.ValueOf(c.view), "", c.but...); len(all) > 0 {
