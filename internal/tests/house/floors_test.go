@@ -166,7 +166,7 @@ func TestImportFloors(t *testing.T) {
 				if !f.test && !slices.ContainsFunc(usesTestKits, func(user string) bool { return within(f.dir, user) }) {
 					t.Errorf("%s imports %s, which is for tests", f.path, imported)
 				}
-			case ours && f.test && dir == "." && within(f.dir, "connect"): // a connector is tested in whole runs
+			case ours && f.test && (dir == "." || dir == "internal/jobdir") && within(f.dir, "connect"): // a connector is tested in whole runs
 			case ours && f.test && floor(dir) > floor(f.dir):
 				t.Errorf("%s imports %s, which is above it", f.path, imported)
 			case !f.test && pure[f.dir] != nil && (isNATS(imported) || ours && !slices.Contains(pure[f.dir], dir)):
