@@ -268,11 +268,14 @@ func (o *output) judge(s *estate, cell int, owner, receipt string) error {
 		f.Incarnation = 0 // nothing was published
 	}
 	want, known := l.Marks[cell]
-	if wanted, _, _ := names.parseStaged(want[strings.LastIndexByte(want, ' ')+1:]); by <= l.Floor {
+	wanted, _, _ := names.parseStaged(want[strings.LastIndexByte(want, ' ')+1:])
+	if by <= l.Floor {
 		f.Less = part < wanted
 	}
+	// A directory that was copied without its attributes has no notes. Its parts tell how far it is.
+	copied := f.Mark == "" && wanted > 0 && (s.next[cell] > wanted || cell == 0 && s.next[lone] > wanted)
 	// Of a cell that the job has never had, a receipt without an owner is an earlier run's.
-	if known || l.Pending.New || owner != "" {
+	if !copied && (known || l.Pending.New || owner != "") {
 		if err := l.Judge(f); err != nil || f.Mark != want && l.Pending.Again || l.Pending.New && published {
 			return err
 		}

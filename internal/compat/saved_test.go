@@ -23,8 +23,9 @@ const (
 )
 
 // saves reports whether a scenario has a fixture with a savepoint. That does not depend on the strategy.
+// No new job can have the steps of "waits".
 func saves(s scenario.Scenario) bool {
-	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS
+	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS && s.Shape != "waits"
 }
 
 // savedScenario returns the scenario of such a fixture.

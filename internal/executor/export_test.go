@@ -73,7 +73,7 @@ func TestExportUnderLoad(t *testing.T) {
 	for _, name := range []string{"count.0", "count.1"} {
 		must.Do(t, old.tasks[name].Visit(context.Background(), func(c *task.Core) error {
 			var some []byte
-			_, _, err := c.List("count", "results", 0, 10, func(e *savepoint.Entry) { some = e.Clone().Key })
+			_, _, err := c.List("count", "slices", 0, 10, func(e *savepoint.Entry) { some = e.Clone().Key })
 			if err != nil {
 				return err
 			}

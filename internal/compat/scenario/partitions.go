@@ -54,7 +54,7 @@ func buildPartitions(e *Env) topology.Topology {
 			out(line("number", v.N))
 		}
 	})
-	sink := connect.NewSink(func(bolt.Task) (connect.Output[string, string], error) { return book{}, nil }, connect.SinkOptions{})
+	sink := connect.NewSink(func(t bolt.Task) (connect.Output[string, string], error) { return book{t.Alias.Index}, nil }, connect.SinkOptions{})
 	stream.To(stream.Merge(results(minutes.Count("minutes"), "minutes"), numbers).Global(), "out", sink)
 	return t
 }
@@ -90,10 +90,13 @@ func (s *shard) Read(_ context.Context, into *connect.Batch[event, connect.Offse
 	return nil
 }
 
-// A book is a file whose first line is the position, and which each commit replaces.
-type book struct{}
+// A book is a file whose first line is the position, and which each commit replaces. Only task 0 has one.
+type book struct{ task int }
 
-func (book) read() (position, lines string, err error) {
+func (b book) read() (position, lines string, err error) {
+	if b.task > 0 {
+		return "", "", nil
+	}
 	text, err := os.ReadFile("book")
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
