@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -82,8 +83,7 @@ func beginFrom(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Ser
 			e.DSN = emptied(t, pg)
 			must.Do(t, e.Exec(string(must.Get(os.ReadFile("tables.sql")))))
 		}
-		plan := must.Get(askback.Plan(s.Build(e)))
-		from := askback.WithWriteAgain(plan.Operators[len(plan.Operators)-1].Name) // any choice makes the state move
+		from := askback.WithWriteAgain(cmp.Or(map[string]string{"files": "json"}[s.Shape], "out")) // any choice makes the state move
 		if fromFile {
 			must.Do(t, os.RemoveAll("store"))
 			from = askback.WithSavepoint(savedFile)

@@ -172,17 +172,21 @@ func changeState(h *checkpoint.History, change func(s *state.Store)) {
 }
 
 // changeCore changes the core's part of the snapshots: two counts of tuples given up, which stand
-// behind the version, and what follows them.
+// behind the version and the counts of marks, and what follows them.
 func changeCore(h *checkpoint.History, change func(counts, more []byte) []byte) {
 	h.Chain = slices.Clone(h.Chain)
 	for i, snapshot := range h.Chain {
 		own, rest := cut(snapshot)
-		at := 1
-		for range 2 {
-			_, k := binary.Uvarint(own[at:])
-			at += k
+		behind := func(at, numbers int) int {
+			for range numbers {
+				_, k := binary.Uvarint(own[at:])
+				at += k
+			}
+			return at
 		}
-		changed := slices.Concat(own[:1], change(own[1:at], own[at:]))
+		counts := behind(1, 3)
+		at := behind(counts, 2)
+		changed := slices.Concat(own[:counts], change(own[counts:at], own[at:]))
 		h.Chain[i] = append(appendPart(nil, changed), rest...)
 	}
 }

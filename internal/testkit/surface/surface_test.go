@@ -1,9 +1,9 @@
 package surface
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
+	"math/big"
 	"os"
 	"slices"
 	"strings"
@@ -89,8 +89,8 @@ func TestOpaqueJSON(t *testing.T) {
 	r := &recorder{TB: t}
 	New(r).JSON("x", struct {
 		tree
-		Raw   json.RawMessage `json:"raw"`
-		Below int             `json:"below"`
+		Raw   big.Int `json:"raw"`
+		Below int     `json:"below"`
 	}{})
 	r.want("json x: .raw: the JSON of", `json x: : two fields are called "below"`)
 }
