@@ -324,10 +324,10 @@ func crash(t *testing.T, moment, dir string) {
 }
 
 func TestCrashInMove(t *testing.T) {
+	suite.System(t)
 	if moment := os.Getenv(crashAt); moment != "" {
 		crash(t, moment, os.Getenv(crashIn))
 	}
-	suite.System(t)
 	for _, c := range []struct {
 		moment string
 		tasks  int // of the program that goes on: 2 is the earlier one

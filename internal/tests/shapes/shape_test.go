@@ -159,7 +159,7 @@ func TestChangedTypes(t *testing.T) {
 		"converted":           {from: stored([]ab{{1, 2}}), to: []a{{3}}, by: []shape.Conversion{sum}},
 		"converted before":    {from: stored([]a{{3}}), to: []a{{3}}, by: []shape.Conversion{sum}},
 		"converted twice":     {from: stored(map[int]ab{0: {1, 2}}), to: map[int]string{0: "3"}, by: []shape.Conversion{text, sum}},
-		"keys become one":     {from: stored(map[ab]bool{{1, 2}: true, {2, 1}: true}), to: map[a]bool{}, by: []shape.Conversion{sum}, problem: "two keys of a map[shape_test.a]bool have become one: convert the whole map"},
+		"keys become one":     {from: stored(map[ab]bool{{1, 2}: true, {2, 1}: true}), to: map[a]bool{}, by: []shape.Conversion{sum}, problem: "two keys of a map[shapes.a]bool have become one: convert the whole map"},
 		"stored alike":        {from: stored(int32(1)), to: cents(0), by: []shape.Conversion{by(func(n int32) (cents, error) { return cents(100 * n), nil })}, problem: "[]"},
 		"from its own form":   {from: stored(netip.MustParseAddr("::1")), to: "::1", by: []shape.Conversion{by(func(a netip.Addr) (string, error) { return a.String(), nil })}},
 		"to its own form":     {from: stored("::1"), to: netip.MustParseAddr("::1"), by: []shape.Conversion{by(netip.ParseAddr)}},
