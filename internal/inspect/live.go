@@ -121,11 +121,16 @@ func (l *live) entries(ctx context.Context, s *selection, yield func(*savepoint.
 // lookUp gets the first answers of a lookup. An incarnation that it has not met may be of another program
 // with the same plan, whose step has other tables than those that are remembered.
 func (l *live) lookUp(ctx context.Context, s *selection, all []Question, answers []*Answer) (err error) {
-	changed := false
+	changed, found := false, false
 	for i := range all {
+		if all[i].spare && found {
+			answers[i] = new(Answer)
+			continue
+		}
 		if answers[i], err = l.tasks.Ask(ctx, &all[i]); err != nil {
 			return err
 		}
+		found = !all[i].spare && len(answers[i].Entries) > 0
 		l.mu.Lock()
 		if task := all[i].Task; l.met[task] != answers[i].Incarnation {
 			l.met[task], changed = answers[i].Incarnation, true
@@ -144,14 +149,19 @@ func questions(s *selection) (all []Question) {
 		return Question{Task: msgid.Alias{Operator: s.operator, Index: task}, Instance: s.instance, Tasks: s.step.Tasks, Step: s.step.Name}
 	}
 	tables := slices.SortedFunc(maps.Values(s.tables), func(a, b *table) int { return cmp.Compare(a.number, b.number) })
-	// A Process may write any key in any task, and only that task would know.
-	divided := s.step.Settings.Kind != meaning.Process && !slices.ContainsFunc(tables, func(t *table) bool { return t.Scope != savepoint.OfKey })
+	divided := !slices.ContainsFunc(tables, func(t *table) bool { return t.Scope != savepoint.OfKey })
 	for _, key := range s.keys {
-		for task := range s.step.Tasks {
-			if q := ask(task); !divided || task == savepoint.Owner(tuple.Hash(key), s.step.Tasks) {
-				q.Lookup, q.Key = true, key
-				all = append(all, q)
+		first, tasks := 0, s.step.Tasks
+		// A Process may have written a key in another task without that being noticed; see process.watch.
+		if divided {
+			if first = savepoint.Owner(tuple.Hash(key), tasks); s.step.Settings.Kind != meaning.Process {
+				tasks = 1
 			}
+		}
+		for n := range tasks {
+			q := ask((first + n) % s.step.Tasks)
+			q.Lookup, q.Key, q.spare = true, key, divided && n > 0
+			all = append(all, q)
 		}
 	}
 	if s.keys != nil {

@@ -27,6 +27,8 @@ type Question struct {
 	// From and Incarnation are those of the answer before, if that had More.
 	From        uint64            `json:"from,omitempty"`
 	Incarnation msgid.Incarnation `json:"incarnation,omitempty"`
+
+	spare bool // it is asked only if the task that owns the key does not have it
 }
 
 // An Answer is that of one task.
