@@ -30,9 +30,24 @@ func relayed(dir, version string) topology.Topology {
 	st := stream.New("relayed")
 	in := stream.From(st, "in", connect.NewSource(func(bolt.Task) (connect.Input[string, connect.Offset], error) { return &offers{dir: dir}, nil }))
 	tagged := stream.Map(in.Rebalance(), "tag", func(record string) string { return version + " " + record }).Parallel(2)
-	stream.To(tagged.Global(), "out", connect.NewSink(func(bolt.Task) (connect.Output[string, string], error) { return &commits{dir: dir}, nil }, connect.SinkOptions{}))
+	stream.To(tagged.Global(), "out", committedIn(dir))
 	return st
 }
+
+// committedIn returns a sink of one task, whose output is commits.
+func committedIn(dir string) stream.Sink[string] {
+	return connect.NewSink(func(task bolt.Task) (connect.Output[string, string], error) {
+		if task.Alias.Index > 0 {
+			return &unwritten{}, nil
+		}
+		return &commits{dir: dir}, nil
+	}, connect.SinkOptions{})
+}
+
+// An unwritten output is that of a task which the sink has never had.
+type unwritten struct{ commits }
+
+func (*unwritten) Claim(context.Context) (string, error) { return "", nil }
 
 const relayedEnd = 1000
 
@@ -150,13 +165,7 @@ func TestConnectorsOnACluster(t *testing.T) {
 		page, err := io.ReadAll(answer.Body)
 		return err == nil && strings.Contains(string(page), "in is 1,800 behind the end of its input")
 	})
-	until("another number of tasks is refused", func() bool {
-		_, err := u.try("rebalance", "relayed", "--parallel", "tag=3")
-		if err == nil {
-			t.Fatal("the sink's position is of channels that begin anew")
-		}
-		return strings.Contains(err.Error(), "operator out has effects outside")
-	})
+	u.do("rebalance", "relayed", "--parallel", "tag=3")
 
 	offer(500)
 	until("more is committed", committed(110))

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -53,19 +52,9 @@ func tallied(dir, version string) topology.Topology {
 	st, step := stream.New("tallied"), map[bool]string{false: "count", true: "tally"}[version == "new"]
 	in := stream.From(st, "in", connect.NewSource(func(bolt.Task) (connect.Input[string, connect.Offset], error) { return &offers{dir: dir}, nil }))
 	counted := stream.Process(step, func() *tally { return &tally{version: version} }, stream.OnKeyed(stream.KeyBy(in, tallyKey), (*tally).on)).Parallel(2)
-	stream.To(counted.Global(), "out", connect.NewSink(func(task bolt.Task) (connect.Output[string, string], error) {
-		if task.Alias.Index > 0 {
-			return &unwritten{}, nil
-		}
-		return &commits{dir: dir}, nil
-	}, connect.SinkOptions{}))
+	stream.To(counted.Global(), "out", committedIn(dir))
 	return st
 }
-
-// An unwritten output is that of a task which the sink has never had.
-type unwritten struct{ commits }
-
-func (*unwritten) Claim(context.Context) (string, error) { return "", nil }
 
 // A topology is saved, rescaled, upgraded, rolled back, and moved by a file. Each record is committed once, with its number.
 func TestStateMoves(t *testing.T) {

@@ -75,10 +75,10 @@ func (f *fixture) rescaled() {
 	r.settle()
 }
 
-// tasksOf returns the number of tasks of an operator.
-func tasksOf(t *view.Topology, operator string) int {
-	i := slices.IndexFunc(t.Operators, func(o view.Operator) bool { return o.Name == operator })
-	return t.Operators[i].Tasks
+// tasksOf returns the number of tasks of the step behind the source, which is fused with that if it has as many.
+func tasksOf(t *view.Topology, step string) int {
+	i := slices.IndexFunc(t.Operators, func(o view.Operator) bool { return o.Name == step })
+	return t.Operators[max(0, i)].Tasks
 }
 
 func (f *fixture) allWorkersKilled() {
