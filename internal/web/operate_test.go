@@ -56,7 +56,7 @@ func TestOperations(t *testing.T) {
 	for _, o := range []struct{ verb, from, link, asks, fill, sent string }{
 		{"deactivate", "", "Deactivate", "deactivate words?", "", `{"name":"words"}`},
 		{"rebalance", "", "Rebalance", "rebalance words?", `document.querySelector("[name=workers]").value = 3`, `{"name":"words","workers":3}`},
-		{"rebalance", "", "Rebalance", "rebalance words?", `document.querySelector("[name='tasks of count']").value = 4`, `{"name":"words","parallel":{"count":4}}`},
+		{"rebalance", "", "Rebalance", "rebalance words?", `document.querySelector("[name='tasks of count']").value = 4`, `{"name":"words","parallel":{"count":4},"nonce"`},
 		{"restart", "/count", "Restart", "restart count.0 of words?", "", `{"name":"words","task":"count.0"`},
 		{"kill", "", "Kill", "kill words?", `document.querySelector("[name=wait]").value = 7`, `{"name":"words","wait":7000000000}`},
 	} {
@@ -80,7 +80,7 @@ func TestOperations(t *testing.T) {
 		tab.Eval(o.fill, nil)
 		tab.Eval(`document.querySelector("form button").click()`, nil)
 		tab.Until(`location.pathname === "/secret/topology/words" && document.readyState === "complete"`)
-		if got := <-sent; !strings.HasPrefix(got, o.sent) { // each restart has a nonce
+		if got := <-sent; !strings.HasPrefix(got, o.sent) { // each restart and rescale has a nonce
 			t.Errorf("%s: the request is %s, want %s", o.verb, got, o.sent)
 		}
 		stop()
