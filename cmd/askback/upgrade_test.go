@@ -33,7 +33,7 @@ type tally struct {
 }
 
 func (p *tally) Open(c *stream.Context) (err error) {
-	if p.version == "bad" {
+	if task := c.Task(); p.version == "bad" && task.Incarnation > 1 { // not in the check before the upgrade
 		return errors.New("too hard")
 	}
 	p.counts, err = stream.OpenState[string, int](c, "counts")
