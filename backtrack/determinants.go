@@ -21,6 +21,7 @@ import (
 type determinantLog struct {
 	turns   bool   // turns of inputs are recorded: several inputs, or timers
 	reads   bool   // the operator is a spout that records its reads
+	polled  bool   // it is a spout, and has been polled
 	last    uint64 // the number of the newest entry
 	durable uint64
 

@@ -214,6 +214,7 @@ func (m *machine) onReady() {
 		// One tuple, one record: the next waits until the effects of this one are durable.
 	case m.cfg.Spout:
 		if !m.halted() {
+			m.determinants.polled = true
 			m.run(recovery.Action{Kind: recovery.Poll})
 		}
 	case m.replaying() && m.determinants.turns:

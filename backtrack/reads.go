@@ -48,9 +48,9 @@ func (m *machine) onReadMade(read string) {
 }
 
 // checkReads fails a spout that emits without asking for the reads of its predecessor. It would
-// repeat its record for ever, and never take a snapshot.
+// repeat its record for ever, and never take a snapshot. What it emits before its first poll is of an import.
 func (m *machine) checkReads() {
-	if l := &m.determinants; !l.reads && l.nextRead() >= 0 {
+	if l := &m.determinants; l.polled && !l.reads && l.nextRead() >= 0 {
 		m.failReplay("its source has no partitions, and the recorded one had")
 	}
 }

@@ -46,3 +46,10 @@ func TestHandoverBugs(t *testing.T) {
 		t.Run(string(bug), func(t *testing.T) { mustCatch(t, bug, 400, MovingOf) })
 	}
 }
+
+// A source emits what Combine held when it imports that, before it has asked for its recorded reads.
+func TestImportEmitsBeforeReads(t *testing.T) {
+	if r := must(Run(MovingOf(1352))); r.over() {
+		t.Error(r)
+	}
+}
