@@ -45,6 +45,9 @@ func TestExportUnderLoad(t *testing.T) {
 	var quiesce atomic.Uint64
 	old := open(t, declare(2), memlog.Options{}, func(o *executor.Options) { o.Config.Quiesce = quiesce.Load })
 	old.until("each key has come", func() bool { return read.Load() > keys })
+	for name, e := range old.tasks {
+		old.until(name+" has begun", func() bool { return e.Info().Incarnation > 0 })
+	}
 
 	var store savepoint.Memory
 	var ahead atomic.Int64
@@ -55,7 +58,12 @@ func TestExportUnderLoad(t *testing.T) {
 		}()
 	}
 	next := open(t, declare(3), memlog.Options{}, func(o *executor.Options) { o.Config.Start = &savepoint.Start{Blocks: &store} })
-	old.until("all are ahead", func() bool { return ahead.Load() == int64(len(old.tasks)) && read.Load() > 2*keys })
+	old.until("all are ahead", func() bool {
+		if len(ended) > 0 {
+			t.Fatalf("an export has ended: %v", <-ended)
+		}
+		return ahead.Load() == int64(len(old.tasks)) && read.Load() > 2*keys
+	})
 	quiesce.Store(1)
 	var last map[string]uint64
 	old.until("all stand still at two looks", func() bool {
