@@ -54,7 +54,7 @@
 // With the fault Move their state goes to savepoints and to other plans, with other numbers of tasks, other fusion, and steps that are
 // added, dropped and renamed (handover.go). MovingOf chooses such scenarios.
 //
-//	go test ./internal/sim -run 'TestHandovers$' -seeds 20000 -timeout 1h
+//	go test ./internal/sim -run 'TestHandovers$' -seeds 20000 -timeout 2h
 //
 // # Finding and keeping failures
 //
