@@ -66,9 +66,7 @@ func (r *records) compare(output []string, want int, ordered, repeats bool) stri
 }
 
 // A recorder is the sink behind a source. It passes on each value with its message id.
-type recorder struct {
-	record func(channel string, seq msgid.Seq, text string)
-}
+type recorder struct{ *probe }
 
 func (r recorder) New() stream.Writer[string] { return &recording{recorder: r} }
 
@@ -81,8 +79,22 @@ func (r *recording) Identify(id msgid.ID) { r.id = id }
 
 func (r *recording) Write(_ context.Context, text string) error {
 	r.record(r.id.Channel.String(), r.id.Seq, text)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.written.AddID(r.id)
 	return nil
 }
+
+// WrittenIDs implements gather.Eager: what a killed recorder has passed on stays passed on, so a drain must not end before it.
+func (r *recording) WrittenIDs(context.Context) (msgid.Set, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.written.Clone(), nil
+}
+
+// Only a writer with snapshots is asked for its WrittenIDs.
+func (*recording) Snapshot() ([]byte, error) { return nil, nil }
+func (*recording) Restore([]byte) error      { return nil }
 
 // received is what the recorders of all runs of a case have got. It judges each value as it comes,
 // so that a source which has gone wrong fails its case at once, and not when a wait runs out.

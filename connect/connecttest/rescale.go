@@ -3,6 +3,7 @@ package connecttest
 import (
 	"fmt"
 	"io"
+	"math/bits"
 
 	"github.com/askback/askback/internal/savepoint"
 )
@@ -26,7 +27,7 @@ func (s Source[T]) divisible(c *trial) bool {
 }
 
 // rescale drains a run three times. The next program has another name for the source, and another number
-// of tasks if the source can have that.
+// of tasks if the source can have that. For that, all tasks of the first run must have listed their partitions.
 func (s Source[T]) rescale(c *trial) {
 	c.connect()
 	c.fill()
@@ -35,7 +36,11 @@ func (s Source[T]) rescale(c *trial) {
 		numbers = []int{2, 2, 2, 2}
 	}
 	for renames, tasks := range numbers {
-		r := c.start(settings{Tasks: c.several(tasks), Renames: renames})
+		set := settings{Tasks: c.several(tasks), Renames: renames, Listing: renames == 0}
+		r := c.start(set)
+		if set.Listing {
+			c.await(r, "all tasks to list their partitions", func(status) bool { return bits.OnesCount64(r.listed.Load()) == set.Tasks })
+		}
 		c.advance(r)
 		if c.kill(r, true, renames == 1); renames == len(numbers)-1 {
 			c.finish(r)

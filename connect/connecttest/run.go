@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
@@ -27,6 +28,7 @@ type settings struct {
 	Lazy    bool // no periodic snapshots
 	Policy  bool // the connector's step gives up what it cannot process
 	Renames int  // how often the source has got another name
+	Listing bool // a task of the source passes the gate until it has listed its partitions
 
 	// Of the cases in moves.go.
 	Moves           bool   // the input has one task
@@ -98,6 +100,7 @@ type probe struct {
 	mu               sync.Mutex
 	seen             []bool
 	emitted, handled int
+	written          msgid.Set // by the recorders
 }
 
 // tap counts a record that the source emits.
@@ -123,7 +126,9 @@ type local struct {
 	probe
 	sink    bool
 	moves   bool // its source is never killed, and has nothing to repeat when it begins from a savepoint
+	listing bool // see settings
 	allowed atomic.Int64
+	listed  atomic.Uint64 // with listing, a bit for each task of the source whose first listing is stored
 	cancel  context.CancelFunc
 	drain   chan struct{}
 	drained bool // valid when it has ended
@@ -138,7 +143,8 @@ type local struct {
 }
 
 func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *records, record func(string, msgid.Seq, string)) *local {
-	r := &local{probe: probe{records: of, record: record, seen: set.Seen}, sink: k.sink, moves: set.Moves, drain: make(chan struct{}), ended: make(chan struct{})}
+	r := &local{probe: probe{records: of, record: record, seen: set.Seen}, sink: k.sink, moves: set.Moves, listing: set.Listing,
+		drain: make(chan struct{}), ended: make(chan struct{})}
 	for _, seen := range set.Seen {
 		if seen {
 			r.emitted++
@@ -176,15 +182,49 @@ func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *rec
 func (r *local) started(tasks inject.Run) {
 	for _, op := range tasks.Plan().Operators {
 		if op.Spout != nil {
-			op.Spout = spout.Gate(op.Spout, func(_ spout.Spout, i int) bool {
+			op.Spout = spout.Gate(op.Spout, func(s spout.Spout, i int) bool {
+				if r.listing && r.lists(s, i) {
+					return false
+				}
 				emitted, _ := r.counts()
-				return int64(emitted) >= r.allowed.Load() && (r.moves || !tasks.Tasks()[op.Tasks[i].Number].Recovering)
+				if open := int64(emitted) < r.allowed.Load(); open || r.moves {
+					return !open
+				}
+				task := tasks.Tasks()[op.Tasks[i].Number]
+				return !task.Recovering && !r.owes(i, task.Emitted)
 			})
 		}
 	}
 	r.guard.Lock()
 	defer r.guard.Unlock()
 	r.tasks = tasks
+}
+
+// lists reports whether a task has yet to list its partitions. One that has just listed them is not
+// called again before that is stored.
+func (r *local) lists(s spout.Spout, task int) bool {
+	if sizer, is := s.(reading.Sizer); is && r.listed.Load()&(1<<task) == 0 && sizer.Sizing() {
+		return true
+	}
+	r.listed.Or(1 << task)
+	return false
+}
+
+// owes reports whether a drain waits for a task of the source to repeat what a killed recorder has passed on.
+func (r *local) owes(task int, emitted uint64) bool {
+	select {
+	case <-r.drain:
+	default:
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for channel, ids := range r.written.All() {
+		if channel.Source.Index == task && uint64(ids.Last()) > emitted {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *local) lost(g askback.GivenUp) {

@@ -55,7 +55,7 @@ func (s Source[T]) declare(t *testing.T, top *stream.Topology, set settings, p *
 			return fmt.Sprintf("%s%.200q at %.200q: %.500q", deadLetter, d.Value, d.ID, d.Reason)
 		}))
 	}
-	stream.To(texts.Global(), "recorder", recorder{p.record}).Parallel(1)
+	stream.To(texts.Global(), "recorder", recorder{p}).Parallel(1)
 }
 
 // live appends to a source that has caught up, and to one that is being restored.
