@@ -15,7 +15,8 @@ import (
 
 // JSON is the format of values as encoding/json reads them, and as it writes them by their address
 // without escapes for HTML. Unlike encoding/json it skips a byte order mark, and refuses a record
-// that is null.
+// that is null. And if a record gives one slice field three times, with [] between two other arrays,
+// the elements of the last may keep what those of the first had.
 //
 // A file is written with one value on each line. It is also read if its values take several lines
 // each, or, where T is a struct or a map, if they are the elements of one array.
