@@ -51,6 +51,7 @@ type handover struct {
 	stale   bool // the sinks have passed its savepoint
 	refused bool // a task has; see refusesStart
 	begun   []bool
+	unread  []*partition // that the earlier plan has not opened
 }
 
 // A saved is a savepoint, with what the oracle needs to know of it.
@@ -203,6 +204,7 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	next, before := w.stageOf(plan), w.stage
 	next.name, next.from, next.above = fmt.Sprint("sim-", w.step), start, start.Incarnation
 	h.before, h.begun, h.records = &before, make([]bool, len(plan.Tasks)), k.records()
+	h.unread = slices.DeleteFunc(slices.Clone(k.partitions), func(p *partition) bool { return p.opened })
 	w.deploy.quiesce = 0
 	if from != &h.saved {
 		w.deploy.quiesce = task.Hold
@@ -234,6 +236,9 @@ func (w *World) advanceProbation(h *handover) bool {
 	}
 	w.event("back", msgid.Alias{}, 0, "the earlier plan goes on")
 	w.enter(*h.before)
+	for _, p := range h.unread { // no output has come of "the latest" that the probation chose
+		p.opened = false
+	}
 	w.parts.variant, w.deploy.handover, w.deploy.quiesce = h.was, nil, 0
 	return true
 }

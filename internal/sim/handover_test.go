@@ -47,9 +47,16 @@ func TestHandoverBugs(t *testing.T) {
 	}
 }
 
-// A source emits what Combine held when it imports that, before it has asked for its recorded reads.
-func TestImportEmitsBeforeReads(t *testing.T) {
-	if r := must(Run(MovingOf(1352))); r.over() {
-		t.Error(r)
+// TestRareHandovers runs schedules of which a sweep has one in thousands.
+func TestRareHandovers(t *testing.T) {
+	for seed, what := range map[uint64]string{
+		1352:  "a source emits what Combine held when it imports that, before it has asked for its recorded reads",
+		9079:  "an idle partition skips a record, and is idle still in the next incarnation",
+		12365: "a probation makes the first listing, and the earlier plan makes it again",
+		18495: "the same, after the earlier plan has been stopped several times",
+	} {
+		if r := must(Run(MovingOf(seed))); r.over() {
+			t.Errorf("%s: %v", what, r)
+		}
 	}
 }

@@ -33,7 +33,7 @@ type partition struct {
 	downUntil uint64
 	starts    []int        // that first listings have given
 	read      int          // how far any incarnation has read it
-	opened    bool         // any incarnation has
+	opened    bool         // any incarnation has, but for those of a plan that was given up
 	released  int          // how far; see connect.Releaser
 	gone      bool         // it is listed no more
 	rested    map[int]bool // offsets at which a reader has had nothing for IdleAfter
@@ -268,6 +268,9 @@ func (x *topicInput) check() {
 	}
 	for _, p := range x.partitions {
 		from, holds := x.next[p]
+		for from > 0 && p.entries[from-1].kind == skippedEntry { // a restored position may lie behind some, which end no rest
+			from--
+		}
 		to := p.nextValue(from)
 		for at := from; at <= to; at++ {
 			holds = holds && !p.rested[at]
