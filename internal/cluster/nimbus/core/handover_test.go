@@ -331,6 +331,19 @@ func TestKillDuringHandover(t *testing.T) {
 	}
 }
 
+// The next instance has a log of its own, which would keep its size against the record.
+func TestTaskLogDuringHandover(t *testing.T) {
+	h := newHanding(t, program("a", 1), "a", "b")
+	resize := func() error {
+		return h.decided(h.core.TaskLog(h.now, &cluster.TaskLogRequest{Name: "job", Size: 1 << 30}))
+	}
+	h.must(h.upgrade(program("b", 2)))
+	h.until(cluster.Loading)
+	h.refuses(resize(), "in the middle of its upgrade")
+	h.ends("")
+	h.must(resize())
+}
+
 func TestSuccessorNeedsRoom(t *testing.T) {
 	needy := func(q *cluster.SubmitRequest) *cluster.SubmitRequest {
 		q.Spec.Operators[1].Memory = 30

@@ -221,6 +221,9 @@ func (c *Core) TaskLog(now time.Time, q *cluster.TaskLogRequest) (*Write, *clust
 	if !t.record.Status.Running() {
 		return nil, nil, conflict("%s: it has no log", statusSince(t.record))
 	}
+	if h := t.record.Handover; h != nil && h.Next != nil && h.Step != cluster.Resuming { // the next log has its room already
+		return nil, nil, busy(t.record)
+	}
 	next := t.change()
 	next.TaskLogSize = q.Size
 	text := fmt.Sprintf("the task log has room for %d bytes", q.Size)
