@@ -34,7 +34,7 @@ func (r *reader[T, P]) Leave() ([]byte, error) {
 		}
 		at, err = left.appendPosition(nil, r.self.Parallel)
 	}
-	return append(appendText(nil, r.kind()), at...), err
+	return append(position.AppendText(nil, r.kind()), at...), err
 }
 
 var errUnlisted = errors.New("only some of its tasks had listed their partitions, so it is not known where the others begin: " +

@@ -37,10 +37,6 @@ func flag(on bool, bit byte) byte {
 	return 0
 }
 
-func appendText[S string | []byte](dst []byte, text S) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
-}
-
 // appendPosition appends the table of one of so many tasks.
 func (t *table[T, P]) appendPosition(dst []byte, tasks int) ([]byte, error) {
 	dst = binary.AppendUvarint(append(dst, positionForm...), uint64(tasks))
@@ -70,13 +66,13 @@ func (p *partition[T, P]) append(dst []byte) ([]byte, error) {
 	if p.after != nil {
 		after = p.after.id + 1
 	}
-	dst = appendText(appendText(binary.AppendUvarint(dst, p.id), p.name), p.group)
+	dst = position.AppendText(position.AppendText(binary.AppendUvarint(dst, p.id), p.name), p.group)
 	dst = append(binary.AppendUvarint(dst, after), flag(p.ended, flagEnded)|flag(p.idle, flagIdle))
 	for _, n := range []int64{p.base, p.clock.Next, p.clock.Last, p.clock.Leap} {
 		dst = binary.AppendVarint(dst, n)
 	}
 	at, err := p.position()
-	return appendText(dst, at), err
+	return position.AppendText(dst, at), err
 }
 
 // decodePartition adds the partition that comes next in r. No lister runs meanwhile.

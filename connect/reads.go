@@ -64,7 +64,7 @@ func (r *reader[T, P]) recordEnded(p *partition[T, P]) error {
 	if err != nil {
 		return bolt.Permanent(err)
 	}
-	r.made(appendText(binary.AppendUvarint(r.record(readEnded), p.id), at))
+	r.made(position.AppendText(binary.AppendUvarint(r.record(readEnded), p.id), at))
 	return nil
 }
 

@@ -63,14 +63,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // blockOverhead bounds the bytes of a block that are not of its lane.
 const blockOverhead = 1 + 3*binary.MaxVarintLen64 + 2 + 128 + crc32.Size
 
-func appendText[S string | []byte](dst []byte, text S) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
-}
-
 func (b *block) encode() []byte {
 	out := append(make([]byte, 0, len(b.bytes)+blockOverhead), Version)
 	out = binary.AppendUvarint(binary.AppendUvarint(out, b.task), b.writer)
-	out = append(binary.AppendUvarint(appendText(out, b.step), b.number), b.bytes...)
+	out = append(binary.AppendUvarint(position.AppendText(out, b.step), b.number), b.bytes...)
 	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
 }
 

@@ -64,6 +64,11 @@ func (r *Reader) Varint() int64 {
 	return int64(v>>1) ^ -int64(v&1)
 }
 
+// AppendText appends what Text reads.
+func AppendText[S string | []byte](dst []byte, text S) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+}
+
 // Text reads the bytes that follow their length.
 func (r *Reader) Text() []byte {
 	if n := r.Uvarint(); n > 0 {
