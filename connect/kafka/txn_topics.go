@@ -20,6 +20,9 @@ func (w *txnWriter) checkTopic(ctx context.Context, topic string) (replicas int,
 	if err != nil {
 		return 0, w.explainWrite("find topic "+topic, err)
 	}
+	if mayNotWrite(t) {
+		return 0, w.explainWrite("write to topic "+topic, kerr.TopicAuthorizationFailed)
+	}
 	// A user who may only write is told by the broker, when it refuses a record.
 	configs, err := w.topicConfigs(ctx, topic)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
@@ -60,6 +63,8 @@ func (w *txnWriter) preparePositions(ctx context.Context, replicas int) error {
 	switch policy := configs["cleanup.policy"]; {
 	case err != nil:
 		return w.explainPositions(err)
+	case mayNotWrite(t):
+		return w.explainPositions(kerr.TopicAuthorizationFailed)
 	case policy != "compact":
 		return bolt.Permanent(fmt.Errorf("kafka: topic %s has cleanup.policy=%s, so it would lose the sink's position: set cleanup.policy=compact, or name another with Positions",
 			w.positions, policy))
@@ -70,23 +75,30 @@ func (w *txnWriter) preparePositions(ctx context.Context, replicas int) error {
 	return nil
 }
 
+// mayNotWrite reports whether a broker has named the user's rights on a topic, and Write is not among them. A
+// task on probation writes nothing, so it would not learn that otherwise. Who is shown a topic may describe
+// it, so a broker that leaves Describe out does not tell.
+func mayNotWrite(t kmsg.MetadataResponseTopic) bool {
+	const describe, write = 1 << kmsg.ACLOperationDescribe, 1 << kmsg.ACLOperationWrite
+	return t.AuthorizedOperations&(describe|write) == describe
+}
+
 func (w *txnWriter) explainPositions(err error) error {
-	doing := "read the sink's position in topic " + w.positions
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return bolt.Outage(fmt.Errorf("kafka: %s: %w; grant the user the ACLs Read, Write and DescribeConfigs on that topic", doing, err))
+		return bolt.Outage(fmt.Errorf("kafka: keep the sink's position in topic %s: %w; grant the user the ACLs Read, Write and DescribeConfigs on that topic", w.positions, err))
 	}
-	return w.explainWrite(doing, err)
+	return w.explainWrite("read the sink's position in topic "+w.positions, err)
 }
 
-// positionConfigs keep the topic small. Kafka does not compact the newest segment, by default
+// These keep the topic of positions small. Kafka does not compact the newest segment, by default
 // 1 GiB, and keeps the marker of each transaction for delete.retention.ms, by default a day.
-var positionConfigs = []kmsg.CreateTopicsRequestTopicConfig{
-	{Name: "cleanup.policy", Value: new("compact")},
-	{Name: "segment.bytes", Value: new("16777216")},
-	{Name: "delete.retention.ms", Value: new("600000")},
-}
+var (
+	compaction    = kmsg.CreateTopicsRequestTopicConfig{Name: "cleanup.policy", Value: new("compact")}
+	smallSegments = kmsg.CreateTopicsRequestTopicConfig{Name: "segment.bytes", Value: new("16777216")}
+	briefMarkers  = kmsg.CreateTopicsRequestTopicConfig{Name: "delete.retention.ms", Value: new("600000")}
+)
 
-func (w *txnWriter) createPositions(ctx context.Context, replicas int) error {
+func (w *txnWriter) createPositions(ctx context.Context, replicas int) (err error) {
 	create := func(configs []kmsg.CreateTopicsRequestTopicConfig) error {
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: w.positions, NumPartitions: 1, ReplicationFactor: int16(replicas), Configs: configs}}
@@ -97,9 +109,13 @@ func (w *txnWriter) createPositions(ctx context.Context, replicas int) error {
 		}
 		return codeOf(t.ErrorCode, t.ErrorMessage)
 	}
-	err := create(positionConfigs)
-	if errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidConfig) { // hosted clusters bound these settings
-		return create(positionConfigs[:1])
+	// Hosted clusters bound these settings, and only the text of their answer says which.
+	for _, configs := range [][]kmsg.CreateTopicsRequestTopicConfig{
+		{compaction, smallSegments, briefMarkers}, {compaction, briefMarkers}, {compaction, smallSegments}, {compaction},
+	} {
+		if err = create(configs); !errors.Is(err, kerr.PolicyViolation) && !errors.Is(err, kerr.InvalidConfig) {
+			break
+		}
 	}
 	return err
 }
@@ -107,7 +123,7 @@ func (w *txnWriter) createPositions(ctx context.Context, replicas int) error {
 // layout returns a topic with its partitions in order, at least one, and how many brokers are alive.
 func (w *txnWriter) layout(ctx context.Context, topic string) (t kmsg.MetadataResponseTopic, brokers int, err error) {
 	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	req.Topics, req.IncludeTopicAuthorizedOperations = []kmsg.MetadataRequestTopic{{Topic: &topic}}, true
 	resp, err := req.RequestWith(ctx, w.client)
 	if t, err = theOne(err, func() []kmsg.MetadataResponseTopic { return resp.Topics }); err != nil {
 		return t, 0, err
