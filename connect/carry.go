@@ -43,6 +43,7 @@ var errUnlisted = errors.New("only some of its tasks had listed their partitions
 // Enter implements savepoint.Carrier. The task takes the partitions whose groups are its own now, the
 // ended ones too, so that no listing finds one of them anew.
 func (r *reader[T, P]) Enter(left [][]byte, _ bool) error {
+	defer func() { r.final = r.final && len(r.resumable()) == 0 }() // no snapshot may look as if the task had ended
 	own := int(r.self.Alias.Index)
 	if len(left) == r.self.Parallel {
 		return r.decodeLeft(&r.table, left[own], len(left))

@@ -24,8 +24,11 @@ const (
 )
 
 // goOn ends the repetition of reads.
-func (r *reader[T, P]) goOn() {
+func (r *reader[T, P]) goOn() error {
 	r.task.Away(nil)
+	if err := r.resume(); err != nil {
+		return err
+	}
 	r.startLister()
 	for _, p := range r.all {
 		if r.line.offer(p); p.idle && !p.ended && r.task.IdleAfter() == 0 { // an earlier program has declared it
@@ -34,6 +37,7 @@ func (r *reader[T, P]) goOn() {
 		}
 	}
 	r.reviewAt, r.freeAt = 0, r.task.Now()
+	return nil
 }
 
 // choose makes the next reads.

@@ -93,7 +93,10 @@ func (r *reader[T, P]) Seek(at []byte) error {
 	if r.task != nil {
 		return errors.New("connect: Seek after Next")
 	}
-	return r.decode(at, r.self.Parallel)
+	if err := r.decode(at, r.self.Parallel); err != nil {
+		return err
+	}
+	return r.refuseEnded()
 }
 
 // Next implements stream.Reader.
@@ -113,7 +116,9 @@ func (r *reader[T, P]) Next(ctx context.Context, out func(T)) error {
 		if !free {
 			return spout.ErrIdle
 		}
-		r.goOn()
+		if err := r.goOn(); err != nil {
+			return err
+		}
 	}
 	r.collect()
 	return r.choose(out)

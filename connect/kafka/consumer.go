@@ -86,7 +86,7 @@ func (in input[T]) Open(_ context.Context, name string, at position) (connect.Re
 	switch {
 	case !ok:
 		return nil, bolt.Permanent(fmt.Errorf("%w: it is no partition of Kafka: go on with the source that has stored it, or give this one another name", spout.ErrPosition))
-	case !in.wants(id.topic): // a deploy has removed it
+	case !in.wants(id.topic): // a deploy has removed it; List keeps its position for Resumes
 		return nil, io.EOF
 	case !in.bounded:
 		at.End = -1
@@ -96,6 +96,12 @@ func (in input[T]) Open(_ context.Context, name string, at position) (connect.Re
 		return nil, bolt.Permanent(err)
 	}
 	return &reader[T]{cursor: cursor{consumer: in.consumer, id: id, at: at}, decode: decode}, nil
+}
+
+// Resumes implements reading.Resumer.
+func (c *consumer) Resumes(name string, at position) bool {
+	id, ok := parsePartition(name)
+	return ok && c.wants(id.topic) && !at.atEnd()
 }
 
 // SourceKind implements reading.Kinded.

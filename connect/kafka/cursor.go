@@ -48,8 +48,6 @@ var deletedAfter = 5 * time.Second
 // errGone ends a partition. It is no io.EOF, which a broken connection also gives.
 var errGone = errors.New("the partition is gone")
 
-func (c *cursor) ended() bool { return c.at.End >= 0 && c.at.Offset >= c.at.End }
-
 // Close implements io.Closer.
 func (c *cursor) Close() error {
 	if c.feed != nil {

@@ -19,4 +19,8 @@
 //
 // Each of these fails the topology, unless AcceptLoss is declared. Compaction leaves no such trace,
 // so a compacted topic must be declared too.
+//
+// The partitions of a topic that a program no longer reads end, and keep their positions. A program
+// that reads the topic again goes on from there. A partition that is added to a topic begins at
+// offset 0, so that records which were deleted before it was found count as gone too.
 package kafka

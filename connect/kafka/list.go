@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -47,8 +48,8 @@ func (c *consumer) List(ctx context.Context, known connect.Known[position]) (l c
 		switch id, _ := parsePartition(name); {
 		case known.Ended[name] && at.End >= 0 && !c.bounded && c.wants(id.topic):
 			return l, bolt.Permanent(fmt.Errorf("kafka: partition %s has ended under Bounded, and cannot go on: declare Bounded again, or give the source another name", name))
-		case known.Ended[name] && c.bounded:
-			l.Partitions = append(l.Partitions, connect.Partition[position]{Name: name})
+		case known.Ended[name] && (c.bounded || !c.wants(id.topic)): // a later program may read the topic again
+			l.Partitions = append(l.Partitions, connect.Partition[position]{Name: name, End: at.At()})
 		case !known.Ended[name] && c.wants(id.topic):
 			old = append(old, id)
 		}
@@ -61,7 +62,7 @@ func (c *consumer) List(ctx context.Context, known connect.Known[position]) (l c
 	if err := c.refuseCompacted(ctx, m, slices.Concat(old, found)); err != nil {
 		return l, err
 	}
-	starts, err := c.starts(ctx, m, found, known.First)
+	starts, err := c.starts(ctx, m, found, known)
 	if err != nil {
 		return l, err
 	}
@@ -121,7 +122,7 @@ func (c *consumer) explainTopic(topic string, err error, started bool) error {
 }
 
 // starts returns where partitions are read from.
-func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, first bool) (map[partitionID]position, error) {
+func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, known connect.Known[position]) (map[partitionID]position, error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
@@ -131,7 +132,7 @@ func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, f
 	}
 	// The ends are taken before the offsets by time, so that no record can come between the two.
 	var ends, chosen map[partitionID]int64
-	if first {
+	if known.First {
 		if ends, err = c.listOffsets(ctx, m, ids, atLatest, committed); err != nil {
 			return nil, err
 		}
@@ -139,11 +140,22 @@ func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, f
 			return nil, err
 		}
 	}
-	starts := map[partitionID]position{}
+	starts, had := map[partitionID]position{}, map[string]bool{}
+	for name := range known.Positions {
+		id, _ := parsePartition(name)
+		had[id.topic] = true
+	}
 	for _, id := range ids {
 		at := position{Offset: begins[id], Epoch: -1, Topic: m.topic(id.topic).id, End: -1}
-		if offset, ok := chosen[id]; ok && (!c.latest || c.lister.first.topic(id.topic).err != kerr.UnknownTopicOrPartition) {
+		was := c.lister.first.topic(id.topic)
+		switch offset, ok := chosen[id]; {
+		case ok && (!c.latest || was.err != kerr.UnknownTopicOrPartition):
 			at.Offset = offset
+		case known.First || at.Offset == 0:
+		case had[id.topic] || was.err == nil && int(id.number) >= len(was.leaders):
+			at.Offset = 0 // the topic has grown, so all records of the partition are due, and the cursor misses those that are gone
+		default: // the topic may be new to the source, or only to this task
+			slog.Warn("kafka: a new partition is read from its earliest record, and those before it are deleted", "partition", id.String(), "offset", at.Offset)
 		}
 		if c.bounded {
 			at.End = ends[id]

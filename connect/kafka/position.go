@@ -31,6 +31,9 @@ func (p position) Fingerprint() uint32 {
 	return binary.BigEndian.Uint32(p.Topic[:]) ^ uint32(p.Epoch)
 }
 
+// atEnd reports whether a bounded source has read all of the partition.
+func (p position) atEnd() bool { return p.End >= 0 && p.Offset >= p.End }
+
 // reset returns the position at another offset, with nothing known of the record before.
 func (p position) reset(offset int64) position {
 	if offset < p.Offset {

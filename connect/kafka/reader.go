@@ -27,7 +27,7 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 	wasIdle := r.idle
 	r.idle = false
 	for {
-		if r.ended() {
+		if r.at.atEnd() {
 			into.Skip(r.at)
 			return io.EOF
 		}
@@ -35,6 +35,9 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 		now, err := r.advance(ctx)
 		var alive <-chan time.Time
 		switch {
+		case err == io.EOF && r.bounded: // the partition is gone, and no later program is to resume it
+			r.at.End = r.at.Offset
+			continue
 		case err != nil:
 			return err
 		case len(r.runs) > 0:
@@ -77,7 +80,7 @@ func (r *reader[T]) emit(ctx context.Context, into *connect.Batch[T, position]) 
 	records, bytes := into.Room()
 	freed := 0
 	defer func() { r.release(r.feed, freed) }()
-	for len(r.runs) > 0 && !r.ended() {
+	for len(r.runs) > 0 && !r.at.atEnd() {
 		run := &r.runs[0]
 		for len(run.records) > 0 {
 			if records <= 0 || bytes <= 0 {

@@ -58,7 +58,7 @@ func (r *reading[T]) run(declare func(*stream.Topology) stream.Stream[T]) *readi
 		}
 		return r, nil
 	}, connect.SinkOptions{})
-	stream.To(declare(top), "out", sink)
+	stream.To(declare(top), "out", sink).Parallel(1)
 	return r.launch(top)
 }
 
