@@ -83,6 +83,21 @@
 // messages of other publishers count too, since nobody can tell whose they were. For that reason a
 // task that shares such a stream cannot learn from it that it was replaced.
 //
+// # How two jobs notice each other
+//
+// A task that has begun from a savepoint names its sink and its run in the header Askback-Sink.
+// Before its first message it looks once more at what follows the savepoint, and fails if another
+// run has published there. It does not with --write-again, or if it is restored from a snapshot.
+//
+// A task that has begun from a savepoint, has left one, or was restored, notes the gaps between the
+// sequence numbers of its acknowledgements. At each snapshot it reads them, and fails at a message
+// of its sink from a job that began later. Of two that began from savepoints, the workers' clocks
+// tell which that is. The only publisher of a stream has no gaps, and reads nothing.
+//
+// Each look reads up to 16 messages, fewer if they are above 256 KiB. If there are more, these are
+// evenly spread, and the task also reads four in a row on the subject of its latest message. A user
+// who may not read costs each incarnation a wait of two seconds, and no error.
+//
 // # Invalid messages
 //
 // A tuple fails by itself, and the operator's retries and error policy decide, if

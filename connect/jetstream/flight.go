@@ -148,6 +148,7 @@ func (s *sink) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
 		return fmt.Errorf("%w: the stream has the same message of an earlier run of %s: wait until its duplicate window has passed, or choose another name",
 			bolt.ErrOutputExists, s.task.Topology)
 	default:
+		s.watch.acknowledged(m, ack, s.ledger.Seen)
 		s.ledger.acknowledged(m, ack, s.remembers(m.sent))
 	}
 	s.heard = time.Now()

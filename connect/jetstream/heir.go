@@ -1,13 +1,16 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
@@ -43,7 +46,7 @@ func (s *sink) ownOrigin() origin {
 	o := origin{sink: tuple.Hash([]byte(l.Task().Topology + "/" + l.Name)), floor: l.Floor, run: s.ledger.Run, index: s.task.Alias.Index}
 	if l.Moved() {
 		o.run = l.Run
-		o.header, o.suffix = []string{fmt.Sprintf(originForm, o.sink, o.floor, o.run, o.index)}, "."+strconv.FormatUint(o.run, 36)
+		o.header, o.suffix = []string{fmt.Sprintf(originForm, o.sink, o.floor, o.run, o.index)}, suffixOf(o.run)
 	}
 	return o
 }
@@ -58,9 +61,28 @@ func originOf(h nats.Header) (o origin) {
 	return o
 }
 
-// precedes reports whether another task is of a later plan of the same sink.
-func (o origin) precedes(other origin) bool {
-	return other.sink == o.sink && other.floor > o.floor && !stored.RunBegan(other.run).Before(stored.RunBegan(o.run))
+// otherRun returns the origin of a message, and reports whether that is the same sink in another job or plan. The tasks
+// of one plan have a run each, so the message must have the task's cell, another floor, or an id of another topology.
+func (s *sink) otherRun(own origin, m sighting) (o origin, is bool) {
+	if o = originOf(m.header); o.sink != own.sink || o.run == own.run {
+		return o, false
+	}
+	_, ofPlan := s.tupleOf(m.header)
+	made := strings.HasSuffix(m.header.Get(jetstream.MsgIDHeader), suffixOf(o.run))
+	return o, s.lineage.Has(o.index) || o.floor != own.floor || made && !ofPlan
+}
+
+func suffixOf(run uint64) string { return "." + strconv.FormatUint(run, 36) }
+
+// compare orders two runs by the second in which they began, and then by the age of their savepoints.
+func (o origin) compare(other origin) int {
+	return cmp.Or(stored.RunBegan(o.run).Compare(stored.RunBegan(other.run)), cmp.Compare(o.floor, other.floor))
+}
+
+// precedes reports whether a message, which may be older than the task, is that of a later job or plan.
+func (s *sink) precedes(m sighting) bool {
+	other, is := s.otherRun(s.origin, m)
+	return is && s.origin.compare(other) < 0
 }
 
 // A cut is where the stream ended when a savepoint was taken. It is lineage.Legacy.More, and the snapshot
@@ -102,7 +124,7 @@ func (s *sink) Leave() ([]byte, error) {
 		case s.replaced:
 			return nil, s.lineage.Replaced("stream " + s.Stream)
 		}
-		s.left = true
+		s.left, s.watch.on = true, true
 		left.More, err = json.Marshal(c)
 		return new(""), err
 	})
@@ -218,13 +240,13 @@ func (s *sink) differs(ctx context.Context) (facts string, less bool, err error)
 	return "", false, err
 }
 
-// rivals reports whether a message is one of the earlier plan, or of another start in one of the task's cells.
+// rivals reports whether a message is one of the earlier plan, or of another start.
 func (s *sink) rivals(own origin, m sighting) bool {
 	if mark, ok := markOf(m.header); ok && slices.Contains(s.cut.Signatures, mark.signature) {
 		return true
 	}
-	o := originOf(m.header)
-	return o.sink == own.sink && o.run != own.run && s.lineage.Has(o.index)
+	_, is := s.otherRun(own, m)
+	return is
 }
 
 // TakeOver implements gather.Heir. It decides which part of the stream may have messages of the task.
@@ -239,7 +261,8 @@ func (s *sink) TakeOver(ctx context.Context) error {
 	}
 	ledger := newLedger(s.task)
 	ledger.Run = l.Run
-	switch exact := !l.Pending.New && !l.Pending.Again; {
+	exact := !l.Pending.New && !l.Pending.Again
+	switch {
 	case l.First():
 		ledger.first, ledger.stale, ledger.Blind, s.ledger = true, false, false, ledger
 		if err := s.patiently(ctx, s.check); err != nil {
@@ -253,6 +276,7 @@ func (s *sink) TakeOver(ctx context.Context) error {
 		s.ledger = ledger
 	}
 	s.adopt(false)
+	s.unproven = exact
 	l.Taken(nil, nil)
 	return nil
 }

@@ -21,8 +21,8 @@ import (
 )
 
 // sink publishes the messages of one task. It is the core of both forms. This file has its life,
-// flight.go the messages on their way, readback.go how it learns what the stream has, and ledger.go
-// what it has learnt.
+// flight.go the messages on their way, readback.go how it learns what the stream has, ledger.go
+// what it has learnt, and rival.go how it notices another job.
 //
 // Invariant: a message that was taken and is not pending is in the stream, or its tuple has failed.
 type sink struct {
@@ -32,9 +32,11 @@ type sink struct {
 
 	lineage  lineage.Lineage
 	origin   origin // of its messages
-	cut      cut    // of the savepoint, while the task is pending
+	cut      cut    // of the savepoint, while the task is pending or unproven
+	unproven bool   // it has taken over, and is yet to see that no other job has published since the cut
 	left     bool   // a savepoint was taken since its last message
 	replaced bool   // it has read a message of a later plan
+	watch    watch
 
 	leader  *streamLeader
 	js      jetstream.JetStream
@@ -246,6 +248,7 @@ func (s *sink) adopt(searches bool) {
 	s.begun, s.adopted = true, s.now()
 	s.signature = s.ledger.Run ^ tuple.Hash([]byte(s.task.Topology+"/"+s.task.Alias.String()))
 	s.origin = s.ownOrigin()
+	s.watch.on = s.lineage.Moved() || s.task.Incarnation > 1 // no snapshot tells whether it has left a savepoint
 	if searches || !rules.Rules(s.task.Rules).MarksMessages() && s.task.Incarnation > 1 {
 		s.unmarked = &unmarked{searched: map[msgid.Channel]bool{}, ids: map[uint64]bool{}}
 	}
@@ -267,6 +270,9 @@ func (s *sink) snapshot() ([]byte, error) {
 		return nil, err
 	}
 	s.begin(false)
+	if err := s.giveWay(); err != nil {
+		return nil, err
+	}
 	if s.ledger.stale && !s.ledger.Placed {
 		ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 		defer cancel()

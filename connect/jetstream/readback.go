@@ -65,6 +65,11 @@ func (s *sink) memoryOf(info *jetstream.StreamInfo) string {
 // admit reports whether a message is to be sent: its tuple is not in the stream. It reads the stream
 // back if it must.
 func (s *sink) admit(ctx context.Context, m *outgoing) (send bool, err error) {
+	if s.unproven {
+		if err := s.comeFirst(ctx, m); err != nil {
+			return false, err
+		}
+	}
 	l := s.ledger
 	due := func() bool {
 		return l.stale || !s.remembers(l.Sure) || s.unmarked.lacks(m.id.Channel) ||
@@ -229,7 +234,7 @@ func (s *sink) reread(ctx context.Context) error {
 // note enters the task's own messages in the ledger, and returns how many they are.
 func (s *sink) note(found []sighting) (own int) {
 	for _, m := range found {
-		s.replaced = s.replaced || s.origin.precedes(originOf(m.header))
+		s.replaced = s.replaced || s.precedes(m)
 		if mark, ok := markOf(m.header); ok && mark.signature == s.signature {
 			if id, err := msgid.ParseID(mark.id); err == nil {
 				s.ledger.found(id)

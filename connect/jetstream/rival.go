@@ -1,0 +1,151 @@
+package jetstream
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/bolt"
+)
+
+// This file keeps two jobs of one lineage from publishing side by side. A stream has no owner, so they
+// can only find each other's messages. A job that began from a savepoint does not start to publish
+// behind another one, and of two that both publish the earlier one fails.
+
+// What one look at the stream reads at most, however much others have published.
+const (
+	maxSamples  = 16 // messages of any subject, side by side
+	maxFollowed = 4  // messages on the task's subject, one after another
+)
+
+// A gap is the sequence numbers after one up to another.
+type gap struct{ after, to uint64 }
+
+// A watch knows where others have published between a task's messages, since its last snapshot.
+type watch struct {
+	on      bool   // there may be a savepoint of the task
+	last    uint64 // the sequence number of its last message
+	subject string // of that one
+
+	gaps [maxSamples]gap // when they are used up the last one grows, over the task's own messages too
+	n    int
+}
+
+// acknowledged notes the stream's answer to a message. The stream was read back up to seen before the first one.
+func (w *watch) acknowledged(m *outgoing, ack *jetstream.PubAck, seen uint64) {
+	g := gap{cmp.Or(w.last, seen), ack.Sequence - 1}
+	if w.last, w.subject = ack.Sequence, m.Subject; ack.Duplicate { // whoever has published that message
+		g.to, w.last = ack.Sequence, max(ack.Sequence, g.after)
+	}
+	switch {
+	case !w.on || g.to <= g.after:
+	case w.n < len(w.gaps):
+		w.gaps[w.n] = g
+		w.n++
+	default:
+		w.gaps[w.n-1].to = max(w.gaps[w.n-1].to, g.to)
+	}
+}
+
+// giveWay precedes a snapshot. It fails if a later job has published between the task's messages.
+// If the stream does not answer, the next snapshot asks again.
+func (s *sink) giveWay() error {
+	w := &s.watch
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	defer cancel()
+	found, err := s.sample(ctx, w.gaps[:w.n], w.subject)
+	if slices.ContainsFunc(found, s.yieldsTo) {
+		s.replaced = true
+		return s.lineage.Replaced("stream " + s.Stream)
+	}
+	if err == nil {
+		w.n = 0
+	}
+	return nil
+}
+
+// yieldsTo reports whether a message that was published while the task ran is that of a later job.
+// Unlike precedes it decides for one of any two jobs.
+func (s *sink) yieldsTo(m sighting) bool {
+	other, is := s.otherRun(s.origin, m)
+	return is && (!s.lineage.Moved() || cmp.Or(s.origin.compare(other), cmp.Compare(s.origin.run, other.run)) < 0)
+}
+
+// comeFirst precedes the first message of a task that has begun from a savepoint. Another job may have
+// published since Inspect, and the task would repeat that.
+func (s *sink) comeFirst(ctx context.Context, m *outgoing) error {
+	var found []sighting
+	if err := s.patiently(ctx, func() error {
+		info, err := s.describe(ctx)
+		if err == nil && info.State.LastSeq > s.cut.Seq {
+			found, err = s.sample(ctx, []gap{{s.cut.Seq, info.State.LastSeq}}, m.Subject)
+		}
+		return err
+	}); err != nil {
+		return s.failure(ctx, m, err)
+	}
+	if i := slices.IndexFunc(found, func(m sighting) bool { return s.rivals(s.origin, m) }); i >= 0 {
+		return bolt.Permanent(fmt.Errorf("sink %q: %w: stream %s has message %d of another run of job %q, and the savepoint has left it at %d. "+
+			"Go on with that run, or stop it and start from a savepoint with --write-again %[1]s",
+			s.task.Alias.Operator, bolt.ErrOutputExists, s.Stream, found[i].seq, s.lineage.Task().Job, s.cut.Seq))
+	}
+	s.unproven = false
+	return nil
+}
+
+// sample reads the messages in some gaps. If they are many it reads some, evenly spread, and a few in a
+// row on one subject, where the server passes over those of other publishers.
+func (s *sink) sample(ctx context.Context, gaps []gap, subject string) (found []sighting, err error) {
+	var total uint64
+	for _, g := range gaps {
+		total += g.to - g.after
+	}
+	n := min(total, maxSamples, s.blockLength/stripeLength)
+	if n == 0 {
+		return nil, nil
+	}
+	err = s.permitted(func() error {
+		found = make([]sighting, n+maxFollowed)
+		errs := make([]error, n+1)
+		var wg sync.WaitGroup
+		offset := rand.Uint64N(total)
+		for i := range n {
+			_, seq := locate(gaps, (offset+i*total/n)%total)
+			wg.Go(func() { found[i], errs[i] = s.next(ctx, ">", seq) })
+		}
+		if n < total {
+			g, _ := locate(gaps, offset)
+			errs[n] = s.follow(ctx, subject, g.after, found[n:])
+		}
+		wg.Wait()
+		if slices.Contains(errs, errDenied) {
+			return errDenied
+		}
+		return cmp.Or(errs...)
+	})
+	return found, err
+}
+
+// locate returns the i-th sequence number in some gaps, and its gap.
+func locate(gaps []gap, i uint64) (gap, uint64) {
+	for ; i >= gaps[0].to-gaps[0].after; gaps = gaps[1:] {
+		i -= gaps[0].to - gaps[0].after
+	}
+	return gaps[0], gaps[0].after + 1 + i
+}
+
+// follow reads the next messages on a subject after a sequence number, as many as there are and fit.
+func (s *sink) follow(ctx context.Context, subject string, after uint64, into []sighting) (err error) {
+	for i := range into {
+		if into[i], err = s.next(ctx, subject, after+1); into[i].seq == 0 {
+			return err
+		}
+		after = into[i].seq
+	}
+	return nil
+}
