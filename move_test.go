@@ -32,6 +32,7 @@ type counter struct {
 	paced, rests bool   // it rests after each hundred numbers
 	reached      func() // the limit
 	placed       func() // is called when its position is asked for
+	hurried      func()
 }
 
 func (c counter) New() stream.Reader[int64] { return &c }
@@ -40,6 +41,12 @@ func (c *counter) Position(dst []byte) []byte {
 		c.placed()
 	}
 	return strconv.AppendInt(dst, c.next, 10)
+}
+
+func (c *counter) Hurry(on bool) {
+	if on && c.hurried != nil {
+		c.hurried()
+	}
 }
 
 func (c *counter) Seek(at []byte) (err error) {
@@ -79,6 +86,7 @@ type version struct {
 	failing bool   // at each number
 	reached func() // default: the run is drained
 	placed  func()
+	hurried func()
 	summed  func(subtotal)
 	out     *sums
 }
@@ -132,7 +140,7 @@ func (l version) topology() *stream.Topology {
 		l.step = "sum"
 	}
 	top := stream.New("ledger")
-	in := stream.From(top, "in", counter{limit: l.upTo, last: l.last, paced: l.paced, reached: l.reached, placed: l.placed})
+	in := stream.From(top, "in", counter{limit: l.upTo, last: l.last, paced: l.paced, reached: l.reached, placed: l.placed, hurried: l.hurried})
 	summed := stream.Process(l.step, func() *summer { return new(summer) },
 		stream.OnKeyed(stream.KeyBy(in, func(n int64) int64 { return n % sumKeys }), func(p *summer, _ *stream.Context, n int64, out func(subtotal)) error {
 			key := n % sumKeys
@@ -207,6 +215,14 @@ func TestChangedProgramKeepsItsState(t *testing.T) {
 			says(t, err, "the input has ended")
 		})
 	}
+}
+
+// A source with a rate would run far ahead of it, while its targets load their state.
+func TestMovedSourceKeepsItsPace(t *testing.T) {
+	dir, out := askback.WithDir(t.TempDir()), new(sums)
+	version{tasks: 2, upTo: 100, out: out}.must(t, dir)
+	version{tasks: 3, upTo: 200, out: out, hurried: func() { t.Error("a source that has nothing to repeat is hurried") }}.must(t, dir)
+	out.check(t, 0, 0, 200)
 }
 
 func TestChoicesCountOnce(t *testing.T) {

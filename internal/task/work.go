@@ -320,8 +320,8 @@ func (c *Core) hurry() {
 	if c.unhurried {
 		return
 	}
-	rec := &c.machine.Status().Recovery
-	on := c.cfg.Hurry || rec.Restored && !rec.CaughtUp
+	first := c.cfg.Start != nil && c.incarnation == c.cfg.Start.Incarnation+1 // of its plan: there is no earlier output
+	on := c.cfg.Hurry || !first && c.machine.Status().Recovery.Open()
 	if p, ok := c.spout.(spout.Pacer); ok && on != c.hurried {
 		p.Hurry(on)
 	}
