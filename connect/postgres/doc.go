@@ -74,11 +74,11 @@
 // To tell a bad row from a broken trigger or default, the sink may try a row of NULLs and rows that
 // the table has taken. It takes them back.
 //
-// With Hold, the table of held rows refuses by the types, NOT NULL and CHECK that the target had
-// when it was made. An operator with retries or a policy also tries each row on the target. What
-// the target refuses later fails Commit: without such a trial any refusal of its own (a unique
-// index that is not Key, a foreign key, a trigger), with it a conflict with another task's held row
-// or with a later change.
+// With Hold, a task begins only if the table of held rows has the target's types. That table refuses
+// by them, and by the NOT NULL and CHECK that the target had when it was made. An operator with
+// retries or a policy also tries each row on the target. What the target refuses later fails Commit:
+// without such a trial any refusal of its own (a unique index that is not Key, a foreign key, a
+// trigger), with it a conflict with another task's held row or with a later change.
 //
 // # Caveats
 //

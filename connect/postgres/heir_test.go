@@ -3,12 +3,18 @@ package postgres
 import (
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/lineage"
 	"github.com/askback/askback/internal/jobdir"
 	"github.com/askback/askback/internal/savepoint"
@@ -70,7 +76,7 @@ func TestStartFromSavepoint(t *testing.T) {
 		check(t, writeUpTo(t, c, 10, same, askback.WithDir(dir)))
 		w.exec(t, "ALTER TABLE "+table(c.Table)+" ADD twice bigint")
 		widen := func(v number) wider { return wider{v.N, 2 * v.N} }
-		if err := writeUpTo(t, c, 20, widen, savepointOf(t, dir)); !strings.Contains(fmt.Sprint(err), "add it to table narrow") {
+		if err := writeUpTo(t, c, 20, widen, savepointOf(t, dir)); !strings.Contains(fmt.Sprint(err), `ALTER TABLE "narrow" ADD "twice" bigint`) {
 			t.Errorf("the wider program: %v", err)
 		}
 		check(t, writeUpTo(t, c, 20, same, askback.WithDir(dir))) // the earlier job still has its output
@@ -78,5 +84,115 @@ func TestStartFromSavepoint(t *testing.T) {
 		w.exec(t, "ALTER TABLE narrow ADD twice bigint")
 		check(t, writeUpTo(t, c, 30, widen, savepointOf(t, dir)))
 		w.is(t, c, rows, "30 30")
+	})
+}
+
+func TestHeldTableHasTheTypesOfTheTarget(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	type text struct{ V string }
+	w := newWorld(t)
+	for _, k := range []struct{ was, is, value string }{
+		{"numeric(10,2)", "numeric(12,4)", "1.2345"},
+		{"real", "double precision", "1.23456789012"},
+		{"timestamp(0)", "timestamp(3)", "2026-03-02 09:10:00.123"},
+		{"numeric(10,2)[]", "numeric[]", "{1.2345}"},
+		{"text", "date", "2026-03-02"},
+	} {
+		t.Run(k.was, func(t *testing.T) {
+			c, dir, row := w.typed(t, "v "+k.was, true), t.TempDir(), func(number) text { return text{k.value} }
+			check(t, writeUpTo(t, c, 1, row, askback.WithDir(dir)))
+			w.exec(t, fmt.Sprintf("TRUNCATE %s; ALTER TABLE %[1]s ALTER v TYPE %s USING NULL", table(c.Table), k.is))
+			from, alter := savepointOf(t, dir), ""
+			for _, start := range []askback.Option{from, askback.WithDir(dir)} {
+				err := writeUpTo(t, c, 2, row, start)
+				if alter = regexp.MustCompile("ALTER TABLE .*").FindString(fmt.Sprint(err)); alter == "" {
+					t.Fatalf("error %v, want one with a statement", err)
+				}
+			}
+			w.exec(t, alter)
+			check(t, writeUpTo(t, c, 2, row, from))
+			w.is(t, c, "SELECT string_agg(v::text, ' ') FROM %s", k.value)
+		})
+	}
+	t.Run("a held column without a modifier changes no value", func(t *testing.T) {
+		c, dir, row := w.typed(t, "v numeric", true), t.TempDir(), func(number) text { return text{"1.5"} }
+		check(t, writeUpTo(t, c, 1, row, askback.WithDir(dir)))
+		w.exec(t, "ALTER TABLE "+table(c.Table)+" ALTER v TYPE numeric(10,2)")
+		check(t, writeUpTo(t, c, 2, row, askback.WithDir(dir)))
+	})
+}
+
+// inspect returns what a task on probation finds.
+func inspect(t *testing.T, c Config) error {
+	ctx := bolttest.NewContext("out", 0, 1)
+	ctx.Who.Job = "earlier"
+	s := Bolt(c)().(interface {
+		bolt.Preparer
+		gather.Heir
+		io.Closer
+	})
+	check(t, s.Prepare(ctx))
+	return errors.Join(s.Inspect(t.Context()), s.Close())
+}
+
+func TestProbationTestsTheRightToWrite(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	w := newWorld(t)
+	w.exec(t, "CREATE ROLE heir LOGIN")
+
+	modes(t, "each right is needed, and no other", func(t *testing.T, hold bool) {
+		c := w.table(t, "n bigint, word text, id serial, other bigint GENERATED ALWAYS AS IDENTITY")
+		c.Hold = hold
+		check(t, inspect(t, c)) // makes the sink's tables
+		c.Open = opener(w.pg.DSN() + " user=heir")
+		positions, held := " ON "+table(c.Positions), " ON "+table(c.Table+"_held")
+		rights := []string{
+			"INSERT (n, word) ON " + table(c.Table), "USAGE ON SEQUENCE " + table(c.Table+"_id_seq"),
+			"SELECT" + positions, "INSERT" + positions, "UPDATE (run, incarnation, position)" + positions,
+		}
+		if hold {
+			own := "n, word, askback_topology, askback_task, askback_batch, askback_row)"
+			rights = append(rights, "SELECT ("+own+held, "INSERT ("+own+held, "DELETE"+held)
+		}
+		for _, right := range rights {
+			w.exec(t, "GRANT "+right+" TO heir")
+		}
+		for _, right := range rights {
+			w.exec(t, "REVOKE "+right+" FROM heir")
+			if err := inspect(t, c); !bolt.IsOutage(err) || !strings.Contains(err.Error(), "permission denied") {
+				t.Errorf("without %s: %v", right, err)
+			}
+			w.exec(t, "GRANT "+right+" TO heir")
+		}
+		check(t, inspect(t, c))
+		c.Columns = Columns("n")
+		check(t, writeUpTo(t, c, 10, func(v number) number { return v }))
+		w.is(t, c, "SELECT count(*) FROM %s", "10")
+	})
+
+	modes(t, "a view needs no right on its table", func(t *testing.T, hold bool) {
+		c := w.table(t, "n bigint, word text")
+		w.exec(t, "CREATE VIEW "+table(c.Table+" view")+" AS TABLE "+table(c.Table))
+		c.Table, c.Hold, c.Open = c.Table+" view", hold, opener(w.pg.DSN()+" user=heir")
+		w.exec(t, "GRANT CREATE ON SCHEMA public TO heir; GRANT SELECT, INSERT ON "+table(c.Table)+" TO heir")
+		check(t, inspect(t, c))
+	})
+
+	modes(t, "a read-only server is an outage", func(t *testing.T, hold bool) {
+		c := w.table(t, "n bigint, word text")
+		c.Hold = hold
+		check(t, inspect(t, c))
+		c.Open, c.Timeout = opener(w.pg.DSN()+" default_transaction_read_only=on"), 300*time.Millisecond
+		for deadline := time.Now().Add(time.Minute); ; { // on a slow machine the timeout may come before the answer
+			err := inspect(t, c)
+			if !bolt.IsOutage(err) || time.Now().After(deadline) {
+				t.Fatalf("error %v, want an outage that says read-only", err)
+			}
+			if strings.Contains(err.Error(), "read-only") {
+				return
+			}
+		}
 	})
 }

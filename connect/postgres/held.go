@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -52,7 +53,7 @@ const heldNumber = "askback_row"
 // prepare opens the database and reads which batch was the last. It fences earlier incarnations that may still be about to
 // write.
 func (s *held) prepare(ctx bolt.Context) error {
-	s.of, s.reclaim, s.describe = &s.Config, s.claim, s.describeHeld
+	s.of, s.reclaim, s.describe, s.probeOwn = &s.Config, s.claim, s.describeHeld, s.probeHeld
 	s.stands = func() (string, bool) { return batch(s.moved), s.n == 0 && s.closed.Last == s.moved && s.broken == nil }
 	s.discard = func(tx transaction, task msgid.Alias) error {
 		return tx.exec("DELETE FROM "+s.table+s.mine(">"), s.db.task.Topology, task.String(), int64(0))
@@ -69,14 +70,48 @@ func (s *held) describeHeld(ctx context.Context) (err error) {
 	if s.rivals, err = s.findRivals(ctx); err != nil {
 		return err
 	}
-	if err := s.db.create(ctx, s.table, s.definition()); err != nil || s.lineage.Pending == nil {
+	if err := s.db.create(ctx, s.table, s.definition()); err != nil {
 		return err
 	}
-	// The earlier program has made that table. Its first row would tell too late for that program to go on.
-	if err = s.db.exec(ctx, "SELECT "+strings.Join(s.names(), ", ")+" FROM "+s.table+" LIMIT 0"); sqlState(err) == "42703" {
-		return bolt.Permanent(fmt.Errorf("%w: add it to table %s too, which holds rows for this one", err, s.Held))
+	return s.compareColumns(ctx)
+}
+
+// columnsQuery lists those of the columns $3 of the table $1 that the table $2 lacks, or has with another type or modifier:
+// the name, the type, that without its modifier, the type in $2, and whether more than the modifier differs.
+const columnsQuery = `SELECT t.attname::text, format_type(t.atttypid, t.atttypmod), format_type(t.atttypid, -1),
+	coalesce(format_type(h.atttypid, h.atttypmod), ''), h.atttypid IS DISTINCT FROM t.atttypid
+FROM pg_attribute t LEFT JOIN pg_attribute h ON h.attrelid = to_regclass($2) AND h.attname = t.attname
+WHERE t.attrelid = to_regclass($1) AND t.attname = ANY ($3::text[])
+	AND (h.atttypid IS DISTINCT FROM t.atttypid OR h.atttypmod NOT IN (t.atttypmod, -1)) ORDER BY t.attnum`
+
+// compareColumns refuses a table of held rows that has not followed a change of the target. It would round values on their way.
+func (s *held) compareColumns(ctx context.Context) error {
+	var facts, changes []string
+	var name, want, bare, has string
+	var other bool
+	err := s.db.each(ctx, s.db.conn, columnsQuery, []any{table(s.Table), s.table, s.list()}, []any{&name, &want, &bare, &has, &other}, func() {
+		fact, change := fmt.Sprintf("has column %s as %s instead of %s", name, has, want), "ALTER "+quote(name)+" TYPE "+want
+		if has == "" {
+			fact, change = "lacks column "+name, "ADD "+quote(name)+" "+want
+		} else if other {
+			change += " USING " + quote(name) + "::" + bare // a cast with the modifier would cut a text that is too long
+		}
+		facts, changes = append(facts, fact), append(changes, change)
+	})
+	if err != nil || facts == nil {
+		return err
 	}
-	return err
+	return bolt.Permanent(fmt.Errorf("table %s, which holds rows for this one, %s, so values would not arrive as they are: run ALTER TABLE %s %s",
+		s.Held, strings.Join(facts, ", and "), s.table, strings.Join(changes, ", ")))
+}
+
+// probeHeld has the server check the rights to hold rows and to move them.
+func (s *held) probeHeld(ctx context.Context) error {
+	columns := strings.Join(slices.Concat(heldBy, []string{heldNumber}, s.names()), ", ")
+	if err := s.db.exec(ctx, fmt.Sprintf("EXPLAIN INSERT INTO %s (%s) SELECT %[2]s FROM %[1]s", s.table, columns)); err != nil {
+		return err
+	}
+	return s.db.exec(ctx, "EXPLAIN DELETE FROM "+s.table)
 }
 
 // claim makes this incarnation the one that writes; see database.claim.
