@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -202,6 +203,9 @@ func viewOfFile(f savepoint.File, m *savepoint.Manifest) (*view.Savepoint, error
 	return view.OfSavepoint(f, info.Size(), m), nil
 }
 
+// ownTables are the words for the tables of what a source or a sink keeps by itself, which are stored under the name of a method.
+var ownTables = map[string]string{"Leave()": "position", "Position()": "position", "Snapshot()": "snapshot"}
+
 // checkSavepoint reads a whole file, and prints its steps.
 func checkSavepoint(ctx context.Context, s *session, f savepoint.File) error {
 	m, err := f.Check(ctx)
@@ -216,7 +220,11 @@ func checkSavepoint(ctx context.Context, s *session, f savepoint.File) error {
 		_ = s.say("%s is whole: the state of %s at %s, %s", f, v.Topology, v.CreatedAt.Local().Format(time.DateTime), size(v.SizeBytes))
 		var rows [][]string
 		for _, step := range v.Steps {
-			rows = append(rows, []string{step.Name, step.Role, fmt.Sprint(step.Tasks), numeral.Grouped(step.Entries), size(step.SizeBytes), strings.Join(step.Tables, ", ")})
+			var tables []string
+			for _, name := range step.Tables {
+				tables = append(tables, cmp.Or(ownTables[name], name))
+			}
+			rows = append(rows, []string{step.Name, step.Role, fmt.Sprint(step.Tasks), numeral.Grouped(step.Entries), size(step.SizeBytes), strings.Join(tables, ", ")})
 		}
 		fmt.Fprintln(s.out)
 		return writeTable(s.out, []string{"STEP", "ROLE", "TASKS", "ENTRIES", "SIZE", "STATE"}, rows)

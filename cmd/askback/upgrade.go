@@ -159,7 +159,10 @@ func rollbackCommand() *cobra.Command {
 		use: "rollback NAME", short: "Return to the program before the last upgrade, with the present state",
 		long: `Rollback is an upgrade to the program that the topology had before its last one, with that program's arguments and secrets.
 The state is that of now: nothing is computed again, and no output is taken back. State that the earlier program has no step for
-is refused, unless --drop-state names it. There is one step back: after it, "askback upgrade" names a program.`,
+is refused, unless --drop-state names it. There is one step back: after it, "askback upgrade" names a program.
+
+A rollback that is refused changes nothing. To see the plan of changes first, give the earlier program to "askback upgrade --dry-run",
+with the renames of the last upgrade reversed.`,
 		example: `  askback rollback wordcount
   askback rollback wordcount --drop-state top`,
 		flags: flags.bind,

@@ -100,7 +100,7 @@ func TestStateMoves(t *testing.T) {
 	early, last := filepath.Join(files, "early"), filepath.Join(files, "last")
 	says(u, 0, []string{"tallied goes on"}, "savepoint", "tallied", early)
 	says(u, exitError, []string{"take another name"}, "savepoint", "tallied", early)
-	says(u, 0, []string{"is whole", "count"}, "savepoint", "--check", early)
+	says(u, 0, []string{"is whole", "count", "  position\n"}, "savepoint", "--check", early)
 
 	offer("old")
 	says(u, 0, []string{"5 tasks, after a pause"}, "rebalance", "tallied", "--parallel", "count=3")

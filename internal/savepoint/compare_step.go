@@ -155,6 +155,8 @@ func (t *Table) title() string {
 		return fmt.Sprintf("the set of timers %q", t.Name)
 	case t.isRaw():
 		return "the " + t.Name
+	case t.Name == "Leave()": // no method of the user's
+		return "its position"
 	case strings.HasSuffix(t.Name, "()"):
 		return "the result of " + t.Name
 	case t.Key == "" && t.Name == "closed":
