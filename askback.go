@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -321,6 +322,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		Base:       r.strategy.Base,
 		OnRecovery: r.onRecovery,
 	}
+	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
 	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }
 	if r.opt.onLost != nil {
 		o.Config.OnLost = func(g task.GivenUp) { r.opt.onLost(givenUp(r.plan, t, g)) }

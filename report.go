@@ -239,7 +239,7 @@ const (
 	// Undrained: another program wrote the log, and did not drain it. This one goes on, since it has repeated all that the
 	// log can check; Err says what it cannot.
 	Undrained
-	// Notice: a source or the run tells its user something, in Err, such as where it listens.
+	// Notice: a source, a sink or the run tells its user something, in Err, such as where it listens.
 	Notice
 	// StateMoves: the tasks begin from a savepoint, or from the state of a program with another plan. Err says from which, and
 	// has a line for each Change.

@@ -62,4 +62,7 @@
 // A restored task finds in its snapshot which staged files count, and up to which byte. It
 // publishes the parts that were complete, and before its first line it removes all others that its
 // predecessors left.
+//
+// A savepoint counts on staged files in the same way. If one is gone, the start tells which published
+// file has its lines, or how many bytes are lost. No start writes those lines again.
 package files

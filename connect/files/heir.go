@@ -3,11 +3,8 @@ package files
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,11 +41,14 @@ func (o *output) kind() string {
 	return "files"
 }
 
-func (o *output) series() int {
-	if o.lineage.Tasks() == 1 {
+func (o *output) series() int { return seriesOf(o.lineage.Task().Alias.Index, o.lineage.Tasks()) }
+
+// seriesOf returns the series of one of so many tasks.
+func seriesOf(index, tasks int) int {
+	if tasks == 1 {
 		return lone
 	}
-	return o.lineage.Task().Alias.Index
+	return index
 }
 
 // namesFor returns the names of a series. The lone one shares its staged names and notes with cell 0.
@@ -137,6 +137,8 @@ func (o *output) Enter(left [][]byte, again bool) error {
 		for series, part := range b.Next {
 			next[series] = max(next[series], part)
 		}
+		series := seriesOf(i, len(all))
+		o.left = append(o.left, openPart{i, o.namesFor(series).final(b.Next[series]), int64(len(b.Header)), slices.Clone(b.Segments)})
 		if o.single && max(b.Next[lone], b.Next[i]) > 1 {
 			complete++
 		}
@@ -193,8 +195,10 @@ func (o *output) Inspect(context.Context) error {
 	if o.lineage.Pending == nil {
 		return nil
 	}
-	_, err := o.survey(true)
-	return err
+	if _, err := o.survey(true); err != nil {
+		return err
+	}
+	return o.try("write to directory "+o.dir, func() error { return writable(o.dir) })
 }
 
 // An estate is what a pending task has found.
@@ -205,7 +209,7 @@ type estate struct {
 	segments []stagedFile   // those that are still there
 }
 
-// survey looks at the task's cells and series, and may judge them.
+// survey looks at the task's cells and series, and may judge them. It never passes over a missing segment in silence.
 func (o *output) survey(judge bool) (s estate, err error) {
 	l := &o.lineage
 	if err := o.try("list", func() (err error) { s.entries, err = os.ReadDir(o.dir); return err }); err != nil {
@@ -221,7 +225,7 @@ func (o *output) survey(judge bool) (s estate, err error) {
 			s.next[series] = max(s.next[series], part+1)
 		}
 	}
-	var refusals []error
+	var found findings
 	for cell := l.Task().Alias.Index; ; cell += l.Tasks() {
 		owner, receipt, err := o.cell(cell)
 		if err != nil {
@@ -232,61 +236,23 @@ func (o *output) survey(judge bool) (s estate, err error) {
 			break
 		}
 		if s.receipts[cell] = receipt; judge && owner != o.owner() {
-			refusals = append(refusals, o.judge(&s, cell, owner, receipt))
+			o.judge(&found, &s, cell, owner, receipt)
 		}
 	}
 	for _, seg := range o.state.Segments {
-		info, err := os.Stat(filepath.Join(o.dir, seg.Name))
-		switch {
-		case err != nil && !errors.Is(err, fs.ErrNotExist):
-			return s, outage(fmt.Errorf("sink: %w", err))
-		case err == nil && info.Size() >= seg.Size:
+		if there, err := o.holds(seg.Name, seg.Size); err != nil {
+			return s, err
+		} else if there {
 			s.segments = append(s.segments, seg)
-		case judge:
-			refusals = append(refusals, l.Refuse(fmt.Sprintf("directory %s lacks %s, and the savepoint counts on %d bytes of it", o.dir, seg.Name, seg.Size), true))
 		}
 	}
 	if len(s.segments) > 0 {
 		s.segments[0].Skip = 0 // the one before may be gone, with the header
 	}
-	for _, err := range refusals {
-		if err != nil {
-			return s, err
-		}
+	if lacks := len(o.state.Segments) - len(s.segments); judge || lacks > o.lacked {
+		o.lacked, err = lacks, o.refuse(found)
 	}
-	return s, nil
-}
-
-// judge compares a cell and its series with the savepoint.
-func (o *output) judge(s *estate, cell int, owner, receipt string) error {
-	l, names := &o.lineage, o.namesFor(cell)
-	f := lineage.Finding{Cell: cell, Where: "directory " + o.dir, Mark: cellMark(owner, receipt), Incarnation: math.MaxInt32}
-	part, by, published := names.parseStaged(receipt)
-	if published {
-		f.Incarnation = by
-	} else if receipt == "" && l.Pending.UpTo > 0 {
-		f.Incarnation = 0 // nothing was published
-	}
-	want, known := l.Marks[cell]
-	wanted, _, _ := names.parseStaged(want[strings.LastIndexByte(want, ' ')+1:])
-	if by <= l.Floor {
-		f.Less = part < wanted
-	}
-	// A directory that was copied without its attributes has no notes. Its parts tell how far it is.
-	copied := f.Mark == "" && wanted > 0 && (s.next[cell] > wanted || cell == 0 && s.next[lone] > wanted)
-	// Of a cell that the job has never had, a receipt without an owner is an earlier run's.
-	if !copied && (known || l.Pending.New || owner != "") {
-		if err := l.Judge(f); err != nil || f.Mark != want && l.Pending.Again || l.Pending.New && published {
-			return err
-		}
-	}
-	for _, series := range []int{cell, lone} {
-		if next := o.next(series); (series == cell || cell == 0) && s.next[series] > next {
-			return l.Refuse(fmt.Sprintf("%s is there, and by the savepoint part %d is the next",
-				filepath.Join(o.dir, o.namesFor(series).final(s.next[series]-1)), next), false)
-		}
-	}
-	return nil
+	return s, err
 }
 
 func (o *output) next(series int) int {

@@ -39,6 +39,14 @@ func (n fileNames) final(part int) string {
 	return fmt.Sprintf("%s%08d", n.finalPrefix, part)
 }
 
+// span names the parts from one to another.
+func (n fileNames) span(first, last int) string {
+	if first == last || n.single {
+		return n.final(last)
+	}
+	return n.final(first) + " to " + n.final(last)
+}
+
 // parseFinal reads the number of a part. A single file has none: it may be replaced.
 func (n fileNames) parseFinal(name string) (part int, ok bool) {
 	digits, ok := strings.CutPrefix(name, n.finalPrefix)

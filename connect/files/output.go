@@ -43,6 +43,10 @@ type output struct {
 	buf     []byte
 	ended   bool     // the input has ended
 	garbage []string // staged files that the present snapshot needs no more
+
+	// For what a pending task tells the user; see finding.go.
+	left   []openPart // of each task of the savepoint; nil if this one is restored
+	lacked int        // how many missing segments it has told of
 }
 
 // outputState is what a snapshot holds, as JSON.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,7 @@ type moved struct{ N int }
 type upTo struct {
 	limit, next int
 	reached     func()
+	end         *atomic.Int64 // once it is set, the reader goes on to it, and ends
 }
 
 func (u upTo) New() stream.Reader[moved]   { return &u }
@@ -39,6 +41,9 @@ func (u *upTo) Seek(at []byte) (err error) {
 }
 
 func (u *upTo) Next(_ context.Context, out func(moved)) error {
+	if end := u.end.Load(); end > 0 {
+		u.limit, u.reached = int(end), nil
+	}
 	switch {
 	case u.next < u.limit:
 		out(moved{u.next})
@@ -55,6 +60,7 @@ func (u *upTo) Next(_ context.Context, out func(moved)) error {
 type plan struct {
 	sink         stream.Sink[moved]
 	tasks, limit int
+	end          int // it goes on to here after its savepoint, and publishes all
 	from         string
 	last, muted  bool
 }
@@ -65,14 +71,16 @@ func (p plan) run(t *testing.T, options ...askback.Option) (savepoint string, er
 	var job askback.Job
 	var saving sync.WaitGroup
 	var unsaved error
-	in := upTo{limit: p.limit}
+	in := upTo{limit: p.limit, end: new(atomic.Int64)}
 	if savepoint = filepath.Join(t.TempDir(), "savepoint"); !p.last {
 		in.reached = sync.OnceFunc(func() {
 			saving.Go(func() {
 				for unsaved = job.Savepoint(ctx, savepoint); unsaved != nil && ctx.Err() == nil; unsaved = job.Savepoint(ctx, savepoint) {
 					time.Sleep(5 * time.Millisecond)
 				}
-				stop()
+				if in.end.Store(int64(p.end)); p.end == 0 {
+					stop()
+				}
 			})
 		})
 	}

@@ -28,6 +28,15 @@ func statFile(path string) (fileStat, error) {
 	return st, nil
 }
 
+// writable returns why this process may not make files in a directory. It changes nothing.
+func writable(dir string) error {
+	// Faccessat would guess from the mode where the kernel cannot be asked, and might refuse what works.
+	if err := unix.Faccessat2(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS); err == unix.EACCES || err == unix.EROFS {
+		return err
+	}
+	return nil
+}
+
 // sendsEvents reports whether a directory is on a local file system. One on the network accepts a
 // watch too, but does not tell what other hosts write.
 func sendsEvents(dir string) bool {

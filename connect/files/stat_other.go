@@ -4,4 +4,6 @@ package files
 
 func statFile(path string) (fileStat, error) { return statPortably(path) }
 
+func writable(string) error { return nil }
+
 func sendsEvents(string) bool { return false }

@@ -31,6 +31,8 @@ type Config struct {
 	// false, which is for good, the task does nothing that would rule that out: see Core.Eager. It is
 	// called often, from all tasks' goroutines. Default: it may not.
 	Probation func() bool
+	// OnAgain is told what comes of it when a sink goes on by the user's word. Default: Log has it as a warning.
+	OnAgain func(text string)
 
 	// Rules are those of the topology's log. Default: the latest.
 	Rules rules.Rules

@@ -18,6 +18,9 @@ func (x taskContext) Adopt(step string, h gather.Heir) gather.Move {
 		Probation: func() bool { return c.cfg.Probation != nil && c.cfg.Probation() },
 		Warn:      func(text string) { c.cfg.Log.Warn(text, zap.String("step", step)) },
 	}
+	if c.cfg.OnAgain != nil {
+		m.Warn = c.cfg.OnAgain
+	}
 	if from := c.cfg.Start; from != nil && c.chain == 0 {
 		m.Begins, m.Incarnation = true, from.Incarnation
 		m.Again, m.Dropped = slices.Contains(from.Choices.Again, step), slices.Contains(from.Choices.Drop, step)
