@@ -115,12 +115,14 @@ func TestHeldTableHasTheTypesOfTheTarget(t *testing.T) {
 			w.is(t, c, "SELECT string_agg(v::text, ' ') FROM %s", k.value)
 		})
 	}
-	t.Run("a held column without a modifier changes no value", func(t *testing.T) {
-		c, dir, row := w.typed(t, "v numeric", true), t.TempDir(), func(number) text { return text{"1.5"} }
-		check(t, writeUpTo(t, c, 1, row, askback.WithDir(dir)))
-		w.exec(t, "ALTER TABLE "+table(c.Table)+" ALTER v TYPE numeric(10,2)")
-		check(t, writeUpTo(t, c, 2, row, askback.WithDir(dir)))
-	})
+	for was, is := range map[string]string{"numeric": "numeric(10,2)", "integer": "bigint", "varchar(5)": "text"} {
+		t.Run(was+" changes no value, so a run goes on", func(t *testing.T) {
+			c, dir, row := w.typed(t, "v "+was, true), t.TempDir(), func(number) text { return text{"15"} }
+			check(t, writeUpTo(t, c, 1, row, askback.WithDir(dir)))
+			w.exec(t, "ALTER TABLE "+table(c.Table)+" ALTER v TYPE "+is)
+			check(t, writeUpTo(t, c, 2, row, askback.WithDir(dir)))
+		})
+	}
 }
 
 // inspect returns what a task on probation finds.

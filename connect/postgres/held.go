@@ -77,19 +77,22 @@ func (s *held) describeHeld(ctx context.Context) (err error) {
 }
 
 // columnsQuery lists those of the columns $3 of the table $1 that the table $2 lacks, or has with another type or modifier:
-// the name, the type, that without its modifier, the type in $2, and whether more than the modifier differs.
+// the name, the type, that without its modifier, the type in $2, and whether more than the modifier differs. Unless $4, it
+// passes over two kinds of integer or of text: these round nothing, and refuse a value that does not fit.
 const columnsQuery = `SELECT t.attname::text, format_type(t.atttypid, t.atttypmod), format_type(t.atttypid, -1),
 	coalesce(format_type(h.atttypid, h.atttypmod), ''), h.atttypid IS DISTINCT FROM t.atttypid
 FROM pg_attribute t LEFT JOIN pg_attribute h ON h.attrelid = to_regclass($2) AND h.attname = t.attname
 WHERE t.attrelid = to_regclass($1) AND t.attname = ANY ($3::text[])
-	AND (h.atttypid IS DISTINCT FROM t.atttypid OR h.atttypmod NOT IN (t.atttypmod, -1)) ORDER BY t.attnum`
+	AND (h.atttypid IS DISTINCT FROM t.atttypid OR h.atttypmod NOT IN (t.atttypmod, -1))
+	AND ($4 OR NOT (ARRAY[t.atttypid, h.atttypid]::regtype[] <@ '{int2,int4,int8}' OR ARRAY[t.atttypid, h.atttypid]::regtype[] <@ '{text,varchar}'))
+ORDER BY t.attnum`
 
 // compareColumns refuses a table of held rows that has not followed a change of the target. It would round values on their way.
 func (s *held) compareColumns(ctx context.Context) error {
 	var facts, changes []string
 	var name, want, bare, has string
 	var other bool
-	err := s.db.each(ctx, s.db.conn, columnsQuery, []any{table(s.Table), s.table, s.list()}, []any{&name, &want, &bare, &has, &other}, func() {
+	err := s.db.each(ctx, s.db.conn, columnsQuery, []any{table(s.Table), s.table, s.list(), s.lineage.Pending != nil}, []any{&name, &want, &bare, &has, &other}, func() {
 		fact, change := fmt.Sprintf("has column %s as %s instead of %s", name, has, want), "ALTER "+quote(name)+" TYPE "+want
 		if has == "" {
 			fact, change = "lacks column "+name, "ADD "+quote(name)+" "+want
