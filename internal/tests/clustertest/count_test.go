@@ -179,6 +179,16 @@ func (r *run) workers() (all []view.Worker) {
 	return all
 }
 
+// allWorkers waits until every worker with tasks heartbeats, and returns them. A nimbus that has just begun to lead knows none.
+func (r *run) allWorkers() (all []view.Worker) {
+	r.f.t.Helper()
+	r.until("all workers send heartbeats", func(d view.Description) bool {
+		all = slices.DeleteFunc(d.Workers, func(w view.Worker) bool { return len(w.Tasks) == 0 })
+		return len(all) > 0 && !slices.ContainsFunc(all, func(w view.Worker) bool { return w.LastHeartbeatAt.IsZero() || w.PID <= 0 })
+	})
+	return all
+}
+
 // harm notes that a worker's tasks are about to die.
 func (r *run) harm(w view.Worker) {
 	for _, a := range w.Tasks {

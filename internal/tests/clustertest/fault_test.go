@@ -372,7 +372,7 @@ func (f *fixture) rollingRestart() {
 		f.up(n)
 	}
 	f.restartNATS()
-	for _, w := range r.workers() {
+	for _, w := range r.allWorkers() {
 		before := maps.Clone(r.seen)
 		if err := syscall.Kill(w.PID, syscall.SIGTERM); err != nil {
 			f.t.Logf("restart worker %s: %v", place(w), err)
