@@ -85,9 +85,26 @@ func restarts(c *trial, start func(settings) run) {
 	c.repeated()
 }
 
+// work is what the connector has done in several runs.
+type work struct {
+	handled, reached int // values; how far it has come with them
+	repeated         bool
+}
+
+// add notes the last status of a run. A killed child may have done and stored much more than it has reported, which
+// no later run counts. So each run is judged when it ends, by figures of one moment.
+func (w *work) add(s status, sink bool) {
+	reached := s.Emitted
+	if sink {
+		reached = int(s.Taken)
+	}
+	w.handled, w.reached = w.handled+s.Handled, max(w.reached, reached)
+	w.repeated = w.repeated || w.handled > w.reached
+}
+
 // repeated fails a case whose faults have tested nothing.
 func (c *trial) repeated() {
-	if c.handled <= c.appended() {
-		c.failf("the connector has handled %d values for %d records, so no fault has made it repeat one, and the case proves nothing", c.handled, c.appended())
+	if !c.work.repeated {
+		c.failf("the connector has handled %d values to come to number %d, so no fault has made it repeat one, and the case proves nothing", c.work.handled, c.work.reached)
 	}
 }

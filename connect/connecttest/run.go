@@ -178,20 +178,24 @@ func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *rec
 	return r
 }
 
-// started puts the gate before the source. A restored task passes it: others wait for what it repeats.
+// started puts the gate before the source. A restored task passes it: others wait for what it repeats. A busy task says only now
+// and then that it has caught up, and an idle one at once. So it pauses after each call that brings new records.
 func (r *local) started(tasks inject.Run) {
 	for _, op := range tasks.Plan().Operators {
 		if op.Spout != nil {
+			before := make([]int, len(op.Tasks)) // records that were emitted when a task was last at the gate
 			op.Spout = spout.Gate(op.Spout, func(s spout.Spout, i int) bool {
 				if r.listing && r.lists(s, i) {
 					return false
 				}
 				emitted, _ := r.counts()
+				news := emitted > before[i]
+				before[i] = emitted
 				if open := int64(emitted) < r.allowed.Load(); open || r.moves {
 					return !open
 				}
 				task := tasks.Tasks()[op.Tasks[i].Number]
-				return !task.Recovering && !r.owes(i, task.Emitted)
+				return news || !task.Recovering && !r.owes(i, task.Emitted)
 			})
 		}
 	}

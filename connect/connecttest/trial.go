@@ -91,7 +91,7 @@ type trial struct {
 	name, dir string
 	lengths   [Partitions]int // records appended
 	got       *received
-	handled   int  // the sum of status.Handled of the runs that have ended
+	work      work // of the runs that have ended
 	ordered   bool // the output must have the order of the input
 	failing   bool // the run is expected to fail
 }
@@ -128,7 +128,7 @@ func (c *trial) need(has bool, hook string) {
 // server that the cases share may keep positions by it.
 func (c *trial) connect() {
 	c.Outside, c.got = c.outside(c.t), newReceived(c.records)
-	c.name, c.dir, c.lengths, c.handled = fmt.Sprintf("test-%08x", rand.Uint32()), c.t.TempDir(), [Partitions]int{}, 0
+	c.name, c.dir, c.lengths, c.work = fmt.Sprintf("test-%08x", rand.Uint32()), c.t.TempDir(), [Partitions]int{}, work{}
 	if c.sink && c.Read == nil || !c.sink && c.Append == nil {
 		c.failf("connecttest: the Outside of a source needs Append, and that of a sink Read")
 	}
@@ -269,7 +269,7 @@ func (c *trial) kill(r *local, connector, neighbour bool) {
 // end stops a run.
 func (c *trial) end(r run) {
 	r.stop()
-	c.handled += c.await(r, "the run to stop", func(status) bool { return true }).Handled
+	c.work.add(c.await(r, "the run to stop", func(status) bool { return true }), c.sink)
 }
 
 // arrive waits until a live source has emitted all that was appended.
