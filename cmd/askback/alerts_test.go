@@ -293,9 +293,12 @@ func TestAlertsFire(t *testing.T) {
 	three.Stop(1)
 	p.fire("AskbackDown", "AskbackSupervisorSilent", "AskbackStoreBehind", "AskbackTopologyFailed", "AskbackTopologyShort", "AskbackTopologyProblem",
 		"AskbackTaskLogFull", "AskbackTaskRestarts", "AskbackTuplesLost", "AskbackLateTuplesDropped")
-	fill(t, store.ClientURL())
-	t.Logf("%.1f s: the store is full", time.Since(p.began).Seconds())
-	p.fire("AskbackStoreFull")
+	nc, foreign := natstest.MakeStream(t, store.ClientURL(), "foreign")
+	defer nc.Close()
+	p.until("AskbackStoreFull fires", func() bool {
+		fill(t, foreign) // each time, since tasks that trim their logs make room
+		return slices.Contains(p.fired(), "AskbackStoreFull")
+	})
 	for _, change := range []string{"", "another program"} { // one that the cluster has, and one that it has not
 		text, err := os.ReadFile(program)
 		late := filepath.Join(openDir(t), "late")
@@ -344,11 +347,9 @@ func panels(t *testing.T) (queries []string) {
 	return queries
 }
 
-// fill fills the store of a NATS server.
-func fill(t *testing.T, url string) {
+// fill fills the store of a NATS server through its stream "foreign".
+func fill(t *testing.T, js jetstream.JetStream) {
 	t.Helper()
-	nc, js := natstest.MakeStream(t, url, "foreign")
-	defer nc.Close()
 	var err error
 	for size := 900 << 10; size > 0; size /= 2 { // to the last byte
 		for n := 0; err == nil; n++ {

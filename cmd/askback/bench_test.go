@@ -181,7 +181,7 @@ func TestBenchJSON(t *testing.T) {
 func TestBenchScores(t *testing.T) {
 	suite.System(t)
 	file := filepath.Join(t.TempDir(), "scores.json")
-	args := []string{"bench", "scores", "--only", "latency", "--quick", "--duration", "200ms", "--json-file", file}
+	args := []string{"bench", "scores", "--only", "latency", "--quick", "--json-file", file}
 	out, progress, err := compared(t.Context(), args...)
 	if err != nil {
 		t.Fatal(err, progress)

@@ -83,7 +83,7 @@ func tasksOf(t *view.Topology, step string) int {
 
 func (f *fixture) allWorkersKilled() {
 	r := f.submit("all-killed")
-	for _, w := range r.workers() {
+	for _, w := range r.allWorkers() {
 		r.kill(w)
 	}
 	r.settle()
