@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/numeral"
+	"github.com/askback/askback/internal/connector/lineage"
 	"github.com/askback/askback/msgid"
 )
 
@@ -49,7 +50,7 @@ func (o *output) judge(f *findings, s *estate, cell int, owner, receipt string) 
 	copied := mark == "" && wanted > 0 && (s.next[cell] > wanted || cell == 0 && s.next[lone] > wanted)
 	// Of a cell that the job has never had, a receipt without an owner is an earlier run's.
 	counts := !copied && (known || l.Pending.New || owner != "")
-	differs := counts && mark != want && (!l.Pending.New || writer > l.Pending.UpTo)
+	differs := counts && l.Differs(lineage.Finding{Cell: cell, Mark: mark, Incarnation: writer})
 	if l.Pending.New && published && counts && !differs {
 		return
 	}

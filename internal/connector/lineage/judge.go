@@ -18,12 +18,17 @@ type Finding struct {
 	Less        bool // the mark is before the savepoint's
 }
 
+// Differs reports whether a cell is not as the savepoint has left it. A sink that is new to the job accepts what was there before.
+func (l *Lineage) Differs(f Finding) bool {
+	return f.Mark != l.Marks[f.Cell] && (!l.Pending.New || f.Incarnation > l.Pending.UpTo)
+}
+
 // Judge returns why the task must not go on from a cell. With the user's word it says instead what will happen.
 func (l *Lineage) Judge(f Finding) error {
 	t, want := l.Pending, l.Marks[f.Cell]
 	has := fmt.Sprintf("%s has %s for task %v", f.Where, describe(f.Mark), l.TaskOf(f.Cell).Alias)
 	switch {
-	case f.Mark == want, t.New && f.Incarnation <= t.UpTo:
+	case !l.Differs(f):
 		return nil
 	case t.New:
 		return l.Refuse(has+", and the savepoint has no position of the sink", false)
