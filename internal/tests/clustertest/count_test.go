@@ -169,10 +169,12 @@ func (r *run) worker() (w view.Worker) {
 	return w
 }
 
+func unheard(w view.Worker) bool { return w.LastHeartbeatAt.IsZero() || w.PID <= 0 }
+
 // workers returns those that heartbeat.
 func (r *run) workers() (all []view.Worker) {
 	for _, w := range r.look().Workers {
-		if !w.LastHeartbeatAt.IsZero() && w.PID > 0 && len(w.Tasks) > 0 {
+		if !unheard(w) && len(w.Tasks) > 0 {
 			all = append(all, w)
 		}
 	}
@@ -184,7 +186,7 @@ func (r *run) allWorkers() (all []view.Worker) {
 	r.f.t.Helper()
 	r.until("all workers send heartbeats", func(d view.Description) bool {
 		all = slices.DeleteFunc(d.Workers, func(w view.Worker) bool { return len(w.Tasks) == 0 })
-		return len(all) > 0 && !slices.ContainsFunc(all, func(w view.Worker) bool { return w.LastHeartbeatAt.IsZero() || w.PID <= 0 })
+		return len(all) > 0 && !slices.ContainsFunc(all, unheard)
 	})
 	return all
 }
