@@ -155,7 +155,9 @@ func (c *Core) away(now time.Time, p *cluster.Placement, w *worker) bool {
 }
 
 // outdated reports whether a supervisor is known to be of a release without handovers.
-func (h *host) outdated() bool { return h != nil && h.heartbeat != nil && !h.heartbeat.Handovers }
+func (h *host) outdated() bool {
+	return h != nil && h.heartbeat != nil && h.owns(h.heartbeat) && !h.heartbeat.Handovers
+}
 
 // outdatedHost names such a one that has a worker of a topology, with the remedy; "" if none has.
 func (c *Core) outdatedHost(t *topology) string {

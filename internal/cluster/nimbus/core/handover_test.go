@@ -434,3 +434,16 @@ func TestOutdatedSupervisor(t *testing.T) {
 	h.ends("supervisor b is of an earlier release")
 	h.refuses(h.upgrade(program("b", 2)), "supervisor b is of an earlier release")
 }
+
+// A supervisor is ready when it has joined, which is before its first heartbeat counts.
+func TestReplacedSupervisorIsNotOutdated(t *testing.T) {
+	h := newHanding(t, program("a", 1), "a", "b")
+	h.outdated = "b"
+	h.pass(time.Second)
+	next := h.hosts["b"]
+	next.Started = h.now
+	h.hosts["b"], h.outdated = next, ""
+	h.core.Joined(h.now, &next)
+	h.must(h.upgrade(program("b", 2)))
+	h.ends("")
+}

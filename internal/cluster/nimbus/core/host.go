@@ -25,10 +25,15 @@ type rival struct {
 	since   time.Time
 }
 
+// owns reports whether a heartbeat is of the process that has joined last by the host's name.
+func (h *host) owns(b *cluster.HostHeartbeat) bool {
+	return h.Started.IsZero() || h.Started.Equal(b.Started)
+}
+
 // HostHeartbeat records a supervisor's heartbeat, which arrived at a moment.
 func (c *Core) HostHeartbeat(now time.Time, b *cluster.HostHeartbeat) {
 	h := c.hosts[b.Name]
-	if h == nil || !h.Started.IsZero() && !h.Started.Equal(b.Started) {
+	if h == nil || !h.owns(b) {
 		return // it has yet to join
 	}
 	if h.reportedLost {
