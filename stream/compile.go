@@ -18,7 +18,10 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 	c := operatorsOf(t, parallel)
 	c.checkRescaled()
 	c.checkConversions()
-	b := topology.New(t.name).Restart(t.restart)
+	b := topology.New(t.name).Restart(t.restart).OnDisk(t.disk)
+	if t.standby {
+		b.Standby()
+	}
 	if t.maxDrift > 0 {
 		b.MaxDrift(t.maxDrift)
 	}
@@ -223,6 +226,12 @@ func (o *chain) declare(b *topology.Builder, op *operator.Operator) {
 		n.Nondeterministic(topology.PerFrame)
 	}
 	for _, node := range o.nodes {
+		if node.disk != nil {
+			n.OnDisk(node.disk)
+		}
+		if node.standby {
+			n.Standby()
+		}
 		if node.restart != (topology.RestartPolicy{}) {
 			n.Restart(node.restart)
 			op.Traced.Store(node.restart.Attempts == 1)

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"
 )
 
@@ -36,6 +37,8 @@ type node struct {
 	policies         []topology.ErrorPolicy
 	panics           bool // the policy includes them
 	restart          topology.RestartPolicy
+	disk             *state.Disk
+	standby          bool
 	tick             time.Duration // 0: never
 
 	// Its state.

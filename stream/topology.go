@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"
 )
 
@@ -15,6 +16,8 @@ type Topology struct {
 	nodes    []*node
 	problems []error
 	restart  topology.RestartPolicy
+	disk     *state.Disk
+	standby  bool
 	maxDrift time.Duration
 
 	conversions []conversion

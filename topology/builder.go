@@ -17,6 +17,7 @@ type Builder struct {
 	override map[string]int // tasks of operators, in place of the declared numbers
 	steps    *steps         // nil: each operator is one step
 	restart  RestartPolicy
+	keeping  keeping
 	maxDrift time.Duration
 }
 
@@ -95,6 +96,7 @@ type Node struct {
 	policies    []ErrorPolicy // as declared; more than one is an error of Build
 	panics      bool
 	restart     RestartPolicy
+	keeping     keeping
 	cpu, memory int64
 	note        string
 	semantics   string

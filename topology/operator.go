@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
+	"github.com/askback/askback/state"
 )
 
 // MaxParallel is the greatest number of tasks of one operator.
@@ -39,6 +40,9 @@ type Operator struct {
 	// Needs of each of its tasks, for placement; 0 declares none. Neither is in the plan's version.
 	CPU    int64 // percent of a core
 	Memory int64 // bytes
+
+	Disk    *state.Disk // where its keyed state lives; nil: in memory. The plan's version covers only whether it is nil
+	Standby bool        // each of its tasks has a standby. Not in the plan's version
 
 	Tasks []*Task // by index of their alias
 

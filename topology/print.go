@@ -105,6 +105,12 @@ func (o *Operator) notes() (notes []string) {
 	if o.Semantics != "" {
 		notes = append(notes, o.Semantics)
 	}
+	if o.Disk != nil {
+		notes = append(notes, "on disk, cache "+size(o.Disk.Memory()))
+	}
+	if o.Standby {
+		notes = append(notes, "standby")
+	}
 	if o.CPU > 0 {
 		notes = append(notes, fmt.Sprintf("cpu %d %%", o.CPU))
 	}

@@ -11,8 +11,10 @@ const (
 	// the state of a sink, whose reader cannot tell a newer version from the bytes of another
 	// operator. So raise Core with any of theirs. Version 7 adds the counts of marks.
 	Core = 7
-	// State is that of keyed state.
-	State = 2
+	// State is that of keyed state within a snapshot. Manifest stands in its place for state in
+	// files, and covers those files. A new version of either must be above both.
+	State    = 2
+	Manifest = 3
 	// Backtrack, Ack and Barrier are those of the machines' parts of a snapshot. A snapshot does not
 	// name its strategy, so a new version of any of them must be above all three.
 	Backtrack = 2

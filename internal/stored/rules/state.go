@@ -9,6 +9,10 @@ func (r Rules) StoresByMsgpack() bool { return r.upTo(Second) }
 // NaN, and an instant once for each zone.
 func (r Rules) DistinctByEquality() bool { return r.upTo(Second) }
 
+// StateInSnapshots reports whether keyed state of any size is part of its snapshots, as it was up to
+// format 5. Those releases know no files.
+func (r Rules) StateInSnapshots() bool { return r.upTo(Fifth) }
+
 // SetForStore gives a *state.Store its rules; until then it has the latest. Package state sets this variable, since a
 // method would be part of its public API.
 var SetForStore func(store any, r Rules)

@@ -26,7 +26,7 @@ const root = "../../.."
 var house = []string{
 	// Helpers and values, which import little or nothing of ours.
 	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules", "internal/stored/rows",
-	"internal/stored/meaning", "internal/task/drain",
+	"internal/stored/changelog", "internal/stored/ondisk", "internal/stored/meaning", "internal/task/drain",
 	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/task/unsaved",
 	"internal/task/linger",
 	"internal/testkit/must", "internal/testkit/surface",

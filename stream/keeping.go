@@ -1,0 +1,32 @@
+package stream
+
+import "github.com/askback/askback/state"
+
+// OnDisk keeps the keyed state of the step, and of the steps fused with it, on disk; see package state/disk.
+func (s Stream[T]) OnDisk(d *state.Disk) Stream[T] {
+	if n := producer(s.t, s.from, "OnDisk"); n != nil {
+		n.disk = d
+	}
+	return s
+}
+
+// OnDisk is Stream.OnDisk for all steps that declare no disk of their own.
+func (t *Topology) OnDisk(d *state.Disk) *Topology {
+	t.disk = d
+	return t
+}
+
+// Standby gives each task of the step a standby: a copy of its keyed state on another host, which
+// takes over when the task is lost. It takes as much memory or disk as the task's state.
+func (s Stream[T]) Standby() Stream[T] {
+	if n := producer(s.t, s.from, "Standby"); n != nil {
+		n.standby = true
+	}
+	return s
+}
+
+// Standby is Stream.Standby for all steps.
+func (t *Topology) Standby() *Topology {
+	t.standby = true
+	return t
+}
