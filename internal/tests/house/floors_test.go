@@ -91,7 +91,7 @@ var house = []string{
 	"internal/compat/scenario", "internal", "internal/report/scores",
 
 	// Programs.
-	"bench/nexmark", "bench/nexmark/queries", "bench", "internal/connectbench", "internal/lifebench", "cmd", "examples",
+	"bench/nexmark", "bench/nexmark/queries", "bench", "internal/connectbench", "internal/lifebench", "internal/statebench", "cmd", "examples",
 }
 
 // machines decide and do not act: time reaches them as a tick, chance as a seed, and the rest as an event. Their
