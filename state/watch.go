@@ -18,6 +18,12 @@ type untypedMap table
 
 func (u *untypedMap) Len() int { return u.len }
 
+func (u *untypedMap) OnDisk() bool { return false }
+
+func (u *untypedMap) Fetch([][]byte) {}
+
+func (u *untypedMap) FetchIDs([]uint64) {}
+
 func (u *untypedMap) ByText(key []byte) rows.Row {
 	return (*table)(u).rowOf(probeText(&u.kind, unsafe.String(unsafe.SliceData(key), len(key))))
 }

@@ -26,6 +26,13 @@ type Map interface {
 	ByID(id uint64) Row
 	From(n uint64) Row
 
+	// OnDisk reports whether the map's entries are on disk, with a cache in memory. It never changes.
+	OnDisk() bool
+	// Fetch and FetchIDs bring the entries of many keys to that cache, faster than one by one. Keys may
+	// repeat, or have no entry. Both are hints, which do nothing in memory.
+	Fetch(keys [][]byte)
+	FetchIDs(ids []uint64)
+
 	// Watch begins a watch. Gone is called when an entry that the watch has yielded is about to be deleted.
 	Watch(gone func(Row)) Watch
 	// Revise has all watches take an entry for changed.
