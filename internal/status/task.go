@@ -46,9 +46,12 @@ type Task struct {
 	Snapshot    time.Time   `json:"snapshot,omitzero"`      // when it was durable; zero: none here
 	HasSnapshot bool        `json:"has_snapshot,omitempty"` // its own log has one: it needs no Origin
 
+	// Standby is the one that a local run keeps for it. On a cluster the standby's own worker reports it.
+	Standby *Standby `json:"standby,omitempty"`
+
 	// What is wrong.
 	Blocked  string          `json:"blocked,omitempty"`   // the channel without credit
-	Problem  *health.Problem `json:"problem,omitempty"`   // that keeps it from its work
+	Problem  *health.Problem `json:"problem,omitempty"`   // that keeps it from its work, or else a warning
 	LogError string          `json:"log_error,omitempty"` // why its log rejects appends
 	Error    string          `json:"error,omitempty"`     // its last failure
 	Fenced   bool            `json:"fenced,omitempty"`    // Error is that a successor runs elsewhere
@@ -74,10 +77,13 @@ type Figures struct {
 
 	ProcessConsumedMarks uint64 `json:"process_consumed_marks,omitempty"` // of process_consumed_tuples
 	ProcessEmittedMarks  uint64 `json:"process_emitted_marks,omitempty"`  // of process_emitted_tuples
+
+	StateStoredBytes int64 `json:"state_stored_bytes,omitempty"` // of the files in the task log that a restore reads
+	StateOnDisk      bool  `json:"state_on_disk,omitempty"`      // its keyed state is on the worker's disk
 }
 
-// Healthy reports whether the task has not failed and has no problem.
-func (t *Task) Healthy() bool { return t.State != Failed && t.Problem == nil }
+// Healthy reports whether the task has not failed and has no problem other than a warning.
+func (t *Task) Healthy() bool { return t.State != Failed && !t.Problem.Hinders() }
 
 // AddCounts adds what earlier incarnations have counted: all that task.Core.Count sets.
 func (t *Task) AddCounts(earlier *Task) {
@@ -115,11 +121,14 @@ type Recoveries struct {
 	Start  time.Duration `json:"start"`
 	Load   time.Duration `json:"load"`
 	Replay time.Duration `json:"replay"`
+
+	Promotions uint64 `json:"promotions,omitempty"` // of Count, those that a standby has served
 }
 
 // Add adds other to r.
 func (r *Recoveries) Add(other Recoveries) {
 	r.Count += other.Count
+	r.Promotions += other.Promotions
 	r.Detect += other.Detect
 	r.Start += other.Start
 	r.Load += other.Load

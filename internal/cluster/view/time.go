@@ -84,7 +84,7 @@ func Standings(d *cluster.Description, now time.Time) []eventtime.Operator {
 		t := eventtime.Task{Alias: alias}
 		if its := reported[alias]; its != nil {
 			t.Progress, t.State, t.Blocked = its.EventTime, string(its.State), its.Blocked
-			if its.Problem != nil {
+			if its.Problem.Hinders() {
 				t.Problem = its.Problem.Text
 			}
 		}

@@ -24,12 +24,19 @@ const (
 	Input     Kind = "input"     // input waits, and the task does not consume it
 	Exits     Kind = "exits"     // a worker process ends again and again
 	Silent    Kind = "silent"    // a worker sends no heartbeats
+
+	// Warnings: the task still works.
+	Memory Kind = "memory" // its state nears the memory of its worker
+	Room   Kind = "room"   // its state nears the room of the task log
 )
 
 // Kinds are all kinds of problem.
-var Kinds = []Kind{Call, Outage, Restarts, Log, Credit, Retention, Order, Input, Exits, Silent}
+var Kinds = []Kind{Call, Outage, Restarts, Log, Credit, Retention, Order, Input, Exits, Silent, Memory, Room}
 
-// A Problem keeps a task, or all tasks of a worker, from their work.
+// Warns reports whether a task with a problem of this kind still works.
+func (k Kind) Warns() bool { return k == Memory || k == Room }
+
+// A Problem keeps a task, or all tasks of a worker, from their work, or warns that something soon will.
 type Problem struct {
 	Task   msgid.Alias `json:"task,omitzero"`
 	Worker string      `json:"worker,omitempty"` // "supervisor/slot", of Exits and Silent
@@ -40,12 +47,17 @@ type Problem struct {
 	WaitsFor *msgid.Alias `json:"waits_for,omitempty"`
 }
 
+// Hinders reports whether there is a problem, and it is more than a warning.
+func (p *Problem) Hinders() bool { return p != nil && !p.Kind.Warns() }
+
 // Causes returns the problems that are not the consequence of another one: a task that waits for a task with a problem is
 // left out. Of tasks that wait for each other in a circle, all are returned. The order is kept.
 func Causes(all []Problem) (causes []Problem) {
 	of := make(map[msgid.Alias]int, len(all)) // of a task: the index of its problem
 	for i := len(all) - 1; i >= 0; i-- {
-		of[all[i].Task] = i
+		if all[i].Hinders() { // nothing follows from a warning
+			of[all[i].Task] = i
+		}
 	}
 	const none = -1
 	next := make([]int, len(all)) // the problem that a problem follows from, or none

@@ -55,7 +55,7 @@ func (t *topology) loading() string {
 // withProblem adds the first problem of the worker's tasks to a text.
 func (w *worker) withProblem(text string) string {
 	for i := 0; w.heartbeat != nil && i < len(w.heartbeat.Tasks); i++ {
-		if p := w.heartbeat.Tasks[i].Problem; p != nil {
+		if p := w.heartbeat.Tasks[i].Problem; p.Hinders() {
 			return text + ": " + p.Text
 		}
 	}

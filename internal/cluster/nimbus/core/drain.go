@@ -48,7 +48,7 @@ func look(all []status.Task, missing string) (l drain.Look, why string) {
 		l[its.Alias.String()] = at
 		switch {
 		case at != 0:
-		case its.Problem != nil && (!problem || its.Problem.WaitsFor == nil):
+		case its.Problem.Hinders() && (!problem || its.Problem.WaitsFor == nil):
 			why, problem = its.Problem.Text, true
 		case why == "":
 			why = fmt.Sprintf("task %s, which is %s and retains %d bytes, does not come to a standstill", its.Alias, its.State, its.Retained)

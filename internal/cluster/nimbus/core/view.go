@@ -83,7 +83,16 @@ func (c *Core) problems(now time.Time, t *topology) []health.Problem {
 			}
 		}
 	}
-	causes := health.Causes(all)
+	// Warnings come last, so that they hide nothing which stops a task.
+	var causes, warnings []health.Problem
+	for _, p := range health.Causes(all) {
+		if p.Hinders() {
+			causes = append(causes, p)
+		} else {
+			warnings = append(warnings, p)
+		}
+	}
+	causes = append(causes, warnings...)
 	return causes[:min(len(causes), cluster.MaxProblems)]
 }
 
