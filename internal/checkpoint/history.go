@@ -1,11 +1,15 @@
 package checkpoint
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
+	"maps"
 	"slices"
 
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 
@@ -31,6 +35,13 @@ type History struct {
 	// Run names the run without a Chain: it is the same for all incarnations until the first of them is restored from a snapshot, and
 	// no other run has it. 0 with a Chain.
 	Run uint64
+	// Writer is Options.ID.
+	Writer uint64
+	// Fetch writes a file of the task to w, and does not check its sum. It is safe for concurrent use if Options.Pause
+	// is. It fails with the error of w as it is, with ErrUnknown and ErrGone, and with a DamagedError if the file is
+	// missing or short. After Peek that may only mean that the history is out of date; after Open, this
+	// is ErrFenced or ErrWentBack instead.
+	Fetch func(ctx context.Context, f changelog.File, w io.Writer) error
 }
 
 // A scan makes a history of an alias's entries, given oldest first. It checks all of them.
@@ -61,6 +72,10 @@ type scan struct {
 	snaps  []snap   // usable ones from the newest full one on, oldest first
 	later  [][]byte // see History.Later
 	fulls  []full   // full ones that can be used, oldest first
+
+	files    bool                  // the task has some
+	manifest bool                  // the last snapshot had one
+	listed   map[changelog.ID]bool // by any snapshot; nil: not asked for, or unknown
 }
 
 // A base is the entry on which the next one is appended.
@@ -83,6 +98,7 @@ type full struct {
 	commit, keep Pos
 	safe         bool   // no power cut can remove it any more
 	number       uint64 // among the snapshots of this writer; 0: it is an earlier one's
+	needs        changelog.Needs
 }
 
 type upload struct {
@@ -130,6 +146,9 @@ func (s *scan) add(e Entry) {
 		s.unsure = e.Pos
 		return
 	}
+	if _, ok := r.fences(); ok {
+		return
+	}
 	before := s.line
 	if !s.line.accept(r) {
 		s.damaged++
@@ -160,6 +179,8 @@ func (s *scan) add(e Entry) {
 		s.onChunk(e.Pos, r)
 	case kindCommit:
 		s.onCommit(e.Pos, r)
+	case kindFile:
+		s.files = true
 	}
 }
 
@@ -231,6 +252,7 @@ func (s *scan) onCommit(pos Pos, r record) {
 		return
 	}
 	s.check(s.opt.CheckSnapshot, data)
+	needs := s.list(data, c.full)
 	switch {
 	case s.opt.Accept != nil && !s.opt.Accept(data):
 		return
@@ -248,7 +270,7 @@ func (s *scan) onCommit(pos Pos, r record) {
 	}
 	if c.full {
 		s.snaps = nil
-		s.fulls = append(s.fulls, full{commit: pos, keep: r.keep})
+		s.fulls = append(s.fulls, full{commit: pos, keep: r.keep, needs: needs})
 		s.broken = false
 	}
 	s.needed = r.id
@@ -257,6 +279,19 @@ func (s *scan) onCommit(pos Pos, r record) {
 	for len(s.determinants) > 0 && s.first <= c.after {
 		s.determinants, s.first = s.determinants[1:], s.first+1
 	}
+}
+
+// list notes the files of a snapshot, and returns its needs.
+func (s *scan) list(snapshot []byte, full bool) changelog.Needs {
+	needs, ok := s.opt.needs(snapshot, s.line)
+	if !ok && !full && s.manifest {
+		s.listed = nil // it may list any
+	}
+	s.manifest, s.files = ok, s.files || len(needs.Files) > 0
+	if s.listed != nil {
+		maps.Copy(s.listed, needs.Files)
+	}
+	return needs
 }
 
 // join returns the snapshot that c commits.
@@ -347,7 +382,7 @@ func (s *scan) history() (*History, error) {
 	case after+1 < s.first:
 		return bad(near, "determinant records between %d and %d are missing, and no later snapshot covers them", after+1, s.first-1)
 	}
-	h.Determinants = s.determinants
+	h.Determinants = slices.Clip(s.determinants)
 	if skip := after + 1 - s.first; skip < uint64(len(h.Determinants)) {
 		h.Determinants = h.Determinants[skip:]
 	} else {

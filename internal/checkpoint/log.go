@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 
@@ -26,7 +27,7 @@ type Entry struct {
 // All aliases share one sequence on purpose: a record then comes after all entries that it depends on, so every prefix of
 // the log is a consistent cut of the topology.
 type Log interface {
-	// Append adds data as alias's next entry if alias's last entry is at expect (0: it has none), and returns
+	// Append adds data as alias's next entry if alias's last entry is at expect (0: it has none; End: anywhere), and returns
 	// its position. It does not keep data. It fails with ErrConflict, ErrUnknown, ErrFull, ErrGone or
 	// ErrTooLarge; only ErrUnknown leaves open whether the entry is, or will yet be, in the log.
 	Append(ctx context.Context, alias msgid.Alias, expect Pos, data []byte) (Pos, error)
@@ -39,6 +40,9 @@ type Log interface {
 	Last(ctx context.Context, alias msgid.Alias) (Entry, error)
 	// Purge removes alias's entries before below. It may be repeated.
 	Purge(ctx context.Context, alias msgid.Alias, below Pos) error
+	// Files returns the files of a task that have entries, in any order. The other methods take a file by its
+	// FileAlias. It fails as Read does.
+	Files(ctx context.Context, task msgid.Alias) ([]changelog.ID, error)
 	// Reopen makes the log again, empty, if it has vanished (ErrGone), and has no effect otherwise. It fails with ErrGone
 	// if another party is to make the log and has not done so yet.
 	Reopen(ctx context.Context) error

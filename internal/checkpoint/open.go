@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 
@@ -33,6 +34,9 @@ type Options struct {
 	// Until is the position behind which a restore begins at no snapshot: the task then repeats all that it has done since. Default: no
 	// such position. See Reach.
 	Until Pos
+	// Needs returns the files that a snapshot needs, or false if it has no manifest. Of an increment only
+	// Files counts: those that it adds. Default: no file is ever removed.
+	Needs func(snapshot []byte) (changelog.Needs, bool)
 }
 
 // maxTries bounds the tries that lose to another writer. Ten processes that begin one alias at the same moment would all
@@ -40,19 +44,25 @@ type Options struct {
 const maxTries = 20
 
 // Open begins a new incarnation of alias (rules R1 and R2): it reads alias's history and appends a begin record on its last
-// entry. When it returns, no earlier incarnation can append any more.
+// entry. When it returns, no earlier incarnation can append any more, however busy it was.
 //
 // It fails with ErrDamaged when the history has a hole that matters, in which case no record is appended; with ErrUnknown
 // when ctx ends or Pause fails before the log answers; and with ErrGone and ErrFull. With stored.ErrNewer
 // no record is appended either.
 func Open(ctx context.Context, log Log, alias msgid.Alias, opt Options) (*Writer, *History, error) {
 	w := newWriter(log, alias, opt)
+	return w.open(ctx, 2, w.load)
+}
+
+// open begins an incarnation on what load reads. After so many tries that another writer has overtaken, it fences that one.
+func (w *Writer) open(ctx context.Context, tries int, load func(context.Context) (*scan, error)) (*Writer, *History, error) {
+	alias := w.alias
 	for try := 1; ; try++ {
 		w.epoch = w.log.Epoch()
-		s, err := w.load(ctx)
+		s, err := load(ctx)
 		if errors.Is(err, ErrGone) { // a log that has vanished is an empty one; the task's sources will object
 			if err = w.reopen(ctx); err == nil {
-				s, err = w.load(ctx)
+				s, err = load(ctx)
 			}
 		}
 		if err != nil {
@@ -63,7 +73,7 @@ func Open(ctx context.Context, log Log, alias msgid.Alias, opt Options) (*Writer
 			return nil, nil, fmt.Errorf("open task log of %s: %w", alias, err)
 		}
 		// A record that cannot be read may have begun an incarnation.
-		h.Incarnation = max(s.line.incarnation+1+msgid.Incarnation(s.damaged), opt.AtLeast)
+		h.Incarnation = max(s.line.incarnation+1+msgid.Incarnation(s.damaged), w.opt.AtLeast)
 		if h.Incarnation <= s.line.incarnation {
 			return nil, nil, fmt.Errorf("open task log of %s: no incarnation is left after %d", alias, s.line.incarnation)
 		}
@@ -74,9 +84,11 @@ func Open(ctx context.Context, log Log, alias msgid.Alias, opt Options) (*Writer
 		err = w.begin(ctx, kindBegin)
 		switch {
 		case err == nil:
-			return w, h, nil
+			return w, w.equip(h), nil
 		case !overtaken(err) || try == maxTries:
 			return nil, nil, fmt.Errorf("open task log of %s: begin incarnation %d: %w", alias, h.Incarnation, err)
+		case try >= tries && s.started && !errors.Is(err, ErrFenced):
+			w.fence(ctx, s.line)
 		}
 	}
 }
@@ -84,10 +96,15 @@ func Open(ctx context.Context, log Log, alias msgid.Alias, opt Options) (*Writer
 // Peek reads alias's history without beginning an incarnation. Its result may be out of date.
 func Peek(ctx context.Context, log Log, alias msgid.Alias, opt Options) (*History, error) {
 	w := newWriter(log, alias, opt)
-	s, err := w.load(ctx)
+	return w.peeked(w.load(ctx))
+}
+
+// peeked returns the history of a reading.
+func (w *Writer) peeked(s *scan, err error) (*History, error) {
+	alias := w.alias
 	switch {
 	case errors.Is(err, ErrGone):
-		return &History{}, nil
+		return w.equip(&History{}), nil
 	case err != nil:
 		return nil, fmt.Errorf("read task log of %s: %w", alias, err)
 	}
@@ -96,7 +113,7 @@ func Peek(ctx context.Context, log Log, alias msgid.Alias, opt Options) (*Histor
 		return nil, fmt.Errorf("read task log of %s: %w", alias, err)
 	}
 	h.Incarnation = s.line.incarnation
-	return h, nil
+	return w.equip(h), nil
 }
 
 // Reach returns the first position of Options.Until with which alias can be restored: that of the oldest snapshot that can be used, or 1 if its
@@ -144,11 +161,7 @@ func (w *Writer) loadAll(ctx context.Context, known recordID) (*scan, error) {
 // loadNewest reads the newest snapshot, the ones that it builds on, and the entries after it. Purging lags far behind when
 // the log is slow to sync, so this is a small part of the log. It fails with errMore unless that part is perfect.
 func (w *Writer) loadNewest(ctx context.Context) (*scan, error) {
-	var last Entry
-	err := w.patiently(ctx, func() (err error) {
-		last, err = w.log.Last(ctx, w.alias)
-		return err
-	})
+	last, err := w.lastEntry(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -156,6 +169,9 @@ func (w *Writer) loadNewest(ctx context.Context) (*scan, error) {
 		return newScan(w.alias, &w.opt, false), nil
 	}
 	r, err := parseRecord(w.seed, last.Data)
+	if _, fence := r.fences(); fence && w.log.Epoch() == w.fenced {
+		r.keep = w.keep // of the try before
+	}
 	if err != nil || r.keep == 0 {
 		return nil, errMore
 	}
@@ -178,9 +194,17 @@ func (w *Writer) loadNewest(ctx context.Context) (*scan, error) {
 		}
 		s.snaps = append([]snap{*n}, s.snaps...)
 		if n.full {
-			s.fulls = append([]full{{commit: n.pos, keep: n.keep}}, s.fulls...)
+			s.fulls = append([]full{part.fulls[len(part.fulls)-1]}, s.fulls...)
 		}
 	}
+}
+
+func (w *Writer) lastEntry(ctx context.Context) (last Entry, err error) {
+	err = w.patiently(ctx, func() (err error) {
+		last, err = w.log.Last(ctx, w.alias)
+		return err
+	})
+	return last, err
 }
 
 // loadPart reads the entries from one position to another. They must hold a snapshot, and no damage.

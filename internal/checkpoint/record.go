@@ -39,6 +39,7 @@ const (
 	kindDeterminants                 // a determinant record
 	kindChunk                        // a part of a snapshot
 	kindCommit                       // the snapshot of the parts before it is complete
+	kindFile                         // chunks of a file came before it; see FileUpload. From format 6 on
 	kindEnd
 )
 

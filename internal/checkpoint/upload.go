@@ -1,9 +1,12 @@
 package checkpoint
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/askback/askback/internal/stored/changelog"
 )
 
 // An Upload is a snapshot on its way into the log. It counts when its commit record is there, which is its last step;
@@ -21,6 +24,7 @@ type Upload struct {
 	keep   Pos
 	tried  bool // the commit record may be in the log
 	done   bool
+	needs  changelog.Needs // of a full one
 }
 
 // Begin begins to upload a snapshot, given in parts that are joined. It must not be changed until the upload is done. An
@@ -36,6 +40,13 @@ func (w *Writer) Begin(parts [][]byte, full bool) *Upload {
 	}
 	w.number++
 	w.upload = &Upload{w: w, id: w.number, full: full, parts: append([][]byte(nil), parts...), after: w.after, keep: w.next}
+	if full {
+		var snapshot []byte
+		if w.files.used { // else it lists none, and may be large
+			snapshot = bytes.Join(parts, nil)
+		}
+		w.upload.needs, _ = w.opt.needs(snapshot, w.line)
+	}
 	return w.upload
 }
 
@@ -107,7 +118,7 @@ func (u *Upload) commit(ctx context.Context) error {
 	at := w.landed
 	w.commits++
 	if u.full {
-		w.fulls = append(w.fulls, full{commit: at.pos, keep: u.keep, number: w.commits})
+		w.fulls = append(w.fulls, full{commit: at.pos, keep: u.keep, number: w.commits, needs: u.needs})
 	}
 	if u.first == 0 {
 		u.first = at.pos

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 
@@ -40,8 +41,14 @@ type Writer struct {
 	upload  *Upload
 	landed  landed // the last commit record of this writer in the log
 
-	epoch uint64 // of the log, when the writer last read it
-	buf   []byte
+	files  files
+	file   *FileUpload
+	chunk  []byte // its buffer
+	noRoom bool   // an append has found none since the last Purge
+
+	fenced uint64 // the epoch of the reading that led to its last fence
+	epoch  uint64 // of the log, when the writer last read it
+	buf    []byte
 }
 
 // landed is a commit record that is in the log. It may get there after the step that tried has failed.
@@ -75,6 +82,7 @@ func (w *Writer) resume(s *scan, as msgid.Incarnation) {
 		w.chain, w.after, w.next, w.keep = n.link, n.count, n.pos+1, n.keep
 	}
 	w.fulls, w.purged, w.swept, w.upload, w.oldest = s.fulls, 1, false, nil, 0
+	w.resumeFiles(s)
 }
 
 // begin appends a begin record.
@@ -162,7 +170,23 @@ func (w *Writer) reopen(ctx context.Context) error {
 // Purge removes the entries that no restore can need any more: those that only serve snapshots older than the newest full
 // one that is safe from a power cut and is not the newest of all. So there are always two to choose from; with
 // Options.Accept, the last one that was accepted is among them. Call it after a commit; it may find no entry to remove.
+//
+// It also removes a few of the files that no snapshot in the log needs, and many after ErrFull.
 func (w *Writer) Purge(ctx context.Context) error {
+	most := removeAtOnce
+	if w.noRoom {
+		most, w.noRoom = removeWhenFull, false
+		if w.files.used && w.files.settled.incarnation < w.line.incarnation {
+			w.swept = false // more files may be orphans by now
+		}
+	}
+	if err := w.purgeEntries(ctx); err != nil {
+		return err
+	}
+	return w.removeFiles(ctx, most)
+}
+
+func (w *Writer) purgeEntries(ctx context.Context) error {
 	if err := w.sweep(ctx); err != nil {
 		return err
 	}
@@ -186,7 +210,7 @@ func (w *Writer) Purge(ctx context.Context) error {
 	if safe, err := w.safe(ctx, 0); err != nil || !safe {
 		return err
 	}
-	if err := w.purge(ctx, w.fulls[0].keep); err != nil {
+	if err := w.purge(ctx, w.fulls[0]); err != nil {
 		return err
 	}
 	w.oldest = w.fulls[0].number
@@ -215,11 +239,16 @@ func (w *Writer) safe(ctx context.Context, i int) (bool, error) {
 	return f.safe, nil
 }
 
-func (w *Writer) purge(ctx context.Context, below Pos) error {
+// purge makes a full snapshot the oldest in the log.
+func (w *Writer) purge(ctx context.Context, oldest full) error {
+	below := oldest.keep
 	if err := w.log.Purge(ctx, w.alias, below); err != nil {
 		return fmt.Errorf("purge task log of %s below %d: %w", w.alias, below, err)
 	}
-	w.purged = below
+	w.purged, w.files.oldest, w.files.stale = below, oldest.needs, true
+	for len(w.fulls) > 0 && w.fulls[0].commit < below { // a sweep has passed it, and it would never be found safe
+		w.fulls = w.fulls[1:]
+	}
 	return nil
 }
 
@@ -238,6 +267,7 @@ func (w *Writer) sweep(ctx context.Context) error {
 		return nil
 	}
 	s := newScan(w.alias, &w.opt, true)
+	s.listed = map[changelog.ID]bool{}
 	err = w.log.Read(ctx, w.alias, 0, to, func(e Entry) error {
 		s.add(e)
 		return nil
@@ -245,10 +275,21 @@ func (w *Writer) sweep(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("purge task log of %s: %w", w.alias, err)
 	}
+	w.files.used = w.files.used || s.files
+	if s.listed != nil && s.damaged == 0 && s.refused == nil {
+		w.files.settled, w.files.stale = census{s.listed, s.line.incarnation}, true
+	}
 	if n := len(s.fulls); n >= 2 && s.fulls[n-2].keep > w.purged {
-		return w.purge(ctx, s.fulls[n-2].keep)
+		return w.purge(ctx, s.fulls[n-2])
 	}
 	return nil
+}
+
+// append is Log.Append, and notes a lack of room.
+func (w *Writer) append(ctx context.Context, alias msgid.Alias, expect Pos, entry []byte) (Pos, error) {
+	pos, err := w.log.Append(ctx, alias, expect, entry)
+	w.noRoom = w.noRoom || errors.Is(err, ErrFull)
+	return pos, err
 }
 
 // put appends a record, and settles a lost answer (rule D4).
@@ -271,7 +312,7 @@ func (w *Writer) put(ctx context.Context, k kind, keep Pos, body ...[]byte) (Pos
 			w.buf = nil
 			return fail(fmt.Errorf("%w: %d bytes, the log takes %d", ErrTooLarge, size, most))
 		}
-		pos, err := w.log.Append(ctx, w.alias, w.last.pos, w.buf)
+		pos, err := w.append(ctx, w.alias, w.last.pos, w.buf)
 		epoch := w.log.Epoch()
 		switch {
 		case err == nil && epoch == w.epoch:
@@ -331,6 +372,13 @@ func (w *Writer) settle(ctx context.Context, want record, body [][]byte) (found 
 		if e.Pos == known.pos && (readable && r.id == known.id || !readable && unmoved) {
 			based = true
 			return nil
+		}
+		stops, fence := r.fences()
+		if fence {
+			r.incarnation = 0 // it does not count
+			if stops == w.opt.ID {
+				r.incarnation = w.line.incarnation + 1
+			}
 		}
 		switch {
 		case readable && w.outranked(r.incarnation, r.id.writer):

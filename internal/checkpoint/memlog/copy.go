@@ -2,6 +2,7 @@ package memlog
 
 import (
 	"context"
+	"slices"
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/msgid"
@@ -23,7 +24,7 @@ func Of(entries map[msgid.Alias][]checkpoint.Entry, end checkpoint.Pos) *Log {
 	return l
 }
 
-// Copy returns a log in memory that has the entries of some aliases in another one, at the same positions: those that were there when Copy
+// Copy returns a log in memory that has the entries of some tasks and their files in another one, at the same positions: those that were there when Copy
 // was called, so that they are a consistent cut although others write.
 func Copy(ctx context.Context, from checkpoint.Log, aliases []msgid.Alias) (*Log, error) {
 	var end checkpoint.Pos
@@ -34,8 +35,19 @@ func Copy(ctx context.Context, from checkpoint.Log, aliases []msgid.Alias) (*Log
 		}
 		end = max(end, last.Pos)
 	}
-	entries := map[msgid.Alias][]checkpoint.Entry{}
+	// Files are read first: one that is removed meanwhile has outlived the snapshots that need it.
+	var files []msgid.Alias
 	for _, alias := range aliases {
+		ids, err := from.Files(ctx, alias)
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range ids {
+			files = append(files, checkpoint.FileAlias(alias, id))
+		}
+	}
+	entries := map[msgid.Alias][]checkpoint.Entry{}
+	for _, alias := range slices.Concat(files, aliases) {
 		err := from.Read(ctx, alias, 0, end, func(e checkpoint.Entry) error {
 			entries[alias] = append(entries[alias], e)
 			return nil

@@ -2,8 +2,11 @@ package memlog
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 
@@ -110,6 +113,18 @@ func (l *Log) Entries(alias msgid.Alias) []checkpoint.Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return append([]checkpoint.Entry(nil), l.entries[alias]...)
+}
+
+// FilesOf is Files without a fault.
+func (l *Log) FilesOf(task msgid.Alias) (ids []changelog.ID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, alias := range slices.SortedFunc(maps.Keys(l.entries), msgid.Alias.Compare) {
+		if of, id, ok := checkpoint.FileOf(alias); ok && of == task && len(l.entries[alias]) > 0 {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // Bytes returns the size of all entries.

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 
@@ -26,8 +27,8 @@ type Options struct {
 // An Op is an operation that may have a fault.
 type Op struct {
 	Kind  Kind
-	Alias msgid.Alias
-	Size  int // Append: bytes
+	Alias msgid.Alias // of a task or a file; see checkpoint.FileOf
+	Size  int         // Append: bytes
 }
 
 // A Kind is a kind of operation.
@@ -39,6 +40,7 @@ const (
 	Read
 	Last
 	Purge
+	Files
 )
 
 // A Fault is a way in which an operation fails.
@@ -117,7 +119,7 @@ func (l *Log) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.P
 }
 
 func (l *Log) append(alias msgid.Alias, expect checkpoint.Pos, data []byte) (checkpoint.Pos, error) {
-	if last := l.lastOf(alias).Pos; last != expect {
+	if last := l.lastOf(alias).Pos; last != expect && expect != checkpoint.End {
 		return 0, fmt.Errorf("log in memory: append: %w: %d, not %d", checkpoint.ErrConflict, last, expect)
 	}
 	l.last++
@@ -198,7 +200,24 @@ func (l *Log) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.Pos
 		kept = kept[1:]
 	}
 	l.entries[alias] = append([]checkpoint.Entry(nil), kept...)
+	if len(kept) == 0 {
+		delete(l.entries, alias)
+	}
 	return err
+}
+
+// Files implements checkpoint.Log.
+func (l *Log) Files(ctx context.Context, task msgid.Alias) ([]changelog.ID, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	_, err := l.enter(Op{Files, task, 0})
+	l.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	return l.FilesOf(task), nil
 }
 
 // Synced implements checkpoint.Log.

@@ -13,6 +13,7 @@ import (
 // Tasks returns the aliases that have entries, as text and sorted.
 func (l *Log) Tasks(ctx context.Context) ([]string, error) {
 	tasks, err := l.written(ctx, l.root(l.instance)+anyTask)
+	tasks = slices.DeleteFunc(tasks, func(subject string) bool { return strings.Contains(subject, filesMark) })
 	for i, subject := range tasks {
 		tasks[i] = strings.TrimPrefix(subject, l.root(l.instance))
 	}
@@ -29,7 +30,7 @@ func (l *Log) written(ctx context.Context, filter string) ([]string, error) {
 		info, err = s.Info(ctx, jetstream.WithSubjectFilter(filter))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list the tasks in stream %s: %w", l.name, apiFailure(err))
+		return nil, fmt.Errorf("list the subjects of stream %s: %w", l.name, apiFailure(err))
 	}
 	return slices.Sorted(maps.Keys(info.State.Subjects)), nil
 }

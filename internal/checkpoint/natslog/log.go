@@ -85,6 +85,9 @@ func (l *Log) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.P
 		Header:  nats.Header{expectHeader: {strconv.FormatUint(uint64(expect), 10)}},
 		Data:    data,
 	}
+	if expect == checkpoint.End {
+		m.Header = nil
+	}
 	reply, err := l.request(ctx, &m)
 	if err != nil {
 		return fail(l.noAnswer(ctx, err))
@@ -138,6 +141,9 @@ func (l *Log) purge(ctx context.Context, request map[string]any) error {
 
 // subject returns where alias's entries are: "askback.wordcount.log.count.3".
 func (l *Log) subject(alias msgid.Alias) string {
+	if task, id, ok := checkpoint.FileOf(alias); ok {
+		return l.filesOf(task) + id.String()
+	}
 	return l.root(l.instance) + alias.String()
 }
 

@@ -18,14 +18,19 @@ import (
 // Read implements checkpoint.Log. It asks for entries in batches, which any replica may serve, and any mirror of the
 // stream; then, unless the only replica has served the last, it asks the leader for those that may be missing.
 func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.Pos, yield func(checkpoint.Entry) error) error {
-	err := l.read(ctx, l.subject(alias), max(uint64(from), 1), uint64(to), yield)
+	least, most := firstBatch, lastBatch
+	if _, _, ok := checkpoint.FileOf(alias); ok {
+		least, most = fileBatch, fileBatch
+	}
+	err := l.read(ctx, l.subject(alias), max(uint64(from), 1), uint64(to), least, most, yield)
 	if err == nil || errors.Is(err, checkpoint.ErrStop) {
 		return nil
 	}
 	return err
 }
 
-func (l *Log) read(ctx context.Context, subject string, next, to uint64, yield func(checkpoint.Entry) error) error {
+// read asks for batches that grow from least to most bytes.
+func (l *Log) read(ctx context.Context, subject string, next, to uint64, least, most int, yield func(checkpoint.Entry) error) error {
 	direct, replicas := l.stream.get()
 	take := func(e checkpoint.Entry) error {
 		if uint64(e.Pos) > to {
@@ -35,7 +40,7 @@ func (l *Log) read(ctx context.Context, subject string, next, to uint64, yield f
 		return yield(e)
 	}
 	sure := false // that the stream itself has said where it ends
-	for size, fruitless := firstBatch, 0; direct && next <= to; size = min(4*size, lastBatch) {
+	for size, fruitless := least, 0; direct && next <= to; size = min(4*size, most) {
 		before := next
 		count := int(min(to-next, l.batchCount()-1)) + 1
 		more, err := l.readBatch(ctx, getRequest{Seq: next, NextFor: subject, Batch: count, MaxBytes: size}, take)
@@ -112,6 +117,7 @@ type getRequest struct {
 const (
 	firstBatch = 512 << 10
 	lastBatch  = 16 << 20
+	fileBatch  = 5 << 20 // most files whole; several are read at once
 )
 
 // batchCount returns how many entries a batch has at most: fewer than the queue of a subscription holds.

@@ -1,7 +1,9 @@
 package auth
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -21,7 +23,8 @@ const answers = "_R_.>"
 
 // WorkerPermissions lets a worker be its tasks, given by name or as "operator.*", and nothing else. From, unless it is "", is the topology's previous
 // instance, whose log the worker may read. It may write to each savepoint of its topology, and read those whose IDs are given: a
-// permission cannot name streams by a part of their names.
+// permission cannot name streams by a part of their names. For the same reason it may add to the files of all tasks of its
+// operators; their sizes and checksums are in the snapshots, which it cannot write.
 func WorkerPermissions(p natscluster.Subjects, key string, slot cluster.WorkerSlot, tasks []string, from cluster.Instance, savepoints ...string) jwt.Permissions {
 	topology := string(p) + "." + string(slot.Instance) + "."
 	log := natslog.StreamName(string(p), string(slot.Instance))
@@ -51,6 +54,10 @@ func WorkerPermissions(p natscluster.Subjects, key string, slot cluster.WorkerSl
 			topology+"*."+task+".*.*", // data, ctl and replay, from this task to any
 			topology+"log."+task)
 		subscribe = append(subscribe, topology+"*.*.*."+task)
+		operator, _, _ := strings.Cut(task, ".")
+		if files := topology + "log." + natslog.FileSubjects(operator); !slices.Contains(publish, files) {
+			publish = append(publish, files)
+		}
 	}
 	return permissions(publish, subscribe)
 }
