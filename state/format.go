@@ -92,11 +92,8 @@ func parse(data []byte) (h header, sections []section, err error) {
 		return h, nil, errors.New("bad header")
 	}
 	for range h.sections {
-		from := r.data
-		s := section{name: string(r.bytes()), key: string(r.bytes()), value: string(r.bytes())}
-		s.count, s.nextSeq, s.records = r.uvarint(), r.uvarint(), r.bytes()
-		s.raw = from[:len(from)-len(r.data)]
-		if r.bad || !validTitle(s.name) || s.nextSeq > maxSeq {
+		s, ok := r.section()
+		if !ok {
 			return h, nil, errors.New("bad section")
 		}
 		sections = append(sections, s)
@@ -126,20 +123,45 @@ func (r *reader) uvarint() uint64 {
 	return n
 }
 
-func (r *reader) varint() int64 {
-	n, width := binary.Varint(r.data)
-	if width <= 0 {
-		r.data, r.bad = nil, true
-		return 0
-	}
-	r.data = r.data[width:]
-	return n
-}
-
 func (r *reader) bytes() []byte {
 	b, rest, ok := readBytes(r.data)
 	r.data, r.bad = rest, r.bad || !ok
 	return b
+}
+
+func (r *reader) section() (s section, ok bool) {
+	from := r.data
+	s = section{name: string(r.bytes()), key: string(r.bytes()), value: string(r.bytes())}
+	s.count, s.nextSeq, s.records = r.uvarint(), r.uvarint(), r.bytes()
+	s.raw = from[:len(from)-len(r.data)]
+	return s, !r.bad && validTitle(s.name) && s.nextSeq <= maxSeq
+}
+
+// each yields the records of a section. A body is what follows the jump, up to end among the records.
+func (s *section) each(yield func(op byte, seq uint64, body []byte, end int) error) error {
+	var count, last uint64
+	for rest := s.records; len(rest) > 0; count++ {
+		var record []byte
+		var ok bool
+		if record, rest, ok = readBytes(rest); !ok || len(record) == 0 {
+			return corrupt(count, "bad length")
+		}
+		jump, width := binary.Varint(record[1:])
+		seq := last + uint64(jump)
+		switch last = seq + 1; {
+		case width <= 0 || seq >= s.nextSeq:
+			return corrupt(count, "bad sequence number")
+		case record[0] < opUpdate || record[0] > opInsert:
+			return corrupt(count, "unknown kind")
+		}
+		if err := yield(record[0], seq, record[1+width:], len(s.records)-len(rest)); err != nil {
+			return err
+		}
+	}
+	if count != s.count {
+		return corrupt(count, "another number of records than promised")
+	}
+	return nil
 }
 
 // readBytes reads a length and as many bytes, and returns what follows.
@@ -190,22 +212,26 @@ func (s *spool) begin() []byte {
 
 // end takes the chunk with the record appended, and puts the record's length before it.
 func (s *spool) end(chunk []byte) {
-	at := len(s.chunk)
-	n := len(chunk) - at - 1
-	if n < 0x80 {
-		chunk[at] = byte(n)
-	} else {
-		var width [binary.MaxVarintLen64]byte
-		w := binary.PutUvarint(width[:], uint64(n))
-		chunk = append(chunk, width[:w-1]...)
-		copy(chunk[at+w:], chunk[at+1:at+1+n])
-		copy(chunk[at:], width[:w])
-	}
-	s.chunk = chunk
+	s.chunk = endRecord(chunk, len(s.chunk))
 	s.count++
-	if len(chunk) > spoolChunk*7/8 {
+	if len(s.chunk) > spoolChunk*7/8 {
 		s.flush()
 	}
+}
+
+// endRecord puts the length before the last record, for which one byte was left at a place.
+func endRecord(records []byte, at int) []byte {
+	n := len(records) - at - 1
+	if n < 0x80 {
+		records[at] = byte(n)
+		return records
+	}
+	var width [binary.MaxVarintLen64]byte
+	w := binary.PutUvarint(width[:], uint64(n))
+	records = append(records, width[:w-1]...)
+	copy(records[at+w:], records[at+1:at+1+n])
+	copy(records[at:], width[:w])
+	return records
 }
 
 func (s *spool) flush() {

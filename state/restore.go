@@ -52,11 +52,19 @@ func (s *Store) Apply(data []byte) error {
 	return nil
 }
 
-func (s *Store) applySection(sec *section) error {
+// opened returns the open map of a name, or nil.
+func (s *Store) opened(name string) *table {
 	for _, t := range s.tables {
-		if t.name == sec.name {
-			return t.load(sec)
+		if t.name == name {
+			return t
 		}
+	}
+	return nil
+}
+
+func (s *Store) applySection(sec *section) error {
+	if t := s.opened(sec.name); t != nil {
+		return t.load(sec)
 	}
 	k := *sec
 	k.raw = slices.Clone(sec.raw)
@@ -83,8 +91,8 @@ type insertion struct {
 // load carries out the records of a section. Entries that changed while their snapshot was being encoded come
 // before their turn, so new ones are put in order first. Loaded entries do not count as changed.
 func (m *table) load(s *section) error {
-	if s.key != m.kind.name {
-		return fmt.Errorf("%w: its keys are %.40q, not %s: %s", ErrKind, s.key, m.kind.name, keepType)
+	if err := m.checkKeys(s); err != nil {
+		return err
 	}
 	named, err := m.valuesNamed(s.value)
 	if err != nil {
@@ -92,33 +100,16 @@ func (m *table) load(s *section) error {
 	}
 	value := &named
 	inserts := make([]insertion, 0, min(s.count, s.nextSeq-m.nextSeq, uint64(len(s.records)/4)))
-	var count, last uint64
-	for rest := s.records; len(rest) > 0; count++ {
-		var record []byte
-		var ok bool
-		if record, rest, ok = readBytes(rest); !ok || len(record) == 0 {
-			return corrupt(count, "bad length")
+	err = s.each(func(op byte, seq uint64, body []byte, end int) error {
+		if op == opInsert {
+			inserts = append(inserts, insertion{seq, end - len(body), end})
+		} else if err := m.loadKnown(seq, body, op == opDelete, value); err != nil {
+			return m.wrongRecord(err, "entry", seq)
 		}
-		r := reader{data: record[1:]}
-		seq := last + uint64(r.varint())
-		last = seq + 1
-		if r.bad || seq >= s.nextSeq {
-			return corrupt(count, "bad sequence number")
-		}
-		switch record[0] {
-		case opInsert:
-			end := len(s.records) - len(rest)
-			inserts = append(inserts, insertion{seq, end - len(r.data), end})
-		case opUpdate, opDelete:
-			if err := m.loadKnown(seq, r.data, record[0] == opDelete, value); err != nil {
-				return m.wrongRecord(err, "record", count)
-			}
-		default:
-			return corrupt(count, "unknown kind")
-		}
-	}
-	if count != s.count {
-		return corrupt(count, "another number of records than promised")
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	if err := m.loadNew(inOrder(inserts, m.nextSeq, s.nextSeq), s.records, value); err != nil {
 		return err
@@ -126,6 +117,13 @@ func (m *table) load(s *section) error {
 	m.nextSeq = max(m.nextSeq, s.nextSeq)
 	m.storedSeq, m.frozenSeq = m.nextSeq, m.nextSeq
 	m.dirty = false
+	return nil
+}
+
+func (m *table) checkKeys(s *section) error {
+	if s.key != m.kind.name {
+		return fmt.Errorf("%w: its keys are %.40q, not %s: %s", ErrKind, s.key, m.kind.name, keepType)
+	}
 	return nil
 }
 
@@ -156,11 +154,13 @@ func inOrder(list []insertion, from, to uint64) []insertion {
 	return slices.DeleteFunc(out, func(in insertion) bool { return in.end == 0 })
 }
 
+var errNoEntry = errors.New("no entry has its number")
+
 func (m *table) loadKnown(seq uint64, body []byte, deleted bool, value *valueKind) error {
 	c := m.numbered(seq)
 	switch {
 	case c == nil:
-		return errors.New("no entry has its number")
+		return errNoEntry
 	case !deleted:
 		if !value.count || !m.value.count { // else the value is overwritten whole
 			m.memory.zero(c.value())
@@ -212,20 +212,35 @@ func (m *table) loadNew(inserts []insertion, records []byte, value *valueKind) e
 	}
 	slots := make([]uint64, len(inserts))
 	for i, in := range inserts {
-		q, body, err := m.kind.read(records[in.at:in.end])
-		if err == nil && in.seq < m.nextSeq {
-			err = errors.New("its number is taken")
+		var err error
+		if slots[i], err = m.loadEntry(in.seq, records[in.at:in.end], value); err != nil {
+			return err
 		}
-		if err != nil {
-			return m.wrongRecord(err, "entry", in.seq)
-		}
-		at, c := m.append(q, in.seq)
-		if err := m.readValue(value, body, c.value()); err != nil {
-			return m.wrongRecord(err, "entry", in.seq)
-		}
-		slots[i] = slotOf(q.hash, at)
 	}
-	for _, slot := range m.index.grouped(slots) {
+	return m.indexAll(slots)
+}
+
+// loadEntry appends a new entry, and returns its slot for the index.
+func (m *table) loadEntry(seq uint64, body []byte, value *valueKind) (slot uint64, err error) {
+	q, body, err := m.kind.read(body)
+	if err == nil && seq < m.nextSeq {
+		err = errors.New("its number is taken")
+	}
+	if err != nil {
+		return 0, m.wrongRecord(err, "entry", seq)
+	}
+	at, c := m.append(q, seq)
+	if err := m.readValue(value, body, c.value()); err != nil {
+		return 0, m.wrongRecord(err, "entry", seq)
+	}
+	return slotOf(q.hash, at), nil
+}
+
+func (m *table) indexAll(slots []uint64) error {
+	if len(slots) > len(m.dir) {
+		slots = m.index.grouped(slots)
+	}
+	for _, slot := range slots {
 		if m.index.tagged(slot) != 0 { // seldom true of different keys
 			if _, old := m.find(m.probeOf(m.cell(place(slot)))); old != nil {
 				return fmt.Errorf("%w: a key is there twice", ErrCorrupt)

@@ -160,7 +160,7 @@ func (s *Store) WantFull() bool {
 func (s *Store) gather() {
 	for _, t := range s.frozen {
 		sec, records := t.section()
-		if sec.count == 0 && !s.join.full {
+		if sec.count == 0 && !s.join.full && t.frozenSeq == t.storedSeq { // else entries came and went, and their numbers stay taken
 			continue
 		}
 		s.join.add(sec.appendHead(nil, records.size))
@@ -220,6 +220,8 @@ type progress struct {
 	swept   int    // the page that sweep is at
 	lastSeq uint64 // the number after that of the last entry encoded
 	err     error
+
+	pieces *pieceWriter // takes the place of the spool if the snapshot goes to a changelog
 }
 
 // idle reports whether entries may be moved: no snapshot points at their places.
@@ -257,35 +259,45 @@ func (m *table) encode(budget int) (used int, complete bool, err error) {
 }
 
 func (m *table) encodeEntry(c *cell, seq uint64, live bool) {
-	s := &m.snapshot
-	known := !s.full && seq < m.storedSeq
-	if s.err != nil || !live && !known {
-		return
-	}
-	b := s.begin()
+	s, op := &m.snapshot, m.opOf(seq, live)
 	switch {
-	case !live:
-		b = append(b, opDelete)
-	case known:
-		b = append(b, opUpdate)
+	case s.err != nil || op == 0:
+	case s.pieces != nil:
+		s.pieces.addOutOfTurn(op, seq, c)
 	default:
-		b = append(b, opInsert)
+		b := binary.AppendVarint(append(s.begin(), op), int64(seq-s.lastSeq))
+		s.lastSeq = seq + 1
+		if b, s.err = m.appendEntry(b, op, c); s.err == nil {
+			s.end(b)
+		}
 	}
-	b = binary.AppendVarint(b, int64(seq-s.lastSeq))
-	s.lastSeq = seq + 1
-	if !known {
+}
+
+// opOf returns the kind of record that a pending entry needs; 0: none.
+func (m *table) opOf(seq uint64, live bool) byte {
+	switch known := !m.snapshot.full && seq < m.storedSeq; {
+	case known && live:
+		return opUpdate
+	case known:
+		return opDelete
+	case live:
+		return opInsert
+	}
+	return 0
+}
+
+// appendEntry appends what a record has after its jump.
+func (m *table) appendEntry(b []byte, op byte, c *cell) ([]byte, error) {
+	if op == opInsert {
 		b = m.appendKey(b, c)
 	}
 	switch {
-	case !live:
+	case op == opDelete:
+		return b, nil
 	case m.value.count:
-		b = binary.AppendVarint(b, *(*int64)(c.value()))
-	default:
-		if b, s.err = m.writeValue(b, c.value()); s.err != nil {
-			return
-		}
+		return binary.AppendVarint(b, *(*int64)(c.value())), nil
 	}
-	s.end(b)
+	return m.writeValue(b, c.value())
 }
 
 func (m *table) writeValue(dst []byte, v unsafe.Pointer) (out []byte, err error) {

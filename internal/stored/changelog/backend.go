@@ -67,7 +67,8 @@ type Loader interface {
 // Package state sets these. A store is a *state.Store in memory.
 var (
 	// OfStore returns the backend of a store. Once it is used, the store's own Begin must not be.
-	OfStore func(store any, log *Log) Backend
+	// That of a standby only loads, also maps that are not open, until another adopts its state.
+	OfStore func(store any, log *Log, standby bool) Backend
 	// Weigh returns about how many bytes the state has, in memory or in a snapshot, whichever is more.
 	Weigh func(store any) int
 )

@@ -36,6 +36,8 @@ type Upload struct {
 	File
 	// Open may be called from any goroutine, and more than once.
 	Open func() (io.ReadCloser, error)
+
+	buffer []byte // to be used again when it is stored
 }
 
 // InMemory returns the upload of some bytes, without an ID.
@@ -44,6 +46,13 @@ func InMemory(data []byte) Upload {
 		File: File{Content: Content{Size: int64(len(data)), Sum: xxhash.Sum64(data)}},
 		Open: func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(data)), nil },
 	}
+}
+
+// InBuffer is InMemory for bytes in a Log.Buffer, which goes back to the log.
+func InBuffer(data []byte) Upload {
+	up := InMemory(data)
+	up.buffer = data
+	return up
 }
 
 // Needs describes the files that a full snapshot, or any snapshot that descends from it, may need.

@@ -116,10 +116,19 @@ func (l *Log) Append(parts ...[]byte) {
 // pack makes a run of the tail.
 func (l *Log) pack() {
 	m := &l.now
-	up, first := InMemory(m.tail), (&reader{data: m.tail}).number()
+	up, first := InBuffer(m.tail), (&reader{data: m.tail}).number()
 	up.ID = l.newID()
 	m.runs = append(m.runs, run{up.File, first, m.head.number})
-	m.tail = l.out.addRun(up, m.tail)
+	l.out.addRun(up)
+	m.tail = l.Buffer()
+}
+
+// Buffer returns an empty one with room for a file.
+func (l *Log) Buffer() (b []byte) {
+	if n := len(l.out.spare); n > 0 {
+		b, l.out.spare = l.out.spare[n-1], l.out.spare[:n-1]
+	}
+	return slices.Grow(b, l.opt.FileSize+2*l.PieceSize())
 }
 
 func (l *Log) nextID() ID { return ID{l.opt.Incarnation, l.opt.Writer, l.files + 1} }

@@ -28,29 +28,30 @@ type outbox struct {
 
 type pending struct {
 	Upload
-	data []byte // of a run in memory
+	run  bool
 	path string // of a run on disk
 }
 
 func (o *outbox) add(up Upload) { o.files = append(o.files, pending{Upload: up}) }
 func (o *outbox) ofBase() int   { return len(o.files) - o.runs }
 
-// addRun takes a run with its bytes, and returns a buffer for the next one.
-func (o *outbox) addRun(up Upload, data []byte) (next []byte) {
+func (o *outbox) addRun(up Upload) {
+	p := pending{Upload: up, run: true}
 	if o.runs++; o.runs > mostRuns && o.dir != "" {
-		path := filepath.Join(o.dir, up.ID.String()+".run")
-		if err := os.WriteFile(path, data, 0o600); err != nil && o.err == nil {
+		p.path = filepath.Join(o.dir, up.ID.String()+".run")
+		if err := os.WriteFile(p.path, up.buffer, 0o600); err != nil && o.err == nil {
 			o.err = fmt.Errorf("%w: %w", ErrLocal, err)
 		}
-		up.Open = func() (io.ReadCloser, error) { return os.Open(path) }
-		o.files = append(o.files, pending{Upload: up, path: path})
-		return data[:0]
+		o.recycle(up.buffer)
+		p.Open, p.buffer = func() (io.ReadCloser, error) { return os.Open(p.path) }, nil
 	}
-	o.files = append(o.files, pending{Upload: up, data: data})
-	if n := len(o.spare); n > 0 {
-		next, o.spare = o.spare[n-1], o.spare[:n-1]
+	o.files = append(o.files, p)
+}
+
+func (o *outbox) recycle(buffer []byte) {
+	if buffer != nil && len(o.spare) < mostRuns+1 {
+		o.spare = append(o.spare, buffer[:0])
 	}
-	return next
 }
 
 // has reports whether a file up to a number is not stored yet.
@@ -67,12 +68,10 @@ func (o *outbox) next() (Upload, bool) {
 func (o *outbox) stored() int64 {
 	p := o.files[0]
 	o.files, o.sent = slices.Delete(o.files, 0, 1), false
-	if p.data != nil || p.path != "" {
+	if p.run {
 		o.runs--
 	}
-	if p.data != nil && len(o.spare) < mostRuns {
-		o.spare = append(o.spare, p.data[:0])
-	}
+	o.recycle(p.buffer)
 	p.remove()
 	return p.Size
 }
