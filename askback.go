@@ -113,6 +113,8 @@ type run struct {
 	closing atomic.Bool
 	failed  atomic.Bool // a task has FAILED
 
+	room room // see large.go
+
 	// See takeover.go.
 	found, own natslog.Label // the log's at the start, and this program's
 	signed     atomic.Bool   // this program has caught up with another's log, and drained it
@@ -252,6 +254,7 @@ func (r *run) run(ctx context.Context) error {
 		r.looks++
 		r.quiesce.Store(r.looks)
 	}
+	r.dropLocalState()
 	var tasks crew
 	var group sync.WaitGroup
 	for _, t := range r.plan.Tasks {
@@ -331,6 +334,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		life := r.log.Life()
 		o.Config.Instance, o.Config.Job = life.Instance, life.Job
 	}
+	r.keepState(t, &o)
 	if r.move != nil {
 		r.move.describe(&o)
 	}
@@ -357,6 +361,7 @@ func (r *run) watch(ctx context.Context) {
 		}
 		ended := ctx.Err() != nil // before the call, so that one more follows if the run ends during it
 		if n%perSecond == 0 {
+			r.measureRoom()
 			known = r.logProblems(known)
 		}
 		if r.opt.onProgress != nil {

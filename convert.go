@@ -57,7 +57,7 @@ func counts(i *executor.Info) Counts {
 
 func recoveryOf(r *executor.Recovery) Recovery {
 	return Recovery{
-		Alias: r.Alias, Cause: r.Cause, RolledBack: r.RolledBack(), Incarnation: r.Incarnation, Asked: r.Asked,
+		Alias: r.Alias, Cause: r.Cause, RolledBack: r.RolledBack(), Promoted: r.Promoted, Incarnation: r.Incarnation, Asked: r.Asked,
 		Missed: r.Missed, Replayed: r.Replayed, Reprocessed: r.Reprocessed, Duplicates: r.Duplicates,
 		Start: r.Detect + r.Start, Load: r.Load, Replay: r.Replay, Took: r.Took,
 	}

@@ -2,6 +2,7 @@ package askback
 
 import (
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/metrics"
 	"github.com/askback/askback/internal/metrics/probe"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"
 )
 
@@ -55,7 +57,7 @@ func (h *Health) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 				a.Reason = "task " + t.Alias.String() + " has FAILED"
 			}
 		}
-		a.Ready = len(a.Problems) == 0 && a.Reason == ""
+		a.Ready = a.Reason == "" && !slices.ContainsFunc(a.Problems, func(p healthProblem) bool { return !health.Kind(p.Kind).Warns() })
 	}
 	probe.Answer(w, a.Ready, a)
 }

@@ -37,6 +37,7 @@ const (
 
 // config is what options set. Sizes and times are as given; 0 stands for the default.
 type config struct {
+	stateDir   string
 	server     string
 	creds, ca  string // files
 	domain     string

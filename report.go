@@ -109,6 +109,10 @@ const (
 	ProblemRetention ProblemKind = "retention" // a target stores no snapshot, so the task may forget nothing
 	ProblemOrder     ProblemKind = "order"     // a source does not send again what the recorded order has next
 	ProblemInput     ProblemKind = "input"     // input waits, and the task does not consume it
+
+	// Warnings: the task still works, and the run counts as ready.
+	ProblemMemory ProblemKind = "memory" // its state nears the memory of the process
+	ProblemRoom   ProblemKind = "room"   // its state nears the room of the task log
 )
 
 // A Problem keeps a task from its work, for a while or for good.
@@ -187,6 +191,7 @@ type Recovery struct {
 	Alias       msgid.Alias
 	Cause       error // why the last incarnation ended
 	RolledBack  bool  // the task was restored only because another one failed
+	Promoted    bool  // its standby has taken over
 	Incarnation msgid.Incarnation
 	Asked       msgid.Set // tuples that it asked its sources for
 	Missed      uint64    // tuples asked for

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/topology"
 )
 
@@ -62,7 +63,7 @@ func eventTimes(plan *topology.Plan, infos []TaskInfo, now time.Time) []eventtim
 	for i := range infos {
 		t := &infos[i]
 		its := eventtime.Task{Alias: t.Alias, State: t.State.String(), Blocked: t.Blocked, Progress: t.eventTime}
-		if t.Problem != nil {
+		if t.Problem != nil && !health.Kind(t.Problem.Kind).Warns() {
 			its.Problem = t.Problem.Text
 		}
 		tasks = append(tasks, its)

@@ -36,6 +36,7 @@ type line struct {
 	given      map[string]bool // flags of every program that were given
 	chosen     strategy.Strategy
 	drainLimit time.Duration
+	stateDir   string
 	built      string // see digest
 }
 
@@ -49,6 +50,7 @@ func (l *line) later() *flag.FlagSet {
 	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
 	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")
 	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
+	f.StringVar(&l.stateDir, "state-dir", "", "`directory` for the local files of state on disk (default: in --dir, else a temporary one)")
 	l.state.declare(f)
 	return f
 }
@@ -283,7 +285,7 @@ func (l *line) options() []askback.Option {
 		flag   string
 		option askback.Option
 	}{
-		{"server", askback.WithServer(l.server)}, {"dir", askback.WithDir(l.dir)}, {"task-log", askback.WithTaskLog(l.taskLog)},
+		{"server", askback.WithServer(l.server)}, {"dir", askback.WithDir(l.dir)}, {"state-dir", askback.WithStateDir(l.stateDir)}, {"task-log", askback.WithTaskLog(l.taskLog)},
 		{"durability", askback.WithDurability(askback.Durability(l.durability))}, {"kill", faults.Kill(l.kills, l.seed)},
 		{"creds", askback.WithCredentials(l.creds)}, {"ca", askback.WithCA(l.ca)}, {"domain", askback.WithDomain(l.domain)},
 		{"transport", askback.WithTransport(askback.Transport(l.transport))},

@@ -32,7 +32,7 @@ func (sh *shelf) source() changelog.Source {
 
 // commit stores a snapshot, and at once removes the files that it does not need.
 func (sh *shelf) commit(keyed []byte) {
-	if needs, full := changelog.NeedsOf(keyed); full {
+	if needs, _ := changelog.NeedsOf(keyed); keyed[3] == 1 { // full
 		sh.chain = nil
 		maps.DeleteFunc(sh.files, func(id changelog.ID, _ []byte) bool { return !needs.Has(id) })
 	}

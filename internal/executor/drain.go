@@ -66,7 +66,7 @@ func (e *Executor) Rests() msgid.Incarnation {
 // Moving describes why a task does not stand still, for one whose Stands is 0, and whether the reason is its own.
 func (e *Executor) Moving() (why string, own bool) {
 	i := e.Info()
-	if p := i.Problem; p != nil {
+	if p := i.Problem; p.Hinders() {
 		return p.Text, p.WaitsFor == nil
 	}
 	if c := e.Calling(); c.Method != "" {

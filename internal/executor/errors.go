@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
@@ -50,7 +51,8 @@ func (e *Executor) poisoned(err error) bool {
 // may last, and must not make the task FAILED.
 func isOutage(err error) bool {
 	return bolt.IsOutage(err) || errors.Is(err, errJoin) && !errors.Is(err, channel.ErrClosed) && !errors.Is(err, channel.ErrAddress) ||
-		errors.Is(err, checkpoint.ErrUnknown) || errors.Is(err, checkpoint.ErrFull) || errors.Is(err, checkpoint.ErrGone)
+		errors.Is(err, checkpoint.ErrUnknown) || errors.Is(err, checkpoint.ErrFull) || errors.Is(err, checkpoint.ErrGone) ||
+		errors.Is(err, changelog.ErrLocal)
 }
 
 // rolledBack reports whether a task was ended only because others were.

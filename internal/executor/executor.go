@@ -51,6 +51,18 @@ type Options struct {
 	// recovery like any other, if it finds an earlier one in the log. Default: it is the run that resumes.
 	Lost *Loss
 
+	// Standby becomes the first incarnation; nil: none. Run closes it. With KeepStandby the executor has one
+	// of its own for each later incarnation.
+	Standby     *Standby
+	KeepStandby bool
+
+	// Memory returns how many bytes the process may take; 0: what its cgroup or the machine has.
+	// LogRoom returns the bytes that the log has, and may have; 0: unknown. They may be nil, and must not block.
+	Memory  func() int64
+	LogRoom func() (used, limit int64)
+	// MoreRoom tells a user how the log gets more room. Default: as on a cluster.
+	MoreRoom string
+
 	OnRecovery  func(Recovery)  // called for each recovery when the task has caught up
 	OnFailure   func(err error) // called for each failure that leads to a restart
 	OnProven    func()          // called when Info.Proven has changed, on the task's goroutine
@@ -61,6 +73,9 @@ type Options struct {
 func (opt *Options) applyDefaults() {
 	if opt.StuckAfter == 0 {
 		opt.StuckAfter = 10 * time.Second
+	}
+	if opt.MoreRoom == "" {
+		opt.MoreRoom = fmt.Sprintf("give it more with askback task-log %s SIZE", opt.Config.Plan.Name)
 	}
 	if opt.Config.Log == nil {
 		opt.Config.Log = zap.NewNop()
@@ -97,6 +112,10 @@ type Executor struct {
 	reported  bool
 	stall     stall
 	streak    streak
+	warning   warning
+
+	standby atomic.Pointer[Standby]
+	large   atomic.Bool // its state is stored in files
 
 	keys     hotkeys.Sample
 	passed   [2][]recovery.Position // consumed and emitted, as last published
@@ -117,6 +136,7 @@ func New(opt Options) *Executor {
 	}
 	e.info = Info{Task: status.Task{Alias: opt.Config.Task.Alias, State: status.Starting}, Since: time.Now()}
 	e.activity.Begin(e.info.Since, activity.Restoring, "")
+	e.standby.Store(opt.Standby)
 	if opt.Lost != nil {
 		e.lost = opt.Lost.here()
 	}
@@ -132,7 +152,11 @@ func (e *Executor) pause(ctx context.Context, attempt int) error {
 	if attempt > silentTries || now-e.silentSince.Load() >= int64(silentTime) {
 		e.refusal.set(errSilent)
 	}
-	return retry.Sleep(ctx, min(time.Second, 10*time.Millisecond<<min(attempt, 10)))
+	return retry.Sleep(ctx, pauseBefore(attempt))
+}
+
+func pauseBefore(attempt int) time.Duration {
+	return min(time.Second, 10*time.Millisecond<<min(attempt, 10))
 }
 
 // A try that is refused takes no time, so silentTries are about two seconds; one without an answer takes its own time limit.
@@ -146,6 +170,7 @@ var errSilent = errors.New("the log does not answer, or was not made yet")
 // Run runs the task, incarnation after incarnation, until ctx ends (it returns nil) or the task has FAILED (it returns the
 // error). All goroutines that it started have ended when it returns.
 func (e *Executor) Run(ctx context.Context) (err error) {
+	defer e.closeStandby()
 	profile.Labelled(ctx, e.opt.Config.Task.Alias.String(), func(ctx context.Context) { err = e.run(ctx) })
 	return err
 }
@@ -225,7 +250,11 @@ func (e *Executor) failed(err error, progress, counts bool) int {
 // incarnate runs one incarnation. It returns the error that ended it, and whether it had made progress beyond the last one.
 func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	e.set(func(*Info) { e.begunAt = time.Now() })
-	cfg, writer, history, err := e.open(ctx)
+	standby := e.takeStandby(ctx)
+	if standby != nil {
+		defer standby.Close()
+	}
+	cfg, writer, history, err := e.open(ctx, standby)
 	if err != nil {
 		return false, e.ended(nil, err)
 	}
@@ -241,11 +270,17 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 		return err
 	})
 	if err != nil {
+		if errors.Is(err, checkpoint.ErrWentBack) { // while its files were read
+			err = bolt.Outage(err)
+		}
 		in.closeOperator()
 		if cfg.Rested != 0 && history.Incarnation == cfg.Rested+1 { // it has processed nothing either
 			e.set(func(*Info) { e.rested++ })
 		}
 		return false, e.ended(nil, e.excuse(ctx, history, err))
+	}
+	if standby != nil {
+		standby.Close() // the core may have had no use for its state
 	}
 	e.begun(in, history, cfg.Rules)
 	if err = in.start(ctx, e.opt.Transport, writer); err == nil {
@@ -275,7 +310,7 @@ func (e *Executor) excuse(ctx context.Context, h *checkpoint.History, err error)
 
 // open begins an incarnation in the log, and returns the history of its core: without a log, the one that the last
 // incarnation here has left.
-func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Writer, h *checkpoint.History, err error) {
+func (e *Executor) open(ctx context.Context, standby *task.Standby) (cfg task.Config, w *checkpoint.Writer, h *checkpoint.History, err error) {
 	cfg = e.opt.Config
 	e.mu.Lock()
 	cfg.Rules, cfg.Rested = e.rules, e.rested
@@ -288,6 +323,9 @@ func (e *Executor) open(ctx context.Context) (cfg task.Config, w *checkpoint.Wri
 		opt.AtLeast = max(opt.AtLeast, cfg.Start.Incarnation+1)
 	}
 	switch {
+	case standby != nil:
+		cfg.Standby = standby
+		w, h, err = standby.Promote(ctx, opt)
 	case e.opt.Log != nil:
 		w, h, cfg.Seed, err = migrate.Open(ctx, e.opt.Log, cfg, e.opt.Base, e.opt.From, opt)
 	case e.opt.Incarnations != nil:

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/internal/status/health"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -222,6 +223,9 @@ func (in *incarnation) Append(era int, data []byte) { in.log.records <- record{e
 func (in *incarnation) Store(era int, parts [][]byte, full bool) {
 	in.log.snapshots <- snapshot{era, parts, full}
 }
+
+// StoreFile implements task.FileEnv.
+func (in *incarnation) StoreFile(era int, up changelog.Upload) { in.log.files <- file{era, up} }
 
 // positions returns the consumed positions of the task, or, of a spout, the emitted ones.
 func (in *incarnation) positions() []recovery.Position {

@@ -39,6 +39,9 @@ func (e *Executor) Info() Info {
 	if i.State != status.Failed {
 		i.Problem = e.Problem()
 	}
+	if s := e.standby.Load(); s != nil && e.opt.KeepStandby {
+		i.Standby = new(s.Status())
+	}
 	if eventTime.Uses() {
 		i.EventTime = &eventTime
 	}
@@ -132,6 +135,8 @@ func (e *Executor) publish(in *incarnation) {
 	e.publishQuiesced(in)
 	e.publishProbation(in)
 	e.report(in, &st.Recovery)
+	e.keepStandby(in)
+	e.large.Store(i.StateStoredBytes > 0)
 	in.waiting, in.restoring = in.waits(i, e.opt.Config.Settings.Defaulted().HardBound), i.Recovering
 	e.stall.look(in.published, in.waiting, &i.Counters)
 	if e.streak.err != nil && !i.Recovering && (e.unbegun && e.streak.failures == 0 || e.further(in)) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/internal/task"
 )
 
@@ -16,6 +17,7 @@ type logger struct {
 	inbox     *inbox // for its answers
 	records   chan record
 	snapshots chan snapshot
+	files     chan file
 	refusal   *refusal                 // why the log takes nothing
 	end       func(error)              // ends the incarnation's calls when the log has failed for good
 	appended  func(took time.Duration) // is called for each record of determinants that is durable
@@ -33,6 +35,11 @@ type snapshot struct {
 	full  bool
 }
 
+type file struct {
+	era int
+	changelog.Upload
+}
+
 // An answer reports the outcome of a write to the task's goroutine, or the loss of the log.
 type answer struct {
 	task.Answer
@@ -44,26 +51,23 @@ type answer struct {
 func newLogger(w *checkpoint.Writer, inbox *inbox, refusal *refusal, end func(error), appended func(time.Duration)) *logger {
 	return &logger{
 		writer: task.NewLogWriter(w), inbox: inbox, refusal: refusal, end: end, appended: appended,
-		records: make(chan record, 1), snapshots: make(chan snapshot, 1),
+		records: make(chan record, 1), snapshots: make(chan snapshot, 1), files: make(chan file, 1),
 	}
 }
 
 // run serves until ctx ends, or until the log fails for good.
 func (l *logger) run(ctx context.Context) {
 	w := l.writer
+	defer w.Close()
 	for {
-		if w.Busy() { // a record may go between the chunks of a snapshot
-			select {
-			case r := <-l.records:
-				w.Append(r.era, r.data)
-			default:
-			}
-		} else {
+		if !w.Busy() {
 			select {
 			case r := <-l.records:
 				w.Append(r.era, r.data)
 			case s := <-l.snapshots:
 				w.Store(s.era, s.parts, s.full)
+			case f := <-l.files:
+				w.StoreFile(f.era, f.Upload)
 			case <-ctx.Done():
 				return
 			}
@@ -86,6 +90,22 @@ func (l *logger) run(ctx context.Context) {
 	}
 }
 
+// take passes on what waits: a record goes between the chunks of a snapshot, and both between those of a file.
+func (l *logger) take() {
+	for {
+		select {
+		case r := <-l.records:
+			l.writer.Append(r.era, r.data)
+		case s := <-l.snapshots:
+			l.writer.Store(s.era, s.parts, s.full)
+		case f := <-l.files:
+			l.writer.StoreFile(f.era, f.Upload)
+		default:
+			return
+		}
+	}
+}
+
 // retry repeats a step that fails because the log is full, with growing pauses, until there is room again. Meanwhile the
 // task continues until its bounds stop it, and its Info has the reason.
 func (l *logger) retry(ctx context.Context) (a task.Answer, err error) {
@@ -94,6 +114,7 @@ func (l *logger) retry(ctx context.Context) (a task.Answer, err error) {
 		Again:  func(err error) bool { return errors.Is(err, checkpoint.ErrFull) },
 		Failed: l.refusal.set,
 	}, func() error {
+		l.take()
 		a, err = l.writer.Step(ctx)
 		return err
 	})

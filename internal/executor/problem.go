@@ -135,14 +135,15 @@ const (
 	manyFailures = 3
 )
 
-// Problem returns what keeps the task from its work; nil if nothing does, and if the task has FAILED. It may be called from any
+// Problem returns what keeps the task from its work, or soon will; nil if nothing does, and if the task has FAILED. It may be called from any
 // goroutine.
 func (e *Executor) Problem() *health.Problem {
-	call := e.Calling()
+	call, limits := e.Calling(), e.limits()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now()
 	p := &health.Problem{Task: e.info.Alias}
+	e.warning = e.warning.warn(&e.info.Task, limits, now)
 	log, stuck := e.refusal.now.Load(), e.opt.StuckAfter
 	switch s := &e.streak; {
 	case e.info.State == status.Failed:
@@ -151,7 +152,7 @@ func (e *Executor) Problem() *health.Problem {
 		p.Kind, p.Since, p.Text = health.Call, now.Add(-call.For), call.problem()
 	case e.current == nil && !e.begunAt.IsZero() && now.Sub(e.begunAt) >= stuck:
 		p.Kind, p.Since = health.Call, e.begunAt
-		p.Text = fmt.Sprintf("has not begun for %d s: its log does not answer, or Prepare, Open or Restore does not return", int(now.Sub(e.begunAt).Seconds()))
+		p.Text = fmt.Sprintf("has not begun for %d s: it reads large state, its log does not answer, or Prepare, Open or Restore does not return", int(now.Sub(e.begunAt).Seconds()))
 	case log != nil && now.Sub(log.since) >= longStreak:
 		p.Kind, p.Since, p.Text = health.Log, log.since, fmt.Sprintf("cannot write its log: %v", log.err)
 	case s.err != nil && now.Sub(s.since) >= longStreak && (s.outage || s.failures >= manyFailures):
@@ -163,6 +164,8 @@ func (e *Executor) Problem() *health.Problem {
 			peer := e.stall.peer // a copy: the stall changes
 			p.WaitsFor = &peer
 		}
+	case e.warning.kind != "":
+		p.Kind, p.Since, p.Text = e.warning.kind, e.warning.since, e.warning.text
 	default:
 		return nil
 	}

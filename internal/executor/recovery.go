@@ -21,6 +21,7 @@ type Recovery struct {
 	Reprocessed uint64
 	Uncounted   bool
 	Duplicates  uint64 // tuples dropped because they were there already
+	Promoted    bool   // a standby has taken over
 
 	// The phases, one after another.
 	Detect time.Duration // from the lost incarnation's last sign of life until the loss was noticed; 0 in one process
@@ -76,7 +77,10 @@ func (e *Executor) report(in *incarnation, rec *recovery.Recovery) {
 		Alias: e.info.Alias, Cause: e.lost.cause, Incarnation: e.info.Incarnation,
 		Asked: rec.Asked, Missed: rec.Missed, Replayed: rec.Replayed, Reprocessed: again, Uncounted: e.first, Duplicates: rec.Duplicates,
 		Detect: e.lost.detect, Start: e.begunAt.Sub(e.lost.at), Load: e.loaded.Sub(e.begunAt), Replay: time.Since(e.loaded),
-		Took: e.lost.detect + time.Since(e.lost.at),
+		Took: e.lost.detect + time.Since(e.lost.at), Promoted: in.core.Promoted(),
+	}
+	if r.Promoted {
+		e.info.Recoveries.Promotions++
 	}
 	e.info.Recoveries.Add(status.Recoveries{Count: 1, Detect: r.Detect, Start: r.Start, Load: r.Load, Replay: r.Replay})
 	if e.opt.OnRecovery != nil {

@@ -50,6 +50,13 @@ type Config struct {
 	// SmallState is the size of keyed state, in bytes, below which every snapshot is full. Default 64 KiB; a
 	// negative one never is.
 	SmallState int
+	// LargeState is the size of keyed state in memory, in bytes, from which it is stored in files: see
+	// package changelog. Default 16 MiB. FileSize is changelog.Options.FileSize.
+	LargeState, FileSize int
+	// StateDir is the task's directory for state on disk; see ondisk.Place. Default: a temporary one.
+	StateDir string
+	// Standby has promoted this incarnation; nil: none. NewCore takes its state, and the caller closes it.
+	Standby *Standby
 
 	// Local reports whether a task runs in the same worker, for local-or-shuffle grouping. It is called now and then, from
 	// all tasks' goroutines. Default: all do.
@@ -136,6 +143,7 @@ func (cfg *Config) applyDefaults() {
 	if cfg.SmallState == 0 {
 		cfg.SmallState = 64 << 10
 	}
+	cfg.LargeState = cmp.Or(cfg.LargeState, 16<<20)
 	if cfg.Local == nil {
 		cfg.Local = func(msgid.Alias) bool { return true }
 	}

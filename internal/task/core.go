@@ -16,11 +16,9 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/internal/status"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
-	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
 )
 
@@ -53,8 +51,12 @@ type Core struct {
 	watches []*unsaved.Watch // over the fields of the bolt that no snapshot holds
 	spout   spout.Spout
 	moves   portable // nil until it is needed
-	store   *state.Store
 	outputs *outputs
+
+	keyedState
+	fileEnv  FileEnv // nil unless env is one
+	writer   uint64  // see checkpoint.History
+	promoted bool
 
 	// The event loop; see handle.
 	events  []recovery.Event // that the machine is still to handle
@@ -108,6 +110,7 @@ type Core struct {
 	chain     int               // snapshots since the last full one, that one included
 
 	stateKeys, stateBytes int                // of keyed state, at the last snapshot
+	storedBytes           int64              // of its files
 	steps                 []status.StepState // the same by step; never changed, only replaced
 	marks                 marks
 	durable               status.Snapshots // of this incarnation
@@ -117,6 +120,8 @@ type Core struct {
 	looks    chan func() // see Between
 	counters Counters
 	lost     Lost
+	late     Lost // as the operator has last counted
+	closed   bool
 	done     bool
 	err      error
 
@@ -155,18 +160,21 @@ func (c *Counters) Add(d Counters) {
 
 // NewCore makes the task's operator and restores it to the end of its history. If it cannot, it closes the operator. Start
 // begins its work. The operator's calls get ctx, which the caller ends when the incarnation is stopped or superseded.
-func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env Env) (*Core, error) {
+func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env Env) (_ *Core, err error) {
 	cfg.applyDefaults()
-	c := &Core{cfg: cfg, env: env, lost: cfg.Lost, store: state.NewStore()}
-	rules.SetForStore(c.store, cfg.Rules)
+	c := &Core{cfg: cfg, env: env, lost: cfg.Lost, keyedState: newKeyedState(&cfg)}
 	c.looks = make(chan func(), mostLooks)
 	c.ctx = reading.WithTask(position.WithYield(ctx, &c.yielding), sourceTask{c})
 	context.AfterFunc(ctx, c.Stop)
 	restored := false
 	defer func() {
-		if !restored { // the operator may have panicked, and may again
-			_ = Guard(cfg.Task.Alias, c.Close)
+		if restored {
+			return
 		}
+		if fault := c.stateFault(); fault != nil {
+			_, err = recover(), fault
+		}
+		_ = Guard(cfg.Task.Alias, c.Close) // the operator may have panicked, and may again
 	}()
 	if err := c.restore(history); err != nil {
 		if len(history.Chain)+len(history.Determinants) == 0 { // it only begins: there is nothing to restore
@@ -267,6 +275,8 @@ func (c *Core) Answered(a Answer) {
 	case a.Era != c.era:
 	case a.Kind == RecordAppended:
 		c.handle(recovery.Event{Kind: recovery.Appended})
+	case a.Kind == FileStored:
+		c.durable.Bytes += uint64(c.files.Stored())
 	case a.Kind == SnapshotStored:
 		c.stored(a.Kept)
 	}
@@ -281,6 +291,7 @@ func (c *Core) stored(kept int) {
 	c.durable.Bytes += uint64(c.capture.size)
 	c.durable.Took += time.Duration(c.now-c.capture.began) * time.Millisecond
 	c.chain++
+	c.measureFiles()
 	c.release(c.capture.position, kept)
 	c.capture = nil
 	if !tentative {
@@ -292,11 +303,12 @@ func (c *Core) stored(kept int) {
 // logLost reports that the log has vanished or gone back, and that this incarnation has begun in it again. It replaces the
 // outstanding answers.
 func (c *Core) logLost() {
-	if c.capture != nil {
+	if c.files != nil {
+		c.files.Reset()
+	} else if c.capture != nil {
 		c.store.Abort()
-		c.capture = nil
 	}
-	c.chain, c.positions = 0, nil
+	c.capture, c.chain, c.positions = nil, 0, nil
 	c.handle(recovery.Event{Kind: recovery.LogLost})
 }
 
@@ -329,7 +341,7 @@ func (c *Core) Idle() (work bool) {
 	c.seal(c.linger)
 	c.drain()
 	c.handle(recovery.Event{Kind: recovery.Idle})
-	return c.capture != nil && !c.capture.encoded
+	return c.capture != nil && !c.capture.encoded && !c.capture.stalled
 }
 
 // Turn is one turn for a caller that drives several cores on one goroutine: the time, if it is later, then Work, and Idle
@@ -401,11 +413,11 @@ func (c *Core) Counters() Counters {
 
 // Lost returns the counts of all incarnations, as far as this one was restored.
 func (c *Core) Lost() Lost {
-	l := c.lost
-	if op, ok := c.Operator().(bolt.LateCounter); ok { // its state holds the counts
-		late, dropped := op.Late()
-		l.Late, l.DroppedLate = l.Late+late, l.DroppedLate+dropped
+	if op, ok := c.Operator().(bolt.LateCounter); ok && !(c.disk && c.closed) && c.stateFault() == nil { // its state holds the counts
+		c.late.Late, c.late.DroppedLate = op.Late()
 	}
+	l := c.lost
+	l.Late, l.DroppedLate = l.Late+c.late.Late, l.DroppedLate+c.late.DroppedLate
 	return l
 }
 
@@ -417,8 +429,13 @@ func (c *Core) Operator() any {
 	return c.bolt
 }
 
-// Close closes the operator if it is an io.Closer, to release its outside resources.
+// Close closes the operator if it is an io.Closer, to release its outside resources, and then its state on disk.
 func (c *Core) Close() error {
+	if c.files != nil && !c.closed {
+		_ = Guard(c.cfg.Task.Alias, func() error { c.Lost(); return nil })
+		c.closed = true
+		defer c.closeFiles()
+	}
 	if cl, ok := c.Operator().(io.Closer); ok {
 		return cl.Close()
 	}

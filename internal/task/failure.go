@@ -31,7 +31,7 @@ func (c *Core) failed(t tuple.Tuple, err error) (leave bool) {
 	case c.ctx.Err() != nil: // the task is being stopped, and the call has returned for that
 		c.fail(context.Cause(c.ctx))
 		return true
-	case bolt.IsOutage(err):
+	case bolt.IsOutage(err), c.stateFault() != nil:
 		c.fail(fmt.Errorf("operator %q, task %v: %w", op.Name, c.cfg.Task.Alias, err))
 		return true
 	case bolt.IsPermanent(err):
@@ -90,6 +90,9 @@ type composition interface{ Culprit() (step, tuple string) }
 
 // Panicked names the tuple in the error of a panic, if Execute was running, and the step of a fused operator.
 func (c *Core) Panicked(p *bolt.PanicError) error {
+	if fault := c.stateFault(); fault != nil {
+		return fault
+	}
 	step, text := "", ""
 	if x, ok := c.Operator().(composition); ok {
 		_ = Guard(c.cfg.Task.Alias, func() error { // the operator has panicked, and may again

@@ -19,7 +19,7 @@ func checkSnapshot(snapshot []byte) error {
 		return nil // the restore reports it, if it needs this snapshot
 	case versionAt(own, 0) > stored.Core,
 		versionAt(machine, 0) > max(stored.Backtrack, stored.Ack, stored.Barrier),
-		versionAt(keyed, len("AS")) > stored.State:
+		versionAt(keyed, len("AS")) > max(stored.State, stored.Manifest):
 		return &stored.NewerError{What: "a snapshot"}
 	case versionAt(own, 0) == coreUnreleased:
 		return fmt.Errorf("%w: a development version between commit 3665355 and release 0.1 wrote it, "+

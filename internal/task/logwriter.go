@@ -5,10 +5,11 @@ import (
 	"errors"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/stored/changelog"
 )
 
 // A LogWriter writes the records that a core passes to its Env to the task log, one at a time: records of determinants go
-// between the chunks of a snapshot. It takes at most one record and one snapshot at once, as a core gives them. The
+// between the chunks of a snapshot. It takes at most one record, one snapshot and one file at once, as a core gives them. The
 // executor's logger drives it in production, on a goroutine of its own, and the simulator in tests. It blocks only in calls
 // of the log, and is not safe for concurrent use.
 //
@@ -19,6 +20,7 @@ type LogWriter struct {
 	era    int
 	record []byte // nil: none waits
 	upload *checkpoint.Upload
+	file   *checkpoint.FileUpload
 	lost   error // the log was lost, and this incarnation has not begun in it again yet
 }
 
@@ -38,6 +40,7 @@ const (
 	RecordAppended                   // the record is durable
 	SnapshotStored                   // the snapshot is durable
 	LogLost                          // the log has vanished or gone back; the incarnation has begun in it again
+	FileStored                       // the file is durable
 )
 
 // NewLogWriter returns the log writer of the incarnation that w has begun.
@@ -57,8 +60,25 @@ func (w *LogWriter) Store(era int, parts [][]byte, full bool) {
 	}
 }
 
+// StoreFile takes a file. It waits for a snapshot, which never needs it.
+func (w *LogWriter) StoreFile(era int, up changelog.Upload) {
+	if era == w.era {
+		w.file = w.writer.BeginFile(up)
+	}
+}
+
+// Close gives up the file that is on its way.
+func (w *LogWriter) Close() {
+	if w.file != nil {
+		w.file.Close()
+		w.file = nil
+	}
+}
+
 // Busy reports whether a write is pending.
-func (w *LogWriter) Busy() bool { return w.record != nil || w.upload != nil || w.lost != nil }
+func (w *LogWriter) Busy() bool {
+	return w.record != nil || w.upload != nil || w.file != nil || w.lost != nil
+}
 
 // Step writes one record. After an error that is a checkpoint.ErrFull it may be called again, when there may
 // be room again; any other error is permanent.
@@ -103,12 +123,19 @@ func (w *LogWriter) write(ctx context.Context) (Answer, error) {
 		w.upload = nil
 		_ = w.writer.Purge(ctx) // the next call takes the rest
 		return Answer{Era: w.era, Kind: SnapshotStored, Kept: w.writer.Kept()}, nil
+	case w.file != nil:
+		if done, err := w.file.Step(ctx); err != nil || !done {
+			return Answer{}, err
+		}
+		w.Close()
+		return Answer{Era: w.era, Kind: FileStored}, nil
 	}
 	return Answer{}, nil
 }
 
 // newEra drops the records that the core has given up with the log.
 func (w *LogWriter) newEra() Answer {
+	w.Close()
 	w.era++
 	w.record, w.upload, w.lost = nil, nil, nil
 	return Answer{Era: w.era, Kind: LogLost}

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"sync"
@@ -29,6 +30,9 @@ func (c *Core) handle(ev recovery.Event) {
 func (c *Core) drain() {
 	if len(c.events) == 0 {
 		return
+	}
+	if c.disk {
+		c.fail(nil)
 	}
 	actions := actionLists.Get().(*recovery.Actions)
 	for i := 0; i < len(c.events) && c.err == nil; i++ {
@@ -149,9 +153,10 @@ func (c *Core) culprit(channel uint32) string {
 	return "the coordinator"
 }
 
-// fail stops the core for good. The first error counts.
+// fail stops the core for good. The first error counts. A fault of the local disk is the cause of any
+// other, and counts without one too.
 func (c *Core) fail(err error) {
 	if c.err == nil {
-		c.err = err
+		c.err = cmp.Or(c.stateFault(), err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // the one that a base decides on, if there is a base. It fails as checkpoint.Open does, and with checkpoint.ErrDamaged when
 // the chosen snapshot is not there.
 func Open(ctx context.Context, log checkpoint.Log, alias msgid.Alias, base *recovery.Base, opt checkpoint.Options) (*checkpoint.Writer, *checkpoint.History, error) {
-	opt.CheckSnapshot, opt.CheckDeterminants = checkSnapshot, checkDeterminants
+	opt = checked(opt)
 	if base == nil || alias.Operator == base.Coordinator {
 		return checkpoint.Open(ctx, log, alias, opt)
 	}
@@ -35,6 +35,12 @@ func Open(ctx context.Context, log checkpoint.Log, alias msgid.Alias, base *reco
 		}
 		decision = newer
 	}
+}
+
+// checked returns the options with what a log must know of the records of a task.
+func checked(opt checkpoint.Options) checkpoint.Options {
+	opt.CheckSnapshot, opt.CheckDeterminants, opt.Needs = checkSnapshot, checkDeterminants, needsOf
+	return opt
 }
 
 // openAt begins a new incarnation from the snapshot that a decision names.

@@ -97,6 +97,9 @@ func (x taskContext) Task() bolt.Task {
 // Restored reports, while the operator is prepared, whether the task goes on from a snapshot or a savepoint.
 func (x taskContext) Restored() bool { return x.c.chain > 0 || x.c.cfg.Start != nil }
 
+// LargeState returns that of the Config: steps store their indexes of time from about that size on.
+func (x taskContext) LargeState() int { return x.c.cfg.LargeState }
+
 func (x taskContext) State() *state.Store { return x.c.store }
 
 func (x taskContext) Now() time.Time {

@@ -15,6 +15,8 @@ type Seed struct {
 	eventTime
 	own   []byte // the operator's part of the result of encode
 	keyed [][]byte
+
+	history *checkpoint.History // for the files of keyed
 }
 
 // ReadSeed returns the seed in the history of a task, and its machine's status at the end of that history. The
@@ -25,7 +27,7 @@ func ReadSeed(cfg Config, h *checkpoint.History) (*Seed, *recovery.Status, error
 	if err != nil {
 		return nil, nil, err
 	}
-	seed := &Seed{keyed: keyed}
+	seed := &Seed{keyed: keyed, history: h}
 	if own, err = seed.lost.decode(fromFormat0(own)); err == nil {
 		own, err = seed.eventTime.decode(own)
 	}
@@ -54,10 +56,11 @@ func ReadMachine(cfg Config, h *checkpoint.History) (recovery.Machine, error) {
 
 // adopt begins with a seed.
 func (c *Core) adopt(s *Seed) error {
-	for _, data := range s.keyed {
-		if err := c.store.Apply(data); err != nil {
-			return err
-		}
+	if err := c.restoreKeyed(s.history, s.keyed); err != nil {
+		return err
+	}
+	if c.files != nil {
+		c.files.Reset() // they are in the other log
 	}
 	c.lost, c.eventTime = s.lost, s.eventTime
 	return c.resume(s.own)

@@ -23,6 +23,7 @@ type capture struct {
 	own      []byte
 	position []byte // of a spout that is a spout.Releaser
 	encoded  bool
+	stalled  bool   // its encoding waits for files
 	keyed    []byte // once encoded
 	due      bool   // the machine has returned Upload
 
@@ -37,17 +38,15 @@ const (
 // freeze begins a snapshot of the task as it is now.
 func (c *Core) freeze(full bool) {
 	c.seal(0)
-	full = full || c.chain == 0 || c.store.Size() < c.cfg.SmallState || c.wantsFull()
-	if full {
-		c.chain = 0
-	}
 	own, at, err := c.encode()
 	if err != nil {
 		c.fail(fmt.Errorf("snapshot %v: %w", c.cfg.Task.Alias, err))
 		return
 	}
 	c.findUnsaved()
-	c.store.Begin(full)
+	if full = c.freezeKeyed(full || c.chain == 0); full {
+		c.chain = 0
+	}
 	c.capture = &capture{full: full, began: c.now, own: own, position: c.releasable(own[at:])}
 	c.measureState()
 	c.events = append(c.events, recovery.Event{Kind: recovery.Frozen})
@@ -64,6 +63,9 @@ func (c *Core) wantsFull() bool {
 
 // encodeSome encodes some of the frozen state. It reports whether there was any.
 func (c *Core) encodeSome() bool {
+	if c.files != nil {
+		return c.workOnFiles()
+	}
 	s := c.capture
 	if s == nil || s.encoded {
 		return false
@@ -154,13 +156,14 @@ func (c *Core) restore(h *checkpoint.History) error {
 	c.outputs = newOutputs(&c.cfg, h.Incarnation, m.Status().Outputs)
 	c.outputs.settle = c.settle
 	c.chain = len(h.Chain)
+	if err := c.beginKeyed(h); err != nil {
+		return err
+	}
 	if err := c.makeOperator(); err != nil {
 		return err
 	}
-	for _, data := range keyed {
-		if err := c.store.Apply(data); err != nil {
-			return err
-		}
+	if err := c.restoreKeyed(h, keyed); err != nil {
+		return err
 	}
 	if len(h.Chain) > 0 {
 		if err := c.decode(own); err != nil {
@@ -182,6 +185,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 			ErrSnapshot, names, c.cfg.Task.Operator.Name)
 	}
 	c.measureState()
+	c.measureFiles()
 	c.resumeMarks(own)
 	c.planTime()
 	c.follow()

@@ -20,6 +20,7 @@ func (c *Core) Measure(t *status.Task) {
 	}
 	t.Lost = status.Lost(c.Lost())
 	t.KeepsState, t.StateKeys, t.StateBytes = c.KeepsState(), c.stateKeys, c.stateBytes
+	t.StateStoredBytes, t.StateOnDisk = c.storedBytes, c.disk && c.HasKeyedState()
 	if w, ok := c.Operator().(eventtime.Windower); ok {
 		t.OpenWindows = w.OpenWindows()
 	}
@@ -31,7 +32,7 @@ func (c *Core) Measure(t *status.Task) {
 // measureState notes the size of keyed state. A map belongs to the step that its name begins with,
 // or else to the operator.
 func (c *Core) measureState() {
-	c.stateKeys, c.stateBytes, c.steps = c.store.Len(), c.store.Size(), nil
+	c.stateKeys, c.stateBytes, c.steps = 0, c.store.Size(), nil
 	c.store.Sizes(func(name string, entries, bytes int) {
 		step, _, within := strings.Cut(name, ".")
 		if !within {
@@ -41,10 +42,23 @@ func (c *Core) measureState() {
 		if i < 0 {
 			i, c.steps = len(c.steps), append(c.steps, status.StepState{Step: step})
 		}
-		c.steps[i].Keys += entries
+		if !strings.HasSuffix(name, ".time-index") {
+			c.stateKeys += entries
+			c.steps[i].Keys += entries
+		}
 		c.steps[i].Bytes += bytes
 	})
 }
+
+func (c *Core) measureFiles() {
+	if c.files != nil {
+		base, pieces := c.files.Size()
+		c.storedBytes = base + pieces
+	}
+}
+
+// HasKeyedState reports whether the operator has opened a map.
+func (c *Core) HasKeyedState() bool { return c.store.Used() }
 
 // Count sets the counts of a task's record to those of this incarnation alone. The caller adds
 // those of earlier ones, with status.Task.AddCounts.

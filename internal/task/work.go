@@ -122,6 +122,9 @@ func (c *Core) openFrame() {
 	if len(c.poison) > 0 {
 		c.markPoison()
 	}
+	if c.disk {
+		c.fetchKeys()
+	}
 }
 
 func (c *Core) resetCursor() {

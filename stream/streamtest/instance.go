@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
@@ -223,6 +224,9 @@ func (in *instance) Store(era int, parts [][]byte, full bool) {
 	in.writer.Store(era, parts, full)
 }
 
+// StoreFile implements task.FileEnv.
+func (in *instance) StoreFile(era int, up changelog.Upload) { in.writer.StoreFile(era, up) }
+
 // do runs a part of the core, and notes how it ended.
 func (in *instance) do(f func()) {
 	if in.dead {
@@ -275,6 +279,7 @@ func (h *Harness) bury(s *slot) {
 	s.lost = in.core.Lost()
 	_ = in.endpoint.Leave() // it cannot fail
 	in.cancel()
+	in.writer.Close()
 	_ = task.Guard(in.slot.task.Alias, in.core.Close)
 }
 

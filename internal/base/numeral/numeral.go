@@ -19,3 +19,13 @@ func Plural(n int, one string) string {
 	}
 	return Grouped(n) + " " + one + "s"
 }
+
+// Bytes returns a size in a unit that fits it: "1.5 GiB".
+func Bytes(n int64) string {
+	for i, unit := range []string{"TiB", "GiB", "MiB", "KiB"} {
+		if one := int64(1) << (40 - 10*i); n >= one {
+			return fmt.Sprintf("%.1f %s", float64(n)/float64(one), unit)
+		}
+	}
+	return fmt.Sprintf("%d B", n)
+}

@@ -103,9 +103,10 @@ func Read(chain [][]byte) (*Manifest, error) {
 }
 
 // NeedsOf returns the needs of a full snapshot, by its keyed part; false if that is no manifest, or damaged.
+// Of an increment it returns only the files that this adds.
 func NeedsOf(keyed []byte) (Needs, bool) {
-	m, full, err := decode(keyed)
-	if err != nil || !full {
+	m, _, err := decode(keyed)
+	if err != nil {
 		return Needs{}, false
 	}
 	needs := Needs{Files: make(map[ID]bool, len(m.base)+len(m.runs)), From: m.next}

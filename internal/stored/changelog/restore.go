@@ -28,16 +28,16 @@ func (l *Log) Restore(m *Manifest, from Source) (loaded bool, err error) {
 	return loaded, nil
 }
 
-// Behind returns about how many bytes Restore would read.
-func (l *Log) Behind(m *Manifest) int64 {
+// Behind returns about how many bytes Restore would read, and whether it would read the base.
+func (l *Log) Behind(m *Manifest) (bytes int64, whole bool) {
 	switch {
 	case l.now.head == m.head:
-		return 0
+		return 0, false
 	case l.follows(m):
-		return m.sizeAfter(l.now.head.number)
+		return m.sizeAfter(l.now.head.number), false
 	}
 	base, pieces := m.Size()
-	return base + pieces
+	return base + pieces, true
 }
 
 // follows reports whether m has the numbers of all pieces after those that were applied.
