@@ -246,6 +246,9 @@ func (s *story) progress(p askback.Progress) {
 
 func (s *story) recovery(r askback.Recovery) {
 	cause, _, _ := strings.Cut(fmt.Sprint(r.Cause), "\n") // without the stack of a panic
+	if r.Promoted {
+		cause += " · its standby took over"
+	}
 	asked := cmp.Or(r.Asked.Summary(), "for nothing")
 	s.line("restored", "%v (incarnation %d) in %d ms · %s · asked %s · missed %d, replayed %d · reprocessed %d",
 		r.Alias, r.Incarnation, r.Took.Milliseconds(), cause, asked, r.Missed, r.Replayed, r.Reprocessed)

@@ -25,6 +25,8 @@
 // It needs to do nothing else: the state survives the task. A restored task opens all maps that its snapshot holds, in Prepare,
 // or it fails: no state is dropped because a map was renamed.
 //
+// A store is in memory, unless its operator declares OnDisk: see package state/disk. Maps behave the same in both.
+//
 // # Order
 //
 // Entries are kept, and yielded by All, in the order in which they were inserted; a key that is deleted and
@@ -74,6 +76,8 @@
 // of Begin. Begin also means that the snapshot taken before is stored. If it is not, call Abort first. To
 // restore, Apply the last full snapshot and its increments, in order, before or after the maps are opened, and
 // before anything is changed.
+//
+// A task does so while its state is small. Larger state it writes as a changelog, in files.
 //
 // # Caveats
 //

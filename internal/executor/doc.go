@@ -8,6 +8,7 @@
 //   - The inbox takes messages of the transport and answers of the log to the task's goroutine.
 //   - The logger is the goroutine that drives the task's log writer (task.LogWriter), so that a task never waits for its
 //     log.
+//   - A Standby is the goroutine that keeps a task.Standby current, until an incarnation takes it over.
 //   - A Recovery is the account of how one incarnation caught up. A Loss is the end of the last one, if it was in another
 //     process.
 //   - Info is the task's record (status.Task), and a Call the running call of its operator; both

@@ -74,9 +74,6 @@ func (opt *Options) applyDefaults() {
 	if opt.StuckAfter == 0 {
 		opt.StuckAfter = 10 * time.Second
 	}
-	if opt.MoreRoom == "" {
-		opt.MoreRoom = fmt.Sprintf("give it more with askback task-log %s SIZE", opt.Config.Plan.Name)
-	}
 	if opt.Config.Log == nil {
 		opt.Config.Log = zap.NewNop()
 	}

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -79,7 +80,7 @@ func (e *Executor) limits() (l limits) {
 	}
 	if e.opt.LogRoom != nil {
 		l.logged, l.room = e.opt.LogRoom()
-		l.moreRoom = e.opt.MoreRoom
+		l.moreRoom = cmp.Or(e.opt.MoreRoom, "give it more with askback task-log "+e.opt.Config.Plan.Name+" SIZE")
 	}
 	return l
 }

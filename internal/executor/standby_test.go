@@ -41,8 +41,8 @@ func (r *remembers) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) 
 	return out.Row().Int((*seen-1)*rememberedKeys + key).Emit()
 }
 
-// gated is chain with a spout that waits at a gate.
-func gated(n int64, gate *atomic.Int64, middle remembers) (*topology.Builder, *topology.Node, *bolt.Collector) {
+// remembering is chain with a spout that waits at a gate.
+func remembering(n int64, gate *atomic.Int64, middle remembers) (*topology.Builder, *topology.Node, *bolt.Collector) {
 	b, sink := topology.New("chain"), bolt.NewCollector()
 	b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error {
 		if i >= gate.Load() {
@@ -60,7 +60,7 @@ func TestStateInFilesSurvivesKills(t *testing.T) {
 	for name, standby := range map[string]bool{"cold": false, "standby": true} {
 		t.Run(name, func(t *testing.T) {
 			var gate atomic.Int64
-			b, _, sink := gated(2*rounds*each+1, &gate, remembers{})
+			b, _, sink := remembering(2*rounds*each+1, &gate, remembers{})
 			h := open(t, b, memlog.Options{}, func(o *executor.Options) {
 				o.Config.LargeState, o.Config.FileSize, o.KeepStandby = 1, 512, standby
 			})

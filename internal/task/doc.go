@@ -10,7 +10,8 @@
 //   - Determinants are the answers of clock, chance and routing that a call of the operator has drawn. A call that is
 //     taken back and tried again is given the same.
 //   - A lookahead begins the outside calls for tuples that are received and not executed; see package lookup.
-//   - A capture is the snapshot under way.
+//   - A capture is the snapshot under way. Large keyed state goes to files before it: see package changelog.
+//   - A Standby follows the log of a task with its keyed state, and gives that to the next core.
 //   - A LogWriter writes records of determinants and snapshots to the task log, one record at a time, and begins a new
 //     era when the log was lost.
 //   - A Seed is the state that a task begins with, out of another plan's log; package migrate reads it there.

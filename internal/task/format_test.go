@@ -25,7 +25,7 @@ func TestVersionsOfParts(t *testing.T) {
 		"format 0":           {core0, machine, state, 1, nil, ""},
 		"newer core":         {core + 1, machine, state, determinants, stored.ErrNewer, "a snapshot"},
 		"newer machine":      {core, max(machine, stored.Ack, stored.Barrier) + 1, state, determinants, stored.ErrNewer, "a snapshot"},
-		"newer state":        {core, machine, state + 1, determinants, stored.ErrNewer, "a snapshot"},
+		"newer state":        {core, machine, stored.Manifest + 1, determinants, stored.ErrNewer, "a snapshot"},
 		"newer determinants": {core, machine, state, determinants + 1, stored.ErrNewer, "determinants"},
 		"unreleased core":    {2, machine, state, determinants, ErrSnapshot, "development version"},
 	} {
