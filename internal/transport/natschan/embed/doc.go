@@ -25,6 +25,8 @@
 // directory can be written to again, and then restarts the NATS server in place. Clients lose their connection and connect
 // again; the address stays. It does the same with an empty store if the directory was removed.
 //
+// The server keeps only a few blocks of each stream in memory, however much is written or read.
+//
 // A store on disk survives any crash of the process. A power cut loses writes that were not synced yet: up to SyncInterval
 // (2 minutes unless set), none with SyncAlways.
 package embed

@@ -70,12 +70,13 @@ type Server struct {
 
 	endKeeper context.CancelFunc
 	keeper    sync.WaitGroup
+	used      chan struct{} // see watchedConn
 }
 
 // Start starts a server and returns when clients can connect. It installs no signal handler and never exits the
 // process: an error that ends a stand-alone server is returned.
 func Start(opts Options) (*Server, error) {
-	s := &Server{opts: opts, dir: opts.Dir, temp: opts.Dir == ""}
+	s := &Server{opts: opts, dir: opts.Dir, temp: opts.Dir == "", used: make(chan struct{}, 1)}
 	if !s.temp { // before the lock's file is made, and before the server repairs or expires anything
 		if err := stored.CheckDir(s.dir); err != nil {
 			return nil, err
@@ -101,6 +102,7 @@ func Start(opts Options) (*Server, error) {
 	var ctx context.Context
 	ctx, s.endKeeper = context.WithCancel(context.Background())
 	s.keeper.Go(func() { s.keep(ctx) })
+	s.keeper.Go(func() { s.evict(ctx) })
 	return s, nil
 }
 
@@ -112,7 +114,11 @@ type inProcess struct{ *Server }
 // InProcessConn connects to the server that runs now.
 func (s inProcess) InProcessConn() (net.Conn, error) {
 	n, _ := s.running()
-	return n.InProcessConn()
+	conn, err := n.InProcessConn()
+	if err != nil {
+		return nil, err
+	}
+	return watchedConn{conn, s.used}, nil
 }
 
 // running returns the NATS server that runs now, or has run last, and its logger.
