@@ -13,6 +13,9 @@
 //     on the snapshot before: a full one and the increments on it are a chain.
 //   - A History is the part of the log that a new incarnation restores: the newest chain, and the determinant records
 //     behind it.
+//   - A file is a part of large keyed state, which snapshots list (package changelog). It has entries of its own in the
+//     same Log, so it can be read and removed alone. See Writer.BeginFile, History.Fetch and Options.Needs.
+//   - A Follower keeps the History of a running task up to date, for a standby.
 //
 // A task's life:
 //

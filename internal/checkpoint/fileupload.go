@@ -89,7 +89,7 @@ func (u *FileUpload) step(ctx context.Context) error {
 	if u.from == nil && u.failed == nil {
 		// Garbage goes faster than files come, also if no incarnation lives until its first snapshot.
 		// What fails here is left to Purge.
-		if u.w.sweep(ctx) == nil {
+		if u.w.purgeEntries(ctx) == nil {
 			_ = u.w.removeFiles(ctx, 2)
 		}
 	}

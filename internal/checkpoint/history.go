@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,6 +52,7 @@ type scan struct {
 	opt     *Options // which snapshots a restore may begin at
 	partial bool     // the entries do not begin with the oldest: increments may build on entries that were not read
 
+	start   Pos  // of the first entry
 	last    base // the last entry
 	line    line
 	damaged int
@@ -136,7 +138,7 @@ func newScan(alias msgid.Alias, opt *Options, partial bool) *scan {
 // add adds the next entry.
 func (s *scan) add(e Entry) {
 	r, err := parseRecord(s.seed, e.Data)
-	s.last = base{e.Pos, r.id}
+	s.start, s.last = cmp.Or(s.start, e.Pos), base{e.Pos, r.id}
 	if err == errNewer {
 		s.refused = err
 		return
@@ -248,7 +250,9 @@ func (s *scan) onCommit(pos Pos, r record) {
 	s.upload = upload{}
 	data, ok := u.join(c)
 	if !ok {
-		s.damaged++
+		if c.first >= s.start { // else a step of a purge has ended within it
+			s.damaged++
+		}
 		return
 	}
 	s.check(s.opt.CheckSnapshot, data)

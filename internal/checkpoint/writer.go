@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 
@@ -35,6 +34,8 @@ type Writer struct {
 	keep    Pos    // the keep of the last commit
 	fulls   []full // full snapshots that are not purged yet, oldest first
 	purged  Pos
+	first   Pos    // the alias has no entry before it
+	stride  Pos    // of the purge that is under way, up to fulls[0]; 0: none is
 	commits uint64 // how many snapshots this writer has committed
 	oldest  uint64 // the number of the oldest one that the log still has; 0: it may have earlier writers'
 	swept   bool   // what earlier incarnations have left was purged
@@ -82,6 +83,7 @@ func (w *Writer) resume(s *scan, as msgid.Incarnation) {
 		w.chain, w.after, w.next, w.keep = n.link, n.count, n.pos+1, n.keep
 	}
 	w.fulls, w.purged, w.swept, w.upload, w.oldest = s.fulls, 1, false, nil, 0
+	w.first, w.stride = 0, 0
 	w.resumeFiles(s)
 }
 
@@ -165,124 +167,6 @@ func (w *Writer) reopen(ctx context.Context) error {
 		}
 		return err
 	})
-}
-
-// Purge removes the entries that no restore can need any more: those that only serve snapshots older than the newest full
-// one that is safe from a power cut and is not the newest of all. So there are always two to choose from; with
-// Options.Accept, the last one that was accepted is among them. Call it after a commit; it may find no entry to remove.
-//
-// It also removes a few of the files that no snapshot in the log needs, and many after ErrFull.
-func (w *Writer) Purge(ctx context.Context) error {
-	most := removeAtOnce
-	if w.noRoom {
-		most, w.noRoom = removeWhenFull, false
-		if w.files.used && w.files.settled.incarnation < w.line.incarnation {
-			w.swept = false // more files may be orphans by now
-		}
-	}
-	if err := w.purgeEntries(ctx); err != nil {
-		return err
-	}
-	return w.removeFiles(ctx, most)
-}
-
-func (w *Writer) purgeEntries(ctx context.Context) error {
-	if err := w.sweep(ctx); err != nil {
-		return err
-	}
-	next := 1
-	if w.opt.Accept != nil {
-		next = 2 // the next one counts when another party has decided so, which the one after it proves
-	}
-	for len(w.fulls) > 2 {
-		safe, err := w.safe(ctx, next)
-		if err != nil {
-			return err
-		}
-		if !safe {
-			break
-		}
-		w.fulls = w.fulls[1:]
-	}
-	if len(w.fulls) < 2 || w.fulls[0].keep <= w.purged {
-		return nil
-	}
-	if safe, err := w.safe(ctx, 0); err != nil || !safe {
-		return err
-	}
-	if err := w.purge(ctx, w.fulls[0]); err != nil {
-		return err
-	}
-	w.oldest = w.fulls[0].number
-	return nil
-}
-
-// Kept returns how many snapshots, the newest ones of this writer, a restore may begin at: no later power cut lets it begin at an older one. It is
-// 0 if it may begin at one of an earlier writer, or without any.
-func (w *Writer) Kept() int {
-	if w.oldest == 0 {
-		return 0
-	}
-	return int(w.commits - w.oldest + 1)
-}
-
-// safe reports whether no power cut can remove the i-th full snapshot any more.
-func (w *Writer) safe(ctx context.Context, i int) (bool, error) {
-	f := &w.fulls[i]
-	if f.safe {
-		return true, nil
-	}
-	var err error
-	if f.safe, err = w.log.Synced(ctx, w.alias, f.commit); err != nil {
-		return false, fmt.Errorf("purge task log of %s: %w", w.alias, err)
-	}
-	return f.safe, nil
-}
-
-// purge makes a full snapshot the oldest in the log.
-func (w *Writer) purge(ctx context.Context, oldest full) error {
-	below := oldest.keep
-	if err := w.log.Purge(ctx, w.alias, below); err != nil {
-		return fmt.Errorf("purge task log of %s below %d: %w", w.alias, below, err)
-	}
-	w.purged, w.files.oldest, w.files.stale = below, oldest.needs, true
-	for len(w.fulls) > 0 && w.fulls[0].commit < below { // a sweep has passed it, and it would never be found safe
-		w.fulls = w.fulls[1:]
-	}
-	return nil
-}
-
-// sweep purges what earlier incarnations have left, once. Of their snapshots only those of the newest chain are known here, which
-// no incarnation may live long enough to find safe; so it looks for two full ones that are.
-func (w *Writer) sweep(ctx context.Context) error {
-	if w.swept {
-		return nil
-	}
-	to, err := w.log.Settled(ctx, w.alias)
-	if err != nil {
-		return fmt.Errorf("purge task log of %s: %w", w.alias, err)
-	}
-	w.swept = true
-	if to == 0 {
-		return nil
-	}
-	s := newScan(w.alias, &w.opt, true)
-	s.listed = map[changelog.ID]bool{}
-	err = w.log.Read(ctx, w.alias, 0, to, func(e Entry) error {
-		s.add(e)
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("purge task log of %s: %w", w.alias, err)
-	}
-	w.files.used = w.files.used || s.files
-	if s.listed != nil && s.damaged == 0 && s.refused == nil {
-		w.files.settled, w.files.stale = census{s.listed, s.line.incarnation}, true
-	}
-	if n := len(s.fulls); n >= 2 && s.fulls[n-2].keep > w.purged {
-		return w.purge(ctx, s.fulls[n-2])
-	}
-	return nil
 }
 
 // append is Log.Append, and notes a lack of room.

@@ -48,10 +48,12 @@ type model struct {
 	cut       bool               // the log went back: a zombie may find its place again
 	lost      *checkpoint.Upload // it was under way then: should its last step succeed, its commit record came before, and is gone
 	id        uint64
+	spoilt    bool // an entry was changed, or lost from the middle
 	gentle    bool // answers are lost, but no entries
 	assign    bool // the assigner of tasks counts incarnations
 	highest   checkpoint.Options
 	trace     []string
+	follower  *checkpoint.Follower
 }
 
 // A fact is a past that is in the log at a position.
@@ -69,6 +71,7 @@ func newModel(t *rapid.T) *model {
 	m.assign = m.rng.IntN(2) == 0
 	m.log = memlog.New(memlog.Options{SyncLag: []int{0, 3, 30}[m.rng.IntN(3)]})
 	m.note("faults %d, gentle %v, retries %d, assign %v", m.faults, m.gentle, m.retries, m.assign)
+	m.follower = checkpoint.NewFollower(m.log, count3, checkpoint.Options{Pause: m.pause})
 	m.storm()
 	m.crash()
 	return m
@@ -107,11 +110,12 @@ func (m *model) step() {
 		"blackout": m.blackout,
 		"corrupt":  m.corrupt,
 		"lose":     m.lose,
+		"follow":   m.follow,
 		"wipe":     m.wipe,
 	}
 	names := []string{
 		"consume", "consume", "consume", "flush", "flush", "flush", "flush", "snapshot", "snapshot", "upload", "upload",
-		"upload", "upload", "purge", "crash", "zombie", "zombie", "blackout", "cut", "corrupt", "lose", "wipe",
+		"upload", "upload", "follow", "follow", "purge", "crash", "zombie", "zombie", "blackout", "cut", "corrupt", "lose", "wipe",
 	}
 	if m.gentle {
 		names = names[:len(names)-4]
@@ -169,6 +173,32 @@ func (m *model) upload() {
 		m.committed = n
 		m.safe = append(m.safe, fact{m.task.w.Last(), n})
 		m.note("  committed %d at %d", n, m.task.w.Last())
+	}
+}
+
+// follow compares the follower with a reader that begins anew. Entries may be damaged after it has read them; its
+// history must be one past even then.
+func (m *model) follow() {
+	_, _, _ = m.follower.Peek(m.ctx)
+	if m.rng.IntN(2) == 0 {
+		return
+	}
+	m.calm()
+	defer m.storm()
+	got, _, err := m.follower.Peek(m.ctx)
+	if err == nil {
+		if err := new(task).restore(got); err != nil {
+			m.fatal("the follower: %v", err)
+		}
+	}
+	text := func(h *checkpoint.History, err error) string {
+		if err != nil {
+			return "refused"
+		}
+		return fmt.Sprintf("%d %x %x", h.Incarnation, h.Chain, h.Determinants)
+	}
+	if got, want := text(got, err), text(checkpoint.Peek(m.ctx, m.log, count3, checkpoint.Options{})); got != want && !m.spoilt {
+		m.fatal("the follower has %s (%v), want %s", got, err, want)
 	}
 }
 
@@ -337,7 +367,7 @@ func (m *model) corrupt() {
 	e := entries[m.rng.IntN(len(entries))]
 	m.log.Corrupt(e.Pos, m.rng.IntN(len(e.Data)), byte(1)<<m.rng.IntN(8))
 	m.note("  %d", e.Pos)
-	m.hurt = true
+	m.hurt, m.spoilt = true, true
 }
 
 // lose removes an entry, but not the last one: that is a power cut. After one, the next entries may be a zombie's and hide
@@ -350,7 +380,7 @@ func (m *model) lose() {
 	e := entries[m.rng.IntN(len(entries)-1)]
 	m.log.Lose(e.Pos)
 	m.note("  %d", e.Pos)
-	m.hurt = true
+	m.hurt, m.spoilt = true, true
 }
 
 func (m *model) wipe() {

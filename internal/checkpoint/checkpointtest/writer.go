@@ -31,6 +31,10 @@ func runWriter(t *testing.T, make Factory) {
 		{"sizes", sizes},
 		{"log vanished", logVanished}, {"log vanished twice", logVanishedTwice}, {"nothing lost", nothingLost}, {"strays", strays}, {"hidden break", hiddenBreak}, {"another past", otherPast},
 		{"abandoned", abandoned},
+		{"files", fileSizes}, {"files and lost answers", fileLostAnswers}, {"local faults", fileLocalFaults}, {"fetch", fetchFaults},
+		{"file of a zombie", fileOfZombie}, {"a file in a log that vanishes", fileVanished},
+		{"files are removed", filesRemoved}, {"files after restarts", filesAfterRestarts}, {"orphans", orphans},
+		{"follower", follower}, {"begin against a busy writer", beginAgainstBusy},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(t, make(t)) })
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 
@@ -41,7 +42,8 @@ type Header struct {
 type item struct {
 	Kind  kind
 	Alias string
-	Pos   uint64 // of the entry; of the end: the newest position that counts
+	File  *changelog.ID // nil: the entry is the task's own
+	Pos   uint64        // of the entry; of the end: the newest position that counts
 	Data  []byte
 }
 
@@ -63,12 +65,17 @@ func NewWriter(out io.Writer, h Header) (*Writer, error) {
 	return w, w.out.Encode(h)
 }
 
-// Add adds the next entry of an alias.
+// Add adds the next entry of an alias, which may be a checkpoint.FileAlias.
 func (w *Writer) Add(alias msgid.Alias, e checkpoint.Entry) error {
-	return w.out.Encode(item{Kind: add, Alias: alias.String(), Pos: uint64(e.Pos), Data: e.Data})
+	task, id, isFile := checkpoint.FileOf(alias)
+	next := item{Kind: add, Alias: task.String(), Pos: uint64(e.Pos), Data: e.Data}
+	if isFile {
+		next.File = &id
+	}
+	return w.out.Encode(next)
 }
 
-// Restart drops the entries of an alias.
+// Restart drops the entries of a task, and not those of its files.
 func (w *Writer) Restart(alias msgid.Alias) error {
 	return w.out.Encode(item{Kind: restart, Alias: alias.String()})
 }
@@ -102,6 +109,9 @@ func Read(in io.Reader) (h Header, log *memlog.Log, err error) {
 		alias, err := msgid.ParseAlias(next.Alias)
 		if err != nil {
 			return h, nil, fmt.Errorf("%w: %w", ErrFile, err)
+		}
+		if next.File != nil {
+			alias = checkpoint.FileAlias(alias, *next.File)
 		}
 		switch next.Kind {
 		case add:

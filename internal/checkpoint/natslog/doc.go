@@ -5,6 +5,7 @@
 //	stream   askback-wordcount
 //	subjects askback.wordcount.log.>
 //	entry    askback.wordcount.log.count.3
+//	file     askback.wordcount.log.count~.3-ID
 //
 // After the state of a local run has moved to another plan, the name of the instance stands before the alias; see Life.
 //

@@ -22,7 +22,7 @@ func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.P
 	if _, _, ok := checkpoint.FileOf(alias); ok {
 		least, most = fileBatch, fileBatch
 	}
-	err := l.read(ctx, l.subject(alias), max(uint64(from), 1), uint64(to), least, most, yield)
+	err := l.read(ctx, l.subject(alias), uint64(from), uint64(to), least, most, yield)
 	if err == nil || errors.Is(err, checkpoint.ErrStop) {
 		return nil
 	}
@@ -40,7 +40,11 @@ func (l *Log) read(ctx context.Context, subject string, next, to uint64, least, 
 		return yield(e)
 	}
 	sure := false // that the stream itself has said where it ends
-	for size, fruitless := least, 0; direct && next <= to; size = min(4*size, most) {
+	size := least
+	if next == 0 { // the reader may want only the oldest entry
+		next, size = 1, 1
+	}
+	for fruitless := 0; direct && next <= to; size = min(max(4*size, least), most) {
 		before := next
 		count := int(min(to-next, l.batchCount()-1)) + 1
 		more, err := l.readBatch(ctx, getRequest{Seq: next, NextFor: subject, Batch: count, MaxBytes: size}, take)

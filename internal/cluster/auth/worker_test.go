@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/msgid"
 )
@@ -123,6 +125,19 @@ func TestWorkersWork(t *testing.T) {
 	if err := log.Purge(t.Context(), aliases(t, "count.1")[0], 5); err != nil {
 		t.Error(err)
 	}
+	count1, up := aliases(t, "count.1")[0], changelog.InMemory([]byte("state"))
+	if done, err := w2.BeginFile(up).Step(t.Context()); !done {
+		t.Fatal(err)
+	}
+	if files, err := log.Files(t.Context(), count1); len(files) != 1 {
+		t.Error(files, err)
+	}
+	if tasks, err := log.Tasks(t.Context()); len(tasks) != 1 {
+		t.Error(tasks, err)
+	}
+	if err := errors.Join(history.Fetch(t.Context(), up.File, io.Discard), log.Purge(t.Context(), checkpoint.FileAlias(count1, up.ID), checkpoint.End)); err != nil {
+		t.Error(err)
+	}
 	// An append for another task of the topology is denied, which shows as no answer.
 	short, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
@@ -161,6 +176,8 @@ func TestWorkerReadsOrigin(t *testing.T) {
 		{publish, "$JS.API.STREAM.PURGE.askback-words-ijklmnop", false},
 		{publish, "$JS.API.STREAM.DELETE.askback-words-ijklmnop", false},
 		{publish, i + "log.count.1", false},
+		{publish, i + "log.count~.1-1-1-1", false},
+		{publish, "askback." + string(words) + ".log.split~.0-1-1-1", false},
 		{publish, i + "data.count.1.top.0", false},
 		{listen, i + "data.*.*.count.1", false},
 	})
