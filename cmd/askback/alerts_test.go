@@ -37,7 +37,7 @@ const deployed = "../../deploy"
 // faulty are topologies that the test binary is, too, by its argument. Each has a fault.
 var faulty = map[string]func() topology.Topology{
 	"outage": func() topology.Topology {
-		b := topology.New("outage")
+		b := topology.New("outage").Standby() // the second host is lost
 		some(b)
 		b.Bolt("outside", bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error {
 			return bolt.Outage(errors.New("the table is locked"))
@@ -292,7 +292,7 @@ func TestAlertsFire(t *testing.T) {
 	lost.stop()
 	three.Stop(1)
 	p.fire("AskbackDown", "AskbackSupervisorSilent", "AskbackStoreBehind", "AskbackTopologyFailed", "AskbackTopologyShort", "AskbackTopologyProblem",
-		"AskbackTaskLogFull", "AskbackTaskRestarts", "AskbackTuplesLost", "AskbackLateTuplesDropped")
+		"AskbackTaskLogFull", "AskbackTaskRestarts", "AskbackTuplesLost", "AskbackLateTuplesDropped", "AskbackStandbyBehind")
 	nc, foreign := natstest.MakeStream(t, store.ClientURL(), "foreign")
 	defer nc.Close()
 	p.until("AskbackStoreFull fires", func() bool {

@@ -163,19 +163,8 @@ func removeCommand() *cobra.Command {
 		Use: "remove-host NAME", Short: "Forget a supervisor that is gone for good", GroupID: groupCluster,
 		Long: `Remove-host makes nimbus forget a supervisor that will not come back. Its workers' tasks have moved before: this only
 takes it off the list. One that lives joins again by itself.`,
-		Args: exactly(1),
-		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return c.completing(cmd, func(ctx context.Context, s *session) (names []string) {
-				list, err := s.List(ctx)
-				if err != nil {
-					return nil
-				}
-				for _, h := range list.Hosts {
-					names = append(names, h.Host.Name+"\t"+printable(h.State))
-				}
-				return names
-			})
-		},
+		Args:              exactly(1),
+		ValidArgsFunction: c.hosts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cluster.CheckName("supervisor", args[0], msgid.MaxName); err != nil {
 				return usage(err)
@@ -191,4 +180,18 @@ takes it off the list. One that lives joins again by itself.`,
 	}
 	c.bind(cmd)
 	return cmd
+}
+
+// hosts completes the name of a supervisor.
+func (c *clientFlags) hosts(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return c.completing(cmd, func(ctx context.Context, s *session) (names []string) {
+		list, err := s.List(ctx)
+		if err != nil {
+			return nil
+		}
+		for _, h := range list.Hosts {
+			names = append(names, h.Host.Name+"\t"+printable(h.State))
+		}
+		return names
+	})
 }

@@ -76,7 +76,7 @@ func TestBadArguments(t *testing.T) {
 	for _, name := range []string{"a.>", "../x", "a\nb", long, "", "a b", "*", "\x00"} {
 		for _, args := range [][]string{
 			{"kill", name}, {"describe", name}, {"time", name}, {"logs", name}, {"tap", name, "a>b"}, {"explain", name}, {"submit", "/bin/true", "--name", name + "/"},
-			{"restart", "words", name}, {"remove-host", name}, {"tap", "words", name + ">b"}, {"tap", "words", "a:" + name + ">b"}, {"logs", "words", "--task", name + "."},
+			{"restart", "words", name}, {"remove-host", name}, {"drain-host", name}, {"tap", "words", name + ">b"}, {"tap", "words", "a:" + name + ">b"}, {"logs", "words", "--task", name + "."},
 		} {
 			_, _, err := compared(t.Context(), append(args, "--server", "nats://127.0.0.1:1")...)
 			if exitStatus(err) != exitUsage || len(err.Error()) > 2000 {

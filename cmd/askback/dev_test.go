@@ -362,7 +362,7 @@ func TestSecured(t *testing.T) {
 		args string
 	}{
 		{view, "kill numbers"}, {view, "restart numbers even.0"}, {view, "submit " + program + " --name other"}, {view, "tap numbers even>last --for 2s"}, {view, "profile numbers even.0"},
-		{view, "state numbers all"}, {operate, "remove-host s1"}, {user{t, with("nimbus.creds")[:4]}, "list"},
+		{view, "state numbers all"}, {view, "drain-host s1"}, {operate, "remove-host s1"}, {user{t, with("nimbus.creds")[:4]}, "list"},
 	} {
 		if out, err := c.who.try(strings.Fields(c.args)...); exitStatus(err) != exitDenied {
 			t.Errorf("%s with %s: status %d, %v\n%s", c.args, c.who.args, exitStatus(err), err, out)

@@ -54,6 +54,9 @@ func writeList(s *session, list *cluster.ListReply) error {
 		if t.Shortage != "" {
 			notes = append(notes, "short: "+t.Shortage)
 		}
+		if t.ReadyStandbys < t.Standbys {
+			notes = append(notes, fmt.Sprintf("%d of %s ready", t.ReadyStandbys, numeral.Plural(t.Standbys, "standby")))
+		}
 		if t.Log.Full() {
 			notes = append(notes, logText(t.Log))
 		}
@@ -74,6 +77,9 @@ func writeList(s *session, list *cluster.ListReply) error {
 	}
 	rows = nil
 	for _, h := range list.Hosts {
+		if h.Host.Drained {
+			h.State += ", drained"
+		}
 		rows = append(rows, []string{
 			h.Host.Name, h.State, fmt.Sprintf("%d of %d", h.Used, h.Host.Slots), size(h.Host.Memory), ago(h.LastHeartbeat), strings.Join(h.Host.Tags, ","), otherBuild(h.Host.Build, list.Build),
 		})
@@ -131,7 +137,8 @@ func describeCommand() *cobra.Command {
 consumed, emitted, replayed and lost, and on which channel it is blocked; and of each operator, for how much of the time its
 tasks are busy, and what they wait for. Of a failed topology it shows the error: operator,
 task, message id, tuple and cause. Of a completed one, which has no workers any more, it shows the counts of each operator.
-It also lists the last upgrades, rescales and savepoints, and shows how far one has come that is under way.`,
+It also lists the standbys with their lag, the last upgrades, rescales and savepoints,
+and shows how far one has come that is under way.`,
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
 		d, err := s.Describe(ctx, args[0])
@@ -165,12 +172,19 @@ func writeDescription(s *session, d *cluster.Description) error {
 	if r.Shortage != "" {
 		_ = s.say("short: %s", r.Shortage)
 	}
+	if r.Move != "" {
+		_ = s.say("%s: tasks move when their standbys have caught up", r.Move)
+	}
 	for _, p := range d.Problems {
+		label := "problem"
+		if p.Kind.Warns() {
+			label = "warning"
+		}
 		if p.Since.IsZero() { // of an older nimbus
-			_ = s.say("problem: %s", p.Text)
+			_ = s.say("%s: %s", label, p.Text)
 			continue
 		}
-		_ = s.say("problem: %s · for %s", p.Text, span(time.Since(p.Since)))
+		_ = s.say("%s: %s · for %s", label, p.Text, span(time.Since(p.Since)))
 	}
 	if r.By != "" {
 		_ = s.say("submitted by %s", r.By)
@@ -217,7 +231,30 @@ func writeDescription(s *session, d *cluster.Description) error {
 	if err == nil && len(tasks) > 0 {
 		err = s.say("* by the present process of the worker; the other counts are of all incarnations, each tuple once")
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return writeStandbys(s, view.Standbys(d))
+}
+
+// writeStandbys prints the standbys of a topology, if it has or lacks any.
+func writeStandbys(s *session, all []view.Standby) error {
+	if len(all) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, b := range all {
+		lag := ""
+		if b.Reports() {
+			lag = fmt.Sprintf("%.2f s", b.LagSeconds)
+		}
+		if b.Incoming && b.Reason == "" {
+			b.Reason = "the task will move here"
+		}
+		rows = append(rows, []string{b.Task.String(), b.Worker, b.State, lag, size(b.BehindBytes), size(int64(b.StateBytes)), b.Reason})
+	}
+	fmt.Fprintln(s.out)
+	return writeTable(s.out, []string{"STANDBY OF", "WORKER", "STATE", "LAG", "TO READ", "MEMORY", ""}, rows)
 }
 
 // programBuilds returns with which Askback the program of the workers was built: with several while they get another program.
@@ -297,6 +334,12 @@ func taskNote(t *status.Task) string {
 	}
 	if t.OpenWindows > 0 {
 		notes = append(notes, "open windows: "+numeral.Grouped(t.OpenWindows))
+	}
+	if t.StateOnDisk {
+		notes = append(notes, "state on disk")
+	}
+	if t.StateStoredBytes > 0 {
+		notes = append(notes, size(t.StateStoredBytes)+" of state in the log")
 	}
 	if t.Lag != nil {
 		notes = append(notes, numeral.Grouped(*t.Lag)+" behind its input")

@@ -21,7 +21,8 @@ func rebalanceCommand() *cobra.Command {
 	o := &oneTopology{
 		use: "rebalance NAME", short: "Place a topology's tasks afresh, or change how many there are",
 		long: `Rebalance spreads a topology over the supervisors as they are now, with another number of workers if --workers asks
-so. Tasks that move are restored from their logs, as after a failure; the others go on.
+so. Tasks with state go on working until a standby in their new worker has loaded it, and the command waits for that.
+Tasks that stay are not interrupted.
 
 With --parallel a step gets another number of tasks, and its state is divided anew. New workers load the state while the old
 ones work, so the cluster needs memory for both. After a short pause the topology goes on as another instance. If that
@@ -52,8 +53,9 @@ fails, it goes on as it was.`,
 			if done, err = s.Rescaled(ctx, args[0], numbers, func() { s.doing(args[0] + " is being rescaled") }, s.doing); err == nil {
 				r, pause = done.Record, done.Pause
 			}
-		} else {
-			r, err = s.Rebalance(ctx, args[0], workers)
+		} else if r, err = s.Rebalance(ctx, args[0], workers); err == nil && r.Move != "" {
+			s.doing("standbys load the state of the tasks that will move")
+			r, err = s.AwaitMove(ctx, r)
 		}
 		if err != nil {
 			return err
@@ -65,8 +67,8 @@ fails, it goes on as it was.`,
 			if len(numbers) > 0 {
 				return s.say("%s has %s%s; \"askback describe %[1]s\" shows where", args[0], numeral.Plural(len(r.Spec.Tasks()), "task"), after(pause))
 			}
-			has := numeral.Plural(len(r.Placement), "worker")
-			if len(r.Placement) < r.Workers {
+			has := numeral.Plural(working(r), "worker")
+			if working(r) < r.Workers {
 				has += fmt.Sprintf(", not over the %d that it asks for%s", r.Workers, fewer(r))
 			}
 			return s.say("%s is spread over %s; \"askback describe %[1]s\" shows where", args[0], has)
@@ -75,9 +77,19 @@ fails, it goes on as it was.`,
 	return o.command()
 }
 
+// working returns the number of workers, without those that only keep standbys.
+func working(r *cluster.Record) (n int) {
+	for _, p := range r.Placement {
+		if len(p.Tasks) > 0 || len(p.Followed()) == 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // fewer explains why a topology has fewer workers than it asks for, as far as the record shows that.
 func fewer(r *cluster.Record) string {
-	if tasks := len(r.Spec.Tasks()); len(r.Placement) == tasks {
+	if tasks := len(r.Spec.Tasks()); working(r) == tasks {
 		return fmt.Sprintf(": it has %s, and each worker has at least one", numeral.Plural(tasks, "task"))
 	}
 	return ": no more slots are free"

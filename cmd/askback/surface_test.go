@@ -42,6 +42,7 @@ var printed = map[string]any{
 	"askback savepoint":    view.Savepoint{},
 	"askback upgrade":      view.Move{},
 	"askback rollback":     view.Move{},
+	"askback drain-host":   view.HostDrain{},
 	"askback remove-host":  view.Supervisor{},
 	"askback programs":     view.Programs{},
 	"askback version":      view.Version{},

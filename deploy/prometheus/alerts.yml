@@ -80,7 +80,7 @@ groups:
           severity: warning
         annotations:
           summary: "Topology {{ $labels.topology }} has a problem: {{ $labels.kind }}"
-          description: "{{ $value }} tasks or workers have been kept from their work for a minute. askback list names them, with the cause."
+          description: "{{ $value }} tasks or workers have been kept from their work for a minute, or near a limit (memory, room). askback list names them, with the cause."
 
       - alert: AskbackTaskLogFull
         expr: askback_topology_log_bytes > 0.9 * askback_topology_log_limit_bytes
@@ -90,6 +90,18 @@ groups:
         annotations:
           summary: "The task log of {{ $labels.topology }} is nearly full"
           description: "{{ $value | humanize1024 }}B are used, and less than a tenth is left. A full log stops the topology."
+
+      - alert: AskbackStandbyBehind
+        expr: >-
+          count by (topology) (
+          askback_topology_ready_standbys < askback_topology_standbys or askback_standby_lag_seconds > 30
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A standby of {{ $labels.topology }} is missing or lags"
+          description: "The topology works, but a task that is lost now must read its state first. askback describe has the reason."
 
       - alert: AskbackTaskRestarts
         expr: sum by (topology, operator, task) (increase(askback_task_starts_total[15m])) > 3

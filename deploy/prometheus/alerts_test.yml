@@ -19,6 +19,9 @@ tests:
       - {series: 'askback_topology_problems{topology="words",kind="credit"}', values: "0x5 2x20"}
       - {series: 'askback_topology_log_bytes{topology="words"}', values: "500x5 950x20"}
       - {series: 'askback_topology_log_limit_bytes{topology="words"}', values: "1000x26"}
+      - {series: 'askback_topology_standbys{topology="words"}', values: "2x26"}
+      - {series: 'askback_topology_ready_standbys{topology="words"}', values: "2x5 1x20"}
+      - {series: 'askback_standby_lag_seconds{topology="sums",task="sum.0"}', values: "0x5 60+60x20"}
       - {series: 'askback_task_starts_total{topology="words",operator="count",task="count.1"}', values: "1x5 2+1x20"}
       - {series: 'askback_task_dropped_tuples_total{topology="words",operator="split",task="split.0"}', values: "7x5 8x20"}
       - {series: 'askback_task_dropped_late_tuples_total{topology="words",operator="hourly",task="hourly.0"}', values: "7x5 8x20"}
@@ -39,6 +42,7 @@ tests:
           - {labels: '{alertname="AskbackTopologyShort", severity="critical"}', value: 1}
           - {labels: '{alertname="AskbackTopologyProblem", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTaskLogFull", severity="warning"}', value: 1}
+          - {labels: '{alertname="AskbackStandbyBehind", severity="warning"}', value: 2}
           - {labels: '{alertname="AskbackTaskRestarts", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTuplesLost", severity="info"}', value: 1}
           - {labels: '{alertname="AskbackLateTuplesDropped", severity="info"}', value: 1}

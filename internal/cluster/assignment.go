@@ -46,6 +46,8 @@ type Launch struct {
 	Detection  time.Duration  `json:"detection"`
 	// StopWait is how long the supervisor waits for the worker to end before it kills it.
 	StopWait time.Duration `json:"stop_wait"`
+	// StateDir is for the worker's state on disk. It lasts as long as the slot. Supervisors of earlier releases give none.
+	StateDir string `json:"state_dir,omitempty"`
 	// State and Choices ask a program that describes its topology for Spec.Changes.
 	State   *savepoint.Manifest `json:"state,omitempty"`
 	Choices savepoint.Choices   `json:"choices,omitzero"`
@@ -88,6 +90,10 @@ type Assignment struct {
 	Quiesce  bool          `json:"quiesce,omitempty"` // timers do not fire either, so that the topology comes to a standstill
 	Stop     bool          `json:"stop"`              // the worker is to end
 	Level    Level         `json:"level,omitzero"`
+	// Standbys are the tasks of which it keeps a standby. One that moves to Tasks begins from that.
+	Standbys []msgid.Alias `json:"standbys,omitempty"`
+	// Memory is the worker's limit in bytes; 0: it has none, or its supervisor does not say.
+	Memory int64 `json:"memory,omitempty"`
 	// Revivals is that of the Record. When it changes, the tasks that have failed are restored.
 	Revivals int `json:"revivals,omitempty"`
 	// Format is the stored format whose rules hold, Record.Written.Format; 0: the one in which the plan has the version Spec.Plan.

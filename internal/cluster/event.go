@@ -22,6 +22,7 @@ const (
 	WorkerLost      EventKind = "worker-lost"
 	HostJoined      EventKind = "host-joined"
 	HostLost        EventKind = "host-lost"
+	HostDrained     EventKind = "host-drained" // it is to have no workers, or may have some again
 	LeaderChanged   EventKind = "leader"
 	TaskFailed      EventKind = "task-failed" // and will be restarted, or not
 	TaskUnhealthy   EventKind = "unhealthy"   // something keeps it from its work
@@ -62,6 +63,7 @@ type Recovery struct {
 	Replayed    uint64            `json:"replayed"`
 	Reprocessed *uint64           `json:"reprocessed,omitempty"` // nil: unknown, since the lost incarnation was in another process
 	Duplicates  uint64            `json:"duplicates"`
+	Promoted    bool              `json:"promoted,omitempty"` // a standby has taken over
 
 	// The phases, one after another.
 	Detect float64 `json:"detect_ms"` // from the last sign of life until the loss was detected

@@ -57,8 +57,9 @@ type Heartbeat struct {
 	Reconnects uint64 `json:"reconnects,omitempty"`
 	Lost       uint64 `json:"lost,omitempty"`
 
-	Export *ExportStatus `json:"export,omitempty"`
-	Import *ImportStatus `json:"import,omitempty"`
+	Standbys []status.Standby `json:"standbys,omitempty"`
+	Export   *ExportStatus    `json:"export,omitempty"`
+	Import   *ImportStatus    `json:"import,omitempty"`
 }
 
 // A HostHeartbeat is a supervisor's report of itself, sent every HeartbeatEvery.
@@ -69,6 +70,8 @@ type HostHeartbeat struct {
 	Workers []Process `json:"workers"`
 	// Handovers is set by a supervisor that can take part in them. Those of earlier releases cannot.
 	Handovers bool `json:"handovers,omitempty"`
+	// Standbys is set likewise by one whose workers can keep standbys.
+	Standbys bool `json:"standbys,omitempty"`
 }
 
 // A Process is the state of a worker, as its supervisor reports it.

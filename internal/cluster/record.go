@@ -77,6 +77,8 @@ type Record struct {
 	Placement []Placement      `json:"placement,omitempty"`
 	Shortage  string           `json:"shortage,omitempty"` // resources that were requested and are missing
 	Level     Level            `json:"level,omitzero"`
+	// Move is set while tasks wait for their state to be loaded elsewhere; see Placement.Incoming.
+	Move Move `json:"move,omitempty"`
 	// Rescaled holds numbers of tasks by step. The plan is that of Override(Parallel).Rescale(Rescaled).
 	Rescaled map[string]int `json:"rescaled,omitempty"`
 	// Parallel holds the numbers of tasks that differ from the program's own, by operator.
@@ -134,12 +136,16 @@ func (r *Record) Check(name string) error {
 	return nil
 }
 
-// A Placement lists the tasks of one worker.
+// A Placement lists the tasks of one worker. A worker that only keeps standbys has none.
 type Placement struct {
 	Supervisor string        `json:"supervisor"`
 	Slot       int           `json:"slot"`
 	Tasks      []msgid.Alias `json:"tasks"`
 	Lost       *Loss         `json:"lost,omitempty"` // why some of its tasks have left their previous worker
+	// Standbys are the tasks on other hosts that it takes over when they are lost.
+	Standbys []msgid.Alias `json:"standbys,omitempty"`
+	// Incoming are the tasks that it gets at the end of the record's Move. It keeps standbys of them until then.
+	Incoming []msgid.Alias `json:"incoming,omitempty"`
 }
 
 // A Loss is how the tasks' previous worker was lost.
@@ -167,6 +173,8 @@ type Host struct {
 	Joined  time.Time   `json:"joined"`
 	// Started is that of its HostHeartbeat: of two live processes of one name, the second is refused.
 	Started time.Time `json:"started,omitzero"`
+	// Drained is set by nimbus while the host is to have no workers.
+	Drained bool `json:"drained,omitempty"`
 }
 
 // Bounds of a host.

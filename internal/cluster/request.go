@@ -31,6 +31,7 @@ const (
 	VerbMirror     = "mirror"     // Operate: MirrorRequest, an empty object. Nimbus passes it on likewise
 	VerbReadLog    = "read-log"   // Operate: ReadLogRequest, ReadLogReply
 	VerbPrograms   = "programs"   // Operate: ProgramsRequest, ProgramsReply
+	VerbDrainHost  = "drain-host" // Operate: DrainHostRequest, DrainHostReply
 	VerbList       = "list"       // View: no request, ListReply
 	VerbDescribe   = "describe"   // View: NameRequest, Description
 	VerbExplain    = "explain"    // View: ExplainRequest, ExplainReply
@@ -38,6 +39,7 @@ const (
 
 	VerbJoin  = "join"  // a supervisor asks nimbus: Host, JoinReply
 	VerbLogin = "login" // a supervisor asks nimbus for a worker: LoginRequest with the worker's key; LoginReply
+	VerbOffer = "offer" // a supervisor tells nimbus that a worker has died: Offer, OfferReply
 	VerbRenew = "renew" // a worker asks nimbus for itself: LoginRequest; LoginReply
 
 	// VerbLogs asks a supervisor: LogsRequest. The output comes to the reply subject: each message holds whole lines, each
@@ -420,6 +422,9 @@ type Summary struct {
 	Lost     []LostTuples     `json:"lost,omitempty"`    // of operators that have lost any, or had late ones
 	Failure  *status.Failure  `json:"failure,omitempty"` // the error that failed it
 	Log      LogUse           `json:"log,omitzero"`
+	// Standbys counts the tasks that are to have one, and ReadyStandbys those whose standby can take over.
+	Standbys      int `json:"standbys,omitempty"`
+	ReadyStandbys int `json:"ready_standbys,omitempty"`
 }
 
 // A HostSummary summarises one supervisor.
@@ -439,14 +444,16 @@ type Description struct {
 	Problems []health.Problem `json:"problems,omitempty"`
 	Lost     []LostTuples     `json:"lost,omitempty"` // of operators that have lost any, or had late ones
 	Log      LogUse           `json:"log,omitzero"`
-	Build    build.Build      `json:"build,omitzero"` // of the leading nimbus
+	Build    build.Build      `json:"build,omitzero"`     // of the leading nimbus
+	Standbys []StandbyStatus  `json:"standbys,omitempty"` // in the order of the plan
 }
 
 // A WorkerStatus is the state of a worker.
 type WorkerStatus struct {
 	Slot          WorkerSlot    `json:"slot"`
-	Tasks         []msgid.Alias `json:"tasks"` // that it is to run
-	State         string        `json:"state"` // running, starting, silent, or the state that its supervisor reports
+	Tasks         []msgid.Alias `json:"tasks"`              // that it is to run
+	Standbys      []msgid.Alias `json:"standbys,omitempty"` // that it is to keep
+	State         string        `json:"state"`              // running, starting, silent, or the state that its supervisor reports
 	LastHeartbeat time.Time     `json:"last_heartbeat,omitzero"`
 	Heartbeat     *Heartbeat    `json:"heartbeat,omitempty"`
 	Process       *Process      `json:"process,omitempty"`

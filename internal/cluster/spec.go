@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 
@@ -23,8 +24,10 @@ type Spec struct {
 	FrameSize int        `json:"frame_size,omitempty"` // bytes; 0 is the default
 	Operators []Operator `json:"operators"`            // in the order of the plan
 	// Savepoint is the savepoint.Version that the program writes; 0: it is of an earlier release, and writes none.
-	Savepoint int    `json:"savepoint,omitempty"`
-	Edges     []Edge `json:"edges"` // in the order in which the plan numbers their channels
+	Savepoint int `json:"savepoint,omitempty"`
+	// Standbys is set if the program's workers can keep standbys. Those of earlier releases cannot.
+	Standbys bool   `json:"standbys,omitempty"`
+	Edges    []Edge `json:"edges"` // in the order in which the plan numbers their channels
 	// Changes is what becomes of the state that the program was asked about; see Launch.State. No record keeps it.
 	Changes savepoint.Changes `json:"changes,omitempty"`
 }
@@ -36,10 +39,15 @@ type Operator struct {
 	System   bool     `json:"system,omitempty"` // the strategy's, not the user's
 	Parallel int      `json:"parallel"`         // number of tasks
 	Streams  []Stream `json:"streams,omitempty"`
-	CPU      int64    `json:"cpu,omitempty"`    // percent of a core for each task; 0 is undeclared
-	Memory   int64    `json:"memory,omitempty"` // bytes for each task; 0 is undeclared
-	Log      bool     `json:"log,omitempty"`    // its tasks keep a log
+	CPU      int64    `json:"cpu,omitempty"`     // percent of a core for each task; 0 is undeclared
+	Memory   int64    `json:"memory,omitempty"`  // bytes for each task; 0 is undeclared
+	Log      bool     `json:"log,omitempty"`     // its tasks keep a log
+	Standby  bool     `json:"standby,omitempty"` // each task is to have one
+	Cache    int64    `json:"cache,omitempty"`   // bytes of memory for each task's state on disk; 0: it has none
 }
+
+// Reserved returns the bytes of memory that a task, or its standby, takes of a supervisor.
+func (o *Operator) Reserved() int64 { return max(o.Memory, o.Cache) }
 
 // A Stream is one output stream of an operator.
 type Stream struct {
@@ -136,8 +144,8 @@ func (s *Spec) Check() error {
 		if _, twice := seen[o.Name]; twice {
 			return fmt.Errorf("operator %s is listed twice", o.Name)
 		}
-		if o.CPU < 0 || o.Memory < 0 {
-			return fmt.Errorf("operator %s needs %d %% of a core and %d bytes: want 0 or more", o.Name, o.CPU, o.Memory)
+		if o.CPU < 0 || min(o.Memory, o.Cache) < 0 {
+			return fmt.Errorf("operator %s needs %d %% of a core and %d bytes: want 0 or more", o.Name, o.CPU, cmp.Or(min(o.Cache, 0), o.Memory))
 		}
 		seen[o.Name] = o.Parallel
 	}

@@ -43,6 +43,8 @@ func TestSurface(t *testing.T) {
 		"request write-savepoint": WriteSavepointRequest{}, "reply write-savepoint": WriteSavepointReply{},
 		"request drop-savepoint": StoreName{},
 		"request login":          LoginRequest{}, "reply login": LoginReply{},
+		"request offer": Offer{}, "reply offer": OfferReply{},
+		"request drain-host": DrainHostRequest{}, "reply drain-host": DrainHostReply{},
 		"reply list": ListReply{}, "reply describe": Description{}, "reply join": JoinReply{},
 	} {
 		l.JSON(name, message)

@@ -29,6 +29,7 @@ type local struct {
 func (l *local) Describe(to chan<- *prometheus.Desc) {
 	processes.describe(to)
 	tasks.describe(to)
+	standbys.describe(to)
 }
 
 // Collect implements prometheus.Collector.
@@ -36,8 +37,13 @@ func (l *local) Collect(to chan<- prometheus.Metric) {
 	r := l.state()
 	process{r.Ready, nil}.collect(to)
 	p := taskProcess{topology: r.Topology, instance: r.Began.String(), pid: os.Getpid(), reported: r.Tasks}
+	var kept []status.Standby
 	for i := range r.Tasks {
 		p.tasks = append(p.tasks, r.Tasks[i].Alias)
+		if s := r.Tasks[i].Standby; s != nil {
+			kept = append(kept, *s)
+		}
 	}
+	p.collectStandbys(to, p.tasks, kept)
 	l.tasks.collect(to, []taskProcess{p})
 }

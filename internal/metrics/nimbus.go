@@ -48,10 +48,12 @@ type topology struct {
 var topologies = newSet([]string{"topology"},
 	some("askback_topology_status", "1 for the present status: active, inactive, killing, completed or failed.", "status",
 		func(t topology, emit emit) { emit(1, string(t.Status)) }),
-	gauge("askback_topology_workers", "Workers that its tasks are placed in.", func(t topology) int { return t.Workers }),
+	gauge("askback_topology_workers", "Workers that its tasks and standbys are placed in.", func(t topology) int { return t.Workers }),
 	gauge("askback_topology_running_workers", "Workers whose process runs, on supervisors that send heartbeats.", func(t topology) int { return t.running }),
 	gauge("askback_topology_tasks", "Tasks of the topology.", func(t topology) int { return t.Tasks }),
-	gauge("askback_topology_healthy_tasks", "Tasks that have not failed and have no problem, in workers that send heartbeats.", func(t topology) int { return t.Healthy }),
+	gauge("askback_topology_healthy_tasks", "Tasks that have not failed and have no problem other than a warning, in workers that send heartbeats.", func(t topology) int { return t.Healthy }),
+	gauge("askback_topology_standbys", "Standbys that its program declares.", func(t topology) int { return t.Standbys }),
+	gauge("askback_topology_ready_standbys", "Of these, those that can take over.", func(t topology) int { return t.ReadyStandbys }),
 	some("askback_topology_problems", "Problems that follow from no other, by kind; 20 of a topology at most are counted.", "kind",
 		func(t topology, emit emit) {
 			n := map[health.Kind]int{}

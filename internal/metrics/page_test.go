@@ -68,6 +68,7 @@ func tables() string {
 	return processes.table("Processes", "Every process has them.") +
 		connections.table("The connection to NATS", "Nimbus and supervisors have them.") +
 		tasks.table("Tasks", "Supervisors and local runs have them. Tuples are counted with the marks between them: ends of inputs, barriers.") +
+		standbys.table("Standbys", "The supervisor of the standby has them, and local runs.") +
 		channels.table("Channels", "Supervisors and local runs have them, for scrapes that ask for them.") +
 		workers.table("Workers", "Supervisors have them.") +
 		servers.table("NATS servers", "`askback server` has them with `--http`.") +
@@ -79,7 +80,7 @@ func tables() string {
 
 // docs/metrics.md lists the metrics of the code. "go test ./internal/metrics -update" writes it.
 func TestPage(t *testing.T) {
-	want := fmt.Sprintf(head, len(tasks.metrics)+10+len(activity.Bounds)+2, len(workers.metrics), len(topologies.metrics)+9) + tables()
+	want := fmt.Sprintf(head, len(tasks.metrics)+10+len(activity.Bounds)+2, len(workers.metrics), len(topologies.metrics)+11) + tables()
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

@@ -78,6 +78,7 @@ func (s *supervisor) Describe(to chan<- *prometheus.Desc) {
 	hosts.describe(to)
 	workers.describe(to)
 	tasks.describe(to)
+	standbys.describe(to)
 }
 
 // Collect implements prometheus.Collector.
@@ -117,6 +118,7 @@ func (s *supervisor) collectHost(to chan<- prometheus.Metric, h *Host) {
 		p := taskProcess{topology: w.Slot.Instance.Name(), worker: workerName(w.Slot), instance: string(w.Slot.Instance), tasks: w.Tasks}
 		if w.Heartbeat != nil {
 			p.pid, p.reported = w.Heartbeat.PID, w.Heartbeat.Tasks
+			p.collectStandbys(to, w.Standbys, w.Heartbeat.Standbys)
 		}
 		workers.collect(to, &w, p.topology, p.worker)
 		all = append(all, p)
@@ -129,7 +131,7 @@ func (s *supervisor) collectHost(to chan<- prometheus.Metric, h *Host) {
 func distinct(all []cluster.WorkerStatus) []cluster.WorkerStatus {
 	name := func(w *cluster.WorkerStatus) string { return w.Slot.Instance.Name() + " " + workerName(w.Slot) }
 	slices.SortStableFunc(all, func(a, b cluster.WorkerStatus) int {
-		return cmp.Or(cmp.Compare(name(&a), name(&b)), cmp.Compare(len(b.Tasks), len(a.Tasks)))
+		return cmp.Or(cmp.Compare(name(&a), name(&b)), cmp.Compare(len(b.Tasks)+len(b.Standbys), len(a.Tasks)+len(a.Standbys)))
 	})
 	return slices.CompactFunc(all, func(a, b cluster.WorkerStatus) bool { return name(&a) == name(&b) })
 }

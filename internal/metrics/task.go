@@ -58,6 +58,8 @@ var tasks = newSet([]string{"topology", "operator", "task", "worker"},
 		func(t *status.Task) msgid.Incarnation { return t.Incarnation }),
 	counter("askback_task_recoveries_total", "Recoveries that are over: the restored task has caught up.",
 		func(t *status.Task) uint64 { return t.Recoveries.Count }),
+	counter("askback_task_promotions_total", "Of the recoveries, those in which a standby has taken over.",
+		func(t *status.Task) uint64 { return t.Recoveries.Promotions }),
 	metric[*status.Task]{
 		name: "askback_task_recovery_seconds_total", help: "Time that recoveries took, by phase: detect the loss, start, load the log, replay.", label: "phase", kind: prometheus.CounterValue,
 		of: func(t *status.Task, emit emit) {
@@ -96,7 +98,7 @@ var tasks = newSet([]string{"topology", "operator", "task", "worker"},
 				}
 			}
 		}),
-	some("askback_task_problem_seconds", "For how long a problem has kept the task from its work; left out if there is none.", "kind",
+	some("askback_task_problem_seconds", "For how long a problem has kept the task from its work, or a warning (memory, room) has lasted; left out if there is none.", "kind",
 		func(t *status.Task, emit emit) {
 			if p := t.Problem; p != nil && slices.Contains(health.Kinds, p.Kind) {
 				emit(time.Since(p.Since).Seconds(), string(p.Kind))
@@ -116,6 +118,10 @@ var tasks = newSet([]string{"topology", "operator", "task", "worker"},
 		func(t *status.Task) int { return t.StateKeys }),
 	gauge("askback_task_state_bytes", "Memory that they take.",
 		func(t *status.Task) int { return t.StateBytes }),
+	gauge("askback_task_state_stored_bytes", "Size of the files in the task log that a restore reads; 0 while the state fits into its snapshots.",
+		func(t *status.Task) int64 { return t.StateStoredBytes }),
+	is("askback_task_state_on_disk", "1 if its keyed state is on disk.",
+		func(t *status.Task) bool { return t.StateOnDisk }),
 	some("askback_task_source_done", "How much of its input a spout has emitted, in its own unit; left out for bolts.", "",
 		func(t *status.Task, emit emit) {
 			if t.Done > 0 || t.Total > 0 {

@@ -33,7 +33,7 @@ var tones = []struct {
 
 func toneOf(t *view.Task) tone {
 	switch state := t.State; {
-	case state == "failed" || t.Problem != nil:
+	case state == "failed" || t.Problem != nil && !t.Problem.Kind.Warns():
 		return bad
 	case state == "starting", state == "restoring", state == "restarting":
 		return back

@@ -146,6 +146,18 @@ func (t *term) join(ctx context.Context, who sender, h *cluster.Host) (*cluster.
 	return &cluster.JoinReply{Detection: max(t.cfg.Detection, cluster.MostDetection)}, nil
 }
 
+// offer takes a supervisor's word that one of its own workers has died.
+func (t *term) offer(ctx context.Context, who sender, q *cluster.Offer) (*cluster.OfferReply, error) {
+	if q.Slot.Supervisor != who[0] {
+		return nil, t.denied("supervisor "+who[0], fmt.Sprintf("supervisor %s offered the tasks of %.200q", who[0], q.Slot.String()))
+	}
+	return t.Offer(ctx, q)
+}
+
+func (t *term) drainHost(ctx context.Context, _ sender, q *cluster.DrainHostRequest) (*cluster.DrainHostReply, error) {
+	return t.DrainHost(ctx, q)
+}
+
 // remove forgets a supervisor that is gone.
 func (t *term) remove(ctx context.Context, who sender, q *cluster.NameRequest) (*cluster.Host, error) {
 	h, err := t.Remove(ctx, q.Name)

@@ -86,9 +86,11 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.View, cluster.VerbDescribe, handle(t, maxRequest, answering(t.describe))),
 		user(cluster.View, cluster.VerbExplain, handle(t, maxRequest, t.explain)),
 		user(cluster.Operate, cluster.VerbPrograms, handle(t, maxRequest, t.programs)),
+		user(cluster.Operate, cluster.VerbDrainHost, handle(t, maxRequest, answering(t.drainHost))),
 		user(cluster.Admin, cluster.VerbRemove, handle(t, maxRequest, answering(t.remove))),
 		{"host-" + cluster.VerbJoin, t.subjects.HostAPI("*", cluster.VerbJoin), handle(t, maxRequest, answering(t.join))},
 		{"host-" + cluster.VerbLogin, t.subjects.HostAPI("*", cluster.VerbLogin), handle(t, maxRequest, answering(t.login))},
+		{"host-" + cluster.VerbOffer, t.subjects.HostAPI("*", cluster.VerbOffer), handle(t, maxRequest, answering(t.offer))},
 		{"worker-" + cluster.VerbRenew, t.subjects.WorkerAPIs(cluster.VerbRenew), handle(t, maxRequest, answering(t.renew))},
 	}
 }

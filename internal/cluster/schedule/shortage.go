@@ -14,7 +14,7 @@ func (j *job) shortages() (all []Shortage) {
 	switch wanted := min(j.limit, len(j.Tasks)); {
 	case len(j.waiting) > 0:
 		all = append(all, Shortage{Topology: j.Name, Waiting: j.aliases(j.waiting), Reason: j.why})
-	case len(j.workers) < wanted && j.refused == "":
+	case len(j.workers)+j.Idle < wanted && j.refused == "":
 		all = append(all, Shortage{Topology: j.Name, Reason: j.tooFewWorkers(wanted)})
 	}
 	return all

@@ -45,6 +45,7 @@ type Topology struct {
 	Workers  int                  // how many at most; less than 1 is 1
 	Needs    map[string]Resources // of each task of an operator
 	Tags     []string             // which its supervisors must have
+	Idle     int                  // workers that it has beside those of the State, for standbys: with them it is not short of workers
 
 	// Rebalance lets healthy tasks move. Take it back once the assignment is in force.
 	Rebalance bool

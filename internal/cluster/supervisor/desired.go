@@ -19,23 +19,27 @@ type need struct {
 // need returns what the slot's worker may use.
 func (m *workerManager) need(w *core.Desired) need { return needOf(w, m.cfg.WorkerMemory) }
 
-// needOf adds up the needs of the tasks. Undeclared is the memory, in bytes, of a worker none of whose operators declares
+// needOf adds up the needs of the tasks and standbys. Undeclared is the memory, in bytes, of a worker none of whose operators declares
 // any; 0 or less is no limit.
 func needOf(w *core.Desired, undeclared int64) (n need) {
-	memory, cpu := false, true
-	for _, t := range w.Placement.Tasks {
+	memory, cache, cpu := false, false, true
+	for _, t := range w.Placement.Held() {
 		o := w.Record.Spec.Operator(t.Operator)
 		if o == nil {
 			o = &cluster.Operator{}
 		}
 		if o.Memory > 0 {
 			memory = true
-			n.Memory += o.Memory
+			n.Memory += o.Reserved()
 		} else {
-			n.Memory += defaultTaskMemory
+			cache = cache || o.Cache > 0
+			n.Memory += defaultTaskMemory + o.Cache
 		}
 		cpu = cpu && (o.CPU > 0 || o.System)
 		n.CPU += o.CPU
+	}
+	if !memory && cache && undeclared > 0 && n.Memory > undeclared {
+		memory = true // the default would not hold the caches
 	}
 	if !memory {
 		n.Memory, n.Undeclared = max(undeclared, 0), undeclared > 0

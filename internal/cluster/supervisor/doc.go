@@ -35,6 +35,8 @@
 // assignment changes if it reports that its tasks run elsewhere, or that it is not the program that was submitted, or
 // if the program may not be run.
 //
+// Tasks that have standbys are offered to nimbus when their process dies, and the next process starts without them.
+//
 // A process that lives but sends no heartbeat is killed after the detection time if it is stopped. If it runs, it may
 // be looking for another NATS server, and has four seconds more.
 //
@@ -47,7 +49,7 @@
 //	Dir/artefacts/SHA            programs
 //	Dir/slots/INSTANCE/SLOT/     of a slot: the process's file, the spare one's, its login, its pipe; only the supervisor may look inside
 //	Dir/logs/INSTANCE/SLOT/      of a slot: output, output.1 and so on, kept for a day after the slot's end
-//	Dir/workers/INSTANCE/SLOT/   of a slot: work and tmp, the process's own; gone with the slot
+//	Dir/workers/INSTANCE/SLOT/   of a slot: work, tmp and state-RANDOM, the process's own; gone with the slot
 //
 // # Caveats
 //

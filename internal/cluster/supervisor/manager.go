@@ -29,6 +29,7 @@ type workerManager struct {
 	heartbeats chan *nats.Msg
 	prepared   chan prepared
 	exits      chan exit
+	answers    chan offerAnswer
 
 	core  *core.Manager   // decides
 	work  context.Context // of helpers; ends with manage
@@ -56,9 +57,10 @@ type update struct {
 type run struct {
 	*process
 	saved    savedProcess
-	forked   strays // processes it had forked into other sessions when it was ordered to stop
-	oomKills uint64 // of its cgroup before
-	began    mark   // where its output begins
+	forked   strays       // processes it had forked into other sessions when it was ordered to stop
+	oomKills uint64       // of its cgroup before
+	began    mark         // where its output begins
+	threads  *threadWatch // nil until one of its tasks has a standby
 }
 
 func (s *Supervisor) newManager(slot cluster.WorkerSlot) *workerManager {
@@ -67,6 +69,7 @@ func (s *Supervisor) newManager(slot cluster.WorkerSlot) *workerManager {
 		log:     s.cfg.Log.With(zap.String("worker", slot.String())),
 		out:     &output{s.dir.output(slot), s.cfg.MaxLog, s.cfg.LogFiles},
 		updates: make(chan update, 1), heartbeats: make(chan *nats.Msg, 1), prepared: make(chan prepared, 1), exits: make(chan exit, 1), spares: make(chan *spare, 1),
+		answers: make(chan offerAnswer),
 	}
 	var covers *core.Login
 	if l := (&login{}); s.dir.get(slot, loginFile, l) {
@@ -113,6 +116,10 @@ func (m *workerManager) manage(ctx context.Context) {
 			m.onHeartbeat(b)
 		case p := <-m.prepared:
 			m.onPrepared(p)
+		case <-m.dying():
+			m.core.Dying(time.Now())
+		case a := <-m.answers:
+			m.core.Offered(time.Now(), a.offer, a.revision)
 		case e := <-m.exits:
 			m.onExit(e, time.Now())
 		case m.spare = <-m.spares:
@@ -141,6 +148,7 @@ func (m *workerManager) leave() {
 	m.awaitSpare()
 	if m.run != nil {
 		m.run.close()
+		m.run.threads.close()
 		m.run.began.close()
 	}
 	if r := m.currentRelay(); r != nil {
@@ -163,6 +171,7 @@ func (m *workerManager) onPrepared(p prepared) {
 // onExit passes on how a process ended, and kills what it has left behind.
 func (m *workerManager) onExit(e exit, now time.Time) {
 	r, hung := m.run, m.core.Run().Hung()
+	r.threads.close()
 	group := r.saved.group(m.slot)
 	m.limits.groups.kill(group)
 	r.forked.kill()
@@ -260,6 +269,7 @@ func (m slotEnv) Stopped() bool { return m.run.stopped() }
 
 func (m slotEnv) Send(a *cluster.Assignment, login bool) bool {
 	sent := *a
+	sent.Memory = m.run.saved.Need.Memory
 	if login && m.login != nil {
 		sent.JWT = m.login.JWT
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -192,6 +193,37 @@ func (p *process) watch() error {
 	}
 	p.fd = os.NewFile(uintptr(fd), "pidfd")
 	return nil
+}
+
+// watchThreads watches a few threads of the process. Linux before 6.9 cannot, and then the watch is silent.
+func (p *process) watchThreads() *threadWatch {
+	const most, pidfdThread = 4, unix.O_EXCL
+	w := &threadWatch{dying: make(chan struct{}, 1)}
+	entries, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.pid))
+	for _, e := range entries {
+		id, err := strconv.Atoi(e.Name())
+		if err != nil || id == p.pid || len(w.fds) == most { // the end of the first thread is reported last
+			continue
+		}
+		fd, err := unix.PidfdOpen(id, unix.PIDFD_NONBLOCK|pidfdThread)
+		if err != nil {
+			continue
+		}
+		thread := &process{fd: os.NewFile(uintptr(fd), "pidfd")}
+		w.fds = append(w.fds, thread.fd)
+		w.group.Go(func() {
+			if !thread.awaitEnd() {
+				return
+			}
+			if s, _ := statOf(p.pid); s.doomed { // else only the thread has ended
+				select {
+				case w.dying <- struct{}{}:
+				default:
+				}
+			}
+		})
+	}
+	return w
 }
 
 // close ends the watching. The process lives on.

@@ -42,3 +42,4 @@ func limitMemory(int, int64, *owner) error                   { return ErrSystem 
 func harden(int, uint64, *owner) error                       { return ErrSystem }
 func mostProcesses() uint64                                  { return 0 }
 func isCgroup2(path string) bool                             { return false }
+func (p *process) watchThreads() *threadWatch                { return &threadWatch{} }

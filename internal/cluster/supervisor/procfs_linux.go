@@ -12,6 +12,7 @@ import (
 // A procStat is the system's description of a process.
 type procStat struct {
 	state   byte
+	doomed  bool // it has begun to end, or SIGKILL is pending
 	parent  int
 	session int
 	born    uint64 // in ticks of the system's clock since it started
@@ -33,6 +34,10 @@ func statOf(pid int) (s procStat, there bool) {
 	s.parent, _ = strconv.Atoi(string(fields[1]))
 	s.session, _ = strconv.Atoi(string(fields[3]))
 	if len(fields) > 49 {
+		const exiting, signaled = 0x4, 0x400 // PF_EXITING, PF_SIGNALED
+		flags, _ := strconv.ParseUint(string(fields[6]), 10, 64)
+		pending, _ := strconv.ParseUint(string(fields[28]), 10, 64)
+		s.doomed = flags&(exiting|signaled) != 0 || pending&(1<<(unix.SIGKILL-1)) != 0
 		s.exit, _ = strconv.Atoi(string(fields[49]))
 	}
 	s.born, err = strconv.ParseUint(string(fields[19]), 10, 64)

@@ -2,10 +2,12 @@ package supervisor
 
 import (
 	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -238,7 +240,11 @@ func (m *workerManager) launch(w *core.Desired, o *cluster.Assignment) ([]byte, 
 	if m.login != nil {
 		l.Login = m.login.user()
 	}
+	l.Assignment.Memory = m.need(w).Memory
 	var err error
+	if l.StateDir, err = m.stateDir(); err != nil {
+		return nil, fmt.Errorf("make the worker's directory: %w", err)
+	}
 	if l.Secrets, err = m.openSecrets(r); err != nil {
 		return nil, err
 	}
@@ -257,6 +263,28 @@ func (m *workerManager) makeDirs() (work string, err error) {
 	}
 	work = filepath.Join(above, "work")
 	return work, m.owner.own(work, filepath.Join(above, "tmp"))
+}
+
+// stateDir returns the slot's directory for state on disk, which it makes if there is none. All workers
+// are one user, so its name is what keeps other topologies out: they cannot list the directory above it.
+func (m *workerManager) stateDir() (string, error) {
+	const prefix = "state-"
+	above := m.dir.of("workers", m.slot)
+	if err := os.MkdirAll(above, 0o711); err != nil {
+		return "", err
+	}
+	entries, err := os.ReadDir(above)
+	if err != nil {
+		return "", err
+	}
+	name := prefix + rand.Text()
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), prefix) {
+			name = e.Name()
+		}
+	}
+	path := filepath.Join(above, name)
+	return path, m.owner.own(path)
 }
 
 // environment is all that a worker inherits: the path of programs, language and time zone, and nothing else of the

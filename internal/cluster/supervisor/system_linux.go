@@ -33,7 +33,7 @@ func canTrace() bool {
 	return err != nil || strings.TrimSpace(string(text)) != "3"
 }
 
-// mostFiles is how many descriptors a worker may open.
+// mostFiles is how many descriptors a worker may open. Its Go runtime raises the soft limit to that.
 const mostFiles = 1 << 16
 
 // harden sets the hard limits of a worker, which it cannot raise again: no core dumps, since these would hold its login

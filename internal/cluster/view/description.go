@@ -16,6 +16,7 @@ type Description struct {
 	Tasks       []Task    `json:"tasks"`                 // in the order of the plan
 	Problems    []Problem `json:"problems"`              // that follow from no other
 	NimbusBuild Build     `json:"nimbus_build,omitzero"` // of the leading nimbus
+	Standbys    []Standby `json:"standbys,omitempty"`    // in the order of the plan
 }
 
 // A TaskLog is the room that the log of a topology takes in the servers' store.
@@ -48,6 +49,7 @@ type Worker struct {
 // OfDescription returns the view of a description.
 func OfDescription(d *cluster.Description) *Description {
 	v := &Description{TaskLog: ofLog(d.Log), Topology: *ofRecord(&d.Record, d.Lost, true), Workers: []Worker{}, Tasks: []Task{}, Problems: problems(d.Problems), NimbusBuild: Build(d.Build)}
+	v.Standbys = Standbys(d)
 	tasks := map[msgid.Alias]Task{}
 	for i := range d.Workers {
 		w := &d.Workers[i]

@@ -56,10 +56,11 @@ type Recovery struct {
 	Replayed      uint64            `json:"replayed"`
 	Reprocessed   *uint64           `json:"reprocessed,omitempty"` // left out: unknown, since the lost incarnation was in another process
 	Duplicates    uint64            `json:"duplicates"`
-	DetectSeconds float64           `json:"detect_seconds"` // from the last sign of life until the loss was detected
-	StartSeconds  float64           `json:"start_seconds"`  // until the task was started again
-	LoadSeconds   float64           `json:"load_seconds"`   // until its log was read
-	ReplaySeconds float64           `json:"replay_seconds"` // until it had caught up
+	Promoted      bool              `json:"promoted,omitempty"` // a standby has taken over
+	DetectSeconds float64           `json:"detect_seconds"`     // from the last sign of life until the loss was detected
+	StartSeconds  float64           `json:"start_seconds"`      // until the task was started again
+	LoadSeconds   float64           `json:"load_seconds"`       // until its log was read
+	ReplaySeconds float64           `json:"replay_seconds"`     // until it had caught up
 	TotalSeconds  float64           `json:"total_seconds"`
 }
 
@@ -94,7 +95,7 @@ func OfEvent(e *cluster.Event) *Event {
 		asked, more := asked(r.Asked)
 		v.Recovery = &Recovery{
 			Task: r.Alias, Incarnation: r.Incarnation, Cause: r.Cause, Asked: asked, AskedMore: more,
-			Missed: r.Missed, Replayed: r.Replayed, Reprocessed: r.Reprocessed, Duplicates: r.Duplicates,
+			Missed: r.Missed, Replayed: r.Replayed, Reprocessed: r.Reprocessed, Duplicates: r.Duplicates, Promoted: r.Promoted,
 			DetectSeconds: seconds(r.Detect), StartSeconds: seconds(r.Start), LoadSeconds: seconds(r.Load), ReplaySeconds: seconds(r.Replay),
 			TotalSeconds: seconds(r.Took),
 		}

@@ -36,7 +36,7 @@ type Summary struct {
 	SubmittedAt       time.Time        `json:"submitted_at"`
 	Workers           int              `json:"workers"`
 	Tasks             int              `json:"tasks"`
-	HealthyTasks      int              `json:"healthy_tasks"` // that have not failed and have no problem, in workers that send heartbeats
+	HealthyTasks      int              `json:"healthy_tasks"` // that have not failed and have no problem other than a warning, in workers that send heartbeats
 	Problems          []Problem        `json:"problems"`      // that follow from no other
 	DeadTuples        uint64           `json:"dead_tuples"`   // given to dead letters
 	DroppedTuples     uint64           `json:"dropped_tuples"`
@@ -51,7 +51,8 @@ type Summary struct {
 // A Supervisor is one host of a List.
 type Supervisor struct {
 	Name            string    `json:"name"`
-	State           string    `json:"state"` // up, silent
+	State           string    `json:"state"`             // up, silent
+	Drained         bool      `json:"drained,omitempty"` // it gets no workers: see drain-host
 	Slots           int       `json:"slots"`
 	UsedSlots       int       `json:"used_slots"`
 	CPUPercent      int64     `json:"cpu_percent,omitempty"`  // of one core, for all workers together; left out: no limit
@@ -111,6 +112,6 @@ func OfList(l *cluster.ListReply) *List {
 func OfHost(h *cluster.Host) *Supervisor {
 	return &Supervisor{
 		Name: h.Name, State: "silent", Slots: h.Slots, CPUPercent: h.CPU, MemoryBytes: h.Memory, Tags: h.Tags, JoinedAt: h.Joined, Build: Build(h.Build),
-		Processes: []Process{},
+		Processes: []Process{}, Drained: h.Drained,
 	}
 }

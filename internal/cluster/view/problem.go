@@ -10,7 +10,7 @@ import (
 
 // A Problem keeps a task, or all tasks of a worker, from their work.
 type Problem struct {
-	Kind     health.Kind  `json:"kind"`             // call, outage, restarts, log, credit, retention, order, input, exits, silent
+	Kind     health.Kind  `json:"kind"`             // call, outage, restarts, log, credit, retention, order, input, exits, silent; memory and room are warnings of a task that still works
 	Task     *msgid.Alias `json:"task,omitempty"`   // left out: the whole worker
 	Worker   string       `json:"worker,omitempty"` // "supervisor/slot"; left out: one task
 	Since    time.Time    `json:"since_at,omitzero"`

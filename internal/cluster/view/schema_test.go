@@ -32,6 +32,7 @@ not apply.
 | ` + "`top [NAME]`" + ` | Top |
 | ` + "`time NAME`" + ` | EventTime |
 | ` + "`remove-host NAME`" + ` | Supervisor |
+| ` + "`drain-host NAME`" + ` | HostDrain |
 | ` + "`savepoint`" + ` | Savepoint; with ` + "`--every`" + ` one a line |
 | ` + "`upgrade`, `rollback`" + ` | Move |
 | ` + "`programs`" + ` | Programs |

@@ -44,7 +44,7 @@ type Task struct {
 	Error           string   `json:"error,omitempty"`           // its last failure
 	CheckpointError string   `json:"checkpoint_error,omitempty"`
 	Failure         *Failure `json:"failure,omitempty"`
-	Problem         *Problem `json:"problem,omitempty"` // that keeps it from its work
+	Problem         *Problem `json:"problem,omitempty"` // that keeps it from its work, or else a warning
 }
 
 // A StepState is the keyed state of one step in one task, at the task's last snapshot.

@@ -90,6 +90,8 @@ type Placement struct {
 	Supervisor string        `json:"supervisor"`
 	Slot       int           `json:"slot"`
 	Tasks      []msgid.Alias `json:"tasks"`
+	Standbys   []msgid.Alias `json:"standbys,omitempty"` // the tasks of which it keeps one
+	Incoming   []msgid.Alias `json:"incoming,omitempty"` // the tasks that are about to move there
 }
 
 // A LogLevel is how much workers log, until a moment.
@@ -143,7 +145,7 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 		v.LastRequest = &Request{Verb: last.Verb, By: last.By, At: last.At}
 	}
 	for _, p := range r.Placement {
-		v.Placement = append(v.Placement, Placement{Supervisor: p.Supervisor, Slot: p.Slot, Tasks: p.Tasks})
+		v.Placement = append(v.Placement, Placement{Supervisor: p.Supervisor, Slot: p.Slot, Tasks: p.Tasks, Standbys: p.Standbys, Incoming: p.Incoming})
 	}
 	if r.Level.Name != "" {
 		v.LogLevel = &LogLevel{Name: r.Level.Name, EndsAt: r.Level.Until}

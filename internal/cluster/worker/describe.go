@@ -42,7 +42,7 @@ func DescribeFor(b *topology.Builder, strategyName string, settings recovery.Con
 
 // SpecOf returns the description of a plan, without settings.
 func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
-	spec := &cluster.Spec{Name: plan.Name, Plan: plan.Version, Layout: plan.Layout(), Strategy: s.String(), Savepoint: savepoint.Version}
+	spec := &cluster.Spec{Name: plan.Name, Plan: plan.Version, Layout: plan.Layout(), Strategy: s.String(), Savepoint: savepoint.Version, Standbys: true}
 	for _, format := range rules.Formats() {
 		spec.Versions = append(spec.Versions, cluster.Version{Format: format, Plan: plan.VersionUnder(int(rules.OfFormat(format)))})
 	}
@@ -50,7 +50,10 @@ func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
 	for _, o := range plan.Operators {
 		described := cluster.Operator{
 			Name: o.Name, Spout: o.Spout != nil, System: o.System, Parallel: o.Parallel,
-			CPU: o.CPU, Memory: o.Memory, Log: s.Keeps(o),
+			CPU: o.CPU, Memory: o.Memory, Log: s.Keeps(o), Standby: o.Standby,
+		}
+		if o.Disk != nil {
+			described.Cache = o.Disk.Memory()
 		}
 		for _, stream := range o.Streams {
 			described.Streams = append(described.Streams, cluster.Stream{Name: stream.Name, Fields: stream.Fields.Names()})

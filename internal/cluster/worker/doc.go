@@ -6,6 +6,7 @@
 //   - A Launch is the supervisor's input at the start: the worker's slot, the NATS connection, the topology, and the
 //     first Assignment.
 //   - A member is one task that the worker runs, with its executor.Executor.
+//   - A standby follows a task that runs elsewhere. If the worker gets that task, its member begins from the standby.
 //   - An export is the part of a savepoint that its tasks write. The importer gives them the one that they begin from.
 //   - The line is the connection for everything but tuples: orders and requests in, heartbeats and events out. It is a
 //     connection of its own, so that the tasks' traffic does not delay heartbeats.

@@ -31,12 +31,16 @@ func Recovered(r executor.Recovery) cluster.Event {
 	if !r.Uncounted {
 		reprocessed = &r.Reprocessed
 	}
+	back := "is back"
+	if r.Promoted {
+		back += " from its standby"
+	}
 	return cluster.Event{
 		Kind: cluster.TaskRecovered, Task: r.Alias.String(),
-		Text: fmt.Sprintf("incarnation %d is back after %.0f ms: %s; missed %d, replayed %d", r.Incarnation, ms(r.Took), cause, r.Missed, r.Replayed),
+		Text: fmt.Sprintf("incarnation %d %s after %.0f ms: %s; missed %d, replayed %d", r.Incarnation, back, ms(r.Took), cause, r.Missed, r.Replayed),
 		Recovery: &cluster.Recovery{
 			Alias: r.Alias, Incarnation: r.Incarnation, Cause: cause, Asked: r.Asked.String(),
-			Missed: r.Missed, Replayed: r.Replayed, Reprocessed: reprocessed, Duplicates: r.Duplicates,
+			Missed: r.Missed, Replayed: r.Replayed, Reprocessed: reprocessed, Duplicates: r.Duplicates, Promoted: r.Promoted,
 			Detect: ms(r.Detect), Start: ms(r.Start), Load: ms(r.Load), Replay: ms(r.Replay), Took: ms(r.Took),
 		},
 	}

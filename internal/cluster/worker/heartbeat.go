@@ -64,6 +64,9 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 		if m := w.members[t.Alias]; m != nil && !m.fenced() { // a fenced one has not FAILED, but runs elsewhere
 			b.Tasks = append(b.Tasks, m.status(w.quiesce.Load()))
 		}
+		if s := w.standbys[t.Alias]; s != nil && !s.leaving {
+			b.Standbys = append(b.Standbys, s.Status())
+		}
 	}
 	if len(b.Tasks) > 0 { // so the transport is there
 		s := w.network.Stats()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker/core"
+	"github.com/askback/askback/msgid"
 )
 
 // Of the assignments that wait the newest counts, with the newest login that any of them has brought.
@@ -49,12 +50,12 @@ func TestLoss(t *testing.T) {
 		{0, nil, "started again", time.Time{}}, {0, before, "rebalanced", before.LastSeen}, {3, nil, "moved here", time.Time{}},
 		{3, before, "moved here", time.Time{}}, {3, after, "silent", after.LastSeen},
 	} {
-		w := &worker{started: started, core: core.New(accepting{}, 0)}
+		w := &worker{launch: &cluster.Launch{}, started: started, core: core.New(accepting{}, 0)}
 		w.revision.Store(test.revision)
 		if _, err := w.core.Assign(&cluster.Assignment{Revision: 4, Lost: test.lost}); err != nil {
 			t.Fatal(err)
 		}
-		l := w.loss()
+		l := w.loss(msgid.Alias{})
 		if l.Cause.Error() != test.cause || !l.Last.Equal(test.last) || test.lost != nil && !test.last.IsZero() && !l.Noted.Equal(test.lost.DetectedAt) {
 			t.Errorf("after revision %d, lost %+v: %+v", test.revision, test.lost, l)
 		}

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -58,6 +59,7 @@ func (w *worker) step(ctx context.Context) core.Outcome {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.starting = ctx
+	w.noteClosed()
 	return w.core.Step(time.Now())
 }
 
@@ -110,7 +112,7 @@ var _ core.Env = env{}
 
 // Check implements core.Env.
 func (w env) Check(o *cluster.Assignment) error {
-	for _, alias := range o.Tasks {
+	for _, alias := range slices.Concat(o.Tasks, o.Standbys) {
 		if w.plan.Task(alias) == nil {
 			return fmt.Errorf("%w: order %d is to run %.80q, which the plan does not have", ErrRefused, o.Revision, alias.String())
 		}
@@ -127,6 +129,7 @@ func (w env) Apply(o *cluster.Assignment) {
 		}
 	}
 	w.local.Store(&local)
+	w.limitMemory(o.Memory)
 	if o.Quiesce { // first, so that a spout that becomes active reads nothing
 		w.quiesce.Store(o.Revision)
 	}
@@ -188,7 +191,10 @@ func (w env) Stuck(alias msgid.Alias) {
 }
 
 // Settled implements core.Env.
-func (w env) Settled(revision uint64) { w.revision.Store(revision) }
+func (w env) Settled(revision uint64) {
+	w.revision.Store(revision)
+	w.pruneState()
+}
 
 // Heartbeat implements core.Env.
 func (w env) Heartbeat() {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -53,7 +55,12 @@ func (m *member) stuckText() string {
 
 // start starts a member. The assignment says how its last incarnation was lost.
 func (w *worker) start(ctx context.Context, alias msgid.Alias) *member {
-	return w.runMember(ctx, alias, executor.New(w.options(alias)))
+	o := w.options(alias)
+	if s := w.standbys[alias]; s != nil {
+		o.Standby = s.Standby
+		delete(w.standbys, alias)
+	}
+	return w.runMember(ctx, alias, executor.New(o))
 }
 
 // runMember runs an executor on a goroutine of the worker.
@@ -90,6 +97,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 			MaxPayload: w.transport.MaxPayload(), Log: w.log.Logger, Strategy: w.strategy.New,
 			Local:   func(other msgid.Alias) bool { return (*w.local.Load())[other] },
 			Quiesce: w.quiesce.Load, Rules: w.rulesOf(w.core.Assignment()), Changed: w.wayOut, Trial: w.trial.Load,
+			StateDir: filepath.Join(w.stateRoot(), alias.String()),
 			OnUnsaved: func(f unsaved.Finding) {
 				w.log.Warn("unsaved state?", zap.Stringer("task", alias), zap.Stringer("field", f))
 			},
@@ -98,7 +106,10 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		Incarnations: w.tasklog,
 		Linger:       w.linger,
 		Base:         w.strategy.Base,
-		Lost:         w.loss(),
+		Lost:         w.loss(alias),
+		Memory:       w.memory.Load,
+		LogRoom:      w.room.get,
+		MoreRoom:     fmt.Sprintf("give it more with \"askback task-log %s SIZE\"", w.launch.Slot.Instance.Name()),
 		OnRecovery:   w.onRecovery,
 		OnProven:     env{w}.Heartbeat,
 		OnProbation:  env{w}.Heartbeat,
@@ -140,13 +151,13 @@ func (w *worker) wayOut() (remedy string, certain bool) {
 }
 
 // loss returns how the last incarnation of a task that is started now was lost, as far as the assignment has it. A loss
-// from before this process began is not of a task that a later assignment brings.
-func (w *worker) loss() *executor.Loss {
+// from before this process began is not of a task that a later assignment brings, unless it was held back.
+func (w *worker) loss(alias msgid.Alias) *executor.Loss {
 	l := w.core.Assignment().Lost
 	switch {
 	case w.revision.Load() == 0 && l == nil: // such as after everything was stopped
 		return &executor.Loss{Cause: errors.New("started again")}
-	case l == nil || w.revision.Load() > 0 && l.DetectedAt.Before(w.started):
+	case l == nil || w.revision.Load() > 0 && l.DetectedAt.Before(w.started) && !slices.Contains(w.launch.Assignment.Standbys, alias):
 		return &executor.Loss{Cause: errors.New("moved here")}
 	}
 	return &executor.Loss{Cause: errors.New(l.Cause), Last: l.LastSeen, Noted: l.DetectedAt}

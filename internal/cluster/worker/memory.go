@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"os"
+	"runtime/debug"
 	"runtime/metrics"
 	"strconv"
 )
@@ -19,4 +20,12 @@ func resident() int64 {
 	sample := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
 	metrics.Read(sample)
 	return int64(sample[0].Value.Uint64())
+}
+
+// limitMemory notes the worker's limit. It changes when tasks or standbys come or go, and the
+// collector must then not keep to the GOMEMLIMIT that the process began with.
+func (w *worker) limitMemory(bytes int64) {
+	if was := w.memory.Swap(bytes); bytes > 0 && was > 0 && was != bytes {
+		debug.SetMemoryLimit(bytes / 10 * 9)
+	}
 }

@@ -112,15 +112,18 @@ type worker struct {
 	revision     atomic.Uint64                 // of the last order that has been followed to its end
 	heartbeatNow chan struct{}                 // something is worth a heartbeat at once; one is enough
 	denials      atomic.Uint64                 // by the server's permissions
+	memory       atomic.Int64                  // see cluster.Assignment.Memory
+	room         logRoom
 	profiles     profile.Taker
 	probation    atomic.Bool            // see cluster.Start
 	export       atomic.Pointer[export] // that the assignment asks for; nil: none
 	importer     *importer              // of the launch's Start; nil: there is none
 
-	mu      sync.Mutex // the loop changes members, others look
-	members map[msgid.Alias]*member
-	crashed map[msgid.Alias]string // the nonce of the last request that has ended a task
-	group   sync.WaitGroup         // of all goroutines
+	mu       sync.Mutex // the loop changes members, others look
+	members  map[msgid.Alias]*member
+	standbys map[msgid.Alias]*standby
+	crashed  map[msgid.Alias]string // the nonce of the last request that has ended a task
+	group    sync.WaitGroup         // of all goroutines
 }
 
 func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, error) {
@@ -136,6 +139,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, 
 		opened:       make(chan error, 1),
 		abandon:      make(chan error, 1),
 		members:      map[msgid.Alias]*member{},
+		standbys:     map[msgid.Alias]*standby{},
 		crashed:      map[msgid.Alias]string{},
 	}
 	w.first = plan.Version == plan.VersionUnder(int(rules.First))
@@ -190,6 +194,7 @@ func (w *worker) run(ctx context.Context) error {
 	w.log.Info("worker begins", zap.Stringer("slot", w.launch.Slot), zap.Int("tasks", len(l.Tasks)), zap.Uint64("revision", l.Revision))
 	err := w.loop(ctx)
 	stop()
+	w.closeStandbys()
 	w.profiles.Close()
 	err = errors.Join(err, w.wait())
 	events()
@@ -275,6 +280,7 @@ func (w *worker) open(ctx context.Context) error {
 		return err
 	}
 	w.transport = workerchan.New(workerchan.Config{Memory: localchan.New(w.network.MaxPayload()), Network: w.network, Mirror: w.mirrors.wanted})
+	w.group.Go(func() { w.watchRoom(ctx) })
 	if w.launch.From != nil {
 		if w.origin, err = w.openLog(ctx, string(w.launch.From.Instance)); err != nil {
 			return err

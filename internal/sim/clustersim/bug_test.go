@@ -34,11 +34,13 @@ func TestPlantedBugs(t *testing.T) {
 		{OldAssignment, 1000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Duplicate, 4, 1 }},
 		{FencedStays, 2000, func(s *Scenario) {
 			*s = ScenarioOf(s.Seed + 790) // it shows in one of many hundreds, so the search begins near one
-			s.Faults, s.Users, s.Busy = Stubborn|Late|WorkerCrash, 4, 1
+			s.Faults, s.Users, s.Busy, s.Standbys = Stubborn|Late|WorkerCrash, 4, 1, false
 		}},
 		{PauseIsSilence, 500, func(s *Scenario) { s.Faults = NimbusPause }},
 		{GapsForgotten, 500, func(s *Scenario) { s.Faults = Starvation }},
 		{FreezeIsSilence, 500, func(s *Scenario) { s.Faults = ServerFreeze }},
+		{NotHeldBack, 500, func(s *Scenario) { s.Faults, s.Standbys = WorkerCrash, true }},
+		{ReadyEarly, 500, func(s *Scenario) { s.Faults, s.Standbys = 0, true }},
 	} {
 		t.Run(string(c.bug), func(t *testing.T) {
 			mustCatch(t, c.bug, c.within, func(seed uint64) Scenario {

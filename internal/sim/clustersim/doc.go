@@ -29,10 +29,12 @@
 //	I7   tasks that wait are shown
 //	I8   a write is of the newest epoch; a topology has one final state; answers are true, and each handover has one true result
 //	I9   queues are bounded; no manager, file, log or store is left over
-//	I10  two topologies share no slot, two processes no place; permissions are for tasks that are placed there
+//	I10  two topologies share no slot, two processes no place; permissions are for tasks that are placed or followed there
 //	I11  no spout reads while a worker with a former program of its topology has a task
 //	I12  a cut is ordered at a standstill, and a complete store has all tasks as they were then; an instance commits nothing
 //	     on probation, leaves it once, and only if the one before has not gone on, which it then never does
+//	I13  a standby is on another host than its task, and is there if there is room; a restarted worker does not get a task
+//	     that a standby takes; a planned move waits for its standbys; a drained host gets no task, and ends up empty
 //
 // # Finding and keeping failures
 //

@@ -128,7 +128,7 @@ func (h *host) skew() time.Duration { return h.supervisor.skew }
 
 // beat sends heartbeats, and learns from the server's answers whether it is punctual.
 func (s *supervisor) beat() {
-	b := &cluster.HostHeartbeat{Name: s.host.name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}, Handovers: true}
+	b := &cluster.HostHeartbeat{Name: s.host.name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}, Handovers: true, Standbys: true}
 	for _, slot := range s.Managed() {
 		b.Workers = append(b.Workers, s.managers[slot].core.Status())
 	}
@@ -470,6 +470,7 @@ func (m slotEnv) Start(w *core.Desired, a *cluster.Assignment) (core.Run, error)
 	m.host.saved[m.slot] = saved{pid: wk.pid, boot: m.host.boot, restarts: m.core.Restarts(), run: kept}
 	m.worker = wk
 	m.w.oracle.started(wk)
+	m.w.oracle.restarted(wk)
 	wk.start()
 	return r, nil
 }

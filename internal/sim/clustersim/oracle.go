@@ -110,6 +110,7 @@ func (o *oracle) write(key string, e *entry) {
 		was = n
 	}
 	o.moved(was, r)
+	o.standbys(was, r)
 	w.log("bucket", "%s is %s, %d places, rebalance %v, rescale %v", r.Instance, r.Status, len(r.Placement), r.Rebalance, r.Rescale != nil)
 }
 
@@ -182,7 +183,7 @@ func (o *oracle) placed(r *cluster.Record) {
 			o.w.violate("I10", "%s and %s are both placed in %s/%d", r.Instance, other, p.Supervisor, p.Slot)
 		}
 		used[at] = r.Instance
-		if p.Slot >= o.w.scenario.Slots || len(p.Tasks) == 0 {
+		if p.Slot >= o.w.scenario.Slots || len(p.Tasks)+len(p.Standbys)+len(p.Incoming) == 0 {
 			o.w.violate("I10", "%s has %d tasks in %s/%d, a host with %d slots", r.Instance, len(p.Tasks), p.Supervisor, p.Slot, o.w.scenario.Slots)
 		}
 		for _, alias := range p.Tasks {
@@ -288,8 +289,9 @@ func (o *oracle) granted(t *term, slot cluster.WorkerSlot, tasks []msgid.Alias) 
 		o.w.violate("I10", "epoch %d gives worker %s permissions, but there is no such topology", t.epoch, slot)
 		return
 	}
+	p := placementOf(r, slot.Supervisor, slot.Number)
 	for _, alias := range tasks {
-		if at := fmt.Sprintf("%s/%d", slot.Supervisor, slot.Number); placeOf(r, alias) != at {
+		if !slices.Contains(slices.Concat(p.Tasks, p.Standbys, p.Incoming), alias) {
 			o.w.violate("I10", "epoch %d gives worker %s permission for task %v, which is placed in %q", t.epoch, slot, alias, placeOf(r, alias))
 		}
 	}
@@ -395,7 +397,7 @@ func (o *oracle) listed(t *term, l *cluster.ListReply) {
 
 // judge returns what is not yet as it must be when all faults have healed; "" if nothing is.
 func (w *World) judge() string {
-	for _, f := range []func() string{w.judgeLeader, w.judgeUsers, w.judgeHandovers, w.judgeRecords, w.judgeWorkers, w.judgeLogs} {
+	for _, f := range []func() string{w.judgeLeader, w.judgeUsers, w.judgeHandovers, w.judgeRecords, w.judgeWorkers, w.judgeStandbys, w.judgeLogs} {
 		if why := f(); why != "" {
 			return why
 		}
@@ -488,10 +490,19 @@ func (w *World) judgeRecord(c *cluster.Change) string {
 	return ""
 }
 
-func (w *World) freeSlots() int {
-	n := len(w.hosts) * w.scenario.Slots
+// freeSlots counts the slots that tasks can have. Standbys must give way.
+func (w *World) freeSlots() (n int) {
+	for _, h := range w.hosts {
+		if !w.drained(h.name) {
+			n += w.scenario.Slots
+		}
+	}
 	for _, c := range w.bucket.records() {
-		n -= len(c.Record.Placement)
+		for _, p := range c.Record.Placement {
+			if len(p.Tasks) > 0 && !w.drained(p.Supervisor) {
+				n--
+			}
+		}
 	}
 	return n
 }

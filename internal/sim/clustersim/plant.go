@@ -49,13 +49,15 @@ const (
 	ResultLost        Bug = "result_lost"         // a handover that is given up leaves no result
 	StoreDeletedEarly Bug = "store_deleted_early" // a store is deleted before all tasks have snapshots
 	StoreLeft         Bug = "store_left"          // stores are not deleted
+	NotHeldBack       Bug = "not_held_back"       // a dead worker is restarted with the tasks that are offered to standbys
+	ReadyEarly        Bug = "ready_early"         // a standby is taken for ready before it has the state
 )
 
 // Bugs lists all bugs.
 var Bugs = []Bug{NoEpochCondition, UnknownIsDone, RenewAfterEnd, LeaseTaken, LeaseDropped, DeposedAnswers, KillForgotten, PlacedTwice,
 	LogDeletedEarly, LogLeft, LogNotRemade, PermissionUnasked, NoLogFence, AdoptAnother, AdoptNone, StopForgotten, CaughtUpEarly,
 	OlderRecord, SlotReused, NoKill, AssignedOnce, OldAssignment, FencedStays, PauseIsSilence, GapsForgotten, NoHold, FreezeIsSilence,
-	OneLook, CutResumes, NoProbation, BegunEarly, StopForgets, ResultLost, StoreDeletedEarly, StoreLeft}
+	OneLook, CutResumes, NoProbation, BegunEarly, StopForgets, ResultLost, StoreDeletedEarly, StoreLeft, NotHeldBack, ReadyEarly}
 
 // grace is how long the workers of a topology must have been silent before its log is deleted.
 func (w *World) grace() time.Duration {
@@ -113,7 +115,7 @@ func (w *World) miswrite(r *cluster.Record) {
 
 // placedTwice places a task with two workers of a record.
 func placedTwice(r *cluster.Record) {
-	if len(r.Placement) > 1 {
+	if len(r.Placement) > 1 && len(r.Placement[0].Tasks) > 0 {
 		r.Placement = slices.Clone(r.Placement)
 		p := &r.Placement[1]
 		p.Tasks = append(slices.Clone(p.Tasks), r.Placement[0].Tasks[0])

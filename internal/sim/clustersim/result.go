@@ -34,6 +34,8 @@ type Tally struct {
 	Adopted     int `json:"adopted"`
 	Fenced      int `json:"fenced"` // appends
 	Events      int `json:"events"`
+	Promotions  int `json:"promotions"` // of standbys
+	Moves       int `json:"moves"`      // of tasks to a worker that has followed them for that
 
 	handovers outcomes
 }
@@ -51,6 +53,8 @@ func (t *Tally) add(x *Tally) {
 	t.Adopted += x.Adopted
 	t.Fenced += x.Fenced
 	t.Events += x.Events
+	t.Promotions += x.Promotions
+	t.Moves += x.Moves
 	for i, n := range x.handovers.all() {
 		*t.handovers.all()[i] += *n
 	}

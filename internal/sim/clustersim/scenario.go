@@ -22,6 +22,7 @@ type Scenario struct {
 	Rate     int    `json:"rate"`    // faults in 10 s
 	Busy     int    `json:"busy"`    // most seconds between two requests of a user
 	Faults   Faults `json:"faults"`
+	Standbys bool   `json:"standbys,omitempty"` // programs declare standbys, and users drain hosts
 	Bug      Bug    `json:"bug,omitempty"`
 }
 
@@ -43,6 +44,7 @@ func ScenarioOf(seed uint64) Scenario {
 	if r.IntN(8) > 0 {
 		s.Faults &^= PowerCut
 	}
+	s.Standbys = r.IntN(2) == 0
 	return s
 }
 

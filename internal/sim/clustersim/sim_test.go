@@ -36,7 +36,7 @@ func TestSweep(t *testing.T) {
 	}
 	c := report.Total
 	if c.Crashes == 0 || c.PowerCuts == 0 || c.Lost == 0 || c.LostAnswers == 0 || c.Terms == 0 || c.Answers == 0 || c.Starts == 0 ||
-		c.Adopted == 0 || c.Fenced == 0 {
+		c.Adopted == 0 || c.Fenced == 0 || c.Promotions == 0 || c.Moves == 0 {
 		t.Errorf("some fault did not happen at all: %+v", c)
 	}
 	if slices.ContainsFunc(c.handovers.all(), func(n *int) bool { return *n == 0 }) {

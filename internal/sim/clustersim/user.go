@@ -141,6 +141,10 @@ func (u *user) do(verb, name string, ask func(*term, context.Context, func(*clus
 func (u *user) act() {
 	w := u.w
 	name := string(rune('a' + w.rand.IntN(w.scenario.Names)))
+	if w.scenario.Standbys && w.chance(6) {
+		u.drainHost()
+		return
+	}
 	if w.scenario.hands() && !w.chance(4) {
 		u.hand(name)
 		return
@@ -202,6 +206,7 @@ func (u *user) program(name string, resume bool) *cluster.SubmitRequest {
 	} else if w.chance(2) { // else it is a program of release 0.1
 		q.Spec = versioned(q.Spec, 0)
 	}
+	w.withStandbys(&q.Spec)
 	switch w.rand.IntN(8) {
 	case 0:
 		q.Args = []string{"complete"}
@@ -301,6 +306,7 @@ func (u *user) rescale(name string, tasks int) {
 				return
 			}
 			spec = versioned(spec, of.Spec.Savepoint)
+			t.w.withStandbys(&spec)
 			prepared(nil)
 		})
 	})

@@ -32,18 +32,19 @@ func (e exit) String() string {
 // incarnation in the task log and append to it.
 type worker struct {
 	proc
-	host    *host
-	slot    cluster.WorkerSlot
-	pid     int
-	started time.Time
-	since   time.Duration
-	spec    *cluster.Spec
-	program string // its digest
-	first   *cluster.Assignment
-	core    *core.Core
-	wakes   timer
-	members map[msgid.Alias]*member
-	login   *login // nil: none
+	host     *host
+	slot     cluster.WorkerSlot
+	pid      int
+	started  time.Time
+	since    time.Duration
+	spec     *cluster.Spec
+	program  string // its digest
+	first    *cluster.Assignment
+	core     *core.Core
+	wakes    timer
+	members  map[msgid.Alias]*member
+	standbys map[msgid.Alias]*standby
+	login    *login // nil: none
 
 	active   bool
 	quiesce  uint64
@@ -82,6 +83,7 @@ func newWorker(h *host, slot cluster.WorkerSlot, r *cluster.Record, a *cluster.A
 	wk := &worker{
 		proc: proc{w: h.w, name: name, node: &node{name: name, below: h.node}, skew: h.skew()},
 		host: h, slot: slot, pid: h.w.pids, spec: &r.Spec, program: r.Artefact.SHA256, first: a, login: l, members: map[msgid.Alias]*member{},
+		standbys: map[msgid.Alias]*standby{},
 	}
 	wk.stubborn = h.w.faulty && h.w.has(Stubborn) && h.w.chance(4)
 	wk.limit, wk.failsAt = behaviour(r)
@@ -166,7 +168,17 @@ func (wk *worker) exit(e exit) {
 	}
 	wk.host.end(wk)
 	s := wk.host.supervisor
-	s.after(wk.w.between(100*time.Microsecond, 2*time.Millisecond), func() {
+	teardown := wk.w.between(100*time.Microsecond, 2*time.Millisecond)
+	if wk.w.scenario.Standbys && wk.w.chance(2) { // a large process, whose death is noticed before its end
+		teardown *= 100
+		s.after(0, func() {
+			if m := s.managers[wk.slot]; m != nil && m.worker == wk {
+				m.core.Dying(m.clock())
+				m.step()
+			}
+		})
+	}
+	s.after(teardown, func() {
 		for _, slot := range s.Managed() {
 			if m := s.managers[slot]; m.worker == wk {
 				m.exited(e)
@@ -190,6 +202,7 @@ func (wk *worker) keepAlive() {
 
 func (wk *worker) heartbeat() {
 	b := &cluster.Heartbeat{Slot: wk.slot, PID: wk.pid, Started: wk.started, Revision: wk.revision, Runtime: cluster.Runtime}
+	b.Standbys = wk.reportStandbys()
 	b.Export, b.Import = wk.export.status(), wk.imports()
 	for _, alias := range wk.spec.Tasks() {
 		if m := wk.members[alias]; m != nil && !m.fenced {
@@ -204,6 +217,9 @@ func (wk *worker) heartbeat() {
 // status is how a task stands.
 func (wk *worker) status(m *member) status.Task {
 	t := status.Task{Alias: m.alias, State: "running", Incarnation: msgid.Incarnation(m.incarnation), HasSnapshot: m.snapshot}
+	if wk.spec.Standbys {
+		t.KeepsState = status.KeyState
+	}
 	t.Probation = wk.probation && m.begun
 	t.Eager = t.Probation && wk.pid%2 == 0
 	switch {
@@ -263,6 +279,7 @@ func (wk workerEnv) Start(alias msgid.Alias) {
 	if wk.quiesce > 0 {
 		m.quiescedAt = wk.w.now + 200*time.Millisecond
 	}
+	wk.promote(alias)
 	wk.members[alias] = m
 	wk.w.oracle.taskStarted(wk.worker, alias)
 	wk.worker.beginTask(m)

@@ -16,7 +16,7 @@ func (f *fixture) misnamed() {
 		for _, args := range [][]string{
 			{"submit", f.program("counter"), "--name", cmp.Or(name, " "), "--", "-out", f.dir, small.pattern()},
 			{"kill", name}, {"describe", name}, {"time", name}, {"explain", cmp.Or(name, " ")}, {"logs", name}, {"rebalance", name}, {"restart", name, "count.0"},
-			{"tap", name, "a>b"}, {"log-level", name, "debug"}, {"remove-host", name},
+			{"tap", name, "a>b"}, {"log-level", name, "debug"}, {"remove-host", name}, {"drain-host", name},
 		} {
 			_, err := f.askback("admin", args...)
 			if err == nil || !strings.Contains(err.Error(), "want 1 to ") {

@@ -47,6 +47,7 @@ type topology struct {
 	quiescingSince time.Time                   // when it began to come to a standstill, likewise
 	next           *topology                   // of record.Successor; nil: there is none
 	attempt        attempt                     // of its handover
+	move           moveTimes                   // of its planned move
 }
 
 func newTopology() *topology {
@@ -145,6 +146,9 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	if t.record != nil && t.record.Status == cluster.Failed && w.Record.Status == cluster.Active {
 		t.clearStartFailures()
 	}
+	if t.record == nil || t.record.Move != w.Record.Move {
+		t.move = moveTimes{began: now, progress: now}
+	}
 	t.record, t.revision = w.Record, revision
 	t.updateWorkers(now, c.clock.now)
 	t.updateSuccessor(now, c.clock.now)
@@ -176,8 +180,17 @@ func slot(p *cluster.Placement) schedule.Slot {
 	return schedule.Slot{Supervisor: p.Supervisor, Number: p.Slot}
 }
 
-// placed yields each placement of the record with its worker.
+// placed is all without the workers that only keep standbys: nothing waits for those.
 func (t *topology) placed(yield func(*cluster.Placement, *worker) bool) {
+	for p, w := range t.all {
+		if len(p.Tasks) > 0 && !yield(p, w) {
+			return
+		}
+	}
+}
+
+// all yields each placement of the record with its worker.
+func (t *topology) all(yield func(*cluster.Placement, *worker) bool) {
 	for i := range t.record.Placement {
 		if p := &t.record.Placement[i]; !yield(p, t.workers[slot(p)]) {
 			return

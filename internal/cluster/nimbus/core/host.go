@@ -40,6 +40,9 @@ func (c *Core) HostHeartbeat(now time.Time, b *cluster.HostHeartbeat) {
 		h.reportedLost = false
 		c.clusterEvent(now, cluster.HostJoined, "supervisor %s is back", b.Name)
 	}
+	if h.heartbeat == nil || h.heartbeat.Standbys != b.Standbys {
+		c.unchangedFor = nil
+	}
 	h.signs.add(&c.clock)
 	h.lastHeartbeat, h.heartbeat = now, b
 	c.noteProcesses(now, b)
@@ -87,6 +90,7 @@ func (c *Core) Join(now time.Time, h *cluster.Host) (*cluster.Host, error) {
 	joined := *h
 	joined.Joined = wall(now)
 	old := c.hosts[h.Name]
+	joined.Drained = old != nil && old.Drained
 	if old == nil {
 		return &joined, nil
 	}

@@ -31,23 +31,48 @@ func (c *Core) place(now time.Time) (writes []Write) {
 	if c.unchangedFor != nil && slices.Equal(responsive, c.unchangedFor) {
 		return nil
 	}
-	assignment := schedule.Schedule(c.schedulerState(lost))
+	// Each stage decides on what the stages before it have written, so tasks get room before standbys.
+	for _, stage := range []func(time.Time, losses) []Write{c.failOver, c.placeTasks, c.planMoves, c.placeStandbys} {
+		if writes = stage(now, lost); len(writes) > 0 {
+			return writes
+		}
+	}
+	c.unchangedFor = append([]string{}, responsive...)
+	return nil
+}
+
+// placeTasks places the tasks that have no worker.
+func (c *Core) placeTasks(now time.Time, lost losses) (writes []Write) {
+	assignment := c.schedule(lost, "")
+	if w := c.evict(now, lost, &assignment); w != nil {
+		return []Write{*w}
+	}
 	for _, t := range c.inOrder() {
 		if w := c.apply(now, t, &assignment, lost); w != nil {
 			writes = append(writes, *w)
 		}
 	}
-	if len(writes) == 0 {
-		c.unchangedFor = append([]string{}, responsive...)
-	}
 	return writes
+}
+
+// schedule asks the scheduler. Standbys keep their room, except those of the topology that is named.
+func (c *Core) schedule(lost losses, except string) schedule.Assignment {
+	s := c.schedulerState(lost)
+	for name, t := range c.topologies {
+		for p := range t.all {
+			if name != except {
+				t.reserveIn(&s, p, p.Followed(), len(p.Tasks) == 0)
+			}
+		}
+	}
+	return schedule.Schedule(s)
 }
 
 // losses returns all workers that are given up.
 func (c *Core) losses(now time.Time) losses {
 	all := losses{}
 	for _, t := range c.topologies {
-		for p, w := range t.placed {
+		for p, w := range t.all {
 			if loss, gone := c.lost(now, p, w); gone {
 				all[t.record.WorkerSlot(p)] = loss
 			}
@@ -85,7 +110,7 @@ func (c *Core) schedulerState(lost losses) (s schedule.State) {
 			slots[i] = i
 		}
 		s.Supervisors = append(s.Supervisors, schedule.Supervisor{
-			Name: name, Slots: slots, Room: schedule.Resources{CPU: h.CPU, Memory: h.Memory}, Tags: h.Tags, Gone: !c.up(h),
+			Name: name, Slots: slots, Room: schedule.Resources{CPU: h.CPU, Memory: h.Memory}, Tags: h.Tags, Gone: !c.up(h) || h.Drained,
 		})
 	}
 	for _, t := range c.inOrder() {
@@ -109,9 +134,14 @@ func (t *topology) schedulerTopology() schedule.Topology {
 		Name: spec.Name, Tasks: spec.Tasks(), Workers: t.record.Workers, Tags: t.record.Tags,
 		Rebalance: t.record.Rebalance, Needs: map[string]schedule.Resources{},
 	}
+	for p := range t.all {
+		if len(p.Tasks) == 0 {
+			s.Idle++
+		}
+	}
 	first, n := map[string]int{}, 0
 	for _, o := range spec.Operators {
-		s.Needs[o.Name] = schedule.Resources{CPU: o.CPU, Memory: o.Memory}
+		s.Needs[o.Name] = schedule.Resources{CPU: o.CPU, Memory: o.Reserved()}
 		first[o.Name] = n
 		n += o.Parallel
 	}
@@ -140,7 +170,7 @@ func weight(e *cluster.Edge) int64 {
 func (c *Core) apply(now time.Time, t *topology, a *schedule.Assignment, lost losses) *Write {
 	next := t.change()
 	next.Placement = t.placement(now, a, lost)
-	next.Shortage = shortage(t.record.Spec.Name, a)
+	next.Shortage = c.withDrained(shortage(t.record.Spec.Name, a))
 	next.Rebalance = false // it is in force now, or refused
 	moved := !slices.EqualFunc(next.Placement, t.record.Placement, samePlace)
 	var events []cluster.Event
@@ -189,8 +219,12 @@ func (t *topology) placement(now time.Time, a *schedule.Assignment, lost losses)
 			all = append(all, p)
 		}
 	}
-	slices.SortFunc(all, func(a, b cluster.Placement) int { return slot(&a).Compare(slot(&b)) })
-	return all
+	l := layout(all)
+	for old := range t.all {
+		p := l.at(slot(old))
+		p.Standbys, p.Incoming = old.Standbys, old.Incoming
+	}
+	return l.tidy()
 }
 
 // movedFrom returns why tasks of a worker were elsewhere before; nil if none was.
@@ -230,6 +264,7 @@ func (t *topology) lossEvents(now time.Time, next *cluster.Record, lost losses) 
 const maxPlaces = 20
 
 func describePlacement(all []cluster.Placement) string {
+	all = working(all)
 	if len(all) == 0 {
 		return "placed nowhere"
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/cluster/schedule"
 	"github.com/askback/askback/msgid"
 )
 
@@ -163,22 +162,32 @@ func (c *Core) Rebalance(now time.Time, q *cluster.RebalanceRequest) (*Write, *c
 		return nil, nil, unavailable("nimbus has just begun to lead, and waits for its supervisors' heartbeats")
 	}
 	next := t.change()
-	next.Rebalance = true
 	if q.Workers > 0 {
 		next.Workers = q.Workers
 	}
-	asked := c.with(next)
-	lost := c.losses(now)
-	assignment := schedule.Schedule(asked.schedulerState(lost))
+	w, lack := c.rebalanced(now, next, c.losses(now))
+	if lack != "" {
+		return nil, nil, conflict("%s", lack)
+	}
+	w = c.startMove(now, t, w, cluster.MoveRebalance)
+	return w, w.Record, nil
+}
+
+// rebalanced returns the write that places a topology afresh at once, or what is lacking.
+func (c *Core) rebalanced(now time.Time, r *cluster.Record, lost losses) (w *Write, lack string) {
+	next, name := *r, r.Spec.Name
+	next.Rebalance = true
+	asked := c.with(&next)
+	assignment := asked.schedule(lost, name)
 	for _, s := range assignment.Shortages {
-		if s.Topology == q.Name && strings.Contains(s.Reason, "is not rebalanced") {
-			return nil, nil, conflict("%s", s.Reason)
+		if s.Topology == name && strings.Contains(s.Reason, "is not rebalanced") {
+			return nil, c.withDrained(s.Reason)
 		}
 	}
-	placed := asked.apply(now, asked.topologies[q.Name], &assignment, lost) // a Write, since next needs its result
-	text := fmt.Sprintf("rebalanced to %d of %s", len(placed.Record.Placement), numeral.Plural(placed.Record.Workers, "worker"))
-	placed.Events = append([]cluster.Event{{At: wall(now), Kind: cluster.Assigned, Instance: next.Instance, Text: text}}, placed.Events...)
-	return placed, placed.Record, nil
+	w = asked.apply(now, asked.topologies[name], &assignment, lost) // a Write, since next needs its result
+	text := fmt.Sprintf("rebalanced to %d of %s", len(working(w.Record.Placement)), numeral.Plural(r.Workers, "worker"))
+	w.Events = append([]cluster.Event{{At: wall(now), Kind: cluster.Assigned, Instance: r.Instance, Text: text}}, w.Events...)
+	return w, ""
 }
 
 // with returns a Core in which a topology's record is another one.
@@ -259,7 +268,7 @@ func (c *Core) LogOf(name string, task msgid.Alias) (*cluster.Record, error) {
 	return t.record, nil
 }
 
-// TasksOf returns the tasks that a worker is to run, for requests of its permissions.
+// TasksOf returns the tasks that a worker is to run or follow, for requests of its permissions.
 func (c *Core) TasksOf(s cluster.WorkerSlot) ([]msgid.Alias, *cluster.Record, error) {
 	if err := s.Check(); err != nil {
 		return nil, nil, badRequest("%v", err)
@@ -270,7 +279,7 @@ func (c *Core) TasksOf(s cluster.WorkerSlot) ([]msgid.Alias, *cluster.Record, er
 	}
 	for i := range t.record.Placement {
 		if p := &t.record.Placement[i]; t.record.WorkerSlot(p) == s {
-			return p.Tasks, t.record, nil
+			return p.Held(), t.record, nil
 		}
 	}
 	return nil, nil, conflict("nothing of %s is placed in slot %d of supervisor %s", s.Instance, s.Number, s.Supervisor)

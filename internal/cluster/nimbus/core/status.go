@@ -33,6 +33,9 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 			}
 		}
 		if w == nil {
+			w = c.advanceMove(now, t)
+		}
+		if w == nil {
 			w = t.reissue(now)
 		}
 		if w == nil {
@@ -59,6 +62,7 @@ func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
 		next.Status, next.Since, next.Reason = cluster.Completed, wall(now), t.summary(now)
 		next.Placement, next.Shortage, next.Rescale, next.LostTuples = nil, "", nil, t.lostTuples()
 		next.Totals, next.Drain, next.Start, next.Previous = t.totals(), nil, nil, nil
+		next.Move = ""
 		endHandover(now, next, completedDuring(next))
 		return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: "completed: " + next.Reason})
 	}
@@ -135,7 +139,7 @@ func (t *topology) totals() (all []cluster.OperatorTotals) {
 	for _, o := range t.record.Spec.Operators {
 		sum := cluster.OperatorTotals{Operator: o.Name}
 		sum.AllMarks = true
-		for _, w := range t.workers {
+		for _, w := range t.placed {
 			if w.heartbeat == nil {
 				continue
 			}
@@ -175,7 +179,7 @@ func (t *topology) summary(now time.Time) string {
 // reissue returns the same record once more if a worker gave up a task that is nevertheless its own: it has been
 // elsewhere meanwhile, and its supervisor waits for another order.
 func (t *topology) reissue(now time.Time) *Write {
-	for _, w := range t.placed {
+	for _, w := range t.all {
 		if w.process != nil && w.process.State == cluster.ProcessFailed && w.process.Fenced && now.Sub(w.since) > 4*cluster.HeartbeatEvery {
 			w.since, w.process = now, nil
 			return t.write(t.change())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/schedule"
+	"github.com/askback/askback/msgid"
 )
 
 // nextInstance returns the instance that a handover is to make of a topology, or "".
@@ -52,7 +53,7 @@ func (c *Core) placeSuccessor(now time.Time, t *topology) ([]cluster.Placement, 
 	case lackWithin == "":
 		return within, ""
 	}
-	return nil, "the new workers run beside the old ones for a while, and find no room: " + lackWithin
+	return nil, "the new workers run beside the old ones for a while, and find no room: " + c.withDrained(lackWithin)
 }
 
 func (c *Core) trySuccessor(now time.Time, t *topology, freeSlots bool) (all []cluster.Placement, lack string) {
@@ -87,20 +88,21 @@ func spread(all []cluster.Placement) int {
 
 // reserve takes the room that an instance's workers need from the supervisors of a state, and perhaps their slots.
 func (t *topology) reserve(s *schedule.State, slots bool) {
+	for p := range t.all {
+		t.reserveIn(s, p, p.Held(), slots)
+	}
+}
+
+// reserveIn is reserve for some tasks of one worker.
+func (t *topology) reserveIn(s *schedule.State, p *cluster.Placement, tasks []msgid.Alias, slot bool) {
+	i := slices.IndexFunc(s.Supervisors, func(h schedule.Supervisor) bool { return h.Name == p.Supervisor })
+	if i < 0 {
+		return
+	}
 	less := func(room, need int64) int64 { return min(room, max(1, room-need)) } // 0 would be no limit
-	for p := range t.placed {
-		i := slices.IndexFunc(s.Supervisors, func(h schedule.Supervisor) bool { return h.Name == p.Supervisor })
-		if i < 0 {
-			continue
-		}
-		h := &s.Supervisors[i]
-		for _, alias := range p.Tasks {
-			if o := t.record.Spec.Operator(alias.Operator); o != nil {
-				h.Room = schedule.Resources{CPU: less(h.Room.CPU, o.CPU), Memory: less(h.Room.Memory, o.Memory)}
-			}
-		}
-		if slots {
-			h.Slots = slices.DeleteFunc(h.Slots, func(n int) bool { return n == p.Slot })
-		}
+	h, need := &s.Supervisors[i], t.need(tasks...)
+	h.Room = schedule.Resources{CPU: less(h.Room.CPU, need.CPU), Memory: less(h.Room.Memory, need.Memory)}
+	if slot {
+		h.Slots = slices.DeleteFunc(h.Slots, func(n int) bool { return n == p.Slot })
 	}
 }

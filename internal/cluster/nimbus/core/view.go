@@ -42,11 +42,12 @@ func (c *Core) List(now time.Time) *cluster.ListReply {
 
 func (c *Core) summarise(now time.Time, t *topology) cluster.Summary {
 	r := t.record
+	standbys, ready := c.countStandbys(t)
 	return cluster.Summary{
 		Name: r.Spec.Name, Instance: r.Instance, Status: r.Status, Reason: r.Reason, Submitted: r.Submitted,
 		Workers: len(r.Placement), Tasks: len(r.Spec.Tasks()), Healthy: c.healthy(now, t), Shortage: r.Shortage,
 		Problems: c.problems(now, t),
-		Lost:     t.lostTuples(), Failure: r.Failure, Log: t.log,
+		Lost:     t.lostTuples(), Failure: r.Failure, Log: t.log, Standbys: standbys, ReadyStandbys: ready,
 	}
 }
 
@@ -173,9 +174,10 @@ func (c *Core) Describe(now time.Time, name string) (*cluster.Description, error
 		return nil, err
 	}
 	d := &cluster.Description{Record: *t.record, Workers: []cluster.WorkerStatus{}, Problems: c.problems(now, t), Lost: t.lostTuples(), Log: t.log}
-	for p, w := range t.placed {
+	d.Standbys = c.describeStandbys(now, t)
+	for p, w := range t.all {
 		d.Workers = append(d.Workers, cluster.WorkerStatus{
-			Slot: t.record.WorkerSlot(p), Tasks: p.Tasks, State: c.workerState(w), LastHeartbeat: w.lastHeartbeat, Heartbeat: w.heartbeat, Process: w.process,
+			Slot: t.record.WorkerSlot(p), Tasks: p.Tasks, Standbys: p.Followed(), State: c.workerState(w), LastHeartbeat: w.lastHeartbeat, Heartbeat: w.heartbeat, Process: w.process,
 		})
 	}
 	return d, nil

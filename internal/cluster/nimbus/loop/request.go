@@ -110,6 +110,40 @@ func (l *Loop) Remove(ctx context.Context, name string) (*cluster.Host, error) {
 	return h, nil
 }
 
+// DrainHost has the workers of a supervisor moved away, or lets it have some again.
+func (l *Loop) DrainHost(ctx context.Context, q *cluster.DrainHostRequest) (*cluster.DrainHostReply, error) {
+	h, err := l.Core.DrainHost(l.cfg.Now(), q)
+	if err != nil {
+		return nil, err
+	}
+	if h != nil {
+		if err := l.cfg.Writer.PutHost(ctx, h); err != nil {
+			return nil, l.notWritten(ctx, err)
+		}
+		l.Drained(h)
+		e := cluster.Event{Kind: cluster.HostDrained, By: userOf(ctx), Text: "supervisor " + h.Name + " is being drained"}
+		if q.Undo {
+			e.Text = "supervisor " + h.Name + " takes workers again"
+		}
+		if e.By != "" {
+			e.Text += ", by " + e.By
+		}
+		l.cfg.Publish(e)
+		l.Decide(ctx)
+	}
+	return l.LeftOn(l.cfg.Now(), q.Name), nil
+}
+
+// Offer has standbys take over from a worker that has died.
+func (l *Loop) Offer(ctx context.Context, q *cluster.Offer) (*cluster.OfferReply, error) {
+	if w := l.Core.Offer(l.cfg.Now(), q); w != nil {
+		if err := l.write(ctx, w); err != nil {
+			return nil, err
+		}
+	}
+	return &cluster.OfferReply{Revision: l.Revision(q.Slot.Instance)}, nil
+}
+
 // Submit has a submission prepared, unless it is already. A repeated request meanwhile gets the same answer.
 func (l *Loop) Submit(q *cluster.SubmitRequest, answer Answer) {
 	s, first, record, err := l.Admit(q)

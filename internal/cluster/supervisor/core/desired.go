@@ -47,16 +47,20 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	if lost == nil || w.Placement.Lost != nil && w.Placement.Lost.DetectedAt.After(lost.DetectedAt) {
 		lost = w.Placement.Lost
 	}
-	return &cluster.Assignment{
+	a := &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
 		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil || r.Drain != nil || r.Handover.Pauses() || r.Stopped,
 		Start: r.Start, Export: r.Handover.Export(),
 		Format: r.Written.Format, Trial: r.Trial(), Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
+	if a.Standbys = w.Placement.Followed(); len(a.Tasks) == 0 {
+		a.Export = nil
+	}
+	return a
 }
 
-// Tasks returns the names of the tasks, sorted.
-func (w *Desired) Tasks() []string { return Names(w.Placement.Tasks) }
+// Tasks returns the names of the tasks that the worker needs permissions for, sorted.
+func (w *Desired) Tasks() []string { return Names(w.Placement.Held()) }
 
 // Names returns the names of tasks, sorted.
 func Names(tasks []msgid.Alias) []string {
@@ -68,8 +72,14 @@ func Names(tasks []msgid.Alias) []string {
 	return all
 }
 
-// String lists the tasks.
-func (w *Desired) String() string { return strings.Join(w.Tasks(), " ") }
+// String lists the tasks and the standbys.
+func (w *Desired) String() string {
+	all := Names(w.Placement.Tasks)
+	for _, name := range Names(w.Placement.Followed()) {
+		all = append(all, name+" (standby)")
+	}
+	return strings.Join(all, " ")
+}
 
 // A Login says for which tasks and time a worker's credentials are. They themselves are the caller's.
 type Login struct {

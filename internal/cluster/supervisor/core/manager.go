@@ -10,12 +10,14 @@ import (
 	"github.com/askback/askback/internal/cluster"
 )
 
-// An Env does what a Manager decides. Only Prepare, RefreshLogin, Terminate and Kill have effects that come later.
+// An Env does what a Manager decides. Only Prepare, RefreshLogin, Offer, Terminate and Kill have effects that come later.
 type Env interface {
 	// Prepare fetches the program of a slot, and a login if the cluster has users; Prepared follows.
 	Prepare(*Desired)
 	// RefreshLogin asks for another login; Prepared follows, without a program.
 	RefreshLogin(*Desired)
+	// Offer sends nimbus an offer, once. Offered follows, unless no answer comes.
+	Offer(*cluster.Offer)
 	// Spare reports whether a process waits that can be the worker at once: nothing need be prepared but the login.
 	Spare(*Desired) bool
 	// Start starts the process that was prepared, or makes the spare one the worker.
@@ -63,6 +65,7 @@ type Manager struct {
 	loss        *cluster.Loss
 	lived       time.Time // until when the slot had a process, before this manager
 	oom         cluster.OOM
+	offer       *offer // nil: no task is held back
 }
 
 // A Run is one process of a slot.
@@ -85,6 +88,7 @@ type Run struct {
 	stopping      bool
 	killAt        time.Time // when stopping
 	hung          string    // why it was killed
+	offered       bool      // its tasks were, when it died
 }
 
 // runs reports whether a process runs the program of a record.
@@ -123,6 +127,7 @@ func (m *Manager) assignment() *cluster.Assignment {
 	if a.Lost != nil && a.Lost != m.loss && a.Lost.DetectedAt.Before(m.lived) {
 		a.Lost = m.loss
 	}
+	m.offer.holdBack(a)
 	return a
 }
 
@@ -153,11 +158,15 @@ func (m *Manager) Pause(now time.Time) time.Duration {
 	if m.run != nil && m.run.stopping && m.run.killAt.After(now) {
 		pause = min(pause, m.run.killAt.Sub(now))
 	}
+	if m.offer != nil {
+		pause = min(pause, m.offer.until.Sub(now))
+	}
 	return max(pause, time.Millisecond)
 }
 
 // Step performs the next action.
 func (m *Manager) Step(now time.Time) {
+	m.settleOffer(now)
 	switch {
 	case m.run != nil && m.updated && (m.desired == nil || m.run.stopping || !m.run.runs(m.desired.Record)):
 		m.stop(now)
@@ -355,6 +364,8 @@ func (m *Manager) Exited(now time.Time, e End) {
 	}
 	if e.Permanent {
 		m.blockedUpTo = r.revisionAtMost(m.desired)
+	} else if !m.retry.After(now) {
+		m.makeOffer(now, r, *m.loss)
 	}
 }
 
@@ -381,7 +392,7 @@ func (m *Manager) Worker() cluster.WorkerStatus {
 	p := m.Status()
 	w := cluster.WorkerStatus{Slot: m.slot, State: string(p.State), Process: &p}
 	if m.desired != nil {
-		w.Tasks = m.desired.Placement.Tasks
+		w.Tasks, w.Standbys = m.desired.Placement.Tasks, m.desired.Placement.Followed()
 	}
 	if m.run != nil {
 		w.LastHeartbeat, w.Heartbeat = m.run.lastHeartbeat, m.run.heartbeat
@@ -423,6 +434,9 @@ func (m *Manager) refreshLogin(now time.Time) {
 // assign sends the worker its assignment when it has changed, and again for as long as its heartbeats show an older one. One
 // with other tasks waits for the login that lets them speak.
 func (m *Manager) assign(now time.Time) {
+	if m.offer != nil {
+		return
+	}
 	r := m.run
 	if r.assignment == nil || r.assignment.Revision != m.desired.Revision {
 		if !m.mayRun(now) {

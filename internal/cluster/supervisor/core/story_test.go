@@ -49,6 +49,7 @@ func (s *slotSite) Prepare(w *Desired) {
 	s.note("prepare %s for %s", w.Record.Artefact.SHA256, w)
 	s.asked = func() { s.Prepared(s.now, Prepared{Program: w.Record.Artefact.SHA256, Login: s.login(w)}) }
 }
+func (s *slotSite) Offer(q *cluster.Offer) { s.note("offer %v", q.Tasks) }
 func (s *slotSite) RefreshLogin(w *Desired) {
 	s.note("ask for a login for %s", w)
 	s.asked = func() { s.Prepared(s.now, Prepared{Login: s.login(w)}) }

@@ -23,8 +23,11 @@ type Env interface {
 	Check(*cluster.Assignment) error
 	// Apply puts an assignment in force, but for its tasks.
 	Apply(*cluster.Assignment)
-	// Start starts a task; Over must follow when it has ended.
+	// Start starts a task, from its standby if there is one; Over must follow when it has ended.
 	Start(msgid.Alias)
+	// Follow starts a standby, and Unfollow orders it to end; Unfollowed must follow when it has.
+	Follow(msgid.Alias)
+	Unfollow(msgid.Alias)
 	// Revive starts a task again that has failed; Over must follow likewise.
 	Revive(msgid.Alias)
 	// Leave orders a task to end.
@@ -47,6 +50,7 @@ type Core struct {
 	assignment cluster.Assignment
 	wanted     map[msgid.Alias]bool
 	members    map[msgid.Alias]*member
+	standbys   map[msgid.Alias]*standby
 	ready      bool
 	revision   uint64 // of the last assignment that was followed to its end
 	revivals   int    // of the last assignment that was reconciled
@@ -64,7 +68,7 @@ type member struct {
 
 // New returns a core without an assignment.
 func New(env Env, stopWait time.Duration) *Core {
-	return &Core{env: env, stopWait: stopWait, members: map[msgid.Alias]*member{}}
+	return &Core{env: env, stopWait: stopWait, members: map[msgid.Alias]*member{}, standbys: map[msgid.Alias]*standby{}}
 }
 
 // Assignment returns the one that is in force.
@@ -110,7 +114,9 @@ type Outcome struct {
 // Step starts the tasks that are wanted and ends those that are not.
 func (c *Core) Step(now time.Time) (o Outcome) {
 	if c.ready || c.assignment.Stop {
+		c.dropStandbys()
 		c.reconcile(now)
+		o.Wake = c.startStandbys(now)
 	}
 	o.Done = c.assignment.Stop && len(c.members) == 0
 	for _, alias := range c.inOrder() {
@@ -157,7 +163,10 @@ func (c *Core) reconcile(now time.Time) {
 		}
 	}
 	for _, alias := range c.assignment.Tasks {
-		if c.wanted[alias] && c.members[alias] == nil {
+		if s := c.standbys[alias]; s != nil && s.leaving {
+			settled = false
+		} else if c.wanted[alias] && c.members[alias] == nil {
+			delete(c.standbys, alias)
 			c.members[alias] = &member{}
 			c.env.Start(alias)
 		}

@@ -32,6 +32,8 @@ func (f *fakeEnv) Check(*cluster.Assignment) error {
 }
 func (f *fakeEnv) Apply(a *cluster.Assignment) { f.note("apply %d", a.Revision) }
 func (f *fakeEnv) Start(a msgid.Alias)         { f.note("start %s", a.Operator) }
+func (f *fakeEnv) Follow(a msgid.Alias)        { f.note("follow %s", a.Operator) }
+func (f *fakeEnv) Unfollow(a msgid.Alias)      { f.note("unfollow %s", a.Operator) }
 func (f *fakeEnv) Revive(a msgid.Alias)        { f.note("revive %s", a.Operator) }
 func (f *fakeEnv) Leave(a msgid.Alias)         { f.note("leave %s", a.Operator) }
 func (f *fakeEnv) Left(a msgid.Alias)          { f.note("left %s", a.Operator) }
