@@ -105,6 +105,9 @@ func (t *timeline) write(e *cluster.Event) {
 	}
 	if e.Recovery != nil {
 		text = fmt.Sprintf("%v, incarnation %d, in %s: %s", e.Recovery.Alias, e.Recovery.Incarnation, ms(e.Recovery.Took), e.Recovery.Cause)
+		if e.Recovery.Promoted {
+			text += "; its standby took over"
+		}
 	} else if e.Task != "" {
 		who += e.Task + "  "
 	}

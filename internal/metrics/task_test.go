@@ -90,3 +90,16 @@ func TestHostileHeartbeat(t *testing.T) {
 		}
 	}
 }
+
+// A supervisor has the figures of the standbys that its workers are to keep, and of no others.
+func TestStandbys(t *testing.T) {
+	w := workerOf("aaaaaaaa", 1, nil)
+	w.Standbys = []msgid.Alias{count0}
+	w.Heartbeat.Standbys = []status.Standby{{Alias: count0, Lag: 3 * time.Second}, {Alias: count0}, {Alias: count1, Lag: time.Second}}
+	s := scrapes(t)(w)
+	for task, want := range map[string]float64{"count.0": 3, "count.1": 0} {
+		if got := s[`askback_standby_lag_seconds{operator="count",task="`+task+`",topology="words",worker="host-1/0"}`]; got != want {
+			t.Errorf("the lag of %s is %v, want %v", task, got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"reflect"
 	"testing"
@@ -16,6 +17,7 @@ import (
 func TestLaunch(t *testing.T) {
 	slot := cluster.WorkerSlot{Instance: "words-aaaaaaaa", Supervisor: "me", Number: 2}
 	s := &Supervisor{cfg: Config{Name: "me", StopWait: 7 * time.Second}, subjects: "prefix", servers: "nats://a,nats://b", authority: []byte("PEM")}
+	s.dir, s.cfg.WorkerMemory = dir(t.TempDir()), 1<<30
 	s.detects.Store(int64(3 * time.Second))
 	m := &workerManager{Supervisor: s, slot: slot, login: &login{JWT: "token", Seed: "seed"}}
 	r := &cluster.Record{
@@ -23,7 +25,8 @@ func TestLaunch(t *testing.T) {
 		From: &cluster.Origin{Instance: "words-bbbbbbbb"},
 	}
 	a := &cluster.Assignment{Instance: slot.Instance, Revision: 5, Tasks: []msgid.Alias{{Operator: "count"}}}
-	text, err := m.launch(&core.Desired{Record: r}, a)
+	w := &core.Desired{Record: r, Placement: &cluster.Placement{}}
+	text, err := m.launch(w, a)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,11 +38,16 @@ func TestLaunch(t *testing.T) {
 		Slot: slot, Prefix: "prefix", Servers: "nats://a,nats://b", CA: []byte("PEM"), Login: cluster.Login{JWT: "token", Seed: "seed"}, Spec: r.Spec, Assignment: *a,
 		Parallel: r.Parallel, From: r.From, Durability: "disk", Runtime: cluster.Runtime, Detection: 3 * time.Second, StopWait: 7 * time.Second,
 	}
+	want.Assignment.Memory = 1 << 30
+	want.StateDir, _ = (&workerManager{Supervisor: s, slot: slot}).stateDir() // the supervisor's next run finds the same
+	if above, err := os.Stat(filepath.Dir(got.StateDir)); err != nil || above.Mode()&0o066 != 0 {
+		t.Errorf("others can find %q: %v", got.StateDir, err)
+	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v\nwant %+v", got, want)
 	}
 	r.Sealed = &cluster.Sealed{Names: []string{"password"}}
-	if _, err := m.launch(&core.Desired{Record: r}, a); err == nil {
+	if _, err := m.launch(w, a); err == nil {
 		t.Error("a topology with secrets is started without them")
 	}
 }

@@ -79,6 +79,7 @@ func TestOwnUserAndKeys(t *testing.T) {
 func TestNeed(t *testing.T) {
 	demanding, undemanding := cluster.Operator{Name: "a", CPU: 50, Memory: 100 << 20}, cluster.Operator{Name: "b"}
 	system := cluster.Operator{Name: "s", System: true}
+	onDisk, d := cluster.Operator{Name: "d", Cache: 512 << 20}, msgid.Alias{Operator: "d"}
 	a, b, c := msgid.Alias{Operator: "a"}, msgid.Alias{Operator: "b"}, msgid.Alias{Operator: "s"}
 	for _, test := range []struct {
 		tasks []msgid.Alias
@@ -87,11 +88,13 @@ func TestNeed(t *testing.T) {
 	}{
 		{[]msgid.Alias{a, a}, need{Memory: 200 << 20, CPU: 100}, "memory 200 MiB by it, CPU 100 % of a core by it"},
 		{[]msgid.Alias{b}, need{Memory: 1 << 30, Undeclared: true}, "memory 1024 MiB by it (this host's default)"},
+		{[]msgid.Alias{d}, need{Memory: 1 << 30, Undeclared: true}, "memory 1024 MiB by it (this host's default)"},
+		{[]msgid.Alias{d, d}, need{Memory: 1152 << 20}, "memory 1152 MiB by it"},
 		{[]msgid.Alias{a, b}, need{Memory: 164 << 20}, "memory 164 MiB by it"},
 		{[]msgid.Alias{a, c}, need{Memory: 164 << 20, CPU: 50}, "memory 164 MiB by it, CPU 50 % of a core by it"},
 	} {
-		r := &cluster.Record{Spec: cluster.Spec{Operators: []cluster.Operator{demanding, undemanding, system}}}
-		w := &core.Desired{Record: r, Placement: &cluster.Placement{Tasks: test.tasks}}
+		r := &cluster.Record{Spec: cluster.Spec{Operators: []cluster.Operator{demanding, undemanding, system, onDisk}}}
+		w := &core.Desired{Record: r, Placement: &cluster.Placement{Tasks: test.tasks[:1], Standbys: test.tasks[1:]}}
 		if got := needOf(w, 1<<30); got != test.want || got.words("by it", "by it") != test.words {
 			t.Errorf("%v need %+v, %s", test.tasks, got, got.words("by it", "by it"))
 		}

@@ -44,6 +44,23 @@ func TestSweep(t *testing.T) {
 	}
 }
 
+// Standbys, moves and drains meet each other more often with three hosts and busy users.
+func TestStandbys(t *testing.T) {
+	report, err := Sweep(*origin, *schedules/4, 1, func(seed uint64) Scenario {
+		s := ScenarioOf(seed)
+		s.Standbys, s.Hosts, s.Busy = true, 3, 2
+		s.Faults |= []Faults{0, WorkerCrash, WorkerCrash | HostCrash}[seed%3]
+		return s
+	}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%d promotions, %d planned moves\n%v", report.Total.Promotions, report.Total.Moves, report)
+	for _, r := range report.Failures {
+		t.Errorf("%v", r)
+	}
+}
+
 // A scenario repeats exactly: the same hash of all that happened.
 func TestReplay(t *testing.T) {
 	for seed := range uint64(60) {

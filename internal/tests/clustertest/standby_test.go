@@ -27,10 +27,11 @@ func TestStandbys(t *testing.T) {
 	var all []part
 	for _, state := range []string{"memory"} {
 		all = append(all,
-			part{state + " worker killed", func(f *fixture) { f.ledger("killed", state, "all").killedTwice() }},
+			part{state + " worker killed", func(f *fixture) { f.ledger("killed", state, "step").killedTwice() }},
 			part{state + " host lost", func(f *fixture) { f.ledger("lost", state, "step").hostLost() }},
 			part{state + " host drained", func(f *fixture) { f.ledger("drained", state, "").hostDrained() }})
 	}
+	all = append(all, part{"no nimbus", func(f *fixture) { f.ledger("alone", "memory", "all").withoutNimbus() }})
 	parts(t, func(t testing.TB) *fixture {
 		f := prepare(t)
 		f.supervisorArgs = []string{"--worker-memory", fmt.Sprintf("%dMiB", 1024+*keys/2000)}
@@ -147,11 +148,45 @@ func (l *ledger) killedTwice() {
 		l.kill(l.home())
 		l.tookOver(n, next)
 	}
-	before := len(l.look().Standbys)
-	operate[view.Topology](l.f, "rebalance", l.name, "--parallel", "total=2")
+	operate[view.Topology](l.f, "rebalance", l.name, "--parallel", "accounts=1")
 	l.standby()
-	if d := l.look(); len(d.Standbys) != len(d.Tasks) || len(d.Standbys) <= before {
-		l.f.t.Errorf("%d tasks have %d standbys, and there were %d before", len(d.Tasks), len(d.Standbys), before)
+	if d := l.look(); len(d.Standbys) != 1 {
+		l.f.t.Errorf("one task has the standbys %+v", d.Standbys)
+	}
+	l.warned()
+	l.exact()
+}
+
+// warned makes the log small for the state of the only task with accounts, and large again.
+func (l *ledger) warned() {
+	var stored int64
+	for _, t := range l.look().Tasks {
+		stored = max(stored, t.StateStoredBytes)
+	}
+	operate[view.Topology](l.f, "task-log", l.name, fmt.Sprintf("%dKiB", stored*5/2>>10))
+	l.until("the task warns, with the remedy", func(d view.Description) bool {
+		return slices.ContainsFunc(d.Problems, func(p view.Problem) bool {
+			return p.Kind == "room" && strings.Contains(p.Text, "askback task-log "+l.name)
+		})
+	})
+	operate[view.Topology](l.f, "task-log", l.name, fmt.Sprintf("%dKiB", stored*20>>10))
+	l.until("the warning is over", func(d view.Description) bool { return len(d.Problems) == 0 })
+}
+
+// withoutNimbus has all tasks of a worker go to their standbys, and then restart in place, since nobody can promote one.
+func (l *ledger) withoutNimbus() {
+	next := l.standby()
+	l.kill(l.home())
+	l.tookOver(1, next)
+	l.standby()
+	w := l.home()
+	for _, p := range l.f.nimbus {
+		p.Kill()
+	}
+	l.kill(w)
+	l.flows()
+	for n := range l.f.nimbus {
+		l.f.startNimbus(n)
 	}
 	l.exact()
 }

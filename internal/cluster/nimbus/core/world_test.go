@@ -53,6 +53,7 @@ type world struct {
 	keeps     map[string]status.StateKind               // the state that operators keep
 	stands    map[msgid.Alias]uint64                    // where tasks stand still when they are to
 	rooted    bool                                      // all tasks have snapshots of their own
+	loading   bool                                      // no standby is ready
 	outdated  string                                    // a supervisor of an earlier release
 	report    func(*cluster.Record, *cluster.Heartbeat) // changes the heartbeats of an instance's workers
 }
@@ -130,7 +131,7 @@ func (w *world) heartbeat(name string) {
 	if w.silent[name] {
 		return
 	}
-	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started, Handovers: name != w.outdated}
+	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started, Handovers: name != w.outdated, Standbys: name != w.outdated}
 	for _, p := range w.process {
 		if p.Slot.Supervisor == name {
 			b.Workers = append(b.Workers, p)
@@ -164,6 +165,9 @@ func (w *world) heartbeat(name string) {
 					t.QuiescePositions = w.stands[alias]
 				}
 				b.Tasks = append(b.Tasks, t)
+			}
+			for _, alias := range p.Followed() {
+				b.Standbys = append(b.Standbys, status.Standby{Alias: alias, Ready: !w.loading})
 			}
 			if w.report != nil {
 				w.report(r.Record, b)
