@@ -32,6 +32,9 @@ func (m *table) lookUp(g *group, keys keyArray, n int) int {
 	m.hashAll(g, n)
 	m.locateAll(g, n)
 	m.compareAll(g, n)
+	if m.mayMiss() {
+		m.disk.fetchGroup(g, n)
+	}
 	return n
 }
 
@@ -101,9 +104,19 @@ func (m *table) marked(g *group, i int) unsafe.Pointer {
 
 // member is at for a key of a group.
 func (m *table) member(g *group, i int) unsafe.Pointer {
+	if m.disk != nil {
+		if c := g.cells[i]; c != nil && g.left == m.left && m.disk.noted(c) {
+			m.disk.pinWritten(c)
+			return c.value()
+		}
+	}
+	return m.at(m.probeIn(g, i))
+}
+
+func (m *table) probeIn(g *group, i int) probe {
 	q := probe{hash: g.hashes[i], head: g.heads[i]}
 	if m.kind.text {
 		q.text = g.keys.text(i)
 	}
-	return m.at(q)
+	return q
 }

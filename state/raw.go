@@ -90,6 +90,13 @@ func (r *rawMap) Delete(key []byte) {
 	}
 }
 
-func (r *rawMap) Clear()         { r.table().reset(r.epoch) }
+func (r *rawMap) Clear() {
+	if r.disk != nil {
+		r.disk.clear()
+		return
+	}
+	r.table().reset(r.epoch)
+}
+
 func (r *rawMap) Next() uint64   { return r.nextSeq }
 func (r *rawMap) Skip(to uint64) { r.nextSeq = max(r.nextSeq, to) }

@@ -49,6 +49,7 @@ var (
 // it and its maps.
 type Store struct {
 	rules rules.Rules // those of its task
+	disk  *diskStore  // nil: its maps are in memory
 
 	tables []*table // in the order of opening
 	kept   []kept   // sections restored for maps that are not open yet, in the order restored
@@ -80,15 +81,16 @@ func (s *Store) State() *Store { return s }
 // Used reports whether a map was opened, or restored; a view reports it of its own maps.
 func (s *Store) Used() bool {
 	if s.of == nil {
-		return len(s.tables) > 0 || len(s.kept) > 0
+		return len(s.tables) > 0 || len(s.Unopened()) > 0
 	}
 	own := func(name string) bool { return strings.HasPrefix(name, s.prefix) }
 	return slices.ContainsFunc(s.of.tables, func(t *table) bool { return own(t.name) }) ||
-		slices.ContainsFunc(s.of.kept, func(k kept) bool { return own(k.name) })
+		slices.ContainsFunc(s.of.Unopened(), own)
 }
 
 // Unopened returns the names of the maps that were restored and are not open.
 func (s *Store) Unopened() (names []string) {
+	names = s.disk.unopened()
 	for _, k := range s.kept {
 		if !slices.Contains(names, k.name) {
 			names = append(names, k.name)
@@ -177,6 +179,11 @@ func (m *table) open(o Opener, name string, key, value reflect.Type) error {
 	}
 	*m = table{name: name, kind: keyKindOf(key, s.seed), value: form, memory: memoryOf(value)}
 	m.reset(s.epoch)
+	if s.disk != nil {
+		if err := s.disk.open(m); err != nil {
+			return fmt.Errorf("open map %q: %w", name, err)
+		}
+	}
 	for _, k := range s.kept {
 		if k.name != name {
 			continue

@@ -154,7 +154,7 @@ func (m *matcher) matchList(t reflect.Type, at uintptr, path string) {
 	if m.match(t.Elem(), 0, path+"[]"); len(m.fields) == 0 {
 		m.fail(path, "is stored as a slice of elements without a field")
 	}
-	m.fields = append(outer, field{at, reflect.Slice, &list{t, m.fields}})
+	m.fields = append(outer, field{offset: at, kind: reflect.Slice, list: &list{t, m.fields}})
 }
 
 // take goes past a prefix, if the name goes on with it.

@@ -14,6 +14,7 @@ type table struct {
 	stride uintptr          // from a cell to the next one
 	epoch  uint32           // goes up by one at each Begin
 	kind   keyKind
+	disk   *cache  // nil: the map is in memory
 	pages  []*page // by page number, beside rows
 
 	name    string
@@ -116,6 +117,12 @@ func (m *table) peek(key []byte) unsafe.Pointer {
 
 // get returns the value of a key for reading, or nil.
 func (m *table) get(q probe) unsafe.Pointer {
+	if m.disk != nil {
+		if s := m.disk.find(q); s.cell != nil {
+			return s.value()
+		}
+		return nil
+	}
 	if _, c := m.find(q); c != nil {
 		return c.value()
 	}
@@ -161,6 +168,9 @@ func (m *table) at(q probe) unsafe.Pointer {
 }
 
 func (m *table) insert(q probe) unsafe.Pointer {
+	if m.disk != nil {
+		return m.disk.miss(q)
+	}
 	at, c := m.add(q, m.nextSeq)
 	m.pages[at/pageSize].changed.set(at % pageSize)
 	c.mark = m.epoch
@@ -170,6 +180,10 @@ func (m *table) insert(q probe) unsafe.Pointer {
 
 // touch marks an entry changed. If a frozen snapshot has still to encode it, it is encoded now, as it was.
 func (m *table) touch(at place, c *cell) {
+	if m.disk != nil {
+		m.disk.touch(at, c)
+		return
+	}
 	p, i := m.pages[at/pageSize], at%pageSize
 	if p.pending.has(i) {
 		p.pending.clear(i)
@@ -221,6 +235,9 @@ func (m *table) own(c *cell, key string) {
 }
 
 func (m *table) delete(q probe) bool {
+	if m.disk != nil {
+		return m.disk.delete(q)
+	}
 	at, c := m.find(q)
 	if c == nil {
 		return false
@@ -259,15 +276,23 @@ func (c *cell) bury() { c.text, c.size = nil, 0 }
 // number returns the number of the entry of a text key.
 func (m *table) number(key []byte) uint64 {
 	m.wantText("Number", "NextNumber")
-	at, c := m.find(probeText(&m.kind, unsafe.String(unsafe.SliceData(key), len(key))))
-	if c == nil {
+	r := m.rowOf(probeText(&m.kind, unsafe.String(unsafe.SliceData(key), len(key))))
+	if r.Value == nil {
 		panic("state: map " + m.name + " has no entry of the key")
 	}
-	return m.pages[at/pageSize].seqs[at%pageSize]
+	return r.Number
 }
 
 // from returns the number and the value of the first entry whose number is n or more, and sets the key at k.
 func (m *table) from(n uint64, k unsafe.Pointer) (uint64, unsafe.Pointer) {
+	if m.disk != nil {
+		s := m.disk.from(n)
+		if s.cell == nil {
+			return 0, nil
+		}
+		m.setKey(k, s.cell)
+		return s.number(), s.value()
+	}
 	if c := m.numbered(n); c != nil {
 		m.setKey(k, c)
 		return n, c.value()
@@ -308,6 +333,14 @@ func (m *table) walk() walk { return walk{m: m, end: m.nextSeq, moves: m.moves} 
 // next returns the next value, and sets the key at k. It returns nil at the end.
 func (w *walk) next(k unsafe.Pointer) unsafe.Pointer {
 	m := w.m
+	if m.disk != nil {
+		seq, v := m.from(w.seq, k)
+		if v == nil || seq >= w.end {
+			return nil
+		}
+		w.seq = seq + 1
+		return v
+	}
 	if w.moves != m.moves {
 		w.moves = m.moves
 		if w.page, w.slot = 0, 0; w.seq > 0 {

@@ -142,6 +142,9 @@ func (m *table) join(k int) (moved int) {
 }
 
 func (m *table) size() int {
+	if m.disk != nil {
+		return int(m.disk.bytes)
+	}
 	n := m.index.size() + len(m.order)*int(unsafe.Sizeof(page{})) + m.text
 	for _, p := range m.pages {
 		if p != nil {

@@ -109,7 +109,8 @@ func binaryKind(t reflect.Type) valueKind {
 type field struct {
 	offset uintptr
 	kind   reflect.Kind
-	list   *list // of a slice other than []byte
+	list   *list   // of a slice other than []byte
+	more   uintptr // of a byte: how many follow it, in memory and as stored
 }
 
 // maxFields bounds what is stored field by field; larger arrays are left to the codec.
@@ -131,7 +132,7 @@ func flatten(t reflect.Type, at uintptr, fields []field, name *strings.Builder) 
 		}
 		name.WriteString("[]")
 		each, ok := flatten(t.Elem(), 0, nil, name)
-		return append(fields, field{at, reflect.Slice, &list{t, each}}), ok && len(each) > 0
+		return append(fields, field{offset: at, kind: reflect.Slice, list: &list{t, each}}), ok && len(each) > 0
 	case reflect.Array:
 		if t.Len() > maxFields {
 			return nil, false
@@ -205,6 +206,7 @@ func marshals(t reflect.Type) bool {
 }
 
 func plainKind(t reflect.Type, name string, fields []field) valueKind {
+	fields = joinBytes(fields)
 	return valueKind{
 		name:  name,
 		count: len(fields) == 1 && fields[0] == field{kind: reflect.Int64},
@@ -217,6 +219,20 @@ func plainKind(t reflect.Type, name string, fields []field) valueKind {
 			return err
 		},
 	}
+}
+
+// joinBytes makes one field of consecutive bytes, such as those of an array, so that they are copied at once.
+func joinBytes(fields []field) (joined []field) {
+	for _, f := range fields {
+		if n := len(joined); n > 0 && f.kind == reflect.Uint8 {
+			if last := &joined[n-1]; last.kind == reflect.Uint8 && last.offset+last.more+1 == f.offset {
+				last.more++
+				continue
+			}
+		}
+		joined = append(joined, f)
+	}
+	return joined
 }
 
 func writeFields(dst []byte, fields []field, p unsafe.Pointer) []byte {
@@ -256,7 +272,7 @@ func (f field) write(dst []byte, p unsafe.Pointer) []byte {
 	case reflect.Uint16:
 		return binary.AppendUvarint(dst, uint64(*(*uint16)(p)))
 	case reflect.Uint8:
-		return append(dst, *(*uint8)(p))
+		return append(dst, unsafe.Slice((*byte)(p), 1+f.more)...)
 	case reflect.Float64:
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(*(*float64)(p)))
 	case reflect.Float32:
@@ -294,11 +310,10 @@ func (f field) read(src []byte, p unsafe.Pointer) ([]byte, error) {
 		}
 		return src[width:], nil
 	case reflect.Uint8:
-		if len(src) < 1 {
+		if uintptr(len(src)) <= f.more {
 			return nil, errValue
 		}
-		*(*uint8)(p) = src[0]
-		return src[1:], nil
+		return src[copy(unsafe.Slice((*byte)(p), 1+f.more), src):], nil
 	case reflect.Uint, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		n, width := binary.Uvarint(src)
 		if width <= 0 {

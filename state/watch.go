@@ -18,12 +18,6 @@ type untypedMap table
 
 func (u *untypedMap) Len() int { return u.len }
 
-func (u *untypedMap) OnDisk() bool { return false }
-
-func (u *untypedMap) Fetch([][]byte) {}
-
-func (u *untypedMap) FetchIDs([]uint64) {}
-
 func (u *untypedMap) ByText(key []byte) rows.Row {
 	return (*table)(u).rowOf(probeText(&u.kind, unsafe.String(unsafe.SliceData(key), len(key))))
 }
@@ -33,6 +27,9 @@ func (u *untypedMap) ByID(id uint64) rows.Row {
 }
 
 func (u *untypedMap) From(n uint64) rows.Row {
+	if u.disk != nil {
+		return u.disk.from(n).asRow()
+	}
 	m := (*table)(u)
 	if c := m.numbered(n); c != nil {
 		return c.row(n)
@@ -47,6 +44,10 @@ func (u *untypedMap) From(n uint64) rows.Row {
 }
 
 func (u *untypedMap) Revise(number uint64) {
+	if u.disk != nil {
+		u.disk.revise(number)
+		return
+	}
 	m := (*table)(u)
 	if m.watches == nil {
 		return
@@ -58,6 +59,9 @@ func (u *untypedMap) Revise(number uint64) {
 }
 
 func (u *untypedMap) Watch(gone func(rows.Row)) rows.Watch {
+	if u.disk != nil {
+		return u.disk.watch(gone)
+	}
 	w := &watch{m: (*table)(u), gone: gone, lane: slices.Index(u.watches, nil)}
 	if w.lane < 0 {
 		w.lane, u.watches = len(u.watches), append(u.watches, nil)
@@ -67,6 +71,9 @@ func (u *untypedMap) Watch(gone func(rows.Row)) rows.Watch {
 }
 
 func (m *table) rowOf(q probe) rows.Row {
+	if m.disk != nil {
+		return m.disk.find(q).asRow()
+	}
 	if at, c := m.find(q); c != nil {
 		return c.row(m.pages[at/pageSize].seqs[at%pageSize])
 	}

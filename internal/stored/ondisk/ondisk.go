@@ -20,5 +20,6 @@ type Place struct {
 // this variable.
 //
 // A method of a map that meets a fault of the disk panics, after it has set Backend.Err to a
-// changelog.ErrLocal.
+// changelog.ErrLocal. It does the same, with state.ErrEncode or state.ErrKind, for a value that
+// cannot be written or read.
 var Attach func(store, disk any, at Place, log *changelog.Log) changelog.Backend

@@ -32,6 +32,8 @@ type Map interface {
 	// repeat, or have no entry. Both are hints, which do nothing in memory.
 	Fetch(keys [][]byte)
 	FetchIDs(ids []uint64)
+	// Misses returns a number that goes up with each key that is looked for on the disk.
+	Misses() uint64
 
 	// Watch begins a watch. Gone is called when an entry that the watch has yielded is about to be deleted.
 	Watch(gone func(Row)) Watch

@@ -1,0 +1,48 @@
+package ondisk
+
+import "github.com/askback/askback/internal/stored/changelog"
+
+// An Engine is an ordered map of bytes in local files. It need not survive its process. It belongs
+// to one goroutine at a time, and keeps none of the bytes that it is given.
+//
+// After a fault its reads and writes mean nothing, so Err must be asked before a result is used.
+type Engine interface {
+	// Get returns the value of a key, which is valid until the next call. Ascending keys are faster.
+	Get(key []byte) (value []byte, ok bool)
+	// Scan yields the rows from one key up to another, which is left out. Yield must not call the engine.
+	Scan(from, to []byte, yield func(key, value []byte) bool)
+
+	// Set, Delete and DeleteRange take effect in their order, at the next Commit or before it.
+	Set(key, value []byte)
+	Delete(key []byte)
+	DeleteRange(from, to []byte)
+	// Uncommitted returns how many bytes of memory wait for Commit.
+	Uncommitted() int
+	// Commit waits if the disk is behind.
+	Commit()
+
+	// Checkpoint commits, and begins a base. Unless it is exact, it may get later changes too. Wake is
+	// that of a Place.
+	Checkpoint(exact bool, wake func()) changelog.Base
+
+	// Dir returns a directory for other files, which goes with the engine.
+	Dir() string
+	// Err returns the first fault, a changelog.ErrLocal. It is cheap.
+	Err() error
+	Close()
+}
+
+// Settings are what a *state.Disk holds.
+type Settings struct {
+	Memory int64 // as declared
+	Cache  int64 // how many bytes of that are for decoded entries
+	// Open returns an engine with the rows of a base, which may have no file. Dir is that of a Place.
+	Open func(dir string, base []changelog.File, from changelog.Source) (Engine, error)
+}
+
+// LeastMemory is the least that a topology may declare.
+const LeastMemory = 16 << 20
+
+// SettingsOf returns those of a *state.Disk, to be changed before it is used. Package state sets it.
+// A test that wants evictions all the time sets Cache to 1.
+var SettingsOf func(disk any) *Settings

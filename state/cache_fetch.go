@@ -1,0 +1,144 @@
+package state
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"unsafe"
+)
+
+// appendKey appends the key of an entry's 'k' row.
+func (h *cache) appendKey(dst []byte, head uint64, text string) []byte {
+	return h.appendBare(appendRows(dst, h.head.id, keyRows), head, text)
+}
+
+// appendBare appends a key as rows have it, and probeBare reads it.
+func (h *cache) appendBare(dst []byte, head uint64, text string) []byte {
+	if h.m.kind.text {
+		return append(dst, text...)
+	}
+	return binary.BigEndian.AppendUint64(dst, head)
+}
+
+func (h *cache) probeBare(key []byte) probe {
+	if h.m.kind.text {
+		return probeText(&h.m.kind, unsafe.String(unsafe.SliceData(key), len(key)))
+	}
+	n := binary.BigEndian.Uint64(key)
+	return probe{hash: hashNumber(&h.m.kind, n), head: n}
+}
+
+// read gives a cell to a key that has none, with its entry if the engine has one.
+func (h *cache) read(q probe) slot {
+	s, d := h.newSlot(q), h.d
+	if !h.complete() {
+		if h.misses++; d.writable() {
+			d.key = h.appendKey(d.key[:0], q.head, q.text)
+			if row, ok := d.engine.Get(d.key); ok {
+				h.decode(s, row)
+			}
+		}
+		if d.Err() != nil {
+			h.vacate(s)
+			d.check()
+		}
+	}
+	h.m.index.insert(slotOf(q.hash, s.place()))
+	return s
+}
+
+func (h *cache) decode(s slot, row []byte) {
+	r := reader{data: row}
+	number, kind := r.uvarint(), r.uvarint()
+	err := errValue
+	if !r.bad && kind < uint64(len(h.readers)) && h.readers[kind].read != nil {
+		err = h.m.readValue(&h.readers[kind], r.data, s.value())
+	}
+	if err != nil {
+		h.d.fail(fmt.Errorf("read map %q: %w", h.m.name, h.m.wrongRecord(err, "entry", number)))
+		return
+	}
+	s.of.numbers[s.i] = number
+	s.setKind(int(kind))
+	s.mark |= isLive | inLog | inEngine
+	h.lives++
+	h.weigh(s.cell)
+}
+
+// A keyList holds copies of keys.
+type keyList struct {
+	text []byte // if it moves, the keys before keep the old array
+	keys [][]byte
+}
+
+// add takes l.text with a key appended.
+func (l *keyList) add(text []byte) { l.text, l.keys = text, append(l.keys, text[len(l.text):]) }
+func (l *keyList) reset()          { l.text, l.keys = l.text[:0], l.keys[:0] }
+
+// want names a key for the next fetch.
+func (h *cache) want(q probe) {
+	if _, c := h.m.find(q); c == nil {
+		h.wanted.add(h.appendBare(h.wanted.text, q.head, q.text))
+	}
+}
+
+// fetch reads the wanted keys in the engine's order. It leaves out those that would only evict
+// the first ones.
+func (h *cache) fetch() {
+	keys, d := h.wanted.keys, h.d
+	h.wanted.reset()
+	slices.SortFunc(keys, bytes.Compare)
+	room := d.settings.Cache / 4
+	for _, key := range keys {
+		q := h.probeBare(key)
+		if _, c := h.m.find(q); c != nil {
+			continue
+		}
+		d.makeRoom()
+		if room -= h.read(q).weight() + int64(h.m.stride) + cellBooks + int64(len(key)); room < 0 {
+			return
+		}
+	}
+}
+
+// fetchGroup fetches those of the n keys of a group that were not found.
+func (h *cache) fetchGroup(g *group, n int) {
+	for i, c := range g.cells[:n] {
+		if c == nil {
+			h.want(h.m.probeIn(g, i))
+		}
+	}
+	h.fetch()
+}
+
+// mayMiss reports whether a search may have to read from disk.
+func (m *table) mayMiss() bool { return m.disk != nil && !m.disk.complete() }
+
+func (u *untypedMap) OnDisk() bool { return u.disk != nil }
+
+func (u *untypedMap) Misses() uint64 {
+	if u.disk == nil {
+		return 0
+	}
+	return u.disk.misses
+}
+
+func (u *untypedMap) Fetch(keys [][]byte) {
+	if m := (*table)(u); m.mayMiss() {
+		m.wantText("Fetch", "FetchIDs")
+		for _, key := range keys {
+			u.disk.want(u.disk.probeBare(key))
+		}
+		u.disk.fetch()
+	}
+}
+
+func (u *untypedMap) FetchIDs(ids []uint64) {
+	if (*table)(u).mayMiss() {
+		for _, id := range ids {
+			u.disk.want(probe{hash: hashNumber(&u.kind, id), head: id})
+		}
+		u.disk.fetch()
+	}
+}

@@ -1,0 +1,177 @@
+package disk
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/stored/ondisk"
+)
+
+// An engine implements ondisk.Engine.
+type engine struct {
+	batch
+	home *home
+	fs   *files
+	db   *pebble.DB
+
+	// They serve all reads between two commits: to make one costs more than to seek with it.
+	points, ranges *pebble.Iterator
+
+	memtable  uint64 // bytes of one
+	unchecked uint64 // bytes written since throttle has looked
+
+	bases      int           // how many it has begun
+	exact      chan struct{} // if not nil, writes wait until it is closed
+	background sync.WaitGroup
+	lastJob    chan struct{} // closed when all background work is done
+}
+
+func open(dir string, memory int64, base []changelog.File, from changelog.Source) (ondisk.Engine, error) {
+	h, err := claim(dir)
+	if err != nil {
+		return nil, local(dir, err)
+	}
+	e := &engine{home: h, fs: newFiles(h)}
+	if err := e.load(base, from); err != nil {
+		h.leave()
+		return nil, err
+	}
+	o := options(e.fs, memory)
+	o.ErrorIfNotExists, e.memtable = len(base) > 0, o.MemTableSize
+	if e.db, err = pebble.Open(liveDir, o); err != nil {
+		h.leave()
+		if e.Err() == nil && len(base) > 0 { // all files are as they were stored
+			return nil, fmt.Errorf("%w: a base of state on disk does not open: %w", changelog.ErrDamaged, err)
+		}
+		return nil, e.fs.check(err)
+	}
+	return e, nil
+}
+
+func (e *engine) Dir() string { return e.home.own }
+func (e *engine) Err() error  { return e.fs.fault() }
+
+// ready makes an iterator if need be, and reports whether there is one.
+func (e *engine) ready(it **pebble.Iterator) bool {
+	if *it == nil {
+		var err error
+		*it, err = e.db.NewIter(nil)
+		e.fs.fail(err)
+	}
+	return *it != nil
+}
+
+func (e *engine) Get(key []byte) ([]byte, bool) {
+	if !e.ready(&e.points) {
+		return nil, false
+	}
+	if !e.points.SeekPrefixGE(key) { // a key's prefix is all of it
+		e.fs.fail(e.points.Error())
+		return nil, false
+	}
+	value, err := e.points.ValueAndErr()
+	return value, e.fs.check(err) == nil
+}
+
+func (e *engine) Scan(from, to []byte, yield func(key, value []byte) bool) {
+	if !e.ready(&e.ranges) {
+		return
+	}
+	it := e.ranges
+	it.SetBounds(from, to)
+	for ok := it.SeekGE(from); ok; ok = it.Next() {
+		if value, err := it.ValueAndErr(); e.fs.check(err) != nil || !yield(it.Key(), value) {
+			return
+		}
+	}
+	e.fs.fail(it.Error())
+}
+
+func (e *engine) closeIterators() {
+	for _, it := range []*pebble.Iterator{e.points, e.ranges} {
+		if it != nil {
+			e.fs.fail(it.Close())
+		}
+	}
+	e.points, e.ranges = nil, nil
+}
+
+func (e *engine) DeleteRange(from, to []byte) {
+	e.Commit()
+	b := e.db.NewBatch()
+	e.fs.fail(b.DeleteRange(from, to, nil))
+	e.apply(b)
+}
+
+func (e *engine) Commit() {
+	if e.closeIterators(); len(e.writes) == 0 {
+		return
+	}
+	b := e.db.NewBatch()
+	for _, w := range e.sorted() {
+		if w.deletes {
+			e.fs.fail(b.Delete(w.key(), nil))
+		} else {
+			e.fs.fail(b.Set(w.key(), w.value(), nil))
+		}
+		if uint64(b.Len()) > min(e.memtable/16, 256<<10) { // pebble makes a memtable of a large batch
+			e.apply(b)
+			b = e.db.NewBatch()
+		}
+	}
+	e.apply(b)
+	e.reset()
+}
+
+func (e *engine) apply(b *pebble.Batch) {
+	if e.exact != nil {
+		<-e.exact
+		e.exact = nil
+	}
+	if e.unchecked += uint64(b.Len()); e.unchecked > e.memtable/8 {
+		e.throttle()
+	}
+	if e.Err() == nil {
+		e.fs.fail(b.Commit(pebble.NoSync))
+	}
+	e.fs.fail(b.Close())
+}
+
+// mostSublevels is how many overlapping tables of level 0 a read may have to ask.
+const mostSublevels = 12
+
+// throttle waits while flushes or compactions are behind, unless they have failed.
+func (e *engine) throttle() {
+	for e.unchecked = 0; e.Err() == nil; time.Sleep(2 * time.Millisecond) {
+		if m := e.db.Metrics(); m.MemTable.Size <= 2*e.memtable && m.Levels[0].Sublevels <= mostSublevels {
+			return
+		}
+	}
+}
+
+// later runs a job in the background after those before it, and returns what is closed at its end.
+func (e *engine) later(job func()) chan struct{} {
+	before, done := e.lastJob, make(chan struct{})
+	e.lastJob = done
+	e.background.Go(func() {
+		defer close(done)
+		if before != nil {
+			<-before
+		}
+		job()
+	})
+	return done
+}
+
+// Close does not wait for a flush or a compaction: their next write fails.
+func (e *engine) Close() {
+	e.closeIterators()
+	e.fs.close()
+	e.background.Wait()
+	_ = e.db.Close() // nothing of it is used again
+	e.home.leave()
+}

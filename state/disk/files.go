@@ -1,0 +1,177 @@
+package disk
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/askback/askback/internal/stored/changelog"
+)
+
+// files is the file system that pebble sees. Only tables are on the disk. All else is in memory,
+// with an empty file for each table: pebble cannot go on after a failed write of its manifest, and
+// no directory is ever opened again. For that reason nothing is synced either.
+type files struct {
+	vfs.FS
+	home *home
+
+	// The changelog.Content of each table, by its path. It is taken from the bytes on their way to
+	// the disk, so that a table which is damaged there never becomes part of a base.
+	contents sync.Map
+
+	err            atomic.Pointer[error]
+	failed, closed chan struct{}
+}
+
+// liveDir is pebble's directory among the files.
+const liveDir = "live"
+
+func newFiles(h *home) *files {
+	return &files{FS: vfs.NewMem(), home: h, failed: make(chan struct{}), closed: make(chan struct{})}
+}
+
+// local returns the error for a fault in a task's directory.
+func local(dir string, err error) error {
+	return fmt.Errorf("%w: %w: see that %s has room and can be written", changelog.ErrLocal, err, cmp.Or(dir, os.TempDir()))
+}
+
+// fail ends the use of the engine, unless err is nil.
+func (f *files) fail(err error) {
+	if err != nil && f.err.CompareAndSwap(nil, new(local(f.home.dir, err))) {
+		close(f.failed)
+	}
+}
+
+// check is fail, and returns the first fault if err is one.
+func (f *files) check(err error) error {
+	if err == nil {
+		return nil
+	}
+	f.fail(err)
+	return f.fault()
+}
+
+func (f *files) fault() error {
+	if err := f.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+func (f *files) close() {
+	f.fail(os.ErrClosed)
+	close(f.closed)
+}
+
+func isTable(name string) bool { return strings.HasSuffix(name, ".sst") }
+
+// onDisk returns where a table is.
+func (f *files) onDisk(name string) string {
+	return filepath.Join(f.home.own, path.Dir(name)+"-"+path.Base(name))
+}
+
+// put makes a file in memory.
+func (f *files) put(name string, data []byte) error {
+	file, err := f.FS.Create(name, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(data)
+	return errors.Join(err, file.Close())
+}
+
+func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if !isTable(name) {
+		return f.FS.Create(name, category)
+	}
+	if err := f.fault(); err != nil {
+		<-f.closed // pebble would try again without a pause
+		return nil, err
+	}
+	if err := f.put(name, nil); err != nil {
+		return nil, err
+	}
+	file, err := vfs.Default.Create(f.onDisk(name), category)
+	if err != nil {
+		return nil, f.check(err)
+	}
+	return &newTable{File: file, fs: f, name: name, sum: xxhash.New()}, nil
+}
+
+func (f *files) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	if !isTable(name) {
+		return f.FS.Open(name, opts...)
+	}
+	file, err := vfs.Default.Open(f.onDisk(name), opts...)
+	return file, f.check(err)
+}
+
+func (f *files) Stat(name string) (vfs.FileInfo, error) {
+	if !isTable(name) {
+		return f.FS.Stat(name)
+	}
+	info, err := vfs.Default.Stat(f.onDisk(name))
+	return info, f.check(err)
+}
+
+func (f *files) Link(from, to string) error {
+	if isTable(from) {
+		f.fail(os.Link(f.onDisk(from), f.onDisk(to))) // if pebble knew, it would copy the table
+		content, _ := f.contents.Load(from)
+		f.contents.Store(to, content)
+	}
+	return f.FS.Link(from, to)
+}
+
+func (f *files) Remove(name string) error {
+	if isTable(name) {
+		f.contents.Delete(name)
+		_ = os.Remove(f.onDisk(name)) // else it goes with its directory
+	}
+	return f.FS.Remove(name)
+}
+
+func (f *files) RemoveAll(dir string) error {
+	names, err := f.List(dir)
+	for _, name := range names {
+		err = errors.Join(err, f.Remove(path.Join(dir, name)))
+	}
+	return errors.Join(err, f.FS.RemoveAll(dir))
+}
+
+// A newTable is one that pebble writes, from front to back.
+type newTable struct {
+	vfs.File
+	fs   *files
+	name string
+	size int64
+	sum  *xxhash.Digest
+}
+
+func (t *newTable) Write(p []byte) (int, error) {
+	if err := t.fs.fault(); err != nil {
+		return 0, err
+	}
+	_, _ = t.sum.Write(p) // it never fails
+	n, err := t.File.Write(p)
+	t.size += int64(n)
+	return n, t.fs.check(err)
+}
+
+func (t *newTable) Close() error {
+	t.fs.contents.Store(t.name, changelog.Content{Name: path.Base(t.name), Size: t.size, Sum: t.sum.Sum64()})
+	return t.fs.check(t.File.Close())
+}
+
+func (*newTable) Sync() error                { return nil }
+func (*newTable) SyncData() error            { return nil }
+func (*newTable) SyncTo(int64) (bool, error) { return true, nil }
