@@ -37,6 +37,7 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 	}
 	for _, o := range c.chains {
 		c.checkRestart(o)
+		c.checkDisks(o)
 		c.nameStreams(o)
 	}
 	for _, err := range c.problems {

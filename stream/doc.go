@@ -81,7 +81,8 @@
 //   - the names, kinds and order of the steps with state, among them AssignTime, Combine and sinks with a snapshot;
 //   - the layout of keys: their kinds, and the names and order of their fields (a tag keeps the name of a renamed field);
 //   - the kind, size, offset and zone of windows, Lateness, Early and CloseIdle; the kind and bounds of Join; Expire of Enrich;
-//   - whether a step goes by processing time, whether it has Every or ExpireAfter, and whether it is Nondeterministic.
+//   - whether a step goes by processing time, whether it has Every or ExpireAfter, and whether it is Nondeterministic;
+//   - whether its state is OnDisk, but neither the memory of the disk nor Standby.
 //
 // All else keeps the version: functions, the fields of values, the intervals of Every, ExpireAfter, Deduplicate and ticks, the
 // bound of AssignTime, MaxAhead, IdleAfter, the options of Lookup, a sink's batch size, and Retry, Drop and Restart

@@ -30,3 +30,17 @@ func (t *Topology) Standby() *Topology {
 	t.standby = true
 	return t
 }
+
+// checkDisks rejects an operator whose steps declare disks with different memory: they share one.
+func (c *compiler) checkDisks(o *chain) {
+	var last *node
+	for _, n := range o.nodes {
+		if n.disk == nil {
+			continue
+		}
+		if last != nil && last.disk.Memory() != n.disk.Memory() {
+			c.reject(n.name, "declares another disk than step %q, which it is fused with: call OnDisk on one of them, or Isolate", last.name)
+		}
+		last = n
+	}
+}

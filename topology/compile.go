@@ -84,6 +84,7 @@ func (c *compiler) topology(b *Builder) {
 	if r := b.restart; !r.valid() {
 		c.fail(Error{}, restartRule, r.Attempts, r.Backoff, r.MaxBackoff)
 	}
+	c.checkKeeping(Error{}, b.keeping)
 	rejected := len(b.nodes) == 0 && len(b.problems) > 0 // package stream, for example, has reported the error
 	if !rejected && !slices.ContainsFunc(b.nodes, func(n *Node) bool { return n.isSpout }) {
 		c.fail(Error{}, "has no spout: declare one with Spout, for every tuple comes from one")
@@ -130,6 +131,7 @@ func (c *compiler) operator(n *Node) {
 	if !own.valid() {
 		c.fail(at, restartRule, own.Attempts, own.Backoff, own.MaxBackoff)
 	}
+	c.checkKeeping(at, n.keeping)
 	if n.cpu < 0 {
 		c.fail(at, "CPU(%d): take percent of a core, or 0 for no need", n.cpu)
 	}

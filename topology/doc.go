@@ -46,10 +46,11 @@
 //   - the strategy;
 //   - the names, order and parallelism of operators;
 //   - streams and their fields, groupings and their keys;
-//   - pessimism, CloseIdle, the text of Semantics, and whether a bolt has a tick.
+//   - pessimism, CloseIdle, the text of Semantics, whether a bolt has a tick, and whether state is OnDisk.
 //
 // All else may change between deploys: the code of spouts and bolts, the interval of a tick, Retry, Drop, Restart, IdleAfter,
-// MaxDrift, notes and the tasks' needs (CPU, Memory). A custom grouping is in the version by name only: a function with
+// MaxDrift, Standby, the memory of a disk, notes and the tasks' needs (CPU, Memory).
+// A custom grouping is in the version by name only: a function with
 // other picks needs a new one. Package stream has its own list for typed topologies.
 //
 // # Another plan

@@ -3,6 +3,7 @@ package topology
 import (
 	"cmp"
 
+	"github.com/askback/askback/internal/stored/ondisk"
 	"github.com/askback/askback/state"
 )
 
@@ -35,6 +36,25 @@ func (n *Node) Standby() *Node {
 func (b *Builder) Standby() *Builder {
 	b.keeping.standby = true
 	return b
+}
+
+// checkKeeping checks what an operator or the topology has declared.
+func (c *compiler) checkKeeping(at Error, k keeping) {
+	switch {
+	case k.disk == nil:
+	case ondisk.SettingsOf(k.disk).Open == nil:
+		c.fail(at, "OnDisk has an empty state.Disk: make one with New of package state/disk")
+	case k.disk.Memory() < ondisk.LeastMemory:
+		c.fail(at, "OnDisk with %d bytes of memory: take at least %s, such as disk.New(512 << 20)", k.disk.Memory(), size(ondisk.LeastMemory))
+	}
+	const remedy = "choose the strategy backtrack, or leave Standby out"
+	switch s := c.plan.Strategy; {
+	case !k.standby || s.Name == "": // Build names none
+	case !s.Snapshots:
+		c.fail(at, "Standby under the strategy %s, whose bolts have no log to follow: %s", s.Name, remedy)
+	case s.RollsBack:
+		c.fail(at, "Standby under the strategy %s, which rolls all tasks back at a failure: %s", s.Name, remedy)
+	}
 }
 
 // over returns what holds for an operator in a topology that has declared all.

@@ -49,6 +49,9 @@ func canonical(p *Plan) string {
 	fmt.Fprintf(&b, "askback plan %d\ntopology %s\nstrategy %s\n", stored.Plan, p.Name, under)
 	for _, o := range p.Operators {
 		fmt.Fprintf(&b, "operator %s %t %d %d %t %d\n", o.Name, o.Spout != nil, o.Parallel, o.Pessimism, o.CloseIdle, len(o.Streams))
+		if o.Disk != nil {
+			b.WriteString("on disk\n")
+		}
 		if o.typed != nil {
 			for _, s := range o.typed.Steps {
 				writeStep(&b, s)

@@ -18,6 +18,9 @@ func firstText(p *Plan) string {
 			kind = "spout"
 		}
 		fmt.Fprintf(&b, "%s %s %d %d %d\n", kind, o.Name, o.Parallel, o.Pessimism, o.Tick)
+		if o.Disk != nil { // no plan of that release is
+			b.WriteString("on disk\n")
+		}
 		if o.CloseIdle {
 			b.WriteString("close idle\n")
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -94,7 +95,10 @@ func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 		return f.FS.Create(name, category)
 	}
 	if err := f.fault(); err != nil {
-		<-f.closed // pebble would try again without a pause
+		select { // pebble would try again without a pause
+		case <-f.closed:
+		case <-time.After(100 * time.Millisecond):
+		}
 		return nil, err
 	}
 	if err := f.put(name, nil); err != nil {
@@ -119,8 +123,7 @@ func (f *files) Stat(name string) (vfs.FileInfo, error) {
 	if !isTable(name) {
 		return f.FS.Stat(name)
 	}
-	info, err := vfs.Default.Stat(f.onDisk(name))
-	return info, f.check(err)
+	return vfs.Default.Stat(f.onDisk(name)) // pebble also asks for tables that it is removing
 }
 
 func (f *files) Link(from, to string) error {

@@ -34,6 +34,8 @@ func options(fs *files, memory int64) *pebble.Options {
 		MaxManifestFileSize:        256 << 10, // it is in memory, and in each base
 		MaxOpenFiles:               4096,
 
+		DisableConsistencyCheck: true, // load has checked each file
+
 		Logger: logger{fs},
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) { fs.fail(err) },

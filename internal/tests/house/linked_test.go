@@ -19,6 +19,7 @@ var optional = map[string][]string{
 	"github.com/twmb/franz-go/pkg/kadm":  {},
 	"github.com/twmb/franz-go/pkg/sr":    {"format/avro", "format/protobuf"},
 	"github.com/twmb/avro":               {"format/avro"},
+	"github.com/cockroachdb":             {"state/disk"},
 	"github.com/jackc":                   {"connect/postgres", "examples/nginx"},
 	module + "/connect/kafka":            {"connect/kafka", "examples/orders"},
 	module + "/connect/postgres":         {"connect/postgres", "examples/nginx"},
@@ -32,7 +33,7 @@ func TestLinksOnlyWhatItImports(t *testing.T) {
 	t.Chdir(root)
 	goFiles(t) // the cache of go test does not see what the command reads
 	cmd := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Deps " "}}`,
-		".", "./cli", "./stream/...", "./format/...", "./connect/...", "./examples/...")
+		".", "./cli", "./state/...", "./stream/...", "./format/...", "./connect/...", "./examples/...")
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%v: %v", cmd, err)
