@@ -145,21 +145,12 @@ func (r *reader) Unwrap(position []byte) (source any, own []byte) {
 
 // Open implements spout.Opener.
 func (r *reader) Open(ctx bolt.Context) error {
-	if o, ok := r.Reader.(spout.Opener); ok && !isStandby(ctx) {
+	if o, ok := r.Reader.(spout.Opener); ok {
 		if err := o.Open(stepContext{ctx, r.steps[0].Name}); err != nil {
 			return err
 		}
 	}
 	return r.Prepare(ctx)
-}
-
-// OpensForStandby marks a spout that leaves its source alone when a standby opens and closes it.
-func (*reader) OpensForStandby() {}
-
-// isStandby reports whether an operator is prepared only so that its maps are opened.
-func isStandby(ctx bolt.Context) bool {
-	task, ok := ctx.(interface{ Standby() bool })
-	return ok && task.Standby()
 }
 
 // Progress implements spout.Progresser; a source that does not know its progress has none.
@@ -194,7 +185,7 @@ func (r *reader) Hurry(on bool) {
 // Close implements io.Closer.
 func (r *reader) Close() error {
 	err := r.Instance.Close()
-	if c, ok := r.Reader.(io.Closer); ok && !isStandby(r.task) {
+	if c, ok := r.Reader.(io.Closer); ok {
 		err = errors.Join(err, c.Close())
 	}
 	return err
