@@ -56,7 +56,7 @@ func (x *Instance) Prepare(ctx bolt.Context) error {
 	for _, p := range x.steps {
 		own := stepContext{ctx, p.Name}
 		if p.Prepare != nil {
-			if err := p.Prepare(own); err != nil {
+			if err := x.prepare(p, own); err != nil {
 				return x.named(p, err)
 			}
 		}

@@ -18,6 +18,7 @@ type Part struct {
 	Ports   []Push
 	Edge    *int     // if not nil, it is set to the edge by which a value comes to a merged port
 	Reading *Reading // of a source
+	ByIndex bool     // the key of each value is looked up in the step's index; see Instance.Fetch
 
 	Prepare func(bolt.Context) error // opens the state, which is restored after that
 	Tick    func(now time.Time)

@@ -29,6 +29,9 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		if s.muted != nil {
 			continue
 		}
+		if s.index != nil {
+			s.index.Import()
+		}
 		steps[s.Name] = make(map[string]*importer)
 		for _, t := range x.imports(s) {
 			form, err := t.form()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/state"
@@ -37,6 +38,8 @@ type Instance struct {
 	take   func(tuple.Tuple) error
 	takes  map[*tuple.Fields]func(tuple.Tuple) error
 	keys   map[*tuple.Fields]func(tuple.Tuple) (string, bool) // see KeyOf
+
+	fetchers map[*tuple.Fields]*fetcher // see Fetch
 }
 
 // A step is a Step in one task.
@@ -44,15 +47,16 @@ type step struct {
 	*Step
 	*Part
 	tables []Table
-	raw    *state.Store // as user code has it; nil: it has not asked
-	ofRows bool         // it is of package topology, so all maps in raw are its own
-	heir   bool         // its writer has called Adopt
-	muted  *muted       // nil unless it is such a sink
-	left   [][]byte     // for its Carrier, during Import
+	index  *timeline.Index // nil if it has none
+	raw    *state.Store    // as user code has it; nil: it has not asked
+	ofRows bool            // it is of package topology, so all maps in raw are its own
+	heir   bool            // its writer has called Adopt
+	muted  *muted          // nil unless it is such a sink
+	left   [][]byte        // for its Carrier, during Import
 }
 
 func (o *Operator) newInstance() *Instance {
-	x := &Instance{op: o, takes: make(map[*tuple.Fields]func(tuple.Tuple) error)}
+	x := &Instance{op: o, takes: make(map[*tuple.Fields]func(tuple.Tuple) error), fetchers: make(map[*tuple.Fields]*fetcher)}
 	for i := range o.Steps {
 		x.steps = append(x.steps, &step{Step: &o.Steps[i]})
 		x.assigns = x.assigns || o.Steps[i].Assigns

@@ -46,6 +46,8 @@ type Table struct {
 	Split func(r Row, notes []int64) (key []byte, v Ref)
 	// Find yields the rows of a key, and for those that are not there rows without a value. If it is nil, all are looked at.
 	Find func(key []byte, yield func(Row))
+	// Near, if not nil, guesses the texts in Rows that the next value of a key will need; see Instance.Fetch.
+	Near func(key []byte, yield func(text []byte))
 
 	// Export yields all entries of a small table, at the standstill.
 	Export func(yield func(key []byte, v Ref, notes ...int64))
@@ -69,7 +71,7 @@ func ByKey[V any](name string, m *state.Map[string, V]) Table {
 }
 
 func byKey(name string, typ reflect.Type, m rows.Map, remove func(key string) bool) Table {
-	return Table{Name: name, Type: typ, Rows: m,
+	return Table{Name: name, Type: typ, Rows: m, Near: sameText,
 		Split:  func(r Row, _ []int64) ([]byte, Ref) { return r.Key(), Ref(r.Value) },
 		Find:   func(key []byte, yield func(Row)) { yield(m.ByText(key)) },
 		Remove: func(key []byte, _ []int64) { remove(View(key)) },
@@ -86,9 +88,9 @@ func (m *Map) ByKey(name string) Table {
 // Rows returns the rows of a Map.
 func (m *Map) Rows() rows.Map { return rows.Of(m.Map) }
 
-// Scheduled is ByKey for a map whose entries are also in a heap, by their numbers. Due returns an entry's time
+// Scheduled is ByKey for a map whose entries are also in a queue, by their numbers. Due returns an entry's time
 // there, which never goes back.
-func Scheduled[V any](name string, m *state.Map[string, V], heap *timeline.Heap, due func(*V) int64) Table {
+func Scheduled[V any](name string, m *state.Map[string, V], queue *timeline.Queue, due func(*V) int64) Table {
 	t := ByKey(name, m)
 	dueOf := func(number uint64) (int64, bool) {
 		if _, v := m.ByNumber(number); v != nil {
@@ -99,14 +101,14 @@ func Scheduled[V any](name string, m *state.Map[string, V], heap *timeline.Heap,
 	t.Import = func(key []byte, v Ref, _ []int64) {
 		number := m.NextNumber()
 		if *m.At(key) = *As[V](v); m.NextNumber() != number {
-			heap.Add(due(As[V](v)), number)
+			queue.Add(due(As[V](v)), number)
 		} else {
-			heap.Mend(dueOf)
+			queue.Mend(dueOf)
 		}
 	}
 	t.Remove = func(key []byte, _ []int64) {
 		m.Delete(View(key))
-		heap.Mend(dueOf)
+		queue.Mend(dueOf)
 	}
 	return t
 }

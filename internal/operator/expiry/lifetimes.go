@@ -17,7 +17,7 @@ type Lifetimes struct {
 	after   int64
 	forget  func(key string)
 	written *state.Map[string, int64] // the latest time at which each key was written
-	due     timeline.Heap             // the keys, by the numbers of written, at the time when they expire or earlier
+	due     *timeline.Queue           // the keys, by the numbers of written, at their times there or earlier
 	ranks   *timeline.Ranks           // the times in written; nil until Len needs them
 
 	// The keys that were written at an unknown time since the last watermark. They do not expire before the next one.
@@ -28,26 +28,24 @@ type Lifetimes struct {
 	fallback *state.Map[string, int64]
 
 	clock *state.Map[string, int64] // of formats 1 and 2; see upgrade
-
-	imported bool
 }
 
 // OpenLifetimes opens the lifetimes of a state by the state's name. Forget deletes a key there.
-func OpenLifetimes(ctx state.Opener, name string, after time.Duration, t *Time, forget func(key string)) (*Lifetimes, error) {
-	l := &Lifetimes{time: t, after: int64(after), forget: forget}
+func OpenLifetimes(x operator.Host, ctx state.Opener, name string, after time.Duration, t *Time, forget func(key string)) (*Lifetimes, error) {
+	l := &Lifetimes{time: t, after: int64(after), forget: forget, due: x.Index().Queue(name + ".written")}
 	own := ctx.State().Within(name)
 	var errs [4]error
 	l.written, errs[0] = state.Open[string, int64](own, "written")
 	l.unstamped, errs[1] = state.Open[string, bool](own, "unstamped")
 	l.fallback, errs[2] = state.Open[string, int64](own, "fallback")
 	l.clock, errs[3] = state.Open[string, int64](own, "clock")
+	timeline.Follow(l.due, l.written)
 	return l, errors.Join(errs[:]...)
 }
 
 // Tables returns those of the lifetimes, with names that begin with that of their state.
 func (l *Lifetimes) Tables(name string) []operator.Table {
-	written := operator.Scheduled(name+".written", l.written, &l.due, func(at *int64) int64 { return *at + l.after })
-	written.Done = func() { l.imported = true }
+	written := operator.Scheduled(name+".written", l.written, l.due, func(at *int64) int64 { return *at })
 	return []operator.Table{written, operator.ByKey(name+".unstamped", l.unstamped), operator.ByKey(name+".fallback", l.fallback)}
 }
 
@@ -68,7 +66,7 @@ func (l *Lifetimes) Write(key []byte) {
 		if l.lapsed(key, was) {
 			l.forget(operator.View(key))
 		}
-		if was < stored { // its entry in the heap is too late
+		if was < stored { // its item in the queue is too late
 			l.Remove(key)
 			had = false
 		}
@@ -86,12 +84,12 @@ func (l *Lifetimes) Write(key []byte) {
 		l.move(key, stored, next)
 		return
 	}
-	l.due.Add(next+l.after, l.written.NextNumber())
 	*l.written.At(key) = next
+	l.due.Add(next, l.written.NextNumber()-1)
 	l.ranks.Add(next)
 }
 
-// move gives a key a later time, or the same. Its entry in the heap is moved when it is due.
+// move gives a key a later time, or the same. Its item in the queue is moved when it is due.
 func (l *Lifetimes) move(key []byte, from, to int64) {
 	if to > from {
 		*l.written.At(key) = to
@@ -130,7 +128,7 @@ func (l *Lifetimes) Hidden(key []byte) bool {
 // CountHidden returns how many keys are hidden.
 func (l *Lifetimes) CountHidden() (n int) {
 	horizon := l.time.horizon()
-	if len(l.due) > 0 && l.due[0].At <= horizon {
+	if first, ok := l.due.First(); ok && first.At+l.after <= horizon {
 		if l.ranks == nil {
 			l.ranks = new(timeline.Ranks)
 			for _, at := range l.written.All() {
@@ -159,9 +157,6 @@ func (l *Lifetimes) Remove(key []byte) {
 	if at, ok := l.written.Peek(key); ok {
 		l.drop(operator.View(key), at)
 	}
-	if len(l.due) > 2*l.written.Len()+64 { // most are of keys that were deleted
-		l.schedule()
-	}
 }
 
 func (l *Lifetimes) drop(key string, at int64) {
@@ -188,15 +183,14 @@ func (l *Lifetimes) Stamp(at int64) {
 
 // Expire removes the keys that have expired by a time. All keys have been stamped.
 func (l *Lifetimes) Expire(until int64) {
-	for len(l.due) > 0 && l.due[0].At <= until {
-		number := l.due[0].Number
-		switch key, at := l.written.ByNumber(number); {
+	for d, ok := l.due.First(); ok && d.At+l.after <= until; d, ok = l.due.First() {
+		switch key, at := l.written.ByNumber(d.Number); {
 		case at == nil: // it was deleted
-			l.due.Remove()
+			l.due.Delete(d)
 		case *at+l.after > until: // it was written since
-			l.due.Replace(*at+l.after, number)
+			l.due.Postpone(d, *at)
 		default:
-			l.due.Remove()
+			l.due.Delete(d)
 			l.forget(key)
 			l.drop(key, *at)
 		}
@@ -214,18 +208,10 @@ func (l *Lifetimes) Last(limit int64) int64 {
 	return last
 }
 
-// schedule makes the heap anew.
-func (l *Lifetimes) schedule() {
-	l.due = l.due[:0]
-	for number, _, at := l.written.From(0); at != nil; number, _, at = l.written.From(number + 1) {
-		l.due.Add(*at+l.after, number)
-	}
-}
-
 // Load reads the state of a restored task, and returns the event time that a snapshot of format 1 or 2 holds; else timeline.Min.
 // Tick is the interval of a step that goes by processing time, else 0; late is the bound of AssignTime.
 func (l *Lifetimes) Load(tick time.Duration, late int64) (now int64) {
-	if l.imported { // the heap is made
+	if l.due.Load() {
 		return timeline.Min
 	}
 	now, old := l.clock.Get("now")
@@ -235,13 +221,12 @@ func (l *Lifetimes) Load(tick time.Duration, late int64) (now int64) {
 	} else {
 		now = timeline.Min
 	}
-	for key, at := range l.written.All() {
-		if at == timeline.Min {
+	for number, key, at := l.written.From(0); at != nil; number, key, at = l.written.From(number + 1) {
+		if *at == timeline.Min {
 			l.unstamped.Put(key, true)
 		}
+		l.due.Add(*at, number)
 	}
-	l.ranks = nil
-	l.schedule()
 	return now
 }
 

@@ -14,7 +14,7 @@ import (
 type Spans struct {
 	After int64
 	Keys  *state.Map[string, Span]
-	due   timeline.Heap // the keys, at the time when they end or earlier
+	Due   *timeline.Queue // the keys, at the time of their last values or earlier
 }
 
 // A Span holds the times of the first and the last value of a key. Invariant: Last never goes back.
@@ -24,43 +24,40 @@ type Span struct {
 }
 
 // Open opens the state.
-func (l *Spans) Open(ctx state.Opener) (err error) {
+func (l *Spans) Open(x operator.Host, ctx state.Opener) (err error) {
+	l.Due = x.Index().Queue("spans")
 	l.Keys, err = state.Open[string, Span](ctx, "spans")
 	return err
 }
 
-// Table returns that of the keys. Those that it imports are in the heap.
+// Table returns that of the keys. Those that it imports are in the queue.
 func (l *Spans) Table(name string) operator.Table {
-	return operator.Scheduled(name, l.Keys, &l.due, func(s *Span) int64 { return s.Last + l.After })
+	return operator.Scheduled(name, l.Keys, l.Due, func(s *Span) int64 { return s.Last })
 }
 
-// Found reports whether there are keys in the heap. Before Find these are imported ones.
-func (l *Spans) Found() bool { return len(l.due) > 0 }
-
-// Find puts the keys of a restored task into the heap.
+// Find puts the keys of a restored task into the queue.
 func (l *Spans) Find() {
 	for number, _, s := l.Keys.From(0); s != nil; number, _, s = l.Keys.From(number + 1) {
-		l.due.Add(s.Last+l.After, number)
+		l.Due.Add(s.Last, number)
 	}
 }
 
 // Begin adds a key that is not there.
 func (l *Spans) Begin(key []byte, s Span) {
-	l.due.Add(s.Last+l.After, l.Keys.NextNumber())
+	l.Due.Add(s.Last, l.Keys.NextNumber())
 	*l.Keys.At(key) = s
 }
 
 // Ended removes and returns the next key whose time is over.
 func (l *Spans) Ended(now int64) (key string, ok bool) {
-	for len(l.due) > 0 && l.due[0].At <= now {
-		d := l.due[0]
+	for d, ok := l.Due.First(); ok && d.At+l.After <= now; d, ok = l.Due.First() {
 		switch key, s := l.Keys.ByNumber(d.Number); {
 		case s == nil: // it was deleted
-			l.due.Remove()
-		case s.Last+l.After > d.At:
-			l.due.Replace(s.Last+l.After, d.Number)
+			l.Due.Delete(d)
+		case s.Last > d.At:
+			l.Due.Postpone(d, s.Last)
 		default:
-			l.due.Remove()
+			l.Due.Delete(d)
 			l.Keys.Delete(key)
 			return key, true
 		}

@@ -1,7 +1,6 @@
 package fold
 
 import (
-	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -62,8 +61,8 @@ type expiring struct {
 	fold  *task
 	add   func(operator.Ref) // adds a value to the open result of its key
 	keys  expiry.Spans
-	fresh []uint64 // the numbers of the spans that are Fresh
-	eager bool     // a value need not wait for those before it
+	fresh *timeline.Queue // the numbers of the spans that are Fresh
+	eager bool            // a value need not wait for those before it
 	buf   []byte
 
 	written *state.Map[string, int64] // what earlier rules stored; see upgrade
@@ -74,7 +73,8 @@ func (e *expiring) prepare(ctx bolt.Context) (err error) {
 	if e.written, err = state.Open[string, int64](own, "written"); err != nil {
 		return err
 	}
-	if err := e.keys.Open(own); err != nil {
+	e.fresh = e.x.Index().Queue("fresh")
+	if err := e.keys.Open(e.x, own); err != nil {
 		return err
 	}
 	if err := e.Open(own); err != nil {
@@ -86,39 +86,36 @@ func (e *expiring) prepare(ctx bolt.Context) (err error) {
 
 // table is that of the spans. Its import also finds those that are Fresh.
 func (e *expiring) table() operator.Table {
-	t, fresh := e.keys.Table("spans"), make(map[string]bool)
+	t := e.keys.Table("spans")
 	put, remove := t.Import, t.Remove
+	unlist := func(key []byte) {
+		if s, _ := e.keys.Keys.Peek(key); s.Fresh {
+			e.fresh.Delete(timeline.Item{Number: e.keys.Keys.Number(key)})
+		}
+	}
 	t.Import = func(key []byte, v operator.Ref, _ []int64) {
+		unlist(key)
 		if put(key, v, nil); operator.As[expiry.Span](v).Fresh {
-			fresh[string(key)] = true
-		} else {
-			delete(fresh, operator.View(key))
+			e.fresh.Add(0, e.keys.Keys.Number(key))
 		}
 	}
 	t.Remove = func(key []byte, _ []int64) {
+		unlist(key)
 		remove(key, nil)
-		delete(fresh, operator.View(key))
-	}
-	t.Done = func() {
-		for key := range fresh {
-			e.fresh = append(e.fresh, e.keys.Keys.Number([]byte(key)))
-		}
-		slices.Sort(e.fresh)
-		fresh = nil
 	}
 	return t.After(e.find)
 }
 
 // find makes the indexes of a restored task.
 func (e *expiring) find() {
-	if !e.Restored() || e.keys.Found() {
+	if !e.Restored() || e.keys.Due.Load() {
 		return
 	}
 	e.upgrade()
 	e.keys.Find()
 	for number, _, s := e.keys.Keys.From(0); s != nil; number, _, s = e.keys.Keys.From(number + 1) {
 		if s.Fresh {
-			e.fresh = append(e.fresh, number)
+			e.fresh.Add(0, number)
 		}
 	}
 }
@@ -213,7 +210,7 @@ func (e *expiring) adopt() {
 		return
 	}
 	for number, key, s := e.fold.kept.From(0); s != nil; number, key, s = e.fold.kept.From(number + 1) {
-		e.fresh = append(e.fresh, e.keys.Keys.NextNumber())
+		e.fresh.Add(0, e.keys.Keys.NextNumber())
 		e.keys.Begin([]byte(key), expiry.Span{First: timeline.Min, Last: timeline.Min, Fresh: true})
 	}
 }
@@ -226,22 +223,22 @@ func (e *expiring) takeUntimed(v operator.Ref) {
 			e.keys.Begin(key, expiry.Span{First: timeline.Min, Last: timeline.Min})
 		}
 		e.keys.Keys.At(key).Fresh = true
-		e.fresh = append(e.fresh, e.keys.Keys.Number(key))
+		e.fresh.Add(0, e.keys.Keys.Number(key))
 	}
 	e.add(v)
 }
 
 // stamp gives the Fresh keys their time, when a watermark has come.
 func (e *expiring) stamp(now int64) {
-	if len(e.fresh) > 0 && !e.Clocked {
+	if _, some := e.fresh.First(); some && !e.Clocked {
 		now = e.x.Latest(now, e.Bound)
 	}
-	for _, number := range e.fresh {
-		_, key, _ := e.keys.Keys.From(number)
+	for d, ok := e.fresh.First(); ok; d, ok = e.fresh.First() {
+		e.fresh.Delete(d)
+		key, _ := e.keys.Keys.ByNumber(d.Number)
 		s := e.keys.Keys.Entry(key)
 		s.Last, s.Fresh = max(s.Last, now), false
 	}
-	e.fresh = e.fresh[:0]
 }
 
 // advance adds the values that event time has reached, and emits the results that end between and after them. Those
@@ -255,7 +252,7 @@ func (e *expiring) advance(now int64) {
 		e.stamp(now)
 	}
 	e.Release(func(at int64, v operator.Ref) {
-		if len(e.fresh) == 0 {
+		if _, some := e.fresh.First(); !some {
 			e.expire(at)
 		}
 		e.apply(at, v)
@@ -272,7 +269,10 @@ func (e *expiring) advance(now int64) {
 
 // over ends all results, when only an input without event time is left before the step.
 func (e *expiring) over() {
-	e.fresh = e.fresh[:0]
+	if e.fresh == nil { // under the rules of formats 1 and 2 there are no spans
+		return
+	}
+	e.fresh.Clear()
 	e.expire(timeline.End)
 }
 

@@ -61,6 +61,13 @@ type tallying struct {
 	count *task
 }
 
+// Fetch leaves the keys to ExecuteFrame, if the task calls that.
+func (x tallying) Fetch(payload []byte, from tuple.Origin) {
+	if len(x.count.tally.keys) == 0 {
+		x.Instance.Fetch(payload, from)
+	}
+}
+
 // ExecuteFrame implements bolt.FrameExecutor.
 func (x tallying) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bolt.Emitter) (err error) {
 	t := &x.count.tally

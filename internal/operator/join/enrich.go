@@ -1,9 +1,7 @@
 package join
 
 import (
-	"cmp"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -20,9 +18,10 @@ func Enrich[L, R any](x operator.Host, left Input[L], versions Input[R], valid t
 }
 
 func newTable[L, R any](x operator.Host, left Input[L], versions Input[R], valid time.Duration, deletes func(R) bool, emit func(l *L, r *R, at int64)) *table[L, R] {
-	j := &joining{x: x}
+	j := &joining{x: x, runs: x.Index()}
 	t := &table[L, R]{joining: j, left: newSide(j, 0, left, 0), right: newSide(j, 1, versions, timeline.Step), valid: int64(valid), deletes: deletes, emit: emit}
-	t.waiting.length, t.restore = timeline.Step, t.find
+	t.waiting, t.restore = t.left.due, t.find
+	t.right.due.Setting = operator.Flag(deletes != nil)
 	t.indexed()
 	return t
 }
@@ -31,7 +30,7 @@ func (t *table[L, R]) part() *operator.Part {
 	return &operator.Part{
 		Ports:   []operator.Push{operator.InPlace(t.value), operator.InPlace(t.version)},
 		Prepare: func(ctx bolt.Context) error { return t.open(ctx, t.left.prepare, t.right.prepare) },
-		Late:    t.LateSoFar, Advance: t.advance, End: t.waitsUntil,
+		Late:    t.LateSoFar, Advance: t.advance, End: t.waitsUntil, ByIndex: true,
 	}
 }
 
@@ -42,7 +41,7 @@ type table[L, R any] struct {
 	right   *side[R]
 	valid   int64 // how long a version counts
 	deletes func(R) bool
-	waiting agenda[mark]
+	waiting *timeline.Queue // the marks of the left values
 	emit    func(*L, *R, int64)
 }
 
@@ -60,7 +59,7 @@ func (t *table[L, R]) value(v *L) {
 		t.left.reject(v)
 		return
 	}
-	t.waiting.enter(t.waiting.of(at), t.left.put(at, v, false))
+	t.waiting.Put(t.left.put(at, v, false))
 }
 
 // version takes a version of a row.
@@ -75,7 +74,7 @@ func (t *table[L, R]) version(v *R) {
 	t.begin()
 	key := t.right.text(v)
 	if (t.right.keyless == nil || !t.right.keyless()) && (at >= t.Now || !t.forgot(key, at)) {
-		t.place(t.run(key), t.right.put(at, v, false), v)
+		t.place(key, t.right.put(at, v, false), v)
 	}
 	if at < t.Now {
 		t.right.reject(v)
@@ -87,50 +86,61 @@ func (t *table[L, R]) forgot(key []byte, at int64) bool {
 	if deleted, ok := t.Kept.Get("deleted"); !ok || at >= deleted {
 		return false
 	}
-	r := t.runs[string(key)]
-	return r == nil || r.marks[t.right.number].UpTo(t.Now) == nil
+	_, has := t.versionAt(key, t.Now)
+	return !has
 }
 
-func (t *table[L, R]) deleted(m *mark) bool {
-	return t.deletes != nil && t.deletes(t.right.get(*m).Value)
+// versionAt returns the newest version of a key up to a time, and whether there is one.
+func (t *table[L, R]) versionAt(key []byte, at int64) (mark, bool) {
+	return t.runs.UpTo(t.runs.Of(key)[t.right.number], at)
+}
+
+func (t *table[L, R]) deleted(m mark) bool {
+	return t.deletes != nil && t.deletes(t.right.get(m).Value)
 }
 
 // place adds a version to its run, and sees to it that the run is trimmed when the version has replaced another one, or is replaced, and when it
 // expires or deletes the row.
-func (t *table[L, R]) place(r *run, m mark, v *R) {
-	versions := &r.marks[t.right.number]
-	replaces := versions.UpTo(m.At) != nil
+func (t *table[L, R]) place(key []byte, m mark, v *R) {
+	versions := &t.runs.Edit(key)[t.right.number]
+	_, replaces := t.runs.UpTo(*versions, m.At)
+	next, replaced := t.runs.From(*versions, m.At+1)
+	t.runs.Put(versions, m)
 	if replaces || t.deletes != nil && t.deletes(*v) {
-		t.right.enter(t.right.of(m.At), r)
+		t.enter(key, m.At)
 	}
-	if !replaces && !versions.Empty() {
-		t.right.enter(t.right.of(versions.Least()), r)
+	if !replaces && replaced {
+		t.enter(key, next.At)
 	}
-	versions.Put(m.At, m.Value)
 	if t.valid != int64(Forever) {
-		t.right.enter(t.right.of(m.At+t.valid), r)
+		t.enter(key, m.At+t.valid)
 	}
+}
+
+// enter has a run trimmed when the day of a time is over.
+func (t *table[L, R]) enter(key []byte, at int64) {
+	number := t.runs.Number(key)
+	t.right.due.Put(timeline.Item{At: t.right.of(at), Number: number, Value: number})
 }
 
 // trim drops the versions that no value can meet whose time is still to come.
 func (t *table[L, R]) trim(r *run) {
-	versions := &r.marks[t.right.number]
-	if last := versions.UpTo(t.Now); last != nil {
-		current, done := *last, false
-		versions.DropWhile(func(m *mark) bool {
-			if done || *m == current && t.counts(m) {
+	versions := &r[t.right.number]
+	if current, ok := t.runs.UpTo(*versions, t.Now); ok {
+		done := false
+		t.runs.DropWhile(versions, func(m mark) bool {
+			if done || m == current && t.counts(m) {
 				return false
 			}
-			done = *m == current
-			t.right.values.Delete(m.Value)
+			done = m == current
+			t.right.values.Delete(m.Number)
 			return true
 		})
 	}
-	t.end(r)
 }
 
 // counts reports whether the newest version up to event time must be kept. It takes note of a deletion that need not.
-func (t *table[L, R]) counts(m *mark) bool {
+func (t *table[L, R]) counts(m mark) bool {
 	if t.valid != int64(Forever) && m.At < t.Now-t.valid {
 		return false
 	}
@@ -146,60 +156,41 @@ func (t *table[L, R]) counts(m *mark) bool {
 
 // find finds the values and versions of a restored task.
 func (t *table[L, R]) find() {
+	if t.left.loaded() && t.right.loaded() {
+		return
+	}
+	t.runs.Clear()
 	for id, h := range t.left.values.All() {
-		at := t.left.Time(h.Value).UnixNano()
-		t.left.newest = id
-		t.waiting.enter(t.waiting.of(at), mark{At: at, Value: id})
+		t.waiting.Put(t.left.markOf(id, &h))
 	}
 	for id, h := range t.right.values.All() {
-		t.right.newest = id
-		t.place(t.run(t.right.text(&h.Value)), mark{At: t.right.Time(h.Value).UnixNano(), Value: id}, &h.Value)
+		t.place(t.right.text(&h.Value), t.right.markOf(id, &h), &h.Value)
 	}
 }
 
 // advance emits the values that event time has passed, and drops the versions that only they could meet.
 func (t *table[L, R]) advance(now int64) {
 	t.progress(now)
-	now = t.Now
-	for !t.x.Failed() {
-		d := t.waiting.next(now)
-		if d == nil {
-			break
-		}
-		t.release(d.entries, now)
-		t.waiting.free(d)
+	for m, ok := t.waiting.First(); ok && m.At < t.Now && !t.x.Failed(); m, ok = t.waiting.First() {
+		t.release(m)
 	}
-	if d := t.waiting.days[t.waiting.of(now)]; d != nil && d.number*t.waiting.length < now { // event time is within that day
-		d.entries = slices.Delete(d.entries, 0, t.release(d.entries, now))
-	}
-	for {
-		d := t.right.next(now)
-		if d == nil {
-			return
-		}
-		for _, r := range d.entries {
+	today := t.right.of(t.Now)
+	for it, ok := t.right.next(today); ok; it, ok = t.right.next(today) {
+		if key, r := t.runs.Numbered(it.Value); r != nil {
 			t.trim(r)
+			t.runs.Release(key, r)
 		}
-		t.right.free(d)
 	}
 }
 
-// release emits the values before a time, in the order of theirs, and returns how many there were.
-func (t *table[L, R]) release(waiting []mark, now int64) (n int) {
-	slices.SortFunc(waiting, func(a, b mark) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Value, b.Value)) })
-	for ; n < len(waiting) && waiting[n].At < now && !t.x.Failed(); n++ {
-		m := waiting[n]
-		v := &t.left.get(m).Value
-		t.left.values.Delete(m.Value)
-		if r := t.runs[string(t.left.text(v))]; r != nil {
-			if row := r.marks[t.right.number].UpTo(m.At); row != nil && m.At-row.At <= t.valid && !t.deleted(row) {
-				t.emit(v, &t.right.get(*row).Value, m.At)
-				continue
-			}
-		}
-		if t.left.Outer {
-			t.emit(v, nil, m.At)
-		}
+// release emits a value that has waited.
+func (t *table[L, R]) release(m mark) {
+	v := &t.left.get(m).Value
+	t.left.values.Delete(m.Number)
+	t.waiting.Delete(m)
+	if row, ok := t.versionAt(t.left.text(v), m.At); ok && m.At-row.At <= t.valid && !t.deleted(row) {
+		t.emit(v, &t.right.get(row).Value, m.At)
+	} else if t.left.Outer {
+		t.emit(v, nil, m.At)
 	}
-	return n
 }

@@ -3,9 +3,9 @@ package join
 import (
 	"math"
 	"reflect"
-	"slices"
 
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/stored/rows"
 )
 
@@ -13,14 +13,13 @@ import (
 type index[T any] struct {
 	add     func(m mark, v *T)
 	remove  func(m mark, v *T) // the value is deleted already
-	done    func()             // may be nil
 	runless bool               // the values are in no run
 }
 
 // table exports the values, in the order in which they came, each with its serial in place of its id, and with whether it is closed.
 func (s *side[T]) table() operator.Table {
 	values, keyer := rows.Of(s.values), s.Key.Keyer() // the side's own may hold the key of the running call
-	ids := make(map[int64]uint64)                     // of the imported values, by their serials
+	ids := s.runs.Queue(s.name + ".imported")         // of the imported values, by their serials
 	t := operator.Table{Name: s.name, Type: reflect.TypeFor[held[T]](), Notes: 2, Identity: 1, Rows: values}
 	t.Split = func(r operator.Row, notes []int64) ([]byte, operator.Ref) {
 		if notes[0], notes[1] = s.x.Serial(r), 0; s.closed != nil {
@@ -31,34 +30,28 @@ func (s *side[T]) table() operator.Table {
 	}
 	if !s.index.runless {
 		t.Find = func(key []byte, yield func(operator.Row)) {
-			if r := s.runs[string(key)]; r != nil {
-				r.marks[s.number].Each(math.MinInt64+1, math.MaxInt64, func(m *mark) bool {
-					yield(values.ByID(m.Value &^ met))
-					return true
-				})
-			}
+			s.runs.Each(s.runs.Of(key)[s.number], math.MinInt64, timeline.End, func(m mark) bool {
+				yield(values.ByID(m.Number))
+				return true
+			})
 		}
 	}
 	t.Import = func(_ []byte, v operator.Ref, notes []int64) {
 		h := operator.As[held[T]](v)
-		id, again := ids[notes[0]]
+		id, again := ids.Find(notes[0])
 		if !again {
-			s.newest++
-			id, ids[notes[0]] = s.newest, s.newest
+			id = timeline.Item{At: notes[0], Number: s.nextID()}
+			ids.Put(id)
 		}
-		s.admit(id, h, again, notes[1] != 0)
+		s.admit(id.Number, h, again, notes[1] != 0)
 	}
 	t.Remove = func(_ []byte, notes []int64) {
-		if id, ok := ids[notes[0]]; ok {
-			delete(ids, notes[0])
-			s.takeBack(id)
+		if id, ok := ids.Find(notes[0]); ok {
+			ids.Delete(id)
+			s.takeBack(id.Number)
 		}
 	}
-	t.Done = func() {
-		if ids, s.imported = nil, true; s.index.done != nil {
-			s.index.done()
-		}
-	}
+	t.Done = ids.Clear
 	return t.After(s.begin)
 }
 
@@ -67,17 +60,8 @@ func (s *side[T]) admit(id uint64, h *held[T], again, closed bool) {
 	if closed && s.closed == nil { // the user has given CloseIdle up, and the value must not be emitted alone again
 		h.Met, closed = true, false
 	}
-	s.values.Put(id, *h)
-	switch m := markOf(s.Time(h.Value).UnixNano(), id, h.Met); {
-	case !again:
-		s.index.add(m, &h.Value)
-	case h.Met:
-		s.run(s.text(&h.Value)).marks[s.number].Each(m.At, m.At, func(other *mark) bool {
-			if other.Value == id {
-				*other = m
-			}
-			return *other != m
-		})
+	if s.values.Put(id, *h); !again {
+		s.index.add(s.markOf(id, h), &h.Value)
 	}
 	if closed {
 		s.closed.Put(id, true)
@@ -86,102 +70,61 @@ func (s *side[T]) admit(id uint64, h *held[T], again, closed bool) {
 
 // takeBack removes an imported value.
 func (s *side[T]) takeBack(id uint64) {
-	h := s.get(mark{Value: id})
+	h := s.get(mark{Number: id})
 	if s.values.Delete(id); s.closed != nil {
 		s.closed.Delete(id)
 	}
-	s.index.remove(markOf(s.Time(h.Value).UnixNano(), id, h.Met), &h.Value)
+	s.index.remove(s.markOf(id, h), &h.Value)
 }
 
-// unplace removes a mark from its run. The old task has dropped the values of the key from the front, so it is the first,
-// unless the program tells other times now.
+// unplace removes a mark from its run.
 func (s *side[T]) unplace(m mark, v *T) {
-	r, found := s.run(s.text(v)), false
-	var before []mark
-	r.marks[s.number].DropWhile(func(first *mark) bool {
-		if found {
-			return false
-		}
-		if found = *first == m; !found {
-			before = append(before, *first)
-		}
-		return true
-	})
-	if len(before) > 0 {
-		r.marks[s.number].DropWhile(func(later *mark) bool {
-			before = append(before, *later)
-			return true
-		})
-	}
-	for _, other := range before {
-		r.marks[s.number].Put(other.At, other.Value)
-	}
-	// The agenda may still list the run. If it served another key, it would be there before its turn.
-	s.end(r)
-	s.idle = s.idle[:0]
+	key := s.text(v)
+	r := s.runs.Edit(key)
+	s.runs.Delete(&r[s.number], m)
+	s.runs.Release(operator.View(key), r)
 }
 
-// prune drops entries from the end of the first day, and days without entries, while there is nothing to do for them.
-// An import calls it as it goes, or all that would be left to the first progress of time.
-func (c *agenda[E]) prune(needless func(e E, day int64) bool) {
-	for len(c.order) > 0 {
-		d := c.days[c.order[0].At]
-		n := len(d.entries)
-		for n > 0 && needless(d.entries[n-1], d.number) {
-			n--
-		}
-		if d.entries = slices.Delete(d.entries, n, len(d.entries)); n > 0 {
-			return
-		}
-		c.free(c.take())
-	}
-}
-
+// indexed has an import list a run for each of its values, since any of them may be removed again.
 func (i *interval[A, B]) indexed() {
-	needless := func(r *run, day int64) bool {
-		marks := &r.marks[i.number]
-		return marks.Empty() || i.dayOf(mark{At: marks.Least()}) > day
+	i.index.add = func(m mark, v *A) {
+		key := i.text(v)
+		i.runs.Put(&i.runs.Edit(key)[i.number], m)
+		i.enter(key, m, i.dayOf(m))
 	}
-	i.index.add = func(m mark, v *A) { i.place(i.run(i.text(v)), m) }
 	i.index.remove = func(m mark, v *A) {
 		i.unplace(m, v)
-		i.prune(needless)
+		i.due.Delete(timeline.Item{At: i.dayOf(m), Number: m.Number})
 	}
 }
 
 func (t *table[L, R]) indexed() {
-	gone := func(m mark, _ int64) bool {
-		_, there := t.left.values.Get(m.Value)
-		return !there
-	}
-	days := make(map[int64]bool) // that values were removed from
 	t.left.index = index[L]{runless: true,
-		add: func(m mark, _ *L) { t.waiting.enter(t.waiting.of(m.At), m) },
-		remove: func(m mark, _ *L) {
-			days[t.waiting.of(m.At)] = true
-			t.waiting.prune(gone)
-		},
-		done: func() {
-			for number := range days {
-				if d := t.waiting.days[number]; d != nil {
-					d.entries = slices.DeleteFunc(d.entries, func(m mark) bool { return gone(m, number) })
-				}
-			}
-			days = nil
-		},
+		add:    func(m mark, _ *L) { t.waiting.Put(m) },
+		remove: func(m mark, _ *L) { t.waiting.Delete(m) },
 	}
-	needless := t.trimsNothing
-	t.right.index.add = func(m mark, v *R) { t.place(t.run(t.right.text(v)), m, v) }
+	t.right.index.add = func(m mark, v *R) { t.place(t.right.text(v), m, v) }
 	t.right.index.remove = func(m mark, v *R) {
 		t.right.unplace(m, v)
-		t.right.prune(needless)
+		t.prune()
+	}
+}
+
+// prune drops the first items of the agenda while there is nothing to do for them. An import calls it as it goes, or
+// all that would be left to the first progress of time.
+func (t *table[L, R]) prune() {
+	for it, ok := t.right.due.First(); ok; it, ok = t.right.due.First() {
+		if _, r := t.runs.Numbered(it.Value); r != nil && !t.trimsNothing(r, it.At) {
+			return
+		}
+		t.right.due.Delete(it)
 	}
 }
 
 // trimsNothing reports whether a run has no version that can be dropped at the end of a day.
 func (t *table[L, R]) trimsNothing(r *run, day int64) bool {
 	n := 0
-	return r.marks[t.right.number].Each(math.MinInt64+1, t.right.last(day), func(m *mark) bool {
+	return t.runs.Each(r[t.right.number], math.MinInt64, t.right.last(day), func(m mark) bool {
 		n++
 		return n == 1 && !t.deleted(m) && (t.valid == int64(Forever) || t.right.of(m.At+t.valid) > day)
 	})

@@ -26,7 +26,7 @@ func (i *interval[A, B]) alone(yield func(mark) bool) {
 	}
 	i.begin()
 	for id, h := range i.values.All() {
-		if _, closed := i.closed.Get(id); !closed && !h.Met && !yield(mark{At: i.Time(h.Value).UnixNano(), Value: id}) {
+		if _, closed := i.closed.Get(id); !closed && !h.Met && !yield(i.markOf(id, &h)) {
 			return
 		}
 	}
@@ -49,17 +49,17 @@ func (i *interval[A, B]) close(end int64) {
 	values := rows.Of(i.values)
 	for m := range i.alone {
 		if m.At < end && !i.x.Failed() {
-			i.closed.Put(m.Value, true)
-			values.Revise(values.ByID(m.Value).Number)
+			i.closed.Put(m.Number, true)
+			values.Revise(values.ByID(m.Number).Number)
 			i.emit(&i.get(m).Value, nil, max(m.At, i.last(i.dayOf(m))))
 		}
 	}
 }
 
 // anyClosed reports whether CloseIdle has emitted one of the values from one time to another.
-func (s *side[T]) anyClosed(of *marks, first, last int64) bool {
-	return s.closed.Len() > 0 && !of.Each(first, last, func(m *mark) bool {
-		_, closed := s.closed.Get(m.Value &^ met)
+func (s *side[T]) anyClosed(of timeline.Set, first, last int64) bool {
+	return s.closed.Len() > 0 && !s.runs.Each(of, first, last, func(m mark) bool {
+		_, closed := s.closed.Get(m.Number)
 		return !closed
 	})
 }
@@ -67,13 +67,8 @@ func (s *side[T]) anyClosed(of *marks, first, last int64) bool {
 // waitsUntil implements operator.Part.End.
 func (t *table[L, R]) waitsUntil(limit int64) int64 {
 	t.begin()
-	end := timeline.Min
-	for _, d := range t.waiting.days {
-		for _, m := range d.entries {
-			if m.At <= limit {
-				end = max(end, m.At+1)
-			}
-		}
+	if m, ok := t.waiting.UpTo(limit); ok {
+		return m.At + 1
 	}
-	return end
+	return timeline.Min
 }

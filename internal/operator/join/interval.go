@@ -24,7 +24,7 @@ func Interval[L, R any](x operator.Host, left Input[L], right Input[R], b Bounds
 func partOf[L, R any](l *interval[L, R], r *interval[R, L]) *operator.Part {
 	return &operator.Part{
 		Ports: []operator.Push{operator.InPlace(l.take), operator.InPlace(r.take)},
-		Late:  l.LateSoFar,
+		Late:  l.LateSoFar, ByIndex: true,
 		Prepare: func(ctx bolt.Context) error {
 			return l.open(ctx, l.prepare, r.prepare, l.openClosed, r.openClosed)
 		},
@@ -42,7 +42,7 @@ func partOf[L, R any](l *interval[L, R], r *interval[R, L]) *operator.Part {
 }
 
 func newIntervals[L, R any](x operator.Host, left Input[L], right Input[R], b Bounds, emit func(l *L, r *R, at int64)) (*interval[L, R], *interval[R, L]) {
-	j, lower, upper, size := &joining{x: x}, int64(b.Lower), int64(b.Upper), int64(b.Size)
+	j, lower, upper, size := &joining{x: x, runs: x.Index()}, int64(b.Lower), int64(b.Upper), int64(b.Size)
 	l := &interval[L, R]{side: newSide(j, 0, left, cmp.Or(size, timeline.Step)), lower: lower, upper: upper, size: size, closeIdle: b.CloseIdle, emit: emit}
 	r := &interval[R, L]{side: newSide(j, 1, right, l.length), lower: -upper, upper: -lower, size: size, closeIdle: b.CloseIdle,
 		emit: func(r *R, l *L, at int64) { emit(l, r, at) }}
@@ -50,8 +50,11 @@ func newIntervals[L, R any](x operator.Host, left Input[L], right Input[R], b Bo
 	l.indexed()
 	r.indexed()
 	j.restore = func() {
-		l.find()
-		r.find()
+		if !l.loaded() || !r.loaded() {
+			j.runs.Clear()
+			l.find()
+			r.find()
+		}
 	}
 	return l, r
 }
@@ -98,28 +101,24 @@ func (i *interval[A, B]) take(v *A) {
 		}
 		return
 	}
-	r, paired := i.runs[string(key)], false
-	if r != nil {
-		partners := &r.marks[i.other.number]
+	paired := false
+	if partners := i.runs.Of(key)[i.other.number]; !partners.Empty() {
 		if i.other.closed != nil && i.other.anyClosed(partners, first, last) {
 			i.reject(v)
 			return
 		}
-		partners.Each(first, last, func(m *mark) bool {
-			if i.other.Outer && m.Value&met == 0 {
-				i.other.values.Entry(m.Value).Met = true
-				m.Value |= met
+		i.runs.Each(partners, first, last, func(m mark) bool {
+			h := i.other.get(m)
+			if i.other.Outer && !h.Met {
+				i.other.values.Entry(m.Number).Met = true
 			}
-			i.emit(v, &i.other.get(*m).Value, i.pairTime(max(at, m.At), last))
+			i.emit(v, &h.Value, i.pairTime(max(at, m.At), last))
 			paired = true
 			return !i.x.Failed()
 		})
 	}
 	if day := i.of(last); !i.over(day, i.Now) {
-		if r == nil {
-			r = i.add(key)
-		}
-		i.place(r, i.put(at, v, paired))
+		i.place(key, i.put(at, v, paired), day)
 	} else if i.Outer && !paired { // all partners would have come by now
 		i.emit(v, nil, max(at, i.last(day)))
 	}
@@ -133,14 +132,19 @@ func (i *interval[A, B]) pairTime(at, last int64) int64 {
 	return at
 }
 
-// place adds a mark to a run, and sees to it that it is dropped.
-func (i *interval[A, B]) place(r *run, m mark) {
-	marks, day := &r.marks[i.number], i.dayOf(m)
-	on := func(m *mark) bool { return m != nil && i.dayOf(*m) == day }
-	if marks.Empty() || !on(marks.UpTo(m.At)) && !on(marks.After(m.At)) { // else the run is listed there
-		i.enter(day, r)
+// place adds a mark to a run, and sees to it that it is dropped at the end of its day.
+func (i *interval[A, B]) place(key []byte, m mark, day int64) {
+	marks := &i.runs.Edit(key)[i.number]
+	on := func(m mark, ok bool) bool { return ok && i.dayOf(m) == day }
+	listed := !marks.Empty() && (on(i.runs.UpTo(*marks, m.At)) || on(i.runs.From(*marks, m.At)))
+	if i.runs.Put(marks, m); !listed {
+		i.enter(key, m, day)
 	}
-	marks.Put(m.At, m.Value)
+}
+
+// enter lists a run on a day. The runs of a day are in the order in which their first values came.
+func (i *interval[A, B]) enter(key []byte, m mark, day int64) {
+	i.due.Put(timeline.Item{At: day, Number: m.Number, Value: i.runs.Number(key)})
 }
 
 // dayOf returns the day with whose end no partner of a value can come any more.
@@ -152,35 +156,36 @@ func (i *interval[A, B]) dayOf(m mark) int64 {
 // find finds the runs of a restored task. The values come in the order in which they were put there, so runs and agenda are as they were.
 func (i *interval[A, B]) find() {
 	for id, h := range i.values.All() {
-		i.newest = id
-		i.place(i.run(i.text(&h.Value)), markOf(i.Time(h.Value).UnixNano(), id, h.Met))
+		m := i.markOf(id, &h)
+		i.place(i.text(&h.Value), m, i.dayOf(m))
 	}
 }
 
 // advance drops the values to which no partner can come any more.
 func (i *interval[A, B]) advance() {
-	for !i.x.Failed() {
-		d := i.next(i.Now)
-		if d == nil {
+	for today := i.of(i.Now); !i.x.Failed(); {
+		it, ok := i.next(today)
+		if !ok {
 			return
 		}
-		for _, r := range d.entries {
-			i.drop(r, d.number)
+		if key, r := i.runs.Numbered(it.Value); r != nil {
+			i.drop(r, it.At)
+			i.runs.Release(key, r)
 		}
-		i.free(d)
 	}
 }
 
 func (i *interval[A, B]) drop(r *run, day int64) {
-	r.marks[i.number].DropWhile(func(m *mark) bool {
-		if i.dayOf(*m) > day {
+	i.runs.DropWhile(&r[i.number], func(m mark) bool {
+		if i.dayOf(m) > day {
 			return false
 		}
-		if i.Outer && m.Value&met == 0 && (i.closed == nil || !i.closed.Delete(m.Value)) {
-			i.emit(&i.get(*m).Value, nil, max(m.At, i.last(day)))
+		if i.Outer {
+			if h := i.get(m); !h.Met && (i.closed == nil || !i.closed.Delete(m.Number)) {
+				i.emit(&h.Value, nil, max(m.At, i.last(day)))
+			}
 		}
-		i.values.Delete(m.Value &^ met)
+		i.values.Delete(m.Number)
 		return true
 	})
-	i.end(r)
 }

@@ -25,7 +25,7 @@ type Trade struct {
 type joinTask struct {
 	operator.Host
 	left, right func(*Trade)
-	held        func() (values, runs, days int)
+	held        func() (values, runs, due int)
 	pairs       int
 }
 
@@ -48,10 +48,17 @@ func (task *joinTask) advance(to time.Time) { task.Advance(to.UnixNano()) }
 
 func (task *joinTask) emit(_, _ *Trade, _ int64) { task.pairs++ }
 
+func items(q *timeline.Queue) (n int) {
+	q.Each(math.MinInt64, timeline.End, func(timeline.Item) bool { n++; return true })
+	return n
+}
+
 func joinTrades(within Bounds) maker {
 	return func(task *joinTask, in Input[Trade]) *operator.Part {
 		l, r := newIntervals(task.Host, in, in, within, task.emit)
-		task.held = func() (int, int, int) { return l.values.Len() + r.values.Len(), len(l.runs), len(l.days) + len(r.days) }
+		task.held = func() (int, int, int) {
+			return l.values.Len() + r.values.Len(), l.runs.Keys(), items(l.due) + items(r.due)
+		}
 		return partOf(l, r)
 	}
 }
@@ -61,7 +68,7 @@ func enrichBy(valid time.Duration, deletes func(Trade) bool) maker {
 		in.Outer = true
 		t := newTable(task.Host, in, in, valid, deletes, task.emit)
 		task.held = func() (int, int, int) {
-			return t.left.values.Len() + t.right.values.Len(), len(t.runs), len(t.waiting.days) + len(t.right.days)
+			return t.left.values.Len() + t.right.values.Len(), t.runs.Keys(), items(t.waiting) + items(t.right.due)
 		}
 		return t.part()
 	}
@@ -87,15 +94,15 @@ func TestJoinForgets(t *testing.T) {
 				if i%7 == 0 {
 					task.advance(now)
 				}
-				values, runs, days := task.held()
-				most = max(most, values, runs, days)
+				values, runs, due := task.held()
+				most = max(most, values, runs, due)
 			}
 			if task.Failed() || task.pairs < 1000 || most > 1000 {
 				t.Errorf("failed: %v, %d pairs, %d values at once: want more than 1000 pairs, and fewer values", task.Failed(), task.pairs, most)
 			}
 			task.advance(time.Unix(0, math.MaxInt64))
-			if values, runs, days := task.held(); values+runs+days > 0 {
-				t.Errorf("left are %d values, %d runs, %d days", values, runs, days)
+			if values, runs, due := task.held(); values+runs+due > 0 {
+				t.Errorf("left are %d values, %d runs, %d items of agendas", values, runs, due)
 			}
 		})
 	}

@@ -29,26 +29,19 @@ func Storable[T any]() error {
 	return err
 }
 
-// A joining is what the two sides of a join in one task have in common. The values are in the task's keyed state. Beside it, and found
-// anew after a restore, is what finds them: for each key and side a run of marks in the order of time, and for each side an agenda.
+// A joining is what the two sides of a join in one task have in common. The values are in the task's keyed state. The step's
+// index finds them: for each key and side a run of marks in the order of time, and for each side an agenda.
 type joining struct {
 	x operator.Host
 	operator.Clock
-	runs map[string]*run // by key
-	idle []*run          // to use again
+	runs *timeline.Index
 
-	ready    bool   // a restored task has found its runs again
-	restore  func() // finds them
-	imported bool   // an import has made them
+	ready   bool   // a restored task has its runs
+	restore func() // sees to that
 }
 
 // A run is the marks of a key's values on both sides.
-type run struct {
-	key   string
-	used  bool // a key has it
-	marks [2]marks
-	first [2][1]mark // room for the first one of each side: most keys have no more
-}
+type run = [2]timeline.Set
 
 // A side is one side of a join: the values of type T that are kept.
 type side[T any] struct {
@@ -61,10 +54,9 @@ type side[T any] struct {
 	detach  func(operator.Ref) // nil if values hold no views
 	values  *state.Map[uint64, held[T]]
 	closed  *state.Map[uint64, bool] // the values that CloseIdle has emitted without a partner; nil if it emits none
-	newest  uint64                   // the last value's id
 	found   held[T]                  // the value that was looked up last
 	index   index[T]
-	agenda[*run]
+	agenda
 }
 
 // newSide makes a side whose agenda has days of a length.
@@ -72,7 +64,7 @@ func newSide[T any](j *joining, number int, in Input[T], length int64) *side[T] 
 	key := in.Key.Keyer()
 	s := &side[T]{joining: j, Input: in, number: number, name: []string{"left", "right"}[number], detach: operator.TypeOf[T]().Detach(),
 		text: func(v *T) []byte { return key.Text(operator.RefTo(v)) }}
-	if s.length = length; in.Keyless != nil {
+	if s.agenda = (agenda{length, j.runs.Queue(s.name)}); in.Keyless != nil {
 		s.keyless = func() bool { return in.Keyless(key.Key) }
 	}
 	return s
@@ -80,7 +72,7 @@ func newSide[T any](j *joining, number int, in Input[T], length int64) *side[T] 
 
 // open opens the state of the join and of its sides.
 func (j *joining) open(ctx bolt.Context, sides ...func(bolt.Context) error) (err error) {
-	j.runs, j.Now = make(map[string]*run), math.MinInt64
+	j.Now = math.MinInt64
 	if err = j.Clock.Open(ctx); err != nil {
 		return err
 	}
@@ -106,9 +98,30 @@ func (j *joining) begin() {
 		return
 	}
 	j.ready = true
-	if j.Clock.Read(); !j.imported {
-		j.restore()
+	j.Clock.Read()
+	j.restore()
+}
+
+// sample is how many values of a side a restored task looks up in its index.
+const sample = 8
+
+// loaded reports whether the index has the side's values. A deploy may have changed the functions that
+// tell their keys and times, so it looks for some that are spread over the map.
+func (s *side[T]) loaded() bool {
+	if !s.due.Load() {
+		return false
 	}
+	number, id, h := s.values.From(0)
+	for stride := (s.values.NextNumber()-number)/sample + 1; h != nil; number, id, h = s.values.From(number + stride) {
+		marks := s.due.Set()
+		if !s.index.runless {
+			marks = s.runs.Of(s.text(&h.Value))[s.number]
+		}
+		if !s.runs.Has(marks, s.markOf(id, h)) {
+			return false
+		}
+	}
+	return true
 }
 
 // progress takes note of the progress of event time. After CloseIdle the join may be further than its inputs.
@@ -141,63 +154,25 @@ func (e errEventTime) Error() string {
 
 // get looks a value up. The result is valid until the next call.
 func (s *side[T]) get(m mark) *held[T] {
-	s.found, _ = s.values.Get(m.Value &^ met)
+	s.found, _ = s.values.Get(m.Number)
 	return &s.found
 }
 
 // put keeps a value, and returns its mark.
 func (s *side[T]) put(at int64, v *T, paired bool) mark {
-	s.newest++
-	h := s.values.Entry(s.newest)
+	id := s.nextID()
+	h := s.values.Entry(id)
 	if h.Value, h.Met = *v, paired; s.detach != nil {
 		s.detach(operator.RefTo(&h.Value))
 	}
-	return markOf(at, s.newest, paired)
+	return mark{At: at, Number: id}
 }
 
-func markOf(at int64, id uint64, paired bool) mark {
-	if paired {
-		id |= met
-	}
-	return mark{At: at, Value: id}
-}
+// nextID returns the id of the next value. Invariant: no id is above the map's next number.
+func (s *side[T]) nextID() uint64 { return s.values.NextNumber() + 1 }
 
-// run returns the run of a key, and begins it if need be.
-func (j *joining) run(key []byte) *run {
-	if r := j.runs[string(key)]; r != nil {
-		return r
-	}
-	return j.add(key)
-}
-
-// add begins the run of a key that has none.
-func (j *joining) add(key []byte) *run {
-	var r *run
-	if n := len(j.idle); n > 0 {
-		r, j.idle = j.idle[n-1], j.idle[:n-1]
-	} else {
-		r = new(run)
-		r.marks[0].Use(r.first[0][:])
-		r.marks[1].Use(r.first[1][:])
-	}
-	r.key, r.used = string(key), true
-	j.runs[r.key] = r
-	return r
-}
-
-// maxIdle bounds what is kept for use again: days of an agenda, and runs beyond as many as are in use.
-const maxIdle = 4096
-
-// end ends a run if it has no marks. An agenda may list it even then, and when it serves another key: it has nothing to do there.
-func (j *joining) end(r *run) {
-	if !r.marks[0].Empty() || !r.marks[1].Empty() || !r.used {
-		return
-	}
-	delete(j.runs, r.key)
-	r.key, r.used = "", false
-	if len(j.idle) < maxIdle+len(j.runs) {
-		j.idle = append(j.idle, r)
-	}
+func (s *side[T]) markOf(id uint64, h *held[T]) mark {
+	return mark{At: s.Time(h.Value).UnixNano(), Number: id}
 }
 
 // A held value is one that waits for partners. Formats 1 and 2 stored it as a tuple of Value and Met, so these keep their
@@ -208,12 +183,6 @@ type held[T any] struct {
 	Met   bool // it has had a partner
 }
 
-// A mark is a value's place in time. Its value is the id in the side's state, with the flag met.
-type mark = timeline.Point[uint64]
-
-// met is the flag of a mark whose value has had a partner.
-const met = 1 << 63
-
-// marks are a tree in which several may have one time. These are in the order of their arrival, and are dropped
-// from the front.
-type marks = timeline.Tree[uint64]
+// A mark is a value's place in time. Its number is the id in the side's state, so marks of one time
+// are in the order of their arrival.
+type mark = timeline.Item

@@ -27,12 +27,14 @@ type deduplicating struct {
 	key    *operator.Keyer
 	next   func(operator.Ref)
 	buf    []byte
+	last   int64 // the time of the value that was decided last
 }
 
 func (f *deduplicating) prepare(ctx bolt.Context) error {
-	if err := f.passed.Open(ctx); err != nil {
+	if err := f.passed.Open(f.x, ctx); err != nil {
 		return err
 	}
+	f.passed.Due.Setting = f.passed.After
 	f.x.Exports(f.table())
 	return f.Open(ctx)
 }
@@ -47,6 +49,12 @@ func (f *deduplicating) table() operator.Table {
 		return f.buf, other, taken
 	}
 	t.Type, t.Notes, t.Identity, t.Find = nil, 1, 1, nil
+	t.Near = func(key []byte, yield func([]byte)) {
+		f.buf = binary.BigEndian.AppendUint64(append(f.buf[:0], key...), 0)
+		for i := range int64(3) {
+			yield(f.slot(f.last + (i-1)*f.passed.After))
+		}
+	}
 	t.Split = func(r operator.Row, at []int64) ([]byte, operator.Ref) {
 		at[0] = (*expiry.Span)(r.Value).Last
 		return r.Key()[:len(r.Text)-8], nil
@@ -65,9 +73,9 @@ func (f *deduplicating) table() operator.Table {
 	return t.After(f.find)
 }
 
-// find makes the heap of a restored task. If the program has another d now, it moves the values to their slots.
+// find loads the queue of a restored task. If the program has another d now, it moves the values to their slots.
 func (f *deduplicating) find() {
-	if !f.Restored() || f.passed.Found() {
+	if !f.Restored() || f.passed.Due.Load() {
 		return
 	}
 	spans := f.passed.Keys
@@ -104,6 +112,7 @@ func (f *deduplicating) take(v operator.Ref) {
 func (f *deduplicating) decide(at int64, v operator.Ref) {
 	f.buf = binary.BigEndian.AppendUint64(f.key.Append(f.buf[:0], v), 0)
 	d := f.passed.After
+	f.last = at
 	for _, near := range [...]int64{at, at - d, at + d} {
 		if s, ok := f.passed.Keys.Peek(f.slot(near)); ok && at-d < s.Last && s.Last < at+d {
 			return

@@ -13,16 +13,15 @@ import (
 // A Hold keeps values until event time reaches them, and releases them in the order of their times. Values of the same
 // time leave by their ranks, and then as they came.
 //
-// The values are keyed state: the key of one is its time and the number of its arrival. The heap is made of these keys,
+// The values are keyed state: the key of one is its time and the number of its arrival. The queue is made of these keys,
 // so a restored task releases the same values in the same order.
 type Hold struct {
 	typ    *operator.Type
 	detach func(operator.Ref) // nil: the type holds no views
 	values *operator.Map
-	out    operator.Ref  // the value that was released last
-	due    timeline.Heap // its numbers have the rank above rankShift, and the arrival below it
-	ready  bool          // the values of a restored task are in the heap
-	dead   int           // how many in the heap are of values that an import has removed again
+	out    operator.Ref    // the value that was released last
+	due    *timeline.Queue // its numbers have the rank above rankShift, and the arrival below it
+	ready  bool            // the values of a restored task are in the queue
 	key    [16]byte
 }
 
@@ -30,34 +29,33 @@ type Hold struct {
 const rankShift = 52
 
 // OpenHold opens a hold by a name that is unique within the step.
-func OpenHold(ctx state.Opener, name string, t *operator.Type) (*Hold, error) {
+func OpenHold(x operator.Host, ctx state.Opener, name string, t *operator.Type) (*Hold, error) {
 	values, err := operator.OpenMap(ctx, name, asSent(t.Type))
 	if err != nil {
 		return nil, err
 	}
-	return &Hold{typ: t, detach: t.Detach(), values: values, out: t.Make()}, nil
+	return &Hold{typ: t, detach: t.Detach(), values: values, out: t.Make(), due: x.Index().Queue(name + ".values")}, nil
 }
 
 // Put keeps a copy of a value. It leaves after those of the same time and a lower rank, whenever these come.
 func (h *Hold) Put(rank int, at int64, v operator.Ref) { h.put(rank, at, v) }
 
-func (h *Hold) put(rank int, at int64, v operator.Ref) timeline.Due {
+func (h *Hold) put(rank int, at int64, v operator.Ref) timeline.Item {
 	h.find()
-	d := timeline.Due{At: at, Number: uint64(min(rank, 1<<(64-rankShift)-1))<<rankShift | h.values.NextNumber()}
+	d := timeline.Item{At: at, Number: uint64(min(rank, 1<<(64-rankShift)-1))<<rankShift | h.values.NextNumber()}
 	kept := h.values.At(h.text(d))
 	if h.typ.Set(kept, v); h.detach != nil {
 		h.detach(kept)
 	}
-	h.due.Add(d.At, d.Number)
+	h.due.Put(d)
 	return d
 }
 
 // Next returns the time of the value that Take would release, and whether there is one.
 func (h *Hold) Next() (at int64, ok bool) {
-	if h.find(); len(h.due) == 0 {
-		return 0, false
-	}
-	return h.due[0].At, true
+	h.find()
+	d, ok := h.due.First()
+	return d.At, ok
 }
 
 // Has reports whether a value of that time, or an earlier one, is held.
@@ -70,8 +68,8 @@ func (h *Hold) Has(until int64) bool {
 // next call of Take.
 func (h *Hold) Take() (at int64, v operator.Ref) {
 	h.find()
-	d := h.due[0]
-	h.due.Remove()
+	d, _ := h.due.First()
+	h.due.Delete(d)
 	key := h.text(d)
 	h.typ.Set(h.out, h.values.Find(key))
 	h.values.Delete(operator.View(key))
@@ -81,48 +79,41 @@ func (h *Hold) Take() (at int64, v operator.Ref) {
 // Peek returns the value that Take would release, for reading; there must be one.
 func (h *Hold) Peek() operator.Ref {
 	h.find()
-	return h.values.Find(h.text(h.due[0]))
+	d, _ := h.due.First()
+	return h.values.Find(h.text(d))
 }
 
-// Last returns the latest time of a value that is not after limit; timeline.Min if there is none. It looks at all values.
+// Last returns the latest time of a value that is not after limit; timeline.Min if there is none.
 func (h *Hold) Last(limit int64) int64 {
 	h.find()
-	last := timeline.Min
-	for _, d := range h.due {
-		if d.At <= limit && h.has(d) {
-			last = max(last, d.At)
-		}
+	if d, ok := h.due.UpTo(limit); ok {
+		return d.At
 	}
-	return last
+	return timeline.Min
 }
 
 // text returns the key of a value. It is valid until the next call.
-func (h *Hold) text(d timeline.Due) []byte {
+func (h *Hold) text(d timeline.Item) []byte {
 	binary.BigEndian.PutUint64(h.key[:], uint64(d.At))
 	binary.BigEndian.PutUint64(h.key[8:], d.Number)
 	return h.key[:]
 }
 
-// has reports whether an entry of the heap has its value.
-func (h *Hold) has(d timeline.Due) bool { return h.dead == 0 || h.values.Find(h.text(d)) != nil }
-
-// find puts the values of a restored task into the heap, and sees to it that the first one there is not dead.
+// find puts the values of a restored task into the queue, unless it has them.
 func (h *Hold) find() {
-	for ; h.dead > 0 && !h.has(h.due[0]); h.dead-- {
-		h.due.Remove()
-	}
 	if h.ready {
 		return
 	}
-	h.ready = true
+	if h.ready = true; h.due.Load() {
+		return
+	}
 	for number, key, v := h.values.From(0); v != nil; number, key, v = h.values.From(number + 1) {
-		d := dueOf(key)
-		h.due.Add(d.At, d.Number)
+		h.due.Put(dueOf(key))
 	}
 }
 
-func dueOf(key string) timeline.Due {
-	return timeline.Due{At: int64(binary.BigEndian.Uint64([]byte(key[:8]))), Number: binary.BigEndian.Uint64([]byte(key[8:]))}
+func dueOf(key string) timeline.Item {
+	return timeline.Item{At: int64(binary.BigEndian.Uint64([]byte(key[:8]))), Number: binary.BigEndian.Uint64([]byte(key[8:]))}
 }
 
 // asSent returns a type with the memory of t, under which state keeps all that a tuple would bring of a value.
@@ -143,16 +134,19 @@ func (h *Hold) Table(x operator.Host, name string, key *operator.Keying) operato
 		notes[0], notes[1], notes[2] = x.Serial(r), d.At, int64(d.Number>>rankShift)
 		return text(operator.Ref(r.Value)), operator.Ref(r.Value)
 	}
-	imported := make(map[int64]timeline.Due) // by serial
-	t.Import = func(_ []byte, v operator.Ref, notes []int64) { imported[notes[0]] = h.put(int(notes[2]), notes[1], v) }
+	imported := x.Index().Queue(name + ".imported") // serial, number and time
+	t.Import = func(_ []byte, v operator.Ref, notes []int64) {
+		d := h.put(int(notes[2]), notes[1], v)
+		imported.Put(timeline.Item{At: notes[0], Number: d.Number, Value: uint64(d.At)})
+	}
 	t.Remove = func(_ []byte, notes []int64) {
-		if d, ok := imported[notes[0]]; ok {
-			delete(imported, notes[0])
+		if it, ok := imported.Find(notes[0]); ok {
+			d := timeline.Item{At: int64(it.Value), Number: it.Number}
+			imported.Delete(it)
 			h.values.Delete(operator.View(h.text(d)))
-			h.dead++
-			h.find()
+			h.due.Delete(d)
 		}
 	}
-	t.Done = func() { imported = nil }
+	t.Done = imported.Clear
 	return t
 }

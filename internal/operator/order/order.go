@@ -42,7 +42,7 @@ func (o *Order) Open(ctx state.Opener) (err error) {
 	if err := o.Clock.Open(ctx); err != nil {
 		return err
 	}
-	if o.Held, err = OpenHold(ctx, "held", o.Type); err == nil {
+	if o.Held, err = OpenHold(o.x, ctx, "held", o.Type); err == nil {
 		o.x.Exports(o.x.Greatest("clock", o.Kept), o.Held.Table(o.x, "held", o.Key))
 	}
 	return err

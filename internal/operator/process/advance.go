@@ -79,7 +79,7 @@ func (p *Task) nextTimer() (first *Timers, due int64) {
 }
 
 // fire fires the first timer of a name, unless it has been deleted or set anew. Such an entry must have no effect, since
-// a restored task does not have it.
+// a restored task may not have it.
 func (p *Task) fire(t *Timers, at int64) {
 	key, ok := t.Pop()
 	if !ok {

@@ -75,7 +75,7 @@ func (p *Task) openHolds(own state.Opener) (err error) {
 			l.hold = p.holding[n-1].hold
 			continue
 		}
-		l.hold, err = order.OpenHold(own, "held"+strconv.Itoa(l.port), l.typ)
+		l.hold, err = order.OpenHold(p.x, own, "held"+strconv.Itoa(l.port), l.typ)
 		switch {
 		case errors.Is(err, state.ErrValue): // values that come by a call may be of any type
 			p.waits = false

@@ -57,7 +57,7 @@ type Task struct {
 	kept   *state.Map[string, int64] // Now, Mark and the next two; nil under the rules of formats 1 and 2
 	reach  int64                     // the largest distance from a call to a timer that it has set
 	ended  bool                      // event time has ended
-	loaded bool                      // these and the heaps have been read from the state
+	loaded bool                      // these and the queues have been read from the state
 	once   bool                      // timers fire for the last time: those that they set do not
 
 	closing bool // CloseIdle moves the step's time, and no watermark

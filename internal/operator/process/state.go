@@ -80,7 +80,7 @@ func (s *State) Expire(after time.Duration, forget func(key string)) (err error)
 		s.former, err = expiry.OpenFormer(p.own, s.name, after, forget)
 		p.expiries = append(p.expiries, s.former)
 	default:
-		s.lifetimes, err = expiry.OpenLifetimes(p.own, s.name, after, &p.Time, forget)
+		s.lifetimes, err = expiry.OpenLifetimes(p.x, p.own, s.name, after, &p.Time, forget)
 		p.lifetimes = append(p.lifetimes, s.lifetimes)
 		p.expiring = append(p.expiring, s)
 		p.export(&s.keys, s.lifetimes.Tables(s.name)...)

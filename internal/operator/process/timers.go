@@ -10,7 +10,6 @@ import (
 	"github.com/askback/askback/internal/operator/expiry"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/operator/timer"
-	"github.com/askback/askback/state"
 )
 
 // Timers are the timers of one name, to code that is not compiled for the type of their keys.
@@ -31,7 +30,7 @@ func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire 
 	if t.keys, err = openKeys(name, typ, key); err != nil {
 		return nil, err
 	}
-	if t.Times, err = state.Open[string, int64](p.own, name); err != nil {
+	if err = t.Open(p.x, p.own, name); err != nil {
 		return nil, err
 	}
 	p.timers = append(p.timers, t)
@@ -55,9 +54,7 @@ func (t *Timers) SetTo(at time.Time) {
 	if p.CloseIdle && p.kept != nil {
 		p.noteTimer(ns)
 	}
-	if t.Schedule(ns); !p.once && !p.ended {
-		t.Tidy()
-	}
+	t.Schedule(ns)
 }
 
 // ring deletes the timer of a key, and calls the processor.

@@ -16,12 +16,13 @@ func (s *sessions) table() operator.Table {
 	s.Revisions.Of(rows)
 	t := operator.Table{Name: "sessions", Type: s.States.Type, Notes: 4, Identity: 1, Rows: rows, Split: s.split, Import: s.put, Remove: s.takeBack}
 	t.Find = func(key []byte, yield func(operator.Row)) {
-		of := s.older[string(key)]
-		for _, o := range of.AppendRange(nil, math.MinInt64, math.MaxInt64) {
-			yield(rows.ByText(s.textFor(key, o.id)))
-		}
+		s.older.Each(s.older.Of(key)[0], math.MinInt64, timeline.End, func(it timeline.Item) bool {
+			yield(rows.ByText(s.textFor(key, spanOf(it).id)))
+			return true
+		})
 		yield(rows.ByText(s.textFor(key, noID)))
 	}
+	t.Near = func(key []byte, yield func([]byte)) { yield(s.textFor(key, noID)) }
 	return t.After(s.Find)
 }
 
@@ -55,9 +56,9 @@ func (s *sessions) put(key []byte, acc operator.Ref, notes []int64) {
 	}
 	if id != noID {
 		if again {
-			s.remove(key, was.Start)
+			s.remove(key, span{start: was.Start, id: id})
 		}
-		s.insert(key, is.Start, span{id, is.Last})
+		s.insert(key, span{is.Start, id, is.Last})
 	}
 	if s.Revisions != nil {
 		d.Number = s.open.Number(text)
@@ -72,7 +73,7 @@ func (s *sessions) takeBack(key []byte, notes []int64) {
 		return
 	}
 	if notes[0] != noID {
-		s.remove(key, o.Start)
+		s.remove(key, span{start: o.Start, id: notes[0]})
 	}
 	s.Revisions.RemoveNotes(s.open.Number(text))
 	s.open.Delete(operator.View(text))

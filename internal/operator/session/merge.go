@@ -17,16 +17,18 @@ func (s *sessions) continues(at int64) bool {
 	return left || right || at >= o.Start && at < o.Last+s.gap
 }
 
-// around returns the older sessions of the last key that begin last by a time, and first after it; nil if there is none. It reports whether
+// around returns the older sessions of the last key that begin last by a time, and first after it; with noID if there is none. It reports whether
 // a value of that time belongs to the one before it (left) and to the one after it (right), which may be the newest.
-func (s *sessions) around(newest, at int64) (before, after *timeline.Point[span], left, right bool) {
-	of := s.older[string(s.buf[1:])]
-	before, after = of.UpTo(at), of.After(at)
-	next := newest
-	if after != nil {
-		next = after.At
+func (s *sessions) around(newest, at int64) (before, after span, left, right bool) {
+	of := s.older.Of(s.buf[1:])[0]
+	before, after = span{id: noID}, span{start: newest, id: noID}
+	if it, ok := s.older.UpTo(of, at); ok {
+		before = spanOf(it)
 	}
-	return before, after, before != nil && at < before.Value.last+s.gap, at < next && next < at+s.gap
+	if it, ok := s.older.From(of, at+1); ok {
+		after = spanOf(it)
+	}
+	return before, after, before.id != noID && at < before.last+s.gap, at < after.start && after.start < at+s.gap
 }
 
 // merge returns the session for a value before the newest one, which begins then. It merges two that the value connects.
@@ -34,60 +36,56 @@ func (s *sessions) merge(newest, at int64) *session {
 	before, after, left, right := s.around(newest, at)
 	switch {
 	case left && right:
-		first := s.session(before)
-		start := first.Start
-		s.States.Set(s.moved, first.value())
-		earlier := uint64(0)
-		if s.Revisions != nil {
-			earlier = s.open.Number(s.held)
-		}
-		s.open.Delete(string(s.other))
-		o := s.session(after)
-		if s.Revisions != nil {
-			s.Revisions.Leave(s.open.Number(s.held), s.buf[1:], o.Start)
-			s.Revisions.Move(earlier, timeline.Due{At: o.Last + s.gap, Number: s.open.Number(s.held)})
-		}
+		s.States.Set(s.moved, s.session(before).value())
+		earlier := s.open.Number(s.held)
+		s.open.Delete(operator.View(s.held))
+		s.remove(s.buf[1:], before)
+		o := s.extend(after, before.start)
 		s.Merge(s.moved, o.value())
 		s.States.Set(o.value(), s.moved)
-		o.Start = start
-		if after == nil {
-			s.remove(s.buf[1:], start)
-		} else {
-			before.Value = after.Value
-			s.remove(s.buf[1:], after.At)
+		if end := o.Last + s.gap; s.Revisions != nil {
+			s.Revisions.Move(earlier, timeline.Due{At: end, Number: s.open.Number(s.held)})
+			return s.at(s.held)
 		}
 		return o
 	case left:
 		o := s.session(before)
-		o.Last = max(o.Last, at)
-		before.Value.last = o.Last
+		if at > o.Last {
+			o.Last, before.last = at, at
+			s.insert(s.buf[1:], before)
+		}
 		return o
 	case right:
-		o := s.session(after)
-		if s.Revisions != nil {
-			s.Revisions.Leave(s.open.Number(s.held), s.buf[1:], o.Start)
-		}
-		if after != nil {
-			of := s.older[string(s.buf[1:])]
-			of.Move(o.Start, at)
-		}
-		o.Start = at
-		return o
+		return s.extend(after, at)
 	}
 	return s.add(session{at, at})
 }
 
-// session returns an older session of the last key, and for nil the newest.
-func (s *sessions) session(of *timeline.Point[span]) *session {
-	if s.held = s.buf; of != nil {
-		s.held = s.olderKey(of.Value.id)
+// extend gives a session of the last key an earlier start, and returns it.
+func (s *sessions) extend(of span, start int64) *session {
+	if of.id != noID {
+		s.insert(s.buf[1:], span{start, of.id, of.last})
+		s.remove(s.buf[1:], of)
+	}
+	o := s.session(of)
+	if o.Start = start; s.Revisions == nil {
+		return o
+	}
+	s.Revisions.Leave(s.open.Number(s.held), s.buf[1:], of.start)
+	return s.at(s.held)
+}
+
+// session returns an older session of the last key, and for noID the newest.
+func (s *sessions) session(of span) *session {
+	if s.held = s.buf; of.id != noID {
+		s.held = s.olderKey(of.id)
 	}
 	return s.at(s.held)
 }
 
 // add adds an older session of the last key, without a value.
 func (s *sessions) add(o session) *session {
-	s.insert(s.buf[1:], o.Start, span{o.Start, o.Last})
+	s.insert(s.buf[1:], span{o.Start, o.Start, o.Last})
 	s.due.Add(o.Last+s.gap, s.open.NextNumber())
 	s.held = s.olderKey(o.Start)
 	e := s.at(s.held)
@@ -111,17 +109,10 @@ func textOf(key string) string {
 
 func idOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key[1 : 1+idSize]))) }
 
-func (s *sessions) insert(key []byte, start int64, o span) {
-	of := s.older[string(key)]
-	of.Put(start, o)
-	s.older[string(key)] = of
-}
+func (s *sessions) insert(key []byte, o span) { s.older.Put(&s.older.Edit(key)[0], o.item()) }
 
-func (s *sessions) remove(key []byte, start int64) {
-	of := s.older[string(key)]
-	if of.Delete(start); of.Empty() {
-		delete(s.older, string(key))
-	} else {
-		s.older[string(key)] = of
-	}
+func (s *sessions) remove(key []byte, o span) {
+	of := s.older.Edit(key)
+	s.older.Delete(&of[0], o.item())
+	s.older.Release(operator.View(key), of)
 }

@@ -14,24 +14,23 @@ import (
 )
 
 // A sessions is the session windows of one task. Most keys have one open session, the newest, which is found by the key. Older
-// ones are open as long as values may come that belong to them. They are found in a tree for each key.
+// ones are open as long as values may come that belong to them. They are found in a set for each key.
 type sessions struct {
 	*window.Task
 	ready bool // the indexes beside the keyed state are made
 	gap   int64
-	open  *operator.Map                  // a session each, by newest and the key; or by older, the span's id and the key
-	older map[string]timeline.Tree[span] // by key and start
-	due   timeline.Heap
-	buf   []byte // newest and the key of the last value
-	other []byte // of an older session
-	held  []byte // the one of the two that the last value's session is found by
-	last  *session
+	open  *operator.Map   // a session each, by newest and the key; or by older, the span's id and the key
+	older *timeline.Index // the first set of a key has its spans
+	due   *timeline.Queue
+	buf   []byte       // newest and the key of the last value
+	other []byte       // of an older session
+	held  []byte       // the one of the two that the last value's session is found by
 	moved operator.Ref // an accumulator on its way from one session to another
 
 	// Where CloseIdle may close sessions early, the end of each key's last closed session is kept: a value before it has missed that session.
 	// It is forgotten when every such value is late anyway: a gap later, if the key has no open session.
 	closed *state.Map[string, int64] // else nil
-	forget timeline.Heap             // by the numbers of closed
+	forget *timeline.Queue           // by the numbers of closed
 }
 
 // A session is one that is open, without its accumulator, which follows its 16 bytes. It ends a gap after Last.
@@ -48,7 +47,16 @@ func sessionOf(acc reflect.Type) reflect.Type {
 }
 
 // A span is an older session. Its id is a time in it, and so no other one's.
-type span struct{ id, last int64 }
+type span struct{ start, id, last int64 }
+
+func (o span) item() timeline.Item {
+	return timeline.Item{At: o.start, Number: uint64(o.id) ^ sign, Value: uint64(o.last)}
+}
+
+func spanOf(it timeline.Item) span { return span{it.At, int64(it.Number ^ sign), int64(it.Value)} }
+
+// sign keeps the order of times as numbers.
+const sign = 1 << 63
 
 const (
 	newest = 0
@@ -58,7 +66,8 @@ const (
 
 // New returns the sessions of a task.
 func New(f *window.Task) window.Kind {
-	return &sessions{Task: f, gap: int64(f.Size), moved: f.States.Make(), older: make(map[string]timeline.Tree[span])}
+	x := f.Host.Index()
+	return &sessions{Task: f, gap: int64(f.Size), moved: f.States.Make(), older: x, due: x.Queue("sessions"), forget: x.Queue("closed")}
 }
 
 func (s *sessions) Prepare(ctx bolt.Context) (err error) {
@@ -67,7 +76,9 @@ func (s *sessions) Prepare(ctx bolt.Context) (err error) {
 	}
 	if s.Host.Exports(s.table()); s.ReportsMissed() {
 		s.closed, err = state.Open[string, int64](ctx, "closed")
-		s.Host.Exports(operator.Scheduled("closed", s.closed, &s.forget, func(end *int64) int64 { return s.forgetting(*end) }))
+		t := operator.Scheduled("closed", s.closed, s.forget, func(end *int64) int64 { return s.forgetting(*end) })
+		t.Near = nil // only late values look there
+		s.Host.Exports(t)
 	}
 	return err
 }
@@ -78,15 +89,14 @@ func (s *sessions) Find() {
 		return
 	}
 	s.ready = true
-	if s.Read(); len(s.due)+len(s.forget) > 0 { // they were imported
+	if s.Read(); s.due.Load() {
 		return
 	}
-	s.due = make(timeline.Heap, 0, s.open.Len())
 	for number, key, o := s.from(0); o != nil; number, key, o = s.from(number + 1) {
 		s.due.Add(o.Last+s.gap, number)
 		s.Revisions.Found(timeline.Due{At: o.Last + s.gap, Number: number})
 		if key[0] == older {
-			s.insert([]byte(textOf(key)), o.Start, span{idOf(key), o.Last})
+			s.insert([]byte(textOf(key)), span{o.Start, idOf(key), o.Last})
 		}
 	}
 	if s.closed == nil {
@@ -133,7 +143,6 @@ func (s *sessions) Begin(at int64, v operator.Ref) operator.Ref {
 	case at < o.Start:
 		o = s.merge(o.Start, at)
 	}
-	s.last = o
 	return o.value()
 }
 
@@ -146,16 +155,24 @@ func (s *sessions) from(n uint64) (number uint64, key string, o *session) {
 	return number, key, operator.As[session](p)
 }
 
+// numbered returns the session of a number, for reading; nil if it is gone.
+func (s *sessions) numbered(n uint64) (key string, o *session) {
+	key, p := s.open.ByNumber(n)
+	return key, operator.As[session](p)
+}
+
 // More has a revision tell that the session of the last value has changed.
 func (s *sessions) More(operator.Ref) operator.Ref {
-	s.Revisions.Revise(timeline.Due{At: s.last.Last + s.gap, Number: s.open.Number(s.held)}, s.buf[1:], s.last.Start, s.last.value())
+	number := s.open.Number(s.held)
+	o := s.at(s.held)
+	s.Revisions.Revise(timeline.Due{At: o.Last + s.gap, Number: number}, s.buf[1:], o.Start, o.value())
 	return nil
 }
 
 // Revised returns what a revision is made of.
 func (s *sessions) Revised(d timeline.Due) (key string, start, end int64, acc operator.Ref) {
-	number, key, o := s.from(d.Number)
-	if o == nil || number != d.Number {
+	key, o := s.numbered(d.Number)
+	if o == nil {
 		return "", 0, 0, nil
 	}
 	return textOf(key), o.Start, o.Last + s.gap, o.value()
@@ -168,25 +185,26 @@ func (s *sessions) Advance(now int64) {
 		return
 	}
 	s.Set(now)
-	for len(s.due) > 0 && s.due[0].At <= now {
-		number, key, o := s.from(s.due[0].Number)
-		if o == nil || number != s.due[0].Number { // it was joined to another one
-			s.due.Remove()
+	for d, ok := s.due.First(); ok && d.At <= now; d, ok = s.due.First() {
+		key, o := s.numbered(d.Number)
+		if o == nil { // it was joined to another one
+			s.due.Delete(d)
 			continue
 		}
-		if end := o.Last + s.gap; end > s.due[0].At { // it has continued
-			s.due.Replace(end, number)
+		if end := o.Last + s.gap; end > d.At { // it has continued
+			s.due.Postpone(d, end)
 			continue
 		}
-		s.due.Remove()
+		s.due.Delete(d)
 		text := textOf(key)
 		if key[0] == older {
-			s.remove([]byte(text), o.Start)
+			s.other = append(s.other[:0], text...)
+			s.remove(s.other, span{start: o.Start, id: idOf(key)})
 		}
 		start, end := o.Start, o.Last+s.gap
 		s.States.Set(s.Acc, o.value())
 		s.open.Delete(key) // before Result, which may change what a snapshot has still to encode
-		s.Revisions.Closed(number)
+		s.Revisions.Closed(d.Number)
 		if s.closed != nil {
 			s.closed.Delete(text) // for a new number
 			s.forget.Add(s.forgetting(end), s.closed.NextNumber())
@@ -194,8 +212,9 @@ func (s *sessions) Advance(now int64) {
 		}
 		s.Put(text, start, end)
 	}
-	for ; len(s.forget) > 0 && s.forget[0].At <= now; s.forget.Remove() {
-		if number, key, end := s.closed.From(s.forget[0].Number); end != nil && number == s.forget[0].Number {
+	for d, ok := s.forget.First(); ok && d.At <= now; d, ok = s.forget.First() {
+		s.forget.Delete(d)
+		if key, end := s.closed.ByNumber(d.Number); end != nil {
 			if s.other = append(append(s.other[:0], newest), key...); s.open.Find(s.other) == nil {
 				s.closed.Delete(key)
 			}

@@ -56,19 +56,3 @@ func (c Heap) Replace(at int64, number uint64) {
 	}
 	c[i] = d
 }
-
-// Mend removes the first entries while they are gone, and moves them while they are due later than the heap has it. An
-// import calls it as it goes, or all that would be left to the first progress of time.
-func (c *Heap) Mend(due func(number uint64) (at int64, there bool)) {
-	for len(*c) > 0 {
-		first := (*c)[0]
-		switch at, there := due(first.Number); {
-		case !there:
-			c.Remove()
-		case at > first.At:
-			c.Replace(at, first.Number)
-		default:
-			return
-		}
-	}
-}

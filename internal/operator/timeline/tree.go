@@ -2,9 +2,8 @@ package timeline
 
 import "slices"
 
-// A Tree holds values in the order of their times, and those of one time in the order of their arrival. It is a
-// B+ tree, so a value costs the same wherever it is put or deleted. A short one is a sorted slice and no more. The
-// zero Tree is empty. AppendRange, Move and Delete are for a tree with at most one value for each time.
+// A Tree holds values in the order of their times, at most one for each time. It is a B+ tree, so a value costs the
+// same wherever it is put or deleted. A short one is a sorted slice and no more. The zero Tree is empty.
 //
 // Pointers to its points are valid until the next change.
 type Tree[V any] struct {
@@ -34,9 +33,6 @@ func pointsUpTo[V any](points []Point[V], at int64) int {
 	return low
 }
 
-// Use gives an empty tree room for its first points.
-func (t *Tree[V]) Use(room []Point[V]) { t.points = room[:0] }
-
 // Empty reports whether there is no value.
 func (t *Tree[V]) Empty() bool { return len(t.points)+len(t.parts) == 0 }
 
@@ -58,19 +54,6 @@ func (t *Tree[V]) UpTo(at int64) *Point[V] {
 	}
 	if n := pointsUpTo(t.points, at); n > 0 {
 		return &t.points[n-1]
-	}
-	return nil
-}
-
-// After returns the first point whose time is more than at; nil if there is none.
-func (t *Tree[V]) After(at int64) *Point[V] {
-	if n := pointsUpTo(t.points, at); n < len(t.points) {
-		return &t.points[n]
-	}
-	for _, p := range t.parts[t.part(at):] {
-		if found := p.Value.After(at); found != nil {
-			return found
-		}
 	}
 	return nil
 }
@@ -123,17 +106,6 @@ func splitPoints[V any](points *[]Point[V]) []Point[V] {
 	return later
 }
 
-// Move gives the value of one time another. No other value lies between the two.
-func (t *Tree[V]) Move(from, to int64) {
-	for t.parts != nil {
-		p := &t.parts[t.part(from)]
-		if t = p.Value; p.At == from {
-			p.At = to
-		}
-	}
-	t.UpTo(from).At = to
-}
-
 // Delete removes the value of a time that has one. Nodes are not joined: they go when they are empty.
 func (t *Tree[V]) Delete(at int64) {
 	if t.parts == nil {
@@ -148,38 +120,4 @@ func (t *Tree[V]) Delete(at int64) {
 	} else if t.parts = slices.Delete(t.parts, i, i+1); len(t.parts) == 1 {
 		*t = *t.parts[0].Value
 	}
-}
-
-// Each yields the points from one time to another, both included. It reports false if yield did.
-func (t *Tree[V]) Each(first, last int64, yield func(*Point[V]) bool) bool {
-	for i := pointsUpTo(t.points, first-1); i < len(t.points) && t.points[i].At <= last; i++ {
-		if !yield(&t.points[i]) {
-			return false
-		}
-	}
-	for i := t.part(first - 1); i < len(t.parts) && t.parts[i].At <= last; i++ {
-		if !t.parts[i].Value.Each(first, last, yield) {
-			return false
-		}
-	}
-	return true
-}
-
-// DropWhile drops points from the front as long as drop reports true.
-func (t *Tree[V]) DropWhile(drop func(*Point[V]) bool) {
-	for t.parts != nil {
-		first := t.parts[0].Value
-		if first.DropWhile(drop); !first.Empty() {
-			t.parts[0].At = first.Least()
-			return
-		}
-		if t.parts = slices.Delete(t.parts, 0, 1); len(t.parts) == 1 {
-			*t = *t.parts[0].Value
-		}
-	}
-	n := 0
-	for n < len(t.points) && drop(&t.points[n]) {
-		n++
-	}
-	t.points = slices.Delete(t.points, 0, n)
 }

@@ -11,9 +11,16 @@ import (
 // A Set is the timers of one name in one task, at most one for each key.
 type Set struct {
 	Times *state.Map[string, int64] // by the texts of the keys
-	due   timeline.Heap             // by the numbers of Times; entries of timers that were set anew or deleted are passed over
+	due   *timeline.Queue           // by the numbers of Times; items of timers that were set anew or deleted are passed over
+}
 
-	imported bool
+// Open opens the state.
+func (t *Set) Open(x operator.Host, ctx state.Opener, name string) (err error) {
+	if t.Times, err = state.Open[string, int64](ctx, name); err == nil {
+		t.due = x.Index().Queue(name)
+		timeline.Follow(t.due, t.Times)
+	}
+	return err
 }
 
 // Put sets the timer of a key, and reports whether that has changed it. It fires only after Schedule.
@@ -31,49 +38,34 @@ func (t *Set) Put(key []byte, at int64) bool {
 // Schedule has the timer fire that Put has just set.
 func (t *Set) Schedule(at int64) { t.due.Add(at, t.Times.NextNumber()-1) }
 
-// Tidy calls Index if most entries are of timers that were set anew.
-func (t *Set) Tidy() {
-	if len(t.due) > 2*t.Times.Len()+64 {
-		t.Index()
-	}
-}
-
-// Index schedules all timers, and no others.
-func (t *Set) Index() {
-	t.due = t.due[:0]
-	for number, _, at := t.Times.From(0); at != nil; number, _, at = t.Times.From(number + 1) {
-		t.due.Add(*at, number)
-	}
-}
-
 // Table returns that of the timers. Those that it imports are scheduled.
 func (t *Set) Table(name string) operator.Table {
-	table := operator.Scheduled(name, t.Times, &t.due, func(at *int64) int64 { return *at })
-	table.Done = func() { t.imported = true }
-	return table
+	return operator.Scheduled(name, t.Times, t.due, func(at *int64) int64 { return *at })
 }
 
-// Find schedules the timers of a restored task, unless they were imported. If time has ended, none will fire.
+// Find schedules the timers of a restored task, unless its index has them. If time has ended, none will fire.
 func (t *Set) Find(ended bool) {
-	if ended {
-		t.due = nil
-	} else if !t.imported {
-		t.Index()
+	switch whole := t.due.Load(); {
+	case ended:
+		t.due.Clear()
+	case !whole:
+		for number, _, at := t.Times.From(0); at != nil; number, _, at = t.Times.From(number + 1) {
+			t.due.Add(*at, number)
+		}
 	}
 }
 
-// Next returns the time of the first entry, and whether there is one.
+// Next returns the time of the first item, and whether there is one.
 func (t *Set) Next() (at int64, ok bool) {
-	if len(t.due) == 0 {
-		return 0, false
-	}
-	return t.due[0].At, true
+	first, ok := t.due.First()
+	return first.At, ok
 }
 
-// Pop removes the first entry, and returns the key of its timer; false if that is gone.
+// Pop removes the first item, and returns the key of its timer; false if that is gone.
 func (t *Set) Pop() (text string, ok bool) {
-	text, at := t.Times.ByNumber(t.due[0].Number)
-	t.due.Remove()
+	first, _ := t.due.First()
+	t.due.Delete(first)
+	text, at := t.Times.ByNumber(first.Number)
 	return text, at != nil
 }
 

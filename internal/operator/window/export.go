@@ -3,7 +3,6 @@ package window
 import (
 	"encoding/binary"
 	"math"
-	"slices"
 
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
@@ -100,17 +99,17 @@ type slicesMove struct {
 	rows     rows.Map
 	text     []byte
 	start    int64           // of the last entry that was imported
-	removed  map[*slice]int  // how many of its entries
+	sizes    map[*slice]int  // how many entries it has
 	earliest map[int64]int64 // of all old tasks, by the start of the slice
 }
 
 // tables returns that of the accumulators, each with the start of its slice in place of the slot, and that of the slices.
 func (s *slicing) tables() []operator.Table {
-	m := &slicesMove{slicing: s, rows: s.values.Rows(), removed: make(map[*slice]int), earliest: make(map[int64]int64)}
+	m := &slicesMove{slicing: s, rows: s.values.Rows(), sizes: make(map[*slice]int), earliest: make(map[int64]int64)}
 	s.Revisions.Of(m.rows)
 	return []operator.Table{
 		operator.Table{Name: "slices", Type: s.States.Type, Notes: 2, Identity: 1, Rows: m.rows,
-			Split: m.split, Find: m.find, Import: m.put, Remove: m.remove, Done: m.done}.After(s.Find),
+			Split: m.split, Find: m.find, Near: m.near, Import: m.put, Remove: m.remove, Done: m.done}.After(s.Find),
 		{Name: "earliest", Scope: operator.OfStep, Notes: 2, Identity: 1, Export: m.exportEarliest, Import: m.putEarliest},
 	}
 }
@@ -130,6 +129,14 @@ func (m *slicesMove) find(key []byte, yield func(operator.Row)) {
 	}
 }
 
+// near guesses that a value goes to the slice of the last one.
+func (m *slicesMove) near(key []byte, yield func([]byte)) {
+	if m.last != nil {
+		m.text = append(binary.AppendUvarint(m.text[:0], m.last.slot), key...)
+		yield(m.text)
+	}
+}
+
 // enter makes the slice that begins then the last one, and returns the text of a key in it.
 func (m *slicesMove) enter(start int64, key []byte) []byte {
 	if m.last == nil || start != m.start {
@@ -143,7 +150,8 @@ func (m *slicesMove) enter(start int64, key []byte) []byte {
 func (m *slicesMove) put(key []byte, acc operator.Ref, notes []int64) {
 	text, number := m.enter(notes[0], key), m.values.NextNumber()
 	if m.States.Set(m.values.At(text), acc); m.values.NextNumber() != number {
-		m.last.entries = append(m.last.entries, number)
+		m.entries.Extend(m.last.index, number)
+		m.sizes[m.last]++
 	}
 	if m.Revisions != nil {
 		m.Revisions.SetNotes(timeline.Due{At: m.grid.end(m.last.index), Number: m.values.Number(text)}, notes[1])
@@ -155,10 +163,10 @@ func (m *slicesMove) remove(key []byte, notes []int64) {
 	if r := m.rows.ByText(text); r.Value != nil {
 		m.values.Delete(operator.View(text))
 		m.Revisions.RemoveNotes(r.Number)
-		m.removed[m.last]++
+		m.sizes[m.last]--
 	}
-	if o := m.last; m.removed[o] == len(o.entries) {
-		delete(m.removed, o)
+	if o := m.last; m.sizes[o] == 0 {
+		delete(m.sizes, o)
 		m.last = nil
 		m.drop(o)
 	}
@@ -179,12 +187,6 @@ func (m *slicesMove) putEarliest(_ []byte, _ operator.Ref, notes []int64) {
 }
 
 func (m *slicesMove) done() {
-	for o := range m.removed { // one old task has closed it, and another has not
-		o.entries = slices.DeleteFunc(o.entries, func(number uint64) bool {
-			_, acc := m.values.ByNumber(number)
-			return acc == nil
-		})
-	}
 	for _, o := range m.all() {
 		o.earliest = math.MinInt64
 		if at, ok := m.earliest[m.starts[o.slot]]; ok && m.slicing.earliest != nil {
@@ -192,5 +194,5 @@ func (m *slicesMove) done() {
 			m.slicing.earliest.Put(o.index, at)
 		}
 	}
-	m.removed, m.earliest = nil, nil
+	m.sizes, m.earliest = nil, nil
 }

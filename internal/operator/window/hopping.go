@@ -26,10 +26,15 @@ import (
 //
 // Each window looks at the keys that have a roll. Where most of these have nothing in it, because their values are far ahead, they lose
 // their rolls: they sleep until a window comes to one of their slices.
+//
+// A restored task makes its rolls when it closes its first window. A task on disk has none while it has too many keys: it
+// merges each window from its slices.
 type rolling struct {
 	s       *slicing
 	keys    *state.Map[string, int64] // the keys of open slices in the order in which they came, each with its newest slice
 	rolls   []roll                    // of the keys that do not sleep, in the same order
+	bare    bool                      // there are no rolls
+	most    int                       // keys that may have rolls
 	last    int64                     // the newest slice of the last window that was closed
 	fresh   []*slice                  // those that this window has and the one before had not
 	changed map[string]bool           // the keys with later changes up to last
@@ -78,7 +83,11 @@ func (r *rolling) add(key []byte, index int64) {
 	newest := r.keys.At(key)
 	if r.keys.NextNumber() != number {
 		*newest = index
-		r.rolls = append(r.rolls, r.begin(number, key))
+		if r.keys.Len() > r.most {
+			r.bare, r.rolls, r.changed = true, nil, nil
+		} else if !r.bare {
+			r.rolls = append(r.rolls, r.begin(number, key))
+		}
 	}
 	*newest = max(*newest, index)
 }
@@ -90,7 +99,7 @@ func (r *rolling) begin(number uint64, key []byte) roll {
 
 // change takes note that a key has a value in a slice that was merged.
 func (r *rolling) change(key []byte) {
-	if !r.changed[string(key)] {
+	if !r.bare && !r.changed[string(key)] {
 		if r.changed == nil {
 			r.changed = make(map[string]bool)
 		}
@@ -98,7 +107,9 @@ func (r *rolling) change(key []byte) {
 	}
 }
 
+// find gives all keys rolls.
 func (r *rolling) find() {
+	r.bare = false
 	for number, key, v := r.keys.From(0); v != nil; number, key, v = r.keys.From(number + 1) {
 		r.rolls = append(r.rolls, r.begin(number, []byte(key)))
 	}
@@ -110,7 +121,13 @@ func (r *rolling) close(k, start, end int64) {
 	first, before := k*s.per, r.last
 	r.last = first + s.width - 1
 	r.fresh = s.open.AppendRange(r.fresh[:0], max(first, before+1), r.last)
-	if len(r.rolls) < r.keys.Len() {
+	switch {
+	case r.keys.Len() > r.most:
+		r.closeBare(first, before, start, end)
+		return
+	case r.bare:
+		r.find()
+	case len(r.rolls) < r.keys.Len():
 		r.wake()
 	}
 	i, kept, idle := 0, 0, 0
@@ -146,6 +163,24 @@ func (r *rolling) close(k, start, end int64) {
 	clear(r.changed)
 }
 
+// closeBare is close with one roll, which begins anew for each key.
+func (r *rolling) closeBare(first, before, start, end int64) {
+	s := r.s
+	var o roll
+	for key, newest := range r.keys.All() {
+		r.buf = append(r.buf[:0], key...)
+		merged, older := o.merged, o.older[:0]
+		o = r.begin(0, r.buf)
+		o.merged, o.older = merged, older
+		if s.States.Set(s.Acc, s.None); r.merge(&o, key, first, newest, before) {
+			s.Put(key, start, end)
+		}
+		if newest < first+s.per {
+			r.keys.Delete(key)
+		}
+	}
+}
+
 // awake yields the key of each roll, with its newest slice.
 func (r *rolling) awake(yield func(key string, newest int64) bool) {
 	if len(r.rolls) == r.keys.Len() {
@@ -170,11 +205,10 @@ func (r *rolling) wake() {
 		}
 	}
 	for _, o := range r.fresh {
-		for _, number := range o.entries {
-			_, key, _ := r.s.values.From(number)
+		r.s.each(o, func(_ uint64, key string, _ operator.Ref) {
 			_, head := slotOf(key)
 			look(key[head:])
-		}
+		})
 	}
 	for key := range r.changed {
 		look(key)

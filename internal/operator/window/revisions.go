@@ -11,7 +11,7 @@ import (
 
 // The notes of an accumulator are about its revisions.
 type notes struct {
-	Changed bool // it has changed since the last one, and is in the heap
+	Changed bool // it has changed since the last one, and is in the queue
 	Shown   bool // there was one, with the present start of its window
 }
 
@@ -20,9 +20,9 @@ type Revisions struct {
 	f      *Task
 	rows   rows.Map // of the accumulators
 	notes  *state.Map[uint64, notes]
-	due    timeline.Heap // the accumulators that have changed, by the ends of their windows
-	event  int64         // how far event time has come: further than that which closes windows, by the lateness
-	begins bool          // the session that has changed has another start than it was told with
+	due    *timeline.Queue // the accumulators that have changed, by the ends of their windows
+	event  int64           // how far event time has come: further than that which closes windows, by the lateness
+	begins bool            // the session that has changed has another start than it was told with
 }
 
 // Found takes note of an accumulator of a restored task.
@@ -84,17 +84,16 @@ func (u *Revisions) advance(now int64) {
 
 // tellUntil emits the revisions of the changed windows that end by a time.
 func (u *Revisions) tellUntil(until int64) {
-	for len(u.due) > 0 && u.due[0].At <= until {
-		d := u.due[0]
-		key, start, end, acc := u.f.kind.Revised(d)
+	for d, ok := u.due.First(); ok && d.At <= until; d, ok = u.due.First() {
+		key, start, end, acc := u.f.kind.Revised(timeline.Due{At: d.At, Number: d.Number})
 		n, _ := u.notes.Get(d.Number)
 		switch {
 		case acc == nil || !n.Changed:
-			u.due.Remove()
+			u.due.Delete(d)
 		case end > d.At: // a session has continued
-			u.due.Replace(end, d.Number)
+			u.due.Postpone(d, end)
 		default:
-			u.due.Remove()
+			u.due.Delete(d)
 			u.tell(d.Number, key, start, end, acc)
 		}
 	}
@@ -103,9 +102,9 @@ func (u *Revisions) tellUntil(until int64) {
 // tell emits a revision. The accumulator goes on, and its result is made of a copy.
 func (u *Revisions) tell(number uint64, key string, start, end int64, acc operator.Ref) {
 	u.notes.Put(number, notes{Shown: true})
-	u.rows.Revise(number)
 	u.f.States.Set(u.f.Acc, u.f.None)
 	u.f.Merge(u.f.Acc, acc)
+	u.rows.Revise(number) // which ends acc
 	if u.f.fill(key, start, end) {
 		u.f.to.Revision(u.f.out, false)
 	}

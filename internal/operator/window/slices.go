@@ -31,6 +31,7 @@ type slicing struct {
 	values   *operator.Map             // the accumulators, by the slot of the slice and the key
 	slots    *state.Map[int64, uint64] // of the open slices: numbers as small as can be, for short keys are found faster
 	earliest *state.Map[int64, int64]  // of the open slices where CloseIdle may close them; else nil
+	entries  *timeline.Queue           // ranges of the numbers of values, by the index of their slice: in the order in which their keys came
 
 	open   timeline.Tree[*slice] // by their index
 	starts []int64               // when they begin, by their slots
@@ -54,14 +55,13 @@ type slicing struct {
 type slice struct {
 	index    int64
 	slot     uint64
-	entries  []uint64 // their numbers in the map of values: in the order in which their keys came
-	earliest int64    // the time of its earliest value, so that CloseIdle can tell a slice that only a wrong clock has opened; or less, if that is not kept
+	earliest int64 // the time of its earliest value, so that CloseIdle can tell a slice that only a wrong clock has opened; or less, if that is not kept
 }
 
 // Slices returns the tumbling, hopping or calendar windows of a task.
 func Slices(f *Task) Kind {
 	w := f.Shape
-	s := &slicing{Task: f, grid: w.grid(), per: 1, width: int64(w.Size / w.Every), cut: int64(w.Size % w.Every)}
+	s := &slicing{Task: f, entries: f.Host.Index().Queue("entries"), grid: w.grid(), per: 1, width: int64(w.Size / w.Every), cut: int64(w.Size % w.Every)}
 	switch {
 	case f.Revisions != nil: // each window has a slice of its own, and a value is added to all that hold it
 		s.cut, s.width = 0, 1
@@ -69,7 +69,7 @@ func Slices(f *Task) Kind {
 		s.per, s.width = 2, 2*s.width+1
 	}
 	if s.width > 1 {
-		s.rolling, f.hops = &rolling{s: s, last: math.MinInt64}, true
+		s.rolling, f.hops = &rolling{s: s, last: math.MinInt64, bare: true, most: math.MaxInt}, true
 	}
 	if w.Size == timeline.End { // all values are at 0
 		f.Now = 0
@@ -89,6 +89,9 @@ func (s *slicing) Prepare(ctx bolt.Context) (err error) {
 	}
 	if s.slots, err = state.Open[int64, uint64](ctx, "slices"); err != nil || s.rolling == nil {
 		return err
+	}
+	if s.values.Rows().OnDisk() {
+		s.rolling.most = int(32 * int64(s.Host.Few()) / s.width)
 	}
 	s.rolling.keys, err = state.Open[string, int64](ctx, "keys")
 	s.Host.Exports(operator.ByKey("keys", s.rolling.keys))
@@ -112,7 +115,7 @@ func (s *slicing) Begin(at int64, v operator.Ref) operator.Ref {
 	number := s.values.NextNumber()
 	acc := s.values.At(s.buf)
 	if s.values.NextNumber() != number {
-		s.last.entries = append(s.last.entries, number)
+		s.entries.Extend(s.last.index, number)
 		if s.rolling != nil {
 			s.rolling.add(s.buf[s.head:], s.last.index)
 		}
@@ -219,17 +222,17 @@ func (s *slicing) inWindow(v operator.Ref) operator.Ref {
 	s.number = s.values.NextNumber()
 	acc := s.values.At(s.buf)
 	if s.values.NextNumber() != s.number {
-		s.last.entries = append(s.last.entries, s.number)
-	} else {
-		s.number = s.values.Number(s.buf)
+		s.entries.Extend(s.last.index, s.number)
+		return acc
 	}
-	return acc
+	s.number = s.values.Number(s.buf)
+	return s.values.At(s.buf)
 }
 
 // Revised returns what a revision is made of.
 func (s *slicing) Revised(d timeline.Due) (key string, start, end int64, acc operator.Ref) {
-	number, key, acc := s.values.From(d.Number)
-	if acc == nil || number != d.Number {
+	key, acc = s.values.ByNumber(d.Number)
+	if acc == nil {
 		return "", 0, 0, nil
 	}
 	_, head := slotOf(key)
@@ -243,7 +246,7 @@ func (s *slicing) Find() {
 	}
 	s.ready = true
 	s.Read()
-	if s.first = s.grid.first(s.Now); s.unused > 0 { // they were imported; the keys of hopping windows sleep at first
+	if s.first = s.grid.first(s.Now); s.unused > 0 { // they were imported
 		return
 	}
 	bySlot := make(map[uint64]*slice)
@@ -263,13 +266,13 @@ func (s *slicing) Find() {
 			s.free.Add(0, slot)
 		}
 	}
+	if s.entries.Load() {
+		return
+	}
 	for number, key, acc := s.values.From(0); acc != nil; number, key, acc = s.values.From(number + 1) {
 		slot, _ := slotOf(key)
-		bySlot[slot].entries = append(bySlot[slot].entries, number)
+		s.entries.Extend(bySlot[slot].index, number)
 		s.Revisions.Found(timeline.Due{At: s.grid.end(bySlot[slot].index), Number: number})
-	}
-	if s.rolling != nil {
-		s.rolling.find()
 	}
 }
 
@@ -324,8 +327,7 @@ func (s *slicing) Count() int { return s.values.Len() }
 
 // close removes a slice. That of a tumbling window is the window, from start to end, and is emitted.
 func (s *slicing) close(o *slice, start, end int64) {
-	for _, number := range o.entries {
-		_, key, acc := s.values.From(number)
+	s.each(o, func(number uint64, key string, acc operator.Ref) {
 		s.States.Set(s.Acc, acc)
 		s.values.Delete(key) // before Result, which may change what a snapshot has still to encode
 		s.Revisions.Closed(number)
@@ -333,8 +335,20 @@ func (s *slicing) close(o *slice, start, end int64) {
 			_, head := slotOf(key)
 			s.Put(key[head:], start, end)
 		}
-	}
+	})
 	s.drop(o)
+}
+
+// each yields the accumulators of a slice, for reading.
+func (s *slicing) each(o *slice, yield func(number uint64, key string, acc operator.Ref)) {
+	s.entries.Each(o.index, o.index, func(it timeline.Item) bool {
+		for number := it.Number; number <= it.Number+it.Value; number++ {
+			if key, acc := s.values.ByNumber(number); acc != nil { // else an import has removed it
+				yield(number, key, acc)
+			}
+		}
+		return true
+	})
 }
 
 // drop removes a slice that has no accumulators any more.
@@ -345,7 +359,9 @@ func (s *slicing) drop(o *slice) {
 	}
 	s.open.Delete(o.index)
 	s.free.Add(0, o.slot)
-	o.entries = nil // a roll may still point to the slice
+	for it, ok := s.entries.Find(o.index); ok; it, ok = s.entries.Find(o.index) {
+		s.entries.Delete(it)
+	}
 }
 
 // slotOf returns the slot that a key in the map of values begins with, and its size.

@@ -98,7 +98,7 @@ func New(x operator.Host, s Spec, kind func(*Task) Kind, to Outputs) *operator.P
 	f.to, f.out = to, s.Results.Make()
 	f.start, f.end, f.value = s.Results.Field(1).Offset, s.Results.Field(2).Offset, s.Results.Field(3).Offset
 	if to.Revision != nil {
-		f.again, f.Revisions = true, &Revisions{f: f, event: timeline.Min}
+		f.again, f.Revisions = true, &Revisions{f: f, due: x.Index().Queue("revised"), event: timeline.Min}
 	}
 	f.kind = kind(f)
 	f.adder = f.kind

@@ -1,0 +1,31 @@
+package operator
+
+import (
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator/timeline"
+)
+
+// Index returns the step's index of time. The first call comes before the step's Prepare returns.
+func (h Host) Index() *timeline.Index {
+	if h.step.index == nil {
+		h.step.index = new(timeline.Index)
+	}
+	return h.step.index
+}
+
+// Few returns the number of entries below which a task may as well scan its state. It goes with the
+// size from which the task takes its state for large, which tests lower.
+func (h Host) Few() int {
+	if task, ok := h.x.task.(interface{ LargeState() int }); ok && task.LargeState() > 0 {
+		return task.LargeState() / 512
+	}
+	return 1 << 15
+}
+
+// prepare opens the state of a step, and its index.
+func (x *Instance) prepare(s *step, own bolt.Context) error {
+	if err := s.Prepare(own); err != nil || s.index == nil || !x.rules.StoresIndexes() {
+		return err
+	}
+	return s.index.Open(x.task.State(), s.Name, Host{x, s}.Few())
+}
