@@ -11,6 +11,7 @@ const pinned = 4
 type pins struct {
 	written, seen [pinned]*cell
 	writes, reads uint32
+	unused        uint32 // the bits of an index that are always 0; see ondisk.Settings.Strict
 }
 
 func (p *pins) holds(c *cell) bool {
@@ -19,14 +20,15 @@ func (p *pins) holds(c *cell) bool {
 
 func (p *pins) pinRead(c *cell) {
 	p.reads++
-	p.seen[p.reads%pinned] = c
+	p.seen[p.reads%pinned&^p.unused] = c
 }
 
 func (h *cache) pinWritten(c *cell) {
 	c.countUse()
 	h.writes++
-	old := h.written[h.writes%pinned]
-	h.written[h.writes%pinned] = c
+	pin := &h.written[h.writes%pinned&^h.unused]
+	old := *pin
+	*pin = c
 	// A value is weighed after its first change since Freeze, and after one in 32 of the others.
 	if !h.m.memory.bytes && old != nil && (old.has(unweighed) || h.writes*0x9e3779b9 < 1<<27) {
 		h.weigh(old)

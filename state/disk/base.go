@@ -60,7 +60,7 @@ func (b *base) make() error {
 		}
 		if isTable(name) {
 			err = b.addTable(path.Join(b.dir, name))
-		} else {
+		} else if path.Ext(name) != ".log" { // it is empty, and with it Open would wait for a compaction
 			rest, err = b.appendFile(rest, name)
 		}
 	}

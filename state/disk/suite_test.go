@@ -15,7 +15,7 @@ import (
 	"github.com/askback/askback/state"
 )
 
-var seeds = flag.Int("seeds", nightly.Pick(4, 200), "how many runs TestBackends makes of each backend")
+var seeds = flag.Int("seeds", nightly.Pick(3, 200), "how many runs TestBackends makes of each backend")
 
 // Each backend answers random calls as a store without one does, whatever happens to its task. The
 // name of a subtest ends with its seed.
@@ -27,8 +27,9 @@ func TestBackends(t *testing.T) {
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
 				r := &trial{job: newJob(t, d), Rand: rand.New(rand.NewPCG(uint64(seed), 0)), keys: []int{400, 20, 3000, 150}[seed%4]}
 				r.fileSize = 1 << (8 + seed%5)
+				r.blocks = seed%3 != 0 // else the seed does not decide when a base is ready
 				r.restart()
-				for range 6000 {
+				for range nightly.Pick(4000, 20_000) {
 					r.step()
 				}
 				r.both((*user).all)

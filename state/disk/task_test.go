@@ -23,6 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func withCache(bytes int64) *state.Disk {
 	d := disk.New(ondisk.LeastMemory)
 	ondisk.SettingsOf(d).Cache = bytes
+	ondisk.SettingsOf(d).Strict = bytes == 1
 	return d
 }
 
@@ -32,6 +33,7 @@ type job struct {
 	disk     *state.Disk // nil: in memory
 	dir      string
 	fileSize int
+	blocks   bool // its tasks wait for their bases, and are not woken
 
 	files   map[changelog.ID][]byte // nil: they are thrown away
 	chain   [][]byte
@@ -63,7 +65,11 @@ func (j *job) startAs(standby bool) *task {
 	if j.disk == nil {
 		k.log.Attach(changelog.OfStore(k.Store, k.log, standby))
 	} else {
-		k.log.Attach(ondisk.Attach(k.Store, j.disk, ondisk.Place{Dir: j.dir, Wake: k.wake}, k.log))
+		at := ondisk.Place{Dir: j.dir}
+		if !j.blocks {
+			at.Wake = k.wake
+		}
+		k.log.Attach(ondisk.Attach(k.Store, j.disk, at, k.log))
 	}
 	j.t.Cleanup(k.log.Close)
 	return k

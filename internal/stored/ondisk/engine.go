@@ -36,6 +36,8 @@ type Engine interface {
 type Settings struct {
 	Memory int64 // as declared
 	Cache  int64 // how many bytes of that are for decoded entries
+	// Strict is for tests: only the last pointer for reading and for writing of each map stays valid.
+	Strict bool
 	// Open returns an engine with the rows of a base, which may have no file. Dir is that of a Place.
 	Open func(dir string, base []changelog.File, from changelog.Source) (Engine, error)
 }

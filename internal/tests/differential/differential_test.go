@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/state"
 	"github.com/askback/askback/stream/streamtest"
 )
 
@@ -24,7 +25,10 @@ const defaultSeeds = 300
 func TestMain(m *testing.M) { suite.Simulations(m) }
 
 // Random pipelines emit what the oracle does, whatever is killed.
-func TestPipelines(t *testing.T) {
+func TestPipelines(t *testing.T) { runSeeds(t, nil) }
+
+// runSeeds returns how many pipelines it has run.
+func runSeeds(t *testing.T, d *state.Disk) uint64 {
 	from, n := *first, *seeds
 	switch {
 	case *only != 0:
@@ -37,7 +41,7 @@ func TestPipelines(t *testing.T) {
 	}
 	failures, checked := 0, tally{}
 	for seed := from; seed < from+n && failures < *most; seed++ {
-		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, &checked) }) {
+		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, d, &checked) }) {
 			failures++
 		}
 	}
@@ -45,6 +49,7 @@ func TestPipelines(t *testing.T) {
 	if n >= defaultSeeds && !t.Failed() && min(checked.Results, checked.Due, checked.Late, checked.Kills) < int(n)/5 {
 		t.Errorf("the pipelines check too little: %+v", checked)
 	}
+	return n
 }
 
 var most = flag.Int("failures", 3, "stop after that many seeds have failed")
@@ -96,7 +101,8 @@ type trial struct {
 	checked *tally
 }
 
-func runSeed(t *testing.T, seed uint64, checked *tally) {
+// runSeed runs one pipeline. With a disk, all state is on that.
+func runSeed(t *testing.T, seed uint64, d *state.Disk, checked *tally) {
 	s := draw(seed)
 	var tasks []string
 	var plan string
@@ -108,6 +114,7 @@ func runSeed(t *testing.T, seed uint64, checked *tally) {
 		}
 	}()
 	h := streamtest.New(t, streamtest.WithStrategy(s.strategy), streamtest.WithTime(s.clock))
+	h.Topology().OnDisk(d)
 	r := trial{builder: build(h, s), t: t, checked: checked}
 	tasks, plan = h.Tasks(), h.Plan()
 	if len(r.untimed) > 0 {

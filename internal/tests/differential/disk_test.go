@@ -1,0 +1,39 @@
+package differential
+
+import (
+	"testing"
+
+	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/stored/ondisk"
+	"github.com/askback/askback/state/disk"
+)
+
+// So they do on disk, with a cache that keeps only the entries that a step may have pointers to.
+func TestPipelinesOnDisk(t *testing.T) {
+	d, reads := disk.New(ondisk.LeastMemory), uint64(0)
+	s := ondisk.SettingsOf(d)
+	open := s.Open
+	s.Cache, s.Strict = 1, true
+	s.Open = func(dir string, base []changelog.File, from changelog.Source) (ondisk.Engine, error) {
+		e, err := open(dir, base, from)
+		return counted{e, &reads}, err
+	}
+	n := runSeeds(t, d)
+	if t.Logf("%d entries were read from disk", reads); n >= defaultSeeds && reads < 10*n {
+		t.Error("that is too few")
+	}
+}
+
+// A counted engine counts the rows that it finds.
+type counted struct {
+	ondisk.Engine
+	reads *uint64
+}
+
+func (c counted) Get(key []byte) ([]byte, bool) {
+	value, ok := c.Engine.Get(key)
+	if ok {
+		*c.reads++
+	}
+	return value, ok
+}
