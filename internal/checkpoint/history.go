@@ -101,6 +101,7 @@ type full struct {
 	safe         bool   // no power cut can remove it any more
 	number       uint64 // among the snapshots of this writer; 0: it is an earlier one's
 	needs        changelog.Needs
+	short        bool // determinant records that it needs are gone: a step of a purge has ended before it
 }
 
 type upload struct {
@@ -274,7 +275,7 @@ func (s *scan) onCommit(pos Pos, r record) {
 	}
 	if c.full {
 		s.snaps = nil
-		s.fulls = append(s.fulls, full{commit: pos, keep: r.keep, needs: needs})
+		s.fulls = append(s.fulls, full{commit: pos, keep: r.keep, needs: needs, short: c.after+1 < s.first})
 		s.broken = false
 	}
 	s.needed = r.id

@@ -128,6 +128,9 @@ func Reach(ctx context.Context, log Log, alias msgid.Alias, snapshot bool) (Pos,
 	case len(s.fulls) == 0 || !snapshot && s.whole && !s.broken && s.damaged == 0:
 		return 1, nil
 	}
+	for len(s.fulls) > 1 && s.fulls[0].short {
+		s.fulls = s.fulls[1:]
+	}
 	return s.fulls[0].commit, nil
 }
 
