@@ -6,6 +6,7 @@ import (
 	"net"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,16 +20,18 @@ import (
 // changes that. This file therefore reaches into the server, and does what that does itself after a linear
 // scan: it clears a block's times of use, under the block's lock, and lets the block's timer fire.
 //
-// With a version of the server that lacks one of the fields, nothing is done. TestBlocksLeaveMemory fails then.
+// Nothing is done with another minor version of the server, or if a field is missing. TestBlocksLeaveMemory fails
+// then: read its filestore.go before you raise knownServer.
 const (
-	keptBlocks = 5 // of each stream, besides the one that is written
-	evictEvery = 15 * time.Millisecond
-	calmLooks  = 8 // without a block to evict, after which it waits for a client, or for checkEvery
+	knownServer = "2.15."
+	keptBlocks  = 5 // of each stream, besides the one that is written
+	evictEvery  = 15 * time.Millisecond
+	calmLooks   = 8 // without a block to evict, after which it waits for a client, or for checkEvery
 )
 
 // evict drops the blocks from memory that were used least recently, until ctx ends.
 func (s *Server) evict(ctx context.Context) {
-	for {
+	for strings.HasPrefix(server.VERSION, knownServer) {
 		select {
 		case <-ctx.Done():
 			return

@@ -25,7 +25,9 @@
 // directory can be written to again, and then restarts the NATS server in place. Clients lose their connection and connect
 // again; the address stays. It does the same with an empty store if the directory was removed.
 //
-// The server keeps only a few blocks of each stream in memory, however much is written or read.
+// The server keeps only a few blocks of each stream in memory, however much is written or read. That takes private
+// fields of nats-server, so it holds only with the minor version in Askback's go.mod. In a program whose module raises
+// that, the server keeps all that it has written or read in the last ten seconds.
 //
 // A store on disk survives any crash of the process. A power cut loses writes that were not synced yet: up to SyncInterval
 // (2 minutes unless set), none with SyncAlways.
