@@ -302,13 +302,17 @@ type ReadLogRequest struct {
 	Name string      `json:"name"`
 	Task msgid.Alias `json:"task"`
 	From uint64      `json:"from,omitempty"` // the first position to read
+	// File is the ID of one of the task's files, whose entries are read instead. With Files, the files are only listed.
+	File  string `json:"file,omitempty"`
+	Files bool   `json:"files,omitempty"`
 }
 
 // A ReadLogReply has some entries, the oldest first.
 type ReadLogReply struct {
 	Instance Instance   `json:"instance"` // whose log it is
 	Entries  []LogEntry `json:"entries"`
-	More     bool       `json:"more,omitempty"` // there are others behind them
+	More     bool       `json:"more,omitempty"`  // there are others behind them
+	Files    []string   `json:"files,omitempty"` // sorted; those behind the request's File
 }
 
 // A LogEntry is an entry of a task log.

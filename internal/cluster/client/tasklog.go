@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 
 	"github.com/askback/askback/internal/checkpoint"
@@ -44,6 +45,9 @@ func (c *Client) CopyLog(ctx context.Context, name string, task msgid.Alias, out
 		cut := l.newest
 		l.again = false
 		for _, alias := range tasks {
+			if err := l.files(ctx, alias); err != nil {
+				return nil, 0, err
+			}
 			if err := l.task(ctx, alias); err != nil {
 				return nil, 0, err
 			}
@@ -89,7 +93,7 @@ type logCopy struct {
 	c      *Client
 	w      *logfile.Writer
 	record *cluster.Record
-	read   map[msgid.Alias]checkpoint.Pos // each task's last entry that was read
+	read   map[msgid.Alias]checkpoint.Pos // each task's and file's last entry that was read
 	newest checkpoint.Pos                 // of any
 	again  bool                           // a task began anew in this pass
 }
@@ -99,12 +103,9 @@ type logCopy struct {
 func (l *logCopy) task(ctx context.Context, alias msgid.Alias) error {
 	for {
 		last := l.read[alias]
-		page, err := ask[*cluster.ReadLogReply](ctx, l.c, cluster.Operate, cluster.VerbReadLog, cluster.ReadLogRequest{Name: l.record.Instance.Name(), Task: alias, From: uint64(last)})
+		page, err := l.page(ctx, cluster.ReadLogRequest{Task: alias, From: uint64(last)})
 		if err != nil {
 			return err
-		}
-		if page.Instance != l.record.Instance {
-			return fmt.Errorf("topology %s was changed while its log was copied: try again", l.record.Instance.Name())
 		}
 		entries := page.Entries
 		if last != 0 {
@@ -114,17 +115,63 @@ func (l *logCopy) task(ctx context.Context, alias msgid.Alias) error {
 				return err
 			}
 		}
-		for _, e := range entries {
-			at := checkpoint.Pos(e.Pos)
-			if err := l.w.Add(alias, checkpoint.Entry{Pos: at, Data: e.Data}); err != nil {
+		if err := l.add(alias, entries); err != nil || !page.More {
+			return err
+		}
+	}
+}
+
+// files reads the files of a task on. They come before its log: one that is removed meanwhile has outlived the
+// snapshots that need it. A nimbus that knows no files finds nothing from the log's end on.
+func (l *logCopy) files(ctx context.Context, task msgid.Alias) error {
+	q := cluster.ReadLogRequest{Task: task, Files: true, From: math.MaxInt64}
+	for {
+		list, err := l.page(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, q.File = range list.Files {
+			if err := l.file(ctx, task, q.File); err != nil {
 				return err
 			}
-			l.read[alias], l.newest = at, max(l.newest, at)
 		}
-		if !page.More {
+		if !list.More {
 			return nil
 		}
 	}
+}
+
+func (l *logCopy) file(ctx context.Context, task msgid.Alias, name string) error {
+	id, _ := checkpoint.ParseFileID(name)
+	for alias := checkpoint.FileAlias(task, id); ; {
+		page, err := l.page(ctx, cluster.ReadLogRequest{Task: task, File: name, From: uint64(l.read[alias]) + 1})
+		if err != nil {
+			return err
+		}
+		if err := l.add(alias, page.Entries); err != nil || !page.More {
+			return err
+		}
+	}
+}
+
+func (l *logCopy) page(ctx context.Context, q cluster.ReadLogRequest) (*cluster.ReadLogReply, error) {
+	q.Name = l.record.Instance.Name()
+	page, err := ask[*cluster.ReadLogReply](ctx, l.c, cluster.Operate, cluster.VerbReadLog, q)
+	if err == nil && page.Instance != l.record.Instance {
+		err = fmt.Errorf("topology %s was changed while its log was copied: try again", q.Name)
+	}
+	return page, err
+}
+
+func (l *logCopy) add(alias msgid.Alias, entries []cluster.LogEntry) error {
+	for _, e := range entries {
+		at := checkpoint.Pos(e.Pos)
+		if err := l.w.Add(alias, checkpoint.Entry{Pos: at, Data: e.Data}); err != nil {
+			return err
+		}
+		l.read[alias], l.newest = at, max(l.newest, at)
+	}
+	return nil
 }
 
 func (l *logCopy) restart(alias msgid.Alias) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/logfile"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
@@ -25,18 +26,21 @@ func TestCopyLog(t *testing.T) {
 		d := standin.Description()
 		d.Record.Spec.Strategy = "backtrack"
 		s.Answer("askback.api.view.describe", d)
-		log := map[string][]uint64{"split.0": {5, 6, 7, 8, 40}, "lines.0": {1, 2, 30}}
+		log := map[string][]uint64{"split.0": {5, 6, 7, 8, 40}, "lines.0": {1, 2, 30}, "lines.0 1-a-1": {10, 11, 12}}
 		asked := 0
 		s.Handle("askback.api.operate.read-log", func(m *nats.Msg) {
 			var q cluster.ReadLogRequest
 			if err := json.Unmarshal(m.Data, &q); err != nil {
 				t.Error(err)
 			}
-			if asked++; asked == 2 { // after the first page of split.0
+			if asked++; asked == 3 { // after the list of files and the first page of split.0
 				log["split.0"] = []uint64{8, 40}
 			}
 			page := &cluster.ReadLogReply{Instance: d.Record.Instance}
-			for _, pos := range log[q.Task.String()] {
+			if q.Files && q.Task.String() == "lines.0" {
+				page.Files = []string{"1-a-1"}
+			}
+			for _, pos := range log[strings.TrimSpace(q.Task.String()+" "+q.File)] {
 				if page.More = len(page.Entries) == 2; page.More {
 					break
 				}
@@ -57,7 +61,11 @@ func TestCopyLog(t *testing.T) {
 			t.Fatalf("%+v, %v", h, err)
 		}
 		for alias, want := range log {
-			a, _ := msgid.ParseAlias(alias)
+			task, name, _ := strings.Cut(alias, " ")
+			a, _ := msgid.ParseAlias(task)
+			if id, ok := checkpoint.ParseFileID(name); ok {
+				a = checkpoint.FileAlias(a, id)
+			}
 			got := copied.Entries(a)
 			same := len(got) == len(want)
 			for n := range got {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
@@ -32,6 +33,9 @@ func (t *term) readLog(ctx context.Context, _ sender, q *cluster.ReadLogRequest,
 	})
 }
 
+// longestID is that of a file, in bytes of text.
+const longestID = 48
+
 // readPage reads the log of a task from a position on, as much as fits into an answer.
 func (t *term) readPage(ctx context.Context, i cluster.Instance, q *cluster.ReadLogRequest) (*cluster.ReadLogReply, error) {
 	log, err := natslog.Open(ctx, t.nc, natslog.Options{Prefix: string(t.subjects), Topology: string(i), Attach: true})
@@ -39,9 +43,29 @@ func (t *term) readPage(ctx context.Context, i cluster.Instance, q *cluster.Read
 		return nil, err
 	}
 	page, room := &cluster.ReadLogReply{Instance: i}, int(t.nc.MaxPayload()/2) // JSON makes it longer by a third
-	err = log.Read(ctx, q.Task, checkpoint.Pos(q.From), checkpoint.End, func(e checkpoint.Entry) error {
-		// An answer has at least two entries, if there are any: the client has the first one already.
-		if room -= len(e.Data); room < 0 && len(page.Entries) > 1 {
+	if q.Files {
+		ids, err := log.Files(ctx, q.Task)
+		for _, id := range ids {
+			if name := id.String(); name > q.File {
+				page.Files = append(page.Files, name)
+			}
+		}
+		slices.Sort(page.Files)
+		if most := room / longestID; len(page.Files) > most {
+			page.Files, page.More = page.Files[:most], true
+		}
+		return page, err
+	}
+	alias, least := q.Task, 2 // entries, if there are so many: the client has a task's first one already
+	if q.File != "" {
+		id, ok := checkpoint.ParseFileID(q.File)
+		if !ok {
+			return page, nil // as any other file that is not there
+		}
+		alias, least = checkpoint.FileAlias(alias, id), 1
+	}
+	err = log.Read(ctx, alias, checkpoint.Pos(q.From), checkpoint.End, func(e checkpoint.Entry) error {
+		if room -= len(e.Data); room < 0 && len(page.Entries) >= least {
 			page.More = true
 			return checkpoint.ErrStop
 		}
