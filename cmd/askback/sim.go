@@ -15,6 +15,7 @@ import (
 type simFlags struct {
 	sweepFlags
 	shape, form, strategy string
+	files, standbys       bool
 }
 
 func simCommand() *cobra.Command {
@@ -45,6 +46,7 @@ A harness proves nothing until it catches planted bugs: --bug breaks one rule of
   askback sim --first 5000 --seeds 100000 --parallel 2
   askback sim --shape diamond --faults crash,drop
   askback sim --shape long_chain --form fused
+  askback sim --standbys                      with state in files, and standbys
   askback sim --bug early_release             see it caught
   askback sim --first 4711 --seeds 1          one schedule again
   askback sim --scenario '{"seed":4711,…}'    a scenario that was printed
@@ -59,6 +61,8 @@ A harness proves nothing until it catches planted bugs: --bug breaks one rule of
 	fl.StringVar(&f.shape, "shape", "", "only this shape of topology (default: each seed chooses)")
 	fl.StringVar(&f.form, "form", "", "only this form: rows, fused, isolated, mixed (default: each seed chooses)")
 	fl.StringVar(&f.strategy, "strategy", "", "only this strategy: "+strings.Join(strategy.Names(), ", ")+" (default: each seed chooses)")
+	fl.BoolVar(&f.files, "files", false, "keep keyed state in files, as large state is kept")
+	fl.BoolVar(&f.standbys, "standbys", false, "as --files, and tasks have standbys; only under backtrack and ack")
 	return c
 }
 
@@ -90,6 +94,9 @@ func (f *simFlags) choose() (func(seed uint64) sim.Scenario, error) {
 	if err := checkBug(f.bug, sim.Bugs); err != nil {
 		return nil, err
 	}
+	if f.standbys && f.strategy != "" && f.strategy != "backtrack" && f.strategy != "ack" {
+		return nil, fmt.Errorf("--standbys needs the strategy backtrack or ack, not %q", f.strategy)
+	}
 	return func(seed uint64) sim.Scenario {
 		s := sim.ScenarioOf(seed)
 		if f.strategy != "" {
@@ -104,7 +111,13 @@ func (f *simFlags) choose() (func(seed uint64) sim.Scenario, error) {
 		if f.strategy != "" {
 			s.Strategy = f.strategy
 		}
-		if s = s.Chosen(); f.faults != "" {
+		switch s = s.Chosen(); {
+		case f.standbys:
+			s = s.WithStandbys()
+		case f.files:
+			s = s.WithFiles()
+		}
+		if f.faults != "" {
 			s.Faults = faults
 		}
 		s.Bug = sim.Bug(f.bug)

@@ -29,6 +29,7 @@
 //	I11 no restored spout reads input that was released
 //	I12 a source's watermark passes no partition but one that has had no record for IdleAfter
 //	I13 a plan on probation commits and releases nothing, and none begins from a savepoint that its sinks have passed
+//	I14 the log has the files that its snapshots list, and keeps none that no snapshot can need
 //
 // and a deploy must keep its promise: after a drain no task repeats anything, and sinks have committed all (deploy.go); a changed
 // program that diverges leaves no trace, and the one before goes on (trial.go);
@@ -55,6 +56,14 @@
 // added, dropped and renamed (handover.go). MovingOf chooses such scenarios.
 //
 //	go test ./internal/sim -run 'TestHandovers$' -seeds 20000 -timeout 2h
+//
+// # Files and standbys
+//
+// Scenario.WithFiles keeps the keyed state of any scenario in tiny files. WithStandbys also gives each task up to two
+// standbys, which follow at random moments, and of which one becomes the next incarnation. State on disk is not
+// simulated.
+//
+//	go test ./internal/sim -run 'TestStandbys$' -seeds 20000 -timeout 2h -v
 //
 // # Finding and keeping failures
 //

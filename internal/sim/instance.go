@@ -26,7 +26,10 @@ type instance struct {
 	inlets   inlets
 	began    uint64 // ms of the world's time
 
-	writer  *task.LogWriter // nil without a log
+	writer  *task.LogWriter    // nil without a log
+	log     *checkpoint.Writer // of the writer
+	begin   checkpoint.Pos     // of its first record
+	standby *standby           // that it was
 	answers []task.Answer
 	writing bool // a record is being written, and waits for the log
 	box     box
@@ -38,10 +41,11 @@ type instance struct {
 	edit  edit        // of its operator in that program
 	reads *topicInput // nil unless it reads partitions
 
-	dead   bool
-	zombie bool // another incarnation has begun, or will
-	paused bool
-	slow   uint64 // until that time it hardly gets its turn
+	dead    bool
+	zombie  bool // another incarnation has begun, or will
+	paused  bool
+	borrows bool   // see World.bounds
+	slow    uint64 // until that time it hardly gets its turn
 }
 
 // A box holds what the core has passed to the log's writer, and the writer has not taken yet: one of each in an era of the log.
@@ -49,9 +53,10 @@ type box struct {
 	record   []byte
 	era      int // of the record
 	snapshot *snapshot
+	file     *file
 }
 
-func (b *box) empty() bool { return b.record == nil && b.snapshot == nil }
+func (b *box) empty() bool { return b.record == nil && b.snapshot == nil && b.file == nil }
 
 type snapshot struct {
 	era   int
@@ -120,7 +125,7 @@ func (in *instance) canWrite() bool {
 	return in.writer != nil && !in.writing && !in.paused && !in.dead && (in.writer.Busy() || !in.box.empty())
 }
 
-// take passes a record to the writer, or a snapshot if that has nothing else to do, as the executor's logger does.
+// take passes a record to the writer, or a snapshot, or a file. Without files, a snapshot waits until the writer has nothing else to do.
 func (in *instance) take() {
 	b := &in.box
 	if in.w.scenario.Bug == OldEra {
@@ -132,10 +137,13 @@ func (in *instance) take() {
 	case b.record != nil && (!in.writer.Busy() || in.w.chance(2)):
 		in.writer.Append(b.era, b.record)
 		b.record, b.era = nil, 0
-	case b.snapshot != nil && !in.writer.Busy():
+	case b.snapshot != nil && (!in.writer.Busy() || in.w.scenario.Settings.FileSize > 0):
 		in.storing = *b.snapshot
 		in.writer.Store(in.storing.era, in.storing.parts, in.storing.full)
 		b.snapshot = nil
+	case b.file != nil:
+		in.writer.StoreFile(b.file.era, b.file.Upload)
+		b.file = nil
 	}
 }
 
@@ -158,6 +166,13 @@ func (in *instance) write() {
 			}
 			in.w.stored(in)
 			in.w.slots[in.task.Number].saved = true
+			in.w.slots[in.task.Number].commits++
+			if in.w.scenario.Settings.FileSize > 0 {
+				in.w.checkFiles(in.task, in.w.past(in.task).history)
+			}
+		}
+		if a.Kind == task.FileStored {
+			in.w.result.Files++
 		}
 		in.w.log(line{what: "written", who: in.task.Alias, inc: in.inc, a: uint64(a.Kind), b: uint64(in.w.store.end)})
 		in.answers = append(in.answers, a)

@@ -27,6 +27,7 @@ type memory struct {
 	short    bool // the log lacks records that a restore needs
 	forgot   bool // an incarnation was restored without such records
 	damaged  bool // a record was damaged, perhaps one of a snapshot that is not complete yet
+	spoilt   bool // a file was damaged
 	newest   msgid.Incarnation
 	again    bool           // the log has lost an incarnation, and given its number to another
 	replaced checkpoint.Pos // the snapshot with which the living task has made up for the last loss; 0: there was no loss
@@ -156,7 +157,7 @@ func (w *World) justified(t *topology.Task, err error) bool {
 	case errors.As(err, &replay):
 		return w.inherits(t)
 	case errors.Is(err, checkpoint.ErrDamaged), errors.Is(err, checkpoint.ErrWentBack), errors.Is(err, errStagedLost), errors.Is(err, errVisible):
-		return m.short || m.forgot
+		return m.short || m.forgot || m.spoilt && errors.Is(err, checkpoint.ErrDamaged)
 	}
 	return false
 }

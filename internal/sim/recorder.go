@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -71,6 +72,21 @@ func (r *recorder) Prepare(ctx bolt.Context) (err error) {
 		return b.Prepare(own)
 	}
 	return nil
+}
+
+// Outline and Rehearse let a standby open the maps of the operator, as it does without a recorder.
+func (r *recorder) Outline(tasks int) []savepoint.Declared { return r.inner.(declarer).Outline(tasks) }
+
+func (r *recorder) Rehearse(ctx bolt.Context) []savepoint.Declared {
+	if _, whole := r.inner.(bolt.Snapshotter); !whole {
+		must(state.Open[uint64, string](ctx, "recorded"))
+	}
+	return r.inner.(declarer).Rehearse(ctx)
+}
+
+type declarer interface {
+	Outline(tasks int) []savepoint.Declared
+	Rehearse(bolt.Context) []savepoint.Declared
 }
 
 // history returns the items that the operator has consumed.

@@ -39,6 +39,9 @@ type Tally struct {
 	Aligned    uint64            `json:"aligned"`
 	Local      uint64            `json:"local"`
 	Contested  uint64            `json:"contested"`
+	Files      int               `json:"files"` // of keyed state, stored
+	Removed    int               `json:"files_removed"`
+	Standbys   Standbys          `json:"standbys"`
 	Counters   recovery.Counters `json:"counters"`
 }
 
@@ -80,6 +83,9 @@ func (t *Tally) add(x *Result) {
 	t.Contested += x.Contested
 	t.Zombies += x.Zombies
 	t.Fenced += x.Fenced
+	t.Files += x.Files
+	t.Removed += x.Removed
+	t.Standbys.add(x.Standbys)
 	t.Cuts += x.Cuts
 	t.Losses += x.Losses
 	t.Steps += x.Steps
@@ -100,6 +106,13 @@ func (r *Report) String() string {
 			t.Fenced, t.Cuts, t.Losses, c.Consumed, c.Asks, c.Missed, c.Replayed, t.Dead+t.Dropped, t.Refused, t.Violations)
 	}
 	w.Flush()
+	if total.Files > 0 {
+		fmt.Fprintf(&b, "files: %d stored, %d removed\n", total.Files, total.Removed)
+	}
+	if s := total.Standbys; s.Promoted > 0 {
+		fmt.Fprintf(&b, "standbys: %d promoted (%d warm, %d lagging, %d while the task lived, %d twice); %d met a purged log, %d a lost one\n",
+			s.Promoted, s.Warm, s.Lagging, s.Alive, s.Twice, s.Purged, s.Lost)
+	}
 	return b.String()
 }
 

@@ -31,6 +31,10 @@ type Result struct {
 	Local     uint64 `json:"local"`     // frames that went through the memory of a worker
 	Contested uint64 `json:"contested"` // those of them that went over the network too, to a rival of their target
 
+	Files    int      `json:"files"` // of keyed state, stored
+	Removed  int      `json:"files_removed"`
+	Standbys Standbys `json:"standbys"`
+
 	Counters recovery.Counters `json:"counters"` // of all incarnations
 	Lost     task.Lost         `json:"lost"`     // tuples given up, as the last incarnations count them
 	Consumed uint64            `json:"consumed"` // tuples by the last incarnations
@@ -75,6 +79,7 @@ func (r *Result) finish(w *World) {
 			r.Lost.Dropped += lost.Dropped
 		}
 	}
+	r.Removed = w.store.removed
 	w.countFrames()
 	r.Steps, r.Time, r.Hash = w.step, w.now, w.trace.hash
 	if r.Violation != "" {

@@ -41,7 +41,7 @@ const (
 
 // Bugs lists all bugs that can be planted.
 var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs,
-	strategies.Backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
+	StandbyBugs, strategies.Backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
 type Settings struct {
@@ -51,6 +51,10 @@ type Settings struct {
 	SyncLag    int `json:"sync_lag"`         // how many of the log's newest records a power cut may take
 	SmallState int `json:"small_state"`      // bytes; see task.Config
 	Linger     int `json:"linger,omitempty"` // ms; see task.Config
+
+	LargeState  int `json:"large_state,omitempty"`  // bytes; see task.Config
+	FileSize    int `json:"file_size,omitempty"`    // likewise
+	FollowEvery int `json:"follow_every,omitempty"` // steps between two readings of some standby; 0: there is none
 
 	Memory bool `json:"memory,omitempty"` // tasks in one place exchange frames in memory; see package workerchan
 
@@ -297,7 +301,7 @@ func (s *Scenario) check() error {
 		return fmt.Errorf("sim: %w", err)
 	}
 	set := &s.Settings
-	least := min(set.Linger, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
+	least := min(set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
 		set.SoftBound-1, set.HardBound-1, set.SnapshotEvery-1, set.RetryEvery-1, set.RetryMax-1, set.MarkEvery-1, set.MarkMax-1)
 	switch {
 	case s.Bug != "" && !slices.Contains(Bugs, s.Bug):

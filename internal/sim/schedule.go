@@ -35,6 +35,9 @@ func (w *World) run() *Result {
 	if !w.result.over() {
 		w.judge()
 	}
+	if !w.result.over() {
+		w.judgeFiles()
+	}
 	w.result.finish(w)
 	return w.result
 }
@@ -51,6 +54,7 @@ func (w *World) once() {
 	if w.depth == 0 && (w.advanceDeploy() || w.fault()) {
 		return
 	}
+	w.follow()
 	switch r := w.rand.IntN(100); {
 	case r < 45:
 		w.deliver()
@@ -218,6 +222,7 @@ func (w *World) undead() {
 	}
 	s := w.slots[in.task.Number]
 	s.current, s.restartAt = nil, w.now
+	w.promoteAtOnce(s)
 }
 
 // cut is a power cut: all tasks, the messages on their way and the log's newest records are lost.
@@ -243,7 +248,7 @@ func (w *World) cut() {
 func (w *World) damage() {
 	t := w.plan.Tasks[w.rand.IntN(len(w.plan.Tasks))]
 	entries := w.store.Entries(t.Alias)
-	if len(entries) == 0 {
+	if len(entries) == 0 || w.damageFile(t) {
 		return
 	}
 	e := entries[w.rand.IntN(len(entries))]

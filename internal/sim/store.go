@@ -11,8 +11,9 @@ import (
 // A store is the task log of a world: memlog, with the bugs of the log.
 type store struct {
 	*memlog.Log
-	bug Bug
-	end checkpoint.Pos // where the last append landed
+	bug     Bug
+	end     checkpoint.Pos // where the last append landed
+	removed int            // files
 }
 
 func newStore(lag int, bug Bug) *store {
@@ -31,6 +32,23 @@ func (s *store) Append(ctx context.Context, alias msgid.Alias, expect checkpoint
 		s.end = pos
 	}
 	return pos, err
+}
+
+// Purge implements checkpoint.Log.
+func (s *store) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.Pos) error {
+	task, id, isFile := checkpoint.FileOf(alias)
+	switch {
+	case isFile && s.bug == FilesKept:
+		return nil
+	case isFile && s.bug == FileMistaken:
+		id.Number++
+		_ = s.Log.Purge(ctx, checkpoint.FileAlias(task, id), below)
+	}
+	err := s.Log.Purge(ctx, alias, below)
+	if isFile && err == nil {
+		s.removed++
+	}
+	return err
 }
 
 // Synced implements checkpoint.Log.

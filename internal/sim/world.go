@@ -70,9 +70,11 @@ type slot struct {
 	last      msgid.Incarnation
 	position  []byte // of a spout without a log
 	panics    task.Panics
-	program   program   // that its next incarnation runs
-	trial     *trial    // on which that begins, unless it is passed
-	saved     bool      // its log has a snapshot
+	program   program // that its next incarnation runs
+	trial     *trial  // on which that begins, unless it is passed
+	saved     bool    // its log has a snapshot
+	commits   int     // of snapshots
+	standbys  [2]*standby
 	drained   *standing // where a drain has left it, until it is restored
 }
 
@@ -209,7 +211,7 @@ func (w *World) open(s *slot) bool {
 		return false
 	}
 	s.opening = true
-	power := w.power
+	power, losses := w.power, w.result.Losses
 	in, err := w.incarnate(s)
 	s.opening = false
 	var back *recovery.RollbackError
@@ -217,7 +219,7 @@ func (w *World) open(s *slot) bool {
 	case w.power != power || w.result.over():
 		return true // the power failed meanwhile
 	case errors.Is(err, checkpoint.ErrFull), errors.Is(err, checkpoint.ErrGone), errors.Is(err, checkpoint.ErrUnknown), errors.Is(err, checkpoint.ErrFenced), errors.As(err, &back),
-		errors.Is(err, errOutage):
+		errors.Is(err, errOutage), errors.Is(err, checkpoint.ErrWentBack) && w.result.Losses > losses:
 		s.restartAt = w.now + 1 + uint64(w.rand.IntN(20))
 	case err != nil:
 		w.permanent(s.task, err)
@@ -236,7 +238,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 	if w.strategy.Keeps(s.task.Operator) {
 		w.writer++
 		power := w.power
-		writer, h, err := task.Open(context.Background(), w.store, s.task.Alias, w.strategy.Base, checkpoint.Options{
+		writer, h, err := w.begin(s, in, checkpoint.Options{
 			AtLeast: max(s.last, w.above) + 1, MaxRecord: w.scenario.Settings.MaxRecord, ID: w.writer,
 			Pause: func(context.Context, int) error {
 				if w.power != power || in.dead || w.result.over() {
@@ -252,7 +254,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		if w.scenario.Bug == TimidRestore && w.result.Losses > 0 {
 			return nil, &checkpoint.DamagedError{Alias: s.task.Alias, What: "some record was lost"}
 		}
-		history, in.writer = h, task.NewLogWriter(writer)
+		history, in.writer, in.log, in.begin = h, task.NewLogWriter(writer), writer, writer.Last()
 		w.restored(s.task, h.Incarnation)
 	}
 	in.inc, s.last = history.Incarnation, history.Incarnation
@@ -279,12 +281,19 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 	cfg := task.Config{
 		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.machine), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
 		Now: w.clock, Quiesce: func() uint64 { return w.deploy.quiesce }, Trial: in.onTrial,
+		LargeState: set.LargeState, FileSize: set.FileSize,
 		Rand: w.luck.Uint64, Panics: &s.panics,
 		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
 		Linger:  func(int) recovery.Tick { return recovery.Tick(set.Linger) },
 		OnLost: func(d task.GivenUp) {
 			w.outside.dead[d.ID] = true
 		},
+	}
+	warm := false
+	if b := in.standby; b != nil {
+		defer b.Close()
+		cfg.Standby = b.Standby
+		warm, _ = b.Warm()
 	}
 	w.move(s.task, &cfg)
 	w.handOver(&cfg)
@@ -300,7 +309,9 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		}
 		return err
 	}
-	in.core = core
+	if in.core = core; warm && core.Promoted() {
+		w.result.Standbys.Warm++
+	}
 	if s.position != nil {
 		if err := seekerOf(in).Seek(s.position); err != nil {
 			return err
@@ -359,6 +370,7 @@ func (w *World) meanwhile() {
 		return
 	}
 	w.depth++
+	defer func(in *instance, e edit) { w.running, w.deploy.making = in, e }(w.running, w.deploy.making) // a restore may wait
 	for range w.rand.IntN(6) {
 		if !w.result.over() {
 			w.once()
@@ -453,8 +465,9 @@ func (w *World) bounds(in *instance) {
 		w.violate("I9", "%v retains %d bytes, bound and slack are %d", in.task.Alias, st.Retained, most)
 	}
 	most := len(in.task.In) * (set.Window + max(set.FrameSize, 2048))
-	if in.zombie || st.Recovery.Restored && !st.Recovery.CaughtUp {
-		// It receives frames under the credit of another incarnation, or of the record.
+	in.borrows = in.zombie || st.Recovery.Restored && !st.Recovery.CaughtUp || in.borrows && st.Queued > 0
+	if in.borrows {
+		// It receives frames under the credit of another incarnation, or of the record, or may still have such frames.
 		most = len(in.task.In) * (2*(set.HardBound+4*set.Window) + max(set.FrameSize, 2048))
 	}
 	if st.Queued > most {
@@ -484,8 +497,11 @@ func (w *World) limit(alias msgid.Alias) (n uint64, ended bool) {
 func (w *World) emitted(alias msgid.Alias, n uint64) { w.highest[alias] = max(w.highest[alias], n) }
 
 // readFrom checks where an incarnation of a spout begins to read: not before a position that was released, unless the log has lost what it had
-// acknowledged as safe (I11).
+// acknowledged as safe (I11). A zombie may begin to read only after its successor has released more.
 func (w *World) readFrom(alias msgid.Alias, n uint64) {
+	if in := w.running; in != nil && in.zombie && in.inc < w.slots[in.task.Number].last {
+		return
+	}
 	if released := w.released[alias]; n < released && !w.damaged && !w.memory[w.plan.Task(alias).Number].damaged {
 		w.violate("I11", "%v reads its input from %d on, which was released up to %d", alias, n, released)
 	}
