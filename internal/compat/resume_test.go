@@ -2,6 +2,7 @@ package compat
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/compat/scenario"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -144,13 +146,13 @@ func compareResult(t *testing.T, s scenario.Scenario, e *scenario.Env) {
 	}
 }
 
-// checkLog fails if a fixture lacks what it is kept for: determinants and incremental snapshots.
+// checkLog fails if a fixture lacks what it is kept for: determinants, incremental snapshots and files.
 func checkLog(t *testing.T, s scenario.Scenario, e *scenario.Env, fixture []byte) {
 	plan := must.Get(askback.Plan(s.Build(e), s.Options(e)...))
 	nc := serve(t, filepath.Join(unpack(t, fixture), "store")) // a copy, since a server repairs its store
 	log, err := natslog.Open(t.Context(), nc, natslog.Options{Topology: plan.Name, Attach: true, Timeout: patience})
 	must.Do(t, err)
-	chain, determinants := 0, 0
+	chain, determinants, files := 0, 0, 0
 	for _, task := range plan.Tasks {
 		h, err := checkpoint.Peek(t.Context(), log, task.Alias, checkpoint.Options{})
 		must.Do(t, err)
@@ -158,12 +160,29 @@ func checkLog(t *testing.T, s scenario.Scenario, e *scenario.Env, fixture []byte
 			t.Errorf("%d records of %v cannot be read", h.Damaged, task.Alias)
 		}
 		chain, determinants = max(chain, len(h.Chain)), determinants+len(h.Determinants)
+		files += listedFiles(h.Chain)
+	}
+	if s.Files && files == 0 {
+		t.Error("no snapshot lists a file")
 	}
 	// Only a task that emits while it reads several inputs appends determinants.
 	if chain == 0 || s.Increments && chain == 1 || s.Outside != scenario.None && determinants == 0 {
 		t.Errorf("the longest chain has %d snapshots, and there are %d determinant records", chain, determinants)
 	}
-	t.Logf("longest chain: %d snapshots; %d determinant records", chain, determinants)
+	t.Logf("longest chain: %d snapshots; %d determinant records; %d files", chain, determinants, files)
+}
+
+// listedFiles returns how many files of keyed state a chain lists.
+func listedFiles(chain [][]byte) (n int) {
+	for _, rest := range chain {
+		for range 2 { // the parts of the core and the machine
+			size, width := binary.Uvarint(rest)
+			rest = rest[width+int(size):]
+		}
+		needs, _ := changelog.NeedsOf(rest)
+		n += len(needs.Files)
+	}
+	return n
 }
 
 // serve connects to a NATS server in this process.

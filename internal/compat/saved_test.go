@@ -23,10 +23,11 @@ const (
 	savedFile   = "savepoint"
 )
 
-// saves reports whether a scenario has a fixture with a savepoint. That does not depend on the strategy.
+// saves reports whether a scenario has a fixture with a savepoint. That does not depend on the strategy, nor on
+// where the state is.
 // No new job can have the steps of "waits".
 func saves(s scenario.Scenario) bool {
-	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS && s.Shape != "waits"
+	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS && s.Shape != "waits" && !s.Files
 }
 
 // savedScenario returns the scenario of such a fixture.
