@@ -14,7 +14,7 @@ import (
 func TestReadLogFiles(t *testing.T) {
 	natstest.Bubble(t, func(t *testing.T) {
 		s := newSite(t)
-		s.nimbus("n-1")
+		s.nimbus("n-1", nil)
 		s.host("a")
 		s.host("b")
 		s.untilHosts(2)
