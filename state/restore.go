@@ -184,7 +184,11 @@ func (m *table) numbered(seq uint64) *cell {
 		seqs := m.pages[m.order[k]].seqs
 		return len(seqs) > 0 && seqs[0] <= seq && seq <= seqs[len(seqs)-1]
 	}
-	if !has(m.near) {
+	switch {
+	case has(m.near):
+	case has(m.near + 1):
+		m.near++
+	default:
 		if m.near = m.ordinal(seq); !has(m.near) {
 			return nil
 		}
@@ -192,7 +196,7 @@ func (m *table) numbered(seq uint64) *cell {
 	id := m.order[m.near]
 	p := m.pages[id]
 	i := int(seq - p.seqs[0])
-	if i >= len(p.seqs) || p.seqs[i] != seq { // some have gone
+	if last := len(p.seqs) - 1; p.seqs[last]-p.seqs[0] != uint64(last) && (i > last || p.seqs[i] != seq) { // some have gone
 		var ok bool
 		if i, ok = slices.BinarySearch(p.seqs, seq); !ok {
 			return nil

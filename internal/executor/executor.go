@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -250,6 +251,10 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	standby := e.takeStandby(ctx)
 	if standby != nil {
 		defer standby.Close()
+	} else if e.large.Swap(false) && e.opt.Config.Task.Operator.Disk == nil {
+		var collector sync.WaitGroup // the state is restored into the memory of the lost one, not beside it
+		collector.Go(runtime.GC)
+		defer collector.Wait()
 	}
 	cfg, writer, history, err := e.open(ctx, standby)
 	if err != nil {
