@@ -3,7 +3,6 @@ package operator
 import (
 	"slices"
 
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/tuple"
 )
 
@@ -76,14 +75,7 @@ func (f *fetcher) missing() bool {
 	before, first := f.misses, !f.begun
 	f.misses, f.begun = 0, true
 	for _, t := range f.tables {
-		m, counts := t.Rows.(interface {
-			rows.Map
-			Misses() uint64
-		})
-		if !counts {
-			return true
-		}
-		f.misses += m.Misses()
+		f.misses += t.Rows.Misses()
 	}
 	return first || f.misses != before
 }
