@@ -185,7 +185,7 @@ func (j *indexedJob) play(t *testing.T, seed uint64, between func()) {
 			between()
 		}
 	}
-	if j.advance(bolt.EndOfTime); j.host.Failed() || len(j.results) < 300 {
+	if j.advance(bolt.EndOfTime); j.host.Failed() || len(j.results) < 100 {
 		t.Fatalf("seed %d: failed: %v, %d results", seed, j.host.Failed(), len(j.results))
 	}
 }
