@@ -83,14 +83,14 @@ func (h *cache) want(q probe) {
 	}
 }
 
-// fetch reads the wanted keys in the engine's order. It leaves out those that would only evict
-// the first ones.
+// fetch reads the wanted keys in the order that the engine likes. It leaves out those that would only
+// evict the first ones.
 func (h *cache) fetch() {
 	keys, d := h.wanted.keys, h.d
 	h.wanted.reset()
 	slices.SortFunc(keys, bytes.Compare)
 	room := d.settings.Cache / 4
-	for _, key := range keys {
+	for _, key := range slices.Backward(keys) {
 		q := h.probeBare(key)
 		if _, c := h.m.find(q); c != nil {
 			continue

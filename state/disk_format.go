@@ -15,8 +15,6 @@ import (
 //	map 'k' key     →  number kind value     kind counts in mapHead.kinds
 //	0               →  a piece with the heads of all maps
 //
-// The newest numbers lie beside the keys, so that a compaction of both leaves the older ones alone.
-//
 // A piece is records. Each is an operation and two texts with their lengths:
 //
 //	diskInsert  key of a 'k' row, its value     sets both rows

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/askback/askback/internal/stored/changelog"
@@ -82,6 +83,10 @@ func (j *job) glob(pattern string) []string {
 	return must.Get(filepath.Glob(filepath.Join(j.dir, pattern)))
 }
 
+func (j *job) largest(pattern string) string {
+	return slices.MaxFunc(j.glob(pattern), func(a, b string) int { return int(must.Get(os.Stat(a)).Size() - must.Get(os.Stat(b)).Size()) })
+}
+
 // damage changes a bit of a file in its place. A negative offset counts from the end.
 func damage(t *testing.T, path string, at int64) {
 	f := must.Get(os.OpenFile(path, os.O_RDWR, 0))
@@ -123,7 +128,7 @@ func TestDamageUnderARunningTask(t *testing.T) {
 	for i := range int64(40) {
 		l := j.ledger()
 		must.Do(t, l.restore())
-		switch table := j.glob("work-*/*.sst")[0]; {
+		switch table := j.largest("work-*/*.sst"); {
 		case i == 0:
 			must.Do(t, os.Truncate(table, 9000))
 		case i%2 == 0:

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -108,7 +109,7 @@ func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 	if err != nil {
 		return nil, f.check(err)
 	}
-	return &newTable{File: file, fs: f, name: name, sum: xxhash.New()}, nil
+	return &newTable{File: file, fs: f, name: name, sum: xxhash.New(), out: bufio.NewWriterSize(file, 128<<10)}, nil
 }
 
 func (f *files) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
@@ -157,6 +158,7 @@ type newTable struct {
 	fs   *files
 	name string
 	size int64
+	out  *bufio.Writer // pebble alone would call the system for each block
 	sum  *xxhash.Digest
 }
 
@@ -165,14 +167,14 @@ func (t *newTable) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	_, _ = t.sum.Write(p) // it never fails
-	n, err := t.File.Write(p)
+	n, err := t.out.Write(p)
 	t.size += int64(n)
 	return n, t.fs.check(err)
 }
 
 func (t *newTable) Close() error {
 	t.fs.contents.Store(t.name, changelog.Content{Name: path.Base(t.name), Size: t.size, Sum: t.sum.Sum64()})
-	return t.fs.check(t.File.Close())
+	return t.fs.check(cmp.Or(t.out.Flush(), t.File.Close()))
 }
 
 func (*newTable) Sync() error                { return nil }

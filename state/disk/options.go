@@ -29,6 +29,7 @@ func options(fs *files, memory int64) *pebble.Options {
 		L0StopWritesThreshold:       math.MaxInt32,
 
 		L0CompactionThreshold:      6,
+		L0CompactionFileThreshold:  64,
 		LBaseMaxBytes:              256 << 20,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 		MaxManifestFileSize:        256 << 10, // it is in memory, and in each base
@@ -44,6 +45,7 @@ func options(fs *files, memory int64) *pebble.Options {
 	}
 	o.Experimental.ReadSamplingMultiplier = -1 // what a read has compacted would be uploaded again
 	o.Experimental.FileCacheShards = 1
+	o.Experimental.SpanPolicyFunc = span
 	for i := range o.Levels {
 		o.TargetFileSizes[i] = tableSize
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
@@ -52,6 +54,18 @@ func options(fs *files, memory int64) *pebble.Options {
 	// The last level has most keys. Its filters would outgrow the memory, and then each lookup would read one whole.
 	o.Levels[len(o.Levels)-1].FilterPolicy = pebble.NoFilterPolicy
 	return o
+}
+
+// span returns where the table that begins with a key must end. Entry numbers ascend, and so do the
+// keys of many maps. A table of such rows alone overlaps no older one, and is never written again.
+func span(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+	switch {
+	case len(first) > 1 && first[1] < math.MaxUint8:
+		end = []byte{first[0], first[1] + 1}
+	case len(first) > 0 && first[0] < math.MaxUint8:
+		end = []byte{first[0] + 1}
+	}
+	return pebble.SpanPolicy{}, end, nil
 }
 
 // A logger ends the engine where pebble's own would end the process.

@@ -5,9 +5,12 @@ import "github.com/askback/askback/internal/stored/changelog"
 // An Engine is an ordered map of bytes in local files. It need not survive its process. It belongs
 // to one goroutine at a time, and keeps none of the bytes that it is given.
 //
+// Rows whose keys differ in their first two bytes are kept in different files.
+//
 // After a fault its reads and writes mean nothing, so Err must be asked before a result is used.
 type Engine interface {
-	// Get returns the value of a key, which is valid until the next call. Ascending keys are faster.
+	// Get returns the value of a key, which is valid until the next call. Descending keys are fastest:
+	// before pebble seeks a greater key, it reads the next block in the hope to find it there.
 	Get(key []byte) (value []byte, ok bool)
 	// Scan yields the rows from one key up to another, which is left out. Yield must not call the engine.
 	Scan(from, to []byte, yield func(key, value []byte) bool)
