@@ -43,7 +43,7 @@ func newFiles(h *home) *files {
 
 // local returns the error for a fault in a task's directory.
 func local(dir string, err error) error {
-	return fmt.Errorf("%w: %w: see that %s has room and can be written", changelog.ErrLocal, err, cmp.Or(dir, os.TempDir()))
+	return fmt.Errorf("%w: %w: see that %s can be written, and that its disk is sound and has room", changelog.ErrLocal, err, cmp.Or(dir, os.TempDir()))
 }
 
 // fail ends the use of the engine, unless err is nil.

@@ -11,5 +11,7 @@
 // Most schedules make no value late, so the right result follows from the values alone. The others send late values on
 // purpose, and check that each value is in its results or on the stream Late.
 //
+// The same pipelines run on disk, with a cache that an internal setting makes evict all the time.
+//
 // To test a new step, add its stage to stages_test.go, its loops to oracle_test.go, and its name to the list features.
 package differential
