@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/askback/askback/internal/benchrig"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
@@ -27,7 +28,7 @@ const (
 
 // An askback runs the job on a cluster, by the calls that the commands make.
 type askback struct {
-	*child
+	*benchrig.Child
 	Options
 	seen   *observer
 	client *client.Client
@@ -39,7 +40,7 @@ func startAskback(o Options, seen *observer, dir string) (_ system, err error) {
 	if err := copyChanged(o.Self, a.second); err != nil {
 		return nil, err
 	}
-	if a.child, err = launch(seen, exec.Command(o.Self, ClusterCommand, strconv.Itoa(2*o.Workers))); err != nil {
+	if a.Child, err = seen.Launch(exec.Command(o.Self, ClusterCommand, strconv.Itoa(2*o.Workers))); err != nil {
 		return nil, err
 	}
 	return a, nil
@@ -63,7 +64,7 @@ func copyChanged(from, to string) error {
 }
 
 func (a *askback) begin(int) error {
-	welcome, err := a.line(a.seen.ctx)
+	welcome, err := a.Line(a.seen.Ctx)
 	if err != nil {
 		return err
 	}
@@ -71,21 +72,21 @@ func (a *askback) begin(int) error {
 	if server == "" {
 		return fmt.Errorf("the cluster names no address: %q", welcome)
 	}
-	if a.client, err = client.Dial(client.Options{Connection: natscluster.Connection{Servers: server}, Name: "askback bench", Timeout: patience}); err != nil {
+	if a.client, err = client.Dial(client.Options{Connection: natscluster.Connection{Servers: server}, Name: "askback bench", Timeout: benchrig.Patience}); err != nil {
 		return err
 	}
 	s := a.program(a.Self, false)
 	s.Workers = a.Workers
-	_, err = a.client.Submit(a.seen.ctx, s)
+	_, err = a.client.Submit(a.seen.Ctx, s)
 	return err
 }
 
 func (a *askback) program(path string, upgraded bool) client.Submission {
-	return client.Submission{Name: jobName, Path: path, Args: []string{JobCommand, a.seen.address, strconv.FormatBool(upgraded)}}
+	return client.Submission{Name: jobName, Path: path, Args: []string{JobCommand, a.seen.Address, strconv.FormatBool(upgraded)}}
 }
 
 func (a *askback) upgrade(c *Change) error {
-	m, err := a.client.PlanUpgrade(a.seen.ctx, a.program(a.second, true), savepoint.Choices{}, nil)
+	m, err := a.client.PlanUpgrade(a.seen.Ctx, a.program(a.second, true), savepoint.Choices{}, nil)
 	if err == nil {
 		err = m.Blind
 	}
@@ -93,7 +94,7 @@ func (a *askback) upgrade(c *Change) error {
 		return err
 	}
 	c.stage("uploading")
-	done, err := a.client.Move(a.seen.ctx, m, c.stage)
+	done, err := a.client.Move(a.seen.Ctx, m, c.stage)
 	if err != nil {
 		return err
 	}
@@ -101,7 +102,7 @@ func (a *askback) upgrade(c *Change) error {
 }
 
 func (a *askback) rescale(c *Change) error {
-	done, err := a.client.Rescaled(a.seen.ctx, jobName, map[string]int{keyedStep: 3}, func() {}, c.stage)
+	done, err := a.client.Rescaled(a.seen.Ctx, jobName, map[string]int{keyedStep: 3}, func() {}, c.stage)
 	if err != nil {
 		return err
 	}
@@ -113,10 +114,10 @@ func (a *askback) settle(c *Change, done *client.Outcome, tasks int) error {
 	c.Pause = ms(done.Pause)
 	c.stage("taking the first snapshots")
 	for r := done.Record; r.Start != nil; {
-		if err := a.seen.sleep(50 * time.Millisecond); err != nil {
+		if err := a.seen.Sleep(50 * time.Millisecond); err != nil {
 			return err
 		}
-		d, err := a.client.Describe(a.seen.ctx, jobName)
+		d, err := a.client.Describe(a.seen.Ctx, jobName)
 		if err != nil {
 			return err
 		}
@@ -131,9 +132,10 @@ func (a *askback) settle(c *Change, done *client.Outcome, tasks int) error {
 	return nil
 }
 
-func (a *askback) stop() {
+// Stop ends the cluster.
+func (a *askback) Stop() {
 	if a.client != nil {
 		a.client.Close()
 	}
-	a.child.stop()
+	a.Child.Stop()
 }

@@ -1,9 +1,8 @@
 package lifebench
 
 import (
-	"fmt"
-
 	"github.com/askback/askback/bench/peers"
+	"github.com/askback/askback/internal/benchrig"
 )
 
 // warmKeys is the state with which Flink restarts before it is measured, so that the JVM has compiled that code.
@@ -11,16 +10,16 @@ const warmKeys = 200_000
 
 // A flink runs the job in a MiniCluster, which stays up from job to job.
 type flink struct {
-	*child
+	*benchrig.Child
 	seen *observer
 }
 
 func startFlink(_ Options, seen *observer, dir string) (system, error) {
-	cmd, err := peers.LifeJob{Scratch: dir, Observer: seen.address, Keys: int(seen.in.keys)}.Command(seen.ctx)
+	cmd, err := peers.LifeJob{Scratch: dir, Observer: seen.Address, Keys: int(seen.in.keys)}.Command(seen.Ctx)
 	if err != nil {
 		return nil, err
 	}
-	c, err := launch(seen, cmd)
+	c, err := seen.Launch(cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +44,6 @@ func (f *flink) rescale(*Change) error { return f.run(true, 3) }
 
 // run stops the job with a savepoint, if there is one, and submits the next one from that.
 func (f *flink) run(upgraded bool, tasks int) error {
-	_, _ = fmt.Fprintln(f.input, upgraded, tasks) // if it has ended, the context says why
-	_, err := f.line(f.seen.ctx)
+	_, err := f.Request(f.seen.Ctx, upgraded, tasks)
 	return err
 }

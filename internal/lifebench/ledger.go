@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"math"
 	"time"
-)
 
-const (
-	keySize    = 4
-	resultSize = 12
+	"github.com/askback/askback/internal/benchrig"
 )
 
 // An input is the sequence of keys: each once, then random ones, and from sweep on each once more.
@@ -50,7 +47,7 @@ func (l *ledger) take(now time.Time, results []byte) error {
 	if len(results) > 0 {
 		l.arrivals = append(l.arrivals, now)
 	}
-	for ; len(results) >= resultSize; results = results[resultSize:] {
+	for ; len(results) >= benchrig.ResultSize; results = results[benchrig.ResultSize:] {
 		key, count := binary.BigEndian.Uint32(results), binary.BigEndian.Uint32(results[4:])
 		if int(key) >= len(l.counts) {
 			return fmt.Errorf("wrong result: there is no key %d", key)
@@ -58,7 +55,7 @@ func (l *ledger) take(now time.Time, results []byte) error {
 		if l.counts[key]++; count != l.counts[key] {
 			return fmt.Errorf("wrong result: key %d has the count %d, want %d", key, count, l.counts[key])
 		}
-		l.versions[key] = results[resultSize-1]
+		l.versions[key] = results[benchrig.ResultSize-1]
 		l.received++
 	}
 	return nil

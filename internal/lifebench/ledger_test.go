@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/askback/askback/internal/benchrig"
 )
 
 func TestLedgerFindsWrongResults(t *testing.T) {
@@ -64,11 +66,11 @@ func TestRowsDivideFiguresOfOneRound(t *testing.T) {
 			Measurement{System: ours, Keys: 1e7, Upgrade: Change{Gap: gaps[1]}},
 			Measurement{System: "flink", Keys: 1e7, Upgrade: Change{Gap: gaps[2]}})
 	}
-	got := map[string]Row{}
+	got := map[string]benchrig.Row{}
 	for _, row := range r.rows() {
 		got[row.Title] = row
 	}
-	for _, want := range []Row{
+	for _, want := range []benchrig.Row{
 		{"upgrade, 1 M keys: gap in ms", 125, 50, 200, 1000, 100, "must"},
 		{"upgrade, 10 M keys: gap ÷ that at 1 M keys", 1.5, 1.5, 1.5, 2, 1.2, "must"},
 		{"upgrade, 10 M keys: Flink's gap ÷ ours", 20, 20, 20, 3, 20, "goal"},

@@ -20,7 +20,7 @@ func (a *askback) lookUp(m *Measurement) error {
 		key := rand.IntN(m.Keys)
 		text, least, began := strconv.Itoa(key), a.seen.count(key), time.Now()
 		var count uint32
-		for row, err := range inspect.Rows(a.seen.ctx, state, inspect.Query{Step: keyedStep, Key: &text}) {
+		for row, err := range inspect.Rows(a.seen.Ctx, state, inspect.Query{Step: keyedStep, Key: &text}) {
 			if err == nil {
 				err = json.Unmarshal(row.Value, &count)
 			}
@@ -32,11 +32,11 @@ func (a *askback) lookUp(m *Measurement) error {
 		if count < least {
 			return fmt.Errorf("wrong result: key %d has the count %d, and the output had %d before", key, count, least)
 		}
-		if err := a.seen.sleep(time.Millisecond); err != nil {
+		if err := a.seen.Sleep(time.Millisecond); err != nil {
 			return err
 		}
 	}
-	if err := a.seen.catchUp(0); err != nil {
+	if err := a.seen.CatchUp(0); err != nil {
 		return err
 	}
 	for key, count := range found {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bench/peers"
+	"github.com/askback/askback/internal/benchrig"
 	"github.com/askback/askback/internal/report"
 )
 
@@ -55,7 +56,7 @@ type Results struct {
 	Commit       string         `json:"commit,omitempty"`
 	Options      Options        `json:"options"`
 	Measurements []Measurement  `json:"measurements"`
-	Rows         []Row          `json:"rows"`
+	Rows         []benchrig.Row `json:"rows"`
 }
 
 // A Measurement is the life of one job, whose results were right.
@@ -99,7 +100,7 @@ type system interface {
 	begin(keys int) error
 	upgrade(*Change) error
 	rescale(*Change) error
-	stop()
+	Stop()
 }
 
 const ours = "askback"
@@ -145,14 +146,14 @@ func (m *Measurement) take(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	defer seen.close()
+	defer seen.Close()
 	s, err := starts[m.System](o, seen, dir)
 	if err != nil {
 		return err
 	}
-	defer s.stop()
+	defer s.Stop()
 	if err := m.live(o, seen, s); err != nil {
-		return cmp.Or(context.Cause(seen.ctx), err)
+		return cmp.Or(context.Cause(seen.Ctx), err)
 	}
 	return nil
 }
@@ -200,10 +201,10 @@ func (m *Measurement) live(o Options, seen *observer, s system) error {
 
 // steady lets the job run under load, and waits until it has caught up.
 func steady(seen *observer, d time.Duration) error {
-	if err := seen.sleep(d); err != nil {
+	if err := seen.Sleep(d); err != nil {
 		return err
 	}
-	return seen.catchUp(1)
+	return seen.CatchUp(1)
 }
 
 func (c *Change) take(seen *observer, warmup time.Duration, change func(*Change) error) error {
@@ -214,11 +215,11 @@ func (c *Change) take(seen *observer, warmup time.Duration, change func(*Change)
 	if err := change(c); err != nil {
 		return err
 	}
-	if err := seen.catchUp(1); err != nil {
+	if err := seen.CatchUp(1); err != nil {
 		return err
 	}
 	c.took = time.Since(c.began)
-	if err := seen.catchUp(1); err != nil { // ends the last gap
+	if err := seen.CatchUp(1); err != nil { // ends the last gap
 		return err
 	}
 	gap, at := seen.gap(c.began, c.began.Add(c.took))
