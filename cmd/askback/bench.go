@@ -100,7 +100,7 @@ Askback is to reach.`,
 	fl.BoolVar(&f.json, "json", false, "print all figures as JSON instead of the table")
 	fl.StringVar(&f.jsonFile, "json-file", "", "file for all figures as JSON, beside the printed report")
 	fl.StringVar(&f.html, "html", "", "file for the report as a page")
-	c.AddCommand(scoresCommand(), connectorsCommand(), lifeCommand())
+	c.AddCommand(scoresCommand(), connectorsCommand(), lifeCommand(), benchStateCommand())
 	return c
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/internal/report/scores"
 	"github.com/askback/askback/internal/sim"
 	"github.com/askback/askback/internal/sim/clustersim"
+	"github.com/askback/askback/internal/statebench"
 	"github.com/askback/askback/internal/testkit/surface"
 )
 
@@ -54,6 +55,7 @@ var printed = map[string]any{
 
 	"askback bench connectors": connectbench.Results{},
 	"askback bench life":       lifebench.Results{},
+	"askback bench state":      statebench.Results{},
 
 	"askback tap": nil, // it is written by hand: package client lists it
 	"askback ui":  nil, // it prints no JSON

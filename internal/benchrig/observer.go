@@ -160,11 +160,12 @@ func (o *Observer) Do(f func()) {
 // Pace calls offer within Do each millisecond, with the number of records due so far, until stop is called.
 func (o *Observer) Pace(rate int, offer func(due int64)) (stop func()) {
 	ctx, cancel := context.WithCancel(o.Ctx)
+	began := time.Now()
 	var pacer sync.WaitGroup
 	pacer.Go(func() {
 		tick := time.NewTicker(time.Millisecond)
 		defer tick.Stop()
-		for began := time.Now(); ctx.Err() == nil; <-tick.C {
+		for ; ctx.Err() == nil; <-tick.C {
 			o.Do(func() { offer(int64(time.Since(began).Seconds() * float64(rate))) })
 		}
 	})

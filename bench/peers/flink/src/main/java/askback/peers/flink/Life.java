@@ -44,13 +44,13 @@ import org.apache.flink.streaming.api.functions.source.legacy.SourceFunction;
 import org.apache.flink.util.Collector;
 
 /**
- * The job of askback bench life, in a MiniCluster that stays up. Package internal/lifebench has the observer's protocol.
+ * The job of askback bench life, in a MiniCluster that stays up. Package internal/benchrig has the observer's protocol.
  *
  * <p>A line of standard input, such as "true 3", asks for a job: whether it is the upgraded one, and how many tasks
  * count. The job before it is stopped with a savepoint, from which it begins. A line is printed when it is submitted.
  */
 public final class Life {
-    private static final TypeInformation<Tuple3<Long, Long, Long>> RESULT = Types.TUPLE(Types.LONG, Types.LONG, Types.LONG);
+    static final TypeInformation<Tuple3<Long, Long, Long>> RESULT = Types.TUPLE(Types.LONG, Types.LONG, Types.LONG);
     private static final int SLOTS = 6; // a job need not wait for those of the one before
 
     private Life() {}
@@ -64,7 +64,7 @@ public final class Life {
         Runtime.getRuntime().halt(0);
     }
 
-    private static void fail(Throwable t) {
+    static void fail(Throwable t) {
         t.printStackTrace();
         Runtime.getRuntime().halt(1);
     }
@@ -91,7 +91,7 @@ public final class Life {
     }
 
     /** There are no periodic checkpoints: each would write the whole heap, and a savepoint would compete with it. */
-    private static Configuration config(String directory) {
+    static Configuration config(String directory) {
         Configuration c = new Configuration();
         c.set(PipelineOptions.OBJECT_REUSE, true);
         c.set(PipelineOptions.GENERIC_TYPES, false);
@@ -122,7 +122,7 @@ public final class Life {
                 return r;
             }, RESULT).uid("mark");
         }
-        results.global().sinkTo(new Results(observer)).uid("results").setParallelism(1);
+        results.global().sinkTo(new Results(observer, 10)).uid("results").setParallelism(1);
         return env.getStreamGraph().getJobGraph();
     }
 
@@ -135,7 +135,7 @@ public final class Life {
     }
 
     @SuppressWarnings("deprecation")
-    private static final class Keys implements SourceFunction<Long>, CheckpointedFunction {
+    static final class Keys implements SourceFunction<Long>, CheckpointedFunction {
         private final String observer;
         private transient ListState<Long> saved;
         private transient volatile Socket socket;
@@ -217,24 +217,25 @@ public final class Life {
         }
     }
 
-    private record Results(String observer) implements Sink<Tuple3<Long, Long, Long>> {
+    record Results(String observer, int everyMs) implements Sink<Tuple3<Long, Long, Long>> {
         @Override
         public SinkWriter<Tuple3<Long, Long, Long>> createWriter(WriterInitContext context) throws IOException {
-            return new Writer(observer, context.getProcessingTimeService());
+            return new Writer(observer, everyMs, context.getProcessingTimeService());
         }
     }
 
     /** Writes as often as Askback's sink commits, and waits for no checkpoint. Its name and its position are empty. */
     private static final class Writer implements SinkWriter<Tuple3<Long, Long, Long>> {
-        private static final int EVERY_MS = 10;
         private static final int HEAD = 8; // the lengths of the position and of the results
 
         private final ByteBuffer message = ByteBuffer.allocate(HEAD + 12 * 65_536).position(HEAD);
         private final Socket socket;
         private final DataInputStream answers;
         private final ProcessingTimeService clock;
+        private final int everyMs;
 
-        Writer(String observer, ProcessingTimeService clock) throws IOException {
+        Writer(String observer, int everyMs, ProcessingTimeService clock) throws IOException {
+            this.everyMs = everyMs;
             this.clock = clock;
             socket = dial(observer, ByteBuffer.allocate(5).put((byte) 'o'));
             answers = new DataInputStream(socket.getInputStream());
@@ -244,7 +245,7 @@ public final class Life {
 
         private void tick(long due) throws IOException {
             flush(false);
-            clock.registerTimer(clock.getCurrentProcessingTime() + EVERY_MS, this::tick);
+            clock.registerTimer(clock.getCurrentProcessingTime() + everyMs, this::tick);
         }
 
         @Override
