@@ -96,6 +96,7 @@ public final class Life {
         c.set(PipelineOptions.OBJECT_REUSE, true);
         c.set(PipelineOptions.GENERIC_TYPES, false);
         c.set(ExecutionOptions.BUFFER_TIMEOUT, Duration.ofMillis(5));
+        c.set(ExecutionOptions.SNAPSHOT_COMPRESSION, true); // the heap is restored from local files many times faster
         c.set(RestartStrategyOptions.RESTART_STRATEGY, "none");
         c.set(StateBackendOptions.STATE_BACKEND, "hashmap");
         c.set(CheckpointingOptions.CHECKPOINT_STORAGE, "filesystem");

@@ -18,7 +18,6 @@ import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.java.tuple.Tuple3;
 import org.apache.flink.configuration.CheckpointingOptions;
 import org.apache.flink.configuration.Configuration;
-import org.apache.flink.configuration.ExecutionOptions;
 import org.apache.flink.configuration.MemorySize;
 import org.apache.flink.configuration.PipelineOptions;
 import org.apache.flink.configuration.RestartStrategyOptions;
@@ -106,8 +105,6 @@ public final class State {
             c.set(RocksDBConfigurableOptions.USE_DYNAMIC_LEVEL_SIZE, true);
             c.set(RocksDBConfigurableOptions.COMPRESSION_PER_LEVEL, List.of(CompressionType.NO_COMPRESSION));
             c.set(PipelineOptions.MAX_PARALLELISM, 1);
-        } else {
-            c.set(ExecutionOptions.SNAPSHOT_COMPRESSION, true);
         }
         return c;
     }
