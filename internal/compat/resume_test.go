@@ -87,6 +87,10 @@ func resume(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Server
 		}
 	}}
 	t.Chdir(unpack(t, fixture))
+	if s.OnDisk && s.Files { // as on another host; the others find their local files
+		must.Get(os.Stat("store/state"))
+		must.Do(t, os.RemoveAll("store/state"))
+	}
 	switch s.Outside {
 	case scenario.NATS:
 		e.NATS = serve(t, "store")
@@ -153,6 +157,7 @@ func checkLog(t *testing.T, s scenario.Scenario, e *scenario.Env, fixture []byte
 	log, err := natslog.Open(t.Context(), nc, natslog.Options{Topology: plan.Name, Attach: true, Timeout: patience})
 	must.Do(t, err)
 	chain, determinants, files := 0, 0, 0
+	var bases, changes int64
 	for _, task := range plan.Tasks {
 		h, err := checkpoint.Peek(t.Context(), log, task.Alias, checkpoint.Options{})
 		must.Do(t, err)
@@ -160,10 +165,13 @@ func checkLog(t *testing.T, s scenario.Scenario, e *scenario.Env, fixture []byte
 			t.Errorf("%d records of %v cannot be read", h.Damaged, task.Alias)
 		}
 		chain, determinants = max(chain, len(h.Chain)), determinants+len(h.Determinants)
-		files += listedFiles(h.Chain)
+		if m := manifestOf(h.Chain); m != nil {
+			base, pieces := m.Size()
+			files, bases, changes = files+len(m.Files()), bases+base, changes+pieces
+		}
 	}
-	if s.Files && files == 0 {
-		t.Error("no snapshot lists a file")
+	if s.Files && files == 0 || s.OnDisk && changes == 0 || s.Files && s.OnDisk && bases == 0 {
+		t.Errorf("the snapshots list %d files, with %d bytes of bases and %d of changes", files, bases, changes)
 	}
 	// Only a task that emits while it reads several inputs appends determinants.
 	if chain == 0 || s.Increments && chain == 1 || s.Outside != scenario.None && determinants == 0 {
@@ -172,17 +180,20 @@ func checkLog(t *testing.T, s scenario.Scenario, e *scenario.Env, fixture []byte
 	t.Logf("longest chain: %d snapshots; %d determinant records; %d files", chain, determinants, files)
 }
 
-// listedFiles returns how many files of keyed state a chain lists.
-func listedFiles(chain [][]byte) (n int) {
+// manifestOf returns that of a chain; nil if the state is in the snapshots.
+func manifestOf(chain [][]byte) *changelog.Manifest {
+	var keyed [][]byte
 	for _, rest := range chain {
 		for range 2 { // the parts of the core and the machine
 			size, width := binary.Uvarint(rest)
 			rest = rest[width+int(size):]
 		}
-		needs, _ := changelog.NeedsOf(rest)
-		n += len(needs.Files)
+		keyed = append(keyed, rest)
 	}
-	return n
+	if len(keyed) == 0 || !changelog.Is(keyed[0]) {
+		return nil
+	}
+	return must.Get(changelog.Read(keyed))
 }
 
 // serve connects to a NATS server in this process.

@@ -27,7 +27,7 @@ const (
 // where the state is.
 // No new job can have the steps of "waits".
 func saves(s scenario.Scenario) bool {
-	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS && s.Shape != "waits" && !s.Files
+	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS && s.Shape != "waits" && !s.Files && !s.OnDisk
 }
 
 // savedScenario returns the scenario of such a fixture.

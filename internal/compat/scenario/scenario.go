@@ -41,6 +41,7 @@ type Scenario struct {
 	Dropped    uint64 // tuples that the topology drops, in both runs together
 	Increments bool   // its state is large enough for incremental snapshots
 	Files      bool   // and some of it is in files
+	OnDisk     bool
 }
 
 // An Outside is the server that a scenario needs beside its working directory.
