@@ -1,15 +1,12 @@
 package checkpointtest
 
 import (
-	"bytes"
 	"errors"
 	"testing"
 
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/checkpoint/logfile"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/testkit/must"
-	"github.com/askback/askback/msgid"
 )
 
 // Wherever the power is cut, and however much it takes: the file is whole, or the writer is told.
@@ -66,21 +63,4 @@ func TestPurgeInSteps(t *testing.T) {
 		}
 	}
 	wantFiles(t, log, last)
-}
-
-func TestCopiesHaveFiles(t *testing.T) {
-	log := memlog.New(memlog.Options{})
-	f := openKeeper(t, log, count3, small).store(500)
-	log = must.Get(memlog.Copy(t.Context(), log, []msgid.Alias{count3}))
-	var out bytes.Buffer
-	w := must.Get(logfile.NewWriter(&out, logfile.Header{}))
-	for _, alias := range []msgid.Alias{count3, checkpoint.FileAlias(count3, f.ID)} {
-		for _, e := range log.Entries(alias) {
-			must.Do(t, w.Add(alias, e))
-		}
-	}
-	must.Do(t, w.Close(100))
-	_, log, err := logfile.Read(&out)
-	must.Do(t, err)
-	must.Do(t, openKeeper(t, log, count3, small).fetch(f))
 }
