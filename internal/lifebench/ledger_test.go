@@ -71,9 +71,9 @@ func TestRowsDivideFiguresOfOneRound(t *testing.T) {
 		got[row.Title] = row
 	}
 	for _, want := range []benchrig.Row{
-		{"upgrade, 1 M keys: gap in ms", 125, 50, 200, 1000, 100, "must"},
-		{"upgrade, 10 M keys: gap ÷ that at 1 M keys", 1.5, 1.5, 1.5, 2, 1.2, "must"},
-		{"upgrade, 10 M keys: Flink's gap ÷ ours", 20, 20, 20, 3, 20, "goal"},
+		{Title: "upgrade, 1 M keys: gap in ms", Median: 125, Low: 50, High: 200, Must: 1000, Goal: 100, Reached: "must"},
+		{Title: "upgrade, 10 M keys: gap ÷ that at 1 M keys", Median: 1.5, Low: 1.5, High: 1.5, Must: 2, Goal: 1.2, Reached: "must"},
+		{Title: "upgrade, 10 M keys: Flink's gap ÷ ours", Median: 20, Low: 20, High: 20, Must: 3, Goal: 20, Reached: "goal"},
 	} {
 		if got[want.Title] != want {
 			t.Errorf("%+v, want %+v", got[want.Title], want)
