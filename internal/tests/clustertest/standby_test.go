@@ -25,7 +25,7 @@ func TestStandbys(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	var all []part
-	for _, state := range []string{"memory"} {
+	for _, state := range []string{"memory", "disk"} {
 		all = append(all,
 			part{state + " worker killed", func(f *fixture) { f.ledger("killed", state, "step").killedTwice() }},
 			part{state + " host lost", func(f *fixture) { f.ledger("lost", state, "step").hostLost() }},
@@ -53,15 +53,15 @@ func (f *fixture) ledger(name, state, standby string) *ledger {
 	l := &ledger{run: f.newRun(name + "-" + state), onDisk: state == "disk"}
 	l.gate = f.shared(l.name + ".gate")
 	operate[view.Topology](f, "submit", f.program("ledger"), "--name", l.name, "--workers", "1", "--task-log-size", fmt.Sprintf("%dMiB", 512+*keys/2500), "--",
-		"-out", l.out, "-gate", l.gate, "-keys", strconv.FormatUint(*keys, 10), "-standby", standby)
+		"-out", l.out, "-gate", l.gate, "-keys", strconv.FormatUint(*keys, 10), "-standby", standby, fmt.Sprint("-disk=", l.onDisk))
 	l.until("all accounts are stored in files", func(d view.Description) bool {
-		stored := 0
+		stored, consumed := 0, uint64(0)
 		for _, t := range d.Tasks {
 			if t.Task.Operator == accounts.Operator && t.StateStoredBytes > 0 && t.StateOnDisk == l.onDisk {
-				stored++
+				stored, consumed = stored+1, consumed+t.Consumed
 			}
 		}
-		return stored == 2 && l.passes() > 0
+		return stored == 2 && consumed >= *keys
 	})
 	return l
 }
@@ -160,9 +160,12 @@ func (l *ledger) killedTwice() {
 // warned makes the log small for the state of the only task with accounts, and large again.
 func (l *ledger) warned() {
 	var stored int64
-	for _, t := range l.look().Tasks {
-		stored = max(stored, t.StateStoredBytes)
-	}
+	l.until("its state is stored", func(d view.Description) bool {
+		for _, t := range d.Tasks {
+			stored = max(stored, t.StateStoredBytes)
+		}
+		return stored > int64(*keys)*50
+	})
 	operate[view.Topology](l.f, "task-log", l.name, fmt.Sprintf("%dKiB", stored*5/2>>10))
 	l.until("the task warns, with the remedy", func(d view.Description) bool {
 		return slices.ContainsFunc(d.Problems, func(p view.Problem) bool {

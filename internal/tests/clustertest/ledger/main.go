@@ -1,6 +1,6 @@
 // Ledger is a job with large keyed state, for a cluster's tests: accounts of about 100 bytes.
 //
-//	ledger -out DIR -gate DIR -keys N [-standby step|all]
+//	ledger -out DIR -gate DIR -keys N [-standby step|all] [-disk]
 //
 // Its source emits 0, 1, 2 … in passes. The first has N values and comes at full speed; each later
 // one has 1000. The gate ends the input as that of program counter does. Value i changes account
@@ -23,6 +23,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/spout"
+	"github.com/askback/askback/state/disk"
 	"github.com/askback/askback/stream"
 )
 
@@ -30,6 +31,7 @@ var (
 	out     = flag.String("out", "", "directory in which the file sum appears")
 	gate    = flag.String("gate", "", "directory of the links that end the input")
 	keys    = flag.Uint64("keys", 1000, "accounts; a multiple of 1000")
+	onDisk  = flag.Bool("disk", false, "keep the accounts on disk")
 	standby = flag.String("standby", "", `"step" for the accounts, or "all"`)
 )
 
@@ -57,6 +59,9 @@ func main() {
 	}).Parallel(1)
 	text := stream.Map(all, "text", func(e stream.Entry[int, total]) string { return fmt.Sprint(e.Value.Accounts, e.Value.Sum) })
 	stream.To(text.Global(), "result", files.Sink[string](filepath.Join(*out, "sum"), files.Single()))
+	if *onDisk {
+		accounts.OnDisk(disk.New(32 << 20))
+	}
 	switch *standby {
 	case "step":
 		accounts.Standby()
