@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/spout"
@@ -42,7 +43,7 @@ func (c *Core) measureState() {
 		if i < 0 {
 			i, c.steps = len(c.steps), append(c.steps, status.StepState{Step: step})
 		}
-		if !strings.HasSuffix(name, ".time-index") {
+		if !strings.HasSuffix(name, timeline.Suffix) {
 			c.stateKeys += entries
 			c.steps[i].Keys += entries
 		}
