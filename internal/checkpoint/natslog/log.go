@@ -32,6 +32,7 @@ type Log struct {
 	stream   streamFacts
 	sync     syncMarks
 	patience patience
+	readers  chan struct{} // has one for each file that is being read
 }
 
 var _ checkpoint.Log = (*Log)(nil)
@@ -51,7 +52,7 @@ func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Log, error) {
 }
 
 func newLog(nc *nats.Conn, js jetstream.JetStream, opt Options) *Log {
-	l := &Log{nc: nc, js: js, opt: opt, name: StreamName(opt.Prefix, opt.Topology)}
+	l := &Log{nc: nc, js: js, opt: opt, name: StreamName(opt.Prefix, opt.Topology), readers: make(chan struct{}, filesAtOnce)}
 	l.sync.init(nc, opt)
 	l.stream.label = Label{Format: stored.Format, Plan: opt.Plan, Messages: opt.Plan, Layout: opt.Layout, Program: opt.Program}
 	return l

@@ -21,6 +21,12 @@ func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.P
 	least, most := firstBatch, lastBatch
 	if _, _, ok := checkpoint.FileOf(alias); ok {
 		least, most = fileBatch, fileBatch
+		select {
+		case l.readers <- struct{}{}:
+			defer func() { <-l.readers }()
+		case <-ctx.Done():
+			return l.readError(unanswered(ctx.Err()))
+		}
 	}
 	err := l.read(ctx, l.subject(alias), uint64(from), uint64(to), least, most, yield)
 	if err == nil || errors.Is(err, checkpoint.ErrStop) {
@@ -123,6 +129,10 @@ const (
 	lastBatch  = 16 << 20
 	fileBatch  = 5 << 20 // most files whole; several are read at once
 )
+
+// filesAtOnce is how many files the tasks of a process read at a time. They share a connection, which the
+// server closes when more than its max_pending (64 MiB) waits for it.
+const filesAtOnce = 4
 
 // batchCount returns how many entries a batch has at most: fewer than the queue of a subscription holds.
 func (l *Log) batchCount() uint64 { return uint64(min(16<<10, max(1, l.nc.Opts.SubChanLen/2))) }

@@ -1,0 +1,77 @@
+package natslog_test
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/msgid"
+)
+
+var keeper = msgid.Alias{Operator: "keeper"}
+
+// storeFiles stores so many files of the usual size.
+func storeFiles(t *testing.T, l *natslog.Log, n uint64) (files []changelog.File) {
+	w, _, err := checkpoint.Open(t.Context(), l, keeper, checkpoint.Options{})
+	must.Do(t, err)
+	up := changelog.InMemory(make([]byte, changelog.DefaultFileSize))
+	for up.ID.Number = range n {
+		for u, done := w.BeginFile(up), false; !done; {
+			done = must.Get(u.Step(t.Context()))
+		}
+		files = append(files, up.File)
+	}
+	return files
+}
+
+// A narrow connection receives about a gigabit a second.
+type narrow struct {
+	net.Conn
+	bytes int
+}
+
+func (*narrow) Dial(network, address string) (net.Conn, error) {
+	c, err := net.Dial(network, address)
+	return &narrow{Conn: c}, err
+}
+
+func (c *narrow) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if c.bytes += n; c.bytes > 1<<20 {
+		c.bytes = 0
+		time.Sleep(8 * time.Millisecond)
+	}
+	return n, err
+}
+
+// Twelve tasks of one worker read three files each.
+func TestManyRestoresKeepTheConnection(t *testing.T) {
+	s := serve(t)
+	nc := must.Get(nats.Connect(s.ClientURL(), nats.SetCustomDialer(&narrow{}), nats.ReconnectWait(20*time.Millisecond)))
+	defer nc.Close()
+	l := open(t, nc, natslog.Options{Topology: "many"})
+	file := storeFiles(t, l, 1)[0]
+	h := must.Get(checkpoint.Peek(t.Context(), l, keeper, checkpoint.Options{}))
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	var all sync.WaitGroup
+	for range 36 {
+		all.Go(func() {
+			if err := h.Fetch(ctx, file, io.Discard); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	if all.Wait(); s.NumSlowConsumers() > 0 {
+		t.Errorf("%d times a slow consumer, and %d reconnects", s.NumSlowConsumers(), nc.Stats().Reconnects)
+	}
+}
