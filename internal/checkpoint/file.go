@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -91,10 +92,12 @@ func (w *Writer) readFile(ctx context.Context, file changelog.File, to io.Writer
 		read    int64
 		last    Pos
 		refused error
+		misfit  bool
 	)
 	take := func(e Entry) error {
 		size := int64(len(e.Data) - offsetSize)
 		if size < 0 || binary.LittleEndian.Uint64(e.Data) != uint64(read) || read+size > file.Size {
+			misfit = true
 			return ErrStop
 		}
 		_, refused = to.Write(e.Data[offsetSize:])
@@ -107,6 +110,9 @@ func (w *Writer) readFile(ctx context.Context, file changelog.File, to io.Writer
 		for {
 			before := read
 			err := w.log.Read(ctx, FileAlias(w.alias, file.ID), last+1, End, take)
+			if err == nil && read < file.Size && refused == nil && !misfit {
+				err = w.confirmEnd(ctx, file.ID, last)
+			}
 			if read == before || !errors.Is(err, ErrUnknown) { // a try that got further does not count
 				return err
 			}
@@ -121,4 +127,18 @@ func (w *Writer) readFile(ctx context.Context, file changelog.File, to io.Writer
 		return &DamagedError{Alias: w.alias, Near: last, What: fmt.Sprintf("file %v of its keyed state ends after %d of %d bytes", file.ID, read, file.Size)}
 	}
 	return nil
+}
+
+// confirmEnd fails with ErrUnknown if a file has entries behind a position. A NATS server that fails to read
+// its disk answers that there are none, but it lists the files from memory.
+func (w *Writer) confirmEnd(ctx context.Context, id changelog.ID, at Pos) error {
+	all, err := w.log.Files(ctx, w.alias)
+	if err != nil || !slices.Contains(all, id) {
+		return err
+	}
+	last, err := w.log.Last(ctx, FileAlias(w.alias, id))
+	if err == nil && (last.Pos == 0 || last.Pos > at) {
+		return fmt.Errorf("%w: the server has the file, and cannot read it: see its output", ErrUnknown)
+	}
+	return err
 }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/checkpoint"
@@ -73,5 +76,28 @@ func TestManyRestoresKeepTheConnection(t *testing.T) {
 	}
 	if all.Wait(); s.NumSlowConsumers() > 0 {
 		t.Errorf("%d times a slow consumer, and %d reconnects", s.NumSlowConsumers(), nc.Stats().Reconnects)
+	}
+}
+
+// A server that cannot open a block answers that there is no such message.
+func TestUnreadableBlockIsNoDamage(t *testing.T) {
+	dir, opt := t.TempDir(), natslog.Options{Topology: "blocks"}
+	inDir := func(o *server.Options) { o.StoreDir = dir }
+	s := serve(t, inDir)
+	l := open(t, connect(t, s), opt)
+	file := storeFiles(t, l, 8)[3]
+	block := filepath.Join(dir, "jetstream", "$G", "streams", l.Stream(), "msgs", "2.blk")
+	log, paused := &struct{ checkpoint.Log }{l}, false
+	h := must.Get(checkpoint.Peek(t.Context(), log, keeper, checkpoint.Options{Pause: func(context.Context, int) error {
+		paused = true
+		return os.Rename(block+".away", block)
+	}}))
+	s.Shutdown() // the next one has no block in memory
+	s.WaitForShutdown()
+	log.Log = open(t, connect(t, serve(t, inDir)), opt)
+	must.Do(t, os.Rename(block, block+".away"))
+	must.Do(t, os.Symlink(block, block)) // to open it fails, as with too many open files
+	if err := h.Fetch(t.Context(), file, io.Discard); err != nil || !paused {
+		t.Errorf("%v; it has waited: %v", err, paused)
 	}
 }
