@@ -21,7 +21,8 @@ const (
 // one that is safe from a power cut and is not the newest of all. So there are always two to choose from; with
 // Options.Accept, the last one that was accepted is among them. Call it after a commit; it may find no entry to remove.
 //
-// It also removes a few of the files that no snapshot in the log needs, and many after ErrFull.
+// It also removes a few of the files that no snapshot in the log needs, and many after ErrFull. Then a task with
+// files keeps only the newest full snapshot, once that is safe.
 func (w *Writer) Purge(ctx context.Context) error {
 	most := removeAtOnce
 	if w.noRoom {
@@ -41,11 +42,13 @@ func (w *Writer) purgeEntries(ctx context.Context) error {
 	if err := w.sweep(ctx); err != nil {
 		return err
 	}
-	next := 1
+	next, least := 1, 2
 	if w.opt.Accept != nil {
 		next = 2 // the next one counts when another party has decided so, which the one after it proves
+	} else if w.noRoom && w.files.used {
+		least = 1 // the one before may hold an old base, and no further one comes without room
 	}
-	for len(w.fulls) > 2 && (w.stride == 0 || w.noRoom) {
+	for len(w.fulls) > least && (w.stride == 0 || w.noRoom) {
 		safe, err := w.safe(ctx, next)
 		if err != nil {
 			return err
@@ -55,7 +58,7 @@ func (w *Writer) purgeEntries(ctx context.Context) error {
 		}
 		w.fulls = w.fulls[1:]
 	}
-	if len(w.fulls) < 2 || w.fulls[0].keep <= w.purged {
+	if len(w.fulls) < least || w.fulls[0].keep <= w.purged {
 		return nil
 	}
 	if safe, err := w.safe(ctx, 0); err != nil || !safe {

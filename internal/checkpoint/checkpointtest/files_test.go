@@ -64,3 +64,20 @@ func TestPurgeInSteps(t *testing.T) {
 	}
 	wantFiles(t, log, last)
 }
+
+func TestFullLogDropsTheOldBase(t *testing.T) {
+	log := memlog.New(memlog.Options{MaxBytes: 25_000})
+	k := openKeeper(t, log, count3, checkpoint.Options{})
+	k.commit(true, k.store(10_000))
+	base := k.store(10_000)
+	k.commit(true, base)
+	run := k.file(6000)
+	u := k.w.BeginFile(run)
+	wantError(t, k.finish(u), checkpoint.ErrFull)
+	must.Do(t, k.w.Purge(t.Context()))
+	must.Do(t, k.finish(u))
+	wantFiles(t, log, base, run.File)
+	if k = openKeeper(t, log, count3, small); len(k.h.Chain) != 1 || k.h.Damaged > 0 {
+		t.Errorf("%d snapshots, %d entries damaged", len(k.h.Chain), k.h.Damaged)
+	}
+}
