@@ -31,17 +31,25 @@ func (h *cache) probeBare(key []byte) probe {
 
 // read gives a cell to a key that has none, with its entry if the engine has one.
 func (h *cache) read(q probe) slot {
-	s, d := h.newSlot(q), h.d
-	if !h.complete() {
+	var row []byte
+	var found bool
+	if d := h.d; !h.complete() {
 		if h.misses++; d.writable() {
 			d.key = h.appendKey(d.key[:0], q.head, q.text)
-			if row, ok := d.engine.Get(d.key); ok {
-				h.decode(s, row)
-			}
+			row, found = d.engine.Get(d.key)
 		}
-		if d.Err() != nil {
+		d.check()
+	}
+	return h.admit(q, row, found)
+}
+
+// admit gives a cell to a key that has none, with its row if that was found.
+func (h *cache) admit(q probe, row []byte, found bool) slot {
+	s := h.newSlot(q)
+	if found {
+		if h.decode(s, row); h.d.Err() != nil {
 			h.vacate(s)
-			d.check()
+			h.d.check()
 		}
 	}
 	h.m.index.insert(slotOf(q.hash, s.place()))
@@ -79,28 +87,30 @@ func (l *keyList) reset()          { l.text, l.keys = l.text[:0], l.keys[:0] }
 // want names a key for the next fetch.
 func (h *cache) want(q probe) {
 	if _, c := h.m.find(q); c == nil {
-		h.wanted.add(h.appendBare(h.wanted.text, q.head, q.text))
+		h.wanted.add(h.appendKey(h.wanted.text, q.head, q.text))
 	}
 }
 
-// fetch reads the wanted keys in the order that the engine likes. It leaves out those that would only
-// evict the first ones.
+// fetch reads the wanted keys. It leaves out those that would only evict the first ones.
 func (h *cache) fetch() {
 	keys, d := h.wanted.keys, h.d
-	h.wanted.reset()
-	slices.SortFunc(keys, bytes.Compare)
-	room := d.settings.Cache / 4
-	for _, key := range slices.Backward(keys) {
-		q := h.probeBare(key)
-		if _, c := h.m.find(q); c != nil {
-			continue
-		}
-		d.makeRoom()
-		if room -= h.read(q).weight() + int64(h.m.stride) + cellBooks + int64(len(key)); room < 0 {
-			return
-		}
+	if h.wanted.reset(); len(keys) == 0 || h.complete() || !d.writable() {
+		return
 	}
+	slices.SortFunc(keys, bytes.Compare)
+	d.key = appendRows(d.key[:0], h.head.id, keyRows)
+	room, prefix := d.settings.Cache/4, len(d.key)
+	d.engine.GetAll(slices.CompactFunc(keys, bytes.Equal), int(min(room, mostFetched)), func(key, row []byte, found bool) bool {
+		h.misses++
+		d.makeRoom()
+		room -= h.admit(h.probeBare(key[prefix:]), row, found).weight() + int64(h.m.stride) + cellBooks + int64(len(key))
+		return room >= 0
+	})
+	d.check()
 }
+
+// mostFetched bounds the bytes of the rows that one fetch holds beside the cache.
+const mostFetched = 4 << 20
 
 // fetchGroup fetches those of the n keys of a group that were not found.
 func (h *cache) fetchGroup(g *group, n int) {

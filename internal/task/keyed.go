@@ -140,7 +140,11 @@ const maxManifests = 8
 
 // workOnFiles goes on with the changelog or a base. It reports whether there was work.
 func (c *Core) workOnFiles() bool {
-	worked, err := c.files.Work(captureStep, c.draining || c.done)
+	budget := captureStep
+	if c.disk {
+		budget *= 8 // a frame takes long there, and a snapshot must not take many
+	}
+	worked, err := c.files.Work(budget, c.draining || c.done)
 	if err != nil {
 		c.fail(fmt.Errorf("snapshot %v: %w", c.cfg.Task.Alias, err))
 		return false

@@ -20,6 +20,7 @@ type engine struct {
 
 	// They serve all reads between two commits: to make one costs more than to seek with it.
 	points, ranges *pebble.Iterator
+	shares         [readers]share
 
 	memtable  uint64 // bytes of one
 	unchecked uint64 // bytes written since throttle has looked
@@ -69,11 +70,15 @@ func (e *engine) Get(key []byte) ([]byte, bool) {
 	if !e.ready(&e.points) {
 		return nil, false
 	}
-	if !e.points.SeekPrefixGE(key) { // a key's prefix is all of it
-		e.fs.fail(e.points.Error())
+	return e.seek(e.points, key)
+}
+
+func (e *engine) seek(it *pebble.Iterator, key []byte) ([]byte, bool) {
+	if !it.SeekPrefixGE(key) { // a key's prefix is all of it
+		e.fs.fail(it.Error())
 		return nil, false
 	}
-	value, err := e.points.ValueAndErr()
+	value, err := it.ValueAndErr()
 	return value, e.fs.check(err) == nil
 }
 
@@ -144,10 +149,13 @@ func (e *engine) apply(b *pebble.Batch) {
 // mostSublevels is how many overlapping tables of level 0 a read may have to ask.
 const mostSublevels = 12
 
-// throttle waits while flushes or compactions are behind, unless they have failed.
+// throttle waits while flushes or compactions are behind, unless they have failed. It waits only for
+// work that is under way: tables that each overlap the next make many sublevels, and no compaction.
 func (e *engine) throttle() {
 	for e.unchecked = 0; e.Err() == nil; time.Sleep(2 * time.Millisecond) {
-		if m := e.db.Metrics(); m.MemTable.Size <= 2*e.memtable && m.Levels[0].Sublevels <= mostSublevels {
+		m := e.db.Metrics()
+		flushes := m.MemTable.Size > 2*e.memtable && m.Flush.NumInProgress > 0
+		if compacts := m.Levels[0].Sublevels > mostSublevels && m.Compact.NumInProgress > 0; !flushes && !compacts {
 			return
 		}
 	}

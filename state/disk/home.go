@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/askback/askback/internal/base/filelock"
 	"github.com/askback/askback/internal/stored/changelog"
@@ -27,6 +28,7 @@ type home struct {
 const (
 	lockName   = "lock"
 	workPrefix = "work-"
+	tempPrefix = "askback-disk-work-"
 	keptDir    = "base"
 )
 
@@ -35,8 +37,10 @@ var errHeld = errors.New("another process holds the lock of the directory")
 // claim makes a home, and removes those whose engines are gone.
 func claim(dir string) (h *home, err error) {
 	if h = (&home{dir: dir}); dir == "" {
-		h.own, err = os.MkdirTemp("", "askback-state-")
-		return h, err
+		for _, work := range abandoned(os.TempDir(), tempPrefix, settled) {
+			_ = os.RemoveAll(work)
+		}
+		return h, h.make(os.TempDir(), tempPrefix)
 	}
 	if err := os.MkdirAll(filepath.Join(dir, keptDir), 0o700); err != nil {
 		return nil, err
@@ -45,10 +49,8 @@ func claim(dir string) (h *home, err error) {
 	if err != nil {
 		return nil, err
 	}
-	dead := abandoned(dir)
-	if h.own, err = os.MkdirTemp(dir, workPrefix); err == nil {
-		h.lock, err = filelock.Try(filepath.Join(h.own, lockName), errHeld)
-	}
+	dead := abandoned(dir, workPrefix, func(string) bool { return true })
+	err = h.make(dir, workPrefix)
 	_ = guard.Close()
 	for _, work := range dead { // also after an error: they may be what fills the disk
 		_ = os.RemoveAll(work)
@@ -56,10 +58,32 @@ func claim(dir string) (h *home, err error) {
 	return h, err
 }
 
-func abandoned(dir string) (dead []string) {
+func (h *home) make(in, prefix string) (err error) {
+	if h.own, err = os.MkdirTemp(in, prefix); err != nil {
+		return err
+	}
+	lock := filepath.Join(h.own, lockName)
+	if h.lock, err = filelock.Try(lock, errHeld); err == nil && filelock.Supported {
+		if err = os.Link(lock, lock+"-link"); err != nil { // else the first base would find out
+			err = fmt.Errorf("state on disk needs a file system with hard links: %w", err)
+		}
+	}
+	if err != nil {
+		h.leave()
+	}
+	return err
+}
+
+// settled reports whether a temporary home is old enough to have been locked: no lock guards its making.
+func settled(work string) bool {
+	info, err := os.Lstat(filepath.Join(work, lockName))
+	return err == nil && info.Mode().IsRegular() && time.Since(info.ModTime()) > time.Minute
+}
+
+func abandoned(dir, prefix string, made func(work string) bool) (dead []string) {
 	entries, _ := os.ReadDir(dir) // what it misses, the next engine finds
 	for _, e := range entries {
-		if !filelock.Supported || !e.IsDir() || !strings.HasPrefix(e.Name(), workPrefix) {
+		if !filelock.Supported || !e.IsDir() || !strings.HasPrefix(e.Name(), prefix) || !made(filepath.Join(dir, e.Name())) {
 			continue
 		}
 		work := filepath.Join(dir, e.Name())

@@ -30,14 +30,17 @@ func (l *Log) stepBase(budget int) (worked bool, err error) {
 	if r.complete || l.out.ofBase() >= mostOfBase {
 		return false, nil
 	}
-	progress, err := r.base.Step(budget, func(up Upload) {
-		var known bool
-		if up.ID, known = r.known[up.Content]; !known {
-			up.ID = l.newID()
-			l.out.add(up)
-		}
-		r.files = append(r.files, up.File)
-	})
+	progress := Working
+	for known := true; known && progress == Working && err == nil; { // a known file is no work
+		known = false
+		progress, err = r.base.Step(budget, func(up Upload) {
+			if up.ID, known = r.known[up.Content]; !known {
+				up.ID = l.newID()
+				l.out.add(up)
+			}
+			r.files = append(r.files, up.File)
+		})
+	}
 	r.complete = progress == Complete && err == nil
 	return progress != Waiting, err
 }

@@ -12,6 +12,9 @@ type Engine interface {
 	// Get returns the value of a key, which is valid until the next call. Descending keys are fastest:
 	// before pebble seeks a greater key, it reads the next block in the hope to find it there.
 	Get(key []byte) (value []byte, ok bool)
+	// GetAll reads ascending keys, several at once, until their values have about room bytes. Then it
+	// yields those that it has read, in any order. Yield may call the other methods.
+	GetAll(keys [][]byte, room int, yield func(key, value []byte, ok bool) bool)
 	// Scan yields the rows from one key up to another, which is left out. Yield must not call the engine.
 	Scan(from, to []byte, yield func(key, value []byte) bool)
 
