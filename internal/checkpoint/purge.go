@@ -38,6 +38,15 @@ func (w *Writer) Purge(ctx context.Context) error {
 	return w.removeFiles(ctx, most)
 }
 
+// PurgeAll is Purge as after ErrFull, for a task with files that takes no more snapshots just now.
+func (w *Writer) PurgeAll(ctx context.Context) error {
+	w.noRoom = true
+	return w.Purge(ctx)
+}
+
+// HasFiles reports whether the task is known to have stored files.
+func (w *Writer) HasFiles() bool { return w.files.used }
+
 func (w *Writer) purgeEntries(ctx context.Context) error {
 	if err := w.sweep(ctx); err != nil {
 		return err

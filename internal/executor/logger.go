@@ -14,7 +14,8 @@ import (
 // A logger appends to the task log on a goroutine of its own, so that the task never waits for it.
 type logger struct {
 	writer    *task.LogWriter
-	inbox     *inbox // for its answers
+	log       *checkpoint.Writer // that of writer
+	inbox     *inbox             // for its answers
 	records   chan record
 	snapshots chan snapshot
 	files     chan file
@@ -50,18 +51,33 @@ type answer struct {
 // may wait until the logger has dropped the old one.
 func newLogger(w *checkpoint.Writer, inbox *inbox, refusal *refusal, end func(error), appended func(time.Duration)) *logger {
 	return &logger{
-		writer: task.NewLogWriter(w), inbox: inbox, refusal: refusal, end: end, appended: appended,
+		writer: task.NewLogWriter(w), log: w, inbox: inbox, refusal: refusal, end: end, appended: appended,
 		records: make(chan record, 1), snapshots: make(chan snapshot, 1), files: make(chan file, 1),
 	}
 }
+
+// Files are purged with snapshots, and only some minutes after their last use. So a task that has
+// stopped taking snapshots, as after a bulk load, purges by the clock for a while.
+const (
+	tidyAfter = 30 * time.Second
+	tidyTimes = 30
+)
 
 // run serves until ctx ends, or until the log fails for good.
 func (l *logger) run(ctx context.Context) {
 	w := l.writer
 	defer w.Close()
-	for {
+	tidy := time.NewTimer(tidyAfter)
+	defer tidy.Stop()
+	for tidied := 0; ; {
 		if !w.Busy() {
 			select {
+			case <-tidy.C:
+				if tidied++; l.log.HasFiles() && tidied <= tidyTimes {
+					_ = l.log.PurgeAll(ctx) // the next write finds what is wrong with the log
+					tidy.Reset(tidyAfter)
+				}
+				continue
 			case r := <-l.records:
 				w.Append(r.era, r.data)
 			case s := <-l.snapshots:
@@ -76,6 +92,10 @@ func (l *logger) run(ctx context.Context) {
 		a, err := l.retry(ctx)
 		if a.Kind == task.RecordAppended {
 			l.appended(time.Since(began))
+		}
+		if a.Kind == task.SnapshotStored && l.log.HasFiles() {
+			tidied = 0
+			tidy.Reset(tidyAfter)
 		}
 		switch {
 		case ctx.Err() != nil:

@@ -81,3 +81,14 @@ func TestFullLogDropsTheOldBase(t *testing.T) {
 		t.Errorf("%d snapshots, %d entries damaged", len(k.h.Chain), k.h.Damaged)
 	}
 }
+
+func TestIdleTaskDropsTheOldBase(t *testing.T) {
+	log := memlog.New(memlog.Options{})
+	k := openKeeper(t, log, count3, checkpoint.Options{})
+	k.commit(true, k.store(100))
+	base := k.store(100)
+	k.commit(true, base)
+	next := k.store(100) // no snapshot lists it yet
+	must.Do(t, k.w.PurgeAll(t.Context()))
+	wantFiles(t, log, base, next)
+}
