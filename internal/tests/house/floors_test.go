@@ -42,6 +42,9 @@ var house = []string{
 	"internal/testkit/disktest", "internal/testkit/nightly", "internal/transport/natscheck",
 	"internal/testkit/kafkatest/broker", "internal/testkit/kafkatest",
 
+	// The engine of state on disk, above what its tests need.
+	"state/disk",
+
 	// Spouts and bolts.
 	"internal/connector", "internal/savepoint", "bolt", "internal/connector/lineage", "internal/tools/words", "spout",
 
@@ -147,7 +150,7 @@ var testKits = []string{
 }
 
 // usesTestKits are the programs and examples that show faults.
-var usesTestKits = []string{"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop"}
+var usesTestKits = []string{"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop", "internal/statebench"}
 
 // Imports run downward only.
 func TestImportFloors(t *testing.T) {

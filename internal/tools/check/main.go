@@ -48,7 +48,7 @@ type step struct {
 // raced are the packages that start goroutines. The machines and the simulator have one each.
 var raced = []string{
 	".", "./internal/task/...", "./internal/executor/...", "./internal/operator/lookup/...", "./channel", "./internal/transport/...", "./internal/checkpoint/...", "./bolt/...", "./spout/...",
-	"./connect/...", "./internal/cluster/...", "./examples/...",
+	"./state/disk", "./connect/...", "./internal/cluster/...", "./examples/...",
 }
 
 func steps(quick bool) []step {
@@ -83,6 +83,7 @@ func nights() []step {
 		{name: "long", do: long.run},
 		{name: "race", needs: compiler, do: race.run},
 		sweep("sim", "./internal/sim"),
+		{name: "standbys", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^Test(Files|Standbys)$", "-seeds", "20000"}},
 		{name: "partitions", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestPartitions$", "-seeds", "20000"}},
 		sweep("clustersim", "./internal/sim/clustersim"),
 	}
