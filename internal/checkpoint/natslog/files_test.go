@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
@@ -84,7 +85,8 @@ func TestUnreadableBlockIsNoDamage(t *testing.T) {
 	dir, opt := t.TempDir(), natslog.Options{Topology: "blocks"}
 	inDir := func(o *server.Options) { o.StoreDir = dir }
 	s := serve(t, inDir)
-	l := open(t, connect(t, s), opt)
+	nc := connect(t, s)
+	l := open(t, nc, opt)
 	file := storeFiles(t, l, 8)[3]
 	block := filepath.Join(dir, "jetstream", "$G", "streams", l.Stream(), "msgs", "2.blk")
 	log, paused := &struct{ checkpoint.Log }{l}, false
@@ -92,8 +94,13 @@ func TestUnreadableBlockIsNoDamage(t *testing.T) {
 		paused = true
 		return os.Rename(block+".away", block)
 	}}))
-	s.Shutdown() // the next one has no block in memory
+	info := must.Get(must.Get(jetstream.New(nc)).Stream(t.Context(), l.Stream())).CachedInfo()
+	s.Shutdown()
 	s.WaitForShutdown()
+	// The next server must not have the block in memory. At its start it reads what is in the window for duplicates.
+	for time.Since(info.State.LastTime) <= info.Config.Duplicates {
+		time.Sleep(time.Millisecond)
+	}
 	log.Log = open(t, connect(t, serve(t, inDir)), opt)
 	must.Do(t, os.Rename(block, block+".away"))
 	must.Do(t, os.Symlink(block, block)) // to open it fails, as with too many open files
