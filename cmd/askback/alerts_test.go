@@ -84,13 +84,14 @@ func some(b *topology.Builder) *topology.Node {
 	return b.Spout("all", spout.Generate(1<<30, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(500)).Fields("n")
 }
 
-// heavy is a bolt with a snapshot that fits twice into a log of one MiB, and nearly fills it.
+// heavy is a bolt with a snapshot that fits twice into a log of 4 MiB, and nearly fills it. A much
+// smaller log may refuse a chunk while it has more than the tenth left at which the alert fires.
 type heavy struct{}
 
 func (heavy) Execute(context.Context, tuple.Tuple, bolt.Emitter) error { return nil }
 func (heavy) Restore([]byte) error                                     { return nil }
 func (heavy) Snapshot() ([]byte, error) {
-	b, r := make([]byte, 490<<10), rand.NewChaCha8([32]byte{}) // nothing that can be compressed
+	b, r := make([]byte, 1960<<10), rand.NewChaCha8([32]byte{}) // nothing that can be compressed
 	_, err := r.Read(b)
 	return b, err
 }
@@ -208,10 +209,10 @@ func (p *prometheus) ask(query string) []sample {
 	return answer.Data.Result
 }
 
-// until waits for a condition.
+// until waits for a condition. Some need several sweeps of nimbus, whose period is not scaled.
 func (p *prometheus) until(what string, holds func() bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(60 * time.Second); !holds(); time.Sleep(200 * time.Millisecond) {
+	for deadline := time.Now().Add(3 * time.Minute); !holds(); time.Sleep(200 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			p.t.Fatalf("waited in vain until %s; alerts were %v", what, p.fired())
 		}
@@ -279,16 +280,29 @@ func TestAlertsFire(t *testing.T) {
 		t.Errorf("%v fire, and all is well", fired)
 	}
 
+	var restarted time.Time
+	p.until("it has seen the recoveries increase", func() bool { // missed scrapes hide one
+		if time.Since(restarted) > 5*minute {
+			u.do("restart", "numbers", "even.0")
+			restarted = time.Now()
+		}
+		return len(p.ask("increase(askback_task_recoveries_total[4s]) > 0")) > 0
+	})
 	for name := range faulty {
 		size := "16MiB"
 		if name == "heavy" {
-			size = "1MiB"
+			size = "4MiB"
 		}
 		submit(name, size, "--", name)
 	}
+	defer func() {
+		if t.Failed() && store.Running() {
+			t.Log(u.try("describe", "heavy"))
+			t.Log(u.try("explain", "heavy"))
+		}
+	}()
 	submit("bad", "16MiB", "--", "bad")
 	submit("short", "16MiB", "--tags", "gpu")
-	u.do("restart", "numbers", "even.0")
 	lost.stop()
 	three.Stop(1)
 	p.fire("AskbackDown", "AskbackSupervisorSilent", "AskbackStoreBehind", "AskbackTopologyFailed", "AskbackTopologyShort", "AskbackTopologyProblem",
