@@ -123,7 +123,7 @@ func (l *ledger) stateDirs(host string) []string {
 // exact ends the input, and compares the output with that of a loop.
 func (l *ledger) exact() {
 	l.f.t.Helper()
-	values := *keys + 1000*uint64(l.finish()-1)
+	values := *keys + 100*uint64(l.finish()-1)
 	l.until("the job is complete", func(d view.Description) bool { return d.Topology.Status == cluster.Completed })
 	sums, sum := make([]uint64, *keys), uint64(0) // the rule is linear, so the sum of twelve words follows it too
 	for i := range values {
@@ -148,7 +148,9 @@ func (l *ledger) killedTwice() {
 		l.kill(l.home())
 		l.tookOver(n, next)
 	}
+	began := time.Now()
 	operate[view.Topology](l.f, "rebalance", l.name, "--parallel", "accounts=1")
+	l.f.t.Logf("rescaled in %v", time.Since(began))
 	l.standby()
 	if d := l.look(); len(d.Standbys) != 1 {
 		l.f.t.Errorf("one task has the standbys %+v", d.Standbys)

@@ -3,9 +3,10 @@
 //	ledger -out DIR -gate DIR -keys N [-standby step|all] [-disk]
 //
 // Its source emits 0, 1, 2 … in passes. The first has N values and comes at full speed; each later
-// one has 1000. The gate ends the input as that of program counter does. Value i changes account
-// i·7919 mod N, by a rule in which order counts. The output is the number of accounts and the sum of
-// all their words.
+// one has 100, ten times a second. That is slow enough for a busy machine, though each value misses the
+// cache of a disk and has a running savepoint write its account again. The gate ends the input as
+// that of program counter does. Value i changes account i·7919 mod N, by a rule in which order
+// counts. The output is the number of accounts and the sum of all their words.
 package main
 
 import (
@@ -84,7 +85,7 @@ type reader struct {
 }
 
 func (r *reader) Next(_ context.Context, out func(uint64)) error {
-	const batch = 1000
+	const batch = 100
 	if r.next >= *keys {
 		if time.Now().Before(r.due) && !r.hurry {
 			return spout.ErrIdle
