@@ -209,7 +209,7 @@ func (p *prometheus) ask(query string) []sample {
 	return answer.Data.Result
 }
 
-// until waits for a condition. Some need several sweeps of nimbus, whose period is not scaled.
+// until waits for a condition.
 func (p *prometheus) until(what string, holds func() bool) {
 	p.t.Helper()
 	for deadline := time.Now().Add(3 * time.Minute); !holds(); time.Sleep(200 * time.Millisecond) {
