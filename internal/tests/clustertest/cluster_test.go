@@ -91,6 +91,9 @@ type fixture struct {
 	nats, nimbus, supervisors     []*netlab.Process
 
 	nimbusArgs, supervisorArgs []string // besides the usual
+
+	// extra is added to the time limits of commands and conditions, where they wait for work on large state.
+	extra time.Duration
 }
 
 // prepare makes what every fixture needs, and the host of the operator.
@@ -231,9 +234,14 @@ func (f *fixture) startSupervisor(n int) {
 
 // askback runs the command line on the operator's host.
 func (f *fixture) askback(as string, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	limit := time.Minute + f.extra
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	return f.op.Run(ctx, slices.Concat([]string{f.program("askback"), args[0]}, f.connection(as), args[1:])...)
+	out, err := f.op.Run(ctx, slices.Concat([]string{f.program("askback"), args[0]}, f.connection(as), args[1:])...)
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("the test has ended it after %v: %w", limit, err)
+	}
+	return out, err
 }
 
 // run runs the command line where no cluster is needed.
@@ -292,7 +300,7 @@ func (f *fixture) explain(name string) []view.Event {
 // eventually waits until something holds. The limit is one for a quiet machine with two cores; others get three times as long.
 func (f *fixture) eventually(limit time.Duration, what string, holds func() bool) {
 	f.t.Helper()
-	limit *= 3
+	limit = 3*limit + f.extra
 	if !within(limit, holds) {
 		f.t.Fatalf("not within %v: %s", limit, what)
 	}

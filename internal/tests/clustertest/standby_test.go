@@ -20,10 +20,13 @@ import (
 
 var keys = flag.Uint64("keys", 400_000, "accounts of TestStandbys, a multiple of 1000; fewer do not make 16 MiB in each of two tasks")
 
-// Standbys take large state over, and the output is exact.
+// perKey is how long the test waits for each account. The most work is to rescale state on disk, which takes a fifteenth of
+// that on two idle cores. If that hangs, nimbus gives it up after a minute.
+const perKey = 500 * time.Microsecond
+
+// Standbys take large state over, and the output is exact. The test is not parallel, since it keeps two cores busy.
 func TestStandbys(t *testing.T) {
 	suite.System(t)
-	t.Parallel()
 	var all []part
 	for _, state := range []string{"memory", "disk"} {
 		all = append(all,
@@ -35,6 +38,7 @@ func TestStandbys(t *testing.T) {
 	parts(t, func(t testing.TB) *fixture {
 		f := prepare(t)
 		f.supervisorArgs = []string{"--worker-memory", fmt.Sprintf("%dMiB", 1024+*keys/2000)}
+		f.extra = time.Duration(*keys) * perKey
 		return f.start("")
 	}, all)
 }

@@ -21,8 +21,10 @@ func TestFindTests(t *testing.T) {
 	if fuzzed < 15 || !slices.Contains(tests.fuzz["tuple"], "FuzzCursor") {
 		t.Errorf("fuzz tests: %v", tests.fuzz)
 	}
-	if !slices.Contains(tests.system[longest], greedy) {
-		t.Errorf("%s has no system test %s", longest, greedy)
+	for _, test := range greedy {
+		if !slices.Contains(tests.system[longest], test) {
+			t.Errorf("%s has no system test %s", longest, test)
+		}
 	}
 	if own := tests.system["internal/tools/check"]; !slices.Contains(own, "TestRetry") || slices.Contains(own, t.Name()) {
 		t.Errorf("system tests of this package: %v", own)

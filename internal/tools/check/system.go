@@ -33,9 +33,11 @@ type testRun struct {
 // atOnce is how many packages run side by side. With more, two cores starve the clusters.
 const atOnce = 2
 
-// longest is the package that takes longest, and so begins first. Its test greedy starves the
-// machine on purpose, and so runs last and alone.
-const longest, greedy = "internal/tests/clustertest", "TestStarved"
+// longest is the package that takes longest, and so begins first.
+const longest = "internal/tests/clustertest"
+
+// greedy are its tests that take the whole machine, and so run last, each alone.
+var greedy = []string{"TestStandbys", "TestStarved"}
 
 func (r *testRun) run(ctx context.Context) error {
 	tests, err := findTests(".")
@@ -67,7 +69,9 @@ func (r *testRun) run(ctx context.Context) error {
 	}
 	group.Wait()
 	if slices.Contains(dirs, longest) {
-		errs = append(errs, r.runPackage(ctx, longest, []string{greedy}, true))
+		for _, test := range greedy {
+			errs = append(errs, r.runPackage(ctx, longest, []string{test}, true))
+		}
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -131,8 +135,8 @@ func (r *testRun) goTest(ctx context.Context, dir string, tests []string, try st
 	if tests != nil {
 		args = append(args, "-run", "^("+strings.Join(tests, "|")+")$")
 	}
-	if dir == longest && !slices.Equal(tests, []string{greedy}) {
-		args = append(args, "-skip", "^"+greedy+"$")
+	if alone := len(tests) == 1 && slices.Contains(greedy, tests[0]); dir == longest && !alone {
+		args = append(args, "-skip", "^("+strings.Join(greedy, "|")+")$")
 	}
 	cmd := guarded(ctx, append(args, "./"+dir))
 	cmd.Env = slices.Concat(os.Environ(), r.env, []string{suite.Variable + "=" + try})
