@@ -32,9 +32,10 @@ const (
 	followFailed = 10 * time.Second
 )
 
-// StartStandby starts the standby of the task that the options describe. It runs until ctx ends, it
-// is closed, or an executor takes it: see Options.Standby. It must be closed or taken.
-func StartStandby(ctx context.Context, opt Options) *Standby {
+// StartStandby starts the standby of the task that the options describe, which first reads the log
+// after a delay. It runs until ctx ends, it is closed, or an executor takes it: see Options.Standby.
+// It must be closed or taken.
+func StartStandby(ctx context.Context, opt Options, delay time.Duration) *Standby {
 	s := &Standby{done: make(chan struct{}), status: status.Standby{Alias: opt.Config.Task.Alias}, current: time.Now()}
 	ctx, s.cancel = context.WithCancel(ctx)
 	var going context.Context
@@ -51,7 +52,7 @@ func StartStandby(ctx context.Context, opt Options) *Standby {
 	}
 	go profile.Labelled(ctx, "standby of "+opt.Config.Task.Alias.String(), func(ctx context.Context) {
 		defer close(s.done)
-		for pause := time.Duration(0); retry.Sleep(going, pause) == nil && going.Err() == nil; {
+		for pause := time.Duration(0); retry.Sleep(going, delay) == nil && going.Err() == nil; delay = pause {
 			pause = s.follow(ctx, core, pause)
 		}
 	})
@@ -140,7 +141,7 @@ func (e *Executor) keepStandby(in *incarnation) {
 	if e.opt.KeepStandby && !e.info.Recovering && in.core.HasKeyedState() && !in.core.Done() && e.standby.Load() == nil {
 		opt := e.opt
 		opt.Config.Rules = e.rules
-		e.standby.Store(StartStandby(context.Background(), opt))
+		e.standby.Store(StartStandby(context.Background(), opt, 0))
 	}
 }
 

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -16,9 +17,13 @@ type standby struct {
 	closed  atomic.Bool
 }
 
+// loadDelay lets a takeover end before the next standby reads the whole state, through the servers
+// that the task needs to catch up.
+const loadDelay = 500 * time.Millisecond
+
 // Follow implements core.Env.
 func (w env) Follow(alias msgid.Alias) {
-	w.standbys[alias] = &standby{Standby: executor.StartStandby(w.starting, w.options(alias))}
+	w.standbys[alias] = &standby{Standby: executor.StartStandby(w.starting, w.options(alias), loadDelay)}
 	w.log.Info("standby begins", zap.Stringer("task", alias))
 }
 
