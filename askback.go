@@ -382,8 +382,7 @@ func (r *run) logProblems(known []health.Problem) []health.Problem {
 			all = append(all, *p)
 		}
 	}
-	now := health.Causes(all)
-	begun, over := health.Changes(known, now)
+	now, begun, over := health.Changes(known, all)
 	for _, p := range begun {
 		r.note(cluster.Event{Kind: cluster.TaskUnhealthy, Task: p.Task.String(), Text: p.Text})
 		r.opt.log.Warn("problem", "task", p.Task.String(), "kind", string(p.Kind), "text", p.Text)

@@ -95,8 +95,7 @@ func (w *worker) reportProblems(b *cluster.Heartbeat, known []health.Problem) []
 			all = append(all, *t.Problem)
 		}
 	}
-	now := health.Causes(all)
-	begun, over := health.Changes(known, now)
+	now, begun, over := health.Changes(known, all)
 	for _, p := range begun {
 		kind := cluster.TaskUnhealthy
 		if p.Kind == health.Log {

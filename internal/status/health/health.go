@@ -89,10 +89,20 @@ func Causes(all []Problem) (causes []Problem) {
 	return causes
 }
 
-// Changes compares the problems of two moments: begun are those whose task had none of that kind before, over those of which
-// the task has none of that kind any more.
-func Changes(before, now []Problem) (begun, over []Problem) {
-	return missing(now, before), missing(before, now)
+// Changes compares the problems that are known with all that tasks have now, and returns those to know from now on.
+// Begun are the causes whose task had none of that kind, and over those of which it has none any more. A task tells only
+// its worst problem, so a warning is not over while its task has another one.
+func Changes(known, all []Problem) (now, begun, over []Problem) {
+	now = Causes(all)
+	begun = missing(now, known)
+	for _, p := range missing(known, now) {
+		if p.Kind.Warns() && slices.ContainsFunc(all, func(q Problem) bool { return q.Task == p.Task }) {
+			now = append(now, p)
+		} else {
+			over = append(over, p)
+		}
+	}
+	return now, begun, over
 }
 
 // missing returns the problems of one list that the other one lacks.

@@ -63,8 +63,26 @@ func TestCauses(t *testing.T) {
 func TestChanges(t *testing.T) {
 	before := []Problem{problem("a", Log, ""), problem("b", Call, "")}
 	now := []Problem{problem("b", Outage, ""), problem("a", Log, "")}
-	begun, over := Changes(before, now)
+	_, begun, over := Changes(before, now)
 	if !slices.Equal(operators(begun), []string{"b outage"}) || !slices.Equal(operators(over), []string{"b call"}) {
 		t.Errorf("begun %q, over %q", operators(begun), operators(over))
+	}
+}
+
+func TestWarningOutlastsWhatHidesIt(t *testing.T) {
+	var known, begun, over []Problem
+	for i, c := range []struct {
+		all         []Problem
+		begun, over []string
+	}{
+		{[]Problem{problem("a", Room, ""), problem("b", Room, "")}, []string{"a room", "b room"}, nil},
+		{[]Problem{problem("a", Retention, "b"), problem("b", Log, "")}, []string{"b log"}, nil},
+		{[]Problem{problem("b", Room, "")}, nil, []string{"b log", "a room"}},
+		{nil, nil, []string{"b room"}},
+	} {
+		known, begun, over = Changes(known, c.all)
+		if !slices.Equal(operators(begun), c.begun) || !slices.Equal(operators(over), c.over) {
+			t.Errorf("moment %d: begun %q, over %q", i, operators(begun), operators(over))
+		}
 	}
 }
