@@ -128,7 +128,7 @@ func (r *run) limitDrain(ctx context.Context, stop context.CancelCauseFunc) {
 		return
 	}
 	if r.opt.drainLimit != 0 && retry.Sleep(ctx, r.opt.drainLimit) == nil {
-		stop(fmt.Errorf("its time limit of %v has passed", r.opt.drainLimit))
+		stop(fmt.Errorf("its time limit of %v has passed (--drain-timeout, askback.WithDrain)", r.opt.drainLimit))
 	}
 }
 

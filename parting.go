@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/status"
+	"github.com/askback/askback/internal/task/drain"
 )
 
 // A drained run leaves a parting savepoint in a store beside its log, since only its own program can read its snapshots.
@@ -40,10 +41,14 @@ func (r *run) part(ctx context.Context) natslog.Stop {
 			err = context.Cause(ctx)
 		}
 		stop.Parting, stop.Failed = "", status.OneLine(err)
-		r.tell(slog.LevelWarn, Event{Kind: NotSaved, Connection: "state", Err: fmt.Errorf("%w; the stop is clean, and a program with the same plan goes on; "+
-			"for one with another plan remove the cause, and run this one with --drain first", err)})
+		r.tellUnsaved(fmt.Errorf("%w; the stop is clean, and a program with the same plan goes on; "+
+			"for one with another plan remove the cause, and run this one with --drain first", err))
 	}
 	return stop
+}
+
+func (r *run) tellUnsaved(err error) {
+	r.tell(slog.LevelWarn, Event{Kind: NotSaved, Connection: "state", Err: classified{err, drain.ErrUnsaved}})
 }
 
 // rest notes how the run has stopped. Its tasks have ended.
@@ -57,7 +62,7 @@ func (r *run) rest(ctx context.Context, stop natslog.Stop) {
 		}
 	}
 	if err := r.log.NoteStop(ctx, stop); err != nil && !stop.Complete {
-		r.tell(slog.LevelWarn, Event{Kind: NotSaved, Connection: "state", Err: fmt.Errorf("%w; the stop is clean; before a program with another plan run this one with --drain", err)})
+		r.tellUnsaved(fmt.Errorf("%w; the stop is clean; before a program with another plan run this one with --drain", err))
 	}
 	if stop.Failed != "" || r.start != nil {
 		r.tidy(ctx)

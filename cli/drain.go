@@ -75,7 +75,11 @@ func (l *line) ended(s *story, name string, r *askback.Report, err error) error 
 	case l.drain && !r.Resumed && !r.Moved:
 		return fmt.Errorf("--drain has found no log of topology %q: give it the --dir, or the --server and --keep, that the run had", name)
 	}
-	s.line("drained", "%s · nothing is left to replay, so the next run may be a changed program", name)
+	next := "be a changed program"
+	if s.unsaved.Load() {
+		next = "have other functions, but needs the same plan"
+	}
+	s.line("drained", "%s · nothing is left to replay, so the next run may %s", name, next)
 	s.lost(r)
 	if l.drain {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/term"
@@ -18,7 +19,9 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/task/drain"
 )
 
 // errInterrupted is why a run ended that the user ended.
@@ -177,8 +180,9 @@ func resultOf(name string, r *askback.Report, seed uint64, err error) result {
 type story struct {
 	mu       sync.Mutex
 	out, err io.Writer
-	shown    bool // a progress line, which the next line wipes
-	moves    bool // the state does; it is told before the tasks begin
+	shown    bool        // a progress line, which the next line wipes
+	moves    bool        // the state does; it is told before the tasks begin
+	unsaved  atomic.Bool // the drain has left no savepoint
 
 	// Only the goroutine that reports progress uses these.
 	told  bool   // that the run was resumed
@@ -288,18 +292,27 @@ func (s *story) problems(p askback.Progress) {
 		}
 		if p.Elapsed >= t.again {
 			t.again = p.Elapsed + toldAgain
-			s.line("waiting", "%s · for %.0f s", x.Text, lasts.Seconds())
+			what := "waiting"
+			if warns(&x) {
+				what = "warning"
+			}
+			s.line(what, "%s · for %.0f s", x.Text, lasts.Seconds())
 		}
 		now = append(now, t)
 	}
 	for _, t := range s.known {
-		failed := slices.ContainsFunc(p.Tasks, func(i askback.TaskInfo) bool { return i.Alias == t.Task && i.State == askback.Failed })
-		if !failed && !slices.ContainsFunc(now, t.same) {
+		stands := slices.ContainsFunc(p.Tasks, func(i askback.TaskInfo) bool {
+			return i.Alias == t.Task && (i.State == askback.Failed || i.Problem != nil && !warns(i.Problem))
+		})
+		if !stands && !warns(&t.Problem) && !slices.ContainsFunc(now, t.same) {
 			s.line("goes on", "%v after %.0f s", t.Task, time.Since(t.Since).Seconds())
 		}
 	}
 	s.known = now
 }
+
+// warns reports whether the task of a problem still works.
+func warns(p *askback.Problem) bool { return health.Kind(p.Kind).Warns() }
 
 // same reports whether the other one is the same problem of the same task.
 func (t told) same(other told) bool { return t.Task == other.Task && t.Kind == other.Kind }
@@ -317,6 +330,9 @@ func (s *story) event(e askback.Event) {
 		s.line("saved", "%v", e.Err)
 		return
 	case askback.NotSaved:
+		if errors.Is(e.Err, drain.ErrUnsaved) {
+			s.unsaved.Store(true)
+		}
 		s.line("NOT SAVED", "%v", e.Err)
 		return
 	case askback.Notice:

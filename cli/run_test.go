@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/internal/task/drain"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 )
 
 // A problem is told after two seconds though tuples move, and again each minute, until it is over, which is told as well.
@@ -60,4 +62,37 @@ func TestStopping(t *testing.T) {
 			t.Errorf("after the end: %q", text)
 		}
 	})
+}
+
+// A task with a warning does not wait, and one that has another problem does not go on.
+func TestOneProblemAfterAnother(t *testing.T) {
+	var out strings.Builder
+	s := &story{out: &out, err: &out}
+	for _, kind := range []askback.ProblemKind{askback.ProblemRoom, askback.ProblemLog, askback.ProblemOutage, askback.ProblemRoom, ""} {
+		task := askback.TaskInfo{Alias: msgid.Alias{Operator: "count"}}
+		if kind != "" {
+			task.Problem = &askback.Problem{Task: task.Alias, Kind: kind, Since: time.Now().Add(-toldAfter)}
+		}
+		s.problems(askback.Progress{Tasks: []askback.TaskInfo{task}})
+	}
+	var got string
+	for line := range strings.Lines(out.String()) {
+		got += line[:8]
+	}
+	if got != "warning waiting waiting warning goes on " {
+		t.Error(out.String())
+	}
+}
+
+// Only the drain's own savepoint decides whether another plan can follow.
+func TestDrainedWithoutSavepoint(t *testing.T) {
+	for cause, want := range map[error]string{drain.ErrUnsaved: "needs the same plan", context.Canceled: "may be a changed program"} {
+		var out strings.Builder
+		s := &story{out: &out, err: &out}
+		s.event(askback.Event{Kind: askback.NotSaved, Err: cause})
+		err := (&line{drain: true}).ended(s, "job", &askback.Report{Plan: new(topology.Plan), Resumed: true}, nil)
+		if err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("%v: %v\n%s", cause, err, &out)
+		}
+	}
 }
