@@ -83,13 +83,13 @@ groups:
           description: "{{ $value }} tasks or workers have been kept from their work for a minute, or near a limit (memory, room). askback list names them, with the cause."
 
       - alert: AskbackTaskLogFull
-        expr: askback_topology_log_bytes > 0.9 * askback_topology_log_limit_bytes
+        expr: askback_topology_log_bytes > askback_topology_log_limit_bytes - clamp_min(askback_topology_log_limit_bytes / 10, 257 * 1024)
         for: 1m
         labels:
           severity: warning
         annotations:
           summary: "The task log of {{ $labels.topology }} is nearly full"
-          description: "{{ $value | humanize1024 }}B are used, and less than a tenth is left. A full log stops the topology."
+          description: "{{ $value | humanize1024 }}B are used, and less than a tenth is left, or less than one record of a snapshot. A full log stops the topology."
 
       - alert: AskbackStandbyBehind
         expr: >-

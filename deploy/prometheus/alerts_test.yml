@@ -17,8 +17,8 @@ tests:
       - {series: 'askback_topology_status{topology="words",status="failed"}', values: "_x6 1x20"}
       - {series: 'askback_topology_short{topology="words"}', values: "0x5 1x20"}
       - {series: 'askback_topology_problems{topology="words",kind="credit"}', values: "0x5 2x20"}
-      - {series: 'askback_topology_log_bytes{topology="words"}', values: "500x5 950x20"}
-      - {series: 'askback_topology_log_limit_bytes{topology="words"}', values: "1000x26"}
+      - {series: 'askback_topology_log_bytes{topology="words"}', values: "5000000x5 9500000x20"}
+      - {series: 'askback_topology_log_limit_bytes{topology="words"}', values: "10000000x26"}
       - {series: 'askback_topology_standbys{topology="words"}', values: "2x26"}
       - {series: 'askback_topology_ready_standbys{topology="words"}', values: "2x5 1x20"}
       - {series: 'askback_standby_lag_seconds{topology="sums",task="sum.0"}', values: "0x5 60+60x20"}
