@@ -103,7 +103,7 @@ func taskLogCommand() *cobra.Command {
 	o := &oneTopology{
 		use: "task-log NAME SIZE", short: "Change how much room a topology's log has in the servers' store",
 		long: `Task-log gives the log of a topology room for SIZE bytes, such as 2GiB, in the store of the NATS servers. The tasks of a topology
-whose log is full go on then.`,
+whose log is full go on then. A SIZE below what the log holds removes nothing: the log is then full.`,
 		more: 1, complete: func(*session, context.Context, string) []string { return nil },
 		example: `  askback task-log wordcount 2GiB`,
 	}

@@ -49,7 +49,7 @@ type PlanError struct {
 }
 
 func (e *PlanError) Error() string {
-	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: they differ in strategy, operators, streams, groupings, windows or numbers of tasks "+
+	return fmt.Sprintf("the log of topology %q was made with plan %s, and this program's plan is %s: they differ in strategy, operators, streams, groupings, windows, OnDisk or numbers of tasks "+
 		"(--plan prints the operators; a new step or a policy such as Drop may make or rename one); %s", e.Topology, e.Made, e.Mine, cmp.Or(e.Remedy, "run the program that made it"))
 }
 

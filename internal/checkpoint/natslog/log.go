@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -217,6 +218,9 @@ const (
 func (e *apiError) classify() error {
 	switch remedy, kind := natscheck.Lack(e.ErrCode); kind {
 	case natscheck.ErrNoRoom:
+		if strings.Contains(e.Description, "maximum bytes") {
+			remedy = `give it more room: on a cluster with "askback task-log NAME SIZE", else by the stream's max_bytes`
+		}
 		return fmt.Errorf("%w: %w; %s", checkpoint.ErrFull, e, remedy)
 	case natscheck.ErrNoJetStream, natscheck.ErrNoStore: // a running server may get it
 		return fmt.Errorf("%w: %w: %s (%w)", checkpoint.ErrUnknown, kind, remedy, e)

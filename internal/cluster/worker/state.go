@@ -37,7 +37,9 @@ func (w *worker) onState(m *nats.Msg, ask cluster.StateRequest) {
 			w.reply(m, a)
 		case ctx.Err() != nil:
 			w.refuse(m, cluster.CodeUnavailable, fmt.Sprintf("task %v is within one call of its operator, and does not answer", ask.Task))
-		case errors.Is(err, executor.ErrNotRunning), errors.Is(err, inspect.ErrChanged):
+		case errors.Is(err, executor.ErrNotRunning):
+			w.refuse(m, cluster.CodeUnavailable, status.OneLine(err)+`: try again when "askback describe" shows it running`)
+		case errors.Is(err, inspect.ErrChanged):
 			w.refuse(m, cluster.CodeUnavailable, status.OneLine(err))
 		default:
 			w.refuse(m, cluster.CodeConflict, status.OneLine(err))
