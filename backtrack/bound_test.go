@@ -72,6 +72,24 @@ func TestAheadIsBounded(t *testing.T) {
 	}
 }
 
+// Frames above a hole make no room before it is filled. So it is asked for although they fill the queue, also if a new
+// incarnation of the source has voided the first ASK.
+func TestHoleBelowAFullQueueIsAskedFor(t *testing.T) {
+	c := ports()
+	c.Window, c.HardBound = 100, 200
+	d := drive(mustMachine(t, c, recovery.History{Incarnation: 1}))
+	for _, f := range frames(100)[1:] {
+		d.step(recovery.Event{Kind: recovery.FrameReceived, Frame: f})
+	}
+	d.step(recovery.Event{Kind: recovery.SignalReceived, Signal: channel.Signal{Kind: channel.Mark, Flags: channel.Greet, Incarnation: 2}})
+	d.step(recovery.Event{Kind: recovery.SignalReceived, Signal: channel.Signal{Kind: channel.Mark, Seq: 1, Incarnation: 2}})
+	if !slices.ContainsFunc(d.step(recovery.Event{Kind: recovery.Ticked, Now: 2000}), func(a recovery.Action) bool {
+		return a.Kind == recovery.Signal && a.Signal.Kind == channel.Ask && a.Signal.Ranges[0].First == 1
+	}) {
+		t.Error("#1 is not asked for")
+	}
+}
+
 // TestDeterminantsIsBounded: however much order gathers while an append is in flight, each record stays small, and
 // together they hold all of it.
 func TestDeterminantsIsBounded(t *testing.T) {

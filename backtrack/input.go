@@ -177,7 +177,7 @@ func (m *machine) tickInput(in *input) {
 	if !in.answered && m.now >= in.helloAt {
 		m.hello(in)
 	}
-	if in.overflowed && in.queued() < m.cfg.HardBound {
+	if in.overflowed && in.readyBytes < m.cfg.HardBound { // frames above a hole make no room before it is filled
 		in.overflowed = false
 		m.askForHoles(in)
 	}
