@@ -28,6 +28,7 @@ type Export struct {
 const (
 	exportQueue = 256                   // blocks that wait to be stored at a standstill; then the task waits
 	exportEvery = 10 * time.Millisecond // how often changes are written
+	exportTurn  = time.Second           // the longest that it keeps a task from its frames
 )
 
 // Export writes the task's part of a savepoint, and returns when all of it is stored. It fails with
@@ -78,6 +79,9 @@ func (q *blockQueue) add(block []byte) {
 	q.blocks <- block
 }
 
+// ample reports whether the store has enough to do.
+func (q *blockQueue) ample() bool { return len(q.blocks) >= exportQueue/16 }
+
 func (in *incarnation) export(ctx context.Context, x *Export, queue *blockQueue) error {
 	var out *task.Export
 	err := in.visit(ctx, func(c *task.Core) (err error) {
@@ -103,8 +107,9 @@ func (in *incarnation) export(ctx context.Context, x *Export, queue *blockQueue)
 	return nil
 }
 
-// exportAhead has the task write between its frames until the cut: no faster than the store takes it, and for half of
-// the time at most, since a frame takes much less than a piece.
+// exportAhead has the task write between its frames until the cut: no faster than the store takes it, and for about half
+// of the time. Frames in memory take much less than a piece, so it pauses. Frames on disk take much more, so it writes for
+// as long as it has waited for its turn.
 func (in *incarnation) exportAhead(ctx context.Context, x *Export, out *task.Export, queue *blockQueue) error {
 	next := time.NewTimer(0)
 	defer next.Stop()
@@ -120,15 +125,18 @@ func (in *incarnation) exportAhead(ctx context.Context, x *Export, out *task.Exp
 				next.Reset(0)
 			}
 		case <-next.C:
-			if full = len(queue.blocks) >= exportQueue/16; full {
+			if full = queue.ample(); full {
 				continue
 			}
-			more, took := false, time.Duration(0)
+			more, took, asked := false, time.Duration(0), time.Now()
 			err := in.visit(ctx, func(*task.Core) (err error) {
 				began := time.Now()
-				more, err = out.Ahead()
-				took = time.Since(began)
-				return err
+				for turn := min(began.Sub(asked), exportTurn); ; {
+					more, err = out.Ahead()
+					if took = time.Since(began); !more || err != nil || took >= turn || queue.ample() {
+						return err
+					}
+				}
 			})
 			if err != nil {
 				return err

@@ -2,6 +2,7 @@ package executor_test
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"sync/atomic"
@@ -103,5 +104,38 @@ func TestExportUnderLoad(t *testing.T) {
 		if totals[key] != values/keys {
 			t.Fatalf("key %d has %d values, want %d", key, totals[key], values/keys)
 		}
+	}
+}
+
+// A task whose turns take long, as with state on disk, writes many pieces between two of them.
+func TestExportBesideLongTurns(t *testing.T) {
+	const keys, block, leastWork = 20_000, 1 << 10, 32 // of an entry
+	s := stream.New("slow")
+	var quiesce atomic.Uint64
+	in := stream.From(s, "in", stream.Generate(1<<62, func(i int64) int64 {
+		if i == keys {
+			quiesce.Store(1)
+		}
+		return i % keys
+	}))
+	stream.Filter(stream.KeyBy(in, func(i int64) int64 { return i }).Count("count").Parallel(1), "none", func(stream.Entry[int64, int64]) bool { return false })
+	h := open(t, s.Builder(), memlog.Options{}, func(o *executor.Options) { o.Config.Quiesce = quiesce.Load })
+	e := h.tasks["count.0"]
+	h.until("each key has come", func() bool { return e.Info().StateKeys >= keys })
+
+	ctx, ahead := context.WithCancel(t.Context())
+	defer ahead()
+	ended := make(chan error)
+	go func() {
+		err := e.Export(ctx, executor.Export{ID: "one", Store: new(savepoint.Memory), MaxBlock: block, OnAhead: ahead})
+		ahead()
+		ended <- err
+	}()
+	turns := 0
+	for ; ctx.Err() == nil; turns++ {
+		must.Do(t, e.Visit(t.Context(), func(*task.Core) error { time.Sleep(20 * time.Millisecond); return nil }))
+	}
+	if err, pieces := <-ended, keys*leastWork/block; !errors.Is(err, context.Canceled) || turns > pieces/2 {
+		t.Errorf("%d pieces took %d turns: %v", pieces, turns, err)
 	}
 }
