@@ -138,7 +138,8 @@ func (l *logger) retry(ctx context.Context) (a task.Answer, err error) {
 		a, err = l.writer.Step(ctx)
 		return err
 	})
-	if !errors.Is(err, checkpoint.ErrFull) {
+	overtook := (a.Kind == task.RecordAppended || a.Kind == task.SnapshotStored) && l.writer.Busy() // a larger write, which may still not fit
+	if !errors.Is(err, checkpoint.ErrFull) && !overtook {
 		l.refusal.clear()
 	}
 	return a, err
