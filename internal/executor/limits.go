@@ -52,7 +52,7 @@ func (w warning) warn(t *status.Task, l limits, now time.Time) warning {
 	case t.StateStoredBytes == 0:
 		return warning{}
 	case !t.StateOnDisk && near(health.Memory, l.heap, l.memory, heap):
-		next.kind, next.text = health.Memory, fmt.Sprintf("has %s keys in memory, and its process holds %s of the %s that it may take, and garbage beside: "+
+		next.kind, next.text = health.Memory, fmt.Sprintf("has %s entries of state in memory, and its process holds %s of the %s that it may take, and garbage beside: "+
 			"give it more memory, spread the step over more tasks and workers, let keys expire, or keep the state on disk with OnDisk",
 			numeral.Grouped(t.StateKeys), numeral.Bytes(l.heap), numeral.Bytes(l.memory))
 	case near(health.Room, l.logged, l.room, nearRoom) && t.StateStoredBytes >= l.room/1000, near(health.Room, t.StateStoredBytes, l.room, nearStored):
@@ -72,11 +72,14 @@ func (e *Executor) limits() (l limits) {
 	if !e.large.Load() {
 		return l
 	}
-	if l.heap, l.bounded = capacity.Heap(); e.opt.Memory != nil {
+	heap, bound := capacity.Heap()
+	if l.heap, l.bounded = heap, bound > 0; e.opt.Memory != nil {
 		l.memory = e.opt.Memory()
 	}
 	if l.memory == 0 {
-		l.memory = capacity.Memory()
+		if l.memory = capacity.Memory(); l.bounded && (l.memory == 0 || bound < l.memory) {
+			l.memory = bound
+		}
 	}
 	if e.opt.LogRoom != nil {
 		l.logged, l.room = e.opt.LogRoom()

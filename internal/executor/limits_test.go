@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -37,5 +38,15 @@ func TestWarnings(t *testing.T) {
 		if w.kind != c.want || !strings.Contains(w.text, c.text) || c.want != "" && w.since.Unix() != c.since {
 			t.Errorf("case %d: %+v", i, w)
 		}
+	}
+}
+
+func TestLimitOfTheCollectorCounts(t *testing.T) {
+	const bound = 512 << 20
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(bound))
+	var e Executor
+	e.large.Store(true)
+	if l := e.limits(); l.memory != bound || !l.bounded {
+		t.Errorf("%+v", l)
 	}
 }

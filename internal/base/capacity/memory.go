@@ -12,11 +12,14 @@ import (
 	"sync"
 )
 
-// Heap returns the bytes that the last collection has left, and whether GOMEMLIMIT bounds the garbage beside them.
-func Heap() (live int64, bounded bool) {
+// Heap returns the bytes that the last collection has left, and GOMEMLIMIT, which is 0 if there is none.
+func Heap() (live, bound int64) {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
 	metrics.Read(s)
-	return int64(s[0].Value.Uint64()), s[1].Value.Uint64() < math.MaxInt64
+	if n := s[1].Value.Uint64(); n < math.MaxInt64 {
+		bound = int64(n)
+	}
+	return int64(s[0].Value.Uint64()), bound
 }
 
 // Memory returns the bytes of the machine, or of the process's cgroup if that has less, as they were
