@@ -111,7 +111,7 @@ func (r *run) parting(ctx context.Context) (*savepoint.Manifest, savepoint.Block
 // cannotMove returns the error of a run that needs a parting savepoint, and finds none.
 func (r *run) cannotMove() error {
 	const anew = ", or begin anew in another directory or under another name"
-	why := "the last run was not drained by this release: run the earlier program, built with this release, with --drain (askback.WithDrain), and then this one" + anew
+	why := "the last run was not drained, or by a release without savepoints: run the earlier program, built with this release, with --drain (askback.WithDrain), and then this one" + anew
 	switch {
 	case !r.drains():
 		why = fmt.Sprintf("the strategy %v takes no snapshots of bolts, so no state can move to it: run the program that made the log%s", r.strategy, anew)

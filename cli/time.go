@@ -47,7 +47,7 @@ func (s *story) eventTime(r *askback.Report) {
 		s.line("late", "%s", text)
 	}
 	for _, o := range r.EventTime() {
-		if o.Held != "" {
+		if o.Held != "" && !r.Drained { // a drain stops the sources, and event time with them
 			at := "without a watermark"
 			if !o.At.IsZero() {
 				at = "at " + o.At.Format("2006-01-02 15:04:05.0 MST")

@@ -125,7 +125,7 @@ func logText(u cluster.LogUse) string {
 		text += " of " + size(u.Limit)
 	}
 	if u.Full() {
-		text += ", FULL: its tasks wait for room (askback task-log)"
+		text += ", FULL: its tasks wait for room, or soon will (askback task-log)"
 	}
 	return text
 }
