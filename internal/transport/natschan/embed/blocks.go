@@ -31,6 +31,10 @@ const (
 
 // evict drops the blocks from memory that were used least recently, until ctx ends.
 func (s *Server) evict(ctx context.Context) {
+	evicted := make(chan struct{})
+	var collector sync.WaitGroup
+	defer collector.Wait()
+	collector.Go(func() { collect(ctx, evicted) })
 	for strings.HasPrefix(server.VERSION, knownServer) {
 		select {
 		case <-ctx.Done():
@@ -42,6 +46,10 @@ func (s *Server) evict(ctx context.Context) {
 			for _, store := range storesOf(s.NATS()) {
 				if evictBlocks(store) {
 					looks = calmLooks
+					select {
+					case evicted <- struct{}{}:
+					default:
+					}
 				}
 			}
 		}
