@@ -32,10 +32,15 @@ const (
 	followFailed = 10 * time.Second
 )
 
-// StartStandby starts the standby of the task that the options describe, which first reads the log
-// after a delay. It runs until ctx ends, it is closed, or an executor takes it: see Options.Standby.
-// It must be closed or taken.
-func StartStandby(ctx context.Context, opt Options, delay time.Duration) *Standby {
+// loadDelay is how long a new standby waits before it reads a state of so many bytes. The takeover
+// that it follows may still need the same servers. That adds about a tenth to a long load.
+func loadDelay(bytes int64) time.Duration {
+	return min(time.Second/2+time.Duration(bytes>>20)*time.Millisecond, 10*time.Second)
+}
+
+// StartStandby starts the standby of the task that the options describe. It runs until ctx ends, it
+// is closed, or an executor takes it: see Options.Standby. It must be closed or taken.
+func StartStandby(ctx context.Context, opt Options) *Standby {
 	s := &Standby{done: make(chan struct{}), status: status.Standby{Alias: opt.Config.Task.Alias}, current: time.Now()}
 	ctx, s.cancel = context.WithCancel(ctx)
 	var going context.Context
@@ -47,12 +52,17 @@ func StartStandby(ctx context.Context, opt Options, delay time.Duration) *Standb
 	}
 	opt.Config.Wake, opt.LogOption.Pause = func() {}, s.pause
 	core := task.NewStandby(opt.Config, opt.Log, opt.LogOption)
+	yields := !opt.KeepStandby // else the task has caught up already
 	s.core, core.OnBehind = core, func(bytes int64, whole bool) {
 		s.set(func(st *status.Standby) { st.Behind, st.Ready = bytes, st.Ready && !whole })
+		if yields && whole {
+			yields = false
+			_ = retry.Sleep(going, loadDelay(bytes)) // a promotion ends it
+		}
 	}
 	go profile.Labelled(ctx, "standby of "+opt.Config.Task.Alias.String(), func(ctx context.Context) {
 		defer close(s.done)
-		for pause := time.Duration(0); retry.Sleep(going, delay) == nil && going.Err() == nil; delay = pause {
+		for pause := time.Duration(0); retry.Sleep(going, pause) == nil && going.Err() == nil; {
 			pause = s.follow(ctx, core, pause)
 		}
 	})
@@ -141,7 +151,7 @@ func (e *Executor) keepStandby(in *incarnation) {
 	if e.opt.KeepStandby && !e.info.Recovering && in.core.HasKeyedState() && !in.core.Done() && e.standby.Load() == nil {
 		opt := e.opt
 		opt.Config.Rules = e.rules
-		e.standby.Store(StartStandby(context.Background(), opt, 0))
+		e.standby.Store(StartStandby(context.Background(), opt))
 	}
 }
 

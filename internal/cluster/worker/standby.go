@@ -2,7 +2,6 @@ package worker
 
 import (
 	"sync/atomic"
-	"time"
 
 	"go.uber.org/zap"
 
@@ -17,13 +16,9 @@ type standby struct {
 	closed  atomic.Bool
 }
 
-// loadDelay lets a takeover end before the next standby reads the whole state, through the servers
-// that the task needs to catch up.
-const loadDelay = 500 * time.Millisecond
-
 // Follow implements core.Env.
 func (w env) Follow(alias msgid.Alias) {
-	w.standbys[alias] = &standby{Standby: executor.StartStandby(w.starting, w.options(alias), loadDelay)}
+	w.standbys[alias] = &standby{Standby: executor.StartStandby(w.starting, w.options(alias))}
 	w.log.Info("standby begins", zap.Stringer("task", alias))
 }
 
