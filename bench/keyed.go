@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
+	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -21,27 +22,55 @@ const (
 
 // keyed counts tuples by a skewed key.
 func keyed(s *Spec, restores bool) (*job, error) {
-	j := numbered(s, restores, s.Parallel, s.Parallel)
-	table := zipf(s.Seed, s.draws())
-	of := func(n int64) int64 { return int64(table[n&int64(len(table)-1)]) }
-	results := make([]map[int64]int64, s.Parallel)
+	j, table, results := keyJob(s, restores)
 	b := topology.New("keyed")
 	b.Spout("source", j.feed(func(n int64, out spout.Emitter) error {
-		return out.Row().Int(of(n)).Int(n).Emit()
+		return out.Row().Int(table.of(n)).Int(n).Emit()
 	})).Parallel(s.Parallel).Fields("key", "n")
 	b.Bolt("sum", func() bolt.Bolt { return &keySink{sink: sink{m: j.meter}, results: results} }).
 		Parallel(s.Parallel).GroupBy("source", "key")
-	j.topology, j.sink = b, "sum"
+	j.topology = b
+	return j, nil
+}
+
+// keyedTyped is keyed in package stream. Its counts are known at the end only, so the sources count the tuples.
+func keyedTyped(s *Spec, restores bool) (*job, error) {
+	if err := s.optimistic(); err != nil {
+		return nil, err
+	}
+	j, table, results := keyJob(s, restores)
+	j.filters, results[0] = true, map[int64]int64{}
+	type event struct{ Key, N int64 }
+	t := stream.New("keyed")
+	events := stream.From(t, "source", feedOf[event]{j.meter, func(n int64, out func(event)) { out(event{table.of(n), n}) }}).Parallel(s.Parallel)
+	sums := stream.KeyBy(events, func(e event) int64 { return e.Key }).Count("sum")
+	stream.To(sums.Global(), "total", sinkFunc[stream.Entry[int64, int64]](func(e stream.Entry[int64, int64]) error {
+		results[0][e.Key] = e.Value
+		return nil
+	}))
+	j.topology = t.Builder()
+	return j, nil
+}
+
+// A keyTable has the key of each number. Its length is a power of two.
+type keyTable []uint32
+
+func (t keyTable) of(n int64) int64 { return int64(t[n&int64(len(t)-1)]) }
+
+// keyJob begins a job whose results, by task, are compared with the keys that its sources have emitted.
+func keyJob(s *Spec, restores bool) (j *job, table keyTable, results []map[int64]int64) {
+	j, table, results = numbered(s, restores, s.Parallel, s.Parallel), zipf(s.Seed, s.draws()), make([]map[int64]int64, s.Parallel)
+	j.sink = "sum"
 	j.check = func(*Resume) (verdict, error) {
 		want := map[int64]int64{}
 		for k := range j.sources {
 			for i := range j.sources[k].n.Load() {
-				want[of(i*int64(len(j.sources))+int64(k))]++
+				want[table.of(i*int64(len(j.sources))+int64(k))]++
 			}
 		}
 		return compare(merged(results), want), nil
 	}
-	return j, nil
+	return j, table, results
 }
 
 // draws is how many keys the table has: drawing one takes longer than all that the runtime does with it.

@@ -24,11 +24,30 @@ func relay(s *Spec, restores bool) (*job, error) {
 	return j, nil
 }
 
+// relayTyped is relay in package stream. Isolate keeps its two hops.
+func relayTyped(s *Spec, restores bool) (*job, error) {
+	if err := s.optimistic(); err != nil {
+		return nil, err
+	}
+	j := numbered(s, restores, s.Parallel, s.Parallel)
+	j.check = j.checkSum
+	t := stream.New("relay")
+	numbers := stream.From(t, "source", feedOf[int64]{j.meter, func(n int64, out func(int64)) { out(n) }}).Parallel(s.Parallel)
+	stream.To(stream.Map(numbers, "id", func(n int64) int64 { return n }).Isolate(), "sink", &counter{sink{m: j.meter}})
+	j.topology = t.Builder()
+	return j, nil
+}
+
 // A counter is a sink that counts numbers and adds them up.
 type counter struct{ sink }
 
-func (k *counter) Execute(_ context.Context, t tuple.Tuple, _ bolt.Emitter) error {
-	n := t.Int(0)
+func (k *counter) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) error {
+	return k.Write(ctx, t.Int(0))
+}
+
+func (k *counter) New() stream.Writer[int64] { return &counter{sink{m: k.m}} }
+
+func (k *counter) Write(_ context.Context, n int64) error {
 	k.print += uint64(n)
 	k.tick()
 	if k.m.sampled(n) {

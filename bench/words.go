@@ -55,8 +55,11 @@ func wordcountFused(s *Spec, restores bool) (*job, error) {
 	return j.job, nil
 }
 
-// wordcountCombined is TypedWordCount, fused and combined. Its counts are known at the end only, so the sources count lines.
-func wordcountCombined(s *Spec, restores bool) (*job, error) {
+func wordcountTyped(s *Spec, restores bool) (*job, error)    { return typedWords(s, restores, false) }
+func wordcountCombined(s *Spec, restores bool) (*job, error) { return typedWords(s, restores, true) }
+
+// typedWords is TypedWordCount, fused. Its counts are known at the end only, so the sources count lines.
+func typedWords(s *Spec, restores, combine bool) (*job, error) {
 	if err := s.optimistic(); err != nil {
 		return nil, err
 	}
@@ -68,7 +71,7 @@ func wordcountCombined(s *Spec, restores bool) (*job, error) {
 	j.results[0] = map[string]int64{}
 	lines := int64(text.Len())
 	source := feedOf[Line]{j.meter, func(n int64, out func(Line)) { out(Line{text.Line(int(n % lines))}) }}
-	j.topology = TypedWordCount(source, s.Parallel, true, true, func(word []byte, n int64) { j.results[0][string(word)] = n }).Builder()
+	j.topology = TypedWordCount(source, s.Parallel, true, combine, func(word []byte, n int64) { j.results[0][string(word)] = n }).Builder()
 	return j.job, nil
 }
 

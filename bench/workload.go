@@ -41,11 +41,14 @@ type job struct {
 // Workloads lists the workloads.
 var Workloads = slices.Concat([]*Workload{
 	{Name: "relay", About: "numbers through a bolt that passes them on to one that counts them: Storm's ConstSpoutIdBoltNullBolt", Unit: "tuples", build: relay, loop: relayLoop},
+	{Name: "relay-typed", About: "the same, written with package stream", Unit: "tuples", build: relayTyped},
 	{Name: "relay-fused", About: "the same as one operator, without a way between tasks", Unit: "tuples", build: relayFused},
 	{Name: "wordcount", About: "lines of Go's own source, again and again → words → a count of each", Unit: "words", Rate: "lines", build: wordcount, loop: wordLoop, byHand: wordsByHand},
 	{Name: "wordcount-fused", About: "the same, and the sources split their lines themselves", Unit: "words", Rate: "lines", build: wordcountFused},
+	{Name: "wordcount-typed", About: "the same, written with package stream", Unit: "words", Rate: "lines", build: wordcountTyped},
 	{Name: "wordcount-combined", About: "the same, and the words of a source are counted before they travel", Unit: "words", Rate: "lines", build: wordcountCombined},
 	{Name: "keyed", About: "a count for each of a million keys, drawn from a Zipf distribution of exponent 1.1", Unit: "tuples", build: keyed, loop: keyLoop},
+	{Name: "keyed-typed", About: "the same, written with package stream", Unit: "tuples", build: keyedTyped},
 	{Name: "fanout", About: "each tuple to one task and to all tasks, joined again by key", Unit: "joins", Rate: "tuples", build: fanout},
 	{Name: "hops", About: "a chain of bolts that pass tuples on, as many as --hops says", Unit: "tuples", build: hops},
 }, windowWorkloads(), nexmarkWorkloads())

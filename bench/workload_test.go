@@ -49,7 +49,7 @@ func TestWorkloads(t *testing.T) {
 	for _, w := range Workloads {
 		nexmark := strings.HasPrefix(w.Name, "nexmark-") || w.Name == "relay-fused" // the results of Nexmark are checked by package queries
 		for name, rate := range map[string]float64{"max": 0, "paced": 20_000} {
-			fewer := w.Name == "wordcount-combined" || strings.HasPrefix(w.Name, "visits") // the sources count the throughput, and nothing is timed
+			fewer := w.Name == "wordcount-combined" || w.Name == "wordcount-typed" || w.Name == "keyed-typed" || strings.HasPrefix(w.Name, "visits") // the sources count the throughput, and nothing is timed
 			if nexmark && rate > 0 && w.Name != "nexmark-q0" {
 				continue // the queries have one source, which is what keeps to the rate
 			}
