@@ -31,6 +31,7 @@ type determinantLog struct {
 	inFlight   bool
 	inFlightTo uint64
 	appendedAt recovery.Tick
+	sealed     int // bytes of the frames since then, up to a window
 
 	replay   []entry // recorded by an earlier incarnation, to be repeated
 	gap      bool    // entries after these are missing: only a replay for a debugger begins nevertheless
@@ -281,20 +282,20 @@ func (m *machine) unlogged(blocked recovery.Output) bool {
 }
 
 // appendDeterminants appends the pending entries if a frame waits for them: at once when the task is idle, about once a
-// millisecond when it is busy, one append at a time (D2). Entries that no frame waits for are only appended when there are very many: no other
+// millisecond when it is busy, one append at a time (D2), or at a slower pace (D7). Entries that no frame waits for are only appended when there are very many: no other
 // task has seen anything that follows from them, and the next snapshot covers and holds them.
 func (m *machine) appendDeterminants(idle bool) {
 	l := &m.determinants
 	if l.inFlight || len(l.pending) == 0 || m.cfg.Pessimism != recovery.Optimistic || m.snap.Lost() {
 		return // after a loss of the log, entries before the pending ones are missing: only a snapshot replaces them
 	}
-	if m.trial.on() || !l.many() && (!idle && m.now <= l.appendedAt || !m.gated()) {
+	if m.trial.on() || !l.many() && (m.now < m.appendAt(idle) || !m.gated()) {
 		return
 	}
 	n := fitting(l.pending)
 	rest := len(l.pending) - n
 	if rest == 0 {
-		l.appendedAt = m.now // else the rest follows as soon as this is durable
+		l.appendedAt, l.sealed = m.now, 0 // else the rest follows as soon as this is durable
 	}
 	l.inFlight, l.inFlightTo = true, l.last-uint64(rest)
 	m.status.Counters.Appends++

@@ -241,6 +241,9 @@ func (m *machine) ack(in *input) {
 	if m.debt.reported && !(m.trial.on() && m.determinants.turns) { // on trial the credit says exactly what the record needs
 		flags = channel.ReplayDebt
 	}
+	if m.thrifty() {
+		flags |= channel.Full
+	}
 	consumed := max(in.consumed, in.recorded)
 	if !m.trial.on() {
 		consumed = max(consumed, in.written)

@@ -15,9 +15,10 @@ func init() { recovery.Backtrack.New, recovery.Backtrack.Bugs = newMachine, bugs
 
 // A machine is the backtrack protocol of one task.
 type machine struct {
-	cfg recovery.Config
-	now recovery.Tick
-	do  *recovery.Actions // where the running step puts its actions
+	cfg  recovery.Config
+	now  recovery.Tick
+	pace recovery.Pace
+	do   *recovery.Actions // where the running step puts its actions
 
 	in           []input
 	out          []output
@@ -76,6 +77,7 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Started:
 		m.onStarted()
 	case recovery.Ticked:
+		m.pace = ev.Pace
 		m.onTick(ev.Now)
 	case recovery.FrameReceived:
 		m.onFrame(&m.in[ev.Input], ev.Frame, ev.Replay)
@@ -384,8 +386,12 @@ func (m *machine) Status() *recovery.Status {
 // wake returns the earliest moment with work that no event announces.
 func (m *machine) wake() recovery.Tick {
 	at := recovery.Sooner(m.due, recovery.Sooner(m.debt.reportAt, m.snapshotWake()))
-	if !m.determinants.inFlight && !m.trial.on() && (m.determinants.many() || m.gated()) {
+	switch {
+	case m.determinants.inFlight || m.trial.on():
+	case m.determinants.many():
 		at = recovery.Sooner(at, m.now+1)
+	case m.gated():
+		at = recovery.Sooner(at, max(m.now+1, m.appendAt(false)))
 	}
 	return at
 }

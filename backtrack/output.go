@@ -47,6 +47,7 @@ type output struct {
 	urgeAt    recovery.Tick // no urge for its own retention goes before
 	wave      uint64
 	fresh     bool // the target has reported a new wave since the last snapshot of this task
+	thrifty   bool // the target has reported that it is; see machine.thrifty
 	standing  standing
 
 	sure msgid.Seq // on trial, after a fresh determinant: up to here the output follows from the record
@@ -72,6 +73,7 @@ func (m *machine) onSealed(out *output, f channel.Frame) {
 	}
 	out.retained.Push(f, m.gateOf(out, &f))
 	m.retainedBytes += f.Len()
+	m.determinants.sealed = min(m.determinants.sealed+f.Len(), m.cfg.Window)
 	if m.trial.on() {
 		m.checkRunaway()
 	}
@@ -236,6 +238,7 @@ func (m *machine) onAck(out *output, sig *channel.Signal) {
 		out.wave, out.fresh = sig.Wave, true
 	}
 	out.targetInDebt, out.told = sig.Flags&channel.ReplayDebt != 0, false
+	out.thrifty = sig.Flags&channel.Full != 0
 	if out.open && out.markAt != 0 && sig.Have >= out.released { // S3: no frame is missing; a mark can only make up for a lost ACK
 		out.markDelay = m.cfg.MarkMax
 		m.markLater(out)

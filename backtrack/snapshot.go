@@ -66,7 +66,7 @@ func (m *machine) waveAt() recovery.Tick {
 	switch {
 	case m.cfg.Pessimism != recovery.Optimistic && m.gated():
 		return max(1, m.now)
-	case !s.Dirty() && len(m.in) == 0:
+	case !s.Dirty() && (len(m.in) == 0 || s.urge.inputs == 0 && m.standings.unstable == 0 && !m.holdsInput()): // nobody waits for a wave
 		return 0
 	}
 	settled, fresh := m.standings.unstable == 0, m.standings.unheard == 0
@@ -81,10 +81,15 @@ func (m *machine) waveAt() recovery.Tick {
 	return s.After(3 * m.cfg.SnapshotEvery)
 }
 
+// holdsInput reports whether tuples have come that the operator has yet to take.
+func (m *machine) holdsInput() bool {
+	return !recovery.All(m.in, func(in *input) bool { return in.consumed == in.accepted })
+}
+
 // soonest returns the moment after the least pause between two snapshots, however much they are urged: longer with many inputs, since each
 // snapshot is reported on all of them.
 func (m *machine) soonest() recovery.Tick {
-	return max(m.snap.Soon(m.cfg.SnapshotEvery), m.snap.After(min(m.cfg.SnapshotEvery, recovery.Crowd(len(m.in))/4)))
+	return max(m.snap.Soon(m.cfg.SnapshotEvery), m.snap.After(min(m.cfg.SnapshotEvery, recovery.Crowd(len(m.in))/8)))
 }
 
 // snapshotWake returns when a snapshot may become due, or may be uploaded, without an event.

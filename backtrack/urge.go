@@ -19,6 +19,7 @@ type urge struct {
 	inputs int           // how many have urged since the last snapshot began; 1 in a spout that urges itself
 	behind int           // how many of these have not been consumed as far as their source has asked
 	since  recovery.Tick // the first one did
+	latest recovery.Tick // the last one did
 }
 
 // onUrge takes the urge of a source, which wants a snapshot that covers its channel up to a position; 0: any.
@@ -28,7 +29,7 @@ func (m *machine) onUrge(in *input, upTo msgid.Seq) {
 		u.since = m.now
 	}
 	if !in.urged {
-		in.urged = true
+		in.urged, u.latest = true, m.now
 		u.inputs++
 	}
 	if in.urgedTo == 0 && upTo > in.consumed {
@@ -46,7 +47,7 @@ func (u *urge) reach(in *input) {
 }
 
 // urgedAt returns the moment from which an urged snapshot is due. It waits a little for tuples that it is to cover, and for the urges
-// of other sources, which often follow from the same one.
+// of other sources, which often follow from the same one: hundreds take their time, and each that comes too late costs another snapshot.
 func (m *machine) urgedAt() recovery.Tick {
 	u, wait := &m.snap.urge, recovery.Tick(0)
 	switch {
@@ -55,7 +56,7 @@ func (m *machine) urgedAt() recovery.Tick {
 	case u.inputs < len(m.in):
 		wait = m.urgeEvery() / 4
 	}
-	return max(m.soonest(), u.since+wait)
+	return max(m.soonest(), min(max(u.since, u.latest)+wait, u.since+3*m.urgeEvery()))
 }
 
 // forgetUrge ends an urge, and reports whether there was one.
@@ -94,7 +95,7 @@ func (m *machine) urgeTargets() {
 		for o := range m.out {
 			out := &m.out[o]
 			switch {
-			case !out.open || out.retained.Len() == 0 || m.now < out.urgeAt:
+			case !out.open || out.retained.Len() == 0 || m.now < m.nextUrge(out):
 			case m.freezesFirst():
 				m.snap.urge, m.urgeAt = urge{inputs: 1, since: m.now}, m.now+1
 			default:
@@ -103,6 +104,9 @@ func (m *machine) urgeTargets() {
 			if out.urgeAt > m.now {
 				m.urgeAt = min(m.urgeAt, out.urgeAt)
 			}
+		}
+		if m.standings.thrifty > 0 { // half of the hard bound may be reached at any moment
+			m.urgeAt = min(m.urgeAt, m.now+1+m.urgeEvery()/10)
 		}
 	}
 	if m.atHardBound() { // no frame will be sealed, so the time brings the next urge

@@ -56,7 +56,8 @@ const (
 	Ended
 	// Starving, on a mark to the coordinator of checkpoints: a drain waits for the next one.
 	Starving
-	// Full, on a mark: the source is at the hard bound of retention and has stopped consuming.
+	// Full, on a mark: the source is at the hard bound of retention and has stopped consuming. On an ACK: snapshots
+	// of the target are costly, so the source should fill its retention before it urges.
 	Full
 	// ReplayDebt, on an ACK: the target was restored, and repeats earlier work for which others wait. The source must send
 	// to it, even beyond its bounds.

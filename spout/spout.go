@@ -14,8 +14,8 @@ type Emitter = tuple.Emitter
 // ErrPosition is returned by Seek for a position that the same source cannot have given.
 var ErrPosition = errors.New("spout: not a position of this spout")
 
-// ErrIdle is returned by Next when there is no tuple to emit now but may be later. The task calls Next again after a short
-// pause.
+// ErrIdle is returned by Next when there is no tuple to emit now but may be later. The task calls Next again after a
+// pause: about a millisecond, and up to 50 after a long silence.
 var ErrIdle = errors.New("spout: nothing to emit now")
 
 // Away returns an error for Next to return while the outside system that it reads is not available, and will be read on by itself. It is

@@ -78,9 +78,6 @@ func (opt *Options) applyDefaults() {
 	if opt.Config.Log == nil {
 		opt.Config.Log = zap.NewNop()
 	}
-	if opt.Linger != nil {
-		opt.Config.Linger = func(sealed int) recovery.Tick { return recovery.Tick(opt.Linger.Wait(sealed).Milliseconds()) }
-	}
 	opt.Config.Log = opt.Config.Log.With(zap.Stringer("task", opt.Config.Task.Alias))
 }
 
@@ -263,7 +260,8 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	calls, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end, over: calls.Done()}
-	cfg.Wake = in.inbox.wake
+	in.gauge.linger = e.opt.Linger
+	cfg.Wake, cfg.Load = in.inbox.wake, in.gauge.load
 	err = task.Guard(cfg.Task.Alias, func() (err error) {
 		in.core, err = task.NewCore(calls, cfg, history, in)
 		if err == nil && e.position != nil {

@@ -14,6 +14,7 @@ type inbox struct {
 	in      []letter
 	bytes   int
 	dropped uint64
+	dozing  bool          // see doze
 	notify  chan struct{} // holds a token while in may be non-empty
 }
 
@@ -27,6 +28,7 @@ type letter struct {
 const (
 	inboxLetters = 1 << 18
 	inboxBytes   = 128 << 20
+	dozeBytes    = 128 << 10
 )
 
 func newInbox() *inbox { return &inbox{notify: make(chan struct{}, 1)} }
@@ -52,11 +54,27 @@ func (b *inbox) post(a *answer) {
 // put appends a letter and unlocks the inbox.
 func (b *inbox) put(l letter) {
 	b.in = append(b.in, l)
-	first := len(b.in) == 1
+	wakes := len(b.in) == 1
+	if b.dozing {
+		wakes = b.bytes >= dozeBytes || !routine(l.message)
+		b.dozing = !wakes
+	}
 	b.mu.Unlock()
-	if first {
+	if wakes {
 		b.wake()
 	}
+}
+
+// doze lets routine messages gather until the next take, up to dozeBytes. The task must set a timer.
+func (b *inbox) doze() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.dozing = true
+}
+
+// routine reports whether a message is a frame, a mark or an ACK, and so no part of an ASK or a hello.
+func routine(m channel.Message) bool {
+	return len(m.Payload) > 3 && (m.Kind == channel.Data || m.Kind == channel.Control && channel.SignalKind(m.Payload[3]) == channel.Ack)
 }
 
 // wake ends the sleep of the task's goroutine.
@@ -72,7 +90,7 @@ func (b *inbox) take(spare []letter) []letter {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	taken := b.in
-	b.in, b.bytes = spare[:0], 0
+	b.in, b.bytes, b.dozing = spare[:0], 0, false
 	return taken
 }
 

@@ -30,6 +30,9 @@ type incarnation struct {
 	endpoint channel.Endpoint
 	refusal  *refusal // why the log takes nothing
 	activity *activity.Account
+	gauge    gauge
+	timer    *time.Timer
+	alarm    alarm
 
 	began     time.Time
 	ticked    recovery.Tick
@@ -57,7 +60,10 @@ func (in *incarnation) start(ctx context.Context, t channel.Transport, w *checkp
 	}
 	ctx, in.cancel = context.WithCancel(ctx)
 	if w != nil {
-		in.log = newLogger(w, in.inbox, in.refusal, in.end, in.appended)
+		in.log = newLogger(w, in.inbox, in.refusal, in.end, func(took time.Duration) {
+			in.gauge.appended(took)
+			in.appended(took)
+		})
 		in.loggers.Go(func() { in.log.run(ctx) })
 	}
 	return nil
@@ -89,8 +95,10 @@ func (in *incarnation) run(ctx context.Context) error {
 	in.began, in.restored = time.Now(), in.positions()
 	c.Start()
 	var letters []letter
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
+	in.timer = time.NewTimer(time.Hour)
+	defer in.timer.Stop()
+	defer in.alarm.close()
+	heard := false
 	var now, scheduled time.Duration // the time; when its turn on the processor began
 	for {
 		if ctx.Err() != nil {
@@ -98,6 +106,7 @@ func (in *incarnation) run(ctx context.Context) error {
 		}
 		in.turn.Store(in.began.Add(now).UnixNano())
 		letters = in.inbox.take(letters)
+		heard = heard || len(letters) > 0
 		for i := range letters {
 			if err := in.open(&letters[i]); err != nil {
 				return err
@@ -124,20 +133,8 @@ func (in *incarnation) run(ctx context.Context) error {
 		if more || c.Err() != nil {
 			continue
 		}
-		if wake := c.Wake(); wake != 0 {
-			timer.Reset(max(0, time.Duration(wake)*time.Millisecond-time.Since(in.began)))
-		}
-		in.turn.Store(0)
-		in.sleeps()
-		select {
-		case <-in.inbox.notify:
-		case <-timer.C:
-		case <-ctx.Done():
-			return ended(ctx)
-		}
-		now = time.Since(in.began)
-		scheduled = now
-		in.works(in.began.Add(now))
+		now = in.sleep(ctx, heard)
+		scheduled, heard = now, false
 	}
 }
 
@@ -159,6 +156,7 @@ func (in *incarnation) tick() time.Duration {
 	since := time.Since(in.began)
 	if now := recovery.Tick(since / time.Millisecond); now > in.ticked {
 		in.ticked = now
+		in.gauge.look(since)
 		in.core.Tick(now)
 		if time.Since(in.published) > 5*time.Millisecond {
 			in.publish(in)

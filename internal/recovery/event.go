@@ -25,7 +25,7 @@ type EventKind uint8
 
 const (
 	Started              EventKind = iota + 1 // the task has joined the transport
-	Ticked                                    // Now
+	Ticked                                    // Now, Pace
 	FrameReceived                             // Input, Frame, Replay
 	SignalReceived                            // Input, of a signal that FromSource, else Output; Signal, InBand
 	Ready                                     // the task could run its operator
@@ -59,6 +59,7 @@ type Event struct {
 	Input       Input
 	Output      Output
 	Now         Tick
+	Pace        Pace
 	Value       uint64
 	Reason      string // of DeterminantGivenUp; see Reason. Empty if the operator declares that such tuples are dropped
 	Frame       channel.Frame

@@ -87,7 +87,8 @@ type Config struct {
 	// SoftBound is how many retained bytes make a task urge its targets to take a snapshot. Default 1 MiB, or 64 KiB for each
 	// output, if that is more: all of them would answer.
 	SoftBound int
-	// HardBound is how many retained bytes make a task stop consuming. Default 64 MiB, or four times SoftBound, if that is more.
+	// HardBound is how many retained bytes make a task stop consuming. Default 64 MiB, or four times SoftBound, or 512 KiB
+	// for each of up to 512 outputs, if that is more.
 	HardBound int
 	// SnapshotEvery is the interval, in milliseconds, at which sinks start a wave of snapshots, or a coordinator
 	// begins a checkpoint after the last one. Default 1000, or Crowd of the inputs or the outputs, if that is longer: each snapshot is
@@ -113,7 +114,7 @@ type Config struct {
 func (c Config) Defaulted() Config {
 	c.Window = cmp.Or(c.Window, 1<<20)
 	c.SoftBound = cmp.Or(c.SoftBound, max(1<<20, 64<<10*len(c.Outputs)))
-	c.HardBound = cmp.Or(c.HardBound, max(64<<20, 4*c.SoftBound))
+	c.HardBound = cmp.Or(c.HardBound, max(64<<20, 4*c.SoftBound, 512<<10*min(len(c.Outputs), 512)))
 	c.AckWindow = cmp.Or(c.AckWindow, 1)
 	c.SnapshotEvery = cmp.Or(c.SnapshotEvery, max(1000, Crowd(len(c.Inputs)), Crowd(len(c.Outputs))))
 	c.RetryEvery = cmp.Or(c.RetryEvery, 250)

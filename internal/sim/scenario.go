@@ -50,7 +50,8 @@ type Settings struct {
 	MaxRecord  int `json:"max_record"`       // bytes, of the task log
 	SyncLag    int `json:"sync_lag"`         // how many of the log's newest records a power cut may take
 	SmallState int `json:"small_state"`      // bytes; see task.Config
-	Linger     int `json:"linger,omitempty"` // ms; see task.Config
+	Linger     int `json:"linger,omitempty"` // ms; see task.Load
+	Pace       int `json:"pace,omitempty"`   // ms; see load
 
 	LargeState  int `json:"large_state,omitempty"`  // bytes; see task.Config
 	FileSize    int `json:"file_size,omitempty"`    // likewise
@@ -166,6 +167,9 @@ func (s Scenario) Chosen() Scenario {
 	}
 	if r := rand.New(rand.NewPCG(s.Seed, 11)); r.IntN(4) == 0 { // many tasks and little processor time
 		s.Settings.Linger = spread(r, 1, 1000)
+	}
+	if r := rand.New(rand.NewPCG(s.Seed, 101)); r.IntN(3) == 0 {
+		s.Settings.Pace = spread(r, 1, 50)
 	}
 	s.Settings.Memory = rand.New(rand.NewPCG(s.Seed, 53)).IntN(2) == 0
 	if r := rand.New(rand.NewPCG(s.Seed, 59)); r.IntN(5) == 0 && s.Faults&forgets == 0 {
@@ -301,7 +305,7 @@ func (s *Scenario) check() error {
 		return fmt.Errorf("sim: %w", err)
 	}
 	set := &s.Settings
-	least := min(set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
+	least := min(set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.Pace, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
 		set.SoftBound-1, set.HardBound-1, set.SnapshotEvery-1, set.RetryEvery-1, set.RetryMax-1, set.MarkEvery-1, set.MarkMax-1)
 	switch {
 	case s.Bug != "" && !slices.Contains(Bugs, s.Bug):

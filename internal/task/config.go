@@ -43,10 +43,9 @@ type Config struct {
 	FrameSize int
 	// MaxPayload is the longest message that the transport carries, in bytes. Default 1 MiB.
 	MaxPayload int
-	// Linger returns how long, in milliseconds, an open frame waits to become full. It is told how many frames the task has sealed
-	// before that since the last call, and is called at each tick, from all tasks' goroutines. Default: 0, so that an idle
-	// task seals its frames at once, and a busy one within a millisecond.
-	Linger func(sealed int) recovery.Tick
+	// Load is called at each tick. It is told how many frames the task has sealed before they were full, since
+	// the last call. Default: the zero Load.
+	Load func(sealed int) Load
 	// SmallState is the size of keyed state, in bytes, below which every snapshot is full. Default 64 KiB; a
 	// negative one never is.
 	SmallState int
@@ -134,8 +133,8 @@ func (cfg *Config) applyDefaults() {
 	if cfg.MaxPayload == 0 {
 		cfg.MaxPayload = 1 << 20
 	}
-	if cfg.Linger == nil {
-		cfg.Linger = func(int) recovery.Tick { return 0 }
+	if cfg.Load == nil {
+		cfg.Load = func(int) Load { return Load{} }
 	}
 	if cfg.Recycle == nil {
 		cfg.Recycle = func([]byte) {}

@@ -90,7 +90,11 @@ type Core struct {
 	answers      recovery.Actions // to requests for determinants
 	local        []uint64         // an answer to a router
 
-	linger    recovery.Tick // how long open frames of an idle task wait
+	load         Load
+	appendedAt   recovery.Tick // when the last append began
+	lastSnapshot int           // its bytes, with those of files since the one before
+	filed        int           // bytes of files since then
+
 	dueAt     recovery.Tick // of the operator's timer
 	tickEvery recovery.Tick // the timer's interval; 0: there is none
 	pollAt    recovery.Tick // an idle spout is asked again
@@ -276,7 +280,9 @@ func (c *Core) Answered(a Answer) {
 	case a.Kind == RecordAppended:
 		c.handle(recovery.Event{Kind: recovery.Appended})
 	case a.Kind == FileStored:
-		c.durable.Bytes += uint64(c.files.Stored())
+		size := c.files.Stored()
+		c.durable.Bytes += uint64(size)
+		c.filed += int(size)
 	case a.Kind == SnapshotStored:
 		c.stored(a.Kept)
 	}
@@ -291,6 +297,7 @@ func (c *Core) stored(kept int) {
 	c.durable.Bytes += uint64(c.capture.size)
 	c.durable.Took += time.Duration(c.now-c.capture.began) * time.Millisecond
 	c.chain++
+	c.lastSnapshot, c.filed = c.capture.size+c.filed, 0
 	c.measureFiles()
 	c.release(c.capture.position, kept)
 	c.capture = nil
@@ -318,15 +325,9 @@ func (c *Core) Tick(now recovery.Tick) {
 	if c.retry.pause > 0 {
 		c.retry.at, c.retry.pause = now+c.retry.pause, 0
 	}
-	c.handle(recovery.Event{Kind: recovery.Ticked, Now: now})
-	c.linger = c.cfg.Linger(c.outputs.early)
-	c.outputs.early = 0
+	c.handle(recovery.Event{Kind: recovery.Ticked, Now: now, Pace: c.pace()})
 	c.heed()
-	if c.quiesce() != 0 {
-		c.linger = 0
-	}
-	c.seal(max(1, c.linger))
-	c.drain()
+	c.sealDue(1)
 	if at := c.tellAt(); at != 0 && now >= at && !c.source.woken.Load() {
 		c.polled(true)
 	}
@@ -336,10 +337,9 @@ func (c *Core) Tick(now recovery.Tick) {
 // and no message waits. It reports whether there is work now.
 func (c *Core) Idle() (work bool) {
 	if c.heed(); c.draining {
-		c.linger = 0
+		c.load = Load{}
 	}
-	c.seal(c.linger)
-	c.drain()
+	c.sealDue(0)
 	c.handle(recovery.Event{Kind: recovery.Idle})
 	return c.capture != nil && !c.capture.encoded && !c.capture.stalled
 }
@@ -369,8 +369,8 @@ func (c *Core) Wake() recovery.Tick {
 	}
 	if c.retry.waits {
 		sooner(c.retry.at)
-	} else {
-		sooner(c.outputs.due(c.linger))
+	} else if c.Lingers() {
+		sooner(max(c.now+1, c.outputs.oldest+c.load.Linger, c.sealFrom()))
 	}
 	sooner(c.pollAt)
 	sooner(c.tellAt())

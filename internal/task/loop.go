@@ -85,6 +85,7 @@ func (c *Core) perform(a *recovery.Action) {
 	case recovery.Free:
 		transport.Recycle(a.Frame.Raw)
 	case recovery.Append:
+		c.appendedAt = c.now
 		c.env.Append(c.era, a.Data)
 	case recovery.Freeze:
 		c.freeze(a.Full)

@@ -360,7 +360,8 @@ func (o *outputs) taken() {
 	o.sealed = o.sealed[:0]
 }
 
-// seal ends the open frames that have been open for that long. The operator is not running.
+// seal ends open frames, if one has been open for that long. Those of a quarter of its age go with it, or a task with
+// hundreds would wake for each. The operator is not running.
 func (o *outputs) seal(age recovery.Tick) {
 	if age > 0 && o.now < o.oldest+age { // there may be hundreds, and a tick comes each millisecond
 		return
@@ -368,7 +369,7 @@ func (o *outputs) seal(age recovery.Tick) {
 	kept := o.open[:0]
 	o.oldest = o.now
 	for _, ch := range o.open {
-		if o.now < ch.openedAt+age {
+		if o.now < ch.openedAt+(age+3)/4 {
 			kept = append(kept, ch)
 			o.oldest = min(o.oldest, ch.openedAt)
 			continue
@@ -381,14 +382,6 @@ func (o *outputs) seal(age recovery.Tick) {
 		}
 	}
 	o.open = kept
-}
-
-// due returns when open frames may need to be sealed if each waits that long; 0: there are none.
-func (o *outputs) due(linger recovery.Tick) recovery.Tick {
-	if len(o.open) == 0 {
-		return 0
-	}
-	return max(o.now+1, o.oldest+linger)
 }
 
 // end appends the end mark to every channel and seals it.

@@ -19,6 +19,11 @@ type source struct {
 	idle   bool          // it rests, and has read all that there is
 	vacant bool          // see reading.Task
 
+	// Of a spout that is polled:
+	emitted    uint64        // items, when it last had nothing
+	quiet      recovery.Tick // it has had nothing since
+	briskUntil recovery.Tick
+
 	away      error
 	awaySince time.Time
 	awayUntil recovery.Tick // when it counts no more, unless the spout repeats it
@@ -32,7 +37,7 @@ const awayFor = 3000
 func (c *Core) rest(emitted bool) {
 	s := &c.source
 	if s.rest == 0 {
-		c.pollAt = c.now + 1
+		c.pollAt = c.now + c.pollPause()
 		c.polled(!emitted && c.away == nil)
 		return
 	}
@@ -44,6 +49,39 @@ func (c *Core) rest(emitted bool) {
 	}
 	c.polled(s.idle)
 }
+
+// The pause of a spout that cannot wake its task follows its tuples. It is brisk after so many, and a
+// share of the time for which there were none, up to a longest one in milliseconds.
+const (
+	briskItems  = 32
+	quietShare  = 32
+	longestPoll = 50
+)
+
+// pollPause returns the pause after a call that had nothing to emit.
+func (c *Core) pollPause() recovery.Tick {
+	if c.cfg.Wake == nil || len(c.cfg.Task.In) > 0 {
+		return 1
+	}
+	s, emitted := &c.source, uint64(0)
+	for i := range c.outputs.channels {
+		emitted += uint64(c.outputs.channels[i].builder.Next())
+	}
+	if emitted-s.emitted >= briskItems {
+		s.briskUntil = c.now + 2
+	}
+	s.emitted = emitted
+	return min(1+(c.now-s.quiet)/quietShare, longestPoll)
+}
+
+// Brisk reports whether the tuples of a resting spout come so densely that it is worth a poll within
+// the millisecond. Rouse has the next Work make that.
+func (c *Core) Brisk() bool {
+	return c.pollAt == c.now+1 && c.now < c.source.briskUntil && c.load == Load{}
+}
+
+// Rouse ends the rest of a spout.
+func (c *Core) Rouse() { c.source.woken.Store(true) }
 
 // tellAt returns when a resting spout's targets are told next that it is idle; 0: never.
 func (c *Core) tellAt() recovery.Tick {

@@ -276,7 +276,7 @@ func (c *Core) poll() bool {
 			c.failCall("next", err)
 			return false
 		}
-		if c.called() || c.err != nil {
+		if c.source.quiet = c.now; c.called() || c.err != nil {
 			break
 		}
 		if c.yielding.Load() {

@@ -9,7 +9,7 @@ import (
 
 const (
 	// budget is how many frames that are not full the tasks may seal in a second, for each processor, before frames wait.
-	budget = 30_000
+	budget = 12_000
 	// longest bounds what the wait adds to the latency of each hop.
 	longest = time.Second
 	// shortest is the least time between two adjustments.
@@ -49,12 +49,14 @@ func (l *Linger) adjust(now time.Time) {
 	l.adjusted = now
 	wait := next(time.Duration(l.wait.Load()), rate/float64(budget*runtime.GOMAXPROCS(0)), l.scheduling.short())
 	l.wait.Store(int64(wait))
-	l.next.Store(now.Add(max(shortest, wait)).UnixNano())
+	l.next.Store(now.Add(max(shortest, wait/2)).UnixNano())
 }
 
 // next returns the wait after an adjustment. Used is the part of the budget that was used, and short whether processors were short.
 func next(wait time.Duration, used float64, short bool) time.Duration {
 	switch {
+	case !short && used > 1: // the wait may be what has freed them
+		wait -= wait / 8
 	case !short:
 		wait /= 2
 	case used > 1:

@@ -1,0 +1,63 @@
+package executor
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/linger"
+)
+
+// A gauge measures the load of one incarnation (ADR 0072). But for appended, its methods are called
+// on the task's goroutine.
+type gauge struct {
+	linger  *linger.Linger // nil: nothing waits
+	fastest atomic.Int64   // of the last appends, in nanoseconds
+
+	since, spare time.Duration // when the period began; how much of it the task had nothing to do
+	pressed      bool          // in the period before
+	wait         time.Duration // of open frames
+}
+
+const (
+	// A task is pressed if it had nothing to do for less than a third of a period.
+	period = 200 * time.Millisecond
+	// The pause between two appends is so many times as long as one takes, up to longestPause.
+	pauseFactor  = 16
+	longestPause = 10 * time.Millisecond
+	longestDoze  = 40 * time.Millisecond
+)
+
+// appended takes the time of an append. Only the fastest tells its cost: the others have also
+// waited. It ages, since a log may become slower for good.
+func (g *gauge) appended(took time.Duration) {
+	was := g.fastest.Load()
+	g.fastest.Store(min(int64(took), was+was/16+int64(time.Microsecond)))
+}
+
+// look ends the period, if it is over.
+func (g *gauge) look(now time.Duration) {
+	if length := now - g.since; length >= period {
+		g.pressed, g.since, g.spare = g.spare < length/3, now, 0
+	}
+}
+
+// load implements task.Config.Load.
+func (g *gauge) load(sealed int) task.Load {
+	if g.linger == nil {
+		return task.Load{}
+	}
+	g.wait = g.linger.Wait(sealed)
+	pressed, pause := g.pressed || g.wait > 0, min(longestPause, pauseFactor*time.Duration(g.fastest.Load()))
+	if pressed {
+		pause = longestPause
+	} else if pause < 2*time.Millisecond { // that of a log in the process, which is not worth a timer
+		pause = 0
+	}
+	return task.Load{Linger: recovery.Tick(g.wait.Milliseconds()), Append: recovery.Tick(pause.Milliseconds()), Pressed: pressed}
+}
+
+// doze returns for how long routine messages may gather before they wake the task. While frames wait, the
+// process has more tasks than its caches hold, and to wake one costs more than its frame.
+func (g *gauge) doze() time.Duration { return min(g.wait/2, longestDoze) }

@@ -1,0 +1,52 @@
+package executor
+
+import (
+	"context"
+	"time"
+
+	"github.com/askback/askback/internal/status/health"
+)
+
+// briskPause is the pause of a spout whose tuples come densely; see task.Core.Brisk.
+const briskPause = 300 * time.Microsecond
+
+// sleep waits for a letter, for the core's next moment, or for the end of ctx. Without such a moment no
+// timer runs. Heard tells that letters have come since the last sleep. It returns the time since the run began.
+func (in *incarnation) sleep(ctx context.Context, heard bool) time.Duration {
+	from := time.Since(in.began)
+	wake := in.core.Wake()
+	length, timed := time.Duration(wake)*time.Millisecond-from, wake != 0
+	atMost := func(d time.Duration) {
+		if !timed || d < length {
+			length, timed = d, true
+		}
+	}
+	brisk := in.core.Brisk()
+	if brisk {
+		atMost(briskPause)
+	} else if d := in.gauge.doze(); d > 0 && heard && in.waiting.kind == "" && !in.restoring {
+		atMost(d)
+		in.inbox.doze()
+	}
+	if !timed {
+		in.timer.Stop()
+	} else if in.timer.Reset(length); brisk && length > 0 {
+		in.alarm.set(length)
+	}
+	in.turn.Store(0)
+	in.sleeps()
+	select {
+	case <-in.inbox.notify:
+	case <-in.timer.C:
+		if brisk {
+			in.core.Rouse()
+		}
+	case <-ctx.Done():
+	}
+	now := time.Since(in.began)
+	if k := in.waiting.kind; in.restoring || k != health.Credit && k != health.Log {
+		in.gauge.spare += now - from
+	}
+	in.works(in.began.Add(now))
+	return now
+}
