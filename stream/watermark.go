@@ -27,7 +27,7 @@ func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late t
 	out := n.output(n.ports[0].typ)
 	out.when = of
 	n.make = func(x site) *operator.Part {
-		return watermark.Assign(x.Host, name, of, late, n.maxAhead, operator.ByAddress[T](x.push(out)))
+		return watermark.Assign(x.Host, name, of, late, n.maxAhead, x.push(out))
 	}
 	return streamOf[T](out)
 }

@@ -21,6 +21,7 @@ type Form struct {
 	whole  bool // reading all fields sets all of the value
 	bytes  bool // see IsBytes
 	empty  bool // see KeepsEmpty
+	words  int  // see wordsOf
 }
 
 // forms holds the form, or the error, of each type that For was called for: as many as the program has types.
@@ -56,6 +57,7 @@ func derive(t reflect.Type, d deriver) (*Form, error) {
 		c.steps = append(c.steps, step{offset: m.offset, kind: m.kind, name: &m.name, coder: m.coder})
 		c.whole = c.whole && m.whole
 	}
+	c.words = wordsOf(c.steps)
 	c.bytes = len(c.steps) == 1 && (c.steps[0].kind == kindBytes || c.steps[0].kind == kindExactBytes) && t.Size() == unsafe.Sizeof([]byte(nil))
 	return c, nil
 }

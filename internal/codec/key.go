@@ -73,6 +73,9 @@ func (k *KeyForm) Append(dst []byte, p unsafe.Pointer) []byte {
 	return dst
 }
 
+// IsWord reports whether a key is an integer of 64 bits without a form of its own.
+func (k *KeyForm) IsWord() bool { return k.kind == kindInt64 || k.kind == kindUint64 }
+
 // MayFail reports whether Append calls methods of the key's type, and may therefore panic.
 func (k *KeyForm) MayFail() bool { return k.calls }
 

@@ -18,6 +18,12 @@ type FormReader struct {
 	reader
 	typ   reflect.Type
 	clear bool // a value is zeroed before it is read
+
+	// For Scan:
+	scans bool // each field of the tuple is read
+	bytes bool // see Form.IsBytes
+	words int  // see wordsOf
+	size  uintptr
 }
 
 // A reader is what is the same for all types.
@@ -58,6 +64,7 @@ func (c *Form) Bind(f *tuple.Fields) (*FormReader, error) {
 		return nil, fmt.Errorf("%w: %v has (%s), and the stream has (%s): name fields of the type with tags, `askback:\"name\"`",
 			ErrFields, c.typ, strings.Join(c.names, ", "), f)
 	}
+	r.scans, r.bytes, r.words, r.size = len(r.steps) == f.Len() && f.Len() < 16, c.bytes, wordsOf(r.steps), c.typ.Size()
 	return r, nil
 }
 

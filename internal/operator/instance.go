@@ -35,8 +35,8 @@ type Instance struct {
 	origin *Origin // nil if no step asks
 
 	fields *tuple.Fields // of the tuple before: identifies its input
-	take   func(tuple.Tuple) error
-	takes  map[*tuple.Fields]func(tuple.Tuple) error
+	from   inlet
+	inlets map[*tuple.Fields]inlet
 	keys   map[*tuple.Fields]func(tuple.Tuple) (string, bool) // see KeyOf
 
 	fetchers map[*tuple.Fields]*fetcher // see Fetch
@@ -56,7 +56,7 @@ type step struct {
 }
 
 func (o *Operator) newInstance() *Instance {
-	x := &Instance{op: o, takes: make(map[*tuple.Fields]func(tuple.Tuple) error), fetchers: make(map[*tuple.Fields]*fetcher)}
+	x := &Instance{op: o, inlets: make(map[*tuple.Fields]inlet), fetchers: make(map[*tuple.Fields]*fetcher)}
 	for i := range o.Steps {
 		x.steps = append(x.steps, &step{Step: &o.Steps[i]})
 		x.assigns = x.assigns || o.Steps[i].Assigns
@@ -123,7 +123,7 @@ func (t *Type) fan(to []Push) Push {
 		return to[0]
 	}
 	own, others, last := t.Make(), to[:len(to)-1], to[len(to)-1].At
-	return Push{At: func(v Ref) {
+	return Push{Of: to, At: func(v Ref) {
 		for i := range others {
 			t.Set(own, v)
 			others[i].At(own)
@@ -161,12 +161,12 @@ func (x *Instance) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter)
 	if x.ids != nil {
 		x.ids.Identify(t.ID())
 	}
-	if f := t.Fields(); f != x.fields || x.take == nil {
+	if f := t.Fields(); f != x.fields || x.from.take == nil {
 		if err := x.locate(t, f); err != nil {
 			return err
 		}
 	}
-	if err := x.take(t); err != nil {
+	if err := x.from.take(t); err != nil {
 		return err
 	}
 	return x.err
@@ -177,18 +177,12 @@ func (x *Instance) Push(t tuple.Tuple) error {
 	if err := x.locate(t, t.Fields()); err != nil {
 		return err
 	}
-	return x.take(t)
-}
-
-// OnlyFirstReads reports whether the first step is the one step that reads a tuple's input.
-func (x *Instance) OnlyFirstReads(t tuple.Tuple) bool {
-	i := x.op.input(t.Source().Operator, t.Stream())
-	return i >= 0 && len(x.op.Inputs[i].Targets) == 1 && x.op.Inputs[i].Targets[0].Step == 0
+	return x.from.take(t)
 }
 
 // locate finds the input of a tuple. The fields of each stream are a value of their own.
 func (x *Instance) locate(t tuple.Tuple, f *tuple.Fields) error {
-	take, ok := x.takes[f]
+	take, ok := x.inlets[f]
 	if !ok {
 		from, stream := t.Source().Operator, t.Stream()
 		in := x.op.input(from, stream)
@@ -199,25 +193,40 @@ func (x *Instance) locate(t tuple.Tuple, f *tuple.Fields) error {
 		if take, err = x.input(in, f); err != nil {
 			return bolt.Permanent(err)
 		}
-		x.takes[f] = take
+		x.inlets[f] = take
 	}
-	x.fields, x.take = f, take
+	x.fields, x.from = f, take
 	return nil
 }
 
-// input makes the decoder of one input's tuples for the ports that read it.
-func (x *Instance) input(i int, f *tuple.Fields) (func(tuple.Tuple) error, error) {
+// An inlet decodes the tuples of one input for the ports that read it.
+type inlet struct {
+	take  func(tuple.Tuple) error
+	batch *Batch // nil: they are taken one by one
+}
+
+func (x *Instance) input(i int, f *tuple.Fields) (inlet, error) {
 	in := &x.op.Inputs[i]
-	take, err := in.Type.take(f, in.Type.fan(x.targets(in.Targets)), x.rules, in.Exact)
-	if err != nil || x.origin == nil {
-		return take, err
+	to := in.Type.fan(x.targets(in.Targets))
+	take, err := in.Type.take(f, to, x.rules, in.Exact)
+	if err != nil {
+		return inlet{}, err
+	}
+	from := inlet{take: take}
+	if x.ids == nil && in.Type.dead == nil {
+		r, _ := in.Type.reader(f, x.rules, in.Exact) // take has made one
+		from.batch = x.newBatch(in.Type, r, to)
+	}
+	if x.origin == nil {
+		return from, nil
 	}
 	origin, first := x.origin, 0
 	for _, before := range x.op.Inputs[:i] {
 		first += before.Tasks
 	}
-	return func(t tuple.Tuple) error {
+	from.take = func(t tuple.Tuple) error {
 		*origin = Origin{i, first + int(t.Source().Index)}
 		return take(t)
-	}, nil
+	}
+	return from, nil
 }

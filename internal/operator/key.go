@@ -1,9 +1,13 @@
 package operator
 
 import (
+	"math"
 	"reflect"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/codec/short"
+	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/tuple"
 )
 
 // A Keying is the routing of a stream's values by key.
@@ -17,22 +21,27 @@ type Keying struct {
 	// bytes returns the key of a value, if both are one []byte in memory. Such values and keys,
 	// those of lines and words, are passed on in registers.
 	bytes func([]byte) []byte
+	// word returns the key of a value, if that is an integer of 64 bits.
+	word func(Ref) uint64
 }
 
 // KeyBy returns the routing by the results of f.
 func KeyBy[K, T any](f func(T) K) *Keying {
-	return newKeying(reflect.TypeFor[K](), reflect.TypeFor[T](), RefTo(&f), func() (func(Ref), Ref) {
+	at := func(v *T) K { return f(*v) }
+	return newKeying(reflect.TypeFor[K](), reflect.TypeFor[T](), RefTo(&f), RefTo(&at), func() (func(Ref), Ref) {
 		key := new(K)
 		return InPlace(func(v *T) { *key = f(*v) }).At, RefTo(key)
 	})
 }
 
-func newKeying(key, values reflect.Type, f Ref, compute func() (func(Ref), Ref)) *Keying {
+func newKeying(key, values reflect.Type, f, at Ref, compute func() (func(Ref), Ref)) *Keying {
 	r := &Keying{compute: compute}
 	if c, err := codec.For(values); err == nil && c.IsBytes() && key == bytesType {
 		r.bytes = *As[func([]byte) []byte](f)
 	}
-	r.KeyType, r.Err = KeyTypeFor(key)
+	if r.KeyType, r.Err = KeyTypeFor(key); r.Err == nil && r.Form.IsWord() {
+		r.word = *As[func(Ref) uint64](at)
+	}
 	return r
 }
 
@@ -70,11 +79,14 @@ type Keyer struct {
 	compute func(Ref)
 	whole   bool // the key is a []byte, and its own text
 	buf     []byte
+	word    func(Ref) uint64
+	texts   [][]byte            // see Texts
+	words   *[BatchLen][16]byte // their bytes, of integers
 }
 
 // Keyer returns the Keyer of one task.
 func (r *Keying) Keyer() *Keyer {
-	k := &Keyer{KeyType: r.KeyType, whole: r.Type == bytesType, Bytes: r.bytes, buf: []byte{}} // never nil: Combine sends it
+	k := &Keyer{KeyType: r.KeyType, whole: r.Type == bytesType, Bytes: r.bytes, word: r.word, buf: []byte{}} // never nil: Combine sends it
 	if r.compute != nil {
 		k.compute, k.Key = r.compute()
 	}
@@ -101,6 +113,61 @@ func (k *Keyer) Append(dst []byte, v Ref) []byte {
 	}
 	k.compute(v)
 	return k.Encode(dst, k.Key)
+}
+
+// Texts returns the encoded keys of a batch. They are valid until the next call of any method.
+func (k *Keyer) Texts(b *Batch) [][]byte {
+	if k.texts == nil {
+		k.texts, k.words = make([][]byte, BatchLen), new([BatchLen][16]byte)
+	}
+	texts, copies := k.texts[:b.Len], k.buf[:0] // if the copies move, the texts before keep the old array
+	for i := range texts {
+		v, from := b.Enter(i), len(copies)
+		switch {
+		case k.compute == nil:
+			texts[i] = *As[[]byte](v)
+			continue
+		case k.word != nil:
+			if n, to := k.word(v), k.words[i][:]; n <= math.MaxUint32 {
+				texts[i] = to[:wire.PutUint32((*[8]byte)(to), uint32(n))]
+			} else {
+				*As[uint64](k.Key) = n
+				texts[i] = k.Encode(to[:0], k.Key)
+			}
+			continue
+		case k.Bytes != nil:
+			value := *As[[]byte](v)
+			if texts[i] = k.Bytes(value); sameBytes(texts[i], value) {
+				continue
+			}
+			copies = append(copies, texts[i]...)
+		default:
+			copies = k.Append(copies, v)
+		}
+		texts[i] = copies[from:]
+	}
+	k.buf = copies
+	return texts
+}
+
+// hash returns that by which a value is routed.
+func (k *Keyer) hash(v Ref) (uint64, error) {
+	switch {
+	case k.word != nil:
+		n := k.word(v)
+		if n <= math.MaxUint32 {
+			form, size := wire.FormOfUint32(uint32(n))
+			lo, hi := short.WordHalves(form, size)
+			return short.Hash(lo, hi, size), nil
+		}
+		*As[uint64](k.Key) = n
+		k.buf = k.Encode(k.buf[:0], k.Key)
+		return tuple.Hash(k.buf), nil
+	case k.Form.MayFail():
+		text, err := k.tryText(v)
+		return tuple.Hash(text), err
+	}
+	return tuple.Hash(k.Text(v)), nil
 }
 
 // tryText is Text with an error in place of the panic for a method of the key's type that fails.

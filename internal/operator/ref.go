@@ -40,7 +40,9 @@ func Same[I any](a, b I) bool {
 // memory at each call, while a smaller value that was just computed fits into registers.
 type Push struct {
 	At func(Ref) // takes a value in place, and may change it; the caller does not read it afterwards
-	Of any       // a func(T) that takes a value; nil: it would do no more than At
+	Of any       // a func(T) that takes a value, or the []Push that each take it; nil: it would do no more than At
+	// Each, if not nil, is At for all values of a batch. It neither emits nor fails the call.
+	Each func(*Batch)
 }
 
 // InPlace makes a push of a function that takes values in place. A *T is passed as an address is, so the function is the same.
@@ -56,23 +58,21 @@ func ByValue[T any](p Push) func(T) {
 		return of
 	case func([]byte): // of a T that is one []byte in memory
 		return *(*func(T))(unsafe.Pointer(&of))
+	case []Push:
+		first, rest := ByValue[T](of[0]), Push{Of: of[1:]}
+		if len(of) == 2 {
+			rest = of[1]
+		}
+		others := ByValue[T](rest)
+		return func(v T) {
+			first(v)
+			others(v)
+		}
 	}
-	own := new(T) // one for all: there is no allocation per value
+	own, at := new(T), p.At // one for all: there is no allocation per value
 	return func(v T) {
 		*own = v
-		p.At(Ref(unsafe.Pointer(own)))
-	}
-}
-
-// ofBytes returns the function of a push whose values are one []byte in memory.
-func (p Push) ofBytes() func([]byte) {
-	if p.Of != nil {
-		return *(*func([]byte))(unsafe.Pointer(&(*[2]unsafe.Pointer)(unsafe.Pointer(&p.Of))[1])) // whatever the name of the type
-	}
-	own := new([]byte)
-	return func(v []byte) {
-		*own = v
-		p.At(Ref(unsafe.Pointer(own)))
+		at(Ref(unsafe.Pointer(own)))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"reflect"
 
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
@@ -20,112 +19,14 @@ func (t *Type) Fields() ([]string, error) {
 	return c.Fields(), nil
 }
 
-// An emitting is one stream of an operator, with the emitter of the running call.
-type emitting struct {
-	Stream
-	typ  *Type
-	form *codec.Form
-	to   tuple.Emitter
-}
-
-// follow takes the form that the rules of the task ask for.
-func (e *emitting) follow(r rules.Rules) (err error) {
-	e.form, err = FormUnder(r, e.typ.Type, e.Exact)
-	return err
-}
-
-func (e *emitting) bind(out tuple.Emitter) {
-	e.to = out
-	if e.Name != "" {
-		e.to = out.On(e.Name)
-	}
-}
-
-// emit makes a push that emits on a stream of the instance's operator.
-func (t *Type) emit(x *Instance, s Stream) Push {
-	e := &emitting{Stream: s, typ: t}
-	if err := e.follow(x.rules); err != nil { // compile has checked this, so the step was made in another way
-		return Push{At: func(Ref) { x.setErr(err) }}
-	}
-	x.emits = append(x.emits, e)
-	if x.out != nil { // a side output is made during a call
-		e.bind(x.out)
-	}
-	var key *Keyer
-	if s.Key != nil {
-		key = s.Key.Keyer()
-	}
-	mayFail := key != nil && key.Form.MayFail()
-	at := func(v Ref) {
-		if x.err != nil {
-			return // no step is executed after the first error of a call
-		}
-		row := e.to.Row()
-		e.form.Append(row, pointer(v))
-		if mayFail {
-			text, err := key.tryText(v)
-			if err != nil {
-				x.setErr(err)
-				return
-			}
-			row.Key(tuple.Hash(text))
-		} else if key != nil {
-			row.Key(tuple.Hash(key.Text(v)))
-		}
-		if err := row.Emit(); err != nil {
-			x.setErr(err)
-		}
-	}
-	if !e.form.IsBytes() || key != nil && key.Bytes == nil {
-		return Push{At: at}
-	}
-	return Push{At: at, Of: func(v []byte) {
-		if x.err != nil {
-			return
-		}
-		row := e.to.Row()
-		if len(v) > 0 || v == nil || !e.form.KeepsEmpty() {
-			row.Bytes(v)
-		} else {
-			row.Binary(v)
-		}
-		if key != nil {
-			row.Key(tuple.Hash(key.Bytes(v)))
-		}
-		if err := row.Emit(); err != nil {
-			x.setErr(err)
-		}
-	}}
-}
-
 // take makes the function that decodes tuples with these fields and pushes the values.
 func (t *Type) take(f *tuple.Fields, to Push, under rules.Rules, toExact bool) (func(tuple.Tuple) error, error) {
 	if t.dead != nil {
 		return t.takeDead(f, to, under)
 	}
-	c, err := FormUnder(under, t.Type, toExact)
+	r, err := t.reader(f, under, toExact)
 	if err != nil {
 		return nil, err
-	}
-	r, err := c.Bind(f)
-	if err != nil {
-		return nil, err
-	}
-	if c.IsBytes() && f.Len() == 1 {
-		next := to.ofBytes() // by value: it fits into registers
-		return func(t tuple.Tuple) error {
-			b := t.Bytes(0)
-			if len(b) == 0 {
-				if err := t.Err(); err != nil {
-					return err
-				}
-				if !c.KeepsEmpty() || !wire.IsBinary(t.From(0)[0]) {
-					b = nil
-				}
-			}
-			next(b)
-			return nil
-		}, nil
 	}
 	v := t.Make() // one for all: there is no allocation per tuple
 	return func(t tuple.Tuple) error {
@@ -135,6 +36,14 @@ func (t *Type) take(f *tuple.Fields, to Push, under rules.Rules, toExact bool) (
 		to.At(v)
 		return nil
 	}, nil
+}
+
+func (t *Type) reader(f *tuple.Fields, under rules.Rules, toExact bool) (*codec.FormReader, error) {
+	c, err := FormUnder(under, t.Type, toExact)
+	if err != nil {
+		return nil, err
+	}
+	return c.Bind(f)
 }
 
 // Dead returns the type of the dead letters of t. Letters is that of Dead[T].

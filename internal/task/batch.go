@@ -11,11 +11,15 @@ import (
 // frameExecutor returns the bolt if it takes the delivered frame in batches, else nil. It does only where no tuple is followed, tried again or
 // given up by itself. So an error ends the incarnation, and with it the state that a part of the batch has changed.
 func (c *Core) frameExecutor() bolt.FrameExecutor {
-	if c.tracker != nil || survivesErrors(c.cfg.Task.Operator) || len(c.work.GivenUp) > 0 {
+	if c.oneByOne() {
 		return nil
 	}
 	b, _ := c.bolt.(bolt.FrameExecutor)
 	return b
+}
+
+func (c *Core) oneByOne() bool {
+	return c.tracker != nil || survivesErrors(c.cfg.Task.Operator) || len(c.work.GivenUp) > 0
 }
 
 var errNoneTaken = errors.New("ExecuteFrame has returned without having taken any: it must take at least one tuple, by Next or Take")

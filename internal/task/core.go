@@ -66,6 +66,7 @@ type Core struct {
 	work       recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
 	call       call
 	cursor     tuple.Cursor // over the frame of a Deliver
+	skipped    int          // bytes of that frame before the payload of the cursor; see seek
 	batch      tuple.Batch  // of the call of ExecuteFrame that runs or has failed
 	group      group
 	background gather.Background // nil unless the operator is such a sink
@@ -120,6 +121,7 @@ type Core struct {
 	durable               status.Snapshots // of this incarnation
 
 	stopping atomic.Bool // ctx has ended
+	hailed   atomic.Bool // by Stop or Between, since the last look
 	yielding atomic.Bool // see Yield
 	looks    chan func() // see Between
 	counters Counters
@@ -387,7 +389,10 @@ func (c *Core) Wake() recovery.Tick {
 }
 
 // Stop makes Work return before the next tuple or batch. The end of ctx does the same a moment later. It may be called from any goroutine.
-func (c *Core) Stop() { c.stopping.Store(true) }
+func (c *Core) Stop() {
+	c.stopping.Store(true)
+	c.hailed.Store(true)
+}
 
 // Yield ends the present poll of a spout after its next call. It may be called from any goroutine.
 func (c *Core) Yield() { c.yielding.Store(true) }

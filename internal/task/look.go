@@ -14,12 +14,17 @@ const mostLooks = 16
 func (c *Core) Between(f func()) {
 	select {
 	case c.looks <- f:
+		c.hailed.Store(true)
 	default:
 	}
 }
 
 // look calls the functions that wait now.
 func (c *Core) look() {
+	if !c.hailed.Load() {
+		return
+	}
+	c.hailed.Store(false)
 	for range len(c.looks) {
 		(<-c.looks)()
 	}

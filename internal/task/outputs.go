@@ -55,7 +55,7 @@ type stream struct {
 type route struct {
 	router   *topology.Router
 	outs     []*outputChannel
-	keyed    bool   // by the hash that the emitter gives
+	grouping topology.Grouping
 	stateful bool   // the router must remember its state at the beginning of the running call
 	call     uint64 // in which it has done so last
 }
@@ -106,7 +106,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 		st.row = tuple.NewRow(s.Fields, st)
 		for _, edge := range s.Edges {
 			r := topology.NewRouter(edge, t)
-			rt := route{router: r, stateful: r.Stateful(), keyed: edge.Grouping == topology.Keyed}
+			rt := route{router: r, stateful: r.Stateful(), grouping: edge.Grouping}
 			for _, ch := range r.Outs() {
 				rt.outs = append(rt.outs, &o.channels[ch.Out])
 			}
@@ -183,7 +183,7 @@ func (s *stream) Take(r *tuple.Row) error {
 	var k int
 	if hash, ok := r.Hashed(); ok {
 		k = rt.router.OfHash(hash)
-	} else if hash, ok := r.KeyHash(); ok && rt.keyed {
+	} else if hash, ok := r.KeyHash(); ok && rt.grouping == topology.Keyed {
 		k = rt.router.OfHash(hash)
 	} else {
 		var err error

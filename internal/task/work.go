@@ -129,6 +129,7 @@ func (c *Core) openFrame() {
 
 func (c *Core) resetCursor() {
 	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
+	c.skipped = 0
 	c.cursor.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
 }
 
@@ -136,7 +137,7 @@ func (c *Core) resetCursor() {
 // again after a pause or waits for an outside call, and continues with that tuple at the next call; and when the incarnation has been stopped.
 func (c *Core) executeFrame() {
 	b, batches, outputs, cur := c.bolt, c.frameExecutor(), c.outputs, &c.cursor
-	plain := c.group.sink == nil && c.lookahead == nil
+	plain, typed := c.group.sink == nil && c.lookahead == nil, c.batcher()
 	c.wake(c.work.Input)
 	c.align(c.work.Input)
 	for c.err == nil && !c.stopping.Load() {
@@ -196,6 +197,10 @@ func (c *Core) executeFrame() {
 		if err == nil {
 			err = t.Err()
 		}
+		if typed != nil && plain && err == nil && c.err == nil && !c.hailed.Load() {
+			c.called()
+			err = c.pushBatches(typed.Batch())
+		}
 		if err != nil {
 			if c.failed(t, err) {
 				return
@@ -207,7 +212,7 @@ func (c *Core) executeFrame() {
 		if c.tracker != nil {
 			c.tracker.Executed(cur.Seq())
 		}
-		if c.called(); len(c.looks) > 0 {
+		if c.called(); c.hailed.Load() {
 			c.look()
 		}
 	}

@@ -4,18 +4,18 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/msgid"
 )
 
 // A Builder is the open frame of one channel: items are appended, and Seal makes a Frame of them and begins the
 // next. It belongs to one goroutine. Make it with NewBuilder.
 //
-// Invariant: raw[:HeaderSize] is room for the header, raw[HeaderSize:] are count items from head.First on.
+// Invariant: Raw[:HeaderSize] is room for the header, Raw[HeaderSize:] are the items from head.First on.
 type Builder struct {
-	raw   []byte
-	count uint32
-	size  int
-	head  channel.Header // of the open frame; Count and After are filled in by Seal
+	lane.Lane
+	size int
+	head channel.Header // of the open frame; Count and After are filled in by Seal
 }
 
 // firstBuffer is the size of an unused channel's buffer, in bytes: a plan may have thousands of channels and few that are
@@ -28,7 +28,7 @@ const firstBuffer = 512
 func NewBuilder(plan uint64, number uint32, inc msgid.Incarnation, next msgid.Seq, sum uint32, size int) *Builder {
 	size = max(size, firstBuffer)
 	return &Builder{
-		raw:  make([]byte, channel.HeaderSize, firstBuffer),
+		Lane: lane.Lane{Raw: make([]byte, channel.HeaderSize, firstBuffer)},
 		size: size,
 		head: channel.Header{Plan: plan, Channel: number, Incarnation: inc, First: next, Before: sum},
 	}
@@ -38,24 +38,24 @@ func NewBuilder(plan uint64, number uint32, inc msgid.Incarnation, next msgid.Se
 // does not have room for is appended all the same: seal first if the frame is not empty.
 func (b *Builder) Append(item []byte) {
 	if !b.AppendShort(item) {
-		b.raw = append(b.raw, item...)
-		b.count++
+		b.Raw = append(b.Raw, item...)
+		b.Items++
 	}
 }
 
 // AppendShort is Append for a short item that fits, with room behind it on both sides: copying a whole block is cheaper than copying
 // its exact length. It reports false, without a change, for any other item. The compiler inlines it.
 func (b *Builder) AppendShort(item []byte) bool {
-	p := len(b.raw)
-	if len(item) > block || cap(item) < block || p+block > min(cap(b.raw), b.size) {
+	p := len(b.Raw)
+	if len(item) > block || cap(item) < block || p+block > min(cap(b.Raw), b.size) {
 		return false
 	}
 	// In halves: for more than 16 bytes that might overlap the compiler calls memmove.
-	to, from := (*halves)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(b.raw)), p)), (*halves)(unsafe.Pointer(unsafe.SliceData(item)))
+	to, from := (*halves)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(b.Raw)), p)), (*halves)(unsafe.Pointer(unsafe.SliceData(item)))
 	to.front = from.front
 	to.back = from.back
-	b.raw = b.raw[:p+len(item)]
-	b.count++
+	b.Raw = b.Raw[:p+len(item)]
+	b.Items++
 	return true
 }
 
@@ -65,23 +65,26 @@ type halves struct{ front, back [block / 2]byte }
 // next item.
 const block = 32
 
+// Open lets items of at most so many bytes be written to the Lane, until the frame is sealed.
+func (b *Builder) Open(most int) { b.Limit = min(cap(b.Raw), b.size, channel.HeaderSize+most) }
+
 // Fits reports whether an item of n bytes fits into the open frame without making it longer than its size.
-func (b *Builder) Fits(n int) bool { return len(b.raw)+n <= b.size }
+func (b *Builder) Fits(n int) bool { return len(b.Raw)+n <= b.size }
 
 // Len returns the bytes of the items in the open frame. Seal makes a frame of Len+HeaderSize bytes.
-func (b *Builder) Len() int { return len(b.raw) - channel.HeaderSize }
+func (b *Builder) Len() int { return len(b.Raw) - channel.HeaderSize }
 
 // Count returns the number of items in the open frame.
-func (b *Builder) Count() uint32 { return b.count }
+func (b *Builder) Count() uint32 { return b.Items }
 
 // Empty reports whether the open frame has no items.
-func (b *Builder) Empty() bool { return b.count == 0 }
+func (b *Builder) Empty() bool { return b.Items == 0 }
 
 // Next returns the sequence number that the next item will get.
-func (b *Builder) Next() msgid.Seq { return b.head.First + msgid.Seq(b.count) }
+func (b *Builder) Next() msgid.Seq { return b.head.First + msgid.Seq(b.Items) }
 
 // Sum returns the channel's checksum after all items appended so far, those of the open frame included.
-func (b *Builder) Sum() uint32 { return channel.Checksum(b.head.Before, b.raw[channel.HeaderSize:]) }
+func (b *Builder) Sum() uint32 { return channel.Checksum(b.head.Before, b.Raw[channel.HeaderSize:]) }
 
 // SetBirth records when the root of an item in the open frame was born, in Unix nanoseconds. The oldest is kept; 0 has
 // no effect.
@@ -101,24 +104,24 @@ type Place struct {
 
 // Mark returns the position in the open frame, for Rollback.
 func (b *Builder) Mark() Place {
-	return Place{first: b.head.First, birth: b.head.Birth, len: len(b.raw), count: b.count}
+	return Place{first: b.head.First, birth: b.head.Birth, len: len(b.Raw), count: b.Items}
 }
 
 // Rollback takes back the items appended since the mark. It returns false, without a change, if the frame was sealed since:
 // a sealed frame is history.
 func (b *Builder) Rollback(to Place) bool {
-	if to.first != b.head.First || to.count > b.count {
+	if to.first != b.head.First || to.count > b.Items {
 		return false
 	}
-	b.raw, b.count, b.head.Birth = b.raw[:to.len], to.count, to.birth
+	b.Raw, b.Items, b.head.Birth = b.Raw[:to.len], to.count, to.birth
 	return true
 }
 
 // Reopen takes back the items appended since the mark although frames were sealed since: first is the first of them, and
 // none of them has been freed. The builder copies the part that it needs.
 func (b *Builder) Reopen(first channel.Frame, to Place) {
-	b.raw = append(b.raw[:channel.HeaderSize], first.Raw[channel.HeaderSize:to.len]...)
-	b.count = to.count
+	b.Raw = append(b.Raw[:channel.HeaderSize], first.Raw[channel.HeaderSize:to.len]...)
+	b.Items = to.count
 	b.head.First, b.head.Before, b.head.Birth = first.First, first.Before, to.birth
 }
 
@@ -130,16 +133,17 @@ func (b *Builder) Seal() channel.Frame {
 		return channel.Frame{}
 	}
 	f := channel.Frame{Header: b.head}
-	f.Count, f.After = b.count, b.Sum()
+	f.Count, f.After = b.Items, b.Sum()
 	// A retained frame must not hold a buffer that is mostly empty. A buffer below the frame size stays as well: the pool has no other for it.
-	if len(b.raw) < cap(b.raw)/2 || cap(b.raw) < b.size {
-		f.Raw = append(make([]byte, 0, len(b.raw)), b.raw...)
-		b.raw = b.raw[:channel.HeaderSize]
+	if len(b.Raw) < cap(b.Raw)/2 || cap(b.Raw) < b.size {
+		f.Raw = append(make([]byte, 0, len(b.Raw)), b.Raw...)
+		b.Raw = b.Raw[:channel.HeaderSize]
 	} else {
-		f.Raw = b.raw
-		b.raw = buffer(b.size)[:channel.HeaderSize]
+		f.Raw = b.Raw
+		b.Raw = buffer(b.size)[:channel.HeaderSize]
 	}
 	f.WriteHeader()
-	b.head.First, b.head.Before, b.head.Birth, b.count = f.Last()+1, f.After, 0, 0
+	b.Limit = 0
+	b.head.First, b.head.Before, b.head.Birth, b.Items = f.Last()+1, f.After, 0, 0
 	return f
 }

@@ -3,35 +3,16 @@ package wire
 import (
 	"encoding/binary"
 	"math"
-	"math/bits"
 	"time"
 )
-
-// A uintForm is the shortest form of the integers of some number of bits.
-type uintForm struct{ first, shift, size uint8 }
-
-// uintForms holds them by the number of bits, up to 32.
-var uintForms = func() (forms [33]uintForm) {
-	for n := range forms {
-		switch {
-		case n <= 7:
-			forms[n] = uintForm{0, 56, 1}
-		case n <= 8:
-			forms[n] = uintForm{Uint8, 48, 2}
-		case n <= 16:
-			forms[n] = uintForm{Uint16, 40, 3}
-		default:
-			forms[n] = uintForm{Uint32, 24, 5}
-		}
-	}
-	return forms
-}()
 
 // FormOfUint32 returns the shortest form of an integer, from the highest byte of form down, and its size. It has no
 // branch, since the sizes of keys follow no pattern that a processor could predict.
 func FormOfUint32(n uint32) (form uint64, size int) {
-	f := uintForms[bits.Len32(n)]
-	return uint64(f.first)<<56 | uint64(n)<<(f.shift&63), int(f.size)
+	v := uint64(n)
+	a, b, c := (0x7f-v)>>63, (0xff-v)>>63, (0xffff-v)>>63
+	bytes := 1 + a + b + 2*c
+	return (Uint8&-a+b+c)<<56 | v<<(-8*int(bytes)&63), int(bytes)
 }
 
 // PutUint32 writes that form, and returns its size. It overwrites all eight bytes, in one store.

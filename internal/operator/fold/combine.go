@@ -39,13 +39,8 @@ func Combine(x operator.Host, s Spec, form combine.Partial, next func(operator.R
 //
 //go:noinline
 func (s Spec) Combined(form combine.Partial) Spec {
-	s.combined, s.take = true, func(f *task) operator.Push {
-		if f.counts {
-			return operator.Push{At: func(v operator.Ref) {
-				f.count(*operator.As[[]byte](v), *operator.As[int64](operator.Field(v, form.Value)))
-			}}
-		}
-		return operator.Push{At: func(v operator.Ref) { f.Join(f.state(*operator.As[[]byte](v)), operator.Field(v, form.Value)) }}
-	}
+	join := s.Join
+	s.combined, s.counts = true, false
+	s.add = func(state, v operator.Ref) { join(state, operator.Field(v, form.Value)) }
 	return s
 }

@@ -25,7 +25,7 @@ type Expiry struct {
 // Expiring makes the step of a fold whose keys expire.
 func Expiring(x operator.Host, s Spec, in order.Input, how Expiry, next func(operator.Ref)) *operator.Part {
 	f := newTask(x, s, next)
-	e := &expiring{Order: order.New(x, in), Expiry: how, x: x, fold: f, add: s.take(f).At, keys: expiry.Spans{After: int64(how.After)}}
+	e := &expiring{Order: order.New(x, in), Expiry: how, x: x, fold: f, add: f.take, keys: expiry.Spans{After: int64(how.After)}}
 	e.eager = s.counts || s.Changes && in.Sequential || how.Panics
 	take, flush := e.take, e.flush
 	p := &operator.Part{Ports: []operator.Push{{At: func(v operator.Ref) { take(v) }}}, Advance: e.advance, End: e.end, Finish: f.finish}

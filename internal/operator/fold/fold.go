@@ -18,11 +18,10 @@ type Spec struct {
 	At              uintptr        // where that part is
 	Changes         bool           // changed results are emitted at each tick
 
-	// These add a value, or the result of other values, to a state. Both are nil if it cannot combine.
+	// These add a value, or the result of other values, to a state. Join is nil if it cannot combine.
 	add, Join func(state, v operator.Ref)
 
-	take     func(*task) operator.Push
-	counts   bool // it is a Count
+	counts   bool // add counts by one
 	combined bool // its values are those that Combine emits
 }
 
@@ -34,13 +33,6 @@ func Count() Spec {
 	return Spec{States: total, Results: total, counts: true,
 		add:  func(n, _ operator.Ref) { *operator.As[int64](n)++ },
 		Join: func(n, other operator.Ref) { *operator.As[int64](n) += *operator.As[int64](other) },
-		take: func(f *task) operator.Push {
-			p := operator.Push{At: func(v operator.Ref) { f.count(f.key.Text(v), 1) }}
-			if bytes := f.key.Bytes; bytes != nil {
-				p.Of = func(v []byte) { f.count(bytes(v), 1) }
-			}
-			return p
-		},
 	}
 }
 
@@ -49,32 +41,26 @@ func Count() Spec {
 //
 //go:noinline
 func Reduce(states, values *operator.Type, add func(state, v operator.Ref)) Spec {
-	return Spec{States: states, Results: values, At: states.Field(1).Offset, add: add, Join: add, take: func(f *task) operator.Push {
-		return operator.Push{At: func(v operator.Ref) { add(f.state(f.key.Text(v)), v) }}
-	}}
+	return Spec{States: states, Results: values, At: states.Field(1).Offset, add: add, Join: add}
 }
 
 // Aggregate returns the spec of a fold whose result is its accumulator.
 //
 //go:noinline
 func Aggregate[T, A any](add func(acc *A, v T)) Spec {
-	return Spec{States: operator.TypeOf[A](), Results: operator.TypeOf[A](), take: func(f *task) operator.Push {
-		return operator.InPlace(func(v *T) { add(operator.As[A](f.state(f.key.Text(operator.RefTo(v)))), *v) })
-	}}
+	return Spec{States: operator.TypeOf[A](), Results: operator.TypeOf[A](), add: operator.Untyped(func(acc *A, v *T) { add(acc, *v) })}
 }
 
 // New makes the step, which emits to next.
 func New(x operator.Host, s Spec, next func(operator.Ref)) *operator.Part {
 	f := newTask(x, s, next)
 	f.plain = !s.Changes
-	p := &operator.Part{Ports: []operator.Push{s.take(f)}, Prepare: f.open, Finish: f.finish}
+	p := &operator.Part{Ports: []operator.Push{{At: f.take, Each: f.takeEach}}, Prepare: f.open, Finish: f.finish}
 	if s.Join != nil && !s.combined {
 		p.Absorber = &operator.Absorber{States: s.States, Take: func(key []byte, _ int64, other operator.Ref) { s.Join(f.state(key), operator.Field(other, s.At)) }}
 	}
 	if s.Changes {
 		p.Tick = func(time.Time) { f.flush() }
-	} else if s.counts {
-		p.Bolt = func(x *operator.Instance) bolt.Bolt { return tallying{x, f} }
 	}
 	return p
 }
@@ -97,7 +83,6 @@ type task struct {
 	expiry *expiry.Former           // of ExpireAfter under earlier rules; else nil
 	aside  operator.Ref             // if set, the state that takes the next value in place of its key's
 	buf    []byte
-	tally  tally
 }
 
 func (f *task) open(ctx bolt.Context) (err error) {
@@ -109,6 +94,27 @@ func (f *task) open(ctx bolt.Context) (err error) {
 		f.x.Exports(operator.ByKey("changed", f.marks))
 	}
 	return err
+}
+
+func (f *task) take(v operator.Ref) { f.add(f.state(f.key.Text(v)), v) }
+
+// takeEach looks up the keys of a batch together, so that their cache misses overlap.
+func (f *task) takeEach(b *operator.Batch) {
+	keys := f.key.Texts(b)
+	if f.Changes {
+		for _, mark := range f.marks.AtEach(keys) {
+			*mark = true
+		}
+	}
+	if f.counts {
+		for _, total := range f.kept.AtEach(keys) {
+			*operator.As[int64](total)++
+		}
+		return
+	}
+	for i, s := range f.kept.AtEach(keys) {
+		f.add(s, b.Enter(i))
+	}
 }
 
 // state returns the state of a key for a new value.

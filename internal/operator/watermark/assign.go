@@ -16,37 +16,55 @@ import (
 const DefaultMaxAhead = 48 * time.Hour
 
 // Assign makes the step that passes values on to next, and emits the watermarks that follow them.
-func Assign[T any](x operator.Host, step string, of func(T) time.Time, late, ahead time.Duration, next func(*T)) *operator.Part {
+func Assign[T any](x operator.Host, step string, of func(T) time.Time, late, ahead time.Duration, next operator.Push) *operator.Part {
 	a, p := newAssigner(x, step, late, ahead)
-	typ := operator.TypeOf[T]()
-	p.Ports = []operator.Push{operator.InPlace(func(v *T) {
+	inPlace, byValue := operator.ByAddress[T](next), operator.ByValue[T](next)
+	refuse := func(t time.Time, v T) { x.FailValue(timeline.Invalid(t), operator.TypeOf[T](), operator.RefTo(&v)) }
+	port := operator.InPlace(func(v *T) {
 		t := of(*v)
-		at, ok := timeline.Nanos(t)
-		if !ok {
-			x.FailValue(timeline.Invalid(t), typ, operator.RefTo(v))
-			return
+		if at, ok := timeline.Nanos(t); !ok {
+			refuse(t, *v)
+		} else if inPlace(v); a.notable(at) {
+			a.follow(at)
 		}
-		next(v)
-		switch c := a.clocks.Current; {
-		case x.Failed():
-		case at > c.Next:
-			if at < a.last { // its partition was idle, or is new
-				a.ledger.Note(a.last - at)
-			}
-			if a.pass(at) {
-				a.settle()
-			}
-		case c.Leap != none:
-			c.Leap = none
-			a.ledger.NoteAhead()
-			fallthrough
-		default:
-			if at < a.last {
-				a.ledger.Note(a.last - at)
+	})
+	if next.Of != nil && operator.TypeOf[T]().Size() <= 32 { // it stays in registers
+		port.Of = func(v T) {
+			t := of(v)
+			if at, ok := timeline.Nanos(t); !ok {
+				refuse(t, v)
+			} else if byValue(v); a.notable(at) {
+				a.follow(at)
 			}
 		}
-	})}
+	}
+	p.Ports = []operator.Push{port}
 	return p
+}
+
+// notable reports whether follow has anything to do. For most values it has not.
+func (a *assigner) notable(at int64) bool {
+	c := a.clocks.Current
+	return at > c.Next || c.Leap != none || at < a.last
+}
+
+// follow takes the time of a value that has been passed on.
+func (a *assigner) follow(at int64) {
+	if a.x.Failed() {
+		return
+	}
+	if at < a.last {
+		a.ledger.Note(a.last - at)
+	}
+	switch c := a.clocks.Current; {
+	case at > c.Next:
+		if a.pass(at) {
+			a.settle()
+		}
+	case c.Leap != none:
+		c.Leap = none
+		a.ledger.NoteAhead()
+	}
 }
 
 const none = int64(eventtime.None)

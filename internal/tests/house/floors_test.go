@@ -27,7 +27,7 @@ var house = []string{
 	// Helpers and values, which import little or nothing of ours.
 	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules", "internal/stored/rows",
 	"internal/stored/changelog", "internal/stored/ondisk", "internal/stored/meaning", "internal/task/drain",
-	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/task/unsaved",
+	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
 	"internal/task/linger",
 	"internal/testkit/must", "internal/testkit/surface",
 	"internal/status/hotkeys", "internal/status/health", "internal/status/activity",
