@@ -23,6 +23,7 @@
 //	reads.go         the determinants of a spout with partitions
 //	snapshot.go      when snapshots are taken, and their encoding
 //	urge.go          how a source requests a snapshot
+//	pace.go          how the cost of appends and snapshots spaces them
 //	restore.go       the start from a snapshot and the determinants after it
 //	clean.go         when a task is drained
 //	trial.go         the start of a program that may have changed
@@ -107,7 +108,7 @@
 //   - S2: an ASK is answered with exactly the released part of the tuples that it names, paced by the channel's credit.
 //     Those that are not regenerated yet follow when they are.
 //   - S3: a channel with frames that are released and not stable repeats its mark, with growing delay; seldom, once the
-//     target has reported that it has them all.
+//     target has reported that it has them all. So does one whose target is in replay debt, since the ACK that ends it may be lost.
 //   - S4: the part of an ASK that an ACK has overtaken is ignored. A newer incarnation of a target, restored at a position
 //     before one that an older one reported as stable, has a log that went back in time: it is refused, and fails with an
 //     error that names both positions. So is a target that answers a new incarnation of the source from a position before
@@ -124,6 +125,7 @@
 //     task can be executed again for a debugger exactly as it was. (replay.go)
 //   - D6: a spout with partitions records which it has found, which had its turn up to where, and which went idle or
 //     ended. Restored, it repeats these reads before it makes a new one, and waits for the partition that each names. (reads.go)
+//   - D7: where appends are costly there is a pause between two, unless the frames that wait fill a quarter of a window. (pace.go)
 //
 // Snapshots (snapshot.go):
 //
@@ -131,12 +133,14 @@
 //     covers all consumed tuples. None is taken while the operator runs, or while recorded determinants are repeated.
 //   - C2: when it is durable, and not before, the inputs' positions are ACKed as stable.
 //   - C3: snapshots run as a wave against the stream: sinks begin, a task follows its targets. So nearly all that a
-//     task has emitted is stable by then, and its snapshot stays small.
+//     task has emitted is stable by then, and its snapshot stays small. An idle task whose input and output are stable has no wave.
 //   - C4: a snapshot may be an increment to the one before. (Of keyed state: package state.)
 //   - C5: an urge runs with the stream: a task that is urged freezes, and urges its targets to cover what it has emitted by then. It
 //     uploads when they have. (urge.go)
 //   - C6: in a drain a task takes a snapshot as soon as it has no input left. When all tasks are clean, nothing is left to replay. (clean.go)
 //   - C7: a sink that has written tuples outside which no log holds is not clean before it has got them again. They are a debt. (clean.go)
+//   - C8: a task whose snapshots take time for which tuples wait is thrifty. Its ACKs say so, and those of its sources. These urge
+//     it only near the end of an interval, or at half of their hard bound. (pace.go)
 //
 // Restore (restore.go):
 //

@@ -239,7 +239,7 @@ func (m *machine) onAck(out *output, sig *channel.Signal) {
 	}
 	out.targetInDebt, out.told = sig.Flags&channel.ReplayDebt != 0, false
 	out.thrifty = sig.Flags&channel.Full != 0
-	if out.open && out.markAt != 0 && sig.Have >= out.released { // S3: no frame is missing; a mark can only make up for a lost ACK
+	if out.open && (out.markAt != 0 || out.targetInDebt) && sig.Have >= out.released { // S3: no frame is missing; a mark can only make up for a lost ACK
 		out.markDelay = m.cfg.MarkMax
 		m.markLater(out)
 	}
@@ -304,7 +304,7 @@ func (m *machine) tickOutput(out *output) {
 	switch {
 	case !out.open:
 		m.greet(out)
-	case out.stable >= out.released:
+	case out.stable >= out.released && !out.targetInDebt:
 		out.markAt = 0
 	default:
 		m.markLater(out)

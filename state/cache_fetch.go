@@ -141,6 +141,8 @@ func (u *untypedMap) Fetch(keys [][]byte) {
 			u.disk.want(u.disk.probeBare(key))
 		}
 		u.disk.fetch()
+	} else if m.disk == nil && m.kind.text {
+		m.preload(keys)
 	}
 }
 

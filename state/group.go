@@ -38,6 +38,17 @@ func (m *table) lookUp(g *group, keys keyArray, n int) int {
 	return n
 }
 
+// preload brings the slots and cells of some text keys to the processor's cache.
+func (m *table) preload(keys [][]byte) {
+	var g group
+	for first := 0; first < len(keys); first += groupSize {
+		n := min(groupSize, len(keys)-first)
+		g.keys = keyArray{unsafe.Pointer(&keys[first]), unsafe.Sizeof(keys[0])}
+		m.hashAll(&g, n)
+		m.locateAll(&g, n)
+	}
+}
+
 func (m *table) hashAll(g *group, n int) {
 	kind, keys, hashes, heads := &m.kind, g.keys, g.hashes[:n], g.heads[:n]
 	if !kind.text {

@@ -8,6 +8,8 @@ import "math/bits"
 type index struct {
 	dir   []*segment
 	shift uint8 // the directory is addressed by hash >> shift
+
+	omitted bool // it stays empty; see serial.go
 }
 
 const (

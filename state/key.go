@@ -21,6 +21,7 @@ type Key interface {
 type keyKind struct {
 	text   bool // else an integer
 	signed bool
+	serial bool // see serial.go
 	wide   bool // 64 bits, else 32
 	name   string
 	seed   maphash.Seed

@@ -49,7 +49,7 @@ func (l *large) Apply(piece []byte) error {
 	m, err := l.target(b, &sec)
 	if err == nil {
 		if m.nextSeq == 0 {
-			m.index = newIndex(int(min(entries, sec.nextSeq)))
+			m.expect(int(min(entries, sec.nextSeq)))
 		}
 		err = b.load(m, &sec)
 	}

@@ -79,6 +79,7 @@ func (m *table) reset(epoch uint32) {
 		name: m.name, kind: m.kind, value: m.value, memory: m.memory, stride: m.memory.entry.Size(), moves: m.moves + 1, left: m.left + 1, epoch: epoch,
 		index: newIndex(0), pages: make([]*page, 1), rows: make([]unsafe.Pointer, 1), // numbers begin at 1
 	}
+	m.omitted = m.kind.serial
 }
 
 // An insertion is the record of a new entry, found but not yet carried out.
@@ -177,8 +178,13 @@ func (m *table) loadKnown(seq uint64, body []byte, deleted bool, value *valueKin
 
 // numbered returns the entry that has a number, or nil. It is fast for numbers that are near the one before.
 func (m *table) numbered(seq uint64) *cell {
+	_, c := m.placeOf(seq)
+	return c
+}
+
+func (m *table) placeOf(seq uint64) (place, *cell) {
 	has := func(k int) bool {
-		if k >= len(m.order) {
+		if uint(k) >= uint(len(m.order)) {
 			return false
 		}
 		seqs := m.pages[m.order[k]].seqs
@@ -188,9 +194,17 @@ func (m *table) numbered(seq uint64) *cell {
 	case has(m.near):
 	case has(m.near + 1):
 		m.near++
+	case seq >= m.nextSeq:
+		return 0, nil
 	default:
+		if m.near = len(m.order) - 1 - int(min((m.nextSeq-1-seq)/pageSize, maxPages)); has(m.near) { // if the later pages are whole
+			break
+		}
+		if m.near--; has(m.near) {
+			break
+		}
 		if m.near = m.ordinal(seq); !has(m.near) {
-			return nil
+			return 0, nil
 		}
 	}
 	id := m.order[m.near]
@@ -199,20 +213,21 @@ func (m *table) numbered(seq uint64) *cell {
 	if last := len(p.seqs) - 1; p.seqs[last]-p.seqs[0] != uint64(last) && (i > last || p.seqs[i] != seq) { // some have gone
 		var ok bool
 		if i, ok = slices.BinarySearch(p.seqs, seq); !ok {
-			return nil
+			return 0, nil
 		}
 	}
 	if !p.live.has(place(i)) {
-		return nil
+		return 0, nil
 	}
-	return m.cell(place(id)*pageSize + place(i))
+	at := place(id)*pageSize + place(i)
+	return at, m.cell(at)
 }
 
 // loadNew inserts new entries, in the order of their numbers. They go to the index at the end, a segment at a time:
 // one by one in their own order they would wait for memory at each.
 func (m *table) loadNew(inserts []insertion, records []byte, value *valueKind) error {
 	if m.len == 0 {
-		m.index = newIndex(len(inserts))
+		m.expect(len(inserts))
 	}
 	slots := make([]uint64, len(inserts))
 	for i, in := range inserts {
@@ -241,6 +256,12 @@ func (m *table) loadEntry(seq uint64, body []byte, value *valueKind) (slot uint6
 }
 
 func (m *table) indexAll(slots []uint64) error {
+	if m.omitted {
+		if !slices.ContainsFunc(slots, m.outOfTurn) {
+			return nil
+		}
+		slots = m.endSerial()
+	}
 	if len(slots) > len(m.dir) {
 		slots = m.index.grouped(slots)
 	}

@@ -22,6 +22,7 @@ type table struct {
 	value   valueKind
 	order   []uint32 // page numbers in order of insertion
 	unused  []uint32 // page numbers to use again
+	spare   []sparePage
 	keys    arena
 	len     int
 	nextSeq uint64
@@ -130,6 +131,9 @@ func (m *table) get(q probe) unsafe.Pointer {
 }
 
 func (m *table) find(q probe) (place, *cell) {
+	if m.omitted {
+		return m.placeOf(q.head - 1)
+	}
 	s, tag := m.dir[q.hash>>(m.shift&63)], tagOf(q.hash)
 	for i := tag; ; i++ {
 		slot := s.slots[i%segmentSlots]
@@ -171,6 +175,11 @@ func (m *table) insert(q probe) unsafe.Pointer {
 	if m.disk != nil {
 		return m.disk.miss(q)
 	}
+	if m.omitted && q.head != m.nextSeq+1 {
+		if c := m.atSerial(q); c != nil {
+			return c.value()
+		}
+	}
 	at, c := m.add(q, m.nextSeq)
 	m.pages[at/pageSize].changed.set(at % pageSize)
 	c.mark = m.epoch
@@ -201,7 +210,9 @@ func (m *table) touch(at place, c *cell) {
 // add puts a new entry at the end.
 func (m *table) add(q probe, seq uint64) (place, *cell) {
 	at, c := m.append(q, seq)
-	m.index.insert(slotOf(q.hash, at))
+	if !m.omitted {
+		m.index.insert(slotOf(q.hash, at))
+	}
 	return at, c
 }
 
@@ -245,7 +256,9 @@ func (m *table) delete(q probe) bool {
 	if m.touch(at, c); m.watches != nil {
 		m.withdraw(at, c)
 	}
-	m.index.remove(q.hash, at)
+	if !m.omitted {
+		m.index.remove(q.hash, at)
+	}
 	m.len--
 	m.left++
 	m.text -= int(c.size)
@@ -262,9 +275,9 @@ func (m *table) delete(q probe) bool {
 	// Tidying costs some hundred nanoseconds even where there is nothing to gain, so not at every deletion.
 	if p.lives%256 == 0 && m.snapshot.idle() {
 		n := m.ordinal(p.seqs[i])
-		m.tidy(n)
+		m.shrink(n, pageSize/4) // fuller pages may be in the midst of being emptied
 		if n > 0 {
-			m.tidy(n - 1)
+			m.shrink(n-1, pageSize/4)
 		}
 	}
 	return true

@@ -5,6 +5,14 @@ import (
 	"unsafe"
 )
 
+// A sparePage is the memory of a page that has emptied, for a map whose entries come and go. Its values are zero.
+type sparePage struct {
+	row  unsafe.Pointer
+	seqs []uint64
+}
+
+const mostSpare = 2
+
 // lastPage returns the number of a page that has room for one more entry.
 func (m *table) lastPage() uint32 {
 	n := len(m.order)
@@ -13,7 +21,10 @@ func (m *table) lastPage() uint32 {
 		n++
 	}
 	id := m.order[n-1]
-	if p := m.pages[id]; len(p.seqs) == cap(p.seqs) {
+	if p, last := m.pages[id], len(m.spare)-1; p.seqs == nil && last >= 0 {
+		m.rows[id], p.seqs = m.spare[last].row, m.spare[last].seqs
+		m.spare = slices.Delete(m.spare, last, last+1)
+	} else if len(p.seqs) == cap(p.seqs) {
 		size := pageSize
 		if n == 1 { // a small map stays small
 			size = min(pageSize, max(8, 2*cap(p.seqs)))
@@ -45,14 +56,18 @@ func (m *table) newPage() uint32 {
 // tidy gives back the room of dead entries on the k-th page: it drops the page, or joins it with the next, when
 // little of them is left. It returns how many entries it moved, and whether the k-th page is now another.
 func (m *table) tidy(k int) (moved int, again bool) {
+	if id := m.order[k]; m.pages[id].graves {
+		m.sweepGraves(id)
+	}
+	return m.shrink(k, pageSize*3/4)
+}
+
+// shrink is tidy without a look at each entry. It joins two pages that have at most so many.
+func (m *table) shrink(k, most int) (moved int, again bool) {
 	if k >= len(m.order) {
 		return 0, false
 	}
-	id := m.order[k]
-	p := m.pages[id]
-	if p.graves {
-		m.sweepGraves(id)
-	}
+	p := m.pages[m.order[k]]
 	used, last := p.used(), k == len(m.order)-1
 	switch {
 	case used == 0 && last:
@@ -61,12 +76,15 @@ func (m *table) tidy(k int) (moved int, again bool) {
 		m.left++
 		return 0, false
 	case used == 0:
+		if cap(p.seqs) == pageSize && len(m.spare) < mostSpare {
+			m.spare = append(m.spare, sparePage{m.rows[m.order[k]], p.seqs[:0]})
+		}
 		m.drop(k)
 		return 0, true
 	case last:
 		return 0, false
 	}
-	if used+m.pages[m.order[k+1]].used() > pageSize*3/4 {
+	if used+m.pages[m.order[k+1]].used() > most {
 		return 0, false
 	}
 	return m.join(k), true
@@ -115,7 +133,9 @@ func (m *table) join(k int) (moved int) {
 			m.memory.copy(c, m.cell(was))
 			m.own(c, c.key())
 			if old.live.has(at) {
-				m.index.move(m.probeOf(c).hash, was, is)
+				if !m.omitted {
+					m.index.move(m.probeOf(c).hash, was, is)
+				}
 				p.live.set(to)
 				p.lives++
 			} else {

@@ -32,8 +32,11 @@ func (c *Form) PutWords(dst *[WordsRoom]byte, v unsafe.Pointer) int {
 	at := 1
 	for _, n := range unsafe.Slice((*uint64)(v), c.words) {
 		switch to := (*[9]byte)(dst[at:]); {
-		case n <= math.MaxUint32:
+		case n <= math.MaxUint16:
 			at += wire.PutUint32((*[8]byte)(to[:]), uint32(n))
+		case n <= math.MaxUint32:
+			to[0], at = wire.Uint32, at+5
+			binary.BigEndian.PutUint32(to[1:], uint32(n))
 		case n <= math.MaxInt64:
 			to[0], at = wire.Uint64, at+9
 			binary.BigEndian.PutUint64(to[1:], n)
@@ -61,17 +64,20 @@ func wordsOf(steps []step) int {
 // returns how many they are, at most len(ends), and sets where each ends. It stops before a mark, and
 // before whatever is unusual or wrong: that is for a cursor and Decode.
 func (r *FormReader) Scan(payload []byte, values unsafe.Pointer, ends []uint32) int {
+	n, at := 0, 0
 	switch {
 	case !r.scans:
 		return 0
 	case r.clear:
 	case r.words > 0:
-		return r.scanWords(payload, values, ends)
+		n = r.scanWords(payload, values, ends)
 	case r.bytes:
-		return scanBytes(payload, unsafe.Slice((*[]byte)(values), len(ends)), ends)
+		n = scanBytes(payload, unsafe.Slice((*[]byte)(values), len(ends)), ends)
 	}
-	head, at := wire.FixArray|byte(len(r.steps)), 0
-	for n := range ends {
+	if n > 0 {
+		at = int(ends[n-1])
+	}
+	for head := wire.FixArray | byte(len(r.steps)); n < len(ends); n++ {
 		if at >= len(payload) || payload[at] != head {
 			return n
 		}
@@ -92,12 +98,6 @@ func (r *FormReader) scanFields(payload []byte, at int, v unsafe.Pointer) int {
 	for i := range r.steps {
 		s := &r.steps[i]
 		p := unsafe.Add(v, s.offset)
-		if (s.kind == kindInt64 || s.kind == kindUint64) && at+9 <= len(payload) {
-			if n, size := wire.GetWord((*[9]byte)(payload[at:])); size > 0 {
-				*(*uint64)(p), at = n, at+size
-				continue
-			}
-		}
 		end, err := wire.Skip(payload, at, tuple.MaxDepth-1)
 		if err != nil {
 			return 0
@@ -124,11 +124,19 @@ func (r *FormReader) scanWords(payload []byte, values unsafe.Pointer, ends []uin
 			if at+9 > len(payload) {
 				return n
 			}
-			word, size := wire.GetWord((*[9]byte)(payload[at:]))
-			if size == 0 {
-				return n
+			// Most fields keep their size. A branch that is foreseen need not wait for the field before.
+			switch v, to := (*[9]byte)(payload[at:at+9]), (*uint64)(unsafe.Add(values, uintptr(n)*stride+uintptr(8*i))); {
+			case v[0] == wire.Uint32:
+				*to, at = uint64(binary.BigEndian.Uint32(v[1:])), at+5
+			case v[0] == wire.Uint64 && v[1] < 0x80:
+				*to, at = binary.BigEndian.Uint64(v[1:]), at+9
+			default:
+				word, ok := wire.GetUint32((*[8]byte)(v[:]))
+				if !ok {
+					return n
+				}
+				*to, at = word, at+int(wire.Width[v[0]])
 			}
-			*(*uint64)(unsafe.Add(values, uintptr(n)*stride+uintptr(8*i))), at = word, at+size
 		}
 		ends[n] = uint32(at)
 	}

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -60,6 +61,10 @@ func (k *KeyForm) Append(dst []byte, p unsafe.Pointer) []byte {
 	if at := len(dst); (k.kind == kindInt64 || k.kind == kindUint64) && *(*uint64)(p) <= math.MaxUint32 {
 		if at+8 > cap(dst) {
 			dst = slices.Grow(dst, 8)
+		}
+		if n := *(*uint64)(p); n > math.MaxUint16 { // most ids: the size is foreseen, and the hash need not wait for it
+			binary.BigEndian.PutUint64(dst[at:at+8], wire.Uint32<<56|n<<24)
+			return dst[:at+5]
 		}
 		return dst[:at+wire.PutUint32((*[8]byte)(dst[at:at+8]), uint32(*(*uint64)(p)))]
 	}

@@ -74,6 +74,9 @@ func (h *house) still(quiet *atomic.Uint64) map[msgid.Alias]uint64 {
 		var prints [2]map[msgid.Alias]uint64
 		for k := range prints {
 			round = quiet.Add(1)
+			for _, s := range h.tasks {
+				s.Poke()
+			}
 			prints[k] = map[msgid.Alias]uint64{}
 			h.until("all stand still", func() bool {
 				for _, s := range h.tasks {

@@ -13,10 +13,11 @@ type Batch struct {
 	To      Push
 	Err     *error // of the running call
 
-	reader *codec.FormReader
-	first  Ref
-	size   uintptr
-	ends   []uint32
+	preload func(*Batch) // may be nil
+	reader  *codec.FormReader
+	first   Ref
+	size    uintptr
+	ends    []uint32
 }
 
 // A batch has at most so many values, and bytes of them: they stay in the first-level cache.
@@ -36,7 +37,10 @@ func (x *Instance) Batch() *Batch { return x.from.batch }
 
 // Read decodes the first tuples of a payload, and reports whether there are any.
 func (b *Batch) Read(payload []byte) bool {
-	b.Len, b.Current = b.reader.Scan(payload, pointer(b.first), b.ends), 0
+	if b.Len = b.reader.Scan(payload, pointer(b.first), b.ends); b.Len > 1 && b.preload != nil {
+		b.preload(b)
+	}
+	b.Current = 0
 	return b.Len > 0
 }
 

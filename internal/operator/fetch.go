@@ -17,21 +17,62 @@ func (x *Instance) Fetch(payload []byte, from tuple.Origin) {
 		return
 	}
 	f.read(payload, from)
-	for _, t := range f.tables {
-		if t.Rows.Len() == 0 || t.Strays != nil && *t.Strays {
+	f.fetch(f.keys.all, 1)
+}
+
+// fetch fetches what some keys will need from the tables that have at least so many entries.
+func (f *fetcher) fetch(keys [][]byte, least int) {
+	for i := range f.tables {
+		t := &f.tables[i]
+		if t.Rows.Len() < least || t.Strays != nil && *t.Strays {
 			continue
 		}
 		f.texts.reset()
-		for _, key := range f.keys.all {
+		for _, key := range keys {
 			t.Near(key, f.addText)
 		}
 		t.Rows.Fetch(f.texts.all)
 	}
 }
 
+// uncached is the number of entries from which most of a map in memory is beyond the processor's caches.
+const uncached = 1 << 17
+
+// preloader returns Fetch for the batches of an input and maps in memory; nil if there is nothing to fetch.
+func (x *Instance) preloader(in *Input) func(*Batch) {
+	f := &fetcher{tables: x.tablesOf(in, false)}
+	if f.addText = f.texts.add; len(f.tables) == 0 {
+		return nil
+	}
+	keyer := in.Key.Keyer()
+	return func(b *Batch) {
+		large := false
+		for i := range f.tables {
+			large = large || f.tables[i].Rows.Len() >= uncached
+		}
+		if large {
+			defer func() { _ = recover() }() // of the key's function, which the step calls again if it needs to
+			f.fetch(keyer.Texts(b), uncached)
+		}
+	}
+}
+
+// tablesOf returns the tables, on disk or in memory, in which the keys of an input are looked up.
+func (x *Instance) tablesOf(in *Input, onDisk bool) (tables []Table) {
+	for _, target := range in.Targets {
+		s := x.steps[target.Step]
+		if tables = append(tables, s.tables...); s.ByIndex {
+			tables = append(tables, Table{Rows: s.index.Rows(), Near: sameText})
+		}
+	}
+	return slices.DeleteFunc(tables, func(t Table) bool {
+		return in.Key == nil || t.Near == nil || t.Rows == nil || t.Rows.OnDisk() != onDisk || t.Key != "" && t.Key != in.Key.Form.Layout()
+	})
+}
+
 // A fetcher fetches for one input by key.
 type fetcher struct {
-	tables      []Table // on disk, of the steps that read the input
+	tables      []Table // of the steps that read the input
 	take        func(tuple.Tuple) error
 	cursor      tuple.Cursor
 	keys, texts copies
@@ -52,15 +93,7 @@ func (x *Instance) newFetcher(payload []byte, from tuple.Origin) *fetcher {
 		return nil
 	}
 	in := &x.op.Inputs[i]
-	for _, target := range in.Targets {
-		s := x.steps[target.Step]
-		if f.tables = append(f.tables, s.tables...); s.ByIndex {
-			f.tables = append(f.tables, Table{Rows: s.index.Rows(), Near: sameText})
-		}
-	}
-	f.tables = slices.DeleteFunc(f.tables, func(t Table) bool {
-		return t.Near == nil || t.Rows == nil || !t.Rows.OnDisk() || t.Key != "" && t.Key != in.Key.Form.Layout()
-	})
+	f.tables = x.tablesOf(in, true)
 	keyer := in.Key.Keyer()
 	take, err := in.Type.take(from.Fields, Push{At: func(v Ref) { f.keys.add(keyer.Text(v)) }}, x.rules, in.Exact)
 	if err != nil || len(f.tables) == 0 {

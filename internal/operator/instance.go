@@ -215,7 +215,9 @@ func (x *Instance) input(i int, f *tuple.Fields) (inlet, error) {
 	from := inlet{take: take}
 	if x.ids == nil && in.Type.dead == nil {
 		r, _ := in.Type.reader(f, x.rules, in.Exact) // take has made one
-		from.batch = x.newBatch(in.Type, r, to)
+		if from.batch = x.newBatch(in.Type, r, to); to.Each == nil {
+			from.batch.preload = x.preloader(in)
+		}
 	}
 	if x.origin == nil {
 		return from, nil

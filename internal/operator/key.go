@@ -77,6 +77,7 @@ type Keyer struct {
 	Key     Ref                 // of the last value
 	Bytes   func([]byte) []byte // nil unless values and keys are one []byte each
 	compute func(Ref)
+	empty   bool // it is that of WindowAll
 	whole   bool // the key is a []byte, and its own text
 	buf     []byte
 	word    func(Ref) uint64
@@ -86,7 +87,7 @@ type Keyer struct {
 
 // Keyer returns the Keyer of one task.
 func (r *Keying) Keyer() *Keyer {
-	k := &Keyer{KeyType: r.KeyType, whole: r.Type == bytesType, Bytes: r.bytes, word: r.word, buf: []byte{}} // never nil: Combine sends it
+	k := &Keyer{KeyType: r.KeyType, whole: r.Type == bytesType, empty: r.Type == reflect.TypeFor[struct{}](), Bytes: r.bytes, word: r.word, buf: []byte{}} // never nil: Combine sends it
 	if r.compute != nil {
 		k.compute, k.Key = r.compute()
 	}
@@ -97,6 +98,9 @@ func (r *Keying) Keyer() *Keyer {
 func (k *Keyer) Text(v Ref) []byte {
 	if k.compute == nil {
 		return *As[[]byte](v)
+	}
+	if k.empty {
+		return k.buf[:0]
 	}
 	k.compute(v)
 	if k.whole {
@@ -155,6 +159,10 @@ func (k *Keyer) hash(v Ref) (uint64, error) {
 	switch {
 	case k.word != nil:
 		n := k.word(v)
+		if n > math.MaxUint16 && n <= math.MaxUint32 { // most ids: with a constant size the hash is known sooner
+			lo, hi := short.WordHalves(wire.Uint32<<56|n<<24, 5)
+			return short.Hash(lo, hi, 5), nil
+		}
 		if n <= math.MaxUint32 {
 			form, size := wire.FormOfUint32(uint32(n))
 			lo, hi := short.WordHalves(form, size)

@@ -65,7 +65,7 @@ type Config struct {
 
 	// Quiesce returns a number other than 0 when spouts are not to be polled and timers not to fire, so that the topology
 	// comes to a standstill. A quiescent task reports the number; see Info. It is called often, from all tasks' goroutines.
-	// Default: the topology always runs.
+	// The caller wakes the task when it changes. Default: the topology always runs.
 	Quiesce func() uint64
 	// Trial returns a number other than 0 while the topology is on trial; see Proven. It is called often, from all tasks' goroutines.
 	// Default: there is none.

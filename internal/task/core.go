@@ -372,7 +372,7 @@ func (c *Core) Wake() recovery.Tick {
 	if c.retry.waits {
 		sooner(c.retry.at)
 	} else if c.Lingers() {
-		sooner(max(c.now+1, c.outputs.oldest+c.load.Linger, c.sealFrom()))
+		sooner(c.sealAfter())
 	}
 	sooner(c.pollAt)
 	sooner(c.tellAt())

@@ -25,7 +25,7 @@ func TestLinger(t *testing.T) {
 	linger, early, quiet := recovery.Tick(50), 0, uint64(0)
 	c, err := NewCore(t.Context(), Config{
 		Plan: plan, Task: plan.Tasks[0], Strategy: none.New,
-		Linger:  func(sealed int) recovery.Tick { early += sealed; return linger },
+		Load:    func(sealed int) Load { early += sealed; return Load{Linger: linger} },
 		Quiesce: func() uint64 { return quiet },
 	}, &checkpoint.History{Incarnation: 1}, &eras{})
 	if err != nil {
@@ -37,7 +37,7 @@ func TestLinger(t *testing.T) {
 	for c.Work() {
 	}
 	c.Idle()
-	if at := c.outputs.due(linger); sealed() != 0 || !c.Lingers() || at != 51 {
+	if at := c.sealAfter(); sealed() != 0 || !c.Lingers() || at != 51 {
 		t.Fatalf("%d tuples went on; the next are due at %d, want 51", sealed(), at)
 	}
 	c.Tick(50)
@@ -53,6 +53,30 @@ func TestLinger(t *testing.T) {
 	}
 	if c.Tick(52); early != 1 {
 		t.Errorf("Linger was told of %d frames that were not full, want 1", early)
+	}
+}
+
+// A spout that has nothing is polled ever more seldom.
+func TestPollsFollowTheData(t *testing.T) {
+	b := topology.New("polls")
+	b.Spout("a", spout.Func(func() spout.Spout { return new(once) })).Fields("n")
+	plan, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := NewCore(t.Context(), Config{Plan: plan, Task: plan.Tasks[0], Strategy: none.New, Wake: func() {}}, &checkpoint.History{Incarnation: 1}, &eras{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Start()
+	for _, poll := range []struct{ at, pause recovery.Tick }{{1, 1}, {20, 1}, {321, 11}, {10_000, longestPoll}} {
+		if c.Turn(poll.at); c.pollAt != poll.at+poll.pause || c.Brisk() {
+			t.Errorf("the poll after that at %d is at %d, want a pause of %d; brisk: %t", poll.at, c.pollAt, poll.pause, c.Brisk())
+		}
+	}
+	c.spout.(*once).emitted = false
+	if c.Turn(20_000); c.pollAt != 20_001 {
+		t.Errorf("the poll after a tuple at 20,000 is at %d", c.pollAt)
 	}
 }
 

@@ -37,6 +37,11 @@ func (c *Core) sealFrom() recovery.Tick {
 	return min(c.appendedAt, c.outputs.oldest) + c.load.Append
 }
 
+// sealAfter returns when the open frames are due, if the load stays as it is.
+func (c *Core) sealAfter() recovery.Tick {
+	return max(c.now+1, c.outputs.oldest+c.load.Linger, c.sealFrom())
+}
+
 // sealDue seals the open frames, if the oldest has waited as the load wants, and at least so long.
 func (c *Core) sealDue(least recovery.Tick) {
 	if c.now >= c.sealFrom() {

@@ -142,16 +142,3 @@ func GetUint32(v *[8]byte) (n uint64, ok bool) {
 	cut := uintCuts[v[0]]
 	return binary.BigEndian.Uint64(v[:]) << (cut.before & 63) >> (cut.beside & 63), cut.beside != 0
 }
-
-// GetWord reads the integer that v begins with. The size is 0 unless it has a form of AppendUint, and 63 bits at most.
-func GetWord(v *[9]byte) (n uint64, size int) {
-	if v[0] < FixMap {
-		return uint64(v[0]), 1
-	}
-	bytes := 1 << (v[0] & 3)
-	n = binary.BigEndian.Uint64(v[1:]) >> (-8 * bytes & 63)
-	if v[0]&^3 != Uint8 || int64(n) < 0 {
-		return 0, 0
-	}
-	return n, 1 + bytes
-}

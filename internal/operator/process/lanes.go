@@ -32,6 +32,7 @@ type lane struct {
 	port int
 	typ  *operator.Type
 	call func(v operator.Ref) error
+	key  *operator.Keyer // nil unless its values come by key
 	Edge
 	hold *order.Hold // of its port
 }
@@ -39,17 +40,27 @@ type lane struct {
 // Port makes the lanes of a port, and returns its push. Call calls the processor.
 func (p *Task) Port(number int, call func(operator.Ref) error) operator.Push {
 	in, x := p.Ports[number], p.x
-	call = p.watch.around(call, in.Key)
+	var key *operator.Keyer
+	if in.Key != nil {
+		key = in.Key.Keyer()
+	}
 	first, merged := len(p.lanes), len(in.Edges) > 1
 	for _, e := range in.Edges {
-		p.lanes = append(p.lanes, lane{Edge: e, port: number, typ: in.Type, call: call})
+		p.lanes = append(p.lanes, lane{Edge: e, port: number, typ: in.Type, call: call, key: key})
 	}
 	return operator.Push{At: func(v operator.Ref) {
 		var err error
 		switch {
 		case x.Failed():
-		case !p.active:
-			err = call(v)
+		case !p.active, p.plain && p.loaded && !p.ended: // take would do no more
+			if p.active {
+				p.Call = expiry.Call{At: p.Now, Kind: expiry.AtStep}
+			}
+			if p.watch.passes() {
+				err = call(v)
+			} else {
+				err = p.watch.look(&p.lanes[first], v)
+			}
 		case merged:
 			err = p.take(&p.lanes[first+p.edge], v)
 		default:
@@ -112,7 +123,7 @@ func (p *Task) release(l *lane) {
 		p.Now = max(p.Now, at)
 	}
 	p.Call = expiry.Call{At: at, Kind: expiry.AtHeld}
-	switch err := l.call(v); {
+	switch err := p.watch.call(l, v); {
 	case err == nil:
 	case bolt.IsOutage(err):
 		p.x.Fail(p.x.Named(err))

@@ -53,6 +53,7 @@ type Task struct {
 
 	// Only a step with timers or expiring state stores its time. Any other stays without state, so it can be rescaled.
 	active bool
+	plain  bool                      // each value is taken at once, at the time of the step
 	opened bool                      // the processor's Open has returned
 	kept   *state.Map[string, int64] // Now, Mark and the next two; nil under the rules of formats 1 and 2
 	reach  int64                     // the largest distance from a call to a timer that it has set
@@ -81,6 +82,7 @@ func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operat
 func (p *Task) open() (err error) {
 	p.opened = true
 	p.active = len(p.timers)+len(p.lifetimes)+len(p.expiries) > 0
+	p.plain = !p.Clocked && !p.CloseIdle && len(p.lifetimes) == 0
 	if !p.active || p.x.Rules().ProcessGoesByWatermarks() {
 		return nil
 	}
@@ -155,7 +157,7 @@ func (p *Task) take(l *lane, v operator.Ref) error {
 		}
 		p.Call = expiry.Call{At: at, Kind: expiry.AtValue}
 	}
-	err := l.call(v)
+	err := p.watch.call(l, v)
 	if p.ended && err == nil {
 		p.FireLeft()
 	}

@@ -20,20 +20,26 @@ const (
 	watchEvery = 61 // a prime, so that inputs which take turns are all seen
 )
 
-// around returns the call of a port whose values come by key, with the watch on it.
-func (w *watch) around(call func(operator.Ref) error, by *operator.Keying) func(operator.Ref) error {
-	if by == nil {
-		return call
+// passes counts a value, and reports whether the watch does not look at it.
+func (w *watch) passes() bool {
+	w.values++
+	return w.values > watchFirst && w.values%watchEvery != 0
+}
+
+// call gives a value to the processor, and looks at it if it is its turn.
+func (w *watch) call(l *lane, v operator.Ref) error {
+	if w.passes() {
+		return l.call(v)
 	}
-	keyer := by.Keyer()
-	return func(v operator.Ref) error {
-		if w.values++; w.values > watchFirst && w.values%watchEvery != 0 {
-			return call(v)
-		}
-		w.key, w.on = keyer.Append(w.key[:0], v), true
+	return w.look(l, v)
+}
+
+func (w *watch) look(l *lane, v operator.Ref) error {
+	if l.key != nil {
+		w.key, w.on = l.key.Append(w.key[:0], v), true
 		defer func() { w.on = false }()
-		return call(v)
 	}
+	return l.call(v)
 }
 
 // written is Text for a key that is written.

@@ -40,6 +40,7 @@ type rolling struct {
 	changed map[string]bool           // the keys with later changes up to last
 	buf     []byte
 	some    []*slice // the answer of between
+	spare   []roll   // of keys that have gone, for their memory
 	woken   []uint64 // the numbers of the keys that wake
 }
 
@@ -51,6 +52,7 @@ type roll struct {
 	some   bool     // there is a value in the newer ones
 	idle   bool     // the last window had nothing of the key
 	last   int64    // the newest slice that was merged
+	from   int64    // the key has no slice before that which a window still needs
 	phase  int64    // where blocks begin: at other slices for other keys, as merging a whole block takes a while
 }
 
@@ -86,7 +88,13 @@ func (r *rolling) add(key []byte, index int64) {
 		if r.keys.Len() > r.most {
 			r.bare, r.rolls, r.changed = true, nil, nil
 		} else if !r.bare {
-			r.rolls = append(r.rolls, r.begin(number, key))
+			o := r.begin(number, key)
+			if n := len(r.spare) - 1; n >= 0 {
+				o.merged, o.older = r.spare[n].merged, r.spare[n].older
+				r.spare = slices.Delete(r.spare, n, n+1)
+			}
+			o.from = min(index, r.last+1)
+			r.rolls = append(r.rolls, o)
 		}
 	}
 	*newest = max(*newest, index)
@@ -94,7 +102,7 @@ func (r *rolling) add(key []byte, index int64) {
 
 // begin returns a roll in which nothing is merged.
 func (r *rolling) begin(number uint64, key []byte) roll {
-	return roll{number: number, last: math.MinInt64, phase: int64(tuple.Hash(key) % uint64(r.s.width))}
+	return roll{number: number, last: math.MinInt64, from: math.MinInt64, phase: int64(tuple.Hash(key) % uint64(r.s.width))}
 }
 
 // change takes note that a key has a value in a slice that was merged.
@@ -135,16 +143,18 @@ func (r *rolling) close(k, start, end int64) {
 		o := &r.rolls[i]
 		i++
 		if len(r.changed) > 0 && r.changed[key] {
-			o.last = math.MinInt64
+			o.last, o.from = math.MinInt64, math.MinInt64
 		}
 		s.States.Set(s.Acc, s.None)
 		if o.idle = !r.merge(o, key, first, newest, before); o.idle {
+			o.from = r.last + 1
 			idle++
 		} else {
 			s.Put(key, start, end)
 		}
 		if newest < first+s.per { // no later window holds it
 			r.keys.Delete(key)
+			r.recycle(o)
 			continue
 		}
 		if kept < i-1 {
@@ -161,6 +171,21 @@ func (r *rolling) close(k, start, end int64) {
 		r.changed = nil
 	}
 	clear(r.changed)
+}
+
+// mostSpare bounds the rolls that are kept for their memory.
+const mostSpare = 4096
+
+// recycle keeps the memory of a roll, and nothing that it refers to.
+func (r *rolling) recycle(o *roll) {
+	if len(r.spare) == mostSpare || o.merged.room > 8 {
+		return
+	}
+	for i := range o.merged.room {
+		r.s.States.Set(o.merged.at(i, r.s.States), r.s.None)
+	}
+	clear(o.older[:cap(o.older)])
+	r.spare = append(r.spare, roll{merged: o.merged, older: o.older[:0]})
 }
 
 // closeBare is close with one roll, which begins anew for each key.
@@ -245,7 +270,7 @@ func (r *rolling) merge(o *roll, key string, first, newest, before int64) bool {
 	if o.last < begin {
 		s.States.Set(o.merged.first, s.None)
 		o.older, o.some, o.last = o.older[:0], false, begin-1
-		open := r.between(first, begin-1)
+		open := r.between(max(first, o.from), min(begin-1, newest))
 		for i := len(open) - 1; i >= 0; i-- {
 			acc := r.read(open[i], key)
 			if acc == nil {
@@ -265,7 +290,7 @@ func (r *rolling) merge(o *roll, key string, first, newest, before int64) bool {
 	if newest > o.last {
 		fresh := r.fresh
 		if o.last != before {
-			fresh = r.between(o.last+1, r.last)
+			fresh = r.between(max(o.last+1, o.from), min(r.last, newest))
 		}
 		if r.fold(o.merged.first, key, fresh) {
 			o.some = true

@@ -241,6 +241,8 @@ func (s *script) perform(verb string, args []string) {
 				"stick": w.Stick, "unstick": w.Unstick, "timer": w.Timer, "upload": w.Upload, "drain": w.Drain, "pass": w.Pass,
 			}[verb](task)
 		}
+	case "pace":
+		w.Pace(arg(0), recovery.Pace{Append: recovery.Tick(s.number(arg(1))), Thrifty: arg(2) == "thrifty"})
 	case "append":
 		w.Append(arg(0), arg(1) != "unanswered")
 	case "forget":

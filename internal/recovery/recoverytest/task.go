@@ -74,6 +74,7 @@ type instance struct {
 	t           *task
 	incarnation msgid.Incarnation
 	began       recovery.Tick
+	pace        recovery.Pace
 	machine     recovery.Machine
 	actions     recovery.Actions
 	performing  bool
@@ -159,7 +160,7 @@ func (t *task) accepts(s *snapshot) bool {
 
 // tick gives the instance its own time, which begins at 1.
 func (x *instance) tick() {
-	x.tell(recovery.Event{Kind: recovery.Ticked, Now: x.t.w.now - x.began + 1})
+	x.tell(recovery.Event{Kind: recovery.Ticked, Now: x.t.w.now - x.began + 1, Pace: x.pace})
 }
 
 // wake returns the moment in the world's time at which the instance needs a tick; false if it needs none.

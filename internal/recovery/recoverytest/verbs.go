@@ -65,6 +65,14 @@ func (w *World) Drain(task string) {
 	w.running(task).tell(recovery.Event{Kind: recovery.Drain, Value: 1})
 }
 
+// Pace tells a task what its writes to the log cost from now on.
+func (w *World) Pace(task string, pace recovery.Pace) {
+	w.t.Helper()
+	x := w.running(task)
+	x.pace = pace
+	x.tick()
+}
+
 // Written reports to a sink that it has written its first input up to a tuple outside.
 func (w *World) Written(task string, tuple int) {
 	w.t.Helper()

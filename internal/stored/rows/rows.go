@@ -26,10 +26,13 @@ type Map interface {
 	ByID(id uint64) Row
 	From(n uint64) Row
 
+	// Serial is a hint, given as the map is opened: the key of each new entry will be its number plus one.
+	Serial()
+
 	// OnDisk reports whether the map's entries are on disk, with a cache in memory. It never changes.
 	OnDisk() bool
 	// Fetch and FetchIDs bring the entries of many keys to that cache, faster than one by one. Keys may
-	// repeat, or have no entry. Both are hints, which do nothing in memory.
+	// repeat, or have no entry. Both are hints. In memory Fetch brings them to the processor's cache.
 	Fetch(keys [][]byte)
 	FetchIDs(ids []uint64)
 	// Misses returns a number that goes up with each key that is looked for on the disk.

@@ -29,11 +29,11 @@ func TestWait(t *testing.T) {
 	}{
 		{"few frames", 10, budget / 2, true, 0, 0},
 		{"many frames and free processors", 60_000, 1e6, false, 0, 0},
-		{"many frames", 10_000, 1e6, true, 300 * time.Millisecond, 500 * time.Millisecond},
+		{"many frames", budget / 3, 1e6, true, 300 * time.Millisecond, 500 * time.Millisecond},
 		{"as many as there can be", 1e6, 1e7, true, longest, longest},
 	} {
 		for _, from := range []time.Duration{0, 10 * time.Millisecond, longest} {
-			if got := adjusted(from, 50, c.channels, c.tuples, c.short); got < c.least || got > c.most {
+			if got := adjusted(from, 60, c.channels, c.tuples, c.short); got < c.least || got > c.most {
 				t.Errorf("%s: frames wait %v after %v, want %v to %v", c.name, got, from, c.least, c.most)
 			}
 		}

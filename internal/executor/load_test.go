@@ -1,0 +1,65 @@
+package executor
+
+import (
+	"testing"
+	"time"
+
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/linger"
+)
+
+func TestGauge(t *testing.T) {
+	g := gauge{linger: linger.New()}
+	expect := func(when string, want task.Load) {
+		t.Helper()
+		if got := g.load(0); got != want {
+			t.Errorf("%s: %+v, want %+v", when, got, want)
+		}
+	}
+	appends := func(n int, took time.Duration) {
+		for range n {
+			g.appended(took)
+		}
+	}
+	appends(200, 50*time.Microsecond)
+	appends(3, time.Second)
+	expect("a quick log that has stalled", task.Load{})
+	appends(200, 250*time.Microsecond)
+	expect("a log that has become slower", task.Load{Append: 4})
+	appends(1, 50*time.Microsecond)
+	g.look(period)
+	expect("no time to spare", task.Load{Append: 10, Pressed: true})
+	g.spare = period / 2
+	g.look(2 * period)
+	expect("half of the time", task.Load{})
+}
+
+// Nothing that a recovery or the log waits for lies in a dozing inbox.
+func TestDoze(t *testing.T) {
+	signal := func(kind channel.SignalKind) letter {
+		return letter{message: channel.Message{Kind: channel.Control, Payload: (&channel.Signal{Kind: kind}).AppendBinary(nil)}}
+	}
+	frame := func(kind channel.Kind, size int) letter {
+		return letter{message: channel.Message{Kind: kind, Payload: make([]byte, size)}}
+	}
+	for name, urgent := range map[string]letter{
+		"ASK": signal(channel.Ask), "hello": signal(channel.Hello), "replay": frame(channel.Replay, 100),
+		"much input": frame(channel.Data, dozeBytes), "answer": {answer: new(answer)},
+	} {
+		b := newInbox()
+		b.doze()
+		b.deliver(frame(channel.Data, 100).message)
+		if b.deliver(signal(channel.Ack).message); len(b.notify) > 0 {
+			t.Fatal("a frame and an ACK wake the task")
+		}
+		if urgent.answer != nil {
+			b.post(urgent.answer)
+		} else {
+			b.deliver(urgent.message)
+		}
+		if len(b.notify) == 0 || len(b.take(nil)) != 3 {
+			t.Errorf("%s does not wake the task with all three letters", name)
+		}
+	}
+}
