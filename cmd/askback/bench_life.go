@@ -1,11 +1,9 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"strconv"
@@ -16,7 +14,6 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bench"
-	"github.com/askback/askback/internal/base/interrupt"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/lifebench"
 )
@@ -81,14 +78,8 @@ func lifeClusterCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			ctx, stop := context.WithCancel(interrupt.Context(cmd.Context(), syscall.SIGHUP))
-			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // it cleans up after a parent that was killed, too
-			go func() {                                             // it ends with the process
-				_, _ = io.Copy(io.Discard, os.Stdin)
-				stop()
-			}()
 			d := devCluster{listen: "127.0.0.1:0", slots: slots, detection: cluster.MostDetection, level: "warn", out: os.Stdout, err: os.Stderr}
-			return d.run(ctx)
+			return d.run(whileParentLives(cmd.Context()))
 		},
 	}
 }

@@ -269,6 +269,9 @@ func (m *scorer) round(ctx context.Context, all []*scores.Measurement) error {
 		}
 		speeds[o.Name] = run.Throughput
 		what := report.Count(run.Throughput) + "/s"
+		if run.Cores != nil {
+			what += ", " + run.Cores.String()
+		}
 		if run.Error != "" {
 			m.results.Skip(o.Name, run.Error)
 			what = run.Error
@@ -287,7 +290,7 @@ func (m *scorer) round(ctx context.Context, all []*scores.Measurement) error {
 // wrong returns why a run does not count, although it ended; "": it counts.
 func wrong(o *scores.Measurement, run *report.Run) string {
 	switch out := run.Outcome; {
-	case run.Throughput == 0:
+	case run.Throughput == 0 && o.Workload != scores.Light:
 		return "no results"
 	case out != nil && o.Strategy != "none" && out.Lost+out.Duplicated > 0:
 		return fmt.Sprintf("%d results were lost and %d counted twice", out.Lost, out.Duplicated)
@@ -356,7 +359,7 @@ func (m *scorer) measure(ctx context.Context, o *scores.Measurement, round int, 
 		var input string
 		if input, err = m.input(&s); err == nil {
 			shown.start(o.Name, round)
-			run, err = measureWorkers(ctx, o.Workers, input, s.Warmup, s.Duration, shown.sample)
+			run, err = measureWorkers(ctx, o, s, input, shown.sample)
 		}
 	default:
 		run, err = measureOurs(ctx, s, o.Strategy, shown)

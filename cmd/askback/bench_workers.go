@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,15 +20,16 @@ import (
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/report"
+	"github.com/askback/askback/internal/report/scores"
 	"github.com/askback/askback/topology"
 )
 
 // wordsCommand is the topology program that bench submits to a cluster: this executable. Its arguments are those of the process.
 func wordsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: wordsProgram, Hidden: true, Args: exactly(1),
+		Use: wordsProgram, Hidden: true, Args: exactly(2),
 		RunE: func(_ *cobra.Command, args []string) error {
-			t, err := wordsOf(args[0])
+			t, err := wordsOf(args[0], args[1])
 			if err != nil {
 				return err
 			}
@@ -39,18 +41,26 @@ func wordsCommand() *cobra.Command {
 
 const wordsProgram = "bench-words"
 
-// wordsOf builds a word count that reads a file over and over.
-func wordsOf(text string) (topology.Topology, error) {
+// wordsOf builds the word count of a workload. It reads a file over and over.
+func wordsOf(workload, text string) (topology.Topology, error) {
 	data, err := os.ReadFile(text)
 	if err != nil {
 		return nil, err
 	}
 	const passes = 10_000 // longer than anybody measures
-	return bench.WordCount(bench.TextOf(data).Source(passes), 2, topology.Optimistic, func([]byte, int64) {}), nil
+	switch workload {
+	case "wordcount":
+		return bench.WordCount(bench.TextOf(data).Source(passes), 2, topology.Optimistic, func([]byte, int64) {}), nil
+	default:
+		return nil, fmt.Errorf("the workload %q does not run on a cluster", workload)
+	}
 }
 
-// measureWorkers counts words on a cluster of its own, in so many workers.
-func measureWorkers(ctx context.Context, workers int, text string, warmup, duration time.Duration, onSample func(time.Duration, float64)) (run *report.Run, err error) {
+// measureWorkers makes a measurement on a cluster of its own.
+func measureWorkers(ctx context.Context, o *scores.Measurement, s bench.Spec, text string, onSample func(time.Duration, float64)) (run *report.Run, err error) {
+	if o.Mode == scores.Secured {
+		return measureSecured(ctx, o, s, text, onSample)
+	}
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
@@ -61,7 +71,7 @@ func measureWorkers(ctx context.Context, workers int, text string, warmup, durat
 	var said strings.Builder
 	ended := make(chan error, 1)
 	go func() {
-		d := devCluster{listen: address, slots: workers, detection: cluster.MostDetection, level: "error", out: io.Discard, err: &said}
+		d := devCluster{listen: address, slots: o.Workers, detection: cluster.MostDetection, level: "error", out: io.Discard, err: &said}
 		ended <- d.run(ctx)
 		stop()
 	}()
@@ -71,47 +81,61 @@ func measureWorkers(ctx context.Context, workers int, text string, warmup, durat
 			err = errors.Join(err, fmt.Errorf("the cluster of the measurement: %w: %s", failed, said.String()))
 		}
 	}()
-	c, err := dialWhenUp(ctx, "nats://"+address)
+	c, err := dialWhenUp(ctx, natscluster.Connection{Servers: "nats://" + address}, 1)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
+	w, err := countWords(ctx, c, o.Workers, s, text)
+	if err != nil {
+		return nil, err
+	}
+	return w.measure(ctx, s.Duration, onSample)
+}
+
+// countWords submits a word count, and waits until it is warm.
+func countWords(ctx context.Context, c *client.Client, workers int, s bench.Spec, text string) (*wordRate, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	const name = "words"
-	if _, err := c.Submit(ctx, client.Submission{Path: self, Args: []string{wordsProgram, text}, Name: name, Workers: workers, Timeout: patience}); err != nil {
+	if _, err := c.Submit(ctx, client.Submission{Path: self, Args: []string{wordsProgram, s.Workload, text}, Name: name, Workers: workers, Timeout: patience}); err != nil {
 		return nil, err
 	}
 	w := &wordRate{client: c, topology: name}
 	if err := w.until(ctx, patience, func() bool { return w.total() > 0 }); err != nil {
 		return nil, fmt.Errorf("the workers count nothing: %w", err)
 	}
-	if err := w.until(ctx, warmup+patience, func() bool { return w.last.Sub(w.first) >= warmup }); err != nil {
-		return nil, err
-	}
+	return w, w.until(ctx, s.Warmup+patience, func() bool { return w.last.Sub(w.first) >= s.Warmup })
+}
+
+func (w *wordRate) measure(ctx context.Context, duration time.Duration, onSample func(time.Duration, float64)) (*report.Run, error) {
 	from := w.workers
 	w.first = w.last
-	err = w.until(ctx, duration+patience, func() bool {
+	err := w.until(ctx, duration+patience, func() bool {
 		onSample(w.last.Sub(w.first), w.since(from))
 		return w.last.Sub(w.first) >= duration
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &report.Run{System: "askback", Name: "backtrack", Guarantee: "exactly once", Seconds: w.last.Sub(w.first).Seconds(), Throughput: w.since(from)}, nil
+	return clusterRun(w.last.Sub(w.first), w.since(from)), nil
+}
+
+func clusterRun(took time.Duration, throughput float64) *report.Run {
+	return &report.Run{System: "askback", Name: "backtrack", Guarantee: "exactly once", Seconds: took.Seconds(), Throughput: throughput}
 }
 
 // patience is how long a step may take that is not measured.
 const patience = 30 * time.Second
 
-func dialWhenUp(ctx context.Context, server string) (*client.Client, error) {
+func dialWhenUp(ctx context.Context, to natscluster.Connection, hosts int) (*client.Client, error) {
 	for late := time.Now().Add(patience); ; {
-		c, err := client.Dial(client.Options{Connection: natscluster.Connection{Servers: server}, Name: "askback bench", Timeout: patience})
+		c, err := client.Dial(client.Options{Connection: to, Name: "askback bench", Timeout: patience})
 		if err == nil {
 			list, failed := c.List(ctx)
-			if failed == nil && len(list.Hosts) > 0 && list.Hosts[0].State == "up" {
+			if failed == nil && len(list.Hosts) == hosts && !slices.ContainsFunc(list.Hosts, func(h cluster.HostSummary) bool { return h.State != "up" }) {
 				return c, nil
 			}
 			c.Close()

@@ -69,7 +69,7 @@ learns to complete commands and names of topologies.
 		newCommand(), submitCommand(), upgradeCommand(), rollbackCommand(), savepointCommand(), stateCommand(), listCommand(), describeCommand(), topCommand(), explainCommand(), timeCommand(), uiCommand(), logsCommand(), tapCommand(), keysCommand(), profileCommand(), replayCommand(),
 		activateCommand(), deactivateCommand(), rebalanceCommand(), restartCommand(), taskLogCommand(), levelCommand(), killCommand(),
 		devCommand(), serverCommand(), authCommand(), settingsCommand(), drainHostCommand(), removeCommand(), programsCommand(),
-		simCommand(), benchCommand(), measureCommand(), jobCommand(), natsCommand(), wordsCommand(), lifeClusterCommand(), lifeJobCommand(), benchStateChildCommand(), manualsCommand(), versionCommand(),
+		simCommand(), benchCommand(), measureCommand(), jobCommand(), natsCommand(), wordsCommand(), roleCommand(), lifeClusterCommand(), lifeJobCommand(), benchStateChildCommand(), manualsCommand(), versionCommand(),
 	)
 	for _, tool := range c.Commands() {
 		if tool.GroupID == "" {

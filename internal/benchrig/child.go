@@ -20,7 +20,10 @@ type Child struct {
 }
 
 // Launch starts a child. Its end fails the observer.
-func (o *Observer) Launch(cmd *exec.Cmd) (*Child, error) {
+func (o *Observer) Launch(cmd *exec.Cmd) (*Child, error) { return Launch(cmd, o.Fail) }
+
+// Launch starts a child, and calls fail when it has ended.
+func Launch(cmd *exec.Cmd, fail func(error)) (*Child, error) {
 	c := &Child{cmd: cmd, lines: make(chan string, 1), gone: make(chan struct{})}
 	var said bytes.Buffer
 	cmd.Stderr, cmd.WaitDelay = &said, time.Second
@@ -43,7 +46,7 @@ func (o *Observer) Launch(cmd *exec.Cmd) (*Child, error) {
 			}
 		}
 		_ = cmd.Wait() // the state tells it
-		o.Fail(fmt.Errorf("the measured system has ended, %v\n%s", cmd.ProcessState, said.Bytes()[max(0, said.Len()-8<<10):]))
+		fail(fmt.Errorf("the measured system has ended, %v\n%s", cmd.ProcessState, said.Bytes()[max(0, said.Len()-8<<10):]))
 	}()
 	return c, nil
 }

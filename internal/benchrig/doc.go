@@ -1,4 +1,4 @@
-// Package benchrig measures a job from outside, for askback bench life and askback bench state.
+// Package benchrig measures a job from outside, for askback bench life, state and scores.
 //
 // The job runs in a Child, in Askback or in Flink. An Observer in this process serves its input and
 // takes its output. The benchmark's Script decides what the input is, and checks the output.

@@ -70,6 +70,7 @@ type Run struct {
 	Input      int64     `json:"input_bytes,omitempty"`   // the part of it from before the run began, such as a text
 	Latency    *Latency  `json:"latency,omitempty"`       // nil if it was not measured
 	Messages   *Messages `json:"nats_messages,omitempty"` // nil for systems without NATS
+	Cores      *Cores    `json:"cores,omitempty"`         // nil except on a secured cluster
 
 	Recovery *Recovery `json:"recovery,omitempty"` // nil without a fault
 	// Recoveries are those of tasks that were killed one after another; nil if none was.

@@ -12,7 +12,7 @@ type Measurement struct {
 	Workload string // of askback bench
 	Strategy string // of askback; "" for a peer
 	System   string // Storm, Flink or Cluster; "" for ours in one process
-	Mode     string // of the peer
+	Mode     string // of the peer, or Secured
 	Copies   bool   // Flink with object reuse off
 
 	Parallel int           // tasks of each operator; 0: 2
@@ -68,6 +68,7 @@ var Measurements = slices.Concat(
 		// One task has all sessions, which are open after 3.4 s.
 		{Name: "sessions, kills", Workload: "visits-sessions", Strategy: "backtrack", Parallel: 1, Rate: 300_000, Warmup: 5 * time.Second, Duration: 4 * time.Second, Kills: 3},
 	},
+	securedMeasurements,
 	nexmark(),
 )
 

@@ -23,7 +23,7 @@ type Row struct {
 }
 
 // Groups lists the groups of rows.
-var Groups = []string{"word-count", "relay", "keyed", "strategies", "tasks", "latency", "recovery", "workers", "windows", "nexmark"}
+var Groups = []string{"word-count", "relay", "keyed", "strategies", "tasks", "latency", "recovery", "workers", "secured", "light", "windows", "nexmark"}
 
 // Rows is the table, from the issues that set the aims.
 var Rows = slices.Concat(
@@ -72,6 +72,7 @@ var Rows = slices.Concat(
 		most("windows", "event time to result at a tenth of full load, p99", "ms", 20, 5, "tumbling at a tenth", p99),
 		most("windows", "killed task with 1 M sessions caught up, median", "ms", 500, 100, "sessions, kills", caught("count.", 0.5)),
 	},
+	securedRows,
 	nexmarkRows(),
 )
 
