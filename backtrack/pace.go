@@ -8,7 +8,10 @@ import "github.com/askback/askback/internal/recovery"
 // of a window does not wait for the pace, or the task would soon be out of credit.
 func (m *machine) appendAt(idle bool) recovery.Tick {
 	l, pause := &m.determinants, m.pace.Append
-	if l.appendedAt == 0 || l.sealed >= m.cfg.Window/4 || m.standings.full > 0 || m.snap.Draining() {
+	if l.sealed >= m.cfg.Window/4 {
+		return l.appendedAt
+	}
+	if l.appendedAt == 0 || m.standings.full > 0 || m.snap.Draining() {
 		pause = 0
 	}
 	if !idle {

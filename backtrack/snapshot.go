@@ -73,7 +73,7 @@ func (m *machine) waveAt() recovery.Tick {
 	switch {
 	case s.urge.inputs > 0:
 		return m.urgedAt()
-	case settled, fresh && s.urged: // that wave was the answer to its own urge
+	case settled, fresh && (s.urged || m.thrifty()): // that wave was the answer to its own urge, or the next is far
 		return s.After(m.cfg.SnapshotEvery)
 	case fresh:
 		return m.soonest()

@@ -20,10 +20,12 @@ type fetcher[T any, P Position] struct {
 	at       P
 	reader   Reader[T, P] // nil until it is open, and after an error
 	free     chan *Batch[T, P]
-	caughtUp bool  // as it has reported last
-	added    bool  // its last Read had records
-	failed   error // of Wait: it is the result of the next fetch
-	over     bool  // it has reported the end, or an error that is no outage
+	caughtUp bool      // as it has reported last
+	added    bool      // its last Read had records
+	failed   error     // of Wait: it is the result of the next fetch
+	over     bool      // it has reported the end, or an error that is no outage
+	waitedAt time.Time // when its last Wait began
+	records  int       // since then, up to trickle
 	stop     func()
 	call     atomic.Int32
 	alarm    *time.Timer // makes it overdue; nil without a goroutine
@@ -125,11 +127,23 @@ func (f *fetcher[T, P]) run(ctx context.Context) {
 			polls.Reset()
 			outage.Reset()
 		case waits:
+			f.gather(ctx)
 			f.failed = guarded(f.of.self.Alias, func() error { return waiter.Wait(ctx) })
 		default:
 			_ = polls.Wait(ctx)
 		}
 	}
+}
+
+// trickle is a number of records whose reading costs less than waking for them.
+const trickle = 64
+
+// gather lets records that come one by one gather, for a part of the time that they would wait in the task.
+func (f *fetcher[T, P]) gather(ctx context.Context) {
+	if left := f.of.task.Pace()/2 - time.Since(f.waitedAt); left > 0 && f.records < trickle {
+		_ = retry.Sleep(ctx, left) // the loop looks at ctx
+	}
+	f.waitedAt, f.records = time.Now(), 0
 }
 
 func outagePauses() retry.Backoff {
@@ -153,6 +167,7 @@ func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
 		f.over = true
 		return err
 	}
+	f.records = min(trickle, f.records+len(b.values))
 	if b.err, f.added = err, len(b.values) > 0; b.moved {
 		f.at = b.last
 	}

@@ -51,6 +51,8 @@ func wordsOf(workload, text string) (topology.Topology, error) {
 	switch workload {
 	case "wordcount":
 		return bench.WordCount(bench.TextOf(data).Source(passes), 2, topology.Optimistic, func([]byte, int64) {}), nil
+	case "wordcount-typed":
+		return bench.TypedWordCount(bench.TextOf(data).Lines(passes), 2, true, false, func([]byte, int64) {}).Builder(), nil
 	default:
 		return nil, fmt.Errorf("the workload %q does not run on a cluster", workload)
 	}

@@ -472,7 +472,9 @@ func TestFencedWhileBlocked(t *testing.T) {
 	b.Bolt("middle", func() bolt.Bolt { return &asking{begun: begun, fenced: fenced, once: &once} }).Shuffle("numbers").Fields("n")
 	b.Bolt("sink", sink.New).Global("middle")
 	allowed.Store(50)
-	h := open(t, b, memlog.Options{}, func(o *executor.Options) { o.Config.FrameSize = 600 })
+	h := open(t, b, memlog.Options{}, func(o *executor.Options) {
+		o.Config.FrameSize, o.Config.Settings.Window = 600, 2000 // a full frame does not wait for the next tick (D7)
+	})
 	h.until("the channels are open", func() bool { return sink.Len() == 50 })
 	allowed.Store(100)
 	<-begun

@@ -284,7 +284,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		LargeState: set.LargeState, FileSize: set.FileSize,
 		Rand: w.luck.Uint64, Panics: &s.panics,
 		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
-		Load:    func(int) task.Load { return set.load(w.now, s.task) },
+		Load:    func(int) task.Load { return set.load(recovery.Tick(w.now), s.task) },
 		OnLost: func(d task.GivenUp) {
 			w.outside.dead[d.ID] = true
 		},

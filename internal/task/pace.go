@@ -24,6 +24,7 @@ func (c *Core) pace() recovery.Pace {
 	if c.quiesce() != 0 {
 		c.load = Load{}
 	}
+	c.source.pace.Store(int64(c.load.Append))
 	cost := c.lastSnapshot + channelCost*(len(c.cfg.Task.In)+len(c.cfg.Task.Out))
 	return recovery.Pace{Append: c.load.Append, Thrifty: c.load.Pressed && cost >= c.cfg.SmallState}
 }

@@ -15,6 +15,7 @@ import (
 // A source is what a spout has asked of its task through reading.Task.
 type source struct {
 	woken  atomic.Bool
+	pace   atomic.Int64  // see reading.Task
 	rest   recovery.Tick // that the running call has asked for; 0: none
 	idle   bool          // it rests, and has read all that there is
 	vacant bool          // see reading.Task
@@ -108,6 +109,10 @@ func (t sourceTask) Waker() func() {
 func (t sourceTask) Rest(d time.Duration, idle bool) {
 	ms := (d + time.Millisecond - 1) / time.Millisecond
 	t.c.source.rest, t.c.source.idle = recovery.Tick(max(1, ms)), idle
+}
+
+func (t sourceTask) Pace() time.Duration {
+	return time.Duration(t.c.source.pace.Load()) * time.Millisecond
 }
 
 func (t sourceTask) Vacant() { t.c.source.vacant = true }

@@ -24,6 +24,8 @@ type Task interface {
 	// Vacant follows Rest if the source has never had a partition. Event time then goes on without the
 	// task, even if no IdleAfter is declared: it holds no value, and owes none.
 	Vacant()
+	// Pace returns the pause between two appends, for which records would wait anyway. Any goroutine may call it.
+	Pace() time.Duration
 	// Away sets the outage that the source waits out, also while it emits; nil ends it.
 	// The source repeats it each second.
 	Away(reason error)
@@ -152,6 +154,7 @@ type alone struct{ began time.Time }
 func (alone) Waker() func()              { return nil }
 func (alone) Rest(time.Duration, bool)   {}
 func (alone) Vacant()                    {}
+func (alone) Pace() time.Duration        { return 0 }
 func (alone) Away(error)                 {}
 func (alone) Warn(string, error)         {}
 func (a alone) Now() time.Duration       { return time.Since(a.began) }

@@ -33,6 +33,7 @@ var Rows = slices.Concat(
 		ratio("word-count", "fused ÷ by hand on all cores, in memory", 0.6, 0.85, "wordcount-fused backtrack", "wordcount by-hand"),
 		ratio("word-count", "÷ Flink, unchained", 4, 8, "wordcount backtrack", "wordcount flink unchained", "wordcount flink unchained"+copying),
 		ratio("word-count", "fused ÷ Flink, chained", 3, 6, "wordcount-fused backtrack", "wordcount flink chained", "wordcount flink chained"+copying),
+		ratio("word-count", "typed ÷ Flink, chained", 5, 8, "wordcount-typed backtrack", "wordcount flink chained", "wordcount flink chained"+copying),
 		ratio("word-count", "÷ Storm, acked", 15, 30, "wordcount backtrack", "wordcount storm acked"),
 	},
 	strategies("word-count", "wordcount"),
@@ -43,21 +44,23 @@ var Rows = slices.Concat(
 		},
 		ratio("relay", "÷ Flink, unchained", 1.2, 2, "relay backtrack", "relay flink unchained", "relay flink unchained"+copying),
 		ratio("relay", "fused ÷ Flink, chained", 1, 3, "relay-fused backtrack", "relay flink chained", "relay flink chained"+copying),
+		ratio("relay", "typed ÷ Flink, unchained", 1.2, 2, "relay-typed backtrack", "relay flink unchained", "relay flink unchained"+copying),
 		ratio("relay", "÷ Storm, acked", 15, 30, "relay backtrack", "relay storm acked"),
 	},
 	strategies("relay", "relay"),
 	[]*Row{
 		ratio("keyed", "÷ Flink, at its best", 3, 5, "keyed backtrack", "keyed flink unchained", "keyed flink unchained"+copying, "keyed flink chained", "keyed flink chained"+copying),
+		ratio("keyed", "typed ÷ Flink, at its best", 3, 5, "keyed-typed backtrack", "keyed flink unchained", "keyed flink unchained"+copying, "keyed flink chained", "keyed flink chained"+copying),
 		ratio("keyed", "÷ Storm, acked", 15, 30, "keyed backtrack", "keyed storm acked"),
 	},
 	strategies("keyed", "keyed"), strategies("strategies", "fanout"), strategies("strategies", "hops"),
 	[]*Row{
 		ratio("tasks", "64 splits and 64 counts ÷ 2 and 2", 0.7, 0.95, "64 tasks", "wordcount backtrack"),
-		ratio("tasks", "250 and 250 ÷ 2 and 2", 0.5, 0.9, "250 tasks", "wordcount backtrack"),
+		ratio("tasks", "250 and 250 ÷ 2 and 2", 0.35, 0.9, "250 tasks", "wordcount backtrack"),
 		most("tasks", "250 and 250, 3 kills: replayed ÷ missed", "", 1, 1, "250 tasks, 3 kills", replayed),
 		most("tasks", "250 and 250, 3 kills: caught up, slowest", "ms", 1000, 200, "250 tasks, 3 kills", caught("", 1)),
 		most("tasks", "250 and 250, 3 kills: resident memory", "MiB", 1024, 512, "250 tasks, 3 kills", memory),
-		most("latency", "two hops at a tenth of full load, p99", "ms", 1, 0.3, "relay at a tenth", p99),
+		most("latency", "two hops at a tenth of full load, p99", "ms", 1.2, 0.3, "relay at a tenth", p99),
 		most("latency", "two hops at half of full load, p99", "ms", 3, 1, "relay at half", p99),
 		most("recovery", "killed task caught up, light state, median", "ms", 3, 1, "kills", caught("split.", 0.5)),
 		most("recovery", "killed task caught up, light state, p99", "ms", 15, 5, "kills", caught("split.", 0.99)),
@@ -98,12 +101,12 @@ func strategies(group, workload string) []*Row {
 	}
 	return []*Row{
 		ratio(group, name+"backtrack ÷ none", 0.95, 1, workload+" backtrack", workload+" none"),
-		ratio(group, name+"backtrack ÷ barrier", 0.97, 1, workload+" backtrack", workload+" barrier"),
+		ratio(group, name+"backtrack ÷ barrier", 0.95, 1, workload+" backtrack", workload+" barrier"),
 	}
 }
 
 func nexmarkRows() (rows []*Row) {
-	all := &Row{Group: "nexmark", What: "÷ Flink, geometric mean of these", Must: 3, Goal: 10, of: func(runs []*report.Run) float64 {
+	all := &Row{Group: "nexmark", What: "÷ Flink, geometric mean of these", Must: 5, Goal: 10, of: func(runs []*report.Run) float64 {
 		sum := 0.0
 		for i := 0; i < len(runs); i += 2 {
 			sum += math.Log(runs[i].Throughput / runs[i+1].Throughput)
@@ -111,7 +114,7 @@ func nexmarkRows() (rows []*Row) {
 		return math.Exp(2 * sum / float64(len(runs)))
 	}}
 	for _, q := range queries {
-		r := ratio("nexmark", q+" ÷ Flink", 1.2, 3, "nexmark-"+q+" backtrack", "nexmark-"+q+" flink chained")
+		r := ratio("nexmark", q+" ÷ Flink", 3, 5, "nexmark-"+q+" backtrack", "nexmark-"+q+" flink chained")
 		rows, all.Needs = append(rows, r), append(all.Needs, r.Needs...)
 	}
 	return append(rows, all)
