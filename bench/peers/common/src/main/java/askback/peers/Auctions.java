@@ -56,7 +56,17 @@ public final class Auctions {
 
     private static final int EPOCH = 50; // events, of which one is a person and three are auctions
 
-    private final Event[] events;
+    private static final int PERSON = 0;
+    private static final int AUCTION = 1;
+    private static final String[] FIELDS = {"ntttttnt", "nttnnnnnnt", "nnnttnt"}; // by kind: numbers and texts as they are written
+    private static final int NUMBERS = 7; // of an event, at most
+    private static final int TEXTS = 6;
+
+    // The recording is in arrays, dense as on the Go side. The collector scatters objects among their texts, and then
+    // the cache misses of playing an event cost more than some queries.
+    private final byte[] kinds;
+    private final long[] numbers;
+    private final String[] texts;
     private final long base;
     private final long delayNanos;
 
@@ -65,63 +75,28 @@ public final class Auctions {
             throw new IllegalArgumentException("nexmark needs --input FILE, a recording");
         }
         try (DataInputStream in = new DataInputStream(new BufferedInputStream(Files.newInputStream(Path.of(file)), 1 << 16))) {
-            events = new Event[(int) in.readLong()];
+            kinds = new byte[(int) in.readLong()];
+            numbers = new long[kinds.length * NUMBERS];
+            texts = new String[kinds.length * TEXTS];
             base = in.readLong();
             delayNanos = in.readLong();
-            for (int i = 0; i < events.length; i++) {
-                events[i] = read(in);
+            for (int i = 0; i < kinds.length; i++) {
+                read(in, i);
             }
         }
     }
 
-    private static Event read(DataInputStream in) throws IOException {
-        Event e = new Event();
-        switch (in.readByte()) {
-            case 0:
-                Person p = new Person();
-                p.id = in.readLong();
-                p.name = text(in);
-                p.email = text(in);
-                p.creditCard = text(in);
-                p.city = text(in);
-                p.state = text(in);
-                p.time = in.readLong();
-                p.extra = text(in);
-                e.person = p;
-                e.time = p.time;
-                break;
-            case 1:
-                Auction a = new Auction();
-                a.id = in.readLong();
-                a.item = text(in);
-                a.description = text(in);
-                a.initialBid = in.readLong();
-                a.reserve = in.readLong();
-                a.time = in.readLong();
-                a.expires = in.readLong();
-                a.seller = in.readLong();
-                a.category = in.readLong();
-                a.extra = text(in);
-                e.auction = a;
-                e.time = a.time;
-                break;
-            default:
-                Bid b = new Bid();
-                b.auction = in.readLong();
-                b.bidder = in.readLong();
-                b.price = in.readLong();
-                b.channel = text(in);
-                b.url = text(in);
-                b.time = in.readLong();
-                b.extra = text(in);
-                e.bid = b;
-                e.time = b.time;
+    private void read(DataInputStream in, int i) throws IOException {
+        kinds[i] = in.readByte();
+        int n = i * NUMBERS;
+        int t = i * TEXTS;
+        for (char field : FIELDS[kinds[i]].toCharArray()) {
+            if (field == 'n') {
+                numbers[n++] = in.readLong();
+            } else {
+                texts[t++] = new String(in.readNBytes(in.readInt()), StandardCharsets.ISO_8859_1);
+            }
         }
-        return e;
-    }
-
-    private static String text(DataInputStream in) throws IOException {
-        return new String(in.readNBytes(in.readInt()), StandardCharsets.ISO_8859_1);
     }
 
     /** Returns the i-th event, from 0 on, that one of several sources emits: each has whole epochs in turn. */
@@ -130,46 +105,55 @@ public final class Auctions {
     }
 
     private Event at(long place) {
-        long round = place / events.length;
-        Event from = events[(int) (place % events.length)];
-        long people = round * events.length / EPOCH;
+        int i = (int) (place % kinds.length);
+        long people = (place - i) / EPOCH; // of the rounds before
         Event e = new Event();
-        e.time = base + (events.length + place) * delayNanos / 1_000_000;
-        if (from.bid != null) {
-            Bid b = new Bid();
-            b.auction = from.bid.auction + 3 * people;
-            b.bidder = from.bid.bidder + people;
-            b.price = from.bid.price;
-            b.channel = from.bid.channel;
-            b.url = from.bid.url;
-            b.time = e.time;
-            b.extra = from.bid.extra;
-            e.bid = b;
-        } else if (from.auction != null) {
-            Auction a = new Auction();
-            a.id = from.auction.id + 3 * people;
-            a.item = from.auction.item;
-            a.description = from.auction.description;
-            a.initialBid = from.auction.initialBid;
-            a.reserve = from.auction.reserve;
-            a.time = e.time;
-            a.expires = from.auction.expires + e.time - from.time;
-            a.seller = from.auction.seller + people;
-            a.category = from.auction.category;
-            a.extra = from.auction.extra;
-            e.auction = a;
-        } else {
-            Person p = new Person();
-            p.id = from.person.id + people;
-            p.name = from.person.name;
-            p.email = from.person.email;
-            p.creditCard = from.person.creditCard;
-            p.city = from.person.city;
-            p.state = from.person.state;
-            p.time = e.time;
-            p.extra = from.person.extra;
-            e.person = p;
+        e.time = base + (kinds.length + place) * delayNanos / 1_000_000;
+        switch (kinds[i]) {
+            case PERSON -> e.person = person(i * NUMBERS, i * TEXTS, people, e.time);
+            case AUCTION -> e.auction = auction(i * NUMBERS, i * TEXTS, people, e.time);
+            default -> e.bid = bid(i * NUMBERS, i * TEXTS, people, e.time);
         }
         return e;
+    }
+
+    private Person person(int n, int t, long people, long time) {
+        Person p = new Person();
+        p.id = numbers[n] + people;
+        p.name = texts[t];
+        p.email = texts[t + 1];
+        p.creditCard = texts[t + 2];
+        p.city = texts[t + 3];
+        p.state = texts[t + 4];
+        p.time = time;
+        p.extra = texts[t + 5];
+        return p;
+    }
+
+    private Auction auction(int n, int t, long people, long time) {
+        Auction a = new Auction();
+        a.id = numbers[n] + 3 * people;
+        a.item = texts[t];
+        a.description = texts[t + 1];
+        a.initialBid = numbers[n + 1];
+        a.reserve = numbers[n + 2];
+        a.time = time;
+        a.expires = numbers[n + 4] + time - numbers[n + 3];
+        a.seller = numbers[n + 5] + people;
+        a.category = numbers[n + 6];
+        a.extra = texts[t + 2];
+        return a;
+    }
+
+    private Bid bid(int n, int t, long people, long time) {
+        Bid b = new Bid();
+        b.auction = numbers[n] + 3 * people;
+        b.bidder = numbers[n + 1] + people;
+        b.price = numbers[n + 2];
+        b.channel = texts[t];
+        b.url = texts[t + 1];
+        b.time = time;
+        b.extra = texts[t + 2];
+        return b;
     }
 }
