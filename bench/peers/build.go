@@ -18,9 +18,10 @@ import (
 const (
 	Storm = "storm"
 	Flink = "flink"
+	Jet   = "jet" // Hazelcast's: wordcount and nexmark-q5, q7 and q8, without a rate or a kill
 )
 
-// Systems lists the systems that Build and Run know.
+// Systems lists the systems that have relay, wordcount and keyed. Build and Run also know Jet.
 var Systems = []string{Storm, Flink}
 
 // Errors of Build and Run where a program is missing.
@@ -81,8 +82,8 @@ func Build(ctx context.Context, system, dir string) error {
 
 // known checks a system's name, and returns the folder that is meant.
 func known(system, dir string) (string, error) {
-	if system != Storm && system != Flink && system != FlinkKafka && system != KafkaStreams {
-		return "", fmt.Errorf("peers: there is no system %q; choose of %q", system, Systems)
+	if system != Storm && system != Flink && system != Jet && system != FlinkKafka && system != KafkaStreams {
+		return "", fmt.Errorf("peers: there is no system %q; choose of %q", system, []string{Storm, Flink, Jet})
 	}
 	if dir == "" {
 		return Dir()

@@ -1,9 +1,9 @@
-// Package peers runs Apache Storm and Apache Flink beside us, on the same machine and the same input, so that a
-// comparison is one command and not a citation.
+// Package peers runs Apache Storm, Apache Flink and Hazelcast Jet beside us, on the same machine and the same input,
+// so that a comparison is one command and not a citation.
 //
 // Each system is a small Java program, whose source is part of this package: it runs a workload inside one virtual
-// machine, in Storm's LocalCluster or Flink's MiniCluster. Build unpacks and compiles the programs with Maven, once;
-// Run starts one and reads what it prints:
+// machine, in Storm's LocalCluster, Flink's MiniCluster or a member of Hazelcast. Build unpacks and compiles the programs
+// with Maven, once; Run starts one and reads what it prints:
 //
 //	if err := peers.Build(ctx, peers.Storm, dir); err != nil {
 //		return err

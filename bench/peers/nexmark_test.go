@@ -39,37 +39,9 @@ func rows[T any](results []T, fields ...string) (all []string) {
 
 // Flink's queries have the results of the plain ones.
 func TestNexmarkInFlink(t *testing.T) {
-	suite.System(t)
-	if testing.Short() {
-		t.Skip("-short: each query starts Flink, which takes seconds")
-	}
-	if _, err := exec.LookPath("mvn"); err != nil {
-		suite.Lacks(t, "Flink needs Java 17 and Maven: install the Debian package maven")
-	}
-	dir := os.Getenv("ASKBACK_PEERS") // a folder in which they are built
-	if err := Build(t.Context(), Flink, dir); err != nil {
-		if offline(err) {
-			suite.Lacks(t, "Maven reached no repository: "+err.Error())
-		}
-		t.Fatal(err)
-	}
+	dir := needPeer(t, Flink)
 	const n = 60_000 // a minute
-	rec, err := nexmark.Record(nexmark.Config{Delay: time.Millisecond, OpenAuctions: 10}, n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	input := filepath.Join(t.TempDir(), "events")
-	file, err := os.Create(input)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := rec.WriteTo(file); err != nil {
-		t.Fatal(err)
-	}
-	if err := file.Close(); err != nil {
-		t.Fatal(err)
-	}
-	events := rec.Play().Events(0, n)
+	input, events := record(t, n)
 	bid := []string{"Auction", "Bidder", "Price", "Time"}
 	var counts []string
 	for _, level := range []string{"All", "Low", "Middle", "High"} {
@@ -105,6 +77,52 @@ func TestNexmarkInFlink(t *testing.T) {
 	if _, err := Run(t.Context(), Spec{System: Flink, Dir: dir, Workload: workload, Input: input, Results: results, Limit: n}, nil); err != nil {
 		t.Fatal(err)
 	}
+	sameResults(t, results, queries)
+}
+
+// needPeer builds a system, or skips the test.
+func needPeer(t *testing.T, system string) (dir string) {
+	t.Helper()
+	suite.System(t)
+	if testing.Short() {
+		t.Skip("-short: a peer takes seconds to start")
+	}
+	if _, err := exec.LookPath("mvn"); err != nil {
+		suite.Lacks(t, system+" needs Java 17 and Maven: install the Debian package maven")
+	}
+	dir = os.Getenv("ASKBACK_PEERS") // a folder in which they are built
+	if err := Build(t.Context(), system, dir); err != nil {
+		if offline(err) {
+			suite.Lacks(t, "Maven reached no repository: "+err.Error())
+		}
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// record writes n events, a thousand a second, to a file.
+func record(t *testing.T, n int64) (input string, events []nexmark.Event) {
+	t.Helper()
+	rec, err := nexmark.Record(nexmark.Config{Delay: time.Millisecond, OpenAuctions: 10}, n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	input = filepath.Join(t.TempDir(), "events")
+	file, err := os.Create(input)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := rec.WriteTo(file); err != nil {
+		t.Fatal(err)
+	}
+	if err := file.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return input, rec.Play().Events(0, n)
+}
+
+// sameResults compares the file of each query in a folder with its rows, in any order.
+func sameResults(t *testing.T, results string, queries map[string][]string) {
 	for query, want := range queries {
 		t.Run(query, func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join(results, query))

@@ -14,6 +14,7 @@
     <module>storm</module>
     <module>flink</module>
     <module>flinkkafka</module>
+    <module>jet</module>
     <module>streams</module>
   </modules>
 

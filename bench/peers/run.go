@@ -18,10 +18,10 @@ import (
 
 // A Spec is one run of one system.
 type Spec struct {
-	System string // Storm or Flink
+	System string // Storm, Flink or Jet
 	Dir    string // where Build has built it; default: that of Dir
 
-	Workload string        // relay, wordcount or keyed; for Flink also nexmark-q0 and so on
+	Workload string        // relay, wordcount or keyed; for Flink also nexmark-q0 and so on; see Jet for its own
 	Input    string        // the file that wordcount reads, or a nexmark.Recording
 	Parallel int           // tasks of each bolt or operator; default 2
 	Duration time.Duration // of the measurement; default 10 s
@@ -34,7 +34,7 @@ type Spec struct {
 	// anything is done about it, as the heartbeats of a cluster would have it.
 	KillAt, Detect time.Duration
 
-	// Mode is acked or unacked for Storm, chained or unchained for Flink; default acked and chained.
+	// Mode is acked or unacked for Storm, chained or unchained for Flink; default acked and chained. Jet has only fused.
 	Mode string
 
 	// Storm's own.
@@ -43,7 +43,7 @@ type Spec struct {
 	MaxPending int // tuples that a spout may have out unacknowledged; default 5000
 	Batch      int // tuples that a task hands on at once; default 1000
 
-	// Flink's own.
+	// Flink's own. Jet has Checkpoint, Results (also of wordcount) and Limit, too.
 	CopyObjects   bool          // operators of a chain hand each other copies: object reuse is off, which is Flink's default
 	NoCheckpoints bool          // without them there is no guarantee
 	Checkpoint    time.Duration // from one checkpoint to the next; default 1 s
@@ -87,6 +87,8 @@ type Result struct {
 	// without a kill mean that MaxPending is more than the machine can do within Detect.
 	TimedOut int64 `json:"timed_out,omitempty"`
 
+	Snapshots int64 `json:"snapshots,omitempty"` // that were completed; only Jet reports them
+
 	Recovery *Recovery `json:"recovery,omitempty"` // only with a kill
 }
 
@@ -107,6 +109,7 @@ type Recovery struct {
 var opened = map[string][]string{
 	Storm: {"java.base/java.lang", "java.base/java.util"},
 	Flink: {"java.base/java.lang", "java.base/java.util", "java.base/java.nio", "java.base/java.time"},
+	Jet:   {"java.base/java.lang", "java.base/jdk.internal.ref", "java.base/sun.nio.ch", "java.management/sun.management", "jdk.management/com.sun.management.internal"},
 }
 
 // Run runs a system's program to its end and returns the result. Run calls onSample, which may be nil, with its
@@ -155,7 +158,20 @@ func Run(ctx context.Context, spec Spec, onSample func(Sample)) (Result, error) 
 	case err != nil || waited != nil:
 		return Result{}, fmt.Errorf("peers: run %s: %w\n%s", spec.System, cmp.Or(waited, err), lastLines(log.end))
 	}
+	if err := spec.checkSnapshots(result); err != nil {
+		return Result{}, err
+	}
 	return result, nil
+}
+
+// checkSnapshots refuses a figure for which Jet did not pay the price of its guarantee. Half of the snapshots are enough,
+// since Jet begins the interval when a snapshot is complete.
+func (s Spec) checkSnapshots(r Result) error {
+	every := cmp.Or(s.Checkpoint, time.Second)
+	if s.System == Jet && r.Snapshots < int64(r.Seconds/every.Seconds()/2) {
+		return fmt.Errorf("peers: run %s: %d snapshots were completed in %.1f s, want one every %v", s.System, r.Snapshots, r.Seconds, every)
+	}
+	return nil
 }
 
 // FindJava returns the program that Run starts, or ErrNoJava.
@@ -208,17 +224,21 @@ func (s Spec) command(scratch string) []string {
 		number("batch", int64(cmp.Or(s.Batch, 1000)))
 		return args
 	}
+	number("checkpoint-ms", cmp.Or(s.Checkpoint, time.Second).Milliseconds())
+	option("results", s.Results)
+	number("limit", s.Limit)
+	if s.System == Jet {
+		option("mode", cmp.Or(s.Mode, "fused"))
+		return args
+	}
 	option("mode", cmp.Or(s.Mode, "chained"))
 	option("guarantee", "exactly-once")
 	if s.NoCheckpoints {
 		args[len(args)-1] = "none"
 	}
 	option("object-reuse", strconv.FormatBool(!s.CopyObjects))
-	number("checkpoint-ms", cmp.Or(s.Checkpoint, time.Second).Milliseconds())
 	number("buffer-ms", max(0, cmp.Or(s.BufferTimeout, 100*time.Millisecond).Milliseconds()))
 	number("task-managers", int64(cmp.Or(s.TaskManagers, 1)))
-	option("results", s.Results)
-	number("limit", s.Limit)
 	return args
 }
 

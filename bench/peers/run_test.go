@@ -80,7 +80,7 @@ func TestRunErrors(t *testing.T) {
 		})
 	}
 	t.Run("no system", func(t *testing.T) {
-		if _, err := Run(t.Context(), Spec{System: "spark"}, nil); err == nil || !strings.Contains(err.Error(), `"spark"; choose of ["storm" "flink"]`) {
+		if _, err := Run(t.Context(), Spec{System: "spark"}, nil); err == nil || !strings.Contains(err.Error(), `"spark"; choose of ["storm" "flink" "jet"]`) {
 			t.Errorf("error %v", err)
 		}
 	})

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
@@ -26,6 +27,7 @@ public final class Meter {
     private static final AtomicLongArray again = new AtomicLongArray(MOST * APART); // of outputs: those before a rollback
     private static final AtomicLongArray positions = new AtomicLongArray(MOST * APART);
     private static final SingleWriterRecorder[] latencies = new SingleWriterRecorder[MOST];
+    private static final AtomicLong snapshots = new AtomicLong();
 
     private Meter() {}
 
@@ -67,6 +69,11 @@ public final class Meter {
     /** Says which index a source emits next. */
     public static void position(int source, long next) {
         positions.lazySet(source * APART, next);
+    }
+
+    /** Says that a snapshot of the whole job is complete. */
+    public static void snapshot() {
+        snapshots.incrementAndGet();
     }
 
     /** Returns how many tuples all tasks have been given, again and again ones too. */
@@ -143,6 +150,7 @@ public final class Meter {
         long outputsBefore = tuples();
         long timedOutBefore = Fault.timedOut();
         long againBefore = reprocessed();
+        long snapshotsBefore = snapshots.get();
         for (long t = began; ; t = now()) {
             long tuples = tuples();
             curve.add(t, tuples);
@@ -173,6 +181,9 @@ public final class Meter {
             result.real("cpu_ns_per_tuple", (double) cpu / tuples);
         }
         result.number("rss_bytes", rss());
+        if (snapshots.get() > snapshotsBefore) {
+            result.number("snapshots", snapshots.get() - snapshotsBefore);
+        }
         if (Fault.timedOut() > timedOutBefore) {
             result.number("timed_out", Fault.timedOut() - timedOutBefore);
         }
