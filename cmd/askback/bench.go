@@ -95,7 +95,7 @@ Askback is to reach.`,
 	fl.StringVar(&f.fault, "fault", "none", "the fault to inject, and when")
 	fl.IntVar(&f.repeat, "repeat", 1, "how many times to measure each strategy")
 	fl.Uint64Var(&f.spec.Seed, "seed", 1, "chooses the task that is killed, and random keys")
-	fl.StringVar(&f.peers, "peers", "", "Storm and Flink beside us: storm, flink or both; needs Java 17 and Maven")
+	fl.StringVar(&f.peers, "peers", "", "other systems beside us: storm, flink, jet, or several with commas; needs Java 17 and Maven")
 	fl.DurationVar(&f.detect, "detect", 500*time.Millisecond, "how long a dead task of a peer goes unnoticed, as in a cluster; ours is found at once")
 	fl.BoolVar(&f.json, "json", false, "print all figures as JSON instead of the table")
 	fl.StringVar(&f.jsonFile, "json-file", "", "file for all figures as JSON, beside the printed report")

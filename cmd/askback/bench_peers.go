@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -15,10 +16,17 @@ import (
 	"github.com/askback/askback/internal/report"
 )
 
+// peerSystems are the values of --peers.
+var peerSystems = []string{peers.Storm, peers.Flink, peers.Jet}
+
+// jetWorkloads are the workloads that are written for Jet.
+var jetWorkloads = []string{"wordcount", "nexmark-q5", "nexmark-q7", "nexmark-q8"}
+
 // peerModes are the modes in which each peer is measured.
 var peerModes = map[string][]string{
 	peers.Storm: {"acked", "unacked"},
 	peers.Flink: {"unchained", "chained"},
+	peers.Jet:   {"fused"},
 }
 
 // A rival is one peer in one mode.
@@ -35,32 +43,19 @@ func (f *benchFlags) rivals(ctx context.Context, progress *ticker) (all []*rival
 		return nil, close, nil
 	}
 	s := &f.spec
-	nexmark := strings.HasPrefix(s.Workload, "nexmark-")
-	switch {
-	case !nexmark && !slices.Contains([]string{"relay", "wordcount", "keyed"}, s.Workload):
-		return nil, close, fmt.Errorf("--peers: Storm and Flink have the workloads relay, wordcount and keyed, and Flink those of Nexmark, not %s", s.Workload)
-	case nexmark && f.peers != peers.Flink:
-		return nil, close, fmt.Errorf("--peers %s: of the peers only flink has the workloads of Nexmark", f.peers)
-	case nexmark && (s.Fault.Kind != "" || s.Rate > 0):
-		return nil, close, fmt.Errorf("--peers: Flink has %s with --rate max and --fault none only", s.Workload)
-	}
-	if s.Parallel > 64 {
-		return nil, close, fmt.Errorf("--parallel %d: Storm and Flink are measured with 64 tasks at most", s.Parallel)
-	}
-	if s.Fault.Kind != "" && s.Fault.Kind != bench.KillTask {
-		return nil, close, fmt.Errorf("--peers: Storm and Flink can be compared with --fault none or task@%v, not %v", s.Fault.At, s.Fault)
-	}
 	systems := strings.Split(f.peers, ",")
 	for _, system := range systems {
-		if peerModes[system] == nil {
-			return nil, close, fmt.Errorf("--peers %s: there are storm and flink", system)
+		if err := checkPeer(s, system); err != nil {
+			return nil, close, err
 		}
+	}
+	for _, system := range systems {
 		if err := peers.Build(ctx, system, ""); err != nil {
 			return nil, close, err
 		}
 	}
 	input := ""
-	if s.Workload == "wordcount" || nexmark {
+	if s.Workload == "wordcount" || strings.HasPrefix(s.Workload, "nexmark-") {
 		if input, err = inputFile(s); err != nil {
 			return nil, close, err
 		}
@@ -76,6 +71,28 @@ func (f *benchFlags) rivals(ctx context.Context, progress *ticker) (all []*rival
 	return all, close, nil
 }
 
+// checkPeer refuses a measurement that a peer's program cannot make.
+func checkPeer(s *bench.Spec, system string) error {
+	nexmark := strings.HasPrefix(s.Workload, "nexmark-")
+	switch {
+	case !slices.Contains(peerSystems, system):
+		return fmt.Errorf("--peers %s: there are storm, flink and jet", system)
+	case system == peers.Jet && !slices.Contains(jetWorkloads, s.Workload):
+		return fmt.Errorf("--peers: Jet has the workloads %s, not %s", strings.Join(jetWorkloads, ", "), s.Workload)
+	case !nexmark && !slices.Contains([]string{"relay", "wordcount", "keyed"}, s.Workload):
+		return fmt.Errorf("--peers: Storm and Flink have the workloads relay, wordcount and keyed, and Flink those of Nexmark, not %s", s.Workload)
+	case nexmark && system == peers.Storm:
+		return errors.New("--peers: Storm has no workloads of Nexmark; flink has them, and jet some")
+	case (nexmark || system == peers.Jet) && (s.Fault.Kind != "" || s.Rate > 0):
+		return fmt.Errorf("--peers: %s has %s with --rate max and --fault none only", system, s.Workload)
+	case s.Parallel > 64:
+		return fmt.Errorf("--parallel %d: the peers are measured with 64 tasks at most", s.Parallel)
+	case s.Fault.Kind != "" && s.Fault.Kind != bench.KillTask:
+		return fmt.Errorf("--peers: Storm and Flink can be compared with --fault none or task@%v, not %v", s.Fault.At, s.Fault)
+	}
+	return nil
+}
+
 // peerSpec returns how a peer is measured beside us.
 func peerSpec(s *bench.Spec, system, mode, input string) peers.Spec {
 	spec := peers.Spec{
@@ -89,6 +106,12 @@ func peerSpec(s *bench.Spec, system, mode, input string) peers.Spec {
 	if system == peers.Storm || s.Workload == "wordcount" { // Flink's relay and keyed were faster with G1, the default
 		spec.JVM = []string{"-XX:+UseParallelGC"}
 	}
+	if system == peers.Jet { // a fixed heap that is not touched beforehand has page faults long after the start
+		spec.JVM = []string{"-XX:+UseParallelGC", "-Xms4g", "-XX:+AlwaysPreTouch"}
+		if runtime.GOOS == "linux" { // a warning that there are no huge pages must not get among the figures
+			spec.JVM = append(spec.JVM, "-XX:+UseTransparentHugePages", "-XX:+DisplayVMOutputToStderr", "-Xlog:disable")
+		}
+	}
 	return spec
 }
 
@@ -100,7 +123,7 @@ var stormBest = map[string]struct{ pending, batch int }{
 }
 
 // peerWarmup is how long a peer's throughput rises on two cores, while Java compiles the code that runs often.
-var peerWarmup = map[string]time.Duration{peers.Storm: 18 * time.Second, peers.Flink: 10 * time.Second}
+var peerWarmup = map[string]time.Duration{peers.Storm: 18 * time.Second, peers.Flink: 10 * time.Second, peers.Jet: 10 * time.Second}
 
 // inputFile writes the text that our own word count reads, or the recording that our own sources play, to a file.
 func inputFile(s *bench.Spec) (name string, err error) {

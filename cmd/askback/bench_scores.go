@@ -68,7 +68,7 @@ Groups of rows: ` + strings.Join(scores.Groups, ", ") + `.`,
 	fl := c.Flags()
 	fl.SortFlags = false
 	fl.StringSliceVar(&f.only, "only", nil, "the groups of rows to measure (default: all)")
-	fl.StringSliceVar(&f.peers, "peers", []string{peers.Storm, peers.Flink}, `the peers to measure, or "none"; they need Java 17 and Maven`)
+	fl.StringSliceVar(&f.peers, "peers", peerSystems, `the peers to measure, or "none"; they need Java 17 and Maven`)
 	fl.IntVar(&f.repeat, "repeat", 10, "how many rounds each row needs")
 	fl.DurationVar(&f.duration, "duration", 3*time.Second, "how long each measurement takes, after its warm-up")
 	fl.BoolVar(&f.quick, "quick", false, "one round of a second each, with little warm-up: to see that it works")
@@ -132,8 +132,8 @@ func (f *scoresFlags) check() error {
 		f.peers = nil
 	}
 	for _, p := range f.peers {
-		if !slices.Contains(peers.Systems, p) {
-			return fmt.Errorf(`--peers %s: there are storm and flink, or "none" alone`, p)
+		if !slices.Contains(peerSystems, p) {
+			return fmt.Errorf(`--peers %s: there are storm, flink and jet, or "none" alone`, p)
 		}
 	}
 	return nil
@@ -199,7 +199,7 @@ type scorer struct {
 
 // choosePeers builds the peers, and has those left out that are not wanted or cannot run.
 func (m *scorer) choosePeers(ctx context.Context) {
-	for _, system := range peers.Systems {
+	for _, system := range peerSystems {
 		var needed []*scores.Measurement
 		for _, o := range m.results.Missing(m.rows, m.flags.repeat) {
 			if o.System == system {

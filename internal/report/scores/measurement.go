@@ -33,7 +33,7 @@ const (
 )
 
 // Peer reports whether the measurement is of another system.
-func (m *Measurement) Peer() bool { return m.System == Storm || m.System == Flink }
+func (m *Measurement) Peer() bool { return m.System == Storm || m.System == Flink || m.System == Jet }
 
 // Measurements lists all measurements, in the order in which a round makes them.
 var Measurements = slices.Concat(
@@ -73,6 +73,7 @@ var Measurements = slices.Concat(
 	},
 	securedMeasurements,
 	nexmark(),
+	jet(),
 )
 
 func ours(workload string, strategies ...string) (all []*Measurement) {

@@ -23,7 +23,7 @@ type Row struct {
 }
 
 // Groups lists the groups of rows.
-var Groups = []string{"word-count", "relay", "keyed", "strategies", "tasks", "latency", "recovery", "workers", "secured", "light", "windows", "nexmark"}
+var Groups = []string{"word-count", "relay", "keyed", "strategies", "tasks", "latency", "recovery", "workers", "secured", "light", "windows", "nexmark", "jet"}
 
 // Rows is the table, from the issues that set the aims.
 var Rows = slices.Concat(
@@ -77,6 +77,7 @@ var Rows = slices.Concat(
 	},
 	securedRows,
 	nexmarkRows(),
+	jetRows(),
 )
 
 // ratio is the throughput of a measurement divided by that of another one, or of the fastest of several.
