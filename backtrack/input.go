@@ -213,7 +213,9 @@ func (m *machine) onMark(in *input, sig *channel.Signal) {
 	}
 	urges := sig.Flags&channel.Urge != 0
 	if urges {
-		m.onUrge(in, sig.Have)
+		if m.onUrge(in, sig.Have); sig.Flags&channel.Full != 0 {
+			m.pressedUntil = m.now + m.cfg.SnapshotEvery*3/2
+		}
 	}
 	in.proven = max(in.proven, sig.Seq)
 	m.askForHoles(in)

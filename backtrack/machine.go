@@ -34,6 +34,7 @@ type machine struct {
 	ahead         bool          // the operator has been ahead of an input; see short
 	retainedBytes int           // of all frames kept for resending
 	urgeAt        recovery.Tick // no output is urged for it before
+	pressedUntil  recovery.Tick // a source has reported that it is; see pressed
 	due           recovery.Tick // no channel has work of its own before; 0: none has any
 	status        recovery.Status
 	current       bool // status is that after the last step
@@ -42,7 +43,7 @@ type machine struct {
 // newMachine makes the machine of a task that has the given history. It is a recovery.Factory.
 func newMachine(cfg recovery.Config, history recovery.History) (recovery.Machine, error) {
 	m := &machine{cfg: cfg.Defaulted(), trial: trial{number: cfg.Trial}}
-	m.turns.Held = cfg.Held
+	m.turns.Held, m.turns.Lagging = cfg.Held, cfg.Lagging
 	m.cfg.Incarnation = history.Incarnation
 	m.in = make([]input, len(cfg.Inputs))
 	for i := range m.in {

@@ -42,13 +42,15 @@ type output struct {
 	capturedSum  uint32
 	wanted       msgid.Ranges // asked for, and not resent yet
 
-	markAt    recovery.Tick // when the high-water mark is repeated; 0: never
-	markDelay recovery.Tick
-	urgeAt    recovery.Tick // no urge for its own retention goes before
-	wave      uint64
-	fresh     bool // the target has reported a new wave since the last snapshot of this task
-	thrifty   bool // the target has reported that it is; see machine.thrifty
-	standing  standing
+	markAt     recovery.Tick // when the high-water mark is repeated; 0: never
+	markDelay  recovery.Tick
+	releasedAt recovery.Tick // of the last frame
+	beat       recovery.Tick // the pause before that, if it was short
+	urgeAt     recovery.Tick // no urge for its own retention goes before
+	wave       uint64
+	fresh      bool // the target has reported a new wave since the last snapshot of this task
+	thrifty    bool // the target has reported that it is; see machine.thrifty
+	standing   standing
 
 	sure msgid.Seq // on trial, after a fresh determinant: up to here the output follows from the record
 	told bool      // on trial: the target was told since its last ACK that no more can be repeated
@@ -108,7 +110,12 @@ func (m *machine) pump(out *output) {
 
 func (m *machine) release(out *output, f channel.Frame) {
 	out.released = f.Last()
-	out.markDelay = m.cfg.MarkEvery
+	if gap := m.now - out.releasedAt; gap > 0 { // a channel with a steady beat is not quiet between two frames
+		if out.beat = 0; gap <= 4*m.cfg.MarkEvery && out.releasedAt != 0 {
+			out.beat = gap
+		}
+	}
+	out.releasedAt, out.markDelay = m.now, m.cfg.MarkEvery+out.beat
 	m.markLater(out)
 	m.do.Add(recovery.Action{Kind: recovery.Publish, Output: out.index, Frame: f})
 }

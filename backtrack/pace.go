@@ -20,8 +20,11 @@ func (m *machine) appendAt(idle bool) recovery.Tick {
 	return l.appendedAt + pause
 }
 
-// thrifty reports whether a snapshot of this task is costly, or one that it would wait for.
-func (m *machine) thrifty() bool { return m.pace.Thrifty || m.standings.thrifty > 0 }
+// pressed reports whether this task has no time to spare, or one before it: they may share their processors.
+func (m *machine) pressed() bool { return m.pace.Pressed || m.now < m.pressedUntil }
+
+// thrifty reports whether tuples would wait for a snapshot of this task, or for one that it needs of a target.
+func (m *machine) thrifty() bool { return m.pace.Costly && m.pressed() || m.standings.thrifty > 0 }
 
 // nextUrge returns the moment from which an output may be urged for the frames that it retains. A
 // thrifty target is left alone for most of an interval: not for all, since its own wave would then

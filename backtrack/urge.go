@@ -123,7 +123,11 @@ func (m *machine) freezesFirst() bool {
 
 func (m *machine) urgeTarget(out *output, upTo msgid.Seq) {
 	out.urgeAt = m.now + m.urgeEvery()
-	m.mark(out, channel.Signal{Flags: channel.Urge, Have: upTo})
+	sig := channel.Signal{Flags: channel.Urge, Have: upTo}
+	if m.pressed() {
+		sig.Flags |= channel.Full
+	}
+	m.mark(out, sig)
 }
 
 // urgeEvery is the pause between a target's snapshot and the next urge, and between two urges.

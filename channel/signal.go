@@ -56,7 +56,7 @@ const (
 	Ended
 	// Starving, on a mark to the coordinator of checkpoints: a drain waits for the next one.
 	Starving
-	// Full, on a mark: the source is at the hard bound of retention and has stopped consuming. On an ACK: snapshots
+	// Full, on a mark: the source, or one before it, is at full load. On an ACK: snapshots
 	// of the target are costly, so the source should fill its retention before it urges.
 	Full
 	// ReplayDebt, on an ACK: the target was restored, and repeats earlier work for which others wait. The source must send

@@ -22,6 +22,9 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 	if t.standby {
 		b.Standby()
 	}
+	if t.maxLinger > 0 {
+		b.MaxLinger(t.maxLinger)
+	}
 	if t.maxDrift > 0 {
 		b.MaxDrift(t.maxDrift)
 	}

@@ -12,13 +12,14 @@ import (
 // A Topology collects steps. Its steps are declared by functions of this package, which never fail: askback.Run, and every
 // other caller that builds the topology, reports all errors at once. One goroutine declares a topology.
 type Topology struct {
-	name     string
-	nodes    []*node
-	problems []error
-	restart  topology.RestartPolicy
-	disk     *state.Disk
-	standby  bool
-	maxDrift time.Duration
+	name      string
+	nodes     []*node
+	problems  []error
+	restart   topology.RestartPolicy
+	disk      *state.Disk
+	standby   bool
+	maxDrift  time.Duration
+	maxLinger time.Duration
 
 	conversions []conversion
 }
@@ -35,6 +36,18 @@ func (t *Topology) Name() string { return t.name }
 // Restart sets the restart policy of all steps that declare none of their own.
 func (t *Topology) Restart(p topology.RestartPolicy) *Topology {
 	t.restart = p
+	return t
+}
+
+// MaxLinger bounds how long a task holds values back to send more at once, at least a millisecond. A short time lowers latency
+// and costs CPU time. By default a task waits up to 20 ms where its log is slow, as on a cluster, and up to a second where
+// thousands of channels keep the process busy. A deploy may change it.
+func (t *Topology) MaxLinger(d time.Duration) *Topology {
+	if d < time.Millisecond {
+		t.reject("", "MaxLinger(%v): take at least 1ms", d)
+		return t
+	}
+	t.maxLinger = d
 	return t
 }
 

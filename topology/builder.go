@@ -11,14 +11,15 @@ import (
 // A Builder collects the operators of a topology. Its methods and those of its nodes never fail: Build reports all
 // errors at once. One goroutine builds a topology.
 type Builder struct {
-	name     string
-	problems []error // reported by Build, beside the errors that it finds itself
-	nodes    []*Node
-	override map[string]int // tasks of operators, in place of the declared numbers
-	steps    *steps         // nil: each operator is one step
-	restart  RestartPolicy
-	keeping  keeping
-	maxDrift time.Duration
+	name      string
+	problems  []error // reported by Build, beside the errors that it finds itself
+	nodes     []*Node
+	override  map[string]int // tasks of operators, in place of the declared numbers
+	steps     *steps         // nil: each operator is one step
+	restart   RestartPolicy
+	keeping   keeping
+	maxDrift  time.Duration
+	maxLinger time.Duration
 }
 
 // New begins a topology. A name here, as every name in a topology, is 1 to 64 of A-Z a-z 0-9 _ -.
@@ -41,6 +42,17 @@ func (b *Builder) Reject(err error) { b.problems = append(b.problems, err) }
 // Restart sets the restart policy of all operators that declare none of their own.
 func (b *Builder) Restart(p RestartPolicy) *Builder {
 	b.restart = p
+	return b
+}
+
+// MaxLinger bounds how long a task holds tuples back to send more at once, at least a millisecond. A short time lowers latency
+// and costs CPU time. By default a task waits up to 20 ms where its log is slow, as on a cluster, and up to a second where
+// thousands of channels keep the process busy. A deploy may change it.
+func (b *Builder) MaxLinger(d time.Duration) *Builder {
+	if d < time.Millisecond {
+		b.problems = append(b.problems, fmt.Errorf("MaxLinger(%v): take at least 1ms", d))
+	}
+	b.maxLinger = d
 	return b
 }
 

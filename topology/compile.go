@@ -30,7 +30,7 @@ func (b *Builder) Build() (*Plan, error) { return b.BuildWith(nil, bolt.Strategy
 // BuildWith is Build for a recovery strategy, with the extension that the strategy adds to the plan; nil adds none. A bolt
 // that cannot hold its guarantee under the strategy (bolt.Verifier) is an error.
 func (b *Builder) BuildWith(x *Extension, s bolt.Strategy) (*Plan, error) {
-	c := compiler{restart: b.restart, keeping: b.keeping, plan: &Plan{Name: b.name, Strategy: s, MaxDrift: b.maxDrift}, byName: make(map[string]*Operator), errs: slices.Clone(b.problems)}
+	c := compiler{restart: b.restart, keeping: b.keeping, plan: &Plan{Name: b.name, Strategy: s, MaxDrift: b.maxDrift, MaxLinger: b.maxLinger}, byName: make(map[string]*Operator), errs: slices.Clone(b.problems)}
 	c.topology(b)
 	for _, n := range b.nodes {
 		c.operator(b.overridden(n))

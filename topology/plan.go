@@ -19,6 +19,7 @@ type Plan struct {
 	Operators []*Operator   // in the order declared
 	Tasks     []*Task       // by number: operator by operator
 	Strategy  bolt.Strategy // under which it runs; its name is in the version
+	MaxLinger time.Duration // see Builder.MaxLinger; 0: the default. Not in the version
 	MaxDrift  time.Duration // how far ahead of the others an input of a task may be in event time; 0: as it likes. Not in the version
 	Channels  []*Channel    // by number: operator by operator, stream by stream, source by source, target by target
 }

@@ -103,11 +103,11 @@ func peerSpec(s *bench.Spec, system, mode, input string) peers.Spec {
 		best := stormBest[s.Workload]
 		spec.Spouts, spec.Ackers, spec.MaxPending, spec.Batch = 1, 1, best.pending, best.batch
 	}
-	if system == peers.Storm || s.Workload == "wordcount" { // Flink's relay and keyed were faster with G1, the default
+	if system != peers.Flink || s.Workload == "wordcount" { // Flink's relay and keyed were faster with G1, the default
 		spec.JVM = []string{"-XX:+UseParallelGC"}
 	}
-	if system == peers.Jet { // a fixed heap that is not touched beforehand has page faults long after the start
-		spec.JVM = []string{"-XX:+UseParallelGC", "-Xms4g", "-XX:+AlwaysPreTouch"}
+	if system != peers.Storm { // a fixed heap that is not touched beforehand has page faults long after the start
+		spec.JVM = append(spec.JVM, "-Xms4g", "-XX:+AlwaysPreTouch")
 		if runtime.GOOS == "linux" { // a warning that there are no huge pages must not get among the figures
 			spec.JVM = append(spec.JVM, "-XX:+UseTransparentHugePages", "-XX:+DisplayVMOutputToStderr", "-Xlog:disable")
 		}

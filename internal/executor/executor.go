@@ -260,7 +260,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	calls, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end, over: calls.Done()}
-	in.gauge.linger = e.opt.Linger
+	in.gauge.linger, in.gauge.most = e.opt.Linger, cfg.Plan.MaxLinger
 	cfg.Wake, cfg.Load = in.inbox.wake, in.gauge.load
 	err = task.Guard(cfg.Task.Alias, func() (err error) {
 		in.core, err = task.NewCore(calls, cfg, history, in)

@@ -13,6 +13,7 @@ import (
 // on the task's goroutine.
 type gauge struct {
 	linger  *linger.Linger // nil: nothing waits
+	most    time.Duration  // topology.Plan.MaxLinger
 	fastest atomic.Int64   // of the last appends, in nanoseconds
 
 	since, spare time.Duration // when the period began; how much of it the task had nothing to do
@@ -23,9 +24,12 @@ type gauge struct {
 const (
 	// A task is pressed if it had nothing to do for less than a third of a period.
 	period = 200 * time.Millisecond
-	// The pause between two appends is so many times as long as one takes, up to longestPause.
-	pauseFactor  = 16
-	longestPause = 10 * time.Millisecond
+	// The pause between two appends is so many times as long as one takes, up to longestPause. There is none
+	// if they are as quick as in a log within the process. A pressed task has at least pressedPause.
+	pauseFactor  = 32
+	quickAppend  = 200 * time.Microsecond
+	pressedPause = 10 * time.Millisecond
+	longestPause = 20 * time.Millisecond
 	longestDoze  = 40 * time.Millisecond
 )
 
@@ -48,12 +52,16 @@ func (g *gauge) load(sealed int) task.Load {
 	if g.linger == nil {
 		return task.Load{}
 	}
-	g.wait = g.linger.Wait(sealed)
-	pressed, pause := g.pressed || g.wait > 0, min(longestPause, pauseFactor*time.Duration(g.fastest.Load()))
+	wait, pause := g.linger.Wait(sealed), time.Duration(0)
+	if took := time.Duration(g.fastest.Load()); took > quickAppend {
+		pause = min(longestPause, pauseFactor*took)
+	}
+	pressed := g.pressed || wait > 0
 	if pressed {
-		pause = longestPause
-	} else if pause < 2*time.Millisecond { // that of a log in the process, which is not worth a timer
-		pause = 0
+		pause = max(pause, pressedPause)
+	}
+	if g.wait = wait; g.most > 0 {
+		g.wait, pause = min(wait, g.most), min(pause, g.most)
 	}
 	return task.Load{Linger: recovery.Tick(g.wait.Milliseconds()), Append: recovery.Tick(pause.Milliseconds()), Pressed: pressed}
 }

@@ -26,7 +26,10 @@ func TestGauge(t *testing.T) {
 	appends(3, time.Second)
 	expect("a quick log that has stalled", task.Load{})
 	appends(200, 250*time.Microsecond)
-	expect("a log that has become slower", task.Load{Append: 4})
+	expect("a log that has become slower", task.Load{Append: 8})
+	g.most = time.Millisecond
+	expect("with MaxLinger", task.Load{Append: 1})
+	g.most = 0
 	appends(1, 50*time.Microsecond)
 	g.look(period)
 	expect("no time to spare", task.Load{Append: 10, Pressed: true})

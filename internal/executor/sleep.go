@@ -44,7 +44,7 @@ func (in *incarnation) sleep(ctx context.Context, heard bool) time.Duration {
 	case <-ctx.Done():
 	}
 	now := time.Since(in.began)
-	if k := in.waiting.kind; in.restoring || k != health.Credit && k != health.Log {
+	if k := in.waiting.kind; in.restoring || k != health.Credit && k != health.Retention && k != health.Log {
 		in.gauge.spare += now - from
 	}
 	in.works(in.began.Add(now))

@@ -63,6 +63,7 @@ type Config struct {
 	Spout       bool              // it has no inputs and is polled
 	Timers      bool              // it is ticked, so its determinants must be recorded even with one input
 	Held        func(in int) bool // see Turns
+	Lagging     func() int        // likewise
 	Pessimism   Pessimism         // Optimistic unless the operator is declared nondeterministic
 
 	// Accepted is told of each frame that is queued for the operator, in the order of their delivery; nil: nobody is.

@@ -5,6 +5,6 @@ package recovery
 type Pace struct {
 	// Append is the pause between two appends for frames that wait, unless these fill much of a window.
 	Append Tick
-	// Thrifty tells that a snapshot takes time for which tuples wait.
-	Thrifty bool
+	// Pressed tells that the task has no time to spare, and Costly that its snapshots take much.
+	Pressed, Costly bool
 }

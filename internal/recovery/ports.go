@@ -43,12 +43,21 @@ func InputsEnded[T any](inputs []T, ended func(*T) bool) bool {
 // Turns gives the inputs of a task their turns, round robin. The zero Turns begins with the first input.
 type Turns struct {
 	Held func(in int) bool // whether an input must wait although it is ready; nil: none does
-	next int
+	// Lagging returns the input that the others wait for in event time, or -1. It has every other turn. May be nil.
+	Lagging func() int
+	next    int
+	extra   bool // the last turn was such a one
 }
 
 // Next returns the next input in turn that is ready, or nil. An input that stays ready waits for no more turns than
-// there are other inputs.
+// twice the number of inputs.
 func Next[T any](t *Turns, inputs []T, ready func(*T) bool) *T {
+	if t.extra = !t.extra && t.Lagging != nil; t.extra {
+		if i := t.Lagging(); i >= 0 && ready(&inputs[i]) {
+			return &inputs[i]
+		}
+		t.extra = false
+	}
 	for k := range inputs {
 		i := (t.next + k) % len(inputs)
 		if in := &inputs[i]; ready(in) && (t.Held == nil || !t.Held(i)) {

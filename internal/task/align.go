@@ -16,6 +16,15 @@ const holdFor recovery.Tick = 1000
 // held reports whether an input must wait for the others.
 func (c *Core) held(in int) bool { return c.now < c.holdUntil && c.ahead(in) && c.quiesce() == 0 }
 
+// lagging implements recovery.Turns.Lagging. What the other inputs are ahead stays open in the task's state,
+// which is slower the larger it is.
+func (c *Core) lagging() int {
+	if !c.load.Pressed || !c.eventTime.known || c.eventTime.inputs == nil {
+		return -1
+	}
+	return c.eventTime.least()
+}
+
 // align takes note of the turn of an input that is ahead.
 func (c *Core) align(in recovery.Input) {
 	if c.cfg.Plan.MaxDrift > 0 && len(c.cfg.Task.In) > 1 && c.ahead(int(in)) {

@@ -207,6 +207,9 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 	if c.cfg.Plan.MaxDrift > 0 && len(t.In) > 1 {
 		m.Held = c.held
 	}
+	if len(t.In) > 1 {
+		m.Lagging = c.lagging
+	}
 	m.Pessimism = recovery.Pessimism(t.Operator.Pessimism)
 	if m.Pessimism != recovery.Optimistic { // an operator that makes outside calls is
 		m.Accepted, m.Runnable = c.accepted, c.runnable

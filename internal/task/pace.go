@@ -26,7 +26,7 @@ func (c *Core) pace() recovery.Pace {
 	}
 	c.source.pace.Store(int64(c.load.Append))
 	cost := c.lastSnapshot + channelCost*(len(c.cfg.Task.In)+len(c.cfg.Task.Out))
-	return recovery.Pace{Append: c.load.Append, Thrifty: c.load.Pressed && cost >= c.cfg.SmallState}
+	return recovery.Pace{Append: c.load.Append, Pressed: c.load.Pressed, Costly: cost >= c.cfg.SmallState}
 }
 
 // sealFrom returns the moment before which open frames stay open, however old they are: sealed, they

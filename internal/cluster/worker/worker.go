@@ -262,6 +262,9 @@ func (w *worker) openControl(ctx context.Context) error {
 	})
 }
 
+// fewTasks is a number whose frames one NATS server carries with ease. Those of more are spread over all servers.
+const fewTasks = 16
+
 // open connects for tuples and opens the log.
 func (w *worker) open(ctx context.Context) error {
 	options, err := w.conn.Options(w.user)
@@ -271,7 +274,7 @@ func (w *worker) open(ctx context.Context) error {
 	instance := string(w.launch.Slot.Instance)
 	err = w.retry(ctx, "connect for tuples", func() (err error) {
 		w.network, err = natschan.Dial(natschan.Config{
-			URL: w.launch.Servers, Prefix: string(w.subjects), Topology: instance,
+			URL: w.launch.Servers, Prefix: string(w.subjects), Topology: instance, Together: len(w.plan.Tasks) <= fewTasks,
 			Name: "askback " + w.launch.Slot.String(), Options: append(options, nats.NoEcho()), OnEvent: w.onEvent,
 		})
 		return err

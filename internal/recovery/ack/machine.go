@@ -30,7 +30,7 @@ type Machine struct {
 // New makes the machine of a task that has the given history. It is a recovery.Factory.
 func New(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
 	m := &Machine{cfg: cfg.Defaulted()}
-	m.turns.Held = cfg.Held
+	m.turns.Held, m.turns.Lagging = cfg.Held, cfg.Lagging
 	m.cfg.Incarnation = h.Incarnation
 	m.in = make([]input, len(cfg.Inputs))
 	for i := range m.in {

@@ -48,7 +48,7 @@ type Task struct {
 
 func newTask(cfg recovery.Config, h recovery.History) (*Task, error) {
 	m := &Task{cfg: cfg}
-	m.turns.Held = cfg.Held
+	m.turns.Held, m.turns.Lagging = cfg.Held, cfg.Lagging
 	m.in = make([]input, len(cfg.Inputs))
 	for i := range m.in {
 		m.in[i].index, m.in[i].port = recovery.Input(i), cfg.Inputs[i]

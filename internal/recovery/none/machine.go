@@ -60,7 +60,7 @@ type flight struct {
 // New makes the machine of a task. It is a recovery.Factory; of the history only the incarnation counts.
 func New(cfg recovery.Config, h recovery.History) (recovery.Machine, error) {
 	m := &Machine{cfg: cfg.Defaulted()}
-	m.turns.Held = cfg.Held
+	m.turns.Held, m.turns.Lagging = cfg.Held, cfg.Lagging
 	m.cfg.Incarnation = h.Incarnation
 	m.in = make([]input, len(cfg.Inputs))
 	m.out = make([]output, len(cfg.Outputs))

@@ -242,7 +242,7 @@ func (s *script) perform(verb string, args []string) {
 			}[verb](task)
 		}
 	case "pace":
-		w.Pace(arg(0), recovery.Pace{Append: recovery.Tick(s.number(arg(1))), Thrifty: arg(2) == "thrifty"})
+		w.Pace(arg(0), recovery.Pace{Append: recovery.Tick(s.number(arg(1))), Pressed: slices.Contains(args, "pressed"), Costly: slices.Contains(args, "costly")})
 	case "append":
 		w.Append(arg(0), arg(1) != "unanswered")
 	case "forget":

@@ -5,7 +5,7 @@ const Jet = "jet"
 
 // againstJet pairs each workload of Jet with our measurement of the same work.
 var againstJet = []struct{ workload, ours string }{
-	{"wordcount", "wordcount-fused backtrack"},
+	{"wordcount", "wordcount-typed backtrack"},
 	{"nexmark-q5", "nexmark-q5 backtrack"},
 	{"nexmark-q7", "nexmark-q7 backtrack"},
 	{"nexmark-q8", "nexmark-q8 backtrack"},

@@ -3,7 +3,7 @@
 // A frame costs its two tasks 3 to 6 µs however many tuples it has, most of that spent waiting for memory. Few tasks fill their frames, or are idle
 // between them, and then a frame goes at once. With 250 tasks that each send to 250 others, a tuple would have a frame of its own,
 // and frames would take all the processors' time. So frames wait, and only as long as both hold: goroutines wait for a processor, and tasks
-// seal more frames that are not full than the budget has.
+// seal more frames that are not full than the budget has. At twice the budget they wait in any case.
 //
 //	wait := l.Wait(sealed) // about once a millisecond, by each task of the process
 //

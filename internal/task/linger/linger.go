@@ -10,6 +10,8 @@ import (
 const (
 	// budget is how many frames that are not full the tasks may seal in a second, for each processor, before frames wait.
 	budget = 12_000
+	// flood times as many wait even if processors are free: the cost is also that of other processes, such as NATS servers.
+	flood = 2
 	// longest bounds what the wait adds to the latency of each hop.
 	longest = time.Second
 	// shortest is the least time between two adjustments.
@@ -55,8 +57,9 @@ func (l *Linger) adjust(now time.Time) {
 // next returns the wait after an adjustment. Used is the part of the budget that was used, and short whether processors were short.
 func next(wait time.Duration, used float64, short bool) time.Duration {
 	switch {
+	case used > flood:
+		wait = 2 * max(wait, time.Millisecond)
 	case !short && used > 1: // the wait may be what has freed them
-		wait -= wait / 8
 	case !short:
 		wait /= 2
 	case used > 1:

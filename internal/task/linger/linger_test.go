@@ -28,12 +28,13 @@ func TestWait(t *testing.T) {
 		least, most      time.Duration
 	}{
 		{"few frames", 10, budget / 2, true, 0, 0},
-		{"many frames and free processors", 60_000, 1e6, false, 0, 0},
+		{"few frames and free processors", 60_000, budget, false, 0, 0},
+		{"a flood and free processors", budget / 3, 1e6, false, 160 * time.Millisecond, 340 * time.Millisecond},
 		{"many frames", budget / 3, 1e6, true, 300 * time.Millisecond, 500 * time.Millisecond},
 		{"as many as there can be", 1e6, 1e7, true, longest, longest},
 	} {
 		for _, from := range []time.Duration{0, 10 * time.Millisecond, longest} {
-			if got := adjusted(from, 60, c.channels, c.tuples, c.short); got < c.least || got > c.most {
+			if got := adjusted(from, 50, c.channels, c.tuples, c.short); got < c.least || got > c.most {
 				t.Errorf("%s: frames wait %v after %v, want %v to %v", c.name, got, from, c.least, c.most)
 			}
 		}

@@ -3,6 +3,8 @@ package natschan
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -31,6 +33,9 @@ type Config struct {
 	Topology string
 	// Name is the name of the connections at the server, with "/data" and "/control" added. Default "askback <topology>".
 	Name string
+	// Together has the data connection prefer the server that the topology's name picks. Frames between processes
+	// that do so pass one server, and not two.
+	Together bool
 	// Options are more options of the client, such as credentials and TLS. They may change the timeouts that
 	// package doc names, but not the handlers.
 	Options []nats.Option
@@ -59,6 +64,14 @@ func (c *Config) normalize() error {
 		}
 	}
 	return nil
+}
+
+// preferred returns URL in an order that depends only on its servers and the topology.
+func (c *Config) preferred() string {
+	servers := strings.Split(strings.ReplaceAll(c.URL, " ", ""), ",")
+	slices.Sort(servers)
+	first := crc32.ChecksumIEEE([]byte(c.Topology)) % uint32(len(servers))
+	return strings.Join(slices.Concat(servers[first:], servers[:first]), ",")
 }
 
 // maxPrefix is the longest prefix in bytes. The server's control line has 4 KiB for subject and all.

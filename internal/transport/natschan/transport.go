@@ -154,8 +154,12 @@ func (t *Transport) connect(cfg *Config, name string) (*link, error) {
 			close(l.closed)
 		}),
 	)
+	url := cfg.URL
+	if cfg.Together && name == "data" {
+		url, opts = cfg.preferred(), append(opts, nats.DontRandomize())
+	}
 	var err error
-	if l.Conn, err = nats.Connect(cfg.URL, opts...); err != nil {
+	if l.Conn, err = nats.Connect(url, opts...); err != nil {
 		return nil, cfg.refused(name, err)
 	}
 	if err = natscheck.Version(l.Conn); err != nil {
