@@ -10,7 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"os/user"
+	osuser "os/user"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -113,7 +113,7 @@ func (c *securedCluster) start(ctx context.Context, fail func(error)) (err error
 	}
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ASKBACK_") })
 	env = append(env, "ASKBACK_SERVER="+made.Servers, "ASKBACK_CA=keys/ca.pem")
-	if me, err := user.Current(); err == nil && me.Uid != "0" {
+	if me, err := osuser.Current(); err == nil && me.Uid != "0" {
 		env = append(env, "ASKBACK_RUN_AS="+me.Username)
 	}
 	for _, role := range []struct {
@@ -134,6 +134,9 @@ func (c *securedCluster) start(ctx context.Context, fail func(error)) (err error
 				return err
 			}
 			*role.children = append(*role.children, child)
+		}
+		if role.children == &c.servers {
+			_ = retry.Sleep(ctx, 1500*time.Millisecond) // a nimbus that asks before they have a leader waits for 6 s
 		}
 	}
 	to := natscluster.Connection{Servers: made.Servers, CA: filepath.Join(keys, "ca.pem"), Creds: filepath.Join(keys, "operate.creds")}
