@@ -50,9 +50,10 @@ type Connection struct {
 // A User is the identity of a connection. Its JWT may be replaced at any time, and takes effect with the next connection.
 // The zero User is anonymous. Its methods may be called from any goroutine.
 type User struct {
-	jwt  atomic.Pointer[string]
-	seed []byte
-	key  string
+	jwt     atomic.Pointer[string]
+	expires atomic.Int64 // of jwt, in seconds since 1970; 0: never
+	seed    []byte
+	key     string
 }
 
 // NewUser returns the user of a login; an empty login is anonymous.
@@ -86,15 +87,21 @@ func (u *User) JWT() string {
 }
 
 // SetJWT replaces the JWT.
-func (u *User) SetJWT(token string) { u.jwt.Store(&token) }
+func (u *User) SetJWT(token string) {
+	var expires int64
+	if c, err := jwt.DecodeUserClaims(token); err == nil { // it verifies a signature: too much for each heartbeat
+		expires = c.Expires
+	}
+	u.jwt.Store(&token)
+	u.expires.Store(expires)
+}
 
 // Expires returns when the JWT expires; zero is never.
 func (u *User) Expires() time.Time {
-	c, err := jwt.DecodeUserClaims(u.JWT())
-	if err != nil || c.Expires == 0 {
-		return time.Time{}
+	if at := u.expires.Load(); at != 0 {
+		return time.Unix(at, 0)
 	}
-	return time.Unix(c.Expires, 0)
+	return time.Time{}
 }
 
 // Sign signs with the user's key.
