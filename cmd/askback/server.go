@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/cluster/election"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/metrics/probe"
@@ -146,8 +147,6 @@ func configuredServer(ctx context.Context, config string, http probe.Address, ou
 	hup := make(chan os.Signal, 1)
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
-	checks := time.NewTicker(checkEvery)
-	defer checks.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -156,7 +155,7 @@ func configuredServer(ctx context.Context, config string, http probe.Address, ou
 			if err := c.reload(); err != nil {
 				c.s.Errorf("SIGHUP: the changes are not in force: %v", err)
 			}
-		case <-checks.C:
+		case <-time.After(beat.Within(checkEvery)):
 			if err := c.check(); err != nil {
 				return err
 			}

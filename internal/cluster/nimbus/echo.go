@@ -12,6 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/cluster/beat"
+	"github.com/askback/askback/internal/cluster/nimbus/core"
 )
 
 // echoAgain is the pause before a server is connected to again, and between two looks for new servers.
@@ -29,7 +31,7 @@ func (t *term) hearServers(ctx context.Context) {
 	}
 	defer func() { _ = sub.Unsubscribe() }()
 	known := map[string]bool{}
-	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, echoAgain) {
+	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, beat.Within(echoAgain)) {
 		servers := t.nc.Servers()
 		if len(servers) < 2 || t.nc.ConnectedClusterName() == "" {
 			continue
@@ -64,7 +66,8 @@ func (t *term) keepEcho(ctx context.Context, url, inbox string) {
 
 var errVanished = errors.New("it is frozen, overloaded or cut off")
 
-// echo connects to a server, and sends its URL to the inbox every tick. It returns why the connection has ended.
+// echo connects to a server, and sends its URL to the inbox: every core.EchoEvery, and when look says so.
+// It returns why the connection has ended.
 func (t *term) echo(ctx context.Context, url, inbox string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -75,12 +78,17 @@ func (t *term) echo(ctx context.Context, url, inbox string) error {
 		return err
 	}
 	nc, err := to.Connect("nimbus "+t.cfg.Name+" echo", user, nats.NoReconnect(), nats.SetCustomDialer(dialer{ctx}),
-		nats.ErrorHandler(t.onError))
+		nats.ErrorHandler(t.onError), nats.ClosedHandler(func(*nats.Conn) { cancel() }))
 	if err != nil {
 		return err
 	}
 	defer nc.Close()
-	for retry.Sleep(ctx, tick) == nil && nc.Publish(inbox, []byte(url)) == nil {
+	for ctx.Err() == nil && nc.Publish(inbox, []byte(url)) == nil {
+		select {
+		case <-ctx.Done():
+		case <-*t.asking.Load():
+		case <-time.After(beat.Within(core.EchoEvery)):
+		}
 	}
 	return nc.LastError()
 }

@@ -50,7 +50,7 @@ func (t *term) onHostHeartbeat(m *nats.Msg) {
 	if natscluster.FromStream(m) || json.Unmarshal(m.Data, b) != nil || !msgid.ValidName(b.Name) || m.Subject != t.subjects.HostHeartbeat(b.Name) {
 		return
 	}
-	t.enqueueHeartbeat(m.Subject, false, func() { t.Core.HostHeartbeat(at, b) })
+	t.enqueueHeartbeat(m.Subject, false, func() { t.Core.HostHeartbeat(at, b); t.lookSoon() })
 }
 
 // onWorkerHeartbeat enqueues a worker's heartbeat. It drops one whose subject is another worker's.
@@ -64,7 +64,7 @@ func (t *term) onWorkerHeartbeat(m *nats.Msg) {
 	if natscluster.FromStream(m) || json.Unmarshal(m.Data, b) != nil || b.Slot.Check() != nil || m.Subject != t.subjects.WorkerHeartbeat(b.Slot) {
 		return
 	}
-	t.enqueueHeartbeat(m.Subject, false, func() { t.Core.WorkerHeartbeat(at, b) })
+	t.enqueueHeartbeat(m.Subject, false, func() { t.Core.WorkerHeartbeat(at, b); t.lookSoon() })
 }
 
 // keepalive returns the keepalive that a message is, if it is one.
@@ -121,12 +121,11 @@ func (t *term) enqueueHeartbeat(subject string, keepalive bool, heartbeat func()
 // answerTimeout is how long the NATS server may take for one answer before it is asked again.
 const answerTimeout = time.Second
 
-// hear asks nimbus's NATS server for an answer, every tick, until ctx ends. With each the loop decides, and the clock of its
+// hear asks nimbus's NATS server for an answer, when look says so, until ctx ends. With each the loop decides, and the clock of its
 // detection goes on: while nimbus could not hear others, they are not silent.
 func (t *term) hear(ctx context.Context) {
-	pause := time.NewTicker(tick)
-	defer pause.Stop()
 	for {
+		asked := *t.asking.Load()
 		limited, cancel := context.WithTimeout(ctx, answerTimeout)
 		err := t.nc.FlushWithContext(limited)
 		cancel()
@@ -139,7 +138,7 @@ func (t *term) hear(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-pause.C:
+		case <-asked:
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
 	"github.com/askback/askback/internal/stored"
@@ -36,14 +37,14 @@ const logOwnerKey = "askback.cluster"
 // keepLogs makes missing task logs and deletes orphans.
 func (t *term) keepLogs(ctx context.Context) {
 	var cleaned time.Time
-	for swept := (time.Time{}); retry.Sleep(ctx, logsEvery) == nil; {
+	for swept := (time.Time{}); retry.Sleep(ctx, beat.Within(logsEvery)) == nil; {
 		if time.Since(cleaned) >= min(programsEvery, t.cfg.KeepPrograms) {
 			if err := t.cleanPrograms(ctx); err != nil && ctx.Err() == nil {
 				t.log.Warn("cannot remove unused programs, will try again", zap.Error(err))
 			}
 			cleaned = time.Now()
 		}
-		if time.Since(swept) >= sweepEvery {
+		if time.Since(swept) >= sweepEvery-cluster.KeepaliveEvery {
 			if t.sweep(ctx) == nil && t.sweepStores(ctx) == nil {
 				swept = time.Now()
 			}

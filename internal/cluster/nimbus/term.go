@@ -36,6 +36,10 @@ type term struct {
 	depose            context.CancelCauseFunc
 	group             sync.WaitGroup
 
+	looks  *time.Timer // of the loop's next look, at lookAt
+	lookAt time.Time
+	asking atomic.Pointer[chan struct{}] // closed, and replaced, to have all NATS servers asked
+
 	removing map[string]bool // programs that are being removed from the object store; belongs to the loop
 
 	lanes   lanes
@@ -59,7 +63,7 @@ const (
 	maxAsync      = 16
 )
 
-// tick is the time between two decisions.
+// tick is the time between two questions to NATS, and the most from a heartbeat to its decision.
 const tick = 50 * time.Millisecond
 
 func newTerm(n *Nimbus, nc *nats.Conn, js jetstream.JetStream, bucket cluster.Writer, full func() bool, events publisher) *term {
@@ -101,6 +105,7 @@ func (t *term) run(ctx context.Context, over <-chan struct{}, why func() error) 
 	defer t.depose(nil)
 	defer close(t.ended)
 	t.Loop = t.newLoop(ctx)
+	t.asking.Store(new(make(chan struct{})))
 	if err := t.Load(ctx); err != nil {
 		return err
 	}
@@ -135,10 +140,12 @@ func (t *term) cause(ctx context.Context) error {
 	return nil
 }
 
-// follow executes steps, takes heartbeats, and decides with each answer of the NATS server, one after another.
+// follow executes steps, takes heartbeats, and decides after each rest or answer of NATS, one after another.
 func (t *term) follow(ctx context.Context) {
 	connection := t.nc.StatusChanged(nats.CONNECTED, nats.RECONNECTING)
 	defer t.nc.RemoveStatusListener(connection)
+	t.looks = time.NewTimer(0)
+	defer t.looks.Stop()
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -152,6 +159,8 @@ func (t *term) follow(ctx context.Context) {
 			t.Decide(ctx)
 		case <-connection:
 			t.RestartDetection()
+		case <-t.looks.C:
+			t.look(ctx)
 		case <-t.answers:
 			t.onAnswer(ctx)
 		}
@@ -168,16 +177,44 @@ func (t *term) follow(ctx context.Context) {
 	}
 }
 
-// onAnswer takes all queued heartbeats, then decides.
+// look decides if nobody is late. Otherwise it asks NATS, and the decision waits for the answer.
+func (t *term) look(ctx context.Context) {
+	t.takeHeartbeats()
+	if rest := t.Rest(time.Now()); rest > 0 {
+		t.lookAfter(rest)
+		t.Decide(ctx)
+		return
+	}
+	t.lookAfter(tick)
+	close(*t.asking.Swap(new(make(chan struct{}))))
+}
+
+func (t *term) lookAfter(d time.Duration) {
+	t.lookAt = time.Now().Add(d)
+	t.looks.Reset(d)
+}
+
+// lookSoon shortens a rest, since a heartbeat may have news.
+func (t *term) lookSoon() {
+	if time.Until(t.lookAt) > tick {
+		t.lookAfter(tick)
+	}
+}
+
 func (t *term) onAnswer(ctx context.Context) {
+	t.takeHeartbeats()
+	t.Answered(time.Now())
+	t.Decide(ctx)
+}
+
+// takeHeartbeats takes all that are queued.
+func (t *term) takeHeartbeats() {
 	for range len(t.heartbeats.subjects) {
 		t.heartbeats.take(<-t.heartbeats.subjects)()
 	}
 	if t.droppedHeartbeats.Swap(0) > 0 {
 		t.RestartDetection()
 	}
-	t.Answered(time.Now())
-	t.Decide(ctx)
 }
 
 // publish keeps events, and logs them.

@@ -13,15 +13,15 @@ import (
 
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // sendHeartbeats publishes the state of the supervisor and its workers, every cluster.HeartbeatEvery, until ctx ends.
 func (s *Supervisor) sendHeartbeats(ctx context.Context) {
-	tick := time.NewTicker(cluster.HeartbeatEvery)
-	defer tick.Stop()
 	for {
+		next := time.After(beat.Within(cluster.HeartbeatEvery))
 		text, err := json.Marshal(s.heartbeat())
 		if err == nil {
 			err = s.nc.Publish(s.subjects.HostHeartbeat(s.cfg.Name), text) // the next one repeats it
@@ -37,7 +37,7 @@ func (s *Supervisor) sendHeartbeats(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-next:
 		}
 	}
 }
@@ -45,17 +45,8 @@ func (s *Supervisor) sendHeartbeats(ctx context.Context) {
 // sendKeepalives publishes signs of life, every cluster.KeepaliveEvery, until ctx ends. They wait for no answer, as
 // heartbeats do.
 func (s *Supervisor) sendKeepalives(ctx context.Context) {
-	tick := time.NewTicker(cluster.KeepaliveEvery)
-	defer tick.Stop()
 	subject, message := s.subjects.HostHeartbeat(s.cfg.Name), cluster.KeepaliveOf(s.started).Marshal()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			_ = s.nc.Publish(subject, message) // the next one repeats it
-		}
-	}
+	beat.Each(ctx, func() { _ = s.nc.Publish(subject, message) }) // the next one repeats it
 }
 
 func (s *Supervisor) heartbeat() *cluster.HostHeartbeat {

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
 )
 
@@ -108,7 +109,7 @@ func (m *workerManager) manage(ctx context.Context) {
 			m.cleanUp()
 			return
 		}
-		timer.Reset(m.core.Pause(time.Now()))
+		timer.Reset(beat.Within(m.core.Pause(time.Now())))
 		select {
 		case w := <-m.updates:
 			m.core.Update(w.desired, w.forget)

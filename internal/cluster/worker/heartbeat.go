@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 )
@@ -18,12 +20,20 @@ import (
 // sendHeartbeats publishes the worker's state, every cluster.HeartbeatEvery and whenever it has followed an assignment, and
 // keepalives between, until ctx ends.
 func (w *worker) sendHeartbeats(ctx context.Context) {
-	tick, keepalives := time.NewTicker(cluster.HeartbeatEvery), time.NewTicker(cluster.KeepaliveEvery)
-	defer tick.Stop()
-	defer keepalives.Stop()
+	beats := make(chan struct{}, 1)
+	var beating sync.WaitGroup
+	defer beating.Wait()
+	beating.Go(func() {
+		beat.Each(ctx, func() {
+			if len(beats) == 0 {
+				beats <- struct{}{}
+			}
+		})
+	})
 	subject, keepalive := w.subjects.WorkerHeartbeat(w.launch.Slot), cluster.KeepaliveOf(w.started).Marshal()
 	var known []health.Problem // at the last heartbeat
 	for {
+		next := time.Now().Add(beat.Within(cluster.HeartbeatEvery) - cluster.KeepaliveEvery/2) // on the first beat after that
 		w.log.set(*w.level.Load())
 		b := w.heartbeat()
 		known = w.reportProblems(b, known)
@@ -36,12 +46,12 @@ func (w *worker) sendHeartbeats(ctx context.Context) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-tick.C:
-				due = true
 			case <-w.heartbeatNow:
 				due = true
-			case <-keepalives.C:
-				_ = w.nc.Publish(subject, keepalive)
+			case <-beats:
+				if due = time.Now().After(next); !due {
+					_ = w.nc.Publish(subject, keepalive)
+				}
 			}
 		}
 	}

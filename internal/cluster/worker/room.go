@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/cluster/beat"
 )
 
 // roomEvery is how often the size of the log is read, while some task wants to know it.
@@ -30,7 +31,7 @@ func (r *logRoom) get() (used, limit int64) {
 func (w *worker) watchRoom(ctx context.Context) {
 	name := natslog.StreamName(string(w.subjects), string(w.launch.Slot.Instance))
 	js, err := jetstream.New(w.network.Control())
-	for err == nil && retry.Sleep(ctx, roomEvery) == nil {
+	for err == nil && retry.Sleep(ctx, beat.Within(roomEvery)) == nil {
 		if !w.room.wanted.Swap(false) {
 			continue
 		}

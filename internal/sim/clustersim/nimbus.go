@@ -1,6 +1,7 @@
 package clustersim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,9 +199,11 @@ type term struct {
 	serving    bool
 	steps      []func(context.Context)
 	heartbeats map[string]func()
-	order      []string  // of heartbeats
-	answered   bool      // an answer of NATS waits
-	heard      time.Time // when the last one came
+	order      []string      // of heartbeats
+	due        bool          // the loop is to look
+	echoed     time.Duration // when messages were sent through the servers last
+	answered   bool          // an answer of NATS waits
+	heard      time.Time     // when the last one came
 	preparing  int
 	swept      time.Duration
 }
@@ -271,10 +274,10 @@ func (t *term) run() {
 	}
 	t.serving, t.heard = true, t.clock()
 	t.hearServers(t.w.knownServers())
-	t.ask()
+	t.due = true
 	t.keep()
 	for t.ctx.Err() == nil {
-		for t.ctx.Err() == nil && len(t.steps) == 0 && len(t.order) == 0 && !t.answered {
+		for t.ctx.Err() == nil && len(t.steps) == 0 && len(t.order) == 0 && !t.answered && !t.due {
 			t.idle = true
 			if !t.block() {
 				return
@@ -290,7 +293,7 @@ func (t *term) run() {
 	}
 }
 
-// turn takes a heartbeat, a step, or an answer of NATS.
+// turn takes a heartbeat, a step or an answer of NATS, or looks who is late.
 func (t *term) turn() {
 	switch {
 	case t.ctx.Err() != nil:
@@ -310,6 +313,8 @@ func (t *term) turn() {
 		t.answered = false
 		t.goOn()
 		t.loop.Decide(t.ctx)
+	case t.due:
+		t.look()
 	}
 }
 
@@ -329,21 +334,35 @@ func (t *term) wakeUp() {
 	}
 }
 
-// ask asks NATS for an answer now and again.
-func (t *term) ask() {
-	t.after(tickEvery, func() {
-		if t.nimbus.term != t || t.ctx.Err() != nil {
-			return
+// look decides if nobody is late, and otherwise asks NATS.
+func (t *term) look() {
+	rest := t.loop.Rest(t.clock())
+	t.due = false
+	t.after(cmp.Or(rest, tickEvery), func() {
+		if t.nimbus.term == t && t.ctx.Err() == nil {
+			t.due = true
+			t.wakeUp()
 		}
-		t.ask()
-		t.w.send(t.node, nil, func() {
-			heard := t.w.heardServers()
-			t.w.send(nil, t.node, t.entry(func() {
-				t.hearServers(heard)
-				t.answered = true
-				t.wakeUp()
-			}))
-		})
+	})
+	if rest == 0 || t.w.now+rest-t.echoed >= core.EchoEvery {
+		t.echo(rest == 0)
+	}
+	if rest > 0 {
+		t.heard = t.clock()
+		t.loop.Decide(t.ctx)
+	}
+}
+
+// echo sends a message through each server, and may ask the own one for an answer.
+func (t *term) echo(ask bool) {
+	t.echoed = t.w.now
+	t.w.send(t.node, nil, func() {
+		heard := t.w.heardServers()
+		t.w.send(nil, t.node, t.entry(func() {
+			t.hearServers(heard)
+			t.answered = t.answered || ask
+			t.wakeUp()
+		}))
 	})
 }
 

@@ -72,7 +72,7 @@ var house = []string{
 
 	// The cluster: what its roles share.
 	"internal/cluster/schedule", "internal/cluster", "internal/cluster/lease",
-	"internal/cluster/follow",
+	"internal/cluster/follow", "internal/cluster/beat",
 	"internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret",
 	"internal/cluster/auth",
 

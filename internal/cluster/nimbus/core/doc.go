@@ -21,6 +21,7 @@
 //  5. Call RestartDetection when messages may have been missed: silence before does not count.
 //  6. Where there are several NATS servers, call ServerHeard and ServerClosed: a server's silence is not its clients'.
 //  7. After Decide, make what Unprepared returns and call Prepared. Call Decide after a heartbeat that is Urgent.
+//  8. Call Rest when the last rest is over. While it grants none, ask NATS often, and call Answered.
 //
 // All methods belong to one goroutine. Records that it gives are shared: they are replaced, never changed.
 package core

@@ -43,7 +43,7 @@ func (c *Core) HostHeartbeat(now time.Time, b *cluster.HostHeartbeat) {
 	if h.heartbeat == nil || h.heartbeat.Standbys != b.Standbys {
 		c.unchangedFor = nil
 	}
-	h.signs.add(&c.clock)
+	h.signs.add(&c.clock, now)
 	h.lastHeartbeat, h.heartbeat = now, b
 	c.noteProcesses(now, b)
 }
@@ -51,7 +51,7 @@ func (c *Core) HostHeartbeat(now time.Time, b *cluster.HostHeartbeat) {
 // HostKeepalive records a keepalive of a supervisor, which arrived at a moment.
 func (c *Core) HostKeepalive(now time.Time, name string, k cluster.Keepalive) {
 	if h := c.hosts[name]; h != nil && !h.lastHeartbeat.IsZero() && k.Of(h.Started) {
-		h.signs.add(&c.clock)
+		h.signs.add(&c.clock, now)
 		h.lastHeartbeat = now
 	}
 }

@@ -6,6 +6,7 @@ import "time"
 // so its clients are silent until they have noticed it and connected to another.
 type server struct {
 	heard bool          // since the clock went on last
+	last  moment        // when it was heard last
 	quiet time.Duration // for so long it has been waited for
 }
 
@@ -15,7 +16,9 @@ const serverPatience = 4 * time.Second
 
 // ServerHeard must be called for each message that nimbus has sent to itself through a server, and once for each server
 // that it learns of. From then on nobody is silent while that server is, for serverPatience at most.
-func (c *Core) ServerHeard(name string) { c.clock.servers[name] = &server{heard: true} }
+func (c *Core) ServerHeard(name string) {
+	c.clock.servers[name] = &server{heard: true, last: c.clock.now}
+}
 
 // ServerClosed must be called when a server has closed or refused a connection. Its clients know that at once, so it is
 // not waited for.

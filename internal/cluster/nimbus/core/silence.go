@@ -6,12 +6,14 @@ import (
 	"github.com/askback/askback/internal/cluster"
 )
 
-// A clock measures the silence of others. It goes on only with the answers of nimbus's own NATS server, when a message has
-// come through each of the other servers too, and by at most one cluster.KeepaliveEvery with each. So a pause of nimbus or of
-// any server, or a machine on which all are slow, is not taken for the silence of others.
+// A clock measures the silence of others. While somebody is late (see Rest), it goes on only with the
+// answers of nimbus's own NATS server, when a message has come through each of the other servers too, and by
+// at most one cluster.KeepaliveEvery with each. So a pause of nimbus or of any server, or a machine on which all
+// are slow, is not taken for the silence of others.
 type clock struct {
 	now      moment
-	answered time.Time // when nimbus's server answered last
+	answered time.Time // when nimbus's server answered last, or up to when a rest has counted
+	rests    time.Time // until then it goes on by itself
 	due      moment    // by which it goes on when all servers are heard
 	servers  map[string]*server
 	deaf     moment // until then heartbeats may not have arrived
@@ -23,6 +25,7 @@ type moment time.Duration
 // Answered must be called for each answer of nimbus's NATS server, after the heartbeats that came before it. Detection is as
 // exact as the answers are frequent.
 func (c *Core) Answered(now time.Time) {
+	c.clock.run(now)
 	passed := min(max(0, now.Sub(c.clock.answered)), cluster.KeepaliveEvery)
 	c.clock.answered, c.clock.due = now, min(c.clock.due+moment(passed), moment(cluster.KeepaliveEvery))
 	if c.heardServers(passed) {
@@ -53,7 +56,8 @@ type signs struct {
 }
 
 // add notes a sign of life.
-func (s *signs) add(c *clock) {
+func (s *signs) add(c *clock, now time.Time) {
+	c.run(now)
 	if gap := time.Duration(c.now - max(s.last, c.deaf)); s.count > 0 && gap < cluster.MostDetection { // else it was away
 		s.gap = max(s.gap, gap)
 	}

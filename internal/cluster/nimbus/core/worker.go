@@ -42,7 +42,7 @@ func (c *Core) WorkerHeartbeat(now time.Time, b *cluster.Heartbeat) {
 	if w.heartbeat == nil || w.heartbeat.PID != b.PID {
 		w.signs.begin()
 	}
-	w.signs.add(&c.clock)
+	w.signs.add(&c.clock, now)
 	w.lastHeartbeat, w.heartbeat = now, b
 	t.countLost(b)
 	c.urgent = c.urgent || t.record.Handover != nil || onProbation(t.record)
@@ -52,7 +52,7 @@ func (c *Core) WorkerHeartbeat(now time.Time, b *cluster.Heartbeat) {
 func (c *Core) WorkerKeepalive(now time.Time, of cluster.WorkerSlot, k cluster.Keepalive) {
 	_, w := c.workerIn(of)
 	if w != nil && w.heartbeat != nil && k.Of(w.heartbeat.Started) {
-		w.signs.add(&c.clock)
+		w.signs.add(&c.clock, now)
 		w.lastHeartbeat = now
 	}
 }

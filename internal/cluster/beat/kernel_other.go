@@ -1,0 +1,7 @@
+//go:build !linux
+
+package beat
+
+import "context"
+
+func eachByKernel(context.Context, func()) {}
