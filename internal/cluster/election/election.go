@@ -19,11 +19,14 @@ import (
 	"unsafe"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/askback/askback/internal/cluster/beat"
 )
 
 // Times of Watch.
 const (
-	lookEvery = 20 * time.Millisecond
+	lookEvery = 20 * time.Millisecond // while a server is missing, or not watched
+	calmEvery = time.Second           // otherwise, for servers that are added
 	// A round that has led to no leader is followed by another one after firstPause, and then after twice that, and so on: votes take
 	// longer on a busy machine. The last of the rounds comes when the server's own timeouts have begun to end.
 	firstPause = 150 * time.Millisecond
@@ -32,17 +35,33 @@ const (
 
 // Watch calls elections whenever a server of the cluster is lost, until ctx ends. End it before the server is shut down.
 func Watch(ctx context.Context, s *server.Server) {
-	ticks := time.NewTicker(lookEvery)
-	defer ticks.Stop()
-	calls := schedule{round: rounds}
-	for {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	calls, peers, watched := schedule{round: rounds}, newPeers(s), 0
+	whole := 0 // how many others there are when none is missing
+	if s.JetStreamIsClustered() {
+		whole = 2
+	}
+	for changed := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticks.C:
+		case <-peers.changed:
+			watched, changed = -1, time.Now()
+			timer.Reset(lookEvery / 2) // a server has several connections, which end one by one
+			continue
+		case <-timer.C:
+		}
+		if watched != s.NumRemotes() {
+			watched = peers.watch(s)
 		}
 		if round, due := calls.look(time.Now(), s.NumRemotes()); due {
 			callElections(s, round)
+		}
+		if whole = max(whole, calls.others); watched == whole && calls.round == rounds && time.Since(changed) > calmEvery {
+			timer.Reset(beat.Within(calmEvery))
+		} else {
+			timer.Reset(lookEvery)
 		}
 	}
 }
