@@ -25,6 +25,15 @@ type urge struct {
 // onUrge takes the urge of a source, which wants a snapshot that covers its channel up to a position; 0: any.
 func (m *machine) onUrge(in *input, upTo msgid.Seq) {
 	u := &m.snap.urge
+	switch {
+	case upTo == 0:
+	case upTo <= in.stable:
+		m.ack(in)
+		return
+	case upTo <= in.capturing && m.snap.Phase() > recovery.SnapshotFreezing: // the current one will do
+		m.snap.urged = true
+		return
+	}
 	if u.inputs == 0 {
 		u.since = m.now
 	}
@@ -51,10 +60,12 @@ func (u *urge) reach(in *input) {
 func (m *machine) urgedAt() recovery.Tick {
 	u, wait := &m.snap.urge, recovery.Tick(0)
 	switch {
+	case u.behind > 0 && m.thrifty():
+		wait = 3 * m.urgeEvery()
 	case u.behind > 0:
 		wait = m.urgeEvery()
 	case u.inputs < len(m.in):
-		wait = m.urgeEvery() / 4
+		wait = m.urgeEvery() * recovery.Tick(min(4, 1+len(m.in)/16)) / 4
 	}
 	return max(m.soonest(), min(max(u.since, u.latest)+wait, u.since+3*m.urgeEvery()))
 }
@@ -98,6 +109,9 @@ func (m *machine) urgeTargets() {
 			case !out.open || out.retained.Len() == 0 || m.now < m.nextUrge(out):
 			case m.freezesFirst():
 				m.snap.urge, m.urgeAt = urge{inputs: 1, since: m.now}, m.now+1
+			case m.standings.thrifty > 0 && m.snap.Phase() > recovery.SnapshotFreezing && m.snap.forwarded:
+				m.forwardTo(out) // targets that are urged out of step urge theirs so, and each snapshot then serves only a few
+			case m.standings.thrifty > 0 && len(m.in) == 0 && m.now < m.soonest(): // it will freeze first
 			default:
 				m.urgeTarget(out, 0)
 			}

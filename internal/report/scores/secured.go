@@ -15,8 +15,9 @@ const (
 )
 
 var securedMeasurements = []*Measurement{
-	{Name: "2 workers, secured", Workload: "wordcount", System: Cluster, Mode: Secured, Workers: 2, Warmup: 4 * time.Second, Duration: 5 * time.Second},
-	{Name: "2 workers, secured, typed", Workload: "wordcount-typed", System: Cluster, Mode: Secured, Workers: 2, Warmup: 4 * time.Second, Duration: 5 * time.Second},
+	// The warm-up lasts until the spare workers have read the text, and the third host has fetched the program.
+	{Name: "2 workers, secured", Workload: "wordcount", System: Cluster, Mode: Secured, Workers: 2, Warmup: 8 * time.Second, Duration: 5 * time.Second},
+	{Name: "2 workers, secured, typed", Workload: "wordcount-typed", System: Cluster, Mode: Secured, Workers: 2, Warmup: 8 * time.Second, Duration: 5 * time.Second},
 	{Name: "idle cluster", Workload: Light, System: Cluster, Mode: Secured, Workers: 3, Warmup: 4 * time.Second, Duration: 5 * time.Second},
 	{Name: "2,000 events a second", Workload: Light, System: Cluster, Mode: Secured, Workers: 3, Rate: 2000, Warmup: 4 * time.Second, Duration: 5 * time.Second},
 }
