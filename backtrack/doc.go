@@ -140,7 +140,7 @@
 //   - C6: in a drain a task takes a snapshot as soon as it has no input left. When all tasks are clean, nothing is left to replay. (clean.go)
 //   - C7: a sink that has written tuples outside which no log holds is not clean before it has got them again. They are a debt. (clean.go)
 //   - C8: a task with costly snapshots is thrifty while it is at full load, or an urge says that a task before it is. Its ACKs
-//     say so, and those of its sources. These urge it only near the end of an interval, or at half of their hard bound. (pace.go)
+//     say so, and those of its sources. These urge it only after most of an interval, or at half of their hard bound. (pace.go)
 //
 // Restore (restore.go):
 //

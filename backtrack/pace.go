@@ -30,8 +30,8 @@ func (m *machine) thrifty() bool { return m.pace.Costly && m.pressed() || m.stan
 // thrifty target is left alone for most of an interval: not for all, since its own wave would then
 // come first, which frees frames one hop at a time.
 func (m *machine) nextUrge(out *output) recovery.Tick {
-	if m.standings.thrifty > 0 && m.retainedBytes < m.cfg.HardBound/2 {
-		return out.urgeAt + 7*m.urgeEvery()
+	if m.standings.thrifty > 0 && m.retainedBytes < m.cfg.HardBound/2 && m.snap.Phase() != recovery.SnapshotFrozen {
+		return out.urgeAt + 5*m.urgeEvery()
 	}
 	return out.urgeAt
 }

@@ -117,7 +117,7 @@ func (m *machine) considerUpload() {
 	case s.Phase() != recovery.SnapshotFrozen:
 	case m.now >= m.uploadAt() || m.standings.uncovered == 0:
 		s.Upload(m.do)
-	case !s.forwarded && (s.urged || s.urge.inputs > 0):
+	case !s.forwarded && (s.urged || s.urge.inputs > 0 || m.standings.thrifty > 0):
 		m.forwardUrge()
 	}
 }
@@ -126,6 +126,9 @@ func (m *machine) considerUpload() {
 func (m *machine) uploadAt() recovery.Tick {
 	if m.cfg.Pessimism != recovery.Optimistic {
 		return m.now // frames wait for it
+	}
+	if m.standings.thrifty > 0 { // it would hold many frames, and queues are long
+		return m.snap.UploadAt(4 * m.cfg.SnapshotEvery)
 	}
 	if len(m.in) == 0 && m.snap.urged { // the ACKs come through the whole graph, and no source waits for this snapshot
 		return m.snap.UploadAt(2 * m.cfg.SnapshotEvery)

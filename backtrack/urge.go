@@ -61,7 +61,7 @@ func (m *machine) urgedAt() recovery.Tick {
 	u, wait := &m.snap.urge, recovery.Tick(0)
 	switch {
 	case u.behind > 0 && m.thrifty():
-		wait = 3 * m.urgeEvery()
+		return max(m.soonest(), u.since+m.cfg.SnapshotEvery/2)
 	case u.behind > 0:
 		wait = m.urgeEvery()
 	case u.inputs < len(m.in):

@@ -40,7 +40,7 @@ func (t *Topology) Restart(p topology.RestartPolicy) *Topology {
 }
 
 // MaxLinger bounds how long a task holds values back to send more at once, at least a millisecond. A short time lowers latency
-// and costs CPU time. By default a task waits up to 20 ms where its log is slow, as on a cluster, and up to a second where
+// and costs CPU time. By default a task waits up to 25 ms where its log is slow, as on a cluster, and up to a second where
 // thousands of channels keep the process busy. A deploy may change it.
 func (t *Topology) MaxLinger(d time.Duration) *Topology {
 	if d < time.Millisecond {

@@ -29,7 +29,7 @@ const (
 	pauseFactor  = 32
 	quickAppend  = 200 * time.Microsecond
 	pressedPause = 10 * time.Millisecond
-	longestPause = 20 * time.Millisecond
+	longestPause = 25 * time.Millisecond
 	longestDoze  = 40 * time.Millisecond
 )
 

@@ -53,7 +53,7 @@ var Measurements = slices.Concat(
 	ours("hops", "backtrack", "none", "barrier"),
 	[]*Measurement{
 		{Name: "64 tasks", Workload: "wordcount", Strategy: "backtrack", Parallel: 64},
-		{Name: "250 tasks", Workload: "wordcount", Strategy: "backtrack", Parallel: 250, Warmup: 3 * time.Second},
+		{Name: "250 tasks", Workload: "wordcount", Strategy: "backtrack", Parallel: 250, Warmup: 5 * time.Second, Duration: 4 * time.Second},
 		{Name: "250 tasks, 3 kills", Workload: "wordcount", Strategy: "backtrack", Parallel: 250, Warmup: 3 * time.Second, Duration: 5 * time.Second, Kills: 3},
 		{Name: "relay at a tenth", Workload: "relay", Strategy: "backtrack", Share: 0.1, Of: "relay backtrack"},
 		{Name: "relay at half", Workload: "relay", Strategy: "backtrack", Share: 0.5, Of: "relay backtrack"},
