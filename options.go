@@ -205,7 +205,7 @@ func WithWindow(bytes int) Option { return func(c *config) { c.window = bytes } 
 
 // WithRetention bounds what each task keeps in memory to send again. Above soft bytes it urges its targets to take
 // snapshots, after which it may forget; above hard bytes it takes no more input until it has forgotten some. Defaults
-// 1 MiB and 64 MiB, and more for a task with more than 16 and 256 targets; 0 keeps a default.
+// 1 MiB and 64 MiB, and more for a task with more than 16 and 128 targets; 0 keeps a default.
 func WithRetention(soft, hard int) Option {
 	return func(c *config) { c.retainSoft, c.retainHard = soft, hard }
 }

@@ -214,7 +214,7 @@ func (m *machine) onMark(in *input, sig *channel.Signal) {
 	urges := sig.Flags&channel.Urge != 0
 	if urges {
 		if m.onUrge(in, sig.Have); sig.Flags&channel.Full != 0 {
-			m.pressedUntil = m.now + m.cfg.SnapshotEvery*3/2
+			m.pressedUntil = m.reportEnds()
 		}
 	}
 	in.proven = max(in.proven, sig.Seq)

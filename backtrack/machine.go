@@ -34,6 +34,7 @@ type machine struct {
 	ahead         bool          // the operator has been ahead of an input; see short
 	retainedBytes int           // of all frames kept for resending
 	urgeAt        recovery.Tick // no output is urged for it before
+	sparesUntil   recovery.Tick // see spares
 	pressedUntil  recovery.Tick // a source has reported that it is; see pressed
 	due           recovery.Tick // no channel has work of its own before; 0: none has any
 	status        recovery.Status

@@ -49,7 +49,6 @@ type output struct {
 	urgeAt     recovery.Tick // no urge for its own retention goes before
 	wave       uint64
 	fresh      bool // the target has reported a new wave since the last snapshot of this task
-	thrifty    bool // the target has reported that it is; see machine.thrifty
 	standing   standing
 
 	sure msgid.Seq // on trial, after a fresh determinant: up to here the output follows from the record
@@ -245,7 +244,9 @@ func (m *machine) onAck(out *output, sig *channel.Signal) {
 		out.wave, out.fresh = sig.Wave, true
 	}
 	out.targetInDebt, out.told = sig.Flags&channel.ReplayDebt != 0, false
-	out.thrifty = sig.Flags&channel.Full != 0
+	if sig.Flags&channel.Full != 0 {
+		m.sparesUntil = m.reportEnds()
+	}
 	if out.open && (out.markAt != 0 || out.targetInDebt) && sig.Have >= out.released { // S3: no frame is missing; a mark can only make up for a lost ACK
 		out.markDelay = m.cfg.MarkMax
 		m.markLater(out)

@@ -24,13 +24,19 @@ func (m *machine) appendAt(idle bool) recovery.Tick {
 func (m *machine) pressed() bool { return m.pace.Pressed || m.now < m.pressedUntil }
 
 // thrifty reports whether tuples would wait for a snapshot of this task, or for one that it needs of a target.
-func (m *machine) thrifty() bool { return m.pace.Costly && m.pressed() || m.standings.thrifty > 0 }
+func (m *machine) thrifty() bool { return m.pace.Costly && m.pressed() || m.spares() }
+
+// spares reports whether a target has said that it is thrifty.
+func (m *machine) spares() bool { return m.now < m.sparesUntil }
+
+// reportEnds returns until when a neighbour's report of its load holds. One that goes idle does not take it back.
+func (m *machine) reportEnds() recovery.Tick { return m.now + 2*m.cfg.SnapshotEvery }
 
 // nextUrge returns the moment from which an output may be urged for the frames that it retains. A
 // thrifty target is left alone for most of an interval: not for all, since its own wave would then
 // come first, which frees frames one hop at a time.
 func (m *machine) nextUrge(out *output) recovery.Tick {
-	if m.standings.thrifty > 0 && m.retainedBytes < m.cfg.HardBound/2 && m.snap.Phase() != recovery.SnapshotFrozen {
+	if m.spares() && m.retainedBytes < m.cfg.HardBound/2 && m.snap.Phase() != recovery.SnapshotFrozen {
 		return out.urgeAt + 5*m.urgeEvery()
 	}
 	return out.urgeAt

@@ -117,7 +117,7 @@ func (m *machine) considerUpload() {
 	case s.Phase() != recovery.SnapshotFrozen:
 	case m.now >= m.uploadAt() || m.standings.uncovered == 0:
 		s.Upload(m.do)
-	case !s.forwarded && (s.urged || s.urge.inputs > 0 || m.standings.thrifty > 0):
+	case !s.forwarded && (s.urged || s.urge.inputs > 0 || m.spares()):
 		m.forwardUrge()
 	}
 }
@@ -127,7 +127,7 @@ func (m *machine) uploadAt() recovery.Tick {
 	if m.cfg.Pessimism != recovery.Optimistic {
 		return m.now // frames wait for it
 	}
-	if m.standings.thrifty > 0 { // it would hold many frames, and queues are long
+	if m.spares() { // it would hold many frames, and queues are long
 		return m.snap.UploadAt(4 * m.cfg.SnapshotEvery)
 	}
 	if len(m.in) == 0 && m.snap.urged { // the ACKs come through the whole graph, and no source waits for this snapshot

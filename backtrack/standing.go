@@ -13,18 +13,16 @@ type standing struct {
 	unstable, unheard bool
 	// uncovered: likewise those that the current snapshot covers.
 	uncovered bool
-	// thrifty: see machine.thrifty.
-	thrifty bool
 }
 
 // standings counts the outputs of each standing.
-type standings struct{ owed, full, unstable, unheard, uncovered, thrifty int }
+type standings struct{ owed, full, unstable, unheard, uncovered int }
 
 func (n *standings) add(s standing, by int) {
 	for _, c := range [...]struct {
 		is    bool
 		count *int
-	}{{s.owed, &n.owed}, {s.full, &n.full}, {s.unstable, &n.unstable}, {s.unheard, &n.unheard}, {s.uncovered, &n.uncovered}, {s.thrifty, &n.thrifty}} {
+	}{{s.owed, &n.owed}, {s.full, &n.full}, {s.unstable, &n.unstable}, {s.unheard, &n.unheard}, {s.uncovered, &n.uncovered}} {
 		if c.is {
 			*c.count += by
 		}
@@ -39,7 +37,6 @@ func (m *machine) standingOf(out *output) standing {
 		unstable:  unstable,
 		unheard:   unstable && !out.fresh,
 		uncovered: out.stable < out.captured,
-		thrifty:   out.thrifty,
 	}
 }
 

@@ -109,9 +109,9 @@ func (m *machine) urgeTargets() {
 			case !out.open || out.retained.Len() == 0 || m.now < m.nextUrge(out):
 			case m.freezesFirst():
 				m.snap.urge, m.urgeAt = urge{inputs: 1, since: m.now}, m.now+1
-			case m.standings.thrifty > 0 && m.snap.Phase() > recovery.SnapshotFreezing && m.snap.forwarded:
+			case m.spares() && m.snap.Phase() > recovery.SnapshotFreezing && m.snap.forwarded:
 				m.forwardTo(out) // targets that are urged out of step urge theirs so, and each snapshot then serves only a few
-			case m.standings.thrifty > 0 && len(m.in) == 0 && m.now < m.soonest(): // it will freeze first
+			case m.spares() && len(m.in) == 0 && m.now < m.soonest(): // it will freeze first
 			default:
 				m.urgeTarget(out, 0)
 			}
@@ -119,7 +119,7 @@ func (m *machine) urgeTargets() {
 				m.urgeAt = min(m.urgeAt, out.urgeAt)
 			}
 		}
-		if m.standings.thrifty > 0 { // half of the hard bound may be reached at any moment
+		if m.spares() { // half of the hard bound may be reached at any moment
 			m.urgeAt = min(m.urgeAt, m.now+1+m.urgeEvery()/10)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 // Jet's queries have the results of the plain ones, although each job restarts from a snapshot within a window.
 func TestNexmarkInJet(t *testing.T) {
+	suite.System(t)
 	dir := needPeer(t, Jet)
 	const n = 200_000
 	input, events := record(t, n)
@@ -32,6 +33,7 @@ func TestNexmarkInJet(t *testing.T) {
 
 // Jet counts each word once across a restart, and completes snapshots while it is measured.
 func TestWordCountInJet(t *testing.T) {
+	suite.System(t)
 	dir := needPeer(t, Jet)
 	const lines, passes = 10_000, 7
 	text := append(bytes.Repeat([]byte("a b "), 10_000), '\n') // more words than an outbox takes

@@ -39,6 +39,7 @@ func rows[T any](results []T, fields ...string) (all []string) {
 
 // Flink's queries have the results of the plain ones.
 func TestNexmarkInFlink(t *testing.T) {
+	suite.System(t)
 	dir := needPeer(t, Flink)
 	const n = 60_000 // a minute
 	input, events := record(t, n)
@@ -83,7 +84,6 @@ func TestNexmarkInFlink(t *testing.T) {
 // needPeer builds a system, or skips the test.
 func needPeer(t *testing.T, system string) (dir string) {
 	t.Helper()
-	suite.System(t)
 	if testing.Short() {
 		t.Skip("-short: a peer takes seconds to start")
 	}

@@ -48,5 +48,9 @@ func (in *incarnation) sleep(ctx context.Context, heard bool) time.Duration {
 		in.gauge.spare += now - from
 	}
 	in.works(in.began.Add(now))
+	if now-from > period { // or its letters would be dated before the sleep
+		in.turn.Store(in.began.Add(now).UnixNano())
+		in.tick()
+	}
 	return now
 }

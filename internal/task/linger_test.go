@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"testing"
 
@@ -60,6 +61,7 @@ func TestLinger(t *testing.T) {
 func TestPollsFollowTheData(t *testing.T) {
 	b := topology.New("polls")
 	b.Spout("a", spout.Func(func() spout.Spout { return new(once) })).Fields("n")
+	b.Bolt("b", bolt.Func(nil)).Global("a")
 	plan, err := b.Build()
 	if err != nil {
 		t.Fatal(err)
@@ -74,21 +76,24 @@ func TestPollsFollowTheData(t *testing.T) {
 			t.Errorf("the poll after that at %d is at %d, want a pause of %d; brisk: %t", poll.at, c.pollAt, poll.pause, c.Brisk())
 		}
 	}
-	c.spout.(*once).emitted = false
+	*c.spout.(*once) = once{then: spout.ErrIdle}
 	if c.Turn(20_000); c.pollAt != 20_001 {
 		t.Errorf("the poll after a tuple at 20,000 is at %d", c.pollAt)
 	}
 }
 
 // once is a spout that emits one number, and is idle then.
-type once struct{ emitted bool }
+type once struct {
+	emitted bool
+	then    error // of the call that emits
+}
 
 func (o *once) Next(_ context.Context, out spout.Emitter) error {
 	if o.emitted {
 		return spout.ErrIdle
 	}
 	o.emitted = true
-	return out.Row().Int(1).Emit()
+	return cmp.Or(out.Row().Int(1).Emit(), o.then)
 }
 func (*once) Position(dst []byte) []byte { return dst }
 func (*once) Seek([]byte) error          { return nil }

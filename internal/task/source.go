@@ -71,7 +71,9 @@ func (c *Core) pollPause() recovery.Tick {
 	if emitted-s.emitted >= briskItems {
 		s.briskUntil = c.now + 2
 	}
-	s.emitted = emitted
+	if emitted != s.emitted { // perhaps by the very call that has returned ErrIdle
+		s.emitted, s.quiet = emitted, c.now
+	}
 	return min(1+(c.now-s.quiet)/quietShare, longestPoll)
 }
 

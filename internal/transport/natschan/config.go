@@ -3,8 +3,6 @@ package natschan
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -64,14 +62,6 @@ func (c *Config) normalize() error {
 		}
 	}
 	return nil
-}
-
-// preferred returns URL in an order that depends only on its servers and the topology.
-func (c *Config) preferred() string {
-	servers := strings.Split(strings.ReplaceAll(c.URL, " ", ""), ",")
-	slices.Sort(servers)
-	first := crc32.ChecksumIEEE([]byte(c.Topology)) % uint32(len(servers))
-	return strings.Join(slices.Concat(servers[first:], servers[:first]), ",")
 }
 
 // maxPrefix is the longest prefix in bytes. The server's control line has 4 KiB for subject and all.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -155,8 +156,8 @@ func (t *Transport) connect(cfg *Config, name string) (*link, error) {
 		}),
 	)
 	url := cfg.URL
-	if cfg.Together && name == "data" {
-		url, opts = cfg.preferred(), append(opts, nats.DontRandomize())
+	if cfg.Together && name == "data" && strings.Contains(url, ",") {
+		url, opts = cfg.preferred(), append(opts, nats.DontRandomize(), nats.SetCustomDialer(new(hastyDialer)))
 	}
 	var err error
 	if l.Conn, err = nats.Connect(url, opts...); err != nil {
