@@ -367,6 +367,7 @@ func (f *sessionFold) end() int64 {
 }
 
 func (f *sessionFold) watermark(now int64, emit func(*stepOutput, value)) {
+	before := f.now
 	f.now = max(f.now, now) // after CloseIdle less may come
 	over := slices.Clone(f.open)
 	slices.SortStableFunc(over, func(a, b session) int { return cmp.Compare(a.last, b.last) })
@@ -384,5 +385,10 @@ func (f *sessionFold) watermark(now int64, emit func(*stepOutput, value)) {
 			result.n = aggregated(result.n, i)
 		}
 		emit(f.step.main, result)
+	}
+	for key, end := range f.closed { // it is forgotten a gap later, unless the key has an open session then
+		if before < end+f.gap && end+f.gap <= now && !slices.ContainsFunc(f.open, func(s session) bool { return s.key == key }) {
+			delete(f.closed, key)
+		}
 	}
 }

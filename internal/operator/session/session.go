@@ -28,7 +28,7 @@ type sessions struct {
 	moved operator.Ref // an accumulator on its way from one session to another
 
 	// Where CloseIdle may close sessions early, the end of each key's last closed session is kept: a value before it has missed that session.
-	// It is forgotten when every such value is late anyway: a gap later, if the key has no open session.
+	// It is forgotten a gap later, if the key has no open session. Such a value is then late, unless a new session has grown back to it.
 	closed *state.Map[string, int64] // else nil
 	forget *timeline.Queue           // by the numbers of closed
 }
