@@ -25,6 +25,7 @@
 //	urge.go          how a source requests a snapshot
 //	pace.go          how the cost of appends and snapshots spaces them
 //	restore.go       the start from a snapshot and the determinants after it
+//	strays.go        tuples that were given up only in a replay
 //	clean.go         when a task is drained
 //	trial.go         the start of a program that may have changed
 //	replay.go        a replay for a debugger

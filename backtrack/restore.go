@@ -23,6 +23,7 @@ func (m *machine) restore(h recovery.History) error {
 	if err := m.restoreDeterminants(&h); err != nil {
 		return err
 	}
+	m.placeStrays()
 	m.snap.Restore(len(h.Chain) > 0, m.stage.Finished())
 	for i := range m.in {
 		in := &m.in[i]
