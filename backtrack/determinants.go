@@ -134,9 +134,10 @@ func (l *determinantLog) next(fresh entry) (uint64, bool) {
 }
 
 // dropCalls drops the rest of what the run being repeated has recorded, if nothing is recorded after it. The calls of the tuple
-// that is given up recorded that, and have panicked; the tuple's next record takes their place.
+// that is given up recorded that, and have panicked; the tuple's next record takes their place. A later tuple that
+// is recorded as given up shows that the run went on: the new entry is a stray.
 func (l *determinantLog) dropCalls() {
-	if n := l.run(); n == len(l.replay) {
+	if n := l.run(); n == len(l.replay) && !slices.ContainsFunc(l.replay, func(e entry) bool { return e.kind == givenUpKind }) {
 		from := 0
 		if n > 0 && l.replay[0].kind.begins() {
 			from = 1

@@ -2,6 +2,7 @@ package backtrack
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/askback/askback/internal/recovery"
@@ -15,9 +16,17 @@ import (
 // tuples allows: see determinantLog.next.
 func (m *machine) placeStrays() {
 	l := &m.determinants
-	if l.givenUps == 0 || !l.replay[0].kind.begins() {
-		return
+	switch {
+	case l.givenUps == 0:
+	case l.replay[0].kind.begins():
+		l.replay = m.inTurns(l.replay)
+	case !l.turns && len(m.in) == 1: // the record is of one endless turn
+		l.replay = m.inTurns(slices.Insert(l.replay, 0, entry{kind: turn, value: math.MaxInt64}))[1:]
 	}
+}
+
+// inTurns reorders a record that begins with a turn or a timer.
+func (m *machine) inTurns(record []entry) []entry {
 	type account struct {
 		passed, end    uint64 // entries in their place lie above the one; the last turn ends at the other
 		placed, strays []entry
@@ -27,12 +36,11 @@ func (m *machine) placeStrays() {
 		for i := range of {
 			of[i].end = uint64(m.in[i].consumed)
 			slices.SortStableFunc(of[i].strays, func(a, b entry) int { return cmp.Compare(a.value, b.value) })
-			of[i].strays = slices.CompactFunc(of[i].strays, func(a, b entry) bool { return a.value == b.value })
 		}
 	}
 	rewind()
 	var rest []entry
-	for _, e := range l.replay {
+	for _, e := range record {
 		switch a := &of[e.input]; {
 		case e.kind == turn:
 			running, a.passed, a.end = e.input, a.end, a.end+e.value
@@ -48,9 +56,9 @@ func (m *machine) placeStrays() {
 		rest = append(rest, e)
 	}
 	rewind()
-	l.replay = l.replay[:0]
+	record = record[:0]
 	for _, e := range rest {
-		l.replay = append(l.replay, e)
+		record = append(record, e)
 		a := &of[e.input]
 		switch e.kind {
 		case turn:
@@ -61,7 +69,8 @@ func (m *machine) placeStrays() {
 			continue
 		}
 		for len(a.strays) > 0 && a.strays[0].value <= a.end && (len(a.placed) == 0 || a.strays[0].value < a.placed[0].value) {
-			l.replay, a.strays = append(l.replay, a.strays[0]), a.strays[1:]
+			record, a.strays = append(record, a.strays[0]), a.strays[1:]
 		}
 	}
+	return record
 }

@@ -50,11 +50,12 @@ type timedFold interface {
 // A clockedFold is the fold of a step that goes by processing time: that of its last tick.
 type clockedFold struct {
 	timedFold
-	now int64
+	now   int64
+	blind bool // the step does not ask for the time of a value
 }
 
 func (f *clockedFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
-	if f.now == none { // a value that comes before the first tick reads the clock
+	if f.now == none && !f.blind { // a value that comes before the first tick reads the clock
 		f.tick(int64(d.chance().now()), d, emit)
 	}
 	v.came = f.now

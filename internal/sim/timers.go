@@ -68,7 +68,7 @@ func (k *typed) alarms(name string, tasks int, clocked bool, in flow) flow {
 	st.fold = func(msgid.Alias) stepFold { return newAlarmFold(st) }
 	inputs := []stream.Input[*alarmStepper, item]{stream.OnKeyed(stream.KeyBy(in.s, shortKey), (*alarmStepper).take)}
 	if clocked {
-		st.fold = func(msgid.Alias) stepFold { return &clockedFold{timedFold: newAlarmFold(st), now: none} }
+		st.fold = func(msgid.Alias) stepFold { return &clockedFold{timedFold: newAlarmFold(st), now: none, blind: true} }
 		inputs = []stream.Input[*alarmStepper, item]{
 			stream.OnKeyed(stream.KeyBy(in.s.ByProcessingTime(), shortKey), (*alarmStepper).take), stream.OnTick(7*time.Millisecond, (*alarmStepper).tick),
 		}
