@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,9 +28,13 @@ import (
 // wordsCommand is the topology program that bench submits to a cluster: this executable. Its arguments are those of the process.
 func wordsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: wordsProgram, Hidden: true, Args: exactly(2),
+		Use: wordsProgram, Hidden: true, Args: exactly(3),
 		RunE: func(_ *cobra.Command, args []string) error {
-			t, err := wordsOf(args[0], args[1])
+			tasks, err := strconv.Atoi(args[2])
+			if err != nil {
+				return err
+			}
+			t, err := wordsOf(args[0], args[1], tasks)
 			if err != nil {
 				return err
 			}
@@ -42,7 +47,7 @@ func wordsCommand() *cobra.Command {
 const wordsProgram = "bench-words"
 
 // wordsOf builds the word count of a workload. It reads a file over and over.
-func wordsOf(workload, text string) (topology.Topology, error) {
+func wordsOf(workload, text string, tasks int) (topology.Topology, error) {
 	data, err := os.ReadFile(text)
 	if err != nil {
 		return nil, err
@@ -50,9 +55,9 @@ func wordsOf(workload, text string) (topology.Topology, error) {
 	const passes = 10_000 // longer than anybody measures
 	switch workload {
 	case "wordcount":
-		return bench.WordCount(bench.TextOf(data).Source(passes), 2, topology.Optimistic, func([]byte, int64) {}), nil
+		return bench.WordCount(bench.TextOf(data).Source(passes), tasks, topology.Optimistic, func([]byte, int64) {}), nil
 	case "wordcount-typed":
-		return bench.TypedWordCount(bench.TextOf(data).Lines(passes), 2, true, false, func([]byte, int64) {}).Builder(), nil
+		return bench.TypedWordCount(bench.TextOf(data).Lines(passes), tasks, true, false, func([]byte, int64) {}).Builder(), nil
 	default:
 		return nil, fmt.Errorf("the workload %q does not run on a cluster", workload)
 	}
@@ -102,7 +107,7 @@ func countWords(ctx context.Context, c *client.Client, workers int, s bench.Spec
 		return nil, err
 	}
 	const name = "words"
-	if _, err := c.Submit(ctx, client.Submission{Path: self, Args: []string{wordsProgram, s.Workload, text}, Name: name, Workers: workers, Timeout: patience}); err != nil {
+	if _, err := c.Submit(ctx, client.Submission{Path: self, Args: []string{wordsProgram, s.Workload, text, strconv.Itoa(s.Parallel)}, Name: name, Workers: workers, Timeout: patience}); err != nil {
 		return nil, err
 	}
 	w := &wordRate{client: c, topology: name}

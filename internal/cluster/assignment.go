@@ -92,6 +92,8 @@ type Assignment struct {
 	Level    Level         `json:"level,omitzero"`
 	// Standbys are the tasks of which it keeps a standby. One that moves to Tasks begins from that.
 	Standbys []msgid.Alias `json:"standbys,omitempty"`
+	// Bundled is that of the Record. Supervisors of earlier releases give none.
+	Bundled [][]msgid.Alias `json:"bundled,omitempty"`
 	// Memory is the worker's limit in bytes; 0: it has none, or its supervisor does not say.
 	Memory int64 `json:"memory,omitempty"`
 	// Revivals is that of the Record. When it changes, the tasks that have failed are restored.

@@ -10,6 +10,7 @@
 //	localchan    within one process
 //	natschan     over NATS
 //	workerchan   both, as a worker of a cluster needs them
+//	bundlechan   the messages between two workers together
 //	memchan      in memory and with faults, for tests and the simulator
 //	channeltest  the suite that each of them passes
 package transport

@@ -20,22 +20,22 @@ const mirrorEvery = time.Second
 // mirrorTimeout is how long a tap waits for one worker.
 const mirrorTimeout = 2 * time.Second
 
-// A mirror has workers publish the frames of a route that would stay in their memory.
+// A mirror has workers publish the frames of a route that would stay in their memory, or travel in bundles.
 type mirror struct {
 	client  *Client
 	query   *TapQuery
 	failing bool // the last request has failed, and the user knows
 }
 
-// request asks each worker that runs both ends of a channel of the route.
+// request asks each worker that runs both ends of a channel of the route, or bundles for its source.
 func (m *mirror) request(ctx context.Context, d *cluster.Description) error {
 	var asked sync.WaitGroup
 	errs := make([]error, len(d.Workers))
-	r := m.query.Route
+	r, bundled := m.query.Route, d.Record.Bundled() != nil
 	for i := range d.Workers {
 		tasks := d.Workers[i].Tasks
 		source := indexOfEnd(tasks, r.from, r.source)
-		if source < 0 || indexOfEnd(tasks, r.to, r.target) < 0 {
+		if source < 0 || !bundled && indexOfEnd(tasks, r.to, r.target) < 0 {
 			continue
 		}
 		asked.Go(func() {
@@ -76,7 +76,7 @@ func (m *mirror) renew(ctx context.Context) {
 // report tells the user of the first of several failures in a row.
 func (m *mirror) report(ctx context.Context, err error) {
 	if err != nil && !m.failing && ctx.Err() == nil && m.query.OnPartial != nil {
-		m.query.OnPartial(fmt.Errorf("tuples that stay within a worker may be missing: %w", err))
+		m.query.OnPartial(fmt.Errorf("tuples that stay within a worker, or leave it in bundles, may be missing: %w", err))
 	}
 	m.failing = err != nil
 }

@@ -20,6 +20,7 @@ func (w *worker) loop(ctx context.Context) error {
 	defer timer.Stop()
 	for {
 		w.refresh()
+		w.place()
 		w.noteEnds()
 		switch o := w.step(ctx); {
 		case o.Done:
@@ -92,6 +93,17 @@ func (w *worker) accept(o *cluster.Assignment) {
 		w.user.SetJWT(o.JWT)
 		w.reconnectDue = true
 	}
+	w.placed = w.placed && !accepted
+}
+
+// place tells the transport where the tasks are. That may need the permissions of refresh.
+func (w *worker) place() {
+	if !w.ready || w.placed {
+		return
+	}
+	w.placed = true
+	a := w.core.Assignment()
+	w.bundles.Place(a.Bundled, a.Tasks)
 }
 
 // refresh connects anew for the permissions of a new JWT.

@@ -27,6 +27,7 @@ import (
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/linger"
+	"github.com/askback/askback/internal/transport/bundlechan"
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/internal/transport/workerchan"
@@ -88,6 +89,7 @@ type worker struct {
 	nc        *nats.Conn
 	events    *natscluster.EventQueue
 	network   *natschan.Transport
+	bundles   *bundlechan.Transport // over the network
 	transport *workerchan.Transport // memory, and the network
 	mirrors   mirrors
 	tasklog   checkpoint.Log
@@ -101,6 +103,7 @@ type worker struct {
 	abandon      chan error                         // the worker is to end, since a killed task does not
 	opened       chan error                         // the transport and the log are there, or cannot be
 	ready        bool                               // they are
+	placed       bool                               // the transport knows the assignment
 	reconnectDue bool                               // the transport may have connected with a JWT that has been replaced
 
 	active       atomic.Bool                   // spouts emit
@@ -262,9 +265,6 @@ func (w *worker) openControl(ctx context.Context) error {
 	})
 }
 
-// fewTasks is a number whose frames one NATS server carries with ease. Those of more are spread over all servers.
-const fewTasks = 16
-
 // open connects for tuples and opens the log.
 func (w *worker) open(ctx context.Context) error {
 	options, err := w.conn.Options(w.user)
@@ -274,7 +274,7 @@ func (w *worker) open(ctx context.Context) error {
 	instance := string(w.launch.Slot.Instance)
 	err = w.retry(ctx, "connect for tuples", func() (err error) {
 		w.network, err = natschan.Dial(natschan.Config{
-			URL: w.launch.Servers, Prefix: string(w.subjects), Topology: instance, Together: len(w.plan.Tasks) <= fewTasks,
+			URL: w.launch.Servers, Prefix: string(w.subjects), Topology: instance, Together: len(w.plan.Tasks) <= cluster.FewTasks,
 			Name: "askback " + w.launch.Slot.String(), Options: append(options, nats.NoEcho()), OnEvent: w.onEvent,
 		})
 		return err
@@ -282,7 +282,8 @@ func (w *worker) open(ctx context.Context) error {
 	if err != nil || w.network == nil {
 		return err
 	}
-	w.transport = workerchan.New(workerchan.Config{Memory: localchan.New(w.network.MaxPayload()), Network: w.network, Mirror: w.mirrors.wanted})
+	w.bundles = bundlechan.New(bundlechan.Config{Network: w.network, Gate: w.network.Gate, Alone: w.mirrors.wanted})
+	w.transport = workerchan.New(workerchan.Config{Memory: localchan.New(w.network.MaxPayload()), Network: w.bundles, Mirror: w.mirrors.wanted})
 	w.group.Go(func() { w.watchRoom(ctx) })
 	if w.launch.From != nil {
 		if w.origin, err = w.openLog(ctx, string(w.launch.From.Instance)); err != nil {

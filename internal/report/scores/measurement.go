@@ -62,6 +62,7 @@ var Measurements = slices.Concat(
 		// The supervisor starts a spare worker when the others run. It reads the text, too, and must be done before the measurement.
 		{Name: "1 worker", Workload: "wordcount", System: Cluster, Workers: 1, Warmup: 4 * time.Second, Duration: 5 * time.Second},
 		{Name: "2 workers", Workload: "wordcount", System: Cluster, Workers: 2, Warmup: 4 * time.Second, Duration: 5 * time.Second},
+		{Name: "2 workers, 64 tasks", Workload: "wordcount", System: Cluster, Workers: 2, Parallel: 64, Warmup: 4 * time.Second, Duration: 5 * time.Second},
 	},
 	ours("visits", "backtrack"), ours("visits-timed", "backtrack"), ours("visits-tumbling", "backtrack"),
 	[]*Measurement{

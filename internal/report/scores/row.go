@@ -66,6 +66,7 @@ var Rows = slices.Concat(
 		most("recovery", "killed task caught up, light state, p99", "ms", 15, 5, "kills", caught("split.", 0.99)),
 		most("recovery", "killed task caught up, 160 k keys, p99", "ms", 25, 10, "kills", caught("count.", 0.99)),
 		ratio("workers", "two workers ÷ one", 0.8, 0.95, "2 workers", "1 worker"),
+		ratio("workers", "64 splits and 64 counts ÷ 2 and 2, in two workers", 0.7, 0.95, "2 workers, 64 tasks", "2 workers"),
 		ratio("windows", "tumbling ÷ the same count without window", 0.7, 0.9, "visits-tumbling backtrack", "visits backtrack"),
 		ratio("windows", "hopping of 100 slices ÷ tumbling", 0.4, 0.8, "visits-hopping backtrack", "visits-tumbling backtrack"),
 		{

@@ -22,6 +22,7 @@ const maxCache = 4096
 type endpoint struct {
 	t      *Transport
 	self   msgid.Alias
+	prefix string // of its subjects, up to the kind
 	inlets [channel.Kinds]*inlet
 	left   atomic.Bool
 
@@ -83,7 +84,7 @@ func (e *endpoint) subject(kind channel.Kind, to msgid.Alias) (string, error) {
 	if err := transport.CheckAddress(to); err != nil {
 		return "", err
 	}
-	subject = e.t.subjects + kind.String() + "." + e.self.String() + "." + to.String()
+	subject = e.prefix + kind.String() + "." + e.self.String() + "." + to.String()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.cache) < maxCache {
@@ -97,8 +98,8 @@ func (e *endpoint) subscribe(deliver func(channel.Message)) error {
 	links := [...]*link{e.t.data, e.t.control}
 	before := [...]error{links[0].LastError(), links[1].LastError()}
 	for kind := range channel.Kind(channel.Kinds) {
-		in := &inlet{t: e.t, kind: kind, to: e.self.String(), deliver: deliver, senders: map[string]msgid.Alias{}}
-		subject := e.t.subjects + kind.String() + ".*.*." + in.to
+		in := &inlet{t: e.t, prefix: e.prefix, kind: kind, to: e.self.String(), deliver: deliver, senders: map[string]msgid.Alias{}}
+		subject := e.prefix + kind.String() + ".*.*." + in.to
 		sub, err := e.t.link(kind).Subscribe(subject, in.take)
 		if err != nil {
 			return fmt.Errorf("subscribe to %s: %w", subject, err)
@@ -137,6 +138,7 @@ func (e *endpoint) dropped() (n uint64) {
 // An inlet is the subscription of one endpoint for one kind.
 type inlet struct {
 	t       *Transport
+	prefix  string
 	kind    channel.Kind
 	to      string
 	sub     *nats.Subscription
@@ -175,7 +177,7 @@ func (in *inlet) sender(subject string) (msgid.Alias, bool) {
 	if from, ok := in.senders[subject]; ok {
 		return from, true
 	}
-	s, ok := strings.CutPrefix(subject, in.t.subjects+in.kind.String()+".")
+	s, ok := strings.CutPrefix(subject, in.prefix+in.kind.String()+".")
 	if !ok {
 		return msgid.Alias{}, false
 	}

@@ -172,10 +172,20 @@ func (t *Transport) connect(cfg *Config, name string) (*link, error) {
 
 // Join implements channel.Transport. It fails if the server forbids a subscription, or if there is no connection.
 func (t *Transport) Join(self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error) {
+	return t.join(t.subjects, self, deliver)
+}
+
+// Gate is Join for bundles. Their kinds are "bundle-data" and so on: a task's permissions cover them,
+// but neither the task nor a tap gets them.
+func (t *Transport) Gate(self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error) {
+	return t.join(t.subjects+"bundle-", self, deliver)
+}
+
+func (t *Transport) join(prefix string, self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error) {
 	if err := transport.CheckAddress(self); err != nil {
 		return nil, fmt.Errorf("join: %w", err)
 	}
-	e := &endpoint{t: t, self: self, cache: map[address]string{}}
+	e := &endpoint{t: t, self: self, prefix: prefix, cache: map[address]string{}}
 	err := e.subscribe(deliver)
 	if err == nil {
 		err = t.add(e)

@@ -50,7 +50,7 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	a := &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
 		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil || r.Drain != nil || r.Handover.Pauses() || r.Stopped,
-		Start: r.Start, Export: r.Handover.Export(),
+		Start: r.Start, Export: r.Handover.Export(), Bundled: r.Bundled(),
 		Format: r.Written.Format, Trial: r.Trial(), Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
 	if a.Standbys = w.Placement.Followed(); len(a.Tasks) == 0 {
