@@ -14,13 +14,11 @@ import (
 	"github.com/askback/askback/bench"
 	"github.com/askback/askback/bench/peers"
 	"github.com/askback/askback/internal/report"
+	"github.com/askback/askback/internal/report/scores"
 )
 
 // peerSystems are the values of --peers.
 var peerSystems = []string{peers.Storm, peers.Flink, peers.Jet}
-
-// jetWorkloads are the workloads that are written for Jet.
-var jetWorkloads = []string{"wordcount", "nexmark-q5", "nexmark-q7", "nexmark-q8"}
 
 // peerModes are the modes in which each peer is measured.
 var peerModes = map[string][]string{
@@ -77,8 +75,8 @@ func checkPeer(s *bench.Spec, system string) error {
 	switch {
 	case !slices.Contains(peerSystems, system):
 		return fmt.Errorf("--peers %s: there are storm, flink and jet", system)
-	case system == peers.Jet && !slices.Contains(jetWorkloads, s.Workload):
-		return fmt.Errorf("--peers: Jet has the workloads %s, not %s", strings.Join(jetWorkloads, ", "), s.Workload)
+	case system == peers.Jet && !slices.Contains(scores.JetWorkloads, s.Workload):
+		return fmt.Errorf("--peers: Jet has the workloads %s, not %s", strings.Join(scores.JetWorkloads, ", "), s.Workload)
 	case !nexmark && !slices.Contains([]string{"relay", "wordcount", "keyed"}, s.Workload):
 		return fmt.Errorf("--peers: Storm and Flink have the workloads relay, wordcount and keyed, and Flink those of Nexmark, not %s", s.Workload)
 	case nexmark && system == peers.Storm:

@@ -20,7 +20,6 @@ type Form struct {
 	single bool // the type is not a struct of fields
 	whole  bool // reading all fields sets all of the value
 	bytes  bool // see IsBytes
-	empty  bool // see KeepsEmpty
 	words  int  // see wordsOf
 }
 
@@ -41,7 +40,7 @@ func formIn(forms *sync.Map, t reflect.Type, d deriver) (*Form, error) {
 
 func derive(t reflect.Type, d deriver) (*Form, error) {
 	d.coders = map[reflect.Type]*coder{}
-	c := &Form{typ: t, whole: true, empty: d.exact || d.offsets}
+	c := &Form{typ: t, whole: true}
 	var fields []member
 	if t.Kind() == reflect.Struct && !isTime(t) && formOf(t) == noForm {
 		d.above = append(d.above, t)
@@ -76,9 +75,6 @@ func (c *Form) Fields() []string { return append([]string(nil), c.names...) }
 // IsBytes reports whether a value is nothing but one []byte in memory, such as a struct of one such field. Its users may then
 // read and write it as one, without the calls that other types take.
 func (c *Form) IsBytes() bool { return c.bytes }
-
-// KeepsEmpty reports whether a []byte that is empty and not nil is written as binary, and read from that.
-func (c *Form) KeepsEmpty() bool { return c.empty }
 
 // Append appends the value at v to a row that was begun, a value for each of Fields. The row's Emit returns the errors, such
 // as those of a method of the type's.

@@ -7,7 +7,6 @@ import (
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
-	"github.com/askback/askback/tuple"
 )
 
 // Typed steps read their input in batches and write their output in place (ADR 0073). They do only
@@ -74,9 +73,7 @@ func (c *Core) between(b *operator.Batch) bool {
 
 // seek puts the cursor at the tuple that begins at an offset of the delivered payload.
 func (c *Core) seek(offset int, seq msgid.Seq) {
-	ch := c.cfg.Task.In[c.work.Input]
-	c.skipped = offset
-	c.cursor.Reset(c.work.Frame.Payload()[offset:], tuple.Origin{Channel: &ch.ID, First: seq, Fields: ch.Edge.Stream.Fields})
+	c.cursorBefore(offset, seq)
 	_, _ = c.cursor.Next() // the batch has checked it
 }
 

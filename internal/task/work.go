@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
 )
@@ -127,10 +128,12 @@ func (c *Core) openFrame() {
 	}
 }
 
-func (c *Core) resetCursor() {
-	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
-	c.skipped = 0
-	c.cursor.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
+func (c *Core) resetCursor() { c.cursorBefore(0, c.work.Frame.First) }
+
+func (c *Core) cursorBefore(offset int, seq msgid.Seq) {
+	ch := c.cfg.Task.In[c.work.Input]
+	c.skipped = offset
+	c.cursor.Reset(c.work.Frame.Payload()[offset:], tuple.Origin{Channel: &ch.ID, First: seq, Fields: ch.Edge.Stream.Fields})
 }
 
 // executeFrame runs the bolt over the tuples of a frame, one after another. It returns early when a tuple is to be tried
