@@ -135,9 +135,6 @@ func (c *securedCluster) start(ctx context.Context, fail func(error)) (err error
 			}
 			*role.children = append(*role.children, child)
 		}
-		if role.children == &c.servers {
-			_ = retry.Sleep(ctx, 1500*time.Millisecond) // a nimbus that asks before they have a leader waits for 6 s
-		}
 	}
 	to := natscluster.Connection{Servers: made.Servers, CA: filepath.Join(keys, "ca.pem"), Creds: filepath.Join(keys, "operate.creds")}
 	c.client, err = dialWhenUp(ctx, to, len(hosts))

@@ -69,6 +69,7 @@ func (n *Nimbus) Run(ctx context.Context) error {
 	var said complaint
 	endRefusal := func() {}
 	defer func() { endRefusal() }()
+	awaitElection(ctx, js)
 	for ctx.Err() == nil {
 		err := n.lead(ctx, nc, js, events, endRefusal)
 		if err == nil || ctx.Err() != nil {
@@ -97,6 +98,18 @@ func (n *Nimbus) Run(ctx context.Context) error {
 		_ = retry.Sleep(ctx, 200*time.Millisecond)
 	}
 	return nil
+}
+
+// awaitElection gives servers that have just started two seconds to elect a leader. Until then they
+// drop requests without an answer, and setUp would wait for all its time.
+func awaitElection(ctx context.Context, js jetstream.JetStream) {
+	for range 8 {
+		brief, cancel := context.WithTimeout(ctx, 250*time.Millisecond)
+		_, err := js.AccountInfo(brief)
+		if cancel(); !errors.Is(err, context.DeadlineExceeded) {
+			return
+		}
+	}
 }
 
 // setUpTimeout is how long the streams of the cluster may take to be made before the reason is logged. An election takes less.
