@@ -11,6 +11,10 @@ import (
 // A tuple may be given up only when its turn is repeated: the program has changed, or the fault is
 // new. Its entry is then a stray at the end of the log, behind later turns. The next incarnation
 // must find it in the tuple's own turn, or it would be left over.
+//
+// The record does not say which tuple drew a time or a random number. If the stray's did, the next
+// incarnation gives that value to a later tuple, and may fail as not deterministic. The risk ends
+// with the next snapshot.
 
 // placeStrays moves each stray of the record to its turn, as near to the beginning as the order of
 // tuples allows: see determinantLog.next.

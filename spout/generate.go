@@ -37,7 +37,7 @@ func Generate(n int64, f func(i int64, out Emitter) error) *Generator {
 
 // Rate makes calls of f at a steady rate, which all tasks share evenly; 0, the default, is without limit. The clock decides
 // only when a call is made, not its number. Late calls are made up for, so that a latency measured at this rate hides no
-// pause. Calls that a restored task repeats are not paced.
+// pause. A restored task is not paced until it has recovered, and may get far ahead meanwhile.
 func (g *Generator) Rate(perSecond float64) *Generator {
 	g.rate = perSecond
 	return g

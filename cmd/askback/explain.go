@@ -168,7 +168,7 @@ func (t *timeline) sum(r *cluster.ExplainReply) error {
 	}
 	processed := numeral.Grouped(t.processed)
 	if t.uncounted {
-		processed = "unknown (a process was lost)"
+		processed = "unknown (tasks began in another process)"
 		if t.processed > 0 {
 			processed = "at least " + numeral.Grouped(t.processed)
 		}
