@@ -25,7 +25,8 @@
 //
 // A local run uses these subjects only with askback.WithTransport(askback.NATS). A worker of a
 // cluster publishes all signals, but passes frames between its own tasks in memory; "askback tap"
-// shows those too.
+// shows those too. Workers of a topology with more than 16 tasks put most messages into bundles, on
+// other subjects; the data of an edge has its own subjects while a tap listens.
 //
 // # What is promised
 //

@@ -248,7 +248,7 @@ type KeysRequest struct {
 }
 
 // A MirrorRequest has the worker of a task publish the frames from that task's operator to another operator for MirrorFor, though their
-// targets run in the same worker.
+// targets run in the same worker, and outside of bundles.
 type MirrorRequest struct {
 	Name string      `json:"name"`
 	Task msgid.Alias `json:"task"`

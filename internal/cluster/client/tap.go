@@ -28,7 +28,7 @@ type TapQuery struct {
 
 	// OnListening is called when the tap has begun, with the instance that it listens to. It may be nil.
 	OnListening func(cluster.Instance)
-	// OnPartial is called when a worker cannot be asked for the tuples that stay in its memory, perhaps on another goroutine. The tap goes on,
+	// OnPartial is called when a worker cannot be asked for the tuples that stay in its memory or leave in bundles, perhaps on another goroutine. The tap goes on,
 	// and asks again. It may be nil.
 	OnPartial func(error)
 }

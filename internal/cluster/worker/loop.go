@@ -111,7 +111,10 @@ func (w *worker) refresh() {
 	if !w.ready || !w.reconnectDue {
 		return
 	}
-	w.reconnectDue = false
+	w.reconnectDue, w.placed = false, false
+	w.bundles.Place(nil, nil) // while its gate may still say so
+	local := *w.local.Load()
+	w.network.Mute(func(task msgid.Alias) bool { return !local[task] })
 	if err := w.network.Reconnect(); err != nil {
 		w.log.Warn("reconnect for new permissions", zap.Error(err))
 	}

@@ -188,7 +188,7 @@ func TestTable(t *testing.T) {
 	if err := r.WriteHTML(&page, rows); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"QUICK", "during 1 of 3 measurements, most during hops none (1.5 cores)", "FALLS SHORT", "0.500", "≥ 0.95", "not measured: 1 worker: no <nimbus>", "0 of 5 reached, 1 short, 4 not measured", "abacus"} {
+	for _, want := range []string{"QUICK", "during 1 of 3 measurements, most during hops none (1.5 cores)", "FALLS SHORT", "0.500", "≥ 0.95", "not measured: 1 worker: no <nimbus>", "0 of 6 reached, 1 short, 5 not measured", "abacus"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in\n%s", want, text.String())
 		}

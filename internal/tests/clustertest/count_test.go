@@ -71,12 +71,12 @@ var (
 )
 
 // submitTo is submit with a number of workers and a rate.
-func (f *fixture) submitTo(name string, workers, rate int) *run {
+func (f *fixture) submitTo(name string, workers, rate int, flags ...string) *run {
 	f.t.Helper()
 	r := f.newRun(name)
 	r.text, r.gate = usual, f.shared(name+".gate")
-	operate[view.Topology](f, "submit", f.program("counter"), "--name", name, "--workers", strconv.Itoa(workers), "--",
-		"-out", r.out, "-gate", r.gate, "-rate", strconv.Itoa(rate), r.text.pattern())
+	operate[view.Topology](f, slices.Concat([]string{"submit", f.program("counter"), "--name", name, "--workers", strconv.Itoa(workers), "--"},
+		flags, []string{"-out", r.out, "-gate", r.gate, "-rate", strconv.Itoa(rate), r.text.pattern()})...)
 	r.until("all tasks run, and words are counted", func(d view.Description) bool {
 		return !slices.ContainsFunc(d.Tasks, func(t view.Task) bool {
 			return t.State != "running" || t.Task.Operator == "count" && t.Consumed == 0

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -26,6 +27,7 @@ func TestOperate(t *testing.T) {
 		{"logs", (*fixture).logged},
 		{"log-level", (*fixture).leveled},
 		{"tap", (*fixture).tapped},
+		{"bundles", (*fixture).bundled},
 	})
 }
 
@@ -166,6 +168,31 @@ func (f *fixture) tapped() {
 	}
 	if out, err := f.askback("view", "tap", r.name, "lines>split", "--for", "2s"); err == nil || !strings.Contains(err.Error(), "operate") {
 		f.t.Errorf("a user of role view sees tuples: %v\n%s", err, out)
+	}
+	r.settle()
+}
+
+// bundled: a wide topology is tapped between workers, killed and rebalanced, and no subscription is denied.
+func (f *fixture) bundled() {
+	r := f.submitTo("bundled", 2, calm, "-parallel", "9")
+	first := func(w view.Worker, operator string) string {
+		return w.Tasks[slices.IndexFunc(w.Tasks, func(a msgid.Alias) bool { return a.Operator == operator })].String()
+	}
+	workers := r.allWorkers()
+	out, err := f.askback("operate", "tap", r.name, first(workers[0], "split")+">"+first(workers[1], "count"), "--count", "50", "--for", "20s")
+	if n := strings.Count(string(out), "\n"); err != nil || n != 50 {
+		f.t.Errorf("%d tuples instead of 50: %v", n, err)
+	}
+	r.harmAll()
+	r.kill(r.worker())
+	r.flows()
+	operate[view.Topology](f, "rebalance", r.name, "--workers", "3")
+	f.await("three workers run", func() bool { return len(r.workers()) == 3 })
+	r.flows()
+	for _, e := range f.explain(r.name) {
+		if strings.Contains(e.Text, "Violation for Subscription") {
+			f.t.Error(e.Text)
+		}
 	}
 	r.settle()
 }

@@ -30,7 +30,7 @@ type bundle struct {
 func (b *bundle) add(now time.Duration, from, to uint64, payload []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.bytes)+overhead+len(payload) > min(full, b.p.limit) {
+	if len(b.bytes)+overhead+len(payload) > min(full, b.p.t.limit) {
 		b.leave()
 	}
 	first := len(b.bytes) == 0

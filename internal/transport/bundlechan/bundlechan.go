@@ -24,6 +24,7 @@ type Config struct {
 // called from several goroutines.
 type Transport struct {
 	cfg    Config
+	limit  int                       // of a message, in bytes
 	placed atomic.Pointer[placement] // nil: none
 
 	mu      sync.RWMutex
@@ -32,7 +33,7 @@ type Transport struct {
 
 // New returns a transport that closes cfg.Network when it is closed.
 func New(cfg Config) *Transport {
-	return &Transport{cfg: cfg, members: map[msgid.Alias][]*endpoint{}}
+	return &Transport{cfg: cfg, limit: cfg.Network.MaxPayload(), members: map[msgid.Alias][]*endpoint{}}
 }
 
 // Place sets the tasks of all workers, in any order, and those of this one.

@@ -92,6 +92,8 @@ func (s *scene) arrive(singles, bundles int, want ...string) {
 	}
 	s.got = nil
 	s.bundles.Drain()
+	synctest.Wait()
+	s.bundles.Drain() // the greetings in return
 	s.singles.Drain()
 	if !slices.Equal(s.got, want) {
 		s.Errorf("got %.40q, want %.40q", s.got, want)
@@ -138,7 +140,7 @@ func TestLease(t *testing.T) {
 		s.arrive(0, 0)
 		s.greet()
 		s.b.Place(nil, nil)
-		time.Sleep(lease)
+		s.arrive(0, 2, s.hello()) // it crosses the news
 		s.arrive(1, 0, s.hello())
 	})
 }
@@ -148,12 +150,13 @@ func TestPlacementsDiffer(t *testing.T) {
 		workers := [][]msgid.Alias{tasks("a"), tasks("b")[:5], tasks("b")[5:]}
 		s.b.Place(workers, tasks("b")[:5])
 		ack := func() string { return s.send(channel.Control, task("b", 1), task("a", 1), "ack") }
-		s.arrive(1, 0, ack()) // the gate opens
 		s.arrive(1, 1, ack())
+		time.Sleep(3 * lease)
+		s.greet()
 		s.arrive(1, 0, s.hello())
 		s.a.Place(workers, tasks("a"))
-		s.arrive(1, 0, s.hello())
-		time.Sleep(lease)
+		s.arrive(1, 0, s.hello()) // the gate opens
+		time.Sleep(3 * lease)
 		s.greet()
 		s.arrive(0, 1, s.hello())
 	})
@@ -186,5 +189,9 @@ func TestForgedAndDamaged(t *testing.T) {
 			p.post(channel.Data, p.workers[1], append(good, bad...))
 			s.arrive(0, 1, fmt.Sprint(channel.Data, task("a", 1), task("b", 1), "x"))
 		}
+		other, err := s.a.cfg.Gate(task("a", 2), func(channel.Message) {})
+		s.check(err)
+		s.check(other.Send(channel.Data, task("b", 0), append(binary.BigEndian.AppendUint64(nil, p.sum), 1, 11, 0)))
+		s.arrive(0, 1)
 	})
 }

@@ -22,6 +22,6 @@
 //     another checksum, or a single message from a rival.
 //   - B7: replays, and what Config.Alone selects, travel alone.
 //
-// When a channel changes its way, messages may overtake each other. When the placement changes, some
+// When a channel changes its way, messages may overtake each other. When a gate's task moves, some
 // may be lost. Use the package only under a strategy that mends both.
 package bundlechan

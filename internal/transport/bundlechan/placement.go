@@ -28,7 +28,6 @@ type placement struct {
 	tasks   []seat // by number
 	workers []*worker
 	own     *worker
-	limit   int // of a message, in bytes
 
 	doubt   period // B6
 	tried   period // the gate is not opened again
@@ -71,7 +70,7 @@ func newPlacement(t *Transport, workers [][]msgid.Alias, own []msgid.Alias) *pla
 	slices.SortFunc(sorted, func(a, b []msgid.Alias) int { return order(a[0], b[0]) })
 	hash := fnv.New64a()
 	fmt.Fprint(hash, sorted)
-	p := &placement{t: t, began: time.Now(), sum: hash.Sum64(), seats: map[msgid.Alias]seat{}, limit: t.MaxPayload()}
+	p := &placement{t: t, began: time.Now(), sum: hash.Sum64(), seats: map[msgid.Alias]seat{}}
 	for _, tasks := range sorted {
 		w := &worker{gate: tasks[0]}
 		for kind := range w.bundles {
@@ -101,19 +100,27 @@ func (p *placement) open() {
 	}
 	if gate, err := p.t.cfg.Gate(p.own.gate, p.receive); err == nil {
 		if p.gate.Store(&gate); p.closed.Load() {
-			p.close()
+			p.leave()
 		}
 	}
 }
 
-// close sends what waits, and leaves the gate.
+// close sends what waits, and a bundle without a checksum, which ends those of the others (B6). The
+// gate stays open for those that are on their way.
 func (p *placement) close() {
 	p.closed.Store(true)
 	for _, w := range p.workers {
 		for kind := range w.bundles {
 			w.bundles[kind].flush()
 		}
+		if w != p.own && w.heard.lasts(p.now()) {
+			p.post(channel.Control, w, []byte{0})
+		}
 	}
+	time.AfterFunc(2*lease, p.leave)
+}
+
+func (p *placement) leave() {
 	if gate := p.gate.Swap(nil); gate != nil {
 		_ = (*gate).Leave()
 	}
@@ -130,7 +137,7 @@ func (p *placement) send(kind channel.Kind, from, to msgid.Alias, payload []byte
 			p.tried.extend(now + reopenAfter)
 			go p.open() // it ends when the network is closed, at the latest
 		}
-	case w.heard.lasts(now) && !p.doubt.lasts(now) && overhead+len(payload) <= p.limit && !p.t.cfg.Alone(from, to):
+	case w.heard.lasts(now) && !p.doubt.lasts(now) && overhead+len(payload) <= p.t.limit && !p.t.cfg.Alone(from, to):
 		w.bundles[kind].add(now, source.number, target.number, payload)
 		return true
 	default:
@@ -143,10 +150,12 @@ func (p *placement) send(kind channel.Kind, from, to msgid.Alias, payload []byte
 // reopenAfter is longer than a network takes to refuse a gate.
 const reopenAfter = 10 * time.Second
 
-// greet sends an empty bundle, unless the worker has just had one (B2).
+// greet sends an empty bundle, unless the worker has just had one (B2). Data must not wait for the
+// connection of control, so that takes a goroutine.
 func (p *placement) greet(w *worker, now time.Duration) {
-	if w != p.own && !w.greeted.lasts(now) {
-		p.post(channel.Control, w, binary.BigEndian.AppendUint64(nil, p.sum))
+	if w != p.own && !w.greeted.lasts(now) && !p.closed.Load() {
+		w.greeted.extend(now + renewal)
+		go p.post(channel.Control, w, binary.BigEndian.AppendUint64(nil, p.sum))
 	}
 }
 
@@ -161,7 +170,7 @@ func (p *placement) post(kind channel.Kind, w *worker, bundle []byte) {
 // receive delivers the messages of a bundle, up to the first that is damaged or not its sender's (B4).
 func (p *placement) receive(m channel.Message) {
 	w, now := p.seats[m.From].worker, p.now()
-	if w == nil || len(m.Payload) < sumSize || binary.BigEndian.Uint64(m.Payload) != p.sum {
+	if w == nil || w.gate != m.From || len(m.Payload) < sumSize || binary.BigEndian.Uint64(m.Payload) != p.sum {
 		p.doubt.extend(now + lease)
 		return
 	}

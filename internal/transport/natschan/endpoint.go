@@ -25,6 +25,7 @@ type endpoint struct {
 	prefix string // of its subjects, up to the kind
 	inlets [channel.Kinds]*inlet
 	left   atomic.Bool
+	muted  atomic.Bool // see Transport.Mute
 
 	mu    sync.RWMutex
 	cache map[address]string // to subject
@@ -41,7 +42,7 @@ func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, channel.ErrClosed)
 	}
 	subject, err := e.subject(kind, to)
-	if err == nil {
+	if err == nil && !e.muted.Load() {
 		err = e.t.publish(kind, subject, payload)
 	}
 	if err != nil {

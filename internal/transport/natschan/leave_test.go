@@ -15,7 +15,7 @@ import (
 func TestStoppedInlet(t *testing.T) {
 	begun, release := make(chan bool, 2), make(chan bool)
 	delivered := 0 // guarded by the inlet: stop waits
-	in := &inlet{t: &Transport{subjects: "askback.wc."}, to: "count.3", senders: map[string]msgid.Alias{}, deliver: func(channel.Message) {
+	in := &inlet{t: &Transport{}, prefix: "askback.wc.", to: "count.3", senders: map[string]msgid.Alias{}, deliver: func(channel.Message) {
 		begun <- true
 		<-release
 		delivered++

@@ -3,8 +3,10 @@ package natschan
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,7 +34,8 @@ const (
 	// A server in this process is late only if the machine stalls, and there is no other to try.
 	inProcessTimeout = 30 * time.Second
 
-	// The bound of one subscription's buffer, beyond which it drops the newest. Flow control keeps far below.
+	// The bound of one subscription's buffer, beyond which it drops the newest. Flow control keeps a task's far below.
+	// A gate has one for all its tasks, and relies on a delivery that never waits.
 	pendingMessages = 512 << 10
 	pendingBytes    = 64 << 20
 
@@ -220,6 +223,22 @@ func (t *Transport) Control() *nats.Conn { return t.control.Conn }
 // Messages on their way are lost, as with any broken connection.
 func (t *Transport) Reconnect() error {
 	return errors.Join(t.data.ForceReconnect(), t.control.ForceReconnect())
+}
+
+// Mute has the present endpoints of some tasks neither send nor receive any more. Call it before a
+// Reconnect that ends their permissions, or the server reports violations while they stop.
+func (t *Transport) Mute(which func(msgid.Alias) bool) {
+	t.mu.Lock()
+	all := slices.Collect(maps.Keys(t.endpoints))
+	t.mu.Unlock()
+	for _, e := range all {
+		if which(e.self) {
+			e.muted.Store(true)
+			for _, in := range e.inlets {
+				in.stop()
+			}
+		}
+	}
 }
 
 // Stats returns the counters so far.

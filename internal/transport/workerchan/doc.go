@@ -7,7 +7,7 @@
 //
 //   - M1: a task of this process gets every message of this process from memory, and none from the network. So the messages from one
 //     endpoint to another never change their way, and keep their order.
-//   - M2: signals are published on the network in any case. People can watch them there, and every incarnation of their receiver gets
+//   - M2: signals are published on the network in any case. So every incarnation of their receiver gets
 //     them, wherever it is.
 //   - M3: a frame for a task of this process is published too, if that task has a rival: a signal of its alias has come over the network, from an
 //     incarnation that is not older than the one here. So an incarnation that was taken for dead never hides its successor.

@@ -31,10 +31,11 @@ import (
 )
 
 var (
-	out  = flag.String("out", "", "directory in which the file counts appears")
-	gate = flag.String("gate", "", "directory of the links that end the input")
-	rate = flag.Float64("rate", 1000, "lines a second")
-	step = flag.String("step", "", `one more step before the split: "pass", or "panic"`)
+	out   = flag.String("out", "", "directory in which the file counts appears")
+	gate  = flag.String("gate", "", "directory of the links that end the input")
+	rate  = flag.Float64("rate", 1000, "lines a second")
+	step  = flag.String("step", "", `one more step before the split: "pass", or "panic"`)
+	tasks = flag.Int("parallel", 2, "tasks of the split, and of the count")
 )
 
 func main() {
@@ -55,8 +56,8 @@ func main() {
 		for word := range words.Of(line) {
 			out(word)
 		}
-	}).Parallel(2)
-	counts := stream.KeyBy(split, func(word []byte) []byte { return word }).Count("count").Parallel(2)
+	}).Parallel(*tasks)
+	counts := stream.KeyBy(split, func(word []byte) []byte { return word }).Count("count").Parallel(*tasks)
 	stream.To(counts.Global(), "result", files.Sink[stream.Entry[[]byte, int64]](filepath.Join(*out, "counts"), files.Single()))
 	askback.RunIfWorker(t)
 	fmt.Fprintln(os.Stderr, "counter: it is for clusters only")
