@@ -1,9 +1,6 @@
 package cluster
 
-import (
-	"github.com/askback/askback/msgid"
-	"github.com/askback/askback/strategy"
-)
+import "github.com/askback/askback/msgid"
 
 // FewTasks is a number whose messages one NATS server carries with ease. Those of more are bundled,
 // and spread over all servers.
@@ -19,7 +16,7 @@ func (r *Record) Bundled() [][]msgid.Alias {
 			workers, tasks = append(workers, own), tasks+len(own)
 		}
 	}
-	if tasks <= FewTasks || len(workers) < 2 || r.Spec.Strategy != strategy.Backtrack.String() {
+	if tasks <= FewTasks || len(workers) < 2 || r.Spec.Strategy != "backtrack" {
 		return nil
 	}
 	return workers
