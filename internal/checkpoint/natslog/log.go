@@ -79,8 +79,6 @@ func (l *Log) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.P
 	if most := l.MaxEntry(); len(data) > most {
 		return fail(fmt.Errorf("%w: %d bytes, at most %d; raise the server's max_payload", checkpoint.ErrTooLarge, len(data), most))
 	}
-	ctx, cancel := l.limit(ctx)
-	defer cancel()
 	seen := l.sync.newest()
 	m := nats.Msg{
 		Subject: l.subject(alias),

@@ -2,6 +2,7 @@ package natslog
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -31,17 +32,38 @@ func (p *patience) note(took time.Duration) {
 // lost notes that no answer came in time.
 func (p *patience) lost(limit time.Duration) { p.d.Store(int64(min(2*p.get(), limit))) }
 
-// request sends a request whose answer is one message, and returns it within the log's patience.
+// unwatched is how long a request goes without a goroutine that watches it. Most are answered sooner.
+const unwatched = 10 * time.Millisecond
+
+// request sends a request whose answer is one message, and returns it within the log's patience. It
+// also ends as an operation under Log.limit does.
 func (l *Log) request(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
-	patient, cancel := context.WithTimeout(ctx, l.patience.get())
-	defer cancel()
-	sent := time.Now()
+	sent, most := time.Now(), l.patience.get()
+	if _, limited := ctx.Deadline(); !limited {
+		most = min(most, l.opt.Timeout)
+	}
+	patient, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	broken := l.nc.StatusChanged(nats.RECONNECTING, nats.DISCONNECTED)
+	defer l.nc.RemoveStatusListener(broken)
+	watch := time.AfterFunc(min(most, unwatched), func() {
+		select {
+		case <-patient.Done():
+		case <-broken:
+			end(nats.ErrDisconnected)
+		case <-time.After(most - time.Since(sent)):
+			end(context.DeadlineExceeded)
+		}
+	})
+	defer watch.Stop()
 	reply, err := l.nc.RequestMsgWithContext(patient, m)
 	switch {
 	case err == nil:
 		l.patience.note(time.Since(sent))
 	case patient.Err() != nil && ctx.Err() == nil:
-		l.patience.lost(l.opt.Timeout)
+		if err = context.Cause(patient); errors.Is(err, context.DeadlineExceeded) {
+			l.patience.lost(l.opt.Timeout)
+		}
 	}
 	return reply, err
 }
