@@ -136,7 +136,7 @@ func (b *Builder) Seal() channel.Frame {
 	f.Count, f.After = b.Items, b.Sum()
 	// A retained frame must not hold a buffer that is mostly empty. A buffer below the frame size stays as well: the pool has no other for it.
 	if len(b.Raw) < cap(b.Raw)/2 || cap(b.Raw) < b.size {
-		f.Raw = append(make([]byte, 0, len(b.Raw)), b.Raw...)
+		f.Raw = Copy(b.Raw)
 		b.Raw = b.Raw[:channel.HeaderSize]
 	} else {
 		f.Raw = b.Raw
