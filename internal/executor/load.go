@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -34,10 +35,15 @@ const (
 )
 
 // appended takes the time of an append. Only the fastest tells its cost: the others have also
-// waited. It ages, since a log may become slower for good.
+// waited. It ages, since a log may become slower for good. A quick one ages slowly: appends then
+// follow each other at once, and some busy milliseconds must not bring pauses.
 func (g *gauge) appended(took time.Duration) {
-	was := g.fastest.Load()
-	g.fastest.Store(min(int64(took), was+was/16+int64(time.Microsecond)))
+	was := cmp.Or(time.Duration(g.fastest.Load()), quickAppend-quickAppend/32)
+	age := was / 16
+	if was <= quickAppend {
+		age = quickAppend / 1024
+	}
+	g.fastest.Store(int64(min(took, was+age)))
 }
 
 // look ends the period, if it is over.

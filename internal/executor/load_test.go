@@ -22,10 +22,12 @@ func TestGauge(t *testing.T) {
 			g.appended(took)
 		}
 	}
+	appends(40, 250*time.Microsecond)
+	expect("a log that is slow from the start", task.Load{Append: 8})
 	appends(200, 50*time.Microsecond)
-	appends(3, time.Second)
+	appends(300, time.Millisecond)
 	expect("a quick log that has stalled", task.Load{})
-	appends(200, 250*time.Microsecond)
+	appends(1000, 250*time.Microsecond)
 	expect("a log that has become slower", task.Load{Append: 8})
 	g.most = time.Millisecond
 	expect("with MaxLinger", task.Load{Append: 1})
@@ -36,6 +38,16 @@ func TestGauge(t *testing.T) {
 	g.spare = period / 2
 	g.look(2 * period)
 	expect("half of the time", task.Load{})
+}
+
+// Spouts that fall asleep at different times wake together.
+func TestBriskPause(t *testing.T) {
+	moment := time.Unix(1_700_000_000, 0)
+	for _, before := range []time.Duration{1, briskEvery / 3, briskEvery} {
+		if got := briskPause(moment.Add(-before)); got != before {
+			t.Errorf("%v before a moment, the pause is %v", before, got)
+		}
+	}
 }
 
 // Nothing that a recovery or the log waits for lies in a dozing inbox.

@@ -7,8 +7,14 @@ import (
 	"github.com/askback/askback/internal/status/health"
 )
 
-// briskPause is the pause of a spout whose tuples come densely; see task.Core.Brisk.
-const briskPause = 300 * time.Microsecond
+// briskEvery is the time between the polls of a spout whose tuples come densely; see task.Core.Brisk.
+const briskEvery = 500 * time.Microsecond
+
+// briskPause returns the time until the next such poll. All spouts of a host have the same moments: their
+// frames arrive together, and a target wakes and appends once for all of them.
+func briskPause(now time.Time) time.Duration {
+	return now.Truncate(briskEvery).Add(briskEvery).Sub(now)
+}
 
 // sleep waits for a letter, for the core's next moment, or for the end of ctx. Without such a moment no
 // timer runs. Heard tells that letters have come since the last sleep. It returns the time since the run began.
@@ -16,21 +22,18 @@ func (in *incarnation) sleep(ctx context.Context, heard bool) time.Duration {
 	from := time.Since(in.began)
 	wake := in.core.Wake()
 	length, timed := time.Duration(wake)*time.Millisecond-from, wake != 0
-	atMost := func(d time.Duration) {
+	brisk := in.core.Brisk()
+	if brisk {
+		length, timed = briskPause(in.began.Add(from)), true // the core's moment waits for it, too
+	} else if d := in.gauge.doze(); d > 0 && heard && in.waiting.kind == "" && !in.restoring {
 		if !timed || d < length {
 			length, timed = d, true
 		}
-	}
-	brisk := in.core.Brisk()
-	if brisk {
-		atMost(briskPause)
-	} else if d := in.gauge.doze(); d > 0 && heard && in.waiting.kind == "" && !in.restoring {
-		atMost(d)
 		in.inbox.doze()
 	}
 	if !timed {
 		in.timer.Stop()
-	} else if in.timer.Reset(length); brisk && length > 0 {
+	} else if in.timer.Reset(length); brisk {
 		in.alarm.set(length)
 	}
 	in.turn.Store(0)
