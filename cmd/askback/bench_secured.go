@@ -88,7 +88,7 @@ func measureSecured(ctx context.Context, o *scores.Measurement, s bench.Spec, te
 	if err != nil {
 		return nil, err
 	}
-	return c.withCores(func() (*report.Run, error) { return w.measure(ctx, s.Duration, onSample) })
+	return c.withCores(ctx, w.topology, func() (*report.Run, error) { return w.measure(ctx, s.Duration, onSample) })
 }
 
 // start returns when all supervisors are up. The end of any process is reported to fail.
@@ -189,7 +189,7 @@ func (c *securedCluster) light(ctx context.Context, workers int, s bench.Spec) (
 		if err := retry.Sleep(ctx, s.Warmup); err != nil {
 			return err
 		}
-		run, err = c.withCores(func() (*report.Run, error) {
+		run, err = c.withCores(ctx, s.Workload, func() (*report.Run, error) {
 			before, began := results(), time.Now()
 			err := retry.Sleep(ctx, s.Duration)
 			took := time.Since(began)
@@ -201,7 +201,7 @@ func (c *securedCluster) light(ctx context.Context, workers int, s bench.Spec) (
 }
 
 // withCores adds to a measurement what CPU the cluster took meanwhile. A process that ends is an error.
-func (c *securedCluster) withCores(measure func() (*report.Run, error)) (*report.Run, error) {
+func (c *securedCluster) withCores(ctx context.Context, topology string, measure func() (*report.Run, error)) (*report.Run, error) {
 	cores, roles := new(report.Cores), map[int]*float64{}
 	read := func() (_ map[int]time.Duration, err error) {
 		for role, children := range map[*float64][]*benchrig.Child{&cores.Servers: c.servers, &cores.Nimbuses: c.nimbuses, &cores.Supervisors: c.supervisors} {
@@ -217,7 +217,7 @@ func (c *securedCluster) withCores(measure func() (*report.Run, error)) (*report
 		used := map[int]time.Duration{}
 		for pid := range roles {
 			if used[pid], err = benchrig.CPU(pid); err != nil {
-				return nil, err
+				return nil, fmt.Errorf("a process of the cluster has ended (%w); last events: %s", err, c.lastEvents(ctx, topology))
 			}
 		}
 		return used, nil
@@ -238,4 +238,16 @@ func (c *securedCluster) withCores(measure func() (*report.Run, error)) (*report
 	}
 	run.Cores = cores
 	return run, err
+}
+
+func (c *securedCluster) lastEvents(ctx context.Context, topology string) string {
+	reply, err := c.client.Explain(ctx, topology, 12)
+	if err != nil {
+		return "unknown: " + err.Error()
+	}
+	var texts []string
+	for _, e := range reply.Events {
+		texts = append(texts, e.Text)
+	}
+	return strings.Join(texts, "; ")
 }
