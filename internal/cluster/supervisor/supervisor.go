@@ -119,7 +119,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if err := s.connect(); err != nil {
 		return err
 	}
-	defer s.nc.Close()
+	defer natscheck.Close(s.nc)
 	if s.cache, err = artefact.NewCache(s.dir.artefacts(), s.nc, s.subjects); err != nil {
 		return err
 	}

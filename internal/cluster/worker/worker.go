@@ -30,6 +30,7 @@ import (
 	"github.com/askback/askback/internal/transport/bundlechan"
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/internal/transport/natschan"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/internal/transport/workerchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -242,7 +243,7 @@ func (w *worker) close() {
 	if w.transport != nil {
 		_ = w.transport.Close()
 	}
-	w.nc.Close()
+	natscheck.Close(w.nc)
 }
 
 // openControl connects for orders, requests, heartbeats and events. It returns nil without a line if ctx ends first.
@@ -258,7 +259,7 @@ func (w *worker) openControl(ctx context.Context) error {
 		}
 		w.nc, w.events = nc, natscluster.NewEventQueue(nc, w.subjects)
 		if err = w.listen(); err != nil {
-			nc.Close()
+			natscheck.Close(nc)
 			w.nc = nil
 		}
 		return err

@@ -69,6 +69,18 @@ func TestServerKilled(t *testing.T) {
 	}
 }
 
+func TestCloseIsNoFault(t *testing.T) {
+	t.Parallel()
+	log := &events{}
+	tr := dial(t, natschan.Config{InProcess: startServer(t, embed.Options{}).InProcess(), Topology: "wc", OnEvent: log.add})
+	if err := tr.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if broken, closed := log.count(natschan.Disconnected), log.count(natschan.Closed); broken != 0 || closed != 2 {
+		t.Errorf("%d connections are reported broken and %d closed, want 0 and 2", broken, closed)
+	}
+}
+
 // While there is no server, Send neither blocks nor buffers, and Join fails.
 func TestWithoutServer(t *testing.T) {
 	suite.System(t)

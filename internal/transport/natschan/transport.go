@@ -292,7 +292,7 @@ func (l *link) confirm(timeout time.Duration) error {
 
 // end closes the connection and waits for its last handler.
 func (l *link) end() {
-	l.Conn.Close()
+	natscheck.Close(l.Conn)
 	<-l.closed
 }
 

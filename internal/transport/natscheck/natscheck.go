@@ -113,3 +113,9 @@ func codeOf(err error) int {
 	}
 	return 0
 }
+
+// Close ends a connection on purpose. Conn.Close would tell its handler of disconnects that the server is lost.
+func Close(nc *nats.Conn) {
+	nc.SetDisconnectErrHandler(nil)
+	nc.Close()
+}
