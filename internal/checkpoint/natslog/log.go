@@ -181,6 +181,8 @@ func (l *Log) noAnswer(ctx context.Context, err error) error {
 
 // isGone reports whether the stream does not exist, and not only has no listener because the server has yet to load it.
 func (l *Log) isGone(ctx context.Context) bool {
+	ctx, end := l.limit(ctx)
+	defer end()
 	ctx, cancel := context.WithTimeout(ctx, l.patience.get()) // no server answers while a leader is elected
 	defer cancel()
 	_, err := l.js.Stream(ctx, l.name)
