@@ -41,7 +41,7 @@ func (g *gauge) appended(took time.Duration) {
 	was := cmp.Or(time.Duration(g.fastest.Load()), quickAppend-quickAppend/32)
 	age := was / 16
 	if was <= quickAppend {
-		age = quickAppend / 1024
+		age = min(age, took/1024)
 	}
 	g.fastest.Store(int64(min(took, was+age)))
 }

@@ -25,10 +25,14 @@ func TestGauge(t *testing.T) {
 	appends(40, 250*time.Microsecond)
 	expect("a log that is slow from the start", task.Load{Append: 8})
 	appends(200, 50*time.Microsecond)
-	appends(300, time.Millisecond)
+	appends(100, time.Millisecond)
+	appends(3, time.Second)
 	expect("a quick log that has stalled", task.Load{})
 	appends(1000, 250*time.Microsecond)
 	expect("a log that has become slower", task.Load{Append: 8})
+	appends(1, 150*time.Microsecond)
+	appends(100, time.Millisecond)
+	expect("a slow log with one quick append", task.Load{Append: 25})
 	g.most = time.Millisecond
 	expect("with MaxLinger", task.Load{Append: 1})
 	g.most = 0
