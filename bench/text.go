@@ -81,7 +81,8 @@ var wholeText = sync.OnceValues(func() (*Text, error) {
 
 // TextOf returns a text that WriteTo has written to a file.
 func TextOf(data []byte) *Text {
-	t := &Text{data: make([]byte, 0, len(data)), ends: []uint32{0}}
+	lines := bytes.Count(data, []byte("\n")) + 1
+	t := &Text{data: make([]byte, 0, len(data)), ends: make([]uint32, 1, lines+1), upTo: make([]uint32, 0, lines)}
 	t.add(data)
 	return t
 }

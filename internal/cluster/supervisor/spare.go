@@ -59,7 +59,8 @@ func (m *workerManager) keepSpare(now time.Time) {
 	w := m.core.Desired()
 	if m.spare != nil && (w == nil || !m.spare.fits(w, m.need(w))) {
 		if m.spare.over() {
-			m.log.Info("the spare process has ended by itself: there is none until the worker restarts")
+			m.log.Info("the spare process has ended by itself: there is none until the worker restarts",
+				zap.Int64("memory_limit_mib", m.spare.saved.Need.ofSpare().Memory>>20))
 			m.spareless = true
 		}
 		m.dropSpare()
