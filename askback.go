@@ -53,6 +53,9 @@ func Run(ctx context.Context, t topology.Topology, options ...Option) (*Report, 
 	if err := r.open(ctx); err != nil {
 		return nil, classify(errors.Join(err, r.close()))
 	}
+	for _, warning := range r.plan.Warnings() {
+		r.onNotice(slog.LevelWarn, "plan", warning)
+	}
 	err = r.run(ctx)
 	report := r.report()
 	return report, classify(errors.Join(err, r.close()))

@@ -67,6 +67,12 @@ func (c *compiler) reject(step, format string, args ...any) {
 	c.problems = append(c.problems, &Error{Topology: c.t.name, Step: step, Problem: fmt.Sprintf(format, args...)})
 }
 
+// warn reports a step that runs, but hardly as its author means it to. The text ends with the remedy.
+func (c *compiler) warn(n *node, format string, args ...any) {
+	o := c.of[n]
+	o.warnings = append(o.warnings, fmt.Sprintf("step %q: ", n.name)+fmt.Sprintf(format, args...))
+}
+
 // checkRescaled rejects numbers of tasks that Parallel would reject, and names that no step has.
 func (c *compiler) checkRescaled() {
 	var steps []string

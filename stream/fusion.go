@@ -37,6 +37,7 @@ type chain struct {
 	inputs   []*channelIn
 	streams  []*channelOut
 	calls    map[*output][]portOf // the ports that a step's output reaches by a call
+	warnings []string
 }
 
 // A portOf is a port of a step.

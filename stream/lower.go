@@ -76,7 +76,7 @@ func stateless(port operator.Push) *operator.Part {
 
 // meaning describes the operator for the plan's version.
 func (o *chain) meaning() *meaning.Operator {
-	m := &meaning.Operator{Identifies: o.nodes[0].identified()}
+	m := &meaning.Operator{Identifies: o.nodes[0].identified(), Warnings: o.warnings}
 	for _, n := range o.nodes {
 		if s := n.meaning(); s.Kind != "" {
 			m.Steps = append(m.Steps, s)

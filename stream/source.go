@@ -42,6 +42,16 @@ type Sink[T any] interface {
 	New() Writer[T]
 }
 
+// A KeyedSink is a Sink whose values have a key outside, such as the primary key of a row. To sends
+// the values of each key to one of its tasks, so that they are written in their order.
+type KeyedSink[T any] interface {
+	Sink[T]
+	// NewKey returns a function that appends the key of a value to dst, or nil if the sink has no keys.
+	// Each task that sends to the sink has its own, and calls it for each value, again in a replay: the
+	// key must follow from the value alone. A value for which it appends nothing has no key.
+	NewKey() func(dst []byte, v T) []byte
+}
+
 // A Writer is one task's part of a sink.
 //
 // Threading: one goroutine calls every method, one call at a time. A []byte inside v is a view that is valid during the

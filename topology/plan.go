@@ -53,6 +53,16 @@ func (t *Task) Sink() bool {
 	return true
 }
 
+// Warnings lists what runs, but hardly as its author means it to. Each names a step and the remedy.
+func (p *Plan) Warnings() (all []string) {
+	for _, o := range p.Operators {
+		if o.typed != nil {
+			all = append(all, o.typed.Warnings...)
+		}
+	}
+	return all
+}
+
 // Operator returns the operator of that name, or nil if there is none.
 func (p *Plan) Operator(name string) *Operator {
 	for _, o := range p.Operators {

@@ -38,6 +38,9 @@ func (p *Plan) String() string {
 		fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
 	w.Flush()
+	for _, warning := range p.Warnings() {
+		fmt.Fprintf(&b, "\nwarning: %s\n", warning)
+	}
 	lines := strings.Split(b.String(), "\n")
 	for i, line := range lines {
 		lines[i] = strings.TrimRight(line, " ")

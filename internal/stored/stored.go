@@ -12,7 +12,7 @@ import (
 )
 
 // Format is the format that this program writes. It reads all formats up to this one.
-const Format = 6
+const Format = 7
 
 // ErrNewer occurs when data has a format above Format. See NewerError.
 var ErrNewer = errors.New("stored in a newer format")

@@ -15,6 +15,9 @@ type Operator struct {
 	Steps      []Step   // those with state, in the order in which a snapshot holds them
 	Values     []string // for each declared stream the layout of its values; see codec.Form.Layout
 	Identifies bool     // it is a sink that stores message ids outside, and these name its streams
+
+	// The rest is not in the version.
+	Warnings []string
 }
 
 // A Step describes the state of one step. A setting that its kind does not have is zero.

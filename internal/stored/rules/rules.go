@@ -29,6 +29,8 @@ const (
 	Fourth Rules = 4
 	// Fifth are those of format 5. Format 6 adds keyed state in files, and stored indexes of time.
 	Fifth Rules = 5
+	// Sixth are those of release 0.2. Format 7 keeps the order of a key between operators.
+	Sixth Rules = 6
 )
 
 // upTo reports whether these are the rules last, or earlier ones.
@@ -43,7 +45,7 @@ func OfFormat(format int) Rules {
 }
 
 // Formats lists a stored format for each of the rules, the newest first.
-func Formats() []int { return []int{stored.Format, 5, 4, 3, 2, 1} }
+func Formats() []int { return []int{stored.Format, 6, 5, 4, 3, 2, 1} }
 
 // Core returns the version that a task writes at the front of its snapshots. Version 4 differs from 3
 // only in the positions and states of operators that may follow.
