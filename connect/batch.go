@@ -11,6 +11,7 @@ type Batch[T any, P Position] struct {
 	values  []T // of a rejected record the zero value
 	next    []P
 	rejects []reject
+	origins origins
 	last    P    // behind all that was added or skipped
 	moved   bool // last is set
 	room    int
@@ -36,7 +37,8 @@ const maxRaw = 512 << 10
 // is less the more partitions the task reads, so that their batches take little memory together.
 func (b *Batch[T, P]) Room() (records, bytes int) { return b.room, b.bytes }
 
-// Add adds the value of a record. The reader must not change what v refers to afterwards.
+// Add adds the value of a record. The reader must not change what v refers to afterwards. If the
+// value fails later, its dead letter has the value as JSON; AddRecord gives it the record.
 func (b *Batch[T, P]) Add(v T, next P) {
 	b.values, b.next = append(b.values, v), append(b.next, next)
 	b.last, b.moved = next, true
@@ -46,12 +48,16 @@ func (b *Batch[T, P]) Add(v T, next P) {
 // source declares Drop or DeadLetters. Where names the place, such as "orders.csv:17". Reading the
 // record again must give the same place and cause. Raw is copied, up to 512 KiB.
 func (b *Batch[T, P]) Reject(where string, raw []byte, cause error, next P) {
+	b.rejects = append(b.rejects, rejected(len(b.values), where, raw, cause))
+	var none T
+	b.Add(none, next)
+}
+
+func rejected(index int, where string, raw []byte, cause error) reject {
 	if len(raw) > maxRaw {
 		raw, cause = raw[:maxRaw], fmt.Errorf("%w (a dead letter has the first %d of its %d bytes)", cause, maxRaw, len(raw))
 	}
-	b.rejects = append(b.rejects, reject{len(b.values), where, bytes.Clone(raw), cause})
-	var none T
-	b.Add(none, next)
+	return reject{index, where, bytes.Clone(raw), cause}
 }
 
 // Skip moves on over input that is no record, such as a header or a transaction's marker. The
@@ -60,6 +66,7 @@ func (b *Batch[T, P]) Skip(next P) { b.last, b.moved = next, true }
 
 // join appends the batch that was read next, and drops the records that the task has emitted.
 func (b *Batch[T, P]) join(next *Batch[T, P]) {
+	b.origins.join(&next.origins, len(b.values), b.taken)
 	for _, x := range next.rejects {
 		x.index += len(b.values)
 		b.rejects = append(b.rejects, x)
@@ -86,5 +93,6 @@ func (b *Batch[T, P]) reset(open int) {
 	if cap(b.values) > 4*room { // there were fewer partitions
 		b.values, b.next = nil, nil
 	}
-	*b = Batch[T, P]{of: b.of, values: b.values[:0], next: b.next[:0], room: room, bytes: min(max(taskBytes/open, 4<<10), 256<<10)}
+	size := min(max(taskBytes/open, 4<<10), 256<<10)
+	*b = Batch[T, P]{of: b.of, values: b.values[:0], next: b.next[:0], origins: b.origins.emptied(room, size), room: room, bytes: size}
 }

@@ -78,6 +78,7 @@ func (r *reader[T, P]) choose(out func(T)) error {
 func (r *reader[T, P]) turn(p *partition[T, P], out func(T)) error {
 	switch b := p.batches[0]; {
 	case b.taken < len(b.values):
+		r.steps.Blame.Begin(nil)
 		n, err := r.emit(p, len(b.values), r.yield, out)
 		if err != nil {
 			return err

@@ -65,7 +65,7 @@ func (r *reader[T, P]) begin(p *partition[T, P]) {
 	f := &fetcher[T, P]{of: r, name: p.name, at: p.at, free: make(chan *Batch[T, P], 2)}
 	p.fetcher, p.heardAt = f, r.task.Now()
 	for range cap(f.free) {
-		f.free <- &Batch[T, P]{of: p}
+		f.free <- &Batch[T, P]{of: p, origins: origins{keep: r.steps.Blame.NeedsRaw}}
 	}
 	if r.wake == nil {
 		f.stop = f.close

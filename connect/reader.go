@@ -46,6 +46,9 @@ type reader[T any, P Position] struct {
 
 	read []byte
 
+	emitting *Batch[T, P]
+	running  func() (where string, raw []byte) // its record; see reading.Blame
+
 	lister   *lister[T, P] // nil while reads are repeated
 	unlisted error         // the outage of the last listing
 	freeAt   time.Duration // when the lister began
@@ -57,6 +60,7 @@ type reader[T any, P Position] struct {
 
 func newReader[T any, P Position](open func(bolt.Task) (Input[T, P], error)) *reader[T, P] {
 	r := &reader[T, P]{open: open}
+	r.running = func() (string, []byte) { return r.emitting.record() }
 	r.reset()
 	return r
 }
@@ -246,18 +250,34 @@ func (r *reader[T, P]) emit(p *partition[T, P], most int, yield *atomic.Bool, ou
 		if len(b.rejects) > 0 {
 			to = min(to, b.rejects[0].index)
 		}
-		for i, values := from, b.values; i < to; i++ {
-			if out(values[i]); yield.Load() {
-				to = i + 1
-			}
+		if err := r.emitValues(b, to, yield, out); err != nil {
+			return 0, err
 		}
-		b.taken = to
 	}
 	r.move(p, b.next[b.taken-1])
 	return b.taken - from, nil
 }
 
-// reject applies the source's policy to a record that cannot be decoded.
+// emitValues emits the values of a batch up to an index. It ends early at one that the steps blame on its record.
+func (r *reader[T, P]) emitValues(b *Batch[T, P], to int, yield *atomic.Bool, out func(T)) (err error) {
+	blame := r.steps.Blame
+	r.emitting, blame.Record = b, r.running
+	for ; ; b.taken++ {
+		if out(b.values[b.taken]); b.taken+1 >= to || yield.Load() || blame.Fault != nil || len(blame.Verdicts) > reading.TurnVerdicts {
+			break
+		}
+	}
+	if r.emitting, blame.Record = nil, nil; blame.Fault != nil {
+		where, raw := b.record()
+		x := rejected(b.taken, where, raw, blame.Fault)
+		blame.Fault = nil
+		err = r.reject(&x)
+	}
+	b.taken++
+	return err
+}
+
+// reject applies the source's policy to a record.
 func (r *reader[T, P]) reject(x *reject) error {
 	cause := fmt.Errorf("%s: %w", x.where, x.cause)
 	if r.steps.Reject == nil {

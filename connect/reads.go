@@ -19,7 +19,7 @@ import (
 const (
 	readFound   = iota + 1 // a partition, as in a position
 	readListed             // the flags of the table, and atOnce
-	readTurn               // id, how many records, the offset behind them, its fingerprint unless 0
+	readTurn               // id, how many records, the offset behind them; unless both are empty, its fingerprint and reading.Blame.Verdicts
 	readIdle               // id
 	readEnded              // id, the position as JSON
 	readOver               // the source has ended
@@ -46,8 +46,8 @@ func (r *reader[T, P]) recordFound(p *partition[T, P]) error {
 func (r *reader[T, P]) recordTurn(p *partition[T, P], records int) {
 	read := binary.AppendUvarint(binary.AppendUvarint(r.record(readTurn), p.id), uint64(records))
 	read = binary.AppendVarint(read, p.at.At())
-	if mark := fingerprint(&p.at); mark != 0 {
-		read = binary.AppendUvarint(read, mark)
+	if mark, verdicts := fingerprint(&p.at), r.steps.Blame.Verdicts; mark != 0 || len(verdicts) > 0 {
+		read = append(binary.AppendUvarint(read, mark), verdicts...)
 	}
 	r.made(read)
 }
@@ -122,6 +122,7 @@ func (r *reader[T, P]) repeat(read string, out func(T)) error {
 			if len(d.B) > 0 {
 				mark = d.Uvarint()
 			}
+			r.steps.Blame.Begin(d.B)
 			return r.repeatTurn(p, records, end, mark, out)
 		case kind == readIdle:
 			r.goIdle(p)

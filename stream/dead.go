@@ -9,7 +9,7 @@ import (
 
 // A Dead is a value that a step could not process.
 type Dead[T any] struct {
-	ID     string // the message id; of a source, where the record is
+	ID     string // the message id; of a source and a step that is fused with it, where the record is
 	Reason string // the text of the last error, cut to 1 KiB
 	Value  T
 }
@@ -18,7 +18,8 @@ type Dead[T any] struct {
 // counted; the step continues with the next value. T is the type of the step's input, of which it must have one. Some step
 // must read the stream.
 //
-// For a source of package connect T is []byte: its dead letters are the records that it cannot decode.
+// For a source of package connect T is []byte: its dead letters are the records that it cannot decode, that have no valid
+// time for AssignTime, or whose values cannot be sent.
 func DeadLetters[T, U any](of Stream[U]) Stream[Dead[T]] {
 	n := producer(of.t, of.from, "DeadLetters")
 	if n == nil {
@@ -38,6 +39,6 @@ func (n *node) deadLetters(t, dead *operator.Type) *output {
 		n.policies = append(n.policies, topology.DeadLetter)
 	}
 	o := n.output(t.Dead(dead))
-	o.dead = true
+	o.dead, o.letters = true, dead
 	return o
 }

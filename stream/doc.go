@@ -47,7 +47,8 @@
 //
 // A step is fused with the one that it reads if both have as many tasks and values are not regrouped between them. The
 // printed plan (--plan) names the fused steps. Isolate keeps a step apart. A step with Retry, Drop or DeadLetters
-// begins an operator of its own, so that repeating a failed call repeats no other step. A sink is fused with steps that
+// begins an operator of its own, so that repeating a failed call repeats no other step; Drop and DeadLetters do not
+// between a source of package connect and its AssignTime. A sink is fused with steps that
 // keep state only if its effects are committed with the snapshot (bolt.Committer), and with none if it identifies
 // values by message ids (Identifier). A step with CloseIdle begins an operator. A Lookup, and a step that is
 // Nondeterministic, is fused with no other.

@@ -20,7 +20,7 @@ import (
 //   - it was declared Isolate or Nondeterministic, as a Lookup is, or reads a step that was;
 //   - it was declared CloseIdle, which moves the event time of the whole operator;
 //   - it has an error policy or retries: the runtime takes back the output of a failed call and repeats it, which must
-//     repeat no other step;
+//     repeat no other step (but see planGuard);
 //   - it keeps state or has effects, and would share an operator with a source, whose snapshots hold a position only (and
 //     the few values that Combine keeps), or with a first step that has retries or a policy;
 //   - it is a sink whose effects are not committed with a snapshot, and would share an operator with a step that keeps
@@ -84,6 +84,7 @@ func operatorsOf(t *Topology, rescaled map[string]int) *compiler {
 // place gives a step to the operator that it is fused with, or to a new one.
 func (c *compiler) place(n *node) {
 	c.planIdle(n)
+	c.planGuard(n)
 	parallel := c.parallel(n)
 	o := c.fused(n, parallel)
 	if o == nil {

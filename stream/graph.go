@@ -36,6 +36,7 @@ type node struct {
 	retry            topology.Retry
 	policies         []topology.ErrorPolicy
 	panics           bool // the policy includes them
+	guarded          bool // it applies the policy itself; see planGuard
 	restart          topology.RestartPolicy
 	disk             *state.Disk
 	standby          bool
@@ -84,9 +85,10 @@ type port struct {
 // An output is one typed output of a step.
 type output struct {
 	node    *node
-	tag     *tagging // of a side output
-	dead    bool     // the dead letters of the step
-	records bool     // those of a source, which emits them itself
+	tag     *tagging       // of a side output
+	dead    bool           // the dead letters of the step
+	records bool           // those of a source or a guarded step, which emits them itself
+	letters *operator.Type // that of Dead[T], for those of a step
 	typ     *operator.Type
 	when    any // a func(T) time.Time that tells when a value happened; nil if the step does not know
 }
@@ -144,7 +146,7 @@ func (n *node) checkPorts() {
 
 // policy returns the error policy of the step.
 func (n *node) policy() topology.ErrorPolicy {
-	if len(n.policies) > 0 && !n.rejects() { // such a source applies its own
+	if len(n.policies) > 0 && !n.rejects() && !n.guarded { // these apply their own
 		return n.policies[0]
 	}
 	return topology.Fail

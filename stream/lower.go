@@ -32,7 +32,7 @@ func (c *compiler) lower(o *chain) *operator.Operator {
 
 func (o *chain) lowerStep(n *node) operator.Step {
 	s := operator.Step{
-		Name: n.name, Source: n.from, Sink: n.kind == sink, Make: func(h operator.Host) *operator.Part { return n.make(site{h, n, o}) },
+		Name: n.name, Source: n.from, Sink: n.kind == sink, Make: func(h operator.Host) *operator.Part { return n.part(site{h, n, o}) },
 		Ticks: n.tick != 0, Clocked: n.clocked, AllTime: n.state.Kind == meaning.AllTime, Assigns: n.assigns, Combines: n.combines,
 		Small: n.small, Detaches: n.kept.holdsViews(), DropsLate: n.dropsLate, Lateness: n.lateness, Conversions: n.conversions(),
 	}

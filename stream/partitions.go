@@ -69,6 +69,6 @@ func (c *compiler) checkPartitions(n *node) {
 	}
 	if name := sourceWithout(n.ports[0], excused, mixed, map[*node]bool{}); name != "" {
 		c.reject(n.name, "AssignTime keeps a watermark for each partition of source %q only if it is fused with it: call it right behind the source, "+
-			"before any Merge, grouping, other Parallel, or step with state or an error policy. If one watermark is to hold for all partitions, call Isolate on the source", name)
+			"before any Merge, grouping, other Parallel, or step with state, Retry or IncludePanics. If one watermark is to hold for all partitions, call Isolate on the source", name)
 	}
 }

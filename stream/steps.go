@@ -7,9 +7,11 @@ import (
 )
 
 // From begins a stream with the values of a source. The source and the steps after it are one operator as long as they only
-// compute: a step that keeps state, a sink, or a step with Retry, Drop or DeadLetters begins the next one.
+// compute: a step that keeps state, a sink, or a step with Retry, Drop or DeadLetters begins the next one. Between a source
+// of package connect and its AssignTime, Drop and DeadLetters do not.
 //
-// A source of package connect may declare Drop or DeadLetters[[]byte] for the records that it cannot decode.
+// A source of package connect may declare Drop or DeadLetters[[]byte] for the records that it cannot decode, that have no
+// valid time for AssignTime, or whose values cannot be sent.
 func From[T any](t *Topology, name string, from Source[T]) Stream[T] {
 	n := t.add(name, source)
 	out := n.output(operator.TypeOf[T]())
@@ -122,6 +124,10 @@ func TryFlatMap[T, U any](in Stream[T], name string, f func(ctx context.Context,
 	out := n.computes(operator.TypeOf[U]())
 	n.make = func(x site) *operator.Part {
 		next := operator.ByValue[U](x.push(out))
+		f := f
+		if n.guarded {
+			f = holding(f, out.typ.Detach())
+		}
 		return stateless(operator.InPlace(func(v *T) {
 			if x.Failed() {
 				return

@@ -45,7 +45,7 @@ func (s Stream[T]) Retry(times int, backoff time.Duration) Stream[T] {
 }
 
 // Drop drops and counts a value that the step cannot process. The default is that the topology fails. Such a step begins an
-// operator of its own.
+// operator of its own, unless that would part AssignTime from a source of package connect.
 func (s Stream[T]) Drop() Stream[T] {
 	if n := producer(s.t, s.from, "Drop"); n != nil {
 		n.policies = append(n.policies, topology.Drop)

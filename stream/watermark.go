@@ -13,7 +13,7 @@ import (
 // AssignTime declares the event time of a stream: of tells when a value happened, and a value may come at most late after one
 // that happened later. The steps that read the stream learn how far event time has come, by watermarks, and so do those behind them: it
 // closes their windows. The values stay as they are, and Window, Join and Enrich find their times by the same function. The step fails for a value whose time is not between the years 1750 and 2200, such as
-// the zero time.Time.
+// the zero time.Time. Its own Drop or DeadLetters apply then, or else those of a source that it is fused with.
 //
 // Watermarks follow from the values alone. So a value that comes too late for its window is the same one whatever fails. A single
 // value that is more than MaxAhead, two days by default, ahead of all before it does not move event time, as its clock is more likely wrong.

@@ -63,7 +63,8 @@ func isBinary(x any) bool { _, is := x.(format.Binary); return is }
 // A scanner finds and decodes the records in the text of one file.
 type scanner[T, F any] struct {
 	recordFormat[T]
-	path      string // in the place of a rejected record
+	path      string
+	prefix    string // of the places of its records
 	binary    bool
 	decoders  []format.Decoder[T]
 	splitter  format.FileDecoder // the first decoder; nil: a record is a line
@@ -104,6 +105,9 @@ func newScanner[T, F any](f recordFormat[T], path string) (*scanner[T, F], error
 	}
 	s := &scanner[T, F]{recordFormat: f, path: path, chunk: readBytes, binary: isBinary(f.format) || isBinary(d), decoders: []format.Decoder[T]{d}}
 	s.splitter, _ = d.(format.FileDecoder)
+	if s.prefix = path + ":"; s.binary {
+		s.prefix = path + ", record "
+	}
 	return s, nil
 }
 
@@ -218,12 +222,7 @@ func (s *scanner[T, F]) fault(where string, err error) error {
 	return bolt.Permanent(fmt.Errorf("%s: %w (to go on without this file, leave it out with Exclude)", where, err))
 }
 
-func (s *scanner[T, F]) where(line int64) string {
-	if s.binary {
-		return fmt.Sprintf("%s, record %d", s.path, line)
-	}
-	return fmt.Sprintf("%s:%d", s.path, line)
-}
+func (s *scanner[T, F]) where(line int64) string { return fmt.Sprint(s.prefix, line) }
 
 // scan adds the next records to a batch, or passes over what is none. It returns io.EOF at the end
 // of the text, and adds nothing only if a growing text has no complete record. Evidence is called
@@ -295,7 +294,7 @@ func (s *scanner[T, F]) addSpans(ctx context.Context, into *connect.Batch[T, rec
 		next := recordEnd[F]{s.base + int64(x.next), x.line, file}
 		switch {
 		case x.err == nil:
-			into.Add(values[i], next)
+			into.AddRecord(connect.Place{Prefix: s.prefix, Number: x.first}, x.record, values[i], next)
 		case endsBatch(ctx, x.err):
 			return fmt.Errorf("%s: %w", s.where(x.first), x.err)
 		case len(x.record) > s.maxRecord:

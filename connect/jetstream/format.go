@@ -49,6 +49,7 @@ func (*formattedSource[T]) Rejects() {}
 // New implements stream.Source.
 func (s *formattedSource[T]) New() stream.Reader[T] {
 	r := &valueReader[T]{source: s}
+	r.running = r.record
 	if s.messages != nil {
 		r.input = &s.messages.input
 	}
@@ -60,7 +61,8 @@ type valueReader[T any] struct {
 	task
 	source  *formattedSource[T]
 	decoder format.Decoder[T]
-	value   T // a field, so that it is not allocated for each message
+	value   T                                 // a field, so that it is not allocated for each message
+	running func() (where string, raw []byte) // record; see reading.Blame
 }
 
 // Open implements spout.Opener.
@@ -77,11 +79,22 @@ func (r *valueReader[T]) Open(ctx bolt.Context) (err error) {
 // Next emits what has come and belongs to this task.
 func (r *valueReader[T]) Next(ctx context.Context, out func(T)) error {
 	r.begin(ctx)
+	blame := reading.StepsOf(ctx).Blame
 	for r.scan() {
 		r.value = *new(T)
-		if err := r.decoder.Decode(ctx, r.text, &r.value); err == nil {
+		err := r.decoder.Decode(ctx, r.text, &r.value)
+		if err == nil {
+			blame.Record = r.running
 			out(r.value)
-		} else if err := r.reject(ctx, err); err != nil {
+			if blame.Record = nil; blame.Fault == nil {
+				continue
+			}
+			// Other steps may have taken the value, so the message is passed even if the task is being stopped.
+			err, blame.Fault = blame.Fault, nil
+		} else if ctx.Err() != nil {
+			err = bolt.Outage(err)
+		}
+		if err := r.reject(ctx, err); err != nil {
 			r.present = false // the position stays before it
 			return err
 		}
@@ -94,18 +107,24 @@ const (
 	decodeAgain = 100 * time.Millisecond // during an outage of the decoder
 )
 
-// reject applies the source's policy to what scan has found. It returns nil if the source goes on.
-func (r *valueReader[T]) reject(ctx context.Context, cause error) error {
-	where := fmt.Sprintf("stream %s, message %d", r.stream, r.next)
+// record returns the place and the bytes of what scan has found.
+func (r *valueReader[T]) record() (where string, raw []byte) {
+	where = fmt.Sprintf("stream %s, message %d", r.stream, r.next)
 	if r.lines {
 		where += fmt.Sprintf(", byte %d", r.offset)
 	}
-	raw, policy := r.text, reading.StepsOf(ctx).Reject
+	return where, r.text
+}
+
+// reject applies the source's policy to what scan has found. It returns nil if the source goes on.
+func (r *valueReader[T]) reject(ctx context.Context, cause error) error {
+	where, raw := r.record()
+	policy := reading.StepsOf(ctx).Reject
 	named := fmt.Errorf("%s: %v", where, cause) // not wrapped: an io.EOF would end the source
 	switch {
 	case bolt.IsPermanent(cause):
 		return bolt.Permanent(named)
-	case bolt.IsOutage(cause) || ctx.Err() != nil:
+	case bolt.IsOutage(cause):
 		if r.wake != nil {
 			r.host.Rest(decodeAgain, false)
 		}

@@ -31,11 +31,12 @@ func TestReadAndWrite(t *testing.T) {
 	var want []string
 	for i := range 4 {
 		publish(t, js, "s.a", 1000*i+1, 1000*i+999)
-		must.Get(js.Publish(t.Context(), "s.a", []byte("bad")))
+		bad := []string{"bad", "+99999999999"}[i%2] // no number; no valid time
+		must.Get(js.Publish(t.Context(), "s.a", []byte(bad)))
 		for n := 1000*i + 1; n < 1000*i+1000; n++ {
 			want = append(want, fmt.Sprintf(`"%d"`, n))
 		}
-		want = append(want, fmt.Sprintf(`"stream s, message %d: bad"`, 1000*i+1000))
+		want = append(want, fmt.Sprintf(`"stream s, message %d: %s"`, 1000*i+1000, bad))
 	}
 	var calls atomic.Int64
 	numbers := format.Func(func(record []byte) (n int, err error) {
@@ -48,7 +49,8 @@ func TestReadAndWrite(t *testing.T) {
 	build := func(dead bool) *stream.Topology {
 		top := stream.New(fmt.Sprint("copy", dead))
 		in := stream.From(top, "in", jetstream.Read(jetstream.Messages(nc, "s").Ends(), numbers))
-		texts := stream.Map(in, "text", func(n int) string { return fmt.Sprint(n) })
+		timed := stream.AssignTime(in, "time", func(n int) time.Time { return time.Unix(int64(n), 0) }, 0)
+		texts := stream.Map(timed, "text", func(n int) string { return fmt.Sprint(n) })
 		if dead {
 			texts = stream.Merge(texts, stream.Map(stream.DeadLetters[[]byte](in), "dead", func(d stream.Dead[[]byte]) string { return d.ID + ": " + string(d.Value) }))
 		}

@@ -35,6 +35,7 @@ type request struct {
 	header    nats.Header
 	data      []byte
 	described Delivery // see delivery
+	prefix    string   // of the places of its values, once one is read
 }
 
 func (r *receiver) api(verb string) string {

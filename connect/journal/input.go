@@ -221,17 +221,21 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 		if more {
 			next.Values = number
 		}
+		if m.prefix == "" {
+			m.prefix = fmt.Sprintf("journal %s, request %d, value ", r.from.opt.Stream, m.seq)
+		}
+		where := connect.Place{Prefix: m.prefix, Number: int64(number)}
 		v = *new(T)
 		switch err := r.decoder.Decode(ctx, line, &v); {
 		case err == nil:
 			if r.source.enrich != nil {
 				r.source.enrich(&v, m.delivery())
 			}
-			into.Add(v, next)
+			into.AddRecord(where, line, v, next)
 		case bolt.IsOutage(err) || bolt.IsPermanent(err):
 			return err
 		default:
-			into.Reject(fmt.Sprintf("journal %s, request %d, value %d", r.from.opt.Stream, m.seq, number), line, err, next)
+			into.Reject(where.String(), line, err, next)
 		}
 		if r.at, m.data, records, size = next, rest, records-1, size-len(line); !more {
 			r.fetched[0], r.fetched = request{}, r.fetched[1:]

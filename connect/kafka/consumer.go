@@ -95,7 +95,7 @@ func (in input[T]) Open(_ context.Context, name string, at position) (connect.Re
 	if err != nil {
 		return nil, bolt.Permanent(err)
 	}
-	return &reader[T]{cursor: cursor{consumer: in.consumer, id: id, at: at}, decode: decode}, nil
+	return &reader[T]{cursor: cursor{consumer: in.consumer, id: id, at: at}, decode: decode, prefix: fmt.Sprintf("%v@", id)}, nil
 }
 
 // Resumes implements reading.Resumer.

@@ -14,6 +14,7 @@ import (
 type reader[T any] struct {
 	cursor
 	decode decodeFunc[T]
+	prefix string    // of the places of its records
 	record rawRecord // these two are here so that they are not allocated for each record
 	value  T
 	idle   bool // the last Read has reported that it has caught up
@@ -121,14 +122,14 @@ func (r *reader[T]) add(ctx context.Context, into *connect.Batch[T, position]) e
 	var zero T
 	r.value = zero
 	err := r.decode(ctx, &r.record, &r.value)
+	where := connect.Place{Prefix: r.prefix, Number: r.record.offset}
 	if err == nil {
-		into.Add(r.value, r.at)
+		into.AddRecord(where, r.record.value, r.value, r.at)
 		return nil
 	}
-	where := fmt.Sprintf("%v@%d", r.id, r.record.offset)
 	if bolt.IsOutage(err) || bolt.IsPermanent(err) || ctx.Err() != nil {
 		return fmt.Errorf("decode %s: %w", where, err)
 	}
-	into.Reject(where, r.record.value, err, r.at)
+	into.Reject(where.String(), r.record.value, err, r.at)
 	return nil
 }

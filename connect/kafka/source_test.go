@@ -57,6 +57,7 @@ func sideBySide[C any](t *testing.T, cases map[string]C, run func(*testing.T, C)
 func sourceCases(t *testing.T, start kafkatest.Start) {
 	sideBySide(t, map[string]func(*testing.T, *kafkatest.Broker){
 		"records": readsWholeRecords, "tombstones": readsTombstones, "codecs": readsAllCodecs, "transactions": readsOnlyCommitted,
+		"timeless": givesUpTimeless,
 		"starts": startsWhereTold, "discovery": findsNewPartitions, "deploy": followsDeploys, "report": reportsToGroup,
 		"retention": noticesRetention, "recreated": noticesRecreation, "deleted": noticesDeletion, "compacted": refusesCompaction,
 		"registry": waitsForDecoder,

@@ -15,7 +15,7 @@ import (
 // An emitting is one stream of an operator, with the emitter of the running call.
 type emitting struct {
 	Stream
-	x     *Instance
+	Host  // of the step that emits
 	typ   *Type
 	form  *codec.Form
 	key   *Keyer // nil unless it is read by key
@@ -41,8 +41,9 @@ func (e *emitting) bind(out tuple.Emitter) {
 }
 
 // emit makes a push that emits on a stream of the instance's operator.
-func (t *Type) emit(x *Instance, s Stream) Push {
-	e := &emitting{Stream: s, x: x, typ: t}
+func (t *Type) emit(h Host, s Stream) Push {
+	x := h.x
+	e := &emitting{Stream: s, Host: h, typ: t}
 	if err := e.follow(x.rules); err != nil { // compile has checked this, so the step was made in another way
 		return Push{At: func(Ref) { x.setErr(err) }}
 	}
@@ -71,14 +72,16 @@ func (e *emitting) value() func(Ref) {
 		r, target := e.route, 0
 		switch {
 		case r == nil:
-			e.x.setErr(e.row(v))
+			if err := e.row(v); err != nil {
+				e.unsent(err, e.typ, v)
+			}
 			return
 		case e.key == nil:
 			target = r.Next()
 		default:
 			hash, err := e.key.hash(v)
 			if err != nil {
-				e.x.err = err
+				e.unsent(err, e.typ, v)
 				return
 			}
 			target = r.OfHash(hash)
@@ -90,7 +93,7 @@ func (e *emitting) value() func(Ref) {
 			}
 		}
 		if err := e.write(target, v); err != nil {
-			e.x.setErr(err)
+			e.unsent(err, e.typ, v)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func (h Host) Output(i int) Push {
 	o := &h.step.Outputs[i]
 	pushes := h.x.targets(o.Calls)
 	for _, s := range o.Streams {
-		pushes = append(pushes, o.Type.emit(h.x, s))
+		pushes = append(pushes, o.Type.emit(h, s))
 	}
 	return o.Type.fan(pushes)
 }
@@ -114,6 +114,8 @@ func (h Host) FailValue(err error, t *Type, v Ref) {
 	case h.Failed():
 	case bolt.IsOutage(err):
 		h.x.err = fmt.Errorf("step %q: %w", h.step.Name, err)
+	case h.step.guard != nil && h.x.ofValue(err):
+		h.step.guard.cause, h.step.guard.own = err, true
 	case h.step == h.x.steps[0]: // the policy is that of the first step, and the runtime names operator and tuple
 		h.x.err = err
 	default:
@@ -123,7 +125,7 @@ func (h Host) FailValue(err error, t *Type, v Ref) {
 
 // FailFor fails the task for a value other than the one that the runtime is at. No policy applies.
 func (h Host) FailFor(err error, t *Type, v Ref) {
-	h.Fail(bolt.Permanent(&bolt.TupleError{Step: h.step.Name, Tuple: t.summary(v), Err: err}))
+	h.Fail(bolt.Permanent(&bolt.TupleError{Step: h.step.Name, Tuple: t.summary(v), Err: h.x.placed(err)}))
 }
 
 // Escalate keeps retries and error policies from the error of the running call, if it has one.

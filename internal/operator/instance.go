@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
@@ -40,6 +41,9 @@ type Instance struct {
 	keys   map[*tuple.Fields]func(tuple.Tuple) (string, bool) // see KeyOf
 
 	fetchers map[*tuple.Fields]*fetcher // see Fetch
+
+	blame reading.Blame // of an operator with a source
+	guard *guard        // the innermost that is running
 }
 
 // A step is a Step in one task.
@@ -53,6 +57,7 @@ type step struct {
 	heir   bool            // its writer has called Adopt
 	muted  *muted          // nil unless it is such a sink
 	left   [][]byte        // for its Carrier, during Import
+	guard  *guard          // nil unless it applies its policy in place
 }
 
 func (o *Operator) newInstance() *Instance {

@@ -82,7 +82,8 @@ func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 
 // forSource returns what a source with partitions sees of the steps.
 func (r *reader) forSource() reading.Steps {
-	steps := reading.Steps{Reject: r.Reject}
+	r.blame.NeedsRaw = r.blame.NeedsRaw || r.Reject != nil
+	steps := reading.Steps{Reject: r.Reject, Blame: &r.blame}
 	for _, p := range r.steps {
 		if p.Partitions != nil {
 			steps.Assign = p.Partitions

@@ -83,6 +83,17 @@ func (t *Type) takeDead(f *tuple.Fields, to Push, under rules.Rules) (func(tuple
 	}, nil
 }
 
+// Letters returns the function that pushes a value of t as a dead letter, of the type letters.
+func (t *Type) Letters(letters *Type, to Push) func(id, reason string, v Ref) {
+	d := letters.Make()
+	value := Field(d, letters.Field(2).Offset)
+	return func(id, reason string, v Ref) {
+		*As[deadHead](d) = deadHead{id, reason}
+		t.Set(value, v)
+		to.At(d)
+	}
+}
+
 // A deadHead is what each Dead begins with.
 type deadHead struct{ id, reason string }
 

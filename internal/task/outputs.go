@@ -296,6 +296,9 @@ func (o *outputs) refuse(err error) error {
 // Err returns the error of the running call's outputs. An operator that is composed of others reads it.
 func (s *stream) Err() error { return s.to.err }
 
+// Forgive lets the running call go on after a tuple was refused: the operator has applied a policy to it.
+func (s *stream) Forgive() { s.to.err = nil }
+
 // sealChannel ends the open frame of a channel, which begins anew.
 func (o *outputs) sealChannel(ch *outputChannel) {
 	if ch.builder.Empty() {

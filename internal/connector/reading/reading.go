@@ -69,11 +69,13 @@ const Nap = 500 * time.Millisecond
 
 // Steps is what a source sees of the steps of its operator.
 type Steps struct {
-	// Reject applies the source's policy to a record that cannot be decoded. Nil: it has none.
+	// Reject applies the source's policy to a record that cannot be decoded, or has a Blame.Fault. Nil: it has none.
 	Reject func(id string, raw []byte, cause error) (dead bool)
 	// Assign has AssignTime go by the clocks of the partitions. It returns the function that emits
 	// the watermark after a clock has been removed. Nil: no step assigns event time.
 	Assign func(*eventtime.Clocks) (settle func())
+	// Blame is never nil.
+	Blame *Blame
 }
 
 // Reason returns the reason of a dead letter: valid UTF-8 of at most 1 KiB.
@@ -146,6 +148,9 @@ func WithSteps(ctx context.Context, s Steps) context.Context {
 // StepsOf returns the steps of a call.
 func StepsOf(ctx context.Context) Steps {
 	s, _ := ctx.Value(stepsKey{}).(Steps)
+	if s.Blame == nil {
+		s.Blame = new(Blame)
+	}
 	return s
 }
 

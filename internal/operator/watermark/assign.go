@@ -19,7 +19,7 @@ const DefaultMaxAhead = 48 * time.Hour
 func Assign[T any](x operator.Host, step string, of func(T) time.Time, late, ahead time.Duration, next operator.Push) *operator.Part {
 	a, p := newAssigner(x, step, late, ahead)
 	inPlace, byValue := operator.ByAddress[T](next), operator.ByValue[T](next)
-	refuse := func(t time.Time, v T) { x.FailValue(timeline.Invalid(t), operator.TypeOf[T](), operator.RefTo(&v)) }
+	refuse := func(t time.Time, v T) { x.FailRecord(timeline.Invalid(t), operator.TypeOf[T](), operator.RefTo(&v)) }
 	port := operator.InPlace(func(v *T) {
 		t := of(*v)
 		if at, ok := timeline.Nanos(t); !ok {

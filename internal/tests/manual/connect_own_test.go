@@ -110,10 +110,11 @@ func (r *feedReader[T]) Read(ctx context.Context, into *connect.Batch[T, feedPos
 		if bolt.IsOutage(err) || bolt.IsPermanent(err) { // such as of a schema registry
 			return err
 		}
+		where := connect.Place{Prefix: r.feed + ":", Number: r.at.Next}
 		if r.at.Next++; err != nil {
-			into.Reject(fmt.Sprintf("%s:%d", r.feed, r.at.Next-1), []byte(record), err, r.at)
+			into.Reject(where.String(), []byte(record), err, r.at)
 		} else {
-			into.Add(v, r.at)
+			into.AddRecord(where, []byte(record), v, r.at)
 		}
 	}
 	return nil

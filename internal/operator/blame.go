@@ -1,0 +1,131 @@
+package operator
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/reading"
+)
+
+// The runtime cannot take back a call of a source, so policies in a source's operator apply in place:
+// a value ends where it fails, the call goes on, and other branches get the value as ever.
+//
+//	the value                  is given up by
+//	fails in a step            the guard of that step
+//	has no valid time          the guard of AssignTime, else the source, as its record
+//	cannot be emitted          the nearest guard before it, else the source, as its record
+
+// A guard applies the policy of a step that is fused with a source.
+type guard struct {
+	cause      error // why the running value is given up
+	own        bool  // the step itself has failed, and has passed nothing on
+	turn, seen uint64
+}
+
+// Guard returns the port of a step with its policy. Dead emits a dead letter; it is nil for Drop.
+func (h Host) Guard(port Push, dead func(id, reason string, v Ref)) Push {
+	x, g, b, name, typ := h.x, new(guard), &h.x.blame, h.step.Name, h.step.Step.Ports[0].Type
+	h.step.guard, b.NeedsRaw = g, true
+	given := typ.Make() // later steps may change the value in place
+	return Push{At: func(v Ref) {
+		if x.err != nil {
+			return
+		}
+		if g.turn != b.Turn {
+			g.turn, g.seen = b.Turn, 0
+		}
+		g.seen++
+		typ.Set(given, v)
+		if reason, ok := b.Recalled(name, g.seen); ok {
+			g.cause = errors.New(reason)
+		} else {
+			outer := x.guard
+			x.guard = g
+			port.At(v)
+			x.guard = outer
+		}
+		if g.cause != nil {
+			h.giveUp(given, dead)
+		}
+	}}
+}
+
+// giveUp drops the value of the step's guard or makes it a dead letter, and counts it.
+func (h Host) giveUp(v Ref, dead func(id, reason string, v Ref)) {
+	x, g := h.x, h.step.guard
+	cause, own := g.cause, g.own
+	if g.cause, g.own = nil, false; x.err != nil {
+		return
+	}
+	reason, where, raw := reading.Reason(cause), "", []byte(nil)
+	if own {
+		x.blame.Note(h.step.Name, g.seen, reason)
+	}
+	if x.blame.Record != nil {
+		where, raw = x.blame.Record()
+	}
+	if dead != nil {
+		// A letter that cannot be sent is left to the source: an earlier step's Drop does not cover it.
+		outer, before := x.guard, x.blame.Fault
+		x.guard = nil
+		dead(where, reason, v)
+		if x.guard = outer; x.err != nil || before == nil && x.blame.Fault != nil {
+			return
+		}
+	}
+	reading.TaskOf(x.ctx).GiveUp(raw, x.placed(fmt.Errorf("step %q: %w", h.step.Name, cause)), dead != nil)
+}
+
+// ofValue reports whether policies apply to an error.
+func (x *Instance) ofValue(err error) bool {
+	return !bolt.IsOutage(err) && !bolt.IsPermanent(err) && x.ctx.Err() == nil
+}
+
+// FailRecord is FailValue for a fault that lies in the data, so that the source's policy covers it.
+func (h Host) FailRecord(err error, t *Type, v Ref) {
+	switch {
+	case h.Failed():
+	case h.step.guard != nil || h.x.blame.Record == nil:
+		h.FailValue(err, t, v)
+	default:
+		h.blameRecord(err, t, v)
+	}
+}
+
+func (h Host) blameRecord(err error, t *Type, v Ref) {
+	if b := &h.x.blame; h.x.steps[0].Reading.Reject == nil {
+		h.FailFor(fmt.Errorf("%w; to go on without such records, declare DeadLetters[[]byte] or Drop on the source "+
+			"(a run that resumes from its log can add only Drop)", err), t, v)
+	} else if b.Fault == nil {
+		b.Fault = fmt.Errorf("step %q: %w", h.step.Name, err)
+	}
+}
+
+// unsent handles a value of the step that cannot be emitted: it has no encoding, or is too large.
+// What Combine emits stems from many records.
+func (h Host) unsent(err error, t *Type, v Ref) {
+	x := h.x
+	if x.blame.Record == nil || h.step.Combines || !x.ofValue(err) {
+		x.setErr(err)
+		return
+	}
+	if out, ok := x.out.(interface{ Forgive() }); ok {
+		out.Forgive()
+	}
+	if g := x.guard; g != nil {
+		g.cause = cmp.Or(g.cause, err)
+	} else {
+		h.blameRecord(err, t, v)
+	}
+}
+
+// placed adds the place of the source's running record to an error.
+func (x *Instance) placed(err error) error {
+	if x.blame.Record == nil {
+		return err
+	}
+	where, _ := x.blame.Record()
+	return fmt.Errorf("%s: %w", where, err)
+}
