@@ -34,6 +34,7 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 	for _, n := range t.nodes {
 		c.connect(n)
 		c.checkKept(n)
+		c.checkEmission(n)
 	}
 	if !slices.ContainsFunc(t.nodes, func(n *node) bool { return n.kind == source }) {
 		c.reject("", "has no source: begin with From")

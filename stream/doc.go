@@ -29,7 +29,7 @@
 //	Update                            changes a value in place: for structs of more than four words
 //	TryMap, TryFlatMap                compute, and may fail or wait
 //	Lookup, LookupBy                  ask a service, with many calls in flight
-//	KeyBy … Count, Reduce, Aggregate  fold the values of each key; Every puts results out meanwhile, ExpireAfter forgets silent keys, Combine saves work if few keys are frequent
+//	KeyBy … Count, Reduce, Aggregate  fold the values of each key; Running emits a result for each value, Every at intervals, ExpireAfter forgets silent keys, Combine saves work if few keys are frequent
 //	AssignTime                        declares event time, and how late values may come; TimeBy tells that of values that a step has made of another type
 //	Window … Count, AggregateWindow   fold the values of each key and window: Tumbling, Hopping, Days, Weeks, Months, Sessions, AllTime; Late is the stream of what came too late, Revisions that of results which are not final, Combine saves work where many values share a window
 //	AggregateLast                     fold the last so many values of each key: count windows, tumbling or sliding
@@ -82,7 +82,7 @@
 //   - the names, kinds and order of the steps with state, among them AssignTime, Combine and sinks with a snapshot;
 //   - the layout of keys: their kinds, and the names and order of their fields (a tag keeps the name of a renamed field);
 //   - the kind, size, offset and zone of windows, Lateness, Early and CloseIdle; the kind and bounds of Join; Expire of Enrich;
-//   - whether a step goes by processing time, whether it has Every or ExpireAfter, and whether it is Nondeterministic;
+//   - whether a step goes by processing time, whether it has Every, Running or ExpireAfter, and whether it is Nondeterministic;
 //   - whether its state is OnDisk, but neither the memory of the disk nor Standby.
 //
 // All else keeps the version: functions, the fields of values, the intervals of Every, ExpireAfter, Deduplicate and ticks, the

@@ -11,6 +11,20 @@ import (
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
+// Running has Count, Reduce or Aggregate emit the new result of a key after each of its values, and nothing more when
+// the input ends. It excludes Every and Combine, which make one result of many values.
+//
+//	totals := stream.KeyBy(payments, account).Running().Count("count")
+//
+// With ExpireAfter a result comes when its value has waited for event time, and a key that expires emits nothing. A late
+// value that is a result of its own is followed by the open result of its key, so that this stays the last.
+//
+// A step that takes over the state of one without Running first emits the result of each key in it.
+func (k Keyed[K, T]) Running() Keyed[K, T] {
+	k.g.running = true
+	return k
+}
+
 // Every sets an interval of at least a millisecond at which the aggregation of the stream emits the results that have
 // changed since the last one. All results are emitted when the input has ended.
 func (k Keyed[K, T]) Every(interval time.Duration) Keyed[K, T] {
@@ -53,7 +67,7 @@ type Entry[K, V any] struct {
 }
 
 // Count counts the values of each key. It emits the totals when its input has ended, in the order in which the keys came
-// first; with Every it emits changed totals meanwhile.
+// first; with Every it emits changed totals meanwhile. With Running it emits a total for each value instead.
 func (k Keyed[K, T]) Count(name string) Stream[Entry[K, int64]] {
 	return streamOf[Entry[K, int64]](k.g.fold(name, meaning.Count, fold.Count(), operator.TypeOf[T](), operator.TypeOf[Entry[K, int64]](), true))
 }
@@ -101,6 +115,9 @@ func (g *grouped) setExpire(d time.Duration) {
 func (g grouped) fold(name string, kind meaning.Kind, f fold.Spec, values, entries *operator.Type, has bool) *output {
 	declared(g.t, name)
 	f.Key, f.Entries, f.Changes = g.route, entries, g.every > 0
+	if f.Running = g.running; g.running && (g.every > 0 || g.combine) {
+		g.t.reject(name, "Running emits a result for each value, and Every and Combine make one result of many: leave out Running, or these")
+	}
 	switch {
 	case !g.combine || !has:
 	case f.Join == nil:
@@ -118,13 +135,15 @@ func (g grouped) fold(name string, kind meaning.Kind, f fold.Spec, values, entri
 	}
 	n := g.t.add(name, step, g.port(values))
 	n.keeps, n.tick, n.timed = true, g.every, g.expire > 0
-	n.state = meaning.Step{Kind: kind, Changes: g.every > 0, Expires: g.expire > 0}
+	n.state = meaning.Step{Kind: kind, Changes: g.every > 0, Expires: g.expire > 0, Running: g.running}
 	if g.expire > 0 && g.port(nil).clocked() {
 		n.goByClock(cmp.Or(g.every, hundredth(g.expire)))
 	}
 	n.needs(has)
 	out := n.output(entries)
 	n.make = func(x site) *operator.Part {
+		f := f
+		f.Fused = len(x.chain.calls[out]) > 0
 		if g.expire == 0 {
 			return fold.New(x.Host, f, x.push(out).At)
 		}

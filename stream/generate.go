@@ -39,6 +39,9 @@ func (g *Generator[T]) Rate(perSecond float64) *Generator[T] {
 	return g
 }
 
+// Endless reports whether the source never ends; see Source.
+func (g *Generator[T]) Endless() bool { return g.n == 0 && !g.none }
+
 // New returns the reader of one task.
 func (g *Generator[T]) New() Reader[T] {
 	r := &generated[T]{}

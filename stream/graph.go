@@ -80,6 +80,8 @@ type port struct {
 	edges []edge
 	typ   *operator.Type
 	key   *operator.Keying // of a keyed port
+
+	running bool // its stream was declared Running
 }
 
 // An output is one typed output of a step.

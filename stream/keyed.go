@@ -18,10 +18,13 @@ type grouped struct {
 	expire  time.Duration // how long a key is kept that has no value; 0: for good
 	read    timeReader    // of ExpireAfter
 	combine bool
+	running bool
 }
 
 // port makes the port of a step that reads the stream by key.
-func (g *grouped) port(typ *operator.Type) port { return port{edges: g.from, typ: typ, key: g.route} }
+func (g *grouped) port(typ *operator.Type) port {
+	return port{edges: g.from, typ: typ, key: g.route, running: g.running}
+}
 
 // KeyBy groups a stream by the key that f computes. A key is text, bytes, a number, a truth value, a time, a type with a
 // form of its own such as a UUID, a netip.Addr or a *big.Int, or an array or a struct of these. Equal instants are one key,

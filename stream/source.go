@@ -7,6 +7,8 @@ import (
 )
 
 // A Source reads replayable, offset-addressed input as values of type T. A topology makes one Reader for each task.
+//
+// A source that never ends may say so by a method Endless() bool. The plan then warns of a fold that waits for its end.
 type Source[T any] interface {
 	// New returns the reader of one task. Tasks share no reader.
 	New() Reader[T]

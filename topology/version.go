@@ -76,6 +76,7 @@ func writeStep(b *strings.Builder, s meaning.Step) {
 	writeSetting(b, "clocked", s.Clocked)
 	writeSetting(b, "changes", s.Changes)
 	writeSetting(b, "expires", s.Expires)
+	writeSetting(b, "running", s.Running)
 	writeSetting(b, "size", int64(s.Size))
 	writeSetting(b, "every", int64(s.Every))
 	writeSetting(b, "lateness", int64(s.Lateness))

@@ -54,6 +54,9 @@ func Follow[T any](f format.Format[T], patterns ...string) *FollowSource[T] {
 	return s
 }
 
+// Endless reports that the source never ends; see stream.Source.
+func (*FollowSource[T]) Endless() bool { return true }
+
 // Match is as Source.Match.
 func (s *FollowSource[T]) Match(pattern string) *FollowSource[T] {
 	s.match = append(s.match, pattern)

@@ -43,6 +43,9 @@ func (s *formattedSource[T]) Verify(under bolt.Strategy) error {
 	return errors.Join(err, s.messages.Verify(under))
 }
 
+// Endless reports whether the source never ends; see stream.Source.
+func (s *formattedSource[T]) Endless() bool { return s.messages != nil && s.messages.Endless() }
+
 // Rejects implements reading.Rejecter.
 func (*formattedSource[T]) Rejects() {}
 

@@ -105,6 +105,9 @@ func (s *Source[R]) Since(t time.Time) *Source[R] { s.since = t; return s }
 // Ends ends the input with the last message that there is when the first task opens.
 func (s *Source[R]) Ends() *Source[R] { s.ends = true; return s }
 
+// Endless reports whether the source never ends; see stream.Source.
+func (s *Source[R]) Endless() bool { return !s.ends }
+
 // BySubject gives all messages of a subject to one task. The default spreads them evenly.
 func (s *Source[R]) BySubject() *Source[R] { s.bySubject = true; return s }
 

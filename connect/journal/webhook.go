@@ -68,6 +68,9 @@ func Webhook[T any](addr string, f format.Format[T]) *WebhookSource[T] {
 	return s
 }
 
+// Endless reports that the source never ends; see stream.Source.
+func (*WebhookSource[T]) Endless() bool { return true }
+
 // takesArrays reports whether a JSON array is one value of a type. Bytes may hold any JSON.
 func takesArrays(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {

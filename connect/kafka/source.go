@@ -181,6 +181,9 @@ func (t *Topics[T]) AcceptLoss() *Topics[T] {
 	return t
 }
 
+// Endless reports whether the source never ends; see stream.Source.
+func (t *Topics[T]) Endless() bool { return !t.bounded }
+
 func (s *settings) check() error {
 	for _, topic := range slices.Concat(s.topics, s.except) {
 		if !isTopicName(topic) {

@@ -122,5 +122,11 @@ func (t *Type) Detach() func(v Ref) {
 	return *(*func(Ref))(unsafe.Pointer(&f))
 }
 
+// Clone returns the function that replaces all that a value refers to by copies; nil if there is nothing.
+func (t *Type) Clone() func(v Ref) {
+	f := codec.Cloner(t.Type)
+	return *(*func(Ref))(unsafe.Pointer(&f))
+}
+
 // pointer is for package codec.
 func pointer(v Ref) unsafe.Pointer { return unsafe.Pointer(v) }

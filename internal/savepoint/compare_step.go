@@ -24,7 +24,7 @@ func (c *comparison) compare(old *Step, s *Declared) {
 		}
 		return
 	}
-	if old.Finished && folds(old.Settings.Kind) && !old.Settings.Expires && old.Entries > 0 { // of other steps only their tasks can tell
+	if old.Finished && folds(old.Settings.Kind) && !old.Settings.Expires && !old.Settings.Running && old.Entries > 0 { // of other steps only their tasks can tell
 		c.note(s.Name, Refused, "it has emitted its final results, since its input had ended, and would emit them again: give its state up with --drop-state %s", old.Name)
 		return
 	}
@@ -39,6 +39,9 @@ func (c *comparison) compare(old *Step, s *Declared) {
 	}
 	if old.Tasks != s.Tasks {
 		c.note(s.Name, Rescaled, "%d -> %d tasks", old.Tasks, s.Tasks)
+	}
+	if s.Settings.Running && !old.Settings.Running {
+		c.note(s.Name, Added, "Running: it first emits the result of each key that it has")
 	}
 	for i := range old.Tables {
 		c.compareTable(old, &old.Tables[i], s)
@@ -88,7 +91,7 @@ func obstacle(old *Step, s *Declared) string {
 	return ""
 }
 
-// differences lists the settings that give the state another meaning. Every and ExpireAfter of a fold give it none.
+// differences lists the settings that give the state another meaning. Every, Running and ExpireAfter of a fold give it none.
 func differences(old, now *Step) (all []string) {
 	a, b := old.Settings, now.Settings
 	differ := func(what string, was, is any) {

@@ -27,6 +27,9 @@ func Expiring(x operator.Host, s Spec, in order.Input, how Expiry, next func(ope
 	f := newTask(x, s, next)
 	e := &expiring{Order: order.New(x, in), Expiry: how, x: x, fold: f, add: f.take, keys: expiry.Spans{After: int64(how.After)}}
 	e.eager = s.counts || s.Changes && in.Sequential || how.Panics
+	if s.Running {
+		e.add = f.takeRunning
+	}
 	take, flush := e.take, e.flush
 	p := &operator.Part{Ports: []operator.Push{{At: func(v operator.Ref) { take(v) }}}, Advance: e.advance, End: e.end, Finish: f.finish}
 	if !in.Clocked {
@@ -38,6 +41,7 @@ func Expiring(x operator.Host, s Spec, in order.Input, how Expiry, next func(ope
 	p.Imported = func() {
 		e.find()
 		e.adopt()
+		f.catchUp()
 		e.Release(e.apply) // the clock may be another task's, which was further
 	}
 	p.Prepare = func(ctx bolt.Context) (err error) {
@@ -188,6 +192,9 @@ func (e *expiring) apply(at int64, v operator.Ref) {
 	case at <= s.First-e.keys.After: // it is late, and its result has ended
 		e.fold.put(string(key), e.aside(v))
 		e.fold.changed(key) // so the open result is the last that Every emits
+		if e.fold.Running {
+			e.fold.put(string(key), e.fold.kept.Find(key))
+		}
 		return
 	case at < s.First || at > s.Last:
 		*e.keys.Keys.At(key) = expiry.Span{First: min(s.First, at), Last: max(s.Last, at), Fresh: s.Fresh}
@@ -199,7 +206,7 @@ func (e *expiring) apply(at int64, v operator.Ref) {
 func (e *expiring) aside(v operator.Ref) operator.Ref {
 	s := e.fold.States.Make()
 	e.fold.aside = s
-	e.add(v)
+	e.fold.take(v)
 	e.fold.aside = nil
 	return s
 }

@@ -1,4 +1,4 @@
-// Package fold executes Count, Reduce and Aggregate by key, with Every, ExpireAfter and Combine.
+// Package fold executes Count, Reduce and Aggregate by key, with Running, Every, ExpireAfter and Combine.
 package fold
 
 import (
@@ -17,6 +17,8 @@ type Spec struct {
 	States, Results *operator.Type // what is kept of a key, and the part of that which is its result
 	At              uintptr        // where that part is
 	Changes         bool           // changed results are emitted at each tick
+	Running         bool           // a result is emitted after each value, and at no other time
+	Fused           bool           // a step of the same operator reads the results
 
 	// These add a value, or the result of other values, to a state. Join is nil if it cannot combine.
 	add, Join func(state, v operator.Ref)
@@ -57,7 +59,15 @@ func New(x operator.Host, s Spec, next func(operator.Ref)) *operator.Part {
 	f.plain = !s.Changes
 	p := &operator.Part{Ports: []operator.Push{{At: f.take, Each: f.takeEach}}, Prepare: f.open, Finish: f.finish}
 	if s.Join != nil && !s.combined {
-		p.Absorber = &operator.Absorber{States: s.States, Take: func(key []byte, _ int64, other operator.Ref) { s.Join(f.state(key), operator.Field(other, s.At)) }}
+		p.Absorber = &operator.Absorber{States: s.States, Take: func(key []byte, _ int64, other operator.Ref) {
+			sum := f.state(key)
+			if s.Join(sum, operator.Field(other, s.At)); s.Running {
+				f.put(string(key), sum)
+			}
+		}}
+	}
+	if s.Running {
+		p.Ports[0], p.Imported = operator.Push{At: f.takeRunning}, f.catchUp
 	}
 	if s.Changes {
 		p.Tick = func(time.Time) { f.flush() }
@@ -66,7 +76,11 @@ func New(x operator.Host, s Spec, next func(operator.Ref)) *operator.Part {
 }
 
 func newTask(x operator.Host, s Spec, next func(operator.Ref)) *task {
-	return &task{Spec: s, x: x, key: s.Key.Keyer(), next: next, entry: s.Entries.Make(), value: s.Entries.Field(1).Offset}
+	f := &task{Spec: s, x: x, key: s.Key.Keyer(), next: next, entry: s.Entries.Make(), value: s.Entries.Field(1).Offset}
+	if s.Running && s.Fused {
+		f.clone = s.Results.Clone()
+	}
+	return f
 }
 
 // A task is a fold in one task.
@@ -83,6 +97,10 @@ type task struct {
 	expiry *expiry.Former           // of ExpireAfter under earlier rules; else nil
 	aside  operator.Ref             // if set, the state that takes the next value in place of its key's
 	buf    []byte
+
+	// Of Running.
+	clone   func(operator.Ref) // parts a result from its accumulator, since a fused step may keep or change it; may be nil
+	emitted bool               // the imported results are those of a running fold
 }
 
 func (f *task) open(ctx bolt.Context) (err error) {
@@ -92,6 +110,9 @@ func (f *task) open(ctx bolt.Context) (err error) {
 	if f.x.Exports(f.kept.ByKey("results")); f.Changes {
 		f.marks, err = state.Open[string, bool](ctx, "changed")
 		f.x.Exports(operator.ByKey("changed", f.marks))
+	}
+	if f.Running {
+		f.x.Exports(f.runningMark())
 	}
 	return err
 }
@@ -140,7 +161,9 @@ func (f *task) changed(key []byte) {
 
 // expire emits the value of a key, and forgets it.
 func (f *task) expire(key string) {
-	f.put(key, f.kept.Find([]byte(key)))
+	if !f.Running {
+		f.put(key, f.kept.Find([]byte(key)))
+	}
 	f.kept.Delete(key)
 	if f.Changes {
 		f.marks.Delete(key)
@@ -157,8 +180,14 @@ func (f *task) flush() {
 	}
 }
 
-// finish emits all values.
 func (f *task) finish() {
+	if !f.Running {
+		f.putAll()
+	}
+}
+
+// putAll emits all values.
+func (f *task) putAll() {
 	for number, key, s := f.kept.From(0); s != nil && !f.x.Failed(); number, key, s = f.kept.From(number + 1) {
 		f.put(key, s)
 	}
@@ -166,10 +195,18 @@ func (f *task) finish() {
 
 func (f *task) put(key string, s operator.Ref) {
 	f.buf = append(f.buf[:0], key...) // a copy: the value may hold a view of it, and the map's own keys must not change
+	f.emit(s)
+}
+
+// emit emits the result of a state, with the key in buf.
+func (f *task) emit(s operator.Ref) {
 	if err := f.key.Decode(f.buf, f.entry); err != nil {
 		f.x.Fail(bolt.Permanent(err))
 		return
 	}
 	f.Results.Set(operator.Field(f.entry, f.value), operator.Field(s, f.At))
+	if f.clone != nil {
+		f.clone(operator.Field(f.entry, f.value))
+	}
 	f.next(f.entry)
 }

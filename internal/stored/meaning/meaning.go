@@ -29,6 +29,7 @@ type Step struct {
 	Clocked bool // the times in its state are processing time
 	Changes bool // it marks the keys that have changed since its last tick
 	Expires bool // it keeps the time of each key's last value
+	Running bool `json:",omitempty"` // it has emitted each result that it holds
 
 	Size     time.Duration // of a window; of Sessions the gap; of Enrich how long a version is valid
 	Every    time.Duration // from the start of a window to that of the next

@@ -1,0 +1,100 @@
+package codec
+
+import (
+	"reflect"
+	"slices"
+	"unsafe"
+)
+
+// Cloner returns the function that replaces all that the value at p refers to by copies, so that no
+// change of the original shows in it. It returns nil for a type that an assignment copies. The type
+// is one that state can keep, and the function is for one goroutine.
+func Cloner(t reflect.Type) func(p unsafe.Pointer) { return cloner(t, nil) }
+
+func cloner(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
+	switch {
+	case !isMutable(t) || slices.Contains(above, t):
+		return nil
+	case hasForm(t):
+		return cloneByForm(t)
+	case t.Kind() == reflect.Interface:
+		return cloneDynamic(t)
+	case t.Kind() == reflect.Struct:
+		return cloneFields(t, append(above, t))
+	}
+	elem := cloner(t.Elem(), append(above, t))
+	if elem == nil {
+		elem = func(unsafe.Pointer) {}
+	}
+	return func(p unsafe.Pointer) { detachElements(reflect.NewAt(t, p).Elem(), elem) }
+}
+
+// isMutable reports whether values of a type refer to something that can change.
+func isMutable(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Slice, reflect.Map, reflect.Pointer, reflect.Interface:
+		return true
+	case reflect.Array:
+		return isMutable(t.Elem())
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if isMutable(f.Type) {
+				return !isTime(t) && t.PkgPath() != "unique"
+			}
+		}
+	}
+	return false
+}
+
+func cloneFields(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
+	var each []func(unsafe.Pointer)
+	for f := range t.Fields() {
+		if f.Tag.Get("askback") == "-" { // such as a client
+			continue
+		}
+		if clone, at := cloner(f.Type, above), f.Offset; clone != nil {
+			each = append(each, func(p unsafe.Pointer) { clone(unsafe.Add(p, at)) })
+		}
+	}
+	return func(p unsafe.Pointer) {
+		for _, clone := range each {
+			clone(p)
+		}
+	}
+}
+
+// cloneByForm writes and reads a value. One that this fails for stays as it is, and fails its snapshot.
+func cloneByForm(t reflect.Type) func(unsafe.Pointer) {
+	w, err := WholeFor(t)
+	if err != nil {
+		return nil
+	}
+	return func(p unsafe.Pointer) {
+		own := reflect.New(t)
+		if b, err := w.Append(nil, p); err == nil && w.Decode(b, own.UnsafePointer()) == nil {
+			reflect.NewAt(t, p).Elem().Set(own.Elem())
+		}
+	}
+}
+
+func cloneDynamic(t reflect.Type) func(unsafe.Pointer) {
+	cloners := map[reflect.Type]func(unsafe.Pointer){}
+	return func(p unsafe.Pointer) {
+		v := reflect.NewAt(t, p).Elem()
+		if v.IsNil() {
+			return
+		}
+		held := v.Elem().Type()
+		clone, known := cloners[held]
+		if !known {
+			clone = Cloner(held)
+			cloners[held] = clone
+		}
+		if clone != nil {
+			own := reflect.New(held)
+			own.Elem().Set(v.Elem())
+			clone(own.UnsafePointer())
+			v.Set(own.Elem())
+		}
+	}
+}
