@@ -122,7 +122,7 @@ func (r *run) changed() (remedy string, certain bool) {
 		return "", false
 	}
 	earlier := "run the earlier program"
-	if r.found.Format < stored.Format {
+	if r.found.Format < stored.Shared { // it cannot drain, or refuses the directory by now
 		earlier = "build the earlier program with this release of Askback, run it"
 	}
 	return "nothing is lost: " + earlier + " with --drain (askback.WithDrain), and then this one", r.found.Program != "" && r.own.Program != "" && r.found.Program != r.own.Program

@@ -38,6 +38,9 @@ func (e *Executor) SetRules(to rules.Rules) {
 		return
 	}
 	e.rules, e.info.Quiesced = to, 0
+	if e.rested != 0 && e.rests == e.rested+1 { // it has stood still since a drain, so the next one follows that too
+		e.rested++
+	}
 	if in := e.current; in != nil {
 		in.kill(errRules)
 		e.setState(status.Restarting)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
 
@@ -76,7 +75,7 @@ func (x *Instance) readable(name string) (*step, error) {
 	switch {
 	case i < 0:
 		return nil, fmt.Errorf("operator %q has no step %q", x.steps[0].Name, name)
-	case x.rules != rules.Latest:
+	case !x.rules.HasSavepoints():
 		return nil, fmt.Errorf("step %q has the state of an earlier release: drain the topology with this release first", name)
 	}
 	return x.steps[i], nil

@@ -7,7 +7,6 @@ import (
 	"reflect"
 
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
 
@@ -17,7 +16,7 @@ import (
 // steps what they meant is for savepoint.Compare to tell.
 func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices savepoint.Choices, out tuple.Emitter) error {
 	switch {
-	case x.rules != rules.Latest:
+	case !x.rules.HasSavepoints():
 		return fmt.Errorf("operator %q has the log of an earlier release: import into a new one", x.steps[0].Name)
 	case x.ctx != nil || x.exported || x.hasEntries(): // its indexes would not know the entries
 		return fmt.Errorf("operator %q has begun, or has state: import right after it is prepared", x.steps[0].Name)

@@ -68,11 +68,11 @@ func readDir(dir string) (stamp string, err error) {
 // lock, and calls CheckDir before it makes the lock's file.
 func StampDir(dir string) error {
 	stamp, err := readDir(dir)
-	if err != nil || stamp == strconv.Itoa(Format) {
+	if err != nil || FormatOf(stamp) >= Shared {
 		return err
 	}
 	path := filepath.Join(dir, Key)
-	err = write(path+".new", fmt.Appendln(nil, Format))
+	err = write(path+".new", fmt.Appendln(nil, Shared))
 	if err == nil {
 		err = os.Rename(path+".new", path)
 	}
@@ -80,9 +80,6 @@ func StampDir(dir string) error {
 		return nil
 	}
 	_ = os.Remove(path + ".new")
-	if Format == unstamped { // no stamp means the same, so a full disk need not stop the start
-		return nil
-	}
 	return fmt.Errorf("note the format of directory %s: %w", dir, err)
 }
 

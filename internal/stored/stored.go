@@ -1,7 +1,7 @@
 // Package stored numbers the formats of all that Askback stores, and refuses data of a newer one.
 //
 // Users see one number, Format. Each store (a directory, a stream, a bucket) has a stamp with the
-// format that wrote it, which is checked before anything else is read or written. A store without
+// format that it needs, which is checked before anything else is read or written. A store without
 // a stamp has format 1 or 0. The encodings within a store have versions of their own, listed in
 // parts.go. docs/compatibility.md has the promise.
 package stored
@@ -13,6 +13,11 @@ import (
 
 // Format is the format that this program writes. It reads all formats up to this one.
 const Format = 7
+
+// Shared is the stamp of what processes of several releases use together: directories, the records and task logs
+// of a cluster, and stores of savepoints. It is the last format that changed one of these; what a program keeps in
+// them has versions of its own. Raising it shuts out every running supervisor and program of an earlier format.
+const Shared = 6
 
 // ErrNewer occurs when data has a format above Format. See NewerError.
 var ErrNewer = errors.New("stored in a newer format")

@@ -56,6 +56,9 @@ func newLog(nc *nats.Conn, js jetstream.JetStream, opt Options) *Log {
 	l := &Log{nc: nc, js: js, opt: opt, name: StreamName(opt.Prefix, opt.Topology), readers: make(chan struct{}, filesAtOnce)}
 	l.sync.init(nc, opt)
 	l.stream.label = Label{Format: stored.Format, Plan: opt.Plan, Messages: opt.Plan, Layout: opt.Layout, Program: opt.Program}
+	if opt.Plan == 0 { // nimbus makes it for a program of any release, whose rules the topology's record names
+		l.stream.label.Format = stored.Shared
+	}
 	return l
 }
 

@@ -144,7 +144,7 @@ func (l *Leadership) PutRecord(ctx context.Context, r *cluster.Record) (uint64, 
 	return l.put(ctx, recordKey+r.Instance.Name(), struct {
 		*cluster.Record
 		Format int `json:"format"` // see checkFormat
-	}{r, stored.Format})
+	}{r, stored.Shared})
 }
 
 // DeleteRecord implements Writer.

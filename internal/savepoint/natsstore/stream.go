@@ -96,7 +96,7 @@ func Create(ctx context.Context, nc *nats.Conn, name Name, o Options) (*Store, e
 	if err != nil {
 		return nil, err
 	}
-	metadata := stored.Metadata()
+	metadata := map[string]string{stored.Key: strconv.Itoa(stored.Shared)}
 	maps.Copy(metadata, o.Metadata)
 	config := jetstream.StreamConfig{
 		Name:        name.Stream(),

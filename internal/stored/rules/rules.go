@@ -59,6 +59,8 @@ func (r Rules) Core() byte {
 		return 5
 	case Fourth:
 		return 6
+	case Fifth, Sixth:
+		return 7
 	}
 	return stored.Core
 }
