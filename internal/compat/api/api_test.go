@@ -28,8 +28,10 @@ func TestReleases(t *testing.T) {
 		write(t, filepath.Join("testdata", *record+".txt"), describe(public))
 	}
 	files, err := filepath.Glob("testdata/*.txt")
-	if !slices.Contains(files, filepath.Join("testdata", "0.1.txt")) {
-		t.Fatalf("testdata/0.1.txt is missing: restore it (%v)", err)
+	for _, release := range []string{"0.1", "0.2"} {
+		if !slices.Contains(files, filepath.Join("testdata", release+".txt")) {
+			t.Fatalf("testdata/%s.txt is missing: restore it (%v)", release, err)
+		}
 	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
