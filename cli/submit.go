@@ -119,7 +119,9 @@ func (p *Program) submit(ctx context.Context, args []string, out, complaints io.
 		return fmt.Errorf("%w; is one running there? --timeout waits longer than %v", err, cmp.Or(s.what.Timeout, 10*time.Second))
 	case err != nil:
 		return err
-	case s.json:
+	}
+	view.WriteWarnings(complaints, record)
+	if s.json {
 		return json.NewEncoder(out).Encode(view.OfRecord(record))
 	}
 	_, err = fmt.Fprintf(out, "submitted %s as %s: %s\n", record.Spec.Name, record.Instance,

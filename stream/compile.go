@@ -50,6 +50,7 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 	if len(t.problems)+len(c.problems) > 0 {
 		return b // operators of steps in error would only report the same in other words
 	}
+	c.route()
 	for _, o := range c.chains {
 		o.declare(b, c.lower(o))
 	}
@@ -62,6 +63,10 @@ type compiler struct {
 	chains   []*chain
 	of       map[*node]*chain
 	problems []error
+
+	// See routing.go.
+	heritage map[*output]heritage
+	followed map[*node]bool // a later edge goes by the keys that its results have
 }
 
 func (c *compiler) reject(step, format string, args ...any) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -27,7 +28,7 @@ import (
 //     state: the output of such a step depends on the order of its input, which is durable only where values leave the
 //     operator. A restored task may take them in another order, and the effect would be that of a run that did not take
 //     place;
-//   - it is a sink that needs the message ids of its values (Identifier);
+//   - it is a sink that needs the message ids of its values (Identifier), or has keys and several tasks (KeyedSink);
 //   - it is ticked on another interval;
 //   - it assigns event time, and a step before it does so or has windows: an operator has one event time.
 type chain struct {
@@ -38,6 +39,8 @@ type chain struct {
 	streams  []*channelOut
 	calls    map[*output][]portOf // the ports that a step's output reaches by a call
 	warnings []string
+
+	pointwise bool // see planTime
 }
 
 // A portOf is a port of a step.
@@ -61,6 +64,8 @@ type channelIn struct {
 	from    *chain
 	stream  *channelOut
 	readers []portOf
+	route   operator.Route
+	shown   meaning.Input
 }
 
 func (o *chain) name() string { return o.nodes[0].name }
@@ -136,6 +141,8 @@ func (c *compiler) fused(n *node, parallel int) *chain {
 		return nil
 	case n.kind == sink && (n.identified() || !n.commits() && with.remembers()):
 		return nil
+	case n.sinkKey != nil && parallel > 1 && !n.exact: // that of PostgreSQL keeps the plans of release 0.2
+		return nil
 	case n.tick > 0 && with.tick > 0 && n.tick != with.tick:
 		return nil
 	case n.assigns && (c.retimes(n) || slices.ContainsFunc(with.nodes, func(n *node) bool { return n.assigns || n.timed })):
@@ -151,9 +158,7 @@ func (o *chain) remembers() bool {
 
 // channel joins two operators by a stream.
 func (c *compiler) channel(from, to *chain, e edge, port portOf) {
-	if e.grouping == forward {
-		e.grouping = rebalance // the same thing between operators
-	}
+	e.grouping = e.grouping.planned()
 	if fields, err := e.from.typ.Fields(); err != nil && !e.from.dead {
 		c.reject(port.node.name, "reads step %q through a channel, since the two are not fused, and its values cannot be encoded: %v", e.from.node.name, err)
 	} else if len(fields) == 0 && !e.from.dead {

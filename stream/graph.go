@@ -66,6 +66,11 @@ type node struct {
 	// revise makes the function that emits a result as a revision.
 	revise func(next operator.Push) func(result operator.Ref, gone bool)
 
+	// For the routing of values.
+	anyKey  bool                         // it emits in calls that belong to no key
+	sinkKey operator.NewHash             // of a KeyedSink; nil: it knows no key
+	timeOf  func(operator.Ref) time.Time // of AssignTime
+
 	// Of a source, a sink and a Lookup.
 	from      any           // the Source
 	idleAfter time.Duration // 0: event time always waits for the source
@@ -93,6 +98,8 @@ type output struct {
 	letters *operator.Type // that of Dead[T], for those of a step
 	typ     *operator.Type
 	when    any // a func(T) time.Time that tells when a value happened; nil if the step does not know
+
+	key operator.NewHash // of the results of a step by key; nil: they begin with their key
 }
 
 // An edge leads from an output to a port.
@@ -107,12 +114,20 @@ type edge struct {
 type grouping uint8
 
 const (
-	forward   grouping = iota // to the next step: by a call if that is fused, else dealt out evenly
+	forward   grouping = iota // to the next step: by a call if that is fused, else as routing.go has it
 	rebalance                 // dealt out evenly, never by a call
 	broadcast                 // to every task
 	global                    // to the first task
 	keyed                     // by key
 )
+
+// planned returns the grouping that an edge between two operators has in the plan.
+func (g grouping) planned() grouping {
+	if g == forward {
+		return rebalance
+	}
+	return g
+}
 
 // add adds a step.
 func (t *Topology) add(name string, k kind, ports ...port) *node {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/join"
 	"github.com/askback/askback/internal/stored/meaning"
@@ -165,6 +166,16 @@ func (s sides[K, L, R]) add(name string) (n *node, joined Stream[Pair[L, R]]) {
 	n.closeIdle = s.idle
 	out := n.output(operator.TypeOf[Pair[L, R]]())
 	out.when = func(p Pair[L, R]) time.Time { return p.At }
+	out.key = func() func(operator.Ref) lane.Key {
+		left, right := n.ports[0].key.OfValues(), n.ports[1].key.OfValues()
+		return func(v operator.Ref) lane.Key {
+			p := operator.As[Pair[L, R]](v)
+			if p.HasLeft {
+				return left(operator.RefTo(&p.Left))
+			}
+			return right(operator.RefTo(&p.Right))
+		}
+	}
 	n.outputs = []*output{out, n.late[0], n.late[1]}
 	return n, streamOf[Pair[L, R]](out)
 }

@@ -11,36 +11,38 @@ import (
 
 // lower describes a chain to package operator, which executes it.
 func (c *compiler) lower(o *chain) *operator.Operator {
-	op := &operator.Operator{Meaning: o.meaning, Retimed: c.retimed(o)}
+	op := &operator.Operator{Meaning: o.meaning, Retimed: c.retimed(o), Routes: c.routes(o), Pointwise: o.pointwise}
 	op.Traced.Store(c.t.restart.Attempts == 1)
 	if o.nodes[0].closeIdle {
 		op.Trust = trustOf(o.nodes[0])
 	}
 	for _, n := range o.nodes {
-		op.Steps = append(op.Steps, o.lowerStep(n))
+		op.Steps = append(op.Steps, c.lowerStep(o, n))
 	}
 	timed := func(in *channelIn) bool { return in.stream.from.node.emitsEventTime() }
 	for _, in := range o.inputs {
 		op.Inputs = append(op.Inputs, operator.Input{
 			Stream:   operator.Stream{Name: in.streamName(), Key: in.stream.key, Exact: in.exact()},
 			Operator: in.from.name(), Tasks: in.from.parallel, Type: in.stream.from.typ, Targets: o.targets(in.readers),
-			Untimed: !timed(in) && !o.assigns() && slices.ContainsFunc(o.inputs, timed),
+			Untimed: !timed(in) && !o.assigns() && slices.ContainsFunc(o.inputs, timed), Forward: in.route.Forward,
 		})
 	}
 	return op
 }
 
-func (o *chain) lowerStep(n *node) operator.Step {
+func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 	s := operator.Step{
 		Name: n.name, Source: n.from, Sink: n.kind == sink, Make: func(h operator.Host) *operator.Part { return n.part(site{h, n, o}) },
 		Ticks: n.tick != 0, Clocked: n.clocked, AllTime: n.state.Kind == meaning.AllTime, Assigns: n.assigns, Combines: n.combines,
 		Small: n.small, Detaches: n.kept.holdsViews(), DropsLate: n.dropsLate, Lateness: n.lateness, Conversions: n.conversions(),
 	}
+	s.Followed = c.followed[n]
 	for _, p := range n.ports {
 		s.Ports = append(s.Ports, operator.Port{Type: p.typ, Merged: len(p.edges) > 1})
 	}
 	for _, out := range n.outputs {
 		lowered := operator.Output{Type: out.typ, Calls: o.targets(o.calls[out])}
+		lowered.Key, lowered.Keyed, lowered.OneKey = out.resultKey(), n.keeps && c.heritage[out].keyed, n.mixesKeys()
 		for _, stream := range o.streams {
 			if stream.from == out {
 				lowered.Streams = append(lowered.Streams, operator.Stream{Name: stream.name, Key: stream.key, Exact: o.exact(stream)})
@@ -81,6 +83,9 @@ func (o *chain) meaning() *meaning.Operator {
 		if s := n.meaning(); s.Kind != "" {
 			m.Steps = append(m.Steps, s)
 		}
+	}
+	for _, in := range o.inputs {
+		m.Inputs = append(m.Inputs, in.shown)
 	}
 	for _, s := range o.streams {
 		if form, err := codec.For(s.from.typ.Type); err == nil { // else Build fails

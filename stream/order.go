@@ -85,5 +85,7 @@ func (g *grouped) ordered(name, method string, values *operator.Type) (*node, *o
 	if g.combine || g.every > 0 || g.expire > 0 {
 		n.t.reject(name, "%s emits values and aggregates none: leave out Combine, Every and ExpireAfter", method)
 	}
-	return n, n.computes(values)
+	out := n.computes(values)
+	out.key = g.route.OfValues
+	return n, out
 }

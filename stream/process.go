@@ -80,6 +80,7 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 		t.reject(name, "reads no stream: give it an input, such as On")
 	}
 	n.checkPorts()
+	n.anyKey = len(ticks)+len(ends) > 0
 	if slices.ContainsFunc(n.ports, port.clocked) {
 		n.goByClock(cmp.Or(n.tick, glance))
 	}

@@ -4,13 +4,17 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/topology"
+	"github.com/askback/askback/tuple"
 )
 
 // To ends a stream in a sink, which has an effect outside for each value. The sink and the steps before it are one operator
 // where they have as many tasks. Exceptions are a source, since its operator cannot commit effects, and a step with state
 // if the sink's effects are not committed with the snapshot (bolt.Committer).
+//
+// A KeyedSink gets the values of each key in one task, unless Rebalance, Broadcast or Global has regrouped the stream.
 func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 	n := in.t.reader(name, sink, in.from, operator.TypeOf[T](), true)
 	n.keeps = true
@@ -22,6 +26,9 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 		n.tick = every.Every()
 	}
 	_, n.exact = to.(exactSink)
+	if keyed, ok := to.(KeyedSink[T]); ok && keyed.NewKey() != nil {
+		n.sinkKey = sinkKey(keyed)
+	}
 	n.writer = func() any { return to.New() }
 	n.make = func(x site) *operator.Part {
 		w := to.New()
@@ -36,6 +43,28 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 		})}}
 	}
 	return &SinkStep[T]{n}
+}
+
+// ToKeyed is To for a stream by key: the values with equal keys come to the same task of the sink, in their order.
+func ToKeyed[K, T any](in Keyed[K, T], name string, to Sink[T]) *SinkStep[T] {
+	g := in.g
+	s := To(Stream[T]{g.t, g.from}, name, to)
+	if s.n.ports[0].key = g.route; g.combine || g.every > 0 || g.expire > 0 {
+		g.t.reject(name, "a sink writes values and aggregates none: leave out Combine, Every and ExpireAfter")
+	}
+	return s
+}
+
+func sinkKey[T any](s KeyedSink[T]) operator.NewHash {
+	return func() func(operator.Ref) lane.Key {
+		appendKey, text := s.NewKey(), []byte(nil)
+		return func(v operator.Ref) lane.Key {
+			if text = appendKey(text[:0], *operator.As[T](v)); len(text) == 0 {
+				return 0
+			}
+			return lane.KeyOf(tuple.Hash(text))
+		}
+	}
 }
 
 // identified reports whether a sink's writers need message ids.

@@ -25,7 +25,7 @@ func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late t
 		n.t.reject(name, "AssignTime: values come %v late: take 0 to %v", late, timeline.MaxSpan)
 	}
 	out := n.output(n.ports[0].typ)
-	out.when = of
+	out.when, n.timeOf = of, readTime[T](of)
 	n.make = func(x site) *operator.Part {
 		return watermark.Assign(x.Host, name, of, late, n.maxAhead, x.push(out))
 	}

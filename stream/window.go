@@ -158,7 +158,7 @@ func (s *windowStep) add(name string) *output {
 		n.goByClock(max(time.Millisecond, s.clockedBy()))
 	}
 	if s.whole {
-		n.parallel = 1
+		n.parallel, n.anyKey = 1, true
 	}
 	out, late := n.output(s.spec.Results), n.output(s.spec.Values)
 	out.when, late.when, late.tag = s.time, s.when, &tagging{name: "late", typ: late.typ}

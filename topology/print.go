@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -136,7 +137,7 @@ func (e *Edge) String() string { return e.Stream.String() + " " + e.grouping() }
 
 // grouping returns the grouping with its key or name.
 func (e *Edge) grouping() string {
-	words := e.Grouping.String()
+	words := cmp.Or(e.Routing(), e.Grouping.String())
 	for i, field := range e.Fields {
 		if i > 0 {
 			words += ","
@@ -145,6 +146,9 @@ func (e *Edge) grouping() string {
 	}
 	if e.Grouping == Custom {
 		words += " " + e.Name
+	}
+	if e.EndsOrder() {
+		words += ", order ends"
 	}
 	return words
 }

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/tuple"
 )
 
@@ -43,4 +44,19 @@ func (e *Edge) Targets() int {
 		return 1
 	}
 	return e.To.Parallel
+}
+
+// Routing returns in words how package stream picks the targets of a Shuffle edge, so that values keep their order:
+// "forward", "by last key" or "by sink key". It is "" where the grouping picks them.
+func (e *Edge) Routing() string { return e.typed().Routing }
+
+// EndsOrder reports whether values of package stream are dealt out in turn, so that those of one key or partition may
+// overtake each other.
+func (e *Edge) EndsOrder() bool { return e.typed().EndsOrder }
+
+func (e *Edge) typed() meaning.Input {
+	if e.To.typed == nil || e.Input >= len(e.To.typed.Inputs) {
+		return meaning.Input{}
+	}
+	return e.To.typed.Inputs[e.Input]
 }

@@ -139,7 +139,7 @@ func (c *Cursor) Root() uint64 {
 // slow is Next for marks, for long tuples, for the first tuple of its width, and for what is not an item.
 func (c *Cursor) slow() (Item, error) {
 	b, p := c.b, c.end
-	if b[p] == controlByte {
+	if p += keySize(b[p:]); p == c.end && b[p] == controlByte {
 		n, item, err := skipControl(b[p:])
 		if err != nil {
 			return c.fail(err)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/codec/wire"
 )
 
@@ -17,6 +18,7 @@ const (
 	End                   // the end mark: nothing follows on this channel
 	Watermark             // a watermark: no tuple with an earlier event time follows
 	Root                  // a root: which tuple of a spout the tuples after it come of, until the next root or the frame's end
+	Sample                // the event time of a tuple that went to another task, for an operator that assigns event time
 )
 
 // String returns the item's name.
@@ -32,6 +34,8 @@ func (i Item) String() string {
 		return "watermark"
 	case Root:
 		return "root"
+	case Sample:
+		return "sample"
 	}
 	return "unknown item"
 }
@@ -69,10 +73,10 @@ func Skip(b []byte) (n int, item Item, err error) {
 	if len(b) == 0 {
 		return 0, None, nil
 	}
-	if b[0] == controlByte {
+	if n = keySize(b); n == 0 && b[0] == controlByte {
 		return skipControl(b)
 	}
-	count, n, err := tupleHeader(b, 0)
+	count, n, err := tupleHeader(b, n)
 	for range count {
 		if err != nil {
 			break
@@ -99,18 +103,28 @@ func AppendRoot(dst []byte, root uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, controlByte, rootByte), root)
 }
 
+// keySize returns the length of the key before the tuple that b begins with; 0 if there is none.
+func keySize(b []byte) int {
+	_, rest := lane.CutKey(b)
+	return len(b) - len(rest)
+}
+
 func skipControl(b []byte) (n int, item Item, err error) {
 	switch {
 	case len(b) < 2:
 		return 0, None, ErrTruncated
 	case b[1] == endByte:
 		return endSize, End, nil
-	case b[1] != watermarkByte && b[1] != rootByte:
+	case b[1] == lane.KeyByte: // and no tuple behind it
+		return 0, None, ErrTruncated
+	case b[1] != watermarkByte && b[1] != rootByte && b[1] != lane.SampleByte:
 		return 0, None, ErrMalformed
-	case len(b) < watermarkSize: // a root is as long
+	case len(b) < watermarkSize: // the others are as long
 		return 0, None, ErrTruncated
 	case b[1] == rootByte:
 		return RootSize, Root, nil
+	case b[1] == lane.SampleByte:
+		return lane.MarkSize, Sample, nil
 	}
 	return watermarkSize, Watermark, nil
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/msgid"
 )
@@ -206,7 +207,17 @@ func (t Tuple) Raw(i int) []byte {
 func (t Tuple) From(i int) []byte { return t.c.field(i) }
 
 // Encoded returns the msgpack bytes of the whole tuple.
-func (t Tuple) Encoded() []byte { return t.c.b[t.c.start:t.c.end:t.c.end] }
+func (t Tuple) Encoded() []byte {
+	_, encoded := lane.CutKey(t.c.b[t.c.start:t.c.end:t.c.end])
+	return encoded
+}
+
+// KeyHash returns the hash of the key that the tuple's value last had. Package stream sends it along
+// where a later edge goes by it; other tuples have none.
+func (t Tuple) KeyHash() (hash uint64, ok bool) {
+	key, _ := lane.CutKey(t.c.b[t.c.start:t.c.end])
+	return uint64(key), key != 0
+}
 
 const noField = "no such field"
 

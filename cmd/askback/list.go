@@ -172,6 +172,7 @@ func writeDescription(s *session, d *cluster.Description) error {
 	if r.Shortage != "" {
 		_ = s.say("short: %s", r.Shortage)
 	}
+	view.WriteWarnings(s.out, r)
 	if r.Move != "" {
 		_ = s.say("%s: tasks move when their standbys have caught up", r.Move)
 	}

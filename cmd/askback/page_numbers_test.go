@@ -255,7 +255,7 @@ func (in *incident) tasks() string {
 
 func (e *expected) graph(d *view.Description, times *view.EventTime) {
 	for _, edge := range d.Topology.Edges {
-		e.add(edge.From, edge.To, edge.Grouping, edge.Stream, atRest)
+		e.add(edge.From, edge.To, edge.Way(), edge.Stream, atRest)
 	}
 	for _, o := range d.Topology.Operators {
 		behind := ""
@@ -320,7 +320,7 @@ func operatorLines(u user) (e expected) {
 			t.ProcessSnapshots, t.DeadTuples, t.DroppedTuples, t.LateTuples, t.Supervisor, t.Slot)
 	}
 	for _, edge := range d.Topology.Edges {
-		e.add(edge.From, edge.To, edge.Stream, edge.Grouping, atRest)
+		e.add(edge.From, edge.To, edge.Stream, edge.Way(), atRest)
 	}
 	e.recoveries(u, jsonOf[view.Events](u, "explain", "visits"), "count")
 	return e

@@ -60,6 +60,7 @@ fails, it goes on as it was.`,
 		if err != nil {
 			return err
 		}
+		view.WriteWarnings(s.err, r)
 		return s.print(view.OfRecord(r), func() error {
 			if r.Shortage != "" {
 				fmt.Fprintln(s.err, printable("short: "+r.Shortage))

@@ -96,6 +96,7 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 			if err != nil {
 				return remedy(err, c.timeout)
 			}
+			view.WriteWarnings(cmd.ErrOrStderr(), r)
 			return session.print(view.OfRecord(r), func() error {
 				if text := view.DrainText(r); text != "" {
 					fmt.Fprintln(cmd.ErrOrStderr(), text)

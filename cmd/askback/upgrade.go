@@ -139,6 +139,7 @@ func (s *session) planned(m *client.Move) error {
 // moved prints that another program has the state.
 func (s *session) moved(changes savepoint.Changes, done *client.Outcome) error {
 	v := view.OfChanges(changes)
+	view.WriteWarnings(s.err, done.Record)
 	v.Handover, v.Topology = view.OfResult(&done.HandoverResult), view.OfRecord(done.Record)
 	return s.print(v, func() error {
 		if changes == nil && done.Detail != "" {

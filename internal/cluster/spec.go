@@ -28,6 +28,8 @@ type Spec struct {
 	// Standbys is set if the program's workers can keep standbys. Those of earlier releases cannot.
 	Standbys bool   `json:"standbys,omitempty"`
 	Edges    []Edge `json:"edges"` // in the order in which the plan numbers their channels
+	// Warnings are those of the plan.
+	Warnings []string `json:"warnings,omitempty"`
 	// Changes is what becomes of the state that the program was asked about; see Launch.State. No record keeps it.
 	Changes savepoint.Changes `json:"changes,omitempty"`
 }
@@ -63,6 +65,10 @@ type Edge struct {
 	Grouping string `json:"grouping"` // in the words of package topology
 	Targets  int    `json:"targets"`  // number of tasks of To that it can send to
 	First    uint32 `json:"first"`
+
+	// See the methods of topology.Edge.
+	Routing   string `json:"routing,omitempty"`
+	EndsOrder bool   `json:"ends_order,omitempty"`
 }
 
 // The groupings on which nimbus decides, in the words of package topology.

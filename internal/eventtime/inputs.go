@@ -1,6 +1,10 @@
 package eventtime
 
-import "context"
+import (
+	"context"
+
+	"github.com/askback/askback/msgid"
+)
 
 // Inputs is an operator that knows which of its inputs have event time. Those of other operators all count as timed.
 type Inputs interface {
@@ -9,6 +13,9 @@ type Inputs interface {
 	// Retimed reports whether the operator, or one behind it, assigns event time. An untimed value may get a time there, so
 	// the task reports that it is idle only if its untimed inputs are idle, too.
 	Retimed() bool
+	// Unused reports whether no value comes on a channel of such an operator, since its source has another target.
+	// It then neither holds event time back nor keeps the task from being idle.
+	Unused(msgid.Channel) bool
 }
 
 // Watermarks are the least and the newest watermark of the timed inputs of a task. An input that has ended counts with its last one.

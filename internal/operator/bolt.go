@@ -48,6 +48,9 @@ func (o *Operator) Bolt() bolt.Bolt {
 func (x *Instance) Prepare(ctx bolt.Context) error {
 	x.task, x.rules = ctx, rules.Rules(ctx.Task().Rules)
 	x.mute()
+	if err := x.steer(ctx); err != nil {
+		return err
+	}
 	for _, e := range x.emits {
 		if err := e.follow(x.rules); err != nil {
 			return err

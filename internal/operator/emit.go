@@ -22,6 +22,8 @@ type emitting struct {
 	to    tuple.Emitter
 	route *lane.Route // of that emitter; nil: it takes rows only
 	item  []byte      // the last tuple that was not written in place
+
+	steerings []*steering
 }
 
 // follow takes the form that the rules of the task ask for.
@@ -48,6 +50,7 @@ func (t *Type) emit(h Host, s Stream) Push {
 		return Push{At: func(Ref) { x.setErr(err) }}
 	}
 	x.emits = append(x.emits, e)
+	e.findSteerings()
 	if x.out != nil { // a side output is made during a call
 		e.bind(x.out)
 	}
@@ -68,6 +71,9 @@ func (e *emitting) value() func(Ref) {
 	return func(v Ref) {
 		if e.x.err != nil {
 			return // no step is executed after the first error of a call
+		}
+		for _, s := range e.steerings {
+			s.aim(v, e.x.lastKey)
 		}
 		r, target := e.route, 0
 		switch {

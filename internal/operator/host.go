@@ -46,6 +46,8 @@ type Part struct {
 	Partitions func(*eventtime.Clocks) (settle func())
 	// KeptTime reports whether that step has imported its event time.
 	KeptTime func() bool
+	// Sample gives that step the time of a value that another task has got.
+	Sample func(at int64)
 
 	Late     func() uint64 // how many values came too late
 	Open     func() int    // how many windows are open
@@ -81,6 +83,9 @@ func (h Host) Output(i int) Push {
 	pushes := h.x.targets(o.Calls)
 	for _, s := range o.Streams {
 		pushes = append(pushes, o.Type.emit(h, s))
+	}
+	if key := h.keyOf(o); key != nil && len(pushes) > 0 {
+		return o.Type.fan(pushes).keyed(h.x, key)
 	}
 	return o.Type.fan(pushes)
 }

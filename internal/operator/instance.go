@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/savepoint"
@@ -27,6 +28,11 @@ type Instance struct {
 	rules    rules.Rules  // of the task's log, since Prepare
 	exported bool
 	choices  savepoint.Choices // of Import
+
+	// See route.go.
+	steerings []*steering // those that depend on the value
+	taskKey   lane.Key
+	lastKey   lane.Key // of the value that is being passed on
 
 	// Of the running call.
 	ctx    context.Context
@@ -54,6 +60,7 @@ type step struct {
 	index  *timeline.Index // nil if it has none
 	raw    *state.Store    // as user code has it; nil: it has not asked
 	ofRows bool            // it is of package topology, so all maps in raw are its own
+	oneKey bool            // see Host.OneKey
 	heir   bool            // its writer has called Adopt
 	muted  *muted          // nil unless it is such a sink
 	left   [][]byte        // for its Carrier, during Import
@@ -197,6 +204,9 @@ func (x *Instance) locate(t tuple.Tuple, f *tuple.Fields) error {
 		var err error
 		if take, err = x.input(in, f); err != nil {
 			return bolt.Permanent(err)
+		}
+		if x.steps[0].Followed && x.op.Inputs[in].Key == nil {
+			take = x.carrying(take)
 		}
 		x.inlets[f] = take
 	}

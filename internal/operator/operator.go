@@ -20,6 +20,9 @@ type Operator struct {
 	Retimed bool        // see eventtime.Inputs
 	Trust   Trust       // of the first step, if that has CloseIdle
 	Traced  atomic.Bool // see trace.go
+
+	Routes    []Route
+	Pointwise bool // it is between a source and event time, and each task goes by the tasks that send to it
 }
 
 // A Step is one step of an operator.
@@ -40,6 +43,7 @@ type Step struct {
 	Small     bool // its state is part of the position of a source that it is fused with
 	Detaches  bool // it could keep a view of a frame, so it is given copies
 	DropsLate bool
+	Followed  bool          // a later edge goes by the keys that its results have
 	Lateness  time.Duration // event time is that much later behind it
 
 	Conversions []shape.Conversion // of the values that it imports
@@ -56,6 +60,11 @@ type Output struct {
 	Type    *Type
 	Calls   []Target // the fused steps that read it
 	Streams []Stream // to other operators
+
+	// The keys of its values, if the step is followed.
+	Key    NewHash // they are in the values
+	Keyed  bool    // some values have one
+	OneKey bool    // all values of a task count as one
 }
 
 // A Target is where an edge ends: by their indexes the step, its port, and the edge of that.
@@ -76,6 +85,7 @@ type Input struct {
 	Type     *Type
 	Targets  []Target
 	Untimed  bool // see eventtime.Inputs
+	Forward  bool // each of those tasks has one target
 }
 
 // input returns the index of the input that reads an operator's stream; -1 if there is none.

@@ -2,18 +2,25 @@ package operator
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
 )
 
 // HandleWatermark implements bolt.WatermarkHandler. An operator that assigns event time has that, and not the one of its inputs.
 func (x *Instance) HandleWatermark(ctx context.Context, at time.Time, out bolt.Emitter) error {
-	if x.assigns && !at.Equal(bolt.EndOfTime) {
+	if x.op.Pointwise && at.UnixNano() == int64(eventtime.Over) { // no value follows, unless a tick emits it
+		if slices.ContainsFunc(x.steps, func(s *step) bool { return s.Ticks }) {
+			return nil
+		}
+	} else if x.assigns && !at.Equal(bolt.EndOfTime) {
 		return nil
 	}
 	x.begin(ctx, out)
@@ -99,6 +106,24 @@ func (x *Instance) Untimed(operator, stream string) bool {
 
 // Retimed implements eventtime.Inputs.
 func (x *Instance) Retimed() bool { return x.op.Retimed }
+
+// Unused implements eventtime.Inputs.
+func (x *Instance) Unused(ch msgid.Channel) bool {
+	i := x.op.input(ch.Source.Operator, ch.Stream)
+	if i < 0 || !x.op.Pointwise || !x.op.Inputs[i].Forward || x.rules.ShufflesForwardEdges() {
+		return false
+	}
+	return lane.TaskKey(ch.Source.Index, x.op.Inputs[i].Tasks).Target(x.task.Task().Parallel) != ch.Target.Index
+}
+
+// HandleSample takes the time of a value that went to another task; see tuple.Sample.
+func (x *Instance) HandleSample(ctx context.Context, at int64, out bolt.Emitter) error {
+	x.begin(ctx, out)
+	if take := x.steps[0].Sample; take != nil {
+		take(at)
+	}
+	return x.err
+}
 
 // A Clock is the event time of one task of a step, and the count of the values that came too late for
 // it. Both are part of the task's state.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
 )
 
@@ -30,6 +31,9 @@ func (k *typed) resolve(p *topology.Plan) (*grouped, error) {
 			for _, e := range s.Edges {
 				if e.To.System || op.System {
 					continue
+				}
+				if e.Routing() == meaning.ByLastKey && s.Name != topology.DeadStream {
+					return nil, fmt.Errorf("sim: %s reads %v, which only the oracle of partitions follows: rebalance the flow", e.To.Name, e)
 				}
 				c, err := g.carried(e)
 				if err != nil {

@@ -26,7 +26,11 @@ var HandoverBugs = []Bug{CutEarly, NoProbation, StartForgotten, AgainUnasked}
 // MovingOf returns the scenario with changes of plan that a seed stands for.
 func MovingOf(seed uint64) Scenario {
 	r := rand.New(rand.NewPCG(seed, 67))
-	s := Scenario{Seed: seed, Strategy: "backtrack", Shape: partitionedShapes[r.IntN(4)].Name, Form: []string{Fused, Isolated}[r.IntN(2)]}.Chosen()
+	s := Scenario{Seed: seed, Strategy: "backtrack", Shape: partitionedShapes[r.IntN(4)].Name, Form: []string{Fused, Isolated}[r.IntN(2)]}
+	if seed%5 == 1 {
+		s.Shape = "partition_order"
+	}
+	s = s.Chosen()
 	s.Faults = s.Faults&^(forgets|Change) | Move
 	s.Steps, s.Settings.SnapshotEvery = 2000+r.IntN(6000), min(s.Settings.SnapshotEvery, 100)
 	s.Settings.Linger = min(s.Settings.Linger, 20)

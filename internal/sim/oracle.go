@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -452,6 +454,8 @@ func (s *twinStream) Take(r *tuple.Row) error {
 		k, err := router.Pick(r)
 		if outs := router.Outs(); outs[0].Edge.Grouping == topology.LocalOrShuffle {
 			k, err = s.follow(outs, r.Encoded())
+		} else if outs[0].Edge.Routing() == meaning.Forward {
+			k = forwardTarget(outs[0])
 		}
 		if err != nil {
 			s.err = err
@@ -464,6 +468,14 @@ func (s *twinStream) Take(r *tuple.Row) error {
 		}
 	}
 	return nil
+}
+
+// forwardTarget returns the one target that the source of a channel has on a forward edge.
+func forwardTarget(ch *topology.Channel) int {
+	if from, to := ch.Edge.From.Parallel, ch.Edge.To.Parallel; from != to {
+		return lane.TaskKey(ch.ID.Source.Index, from).Target(to)
+	}
+	return ch.ID.Source.Index
 }
 
 // end adds the end marks of a task that has finished.

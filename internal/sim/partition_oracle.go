@@ -22,7 +22,7 @@ const (
 )
 
 // PartitionBugs lists them.
-var PartitionBugs = []Bug{AwayIdle, OneWatermark, AnchorIgnored, ClaimIgnored, ChecksumsLost}
+var PartitionBugs = []Bug{AwayIdle, OneWatermark, AnchorIgnored, ClaimIgnored, ChecksumsLost, ShuffledEdges}
 
 // A drifting machine has bug AnchorIgnored.
 type drifting struct{ recovery.Machine }
@@ -86,6 +86,9 @@ func (k *partitioned) judge() {
 	}
 	if k.counts {
 		k.judgeCounts(values)
+	}
+	if k.sequenced {
+		k.judgeSequence(values)
 	}
 	if k.windowed {
 		k.judgeWindows(values)
@@ -154,16 +157,14 @@ func (k *partitioned) compare(sink string, got, want map[record]int) {
 // judgeOrder checks that the records of each partition were committed in their order, and behind
 // those of the partition that it continues.
 func (k *partitioned) judgeOrder() {
-	for _, l := range k.books["y"] {
-		next, continued := map[string]int64{}, map[string]bool{}
-		for _, v := range l.records {
-			if v.N < next[v.Partition] || continued[v.Partition] {
-				k.w.violate("I1", "%s was committed out of order", v.root())
-			}
-			next[v.Partition] = v.N + 1
-			if before := k.named(v.Partition).after; before != nil {
-				continued[before.name] = true
-			}
+	next, continued := map[string]int64{}, map[string]bool{}
+	for _, v := range k.commits["y"] {
+		if v.N < next[v.Partition] || continued[v.Partition] {
+			k.w.violate("I15", "%s was committed out of order", v.root())
+		}
+		next[v.Partition] = v.N + 1
+		if before := k.named(v.Partition).after; before != nil {
+			continued[before.name] = true
 		}
 	}
 }

@@ -29,6 +29,7 @@ var partitionedShapes = []Shape{
 	{Name: "partition_changed", About: "typed: a partition loses a record that a replay needs", planted: true, partitioned: func(k *partitioned, _ stream.Stream[record]) {
 		k.changes = k.exact() && !k.w.has(forgets)
 	}},
+	{Name: "partition_order", About: "typed: the sequence of each key, through steps with any numbers of tasks", timed: true, partitioned: (*partitioned).sequence},
 }
 
 // PartitionedOf returns the scenario with partitions that a seed stands for.
@@ -61,18 +62,20 @@ type partitioned struct {
 	w    *World
 	rand *rand.Rand // draws the shape and the input
 	topic
-	books map[string][]*book // by sink and task
+	books   map[string][]*book  // by sink and task
+	commits map[string][]record // by sink, of all its tasks
 
 	plans int // that it has drawn
 	variant
 
-	drops    bool // the source drops rejected records; else they go to sink "dead"
-	refuses  bool // sink "y" refuses some records
-	buries   bool // and they go to sink "refused"; else it drops them
-	counts   bool // "z" gets counts
-	windowed bool // "z" gets windows
-	changes  bool // a record is yet to be removed
-	removed  string
+	drops     bool // the source drops rejected records; else they go to sink "dead"
+	refuses   bool // sink "y" refuses some records
+	buries    bool // and they go to sink "refused"; else it drops them
+	counts    bool // "z" gets counts
+	windowed  bool // "z" gets windows
+	sequenced bool // "z" gets each record with a hash of those before it
+	changes   bool // a record is yet to be removed
+	removed   string
 
 	deployed bool     // a program has begun without a drain
 	afresh   bool     // the log has lost a sink's run, so that another one takes the output over
@@ -83,7 +86,7 @@ type partitioned struct {
 func (k *partitioned) exact() bool { return k.w.strategy.Described().KeepsIDs() }
 
 func (w *World) buildPartitioned() *stream.Topology {
-	k := &partitioned{w: w, rand: rand.New(rand.NewPCG(w.scenario.Seed, 62)), books: map[string][]*book{}}
+	k := &partitioned{w: w, rand: rand.New(rand.NewPCG(w.scenario.Seed, 62)), books: map[string][]*book{}, commits: map[string][]record{}}
 	w.parts = k
 	k.draw()
 	k.keeper = "b"

@@ -89,6 +89,7 @@ func TestPartitionBugs(t *testing.T) {
 		{AnchorIgnored, "partitions", Crash},
 		{ClaimIgnored, "partitions", Zombie},
 		{ChecksumsLost, "partitions", Cut},
+		{ShuffledEdges, "partition_order", 0},
 		{LostForgotten, "partitions", Crash},
 		{ReleaseEarly, "partitions", Cut},
 	} {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
@@ -172,6 +173,9 @@ func (r *recorder) Untimed(operator, stream string) bool {
 	return r.inner.(eventtime.Inputs).Untimed(operator, stream)
 }
 
+// Unused implements eventtime.Inputs.
+func (r *recorder) Unused(ch msgid.Channel) bool { return r.inner.(eventtime.Inputs).Unused(ch) }
+
 // Retimed implements eventtime.Inputs.
 func (r *recorder) Retimed() bool { return r.inner.(eventtime.Inputs).Retimed() }
 
@@ -238,6 +242,13 @@ func (c *recordedContext) State() *state.Store {
 		return c.apart
 	}
 	return c.Context.State()
+}
+
+// Steer implements lane.Steerer.
+func (c *recordedContext) Steer(stream, to string, by *lane.Steering) {
+	if task, ok := c.Context.(lane.Steerer); ok {
+		task.Steer(stream, to, by)
+	}
 }
 
 func (c *recordedContext) Now() time.Time {

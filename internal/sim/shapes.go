@@ -365,7 +365,7 @@ var untimedShapes = []Shape{
 		b := k.process("b", ordered, k.from("a", 2)).retry(2, 3*time.Millisecond).panics()
 		c := k.process("c", burst, b.by(byRoot)).retry(1, 0)
 		k.morgue("y", b.dead(), c.dead())
-		k.to("z", sink, c).tasks(3)
+		k.to("z", sink, c.rebalance()).tasks(3)
 	}},
 	{Name: "local_mixed", About: "dealt out by place, between spouts, pessimistic and ticking bolts", build: func(k *kit) {
 		k.spout("a").Parallel(2)

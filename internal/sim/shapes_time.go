@@ -13,7 +13,7 @@ var timedShapes = []Shape{
 		m := k.clock("t", k.process("m", ordered, k.from("a", 2), k.from("b", 1)).tasks(1))
 		c, late := k.windows("c", 2, tumbling, m)
 		d, later := k.windows("d", 1, tumbling, k.merge(k.process("e", every(3*time.Millisecond), late), m))
-		k.to("z", transactional, k.merge(c, d, later))
+		k.to("z", transactional, k.merge(c, d.rebalance(), later.rebalance()))
 	}},
 	{Name: "hopping", About: "typed: windows that overlap, and sessions of their results", timed: true, typed: func(k *typed) {
 		b, late := k.windows("b", 2, k.one(hops), k.clock("t", k.from("a", 2)))
@@ -64,7 +64,7 @@ var timedShapes = []Shape{
 		c, left, right := k.join("c", 2, enrich([]time.Duration{0, itemWindow}[k.rand.IntN(2)], k.rand.IntN(2) == 0), t, u)
 		d, late, later := k.join("d", 1, k.between(k.rand.IntN(2) == 0, true), c, u)
 		k.punctual("x", late)
-		k.to("y", transactional, k.merge(left, right, later))
+		k.to("y", transactional, k.merge(left, right, later.rebalance()))
 		k.to("z", sink, d)
 	}},
 	{Name: "untimed_input", About: "typed: a step with one input that has no event time, and windows behind it", timed: true, typed: func(k *typed) {

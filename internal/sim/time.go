@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -67,6 +68,9 @@ func (w *World) untimed(ch *topology.Channel) bool {
 	if !w.typed() {
 		return false
 	}
+	if w.pointwise(ch.Target) {
+		return ch.Edge.Routing() == meaning.Forward && forwardTarget(ch) != ch.ID.Target.Index
+	}
 	steps := w.kit.grouped.steps
 	if slices.ContainsFunc(steps[ch.Target.Operator.Name], func(st *step) bool { return st.assigns }) {
 		return false
@@ -85,6 +89,12 @@ func (w *World) untimed(ch *topology.Channel) bool {
 		return ok && timed(c.from.step)
 	}
 	return !has(ch) && slices.ContainsFunc(ch.Target.In, has)
+}
+
+// pointwise reports whether a task goes only by the tasks that send values to it.
+func (w *World) pointwise(t *topology.Task) bool {
+	r, ok := w.slots[t.Number].current.core.Operator().(recording)
+	return ok && slices.ContainsFunc(t.In, func(ch *topology.Channel) bool { return r.recorded().Unused(ch.ID) })
 }
 
 // markIn returns the time that a watermark or an end mark tells.

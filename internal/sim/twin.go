@@ -329,7 +329,7 @@ func (f *groupFold) tick(now int64) error {
 }
 
 func (f *groupFold) watermark(at int64) error {
-	if f.clock == nil || at == ended {
+	if f.clock == nil || at == ended || at == over && f.g.k.w.pointwise(f.task) {
 		f.advance(at)
 	}
 	return f.err

@@ -92,6 +92,7 @@ func (c *Core) sourceIdle(in int, after msgid.Seq) {
 // the last of them is.
 func (c *Core) decideIdle() {
 	were := c.eventTime.allIdle()
+	c.eventTime.overdue = false
 	for i := 0; ; {
 		i = int(c.request(recovery.Event{Determinant: recovery.DeterminantIdle, Value: c.nextIdle(i)}))
 		if i == 0 || c.err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/internal/transport"
@@ -40,6 +41,7 @@ type outputs struct {
 
 	tracker *tracking.Tracker // nil unless the strategy follows tuples
 	scratch []byte            // for roots
+	steered []byte            // for the items of steer
 }
 
 // A stream is the emitter of one stream, and the sink of its rows.
@@ -56,8 +58,9 @@ type route struct {
 	router   *topology.Router
 	outs     []*outputChannel
 	grouping topology.Grouping
-	stateful bool   // the router must remember its state at the beginning of the running call
-	call     uint64 // in which it has done so last
+	steering *lane.Steering // nil: the router picks
+	stateful bool           // the router must remember its state at the beginning of the running call
+	call     uint64         // in which it has done so last
 }
 
 // An outputChannel is the open frame of one output channel.
@@ -187,7 +190,7 @@ func (s *stream) Take(r *tuple.Row) error {
 		k = rt.router.OfHash(hash)
 	} else {
 		var err error
-		if k, err = rt.router.Pick(r); err != nil {
+		if k, err = rt.pick(r); err != nil {
 			return o.refuse(err)
 		}
 	}
@@ -214,7 +217,13 @@ func (s *stream) route(r *tuple.Row) error {
 				o.settle(rt.router)
 			}
 		}
-		k, err := rt.router.Pick(r)
+		item := item
+		if rt.steering != nil {
+			if item = o.steer(rt, item); len(item) > o.most {
+				return o.refuse(s.tooLarge(len(item)))
+			}
+		}
+		k, err := rt.pick(r)
 		switch {
 		case err != nil:
 			return o.refuse(err)

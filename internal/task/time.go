@@ -27,6 +27,7 @@ type eventTime struct {
 	// These are in no snapshot; see planTime.
 	rules   rules.Rules
 	retimed bool // see eventtime.Inputs
+	overdue bool // the used inputs have ended under earlier rules, so no item will come that ends event time
 }
 
 type inputTime struct {
@@ -34,6 +35,7 @@ type inputTime struct {
 	last    int64 // the last one before overTime
 	idle    bool
 	untimed bool // see eventtime.Inputs; it is in no snapshot
+	unused  bool // the same; such an input is untimed, too
 }
 
 const (
@@ -52,10 +54,13 @@ func (c *Core) planTime() {
 	}
 	t.retimed = op.Retimed()
 	for i, ch := range c.cfg.Task.In {
-		if op.Untimed(ch.ID.Source.Operator, ch.ID.Stream) {
-			t.of(len(c.cfg.Task.In), recovery.Input(i)).untimed = true
+		if unused := op.Unused(ch.ID); unused || op.Untimed(ch.ID.Source.Operator, ch.ID.Stream) {
+			in := t.of(len(c.cfg.Task.In), recovery.Input(i))
+			in.untimed, in.unused = true, unused
 		}
 	}
+	open := func(in inputTime) bool { return !in.unused && in.at < overTime }
+	t.overdue = len(t.inputs) > 0 && t.now < overTime && !slices.ContainsFunc(t.inputs, open)
 }
 
 // of returns the account of an input.
@@ -154,7 +159,7 @@ func (t *eventTime) quiet() bool {
 	if !t.retimed {
 		return t.allIdle()
 	}
-	return t.idles > 0 && !slices.ContainsFunc(t.inputs, func(in inputTime) bool { return !in.idle && in.at != allTime })
+	return t.idles > 0 && !slices.ContainsFunc(t.inputs, func(in inputTime) bool { return !in.idle && !in.unused && in.at != allTime })
 }
 
 // firstIdle returns the first of the idle inputs that make the task quiet.
@@ -198,7 +203,7 @@ func (c *Core) EventTime() (p eventtime.Progress) {
 		if in.at < overTime && !in.untimed {
 			p.Newest = max(p.Newest, eventtime.Moment(in.at))
 		}
-		mixed = mixed || in.untimed
+		mixed = mixed || in.untimed && !in.unused
 	}
 	if t.inputs == nil || !t.known && p.Newest == eventtime.None && !mixed {
 		return p

@@ -85,7 +85,7 @@ func (s *stream) Route() *lane.Route {
 	}
 	r := &lane.Route{
 		Next: func() int {
-			target, _ := rt.router.Pick(nil) // these groupings do not look at the row
+			target, _ := rt.pick(nil) // these groupings do not look at the row
 			return target
 		},
 		Put: func(target int, item []byte) error {

@@ -81,7 +81,7 @@ func (c *Core) nextWork() {
 	if c.tickEvery > 0 && c.now >= c.dueAt && (c.quiesce() == 0 || c.machine.Status().ReplayDebt) { // a debt may be one of ticks
 		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: uint64(c.cfg.Now().UnixNano())})
 	}
-	if c.idleness.due && c.work.Kind == 0 && !c.draining {
+	if (c.idleness.due || c.eventTime.overdue) && c.work.Kind == 0 && !c.draining {
 		c.idleness.due = false
 		c.handle(recovery.Event{Kind: recovery.TimerDue}) // refused, it comes again with the next hint
 	}
@@ -158,6 +158,10 @@ func (c *Core) executeFrame() {
 			case item == tuple.Watermark:
 				c.marks.frame++
 				c.watermark(cur.Watermark())
+				continue
+			case item == tuple.Sample:
+				c.marks.frame++
+				c.takeSample()
 				continue
 			case item == tuple.End:
 				c.marks.frame++

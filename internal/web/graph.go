@@ -181,8 +181,11 @@ func (g *graph) placed(boxes []layout.Box, ways []layout.Edge) graph {
 }
 
 func edgeOf(m *moment, e *view.Edge, r edgeRate) graphEdge {
-	its := graphEdge{ID: e.From + ">" + e.To, Title: fmt.Sprintf("%s → %s, %s", e.From, e.To, e.Grouping), Width: 1.5, Tone: done}
-	its.Grouping = short(strings.TrimSuffix(e.Grouping, " or shuffle"), shortLabel) // the title has all of it
+	its := graphEdge{ID: e.From + ">" + e.To, Title: fmt.Sprintf("%s → %s, %s", e.From, e.To, e.Way()), Width: 1.5, Tone: done}
+	its.Grouping = short(strings.TrimSuffix(e.Way(), " or shuffle"), shortLabel) // the title has all of it
+	if e.EndsOrder {
+		its.Grouping = "order ends"
+	}
 	if e.Stream != "" {
 		its.Title += ", stream " + e.Stream
 	}

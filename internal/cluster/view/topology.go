@@ -1,9 +1,13 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/status"
@@ -35,6 +39,7 @@ type Topology struct {
 	DroppedLateTuples *uint64          `json:"dropped_late_tuples,omitempty"`
 	Operators         []Operator       `json:"operators"`
 	Edges             []Edge           `json:"edges"`
+	Warnings          []string         `json:"warnings,omitempty"` // of its plan
 	Placement         []Placement      `json:"placement"`
 	LogLevel          *LogLevel        `json:"log_level,omitempty"`        // left out: info
 	Rescale           *Rescale         `json:"rescale,omitempty"`          // other numbers of tasks, as soon as it has quiesced
@@ -79,10 +84,21 @@ type Operator struct {
 
 // An Edge is one subscription.
 type Edge struct {
-	From     string `json:"from"`
-	Stream   string `json:"stream,omitempty"` // left out: the default stream
-	To       string `json:"to"`
-	Grouping string `json:"grouping"`
+	From      string `json:"from"`
+	Stream    string `json:"stream,omitempty"` // left out: the default stream
+	To        string `json:"to"`
+	Grouping  string `json:"grouping"`
+	Routing   string `json:"routing,omitempty"`    // in place of a shuffle: forward, by last key or by sink key
+	EndsOrder bool   `json:"ends_order,omitempty"` // values of one key or partition may overtake each other
+}
+
+// Way returns in words how tuples find their task, as the printed plan does.
+func (e Edge) Way() string {
+	way := cmp.Or(e.Routing, e.Grouping)
+	if e.EndsOrder {
+		way += ", order ends"
+	}
+	return way
 }
 
 // A Placement is the tasks of one worker.
@@ -139,8 +155,9 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 		}
 	}
 	for _, e := range r.Spec.Edges {
-		v.Edges = append(v.Edges, Edge{From: e.From, Stream: e.Stream, To: e.To, Grouping: e.Grouping})
+		v.Edges = append(v.Edges, Edge{From: e.From, Stream: e.Stream, To: e.To, Grouping: e.Grouping, Routing: e.Routing, EndsOrder: e.EndsOrder})
 	}
+	v.Warnings = r.Spec.Warnings
 	if last := r.Last; last != nil {
 		v.LastRequest = &Request{Verb: last.Verb, By: last.By, At: last.At}
 	}
@@ -209,4 +226,11 @@ func ofOperator(o *cluster.Operator) Operator {
 		v.Kind = "spout"
 	}
 	return v
+}
+
+// WriteWarnings writes a line for each warning of a topology's plan, without characters that a terminal would obey.
+func WriteWarnings(w io.Writer, r *cluster.Record) {
+	for _, text := range r.Spec.Warnings {
+		fmt.Fprintln(w, "warning:", strings.Join(strings.FieldsFunc(text, func(c rune) bool { return !unicode.IsPrint(c) }), " "))
+	}
 }

@@ -46,6 +46,7 @@ func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
 	for _, format := range rules.Formats() {
 		spec.Versions = append(spec.Versions, cluster.Version{Format: format, Plan: plan.VersionUnder(int(rules.OfFormat(format)))})
 	}
+	spec.Warnings = plan.Warnings()
 	channels := uint32(0)
 	for _, o := range plan.Operators {
 		described := cluster.Operator{
@@ -60,6 +61,7 @@ func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
 			for _, e := range stream.Edges {
 				spec.Edges = append(spec.Edges, cluster.Edge{
 					From: o.Name, Stream: stream.Name, To: e.To.Name, Grouping: e.Grouping.String(), Targets: e.Targets(), First: channels,
+					Routing: e.Routing(), EndsOrder: e.EndsOrder(),
 				})
 				channels += uint32(o.Parallel * e.Targets())
 			}

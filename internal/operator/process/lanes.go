@@ -3,6 +3,7 @@ package process
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -43,6 +44,12 @@ func (p *Task) Port(number int, call func(operator.Ref) error) operator.Push {
 	var key *operator.Keyer
 	if in.Key != nil {
 		key = in.Key.Keyer()
+	}
+	if take := call; key != nil && x.Followed() {
+		call = func(v operator.Ref) error {
+			x.SetKey(key.Text(v))
+			return take(v)
+		}
 	}
 	first, merged := len(p.lanes), len(in.Edges) > 1
 	for _, e := range in.Edges {
@@ -96,6 +103,9 @@ func (p *Task) openHolds(own state.Opener) (err error) {
 			p.holding = append(p.holding, l)
 			p.x.Exports(l.hold.Table(p.x, "process.held"+strconv.Itoa(l.port), p.Ports[l.port].Key))
 		}
+	}
+	if slices.ContainsFunc(p.holding, func(l *lane) bool { return l.key == nil }) {
+		p.x.OneKey() // a value that waits does not keep its last key
 	}
 	// A step with state before this one may emit at a watermark, which comes from no channel.
 	if p.origin = new(operator.Origin); p.waits && p.First {

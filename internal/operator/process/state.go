@@ -134,12 +134,17 @@ func (s *State) Read(text []byte, key operator.Ref) bool {
 // finds that these are not the same keys.
 func (p *Task) export(k *keys, tables ...operator.Table) {
 	for _, t := range tables {
-		if slices.ContainsFunc(p.Ports, func(in Port) bool { return in.Key == nil || in.Key.Type != k.Type }) {
+		if !p.keyedBy(k) {
 			t.Scope = operator.OfTask
 		}
 		t.Key, t.Strays = k.Form.Layout(), &k.strays
 		p.x.Exports(t.After(p.begin)) // which converts what formats 1 and 2 stored
 	}
+}
+
+// keyedBy reports whether all inputs come by keys of that type.
+func (p *Task) keyedBy(k *keys) bool {
+	return !slices.ContainsFunc(p.Ports, func(in Port) bool { return in.Key == nil || in.Key.Type != k.Type })
 }
 
 // imported begins the lifetimes of keys that were exported without any: they are written at an unknown time.

@@ -18,6 +18,8 @@ type Timers struct {
 	keys
 	p    *Task
 	fire func(at time.Time) error
+
+	followed bool // what a timer emits has its key
 }
 
 // OpenTimers opens timers whose keys are of a type. Their methods go by the key at the address key,
@@ -32,6 +34,11 @@ func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire 
 	}
 	if err = t.Open(p.x, p.own, name); err != nil {
 		return nil, err
+	}
+	if p.keyedBy(&t.keys) {
+		t.followed = p.x.Followed()
+	} else {
+		p.x.OneKey()
 	}
 	p.timers = append(p.timers, t)
 	table := t.Table(name)
@@ -65,6 +72,9 @@ func (t *Timers) ring(text string, at int64) error {
 	}
 	if err := t.Decode(own, t.key); err != nil {
 		return bolt.Permanent(err)
+	}
+	if t.followed {
+		t.p.x.SetKey(own)
 	}
 	t.Times.Delete(text)
 	return t.fire(time.Unix(0, at).UTC())

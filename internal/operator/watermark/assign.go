@@ -67,6 +67,9 @@ func (a *assigner) follow(at int64) {
 	}
 }
 
+// sample takes the time of a value that another task passes on, and counts if it is late.
+func (a *assigner) sample(at int64) { a.follow(max(at, a.last)) }
+
 const none = int64(eventtime.None)
 
 // An assigner decides when a watermark follows a value, and keeps the ledger of those that come behind it.
@@ -94,7 +97,7 @@ func newAssigner(x operator.Host, step string, late, ahead time.Duration) (*assi
 		x.Exports(a.table())
 		return nil
 	}
-	return a, &operator.Part{Prepare: prepare, Writer: a, Assigned: a.assigned, Partitions: a.partitions, KeptTime: func() bool { return a.carried }}
+	return a, &operator.Part{Prepare: prepare, Writer: a, Assigned: a.assigned, Partitions: a.partitions, Sample: a.sample, KeptTime: func() bool { return a.carried }}
 }
 
 // set sets the own clock, and goes by it.

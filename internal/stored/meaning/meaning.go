@@ -18,7 +18,21 @@ type Operator struct {
 
 	// The rest is not in the version.
 	Warnings []string
+	Inputs   []Input
 }
+
+// An Input describes how the values of an input find their task.
+type Input struct {
+	Routing   string // one of those below; "": by the grouping
+	EndsOrder bool
+}
+
+// The routings.
+const (
+	Forward   = "forward"
+	ByLastKey = "by last key"
+	BySinkKey = "by sink key"
+)
 
 // A Step describes the state of one step. A setting that its kind does not have is zero.
 type Step struct {

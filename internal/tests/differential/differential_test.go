@@ -27,9 +27,8 @@ func TestMain(m *testing.M) { suite.Simulations(m) }
 // Random pipelines emit what the oracle does, whatever is killed.
 func TestPipelines(t *testing.T) { runSeeds(t, nil) }
 
-// runSeeds returns how many pipelines it has run.
-func runSeeds(t *testing.T, d *state.Disk) uint64 {
-	from, n := *first, *seeds
+func seedRange() (from, n uint64) {
+	from, n = *first, *seeds
 	switch {
 	case *only != 0:
 		from, n = *only, 1
@@ -39,6 +38,12 @@ func runSeeds(t *testing.T, d *state.Disk) uint64 {
 	default:
 		n = nightly.Pick[uint64](defaultSeeds, 20_000)
 	}
+	return from, n
+}
+
+// runSeeds returns how many pipelines it has run.
+func runSeeds(t *testing.T, d *state.Disk) uint64 {
+	from, n := seedRange()
 	failures, checked := 0, tally{}
 	for seed := from; seed < from+n && failures < *most; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, d, &checked) }) {

@@ -13,5 +13,8 @@
 //
 // The same pipelines run on disk, with a cache that an internal setting makes evict all the time.
 //
+// TestSequences draws other pipelines, whose steps are not commutative and have any numbers of tasks, policies and
+// fusion (legs_test.go). It compares the sequence of each key, and takes the same flags.
+//
 // To test a new step, add its stage to stages_test.go, its loops to oracle_test.go, and its name to the list features.
 package differential

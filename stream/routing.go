@@ -1,0 +1,214 @@
+package stream
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/stored/meaning"
+)
+
+// The law of order: the values of one partition, and the results of one key, reach each later step in
+// their order, whatever is fused. A channel keeps its order, so they must all take the same one.
+//
+//	edge without a grouping          a value goes
+//	to a sink that knows its key     to the task of that key
+//	to as many tasks, or fewer       to the one target of its sender
+//	to more tasks                    to the task of the key that it last had
+//	the same, and it has had none    to the tasks in turn: order ends
+//
+// In the plan each of them is a shuffle, which the sending operator steers (ADR 0075).
+
+// A heritage is what is known about the order of the values of an output.
+type heritage struct {
+	keyed, keyless bool   // some have had a key, and some have not
+	oneKey         *node  // the step at which all values of a task came to count as one key
+	ended          string // an edge on their way at which order ends, in words, with the remedy
+}
+
+func (h heritage) and(other heritage) heritage {
+	return heritage{h.keyed || other.keyed, h.keyless || other.keyless, cmp.Or(h.oneKey, other.oneKey), cmp.Or(h.ended, other.ended)}
+}
+
+// route decides how values cross each edge between operators.
+func (c *compiler) route() {
+	c.heritage, c.followed = map[*output]heritage{}, map[*node]bool{}
+	for _, n := range c.t.nodes {
+		in := heritage{keyless: n.kind == source}
+		for e := range n.edges {
+			in = in.and(c.cross(e, n))
+		}
+		if n.kind == sink && in.ended != "" && (n.sinkKey != nil || n.byKey()) {
+			c.warn(n, "it writes by key, and a key may end on a stale value, since order ends before it: %s", in.ended)
+		}
+		for _, o := range n.outputs {
+			c.heritage[o] = n.bequeath(o, in)
+		}
+	}
+	for _, o := range c.chains {
+		c.planTime(o)
+	}
+}
+
+// cross routes an edge into a step, and returns the heritage of the values that arrive.
+func (c *compiler) cross(e edge, n *node) heritage {
+	h, from, to := c.heritage[e.from], c.of[e.from.node], c.of[n]
+	in := to.input(e)
+	switch {
+	case in == nil: // a call
+	case e.grouping == keyed:
+		h = heritage{keyed: true, ended: h.ended}
+		if e.from.dead { // the task emits them, and knows no key
+			in.route = operator.Route{Key: e.key.OfValues, Forward: true, Always: true}
+		}
+	case e.grouping == rebalance:
+		if h = (heritage{keyless: true, ended: h.ended}); to.parallel > 1 {
+			in.shown.EndsOrder = true
+			h.ended = fmt.Sprintf("Rebalance deals the values of step %q out to the tasks of step %q. Leave it out, or use KeyBy", e.from.node.name, n.name)
+		}
+	case e.grouping != forward:
+	case to.parallel == 1:
+		in.shown.Routing = meaning.Forward
+	case n.sinkKey != nil:
+		in.shown.Routing, in.route = meaning.BySinkKey, operator.Route{Key: n.sinkKey, Forward: h.keyed || to.parallel <= from.parallel}
+	case to.parallel <= from.parallel:
+		in.shown.Routing, in.route.Forward = meaning.Forward, true
+	default:
+		return c.widen(in, h, n)
+	}
+	return h
+}
+
+// widen is cross for an edge towards more tasks.
+func (c *compiler) widen(in *channelIn, h heritage, n *node) heritage {
+	from, tasks := in.stream.from, c.of[n].parallel
+	if h.keyed {
+		in.shown.Routing, in.route.LastKey = meaning.ByLastKey, true
+		c.follow(from)
+	}
+	if one := h.oneKey; one != nil && c.of[one].parallel < tasks {
+		c.warn(n, "the results of each task of step %q have no keys of their own, and stay together to keep their order: they reach %d of its %d tasks. "+
+			"Call Rebalance before it if their order does not matter, or else use KeyBy", one.name, c.of[one].parallel, tasks)
+	}
+	if h.keyless {
+		in.shown.EndsOrder = true
+		h.ended = fmt.Sprintf("step %q has more tasks than step %q, whose values have no key. Give both the same number with Parallel, or use KeyBy", n.name, from.node.name)
+	}
+	return h
+}
+
+// follow has the last key of the values of an output known where they are emitted.
+func (c *compiler) follow(o *output) {
+	n := o.node
+	if o.dead || c.followed[n] {
+		return
+	}
+	c.followed[n] = true
+	if n.byKey() || n.mixesKeys() {
+		return
+	}
+	for e := range n.edges {
+		if e.grouping == rebalance || !c.heritage[e.from].keyed {
+			continue
+		}
+		if in := c.of[n].input(e); in != nil {
+			in.route.Carries = true
+		}
+		c.follow(e.from)
+	}
+}
+
+// bequeath returns the heritage of an output of a step whose input has another.
+func (n *node) bequeath(o *output, in heritage) heritage {
+	if in.keyed && (o.dead || n.mixesKeys()) {
+		in.keyless, in.oneKey = false, n
+	}
+	return in
+}
+
+// byKey reports whether all inputs of a step come by key.
+func (n *node) byKey() bool {
+	return len(n.ports) > 0 && !slices.ContainsFunc(n.ports, func(p port) bool { return p.key == nil })
+}
+
+// mixesKeys reports whether a step may emit the results of any key in one call.
+func (n *node) mixesKeys() bool {
+	some := slices.ContainsFunc(n.ports, func(p port) bool { return p.key != nil })
+	return n.anyKey || !n.byKey() && (some || n.state.Kind == meaning.Sort)
+}
+
+// resultKey returns the hash of the keys that are in the values of an output; nil if they hold none.
+func (o *output) resultKey() operator.NewHash {
+	n := o.node
+	switch late := slices.Index(n.late, o); {
+	case !n.byKey() || n.mixesKeys() || n.state.Kind == meaning.Process:
+		return nil
+	case o.key != nil:
+		return o.key
+	case late >= 0:
+		return n.ports[late].key.OfValues
+	}
+	return n.ports[0].key.OfResults // an Entry, a Result or a Revision
+}
+
+// input returns the input of the operator by which the values of an edge come; nil if they come by a call.
+func (o *chain) input(e edge) *channelIn {
+	for _, in := range o.inputs {
+		if s := in.stream; s.from == e.from && s.key == e.key && s.grouping == e.grouping.planned() {
+			return in
+		}
+	}
+	return nil
+}
+
+// routes returns the routes of the edges that leave an operator.
+func (c *compiler) routes(from *chain) (all []operator.Route) {
+	for _, to := range c.chains {
+		for _, in := range to.inputs {
+			r := in.route
+			if in.from != from || r.Key == nil && !r.LastKey && !r.Forward && !r.Carries {
+				continue
+			}
+			if r.Stream, r.To = in.streamName(), to.name(); in.stream.from.dead {
+				r.Letters = in.stream.from.typ
+			}
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// planTime keeps event time going where it is assigned behind a steered edge: a task there may get no values.
+//
+// Between a source and AssignTime each task goes by the tasks that send to it, as if the steps were fused. It is
+// idle when they are, and its event time ends with them. That does not help a task whose keys are silent, nor is it
+// one watermark for all partitions of an isolated source. There each task gets samples of the times of all values.
+func (c *compiler) planTime(o *chain) {
+	steered := func(in *channelIn) bool { return in.route.Forward && in.route.Key == nil || in.route.LastKey }
+	if !c.retimed(o) || !slices.ContainsFunc(o.inputs, steered) {
+		return
+	}
+	head := o.nodes[0]
+	before := append(head.ancestors(), head)
+	regrouped := head.hasEventTime() || slices.ContainsFunc(before, func(n *node) bool {
+		return slices.ContainsFunc(n.ports, func(p port) bool { return p.key != nil })
+	})
+	pooled := slices.ContainsFunc(before, func(n *node) bool { return n.partitioned() && n.isolated })
+	switch i := slices.IndexFunc(o.nodes, func(n *node) bool { return n.assigns }); {
+	case i < 0 || !regrouped && !pooled:
+	case i == 0:
+		for _, in := range o.inputs {
+			if steered(in) {
+				in.route.Samples = head.timeOf
+			}
+		}
+		return
+	default:
+		c.warn(o.nodes[i], "each of its tasks has the event time of its own keys or partitions, and one that gets no values holds all windows back. "+
+			"Call Isolate on it to give them a common event time")
+	}
+	// A source's task without partitions is idle undeclared, and Combine would keep its values meanwhile.
+	holds := pooled && !head.mayBeIdle() && slices.ContainsFunc(o.nodes, func(n *node) bool { return n.combines })
+	o.pointwise = !regrouped && !holds
+}
