@@ -43,6 +43,12 @@
 // Parallel, Isolate, Retry, Drop, CloseIdle and Nondeterministic are methods of the stream that a step returns;
 // Rebalance, Broadcast and Global choose how the readers of a stream share its values.
 //
+// # Order
+//
+// The values of one partition, and the results of one key, reach each later step and the sink in their order, whatever
+// is fused. Order ends only at Rebalance, and where values that have had no key go to a step with more tasks. The
+// printed plan shows where, and docs/order.md has the details. ToKeyed gives any sink its input by key.
+//
 // # Fusion
 //
 // A step is fused with the one that it reads if both have as many tasks and values are not regrouped between them. The

@@ -192,7 +192,9 @@ func (c *compiler) planTime(o *chain) {
 	head := o.nodes[0]
 	before := append(head.ancestors(), head)
 	regrouped := head.hasEventTime() || slices.ContainsFunc(before, func(n *node) bool {
-		return slices.ContainsFunc(n.ports, func(p port) bool { return p.key != nil })
+		return slices.ContainsFunc(slices.Collect(n.edges), func(e edge) bool {
+			return e.grouping == keyed || e.grouping == global && c.of[n].parallel > 1
+		})
 	})
 	pooled := slices.ContainsFunc(before, func(n *node) bool { return n.partitioned() && n.isolated })
 	switch i := slices.IndexFunc(o.nodes, func(n *node) bool { return n.assigns }); {

@@ -49,7 +49,7 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 func ToKeyed[K, T any](in Keyed[K, T], name string, to Sink[T]) *SinkStep[T] {
 	g := in.g
 	s := To(Stream[T]{g.t, g.from}, name, to)
-	if s.n.ports[0].key = g.route; g.combine || g.every > 0 || g.expire > 0 {
+	if s.n.ports[0] = g.port(operator.TypeOf[T]()); g.combine || g.every > 0 || g.expire > 0 {
 		g.t.reject(name, "a sink writes values and aggregates none: leave out Combine, Every and ExpireAfter")
 	}
 	return s

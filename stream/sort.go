@@ -20,9 +20,6 @@ func Sort[T any](in Stream[T], name string) Stream[T] {
 }
 
 // Sort is the function Sort for each task of the step. All values of a key come to one task, so they are in order.
-//
-// They stay in order for a step that reads them by the same key, or that is fused with this one. Any other step with several
-// tasks gets them dealt out, also a Lookup or a step with Drop: put such a step before the Sort.
 func (k Keyed[K, T]) Sort(name string) Stream[T] {
 	return streamOf[T](k.g.sort(name, operator.TypeOf[T](), readTime[T]))
 }

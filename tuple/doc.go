@@ -5,7 +5,8 @@
 // A tuple is a msgpack array of its fields. [Fields] are the names of a stream's fields.
 //
 // A payload is the content of a frame: items one after another, each with a sequence number. An [Item] is a tuple, an
-// end mark, a watermark or a root; marks begin with the one byte that msgpack never uses.
+// end mark, a watermark, a root or a sample; marks begin with the one byte that msgpack never uses. So does the hash of a
+// key, which may stand before a tuple as a part of its item; see Tuple.KeyHash.
 //
 // A [Cursor] walks over a payload. At each tuple it gives a [Tuple]: a view, which decodes only the fields that are read.
 //

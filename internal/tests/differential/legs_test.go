@@ -13,7 +13,7 @@ import (
 // legs add a step to a course, and its loop. Those with state are not commutative.
 var legs = []func(*course){
 	(*course).flatMap, (*course).flatMap, (*course).try, (*course).try, (*course).lookup, (*course).relay, (*course).global,
-	(*course).process, (*course).process, (*course).lastTwo, (*course).window, (*course).sort, (*course).timers, (*course).join, (*course).retime,
+	(*course).process, (*course).running, (*course).lastTwo, (*course).window, (*course).sort, (*course).timers, (*course).join, (*course).retime,
 }
 
 func chained(sum *uint64, v link) { *sum = *sum*31 + v.N }
@@ -175,6 +175,17 @@ func (c *course) chain(again bool, timers func(*chainer, *stream.Context) error)
 	}
 	c.timed = c.timed && !again
 	c.s = laid(c, stream.Process(c.name("chain"), func() *chainer { return &chainer{key: key, timers: timers} }, inputs...))
+}
+
+func (c *course) running() {
+	add := func(sum, v link) link { return link{v.ID, v.At, sum.N*31 + v.N} }
+	keyed, _ := c.by(func(_ int64, values []link) []link {
+		for i := 1; i < len(values); i++ {
+			values[i] = add(values[i-1], values[i])
+		}
+		return values
+	})
+	linked(c, stream.Reduce(keyed.Running(), c.name("running"), add), func(e stream.Entry[int64, link]) link { return e.Value })
 }
 
 func (c *course) lastTwo() {
