@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/base/slogzap"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
@@ -247,7 +248,7 @@ func (r *run) close() error {
 // run runs every task until all are complete or drained, one has failed, or ctx ends.
 func (r *run) run(ctx context.Context) error {
 	r.began = time.Now()
-	ctx, stop := context.WithCancelCause(localrun.With(ctx, r.lent))
+	ctx, stop := context.WithCancelCause(localrun.With(sizes.WithSetting(ctx, r.opt.maxRecord), r.lent))
 	defer stop(nil)
 	if r.opt.faults.Kills > 0 {
 		r.chaos = inject.NewChaos(r.opt.faults)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/savepoint"
@@ -61,6 +62,7 @@ type config struct {
 
 	window, retainSoft, retainHard int
 	frameSize, maxPayload          int
+	maxRecord                      int
 	ackWindow, maxPending          int
 
 	snapshotEvery        time.Duration
@@ -131,6 +133,9 @@ func (c *config) check() error {
 		if o.value != 0 && o.value < o.least {
 			wrong("%s: %d: want %d or more", o.option, o.value, o.least)
 		}
+	}
+	if c.maxRecord < 0 || c.maxRecord > sizes.MaxRecord {
+		wrong("WithMaxRecord: %d: want 1 to %d bytes", c.maxRecord, sizes.MaxRecord)
 	}
 	if c.retainSoft > 0 && c.retainHard > 0 && c.retainSoft > c.retainHard {
 		wrong("WithRetention: the soft bound of %d bytes is above the hard one of %d", c.retainSoft, c.retainHard)
@@ -232,8 +237,14 @@ func WithMessageTimeout(d time.Duration) Option { return func(c *config) { c.mes
 // each tuple. Default 16 KiB.
 func WithFrameSize(bytes int) Option { return func(c *config) { c.frameSize = bytes } }
 
-// WithMaxPayload sets the longest message of the embedded server in bytes, and with it the longest tuple. Default 1 MiB.
+// WithMaxPayload sets the longest message of the embedded server in bytes. Default 1 MiB. A longer tuple
+// travels in pieces; see WithMaxRecord.
 func WithMaxPayload(bytes int) Option { return func(c *config) { c.maxPayload = bytes } }
+
+// WithMaxRecord sets the longest record that a source accepts, in bytes: 32 MiB by default, and 64 MiB at most. A longer
+// one counts as one that cannot be decoded, so Drop and DeadLetters apply; a webhook refuses it. A limit that is given
+// to one source, such as MaxRecord of files, holds in its place. It also counts in a cluster.
+func WithMaxRecord(bytes int) Option { return func(c *config) { c.maxRecord = bytes } }
 
 // WithLogger sets where the runtime logs. Default: nowhere.
 func WithLogger(l *slog.Logger) Option {

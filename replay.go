@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/base/slogzap"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/logfile"
@@ -71,7 +72,7 @@ func Replay(ctx context.Context, t topology.Topology, name string, options ...Op
 	}
 	cfg := replay.Config{Plan: p, Task: alias, FrameSize: c.frameSize, Logger: slogzap.New(c.log.Handler())}
 	lent := &localrun.Run{Prefix: c.prefix, Domain: c.domain, Replay: true}
-	ctx = localrun.With(ctx, lent)
+	ctx = localrun.With(sizes.WithSetting(ctx, c.maxRecord), lent)
 	if copied != nil {
 		if err := copied.fits(p, alias); err != nil {
 			return Replayed{}, err

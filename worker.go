@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/topology"
@@ -32,7 +33,7 @@ func InCluster() bool { return os.Getenv(cluster.RoleVariable) != "" }
 // Call it when the topology is built, and before anything else is done with it. A cluster starts a spare process beside each
 // worker, which waits here: a program that takes a port or a lock before has no use of it. The topology must be built alike on
 // every host: from the arguments given to "askback submit", and from nothing that differs there. In a cluster the
-// options strategy, its bounds and delays, and the size of frames count; the cluster sees to the rest.
+// options strategy, its bounds and delays, and the sizes of frames and records count; the cluster sees to the rest.
 func RunIfWorker(t topology.Topology, options ...Option) {
 	if !InCluster() {
 		return
@@ -48,7 +49,7 @@ func RunIfWorker(t topology.Topology, options ...Option) {
 	switch {
 	case err != nil:
 	case role == roleWorker:
-		exit, err = work(b, launch)
+		exit, err = work(b, launch, configured(options))
 	case role == roleDescribe:
 		if err = describe(os.Stdout, b, launch, options); err == nil {
 			exit = cluster.ExitDone
@@ -63,10 +64,10 @@ func RunIfWorker(t topology.Topology, options ...Option) {
 }
 
 // work runs a worker until it is stopped.
-func work(b *topology.Builder, launch []byte) (exit int, err error) {
+func work(b *topology.Builder, launch []byte, c *config) (exit int, err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return worker.Run(ctx, b, bytes.NewReader(launch))
+	return worker.Run(sizes.WithSetting(ctx, c.maxRecord), b, bytes.NewReader(launch))
 }
 
 // describe prints what the topology is, in one line. The launch may name other numbers of tasks, and state to compare with.

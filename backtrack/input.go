@@ -89,8 +89,8 @@ func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
 		}
 	case f.First > in.accepted+1: // T2
 		m.keepAhead(in, f)
-	case in.queued()+f.Len() > 2*m.cfg.MostQueued():
-		// Frames that fill a hole are taken up to twice the bound of those above it.
+	case in.queued()+min(f.Len(), m.cfg.MostQueued()) > 2*m.cfg.MostQueued():
+		// Frames that fill a hole are taken up to twice the bound of those above it. A frame of any length must fit in the end.
 		// This may be a paused incarnation that receives the frames for which its successor gives credit.
 		m.overflow(in)
 	default:

@@ -28,6 +28,9 @@
 // shows those too. Workers of a topology with more than 16 tasks put most messages into bundles, on
 // other subjects; the data of an edge has its own subjects while a tap listens.
 //
+// A frame above the server's max_payload travels in pieces, which begin with "APiece". They are
+// neither frames nor signals; "askback tap" joins them.
+//
 // # What is promised
 //
 // The exported names stay, like those of every public package. The bytes carry a version, which a

@@ -9,8 +9,7 @@ import (
 
 // Errors of transports.
 var (
-	// ErrTooLarge: Send was given a payload longer than MaxPayload. Make frames smaller or the server's
-	// max_payload larger.
+	// ErrTooLarge: Send was given a payload longer than MaxPayload.
 	ErrTooLarge = errors.New("message is larger than the transport carries")
 	// ErrClosed: the transport was closed, or the endpoint has left.
 	ErrClosed = errors.New("the connection is closed")

@@ -19,6 +19,9 @@ func (l *line) digest(own *flag.FlagSet) string {
 	h := fnv.New32a()
 	own.Visit(func(f *flag.Flag) { _, _ = fmt.Fprintf(h, "%q%q", f.Name, f.Value) })
 	_, _ = fmt.Fprintf(h, "%q%q%q", l.args, l.env.names, l.env.values)
+	if l.given["max-record"] {
+		_, _ = fmt.Fprint(h, l.maxRecord)
+	}
 	return fmt.Sprintf("-%08x", h.Sum32())
 }
 

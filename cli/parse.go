@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/strategy"
 )
 
@@ -37,6 +38,7 @@ type line struct {
 	chosen     strategy.Strategy
 	drainLimit time.Duration
 	stateDir   string
+	maxRecord  sizes.Bytes
 	built      string // see digest
 }
 
@@ -51,6 +53,7 @@ func (l *line) later() *flag.FlagSet {
 	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")
 	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
 	f.StringVar(&l.stateDir, "state-dir", "", "`directory` for the local files of state on disk (default: in --dir, else a temporary one)")
+	f.Var(&l.maxRecord, "max-record", "the longest record that a source accepts, in `bytes` such as 512KiB, up to 64MiB; also in workers (default 32MiB, unless the program chooses another)")
 	l.state.declare(f)
 	return f
 }
@@ -250,6 +253,8 @@ func (l *line) check() (err error) {
 		return wrong("--task-log is for --replay")
 	case l.drainLimit < 0:
 		return wrong("--drain-timeout %v: want 0 or more", l.drainLimit)
+	case l.given["max-record"] && (l.maxRecord < 1 || l.maxRecord > sizes.MaxRecord):
+		return wrong("--max-record %v: want 1 to 64MiB", &l.maxRecord)
 	case l.kills < 0:
 		return wrong("--kill %d: want 0 or more", l.kills)
 	case l.given["strategy"]:
@@ -263,8 +268,8 @@ func (l *line) check() (err error) {
 // checkInCluster finds flags that are of no use to a worker, and what must not be recorded.
 func (l *line) checkInCluster() error {
 	for name := range l.given {
-		if name != "strategy" && name != "env" && name != "secret-env" {
-			return wrong("--%s does not count in a cluster: of the flags that every program has only --strategy, --env and --secret-env do", name)
+		if name != "strategy" && name != "max-record" && name != "env" && name != "secret-env" {
+			return wrong("--%s does not count in a cluster: of the flags that every program has only --strategy, --max-record, --env and --secret-env do", name)
 		}
 	}
 	return l.env.checkSecrets()
@@ -274,6 +279,9 @@ func (l *line) checkInCluster() error {
 func (l *line) clusterOptions() (options []askback.Option) {
 	if l.given["strategy"] {
 		options = append(options, askback.WithStrategy(l.chosen))
+	}
+	if l.given["max-record"] {
+		options = append(options, askback.WithMaxRecord(int(l.maxRecord)))
 	}
 	return options
 }

@@ -79,15 +79,16 @@ func (s *halfway) Seek(position []byte) error {
 	return nil
 }
 
-// A tuple that its target could never take, since it is longer than all that the target may buffer, is an error and no
-// endless repetition. One that is only longer than a window passes.
+// A tuple that no message can carry is an error and no endless repetition. One that is only longer than a window, or
+// than all that its target may buffer, passes.
 func TestTupleBeyondBounds(t *testing.T) {
-	for size, want := range map[int]string{1500: "", 3000: "hard bound or the window"} {
+	for size, want := range map[int]string{1500: "", 9000: "", 30000: "larger than a message may be"} {
 		b, sink := topology.New("long"), bolt.NewCollector()
 		b.Spout("texts", spout.Generate(3, func(_ int64, out spout.Emitter) error { return out.Emit(strings.Repeat("x", size)) })).Fields("text")
 		b.Bolt("sink", sink.New).Global("texts")
 		h := open(t, b, memlog.Options{}, func(o *executor.Options) {
 			o.Config.Settings.HardBound, o.Config.Settings.SoftBound, o.Config.Settings.Window = 1024, 512, 256
+			o.Config.MaxPayload = 20000
 		})
 		if want == "" {
 			h.complete()

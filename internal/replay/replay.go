@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
@@ -49,9 +50,6 @@ type Config struct {
 type Result struct {
 	From, Recorded, To uint64
 }
-
-// payload is the longest message: as long as any server's may be set.
-const payload = 64 << 20
 
 // Run executes the task again from the oldest of its snapshots to the newest, and beyond, as far as the log knows what the task's sources had sent it. It returns the first error of any of the
 // tasks, or ctx's. If the operator panics, Run returns an error with the stack, as in a run.
@@ -117,7 +115,7 @@ type replayed struct {
 func (r *replayed) run(ctx context.Context, tasks []*topology.Task) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	transport := localchan.New(payload)
+	transport := localchan.New(sizes.MaxMessage)
 	defer func() { _ = transport.Close() }()
 	running := map[msgid.Alias]bool{}
 	for _, t := range tasks {

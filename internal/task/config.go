@@ -6,6 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status/hotkeys"
@@ -41,7 +42,7 @@ type Config struct {
 
 	// FrameSize is the length, in bytes, at which a frame is full. Default 16 KiB.
 	FrameSize int
-	// MaxPayload is the longest message that the transport carries, in bytes. Default 1 MiB.
+	// MaxPayload is the longest message that the transport carries, in bytes. Default sizes.MaxMessage.
 	MaxPayload int
 	// Load is called at each tick. It is told how many frames the task has sealed before they were full, since
 	// the last call. Default: the zero Load.
@@ -114,13 +115,6 @@ type Config struct {
 	OnLatency func(time.Duration)
 }
 
-// mostReceived returns how many bytes a target holds at the most before its operator has consumed them. A longer frame
-// would be dropped at each resend, for ever.
-func (cfg *Config) mostReceived() int {
-	s := cfg.Settings.Defaulted()
-	return s.MostQueued()
-}
-
 func (cfg *Config) applyDefaults() {
 	cfg.Instance = cmp.Or(cfg.Instance, cfg.Plan.Name)
 	cfg.Job = cmp.Or(cfg.Job, cfg.Instance)
@@ -131,7 +125,7 @@ func (cfg *Config) applyDefaults() {
 		cfg.FrameSize = 16 << 10
 	}
 	if cfg.MaxPayload == 0 {
-		cfg.MaxPayload = 1 << 20
+		cfg.MaxPayload = sizes.MaxMessage
 	}
 	if cfg.Load == nil {
 		cfg.Load = func(int) Load { return Load{} }
@@ -158,6 +152,6 @@ func (cfg *Config) applyDefaults() {
 	if cfg.Log == nil {
 		cfg.Log = zap.NewNop()
 	}
-	cfg.MaxPayload = min(cfg.MaxPayload, cfg.mostReceived())
-	cfg.FrameSize = min(cfg.FrameSize, cfg.MaxPayload)
+	settings := cfg.Settings.Defaulted()
+	cfg.FrameSize = min(cfg.FrameSize, cfg.MaxPayload, settings.MostQueued())
 }

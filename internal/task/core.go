@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/position"
@@ -171,6 +172,9 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	c := &Core{cfg: cfg, env: env, lost: cfg.Lost, keyedState: newKeyedState(&cfg)}
 	c.looks = make(chan func(), mostLooks)
 	c.ctx = reading.WithTask(position.WithYield(ctx, &c.yielding), sourceTask{c})
+	if !cfg.Rules.OwnSizeLimits() {
+		c.ctx = sizes.WithLimit(c.ctx, sizes.Limit(sizes.Setting(ctx)))
+	}
 	context.AfterFunc(ctx, c.Stop)
 	restored := false
 	defer func() {

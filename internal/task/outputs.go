@@ -32,7 +32,6 @@ type outputs struct {
 	undo  bool   // the outputs of a call may have to be taken back
 	call  uint64 // the number of the running call
 	most  int    // bytes of the largest tuple that fits into a message
-	limit string // the setting that bounds it
 	now   recovery.Tick
 	birth int64 // of the root of the tuple that is being processed, Unix ns
 	err   error // of the running call: the error of an Emit
@@ -93,10 +92,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 	t := cfg.Task
 	o := &outputs{
 		operator: t.Operator.Name, call: 1, most: cfg.MaxPayload - channel.HeaderSize, channels: make([]outputChannel, len(t.Out)),
-		limit: "the server's max_payload", undo: survivesErrors(t.Operator),
-	}
-	if cfg.MaxPayload == cfg.mostReceived() {
-		o.limit = "the hard bound or the window of the topology's settings"
+		undo: survivesErrors(t.Operator),
 	}
 	for i, ch := range t.Out {
 		o.channels[i] = outputChannel{
@@ -242,8 +238,8 @@ func (s *stream) route(r *tuple.Row) error {
 }
 
 func (s *stream) tooLarge(size int) error {
-	return fmt.Errorf("a tuple of %d bytes on stream %q of operator %q is larger than a message may be (%d bytes); emit it in parts, or raise %s",
-		size, s.name, s.to.operator, s.to.most, s.to.limit)
+	return fmt.Errorf("a tuple of %d bytes on stream %q of operator %q is larger than a message may be (%d bytes); emit it in parts",
+		size, s.name, s.to.operator, s.to.most)
 }
 
 // put appends an item to the open frame of a channel.

@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/transport/pieces"
 	"github.com/askback/askback/tuple"
 )
 
@@ -81,7 +82,7 @@ func (c *Client) Tap(ctx context.Context, q TapQuery, f func(line []byte) error)
 	stop()
 	renewer.Wait()
 	dropped, _ := sub.Dropped()
-	return TapResult{Skipped: t.skipped.Load(), Dropped: uint64(dropped), Damaged: t.damaged.Load()}, err
+	return TapResult{Skipped: t.skipped.Load(), Dropped: uint64(dropped) + t.unjoined.Load(), Damaged: t.damaged.Load()}, err
 }
 
 // tapped passes lines on until there is an end.
@@ -113,6 +114,9 @@ type tap struct {
 	lines   chan []byte
 	skipped atomic.Uint64 // tuples that came while the queue was full
 	damaged atomic.Uint64 // frames that could not be read
+
+	joiner   pieces.Joiner
+	unjoined atomic.Uint64 // frames of which a piece was missing
 }
 
 func newTap(q TapQuery, r *cluster.Record) (*tap, error) {
@@ -141,7 +145,20 @@ func (t *tap) take(m *nats.Msg) {
 	if natscluster.FromStream(m) || channel.IsSignal(m.Data) {
 		return // no task has sent it, or it carries no tuples
 	}
-	f, err := channel.Decode(m.Data)
+	raw := m.Data
+	if pieces.Is(raw) {
+		p := pieces.Decode(raw)
+		if p.Kind != pieces.Data {
+			return
+		}
+		if raw = t.joiner.Add("", p); raw == nil { // one bound for all senders
+			if p.Offset+uint32(len(p.Data)) == p.Length {
+				t.unjoined.Add(1)
+			}
+			return
+		}
+	}
+	f, err := channel.Decode(raw)
 	if err != nil || f.Plan != t.plan {
 		t.damaged.Add(1)
 		return

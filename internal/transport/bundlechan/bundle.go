@@ -67,6 +67,9 @@ func (b *bundle) leave() {
 		b.timer.Stop()
 	}
 	b.p.post(b.kind, b.to, b.bytes)
+	if cap(b.bytes) > 16*full { // of one long message
+		b.bytes = nil
+	}
 	b.bytes, b.due = b.bytes[:0], b.p.now()+spacing
 }
 

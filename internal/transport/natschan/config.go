@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/msgid"
 )
 
@@ -34,6 +35,8 @@ type Config struct {
 	// Together has the data connection prefer the server that the topology's name picks. Frames between processes
 	// that do so pass one server, and not two.
 	Together bool
+	// MaxMessage is the longest message in bytes. The default, and the most, is sizes.MaxMessage.
+	MaxMessage int
 	// Options are more options of the client, such as credentials and TLS. They may change the timeouts that
 	// package doc names, but not the handlers.
 	Options []nats.Option
@@ -49,6 +52,9 @@ func (c *Config) normalize() error {
 	}
 	if c.Prefix == "" {
 		c.Prefix = "askback"
+	}
+	if c.MaxMessage <= 0 || c.MaxMessage > sizes.MaxMessage {
+		c.MaxMessage = sizes.MaxMessage
 	}
 	if c.Name == "" {
 		c.Name = "askback " + c.Topology

@@ -20,6 +20,9 @@
 // <prefix>.<topology>.*.count.3.*.* and to subscribe to <prefix>.<topology>.*.*.*.count.3. An Event is a change of a
 // connection; Stats are counters.
 //
+// A message above the server's max_payload travels on the same subject in pieces; see package pieces. Send then
+// waits for the receiver to take them, and for 3 s if there is none.
+//
 // # Goroutines
 //
 // The client library reads each connection on one goroutine and calls deliver on one more for each kind and

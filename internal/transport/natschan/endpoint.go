@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/transport"
+	"github.com/askback/askback/internal/transport/pieces"
 	"github.com/askback/askback/msgid"
 )
 
@@ -27,6 +28,8 @@ type endpoint struct {
 	left   atomic.Bool
 	muted  atomic.Bool // see Transport.Mute
 
+	transfers sync.Map // of *transfer, by the id of its message
+
 	mu    sync.RWMutex
 	cache map[address]string // to subject
 }
@@ -42,7 +45,13 @@ func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, channel.ErrClosed)
 	}
 	subject, err := e.subject(kind, to)
-	if err == nil && !e.muted.Load() {
+	switch {
+	case err != nil || e.muted.Load():
+	case len(payload) > e.t.longest:
+		err = fmt.Errorf("%w: %d bytes, at most %d", channel.ErrTooLarge, len(payload), e.t.longest)
+	case len(payload) > e.t.link(kind).longest() || pieces.Is(payload):
+		err = e.sendLong(kind, to, subject, payload)
+	default:
 		err = e.t.publish(kind, subject, payload)
 	}
 	if err != nil {
@@ -99,7 +108,7 @@ func (e *endpoint) subscribe(deliver func(channel.Message)) error {
 	links := [...]*link{e.t.data, e.t.control}
 	before := [...]error{links[0].LastError(), links[1].LastError()}
 	for kind := range channel.Kind(channel.Kinds) {
-		in := &inlet{t: e.t, prefix: e.prefix, kind: kind, to: e.self.String(), deliver: deliver, senders: map[string]msgid.Alias{}}
+		in := &inlet{t: e.t, of: e, prefix: e.prefix, kind: kind, to: e.self.String(), deliver: deliver, senders: map[string]msgid.Alias{}}
 		subject := e.prefix + kind.String() + ".*.*." + in.to
 		sub, err := e.t.link(kind).Subscribe(subject, in.take)
 		if err != nil {
@@ -139,11 +148,13 @@ func (e *endpoint) dropped() (n uint64) {
 // An inlet is the subscription of one endpoint for one kind.
 type inlet struct {
 	t       *Transport
+	of      *endpoint
 	prefix  string
 	kind    channel.Kind
 	to      string
 	sub     *nats.Subscription
 	senders map[string]msgid.Alias // by subject; used by the subscription's goroutine only
+	joiner  pieces.Joiner
 
 	mu      sync.Mutex // held while delivering, so that stop can wait
 	stopped bool
@@ -163,7 +174,13 @@ func (in *inlet) take(m *nats.Msg) {
 		return
 	}
 	in.t.stats.kinds.Received(in.kind, len(m.Data))
-	in.deliver(channel.Message{Kind: in.kind, From: from, Payload: m.Data})
+	payload := m.Data
+	if pieces.Is(payload) {
+		if payload = in.takePiece(from, m.Subject, pieces.Decode(payload)); payload == nil {
+			return
+		}
+	}
+	in.deliver(channel.Message{Kind: in.kind, From: from, Payload: payload})
 }
 
 func (in *inlet) stop() {

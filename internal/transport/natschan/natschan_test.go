@@ -41,7 +41,7 @@ func TestConformance(t *testing.T) {
 			channeltest.Run(t, func(t *testing.T) channeltest.Network {
 				s := startServer(t, embed.Options{Listen: c.listen, MaxPayload: 1 << 19})
 				return channeltest.Network{Dial: func(prefix, topology string) (channel.Transport, error) {
-					cfg := natschan.Config{Prefix: prefix, Topology: topology, URL: s.URL()}
+					cfg := natschan.Config{Prefix: prefix, Topology: topology, URL: s.URL(), MaxMessage: 3 << 20}
 					if topology == "" { // a default must not hide a setting that the caller forgot
 						cfg.Topology = ""
 					}

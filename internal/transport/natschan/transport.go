@@ -47,6 +47,7 @@ const (
 // several goroutines.
 type Transport struct {
 	subjects string // "<prefix>.<topology>."
+	longest  int    // message
 	onEvent  func(Event)
 	stats    counters
 	data     *link
@@ -60,8 +61,11 @@ type Transport struct {
 // A link is one connection.
 type link struct {
 	*nats.Conn
-	closed chan struct{} // when its last handler has run
+	closed  chan struct{} // when its last handler has run
+	payload atomic.Int64  // the server's max_payload; asking the client for it takes a lock
 }
+
+func (l *link) longest() int { return int(l.payload.Load()) }
 
 // Dial connects twice: for data, and for control and replay. Both must succeed now; later they are kept up for
 // as long as it takes.
@@ -71,6 +75,7 @@ func Dial(cfg Config) (*Transport, error) {
 	}
 	t := &Transport{
 		subjects:  cfg.Prefix + "." + cfg.Topology + ".",
+		longest:   cfg.MaxMessage,
 		onEvent:   cfg.OnEvent,
 		endpoints: map[*endpoint]struct{}{},
 	}
@@ -170,6 +175,7 @@ func (t *Transport) connect(cfg *Config, name string) (*link, error) {
 		l.end()
 		return nil, fmt.Errorf("%s connection: %w", name, err)
 	}
+	l.payload.Store(l.MaxPayload())
 	return l, nil
 }
 
@@ -213,8 +219,8 @@ func (t *Transport) add(e *endpoint) error {
 	return nil
 }
 
-// MaxPayload implements channel.Transport: it is the server's max_payload.
-func (t *Transport) MaxPayload() int { return int(min(t.data.MaxPayload(), t.control.MaxPayload())) }
+// MaxPayload implements channel.Transport. It does not depend on the server's max_payload.
+func (t *Transport) MaxPayload() int { return t.longest }
 
 // Control returns the connection for control and replay, for use by others in the same process. They must not close it.
 func (t *Transport) Control() *nats.Conn { return t.control.Conn }
@@ -311,8 +317,8 @@ func (t *Transport) publish(kind channel.Kind, subject string, payload []byte) e
 	case err == nil:
 		t.stats.kinds.Sent(kind, len(payload))
 		return nil
-	case errors.Is(err, nats.ErrMaxPayload):
-		return fmt.Errorf("%w: %d bytes, at most %d", channel.ErrTooLarge, len(payload), l.MaxPayload())
+	case errors.Is(err, nats.ErrMaxPayload): // another server has a lower one: the resend will fit
+		l.payload.Store(l.MaxPayload())
 	case isClosed(err):
 		return fmt.Errorf("%w: %w", channel.ErrClosed, err)
 	}

@@ -27,7 +27,7 @@ func TestConformance(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = server.Stop() })
 		return channeltest.Network{Dial: func(prefix, topology string) (channel.Transport, error) {
-			network, err := natschan.Dial(natschan.Config{Prefix: prefix, Topology: topology, URL: server.URL(), Options: []nats.Option{nats.NoEcho()}})
+			network, err := natschan.Dial(natschan.Config{Prefix: prefix, Topology: topology, URL: server.URL(), MaxMessage: 3 << 20, Options: []nats.Option{nats.NoEcho()}})
 			if err != nil {
 				return nil, err
 			}
