@@ -10,6 +10,7 @@ import (
 
 	fast "github.com/goccy/go-json"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/codec"
 )
 
@@ -34,14 +35,16 @@ type JSONOption func(*jsonOptions)
 type jsonOptions struct {
 	maxBytes, maxDepth int
 	strict             bool
+	limited            bool // maxBytes was given
 }
 
 // JSONKnownFields refuses a record with a field that its struct does not have. Without it such a
 // field is ignored.
 func JSONKnownFields() JSONOption { return func(o *jsonOptions) { o.strict = true } }
 
-// JSONMaxBytes limits the size of a record. The default is 4 MiB.
-func JSONMaxBytes(n int) JSONOption { return func(o *jsonOptions) { o.maxBytes = n } }
+// JSONMaxBytes limits the size of a record. The default is that of the run (askback.WithMaxRecord),
+// and 4 MiB outside of one.
+func JSONMaxBytes(n int) JSONOption { return func(o *jsonOptions) { o.maxBytes, o.limited = n, true } }
 
 // JSONMaxDepth limits how deep a record nests objects and arrays. The default is 128, and the most
 // 10,000.
@@ -94,10 +97,16 @@ type jsonDecoder[T any] struct {
 
 const jsonMark = "\xef\xbb\xbf"
 
-func (d *jsonDecoder[T]) Decode(_ context.Context, record []byte, v *T) error {
+func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
 	if len(record) > d.maxBytes {
-		return fmt.Errorf("the record has %d bytes, and the limit is %d: raise it with format.JSONMaxBytes",
-			len(record), d.maxBytes)
+		limit := sizes.LimitOf(ctx)
+		if limit == 0 || d.limited {
+			return fmt.Errorf("the record has %d bytes, and the limit is %d: raise it with format.JSONMaxBytes",
+				len(record), d.maxBytes)
+		}
+		if err := limit.Check(len(record)); err != nil {
+			return err
+		}
 	}
 	text := record
 	if len(text) == 0 || text[0] != '{' {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+
+	"github.com/askback/askback/internal/base/sizes"
 )
 
 // A jsonFile finds the records of a file. Reading may resume behind any record, so Split depends only
@@ -44,6 +46,12 @@ func (f *jsonFile) Header(text []byte, atEnd bool) (int, error) {
 	f.indent = jsonIndent(text, first)
 	text = text[first:]
 	end, whole := f.value(text, atEnd)
+	if end == 0 && len(text) > sizes.MaxRecord { // it is too long for any source, which will pass over it
+		if bytes.IndexByte(text[:sizes.MaxRecord], '\n') >= 0 {
+			f.layout = jsonValues
+		}
+		return 0, nil
+	}
 	if end == 0 {
 		return -1, nil
 	}

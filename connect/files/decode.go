@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/base/sizes"
 )
 
 const (
@@ -27,6 +28,9 @@ var decoding atomic.Int32
 // of a source, so several goroutines share a large batch.
 func (s *scanner[T, F]) decodeSpans(ctx context.Context) []T {
 	s.values = slices.Grow(s.values[:0], len(s.spans))[:len(s.spans)]
+	if s.given {
+		ctx = sizes.WithLimit(ctx, s.limit)
+	}
 	var taken atomic.Int64
 	work := func(d format.Decoder[T]) {
 		defer decoding.Add(-1)

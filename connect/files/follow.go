@@ -47,7 +47,7 @@ type followOptions struct {
 // no pattern matches them, and reads them before the new file. If records that it still needs are
 // gone, it fails the topology with ErrChanged. docs/connect/follow.md has the guarantee and the limits.
 func Follow[T any](f format.Format[T], patterns ...string) *FollowSource[T] {
-	s := &FollowSource[T]{records: recordFormat[T]{f, defaultMaxRecord}}
+	s := &FollowSource[T]{records: recordFormat[T]{format: f, maxRecord: defaultMaxRecord}}
 	s.patterns, s.grace = slices.Clone(patterns), defaultGrace
 	s.rememberFor, s.rememberMax = 10*time.Minute, 1000
 	s.Source = connect.NewSource(s.open)
@@ -70,7 +70,10 @@ func (s *FollowSource[T]) Exclude(pattern string) *FollowSource[T] {
 }
 
 // MaxRecord is as ReadSource.MaxRecord.
-func (s *FollowSource[T]) MaxRecord(n int) *FollowSource[T] { s.records.maxRecord = n; return s }
+func (s *FollowSource[T]) MaxRecord(n int) *FollowSource[T] {
+	s.records.maxRecord, s.records.given = n, true
+	return s
+}
 
 // FromEnd passes over the records that are complete when the topology first starts. A resumed
 // topology goes on from its positions, and files that appear later are read from their beginning.

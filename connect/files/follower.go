@@ -26,7 +26,7 @@ type followInput[T any] struct {
 
 // Open implements connect.Input. The reader opens its file at its first Read, so that the readers of
 // a restored task share a survey.
-func (in *followInput[T]) Open(_ context.Context, name string, at followedEnd) (connect.Reader[T, followedEnd], error) {
+func (in *followInput[T]) Open(ctx context.Context, name string, at followedEnd) (connect.Reader[T, followedEnd], error) {
 	g := in.generation(name, at, false)
 	if g == nil || in.leavesOut(g, at.File) {
 		return nil, io.EOF
@@ -35,6 +35,7 @@ func (in *followInput[T]) Open(_ context.Context, name string, at followedEnd) (
 	if err != nil {
 		return nil, final(err)
 	}
+	s.bound(ctx)
 	s.skip = at.File.Skip
 	return &follower[T]{scanner: s, of: in.tracker, g: g, start: at}, nil
 }
@@ -119,6 +120,9 @@ func (r *follower[T]) step(ctx context.Context, into *connect.Batch[T, followedE
 func (r *follower[T]) position() followedEnd {
 	if !r.headed {
 		return followedEnd{r.start.Offset, r.start.Line, r.evidence()}
+	}
+	if x := r.long; x != nil {
+		return followedEnd{x.offset, x.line, r.evidence()}
 	}
 	return followedEnd{r.offset(), r.line, r.evidence()}
 }

@@ -28,6 +28,7 @@ type lineOptions struct {
 	keepEmpty, keepCR bool
 	raw               bool
 	maxLine, maxPiece int
+	maxLineGiven      bool
 	batch             int // bytes that one call of Next emits, about
 	cut               bool
 	cutMax            int

@@ -39,7 +39,7 @@ type ReadSource[T any] struct {
 // it. A task reads its files in the order of their names. A file that is still needed, and is gone,
 // shorter or replaced, fails the topology with ErrChanged. docs/connect/files.md has the limits.
 func Read[T any](f format.Format[T], patterns ...string) *ReadSource[T] {
-	s := &ReadSource[T]{selection: selection{patterns: slices.Clone(patterns)}, records: recordFormat[T]{f, defaultMaxRecord}, atOnce: 1}
+	s := &ReadSource[T]{selection: selection{patterns: slices.Clone(patterns)}, records: recordFormat[T]{format: f, maxRecord: defaultMaxRecord}, atOnce: 1}
 	s.Source = connect.NewSource(s.open)
 	return s
 }
@@ -56,9 +56,12 @@ func (s *ReadSource[T]) Exclude(pattern string) *ReadSource[T] {
 	return s
 }
 
-// MaxRecord sets the longest record in bytes, without its line end: 1 MiB by default, and 64 MiB at
-// most. A longer one counts as one that cannot be decoded, with ErrLongLine.
-func (s *ReadSource[T]) MaxRecord(n int) *ReadSource[T] { s.records.maxRecord = n; return s }
+// MaxRecord sets the longest record in bytes, without its line end: 64 MiB at most, and by default that of the
+// run (askback.WithMaxRecord). A longer one counts as one that cannot be decoded, with ErrLongLine.
+func (s *ReadSource[T]) MaxRecord(n int) *ReadSource[T] {
+	s.records.maxRecord, s.records.given = n, true
+	return s
+}
 
 // AtOnce sets how many files a task reads side by side; 1 by default. Their records are interleaved,
 // those with the earliest event time first. A file that is not begun holds event time back, so all
@@ -167,6 +170,7 @@ func (in *readInput[T]) Open(ctx context.Context, name string, at recordEnd[list
 	if err != nil {
 		return nil, final(err)
 	}
+	s.bound(ctx)
 	r := &fileReader[T]{scanner: s, of: in, seen: at.File, space: fileSpaces.Get().(*[readBytes + markBuffer]byte)}
 	if r.file, err = f.open(ctx, at.File.Sample, r.space[:]); err != nil {
 		return nil, final(err)
@@ -186,6 +190,7 @@ type fileReader[T any] struct {
 	file  *openedFile
 	space *[readBytes + markBuffer]byte
 	disk  *cursor
+	form  form
 	seen  *listedFile
 }
 
@@ -233,7 +238,7 @@ func (r *fileReader[T]) textFrom(f form, offset int64) error {
 		}
 		return err
 	}
-	if r.disk = disk; f == formCR {
+	if r.disk, r.form = disk, f; f == formCR {
 		text = returnsAsFeeds{text}
 	}
 	r.attach(text, offset)
@@ -242,6 +247,11 @@ func (r *fileReader[T]) textFrom(f form, offset int64) error {
 
 func (r *fileReader[T]) Read(ctx context.Context, into *connect.Batch[T, recordEnd[listedFile]]) error {
 	r.file.ctx = ctx
+	if r.src == nil {
+		if err := r.textFrom(r.form, r.offset()); err != nil {
+			return r.blame(err)
+		}
+	}
 	_, err := r.scan(ctx, into, r.evidence)
 	return r.blame(err)
 }

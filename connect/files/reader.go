@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/plaintext"
 	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/internal/stored/rules"
@@ -146,9 +147,20 @@ func (r *reader) settleOn(list *fileList) (err error) {
 // begin prepares a call of Next, in which scan returns one line after the other.
 func (r *reader) begin(ctx context.Context) {
 	r.ctx, r.room, r.found, r.ended, r.size = ctx, r.batch, false, nil, 0
+	if limit := r.runLimit(); limit != 0 {
+		r.limit = int(limit)
+	}
 	if r.file != nil {
 		r.file.ctx = ctx
 	}
+}
+
+// runLimit returns the limit of the run, if that bounds the lines; else 0.
+func (r *reader) runLimit() sizes.Limit {
+	if r.cut || r.maxLineGiven {
+		return 0
+	}
+	return sizes.LimitOf(r.ctx)
 }
 
 // scan goes to the next line, which text and place then describe. It returns false when Next is to return r.ended: after
@@ -312,14 +324,18 @@ func (r *reader) failed(err error) error { return r.file.blame(err, r.above+1) }
 // tooLong describes the line at the present position. Its length is measured only now, and only once in a run.
 func (r *reader) tooLong() error {
 	const far = 1 << 30
-	offset, length := r.lines.offset(), fmt.Sprint("over ", r.maxLine)
+	offset, length := r.lines.offset(), fmt.Sprint("over ", r.limit)
 	if !r.lenient {
 		if n, _, err := r.file.measure(r.form, offset, far); err == nil && n < far {
 			length = fmt.Sprint(n)
 		}
 	}
-	return fmt.Errorf("%w: %s:%d: %s bytes, at byte %d; the limit is %d: raise MaxLine, or give Cut to emit it in pieces",
-		ErrLongLine, r.file.path, r.above+1, length, offset, r.maxLine)
+	setting := "MaxLine"
+	if r.runLimit() != 0 {
+		setting = sizes.Flag
+	}
+	return fmt.Errorf("%w: %s:%d: %s bytes, at byte %d; the limit is %d: raise %s, or give Cut to emit it in pieces",
+		ErrLongLine, r.file.path, r.above+1, length, offset, r.limit, setting)
 }
 
 // open opens the file that is next, at a spot in it.

@@ -12,13 +12,15 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/plaintext"
 )
 
 const (
-	defaultMaxRecord = 1 << 20
+	defaultMaxRecord = 1 << 20  // where no sizes.Limit holds
+	aroundRecord     = 64 << 10 // its length, its end, or space
 	// A format that splits its files itself must be shown a whole record to find its end.
-	maxSplit  = 64 << 20
+	maxSplit  = sizes.MaxRecord + aroundRecord
 	maxLetter = 512 << 10 // of a dead letter, as in package connect
 )
 
@@ -37,6 +39,7 @@ func (p recordEnd[F]) At() int64 { return p.Offset }
 type recordFormat[T any] struct {
 	format    format.Format[T]
 	maxRecord int
+	given     bool // by the program
 }
 
 // check refuses settings that cannot work, and reports whether the format is binary.
@@ -44,8 +47,8 @@ func (f recordFormat[T]) check() (binary bool, err error) {
 	if f.format == nil {
 		return false, errors.New("the source was given no format")
 	}
-	if f.maxRecord < 1 || f.maxRecord > maxSplit {
-		return false, fmt.Errorf("MaxRecord(%d): give 1 to %d bytes", f.maxRecord, maxSplit)
+	if f.maxRecord < 1 || f.maxRecord > sizes.MaxRecord {
+		return false, fmt.Errorf("MaxRecord(%d): give 1 to %d bytes", f.maxRecord, sizes.MaxRecord)
 	}
 	d, err := f.format.NewDecoder()
 	if err != nil {
@@ -82,7 +85,12 @@ type scanner[T, F any] struct {
 	dry      bool   // src has nothing more for now
 	growing  bool   // and may have later: a record without its end is not taken
 	failed   error  // of src; it counts when all that came before it is taken
-	long     []byte // the beginning of a line that is too long, while its end is sought
+
+	limit  sizes.Limit  // for the decoders
+	window int          // how much the splitter is shown of a record
+	passer sizes.Passer // the splitter; nil: a record beyond the window is the fault of its file
+	long   *longRecord  // nil unless one is being passed
+	warned int64        // of the record on this line
 
 	spans  []span
 	values []T
@@ -146,7 +154,11 @@ func (s *scanner[T, F]) fill() error {
 	}
 	s.base, s.from, s.to = s.offset(), 0, copy(s.buf, s.rest())
 	if s.to == len(s.buf) {
-		s.buf = append(s.buf, make([]byte, len(s.buf))...)
+		size := 2 * len(s.buf)
+		if len(s.buf) < s.window && size+aroundRecord >= s.window {
+			size = s.window
+		}
+		s.buf = append(make([]byte, 0, size), s.buf...)[:size]
 	}
 	for s.to < len(s.buf) && !s.dry && s.failed == nil {
 		n, err := s.src.Read(s.buf[s.to:])
@@ -229,23 +241,25 @@ func (s *scanner[T, F]) where(line int64) string { return fmt.Sprint(s.prefix, l
 // when the bytes of these records have been read.
 func (s *scanner[T, F]) scan(ctx context.Context, into *connect.Batch[T, recordEnd[F]], evidence func() *F) (moved bool, err error) {
 	for {
+		passing := s.long != nil
 		switch {
-		case s.from == s.to && s.long == nil:
+		case s.from == s.to && !passing:
+		case passing:
+			moved, err = s.skipLong(into, evidence())
 		case s.splitter != nil:
 			moved, err = s.scanRecords(ctx, into, evidence())
-		case s.long != nil:
-			moved = s.skipLong(into, evidence())
 		default:
 			moved, err = s.scanLines(ctx, into, evidence())
 		}
 		switch {
 		case moved || err != nil:
 			return moved, err
-		case s.long != nil && s.from < s.to:
+		case s.long != nil && !passing:
 			continue
 		case s.atEnd():
 			return false, io.EOF
 		case s.dry:
+			s.warnOfOpen(ctx)
 			return false, nil
 		}
 		if err := s.fill(); err != nil {
@@ -277,7 +291,7 @@ func (s *scanner[T, F]) scanLines(ctx context.Context, into *connect.Batch[T, re
 	}
 	if s.spans = spans; at == s.from {
 		if s.to-at > s.maxRecord+1 { // with a carriage return
-			s.long = bytes.Clone(buf[at:][:min(s.maxRecord, maxLetter)])
+			s.beginLong(sizes.PassLine)
 		}
 		return false, nil
 	}
@@ -312,37 +326,21 @@ func endsBatch(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || bolt.IsOutage(err) || bolt.IsPermanent(err)
 }
 
-// skipLong seeks the end of a line that is too long, without keeping it.
-func (s *scanner[T, F]) skipLong(into *connect.Batch[T, recordEnd[F]], file *F) (found bool) {
-	if i := bytes.IndexByte(s.rest(), '\n'); i >= 0 {
-		s.from += i + 1
-	} else if s.from = s.to; !s.atEnd() {
-		return false
-	}
-	s.line++
-	if next := (recordEnd[F]{s.offset(), s.line, file}); next.Offset > s.skip {
-		into.Reject(s.where(s.line), s.long, s.tooLong(), next)
-	} else {
-		into.Skip(next)
-	}
-	s.long = nil
-	return true
-}
-
-func (s *scanner[T, F]) tooLong() error {
-	return fmt.Errorf("%w: the record has more than %d bytes, which is MaxRecord (a dead letter has the first %d)",
-		ErrLongLine, s.maxRecord, min(s.maxRecord, maxLetter))
-}
-
 // scanRecords takes the complete records in the buffer, as the format splits them.
 func (s *scanner[T, F]) scanRecords(ctx context.Context, into *connect.Batch[T, recordEnd[F]], file *F) (moved bool, err error) {
 	records, room := into.Room()
 	from, atEnd := s.from, s.atEnd()
 	s.spans = s.spans[:0]
 	for stop := min(s.to, from+room); s.from < stop && len(s.spans) < records; {
-		text, first := s.buf[s.from:min(s.to, s.from+maxSplit)], s.line+1
-		size, record, cause := s.splitter.Split(text, atEnd && s.to-s.from <= maxSplit)
-		if cause == nil && size <= 0 && (atEnd || len(text) == maxSplit) {
+		text, first := s.buf[s.from:min(s.to, s.from+s.window)], s.line+1
+		size, record, cause := s.splitter.Split(text, atEnd && s.to-s.from <= s.window)
+		if cause == nil && size <= 0 && len(text) == s.window && s.passer != nil {
+			if s.from == from { // else the records before it go first
+				s.beginLong(s.passer.Pass(text))
+			}
+			break
+		}
+		if cause == nil && size <= 0 && (atEnd || len(text) == s.window) {
 			cause = fmt.Errorf("the record does not end within %d bytes", len(text))
 		}
 		if cause != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	defaultMaxLine = 512 << 10 // a frame is at most a server's max_payload, 1 MiB unless configured
+	defaultMaxLine = 512 << 10 // of a piece, and of a line where no sizes.Limit holds
 	batchBytes     = 16 << 10  // a frame's worth
 )
 
@@ -108,9 +108,9 @@ func (s *Source[R]) Cut(max int, at func(b []byte) int) *Source[R] {
 	return s
 }
 
-// MaxLine sets the longest line in bytes, without its end; 512 KiB by default. A longer one fails the task with
-// ErrLongLine, unless Cut is given.
-func (s *Source[R]) MaxLine(n int) *Source[R] { s.maxLine = n; return s }
+// MaxLine sets the longest line in bytes, without its end; by default that of the run (askback.WithMaxRecord).
+// A longer one fails the task with ErrLongLine, unless Cut is given.
+func (s *Source[R]) MaxLine(n int) *Source[R] { s.maxLine, s.maxLineGiven = n, true; return s }
 
 // MaxPiece sets the longest piece in bytes that Cut may grow to; 512 KiB by default.
 func (s *Source[R]) MaxPiece(n int) *Source[R] { s.maxPiece = n; return s }

@@ -18,7 +18,7 @@ func gzipped(r *http.Request) bool {
 }
 
 // decompress returns the text of a body. It stops one byte behind MaxBody.
-func (j *Journal) decompress(r *http.Request, body []byte) ([]byte, error) {
+func (j *Journal) decompress(r *http.Request, body []byte, room *claim) ([]byte, error) {
 	if !gzipped(r) {
 		if bytes.HasPrefix(body, []byte{0x1f, 0x8b}) {
 			return nil, &requestError{http.StatusBadRequest, "the body is compressed: send the header Content-Encoding: gzip"}
@@ -26,10 +26,13 @@ func (j *Journal) decompress(r *http.Request, body []byte) ([]byte, error) {
 		return body, nil
 	}
 	z, err := gzip.NewReader(bytes.NewReader(body))
+	limited := &claimingReader{Reader: io.LimitReader(z, int64(j.opt.MaxBody)+1), room: room, most: int64(j.opt.MaxBody)}
 	if err == nil {
-		body, err = io.ReadAll(io.LimitReader(z, int64(j.opt.MaxBody)+1))
+		body, err = io.ReadAll(limited)
 	}
 	switch {
+	case limited.refused != nil:
+		return nil, limited.refused
 	case err != nil:
 		return nil, &requestError{http.StatusBadRequest, "Content-Encoding is gzip, and the body cannot be decompressed: " + err.Error()}
 	case len(body) > j.opt.MaxBody:

@@ -49,7 +49,7 @@ func (r *receiver) api(verb string) string {
 func (r *receiver) ask(ctx context.Context, verb string, question, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	data, _ := json.Marshal(question) // of numbers
+	data, _ := json.Marshal(question) // of numbers and texts
 	m, err := r.nc.RequestWithContext(ctx, r.api(verb), data)
 	var refusal struct{ Error *jetstream.APIError }
 	if err == nil {
@@ -78,18 +78,29 @@ func (r *receiver) info(ctx context.Context) (*jetstream.StreamInfo, error) {
 }
 
 // get returns one request.
-func (r *receiver) get(ctx context.Context, seq uint64) (m request, err error) {
+func (r *receiver) get(ctx context.Context, seq uint64) (request, error) {
+	m, err := r.find(ctx, seq, "")
+	if errors.Is(err, jetstream.ErrMsgNotFound) {
+		err = fmt.Errorf("request %d is needed, and not there: %w", seq, errGone)
+	}
+	return m, err
+}
+
+// find returns the first message of a subject from a sequence number on; without a subject, that of the number.
+func (r *receiver) find(ctx context.Context, seq uint64, subject string) (m request, err error) {
+	question := struct {
+		Seq     uint64 `json:"seq"`
+		Subject string `json:"next_by_subj,omitempty"`
+	}{seq, subject}
 	var answer struct {
 		Message struct {
+			Seq        uint64
 			Time       time.Time
 			Hdrs, Data []byte
 		}
 	}
-	err = r.ask(ctx, "STREAM.MSG.GET", map[string]uint64{"seq": seq}, &answer)
-	if errors.Is(err, jetstream.ErrMsgNotFound) {
-		return m, fmt.Errorf("request %d is needed, and not there: %w", seq, errGone)
-	}
-	m = request{seq: seq, time: answer.Message.Time, data: answer.Message.Data}
+	err = r.ask(ctx, "STREAM.MSG.GET", question, &answer)
+	m = request{seq: answer.Message.Seq, time: answer.Message.Time, data: answer.Message.Data}
 	if err == nil && len(answer.Message.Hdrs) > 0 {
 		m.header, err = nats.DecodeHeadersMsg(answer.Message.Hdrs)
 	}

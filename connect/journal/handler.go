@@ -23,8 +23,8 @@ func (j *Journal) Handler() http.Handler { return http.HandlerFunc(j.post) }
 func (j *Journal) post(w http.ResponseWriter, r *http.Request) {
 	subject, key, err := j.admit(w, r)
 	if err == nil {
-		err = j.store(w, r, func(body []byte) (*nats.Msg, int, error) {
-			body, err := j.decompress(r, body)
+		err = j.store(w, r, j.writer.put, func(body []byte, room *claim) (*nats.Msg, int, error) {
+			body, err := j.decompress(r, body, room)
 			if err != nil {
 				return nil, 0, err
 			}
@@ -46,22 +46,21 @@ func (j *Journal) post(w http.ResponseWriter, r *http.Request) {
 
 // store reads the body, writes the message that compose makes of it, and answers when that is
 // durable. It has not answered if it returns an error.
-func (j *Journal) store(w http.ResponseWriter, r *http.Request, compose func(body []byte) (m *nats.Msg, lines int, err error)) error {
+func (j *Journal) store(w http.ResponseWriter, r *http.Request, put func(*nats.Msg) (ack, error), compose func(body []byte, room *claim) (m *nats.Msg, lines int, err error)) error {
 	// Room is taken before the body is read, so that bodies cannot fill the memory.
-	room := int64(j.opt.MaxBody)
+	size, room := int64(j.opt.MaxBody), &claim{of: j.writer}
 	if r.ContentLength >= 0 && !gzipped(r) {
-		room = r.ContentLength
+		size = r.ContentLength
 	}
-	if err := j.writer.reserve(room); err != nil {
-		j.stats.failed.Add(1)
+	if err := room.grow(min(size, smallBody)); err != nil {
 		return err
 	}
-	defer func() { j.writer.release(room) }() // also if compose panics
-	body, err := j.read(w, r)
+	defer room.shrink(0) // also if compose panics
+	body, err := j.read(w, r, room)
 	if err != nil {
 		return err
 	}
-	m, lines, err := compose(body)
+	m, lines, err := compose(body, room)
 	if err != nil {
 		return err
 	}
@@ -69,27 +68,18 @@ func (j *Journal) store(w http.ResponseWriter, r *http.Request, compose func(bod
 		answer(w, `{"lines":0}`+"\n")
 		return nil
 	}
-	// A body of unknown size has taken room for the largest, and 32 small ones would leave none.
-	if size := int64(len(m.Data)); size < room {
-		j.writer.release(room - size)
-		room = size
-	}
-	type result struct {
-		ack ack
-		err error
-	}
-	outcome := make(chan result, 1)
-	j.writer.write(m, room, func(a ack, err error) { outcome <- result{a, err} })
-	room = 0         // the writer gives it back
-	got := <-outcome // the writer gives up after its timeout
+	// A body of unknown size has taken room for a large one, and 32 small ones would leave none.
+	room.shrink(int64(len(m.Data)))
+	got, err := put(m)
+	room.shrink(0) // first, for who hears of the outcome may send the next request at once
 	switch {
-	case got.err != nil:
-	case got.ack.duplicate:
-		answer(w, `{"lines":%d,"seq":%d,"duplicate":true}`+"\n", lines, got.ack.seq)
+	case err != nil:
+	case got.duplicate:
+		answer(w, `{"lines":%d,"seq":%d,"duplicate":true}`+"\n", lines, got.seq)
 	default:
-		answer(w, `{"lines":%d,"seq":%d}`+"\n", lines, got.ack.seq)
+		answer(w, `{"lines":%d,"seq":%d}`+"\n", lines, got.seq)
 	}
-	return got.err
+	return err
 }
 
 func answer(w http.ResponseWriter, format string, args ...any) {
@@ -151,15 +141,17 @@ func (j *Journal) tooLarge() error {
 }
 
 // read returns the body as it was sent.
-func (j *Journal) read(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
-	limited := http.MaxBytesReader(w, r.Body, int64(j.opt.MaxBody))
-	if r.ContentLength >= 0 {
+func (j *Journal) read(w http.ResponseWriter, r *http.Request, room *claim) (body []byte, err error) {
+	limited := &claimingReader{Reader: http.MaxBytesReader(w, r.Body, int64(j.opt.MaxBody)), room: room, most: int64(j.opt.MaxBody)}
+	if 0 <= r.ContentLength && r.ContentLength <= room.bytes {
 		body = make([]byte, r.ContentLength)
 		_, err = io.ReadFull(limited, body)
 	} else {
 		body, err = io.ReadAll(limited)
 	}
 	switch {
+	case limited.refused != nil:
+		return nil, limited.refused
 	case errors.As(err, new(*http.MaxBytesError)):
 		return nil, j.tooLarge()
 	case err != nil:

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/localrun"
 )
 
@@ -29,6 +30,8 @@ type position struct {
 	Values int    `json:"values,omitempty"` // that lie before it; 0: all
 	// Source is the name that the source had when it made the journal; "": its present one.
 	Source string `json:"source,omitempty"`
+	// Removed is the last message that was gone when the source began.
+	Removed uint64 `json:"removed,omitempty"`
 }
 
 // At counts whole requests.
@@ -106,6 +109,7 @@ func (in *input[T]) List(ctx context.Context, known connect.Known[position]) (l 
 		return l, in.judge(r, err)
 	}
 	start := position{Seq: max(info.State.FirstSeq, 1) - 1}
+	start.Removed = start.Seq
 	l.Partitions = []connect.Partition[position]{{Name: partition, Start: start, End: int64(info.State.LastSeq)}}
 	return l, nil
 }
@@ -174,7 +178,11 @@ func (in *input[T]) Release(ctx context.Context, positions map[string]position) 
 	}
 	window := info.Config.Duplicates
 	in.nextPurge = time.Now().Add(min(window/16, time.Minute))
-	young, err := r.firstSince(ctx, info.TimeStamp.Add(-window), info.State.FirstSeq, at.Seq)
+	needed, err := r.needed(ctx, at)
+	if err != nil {
+		return err
+	}
+	young, err := r.firstSince(ctx, info.TimeStamp.Add(-window), info.State.FirstSeq, needed)
 	if err == nil && young > info.State.FirstSeq {
 		err = r.purge(ctx, young)
 	}
@@ -212,12 +220,24 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 			return err
 		}
 	}
+	if sizes.LimitOf(ctx) != 0 { // what was acknowledged is read, even if the limit is lower by now
+		ctx = sizes.WithLimit(ctx, sizes.MaxRecord)
+	}
 	records, size := into.Room()
 	var v T
 	for len(r.fetched) > 0 && records > 0 && size > 0 {
 		m := &r.fetched[0]
+		if m.passed(r.at) {
+			r.at = position{Seq: m.seq, Time: m.time.UnixNano(), Source: r.at.Source, Removed: r.at.Removed}
+			into.Skip(r.at)
+			r.fetched[0], r.fetched = request{}, r.fetched[1:]
+			continue
+		}
+		if err := r.from.join(ctx, m); err != nil {
+			return r.judge(r.from, err)
+		}
 		line, rest, more := bytes.Cut(m.data, []byte{'\n'})
-		number, next := r.at.Values+1, position{Seq: m.seq, Time: m.time.UnixNano(), Source: r.at.Source}
+		number, next := r.at.Values+1, position{Seq: m.seq, Time: m.time.UnixNano(), Source: r.at.Source, Removed: r.at.Removed}
 		if more {
 			next.Values = number
 		}
@@ -264,6 +284,9 @@ func (r *reader[T]) fetch(ctx context.Context) error {
 	case r.at.Values == 0:
 		fetched = fetched[1:]
 	default:
+		if err := r.from.join(ctx, m); err != nil {
+			return err
+		}
 		for range r.at.Values {
 			_, m.data, _ = bytes.Cut(m.data, []byte{'\n'})
 		}

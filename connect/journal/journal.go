@@ -43,10 +43,11 @@ type Options struct {
 	// Replicas of the stream; default 1. A stream that exists with fewer is refused.
 	Replicas int
 	// MaxBody bounds one request in bytes; default 512 KiB. It must fit the server's max_payload and the stream's
-	// max_msg_size; the default gives way to them.
+	// max_msg_size; the default gives way to them. For a Webhook it need not, and its default is the longest record of
+	// the run (askback.WithMaxRecord), within MaxPending and a quarter of MaxBytes.
 	MaxBody int
 	// MaxPending bounds the messages on their way, in bytes: bodies that are being read, and messages that JetStream
-	// has not acknowledged. Default 16 MiB.
+	// has not acknowledged. Default 16 MiB, or twice MaxBody if that is more.
 	MaxPending int64
 	// Timeout is how long JetStream may take to acknowledge; default 5 s.
 	Timeout time.Duration
@@ -57,12 +58,15 @@ type Options struct {
 // headroom is the headers' share of the server's max_payload, generously.
 const headroom = 1 << 10
 
+// smallBody is the default of MaxBody where a request is one message.
+const smallBody = 512 << 10
+
 func (o *Options) check(maxPayload int64) error {
 	if o.Window <= 0 {
 		o.Window = 10 * time.Minute
 	}
-	o.MaxBody = cmp.Or(o.MaxBody, int(min(512<<10, max(maxPayload-headroom, 1))))
-	o.MaxPending = cmp.Or(o.MaxPending, 16<<20)
+	o.MaxBody = cmp.Or(o.MaxBody, int(min(smallBody, max(maxPayload-headroom, 1))))
+	o.MaxPending = cmp.Or(o.MaxPending, max(16<<20, 2*int64(o.MaxBody)))
 	if o.Timeout <= 0 {
 		o.Timeout = 5 * time.Second
 	}
@@ -92,6 +96,9 @@ type Journal struct {
 	writer *writer
 	stats  stats
 
+	longest int    // data of a message that the server and the stream take
+	boundBy string // the setting behind MaxBody
+
 	mu        sync.Mutex
 	listeners []*nats.Subscription
 	closed    bool
@@ -117,12 +124,16 @@ type Stats struct {
 // Open opens a journal. It makes its stream if there is none, and otherwise checks that the stream would neither
 // lose nor refuse lines unnoticed.
 func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Journal, error) {
-	return open(ctx, nc, opt, max(defaultMaxAge, opt.Window))
+	return open(ctx, nc, opt, max(defaultMaxAge, opt.Window), 0)
 }
 
-// open is Open. A stream that it makes without a MaxAge gets maxAge; 0 is for ever.
-func open(ctx context.Context, nc *nats.Conn, opt Options, maxAge time.Duration) (*Journal, error) {
+// open is Open. A stream that it makes without a MaxAge gets maxAge; 0 is for ever. MaxRecord is the
+// setting of a webhook's run; with 0 a request must fit into one message.
+func open(ctx context.Context, nc *nats.Conn, opt Options, maxAge time.Duration, maxRecord int) (*Journal, error) {
 	given := opt
+	if maxRecord > 0 {
+		opt.MaxBody = 1 // see widen
+	}
 	if err := opt.check(nc.MaxPayload()); err != nil {
 		return nil, err
 	}
@@ -138,11 +149,15 @@ func open(ctx context.Context, nc *nats.Conn, opt Options, maxAge time.Duration)
 		ctx, cancel = context.WithTimeout(ctx, opt.Timeout)
 		defer cancel()
 	}
-	if err := openStream(ctx, js, &opt, &given, maxAge); err != nil {
+	stream, err := openStream(ctx, js, &opt, &given, maxAge)
+	if err != nil {
 		return nil, err
 	}
 	j := &Journal{opt: opt, nc: nc}
-	j.writer, err = newWriter(nc, &opt, &j.stats)
+	if maxRecord > 0 {
+		j.widen(&given, stream, maxRecord)
+	}
+	j.writer, err = newWriter(nc, &j.opt, &j.stats)
 	if err != nil {
 		return nil, fmt.Errorf("journal: open: %w", err)
 	}

@@ -11,12 +11,15 @@ import (
 	"runtime/debug"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/stored"
 )
@@ -32,6 +35,10 @@ type receiver struct {
 
 	stored  gauge // the last request that is known to be in the journal
 	emitted gauge // the last one that the task has emitted
+
+	unlisted unlisted
+	tooLarge atomic.Uint64 // requests that were refused for their size
+	toldAt   atomic.Int64  // when that was logged last, in Unix seconds
 
 	mu     sync.Mutex
 	opened *Journal // nil until it is open
@@ -95,7 +102,7 @@ func (r *receiver) open(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	j, err := open(ctx, r.nc, r.opt, 0)
+	j, err := open(ctx, r.nc, r.opt, 0, sizes.Setting(ctx))
 	var refusal *jetstream.APIError
 	switch {
 	case err == nil:
@@ -180,8 +187,9 @@ func (r *receiver) post(w http.ResponseWriter, req *http.Request) {
 		err = j.tooLarge()
 	}
 	if err == nil {
-		err = j.store(w, req, func(body []byte) (*nats.Msg, int, error) { return r.compose(req, body) })
+		err = j.store(w, req, r.put, func(body []byte, room *claim) (*nats.Msg, int, error) { return r.compose(req, body, room) })
 	}
+	r.countTooLarge(req, err)
 	retry := retrySoon
 	switch {
 	case err == nil:
@@ -197,6 +205,23 @@ func (r *receiver) post(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
+// countTooLarge counts a request that gets status 413, and logs the first ten, and then one a second:
+// its sender may neither try again nor tell anybody.
+func (r *receiver) countTooLarge(req *http.Request, err error) {
+	var why string
+	switch bad, _ := err.(*requestError); {
+	case bad != nil && bad.status == http.StatusRequestEntityTooLarge:
+		why = fmt.Sprintf("its body has more than %d bytes, which follows from %s", r.opened.opt.MaxBody, r.opened.boundBy)
+	case errors.Is(err, errTooLarge):
+		why = err.Error()
+	default:
+		return
+	}
+	if n, now := r.tooLarge.Add(1), time.Now().Unix(); r.toldAt.Swap(now) != now || n <= 10 {
+		r.notice(slog.LevelWarn, "a request from %s is refused with status 413 (%d so far): %s", req.RemoteAddr, n, why)
+	}
+}
+
 // deliveryIDs are the headers by which senders name a delivery that they may repeat.
 var deliveryIDs = []string{"Idempotency-Key", "Webhook-Id", "Svix-Id", "X-Github-Delivery", "X-Shopify-Webhook-Id"}
 
@@ -207,13 +232,13 @@ const (
 )
 
 // compose makes the message of a request: its values, one on each line.
-func (r *receiver) compose(req *http.Request, body []byte) (m *nats.Msg, lines int, err error) {
+func (r *receiver) compose(req *http.Request, body []byte, room *claim) (m *nats.Msg, lines int, err error) {
 	if r.authenticate != nil {
 		if err := r.authenticate(req, body); err != nil {
 			return nil, 0, &requestError{http.StatusUnauthorized, err.Error()}
 		}
 	}
-	if body, err = r.opened.decompress(req, body); err != nil {
+	if body, err = r.opened.decompress(req, body, room); err != nil {
 		return nil, 0, err
 	}
 	m = &nats.Msg{Subject: "journal." + r.opt.Stream + ".http", Header: nats.Header{}}

@@ -24,7 +24,7 @@ const (
 func subjects(stream string) string { return "journal." + stream + ".>" }
 
 // openStream makes the stream, or checks it and sets the limits that are given. Opt has the defaults too.
-func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options, maxAge time.Duration) error {
+func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options, maxAge time.Duration) (*jetstream.StreamConfig, error) {
 	s, err := js.Stream(ctx, opt.Stream)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		err = natscheck.Create(ctx, func() (err error) {
@@ -38,22 +38,22 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options
 		}
 	}
 	if opt.Domain != "" && errors.Is(err, nats.ErrNoResponders) {
-		return fmt.Errorf("journal: open stream %s: %w: no server of domain %s can be reached; is that its name?", opt.Stream, err, opt.Domain)
+		return nil, fmt.Errorf("journal: open stream %s: %w: no server of domain %s can be reached; is that its name?", opt.Stream, err, opt.Domain)
 	} else if err != nil {
-		return fmt.Errorf("journal: open stream %s: %w", opt.Stream, natscheck.Explain(err))
+		return nil, fmt.Errorf("journal: open stream %s: %w", opt.Stream, natscheck.Explain(err))
 	}
 	c := s.CachedInfo().Config
 	if err := stored.CheckStamp("journal: stream "+opt.Stream, c.Metadata[stored.Key]); err != nil {
-		return err
+		return nil, err
 	}
 	if err := checkConfig(c); err != nil {
-		return err
+		return nil, err
 	}
 	if room := int(c.MaxMsgSize) - headroom; given.MaxBody == 0 && room > 0 {
 		opt.MaxBody = min(opt.MaxBody, room)
 	}
 	if err := checkOptions(s.CachedInfo(), opt); err != nil {
-		return err
+		return nil, err
 	}
 	changed := false
 	if given.Window > 0 && c.Duplicates != opt.Window {
@@ -67,10 +67,10 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options
 	}
 	if changed {
 		if _, err := js.UpdateStream(ctx, c); err != nil {
-			return fmt.Errorf("journal: set the limits of stream %s: %w", opt.Stream, err)
+			return nil, fmt.Errorf("journal: set the limits of stream %s: %w", opt.Stream, err)
 		}
 	}
-	return nil
+	return &c, nil
 }
 
 // config is the stream as Open makes it.

@@ -143,6 +143,17 @@ func (w *writer) write(m *nats.Msg, size int64, report func(ack, error)) {
 	}
 }
 
+// put writes a message for which its caller holds room, and waits for the outcome, at most for the timeout.
+func (w *writer) put(m *nats.Msg) (got ack, err error) {
+	done := make(chan struct{})
+	w.write(m, 0, func(a ack, e error) {
+		got, err = a, e
+		close(done)
+	})
+	<-done
+	return got, err
+}
+
 // answered takes a write out of those that wait.
 func (w *writer) answered(number uint64) (write, bool) {
 	w.mu.Lock()

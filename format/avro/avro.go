@@ -128,7 +128,7 @@ type coder[T any] struct {
 var skipUnknown = []avro.Opt{avro.SkipUnknown()}
 
 func (c *coder[T]) Decode(ctx context.Context, record []byte, v *T) error {
-	err := framing.CheckSize(len(record))
+	err := framing.CheckSize(ctx, len(record))
 	s, body := c.own.Schema, record
 	if err == nil && c.registry != nil {
 		s, body, err = c.writers.Of(ctx, record)
@@ -158,7 +158,7 @@ func (c *coder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error)
 	body := len(out)
 	out, err := c.own.AppendEncode(out, v)
 	if err == nil {
-		err = framing.CheckSize(len(out) - len(dst))
+		err = framing.CheckSize(ctx, len(out)-len(dst))
 	}
 	if err != nil {
 		return dst, err

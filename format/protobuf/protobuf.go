@@ -95,7 +95,7 @@ func (f *protoFormat[T]) check(writing bool) error {
 }
 
 func (f *protoFormat[T]) Decode(ctx context.Context, record []byte, v *T) error {
-	if err := framing.CheckSize(len(record)); err != nil {
+	if err := framing.CheckSize(ctx, len(record)); err != nil {
 		return err
 	}
 	body := record
@@ -159,7 +159,7 @@ func (f *protoFormat[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, 
 	if err != nil {
 		return dst, fmt.Errorf("write as Protobuf: %s", wording(err))
 	}
-	if err := framing.CheckSize(len(out) - len(dst)); err != nil {
+	if err := framing.CheckSize(ctx, len(out)-len(dst)); err != nil {
 		return dst, err
 	}
 	return out, nil

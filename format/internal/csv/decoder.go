@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/sizes"
 )
 
 var (
@@ -37,6 +38,10 @@ type decoder struct {
 	utf8   []byte // a record that was Windows-1252
 	number number
 	clock  clock
+
+	splitsLong bool
+	decodes    bool // limit is set
+	limit      sizes.Limit
 }
 
 // NewDecoder returns a decoder, or why the type or the options cannot work.
@@ -62,10 +67,17 @@ func NewDecoder[T any](o Options) (*Decoder[T], error) {
 }
 
 // Decode implements format.Decoder.
-func (d *Decoder[T]) Decode(_ context.Context, record []byte, v *T) error {
+func (d *Decoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
 	if d.table == nil {
 		return bolt.Permanent(errors.New("format.CSV: a record that is not in a file has no header: name its columns with format.Columns"))
 	}
+	if !d.decodes {
+		d.decodes, d.limit = true, sizes.LimitOf(ctx)
+	}
+	if err := d.limit.Check(len(record)); err != nil {
+		return err
+	}
+	d.row.long = d.limit != 0
 	if d.oneText() && d.Columns == nil && bytes.Equal(trim(record), d.line) {
 		return fmt.Errorf("%s is a value of the only column, or its header again: remove the row, or give it other quotes than the header", show(record))
 	}
@@ -94,8 +106,10 @@ func (d *decoder) decode(record []byte) error {
 	}
 	r := &d.row
 	switch found := r.scan(record, d.sep, len(d.columns), true); {
-	case found == tooLong || len(record) > maxRecord+len("\r\n"):
+	case found == tooLong || !r.long && len(record) > maxRecord+len("\r\n"):
 		return errTooLong
+	case found == unclosed && r.long:
+		return fmt.Errorf("%s begins with a quote that is not closed, or not properly: put the cell in quotes, and double each quote in it", d.column(len(r.cells)))
 	case found == unclosed:
 		return fmt.Errorf("%s begins with a quote that is not closed, or not properly, or not within 512 KiB: "+
 			"put the cell in quotes, and double each quote in it", d.column(len(r.cells)))

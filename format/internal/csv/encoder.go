@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
+
+	"github.com/askback/askback/internal/base/sizes"
 )
 
 // An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the
@@ -53,9 +55,9 @@ func NewEncoder[T any](o Options) (*Encoder[T], error) {
 }
 
 // Append implements format.Encoder.
-func (e *Encoder[T]) Append(_ context.Context, dst []byte, v *T) ([]byte, error) {
+func (e *Encoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
 	e.value = *v
-	return e.appendRow(dst)
+	return e.appendRow(ctx, dst)
 }
 
 // AppendHeader implements format.FileEncoder.
@@ -83,7 +85,7 @@ func appendNames(dst []byte, names []string, sep byte) []byte {
 
 // appendRow appends the value. A row that a decoder would doubt has all its cells in quotes: one
 // that looks like a header, like several rows, or like an empty one.
-func (e *encoder) appendRow(dst []byte) ([]byte, error) {
+func (e *encoder) appendRow(ctx context.Context, dst []byte) ([]byte, error) {
 	row, doubtful, err := e.appendCells(dst, false)
 	if err == nil && (doubtful || len(row)-len(dst) < len(e.columns)) {
 		row, _, err = e.appendCells(row[:len(dst)], true)
@@ -91,8 +93,12 @@ func (e *encoder) appendRow(dst []byte) ([]byte, error) {
 	switch record := row[len(dst):]; {
 	case err != nil:
 		return dst, err
-	case len(record) > maxRecord:
+	case len(record) > maxRecord && sizes.LimitOf(ctx) == 0:
 		return dst, errTooLong
+	case len(record) > maxRecord:
+		if err := sizes.LimitOf(ctx).Check(len(record)); err != nil {
+			return dst, err
+		}
 	case len(record) < len(e.columns):
 		return dst, errors.New("all fields are nil, and an empty row is no record: leave such values out, or add a field that is no pointer")
 	case bytes.Equal(record, e.line):

@@ -65,6 +65,7 @@ func (d *decoder) Header(text []byte, atEnd bool) (int, error) {
 	if d.Columns != nil {
 		return 0, nil
 	}
+	d.row.long = false
 	seps := separators[:4]
 	if d.Separator != 0 {
 		seps = string(d.Separator)
@@ -221,6 +222,7 @@ func (d *decoder) Split(text []byte, atEnd bool) (size int, record []byte, err e
 		return 0, nil, errors.New("the file has no header")
 	}
 	r := &d.row
+	r.long = d.splitsLong
 	found := r.scan(text, d.sep, len(d.columns), atEnd)
 	switch found {
 	case incomplete:

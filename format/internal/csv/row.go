@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	maxRecord  = 512 << 10 // bytes, without the line end
+	maxRecord  = 512 << 10 // bytes, without the line end; of a header, and where no sizes.Limit holds
 	maxColumns = 1 << 14   // as in Excel
 )
 
@@ -23,8 +23,9 @@ type cell struct {
 // A row is the cells of a record. It refers to the text that was scanned.
 type row struct {
 	cells []cell
-	end   int // where its line end begins
-	size  int // with the line end
+	end   int  // where its line end begins
+	size  int  // with the line end
+	long  bool // maxRecord does not hold: the caller bounds the text
 }
 
 // An outcome is what scan has found.
@@ -47,7 +48,7 @@ const (
 // Invariant: no outcome but incomplete changes when text grows.
 func (r *row) scan(text []byte, sep byte, width int, atEnd bool) outcome {
 	const window = maxRecord + len("\r\n")
-	cut := len(text) >= window
+	cut := !r.long && len(text) >= window
 	if cut {
 		text, atEnd = text[:window], false
 	}
@@ -55,14 +56,14 @@ func (r *row) scan(text []byte, sep byte, width int, atEnd bool) outcome {
 	if found == incomplete && !cut {
 		return incomplete
 	}
-	if found == incomplete || found == complete && r.end > maxRecord {
+	if found == incomplete || found == complete && !r.long && r.end > maxRecord {
 		found = unclosed
 	}
 	if found != complete {
 		if r.end = bytes.IndexAny(text, "\r\n"); r.end < 0 {
 			r.end = len(text)
 		}
-		if r.end > maxRecord {
+		if !r.long && r.end > maxRecord {
 			return tooLong
 		}
 	}

@@ -4,20 +4,26 @@ package framing
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/askback/askback/internal/base/sizes"
 )
 
-// MaxRecord bounds a record, and with it what a decoder allocates for one.
-const MaxRecord = 16 << 20
+// ownLimit bounds a record where no sizes.Limit does, and with it what a decoder allocates for one.
+const ownLimit = 16 << 20
 
 // CheckSize refuses a record that is too large.
-func CheckSize(n int) error {
-	if n > MaxRecord {
-		return fmt.Errorf("the record has %d bytes, and the limit is %d", n, MaxRecord)
+func CheckSize(ctx context.Context, n int) error {
+	if n <= ownLimit {
+		return nil
 	}
-	return nil
+	if limit := sizes.LimitOf(ctx); limit != 0 {
+		return limit.Check(n)
+	}
+	return fmt.Errorf("the record has %d bytes, and the limit is %d", n, ownLimit)
 }
 
 // Delimited makes what embeds it a format.Binary, a format.FileDecoder and a format.FileEncoder.
@@ -45,9 +51,9 @@ func (Delimited) Header(text []byte, atEnd bool) (int, error) {
 func (Delimited) Split(text []byte, atEnd bool) (int, []byte, error) {
 	size, n := binary.Uvarint(text)
 	switch {
-	case n < 0 || size > MaxRecord:
+	case n < 0 || size > sizes.MaxRecord:
 		return 0, nil, fmt.Errorf("the length of a record is beyond the limit of %d bytes: "+
-			"the file is damaged, or its records do not each follow their length as a varint", MaxRecord)
+			"the file is damaged, or its records do not each follow their length as a varint", sizes.MaxRecord)
 	case n > 0 && n+int(size) <= len(text):
 		return n + int(size), text[n : n+int(size)], nil
 	case atEnd && len(text) > 0:

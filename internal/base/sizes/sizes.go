@@ -1,4 +1,4 @@
-// Package sizes holds the limits of a record, a value and a message, in bytes (ADR 0076). The one
+// Package sizes holds the limits of a record and a message, in bytes (ADR 0076). The one
 // that can be set comes in the context of a task's calls, so it passes through a user's wrappers of
 // sources and formats.
 package sizes
@@ -13,8 +13,6 @@ const (
 	// DefaultRecord and MaxRecord are the default and the highest setting.
 	DefaultRecord = 32 << 20
 	MaxRecord     = 64 << 20
-	// MaxValue is the longest tuple that a source makes of a record.
-	MaxValue = MaxRecord + 64<<10
 	// MaxMessage is the longest frame. It leaves room for what a dead letter adds to a value.
 	MaxMessage = MaxRecord + 1<<20
 )

@@ -1,0 +1,155 @@
+//go:build unix
+
+package files
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/faults"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/stream"
+)
+
+type namedRow struct {
+	Name, Note string
+	Values     []float64  `csv:"-"`
+	Wide       []wideCell `csv:"-"`
+}
+
+// A wideCell has 2 bytes as JSON, and 1 MiB in a tuple.
+type wideCell struct{ Text string }
+
+var mebibyte = strings.Repeat("x", 1<<20)
+
+func (c *wideCell) UnmarshalJSON([]byte) error { c.Text = mebibyte; return nil }
+
+// namesOf returns the names of the rows, which pass a channel, and the places of the dead letters.
+func namesOf(top *stream.Topology, source stream.Source[namedRow]) stream.Stream[string] {
+	in := stream.From(top, "in", source)
+	return stream.Merge(stream.Map(in, "name", func(r namedRow) string { return r.Name }).Isolate(),
+		stream.Map(stream.DeadLetters[[]byte](in), "dead", func(d stream.Dead[[]byte]) string { return filepath.Base(d.ID) }))
+}
+
+func TestLongRecords(t *testing.T) {
+	json, csv := format.JSON[namedRow](), format.CSV[namedRow]()
+	const a, z, small = `{"name":"a"}`, `{"name":"z"}`, 1 << 20
+	long, rows := `"`+strings.Repeat(`}],\"\\`, 200_000)+`"`, strings.Repeat("r,"+strings.Repeat("é", 200_000)+"\r\n", 4)
+	for name, c := range map[string]struct {
+		format        format.Format[namedRow]
+		limit         int
+		content, want string
+	}{
+		"growing":     {json, 0, `{"name":"b","values":[` + strings.Repeat("0.5,", 125_000) + "1]}\n" + z, "b z"},
+		"too grown":   {json, 0, a + "\n" + `{"wide":[` + strings.Repeat("0,", 65) + "0]}\n" + z, "a in:2 z"},
+		"5 MiB":       {json, 0, `{"name":"b","note":"` + strings.Repeat(mebibyte, 5) + `"}`, "b"},
+		"line":        {json, small, a + "\n" + `{"note":` + long + "}\nbad\n" + z, "a in:2 in:3 z"},
+		"last line":   {json, small, a + "\n" + `{"note":` + long, "a in:2"},
+		"element":     {json, small, "[" + a + ",\n" + `{"note":` + long + `,"x":[{}]},` + z + ",\n" + long + "]", "a in:2 in:3 z"},
+		"pretty":      {json, small, "{\n\"note\":" + long + "\n}\n" + z, "in:1 z"},
+		"broken":      {json, small, "[" + a + `,{"note":` + long + "," + z + "]", "error in:1: a JSON value that is too long lacks"},
+		"cell":        {csv, 0, "name,note\n\"b\",\"text\n" + rows + "\"\nz,\n", "b z"},
+		"long cell":   {csv, small, "name,note\na,\nb, \"\"\"\n" + rows + "\" \r\nbad\nz,\n", "a in:3 in:9 z"},
+		"long row":    {csv, small, "name,note\nb,5\"" + mebibyte + mebibyte + "\nz,\n", "in:2 z"},
+		"stray":       {csv, small, "name,note\nb,\"x\n" + rows + "z,\"y\"\nbad\n", "in:2 in:8 r r r r z"},
+		"never ended": {csv, small, string(compressed(t, []byte("name,note\nb,\"x\n"+rows))), "in:2 r r r r"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			top, out := stream.New("read"), new(book)
+			stream.To(namesOf(top, Read(c.format, put(t, t.TempDir(), "in", c.content))), "out", out.sink())
+			_, err := askback.Run(t.Context(), top, askback.WithMaxRecord(c.limit), faults.Kill(2, 1))
+			if want, fails := strings.CutPrefix(c.want, "error "); fails && strings.Contains(fmt.Sprint(err), want) {
+				return
+			}
+			if got := strings.Join(slices.Sorted(slices.Values(out.read())), " "); err != nil || got != c.want {
+				t.Errorf("got %.100q, %.500v; want %q", got, err, c.want)
+			}
+		})
+	}
+}
+
+// The first line of a file also tells its layout.
+func TestDropCoversLargeRecords(t *testing.T) {
+	top, out := stream.New("read"), new(book)
+	path := put(t, t.TempDir(), "in", `{"name":"`+strings.Repeat(mebibyte, 65)+"\"}\n"+`{"name":"next"}`)
+	in := stream.From(top, "in", Read(format.JSON[namedRow](), path)).Drop()
+	stream.To(stream.Map(in, "name", func(r namedRow) string { return r.Name }), "out", out.sink())
+	if report := must.Get(askback.Run(t.Context(), top)); report.Dropped != 1 || !slices.Equal(out.read(), []string{"next"}) {
+		t.Errorf("%d dropped, and %.20q", report.Dropped, out.read())
+	}
+}
+
+func TestFailureNamesTheFlag(t *testing.T) {
+	path, dir := put(t, t.TempDir(), "in", "\n"+mebibyte+"x\n"), askback.WithDir(t.TempDir())
+	_, err := runRead(t, Read(format.Text(), path), dir, askback.WithMaxRecord(1<<20))
+	if text := fmt.Sprint(err); !strings.Contains(text, "in:2: ") || !strings.Contains(text, "--max-record") {
+		t.Error(err)
+	}
+	if got, err := runRead(t, Read(format.Text(), path), dir); len(got) != 1 {
+		t.Errorf("with a higher limit: %v", err)
+	}
+	if got, err := runRead(t, Read(format.Text(), path).MaxRecord(2<<20), askback.WithMaxRecord(10)); len(got) != 1 {
+		t.Errorf("with a limit of its own: %v", err)
+	}
+}
+
+// A run that was not drained is not repeated with another outcome.
+func TestLimitChangesAfterACrash(t *testing.T) {
+	for _, limits := range [][2]int{{5, 50}, {50, 5}} {
+		s := newLogSite(t, format.Text(), "log")
+		s.declare = func(top *stream.Topology) stream.Stream[string] { return stream.From(top, "in", s.source).Drop() }
+		was, is := askback.WithMaxRecord(limits[0]), askback.WithMaxRecord(limits[1])
+		s.add("log", s.expect("a"))
+		s.start(was, askback.WithSnapshotEvery(time.Hour))
+		s.await(true)
+		if limits[0] == 50 {
+			s.expect("rather long")
+		}
+		s.add("log", "rather long\n"+s.expect("b"))
+		s.await(true)
+		s.abort()
+		s.start(is)
+		if err := s.ended(); !strings.Contains(fmt.Sprint(err), "--max-record") {
+			t.Errorf("%v: %v", limits, err)
+		}
+		s.start(was)
+		s.stop()
+		s.start(is)
+		s.add("log", s.expect("c"))
+		s.await(true)
+	}
+}
+
+// The rows behind a stray quote wait, with a warning, and none is lost at a rotation.
+func TestFollowStrayQuote(t *testing.T) {
+	s := newLogSite(t, format.Text(), "log")
+	s.declare = func(top *stream.Topology) stream.Stream[string] {
+		return namesOf(top, Follow(format.CSV[namedRow](), s.path("log")).Grace(50*time.Millisecond))
+	}
+	s.add("log", "name,note\nb,\"x\n"+strings.Repeat("r,"+mebibyte[:400_000]+"\n", 4))
+	warned, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	s.start(askback.WithMaxRecord(1<<20), askback.WithLogger(slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{
+		ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+			if strings.Contains(a.Value.String(), "log:2: it is open") {
+				cancel()
+			}
+			return a
+		},
+	}))))
+	if <-warned.Done(); warned.Err() != context.Canceled {
+		t.Fatal("no warning")
+	}
+	s.copyTruncate("log", "log.1")
+	s.expect("log:2", "r", "r", "r", "r")
+	s.await(false)
+}

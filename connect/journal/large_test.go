@@ -1,0 +1,57 @@
+package journal_test
+
+import (
+	"fmt"
+	"hash/crc32"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/connect/journal"
+	"github.com/askback/askback/format"
+)
+
+type push struct{ Text string }
+
+func (p push) String() string { return fmt.Sprint(len(p.Text), crc32.ChecksumIEEE([]byte(p.Text))) }
+func (p push) body() string   { return `{"text":"` + p.Text + `"}` }
+
+func pushOf(bytes int) push { return push{strings.Repeat("0123456789", bytes/10)} }
+
+func pushes() *journal.WebhookSource[push] {
+	return journal.Webhook("127.0.0.1:0", format.JSON[push]())
+}
+
+func TestPushOf22MB(t *testing.T) {
+	h, p := startHook(t, pushes().Journal(journal.Options{Timeout: time.Minute})), pushOf(22e6)
+	h.post(200, `"lines":1`, p.body())
+	h.finish(p.String())
+}
+
+// Requests in parts come side by side and twice, while tasks are killed.
+func TestRequestsInParts(t *testing.T) {
+	h := startHook(t, pushes().Journal(journal.Options{Timeout: time.Minute}), askback.WithMaxPayload(128<<10), askback.WithMaxRecord(1<<20))
+	h.url()
+	var want []string
+	var senders sync.WaitGroup
+	for i := range 4 {
+		a, b := pushOf(400_000+10*i), pushOf(300_000+10*i)
+		want = append(want, a.String(), b.String())
+		senders.Go(func() {
+			body := a.body() + "\n" + b.body()
+			h.post(200, `"lines":2`, body, "Idempotency-Key: k")
+			h.kill()
+			h.post(200, "duplicate", gzipped(body), "Idempotency-Key: k", "Content-Encoding: gzip")
+		})
+	}
+	senders.Wait()
+	for range 2 {
+		h.post(413, "1048576", gzipped(pushOf(2<<20).body()), "Content-Encoding: gzip")
+	}
+	h.until("the refusals are logged", func() bool {
+		return strings.Contains(h.log, "413 (2 so far)") && strings.Contains(h.log, "--max-record")
+	})
+	h.finish(want...)
+}

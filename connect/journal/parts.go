@@ -1,0 +1,158 @@
+package journal
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/base/sizes"
+)
+
+// A webhook stores a request that fits into no message in parts, and then a list of their sequence
+// numbers. The list stands for the request, and has its headers and its key. So a request counts
+// whole or not at all, and parts without a list are passed over.
+const (
+	kindHeader = "Askback-Kind"
+	partKind   = "part"
+	listKind   = "list"
+)
+
+func kindSubject(stream, kind string) string { return "journal." + stream + "." + kind }
+
+func (m *request) kind() string { return m.header.Get(kindHeader) }
+
+// widen sets the limits of a journal whose requests may have parts.
+func (j *Journal) widen(given *Options, stream *jetstream.StreamConfig, maxRecord int) {
+	if j.longest = int(j.nc.MaxPayload()) - headroom; stream.MaxMsgSize > 0 {
+		j.longest = min(j.longest, int(stream.MaxMsgSize)-headroom)
+	}
+	most, by := int64(maxRecord), sizes.Flag
+	// The parts of a request that the journal cannot hold would keep all others out for a Window.
+	if share := max(stream.MaxBytes/4, smallBody); stream.MaxBytes > 0 && share < most {
+		most, by = share, "the journal's MaxBytes"
+	}
+	if given.MaxPending > 0 && given.MaxPending < most {
+		most, by = given.MaxPending, "the journal's MaxPending"
+	}
+	if given.MaxBody > 0 {
+		most, by = int64(given.MaxBody), "the journal's MaxBody"
+	}
+	j.opt.MaxBody, j.boundBy = int(most), by
+	j.opt.MaxPending = cmp.Or(given.MaxPending, max(j.opt.MaxPending, 2*most))
+}
+
+// unlisted holds a number for each request whose parts are being written. None of them lies before it.
+type unlisted struct {
+	mu     sync.Mutex
+	floors []uint64
+}
+
+func (u *unlisted) add(floor uint64) (remove func()) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.floors = append(u.floors, floor)
+	return func() {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		i := slices.Index(u.floors, floor)
+		u.floors = slices.Delete(u.floors, i, i+1)
+	}
+}
+
+// least returns the least of them and seq.
+func (u *unlisted) least(seq uint64) uint64 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, floor := range u.floors {
+		seq = min(seq, floor)
+	}
+	return seq
+}
+
+// put writes the message of a request, in parts if need be.
+func (r *receiver) put(m *nats.Msg) (ack, error) {
+	j := r.opened
+	if len(m.Data) <= j.longest && (&nats.Msg{Header: m.Header, Data: m.Data}).Size() <= j.longest+headroom {
+		return j.writer.put(m)
+	}
+	defer r.unlisted.add(r.stored.get())()
+	var list []uint64
+	for data := range slices.Chunk(m.Data, min(j.longest, smallBody)) {
+		a, err := j.writer.put(&nats.Msg{Subject: kindSubject(r.opt.Stream, partKind), Header: nats.Header{kindHeader: {partKind}}, Data: data})
+		if err != nil {
+			return ack{}, err
+		}
+		list = append(list, a.seq)
+	}
+	m.Subject = kindSubject(r.opt.Stream, listKind)
+	m.Header.Set(kindHeader, listKind)
+	m.Data, _ = json.Marshal(list) // of numbers
+	return j.writer.put(m)
+}
+
+// parts returns the sequence numbers in a list.
+func (m *request) parts() (list []uint64, err error) {
+	if json.Unmarshal(m.data, &list) != nil || len(list) == 0 {
+		return nil, fmt.Errorf("%w: request %d lists no parts", errChanged, m.seq)
+	}
+	return list, nil
+}
+
+// passed reports whether a reader passes over the message: a part, or what is left of a request that
+// an earlier topology has read and removed.
+func (m *request) passed(at position) bool {
+	if kind := m.kind(); kind != listKind {
+		return kind == partKind
+	}
+	list, err := m.parts()
+	return err == nil && list[0] <= at.Removed
+}
+
+// join replaces a list by the bytes of its parts. It leaves any other request as it is.
+func (r *receiver) join(ctx context.Context, m *request) error {
+	if m.kind() != listKind {
+		return nil
+	}
+	list, err := m.parts()
+	if err != nil {
+		return err
+	}
+	parts := make([][]byte, len(list))
+	for i, seq := range list {
+		got, err := r.requests(ctx, seq, seq)
+		if err != nil {
+			return err
+		}
+		if parts[i] = got[0].data; got[0].kind() != partKind {
+			return fmt.Errorf("%w: message %d is no part of request %d", errChanged, seq, m.seq)
+		}
+	}
+	m.data = slices.Concat(parts...)
+	m.header.Del(kindHeader)
+	return nil
+}
+
+// needed returns the first message that a reader from a position needs: later requests may have parts before it.
+func (r *receiver) needed(ctx context.Context, at position) (uint64, error) {
+	first := r.unlisted.least(at.Seq) // before the lists are looked at: a request leaves it when it has one
+	for seq := uint64(at.At()) + 1; ; {
+		m, err := r.find(ctx, seq, kindSubject(r.opt.Stream, listKind))
+		if errors.Is(err, jetstream.ErrMsgNotFound) {
+			return first, nil
+		} else if err != nil {
+			return 0, err
+		}
+		list, err := m.parts()
+		if err != nil {
+			return 0, err
+		}
+		first, seq = min(first, list[0]), m.seq+1
+	}
+}
