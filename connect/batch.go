@@ -30,7 +30,7 @@ type reject struct {
 	cause error
 }
 
-// maxRaw bounds the bytes of a dead letter, which must fit into a frame.
+// maxRaw bounds the bytes of a dead letter.
 const maxRaw = 512 << 10
 
 // Room returns how many records, and about how many bytes of input, one Read should add at most. It

@@ -79,11 +79,12 @@ func (r *reader[T, P]) turn(p *partition[T, P], out func(T)) error {
 	switch b := p.batches[0]; {
 	case b.taken < len(b.values):
 		r.steps.Blame.Begin(nil)
+		exceeded := b.exceeded()
 		n, err := r.emit(p, len(b.values), r.yield, out)
 		if err != nil {
 			return err
 		}
-		r.recordTurn(p, n)
+		r.recordTurn(p, n, exceeded)
 		r.tidy(p)
 	case b.err == io.EOF:
 		if err := r.recordEnded(p); err != nil {

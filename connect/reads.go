@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/spout"
 )
@@ -24,6 +25,7 @@ const (
 	readEnded              // id, the position as JSON
 	readOver               // the source has ended
 	readAwaited            // id: it is idle no more
+	readTooLong            // id, the limit that its one record is above, and the rest of a turn
 )
 
 // record begins a read; made records it.
@@ -43,9 +45,12 @@ func (r *reader[T, P]) recordFound(p *partition[T, P]) error {
 	return nil
 }
 
-func (r *reader[T, P]) recordTurn(p *partition[T, P], records int) {
-	read := binary.AppendUvarint(binary.AppendUvarint(r.record(readTurn), p.id), uint64(records))
-	read = binary.AppendVarint(read, p.at.At())
+func (r *reader[T, P]) recordTurn(p *partition[T, P], records int, exceeded sizes.Limit) {
+	read := binary.AppendUvarint(r.record(readTurn), p.id)
+	if exceeded != 0 {
+		read = binary.AppendUvarint(binary.AppendUvarint(r.record(readTooLong), p.id), uint64(exceeded))
+	}
+	read = binary.AppendVarint(binary.AppendUvarint(read, uint64(records)), p.at.At())
 	if mark, verdicts := fingerprint(&p.at), r.steps.Blame.Verdicts; mark != 0 || len(verdicts) > 0 {
 		read = append(binary.AppendUvarint(read, mark), verdicts...)
 	}
@@ -117,13 +122,17 @@ func (r *reader[T, P]) repeat(read string, out func(T)) error {
 		switch {
 		case p == nil:
 			return errRead
-		case kind == readTurn:
+		case kind == readTurn || kind == readTooLong:
+			var exceeded sizes.Limit
+			if kind == readTooLong {
+				exceeded = sizes.Limit(d.Uvarint())
+			}
 			records, end, mark := int(d.Uvarint()), d.Varint(), uint64(0)
 			if len(d.B) > 0 {
 				mark = d.Uvarint()
 			}
 			r.steps.Blame.Begin(d.B)
-			return r.repeatTurn(p, records, end, mark, out)
+			return r.repeatTurn(p, records, end, mark, exceeded, out)
 		case kind == readIdle:
 			r.goIdle(p)
 		case kind == readAwaited:
@@ -148,7 +157,7 @@ var never atomic.Bool
 
 // repeatTurn emits the records of a recorded turn, or waits for them. It emits none before it has
 // all: a target would find the shifted records of a changed partition first, and blame the program.
-func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, mark uint64, out func(T)) error {
+func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, mark uint64, exceeded sizes.Limit, out func(T)) error {
 	if p.fetcher == nil {
 		r.opened.Add(1)
 		r.begin(p)
@@ -178,6 +187,9 @@ func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, ma
 	default:
 		p.away = b.err
 		return r.await(p, at)
+	}
+	if err := b.checkLimit(n, exceeded); err != nil {
+		return err
 	}
 	r.task.Away(nil)
 	for records > 0 {

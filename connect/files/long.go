@@ -54,7 +54,7 @@ func (s *scanner[T, F]) skipLong(into *connect.Batch[T, recordEnd[F]], file *F) 
 	switch s.take(n); {
 	case errors.As(err, &overrun):
 		s.attach(nil, x.offset+overrun.Length)
-		s.line, x.head, cause = x.line, x.head[:min(int64(len(x.head)), overrun.Length)], err
+		s.line, x.head, cause = x.line+1, bytes.TrimRight(x.head[:min(int64(len(x.head)), overrun.Length)], "\r\n"), err
 	case err != nil:
 		return false, s.fault(s.where(x.first), err)
 	case !ended:

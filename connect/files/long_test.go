@@ -33,8 +33,8 @@ var mebibyte = strings.Repeat("x", 1<<20)
 
 func (c *wideCell) UnmarshalJSON([]byte) error { c.Text = mebibyte; return nil }
 
-// namesOf returns the names of the rows, which pass a channel, and the places of the dead letters.
-func namesOf(top *stream.Topology, source stream.Source[namedRow]) stream.Stream[string] {
+// rowNames returns the names of the rows, which pass a channel, and the places of the dead letters.
+func rowNames(top *stream.Topology, source stream.Source[namedRow]) stream.Stream[string] {
 	in := stream.From(top, "in", source)
 	return stream.Merge(stream.Map(in, "name", func(r namedRow) string { return r.Name }).Isolate(),
 		stream.Map(stream.DeadLetters[[]byte](in), "dead", func(d stream.Dead[[]byte]) string { return filepath.Base(d.ID) }))
@@ -65,7 +65,7 @@ func TestLongRecords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			top, out := stream.New("read"), new(book)
-			stream.To(namesOf(top, Read(c.format, put(t, t.TempDir(), "in", c.content))), "out", out.sink())
+			stream.To(rowNames(top, Read(c.format, put(t, t.TempDir(), "in", c.content))), "out", out.sink())
 			_, err := askback.Run(t.Context(), top, askback.WithMaxRecord(c.limit), faults.Kill(2, 1))
 			if want, fails := strings.CutPrefix(c.want, "error "); fails && strings.Contains(fmt.Sprint(err), want) {
 				return
@@ -83,8 +83,8 @@ func TestDropCoversLargeRecords(t *testing.T) {
 	path := put(t, t.TempDir(), "in", `{"name":"`+strings.Repeat(mebibyte, 65)+"\"}\n"+`{"name":"next"}`)
 	in := stream.From(top, "in", Read(format.JSON[namedRow](), path)).Drop()
 	stream.To(stream.Map(in, "name", func(r namedRow) string { return r.Name }), "out", out.sink())
-	if report := must.Get(askback.Run(t.Context(), top)); report.Dropped != 1 || !slices.Equal(out.read(), []string{"next"}) {
-		t.Errorf("%d dropped, and %.20q", report.Dropped, out.read())
+	if report := must.Get(askback.Run(t.Context(), top)); report.Totals().Dropped != 1 || !slices.Equal(out.read(), []string{"next"}) {
+		t.Errorf("%d dropped, and %.20q", report.Totals().Dropped, out.read())
 	}
 }
 
@@ -133,7 +133,7 @@ func TestLimitChangesAfterACrash(t *testing.T) {
 func TestFollowStrayQuote(t *testing.T) {
 	s := newLogSite(t, format.Text(), "log")
 	s.declare = func(top *stream.Topology) stream.Stream[string] {
-		return namesOf(top, Follow(format.CSV[namedRow](), s.path("log")).Grace(50*time.Millisecond))
+		return rowNames(top, Follow(format.CSV[namedRow](), s.path("log")).Grace(50*time.Millisecond))
 	}
 	s.add("log", "name,note\nb,\"x\n"+strings.Repeat("r,"+mebibyte[:400_000]+"\n", 4))
 	warned, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
@@ -83,9 +84,13 @@ func (r *valueReader[T]) Open(ctx bolt.Context) (err error) {
 func (r *valueReader[T]) Next(ctx context.Context, out func(T)) error {
 	r.begin(ctx)
 	blame := reading.StepsOf(ctx).Blame
+	limit := sizes.LimitOf(ctx)
 	for r.scan() {
 		r.value = *new(T)
-		err := r.decoder.Decode(ctx, r.text, &r.value)
+		err := limit.Check(len(r.text))
+		if err == nil {
+			err = r.decoder.Decode(ctx, r.text, &r.value)
+		}
 		if err == nil {
 			blame.Record = r.running
 			out(r.value)
@@ -106,7 +111,7 @@ func (r *valueReader[T]) Next(ctx context.Context, out func(T)) error {
 }
 
 const (
-	maxRaw      = 512 << 10              // of a dead letter, which must fit into a frame
+	maxRaw      = 512 << 10              // of a dead letter
 	decodeAgain = 100 * time.Millisecond // during an outage of the decoder
 )
 

@@ -13,15 +13,15 @@ import (
 	"github.com/askback/askback/format"
 )
 
-type push struct{ Text string }
+type gitPush struct{ Text string }
 
-func (p push) String() string { return fmt.Sprint(len(p.Text), crc32.ChecksumIEEE([]byte(p.Text))) }
-func (p push) body() string   { return `{"text":"` + p.Text + `"}` }
+func (p gitPush) String() string { return fmt.Sprint(len(p.Text), crc32.ChecksumIEEE([]byte(p.Text))) }
+func (p gitPush) body() string   { return `{"text":"` + p.Text + `"}` }
 
-func pushOf(bytes int) push { return push{strings.Repeat("0123456789", bytes/10)} }
+func pushOf(bytes int) gitPush { return gitPush{strings.Repeat("0123456789", bytes/10)} }
 
-func pushes() *journal.WebhookSource[push] {
-	return journal.Webhook("127.0.0.1:0", format.JSON[push]())
+func pushes() *journal.WebhookSource[gitPush] {
+	return journal.Webhook("127.0.0.1:0", format.JSON[gitPush]())
 }
 
 func TestPushOf22MB(t *testing.T) {

@@ -8,12 +8,14 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/base/sizes"
 )
 
 // A reader decodes the records of one partition.
 type reader[T any] struct {
 	cursor
 	decode decodeFunc[T]
+	limit  sizes.Limit
 	prefix string    // of the places of its records
 	record rawRecord // these two are here so that they are not allocated for each record
 	value  T
@@ -79,6 +81,7 @@ func (r *reader[T]) Wait(ctx context.Context) error {
 // emit adds records of the runs, as many as the batch has room for.
 func (r *reader[T]) emit(ctx context.Context, into *connect.Batch[T, position]) error {
 	records, bytes := into.Room()
+	r.limit = sizes.LimitOf(ctx)
 	freed := 0
 	defer func() { r.release(r.feed, freed) }()
 	for len(r.runs) > 0 && !r.at.atEnd() {
@@ -121,7 +124,10 @@ func (r *reader[T]) add(ctx context.Context, into *connect.Batch[T, position]) e
 	}
 	var zero T
 	r.value = zero
-	err := r.decode(ctx, &r.record, &r.value)
+	err := r.limit.Check(len(r.record.key) + len(r.record.value) + len(r.record.headers) - 1) // without the number of headers
+	if err == nil {
+		err = r.decode(ctx, &r.record, &r.value)
+	}
 	where := connect.Place{Prefix: r.prefix, Number: r.record.offset}
 	if err == nil {
 		into.AddRecord(where, r.record.value, r.value, r.at)

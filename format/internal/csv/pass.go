@@ -14,8 +14,7 @@ func (d *decoder) Pass([]byte) sizes.Pass {
 	return (&passage{sep: d.sep, width: len(d.columns)}).pass
 }
 
-// A passage finds the end of a row as row.scan does, and keeps nothing of it. The line end is left,
-// and reads as an empty row.
+// A passage finds the end of a row as row.scan does, and keeps nothing of it.
 type passage struct {
 	sep          byte
 	width, cells int
@@ -38,17 +37,23 @@ func (p *passage) pass(part []byte, atEnd bool) (n int, ended bool, err error) {
 	for size := 0; n < len(part) && (atEnd || utf8.FullRune(part[n:])); n += size {
 		var r rune
 		r, size = utf8.DecodeRune(part[n:])
+		lineEnd := n + 1
+		if r == '\r' && lineEnd == len(part) && !atEnd {
+			break
+		} else if r == '\r' && lineEnd < len(part) && part[lineEnd] == '\n' {
+			lineEnd++
+		}
 		switch c := part[n]; {
 		case p.place == inQuotes && c == '"':
 			p.place = atQuote
 		case p.place == inQuotes && isBreak(c) && p.cells >= p.width:
-			return n, true, p.stray()
+			return lineEnd, true, p.stray()
 		case p.place == inQuotes:
 			if isBreak(c) && p.firstLine == 0 {
-				p.firstLine = p.passed + int64(n)
+				p.firstLine = p.passed + int64(lineEnd)
 			}
 		case isBreak(c):
-			return n, true, nil
+			return lineEnd, true, nil
 		case p.place == inBadLine:
 		case c == p.sep:
 			p.place, p.cells = beforeCell, p.cells+1

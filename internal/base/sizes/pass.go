@@ -26,7 +26,7 @@ func PassLine(part []byte, atEnd bool) (n int, ended bool, err error) {
 
 // An OverrunError reports that a Pass has gone too far: the record is damaged, and ended with its first line.
 type OverrunError struct {
-	Length int64 // of that line, without its end
+	Length int64 // of that line, with its end
 	Reason string
 }
 

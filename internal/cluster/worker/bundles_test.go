@@ -1,12 +1,14 @@
 package worker_test
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/transport/pieces"
 	"github.com/askback/askback/msgid"
 )
 
@@ -48,4 +50,26 @@ func TestBundles(t *testing.T) {
 	s.send(2, order(2, 2))
 	s.under(2, "count.1")
 	s.done(0, 1, 2)
+}
+
+// Lines above max_payload travel in bundles, and are sent again to a worker that was stopped within one.
+func TestLongLinesInBundles(t *testing.T) {
+	s := newSite(t)
+	s.lines.padding = strings.Repeat(" ", 3<<20/2)
+	start := func(slot int, tasks ...string) *running {
+		l := s.launch(slot, tasks...)
+		l.Assignment.Bundled = [][]msgid.Alias{s.order(1, "lines").Tasks, s.order(1, "split", "count", "out").Tasks}
+		return s.start(l)
+	}
+	target := start(1, "split", "count", "out")
+	_, err := s.nc.Subscribe("askback."+string(s.instance)+".bundle-data.>", func(m *nats.Msg) {
+		if pieces.Is(m.Data) {
+			target.stop()
+		}
+	})
+	check(t, err)
+	start(0, "lines")
+	check(t, target.ends(cluster.ExitDone))
+	start(1, "split", "count", "out")
+	s.done(0, 1)
 }

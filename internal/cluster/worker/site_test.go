@@ -73,7 +73,8 @@ func counting(dir string, n int64) *topology.Builder { return countingOf(dir, &i
 type input struct {
 	mu      sync.Mutex
 	reached int64
-	end     int64 // 0: not fixed yet
+	end     int64  // 0: not fixed yet
+	padding string // of each thousandth line
 }
 
 func (in *input) emit(i int64, out spout.Emitter) error {
@@ -83,6 +84,9 @@ func (in *input) emit(i int64, out spout.Emitter) error {
 	in.mu.Unlock()
 	if over {
 		return io.EOF
+	}
+	if i%1000 == 0 {
+		return out.Row().String(in.padding + line(i)).Emit()
 	}
 	return out.Row().String(line(i)).Emit()
 }
