@@ -164,6 +164,7 @@ func TestMainCommand(t *testing.T) {
 		{"squares", "--dir x --server nats://127.0.0.1:1", 2, "--keep"},
 		{"squares", "--kill many", 2, `--kill "many"`},
 		{"squares", "--kill -1", 2, "--kill -1"},
+		{"squares", "--max-record 65MiB", 2, "--max-record 65MiB: want 1 to 64MiB"},
 		{"squares", "argument", 2, "argument"},
 		{"squares", "--keep", 1, "WithServer"},
 		{"squares", "--server nats://127.0.0.1:1", 1, "127.0.0.1:1"},

@@ -59,7 +59,7 @@ var house = []string{
 	"topology", "stream", "format/internal/csv", "format", "format/internal", "format/avro", "format/protobuf", "connect",
 
 	// Channels and logs.
-	"channel", "internal/transport", "internal/checkpoint", "internal/checkpoint/logfile",
+	"channel", "internal/transport/pieces", "internal/transport", "internal/checkpoint", "internal/checkpoint/logfile",
 	"internal/savepoint/natsstore",
 
 	// The recovery protocols.
