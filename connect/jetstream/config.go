@@ -38,6 +38,9 @@ type SinkConfig struct {
 	Domain string
 	// RiskDuplicates publishes a message where the sink would fail with ErrUnsure. It may then be in the stream twice.
 	RiskDuplicates bool
+	// Ordered has at most one message of each subject in flight, so that no outage reorders them. A subject then takes one
+	// message for each round trip. It is implied for a stream with max_msgs_per_subject, and for a message with Nats-Rollup.
+	Ordered bool
 }
 
 // normalize applies the defaults and validates.

@@ -29,12 +29,13 @@ func (s *sink) publish(ctx context.Context, id msgid.ID, msg Message) error {
 	if err != nil {
 		return fmt.Errorf("jetstream: stream %s: tuple %v: %w", s.Stream, id, err)
 	}
-	most := s.InFlight - 1
+	before, most := s.mayStay(&m), s.InFlight-1
 	if m.alone {
-		if most = 0; len(s.pending) > 0 {
-			if err := s.settle(ctx, 0); err != nil {
-				return err
-			}
+		before, most = 0, 0
+	}
+	for ; before < len(s.pending); before = s.mayStay(&m) { // a resend may leave earlier messages than it takes
+		if err := s.settle(ctx, before); err != nil {
+			return err
 		}
 	}
 	if !s.AtLeastOnce {
@@ -164,6 +165,7 @@ func (s *sink) harvest() (fatal error) {
 		switch refused := errors.As(err, &api) && api.ErrorCode != codeInProcess || errors.Is(err, jetstream.ErrNoStreamResponse); {
 		case ack != nil:
 			if m.err = s.acknowledged(&m, ack); m.err == nil {
+				s.warnOvertaken(&m, left)
 				continue
 			}
 			fatal = m.err

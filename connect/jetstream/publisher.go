@@ -41,6 +41,7 @@ type sink struct {
 	leader  *streamLeader
 	js      jetstream.JetStream
 	pending []outgoing // in the order of their tuples
+	warned  bool       // see warnOvertaken
 	heard   time.Time  // when the sink began to wait, or last got on: Timeout counts from here
 
 	ledger    *ledger
@@ -54,6 +55,7 @@ type sink struct {
 	ahead       instant       // how far its clock is
 	window      time.Duration // the stream's duplicate window
 	maxSize     int           // the stream's max_msg_size
+	keepsLast   bool          // it has max_msgs_per_subject
 	blockLength uint64        // see blockOf
 	server      string        // its id
 	denied      bool          // the stream must not be read

@@ -46,7 +46,7 @@ func (s *sink) describe(ctx context.Context) (*jetstream.StreamInfo, error) {
 		info.TimeStamp = asked
 	}
 	s.ahead, s.window, s.maxSize = instant(info.TimeStamp.UnixNano()-asked.UnixNano()), info.Config.Duplicates, int(info.Config.MaxMsgSize)
-	s.blockLength = blockOf(&info.State)
+	s.blockLength, s.keepsLast = blockOf(&info.State), info.Config.MaxMsgsPerSubject > 0
 	return info, s.fits(&info.Config)
 }
 

@@ -43,6 +43,9 @@ func Field(name string) func(t tuple.Tuple) Message {
 // A message that has an ID of its own is dropped by the stream if it took one with that ID within its duplicate window,
 // whoever sent it. The sink knows its own messages by the value's message id, so it is an operator of its own.
 //
+// With several tasks, each subject goes to one of them. The tasks that send to the sink then call the function too, so it
+// must change nothing.
+//
 // Make a new one for each run.
 func Sink[T any](c SinkConfig, message func(v T) Message) stream.Sink[T] {
 	return &typedSink[T]{SinkConfig: c, run: newRun(), message: message}
