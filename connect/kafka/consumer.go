@@ -89,7 +89,7 @@ func (in input[T]) Open(_ context.Context, name string, at position) (connect.Re
 	case !in.wants(id.topic): // a deploy has removed it; List keeps its position for Resumes
 		return nil, io.EOF
 	case !in.bounded:
-		at.End = -1
+		at.End, at.Until = -1, 0
 	}
 	decode, err := in.decoder(id)
 	if err != nil {

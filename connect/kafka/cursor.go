@@ -96,7 +96,10 @@ func (c *cursor) take() (progress, error) {
 	f := c.feed
 	if !f.heard.IsZero() {
 		if c.failures = 0; c.bounded && c.at.End < 0 { // it was found by an endless source
-			c.at.End = max(f.stable, c.at.Offset)
+			if err := c.checkPassed(); err != nil {
+				return unknown, err
+			}
+			c.bound(c.id, &c.at, max(f.stable, c.at.Offset), f.high)
 		}
 	}
 	c.runs, f.runs = f.runs, nil
@@ -230,7 +233,7 @@ func (c *cursor) recreated(ctx context.Context, m *metadata) error {
 		return err
 	}
 	to := c.at.reset(begins[c.id])
-	to.Topic, to.End = t.id, -1
+	to.Topic, to.End, to.SinceEnd = t.id, -1, 0
 	return c.lost(to, what)
 }
 

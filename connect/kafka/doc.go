@@ -6,7 +6,7 @@
 //	stream.To(orders, "copy", kafka.Sink(cluster, format.JSON[Order](), "copies"))
 //
 // A Config names a cluster. Source reads the values of records, Records reads whole records, and
-// Sink writes them.
+// Sink writes them. KeyedRecords and WithKey give keys a format.
 //
 // # How the source reads
 //

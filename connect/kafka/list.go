@@ -59,6 +59,11 @@ func (c *consumer) List(ctx context.Context, known connect.Known[position]) (l c
 			return l, err
 		}
 	}
+	if known.First {
+		if err := c.checkEnds(m); err != nil {
+			return l, err
+		}
+	}
 	if err := c.refuseCompacted(ctx, m, slices.Concat(old, found)); err != nil {
 		return l, err
 	}
@@ -131,10 +136,15 @@ func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, k
 		return nil, err
 	}
 	// The ends are taken before the offsets by time, so that no record can come between the two.
-	var ends, chosen map[partitionID]int64
+	var ends, highs, chosen map[partitionID]int64
 	if known.First {
 		if ends, err = c.listOffsets(ctx, m, ids, atLatest, committed); err != nil {
 			return nil, err
+		}
+		if !c.until.IsZero() {
+			if highs, err = c.listOffsets(ctx, m, ids, atLatest, uncommitted); err != nil {
+				return nil, err
+			}
 		}
 		if chosen, err = c.chosenOffsets(ctx, m, ids, ends); err != nil {
 			return nil, err
@@ -150,7 +160,9 @@ func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, k
 		was := c.lister.first.topic(id.topic)
 		switch offset, ok := chosen[id]; {
 		case ok && (!c.latest || was.err != kerr.UnknownTopicOrPartition):
-			at.Offset = offset
+			if at.Offset = offset; !c.since.IsZero() && offset < ends[id] {
+				at.Since, at.SinceEnd = ceilMillis(c.since), ends[id]
+			}
 		case known.First || at.Offset == 0:
 		case had[id.topic] || was.err == nil && int(id.number) >= len(was.leaders):
 			at.Offset = 0 // the topic has grown, so all records of the partition are due, and the cursor misses those that are gone
@@ -158,7 +170,7 @@ func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, k
 			slog.Warn("kafka: a new partition is read from its earliest record, and those before it are deleted", "partition", id.String(), "offset", at.Offset)
 		}
 		if c.bounded {
-			at.End = ends[id]
+			c.bound(id, &at, ends[id], highs[id])
 		}
 		starts[id] = at
 	}
@@ -171,7 +183,7 @@ func (c *consumer) chosenOffsets(ctx context.Context, m *metadata, ids []partiti
 	case c.latest:
 		return ends, nil
 	case !c.since.IsZero():
-		offsets, err = c.listOffsets(ctx, m, ids, c.since.Add(time.Millisecond-1).UnixMilli(), committed)
+		offsets, err = c.listOffsets(ctx, m, ids, ceilMillis(c.since), committed)
 		for id, offset := range offsets {
 			if offset < 0 {
 				offsets[id] = ends[id]

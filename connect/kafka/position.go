@@ -18,6 +18,12 @@ type position struct {
 	Topic topicID `json:"topic"`
 	// End is where a bounded source ends; -1 if there is no such offset.
 	End int64 `json:"end"`
+	// Until, unless it is 0, moves End to the first record with at least this timestamp.
+	Until int64 `json:"until,omitempty"`
+	// Before the offset SinceEnd, records are passed over until one has at least the timestamp Since.
+	// The offset that a broker finds for FromTime may be that of a marker, long before that record.
+	Since    int64 `json:"since,omitempty"`
+	SinceEnd int64 `json:"since_end,omitempty"`
 	// Shift is how far AcceptLoss has set Offset back in all, since At must never fall.
 	Shift int64 `json:"shift,omitempty"`
 }
@@ -37,7 +43,7 @@ func (p position) atEnd() bool { return p.End >= 0 && p.Offset >= p.End }
 // reset returns the position at another offset, with nothing known of the record before.
 func (p position) reset(offset int64) position {
 	if offset < p.Offset {
-		p.Shift, p.End = p.At()-offset, -1
+		p.Shift, p.End, p.SinceEnd = p.At()-offset, -1, 0
 	}
 	p.Offset, p.Epoch = offset, -1
 	return p

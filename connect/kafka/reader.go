@@ -94,6 +94,9 @@ func (r *reader[T]) emit(ctx context.Context, into *connect.Batch[T, position]) 
 			if !run.pop(&r.record) || r.record.offset < r.at.Offset {
 				return damaged(r.at.Offset, errRecord)
 			}
+			if r.at.Until > 0 && r.record.millis >= r.at.Until {
+				r.at.End = min(r.at.End, r.record.offset)
+			}
 			if r.at.End >= 0 && r.record.offset >= r.at.End {
 				break
 			}
@@ -118,7 +121,11 @@ func (r *reader[T]) emit(ctx context.Context, into *connect.Batch[T, position]) 
 
 // add adds the record before the position.
 func (r *reader[T]) add(ctx context.Context, into *connect.Batch[T, position]) error {
-	if r.record.value == nil && r.skipTombstones {
+	early := r.record.offset < r.at.SinceEnd && r.record.millis < r.at.Since
+	if !early {
+		r.at.Since, r.at.SinceEnd = 0, 0
+	}
+	if early || r.record.value == nil && r.skipTombstones {
 		into.Skip(r.at)
 		return nil
 	}

@@ -21,6 +21,23 @@ type Record[T any] struct {
 	Offset    int64
 }
 
+// A KeyedRecord is a Record whose key is decoded too.
+type KeyedRecord[K, V any] struct {
+	// Key is the zero value if the record has none.
+	Key K
+	// NoKey reports that the record's key is null.
+	NoKey bool
+
+	// The rest is as in Record.
+	Value     V
+	Tombstone bool
+	Headers   []Header
+	Time      time.Time
+	Topic     string
+	Partition int32
+	Offset    int64
+}
+
 // A Header is one of a record. Several may have the same key.
 type Header struct {
 	Key   string

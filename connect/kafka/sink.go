@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/stream"
 )
 
@@ -21,7 +22,8 @@ import (
 type Producer[T any] struct {
 	sinkSettings
 	format    format.Format[T]
-	key       func(T) string
+	key       func(rules.Rules) (keyEncoder[T], error) // makes that of one goroutine
+	partition func(T, int) int
 	headers   func(T) []Header
 	time      func(T) time.Time
 	tombstone func(T) bool
@@ -63,8 +65,20 @@ func Sink[T any](config Config, f format.Format[T], topic string) *Producer[T] {
 
 // Key gives each record a key, which chooses its partition as in Java's producer. The string may
 // hold any bytes. Without Key, records have no key and are spread over the partitions.
+//
+// The empty string is a key like any other. But a function that returns the Key of a Record as it is
+// also passes on that the record has none. WithKey gives keys a format, and can leave any record without.
 func (p *Producer[T]) Key(key func(T) string) *Producer[T] {
-	p.key = key
+	if p.key = nil; key != nil {
+		p.key = func(under rules.Rules) (keyEncoder[T], error) { return textKey[T]{key, under.KeepsNullKeys()}, nil }
+	}
+	return p
+}
+
+// Partition chooses the partition of each record, from 0 to partitions-1. Another number is the
+// value's fault. Records of one key stay in order only if they get the same partition.
+func (p *Producer[T]) Partition(of func(v T, partitions int) int) *Producer[T] {
+	p.partition = of
 	return p
 }
 
@@ -166,7 +180,13 @@ func (p *Producer[T]) open(task bolt.Task) (connect.Output[T, outgoing], error) 
 	}
 	// The id is also the key of the position, so its form must never change.
 	id := p.prefix + url.PathEscape(task.Topology) + "/" + url.PathEscape(task.Alias.String())
-	return &output[T]{of: p, encoder: encoder, txnWriter: txnWriter{sinkSettings: p.sinkSettings, id: id, keyed: p.key != nil}}, nil
+	o := &output[T]{of: p, encoder: encoder, txnWriter: txnWriter{sinkSettings: p.sinkSettings, id: id, keyed: p.key != nil, manual: p.partition != nil}}
+	if p.key != nil {
+		if o.keys, err = p.key(rules.Rules(task.Rules)); err != nil {
+			return nil, fmt.Errorf("kafka: the sink's key: %w", err)
+		}
+	}
+	return o, nil
 }
 
 func (p *Producer[T]) check() error {

@@ -18,9 +18,12 @@ type output[T any] struct {
 	txnWriter
 	of      *Producer[T]
 	encoder format.Encoder[T]
+	keys    keyEncoder[T] // nil if records have none
+	facts   map[string]topicFacts
 
 	value   T      // being encoded; a variable of Encode would be allocated each time
 	scratch []byte // its bytes
+	key     []byte
 	named   string // the last topic that was found to be a name
 
 	// Records are cut from chunks, which the collector frees when their records are committed.
@@ -34,6 +37,7 @@ type outgoing struct {
 	key, value []byte // nil is Kafka's null
 	headers    []kgo.RecordHeader
 	millis     int64 // negative: the time of the transaction
+	partition  int32
 }
 
 // Encode implements connect.Output.
@@ -57,13 +61,20 @@ func (o *output[T]) Encode(ctx context.Context, v T) (r outgoing, err error) {
 			r.millis = t.UnixMilli()
 		}
 	}
-	var key string
-	if p.key != nil {
-		key = p.key(v)
+	o.value = v
+	keyed := false
+	if o.keys != nil {
+		if o.key, keyed, err = o.keys.append(ctx, o.key[:0], &o.value); err != nil {
+			return r, fmt.Errorf("kafka: the record's key: %w", err)
+		}
+	}
+	if p.partition != nil || o.keys != nil && !keyed {
+		if r.partition, err = o.place(ctx, r.topic, o.keys != nil && !keyed); err != nil {
+			return r, err
+		}
 	}
 	deletes := p.tombstone != nil && p.tombstone(v)
 	if o.scratch = o.scratch[:0]; !deletes {
-		o.value = v
 		if o.scratch, err = o.encoder.Append(ctx, o.scratch, &o.value); err != nil {
 			return r, err
 		}
@@ -72,7 +83,7 @@ func (o *output[T]) Encode(ctx context.Context, v T) (r outgoing, err error) {
 	if p.headers != nil {
 		headers = p.headers(v)
 	}
-	size := len(key) + len(o.scratch)
+	size := len(o.key) + len(o.scratch)
 	for _, h := range headers {
 		size += len(h.Key) + len(h.Value) + headerOverhead
 	}
@@ -82,8 +93,8 @@ func (o *output[T]) Encode(ctx context.Context, v T) (r outgoing, err error) {
 			r.topic, size, p.maxRecord)
 	}
 
-	if p.key != nil {
-		r.key = keepBytes(&o.bytes, key)
+	if keyed {
+		r.key = keepBytes(&o.bytes, o.key)
 	}
 	if !deletes {
 		r.value = keepBytes(&o.bytes, o.scratch)
@@ -101,7 +112,7 @@ func (o *output[T]) Encode(ctx context.Context, v T) (r outgoing, err error) {
 var lastTimestamp = time.Date(2262, 1, 1, 0, 0, 0, -1, time.UTC)
 
 // keepBytes returns a copy that is not nil.
-func keepBytes[S string | []byte](chunk *[]byte, s S) []byte {
+func keepBytes(chunk *[]byte, s []byte) []byte {
 	if len(s) == 0 {
 		return []byte{}
 	}

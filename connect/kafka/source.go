@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,10 @@ type settings struct {
 	since     time.Time
 	fromGroup string
 
+	// Either makes the source bounded.
+	until        time.Time
+	untilOffsets map[partitionID]int64
+
 	reportTo                                       string
 	bounded, compacted, acceptLoss, skipTombstones bool
 	invalid                                        error
@@ -40,19 +45,19 @@ type settings struct {
 // Source returns a source of the values of the topics' records, from the earliest on. A tombstone
 // has no value, so it counts as a record that cannot be decoded, unless SkipTombstones is declared.
 func Source[T any](config Config, f format.Format[T], topics ...string) *Topics[T] {
-	return newTopics(config, f, topics, func(d format.Decoder[T], _ partitionID) decodeFunc[T] {
+	return newTopics(config, f, topics, func(d format.Decoder[T], _ partitionID) (decodeFunc[T], error) {
 		return func(ctx context.Context, r *rawRecord, v *T) error {
 			if r.value == nil {
 				return fmt.Errorf("it is a tombstone for the key %.100q, and has no value: read the topic with kafka.Records, or declare SkipTombstones", r.key)
 			}
 			return d.Decode(ctx, r.value, v)
-		}
+		}, nil
 	})
 }
 
 // Records is as Source, but gives whole records, tombstones included.
 func Records[T any](config Config, f format.Format[T], topics ...string) *Topics[Record[T]] {
-	return newTopics(config, f, topics, func(d format.Decoder[T], of partitionID) decodeFunc[Record[T]] {
+	return newTopics(config, f, topics, func(d format.Decoder[T], of partitionID) (decodeFunc[Record[T]], error) {
 		var copies slab
 		return func(ctx context.Context, r *rawRecord, v *Record[T]) error {
 			v.Topic, v.Partition, v.Offset = of.topic, of.number, r.offset
@@ -64,21 +69,54 @@ func Records[T any](config Config, f format.Format[T], topics ...string) *Topics
 				return nil
 			}
 			return d.Decode(ctx, r.value, &v.Value)
+		}, nil
+	})
+}
+
+// KeyedRecords is as Records, but decodes keys too. A key that cannot be decoded is its record's fault.
+func KeyedRecords[K, V any](config Config, keys format.Format[K], values format.Format[V], topics ...string) *Topics[KeyedRecord[K, V]] {
+	return newTopics(config, values, topics, func(d format.Decoder[V], of partitionID) (decodeFunc[KeyedRecord[K, V]], error) {
+		if keys == nil {
+			return nil, errors.New("kafka: the source has no format of keys: give one, such as format.Text")
 		}
+		k, err := keys.NewDecoder()
+		if err != nil {
+			return nil, fmt.Errorf("kafka: the source's keys: %w", err)
+		}
+		var copies slab
+		return func(ctx context.Context, r *rawRecord, v *KeyedRecord[K, V]) error {
+			v.Topic, v.Partition, v.Offset = of.topic, of.number, r.offset
+			v.NoKey, v.Headers, v.Tombstone = r.key == nil, r.cloneHeaders(&copies), r.value == nil
+			if r.millis >= 0 {
+				v.Time = time.UnixMilli(r.millis).UTC()
+			}
+			if !v.NoKey {
+				if err := k.Decode(ctx, r.key, &v.Key); err != nil {
+					return fmt.Errorf("its key %.100q: %w", r.key, err)
+				}
+			}
+			if v.Tombstone {
+				return nil
+			}
+			return d.Decode(ctx, r.value, &v.Value)
+		}, nil
 	})
 }
 
 // A decodeFunc sets *v, which is the zero value, to the value of a record of one partition.
 type decodeFunc[T any] func(ctx context.Context, r *rawRecord, v *T) error
 
-func newTopics[T, V any](config Config, f format.Format[V], topics []string, with func(format.Decoder[V], partitionID) decodeFunc[T]) *Topics[T] {
+func newTopics[T, V any](config Config, f format.Format[V], topics []string, with func(format.Decoder[V], partitionID) (decodeFunc[T], error)) *Topics[T] {
 	t := &Topics[T]{settings: settings{config: config, topics: slices.Compact(slices.Sorted(slices.Values(topics)))}}
 	decoder := func(of partitionID) (decodeFunc[T], error) {
 		if f == nil {
 			return nil, errors.New("kafka: the source has no format: give one, such as format.JSON")
 		}
 		d, err := f.NewDecoder()
-		return with(d, of), err
+		if err != nil {
+			return nil, err
+		}
+		return with(d, of)
 	}
 	t.Source = connect.NewSource(func(task bolt.Task) (connect.Input[T, position], error) {
 		if err := t.check(); err != nil {
@@ -199,10 +237,10 @@ func (s *settings) check() error {
 		return errors.New("kafka: the source has both topics and Matching: choose one")
 	case s.latest && !s.since.IsZero(), s.fromGroup != "" && (s.latest || !s.since.IsZero()):
 		return errors.New("kafka: the source has more than one of FromLatest, FromTime and FromGroup: choose one")
-	case s.latest && s.bounded:
+	case s.latest && s.bounded && s.until.IsZero() && len(s.untilOffsets) == 0:
 		return errors.New("kafka: a source with FromLatest and Bounded would read nothing: leave one out")
 	}
-	return s.config.check()
+	return cmp.Or(s.checkUntil(), s.config.check())
 }
 
 // wants reports whether the source reads a topic.

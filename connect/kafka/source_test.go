@@ -58,9 +58,9 @@ func sourceCases(t *testing.T, start kafkatest.Start) {
 	sideBySide(t, map[string]func(*testing.T, *kafkatest.Broker){
 		"records": readsWholeRecords, "tombstones": readsTombstones, "codecs": readsAllCodecs, "transactions": readsOnlyCommitted,
 		"timeless": givesUpTimeless,
-		"starts": startsWhereTold, "discovery": findsNewPartitions, "deploy": followsDeploys, "report": reportsToGroup,
+		"starts":   startsWhereTold, "discovery": findsNewPartitions, "deploy": followsDeploys, "report": reportsToGroup,
 		"retention": noticesRetention, "recreated": noticesRecreation, "deleted": noticesDeletion, "compacted": refusesCompaction,
-		"registry": waitsForDecoder,
+		"registry": waitsForDecoder, "until_time": endsAtTime, "until_offsets": endsAtOffsets,
 	}, func(t *testing.T, run func(*testing.T, *kafkatest.Broker)) { run(t, start(t, kafkatest.Options{})) })
 }
 

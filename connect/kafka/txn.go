@@ -25,8 +25,9 @@ import (
 // is open, and reads which one was the last to be committed.
 type txnWriter struct {
 	sinkSettings
-	id    string // the transactional id, and the key of the position
-	keyed bool
+	id     string // the transactional id, and the key of the position
+	keyed  bool
+	manual bool // records name their partitions
 
 	client  *kgo.Client     // nil before Claim
 	checked map[string]bool // topics of records
@@ -101,7 +102,7 @@ func (w *txnWriter) options() []kgo.Opt {
 		kgo.ManualFlushing(), // one request to each broker takes all that is committed together
 		kgo.WithHooks(&w.connects),
 		kgo.MaxBufferedRecords(math.MaxInt32),
-		kgo.RecordPartitioner(sinkPartitioner{w.positions}),
+		kgo.RecordPartitioner(sinkPartitioner{w.positions, w.manual}),
 		kgo.ProducerBatchCompression(compressions[w.compression]),
 		kgo.ProducerBatchMaxBytesFn(func(topic string) int32 {
 			if topic == w.positions {
@@ -174,7 +175,7 @@ func (w *txnWriter) produce(ctx context.Context, records []outgoing, position st
 		if r.millis >= 0 {
 			at = time.UnixMilli(r.millis)
 		}
-		w.batch = append(w.batch, kgo.Record{Topic: r.topic, Key: r.key, Value: r.value, Headers: r.headers, Timestamp: at})
+		w.batch = append(w.batch, kgo.Record{Topic: r.topic, Partition: r.partition, Key: r.key, Value: r.value, Headers: r.headers, Timestamp: at})
 	}
 	if position != "" {
 		w.batch = append(w.batch, kgo.Record{Topic: w.positions, Key: []byte(w.id), Value: []byte(position), Timestamp: now})
@@ -328,10 +329,13 @@ func codeOf(code int16, message *string) error {
 
 // A sinkPartitioner partitions as Java's producer does: by murmur2 of the key, and without a key
 // one partition for each 16 KiB. Positions go to partition 0, so that partitions may be added.
-type sinkPartitioner struct{ positions string }
+type sinkPartitioner struct {
+	positions string
+	manual    bool // the sink has a Partition of its own
+}
 
 func (p sinkPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
-	if topic == p.positions {
+	if p.manual || topic == p.positions {
 		return kgo.ManualPartitioner().ForTopic(topic)
 	}
 	return kgo.UniformBytesPartitioner(16<<10, false, true, nil).ForTopic(topic)

@@ -155,16 +155,21 @@ func (c *coder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error)
 		}
 		out = registry.AppendID(out, id)
 	}
-	body := len(out)
-	out, err := c.own.AppendEncode(out, v)
+	out, err := c.AppendKey(out, v)
 	if err == nil {
 		err = framing.CheckSize(ctx, len(out)-len(dst))
 	}
 	if err != nil {
 		return dst, err
 	}
-	if c.own.hasMaps {
-		sortMaps(c.own.root, out[body:])
-	}
 	return out, nil
+}
+
+// AppendKey implements format.KeyEncoder.
+func (c *coder[T]) AppendKey(dst []byte, v *T) ([]byte, error) {
+	out, err := c.own.AppendEncode(dst, v)
+	if err == nil && c.own.hasMaps {
+		sortMaps(c.own.root, out[len(dst):])
+	}
+	return out, err
 }

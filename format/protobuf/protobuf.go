@@ -155,7 +155,7 @@ func (f *protoFormat[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, 
 		}
 		out = append(out, prefix...)
 	}
-	out, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(out, *v)
+	out, err := f.AppendKey(out, v)
 	if err != nil {
 		return dst, fmt.Errorf("write as Protobuf: %s", wording(err))
 	}
@@ -163,4 +163,9 @@ func (f *protoFormat[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, 
 		return dst, err
 	}
 	return out, nil
+}
+
+// AppendKey implements format.KeyEncoder.
+func (*protoFormat[T]) AppendKey(dst []byte, v *T) ([]byte, error) {
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, *v)
 }

@@ -1,0 +1,68 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// topicFacts are what Encode must know of a topic, since a broker's refusal comes too late for a policy.
+type topicFacts struct {
+	partitions int
+	compacted  bool
+	asked      time.Time
+}
+
+// factsEvery is as often as the client looks for new partitions.
+const factsEvery = 5 * time.Minute
+
+// place returns the partition that the sink's Partition chooses for the value, and refuses a null
+// key for a compacted topic.
+func (o *output[T]) place(ctx context.Context, topic string, null bool) (int32, error) {
+	if o.client == nil { // a muted output asks no broker
+		return 0, nil
+	}
+	t, err := o.factsOf(ctx, topic)
+	switch {
+	case err != nil:
+		return 0, err
+	case null && t.compacted:
+		return 0, fmt.Errorf("kafka: the record has no key, and topic %s is compacted: give it one, or filter it out", topic)
+	case o.of.partition == nil:
+		return 0, nil
+	}
+	n := o.of.partition(o.value, t.partitions)
+	if n < 0 || n >= t.partitions {
+		return 0, fmt.Errorf("kafka: the sink's Partition has returned %d for topic %s: return 0 to %d", n, topic, t.partitions-1)
+	}
+	return int32(n), nil
+}
+
+func (o *output[T]) factsOf(ctx context.Context, topic string) (topicFacts, error) {
+	was, known := o.facts[topic]
+	if known && time.Since(was.asked) < factsEvery {
+		return was, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.timeout)
+	defer cancel()
+	t, _, err := o.layout(ctx, topic)
+	if err != nil {
+		return was, o.explainWrite("find topic "+topic, err)
+	}
+	configs, err := o.topicConfigs(ctx, topic)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) { // see checkTopic
+		return was, o.explainWrite("read the settings of topic "+topic, err)
+	}
+	if known && len(t.Partitions) != was.partitions {
+		o.client.ForceMetadataRefresh() // if a commit comes first, it is an outage, and the task restarts
+	}
+	if o.facts == nil {
+		o.facts = map[string]topicFacts{}
+	}
+	o.facts[topic] = topicFacts{len(t.Partitions), strings.Contains(configs["cleanup.policy"], "compact"), time.Now()}
+	return o.facts[topic], nil
+}
