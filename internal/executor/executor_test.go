@@ -344,7 +344,7 @@ func TestBadEmission(t *testing.T) {
 		emit func(out bolt.Emitter)
 		says string
 	}{
-		{"too large", func(out bolt.Emitter) { _ = out.Row().Bytes(make([]byte, 2<<20)).Emit() }, "2097"},
+		{"too large", func(out bolt.Emitter) { _ = out.Row().Bytes(make([]byte, 66<<20)).Emit() }, "69206"},
 		{"a stream that is not declared", func(out bolt.Emitter) { _ = out.On("nope").Emit(1) }, "nope"},
 		{"too few values", func(out bolt.Emitter) { _ = out.Emit() }, "value"},
 		{"too many values", func(out bolt.Emitter) { _ = out.Row().Int(1).Int(2).Emit() }, "value"},

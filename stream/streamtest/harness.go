@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/transport/memchan"
@@ -109,7 +110,7 @@ func (h *Harness) Start() {
 		h.t.Fatalf("streamtest: the topology cannot be built:\n%v", err)
 	}
 	h.started = true
-	h.net, h.log = memchan.New(memchan.Config{}), memlog.New(memlog.Options{})
+	h.net, h.log = memchan.New(memchan.Config{MaxPayload: sizes.MaxMessage}), memlog.New(memlog.Options{})
 	for _, t := range h.plan.Tasks {
 		h.tasks = append(h.tasks, &slot{task: t})
 	}
