@@ -28,7 +28,7 @@ func TestOpenRefuses(t *testing.T) {
 		{"twice", func() error { _, err := Open[string, int](s, "taken"); return err }, ErrOpen},
 		{"channel", func() error { _, err := Open[string, chan int](s, "a"); return err }, ErrValue},
 		{"function", func() error { _, err := Open[string, []func()](s, "a"); return err }, ErrValue},
-		{"interface", func() error { _, err := Open[string, any](s, "a"); return err }, ErrValue},
+		{"interface", func() error { _, err := Open[string, error](s, "a"); return err }, ErrValue},
 		{"interface inside", func() error { _, err := Open[string, map[string]error](s, "a"); return err }, ErrValue},
 		{"lost field", func() error { _, err := Open[string, struct{ a map[int]int }](s, "a"); return err }, ErrValue},
 		{"contains itself", func() error { _, err := Open[string, loop](s, "a"); return err }, ErrValue},

@@ -113,7 +113,7 @@ func (s *Store) Within(name string) *Store {
 func NewStore() *Store { return &Store{seed: maphash.MakeSeed(), epoch: 1} }
 
 // Open makes the map of a name, or the one restored under that name. K is a text or an integer type, and V any type
-// that can be stored whole; see the package's comment. A value that cannot be stored (a channel, a function, an interface,
+// that can be stored whole; see the package's comment. A value that cannot be stored (a channel, a function, an interface with methods,
 // a type that contains itself) is an error here rather than at the first snapshot.
 func Open[K Key, V any](o Opener, name string) (*Map[K, V], error) {
 	m := new(Map[K, V])

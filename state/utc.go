@@ -28,7 +28,7 @@ func holdsTime(t reflect.Type, within []reflect.Type) bool {
 	case reflect.Pointer, reflect.Slice, reflect.Array:
 		return holdsTime(t.Elem(), within)
 	}
-	return false // an interface cannot be stored
+	return false // formats 1 and 2 stored no interface
 }
 
 // toUTC puts the times within a value into UTC, also those in the keys of its maps. Msgpack reads them in the

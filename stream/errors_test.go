@@ -106,9 +106,9 @@ var mistakes = []struct {
 	{`Every(1µs): take at least 1ms`, func(_ *stream.Topology, s stream.Stream[Word]) {
 		stream.KeyBy(s, text).Every(time.Microsecond).Count("count")
 	}},
-	{`step "sum": its accumulator cannot be kept: codec: struct { Seen []interface {} } cannot be kept in state`,
+	{`step "sum": its accumulator cannot be kept: codec: struct { Seen []error } cannot be kept in state`,
 		func(_ *stream.Topology, s stream.Stream[Word]) {
-			stream.Aggregate(stream.KeyBy(s, text), "sum", func(*struct{ Seen []any }, Word) {})
+			stream.Aggregate(stream.KeyBy(s, text), "sum", func(*struct{ Seen []error }, Word) {})
 		}},
 
 	{`step "join": an input is the zero Input: make it with On, OnKeyed, OnTick or OnEnd`, func(_ *stream.Topology, s stream.Stream[Word]) {

@@ -87,7 +87,11 @@ func (t Tuple) Any(i int) any {
 	if v == nil {
 		return nil
 	}
-	x, _, err := goValue(v)
+	var x any
+	v, err := plainValue(v)
+	if err == nil {
+		x, _, err = goValue(v)
+	}
 	if err != nil {
 		t.c.note(fmt.Errorf("tuple: field %s: %w", t.c.origin.Fields.name(i), err))
 		return nil
@@ -112,7 +116,19 @@ func (t Tuple) Decode(i int, ptr any) (err error) {
 			t.c.note(err)
 		}
 	}()
-	return msgpack.NewDecoder(bytes.NewReader(wire.WithoutZones(v))).Decode(ptr)
+	if v, err = plainValue(v); err != nil {
+		return err
+	}
+	return msgpack.NewDecoder(bytes.NewReader(v)).Decode(ptr)
+}
+
+// plainValue returns the value that v begins with, without the extensions that typed steps write.
+func plainValue(v []byte) (plain []byte, err error) {
+	end, _ := wire.Skip(v, 0, MaxDepth)
+	if plain = wire.Plain(v[:end]); len(plain) != end {
+		_, err = wire.Skip(plain, 0, MaxDepth+wire.MaxDynamic)
+	}
+	return plain, err
 }
 
 // goValue returns the value that v begins with, and what follows it. v's structure has been checked, so depth

@@ -115,8 +115,11 @@ func appendShort(dst, v []byte, limit int) (out, rest []byte) {
 		return out, rest
 	}
 	start := len(dst)
-	end, _ := wire.Skip(v, 0, MaxDepth)
+	end, _ := wire.Skip(v, 0, wire.MaxDynamic)
 	v, rest = v[:end], v[end:]
+	if _, value, ok := wire.Dynamic(v); ok {
+		v = value
+	}
 	note := "…"
 	switch {
 	case wire.IsNest(v[0]):
@@ -191,6 +194,10 @@ func appendWhole(dst, v []byte, limit int) (out, rest []byte, ok bool) {
 	if !wire.IsNest(v[0]) {
 		end, _ := wire.Skip(v, 0, 0)
 		v, rest = v[:end], v[end:]
+		if _, value, is := wire.Dynamic(v); is && limit > 0 {
+			out, _, ok = appendWhole(dst, value, limit)
+			return out, rest, ok
+		}
 		c, isText := wire.Content(v)
 		switch {
 		case isText && len(c) > limit:

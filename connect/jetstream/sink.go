@@ -26,7 +26,7 @@ func Bolt(c SinkConfig, message func(t tuple.Tuple) Message) func() bolt.Bolt {
 }
 
 // Encoded makes a message of a whole tuple, as msgpack. Its times are plain timestamps, without their zones.
-func Encoded(t tuple.Tuple) Message { return Message{Data: wire.WithoutZones(t.Encoded())} }
+func Encoded(t tuple.Tuple) Message { return Message{Data: wire.Plain(t.Encoded())} }
 
 // Field returns a function that makes a message of a string or binary field.
 func Field(name string) func(t tuple.Tuple) Message {

@@ -3,6 +3,7 @@ package codec
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -49,6 +50,7 @@ type deriver struct {
 	key      bool           // for keys
 	exact    bool           // see Exact
 	offsets  bool           // see WithOffsets
+	static   bool           // an empty interface is refused like any other
 	parts    []reflect.Type // that were looked into, besides those in coders
 	coders   map[reflect.Type]*coder
 	above    []reflect.Type // that are being derived
@@ -132,6 +134,9 @@ func (d *deriver) make(t reflect.Type, path string) *coder {
 	case reflect.Struct:
 		return d.structure(t, path)
 	case reflect.Interface:
+		if isDynamic(t) && !d.key && !d.static {
+			return dynamicCoder()
+		}
 		d.problem(path, "use a concrete type, or stream.RegisterCodec", "is of interface type %v, and its reader could not know the type of the value", t)
 	case reflect.Complex64, reflect.Complex128:
 		d.problem(path, "use two floating-point numbers", "is of type %v, which has no form in a tuple", t)
@@ -156,13 +161,23 @@ func (d *deriver) mapping(t reflect.Type, path string) *coder {
 		d.problem(path, "use an array or a struct", "is of type %v", t)
 		return scalar(kindBool)
 	}
-	key, elem := d.derive(t.Key(), path+"[key]"), d.derive(t.Elem(), path+"[]")
+	key, elem := d.mapKey(t.Key(), path+"[key]"), d.derive(t.Elem(), path+"[]")
 	if key.nilable {
 		d.problem(path+"[key]", "use a key that is a value", "is of type %v, and reading would not give the same pointer", t.Key())
 	}
 	d.limit(t.Key(), path+"[key]")
 	d.limit(t.Elem(), path+"[]")
 	return mapOf(t, key, elem, d.exact)
+}
+
+// mapKey derives the key of a map. It may hold no interface, since == panics at some values of one.
+func (d *deriver) mapKey(t reflect.Type, path string) *coder {
+	coders, static := d.coders, d.static
+	d.coders, d.static = map[reflect.Type]*coder{}, true
+	c := d.derive(t, path)
+	d.parts = slices.AppendSeq(d.parts, maps.Keys(d.coders))
+	d.coders, d.static = coders, static
+	return c
 }
 
 func (d *deriver) pointer(t reflect.Type, path string) *coder {

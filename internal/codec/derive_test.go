@@ -67,7 +67,7 @@ func TestOfRefuses(t *testing.T) {
 		t.Errorf("too many fields: %v", d.problems)
 	}
 	for want, got := range map[string][]Problem{
-		"any is of interface type interface {}, and":                    refused[any](t)[:1],
+		"map[[1]interface {}]int[key][] is of interface type":           refused[map[[1]any]int](t),
 		"Reader is of interface type io.Reader":                         refused[io.Reader](t),
 		"chan int is of type chan int, which has a meaning":             refused[chan int](t),
 		"func() is of type func()":                                      refused[func()](t),
@@ -98,7 +98,7 @@ func TestOfRefuses(t *testing.T) {
 			continue
 		}
 		p := got[0]
-		if text := strings.Replace(p.Path+" "+p.Reason, "interface {} is", "any is", 1); !strings.HasPrefix(text, want) || p.Remedy == "" {
+		if text := p.Path + " " + p.Reason; !strings.HasPrefix(text, want) || p.Remedy == "" {
 			t.Errorf("%s (%s), want %s", text, p.Remedy, want)
 		}
 	}
@@ -110,7 +110,7 @@ func TestOfRefuses(t *testing.T) {
 // All problems are listed at once, by their paths.
 func TestOfListsAllProblems(t *testing.T) {
 	type part struct {
-		Meta any
+		Meta error
 		c    chan int
 	}
 	_ = part{}.c // it is there to be refused
@@ -122,7 +122,7 @@ func TestOfListsAllProblems(t *testing.T) {
 	}
 	_, err := Of[order]()
 	want := `codec: codec.order cannot be carried in a tuple:
-	order.Parts[].Meta is of interface type interface {}, and its reader could not know the type of the value: use a concrete type, or stream.RegisterCodec
+	order.Parts[].Meta is of interface type error, and its reader could not know the type of the value: use a concrete type, or stream.RegisterCodec
 	order.Parts[].c is not exported and would be lost: export it, leave the field out with the tag ` + "`askback:\"-\"`" + `, or give the type MarshalBinary and UnmarshalBinary, or a codec by stream.RegisterCodec
 	order.Done is of type func(), which has a meaning in one process only: leave the field out with the tag ` + "`askback:\"-\"`"
 	if err == nil || err.Error() != want {

@@ -2,7 +2,7 @@
 //
 // A [Form] is derived once for a type, by reflection. It writes values into rows, and makes a [FormReader] for each stream
 // that they are read from. A [KeyForm] does the same for keys, and a [Whole] for state. None of them reflects upon a
-// value, except upon maps and types with a form of their own. A Form and a KeyForm allocate nothing for numbers, booleans,
+// value, except upon maps, interfaces and types with a form of their own. A Form and a KeyForm allocate nothing for numbers, booleans,
 // times, []byte, and structs and arrays of these.
 //
 //	c, err := codec.Exact(reflect.TypeFor[Word]())   // when the topology is built; an error lists all that is wrong
@@ -28,6 +28,7 @@
 //	maps                                        a map, in the order of the encoded keys
 //	structs                                     a map by the names of the fields, in the order of the encoded names
 //	pointers                                    nil, or what it points to
+//	any                                         what it holds, if that is decoded JSON or the like (dynamic.go)
 //
 // The same holds for types that are defined as one of these, unless they have a form of their own. The first that applies is:
 //
@@ -41,7 +42,7 @@
 // name are an error, however deep they are. An embedded time, and an embedded type with a tag or a form, is a field like
 // any other: its methods are not the form of the struct around it. Any other embedded pointer is an error.
 //
-// The error lists the parts of a type that cannot be carried without a form: interfaces, channels, functions, uintptr and
+// The error lists the parts of a type that cannot be carried without a form: other interfaces, channels, functions, uintptr and
 // unsafe pointers, complex numbers, types that contain themselves, fields that are not exported and would be lost, and
 // types too wide, deep or large.
 //

@@ -50,7 +50,12 @@ func FuzzDecode(f *testing.F) {
 	for _, v := range someUnusual() {
 		f.Add(encode(f, exotic, &v))
 	}
+	dynamic := exactOf[any]()
+	for _, v := range someDynamic() {
+		f.Add(encode(f, dynamic, &v))
+	}
 	f.Fuzz(func(t *testing.T, payload []byte) {
+		fuzzAs(t, dynamic, payload, nil)
 		fuzzAs(t, exact, payload, someEverything)
 		fuzzAs(t, exotic, payload, unusual{})
 		fuzzAs(t, c, payload, everything{})
@@ -73,7 +78,7 @@ func fuzzAs[T any](t *testing.T, c *Codec[T], payload []byte, v T) {
 	}
 	for i := range cursor.Tuple().Len() { // as a bolt reads it
 		cursor.Tuple().Time(i)
-		wire.WithoutZones(cursor.Tuple().Raw(i))
+		wire.Plain(cursor.Tuple().Raw(i))
 	}
 	cursor.Tuple().Summary(200)
 	if err != nil {

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -65,11 +66,11 @@ func writeMap(dst []byte, m reflect.Value, key, elem *coder, exact bool) (_ []by
 		k.Elem().SetIterKey(i)
 		v.Elem().SetIterValue(i)
 		if dst, err = key.write(dst, k.UnsafePointer()); err != nil {
-			return nil, err
+			return nil, cmp.Or(firstFailure(m, key, elem), err)
 		}
 		s.value = len(dst)
 		if dst, err = elem.write(dst, v.UnsafePointer()); err != nil {
-			return nil, err
+			return nil, cmp.Or(firstFailure(m, key, elem), err)
 		}
 		s.to = len(dst)
 		spans = append(spans, s)
@@ -103,6 +104,27 @@ func writeMap(dst []byte, m reflect.Value, key, elem *coder, exact bool) (_ []by
 		copy(dst[start:], sorted)
 	}
 	return dst, nil
+}
+
+// firstFailure returns that error of a map's entries whose text comes first. It may become the reason
+// of a dead letter, which must be the same in a replay.
+func firstFailure(m reflect.Value, key, elem *coder) (first error) {
+	k, v := reflect.New(m.Type().Key()), reflect.New(m.Type().Elem())
+	for i := m.MapRange(); i.Next(); {
+		k.Elem().SetIterKey(i)
+		v.Elem().SetIterValue(i)
+		_, err := key.write(nil, k.UnsafePointer())
+		if err == nil {
+			_, err = elem.write(nil, v.UnsafePointer())
+		}
+		if key.kind == kindString {
+			err = underKey(err, k.Elem().String())
+		}
+		if err != nil && (first == nil || err.Error() < first.Error()) {
+			first = err
+		}
+	}
+	return first
 }
 
 // shortKey renders the key that src begins with, for an error.

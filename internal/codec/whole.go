@@ -15,7 +15,7 @@ import (
 //
 //   - A stored field that the type lacks is an error.
 //   - It has no limits of depth, width and size, and takes embedded pointers, pointers to nil and fields that hide others.
-//   - Fields have their Go names, and those with the tag `askback:"-"` are kept where they can be.
+//   - Fields have their Go names, and those with the tag `askback:"-"` are kept where they can be, unless they hold an any.
 //   - It heeds the tags and the methods of package msgpack, by which release 0.1 stored values.
 //
 // It does not change, and any goroutine may use it.
@@ -105,7 +105,11 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 		if holdsAddress(t.Key()) {
 			k.problem(path+"[key]", "use a key that is a value", "is of type %v, and a restore would not give the same pointer", t.Key())
 		}
-		return keptMap(t, warningOfZones(t, k.keep(t.Key(), path+"[key]")), k.keep(t.Elem(), path+"[]"))
+		static := k.static
+		k.static = true // see mapKey
+		key := k.keep(t.Key(), path+"[key]")
+		k.static = static
+		return keptMap(t, warningOfZones(t, key), k.keep(t.Elem(), path+"[]"))
 	case kind == reflect.Pointer:
 		elem := k.keep(t.Elem(), path)
 		if elem.nilable { // so that a pointer to nil is not nil
@@ -143,7 +147,7 @@ func keptMap(t reflect.Type, key, elem *coder) *coder {
 
 // leaf returns the coder that a type has in a tuple.
 func (k *keeper) leaf(t reflect.Type, path string) *coder {
-	d := deriver{exact: !k.identity, key: k.identity, coders: map[reflect.Type]*coder{}}
+	d := deriver{exact: !k.identity, key: k.identity, static: k.static, coders: map[reflect.Type]*coder{}}
 	c := d.derive(t, path)
 	k.problems = append(k.problems, d.problems...)
 	return c

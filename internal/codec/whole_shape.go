@@ -74,6 +74,8 @@ func (s shaper) ownKind(t reflect.Type) shape.Kind {
 	switch {
 	case s.flat && !marshalsItself(t):
 		return ""
+	case isDynamic(t):
+		return shape.Any
 	case isTime(t):
 		return shape.Time
 	case s.msgpack && hasMsgpack(t) && registeredFor(t) == nil:

@@ -74,10 +74,13 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []stored) {
 		case !f.IsExported() && !f.Anonymous && !hasWriter(t): // release 0.1 took all types with such a method
 			k.problem(at, "export it, "+leaveOut+", or "+marshaler, "is not exported and would be lost")
 		default:
+			static := k.static
+			k.static = static || optional // an any that is left out may hold anything, such as a client
 			if own = k.inline(f, at, taken); own == nil && len(k.problems) == problems {
 				head := append(wire.AppendStr(nil, len(name)), name...)
 				own = []stored{{member{name: name, head: head, typ: f.Type, coder: k.keep(f.Type, at)}, aliases}}
 			}
+			k.static = static
 		}
 		if optional && len(k.problems) > problems {
 			k.problems = k.problems[:problems]

@@ -112,8 +112,12 @@ func FormUnder(r rules.Rules, t reflect.Type, toExact bool) (*codec.Form, error)
 
 // summary renders a value for an error of a step. It is called for a value that failed, and may be slow.
 func (t *Type) summary(v Ref) string {
-	if t, err := t.encoded(v); err == nil {
-		return t.Summary(maxSummary)
+	encoded, err := t.encoded(v)
+	if err == nil {
+		return encoded.Summary(maxSummary)
+	}
+	if errors.As(err, new(*codec.DynamicError)) { // package fmt would follow a map that contains itself
+		return "of type " + t.String()
 	}
 	return fmt.Sprintf("%.*v", maxSummary, reflected(t.Type, v))
 }

@@ -34,6 +34,10 @@ func show(s *Shape, v any) string {
 	case []byte:
 		return showBytes(v)
 	case raw:
+		if s.Kind == Any {
+			text, _ := showAny(v, 0)
+			return text
+		}
 		return showRaw(v)
 	case float64:
 		if math.IsNaN(v) || math.IsInf(v, 0) {
@@ -76,6 +80,54 @@ func showParts(s *Shape, parts []any) string {
 	return "{" + strings.Join(texts, ",") + "}"
 }
 
+// showAny returns what an interface has held, and what follows that in v.
+func showAny(v []byte, depth int) (text string, rest []byte) {
+	if wire.IsNest(v[0]) && depth <= wire.MaxDynamic {
+		head, _, count := wire.Measure(v)
+		texts, rest := make([]string, count), v[head:]
+		for i := range texts {
+			texts[i], rest = showAny(rest, depth+1)
+		}
+		if wire.IsArray(v[0]) {
+			return "[" + strings.Join(texts, ",") + "]", rest
+		}
+		for i := range count / 2 {
+			if texts[i] = texts[2*i] + ":" + texts[2*i+1]; texts[i][0] != '"' { // no writer makes such a key
+				return "null", rest
+			}
+		}
+		return "{" + strings.Join(texts[:count/2], ",") + "}", rest
+	}
+	end, _ := wire.Skip(v, 0, max(maxDepth, wire.MaxDynamic))
+	goType, value, ok := wire.Dynamic(v)
+	if !ok {
+		return showScalar(v[:end]), v[end:]
+	}
+	if digits, _ := wire.Content(value); goType == wire.DynamicNumber && json.Valid(digits) {
+		return string(digits), v[end:]
+	}
+	text, _ = showAny(value, depth)
+	return text, v[end:]
+}
+
+func showScalar(v []byte) string {
+	if n, negative, ok := wire.Integer(v); negative {
+		return marshal(int64(n))
+	} else if ok {
+		return marshal(n)
+	}
+	if x, ok := wire.Number(v); ok {
+		return show(&Shape{Kind: "float64"}, x)
+	}
+	if text, ok := wire.Content(v); ok {
+		return marshal(string(text))
+	}
+	if v[0] == wire.True || v[0] == wire.False {
+		return marshal(v[0] == wire.True)
+	}
+	return showRaw(v)
+}
+
 func showRaw(v raw) string {
 	if v[0] == wire.Nil {
 		return "null"
@@ -83,7 +135,7 @@ func showRaw(v raw) string {
 	if b, ok := wire.Content(v); ok {
 		return showBytes(b)
 	}
-	if at, ok := wire.Timestamp(wire.WithoutZones(v)); ok {
+	if at, ok := wire.Timestamp(wire.Plain(v)); ok {
 		return marshal(at.UTC().Format(time.RFC3339Nano))
 	}
 	return marshal("0x" + hex.EncodeToString(v))

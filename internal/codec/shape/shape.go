@@ -27,7 +27,7 @@ type Shape struct {
 
 	// Only the shape of a Go type has these.
 	Type reflect.Type
-	Read func(msgpack []byte, p unsafe.Pointer) error // of Time and the kinds with a form of their own
+	Read func(msgpack []byte, p unsafe.Pointer) error // of Time, Any and the kinds with a form of their own
 }
 
 // A Field is one field of a Struct.
@@ -55,6 +55,7 @@ const (
 	Array   Kind = "array"
 	Map     Kind = "map"
 	Pointer Kind = "pointer"
+	Any     Kind = "any"
 	Other   Kind = "other" // is not stored
 
 	// Types of these kinds write themselves, and nothing is known of what they write.
@@ -79,7 +80,7 @@ var numbers = map[Kind]number{
 
 // opaque reports whether only a Go type can read values of the kind.
 func (k Kind) opaque() bool {
-	return k == Time || k == Binary || k == Text || k == Msgpack || k == Protobuf || k == Registered
+	return k == Time || k == Any || k == Binary || k == Text || k == Msgpack || k == Protobuf || k == Registered
 }
 
 // Equal reports whether two shapes are the same, but for the order of fields.

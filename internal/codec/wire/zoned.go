@@ -32,9 +32,9 @@ func Offset(zone []byte) int {
 	return int(offset)
 }
 
-// WithoutZones returns the value v with a plain timestamp in place of each time with a zone, for readers that know
-// only msgpack. It returns v itself if there is none.
-func WithoutZones(v []byte) []byte {
+// Plain returns the value v with a plain timestamp in place of each time with a zone, and without the heads
+// of ExtDynamic, for readers that know only msgpack. It returns v itself if it has neither. The result may nest to any depth.
+func Plain(v []byte) []byte {
 	var plain []byte
 	done := 0 // v up to here is in plain
 	for p := 0; p < len(v); {
@@ -45,10 +45,12 @@ func WithoutZones(v []byte) []byte {
 		}
 		if timestamp, _, ok := Zoned(v[p:]); ok {
 			plain, done = append(append(plain, v[done:p]...), timestamp...), p+size
+		} else if _, _, ok := Dynamic(v[p:]); ok {
+			plain, done, size = append(plain, v[done:p]...), p+dynamicHead, dynamicHead
 		}
 		p += size
 	}
-	if plain == nil {
+	if done == 0 {
 		return v
 	}
 	return append(plain, v[done:]...)

@@ -1,6 +1,7 @@
 package shapes
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -83,12 +84,15 @@ type (
 		Raw   []byte
 		Skip  int   `msgpack:"-"`
 		Cache *rich `askback:"-"`
+		Conns []any `askback:"-"`
 	}
 )
 
 var samples = map[string]sample{
-	`-5`:           stored(int64(-5)),
-	`"+Inf"`:       stored(math.Inf(1)),
+	`-5`:     stored(int64(-5)),
+	`"+Inf"`: stored(math.Inf(1)),
+	`{"a":[-1,1e400,true,null,{"b":"x\n","c":0.5}],"d":"1970-01-01T00:00:00Z"}`: stored(map[string]any{
+		"a": []any{-1, json.Number("1e400"), true, nil, map[string]any{"b": "x\n", "c": 0.5}}, "d": time.Unix(0, 0).UTC()}),
 	`null`:         stored([]byte(nil)),
 	`"0x0a000001"`: stored(netip.MustParseAddr("10.0.0.1")),
 	`{"Base":{"ID":200},"n":-3,"Raw":"","Hash":[1,2],"Path":[{"X":0.1,"Y":2}],"None":null,"OK":true}`: stored(
