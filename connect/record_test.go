@@ -79,21 +79,21 @@ func TestPoliciesBeforeEventTime(t *testing.T) {
 	type texts = stream.Stream[string]
 	type seconds = stream.Stream[second]
 	assign := func(in seconds) seconds { return stream.AssignTime(in, "time", second.time, 0) }
-	source := secondsIn(t, "1 00 13 61 130 190", "2 0 62") // one watermark for both would make b late
+	source := secondsIn(t, "1 0 013 61 130 190", "2 0 62") // one watermark for both would make b late
 	for name, c := range map[string]struct {
 		declare       func(seconds) texts
 		dropped, dead uint64
 		letters       []string
 	}{
 		"source drops": {func(in seconds) texts { return perMinute(assign(in.Drop())) }, 3, 0, nil},
-		"step drops":   {func(in seconds) texts { return perMinute(assign(in).Drop()) }, 3, 0, nil},
-		"letters of the source": {func(in seconds) texts {
-			return stream.Merge(perMinute(assign(in)), lettersOf[[]byte](in, "raw", "%s"))
-		}, 0, 3, []string{"raw a:2 00", "raw a:3 13", "raw b:2 0"}},
+		"emitted as rows": {func(in seconds) texts {
+			return perMinute(stream.Filter(assign(in.Drop()).Broadcast(), "all", func(second) bool { return true }))
+		}, 3, 0, nil},
+		"step drops": {func(in seconds) texts { return perMinute(assign(in).Drop()) }, 3, 0, nil},
 		"a letter that cannot be sent": {func(in seconds) texts {
 			timed := assign(in)
 			return stream.Merge(perMinute(timed), lettersOf[second](timed, "value", "%d"), lettersOf[[]byte](in, "raw", "%s"))
-		}, 0, 3, []string{"value a:2 0", "raw a:3 13", "value b:2 0"}},
+		}, 0, 3, []string{"value a:2 0", "raw a:3 013", "value b:2 0"}},
 		"another branch gets all": {func(in seconds) texts {
 			counts := perMinute(assign(in.Drop()))
 			zeros := stream.Filter(in, "zeros", func(s second) bool { return s == 0 })

@@ -6,7 +6,9 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/tuple"
 )
 
 // The runtime cannot take back a call of a source, so policies in a source's operator apply in place:
@@ -28,7 +30,10 @@ type guard struct {
 func (h Host) Guard(port Push, dead func(id, reason string, v Ref)) Push {
 	x, g, b, name, typ := h.x, new(guard), &h.x.blame, h.step.Name, h.step.Step.Ports[0].Type
 	h.step.guard, b.NeedsRaw = g, true
-	given := typ.Make() // later steps may change the value in place
+	given := &original{typ: typ, value: typ.Make()}
+	if dead != nil && !h.step.Assigns {
+		given.form, _ = codec.Exact(typ.Type) // without one, the letters stay within the operator
+	}
 	return Push{At: func(v Ref) {
 		if x.err != nil {
 			return
@@ -37,7 +42,7 @@ func (h Host) Guard(port Push, dead func(id, reason string, v Ref)) Push {
 			g.turn, g.seen = b.Turn, 0
 		}
 		g.seen++
-		typ.Set(given, v)
+		given.set(v)
 		if reason, ok := b.Recalled(name, g.seen); ok {
 			g.cause = errors.New(reason)
 		} else {
@@ -47,9 +52,45 @@ func (h Host) Guard(port Push, dead func(id, reason string, v Ref)) Push {
 			x.guard = outer
 		}
 		if g.cause != nil {
-			h.giveUp(given, dead)
+			v, err := given.get()
+			x.setErr(err)
+			h.giveUp(v, dead)
 		}
 	}}
+}
+
+// An original is a value as a guarded step was given it. The step may change a map in it before it
+// fails. That must not show in the dead letter, which a replay makes without calling the step.
+type original struct {
+	typ     *Type
+	value   Ref
+	form    *codec.Form // nil: the copy in value is enough
+	encoded []byte      // nil if the value has no encoding
+}
+
+func (o *original) set(v Ref) {
+	if o.typ.Set(o.value, v); o.form != nil {
+		o.encoded, _ = o.form.Write(o.encoded[:0], pointer(v))
+	}
+}
+
+func (o *original) get() (Ref, error) {
+	if o.encoded == nil {
+		return o.value, nil
+	}
+	fields, err := tuple.NewFields(o.form.Fields()...)
+	if err != nil {
+		return nil, err
+	}
+	r, err := o.form.Bind(fields)
+	if err != nil {
+		return nil, err
+	}
+	t, err := tuple.Parse(fields, o.encoded)
+	if err != nil {
+		return nil, err
+	}
+	return o.value, r.Decode(t, pointer(o.value))
 }
 
 // giveUp drops the value of the step's guard or makes it a dead letter, and counts it.

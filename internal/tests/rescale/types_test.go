@@ -210,3 +210,28 @@ func TestConversionsThatAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// A document has no fixed type.
+type document map[string]any
+
+func (document) of(key string, at time.Time, n int64) document {
+	return document{"key": key, "in": []any{at, n}}
+}
+
+func (v document) parts() (string, time.Time, int64) {
+	in := v["in"].([]any)
+	return v["key"].(string), in[0].(time.Time), in[1].(int64)
+}
+
+func TestDocumentsAreRescaled(t *testing.T) {
+	for name, declare := range holders[document]() {
+		t.Run(name, func(t *testing.T) {
+			c := change{before: declare, after: declare, tasks: [2]int{2, 3}}
+			_, results, err := c.run(t)
+			if err != nil {
+				t.Fatal(err)
+			}
+			same(t, results, uninterrupted(t, declare, 0))
+		})
+	}
+}
