@@ -11,7 +11,7 @@ import (
 
 // lower describes a chain to package operator, which executes it.
 func (c *compiler) lower(o *chain) *operator.Operator {
-	op := &operator.Operator{Meaning: o.meaning, Retimed: c.retimed(o), Routes: c.routes(o), Pointwise: o.pointwise}
+	op := &operator.Operator{Meaning: o.meaning, Retimed: c.retimed(o), Routes: c.routes(o), Pointwise: o.pointwise, EndsEarly: c.endsEarly(o)}
 	op.Traced.Store(c.t.restart.Attempts == 1)
 	if o.nodes[0].closeIdle {
 		op.Trust = trustOf(o.nodes[0])
@@ -19,12 +19,11 @@ func (c *compiler) lower(o *chain) *operator.Operator {
 	for _, n := range o.nodes {
 		op.Steps = append(op.Steps, c.lowerStep(o, n))
 	}
-	timed := func(in *channelIn) bool { return in.stream.from.node.emitsEventTime() }
 	for _, in := range o.inputs {
 		op.Inputs = append(op.Inputs, operator.Input{
 			Stream:   operator.Stream{Name: in.streamName(), Key: in.stream.key, Exact: in.exact()},
 			Operator: in.from.name(), Tasks: in.from.parallel, Type: in.stream.from.typ, Targets: o.targets(in.readers),
-			Untimed: !timed(in) && !o.assigns() && slices.ContainsFunc(o.inputs, timed), Forward: in.route.Forward,
+			Untimed: o.untimed(in), Forward: in.route.Forward,
 		})
 	}
 	return op

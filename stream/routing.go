@@ -178,39 +178,3 @@ func (c *compiler) routes(from *chain) (all []operator.Route) {
 	}
 	return all
 }
-
-// planTime keeps event time going where it is assigned behind a steered edge: a task there may get no values.
-//
-// Between a source and AssignTime each task goes by the tasks that send to it, as if the steps were fused. It is
-// idle when they are, and its event time ends with them. That does not help a task whose keys are silent, nor is it
-// one watermark for all partitions of an isolated source. There each task gets samples of the times of all values.
-func (c *compiler) planTime(o *chain) {
-	steered := func(in *channelIn) bool { return in.route.Forward && in.route.Key == nil || in.route.LastKey }
-	if !c.retimed(o) || !slices.ContainsFunc(o.inputs, steered) {
-		return
-	}
-	head := o.nodes[0]
-	before := append(head.ancestors(), head)
-	regrouped := head.hasEventTime() || slices.ContainsFunc(before, func(n *node) bool {
-		return slices.ContainsFunc(slices.Collect(n.edges), func(e edge) bool {
-			return e.grouping == keyed || e.grouping == global && c.of[n].parallel > 1
-		})
-	})
-	pooled := slices.ContainsFunc(before, func(n *node) bool { return n.partitioned() && n.isolated })
-	switch i := slices.IndexFunc(o.nodes, func(n *node) bool { return n.assigns }); {
-	case i < 0 || !regrouped && !pooled:
-	case i == 0:
-		for _, in := range o.inputs {
-			if steered(in) {
-				in.route.Samples = head.timeOf
-			}
-		}
-		return
-	default:
-		c.warn(o.nodes[i], "each of its tasks has the event time of its own keys or partitions, and one that gets no values holds all windows back. "+
-			"Call Isolate on it to give them a common event time")
-	}
-	// A source's task without partitions is idle undeclared, and Combine would keep its values meanwhile.
-	holds := pooled && !head.mayBeIdle() && slices.ContainsFunc(o.nodes, func(n *node) bool { return n.combines })
-	o.pointwise = !regrouped && !holds
-}

@@ -23,6 +23,7 @@ type Operator struct {
 
 	Routes    []Route
 	Pointwise bool // it is between a source and event time, and each task goes by the tasks that send to it
+	EndsEarly bool // its event time may end before its input, at eventtime.Over
 }
 
 // A Step is one step of an operator.

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -16,11 +15,7 @@ import (
 
 // HandleWatermark implements bolt.WatermarkHandler. An operator that assigns event time has that, and not the one of its inputs.
 func (x *Instance) HandleWatermark(ctx context.Context, at time.Time, out bolt.Emitter) error {
-	if x.op.Pointwise && at.UnixNano() == int64(eventtime.Over) { // no value follows, unless a tick emits it
-		if slices.ContainsFunc(x.steps, func(s *step) bool { return s.Ticks }) {
-			return nil
-		}
-	} else if x.assigns && !at.Equal(bolt.EndOfTime) {
+	if over := at.UnixNano() == int64(eventtime.Over); over && !x.op.EndsEarly || !over && x.assigns && !at.Equal(bolt.EndOfTime) {
 		return nil
 	}
 	x.begin(ctx, out)

@@ -47,7 +47,7 @@ func TestPlantedBugs(t *testing.T) {
 		{"order_forgotten", 20, nil},
 		{TimerUnrecorded, 50, func(s *Scenario) { s.Shape, s.Form, s.Faults = "restless", Rows, Crash }},
 		{WideWindow, 50, nil},
-		{OldEra, 300, func(s *Scenario) { s.Faults = Regress | Vanish | Again | Crash | Slow }},
+		{OldEra, 300, func(s *Scenario) { s.Faults, s.Settings.SnapshotEvery = Regress|Vanish|Again|Crash|Slow, 2 }},
 		{ReleaseEarly, 100, func(s *Scenario) { s.Faults = Cut | Crash }},
 		{TimidRestore, 100, func(s *Scenario) { s.Faults = Regress | Crash }},
 		{LocalUnrecorded, 20, func(s *Scenario) { s.Shape, s.Form = "local", Rows }},

@@ -97,6 +97,12 @@ func (w *World) pointwise(t *topology.Task) bool {
 	return ok && slices.ContainsFunc(t.In, func(ch *topology.Channel) bool { return r.recorded().Unused(ch.ID) })
 }
 
+// mixed reports whether an operator, or one before it, has inputs with event time and without.
+func (w *World) mixed(o *topology.Operator) bool {
+	return !w.pointwise(o.Tasks[0]) && slices.ContainsFunc(o.Tasks[0].In, w.untimed) ||
+		slices.ContainsFunc(o.Inputs, func(e *topology.Edge) bool { return !e.From.System && w.mixed(e.From) })
+}
+
 // markIn returns the time that a watermark or an end mark tells.
 func markIn(item []byte) (at int64, ok bool) {
 	if isEnd(item) {

@@ -329,7 +329,11 @@ func (f *groupFold) tick(now int64) error {
 }
 
 func (f *groupFold) watermark(at int64) error {
-	if f.clock == nil || at == ended || at == over && f.g.k.w.pointwise(f.task) {
+	takes := f.clock == nil || at == ended
+	if w := f.g.k.w; at == over {
+		takes = w.pointwise(f.task) || takes && w.mixed(f.task.Operator)
+	}
+	if takes {
 		f.advance(at)
 	}
 	return f.err

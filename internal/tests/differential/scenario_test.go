@@ -42,7 +42,7 @@ func draw(seed uint64) *scenario {
 		src := &source{name: fmt.Sprint("in", i), queues: make([][]value, pick(s, 1, 1, 1, 2, 2, 3)), ended: map[int]bool{}}
 		src.bound = s.units(0, 3)
 		src.idles = s.closes || s.chance(2)
-		src.isolated = s.chance(6)
+		src.isolated = len(src.queues) == 1 && s.chance(6) || seed%7 == 0
 		if src.idles {
 			s.note("IdleAfter")
 		}
