@@ -330,6 +330,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		OnRecovery: r.onRecovery,
 	}
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
+	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }
 	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }
 	if r.opt.onLost != nil {
 		o.Config.OnLost = func(g task.GivenUp) { r.opt.onLost(givenUp(r.plan, t, g)) }

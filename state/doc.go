@@ -58,7 +58,8 @@
 //   - embedded pointers, pointers to pointers, and values of any depth and size;
 //   - types with the methods of github.com/vmihailenco/msgpack. Its tags name fields, and `msgpack:"-"` leaves one out.
 //
-// A field with the tag `askback:"-"` is stored if it can be. A map whose keys are told apart by pointers is refused.
+// A field with the tag `askback:"-"` is stored if it can be. A map whose keys are told apart by pointers gives a
+// warning, and fails a restore that meets an entry of it.
 // A Map does not copy what a value refers to: copy the bytes of a tuple before you store them.
 //
 // # What the owner of a store must do

@@ -125,12 +125,16 @@ func msgpackKind(t reflect.Type) valueKind {
 }
 
 // checkIntegers returns the error for a stored integer that its field cannot hold: msgpack cuts it off
-// silently. The codec notices, but is strict in other ways too, so its other errors do not count.
+// silently. The codec notices, but is strict in other ways too, so its other errors do not count,
+// except that for keys with pointers.
 func checkIntegers(whole *codec.Whole, t reflect.Type, src []byte) error {
 	if whole == nil {
 		return nil
 	}
 	field, ok := errors.AsType[*tuple.FieldError](whole.Decode(src, reflect.New(t).UnsafePointer()))
+	if ok && field.Want == codec.KeysByValue {
+		return field
+	}
 	if !ok || !strings.HasPrefix(field.Want, "integer") {
 		return nil
 	}

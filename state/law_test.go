@@ -114,18 +114,29 @@ func TestWhatTheFirstReleaseKeptComesBack(t *testing.T) {
 }
 
 func TestWhatWouldBeLostIsRefused(t *testing.T) {
-	type row struct{ Owner *common }
 	type twice struct {
 		A *int `msgpack:"B"`
 		B int
 	}
-	for want, err := range map[string]error{
-		"map[state.row]int[key] is of type state.row, and a restore would not give the same pointer": second(Open[int, map[row]int](NewStore(), "m")),
-		"twice has two fields of the name B": second(Open[int, twice](NewStore(), "m")),
-	} {
-		if !errors.Is(err, ErrValue) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v\nwant %s", err, want)
+	if _, err := Open[int, twice](NewStore(), "m"); !errors.Is(err, ErrValue) || !strings.Contains(err.Error(), "twice has two fields of the name B") {
+		t.Error(err)
+	}
+}
+
+// Keys with pointers are right until they are restored. Only that fails, and its remedy keeps the state.
+func TestPointersAsKeys(t *testing.T) {
+	type user struct{ Name string }
+	type cached struct {
+		Cache map[*user]int `askback:"-"`
+	}
+	some := map[*user]int{{"a"}: 1}
+	for _, under := range []rules.Rules{rules.First, rules.Latest} {
+		if err := reopen[int, int](t, under, 1, some, some); !errors.Is(err, ErrKind) || !strings.Contains(err.Error(), "T in place of *T") {
+			t.Errorf("rules %d: %v", under, err)
 		}
+		must.Do(t, reopen[int, int](t, under, 1, some, map[user]int{}))
+		must.Do(t, reopen[int, int](t, under, 1, map[*user]int{}, some))
+		must.Do(t, reopen[int, int](t, under, 1, cached{some}, cached{}))
 	}
 }
 

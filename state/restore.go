@@ -7,6 +7,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/tuple"
 )
 
@@ -306,7 +307,11 @@ func (m *table) wrongRecord(err error, what string, n uint64) error {
 		return fmt.Errorf("%s %d: %w", what, n, err)
 	}
 	if field, ok := errors.AsType[*tuple.FieldError](err); ok {
-		return fmt.Errorf("%s %d: %w: %v%s: want %s, got %s: %s", what, n, ErrKind, m.memory.value, field.Field, field.Want, field.Got, keepType)
+		remedy := keepType
+		if field.Want == codec.KeysByValue {
+			remedy = "go on with T in place of *T in the key, which reads what is stored"
+		}
+		return fmt.Errorf("%s %d: %w: %v%s: want %s, got %s: %s", what, n, ErrKind, m.memory.value, field.Field, field.Want, field.Got, remedy)
 	}
 	return fmt.Errorf("%w: %s %d: %w", ErrCorrupt, what, n, err)
 }

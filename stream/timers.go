@@ -30,10 +30,10 @@ type Timers[K any] struct {
 // that of the Process. All timers of the step fire in the order of their times, under whatever names. Those of one time
 // fire in the order in which their names were opened, and under one name in the order in which they were set.
 //
-// At least one input of the step must have event time (AssignTime); the others do not hold timers back. When the inputs
+// Inputs without event time (AssignTime) do not hold timers back. When the inputs
 // with event time have ended, all timers fire, and timers that these set do not. A timer that another input sets after
-// that fires at once. A step without event time is refused, unless its task goes on from a snapshot, as in a job of
-// release 0.1: its timers fire when the input ends.
+// that fires at once. If no input has event time, the run warns, and the timers fire when the input ends. A new job is
+// refused if that input is known to be endless.
 //
 // Timers go by processing time if the step does (ByProcessingTime): they fire at the next tick, and Context.Now is the time to set them from.
 func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K, at time.Time, out func(Out)) error) (*Timers[K], error) {
@@ -42,7 +42,7 @@ func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K
 		return nil, bolt.Permanent(fmt.Errorf("timers %q emit %v, and the step does not: give their function the type that the Process emits", name, reflect.TypeFor[Out]()))
 	}
 	t := new(Timers[K])
-	err := c.checkTimers()
+	err := c.checkTimers(name)
 	if err == nil {
 		t.set, err = c.run.OpenTimers(name, reflect.TypeFor[K](), operator.RefTo(&t.key), func(at time.Time) error { return fire(c, t.key, at, next) })
 	}
@@ -74,15 +74,20 @@ func (t *Timers[K]) Get(key K) (at time.Time, ok bool) {
 	return time.Unix(0, ns).UTC(), true
 }
 
-// checkTimers refuses timers that nothing would fire. But a job that has begun when timers needed no event time must be
-// able to finish, and giving it event time would change its plan. Its upgrade leaves a snapshot of each task.
-func (c *Context) checkTimers() error {
+// checkTimers warns of timers that only the end of the input fires, and refuses them if there is none. A job that has
+// begun with such timers goes on, so that its state can move to a program with event time.
+func (c *Context) checkTimers(name string) error {
 	// Watermarks also pass through windows of processing time, but then each input must bring them.
 	without := func(p port) bool {
 		return sourceWithout(p, (*node).emitsEventTime, func(*node) bool { return false }, map[*node]bool{}) != ""
 	}
-	if c.run.InTime || !slices.ContainsFunc(c.x.node.ports, without) || c.x.Restored() || c.x.Rules().ProcessGoesByWatermarks() {
+	if c.run.InTime || !slices.ContainsFunc(c.x.node.ports, without) {
 		return nil
 	}
-	return fmt.Errorf("%w, or use OnEnd for what is due at the end of the input", c.untimed("timers fire"))
+	why := c.untimed("timers fire")
+	if slices.ContainsFunc(c.x.node.ancestors(), (*node).endless) && !c.x.Restored() && !c.x.Rules().ProcessGoesByWatermarks() {
+		return fmt.Errorf("the input never ends, and %w", why)
+	}
+	c.x.Warn(fmt.Sprintf("timers %q wait for the end of the input, since %v, or use OnEnd for what is due at the end", name, why))
+	return nil
 }

@@ -82,7 +82,7 @@ func (c SinkConfig) verify(s bolt.Strategy) error {
 	return nil
 }
 
-// fits refuses a stream that would lose, double or never acknowledge messages.
+// fits refuses a stream that would refuse, double or never acknowledge messages.
 func (c *SinkConfig) fits(has *jetstream.StreamConfig) error {
 	switch {
 	case has.Mirror != nil:
@@ -93,8 +93,6 @@ func (c *SinkConfig) fits(has *jetstream.StreamConfig) error {
 		return fmt.Errorf("%w: it acknowledges nothing: unset no_ack", ErrUnfit)
 	case has.AllowMsgCounter:
 		return fmt.Errorf("%w: it holds counters (allow_msg_counter): publish to another stream", ErrUnfit)
-	case has.PersistMode != jetstream.DefaultPersistMode:
-		return fmt.Errorf("%w: with persist_mode async it loses acknowledged messages when the server is killed: publish to a stream without it", ErrUnfit)
 	case has.Duplicates < c.Window && !c.AtLeastOnce:
 		return fmt.Errorf("%w: its duplicate window is %v: raise it (duplicate_window) to %v, or lower SinkConfig.Window", ErrUnfit, has.Duplicates, c.Window)
 	}

@@ -48,7 +48,8 @@
 //
 // The server applies Subjects only while the source can prove that what it leaves out is not lost.
 // Otherwise the server sends all subjects, and the task selects. That is so
-//   - with Purge, and for a stream that has holes or a max_age below two minutes;
+//   - with Purge, and for a stream that has holes, allow_msg_ttl, allow_rollup_hdrs or a max_age
+//     below two minutes;
 //   - for one that discards old messages below a million or 1 GiB, or above that and has none older
 //     than a minute;
 //   - for a task that begins in the oldest tenth of a stream whose limits remove messages, until it
@@ -101,8 +102,8 @@
 // # Invalid messages
 //
 // A tuple fails by itself, and the operator's retries and error policy decide, if
-//   - its subject has white space, a wildcard, an empty token, NUL, DEL or more than 4000 bytes, is
-//     not UTF-8, or begins with $JS. or $SYS.;
+//   - its subject has white space, a wildcard, an empty token, NUL, DEL or more than 4000 bytes,
+//     or begins with $JS. or $SYS.;
 //   - a header's name is invalid, its value or the ID has a line end, or the ID has white space
 //     around it;
 //   - its message is above the server's max_payload or the stream's max_msg_size;

@@ -518,7 +518,7 @@ func TestWhoseFault(t *testing.T) {
 		a := g.task(0, 1)
 		for i, m := range []Message{
 			{Subject: "out."}, {Subject: ".out"}, {Subject: "out.a..b"}, {Subject: "out.a b"}, {Subject: "out.*"}, {Subject: "out.>"},
-			{Subject: "out.a\r\nb"}, {Subject: "out.\x00"}, {Subject: "out.\xff"}, {Subject: "out." + strings.Repeat("x", maxSubject)}, {Subject: "$JS.x"},
+			{Subject: "out.a\r\nb"}, {Subject: "out.\x00"}, {Subject: "out." + strings.Repeat("x", maxSubject)}, {Subject: "$JS.x"},
 			{ID: "a\nb"}, {ID: " "}, {Data: make([]byte, 1<<20)},
 			{Header: nats.Header{"a b": {"c"}}}, {Header: nats.Header{"": {"c"}}}, {Header: nats.Header{"a": {"b\r\nc: d"}}},
 			{Header: nats.Header{"a": {strings.Repeat("x", 1<<16)}}}, {Header: nats.Header{"Nats-Batch-Id": {"1"}}},

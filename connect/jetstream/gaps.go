@@ -34,7 +34,7 @@ func (r *reader) filterable(info *jetstream.StreamInfo) bool {
 		return false
 	case r.gaps:
 		return true
-	case state.NumDeleted > 0 || r.purges, c.MaxAge > 0 && c.MaxAge < 2*ample:
+	case state.NumDeleted > 0 || r.purges, c.AllowMsgTTL || c.AllowRollup, c.MaxAge > 0 && c.MaxAge < 2*ample:
 		return false
 	case rolls(info) && r.next <= state.FirstSeq+state.Msgs/10: // the front would pass it before the proof
 		return false

@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,7 @@ type streamLeader struct {
 	js     jetstream.JetStream
 	prefix string // of the subjects of JetStream's API
 	stream string
+	peeks  bool // the user may not get messages; see peek
 }
 
 func newStreamLeader(in *input) (*streamLeader, error) {
@@ -78,13 +80,17 @@ func (l *streamLeader) at(ctx context.Context, seq uint64) (stamp, error) {
 	if seq == 0 {
 		return stamp{}, nil
 	}
-	return l.get(ctx, map[string]any{"seq": seq})
+	m, err := l.get(ctx, seq, "")
+	if m.seq != seq {
+		return stamp{}, err
+	}
+	return m, err
 }
 
 // next finds the first message from a sequence number on that one of the filters selects. Without any, all do.
 func (l *streamLeader) next(ctx context.Context, from uint64, filters []string) (first stamp, err error) {
 	for _, filter := range orAll(filters) {
-		m, err := l.get(ctx, map[string]any{"seq": from, "next_by_subj": filter})
+		m, err := l.get(ctx, from, filter)
 		if err != nil {
 			return stamp{}, err
 		}
@@ -104,16 +110,32 @@ func (l *streamLeader) last(ctx context.Context, state jetstream.StreamState) (s
 	return m, err
 }
 
-func (l *streamLeader) get(ctx context.Context, request any) (stamp, error) {
+// get finds the first message of a filter from a sequence number on. Without a filter it need not look behind that number.
+func (l *streamLeader) get(ctx context.Context, from uint64, filter string) (stamp, error) {
+	if l.peeks {
+		return l.peek(ctx, from, cmp.Or(filter, ">"))
+	}
+	const verb = "STREAM.MSG.GET."
+	denied := func() bool { return denies(l.nc.LastError(), l.prefix+verb+l.stream) }
+	asking, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer time.AfterFunc(askTimeout/4, func() {
+		if denied() { // no answer will come
+			cancel()
+		}
+	}).Stop()
 	var answer struct {
 		Message struct {
 			Seq  uint64
 			Time time.Time
 		}
 	}
-	err := l.ask(ctx, "STREAM.MSG.GET.", request, &answer)
+	err := l.ask(asking, verb, map[string]any{"seq": from, "next_by_subj": filter}, &answer)
 	if errors.Is(err, jetstream.ErrMsgNotFound) {
 		return stamp{}, nil
+	}
+	if l.peeks = err != nil && denied(); l.peeks {
+		return l.get(ctx, from, filter)
 	}
 	return stamp{answer.Message.Seq, nanosOf(answer.Message.Time)}, err
 }

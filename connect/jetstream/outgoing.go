@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -56,8 +55,8 @@ func checkSubject(subject string) error {
 // checkUnaltered returns why a message would not be read as it was given.
 func checkUnaltered(m *Message) error {
 	switch {
-	case !utf8.ValidString(m.Subject) || strings.ContainsAny(m.Subject, "\x00\x7f"):
-		return fmt.Errorf("subject %.80q has NUL or DEL, or is not UTF-8", m.Subject)
+	case strings.ContainsAny(m.Subject, "\x00\x7f"):
+		return fmt.Errorf("subject %.80q has NUL or DEL", m.Subject)
 	case strings.ContainsAny(m.ID, "\r\n") || strings.Trim(m.ID, " \t") != m.ID:
 		return fmt.Errorf("ID %.80q has a line end, or white space around it, so the stream would take it for another", m.ID)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/lineage"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/natscheck"
@@ -58,6 +59,7 @@ type sink struct {
 	keepsLast   bool          // it has max_msgs_per_subject
 	blockLength uint64        // see blockOf
 	server      string        // its id
+	async       bool          // the stream acknowledges a message before it has written it
 	denied      bool          // the stream must not be read
 }
 
@@ -164,6 +166,10 @@ func (s *sink) prepare(ctx bolt.Context, made bool) (err error) {
 	}
 	switch err := s.patiently(context.Background(), s.check); {
 	case err == nil:
+		if s.async {
+			gather.Warn(ctx, s.task.Alias.Operator, "stream "+s.Stream+" has persist_mode async, so it loses acknowledged messages when its server is killed, "+
+				"and they are not published again: publish to a stream without it")
+		}
 		return nil
 	case errors.Is(err, jetstream.ErrStreamNotFound):
 		return bolt.Permanent(fmt.Errorf("jetstream: stream %s: %w: create it first", s.Stream, err))
@@ -185,6 +191,7 @@ func (s *sink) check() error {
 		return err
 	}
 	s.run.firstEnd(info)
+	s.async = info.Config.PersistMode != jetstream.DefaultPersistMode
 	if l := s.ledger; l.first && !l.Placed {
 		l.Placed, l.Start, l.Seen, l.Sure, l.Server = true, info.State.LastSeq, info.State.LastSeq, instantOf(info.TimeStamp), s.memoryOf(info)
 		s.server = s.Conn.ConnectedServerId()
@@ -319,7 +326,18 @@ func (s *sink) WrittenIDs(ctx context.Context) (msgid.Set, error) {
 			return msgid.Set{}, bolt.Outage(fmt.Errorf("jetstream: read stream %s back: %w", s.Stream, natscheck.Explain(err)))
 		}
 	}
+	if consumed := gather.Consumed(ctx); s.unmarked != nil && !rules.Rules(s.task.Rules).MarksMessages() && (s.task.Parallel > 1 || len(consumed) > 1) {
+		if err := s.patiently(ctx, func() error { return s.findEnds(ctx, consumed) }); err != nil {
+			return msgid.Set{}, bolt.Outage(fmt.Errorf("jetstream: read stream %s back: %w", s.Stream, natscheck.Explain(err)))
+		}
+		return s.ledger.Stored.Set.Union(*s.unmarked.ends), nil
+	}
 	return s.ledger.Stored.Set, nil
+}
+
+// UnsureOfWritten is for gather.Unsure. Messages of release 0.1 with IDs of their own do not name their tuples.
+func (s *sink) UnsureOfWritten() bool {
+	return !s.AtLeastOnce && s.ledger != nil && (s.ledger.Doubt != nil || s.unmarked != nil && s.unmarked.ends != nil && s.unmarked.ends.Empty())
 }
 
 // Finish waits for the last acknowledgements.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -126,7 +127,7 @@ func (s *sink) lookFor(ctx context.Context, m *outgoing) error {
 	// A task that was only idle, or paused, need not read what others have published meanwhile,
 	// unless its successor is among them. That one has given the tuple the same subject.
 	if l := s.ledger; l.Shared && !l.stale && len(l.Unanswered) == 0 && l.doubted(m.id) == 0 &&
-		info.State.LastSeq > l.Seen && info.Config.SubjectTransform == nil && !s.denied {
+		info.State.LastSeq > l.Seen && info.Config.SubjectTransform == nil && !s.denied && utf8.ValidString(m.Subject) { // a request is JSON
 		err := s.forward(ctx, m.Subject, l.Seen, info.State.LastSeq, func(found []sighting, _ uint64, _ msgid.Ranges) {
 			l.stale = s.note(found) > 0 || l.stale
 		})
@@ -297,6 +298,7 @@ func (s *sink) tupleOf(h nats.Header) (id msgid.ID, ok bool) {
 type unmarked struct {
 	searched map[msgid.Channel]bool
 	ids      map[uint64]bool // hashes of their Nats-Msg-Id
+	ends     *msgid.Set      // see findEnds
 }
 
 // lacks reports whether a channel's messages are yet to be searched for.
@@ -342,5 +344,45 @@ func (s *sink) findUnmarked(ctx context.Context, info *jetstream.StreamInfo, fir
 	}
 	s.ledger.doubt(holes, max(anchor.at, longAgo), false, &channel)
 	s.unmarked.searched[channel] = true
+	return nil
+}
+
+// endSlack is how long before a task's last message those of its other channels are looked for at least.
+const endSlack = instant(10 * time.Second)
+
+// findEnds searches for the last message of each channel, once. The drain of an upgrade must reach these, since values take
+// other channels afterwards. It goes back until it has them all, or is among messages that the task has consumed.
+func (s *sink) findEnds(ctx context.Context, consumed map[msgid.Channel]msgid.Seq) error {
+	if s.unmarked.ends != nil {
+		return nil
+	}
+	info, err := s.describe(ctx)
+	if err != nil {
+		return err
+	}
+	last := map[msgid.Channel]sighting{}
+	var newest instant
+	err = s.permitted(func() error {
+		_, err := s.backward(ctx, &info.State, func(m sighting) bool {
+			id, made := s.tupleOf(m.header)
+			upTo, own := consumed[id.Channel]
+			if _, marked := markOf(m.header); !made || !own || marked {
+				return false
+			}
+			if newest = max(newest, m.at); m.seq > last[id.Channel].seq {
+				last[id.Channel] = m
+			}
+			return len(last) == len(consumed) || id.Seq <= upTo && m.at < newest-endSlack
+		})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	s.unmarked.ends = new(msgid.Set)
+	for _, m := range last {
+		id, _ := s.tupleOf(m.header)
+		s.unmarked.ends.AddID(id)
+	}
 	return nil
 }

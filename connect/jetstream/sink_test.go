@@ -265,9 +265,8 @@ func TestPrepareRefuses(t *testing.T) {
 		return func(c *SinkConfig) { *c = newStream(t, nc, js, edit) }
 	}
 	for says, edit := range map[string]func(*SinkConfig){
-		"unset no_ack":       with(func(s *jetstream.StreamConfig) { s.NoAck = true }),
-		"holds counters":     with(func(s *jetstream.StreamConfig) { s.AllowMsgCounter = true }),
-		"persist_mode async": with(func(s *jetstream.StreamConfig) { s.PersistMode = jetstream.AsyncPersistMode }),
+		"unset no_ack":   with(func(s *jetstream.StreamConfig) { s.NoAck = true }),
+		"holds counters": with(func(s *jetstream.StreamConfig) { s.AllowMsgCounter = true }),
 		"it is a mirror": with(func(s *jetstream.StreamConfig) {
 			s.Subjects, s.Mirror = nil, &jetstream.StreamSource{Name: good.Stream}
 		}),

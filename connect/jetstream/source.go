@@ -89,7 +89,7 @@ func (s *Source[R]) Subjects(filters ...string) *Source[R] {
 func (s *Source[R]) Domain(name string) *Source[R] { s.domain = name; return s }
 
 // AllowGaps declares that messages may be lost: those that expire, are purged or are deleted before they are read are passed
-// over, and a stream with max_msgs_per_subject, allow_msg_ttl or allow_rollup_hdrs is accepted. It may be added to a topology
+// over, and a stream with max_msgs_per_subject is accepted. It may be added to a topology
 // that has failed with a MissingError, which then goes on from its log.
 //
 // A restored task must still emit again what it emitted after its snapshot. If such a message is gone, tasks that have

@@ -446,8 +446,6 @@ func TestOpenRefuses(t *testing.T) {
 	for _, c := range []natsjs.StreamConfig{
 		{Name: "queue", Subjects: []string{"q"}, Retention: natsjs.WorkQueuePolicy},
 		{Name: "newest", Subjects: []string{"n.*"}, MaxMsgsPerSubject: 1},
-		{Name: "ttl", Subjects: []string{"t"}, AllowMsgTTL: true},
-		{Name: "rolled", Subjects: []string{"r"}, AllowRollup: true},
 		{Name: "kept", Subjects: []string{"k"}, DenyPurge: true},
 	} {
 		if _, err := js.CreateStream(t.Context(), c); err != nil {
@@ -460,8 +458,6 @@ func TestOpenRefuses(t *testing.T) {
 		"stream not found":     jetstream.Spout(nc, "nothing"),
 		"workqueue":            jetstream.Spout(nc, "queue"),
 		"max_msgs_per_subject": jetstream.Spout(nc, "newest"),
-		"allow_msg_ttl":        jetstream.Spout(nc, "ttl"),
-		"allow_rollup_hdrs":    jetstream.Spout(nc, "rolled"),
 		"deny_purge":           jetstream.Spout(nc, "kept").Purge(),
 		"retention":            jetstream.Spout(nc, "queue").AllowGaps(),
 		"name of a domain":     jetstream.Spout(nc, "s").Domain("a.b"),
@@ -476,9 +472,7 @@ func TestOpenRefuses(t *testing.T) {
 		}
 		_ = task.(io.Closer).Close()
 	}
-	for _, name := range []string{"newest", "ttl", "rolled"} {
-		open(t, jetstream.Spout(nc, name).AllowGaps(), 0, 1)
-	}
+	open(t, jetstream.Spout(nc, "newest").AllowGaps(), 0, 1)
 }
 
 // One consumer serves a reader, however much it reads; one that an operator deletes is replaced without a trace.

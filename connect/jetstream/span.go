@@ -72,9 +72,9 @@ func pushesOut(c *jetstream.StreamConfig) bool {
 	return c.Discard == jetstream.DiscardOld && (c.MaxMsgs > 0 || c.MaxBytes > 0)
 }
 
-// fit refuses a stream that forgets messages for other reasons than its age and size, or from which Purge cannot remove any.
+// fit refuses a stream that forgets messages by design, or from which Purge cannot remove any. One that only allows
+// its publishers to remove some is fit: an unread message that goes is a MissingError.
 func (in *input) fit(c jetstream.StreamConfig) error {
-	const orGaps = ", or give the source AllowGaps"
 	switch {
 	case c.Retention != jetstream.LimitsPolicy:
 		return fmt.Errorf("%w: its retention is %s, so messages vanish when they have been read; want limits", ErrUnfit, c.Retention)
@@ -82,11 +82,7 @@ func (in *input) fit(c jetstream.StreamConfig) error {
 		return fmt.Errorf("%w: it is sealed or has deny_purge, so nothing can be removed; leave out Purge", ErrUnfit)
 	case in.gaps:
 	case c.MaxMsgsPerSubject > 0 && !c.DiscardNewPerSubject:
-		return fmt.Errorf("%w: max_msgs_per_subject is %d, so newer messages remove older ones; want no limit"+orGaps, ErrUnfit, c.MaxMsgsPerSubject)
-	case c.AllowMsgTTL:
-		return fmt.Errorf("%w: it has allow_msg_ttl, so any message may expire before it is read; read a stream without"+orGaps, ErrUnfit)
-	case c.AllowRollup:
-		return fmt.Errorf("%w: it has allow_rollup_hdrs, so a message may remove all before it; turn that off"+orGaps, ErrUnfit)
+		return fmt.Errorf("%w: max_msgs_per_subject is %d, so newer messages remove older ones; want no limit, or give the source AllowGaps", ErrUnfit, c.MaxMsgsPerSubject)
 	}
 	return nil
 }

@@ -415,13 +415,18 @@ func TestOpenRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	for _, name := range []string{"roll", "ttl"} { // what these allow, a journal does not use
+		j, err := journal.Open(t.Context(), nc, journal.Options{Stream: name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = j.Close()
+	}
 	for text, opt := range map[string]journal.Options{
 		"want 1 to 64":           {Stream: "a.b"},
 		"discard new":            {Stream: "old"},
 		"storage":                {Stream: "mem"},
 		"subjects":               {Stream: "sub"},
-		"allow_rollup":           {Stream: "roll"},
-		"allow_msg_ttl":          {Stream: "ttl"},
 		"raise its max_msg_size": {Stream: "small", MaxBody: 5000},
 		"1 of the 3 Replicas":    {Stream: "small", Replicas: 3},
 		"name of a domain":       {Stream: "s", Domain: "a.b"},

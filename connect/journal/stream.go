@@ -106,7 +106,8 @@ func checkOptions(info *jetstream.StreamInfo, opt *Options) error {
 	return nil
 }
 
-// checkConfig refuses settings that would lose lines. Other settings are the operator's choice.
+// checkConfig refuses settings that would lose lines. Other settings are the operator's choice: the journal
+// gives its messages no TTL and rolls none up, and a reader notices a line that somebody else has removed.
 func checkConfig(c jetstream.StreamConfig) error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("journal: stream %s cannot be a journal: %s; correct it with nats stream edit if the server allows that, or choose another name", c.Name, fmt.Sprintf(format, args...))
@@ -128,10 +129,6 @@ func checkConfig(c jetstream.StreamConfig) error {
 		return bad("it is sealed")
 	case c.PersistMode != jetstream.DefaultPersistMode:
 		return bad("persist_mode is %s, which loses acknowledged lines when the server is killed", c.PersistMode)
-	case c.AllowRollup:
-		return bad("allow_rollup_hdrs is set, so any publisher can remove lines")
-	case c.AllowMsgTTL:
-		return bad("allow_msg_ttl is set, so messages may expire one by one")
 	case c.AllowMsgCounter:
 		return bad("it holds counters (allow_msg_counter)")
 	case c.SubjectTransform != nil:

@@ -19,7 +19,7 @@ type Identity struct {
 func IdentityFor(t reflect.Type) *Identity {
 	id := new(Identity)
 	id.visit(t, 0, false)
-	if !id.floats && !id.pointers {
+	if !id.floats && !id.pointers || holdsAddress(t) {
 		if id.Times == nil {
 			return nil
 		}

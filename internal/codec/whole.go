@@ -103,6 +103,9 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 		return arrayOf(t.Len(), t.Elem().Size(), k.keep(t.Elem(), path+"[]"))
 	case kind == reflect.Map:
 		if holdsAddress(t.Key()) {
+			if k.msgpack && !k.static { // else the field is left out, or the value does not wait
+				return keptMap(t, byAddress(t, k.keep(t.Key(), path+"[key]")), k.keep(t.Elem(), path+"[]"))
+			}
 			k.problem(path+"[key]", "use a key that is a value", "is of type %v, and a restore would not give the same pointer", t.Key())
 		}
 		static := k.static

@@ -106,3 +106,18 @@ func (MutedBolt) Snapshot() ([]byte, error) { return []byte(Muted), nil }
 
 // Restore implements bolt.Snapshotter.
 func (MutedBolt) Restore([]byte) error { return nil }
+
+// Warn implements gather.Warner.
+func (c userContext) Warn(step, text string) { gather.Warn(c.Context, step, text) }
+
+// Warn implements gather.Warner.
+func (c stepContext) Warn(step, text string) { gather.Warn(c.Context, step, text) }
+
+// Warn is gather.Warn for the step.
+func (h Host) Warn(text string) { gather.Warn(h.x.task, h.step.Name, text) }
+
+// UnsureOfWritten is for gather.Unsure.
+func (x *Instance) UnsureOfWritten() bool {
+	_, tells := x.ids.(gather.Eager)
+	return x.ids != nil && (!tells || gather.Unsure(x.ids))
+}

@@ -34,6 +34,8 @@ type Config struct {
 	Probation func() bool
 	// OnAgain is told what comes of it when a sink goes on by the user's word. Default: Log has it as a warning.
 	OnAgain func(text string)
+	// OnWarning is told what a step runs with, but hardly as its author means it to. Default: Log has it.
+	OnWarning func(step, text string)
 
 	// Rules are those of the topology's log. Default: the latest.
 	Rules rules.Rules

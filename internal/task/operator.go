@@ -97,6 +97,17 @@ func (x taskContext) Task() bolt.Task {
 // Restored reports, while the operator is prepared, whether the task goes on from a snapshot or a savepoint.
 func (x taskContext) Restored() bool { return x.c.chain > 0 || x.c.cfg.Start != nil }
 
+// Warn implements gather.Warner. The first task speaks for all of its operator.
+func (x taskContext) Warn(step, text string) {
+	switch cfg := &x.c.cfg; {
+	case cfg.Task.Alias.Index != 0:
+	case cfg.OnWarning != nil:
+		cfg.OnWarning(step, text)
+	default:
+		cfg.Log.Warn(step + ": " + text)
+	}
+}
+
 // LargeState returns that of the Config: steps store their indexes of time from about that size on.
 func (x taskContext) LargeState() int { return x.c.cfg.LargeState }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
+	"github.com/askback/askback/msgid"
 )
 
 // Hold is a number for Config.Quiesce that keeps spouts and timers from running and begins no drain: snapshots keep their interval.
@@ -82,7 +83,7 @@ func (c *Core) askWritten() {
 	if !c.draining || c.err != nil {
 		return
 	}
-	written, err := gather.WrittenIDs(c.ctx, c.bolt)
+	written, err := gather.WrittenIDs(gather.WithConsumed(c.ctx, c.consumedByChannel), c.bolt)
 	if err != nil {
 		c.failCall("drain", err)
 		return
@@ -92,4 +93,12 @@ func (c *Core) askWritten() {
 			c.handle(recovery.Event{Kind: recovery.Written, Input: recovery.Input(i), Value: uint64(ids.Last())})
 		}
 	}
+}
+
+func (c *Core) consumedByChannel() map[msgid.Channel]msgid.Seq {
+	all := map[msgid.Channel]msgid.Seq{}
+	for i, ch := range c.cfg.Task.In {
+		all[ch.ID] = c.machine.Status().Inputs[i].Seq
+	}
+	return all
 }

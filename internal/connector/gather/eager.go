@@ -21,3 +21,25 @@ func WrittenIDs(ctx context.Context, operator any) (msgid.Set, error) {
 	}
 	return msgid.Set{}, nil
 }
+
+// Unsure reports whether an operator may have written tuples that WrittenIDs does not name, and counts on their ids to
+// write them once. It tells so by a method UnsureOfWritten.
+func Unsure(operator any) bool {
+	u, ok := operator.(interface{ UnsureOfWritten() bool })
+	return ok && u.UnsureOfWritten()
+}
+
+type consumedKey struct{}
+
+// WithConsumed returns the context of a call of WrittenIDs.
+func WithConsumed(ctx context.Context, consumed func() map[msgid.Channel]msgid.Seq) context.Context {
+	return context.WithValue(ctx, consumedKey{}, consumed)
+}
+
+// Consumed returns, in such a call, how far the task has come on each of its channels.
+func Consumed(ctx context.Context) map[msgid.Channel]msgid.Seq {
+	if consumed, ok := ctx.Value(consumedKey{}).(func() map[msgid.Channel]msgid.Seq); ok {
+		return consumed()
+	}
+	return nil
+}

@@ -8,5 +8,5 @@ func (r Rules) MarksMessages() bool { return r != First }
 
 // RefusesAlteredMessages reports whether a tuple fails whose message JetStream would not keep as it
 // is. Release 0.1 published it: line ends in headers became spaces, an ID lost the spaces around it,
-// and a subject could have NUL, DEL or bytes that are not UTF-8.
+// and a subject could have NUL or DEL.
 func (r Rules) RefusesAlteredMessages() bool { return r != First }

@@ -240,13 +240,15 @@ func TestTimersOfTwoNamesFireInTheOrderOfTime(t *testing.T) {
 	})
 }
 
-// Timers that no event time reaches are refused: on an endless input they would never fire.
-func TestTimersWithoutEventTimeAreRefused(t *testing.T) {
-	h := streamtest.New(t)
-	in := streamtest.In[event](h, "in")
-	streamtest.Out(h, "out", stream.Process("dunning", newDunning, stream.OnKeyed(stream.KeyBy(in.Stream(), event.key), (*dunning).take)))
-	in.Send(at("order", 0))
-	wantFailure(t, h.TryAdvance(time.Hour), `timers "cancel" of step "dunning"`, "call AssignTime between it and step in", "ByProcessingTime")
+// Timers that no event time reaches fire when the input ends.
+func TestTimersWithoutEventTimeFireAtTheEnd(t *testing.T) {
+	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+		in := streamtest.In[event](h, "in")
+		out := streamtest.Out(h, "out", stream.Process("dunning", newDunning, stream.OnKeyed(stream.KeyBy(in.Stream(), event.key), (*dunning).take)))
+		in.Send(at("order", 0), at("last", time.Hour))
+		h.Finish()
+		wantLines(t, out.Values(), "remind order", "cancel order", "remind last", "cancel last")
+	})
 }
 
 // Time would not pass for timers and expiring state that a method opens, so they are refused there.

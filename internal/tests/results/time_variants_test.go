@@ -3,6 +3,8 @@ package results
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -188,7 +190,7 @@ func (unwritten) Write(context.Context, string) error { return nil }
 // Timers that nothing can fire end a run at once, although its source never ends.
 func TestRunFailsForTimersWithoutEventTime(t *testing.T) {
 	top := stream.New("timers")
-	events := stream.From(top, "in", stream.Generate(1<<62, func(int64) event { return at("a", 0) }))
+	events := stream.From(top, "in", stream.Generate(0, func(int64) event { return at("a", 0) }))
 	stream.To(stream.Process("dunning", newDunning, stream.OnKeyed(stream.KeyBy(events, event.key), (*dunning).take)), "out", unwritten{})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -196,14 +198,24 @@ func TestRunFailsForTimersWithoutEventTime(t *testing.T) {
 	wantFailure(t, err, `timers "cancel" of step "dunning"`, "AssignTime", "ByProcessingTime")
 }
 
-// Watermarks pass through windows of processing time, but beside rules they would never reach the timers.
-func TestTimersBehindProcessingTimeAndRulesAreRefused(t *testing.T) {
-	h := streamtest.New(t)
-	_, timed := clockedIn(h, "in", 0)
-	results := stream.Map(idleMinutes(timed.ByProcessingTime()).Count("count"), "event", func(r stream.Result[string, int64]) event { return event{r.Key, r.Start} })
-	_, out := withRules(h, results)
-	streamtest.Out(h, "out", out)
-	wantFailure(t, h.TrySettle(), "timers fire by event time")
+// Timers that only the end of the input fires give a warning. Watermarks pass through windows of processing time, but
+// beside another input they do not reach the timers.
+func TestRunWarnsOfTimersWithoutEventTime(t *testing.T) {
+	for _, beside := range []bool{false, true} {
+		top := stream.New("timers")
+		timed := stream.AssignTime(stream.From(top, "in", stream.Slice(at("a", 0))), "time", event.when, 0)
+		results := stream.Map(idleMinutes(timed.ByProcessingTime()).Count("count"), "event", func(r stream.Result[string, int64]) event { return event{r.Key, r.Start} })
+		inputs := []stream.Input[*dunning, string]{stream.On(results, (*dunning).take)}
+		if beside {
+			inputs = append(inputs, stream.On(stream.From(top, "other", stream.Slice(at("b", 0))), (*dunning).take))
+		}
+		stream.To(stream.Process("dunning", newDunning, inputs...), "out", unwritten{})
+		var log strings.Builder
+		_, err := askback.Run(t.Context(), top, askback.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
+		if err != nil || strings.Contains(log.String(), "wait for the end of the input") != beside {
+			t.Errorf("beside another input: %v: %v\n%s", beside, err, &log)
+		}
+	}
 }
 
 // The last values before an idle time are not kept back in a deduplication while the window behind it closes.
