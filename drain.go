@@ -71,6 +71,9 @@ func (r *run) lead(ctx context.Context) (natslog.Stop, error) {
 			err = r.standstill(ctx)
 		}
 		if err == nil {
+			err = r.upgradeLate(ctx)
+		}
+		if err == nil {
 			r.drained = !r.all(complete)
 			r.noteRested(ctx)
 		}

@@ -3,6 +3,7 @@ package executor
 import (
 	"fmt"
 
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/drain"
@@ -85,6 +86,7 @@ func (e *Executor) publishQuiesced(in *incarnation) {
 	i.Quiesced, e.rests = 0, 0
 	if now, is := in.core.Quiesced(); is && !in.killed.Load() {
 		i.Quiesced, i.QuiescePositions = now, migrate.Positions(in.core.Status())
+		i.Unsure = gather.Unsure(in.core.Operator())
 		if in.core.Rests() {
 			e.rests = i.Incarnation
 		}
