@@ -135,6 +135,9 @@ func compareResult(t *testing.T, s scenario.Scenario, e *scenario.Env) {
 	for i := range got {
 		got[i] = scenario.Unstamped(got[i])
 	}
+	if s.Ordered {
+		checkOrder(t, got, e.Size*3/4)
+	}
 	slices.Sort(got)
 	slices.Sort(want)
 	if s.Strategy.Guarantee() == strategy.AtLeastOnce {
@@ -147,6 +150,21 @@ func compareResult(t *testing.T, s scenario.Scenario, e *scenario.Env) {
 		}
 		t.Errorf("%d lines, want %d. From the first difference:\n got %q\nwant %q",
 			len(got), len(want), got[i:min(i+3, len(got))], want[i:min(i+3, len(want))])
+	}
+}
+
+// checkOrder fails unless each key has its events in order, from a number on that no earlier release has read.
+func checkOrder(t *testing.T, lines []string, from int64) {
+	newest := map[string]int64{}
+	for _, line := range lines {
+		var key string
+		var n int64
+		must.Get(fmt.Sscan(line, &key, &n))
+		if n < newest[key] && newest[key] >= from {
+			t.Errorf("key %s has event %d after event %d", key, n, newest[key])
+			return
+		}
+		newest[key] = max(newest[key], n)
 	}
 }
 
@@ -174,7 +192,7 @@ func checkLog(t *testing.T, s scenario.Scenario, e *scenario.Env, fixture []byte
 		t.Errorf("the snapshots list %d files, with %d bytes of bases and %d of changes", files, bases, changes)
 	}
 	// Only a task that emits while it reads several inputs appends determinants.
-	if chain == 0 || s.Increments && chain == 1 || s.Outside != scenario.None && determinants == 0 {
+	if chain == 0 || s.Increments && chain == 1 || s.Outside != scenario.None && !s.Ordered && determinants == 0 {
 		t.Errorf("the longest chain has %d snapshots, and there are %d determinant records", chain, determinants)
 	}
 	t.Logf("longest chain: %d snapshots; %d determinant records; %d files", chain, determinants, files)

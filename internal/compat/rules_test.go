@@ -94,9 +94,7 @@ func (d desk) switches(before, after string) {
 func TestRulesChangeAtADrain(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	if exec.Command("git", "cat-file", "-e", release01+"^{commit}").Run() != nil {
-		suite.Lacks(t, "this checkout lacks commit "+release01+": use a git clone, or run git fetch --unshallow")
-	}
+	needCommit(t, release01)
 	tree := unpack(t, output(t, "../..", "git", "archive", "--format=tar.gz", release01))
 	must.Do(t, os.CopyFS(filepath.Join(tree, "internal/compat/marks"), os.DirFS("marks")))
 	old, present := buildMarks(t, tree), buildMarks(t, "../..")

@@ -25,9 +25,9 @@ const (
 
 // saves reports whether a scenario has a fixture with a savepoint. That does not depend on the strategy, nor on
 // where the state is.
-// No new job can have the steps of "waits".
+// In formats 5 and 6 no new job could have the steps of "waits", and the sink of "identified" knows only one plan.
 func saves(s scenario.Scenario) bool {
-	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS && s.Shape != "waits" && !s.Files && !s.OnDisk
+	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS && s.Shape != "waits" && s.Shape != "identified" && !s.Files && !s.OnDisk
 }
 
 // savedScenario returns the scenario of such a fixture.
@@ -101,19 +101,24 @@ func beginFrom(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Ser
 }
 
 // What release 0.1 left at a kill is drained by the same program, and then goes to other numbers of tasks.
-func TestRescaleFormat1(t *testing.T) {
+func TestRescaleFormat1(t *testing.T) { rescale(t, 1, "-backtrack") }
+
+// What release 0.2 has drained does so at once.
+func TestRescaleFormat6(t *testing.T) { rescale(t, 6, savedSuffix) }
+
+func rescale(t *testing.T, format int, suffix string) {
 	for shape, steps := range map[string]map[string]int{
 		"windows": {"tumbling": 3, "hopping": 2, "sessions": 3, "revised": 2, "greatest": 3, "combined": 2},
 		"joins":   {"between": 3, "same": 2, "enrich": 3},
 	} {
 		t.Run(shape, func(t *testing.T) {
 			s := must.Get(scenario.Named(shape + "-backtrack"))
-			t.Chdir(unpack(t, must.Get(os.ReadFile(fixturePath(1, s.Name())))))
+			t.Chdir(unpack(t, must.Get(os.ReadFile(fixturePath(format, shape+suffix)))))
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			e, now := &scenario.Env{Size: scenario.Size, Read: func(string, int64) {}}, make(chan struct{})
 			close(now)
-			if !must.Get(askback.Run(ctx, s.Build(e), append(s.Options(e), askback.WithDrain(now, 0))...)).Drained {
+			if suffix != savedSuffix && !must.Get(askback.Run(ctx, s.Build(e), append(s.Options(e), askback.WithDrain(now, 0))...)).Drained {
 				t.Fatal("the input has ended before the drain")
 			}
 			report := must.Get(askback.Run(ctx, s.Build(e).Builder().Rescale(steps), s.Options(e)...))

@@ -225,7 +225,8 @@ func (s *site) submit(bin, program, name string, size int64) {
 	var v view.Topology
 	must.Do(s, s.try(bin, &v, "submit", program, "--name", name, "--workers", "2", "--task-log-size", "16MiB",
 		"--secrets-key", "keys/secrets.pub", "--secret-file", "word=word", "--", name, fmt.Sprint(size)))
-	if p := v.Placement; len(p) != 2 || p[0].Supervisor == p[1].Supervisor {
+	p := slices.DeleteFunc(v.Placement, func(p view.Placement) bool { return len(p.Tasks) == 0 }) // of standbys
+	if len(p) != 2 || p[0].Supervisor == p[1].Supervisor {
 		s.Fatalf("%s is placed in %+v: want a worker on each supervisor", name, p)
 	}
 	must.Do(s, os.Remove(s.path("word")))

@@ -72,9 +72,7 @@ func TestWriteFixtures(t *testing.T) {
 // buildCommit builds the programs of a commit, and today's scenarios against it. It returns their
 // directory, and the format that they write.
 func buildCommit(t *testing.T, commit string) (bin string, format int) {
-	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
-		suite.Lacks(t, "this checkout lacks commit "+commit+": use a git clone, or run git fetch --unshallow")
-	}
+	needCommit(t, commit)
 	tree := unpack(t, output(t, "../..", "git", "archive", "--format=tar.gz", commit))
 	scenarios := filepath.Join(tree, "internal/compat/scenario")
 	must.Do(t, os.RemoveAll(scenarios))
@@ -84,6 +82,12 @@ func buildCommit(t *testing.T, commit string) (bin string, format int) {
 		format = must.Get(strconv.Atoi(string(regexp.MustCompile(`const Format = (\d+)`).FindSubmatch(source)[1])))
 	}
 	return buildTree(t, tree, format), format
+}
+
+func needCommit(t *testing.T, commit string) {
+	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		suite.Lacks(t, "this checkout lacks commit "+commit+": use a git clone, or run git fetch --unshallow")
+	}
 }
 
 // buildPresent builds the programs of this tree.

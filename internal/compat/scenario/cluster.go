@@ -24,10 +24,16 @@ var Cluster = Scenario{
 	},
 }
 
+// Unfixed are scenarios without fixtures, by their names.
+var Unfixed = map[string]Scenario{}
+
 // OfDirectory returns the scenario that runs on a cluster with a directory of a name: the one of All
-// that has this name, or else Cluster.
+// or Unfixed that has this name, or else Cluster.
 func OfDirectory(name string) Scenario {
 	if s, err := Named(name); err == nil {
+		return s
+	}
+	if s, ok := Unfixed[name]; ok {
 		return s
 	}
 	return Cluster

@@ -13,6 +13,10 @@ func init() {
 	for _, s := range []Scenario{windows, joins, large} {
 		All = append(All, under(onDisk(s), strategy.Backtrack)...)
 	}
+	guarded := onDisk(routes)
+	guarded.Strategy = strategy.Backtrack
+	guarded.Build = func(e *Env) topology.Topology { return onDisk(routes).Build(e).Builder().Standby() }
+	Unfixed["guarded"] = guarded
 }
 
 // onDisk returns a scenario with all its keyed state on disk, where timers and sessions have stored indexes.

@@ -42,6 +42,7 @@ type Scenario struct {
 	Increments bool   // its state is large enough for incremental snapshots
 	Files      bool   // and some of it is in files
 	OnDisk     bool
+	Ordered    bool // each line begins with a key and the number of its event, which rises for each key
 }
 
 // An Outside is the server that a scenario needs beside its working directory.

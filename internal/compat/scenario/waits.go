@@ -93,7 +93,7 @@ func (a *alarms) Open(c *stream.Context) (err error) {
 	return err
 }
 
-// open returns the function that sets the timers of a name. From format 3 on, only an upgraded job has timers without event
+// open returns the function that sets the timers of a name. In formats 3 to 6, only an upgraded job had timers without event
 // time. So a writing run that is refused stores what they would.
 func (a *alarms) open(c *stream.Context, name string) (func(int64, time.Time), error) {
 	timers, err := stream.OpenTimers(c, name, func(_ *stream.Context, n int64, at time.Time, out func(string)) error {

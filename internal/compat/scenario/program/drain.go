@@ -5,6 +5,8 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
+	"os"
 	"sync"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 )
 
 func init() {
+	from := flag.String("from", "", "with -drain: begin from this savepoint instead, and be killed at the first output")
 	runDrained = func(e *scenario.Env, name string) error {
 		s, err := scenario.Named(name)
 		if err != nil {
@@ -26,6 +29,9 @@ func init() {
 				begin()
 			}
 		}
+		if *from != "" {
+			return runBegun(s, e, *from)
+		}
 		if s.Prepare != nil {
 			if err := s.Prepare(e); err != nil {
 				return err
@@ -37,4 +43,19 @@ func init() {
 		}
 		return err
 	}
+}
+
+// runBegun returns only if the process was not killed, which it is before a snapshot is due.
+func runBegun(s scenario.Scenario, e *scenario.Env, file string) error {
+	self, err := os.FindProcess(os.Getpid())
+	if err != nil {
+		return err
+	}
+	kill := askback.OnProgress(func(p askback.Progress) {
+		if p.Tasks[len(p.Tasks)-1].Counts.Consumed > 0 { // the sink
+			_ = self.Kill() // if it fails, the run ends and says so
+		}
+	})
+	_, err = askback.Run(context.Background(), s.Build(e), append(s.Options(e), askback.WithSavepoint(file), askback.WithSnapshotEvery(time.Hour), kill)...)
+	return errors.Join(errors.New("the run ended before it was killed"), err)
 }
