@@ -3,9 +3,11 @@ package task
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -29,6 +31,9 @@ func (c *Core) changed(err error) error {
 	var diverged *recovery.DivergedError
 	var replay *recovery.ReplayError
 	var what string
+	if errors.As(err, &diverged) && c.bySinkKey(diverged.ID.Channel.Target.Operator) {
+		err = fmt.Errorf("%w. Or the key of sink %q does not follow from the value alone: make it so, or call Rebalance before the sink", err, diverged.ID.Channel.Target.Operator)
+	}
 	switch {
 	case c.cfg.Changed == nil:
 		return err
@@ -47,6 +52,12 @@ func (c *Core) changed(err error) error {
 		return fmt.Errorf("%w. If instead the program, its arguments or its environment have changed since the log was written: %s", err, remedy)
 	}
 	return err
+}
+
+// bySinkKey reports whether an operator's sources call its function to route their values.
+func (c *Core) bySinkKey(operator string) bool {
+	o := c.cfg.Plan.Operator(operator)
+	return o != nil && slices.ContainsFunc(o.Inputs, func(e *topology.Edge) bool { return e.Routing() == meaning.BySinkKey })
 }
 
 // checkShape fails the task at a frame with a tuple while the log has another layout of values. One that it gets it would misread, and

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
@@ -46,6 +47,8 @@ type Harness struct {
 	next    int    // the action that has its turn next; see step
 	writers uint64 // incarnations begun
 	err     error
+
+	rules rules.Rules // of new incarnations
 }
 
 // A kill is due at a step.

@@ -89,7 +89,7 @@ func (in *instance) restore() error {
 	ctx, in.cancel = context.WithCancel(context.Background())
 	cfg := task.Config{
 		Plan: h.plan, Task: s.task, Strategy: in.machine, Settings: settings, FrameSize: frameSize, Now: h.Now, Rand: h.chance.Uint64,
-		Panics: &s.panics, Recycle: func(raw []byte) { clear(raw) },
+		Panics: &s.panics, Recycle: func(raw []byte) { clear(raw) }, Rules: h.rules,
 	}
 	if !s.task.Operator.System {
 		cfg.Quiesce = in.quiesce

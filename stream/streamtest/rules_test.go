@@ -1,0 +1,66 @@
+package streamtest
+
+import (
+	"context"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/spout"
+	"github.com/askback/askback/strategy"
+	"github.com/askback/askback/stream"
+)
+
+// seconds is a source whose first task reads the numbers below a limit. The others end at once.
+type seconds struct {
+	limit *byte
+	next  byte
+	task  int
+}
+
+func (s seconds) New() stream.Reader[int64]    { return &s }
+func (s *seconds) Open(ctx bolt.Context) error { s.task = ctx.Task().Alias.Index; return nil }
+func (s *seconds) Position(dst []byte) []byte  { return append(dst, s.next) }
+func (s *seconds) Seek(at []byte) error        { s.next = at[0]; return nil }
+
+func (s *seconds) Next(_ context.Context, out func(int64)) error {
+	switch {
+	case s.task > 0:
+		return io.EOF
+	case s.next == *s.limit:
+		return spout.ErrIdle
+	}
+	out(int64(s.next))
+	s.next++
+	return nil
+}
+
+// Under the routing of release 0.2 a task got values although its own source had ended. It gets none after the
+// switch, and must give up what it holds.
+func TestEventTimeGoesOnAfterTheSwitchOfRouting(t *testing.T) {
+	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
+		h, limit := New(t, WithStrategy(s)), byte(25)
+		h.rules = rules.Sixth
+		in := stream.From(h.Topology(), "in", seconds{limit: &limit}).Parallel(2).Isolate()
+		timed := stream.AssignTime(in, "time", func(n int64) time.Time { return time.Unix(1_700_000_000+n, 0) }, 0)
+		out := Out(h, "out", stream.WindowAll(timed, stream.Tumbling(10*time.Second)).Combine().DropLate().Count("count"))
+		h.Settle()
+		h.Checkpoint()
+		h.rules = rules.Latest
+		h.Restart()
+		limit = 55
+		h.Settle()
+		h.Kill("time")
+		h.Settle()
+		h.Checkpoint()
+		var counted int64
+		for _, r := range out.Values() {
+			counted += r.Value
+		}
+		if counted != 50 {
+			t.Errorf("%v: %v, want five windows of ten values", s, out.Values())
+		}
+	}
+}
