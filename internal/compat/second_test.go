@@ -26,7 +26,7 @@ func TestFormat6GoesOn(t *testing.T) {
 	for fixture, name := range map[string]string{"routes" + savedSuffix: "routes-backtrack", "folds_on_disk-backtrack": "folds_on_disk-backtrack"} {
 		t.Run(fixture, func(t *testing.T) {
 			t.Chdir(unpack(t, must.Get(os.ReadFile(fixturePath(6, fixture)))))
-			goOn(t, must.Get(scenario.Named(name)))
+			goOn(t, must.Get(scenario.Named(name)), false)
 		})
 	}
 }
@@ -65,10 +65,10 @@ func TestSwitchWaitsForUnsureSink(t *testing.T) {
 }
 
 // goOn runs the job of the working directory to its end, with standbys.
-func goOn(t *testing.T, s scenario.Scenario) {
+func goOn(t *testing.T, s scenario.Scenario, pauses bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	e := &scenario.Env{Size: scenario.Size, Read: func(source string, n int64) {
+	e := &scenario.Env{Size: scenario.Size, Pauses: pauses, Read: func(source string, n int64) {
 		if n == 0 {
 			t.Errorf("source %s has begun anew", source)
 		}
@@ -116,14 +116,16 @@ func upgradeLocal(t *testing.T, old, present string) {
 			t.Fatalf("%v, want %q:\n%s", err, want, said)
 		}
 	}
-	t.Chdir(unpack(t, must.Get(os.ReadFile(fixturePath(6, "routes"+savedSuffix)))))
+	t.Chdir(t.TempDir())
+	must.Do(t, os.Mkdir("out", 0o755))
+	output(t, ".", program, "-drain", "-pauses", name)
 	// A look by the new command does not shut the release out.
 	output(t, ".", filepath.Join(present, "askback"), "savepoint", "--dir", "store", "copy")
 	output(t, ".", filepath.Join(old, "askback"), "state", "--dir", "store", "totals")
 
 	must.Do(t, os.RemoveAll("store"))
-	ends("signal: killed", "-drain", "-from", "copy", name)
-	goOn(t, must.Get(scenario.Named(name)))
+	ends("signal: killed", "-drain", "-pauses", "-from", "copy", name)
+	goOn(t, must.Get(scenario.Named(name)), true)
 	ends("newer format", name)
 }
 
@@ -132,7 +134,7 @@ func upgradeCluster(t *testing.T, old, present string) {
 	s := newSite(t)
 	s.makeSecretsKey(old)
 	s.startOpen(old)
-	const name, size = "guarded", 60_000 // four minutes, unless it hurries
+	const name, size = "guarded", 100_000 // seven minutes, unless it hurries
 	s.submit(old, filepath.Join(old, "program"), name, size)
 	goesOn := func() {
 		t.Helper()

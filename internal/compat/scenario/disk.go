@@ -5,6 +5,7 @@ package scenario
 import (
 	"github.com/askback/askback/state/disk"
 	"github.com/askback/askback/strategy"
+	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )
 
@@ -13,9 +14,11 @@ func init() {
 	for _, s := range []Scenario{windows, joins, large} {
 		All = append(All, under(onDisk(s), strategy.Backtrack)...)
 	}
-	guarded := onDisk(routes)
+	guarded := routes
 	guarded.Strategy = strategy.Backtrack
-	guarded.Build = func(e *Env) topology.Topology { return onDisk(routes).Build(e).Builder().Standby() }
+	guarded.Build = func(e *Env) topology.Topology {
+		return routes.Build(e).(*stream.Topology).OnDisk(disk.New(16 << 20)).Standby()
+	}
 	Unfixed["guarded"] = guarded
 }
 

@@ -16,6 +16,7 @@ import (
 
 func init() {
 	from := flag.String("from", "", "with -drain: begin from this savepoint instead, and be killed at the first output")
+	pauses := flag.Bool("pauses", false, "with -drain: the sources pause, so only such sources can begin from the savepoint")
 	runDrained = func(e *scenario.Env, name string) error {
 		s, err := scenario.Named(name)
 		if err != nil {
@@ -23,7 +24,7 @@ func init() {
 		}
 		drain := make(chan struct{})
 		begin := sync.OnceFunc(func() { close(drain) })
-		e.Pauses = false // a wrapper would hide the position of its source
+		e.Pauses = *pauses // a wrapper would hide the position of its source
 		e.Read = func(_ string, n int64) {
 			if time.Sleep(time.Millisecond); n >= e.Size/4 {
 				begin()
@@ -51,8 +52,10 @@ func runBegun(s scenario.Scenario, e *scenario.Env, file string) error {
 	if err != nil {
 		return err
 	}
+	e.Read = func(string, int64) { time.Sleep(5 * time.Millisecond) }
+	counts := map[uint64]bool{} // of the sink, which takes only its first frame on probation
 	kill := askback.OnProgress(func(p askback.Progress) {
-		if p.Tasks[len(p.Tasks)-1].Counts.Consumed > 0 { // the sink
+		if counts[p.Tasks[len(p.Tasks)-1].Counts.Consumed] = true; len(counts) > 3 {
 			_ = self.Kill() // if it fails, the run ends and says so
 		}
 	})
