@@ -39,7 +39,7 @@ type SinkConfig struct {
 	// RiskDuplicates publishes a message where the sink would fail with ErrUnsure. It may then be in the stream twice.
 	RiskDuplicates bool
 	// Ordered has at most one message of each subject in flight, so that no outage reorders them. A subject then takes one
-	// message for each round trip. It is implied for a stream with max_msgs_per_subject, and for a message with Nats-Rollup.
+	// message for each round trip. It is implied for a stream with max_msgs_per_subject, and from the first Nats-Rollup on.
 	Ordered bool
 }
 

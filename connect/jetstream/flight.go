@@ -29,6 +29,7 @@ func (s *sink) publish(ctx context.Context, id msgid.ID, msg Message) error {
 	if err != nil {
 		return fmt.Errorf("jetstream: stream %s: tuple %v: %w", s.Stream, id, err)
 	}
+	s.noteRollup(&m)
 	before, most := s.mayStay(&m), s.InFlight-1
 	if m.alone {
 		before, most = 0, 0
@@ -41,6 +42,10 @@ func (s *sink) publish(ctx context.Context, id msgid.ID, msg Message) error {
 	if !s.AtLeastOnce {
 		start := s.ledger.Start
 		if send, err := s.admit(ctx, &m); !send {
+			if err == nil {
+				s.warnOvertaken(&m, s.pending)
+				s.noteStored(&m, 0, true)
+			}
 			return err
 		}
 		if s.ledger.Start != start {
@@ -152,6 +157,9 @@ func (s *sink) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
 		s.watch.acknowledged(m, ack, s.ledger.Seen)
 		s.ledger.acknowledged(m, ack, s.remembers(m.sent))
 	}
+	if !ack.Duplicate || !m.given { // else it may be the place of another tuple
+		s.noteStored(m, ack.Sequence, ack.Duplicate)
+	}
 	s.heard = time.Now()
 	return nil
 }
@@ -169,8 +177,10 @@ func (s *sink) harvest() (fatal error) {
 				continue
 			}
 			fatal = m.err
-		case m.left && !refused && !s.AtLeastOnce:
-			s.ledger.unanswered(&m)
+		case m.left && !refused:
+			if s.warnOvertaken(&m, left); !s.AtLeastOnce {
+				s.ledger.unanswered(&m)
+			}
 		case m.left && api != nil && api.ErrorCode == codeStoreFailed: // a full stream looks for a duplicate first
 			s.ledger.absent(m.id)
 		}

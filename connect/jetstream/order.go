@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/msgid"
 )
 
 // NewKey implements stream.KeyedSink: the key of a value is its subject.
@@ -29,7 +30,7 @@ func (s *formattedSink[T]) NewKey() func(dst []byte, v T) []byte {
 // each publisher, so only waiting keeps the order. Where a message replaces those before it, the
 // sink always waits: the older value would stay for good.
 func (s *sink) mayStay(m *outgoing) int {
-	if s.Ordered || s.keepsLast || m.Header[jetstream.MsgRollup] != nil {
+	if s.keepsOrder() {
 		for i := len(s.pending) - 1; i >= 0; i-- {
 			if s.pending[i].Subject == m.Subject {
 				return len(s.pending) - 1 - i
@@ -39,11 +40,39 @@ func (s *sink) mayStay(m *outgoing) int {
 	return len(s.pending)
 }
 
-// warnOvertaken logs, once, that the stream has taken m while earlier messages are to be sent again.
-func (s *sink) warnOvertaken(m *outgoing, earlier []outgoing) {
-	if !s.warned && slices.ContainsFunc(earlier, func(e outgoing) bool { return e.Subject == m.Subject }) {
-		s.warned = true
-		slog.Warn("jetstream: a message was acknowledged before an earlier one of its subject, so they may be stored out of order: set SinkConfig.Ordered to prevent that",
-			"stream", s.Stream, "subject", m.Subject)
+func (s *sink) keepsOrder() bool { return s.Ordered || s.keepsLast || s.rollsUp }
+
+// noteRollup keeps messages from passing a rollup in either direction: it would remove a later one
+// that has overtaken it. One of the whole stream does so to any subject.
+func (s *sink) noteRollup(m *outgoing) {
+	if scope := m.Header.Get(jetstream.MsgRollup); scope != "" {
+		s.rollsUp, m.alone = true, m.alone || scope != jetstream.MsgRollupSubject
 	}
+}
+
+// warnOvertaken is called if the stream has m, or may have it, while earlier messages lack their answer.
+func (s *sink) warnOvertaken(m *outgoing, earlier []outgoing) {
+	if !s.warned && slices.ContainsFunc(earlier, func(e outgoing) bool { return e.Subject == m.Subject && e.id.Channel == m.id.Channel }) {
+		s.warnOfOrder(m)
+	}
+}
+
+// noteStored is told where the stream has m; 0 if it was found by reading back. If it was there already, before a
+// message of an earlier tuple, the incarnation before this one has left a gap.
+func (s *sink) noteStored(m *outgoing, seq uint64, already bool) {
+	switch {
+	case s.warned || s.keepsOrder():
+	case already && seq < s.highest[m.id.Channel]:
+		s.warnOfOrder(m)
+	case s.highest == nil:
+		s.highest = map[msgid.Channel]uint64{m.id.Channel: seq}
+	default:
+		s.highest[m.id.Channel] = seq
+	}
+}
+
+func (s *sink) warnOfOrder(m *outgoing) {
+	s.warned = true
+	slog.Warn("jetstream: messages that were in flight together at a failure may be stored out of order: set SinkConfig.Ordered to prevent that within each subject",
+		"stream", s.Stream, "subject", m.Subject)
 }

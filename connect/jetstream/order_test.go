@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"crypto/rand"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 type missesFirst struct {
 	jetstream.JetStream
 	missed int
+	mute   bool // it loses the next answer to another message too
 }
 
 func (s *missesFirst) PublishMsgAsync(m *nats.Msg, opts ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
@@ -23,7 +25,11 @@ func (s *missesFirst) PublishMsgAsync(m *nats.Msg, opts ...jetstream.PublishOpt)
 		s.missed++
 		return future{}, nil
 	}
-	return answered{s.JetStream}.PublishMsgAsync(m, opts...)
+	answer, err := answered{s.JetStream}.PublishMsgAsync(m, opts...)
+	if s.mute {
+		s.mute, answer = false, future{}
+	}
+	return answer, err
 }
 
 func TestSubjectKeepsItsOrder(t *testing.T) {
@@ -62,6 +68,58 @@ func TestSubjectIsTheKey(t *testing.T) {
 	for subject, want := range map[string]string{"a": "a", "": "all", "random": ""} {
 		if got := string(key(nil, subject)); got != want {
 			t.Errorf("the key of %q is %q, want %q", subject, got, want)
+		}
+	}
+}
+
+func TestRollupRemovesNoLaterMessage(t *testing.T) {
+	nc, js := embedded(t)
+	for scope, later := range map[string]string{"sub": "a2", "all": "b1"} {
+		config := newStream(t, nc, js, func(s *jetstream.StreamConfig) { s.AllowRollup = true })
+		s := begin(t, config, 1)
+		s.js, s.run.resendAfter = &missesFirst{JetStream: s.js}, 20*time.Millisecond
+		s.message = func(t tuple.Tuple) Message {
+			m := Message{Data: t.Field("a").Bytes()}
+			if m.Subject = config.Subject + "." + string(m.Data[:1]); string(m.Data) == "a1" {
+				m.Header = nats.Header{jetstream.MsgRollup: {scope}}
+			}
+			return m
+		}
+		publish(t, s, 1, "a1")
+		publish(t, s, 2, later)
+		check(t, s.Finish(t.Context(), nil))
+		has(t, js, config, "a1", later)
+	}
+}
+
+func TestWarnsOfOvertakingWithoutAnAnswer(t *testing.T) {
+	nc, js := embedded(t)
+	config := newStream(t, nc, js, nil)
+	s := begin(t, config, 1)
+	s.js, s.run.resendAfter = &missesFirst{JetStream: s.js, mute: true}, 20*time.Millisecond
+	publish(t, s, 1, "a1")
+	publish(t, s, 2, "a2")
+	check(t, s.Finish(t.Context(), nil))
+	if has(t, js, config, "a2", "a1"); !s.warned {
+		t.Error("no warning")
+	}
+}
+
+// The next incarnation finds a gap by the duplicate window, or by reading back.
+func TestWarnsOfOvertakingAfterAKill(t *testing.T) {
+	for _, pause := range []time.Duration{0, beyond} {
+		for _, gap := range []bool{false, true} {
+			onStage(t, fmt.Sprint(pause, gap), nil, func(g *stage) {
+				first := g.task(0, 1).write(1, 1)
+				if !gap {
+					first.write(2, 2)
+				}
+				first.write(3, 3)
+				time.Sleep(pause)
+				if warned := g.task(0, 2).write(1, 4).warned; warned != gap {
+					g.Errorf("warned: %t", warned)
+				}
+			})
 		}
 	}
 }

@@ -42,8 +42,11 @@ type sink struct {
 	leader  *streamLeader
 	js      jetstream.JetStream
 	pending []outgoing // in the order of their tuples
-	warned  bool       // see warnOvertaken
 	heard   time.Time  // when the sink began to wait, or last got on: Timeout counts from here
+
+	rollsUp bool                     // a message had Nats-Rollup
+	warned  bool                     // see warnOfOrder
+	highest map[msgid.Channel]uint64 // see noteStored
 
 	ledger    *ledger
 	signature uint64 // see mark
