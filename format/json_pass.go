@@ -8,7 +8,7 @@ import (
 )
 
 // SplitLong implements sizes.Passer.
-func (*jsonFile) SplitLong() {}
+func (*jsonFile) SplitLong(bool) {}
 
 // Pass implements sizes.Passer. Its cases are those of Split.
 func (f *jsonFile) Pass(text []byte) sizes.Pass {

@@ -35,7 +35,7 @@ func (in *followInput[T]) Open(ctx context.Context, name string, at followedEnd)
 	if err != nil {
 		return nil, final(err)
 	}
-	s.bound(ctx)
+	s.bound(ctx, true)
 	s.skip = at.File.Skip
 	return &follower[T]{scanner: s, of: in.tracker, g: g, start: at}, nil
 }

@@ -153,3 +153,38 @@ func TestFollowStrayQuote(t *testing.T) {
 	s.expect("log:2", "r", "r", "r", "r")
 	s.await(false)
 }
+
+// Without a further quote or a rotation, they wait only for as many bytes as a row could have.
+func TestFollowOutlastsStrayQuote(t *testing.T) {
+	s := newLogSite(t, format.Text(), "log")
+	s.declare = func(top *stream.Topology) stream.Stream[string] {
+		return rowNames(top, Follow(format.CSV[namedRow](), s.path("log")))
+	}
+	s.add("log", "name,note,unread\nb,\"x\n"+strings.Repeat("r,,"+mebibyte+"\n", 65))
+	s.expect(append(slices.Repeat([]string{"r"}, 65), "log:2")...)
+	s.start(askback.WithMaxRecord(2 << 20))
+	s.await(false)
+}
+
+func TestFollowGivesUpTimeless(t *testing.T) {
+	s := newLogSite(t, format.Text(), "log")
+	s.declare = func(top *stream.Topology) stream.Stream[string] {
+		in := stream.From(top, "in", s.source)
+		timed := stream.AssignTime(in, "time", func(text string) time.Time {
+			at, _ := time.Parse("2006", text)
+			return at
+		}, 0)
+		return stream.Merge(timed, stream.Map(stream.DeadLetters[[]byte](in), "dead", func(d stream.Dead[[]byte]) string {
+			return filepath.Base(d.ID) + " " + string(d.Value)
+		}))
+	}
+	s.add("log", s.expect("2021")+"never\n"+s.expect("2022"))
+	s.expect("log:2 never")
+	s.start()
+	s.await(false)
+	s.abort()
+	s.add("log", "soon\n"+s.expect("2023"))
+	s.expect("log:4 soon")
+	s.start()
+	s.await(false)
+}

@@ -170,7 +170,7 @@ func (in *readInput[T]) Open(ctx context.Context, name string, at recordEnd[list
 	if err != nil {
 		return nil, final(err)
 	}
-	s.bound(ctx)
+	s.bound(ctx, false)
 	r := &fileReader[T]{scanner: s, of: in, seen: at.File, space: fileSpaces.Get().(*[readBytes + markBuffer]byte)}
 	if r.file, err = f.open(ctx, at.File.Sample, r.space[:]); err != nil {
 		return nil, final(err)

@@ -40,6 +40,7 @@ type decoder struct {
 	clock  clock
 
 	splitsLong bool
+	endless    bool // see SplitLong
 	decodes    bool // limit is set
 	limit      sizes.Limit
 }

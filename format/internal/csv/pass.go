@@ -7,11 +7,11 @@ import (
 )
 
 // SplitLong implements sizes.Passer.
-func (d *decoder) SplitLong() { d.splitsLong = true }
+func (d *decoder) SplitLong(endless bool) { d.splitsLong, d.endless = true, endless }
 
 // Pass implements sizes.Passer.
 func (d *decoder) Pass([]byte) sizes.Pass {
-	return (&passage{sep: d.sep, width: len(d.columns)}).pass
+	return (&passage{sep: d.sep, width: len(d.columns), endless: d.endless}).pass
 }
 
 // A passage finds the end of a row as row.scan does, and keeps nothing of it.
@@ -19,6 +19,7 @@ type passage struct {
 	sep          byte
 	width, cells int
 	place        int
+	endless      bool  // no end of the file may come to show that a quote is a stray one
 	passed       int64 // bytes of earlier parts
 	firstLine    int64 // its length; 0 until it has ended
 }
@@ -48,6 +49,9 @@ func (p *passage) pass(part []byte, atEnd bool) (n int, ended bool, err error) {
 			p.place = atQuote
 		case p.place == inQuotes && isBreak(c) && p.cells >= p.width:
 			return lineEnd, true, p.stray()
+		case p.place == inQuotes && p.endless && p.firstLine > 0 && p.passed+int64(n) >= sizes.MaxMessage:
+			// No limit admits such a row. The bytes alone decide, so a replay decides alike.
+			return n, true, p.stray()
 		case p.place == inQuotes:
 			if isBreak(c) && p.firstLine == 0 {
 				p.firstLine = p.passed + int64(lineEnd)
