@@ -243,7 +243,8 @@ func WithMaxPayload(bytes int) Option { return func(c *config) { c.maxPayload = 
 
 // WithMaxRecord sets the longest record that a source accepts, in bytes: 32 MiB by default, and 64 MiB at most. A longer
 // one counts as one that cannot be decoded, so Drop and DeadLetters apply; a webhook refuses it. A limit that is given
-// to one source, such as MaxRecord of files, holds in its place. It also counts in a cluster.
+// to one source, such as MaxRecord of files, holds in its place. It also counts in a cluster. Without it, only their
+// formats limit the records of Kafka and JetStream.
 func WithMaxRecord(bytes int) Option { return func(c *config) { c.maxRecord = bytes } }
 
 // WithLogger sets where the runtime logs. Default: nowhere.

@@ -84,7 +84,7 @@ func (r *valueReader[T]) Open(ctx bolt.Context) (err error) {
 func (r *valueReader[T]) Next(ctx context.Context, out func(T)) error {
 	r.begin(ctx)
 	blame := reading.StepsOf(ctx).Blame
-	limit := sizes.LimitOf(ctx)
+	limit := sizes.GivenLimitOf(ctx)
 	for r.scan() {
 		r.value = *new(T)
 		err := limit.Check(len(r.text))

@@ -7,10 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/kafka"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/kafkatest"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 )
 
@@ -48,4 +51,17 @@ func TestLargeRecord(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNoLimitUnlessGiven(t *testing.T) {
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	topic := b.Topic(1, "max.message.bytes=50000000")
+	client := must.Get(kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.ProducerBatchMaxBytes(40<<20)))
+	defer client.Close()
+	if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, 33<<20)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	newReading[string](t).run(func(top *stream.Topology) stream.Stream[string] {
+		return stream.Map(stream.From(top, "in", textsOf(b, topic)), "size", func(s string) string { return fmt.Sprint(len(s) >> 20) })
+	}).has("33")
 }

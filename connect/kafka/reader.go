@@ -81,7 +81,7 @@ func (r *reader[T]) Wait(ctx context.Context) error {
 // emit adds records of the runs, as many as the batch has room for.
 func (r *reader[T]) emit(ctx context.Context, into *connect.Batch[T, position]) error {
 	records, bytes := into.Room()
-	r.limit = sizes.LimitOf(ctx)
+	r.limit = sizes.GivenLimitOf(ctx)
 	freed := 0
 	defer func() { r.release(r.feed, freed) }()
 	for len(r.runs) > 0 && !r.at.atEnd() {

@@ -51,6 +51,15 @@ func LimitOf(ctx context.Context) Limit {
 	return l
 }
 
+// GivenLimitOf is LimitOf if the run has a setting, and else 0. It is for sources whose outside
+// bounds a record, and hands it over whole.
+func GivenLimitOf(ctx context.Context) Limit {
+	if bytes, _ := ctx.Value(settingKey{}).(int); bytes == 0 {
+		return 0
+	}
+	return LimitOf(ctx)
+}
+
 // Check returns a *LimitError if a record of n bytes is above the limit.
 func (l Limit) Check(n int) error {
 	if l != 0 && n > int(l) {
