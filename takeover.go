@@ -69,10 +69,11 @@ func (r *run) takeOver(ctx context.Context) error {
 	r.warnUndrained()
 	r.signed.Store(true)
 	if sink := r.unsureSink(); sink != "" {
+		if r.draining() {
+			return classified{fmt.Errorf("topology %q is not drained: %s (without --drain), then stop it", r.plan.Name, drain.Unsure(sink)), ErrNotDrained}
+		}
 		r.own.Format, r.own.Plan = r.found.Format, r.found.Plan
-		r.onNotice(slog.LevelWarn, "log", fmt.Sprintf("an earlier release has left it without a drain, and sink %q cannot tell how far it had written: "+
-			"the rules of that release, under which keys may lose their order, hold until the next drain; "+
-			"let the job pass the point at which it ended, then stop it and start it again", sink))
+		r.onNotice(slog.LevelWarn, "log", drain.Unsure(sink)+", then stop it and start it again")
 	}
 	return r.adopt(ctx)
 }
@@ -80,23 +81,12 @@ func (r *run) takeOver(ctx context.Context) error {
 // unsureSink names a sink for which the switch of rules must wait, since values that it may have written would come with
 // other message ids; "" if there is none.
 func (r *run) unsureSink() string {
-	if !rules.OfFormat(r.found.Format).ShufflesForwardEdges() || r.stopped.Drained || r.draining() || !r.plan.Strategy.KeepsIDs() {
-		return ""
-	}
 	for n, t := range r.plan.Tasks {
-		if r.tasks[n].Info().Unsure && rerouted(t.Operator, map[*topology.Operator]bool{}) {
+		if r.tasks[n].Info().Unsure && !r.stopped.Drained {
 			return t.Operator.Name
 		}
 	}
 	return ""
-}
-
-// rerouted reports whether the latest rules send values over other channels on their way to an operator.
-func rerouted(o *topology.Operator, seen map[*topology.Operator]bool) bool {
-	seen[o] = true
-	return slices.ContainsFunc(o.Inputs, func(e *topology.Edge) bool {
-		return e.Routing() != "" && o.Parallel > 1 || !seen[e.From] && rerouted(e.From, seen)
-	})
 }
 
 // upgradeLate makes the switch of rules that takeOver has put off, if it has. The topology is drained.

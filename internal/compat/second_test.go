@@ -2,6 +2,7 @@ package compat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -46,6 +47,11 @@ func TestSwitchWaitsForUnsureSink(t *testing.T) {
 					close(drain)
 				}
 			}}
+			now, idle := make(chan struct{}), &scenario.Env{Pauses: true, Read: func(string, int64) {}}
+			close(now)
+			if _, err := askback.Run(ctx, s.Build(idle), append(s.Options(idle), askback.WithDrain(now, 0))...); !errors.Is(err, askback.ErrNotDrained) {
+				t.Fatalf("a drain before the job has run: %v", err)
+			}
 			var log strings.Builder
 			must.Get(askback.Run(ctx, s.Build(e), append(s.Options(e), askback.WithDrain(drain, 0), askback.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))...))
 			if _, then, _ := strings.Cut(log.String(), "until the next drain"); !strings.Contains(then, "and upgraded") || strings.Contains(then, "not saved") {

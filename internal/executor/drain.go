@@ -2,6 +2,7 @@ package executor
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/status"
@@ -9,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/task/drain"
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 )
 
 // errRules is the end of an incarnation by SetRules.
@@ -86,7 +88,8 @@ func (e *Executor) publishQuiesced(in *incarnation) {
 	i.Quiesced, e.rests = 0, 0
 	if now, is := in.core.Quiesced(); is && !in.killed.Load() {
 		i.Quiesced, i.QuiescePositions = now, migrate.Positions(in.core.Status())
-		i.Unsure = gather.Unsure(in.core.Operator())
+		i.Unsure = e.rules.ShufflesForwardEdges() && e.opt.Config.Plan.Strategy.KeepsIDs() && gather.Unsure(in.core.Operator()) &&
+			rerouted(e.opt.Config.Task.Operator, map[*topology.Operator]bool{})
 		if in.core.Rests() {
 			e.rests = i.Incarnation
 		}
@@ -97,4 +100,12 @@ func (e *Executor) publishQuiesced(in *incarnation) {
 			e.opt.OnQuiesced()
 		}
 	}
+}
+
+// rerouted reports whether the latest rules send values over other channels on their way to an operator.
+func rerouted(o *topology.Operator, seen map[*topology.Operator]bool) bool {
+	seen[o] = true
+	return slices.ContainsFunc(o.Inputs, func(e *topology.Edge) bool {
+		return e.Routing() != "" && o.Parallel > 1 || !seen[e.From] && rerouted(e.From, seen)
+	})
 }

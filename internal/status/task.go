@@ -60,6 +60,9 @@ type Task struct {
 	// QuiescePositions is the hash of its channels' positions when it last stood still. A heartbeat
 	// has 0 unless the task stands still as its assignment asks.
 	QuiescePositions uint64 `json:"quiesce_positions,string,omitempty"`
+	// Unsure is set by a sink that stands still under earlier rules, and cannot tell how far it wrote before a
+	// crash. Under the latest rules such values would come again with other message ids.
+	Unsure bool `json:"unsure,omitempty"`
 	// Proven is the last trial in which the task has repeated its log; see task.Core.Proven.
 	Proven uint64 `json:"proven,omitempty"`
 	// Probation is set when the task has begun on probation, and Eager while it has work that waits for

@@ -46,3 +46,9 @@ func (l Look) Confirms(before uint64) bool { return before != 0 && l.Sum() == be
 // Unchecked is what a user is told when another program goes on from a log that was not drained.
 const Unchecked = "this program emits what the log holds of the earlier one; if it differs for later tuples, " +
 	"a sink that writes at once keeps what the earlier one wrote for the last of them"
+
+// Unsure says why a log keeps the rules of an earlier release; see status.Task.Unsure. The caller adds how to drain.
+func Unsure(sink string) string {
+	return `an earlier release has left the log without a drain, and sink "` + sink + `" cannot tell how far it had written: ` +
+		"the rules of that release, under which keys may lose their order, hold until the next drain; let the job pass the point at which it ended"
+}

@@ -155,7 +155,7 @@ func (c *Core) advanceDrain(now time.Time, t *topology) *Write {
 	all, missing := c.taskStates(t)
 	// A restored spout of release 0.1 repeats nothing while it quiesces, so its hold ends when its tasks have begun.
 	if r.Drain.Next == nil && missing == "" && (!drains(&r.Spec) || len(r.Spec.Versions) == 0) {
-		return t.drained(now)
+		return t.drained(now, all)
 	}
 	if trial := r.Trial(); trial != 0 && missing == "" && !slices.ContainsFunc(all, func(its status.Task) bool { return its.Proven != trial }) {
 		next, d := t.change(), *r.Drain
@@ -176,17 +176,21 @@ func (c *Core) advanceDrain(now time.Time, t *topology) *Write {
 		d.Look, next.Drain = l.Sum(), &d
 		return t.write(next)
 	}
-	return t.drained(now)
+	return t.drained(now, all)
 }
 
 // drained returns the step that follows a standstill.
-func (t *topology) drained(now time.Time) *Write {
+func (t *topology) drained(now time.Time, all []status.Task) *Write {
 	r := t.record
 	if p := r.Drain.Next; p != nil {
 		return t.switchTo(now, p, true)
 	}
 	next := t.change()
 	next.Drain, next.Writer = nil, ""
+	if i := slices.IndexFunc(all, func(its status.Task) bool { return its.Unsure }); i >= 0 && !clean(r) {
+		text := drain.Unsure(all[i].Alias.Operator) + ", then submit it with --resume"
+		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: text})
+	}
 	if to := newest(&r.Spec); r.Written.Format < to.Format {
 		next.Written, next.Drain = to, &cluster.Drain{Since: wall(now), Hold: true, Clean: true}
 		text := fmt.Sprintf("is drained under the rules of format %d, and goes on under those of format %d", r.Written.Format, to.Format)

@@ -154,6 +154,21 @@ func TestDeployUpgrades(t *testing.T) {
 	}
 }
 
+// A sink that cannot tell how far it has written keeps the earlier rules until a running job is drained.
+func TestDeployWaitsForUnsureSink(t *testing.T) {
+	w := begun(t, func(*cluster.Spec) {})
+	w.unsure = true
+	w.stand(7)
+	w.mustDeploy("c", func(q *cluster.SubmitRequest) { q.NoDrain = true })
+	if r := w.until("released", released); !runs("c")(r) || r.Written.Format != 1 {
+		t.Fatalf("without a drain: %+v", r)
+	}
+	w.mustDeploy("c", nil)
+	if r := w.until("released", released); r.Written.Format != 2 {
+		t.Fatalf("after a drain: %+v", r)
+	}
+}
+
 // A task that is complete stands still.
 func TestDeployBesideCompleteTask(t *testing.T) {
 	w := begun(t, today)

@@ -52,6 +52,7 @@ type world struct {
 	story     *story                                    // nil: it is not written down
 	keeps     map[string]status.StateKind               // the state that operators keep
 	stands    map[msgid.Alias]uint64                    // where tasks stand still when they are to
+	unsure    bool                                      // they report status.Task.Unsure then
 	rooted    bool                                      // all tasks have snapshots of their own
 	loading   bool                                      // no standby is ready
 	outdated  string                                    // a supervisor of an earlier release
@@ -162,7 +163,7 @@ func (w *world) heartbeat(name string) {
 					t.Proven = d.Trial
 				}
 				if r.Record.Rescale != nil || r.Record.Drain != nil {
-					t.QuiescePositions = w.stands[alias]
+					t.QuiescePositions, t.Unsure = w.stands[alias], w.unsure
 				}
 				b.Tasks = append(b.Tasks, t)
 			}
