@@ -336,7 +336,10 @@ func (s *story) event(e askback.Event) {
 		s.line("NOT SAVED", "%v", e.Err)
 		return
 	case askback.Notice:
-		s.line("hint", "%s: %v", e.Connection, e.Err)
+		if what = "hint"; e.Connection == "plan" {
+			what = "warning"
+		}
+		s.line(what, "%s: %v", e.Connection, e.Err)
 		return
 	case askback.UnsavedState, askback.Undrained:
 		what = "hint"

@@ -65,7 +65,7 @@ func (c *compiler) cross(e edge, n *node) heritage {
 	case e.grouping == rebalance:
 		if h = (heritage{keyless: true, ended: h.ended}); to.parallel > 1 {
 			in.shown.EndsOrder = true
-			h.ended = fmt.Sprintf("Rebalance deals the values of step %q out to the tasks of step %q. Leave it out, or use KeyBy", e.from.node.name, n.name)
+			h.ended = fmt.Sprintf("Rebalance deals the values of step %q out to the tasks of step %q. Leave it out", e.from.node.name, n.name)
 		}
 	case e.grouping != forward:
 	case to.parallel == 1:
@@ -89,11 +89,12 @@ func (c *compiler) widen(in *channelIn, h heritage, n *node) heritage {
 	}
 	if one := h.oneKey; one != nil && c.of[one].parallel < tasks {
 		c.warn(n, "the results of each task of step %q have no keys of their own, and stay together to keep their order: they reach %d of its %d tasks. "+
-			"Call Rebalance before it if their order does not matter, or else use KeyBy", one.name, c.of[one].parallel, tasks)
+			"Call Rebalance before it if their order does not matter, or else let it read by key (OnKeyed, ToKeyed)", one.name, c.of[one].parallel, tasks)
 	}
 	if h.keyless {
 		in.shown.EndsOrder = true
-		h.ended = fmt.Sprintf("step %q has more tasks than step %q, whose values have no key. Give both the same number with Parallel, or use KeyBy", n.name, from.node.name)
+		h.ended = fmt.Sprintf("step %q has more tasks than step %q, whose values have no key. "+
+			"Give it no more tasks than that, or let it read by key (Process with OnKeyed)", n.name, from.node.name)
 	}
 	return h
 }
@@ -123,6 +124,9 @@ func (c *compiler) follow(o *output) {
 func (n *node) bequeath(o *output, in heritage) heritage {
 	if in.keyed && (o.dead || n.mixesKeys()) {
 		in.keyless, in.oneKey = false, n
+	}
+	if n.state.Kind == meaning.Sort && o == n.outputs[0] { // they have the order of their times
+		in.ended = ""
 	}
 	return in
 }

@@ -79,4 +79,8 @@ func partitionsAsTold(l *sinkLab) {
 	l.fails(s.Write(l.t.Context(), "0", "0"), isValuesFault, "returned 3", "0 to 2")
 	l.write(s, "1", "1", "2", "3", "1")
 	l.has("3", "2", "1", "1")
+	key := l.sink().Partition(func(string, int) int { return 0 }).NewKey()
+	if a, b := key(nil, "a"), key(nil, "b"); len(a) == 0 || !bytes.Equal(a, b) {
+		l.t.Error("records of one partition may go to several tasks")
+	}
 }

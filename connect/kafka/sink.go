@@ -76,7 +76,8 @@ func (p *Producer[T]) Key(key func(T) string) *Producer[T] {
 }
 
 // Partition chooses the partition of each record, from 0 to partitions-1. Another number is the
-// value's fault. Records of one key stay in order only if they get the same partition.
+// value's fault. Records of one key stay in order only if they get the same partition. Without
+// a key all records go through one task, to keep their order, unless stream.ToKeyed divides them.
 func (p *Producer[T]) Partition(of func(v T, partitions int) int) *Producer[T] {
 	p.partition = of
 	return p

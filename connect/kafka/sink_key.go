@@ -32,6 +32,9 @@ func WithKey[K, T any](sink *Producer[T], f format.Format[K], key func(T) K) *Pr
 
 // NewKey implements stream.KeyedSink.
 func (p *Producer[T]) NewKey() func(dst []byte, v T) []byte {
+	if p.key == nil && p.partition != nil { // senders do not know the number of partitions
+		return func(dst []byte, _ T) []byte { return append(dst, 0) }
+	}
 	if p.key == nil {
 		return nil
 	}

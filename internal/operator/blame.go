@@ -149,7 +149,7 @@ func (h Host) blameRecord(err error, t *Type, v Ref) {
 func (h Host) unsent(err error, t *Type, v Ref) {
 	x := h.x
 	if x.blame.Record == nil || h.step.Combines || !x.ofValue(err) {
-		x.setErr(err)
+		x.setErr(h.Named(err))
 		return
 	}
 	if out, ok := x.out.(interface{ Forgive() }); ok {

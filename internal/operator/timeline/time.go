@@ -31,9 +31,9 @@ func Nanos(t time.Time) (int64, bool) {
 // Invalid is the error of a value without a proper event time.
 func Invalid(t time.Time) error {
 	if t.IsZero() {
-		return fmt.Errorf("event time is the zero time.Time: set it, or filter such values out before")
+		return fmt.Errorf("event time is the zero time.Time: set it, filter such values out before, or declare Drop or DeadLetters on the step")
 	}
-	return fmt.Errorf("event time %s is not between the years 1750 and 2200: correct it, or filter such values out before", t.Format(time.RFC3339Nano))
+	return fmt.Errorf("event time %s is not between the years 1750 and 2200: correct it, filter such values out before, or declare Drop or DeadLetters on the step", t.Format(time.RFC3339Nano))
 }
 
 // Plus returns the time d after at, but none beyond the range of event time.

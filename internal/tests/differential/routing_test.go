@@ -74,6 +74,10 @@ func TestRoutings(t *testing.T) {
 		"ToKeyed behind Rebalance": {func(in linkPipe, e *ending) {
 			stream.ToKeyed(stream.KeyBy(passed(in.Rebalance(), "a"), link.id), "out", e)
 		}, 2, "in shuffle, order ends", "Rebalance deals"},
+		"sorted again": {func(in linkPipe, e *ending) {
+			timed := stream.AssignTime(in, "time", link.when, 0)
+			stream.To(stream.KeyBy(passed(timed.Rebalance(), "a"), link.id).Sort("sort").DropLate(), "out", keyedEnding{e})
+		}, 2, "in shuffle, order ends", ""},
 		"dead letters by key": {func(in linkPipe, e *ending) {
 			counts := stream.KeyBy(refused(in), func(d stream.Dead[link]) int64 { return d.Value.ID }).Count("count").Parallel(4)
 			stream.To(stream.Map(counts, "a", func(e stream.Entry[int64, int64]) link { return link{ID: e.Key} }), "out", e)
