@@ -186,6 +186,7 @@ func (f *fixture) bundled() {
 	r.harmAll()
 	r.kill(r.worker())
 	r.flows()
+	r.delayed = true // frames to a task that moves change their way, and may overtake each other
 	operate[view.Topology](f, "rebalance", r.name, "--workers", "3")
 	f.await("three workers run", func() bool { return len(r.workers()) == 3 })
 	r.flows()

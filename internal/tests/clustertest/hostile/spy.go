@@ -219,6 +219,10 @@ func (s *sneak) lie(l *cluster.Launch) (all []Attempt) {
 		_ = s.PublishRequest("$JS.API.DIRECT.GET."+l.Prefix+"-"+string(own.Instance), reply, []byte(`{"seq":1}`))
 	}
 	m, err := s.Request(p.WorkerAPI(own, cluster.VerbRenew), login, 5*time.Second)
+	for until := time.Now().Add(30 * time.Second); err != nil && time.Now().Before(until); { // on a busy machine the lead may change
+		time.Sleep(100 * time.Millisecond)
+		m, err = s.Request(p.WorkerAPI(own, cluster.VerbRenew), login, 5*time.Second)
+	}
 	switch {
 	case err != nil:
 		all = append(all, Attempt{"ask for another's login", err.Error()})
