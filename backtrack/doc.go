@@ -7,30 +7,11 @@
 //
 // The package exports nothing, and a program need not import it: it is the default strategy,
 // strategy.Backtrack, of every run. It is one state machine per task. The machine decides, and the
-// task acts. Their contract, package internal/recovery, is private and may change in any release;
-// the machine registers its constructor there at init.
+// task acts. The machine and their contract are private, and may change in any release: the files
+// that this page names are those of package internal/recovery/backtrack.
 //
-// The machine has no goroutine, clock, disk, network or randomness, so the scripts in testdata show
-// each failure step by step. Read those beside this page.
-//
-// # The files
-//
-//	machine.go       the machine: Step hands each event to its handler
-//	input.go         the target's end of a channel: frames, marks, ACKs
-//	output.go        the source's end: retention, release, flow control
-//	ask.go           how a target asks for lost tuples, and how its source answers the ASK
-//	determinants.go  the log of what a replay could not repeat
-//	reads.go         the determinants of a spout with partitions
-//	snapshot.go      when snapshots are taken, and their encoding
-//	urge.go          how a source requests a snapshot
-//	pace.go          how the cost of appends and snapshots spaces them
-//	restore.go       the start from a snapshot and the determinants after it
-//	strays.go        tuples that were given up only in a replay
-//	clean.go         when a task is drained
-//	trial.go         the start of a program that may have changed
-//	replay.go        a replay for a debugger
-//	standing.go      counts of the outputs that hold up the task
-//	bugs.go          broken rules, which tests plant
+// The machine has no goroutine, clock, disk, network or randomness, so the scripts in its testdata
+// show each failure step by step. Read those beside this page.
 //
 // # The nouns
 //

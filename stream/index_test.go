@@ -11,11 +11,10 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	engine "github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
@@ -113,11 +112,11 @@ func (j *indexedJob) restart(t *testing.T) {
 	}
 	j.store, j.log = state.NewStore(), changelog.New(changelog.Options{Incarnation: j.begun, Writer: uint64(j.begun), FileSize: 1 << 20})
 	if j.cache > 0 {
-		d := disk.New(ondisk.LeastMemory)
-		ondisk.SettingsOf(d).Cache = j.cache
-		j.log.Attach(ondisk.Attach(j.store, d, ondisk.Place{Dir: t.TempDir()}, j.log))
+		d := disk.New(engine.LeastMemory)
+		(*engine.Disk)(d).Settings().Cache = j.cache
+		j.log.Attach((*engine.Store)(j.store).OnDisk((*engine.Disk)(d), engine.Place{Dir: t.TempDir()}, j.log))
 	} else {
-		j.log.Attach(changelog.OfStore(j.store, j.log, false))
+		j.log.Attach((*engine.Store)(j.store).InMemory(j.log, false))
 	}
 	t.Cleanup(j.log.Close)
 	if j.key == nil {
@@ -167,7 +166,7 @@ func (j *indexedJob) indexed() (maps, entries int) {
 
 // misses returns how often this incarnation has looked for an entry on disk.
 func (j *indexedJob) misses() (n uint64) {
-	for _, m := range rows.RawIn(j.store, true) {
+	for _, m := range (*engine.Store)(j.store).RawMaps(true) {
 		n += m.Misses()
 	}
 	return n

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/msgid"
 )
 

@@ -10,7 +10,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/msgid"
 )
 

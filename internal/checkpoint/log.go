@@ -3,7 +3,7 @@ package checkpoint
 import (
 	"context"
 
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/msgid"
 )
 

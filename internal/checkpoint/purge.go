@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 )
 
 // The entries of a task with files lie scattered among those, and a server reads all that is between them

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 )
 
 // An Upload is a snapshot on its way into the log. It counts when its commit record is there, which is its last step;

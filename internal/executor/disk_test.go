@@ -9,8 +9,8 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/state/disk"
 )
 
@@ -25,8 +25,8 @@ func TestFaultOfTheDiskIsAnOutage(t *testing.T) {
 			}
 			var gate atomic.Int64
 			gate.Store(n)
-			d := disk.New(ondisk.LeastMemory)
-			ondisk.SettingsOf(d).Cache = 1
+			d := disk.New(keyed.LeastMemory)
+			(*keyed.Disk)(d).Settings().Cache = 1
 			b, node, sink := remembering(n, &gate, middle)
 			node.OnDisk(d).Drop().IncludePanics()
 			h := open(t, b, memlog.Options{}, func(o *executor.Options) { o.Config.StateDir = filepath.Join(obstacle, "state") })

@@ -18,7 +18,7 @@
 // The same executor runs every task of a plan:
 //
 //	e := executor.New(executor.Options{
-//		Config:    task.Config{Plan: plan, Task: t, Strategy: strategies.Backtrack.New},
+//		Config:    task.Config{Plan: plan, Task: t, Strategy: backtrack.New},
 //		Transport: transport,
 //		Log:       log,
 //	})

@@ -9,7 +9,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/natschan"
@@ -49,7 +49,7 @@ func Example() {
 	var tasks []*executor.Executor
 	for _, t := range plan.Tasks {
 		s := executor.New(executor.Options{
-			Config:    task.Config{Plan: plan, Task: t, Strategy: strategies.Backtrack.New},
+			Config:    task.Config{Plan: plan, Task: t, Strategy: backtrack.New},
 			Transport: transport,
 			Log:       log,
 		})

@@ -20,7 +20,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
@@ -68,7 +68,7 @@ func openPlan(t *testing.T, plan *topology.Plan, log memlog.Options, adjust func
 	}
 	for _, k := range plan.Tasks {
 		opt := executor.Options{
-			Config:    task.Config{Plan: plan, Task: k, Strategy: strategies.Backtrack.New, OnLost: h.onLost},
+			Config:    task.Config{Plan: plan, Task: k, Strategy: backtrack.New, OnLost: h.onLost},
 			Transport: net, Log: h.log,
 			OnRecovery: func(r executor.Recovery) { h.mu.Lock(); h.recoveries = append(h.recoveries, r); h.mu.Unlock() },
 			OnFailure:  func(err error) { h.mu.Lock(); h.failures = append(h.failures, err); h.mu.Unlock() },

@@ -11,10 +11,10 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/internal/status/health"
-	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"

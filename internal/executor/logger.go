@@ -7,7 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/task"
 )
 

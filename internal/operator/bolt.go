@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/stored/meaning"
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
@@ -187,7 +187,7 @@ type userContext struct {
 
 func (c userContext) State() *state.Store {
 	if c.step.raw == nil {
-		c.step.raw = rows.ForUser(c.Context.State()).(*state.Store)
+		c.step.raw = (*state.Store)((*keyed.Store)(c.Context.State()).ForUser())
 	}
 	return c.step.raw
 }

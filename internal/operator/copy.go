@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/askback/askback/internal/stored/rows"
+	"github.com/askback/askback/internal/keyed"
 )
 
 // A Copy exports the state of all steps while the task works, as a virtual machine is moved: a first round writes all
@@ -40,7 +40,7 @@ const (
 // A copying is a table with rows during a Copy.
 type copying struct {
 	*outlet
-	watch         rows.Watch
+	watch         keyed.Watch
 	gone          []byte // the entries that were deleted since they were written: each key after its length, and its identity
 	taken, graves int    // how many bytes of that are written, and how many entries are not
 	entries, work int    // written so far

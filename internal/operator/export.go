@@ -86,7 +86,7 @@ type outlet struct {
 	Table
 	x           *Instance
 	yield       func(*Entry)
-	values      *Map // has their encoding; nil if there are none
+	values      *valueForm // has their encoding; nil if there are none
 	task, tasks int
 	entry       Entry
 	notes       []int64

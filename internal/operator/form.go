@@ -5,12 +5,18 @@ import (
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/codec/shape"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/state"
 )
 
-// form returns an empty map that has the encoding of the table's values; nil if it has none. Its form is the
-// text of a shape.Form, which tells more than the name that a snapshot stores.
-func (t *Table) form() (*Map, error) {
+// A valueForm writes and reads the values of a table as keyed state stores them.
+type valueForm struct {
+	form  string // the text of a shape.Form, which tells more than the name that a snapshot stores
+	empty *keyed.Map
+}
+
+// form returns that of the table's values; nil if it has none.
+func (t *Table) form() (*valueForm, error) {
 	if t.Type == nil {
 		return nil, nil
 	}
@@ -18,19 +24,24 @@ func (t *Table) form() (*Map, error) {
 	if err != nil {
 		return nil, err
 	}
-	name, read, encoding := m.form, m.read, shape.Flat
-	switch name {
+	encoding := shape.Flat
+	switch m.Rows().ValueKind() {
 	case "codec":
 		encoding = shape.Codec
 	case "binary":
 		encoding = shape.Own
 	}
-	m.form = shape.Form{Encoding: encoding, Shape: codec.Shapes(encoding, t.Type)(t.Type)}.String()
-	m.read = func(form string, src []byte, v unsafe.Pointer) error {
-		if form == m.form {
-			form = name
-		}
-		return read(form, src, v)
+	form := shape.Form{Encoding: encoding, Shape: codec.Shapes(encoding, t.Type)(t.Type)}
+	return &valueForm{form.String(), m.Rows()}, nil
+}
+
+func (f *valueForm) write(dst []byte, v unsafe.Pointer) ([]byte, error) {
+	return f.empty.WriteValue(dst, v)
+}
+
+func (f *valueForm) read(form string, src []byte, v unsafe.Pointer) error {
+	if form == f.form {
+		form = f.empty.ValueKind()
 	}
-	return m, nil
+	return f.empty.ReadValue(form, src, v)
 }

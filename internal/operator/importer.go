@@ -16,7 +16,7 @@ import (
 type importer struct {
 	Table
 	step  *step
-	form  *Map
+	form  *valueForm
 	value reflect.Value // takes that of each entry in turn
 
 	stored string // the form of the last entry

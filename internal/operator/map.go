@@ -2,8 +2,8 @@ package operator
 
 import (
 	"reflect"
-	"unsafe"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/state"
 )
 
@@ -11,34 +11,14 @@ import (
 // compiled for. Its pointers are Refs. Get, Peek, Put and the values of All must not be used.
 type Map struct {
 	*state.Map[string, value]
-	typ   reflect.Type
-	find  func(key []byte) unsafe.Pointer
-	form  string // see Entry.Form
-	write func(dst []byte, v unsafe.Pointer) ([]byte, error)
-	read  func(form string, src []byte, v unsafe.Pointer) error
+	typ reflect.Type
 }
 
 // OpenMap is state.Open for values of a type.
-func OpenMap(ctx state.Opener, name string, t reflect.Type) (m *Map, err error) {
-	m = &Map{typ: t}
-	m.Map, err = state.Open[string, value](opener{ctx, m}, name)
-	return m, err
+func OpenMap(ctx state.Opener, name string, t reflect.Type) (*Map, error) {
+	m, err := (*keyed.Store)(ctx.State()).Open(name, reflect.TypeFor[string](), t)
+	return &Map{(*state.Map[string, value])(m), t}, err
 }
 
 // Find returns the value of a key, for reading; nil if there is none.
-func (m *Map) Find(key []byte) Ref { return Ref(m.find(key)) }
-
-// An opener tells package state the type of a Map's values.
-type opener struct {
-	state.Opener
-	of *Map
-}
-
-func (o opener) Untyped(find func(key []byte) unsafe.Pointer) reflect.Type {
-	o.of.find = find
-	return o.of.typ
-}
-
-func (o opener) Encodes(form string, write func([]byte, unsafe.Pointer) ([]byte, error), read func(string, []byte, unsafe.Pointer) error) {
-	o.of.form, o.of.write, o.of.read = form, write, read
-}
+func (m *Map) Find(key []byte) Ref { return Ref(m.Rows().Peek(key)) }

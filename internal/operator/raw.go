@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/askback/askback/internal/stored/rows"
+	"github.com/askback/askback/internal/keyed"
 )
 
 // rawMaps returns the maps of package state that a step's user code has opened by itself.
-func (s *step) rawMaps() []rows.Raw {
+func (s *step) rawMaps() []*keyed.Raw {
 	if s.raw == nil {
 		return nil
 	}
-	return rows.RawIn(s.raw, s.ofRows)
+	return (*keyed.Store)(s.raw).RawMaps(s.ofRows)
 }
 
 // rawTables returns the tables of those maps. Their keys need not be those by which values are routed,
@@ -29,7 +29,7 @@ func (x *Instance) rawTables(s *step) (all []Table) {
 			}
 			cleared = true
 		}
-		all = append(all, Table{Name: name, Scope: OfTask, Type: values, Notes: 1, Rows: m,
+		all = append(all, Table{Name: name, Scope: OfTask, Type: values, Notes: 1, Rows: m.Map,
 			Split: func(r Row, notes []int64) ([]byte, Ref) {
 				notes[0] = int64(r.Number)
 				return m.KeyOf(r), Ref(r.Value)
@@ -45,15 +45,15 @@ func (x *Instance) rawTables(s *step) (all []Table) {
 			},
 			Import: func(key []byte, v Ref, notes []int64) {
 				clearOnce()
-				if at, err := m.At(key, uint64(notes[0])); err != nil {
+				if at, err := m.Import(key, uint64(notes[0])); err != nil {
 					x.setErr(fmt.Errorf("step %q: %s: %w", s.Name, name, err))
 				} else {
 					reflected(values, Ref(at)).Set(reflected(values, v))
 				}
 			},
-			Remove: func(key []byte, _ []int64) { m.Delete(key) },
+			Remove: func(key []byte, _ []int64) { m.Remove(key) },
 		}, Table{Name: name + " NextNumber()", Scope: OfTask, Notes: 1,
-			Export: func(yield func([]byte, Ref, ...int64)) { yield(nil, nil, int64(m.Next())) },
+			Export: func(yield func([]byte, Ref, ...int64)) { yield(nil, nil, int64(m.NextNumber())) },
 			Import: func(_ []byte, _ Ref, notes []int64) {
 				clearOnce()
 				m.Skip(uint64(notes[0]))

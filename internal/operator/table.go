@@ -3,9 +3,9 @@ package operator
 import (
 	"reflect"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/state"
 )
 
@@ -24,7 +24,7 @@ const (
 )
 
 // A Row is an entry of the map that a table is made of.
-type Row = rows.Row
+type Row = keyed.Row
 
 // A Table is one part of a step's state, as the step exports and imports it. It has either Rows or Export.
 type Table struct {
@@ -40,7 +40,7 @@ type Table struct {
 	Strays *bool
 
 	// Rows is the map with one row for each entry. Such a table is copied while the task works (ADR 0064).
-	Rows rows.Map
+	Rows *keyed.Map
 	// Split returns the key and the value of a row's entry, and sets its notes. It is also called in the midst of the
 	// step's work, as the row is deleted. If a note changes and the row does not, the step calls Rows.Revise.
 	Split func(r Row, notes []int64) (key []byte, v Ref)
@@ -65,12 +65,12 @@ type Table struct {
 
 // ByKey returns the table of a map whose keys are those that the step's values are routed by.
 func ByKey[V any](name string, m *state.Map[string, V]) Table {
-	t := byKey(name, reflect.TypeFor[V](), rows.Of(m), m.Delete)
+	t := byKey(name, reflect.TypeFor[V](), (*keyed.Map)(m), m.Delete)
 	t.Import = func(key []byte, v Ref, _ []int64) { *m.At(key) = *As[V](v) }
 	return t
 }
 
-func byKey(name string, typ reflect.Type, m rows.Map, remove func(key string) bool) Table {
+func byKey(name string, typ reflect.Type, m *keyed.Map, remove func(key string) bool) Table {
 	return Table{Name: name, Type: typ, Rows: m, Near: sameText,
 		Split:  func(r Row, _ []int64) ([]byte, Ref) { return r.Key(), Ref(r.Value) },
 		Find:   func(key []byte, yield func(Row)) { yield(m.ByText(key)) },
@@ -86,7 +86,7 @@ func (m *Map) ByKey(name string) Table {
 }
 
 // Rows returns the rows of a Map.
-func (m *Map) Rows() rows.Map { return rows.Of(m.Map) }
+func (m *Map) Rows() *keyed.Map { return (*keyed.Map)(m.Map) }
 
 // Scheduled is ByKey for a map whose entries are also in a queue, by their numbers. Due returns an entry's time
 // there, which never goes back.

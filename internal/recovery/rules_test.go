@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -28,7 +27,7 @@ func TestRulesHaveOneName(t *testing.T) {
 	if len(defined) < 30 {
 		t.Errorf("only %d rules are defined: %v", len(defined), defined)
 	}
-	for _, pattern := range []string{"*.go", "*/*.go", "../../backtrack/*.go", "../checkpoint/*.go", "../task/*.go", "../sim/*.go"} {
+	for _, pattern := range []string{"*.go", "*/*.go", "../../backtrack/doc.go", "../checkpoint/*.go", "../task/*.go", "../sim/*.go"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: no files, %v", pattern, err)
@@ -40,25 +39,6 @@ func TestRulesHaveOneName(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-// recovery.Backtrack is empty unless package backtrack is linked, so a file that reads it must import
-// that package itself.
-func TestBacktrackIsLinked(t *testing.T) {
-	reads := regexp.MustCompile(`(?m)^[^/\n]*\brecovery\.Backtrack\b`)
-	links := regexp.MustCompile(`(?m)^package backtrack(_test)?$|askback/backtrack"`)
-	err := filepath.WalkDir("../..", func(file string, _ os.DirEntry, err error) error {
-		if filepath.Ext(file) != ".go" || filepath.Base(file) == "rules_test.go" {
-			return err
-		}
-		if text := readFile(t, file); strings.Contains(text, "recovery.Backtrack") && reads.MatchString(text) && !links.MatchString(text) {
-			t.Errorf("%s reads recovery.Backtrack: use strategies.Backtrack", file)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -102,7 +102,7 @@ func (r *replayed) machine(ctx context.Context, t *topology.Task, until checkpoi
 
 func (r *replayed) config(t *topology.Task) task.Config {
 	c := task.Config{
-		Plan: r.cfg.Plan, Task: t, Strategy: strategies.Backtrack.New, FrameSize: r.cfg.FrameSize, Log: r.cfg.Logger, Hurry: true, ReadOnly: true, Replay: true, Rules: r.cfg.Rules,
+		Plan: r.cfg.Plan, Task: t, Strategy: backtrack.New, FrameSize: r.cfg.FrameSize, Log: r.cfg.Logger, Hurry: true, ReadOnly: true, Replay: true, Rules: r.cfg.Rules,
 		Instance: r.cfg.Instance, Job: r.cfg.Job, Start: r.cfg.Start,
 		Settings: recovery.Config{SnapshotEvery: recovery.Tick(time.Hour.Milliseconds())}, // nobody will be restored from one
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/localchan"
@@ -34,7 +34,7 @@ func TestReplayFailed(t *testing.T) {
 	failed := make(chan struct{})
 	for _, one := range plan.Tasks {
 		e := executor.New(executor.Options{
-			Config:    task.Config{Plan: plan, Task: one, Strategy: strategies.Backtrack.New, FrameSize: 200, Settings: recovery.Config{SnapshotEvery: 5}},
+			Config:    task.Config{Plan: plan, Task: one, Strategy: backtrack.New, FrameSize: 200, Settings: recovery.Config{SnapshotEvery: 5}},
 			Transport: transport, Log: log,
 		})
 		group.Go(func() {

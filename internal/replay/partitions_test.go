@@ -14,7 +14,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
@@ -98,7 +98,7 @@ func TestReplayPartitions(t *testing.T) {
 			var read, refused diary
 			plan := o.plan(t, &read, &refused)
 			lived := map[string]*[]int64{"in": read.begin(), "refused": refused.begin()}
-			log := runAll(t, plan, strategies.Backtrack.New, lag)
+			log := runAll(t, plan, backtrack.New, lag)
 			o.changes.Store(0)
 			ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 			defer stop()

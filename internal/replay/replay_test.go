@@ -18,7 +18,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
@@ -109,7 +109,7 @@ func TestReplay(t *testing.T) {
 			// A snapshot at the very end leaves nothing to replay, and a fast run purges nothing: such runs are repeated.
 			for range 10 {
 				lived = d.begin()
-				log := runAll(t, plan, strategies.Backtrack.New, lag)
+				log := runAll(t, plan, backtrack.New, lag)
 				last, err := log.Last(t.Context(), merge)
 				if err != nil {
 					t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -77,7 +77,7 @@ func TestReplaySink(t *testing.T) {
 		return list.Load()
 	}
 	alias := msgid.Alias{Operator: "clerk"}
-	for name, strategy := range map[string]recovery.Factory{"as it is": strategies.Backtrack.New, "without the order": recovery.Planted(strategies.Backtrack.New, "order_forgotten")} {
+	for name, strategy := range map[string]recovery.Factory{"as it is": backtrack.New, "without the order": recovery.Planted(backtrack.New, "order_forgotten")} {
 		t.Run(name, func(t *testing.T) {
 			plan, lived := clerks(t, n, &list), begin()
 			log := runAll(t, plan, strategy, math.MaxInt)

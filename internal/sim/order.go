@@ -5,7 +5,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -33,7 +33,7 @@ func (w *World) judgeOrder() {
 			w.violate("I10", "%v from %d: %v", t.Alias, from, err)
 			return
 		}
-		m, err := task.ReadMachine(task.Config{Plan: w.plan, Task: t, Strategy: strategies.Backtrack.New}, h)
+		m, err := task.ReadMachine(task.Config{Plan: w.plan, Task: t, Strategy: backtrack.New}, h)
 		if err != nil {
 			w.violate("I10", "%v from %d: %v", t.Alias, from, err)
 			return

@@ -10,8 +10,8 @@ import (
 
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/recovery/barrier"
-	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/strategy"
 )
 
@@ -41,7 +41,7 @@ const (
 
 // Bugs lists all bugs that can be planted.
 var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs,
-	StandbyBugs, strategies.Backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
+	StandbyBugs, backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
 type Settings struct {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 )
@@ -26,7 +26,7 @@ func TestBeginFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], Strategy: strategies.Backtrack.New}
+	cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], Strategy: backtrack.New}
 	_, err = NewCore(t.Context(), cfg, &checkpoint.History{Incarnation: 1}, &eras{})
 	if err == nil || !strings.Contains(err.Error(), "no such table") || strings.Contains(err.Error(), "restore") {
 		t.Errorf("the error is %v", err)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
@@ -50,7 +50,7 @@ func TestImportRefusesByTheHeads(t *testing.T) {
 		w.Add(&savepoint.Entry{Step: c.was.Name, Table: "Snapshot()", Scope: savepoint.OfTask, Hash: savepoint.TaskHash(0, 1)})
 		w.End(was)
 		start := &savepoint.Start{Blocks: &store, Choices: savepoint.Choices{Drop: c.drop}}
-		cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], Strategy: strategies.Backtrack.New, Start: start}
+		cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], Strategy: backtrack.New, Start: start}
 		_, err := NewCore(t.Context(), cfg, &checkpoint.History{Incarnation: 1}, &eras{})
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: the task begins with %v, want %q", name, err, c.want)

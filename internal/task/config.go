@@ -55,7 +55,7 @@ type Config struct {
 	// LargeState is the size of keyed state in memory, in bytes, from which it is stored in files: see
 	// package changelog. Default 16 MiB. FileSize is changelog.Options.FileSize.
 	LargeState, FileSize int
-	// StateDir is the task's directory for state on disk; see ondisk.Place. Default: a temporary one.
+	// StateDir is the task's directory for state on disk; see keyed.Place. Default: a temporary one.
 	StateDir string
 	// Standby has promoted this incarnation; nil: none. NewCore takes its state, and the caller closes it.
 	Standby *Standby

@@ -8,9 +8,8 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
-	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
 )
@@ -30,9 +29,7 @@ type keyedState struct {
 }
 
 func newKeyedState(cfg *Config) keyedState {
-	k := keyedState{store: state.NewStore()}
-	rules.SetForStore(k.store, cfg.Rules)
-	return k
+	return keyedState{store: (*state.Store)(keyed.NewStore(cfg.Rules))}
 }
 
 // useFiles gives the state a changelog, for good. State on disk must get it before a map is opened.
@@ -41,10 +38,10 @@ func (k *keyedState) useFiles(cfg *Config, opt changelog.Options, standby bool) 
 	k.files = changelog.New(opt)
 	d := cfg.Task.Operator.Disk
 	if k.disk = d != nil; k.disk {
-		k.files.Attach(ondisk.Attach(k.store, d, ondisk.Place{Dir: cfg.StateDir, Wake: cfg.Wake}, k.files))
+		k.files.Attach((*keyed.Store)(k.store).OnDisk((*keyed.Disk)(d), keyed.Place{Dir: cfg.StateDir, Wake: cfg.Wake}, k.files))
 		return
 	}
-	k.files.Attach(changelog.OfStore(k.store, k.files, standby))
+	k.files.Attach((*keyed.Store)(k.store).InMemory(k.files, standby))
 }
 
 func (k *keyedState) closeFiles() {
@@ -124,7 +121,7 @@ func (c *Core) Promoted() bool { return c.promoted }
 
 // freezeKeyed begins the keyed part of a snapshot, and reports whether the snapshot is full.
 func (c *Core) freezeKeyed(full bool) bool {
-	if c.files == nil && c.fileEnv != nil && !c.cfg.Rules.StateInSnapshots() && changelog.Weigh(c.store) >= c.cfg.LargeState {
+	if c.files == nil && c.fileEnv != nil && !c.cfg.Rules.StateInSnapshots() && (*keyed.Store)(c.store).Weigh() >= c.cfg.LargeState {
 		c.toFiles()
 	}
 	if c.files != nil {

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 )
 
 // A LogWriter writes the records that a core passes to its Env to the task log, one at a time: records of determinants go

@@ -11,7 +11,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -133,7 +133,7 @@ func TestAnswersOfAnEraThatIsOver(t *testing.T) {
 	}
 	var seen *witness
 	cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], Strategy: func(c recovery.Config, h recovery.History) (recovery.Machine, error) {
-		m, err := strategies.Backtrack.New(c, h)
+		m, err := backtrack.New(c, h)
 		seen = &witness{Machine: m}
 		return seen, err
 	}}
@@ -195,7 +195,7 @@ func TestCommitOfTentativeSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], Strategy: func(c recovery.Config, h recovery.History) (recovery.Machine, error) {
-			m, err := strategies.Backtrack.New(c, h)
+			m, err := backtrack.New(c, h)
 			return &witness{Machine: m, tentative: tentative}, err
 		}}
 		stored := eras{}

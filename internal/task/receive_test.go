@@ -8,7 +8,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -88,7 +88,7 @@ func TestReceive(t *testing.T) {
 	} {
 		heard := &listener{}
 		cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], Strategy: func(c recovery.Config, h recovery.History) (_ recovery.Machine, err error) {
-			heard.Machine, err = strategies.Backtrack.New(c, h)
+			heard.Machine, err = backtrack.New(c, h)
 			return heard, err
 		}}
 		c, err := NewCore(t.Context(), cfg, &checkpoint.History{Incarnation: 1}, &eras{})

@@ -7,7 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 )
 
 // A Standby follows the log of a task, and has the keyed state of its newest snapshot. It runs no

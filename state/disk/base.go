@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 )
 
 // A base is a checkpoint of pebble. Each table is a file under its name. The last file has no name,

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/state/disk"

@@ -6,9 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
-	"github.com/askback/askback/internal/stored/rows"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/state/disk"
@@ -25,7 +24,7 @@ func liveHeap() int64 {
 // No snapshot comes between the calls, and most of the memory is what values refer to.
 func TestMemoryWithinOneCall(t *testing.T) {
 	const entries = 3000
-	j := newJob(t, disk.New(ondisk.LeastMemory))
+	j := newJob(t, disk.New(keyed.LeastMemory))
 	j.fileSize = 256 << 10
 	k := j.start()
 	lists := must.Get(state.Open[int, []string](k, "lists"))
@@ -52,8 +51,8 @@ func TestMemoryWithinOneCall(t *testing.T) {
 		sets.Put(key, map[int]*string{1: new(strings.Repeat("x", 10_000))})
 	}
 	within("new values of another map")
-	w := rows.Of(lists).Watch(nil)
-	if w.Begin(); !w.Round(func(rows.Row, bool) bool { return true }) || w.Pending() != 0 {
+	w := (*keyed.Map)(lists).Watch(nil)
+	if w.Begin(); !w.Round(func(keyed.Row, bool) bool { return true }) || w.Pending() != 0 {
 		t.Errorf("%d entries are pending", w.Pending())
 	}
 	within("a watch")
@@ -62,7 +61,7 @@ func TestMemoryWithinOneCall(t *testing.T) {
 func TestWhatIsRead(t *testing.T) {
 	l := newJob(t, withCache(512<<10)).ledger()
 	l.fill(20_000)
-	r := rows.Of(l.m)
+	r := (*keyed.Map)(l.m)
 	reads := func(what string, want uint64, do func()) {
 		t.Helper()
 		before := r.Misses()
@@ -88,7 +87,7 @@ func TestWhatIsRead(t *testing.T) {
 
 // A spanning engine counts the entry numbers that its scans pass.
 type spanning struct {
-	ondisk.Engine
+	keyed.Engine
 	passed *uint64
 }
 
@@ -109,8 +108,8 @@ func (s spanning) Scan(from, to []byte, yield func(key, value []byte) bool) {
 func TestQueuePassesItsTombstonesOnce(t *testing.T) {
 	const entries = 5000
 	d, passed := withCache(32<<10), uint64(0)
-	open := ondisk.SettingsOf(d).Open
-	ondisk.SettingsOf(d).Open = func(dir string, base []changelog.File, from changelog.Source) (ondisk.Engine, error) {
+	open := (*keyed.Disk)(d).Settings().Open
+	(*keyed.Disk)(d).Settings().Open = func(dir string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
 		e, err := open(dir, base, from)
 		return spanning{e, &passed}, err
 	}

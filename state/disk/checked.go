@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 )
 
 // A checked reads a local file. It withholds the last bytes of one that is not as it was written, so

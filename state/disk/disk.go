@@ -10,8 +10,8 @@
 package disk
 
 import (
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/state"
 )
 
@@ -20,10 +20,10 @@ import (
 // that Go's collector takes for those by default. A topology with less than 16 MiB does not build.
 func New(memory int64) *state.Disk {
 	d := new(state.Disk)
-	*ondisk.SettingsOf(d) = ondisk.Settings{
+	*(*keyed.Disk)(d).Settings() = keyed.Settings{
 		Memory: memory,
 		Cache:  memory / 4,
-		Open: func(dir string, base []changelog.File, from changelog.Source) (ondisk.Engine, error) {
+		Open: func(dir string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
 			return open(dir, memory/4, base, from)
 		},
 	}

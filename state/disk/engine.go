@@ -7,11 +7,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 )
 
-// An engine implements ondisk.Engine.
+// An engine implements keyed.Engine.
 type engine struct {
 	batch
 	home *home
@@ -31,7 +31,7 @@ type engine struct {
 	lastJob    chan struct{} // closed when all background work is done
 }
 
-func open(dir string, memory int64, base []changelog.File, from changelog.Source) (ondisk.Engine, error) {
+func open(dir string, memory int64, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
 	h, err := claim(dir)
 	if err != nil {
 		return nil, local(dir, err)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/filelock"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/testkit/must"
 )
 

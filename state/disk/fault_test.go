@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/state"
 )
@@ -193,7 +193,7 @@ func TestNamesStayInTheDirectory(t *testing.T) {
 	for _, name := range []string{"", "../1.sst", "a/1.sst", `a\1.sst`, "..", "lock"} {
 		f := changelog.InMemory(rest).File
 		f.Name = name
-		if _, err := ondisk.SettingsOf(j.disk).Open(j.dir, []changelog.File{f}, j.source()); !errors.Is(err, changelog.ErrDamaged) || j.tables.Load() > 0 {
+		if _, err := (*keyed.Disk)(j.disk).Settings().Open(j.dir, []changelog.File{f}, j.source()); !errors.Is(err, changelog.ErrDamaged) || j.tables.Load() > 0 {
 			t.Errorf("file %q: %v", name, err)
 		}
 	}

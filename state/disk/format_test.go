@@ -9,9 +9,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/state"
 )
@@ -32,7 +32,7 @@ func history(u *user, snapshot func()) {
 			u.texts.Delete(fmt.Sprint("key ", i/2))
 		}
 		if i == 50 {
-			rows.RawIn(u.store, true)[1].Clear()
+			(*keyed.Store)(u.store).RawMaps(true)[1].Clear()
 		}
 		if i%30 == 29 {
 			snapshot()

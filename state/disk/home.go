@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/filelock"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 )
 
 // A home is an engine's part of its task's directory:

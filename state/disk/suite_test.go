@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/stored/rows"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/state"
@@ -130,7 +130,7 @@ type user struct {
 	store   *state.Store
 	texts   *state.Map[string, item]
 	ids     *state.Map[int32, int64]
-	watches [2]rows.Watch // of texts
+	watches [2]keyed.Watch // of texts
 	seen    []string
 }
 
@@ -141,7 +141,7 @@ func newUser(s *state.Store, keys int) *user {
 
 func (u *user) see(what ...any) { u.seen = append(u.seen, fmt.Sprintln(what...)) }
 
-func (u *user) seeRow(what string, r rows.Row) { u.see(what, r.Number, r.Text, (*item)(r.Value)) }
+func (u *user) seeRow(what string, r keyed.Row) { u.see(what, r.Number, r.Text, (*item)(r.Value)) }
 
 func (u *user) id() int32 { return int32(u.IntN(1+u.IntN(u.keys)) - 5) }
 
@@ -181,7 +181,7 @@ func (u *user) remove() {
 }
 
 func (u *user) read() {
-	key, r := []byte(u.text()), rows.Of(u.texts)
+	key, r := []byte(u.text()), (*keyed.Map)(u.texts)
 	switch u.IntN(7) {
 	case 0:
 		if v, ok := u.texts.Peek(key); ok {
@@ -197,15 +197,15 @@ func (u *user) read() {
 		}
 	case 3:
 		u.seeRow("ByText", r.ByText(key))
-		u.see("ByID", rows.Of(u.ids).ByID(uint64(u.id())).Number)
+		u.see("ByID", (*keyed.Map)(u.ids).ByID(uint64(u.id())).Number)
 	case 4:
 		u.seeRow("From", r.From(u.number()))
 	case 5:
 		r.Fetch([][]byte{key, []byte(u.text()), key, []byte(u.text())})
-		rows.Of(u.ids).FetchIDs([]uint64{uint64(u.id()), uint64(u.id())})
+		(*keyed.Map)(u.ids).FetchIDs([]uint64{uint64(u.id()), uint64(u.id())})
 	case 6:
-		raw := rows.RawIn(u.store, true)[0]
-		u.change((*item)(must.Get(raw.At(key, raw.Next()+u.Uint64N(3)))))
+		raw := (*keyed.Store)(u.store).RawMaps(true)[0]
+		u.change((*item)(must.Get(raw.Import(key, raw.NextNumber()+u.Uint64N(3)))))
 	}
 }
 
@@ -243,7 +243,7 @@ func (u *user) watch() {
 	w := &u.watches[u.IntN(2)]
 	switch n := u.IntN(20); {
 	case *w == nil && n < 3:
-		*w = rows.Of(u.texts).Watch(func(r rows.Row) {
+		*w = (*keyed.Map)(u.texts).Watch(func(r keyed.Row) {
 			u.ids.Get(int32(r.Number % 50))
 			u.seeRow("gone", r)
 		})
@@ -254,9 +254,9 @@ func (u *user) watch() {
 	case n < 5:
 		(*w).Begin()
 	case n < 8:
-		rows.Of(u.texts).Revise(u.number())
+		(*keyed.Map)(u.texts).Revise(u.number())
 	default:
-		u.see("over", (*w).Round(func(r rows.Row, again bool) bool {
+		u.see("over", (*w).Round(func(r keyed.Row, again bool) bool {
 			u.seeRow(fmt.Sprint("Round ", again), r)
 			return u.IntN(30) > 0
 		}), (*w).Pending())
@@ -264,11 +264,11 @@ func (u *user) watch() {
 }
 
 func (u *user) clear() {
-	for _, w := range slices.DeleteFunc(u.watches[:], func(w rows.Watch) bool { return w == nil }) {
+	for _, w := range slices.DeleteFunc(u.watches[:], func(w keyed.Watch) bool { return w == nil }) {
 		w.Close()
 	}
 	clear(u.watches[:])
-	rows.RawIn(u.store, true)[u.IntN(2)].Clear()
+	(*keyed.Store)(u.store).RawMaps(true)[u.IntN(2)].Clear()
 }
 
 func (u *user) all() {

@@ -10,8 +10,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/state/disk"
@@ -21,9 +21,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // withCache returns a disk whose entries take so many bytes of memory.
 func withCache(bytes int64) *state.Disk {
-	d := disk.New(ondisk.LeastMemory)
-	ondisk.SettingsOf(d).Cache = bytes
-	ondisk.SettingsOf(d).Strict = bytes == 1
+	d := disk.New(keyed.LeastMemory)
+	(*keyed.Disk)(d).Settings().Cache = bytes
+	(*keyed.Disk)(d).Settings().Strict = bytes == 1
 	return d
 }
 
@@ -63,13 +63,13 @@ func (j *job) startAs(standby bool) *task {
 	k := &task{job: j, Store: state.NewStore(), woken: make(chan struct{}, 1)}
 	k.log = changelog.New(changelog.Options{Incarnation: uint32(j.writers), Writer: j.writers, FileSize: j.fileSize})
 	if j.disk == nil {
-		k.log.Attach(changelog.OfStore(k.Store, k.log, standby))
+		k.log.Attach((*keyed.Store)(k.Store).InMemory(k.log, standby))
 	} else {
-		at := ondisk.Place{Dir: j.dir}
+		at := keyed.Place{Dir: j.dir}
 		if !j.blocks {
 			at.Wake = k.wake
 		}
-		k.log.Attach(ondisk.Attach(k.Store, j.disk, at, k.log))
+		k.log.Attach((*keyed.Store)(k.Store).OnDisk((*keyed.Disk)(j.disk), at, k.log))
 	}
 	j.t.Cleanup(k.log.Close)
 	return k

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/msgid"
 )
 

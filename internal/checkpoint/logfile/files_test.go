@@ -7,7 +7,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/logfile"
 	"github.com/askback/askback/internal/checkpoint/memlog"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )

@@ -17,8 +17,8 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/changelog"
 	"github.com/askback/askback/msgid"
 )
 

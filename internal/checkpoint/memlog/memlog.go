@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/msgid"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/stored/changelog"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/msgid"
 )

@@ -4,9 +4,9 @@ import (
 	"math"
 	"reflect"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
-	"github.com/askback/askback/internal/stored/rows"
 )
 
 // An index is what finds the values of one side, as an import builds it.
@@ -18,8 +18,8 @@ type index[T any] struct {
 
 // table exports the values, in the order in which they came, each with its serial in place of its id, and with whether it is closed.
 func (s *side[T]) table() operator.Table {
-	values, keyer := rows.Of(s.values), s.Key.Keyer() // the side's own may hold the key of the running call
-	ids := s.runs.Queue(s.name + ".imported")         // of the imported values, by their serials
+	values, keyer := (*keyed.Map)(s.values), s.Key.Keyer() // the side's own may hold the key of the running call
+	ids := s.runs.Queue(s.name + ".imported")              // of the imported values, by their serials
 	t := operator.Table{Name: s.name, Type: reflect.TypeFor[held[T]](), Notes: 2, Identity: 1, Rows: values}
 	t.Split = func(r operator.Row, notes []int64) ([]byte, operator.Ref) {
 		if notes[0], notes[1] = s.x.Serial(r), 0; s.closed != nil {

@@ -2,9 +2,9 @@ package join
 
 import (
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/state"
 )
 
@@ -46,7 +46,7 @@ func (i *interval[A, B]) waitsUntil(limit int64) int64 {
 // close emits the values before a time that have no partner. They stay, so that a partner is known to be late.
 // Moving event time past their interval would make all values late for that long.
 func (i *interval[A, B]) close(end int64) {
-	values := rows.Of(i.values)
+	values := (*keyed.Map)(i.values)
 	for m := range i.alone {
 		if m.At < end && !i.x.Failed() {
 			i.closed.Put(m.Number, true)

@@ -9,9 +9,9 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/state"
 )
 
@@ -88,7 +88,7 @@ func (j *joining) open(ctx bolt.Context, sides ...func(bolt.Context) error) (err
 
 func (s *side[T]) prepare(ctx bolt.Context) (err error) {
 	if s.values, err = state.Open[uint64, held[T]](ctx, s.name); err == nil {
-		rows.Of(s.values).Serial()
+		(*keyed.Map)(s.values).Serial()
 		s.x.Exports(s.table())
 	}
 	return err

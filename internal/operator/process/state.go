@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/expiry"
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 )
@@ -46,7 +46,7 @@ type State struct {
 	Detach    func(operator.Ref) // of values; nil: they hold no views
 	p         *Task
 	name      string
-	values    rows.Map
+	values    *keyed.Map
 	lifetimes *expiry.Lifetimes // nil: keys are kept until they are deleted
 	former    *expiry.Former    // in place of lifetimes, under the rules of formats 1 and 2
 }
@@ -63,7 +63,7 @@ func OpenState[V any](p *Task, name string, typ reflect.Type, key operator.Ref) 
 	}
 	s := &State{keys: k, Detach: operator.TypeOf[V]().Detach(), p: p, name: name}
 	p.Copies = p.Copies || s.Detach != nil
-	s.values = rows.Of(values)
+	s.values = (*keyed.Map)(values)
 	p.export(&s.keys, operator.ByKey(name, values))
 	return s, values, nil
 }

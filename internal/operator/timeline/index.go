@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/askback/askback/internal/stored/rows"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/state"
 )
 
@@ -25,9 +25,8 @@ type Index struct {
 	maps                // those in use; nil before the first Load
 	stored maps         // those of the task's store; nil if the index is never stored
 	task   *state.Store // nil unless the maps have yet to move
-	step   string
-	from   int // how many entries the task has when they do
-	wait   int // changes until these are counted again
+	from   int          // how many entries the task has when they do
+	wait   int          // changes until these are counted again
 	queues []*Queue
 
 	width int // how many items a page has at most
@@ -53,7 +52,7 @@ func openMaps(in *state.Store) (m maps, err error) {
 // Open opens the maps in a step's part of the task's store. The index moves there when the store has
 // so many entries. A small number also makes the pages small, so that tests get deep trees.
 func (x *Index) Open(task *state.Store, step string, from int) (err error) {
-	x.task, x.step, x.from, x.width = task, step, from, min(max(from, minWidth), maxWidth)
+	x.task, x.from, x.width = task, from, min(max(from, minWidth), maxWidth)
 	x.stored, err = openMaps(task.Within(step))
 	return err
 }
@@ -62,7 +61,7 @@ func (x *Index) Open(task *state.Store, step string, from int) (err error) {
 func (x *Index) load() {
 	switch heads := x.stored.heads; {
 	case x.heads != nil:
-	case heads != nil && (heads.Len() > 0 || x.task.Len() >= x.from || rows.Of(heads).OnDisk()):
+	case heads != nil && (heads.Len() > 0 || x.task.Len() >= x.from || (*keyed.Map)(heads).OnDisk()):
 		x.maps, x.task = x.stored, nil
 	default:
 		x.maps, _ = openMaps(state.NewStore()) // names and types are constant
@@ -89,16 +88,14 @@ func (x *Index) move() {
 	if x.wait = x.width; x.task == nil || x.task.Len() < x.from {
 		return
 	}
-	raw := func(name string) rows.Raw {
-		return rows.RawIn(x.task.Within(x.step).Within("by").Within(name), true)[0]
-	}
-	copyMap(x.stored.heads, x.heads, raw("heads"))
-	copyMap(x.stored.roots, x.roots, raw("roots"))
-	copyMap(x.stored.pages, x.pages, raw("pages"))
+	copyMap(x.stored.heads, x.heads)
+	copyMap(x.stored.roots, x.roots)
+	copyMap(x.stored.pages, x.pages)
 	x.maps, x.task = x.stored, nil
 }
 
-func copyMap[K state.Key, V any](to, from *state.Map[K, V], numbers rows.Raw) {
+func copyMap[K state.Key, V any](to, from *state.Map[K, V]) {
+	numbers := (*keyed.Map)(to)
 	for n, key, v := from.From(0); v != nil; n, key, v = from.From(n + 1) {
 		numbers.Skip(n)
 		to.Put(key, *v)
@@ -141,12 +138,7 @@ func (x *Index) Release(key string, sets *[2]Set) {
 func (x *Index) Keys() int { return x.roots.Len() }
 
 // Rows returns the stored map of the keys, for fetching; nil if there is none.
-func (x *Index) Rows() rows.Map {
-	if x.stored.roots == nil {
-		return nil
-	}
-	return rows.Of(x.stored.roots)
-}
+func (x *Index) Rows() *keyed.Map { return (*keyed.Map)(x.stored.roots) }
 
 // Clear empties all sets and queues.
 func (x *Index) Clear() {

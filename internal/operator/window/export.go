@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
-	"github.com/askback/askback/internal/stored/rows"
 )
 
 // behind is the table of each task's event time, with the task's place.
@@ -82,7 +82,7 @@ func (u *Revisions) mend() {
 }
 
 // Of tells the revisions whose rows the accumulators are. These have changed for an export when their notes have.
-func (u *Revisions) Of(accumulators rows.Map) {
+func (u *Revisions) Of(accumulators *keyed.Map) {
 	if u != nil {
 		u.rows = accumulators
 	}
@@ -96,7 +96,7 @@ func (s *slicing) startOf(index int64) int64 {
 // slicesMove is the export and the import of the slices of one task.
 type slicesMove struct {
 	*slicing
-	rows     rows.Map
+	rows     *keyed.Map
 	text     []byte
 	start    int64           // of the last entry that was imported
 	sizes    map[*slice]int  // how many entries it has

@@ -3,9 +3,9 @@ package window
 import (
 	"time"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
-	"github.com/askback/askback/internal/stored/rows"
 	"github.com/askback/askback/state"
 )
 
@@ -18,7 +18,7 @@ type notes struct {
 // Revisions tell the results of one task before they are final. They know accumulators by their numbers in the task's state.
 type Revisions struct {
 	f      *Task
-	rows   rows.Map // of the accumulators
+	rows   *keyed.Map // of the accumulators
 	notes  *state.Map[uint64, notes]
 	due    *timeline.Queue // the accumulators that have changed, by the ends of their windows
 	event  int64           // how far event time has come: further than that which closes windows, by the lateness

@@ -13,7 +13,7 @@ var stories = recoverytest.Stories{Factory: New, Base: &Base, Signal: describe}
 
 func TestStories(t *testing.T) { stories.Run(t) }
 
-func TestRules(t *testing.T) { recoverytest.ShowRules(t) }
+func TestRules(t *testing.T) { recoverytest.ShowRules(t, "doc.go") }
 
 func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, Bugs) }
 

@@ -1,7 +1,7 @@
 // Package recoverytest is the conformance suite of recovery strategies, and the small world in which it runs them.
 //
 //	func TestConformance(t *testing.T) {
-//		recoverytest.Run(t, recovery.Backtrack.New, recoverytest.Features{ExactlyOnce: true})
+//		recoverytest.Run(t, backtrack.New, recoverytest.Features{ExactlyOnce: true})
 //	}
 //
 // # Nouns

@@ -68,9 +68,9 @@ func ShowBugs(t *testing.T, s Stories, bugs []recovery.Bug) {
 	}
 }
 
-// ShowRules demands that each rule that the package's doc.go defines is named in a comment where it is kept, in the files
+// ShowRules demands that each rule that the file doc defines is named in a comment where it is kept, in the files
 // that match the patterns, and by a story.
-func ShowRules(t *testing.T, patterns ...string) {
+func ShowRules(t *testing.T, doc string, patterns ...string) {
 	var code, stories strings.Builder
 	for _, pattern := range append(patterns, "*.go") {
 		files, err := filepath.Glob(pattern)
@@ -86,9 +86,9 @@ func ShowRules(t *testing.T, patterns ...string) {
 	for _, file := range scripts(t) {
 		stories.WriteString(read(t, file))
 	}
-	rules := regexp.MustCompile(`(?m)^//   - ([A-Z]\d): `).FindAllStringSubmatch(read(t, "doc.go"), -1)
+	rules := regexp.MustCompile(`(?m)^//   - ([A-Z]\d): `).FindAllStringSubmatch(read(t, doc), -1)
 	if len(rules) == 0 {
-		t.Fatal("doc.go defines no rules")
+		t.Fatalf("%s defines no rules", doc)
 	}
 	for _, m := range rules {
 		name := regexp.MustCompile(`\b` + m[1] + `\b`)

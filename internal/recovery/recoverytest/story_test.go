@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/askback/askback/backtrack" // fills recovery.Backtrack
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/backtrack"
 )
 
 // commands is a story without the actions of its tasks. Its expectations hold.
@@ -35,7 +35,7 @@ expect c consumed a1 a2 a3 a5
 // A story fails if an expectation of it is wrong, or names no value, and if any action of the tasks differs from the text,
 // is missing, or is not in the text. A story whose run equals its text does not.
 func TestStoriesThatFail(t *testing.T) {
-	s := Stories{Factory: recovery.Backtrack.New}
+	s := Stories{Factory: backtrack.New}
 	text := s.play(t, commands)
 	s.check(t, text)
 	if !s.same(text) {

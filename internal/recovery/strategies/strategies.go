@@ -10,22 +10,18 @@ import (
 	"context"
 	"fmt"
 
-	_ "github.com/askback/askback/backtrack" // fills recovery.Backtrack
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
 	"github.com/askback/askback/internal/recovery/acker"
 	"github.com/askback/askback/internal/recovery/acker/ledger"
+	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/recovery/barrier"
 	"github.com/askback/askback/internal/recovery/none"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
-
-// Backtrack has the factory and the bugs of package backtrack, which exports nothing. Whoever
-// takes them from here has linked that package, and its init has run.
-var Backtrack = recovery.Backtrack
 
 // An Implementation executes one strategy.
 type Implementation struct {
@@ -59,7 +55,7 @@ func spouts(o *topology.Operator) bool { return o.Spout != nil }
 
 // table is by strategy.
 var table = [...]Implementation{
-	strategy.Backtrack: {New: Backtrack.New, Log: every, Retains: true},
+	strategy.Backtrack: {New: backtrack.New, Log: every, Retains: true},
 	strategy.Barrier: {
 		New: barrier.New, Log: every, Base: &barrier.Base,
 		Extension: &topology.Extension{

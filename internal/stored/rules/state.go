@@ -16,7 +16,3 @@ func (r Rules) StateInSnapshots() bool { return r.upTo(Fifth) }
 // HasSavepoints reports whether steps export and import their state. Up to format 4 they did not. A log of a later
 // one may have tasks without a snapshot, which begin from its savepoint again.
 func (r Rules) HasSavepoints() bool { return !r.upTo(Fourth) }
-
-// SetForStore gives a *state.Store its rules; until then it has the latest. Package state sets this variable, since a
-// method would be part of its public API.
-var SetForStore func(store any, r Rules)

@@ -3,18 +3,18 @@ package differential
 import (
 	"testing"
 
-	"github.com/askback/askback/internal/stored/changelog"
-	"github.com/askback/askback/internal/stored/ondisk"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/state/disk"
 )
 
 // So they do on disk, with a cache that keeps only the entries that a step may have pointers to.
 func TestPipelinesOnDisk(t *testing.T) {
-	d, reads := disk.New(ondisk.LeastMemory), uint64(0)
-	s := ondisk.SettingsOf(d)
+	d, reads := disk.New(keyed.LeastMemory), uint64(0)
+	s := (*keyed.Disk)(d).Settings()
 	open := s.Open
 	s.Cache, s.Strict = 1, true
-	s.Open = func(dir string, base []changelog.File, from changelog.Source) (ondisk.Engine, error) {
+	s.Open = func(dir string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
 		e, err := open(dir, base, from)
 		return counted{e, &reads}, err
 	}
@@ -26,7 +26,7 @@ func TestPipelinesOnDisk(t *testing.T) {
 
 // A counted engine counts the rows that it finds.
 type counted struct {
-	ondisk.Engine
+	keyed.Engine
 	reads *uint64
 }
 

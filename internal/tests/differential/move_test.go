@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/stored/ondisk"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -61,8 +61,8 @@ func (s totals) Write(_ context.Context, e stream.Entry[int, int]) error {
 func TestStateMovesBetweenMemoryAndDisk(t *testing.T) {
 	const each = 3000
 	keyOf := func(n int) int { return n * n % 2003 }
-	tiny := disk.New(ondisk.LeastMemory)
-	ondisk.SettingsOf(tiny).Cache = 16 << 10
+	tiny := disk.New(keyed.LeastMemory)
+	(*keyed.Disk)(tiny).Settings().Cache = 16 << 10
 	runs := []struct {
 		disk  *state.Disk
 		tasks int

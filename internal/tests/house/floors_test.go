@@ -25,8 +25,8 @@ const root = "../../.."
 // internal/transport/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
 	// Helpers and values, which import little or nothing of ours.
-	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules", "internal/stored/rows",
-	"internal/stored/changelog", "internal/stored/ondisk", "internal/stored/meaning", "internal/task/drain",
+	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules",
+	"internal/keyed/changelog", "internal/stored/meaning", "internal/task/drain",
 	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
 	"internal/task/linger",
 	"internal/testkit/must", "internal/testkit/surface",
@@ -34,7 +34,7 @@ var house = []string{
 	"internal/eventtime", "internal/sim/seeds",
 
 	// Tuples and state.
-	"tuple", "internal/codec", "state",
+	"tuple", "internal/codec", "internal/keyed", "state",
 
 	// Servers, browsers and probes, mostly for tests.
 	"internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look",
@@ -63,7 +63,7 @@ var house = []string{
 	"internal/savepoint/natsstore",
 
 	// The recovery protocols.
-	"internal/recovery", "backtrack", "internal/recovery/recoverytest",
+	"internal/recovery", "internal/recovery/backtrack", "backtrack", "internal/recovery/recoverytest",
 	"internal/recovery/acker/tracking", "internal/recovery/acker", "internal/recovery/strategies",
 
 	// Tasks, and what runs them.
@@ -100,7 +100,7 @@ var house = []string{
 // machines decide and do not act: time reaches them as a tick, chance as a seed, and the rest as an event. Their
 // tests are free.
 var machines = []string{
-	"internal/recovery", "backtrack", "internal/recovery/ack", "internal/recovery/acker",
+	"internal/recovery", "internal/recovery/backtrack", "internal/recovery/ack", "internal/recovery/acker",
 	"internal/recovery/acker/tracking", "internal/recovery/barrier", "internal/recovery/none",
 	"internal/cluster/schedule",
 }
@@ -170,6 +170,7 @@ func TestImportFloors(t *testing.T) {
 					t.Errorf("%s imports %s, which is for tests", f.path, imported)
 				}
 			case ours && f.test && (dir == "." || dir == "internal/jobdir") && within(f.dir, "connect"): // a connector is tested in whole runs
+			case ours && f.test && dir == "state" && f.dir == "internal/keyed": // an engine is tested through its shell
 			case ours && f.test && floor(dir) > floor(f.dir):
 				t.Errorf("%s imports %s, which is above it", f.path, imported)
 			case !f.test && pure[f.dir] != nil && (isNATS(imported) || ours && !slices.Contains(pure[f.dir], dir)):

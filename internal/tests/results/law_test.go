@@ -15,11 +15,11 @@ import (
 	"slices"
 	"testing"
 	"time"
-	"unsafe"
 
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/state"
@@ -116,22 +116,14 @@ func lawSent(t *testing.T, v reflect.Value) reflect.Value {
 	return got.Elem()
 }
 
-// A lawOpener opens maps whose values have a drawn type.
-type lawOpener struct {
-	*state.Store
-	typ reflect.Type
-}
-
-func (o lawOpener) Untyped(func([]byte) unsafe.Pointer) reflect.Type { return o.typ }
-
 // lawRestored returns what a store that is restored from a snapshot has of a value.
 func lawRestored(t *testing.T, v reflect.Value) reflect.Value {
 	entry := func(s *state.Store) reflect.Value {
-		m, err := state.Open[int, struct{}](lawOpener{s, v.Type()}, "m")
+		m, err := (*keyed.Store)(s).Open("m", reflect.TypeFor[string](), v.Type())
 		if err != nil {
 			t.Fatal(err)
 		}
-		return reflect.NewAt(v.Type(), unsafe.Pointer(m.Entry(1))).Elem()
+		return reflect.NewAt(v.Type(), m.At([]byte("key"))).Elem()
 	}
 	before, after := state.NewStore(), state.NewStore()
 	entry(before).Set(v)

@@ -14,19 +14,9 @@ import (
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/codec/shape"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/state"
 )
-
-// A writer takes the encoding of a map of package state.
-type writer struct {
-	*state.Store
-	name  string
-	write func([]byte, unsafe.Pointer) ([]byte, error)
-}
-
-func (w *writer) Encodes(name string, write func([]byte, unsafe.Pointer) ([]byte, error), _ func(string, []byte, unsafe.Pointer) error) {
-	w.name, w.write = name, write
-}
 
 // A sample is a value as state stores it.
 type sample struct {
@@ -36,15 +26,16 @@ type sample struct {
 }
 
 func stored[T any](v T) sample {
-	w, t := &writer{Store: state.NewStore()}, reflect.TypeFor[T]()
-	if _, err := state.Open[string, T](w, "m"); err != nil {
+	t := reflect.TypeFor[T]()
+	m, err := (*keyed.Store)(state.NewStore()).Open("m", reflect.TypeFor[string](), t)
+	if err != nil {
 		panic(err)
 	}
-	e, ok := map[string]shape.Encoding{"codec": shape.Codec, "binary": shape.Own}[w.name]
+	e, ok := map[string]shape.Encoding{"codec": shape.Codec, "binary": shape.Own}[m.ValueKind()]
 	if !ok {
 		e = shape.Flat
 	}
-	b, err := w.write(nil, unsafe.Pointer(&v))
+	b, err := m.WriteValue(nil, unsafe.Pointer(&v))
 	if err != nil {
 		panic(err)
 	}

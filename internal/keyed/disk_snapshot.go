@@ -1,0 +1,222 @@
+package keyed
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"github.com/askback/askback/internal/keyed/changelog"
+)
+
+// A journal is what a store on disk has still to give to its log.
+type journal struct {
+	encoding bool
+	todo     []*chunk // those that may have frozen entries
+	frozen   []byte   // records of the snapshot that is being encoded
+	later    []byte   // records of changes since Freeze, which must follow those
+
+	unswept            []*chunk // those whose dirty entries the next base waits for
+	records, snapshots int      // since the last base began
+}
+
+// Freeze implements changelog.Recorder.
+func (d *diskStore) Freeze(anew bool) changelog.Base {
+	if anew {
+		d.beginAnew()
+	}
+	d.flush(&d.later)
+	d.commit()
+	d.changed ^= changedAny
+	d.encoding, d.todo = true, d.allChunks()
+	d.snapshots++
+	for _, h := range d.caches {
+		h.unpin()
+		h.head.next, h.m.dirty = h.m.nextSeq, false
+		if old := d.headNamed(h.m.name); old == nil || !old.equal(&h.head) {
+			d.setHead(h.head.clone())
+			d.frozen = h.head.appendRecord(d.frozen)
+		}
+	}
+	if !anew {
+		return nil
+	}
+	if d.frozen = d.appendHeads(d.frozen[:0]); d.engine == nil {
+		return nil
+	}
+	return d.checkpoint(true)
+}
+
+// beginAnew has all entries go to the engine. If there is none yet, they go to the changelog.
+func (d *diskStore) beginAnew() {
+	d.journal = journal{}
+	for _, k := range d.allChunks() {
+		k.changed = [2]bitmap{}
+		for s := range k.slots {
+			switch s.mark &^= changedAny | inLog; {
+			case !s.has(isLive):
+			case d.engine == nil:
+				s.setChanged(d.changed)
+			default:
+				d.writeBack(s)
+				s.mark |= inLog
+			}
+		}
+	}
+}
+
+func (d *diskStore) appendHeads(piece []byte) []byte {
+	for i := range d.heads {
+		piece = d.heads[i].appendRecord(piece)
+	}
+	return piece
+}
+
+// Encode implements changelog.Recorder.
+func (d *diskStore) Encode(budget int) (done bool, err error) {
+	budget = max(1, budget)
+	for ; len(d.todo) > 0; d.todo = d.todo[1:] {
+		k := d.todo[0]
+		frozen := k.changedAs(d.changed ^ changedAny)
+		for i := frozen.next(0); i < pageSize; i = frozen.next(i + 1) {
+			if budget--; budget < 0 {
+				return false, d.Err()
+			}
+			d.thaw(k.slot(i))
+		}
+	}
+	d.flush(&d.frozen)
+	d.encoding, d.todo = false, nil
+	return true, d.Err()
+}
+
+// thaw gives an entry to the snapshot that is being encoded, if that waits for it.
+func (d *diskStore) thaw(s slot) {
+	frozen := d.changed ^ changedAny
+	if !s.has(frozen) {
+		return
+	}
+	s.clearChanged(frozen)
+	d.encode(s)
+	d.records++
+	if d.frozen = appendDiskRecord(d.frozen, s.put(inLog), d.key, d.row); len(d.frozen) >= d.log.PieceSize() {
+		d.flush(&d.frozen)
+	}
+}
+
+// encode sets d.key and d.row to those of an entry.
+func (d *diskStore) encode(s slot) {
+	h := s.of.cache
+	d.key = h.appendKey(d.key[:0], s.head, s.key())
+	d.row = binary.AppendUvarint(binary.AppendUvarint(d.row[:0], s.number()), uint64(h.head.latest))
+	if row, err := h.m.WriteValue(d.row, s.value()); err != nil {
+		d.fail(fmt.Errorf("encode map %q: %w", h.m.name, err))
+	} else {
+		d.row = row
+	}
+}
+
+// record adds a change since Freeze to the changelog. It may overwrite d.key and d.row.
+func (d *diskStore) record(op byte, key, row []byte) {
+	if !d.log.Recording() {
+		return
+	}
+	d.records++
+	if d.later = appendDiskRecord(d.later, op, key, row); len(d.later) >= d.log.PieceSize() {
+		d.endEncoding()
+		d.flush(&d.later)
+	}
+}
+
+// endEncoding encodes the rest of the snapshot under way.
+func (d *diskStore) endEncoding() {
+	if !d.encoding {
+		return
+	}
+	if _, err := d.Encode(math.MaxInt); err == nil { // else Err has it
+		d.log.Cut()
+	}
+}
+
+func (d *diskStore) flush(piece *[]byte) {
+	if len(*piece) > 0 && d.err == nil {
+		d.log.Append(*piece)
+	}
+	*piece = (*piece)[:0]
+}
+
+// writeBack gives a dirty entry to the engine, and leaves it in d.key and d.row.
+func (d *diskStore) writeBack(s slot) {
+	if s.has(isDirty) {
+		d.encode(s)
+		d.write(s.put(inEngine), d.key, d.row)
+		s.mark &^= isDirty
+	}
+}
+
+// write is perform while the caches are in use.
+func (d *diskStore) write(op byte, key, row []byte) {
+	d.perform(op, key, row)
+	d.commitAbove(min(d.settings.Cache/16, 1<<20))
+}
+
+// A base costs a write of each dirty entry, and the upload of what compactions have rewritten: all
+// files at worst. The changelog costs the time of a restore. So a base begins when the changelog
+// outweighs both costs, or when a shorter one has been there for many snapshots.
+const (
+	leastRuns       = 4
+	busyShare       = 4 // of the base
+	recordsPerEntry = 8 // that is cached
+	quietShare      = 16
+	quietSnapshots  = 256
+)
+
+// Rebase implements changelog.Recorder.
+func (d *diskStore) Rebase(base, pieces int64) changelog.Base {
+	cached := 0
+	for _, h := range d.caches {
+		cached += h.lives
+	}
+	busy := pieces > base/busyShare && d.records >= recordsPerEntry*cached
+	quiet := pieces > base/quietShare && d.snapshots >= quietSnapshots
+	if pieces < leastRuns*int64(d.log.FileSize()) || !busy && !quiet {
+		return nil
+	}
+	d.records, d.snapshots, d.unswept = 0, 0, d.allChunks()
+	return &diskBase{d: d}
+}
+
+func (d *diskStore) checkpoint(exact bool) changelog.Base {
+	d.engine.Set(headsRow, d.appendHeads(nil))
+	return d.engine.Checkpoint(exact, d.at.Wake)
+}
+
+// A diskBase writes the dirty entries back, and is then a checkpoint of the engine.
+type diskBase struct {
+	d     *diskStore
+	files changelog.Base
+}
+
+func (b *diskBase) Step(budget int, put func(changelog.Upload)) (changelog.Progress, error) {
+	if b.files != nil {
+		return b.files.Step(budget, put)
+	}
+	d := b.d
+	for budget = max(1, budget); len(d.unswept) > 0 && budget > 0; d.unswept = d.unswept[1:] {
+		for s := range d.unswept[0].slots {
+			d.writeBack(s)
+			if budget -= 4; s.has(d.changed) { // a write takes as long as several encodings
+				s.mark |= isDirty
+			}
+		}
+	}
+	if len(d.unswept) == 0 && d.writable() {
+		b.files = d.checkpoint(false)
+	}
+	return changelog.Working, d.Err()
+}
+
+func (b *diskBase) Close(kept bool) {
+	if b.d.unswept = nil; b.files != nil {
+		b.files.Close(kept)
+	}
+}

@@ -1,0 +1,243 @@
+package keyed
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/askback/askback/internal/stored"
+)
+
+// A snapshot is, with all numbers as varints but for the checksum:
+//
+//	"AS" version  full?  number  base  sections  section…  CRC-32C of all before it (4 bytes, little-endian)
+//
+// and a section, for one map:
+//
+//	name  kind of key  kind of value  records  next sequence number  bytes of records  records…
+//
+// Texts have their length before them. A record is its length and then
+//
+//	opUpdate jump value        of an entry that the snapshot before had too
+//	opDelete jump
+//	opInsert jump key value    a new entry
+//
+// where jump is the difference between the entry's number and the one after that of the record before: mostly 0 in a
+// full snapshot, and negative for an entry that was encoded out of turn.
+//
+// A full snapshot may hold several sections of one name: those of a map that was never opened, as they came.
+const (
+	formatVersion = stored.State
+
+	opUpdate = 1
+	opDelete = 2
+	opInsert = 3
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// A header identifies a snapshot.
+type header struct {
+	full     bool
+	number   uint64 // goes up with each snapshot, without being reused
+	base     uint64 // the snapshot that an increment follows
+	sections uint64
+}
+
+func (h header) append(dst []byte) []byte {
+	dst = append(dst, 'A', 'S', formatVersion, 0)
+	if h.full {
+		dst[len(dst)-1] = 1
+	}
+	dst = binary.AppendUvarint(dst, h.number)
+	dst = binary.AppendUvarint(dst, h.base)
+	return binary.AppendUvarint(dst, h.sections)
+}
+
+// A section holds the records of one map.
+type section struct {
+	name, key, value string
+	count            uint64
+	nextSeq          uint64
+	records          []byte // nil in one that is being written
+	raw              []byte // the whole section, in one that was read
+}
+
+// appendHead appends all but the records, whose length in bytes it is given.
+func (s *section) appendHead(dst []byte, size int) []byte {
+	for _, text := range []string{s.name, s.key, s.value} {
+		dst = append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+	}
+	dst = binary.AppendUvarint(dst, s.count)
+	dst = binary.AppendUvarint(dst, s.nextSeq)
+	return binary.AppendUvarint(dst, uint64(size))
+}
+
+// parse checks a snapshot's frame and returns what it consists of. The records share data.
+func parse(data []byte) (h header, sections []section, err error) {
+	body := len(data) - 4
+	if body < 4 || data[0] != 'A' || data[1] != 'S' {
+		return h, nil, errors.New("not a snapshot")
+	}
+	if data[2] != formatVersion {
+		return h, nil, fmt.Errorf("format version %d, want %d", data[2], formatVersion)
+	}
+	if crc32.Checksum(data[:body], castagnoli) != binary.LittleEndian.Uint32(data[body:]) {
+		return h, nil, errors.New("checksum does not match")
+	}
+	r := reader{data: data[4:body]}
+	h = header{full: data[3] == 1, number: r.uvarint(), base: r.uvarint(), sections: r.uvarint()}
+	if r.bad || data[3] > 1 || h.number > maxSeq || h.sections > uint64(len(data)) {
+		return h, nil, errors.New("bad header")
+	}
+	for range h.sections {
+		s, ok := r.section()
+		if !ok {
+			return h, nil, errors.New("bad section")
+		}
+		sections = append(sections, s)
+	}
+	if r.bad || len(r.data) > 0 {
+		return h, nil, errors.New("bad length")
+	}
+	return h, sections, nil
+}
+
+// maxSeq bounds the numbers of entries, so that no sum overflows.
+const maxSeq = 1 << 62
+
+// A reader reads varints and texts, and remembers whether anything was missing.
+type reader struct {
+	data []byte
+	bad  bool
+}
+
+func (r *reader) uvarint() uint64 {
+	n, width := binary.Uvarint(r.data)
+	if width <= 0 {
+		r.data, r.bad = nil, true
+		return 0
+	}
+	r.data = r.data[width:]
+	return n
+}
+
+func (r *reader) bytes() []byte {
+	b, rest, ok := readBytes(r.data)
+	r.data, r.bad = rest, r.bad || !ok
+	return b
+}
+
+func (r *reader) section() (s section, ok bool) {
+	from := r.data
+	s = section{name: string(r.bytes()), key: string(r.bytes()), value: string(r.bytes())}
+	s.count, s.nextSeq, s.records = r.uvarint(), r.uvarint(), r.bytes()
+	s.raw = from[:len(from)-len(r.data)]
+	return s, !r.bad && validTitle(s.name) && s.nextSeq <= maxSeq
+}
+
+// each yields the records of a section. A body is what follows the jump, up to end among the records.
+func (s *section) each(yield func(op byte, seq uint64, body []byte, end int) error) error {
+	var count, last uint64
+	for rest := s.records; len(rest) > 0; count++ {
+		var record []byte
+		var ok bool
+		if record, rest, ok = readBytes(rest); !ok || len(record) == 0 {
+			return corrupt(count, "bad length")
+		}
+		jump, width := binary.Varint(record[1:])
+		seq := last + uint64(jump)
+		switch last = seq + 1; {
+		case width <= 0 || seq >= s.nextSeq:
+			return corrupt(count, "bad sequence number")
+		case record[0] < opUpdate || record[0] > opInsert:
+			return corrupt(count, "unknown kind")
+		}
+		if err := yield(record[0], seq, record[1+width:], len(s.records)-len(rest)); err != nil {
+			return err
+		}
+	}
+	if count != s.count {
+		return corrupt(count, "another number of records than promised")
+	}
+	return nil
+}
+
+// readBytes reads a length and as many bytes, and returns what follows.
+func readBytes(src []byte) (b, rest []byte, ok bool) {
+	if len(src) > 0 && src[0] < 0x80 && int(src[0]) < len(src) {
+		end := 1 + int(src[0])
+		return src[1:end:end], src[end:], true
+	}
+	n, width := binary.Uvarint(src)
+	if width <= 0 || n > uint64(len(src)-width) {
+		return nil, nil, false
+	}
+	src = src[width:]
+	return src[:n:n], src[n:], true
+}
+
+// varint is binary.Varint. It reads the nine bytes of a time in nanoseconds, of which windows have millions, without a loop.
+func varint(src []byte) (n int64, width int) {
+	const more = 0x8080808080808080
+	if len(src) < 9 || src[8] >= 0x80 || binary.LittleEndian.Uint64(src)&more != more {
+		return binary.Varint(src)
+	}
+	x := binary.LittleEndian.Uint64(src)
+	x = x&0x007f007f007f007f | x&0x7f007f007f007f00>>1
+	x = x&0x00003fff00003fff | x&0x3fff00003fff0000>>2
+	x = x&0x000000000fffffff | x&0x0fffffff00000000>>4 | uint64(src[8])<<56
+	return int64(x>>1) ^ -int64(x&1), 9
+}
+
+// A spool gathers records in chunks: one growing slice would be copied again and again, tens of megabytes at
+// a time.
+type spool struct {
+	full  [][]byte
+	chunk []byte
+	size  int // bytes in full
+	count uint64
+}
+
+const spoolChunk = 64 << 10
+
+// begin returns the chunk to append a record to.
+func (s *spool) begin() []byte {
+	if s.chunk == nil {
+		s.chunk = make([]byte, 0, spoolChunk)
+	}
+	return append(s.chunk, 0) // room for the length of a short record
+}
+
+// end takes the chunk with the record appended, and puts the record's length before it.
+func (s *spool) end(chunk []byte) {
+	s.chunk = endRecord(chunk, len(s.chunk))
+	s.count++
+	if len(s.chunk) > spoolChunk*7/8 {
+		s.flush()
+	}
+}
+
+// endRecord puts the length before the last record, for which one byte was left at a place.
+func endRecord(records []byte, at int) []byte {
+	n := len(records) - at - 1
+	if n < 0x80 {
+		records[at] = byte(n)
+		return records
+	}
+	var width [binary.MaxVarintLen64]byte
+	w := binary.PutUvarint(width[:], uint64(n))
+	records = append(records, width[:w-1]...)
+	copy(records[at+w:], records[at+1:at+1+n])
+	copy(records[at:], width[:w])
+	return records
+}
+
+func (s *spool) flush() {
+	if len(s.chunk) > 0 {
+		s.full = append(s.full, s.chunk)
+		s.size += len(s.chunk)
+		s.chunk = nil
+	}
+}

@@ -1,0 +1,182 @@
+package keyed
+
+import (
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/askback/askback/internal/stored/rules"
+)
+
+// The errors of package state, which says when they occur.
+var (
+	ErrNoStore    = errors.New("state: no store")
+	ErrName       = errors.New("state: invalid name of a map")
+	ErrOpen       = errors.New("state: map is open already")
+	ErrValue      = errors.New("state: unsupported type of value")
+	ErrKind       = errors.New("state: snapshot holds another type")
+	ErrCorrupt    = errors.New("state: damaged snapshot")
+	ErrEncode     = errors.New("state: value cannot be encoded")
+	ErrNoSnapshot = errors.New("state: no snapshot is in progress")
+	ErrBusy       = errors.New("state: a snapshot is in progress")
+	ErrOrder      = errors.New("state: increment does not follow")
+)
+
+// A Store is a state.Store, whose methods have the documentation of those with the same names.
+type Store struct {
+	rules rules.Rules // those of its task
+	disk  *diskStore  // nil: its maps are in memory
+
+	tables []*Map    // in the order of opening
+	kept   []section // sections restored for maps that are not open yet, in the order restored
+	seed   maphash.Seed
+	epoch  uint32
+
+	phase  phase
+	number uint64 // of the last snapshot begun or applied
+	stored chain  // as of the last stored snapshot
+	taken  chain  // as of the snapshot in progress or taken
+	frozen []*Map // the maps in it
+	join   joiner
+
+	of     *Store // of a view: the store whose maps it opens
+	prefix string // of a view: of their names
+	user   bool   // of a view: user code has it
+
+	ofUsers []*Map // those that were opened through such a view
+}
+
+// Used reports whether a map was opened or restored.
+func (s *Store) Used() bool {
+	if s.of == nil {
+		return len(s.tables) > 0 || len(s.Unopened()) > 0
+	}
+	own := func(name string) bool { return strings.HasPrefix(name, s.prefix) }
+	return slices.ContainsFunc(s.of.tables, func(t *Map) bool { return own(t.name) }) ||
+		slices.ContainsFunc(s.of.Unopened(), own)
+}
+
+// Unopened returns the maps that were restored and are not open.
+func (s *Store) Unopened() (names []string) {
+	names = s.disk.unopened()
+	for _, k := range s.kept {
+		if !slices.Contains(names, k.name) {
+			names = append(names, k.name)
+		}
+	}
+	return names
+}
+
+// Within returns a view, which puts a prefix before the names of its maps.
+func (s *Store) Within(name string) *Store {
+	of := s
+	if s.of != nil {
+		of = s.of
+	}
+	return &Store{of: of, prefix: s.prefix + name + ".", user: s.user}
+}
+
+// NewStore returns an empty store for a task that works under some rules.
+func NewStore(under rules.Rules) *Store {
+	return &Store{rules: under, seed: maphash.MakeSeed(), epoch: 1}
+}
+
+// Open makes the map of a name, or the one restored under that name. The store may be nil.
+func (s *Store) Open(name string, key, value reflect.Type) (*Map, error) {
+	switch {
+	case s == nil:
+		return nil, fmt.Errorf("open map %.80q: %w: call Open in Prepare, with the context given there", name, ErrNoStore)
+	case !validName(name):
+		return nil, fmt.Errorf("open map %.80q: %w: want 1 to 64 of A-Z a-z 0-9 _ -", name, ErrName)
+	}
+	user := s.user
+	if s.of != nil {
+		s, name = s.of, s.prefix+name
+	}
+	switch {
+	case !validTitle(name):
+		return nil, fmt.Errorf("open map %.200q: %w: the view's name is not 1 to 64 of A-Z a-z 0-9 _ -", name, ErrName)
+	case slices.ContainsFunc(s.tables, func(t *Map) bool { return t.name == name }):
+		return nil, fmt.Errorf("open map %q: %w: open it once, in Prepare", name, ErrOpen)
+	}
+	form, err := valueKindOf(value)
+	if err != nil {
+		return nil, fmt.Errorf("open map %q: %w: %w", name, ErrValue, err)
+	}
+	if s.rules.StoresByMsgpack() {
+		form = formerKind(value, form)
+	}
+	m := &Map{name: name, kind: keyKindOf(key, s.seed), value: form, memory: memoryOf(value)}
+	m.reset(s.epoch)
+	if s.disk != nil {
+		if err := s.disk.open(m); err != nil {
+			return nil, fmt.Errorf("open map %q: %w", name, err)
+		}
+	}
+	for _, k := range s.kept {
+		if k.name != name {
+			continue
+		}
+		if err := m.load(&k); err != nil {
+			return nil, fmt.Errorf("open map %q: %w", name, err)
+		}
+	}
+	s.kept = slices.DeleteFunc(s.kept, func(k section) bool { return k.name == name })
+	if s.tables = append(s.tables, m); user {
+		s.ofUsers = append(s.ofUsers, m)
+	}
+	return m, nil
+}
+
+// Len counts entries.
+func (s *Store) Len() (n int) {
+	for _, t := range s.tables {
+		n += t.len
+	}
+	return n
+}
+
+// Size estimates the bytes in memory.
+func (s *Store) Size() (n int) {
+	for _, t := range s.tables {
+		n += t.size()
+	}
+	for _, k := range s.kept {
+		n += len(k.raw)
+	}
+	return n
+}
+
+// Sizes yields Len and Size for each open map.
+func (s *Store) Sizes(yield func(name string, entries, bytes int)) {
+	for _, t := range s.tables {
+		yield(t.name, t.len, t.size())
+	}
+}
+
+// validTitle reports whether a name is that of a map in the store: its own, after the names of views.
+func validTitle(s string) bool {
+	for part := range strings.SplitSeq(s, ".") {
+		if !validName(part) {
+			return false
+		}
+	}
+	return true
+}
+
+func validName(s string) bool {
+	if len(s) == 0 || len(s) > 64 {
+		return false
+	}
+	for i := range len(s) {
+		switch c := s[i]; {
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '_', c == '-':
+		default:
+			return false
+		}
+	}
+	return true
+}
