@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -26,6 +27,11 @@ type chain struct {
 	call uint64          // the number of the running call
 	runs int             // the place of the step whose code runs, -1: none. After a panic it is that of the culprit
 }
+
+var (
+	_ contract.Chain[Bolt] = (*chain)(nil)
+	_ gather.Sink          = (*chain)(nil)
+)
 
 // A part is one step of a chain.
 type part struct {
@@ -237,7 +243,7 @@ func (c *chain) Execute(ctx context.Context, t tuple.Tuple, out Emitter) error {
 	if err := c.parts[0].execute(t); err == nil {
 		// The runtime fails a call that has ignored the error of a row. The runtime must not repeat the call if a tuple
 		// would then count twice.
-		if o, ok := out.(interface{ Err() error }); ok && o.Err() != nil {
+		if o, ok := out.(contract.Refusing); ok && o.Err() != nil {
 			if p := c.changed(nil); p != nil {
 				c.err = p.cannotRepeat(o.Err())
 			}

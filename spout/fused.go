@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
@@ -30,6 +31,12 @@ type fused struct {
 	out Emitter         // of the running call
 	err error           // since which no row is processed
 }
+
+var (
+	_ contract.Through[Spout] = (*fused)(nil)
+	_ contract.Composed       = (*fused)(nil)
+	_ position.Wrapper        = (*fused)(nil)
+)
 
 // An entry is the emitter of the source: it runs its rows through the bolts.
 type entry struct {
@@ -141,7 +148,7 @@ func (x *fused) Open(ctx bolt.Context) error {
 
 // Culprit returns the bolt whose call has panicked, and its tuple in words; both are "" if the source has.
 func (x *fused) Culprit() (step, tuple string) {
-	if b, ok := x.bolts.(interface{ Culprit() (step, tuple string) }); ok {
+	if b, ok := x.bolts.(contract.Composed); ok {
 		step, tuple = b.Culprit()
 	}
 	return step, tuple
@@ -149,9 +156,7 @@ func (x *fused) Culprit() (step, tuple string) {
 
 // Unsaved calls yield for each bolt that has no snapshot.
 func (x *fused) Unsaved(yield func(step string, part any)) {
-	if b, ok := x.bolts.(interface {
-		Unsaved(yield func(step string, part any))
-	}); ok {
+	if b, ok := x.bolts.(contract.Composed); ok {
 		b.Unsaved(yield)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/task/unsaved"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/spout"
 )
 
@@ -71,7 +71,7 @@ func TestWrappedSpouts(t *testing.T) {
 		s.(spout.Acker).Ack(1)
 		s.(spout.Acker).Fail(2)
 		step, text := s.(interface{ Culprit() (step, tuple string) }).Culprit()
-		s.(unsaved.Parts).Unsaved(func(step string, _ any) { in.note("unsaved %s", step) })
+		s.(contract.Composed).Unsaved(func(step string, _ any) { in.note("unsaved %s", step) })
 		done, total := s.(spout.Progresser).Progress()
 		err := s.(io.Closer).Close()
 		if got := fmt.Sprint(in.calls); err != nil || got != "[open hurry true ack 1 fail 2 unsaved split close]" {
@@ -89,7 +89,7 @@ func TestWrappedSpouts(t *testing.T) {
 		plain.(spout.Pacer).Hurry(true)
 		plain.(spout.Acker).Ack(1)
 		plain.(spout.Acker).Fail(1)
-		plain.(unsaved.Parts).Unsaved(func(string, any) { t.Errorf("%s: a spout without steps has one", name) })
+		plain.(contract.Composed).Unsaved(func(string, any) { t.Errorf("%s: a spout without steps has one", name) })
 		if late, _ := plain.(bolt.LateCounter).Late(); late != 0 || plain.(eventtime.Assigner).Assigned() != nil {
 			t.Errorf("%s: a spout without event time has %d late tuples, or assigns one", name, late)
 		}

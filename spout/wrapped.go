@@ -4,12 +4,20 @@ import (
 	"io"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator/contract"
 )
 
 // A wrapped spout is one that another spout reads, or holds back. It forwards all that a spout may have besides the methods of
 // Spout: the runtime looks for these on the outer one.
 type wrapped struct{ Spout }
+
+var (
+	_ contract.Composed  = wrapped{}
+	_ eventtime.Assigner = wrapped{}
+	_ position.Wrapper   = wrapped{}
+)
 
 // Open implements Opener.
 func (w wrapped) Open(ctx bolt.Context) error {
@@ -58,7 +66,7 @@ func (w wrapped) Hurry(on bool) {
 
 // Culprit returns the step of a fused source whose call has panicked, and its tuple in words; both are "" if there is none.
 func (w wrapped) Culprit() (step, tuple string) {
-	if c, ok := w.Spout.(interface{ Culprit() (step, tuple string) }); ok {
+	if c, ok := w.Spout.(contract.Composed); ok {
 		step, tuple = c.Culprit()
 	}
 	return step, tuple
@@ -66,9 +74,7 @@ func (w wrapped) Culprit() (step, tuple string) {
 
 // Unsaved calls yield for each step of a fused source that has no snapshot.
 func (w wrapped) Unsaved(yield func(step string, part any)) {
-	if u, ok := w.Spout.(interface {
-		Unsaved(yield func(step string, part any))
-	}); ok {
+	if u, ok := w.Spout.(contract.Composed); ok {
 		u.Unsaved(yield)
 	}
 }

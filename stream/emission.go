@@ -21,9 +21,12 @@ func (c *compiler) checkEmission(n *node) {
 	}
 }
 
+// An endlessSource is a Source that may know that it never ends.
+type endlessSource interface{ Endless() bool }
+
 // endless reports whether a step is a source that is known never to end.
 func (n *node) endless() bool {
-	s, tells := n.from.(interface{ Endless() bool })
+	s, tells := n.from.(endlessSource)
 	return tells && s.Endless()
 }
 

@@ -14,6 +14,7 @@ import (
 	engine "github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
@@ -97,6 +98,7 @@ type indexedJob struct {
 
 type sizedContext struct {
 	ruledContext
+	contract.NoTask
 	large int
 }
 
@@ -124,7 +126,7 @@ func (j *indexedJob) restart(t *testing.T) {
 	}
 	top := New("hits")
 	indexedSteps[j.kind](j, KeyBy(AssignTime(From(top, "hits", noHits{}), "clock", hitTime, 0), j.key))
-	j.stepTask = newStepTask(t, top, "it", sizedContext{ruledContext{store: j.store, rules: j.rules}, j.large})
+	j.stepTask = newStepTask(t, top, "it", sizedContext{ruledContext{store: j.store, rules: j.rules}, contract.NoTask{}, j.large})
 	if j.chain != nil {
 		must.Get(j.log.Restore(must.Get(changelog.Read(j.chain)), changelog.Source{Fetch: func(f changelog.File, w io.Writer) error {
 			_, err := w.Write(j.files[f.ID])

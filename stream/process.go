@@ -93,7 +93,7 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 		c := &Context{x: x, out: next}
 		run, part := process.New(x.Host, x.process(readers), func(ctx bolt.Context) error {
 			c.Context = ctx
-			if o, ok := any(p).(interface{ Open(*Context) error }); ok {
+			if o, ok := any(p).(openedProcessor); ok {
 				return o.Open(c)
 			}
 			return nil
@@ -246,3 +246,6 @@ func (c *Context) untimed(what string) error {
 func (c *Context) Done() context.Context { return c.x.Context() }
 
 var _ state.Opener = (*Context)(nil)
+
+// An openedProcessor has the optional method Open.
+type openedProcessor interface{ Open(*Context) error }

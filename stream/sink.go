@@ -22,7 +22,7 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 		n.t.reject(name, "the sink is nil: give one")
 		return &SinkStep[T]{n}
 	}
-	if every, ok := to.(interface{ Every() time.Duration }); ok {
+	if every, ok := to.(periodicSink); ok {
 		n.tick = every.Every()
 	}
 	_, n.exact = to.(exactSink)
@@ -135,3 +135,6 @@ func (s *SinkStep[T]) Restart(p topology.RestartPolicy) *SinkStep[T] {
 func (s *SinkStep[T]) DeadLetters() Stream[Dead[T]] {
 	return streamOf[Dead[T]](s.n.deadLetters(operator.TypeOf[T](), operator.TypeOf[Dead[T]]()))
 }
+
+// A periodicSink is a Sink whose writers get ticks at that interval.
+type periodicSink interface{ Every() time.Duration }

@@ -98,7 +98,3 @@ func (l *Lateness) Join(other Lateness) {
 
 // An Assigner is an operator that may assign event time. Assigned returns nil if it does not.
 type Assigner interface{ Assigned() *Assigned }
-
-// A Windower is an operator that has windows. OpenWindows returns how many are open: one for each key. Windows that overlap share their parts, which are counted
-// in their place.
-type Windower interface{ OpenWindows() int }

@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/tuple"
 )
 
@@ -152,7 +153,7 @@ func (h Host) unsent(err error, t *Type, v Ref) {
 		x.setErr(h.Named(err))
 		return
 	}
-	if out, ok := x.out.(interface{ Forgive() }); ok {
+	if out, ok := x.out.(contract.Output); ok {
 		out.Forgive()
 	}
 	if g := x.guard; g != nil {

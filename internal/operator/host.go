@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
@@ -102,10 +103,7 @@ func (h Host) Context() context.Context { return h.x.ctx }
 func (h Host) Rules() rules.Rules { return h.x.rules }
 
 // Restored reports whether the task goes on from a snapshot.
-func (h Host) Restored() bool {
-	task, ok := h.x.task.(interface{ Restored() bool })
-	return ok && task.Restored()
-}
+func (h Host) Restored() bool { return contract.TaskOf(h.x.task).Restored() }
 
 // Failed reports whether the running call has failed. No step is executed after that.
 func (h Host) Failed() bool { return h.x.err != nil }
@@ -151,11 +149,7 @@ func (h Host) Advance(to int64) { h.x.advance(time.Unix(0, to)) }
 
 // EventTime returns the least watermark of the task's inputs, as the steps behind the first one get it.
 func (h Host) EventTime() eventtime.Moment {
-	task, ok := h.x.task.(interface{ EventTime() eventtime.Moment })
-	if !ok {
-		return eventtime.None
-	}
-	now := task.EventTime()
+	now := contract.TaskOf(h.x.task).EventTime()
 	if now.Known() {
 		now -= eventtime.Moment(h.x.steps[0].Lateness)
 	}
@@ -165,11 +159,11 @@ func (h Host) EventTime() eventtime.Moment {
 // Newest is EventTime for the newest watermark; timeline.Min if there is none. The order of the
 // inputs is logged, so a replay gets the same.
 func (h Host) Newest() int64 {
-	task, ok := h.x.task.(interface{ Watermarks() eventtime.Watermarks })
-	if !ok || h.x.assigns || !task.Watermarks().Newest.Known() {
+	newest := contract.TaskOf(h.x.task).Watermarks().Newest
+	if h.x.assigns || !newest.Known() {
 		return timeline.Min
 	}
-	return max(timeline.Min, int64(task.Watermarks().Newest)-int64(h.x.steps[0].Lateness))
+	return max(timeline.Min, int64(newest)-int64(h.x.steps[0].Lateness))
 }
 
 // Latest returns the latest time that a value before a watermark can have. It stands for a time that

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/operator/timeline"
 )
 
@@ -16,8 +17,8 @@ func (h Host) Index() *timeline.Index {
 // Few returns the number of entries below which a task may as well scan its state. It goes with the
 // size from which the task takes its state for large, which tests lower.
 func (h Host) Few() int {
-	if task, ok := h.x.task.(interface{ LargeState() int }); ok && task.LargeState() > 0 {
-		return task.LargeState() / 512
+	if large := contract.TaskOf(h.x.task).LargeState(); large > 0 {
+		return large / 512
 	}
 	return 1 << 15
 }

@@ -6,7 +6,11 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
@@ -51,6 +55,21 @@ type Instance struct {
 	blame reading.Blame // of an operator with a source
 	guard *guard        // the innermost that is running
 }
+
+var (
+	_ contract.Typed[*Instance]       = (*Instance)(nil)
+	_ contract.Declarer[bolt.Context] = (*Instance)(nil)
+	_ contract.Composed               = (*Instance)(nil)
+	_ eventtime.Assigner              = (*Instance)(nil)
+	_ eventtime.Inputs                = (*Instance)(nil)
+	_ gather.Sink                     = snapshotting{}
+	_ gather.Hosting                  = snapshotting{}
+	_ gather.Eager                    = snapshotting{}
+	_ position.Wrapper                = (*reader)(nil)
+)
+
+// Typed implements contract.Typed, also for the bolts and the spout that embed the instance.
+func (x *Instance) Typed() *Instance { return x }
 
 // A step is a Step in one task.
 type step struct {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/tuple"
 )
@@ -53,7 +54,7 @@ type steering struct {
 
 // steer takes over the edges that have a route.
 func (x *Instance) steer(ctx bolt.Context) error {
-	task, ok := ctx.(lane.Steerer)
+	task, ok := ctx.(contract.Task)
 	if !ok {
 		return nil
 	}

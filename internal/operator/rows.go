@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
@@ -32,9 +33,7 @@ func (r Rows) Instance(ctx bolt.Context) *Instance {
 	add := func(name string, user any) *step {
 		_, commits := user.(bolt.Committer)
 		s := &step{Step: &Step{Name: name, Sink: commits}, Part: &Part{User: user}, ofRows: true}
-		if task, ok := ctx.(interface{ Adopted(step string) bool }); ok {
-			s.heir = task.Adopted(name)
-		}
+		s.heir = contract.TaskOf(ctx).Adopted(name)
 		x.steps = append(x.steps, s)
 		return s
 	}
@@ -49,9 +48,7 @@ func (r Rows) Instance(ctx bolt.Context) *Instance {
 		for _, name := range r.Fused {
 			add(name, nil)
 		}
-	case interface {
-		Parts(yield func(step string, b bolt.Bolt))
-	}:
+	case contract.Chain[bolt.Bolt]:
 		made.Parts(func(name string, b bolt.Bolt) { add(name, b).raw = ctx.State().Within(name) })
 	case MutedBolt:
 		add(r.Name, nil).muted = &muted{saves: true}
@@ -71,7 +68,7 @@ func unwrapped(s spout.Spout) spout.Spout {
 		switch w := s.(type) {
 		case *reader:
 			return s
-		case interface{ Source() spout.Spout }:
+		case contract.Through[spout.Spout]:
 			s = w.Source()
 		case position.Wrapper:
 			at := s.Position(nil)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/tuple"
 )
@@ -78,7 +79,7 @@ var ErrMuted = bolt.Permanent(errors.New("the log is of a run with --no-output, 
 
 // mute takes the writers away, if the task asks for that.
 func (x *Instance) mute() {
-	if task, ok := x.task.(interface{ Muted() bool }); !ok || !task.Muted() {
+	if !contract.TaskOf(x.task).Muted() {
 		return
 	}
 	for _, s := range x.steps {

@@ -73,7 +73,8 @@ func (x *Instance) Late() (all, dropped uint64) {
 	return all, dropped
 }
 
-// OpenWindows implements eventtime.Windower.
+// OpenWindows returns how many windows are open: one for each key. Windows that overlap share their
+// parts, which are counted in their place.
 func (x *Instance) OpenWindows() (n int) {
 	for _, p := range x.steps {
 		if p.Open != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/savepoint"
@@ -85,10 +86,14 @@ func (r *recorder) Rehearse(ctx bolt.Context) []savepoint.Declared {
 	return r.inner.(declarer).Rehearse(ctx)
 }
 
-type declarer interface {
-	Outline(tasks int) []savepoint.Declared
-	Rehearse(bolt.Context) []savepoint.Declared
-}
+type declarer = contract.Declarer[bolt.Context]
+
+var (
+	_ declarer         = (*recorder)(nil)
+	_ eventtime.Inputs = (*recorder)(nil)
+	_ lookup.Operator  = (*recorder)(nil)
+	_ contract.Task    = (*recordedContext)(nil)
+)
 
 // history returns the items that the operator has consumed.
 func (r *recorder) history() (h history) {
@@ -233,6 +238,7 @@ func (r committingRecorder) Commit() error { return r.inner.(bolt.Committer).Com
 // A recordedContext notes the times and random numbers that the operator draws.
 type recordedContext struct {
 	bolt.Context
+	contract.NoTask
 	r     *recorder
 	apart *state.Store // of bug StateApart: the keyed state, which no snapshot holds
 }
@@ -244,11 +250,9 @@ func (c *recordedContext) State() *state.Store {
 	return c.Context.State()
 }
 
-// Steer implements lane.Steerer.
+// Steer implements contract.Task.
 func (c *recordedContext) Steer(stream, to string, by *lane.Steering) {
-	if task, ok := c.Context.(lane.Steerer); ok {
-		task.Steer(stream, to, by)
-	}
+	contract.TaskOf(c.Context).Steer(stream, to, by)
 }
 
 func (c *recordedContext) Now() time.Time {

@@ -35,7 +35,7 @@ type Task struct {
 	// What it holds just now.
 	Retained    int                 `json:"retained"`               // bytes kept for resending
 	Queued      int                 `json:"queued,omitempty"`       // bytes yet to be consumed
-	OpenWindows int                 `json:"open_windows,omitempty"` // see eventtime.Windower
+	OpenWindows int                 `json:"open_windows,omitempty"` // see operator.Instance.OpenWindows
 	EventTime   *eventtime.Progress `json:"event_time,omitempty"`   // nil: it has met none
 
 	// Its state, as of the last snapshot.

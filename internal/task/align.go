@@ -14,11 +14,13 @@ import (
 const holdFor recovery.Tick = 1000
 
 // held reports whether an input must wait for the others.
-func (c *Core) held(in int) bool { return c.now < c.holdUntil && c.ahead(in) && c.quiesce() == 0 }
+func (c *clock) held(in int) bool {
+	return c.now < c.holdUntil && c.ahead(in) && c.phase.quiesce() == 0
+}
 
 // lagging implements recovery.Turns.Lagging. What the other inputs are ahead stays open in the task's state,
 // which is slower the larger it is.
-func (c *Core) lagging() int {
+func (c *clock) lagging() int {
 	if !c.load.Pressed || !c.eventTime.known || c.eventTime.inputs == nil {
 		return -1
 	}
@@ -26,7 +28,7 @@ func (c *Core) lagging() int {
 }
 
 // align takes note of the turn of an input that is ahead.
-func (c *Core) align(in recovery.Input) {
+func (c *clock) align(in recovery.Input) {
 	if c.cfg.Plan.MaxDrift > 0 && len(c.cfg.Task.In) > 1 && c.ahead(int(in)) {
 		c.holdUntil = c.now + holdFor
 		c.counters.Aligned++
@@ -34,7 +36,7 @@ func (c *Core) align(in recovery.Input) {
 }
 
 // ahead reports whether an input has come too far ahead of another, which has other sources.
-func (c *Core) ahead(in int) bool {
+func (c *clock) ahead(in int) bool {
 	if !c.eventTime.ahead(in, int64(c.cfg.Plan.MaxDrift)) {
 		return false
 	}

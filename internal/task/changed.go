@@ -27,16 +27,14 @@ func (e *ChangedError) Error() string {
 func (e *ChangedError) Unwrap() error { return e.Err }
 
 // changed explains a divergence by a change of the program, if Config.Changed knows of one.
-func (c *Core) changed(err error) error {
+func (l *loop) changed(err error) error {
 	var diverged *recovery.DivergedError
 	var replay *recovery.ReplayError
 	var what string
-	if errors.As(err, &diverged) && c.bySinkKey(diverged.ID.Channel.Target.Operator) {
+	if errors.As(err, &diverged) && l.bySinkKey(diverged.ID.Channel.Target.Operator) {
 		err = fmt.Errorf("%w. Or the key of sink %q does not follow from the value alone: make it so, or call Rebalance before the sink", err, diverged.ID.Channel.Target.Operator)
 	}
 	switch {
-	case c.cfg.Changed == nil:
-		return err
 	case errors.As(err, &diverged):
 		what = fmt.Sprintf("operator %q emits other tuples before %v than it did then", diverged.ID.Channel.Source.Operator, diverged.ID)
 	case errors.As(err, &replay):
@@ -44,7 +42,7 @@ func (c *Core) changed(err error) error {
 	default:
 		return err
 	}
-	remedy, certain := c.cfg.Changed()
+	remedy, certain := l.phase.changed()
 	switch {
 	case certain:
 		return &ChangedError{Err: err, What: what, Remedy: remedy}
@@ -55,24 +53,24 @@ func (c *Core) changed(err error) error {
 }
 
 // bySinkKey reports whether an operator's sources call its function to route their values.
-func (c *Core) bySinkKey(operator string) bool {
-	o := c.cfg.Plan.Operator(operator)
+func (l *loop) bySinkKey(operator string) bool {
+	o := l.cfg.Plan.Operator(operator)
 	return o != nil && slices.ContainsFunc(o.Inputs, func(e *topology.Edge) bool { return e.Routing() == meaning.BySinkKey })
 }
 
 // checkShape fails the task at a frame with a tuple while the log has another layout of values. One that it gets it would misread, and
 // one that it makes the earlier program would.
-func (c *Core) checkShape(ch *topology.Channel, f *channel.Frame) {
-	if c.cfg.Reshaped == nil || !c.cfg.Reshaped() {
+func (l *loop) checkShape(ch *topology.Channel, f *channel.Frame) {
+	if !l.phase.reshaped() {
 		return
 	}
 	var cur tuple.Cursor
-	cur.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
+	cur.Reset(f.Payload(), originOf(ch, f.First))
 	for item, err := cur.Next(); err != nil || item != tuple.None; item, err = cur.Next() {
 		if err != nil || item == tuple.Data {
-			remedy, _ := c.cfg.Changed()
+			remedy, _ := l.phase.changed()
 			what := fmt.Sprintf("tuples of %v are under way, and the values of this program have other fields", ch.ID)
-			c.fail(&ChangedError{Err: &recovery.ReplayError{Alias: c.cfg.Task.Alias, What: what}, What: what, Remedy: remedy})
+			l.fail(&ChangedError{Err: &recovery.ReplayError{Alias: l.cfg.Task.Alias, What: what}, What: what, Remedy: remedy})
 			return
 		}
 	}

@@ -29,7 +29,7 @@ type Config struct {
 	// it until it is complete, or its context ends.
 	Start *savepoint.Start
 	// Probation reports whether the earlier program may yet go on in place of this one. Until it reports
-	// false, which is for good, the task does nothing that would rule that out: see Core.Eager. It is
+	// false, which is for good, the task does nothing that would rule that out: see Core.Probation. It is
 	// called often, from all tasks' goroutines. Default: it may not.
 	Probation func() bool
 	// OnAgain is told what comes of it when a sink goes on by the user's word. Default: Log has it as a warning.

@@ -16,6 +16,23 @@
 //     era when the log was lost.
 //   - A Seed is the state that a task begins with, out of another plan's log; package migrate reads it there.
 //
+// # The loop and the drivers
+//
+// A Core holds a loop and its drivers, and Work decides whose turn it is. Each driver has its own
+// state. It uses the loop and the drivers named here, and never the Core:
+//
+//	loop        the machine, its events and actions, the running call with its outputs, the error
+//	source      polls a spout, lets it rest, releases its input
+//	sink        takes an output over, checks what is skipped, commits
+//	clock       event time: watermarks, idle inputs, inputs that are ahead
+//	timer       calls Tick
+//	consumer    runs a bolt over a frame: batches, retries, poison      uses sink, clock, lookahead
+//	snapshots   keyed state, captures, the log's answers                uses source, sink, clock
+//	savepoints  exports and imports state by step                       uses snapshots
+//
+// What an operator can do is found out once, in operator.go; what it sees of its task is in
+// context.go. Package contract declares both. Drains, trials and probation enter through phase.go.
+//
 // Strategy acker also follows the tuple trees that a task takes part in. Its machine brings a tracking.Tracker, which the
 // core calls for each tuple; with other strategies there is none.
 //

@@ -1,83 +1,89 @@
 package task
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/msgid"
 )
 
-// Describe returns the task's steps.
-func (c *Core) Describe() (*savepoint.Manifest, error) {
-	op, err := c.portable()
-	if err != nil {
-		return nil, err
+// savepoints moves the operator's state out of the task and into it, step by step.
+type savepoints struct {
+	*loop
+	snapshots *snapshots
+	prepared  bolt.Context       // what the operator was prepared with
+	instance  *operator.Instance // nil until it is needed
+}
+
+// portable returns what exports and imports the operator's state.
+func (d *savepoints) portable() *operator.Instance {
+	switch op := d.cfg.Task.Operator; {
+	case d.instance != nil:
+	case d.op.typed != nil:
+		d.instance = d.op.typed
+	case op.System:
+		d.instance = operator.Stateless(d.prepared)
+	default:
+		d.instance = operator.Rows{
+			Name: op.Name, Made: d.op.made, Fused: fusedSteps(op), Sink: d.cfg.Task.Sink() && op.Spout == nil, Semantics: op.Semantics,
+		}.Instance(d.prepared)
 	}
-	steps, err := op.Describe()
-	c.noteCourse(steps)
+	return d.instance
+}
+
+// Describe returns the task's steps.
+func (c *Core) Describe() (*savepoint.Manifest, error) { return c.savepoints.describe("") }
+
+// describe returns the task's steps, with what only the task knows of them, for the savepoint id.
+func (d *savepoints) describe(id string) (*savepoint.Manifest, error) {
+	steps, err := d.portable().Describe()
+	for i := range steps {
+		steps[i].Finished = d.op.spout == nil && d.machine.Status().Finished && d.instance.Finishes(steps[i].Name)
+	}
+	if len(steps) > 0 { // an error policy is that of the first step
+		steps[0].Dead, steps[0].Dropped = d.lost.Dead, d.lost.Dropped
+	}
 	m := new(savepoint.Manifest)
-	m.Add(&savepoint.Manifest{Topology: c.cfg.Instance, Job: c.cfg.Job, Created: c.cfg.Now().UTC(), Incarnation: c.incarnation, Steps: steps})
+	m.Add(&savepoint.Manifest{Topology: d.cfg.Instance, Job: d.cfg.Job, Created: d.cfg.Now().UTC(), Incarnation: d.incarnation, Steps: steps})
+	m.ID = id
 	return m, err
 }
 
 // An Export writes a task's part of a savepoint. It changes no result. Its methods are called as those
 // of the core are.
 type Export struct {
-	c   *Core
-	id  string
-	op  portable
-	out *savepoint.Writer
-
-	copy *operator.Copy // nil: all is written at the standstill
-	open bool
-}
-
-// A copier can export its state while it works, and find a key in it, as an operator.Instance does.
-type copier interface {
-	Copy(piece int, yield func(*savepoint.Entry)) (*operator.Copy, error)
-	Find(step string, key []byte, yield func(*savepoint.Entry)) error
-	List(step, table string, from uint64, most int, yield func(*savepoint.Entry)) (next uint64, more bool, err error)
+	of       *savepoints
+	quiesced func() (uint64, bool)
+	id       string
+	out      *savepoint.Writer
+	copy     *operator.Copy
+	open     bool
 }
 
 // Export begins the task's part of the savepoint id. Put takes blocks of at most maxBlock bytes, and may keep them.
 func (c *Core) Export(id string, maxBlock int, put func(block []byte)) (*Export, error) {
-	e := &Export{c: c, id: id}
-	m, err := e.describe()
+	e := &Export{of: &c.savepoints, quiesced: c.Quiesced, id: id}
+	m, err := c.savepoints.describe(id)
 	if err != nil {
 		return nil, err
 	}
-	e.op, _ = c.portable()
 	t := c.cfg.Task
 	e.out = savepoint.NewWriter(m, savepoint.Options{
 		Task: t.Alias.String(), Number: t.Number, Tasks: len(c.cfg.Plan.Tasks), Writer: uint64(c.incarnation), MaxBlock: maxBlock, Put: put,
 	})
-	if op, ok := e.op.(copier); ok {
-		if e.copy, err = op.Copy(e.out.MaxBlock, e.out.Add); err != nil {
-			return nil, err
-		}
+	if e.copy, err = c.savepoints.portable().Copy(e.out.MaxBlock, e.out.Add); err != nil {
+		return nil, err
 	}
 	e.open = true
-	c.exports++
+	c.snapshots.exports++
 	return e, nil
-}
-
-func (e *Export) describe() (*savepoint.Manifest, error) {
-	m, err := e.c.Describe()
-	if err == nil {
-		m.ID = e.id
-	}
-	return m, err
 }
 
 // Ahead writes some of what can be written while the task works: about as much as takes a frame's time.
 // It reports whether more of that is left. If not, a later call writes what has changed meanwhile, if that is much.
 func (e *Export) Ahead() (more bool, err error) {
-	if e.copy == nil {
-		return false, nil
-	}
 	if more, err = e.copy.Ahead(); !more {
 		e.out.Flush()
 	}
@@ -89,30 +95,17 @@ var ErrMoving = errors.New("does not stand still")
 
 // Rest writes all that is left, and the end. The whole topology must stand still; see package drain.
 func (e *Export) Rest() error {
-	c := e.c
-	if _, still := c.Quiesced(); !still && !c.done {
-		return fmt.Errorf("task %v %w", c.cfg.Task.Alias, ErrMoving)
+	if _, still := e.quiesced(); !still && !e.of.done {
+		return fmt.Errorf("task %v %w", e.of.cfg.Task.Alias, ErrMoving)
 	}
-	m, err := e.describe()
+	m, err := e.of.describe(e.id)
 	if err != nil {
 		return err
 	}
-	if err := e.rest(m); err != nil {
+	if err := e.copy.Rest(); err != nil {
 		return err
 	}
 	e.out.End(m)
-	return nil
-}
-
-func (e *Export) rest(m *savepoint.Manifest) error {
-	if e.copy != nil {
-		return e.copy.Rest()
-	}
-	for _, s := range m.Steps {
-		if err := e.op.Export(s.Name, func(entry savepoint.Entry) { e.out.Add(&entry) }); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
@@ -122,42 +115,16 @@ func (e *Export) Close() {
 		return
 	}
 	e.open = false
-	if e.c.exports--; e.copy != nil {
-		e.copy.Close()
-	}
+	e.of.snapshots.exports--
+	e.copy.Close()
 }
 
 // Find yields the entries that a step has of one encoded key. It changes no result. An entry is valid during the call of yield.
 func (c *Core) Find(step string, key []byte, yield func(*savepoint.Entry)) error {
-	op, err := c.portable()
-	if err != nil {
-		return err
-	}
-	if op, ok := op.(copier); ok {
-		return op.Find(step, key, yield)
-	}
-	return op.Export(step, func(e savepoint.Entry) {
-		if e.Scope != savepoint.OfStep && bytes.Equal(e.Key, key) {
-			yield(&e)
-		}
-	})
+	return c.savepoints.portable().Find(step, key, yield)
 }
 
-// List yields a table's entries in parts, as operator.Instance.List does. Another operator yields all at once.
+// List yields a table's entries in parts, as operator.Instance.List does.
 func (c *Core) List(step, table string, from uint64, most int, yield func(*savepoint.Entry)) (next uint64, more bool, err error) {
-	op, err := c.portable()
-	if err != nil {
-		return from, false, err
-	}
-	if op, ok := op.(copier); ok {
-		return op.List(step, table, from, most, yield)
-	}
-	return from, false, op.Export(step, func(e savepoint.Entry) {
-		if e.Table == table {
-			yield(&e)
-		}
-	})
+	return c.savepoints.portable().List(step, table, from, most, yield)
 }
-
-// Alias returns the task's.
-func (c *Core) Alias() msgid.Alias { return c.cfg.Task.Alias }

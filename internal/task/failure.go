@@ -12,7 +12,6 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
-	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -24,7 +23,7 @@ func survivesErrors(op *topology.Operator) bool {
 
 // failed takes back the output of a failed call of Execute. The tuple is tried again, given up if the operator's policy
 // declares that, or fails the task. It reports whether the frame is to be left: for a pause, or for good.
-func (c *Core) failed(t tuple.Tuple, err error) (leave bool) {
+func (c *consumer) failed(t tuple.Tuple, err error) (leave bool) {
 	c.outputs.rollback()
 	op := c.cfg.Task.Operator
 	switch {
@@ -43,7 +42,7 @@ func (c *Core) failed(t tuple.Tuple, err error) (leave bool) {
 		c.determinants.again()
 		c.retry.tries++
 		// The call may have taken long, so c.now is old: the pause begins with the next Tick.
-		c.retry.waits, c.retry.pause = true, recovery.Tick(op.Retry.Backoff.Milliseconds())
+		c.paused, c.retry.pause = true, recovery.Tick(op.Retry.Backoff.Milliseconds())
 		c.retry.at = c.now + min(c.retry.pause, 1)
 		return c.retry.at > c.now
 	}
@@ -57,11 +56,18 @@ func (c *Core) failed(t tuple.Tuple, err error) (leave bool) {
 	return c.err != nil
 }
 
+// beginBackoff begins, at a Tick, the pause that failed has asked for.
+func (c *consumer) beginBackoff() {
+	if c.retry.pause > 0 {
+		c.retry.at, c.retry.pause = c.now+c.retry.pause, 0
+	}
+}
+
 // maxTupleText bounds the text of a tuple in an error, in bytes.
 const maxTupleText = 512
 
 // tupleError names the tuple that the operator could not process. The error of a fused operator may already name the step.
-func (c *Core) tupleError(t tuple.Tuple, err error) *bolt.TupleError {
+func (c *consumer) tupleError(t tuple.Tuple, err error) *bolt.TupleError {
 	e := &bolt.TupleError{Err: err}
 	var begun *bolt.TupleError
 	if errors.As(err, &begun) {
@@ -85,16 +91,13 @@ func Guard(alias msgid.Alias, f func() error) (err error) {
 	return f()
 }
 
-// A composition is an operator of several steps. After a panic it knows in which of them that was, with its tuple in words.
-type composition interface{ Culprit() (step, tuple string) }
-
 // Panicked names the tuple in the error of a panic, if Execute was running, and the step of a fused operator.
 func (c *Core) Panicked(p *bolt.PanicError) error {
 	if fault := c.stateFault(); fault != nil {
 		return fault
 	}
 	step, text := "", ""
-	if x, ok := c.Operator().(composition); ok {
+	if x := c.op.composed; x != nil {
 		_ = Guard(c.cfg.Task.Alias, func() error { // the operator has panicked, and may again
 			step, text = x.Culprit()
 			return nil
@@ -102,9 +105,9 @@ func (c *Core) Panicked(p *bolt.PanicError) error {
 	}
 	var e *bolt.TupleError
 	switch {
-	case c.bolt != nil && c.work.Kind == recovery.Deliver:
-		e = c.tupleError(c.cursor.Tuple(), p)
-	case c.spout != nil || step != "":
+	case c.op.bolt != nil && c.work.Kind == recovery.Deliver:
+		e = c.consumer.tupleError(c.consumer.cursor.Tuple(), p)
+	case c.op.spout != nil || step != "":
 		e = &bolt.TupleError{Alias: c.cfg.Task.Alias, Position: c.position(), Err: p}
 	default:
 		return p
@@ -118,25 +121,8 @@ func (c *Core) Panicked(p *bolt.PanicError) error {
 	return e
 }
 
-// position returns how far the source of a spout is, in words; "" if it does not know.
-func (c *Core) position() (text string) {
-	p, ok := c.spout.(spout.Progresser)
-	if !ok {
-		return ""
-	}
-	_ = Guard(c.cfg.Task.Alias, func() error { // the operator may have panicked, and may again
-		if done, total := p.Progress(); total > 0 {
-			text = fmt.Sprintf("%d of %d", done, total)
-		} else if done > 0 {
-			text = fmt.Sprint(done)
-		}
-		return nil
-	})
-	return text
-}
-
 // giveUpAgain gives a tuple up if the record holds that it was given up before. It reports whether it does.
-func (c *Core) giveUpAgain(t tuple.Tuple) bool {
+func (c *consumer) giveUpAgain(t tuple.Tuple) bool {
 	seq := t.ID().Seq
 	for _, g := range c.work.GivenUp {
 		if g.Seq == seq {
@@ -149,7 +135,7 @@ func (c *Core) giveUpAgain(t tuple.Tuple) bool {
 
 // giveUp drops a tuple or emits it as a dead letter, as the operator's policy declares, and counts it. The reason is
 // recorded, or read from the record in a replay.
-func (c *Core) giveUp(t tuple.Tuple, reason string, err error) {
+func (c *consumer) giveUp(t tuple.Tuple, reason string, err error) {
 	id := t.ID()
 	c.request(recovery.Event{Determinant: recovery.DeterminantGivenUp, Input: c.work.Input, Value: uint64(id.Seq), Reason: reason})
 	if c.cfg.Task.Operator.OnError == topology.DeadLetter {
@@ -174,9 +160,9 @@ func (c *Core) giveUp(t tuple.Tuple, reason string, err error) {
 	}
 }
 
-func (c *Core) logGivenUp(id zap.Field, err error) {
-	if n := c.lost.Dead + c.lost.Dropped; n <= 10 || n&(n-1) == 0 { // a log line for each of a million is of no use
-		c.cfg.Log.Warn("tuple given up", id, zap.Uint64("given up so far", n), zap.Error(err))
+func (l *loop) logGivenUp(id zap.Field, err error) {
+	if n := l.lost.Dead + l.lost.Dropped; n <= 10 || n&(n-1) == 0 { // a log line for each of a million is of no use
+		l.cfg.Log.Warn("tuple given up", id, zap.Uint64("given up so far", n), zap.Error(err))
 	}
 }
 
@@ -186,23 +172,4 @@ type GivenUp struct {
 	Policy topology.ErrorPolicy
 	Err    error  // of the last try
 	Tuple  []byte // msgpack
-}
-
-// failCall fails the task with the error of a call that concerns no tuple.
-func (c *Core) failCall(call string, err error) {
-	var e *bolt.TupleError
-	switch {
-	case c.ctx.Err() != nil:
-		err = context.Cause(c.ctx)
-	case errors.As(err, &e): // of a step that is fused into the operator
-		named := *e
-		named.Alias, named.Position = c.cfg.Task.Alias, c.position()
-		err = bolt.Permanent(&named)
-	default:
-		err = fmt.Errorf("operator %q, %s of task %v: %w", c.cfg.Task.Operator.Name, call, c.cfg.Task.Alias, err)
-	}
-	if c.outputs.err != nil && c.ctx.Err() == nil { // the call would emit the same again
-		err = bolt.Permanent(err)
-	}
-	c.fail(err)
 }

@@ -5,81 +5,70 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
 )
 
-// turn sets another root for the next tuples of a frame.
-func (c *Core) turn(root uint64) {
-	c.tracker.Turn(root)
-	c.called() // its report stays, whatever becomes of the next call
-}
-
 // pollFollowed is one poll of a spout with a tracker: tuples that must be emitted again come first.
-func (c *Core) pollFollowed() (busy bool) {
-	p := c.tracker.Pending()
+func (d *source) pollFollowed() (busy bool) {
+	p := d.tracker.Pending()
 	switch {
-	case c.emitAgain():
-		c.consumed()
+	case d.emitAgain():
+		d.consumed()
 		return true
 	case p.Over():
-		c.end()
+		d.end()
 		return true
 	case !p.MayPoll():
-		c.consumed()
+		d.consumed()
 		return false
 	}
-	busy = c.poll()
-	if c.err == nil {
-		p.Polled(c.spout.Position(nil))
+	busy = d.poll()
+	if d.err == nil {
+		p.Polled(d.op.spout.Position(nil))
 	}
 	return busy
 }
 
-// Full reports whether a spout has so many tuples on their way that some must be processed before it is polled again, by a strategy that
-// follows them.
-func (c *Core) Full() bool { return c.spout != nil && c.tracker != nil && c.tracker.Pending().Full() }
-
 // emitAgain emits some of the tuples again that have been pending for too long, each as the root of a new tree, on the
 // channels that it went to first. It reports whether there was any.
-func (c *Core) emitAgain() (any bool) {
+func (d *source) emitAgain() (any bool) {
 	for range pollCalls {
-		x, ok := c.tracker.Again(c.now)
+		x, ok := d.tracker.Again(d.now)
 		if !ok {
 			return any
 		}
 		any = true
-		c.counters.Replayed++
-		if s, ok := c.spout.(spout.Acker); ok {
-			s.Fail(x.Nth)
+		d.counters.Replayed++
+		if d.op.acker != nil {
+			d.op.acker.Fail(x.Nth)
 		}
-		c.outputs.birth = x.Birth
+		d.outputs.birth = x.Birth
 		for _, output := range x.Outputs {
-			c.outputs.put(&c.outputs.channels[output], x.Item)
+			d.outputs.put(&d.outputs.channels[output], x.Item)
 		}
-		c.tracker.EmittedAgain(&x, c.now)
-		c.called()
+		d.tracker.EmittedAgain(&x, d.now)
+		d.called()
 	}
 	return any
 }
 
 // takeAnswers takes a frame of the ledger's answers to a spout.
-func (c *Core) takeAnswers() {
-	acker, listens := c.spout.(spout.Acker)
+func (d *source) takeAnswers() {
+	d.deliver(&d.cursor)
 	for {
-		item, err := c.cursor.Next()
+		item, err := d.cursor.Next()
 		switch {
 		case err != nil:
-			c.fail(bolt.Permanent(fmt.Errorf("task %v: an answer of the strategy's operator cannot be read: %w", c.cfg.Task.Alias, err)))
+			d.fail(bolt.Permanent(fmt.Errorf("task %v: an answer of the strategy's operator cannot be read: %w", d.cfg.Task.Alias, err)))
 			return
 		case item == tuple.None:
-			c.consumed()
+			d.consumed()
 			return
 		case item == tuple.End:
-			c.handle(recovery.Event{Kind: recovery.EndOfInput, Input: c.work.Input})
-		case item == tuple.Data && c.tracker != nil:
-			if nth, ok := c.tracker.Pending().Complete(c.cursor.Tuple().Uint(0)); ok && listens {
-				acker.Ack(nth)
+			d.handle(recovery.Event{Kind: recovery.EndOfInput, Input: d.work.Input})
+		case item == tuple.Data && d.tracker != nil:
+			if nth, ok := d.tracker.Pending().Complete(d.cursor.Tuple().Uint(0)); ok && d.op.acker != nil {
+				d.op.acker.Ack(nth)
 			}
 		}
 	}

@@ -56,8 +56,8 @@ func TestVersionsOfParts(t *testing.T) {
 
 // A supervisor of release 0.1 does not pass on that a log is upgraded. Its worker must not go on under the earlier rules.
 func TestEarlierRulesRefuseAnUpgradedSnapshot(t *testing.T) {
-	c := &Core{cfg: Config{Rules: rules.First}}
-	if err := c.decode([]byte{stored.Core}); !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), "supervisor") {
+	c := assemble(Config{Rules: rules.First})
+	if err := c.snapshots.decode([]byte{stored.Core}); !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), "supervisor") {
 		t.Error(err)
 	}
 }

@@ -17,18 +17,18 @@ type group struct {
 }
 
 // gather takes over the writes of a sink whose tuples must be able to fail one by one.
-func (c *Core) gather() {
-	if s, ok := c.bolt.(gather.Sink); ok && c.tracker == nil && survivesErrors(c.cfg.Task.Operator) {
+func (d *sink) gather() {
+	if s := d.op.gatherer; s != nil && d.tracker == nil && survivesErrors(d.cfg.Task.Operator) {
 		if most := s.Gather(); most > 0 {
-			c.group = group{sink: s, most: most, size: most}
+			d.group = group{sink: s, most: most, size: most}
 		}
 	}
 }
 
 // executeGroup has the sink write the cursor's tuple and some that follow it. An error is that of the tuple where the cursor
 // stands then, and all before that one are written. An error that is no tuple's fails the task.
-func (c *Core) executeGroup() error {
-	g, first := &c.group, c.cursor.Seq()
+func (c *consumer) executeGroup() error {
+	g, first := &c.sink.group, c.cursor.Seq()
 	for {
 		n, failed := c.executeSome(first)
 		if n == 0 {
@@ -54,8 +54,8 @@ func (c *Core) executeGroup() error {
 
 // executeSome executes the tuples of one group, and returns how many they are. It ends at a tuple that fails, with its
 // error, and before a mark or a tuple that the record gives up. A tuple that is tried again is a group by itself.
-func (c *Core) executeSome(first msgid.Seq) (n int, failed error) {
-	most := c.group.size
+func (c *consumer) executeSome(first msgid.Seq) (n int, failed error) {
+	most := c.sink.group.size
 	if c.retry.tries > 0 {
 		most = 1
 	}
@@ -63,7 +63,7 @@ func (c *Core) executeSome(first msgid.Seq) (n int, failed error) {
 	c.batch.Reset(&c.cursor)
 	for n < most && !slices.ContainsFunc(c.work.GivenUp, givenUp) && c.batch.Next() {
 		t := c.cursor.Tuple()
-		failed = c.bolt.Execute(c.ctx, t, c.outputs.main)
+		failed = c.op.bolt.Execute(c.ctx, t, c.outputs.main)
 		if failed = cmp.Or(failed, c.outputs.err, t.Err()); failed != nil {
 			break
 		}
@@ -76,7 +76,7 @@ func (c *Core) executeSome(first msgid.Seq) (n int, failed error) {
 }
 
 // rewind takes the cursor back to a tuple of the frame.
-func (c *Core) rewind(to msgid.Seq) {
+func (c *consumer) rewind(to msgid.Seq) {
 	for c.resetCursor(); c.cursor.Seq() != to; {
 		_, _ = c.cursor.Next() // it has come this way before
 	}

@@ -5,7 +5,6 @@ import (
 	"math/big"
 	"time"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
@@ -22,12 +21,9 @@ import (
 // The signal is a hint: a lost one comes again, and one that is overtaken by tuples is ignored. The next item of an idle input
 // makes it active, and with it the inputs behind the same spouts.
 type idleness struct {
-	since  recovery.Tick      // of a spout: it has had nothing to emit since; 0: it emits
-	tellAt recovery.Tick      // when its targets are to be told
-	told   recovery.Tick      // when they were told first; 0: not yet
-	hinted []hint             // by input
-	wakes  [][]recovery.Input // by input, once it is asked for; see wake
-	due    bool               // some input may be idle, and a run that decides it is due
+	since  recovery.Tick // of a spout: it has had nothing to emit since; 0: it emits
+	tellAt recovery.Tick // when its targets are to be told
+	told   recovery.Tick // when they were told first; 0: not yet
 }
 
 // repeatIdle is the longest interval at which an idle spout tells its targets so, in milliseconds. At first it does so more often:
@@ -40,46 +36,61 @@ type hint struct {
 }
 
 // polled takes note of whether a spout had something to emit.
-func (c *Core) polled(idle bool) {
-	after := recovery.Tick(c.cfg.Task.Operator.IdleAfter / time.Millisecond)
-	if after == 0 && c.source.vacant {
+func (d *source) polled(idle bool) {
+	after := recovery.Tick(d.cfg.Task.Operator.IdleAfter / time.Millisecond)
+	if after == 0 && d.vacant {
 		after = repeatIdle
 	}
-	switch i := &c.idleness; {
-	case after == 0 || c.tracker != nil || !idle:
+	switch i := &d.idleness; {
+	case after == 0 || d.tracker != nil || !idle:
 		i.since = 0
 	case i.since == 0:
-		i.since, i.tellAt, i.told = max(1, c.now), c.now+after, 0
-	case c.now >= i.tellAt:
-		i.told = cmp.Or(i.told, c.now)
-		i.tellAt = c.now + min(after, repeatIdle, 1+(c.now-i.told)/4)
-		c.tellIdle()
+		i.since, i.tellAt, i.told = max(1, d.now), d.now+after, 0
+	case d.now >= i.tellAt:
+		i.told = cmp.Or(i.told, d.now)
+		i.tellAt = d.now + min(after, repeatIdle, 1+(d.now-i.told)/4)
+		d.tellIdle()
+	}
+}
+
+// tellAt returns when a resting spout's targets are told next that it is idle; 0: never.
+func (d *source) tellAt() recovery.Tick {
+	if !d.idle || d.idleness.since == 0 || d.pollAt <= d.now || d.phase.quiesce() != 0 {
+		return 0
+	}
+	return d.idleness.tellAt
+}
+
+// remind tells the targets of a resting spout that it is idle, if that is due.
+func (d *source) remind() {
+	if at := d.tellAt(); at != 0 && d.now >= at && !d.woken.Load() {
+		d.polled(true)
 	}
 }
 
 // tellIdle tells all targets that nothing follows what they have got, for the time being.
-func (c *Core) tellIdle() {
-	if len(c.outputs.open) > 0 || c.work.Kind != 0 && c.work.Kind != recovery.Poll {
+func (l *loop) tellIdle() {
+	if len(l.outputs.open) > 0 || l.work.Kind != 0 && l.work.Kind != recovery.Poll {
 		return
 	}
-	for i, ch := range c.cfg.Task.Out {
-		sig := channel.Signal{Kind: channel.Idle, Plan: c.cfg.Plan.Version, Channel: ch.Number, Incarnation: c.incarnation, Seq: c.machine.Status().Outputs[i].Seq}
-		c.scratch = sig.AppendBinary(c.scratch[:0])
-		c.env.Send(channel.Data, ch.Target.Alias, c.scratch)
+	for i, ch := range l.cfg.Task.Out {
+		sig := channel.Signal{Kind: channel.Idle, Plan: l.cfg.Plan.Version, Channel: ch.Number, Incarnation: l.incarnation, Seq: l.machine.Status().Outputs[i].Seq}
+		l.scratch = sig.AppendBinary(l.scratch[:0])
+		l.env.Send(channel.Data, ch.Target.Alias, l.scratch)
 	}
 }
 
 // sourceIdle takes a hint.
-func (c *Core) sourceIdle(in int, after msgid.Seq) {
+func (c *clock) sourceIdle(in int, after msgid.Seq) {
 	inputs := c.machine.Status().Inputs
 	if c.tracker != nil || inputs[in].Seq != after {
 		return
 	}
 	if (len(inputs) > 1 || c.cfg.Task.Operator.CloseIdle) && !c.eventTime.idle(in) {
-		if c.idleness.hinted == nil {
-			c.idleness.hinted = make([]hint, len(inputs))
+		if c.hinted == nil {
+			c.hinted = make([]hint, len(inputs))
 		}
-		c.idleness.hinted[in], c.idleness.due = hint{true, after}, true
+		c.hinted[in], c.due = hint{true, after}, true
 		return
 	}
 	// Each idle input repeats its hint. If all were passed on, their number would multiply with each operator.
@@ -90,7 +101,7 @@ func (c *Core) sourceIdle(in int, after msgid.Seq) {
 
 // decideIdle is a run of its own: it takes the inputs that are idle out of the account of event time. The operator may close what is open when
 // the last of them is.
-func (c *Core) decideIdle() {
+func (c *clock) decideIdle() {
 	were := c.eventTime.allIdle()
 	c.eventTime.overdue = false
 	for i := 0; ; {
@@ -106,7 +117,7 @@ func (c *Core) decideIdle() {
 	}
 	if c.err == nil && c.cfg.Task.Operator.CloseIdle && c.eventTime.allIdle() && !were {
 		ctx := eventtime.WithWatermarks(c.ctx, c.eventTime.watermarks())
-		c.handled("idle", c.bolt.(bolt.IdleHandler).HandleIdle(ctx, c.outputs.main))
+		c.handled("idle", c.op.idle.HandleIdle(ctx, c.outputs.main))
 	}
 	c.consumed()
 	if c.err == nil && c.eventTime.quiet() {
@@ -116,7 +127,7 @@ func (c *Core) decideIdle() {
 
 // wake is called when an input has its turn. It is active then, and so is each input that has all its spouts before it, too: what
 // has woken the one is on its way through the other. If not, the other one is soon idle again.
-func (c *Core) wake(in recovery.Input) {
+func (c *clock) wake(in recovery.Input) {
 	t := &c.eventTime
 	t.active(in)
 	switch {
@@ -126,10 +137,10 @@ func (c *Core) wake(in recovery.Input) {
 			c.advance()
 		}
 	case t.idles > 0:
-		if c.idleness.wakes == nil {
-			c.idleness.wakes = wakes(c.cfg.Task)
+		if c.wakes == nil {
+			c.wakes = wakes(c.cfg.Task)
 		}
-		for _, other := range c.idleness.wakes[in] {
+		for _, other := range c.wakes[in] {
 			t.active(other)
 		}
 	}
@@ -165,10 +176,10 @@ func wakes(t *topology.Task) [][]recovery.Input {
 }
 
 // nextIdle returns the number of the next input that seems idle, counted from 1, after that many; 0: there is none.
-func (c *Core) nextIdle(after int) uint64 {
+func (c *clock) nextIdle(after int) uint64 {
 	inputs := c.machine.Status().Inputs
-	for i := after; i < len(c.idleness.hinted); i++ {
-		if h := &c.idleness.hinted[i]; h.there {
+	for i := after; i < len(c.hinted); i++ {
+		if h := &c.hinted[i]; h.there {
 			h.there = false
 			if h.after == inputs[i].Seq {
 				return uint64(i + 1)

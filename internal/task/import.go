@@ -5,36 +5,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/tuple"
 )
-
-// A portable operator exports and imports its state step by step, as an operator.Instance does.
-type portable interface {
-	Describe() ([]savepoint.Step, error)
-	Declare() ([]savepoint.Declared, error)
-	Finishes(step string) bool
-	Export(step string, yield func(savepoint.Entry)) error
-	Import(ctx context.Context, entries iter.Seq[savepoint.Entry], choices savepoint.Choices, out tuple.Emitter) error
-}
 
 var errEnough = errors.New("the operator takes no more entries")
 
 // importStart gives the operator its share of Config.Start. Each incarnation reads the same entries in
 // the same order, so it reaches the same state and emits the same.
-func (c *Core) importStart() error {
-	op, err := c.portable()
+func (d *savepoints) importStart() error {
+	op := d.portable()
+	steps, err := d.declared(op)
 	if err != nil {
 		return bolt.Permanent(err)
 	}
-	steps, err := c.declared(op)
-	if err != nil {
-		return bolt.Permanent(err)
-	}
-	from := c.cfg.Start
+	from := d.cfg.Start
 	in := savepoint.NewIntake(steps, from.Choices)
 	r := savepoint.Reader{Steps: in.Steps()}
 	// Each task refuses what Compare would of its own steps, and state that no step of the plan claims.
@@ -48,7 +35,7 @@ func (c *Core) importStart() error {
 		refused = cmp.Or(savepoint.Compare(&heads, steps, from.Choices).Err(), refused)
 		return refused
 	}
-	ctx, breakOff := context.WithCancelCause(c.ctx)
+	ctx, breakOff := context.WithCancelCause(d.ctx)
 	defer breakOff(nil)
 	held := map[string]int{}
 	err = op.Import(ctx, func(yield func(savepoint.Entry) bool) {
@@ -66,13 +53,13 @@ func (c *Core) importStart() error {
 			}
 			return nil
 		}
-		if unread = r.Read(c.ctx, from.Blocks); unread == nil { // the ends may list more than the heads
+		if unread = r.Read(d.ctx, from.Blocks); unread == nil { // the ends may list more than the heads
 			refused = savepoint.Compare(&r.Manifest, steps, from.Choices).Err()
 		}
 		if err := cmp.Or(unread, refused); err != nil {
 			breakOff(err)
 		}
-	}, from.Choices, c.outputs.main)
+	}, from.Choices, d.outputs.main)
 	switch {
 	case refused != nil:
 		return bolt.Permanent(refused)
@@ -81,10 +68,10 @@ func (c *Core) importStart() error {
 			return bolt.Outage(err)
 		}
 	case err == nil:
-		err = c.outputs.err
+		err = d.outputs.err
 		for _, s := range steps {
 			if was := r.Manifest.Step(from.Choices.Was(s.Name)); was != nil && !s.Unseen && err == nil {
-				err = c.inherit(was, s.Name, held[s.Name])
+				err = d.inherit(was, s.Name, held[s.Name])
 			}
 		}
 	}
@@ -92,4 +79,31 @@ func (c *Core) importStart() error {
 		return err
 	}
 	return bolt.Permanent(err)
+}
+
+// declared returns the task's own steps, and the outline of all others.
+func (d *savepoints) declared(own *operator.Instance) ([]savepoint.Declared, error) {
+	all, err := own.Declare()
+	for _, op := range d.cfg.Plan.Operators {
+		if op == d.cfg.Task.Operator {
+			continue
+		}
+		for _, s := range declare(op, nil) {
+			s.Ignored = true
+			all = append(all, s)
+		}
+	}
+	return all, err
+}
+
+// inherit takes over what describe has noted of a step. Held is how many entries it had, beside its
+// settings and its time.
+func (d *savepoints) inherit(was *savepoint.Step, name string, held int) error {
+	if was.Finished && was.Role == "" && held > 0 {
+		return fmt.Errorf("step %q has emitted its final results, since its input had ended, and would emit them again: give its state up with --drop-state %s", name, was.Name)
+	}
+	if d.cfg.Task.Alias.Index == 0 && d.cfg.Lost == (Lost{}) { // else an earlier incarnation has
+		d.lost.Dead, d.lost.Dropped = d.lost.Dead+was.Dead, d.lost.Dropped+was.Dropped
+	}
+	return nil
 }

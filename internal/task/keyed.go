@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/state"
-	"github.com/askback/askback/tuple"
 )
 
 // A FileEnv is an Env that stores files of keyed state. With any other, all state is in memory and
@@ -69,66 +72,66 @@ func needsOf(snapshot []byte) (changelog.Needs, bool) {
 }
 
 // beginKeyed puts the state on disk, if the operator has declared that.
-func (c *Core) beginKeyed(h *checkpoint.History) error {
-	c.writer = h.Writer
-	c.fileEnv, _ = c.env.(FileEnv)
-	switch op := c.cfg.Task.Operator; {
-	case op.Disk == nil || c.fileEnv == nil:
-	case c.cfg.Rules.StateInSnapshots():
+func (d *snapshots) beginKeyed(h *checkpoint.History) error {
+	d.writer, d.chain = h.Writer, len(h.Chain)
+	d.fileEnv, _ = d.env.(FileEnv)
+	switch op := d.cfg.Task.Operator; {
+	case op.Disk == nil || d.fileEnv == nil:
+	case d.cfg.Rules.StateInSnapshots():
 		return bolt.Permanent(fmt.Errorf("operator %q keeps its state on disk, and its log has the format of an earlier release: "+
 			"upgrade each nimbus and supervisor first, or leave OnDisk out", op.Name))
 	default:
-		c.toFiles()
+		d.toFiles()
 	}
 	return nil
 }
 
-func (c *Core) toFiles() {
-	if c.files == nil {
-		c.useFiles(&c.cfg, changelog.Options{Incarnation: uint32(c.incarnation), Writer: c.writer}, false)
+func (d *snapshots) toFiles() {
+	if d.files == nil {
+		d.useFiles(&d.cfg, changelog.Options{Incarnation: uint32(d.incarnation), Writer: d.writer}, false)
+		if d.disk {
+			d.diskErr = d.files.Err
+		}
 	}
 }
 
 // restoreKeyed restores the keyed parts of a history's snapshots.
-func (c *Core) restoreKeyed(h *checkpoint.History, keyed [][]byte) error {
-	standby := c.cfg.Standby
-	c.cfg.Standby, c.promoted = nil, standby != nil
-	if len(keyed) == 0 || !changelog.Is(keyed[0]) && !c.disk {
+func (d *snapshots) restoreKeyed(h *checkpoint.History, keyed [][]byte) error {
+	standby := d.cfg.Standby
+	d.cfg.Standby, d.promoted = nil, standby != nil
+	if len(keyed) == 0 || !changelog.Is(keyed[0]) && !d.disk {
 		for _, data := range keyed {
-			if err := c.store.Apply(data); err != nil {
+			if err := d.store.Apply(data); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	m, err := changelog.Read(keyed)
-	if c.toFiles(); err == nil && standby != nil && standby.files != nil {
-		_, err = c.files.Adopt(standby.files)
+	if d.toFiles(); err == nil && standby != nil && standby.files != nil {
+		_, err = d.files.Adopt(standby.files)
 	}
 	if err == nil {
 		var loaded bool
-		loaded, err = c.files.Restore(m, sourceOf(c.ctx, &c.cfg, h))
-		c.promoted = c.promoted && !loaded
+		loaded, err = d.files.Restore(m, sourceOf(d.ctx, &d.cfg, h))
+		d.promoted = d.promoted && !loaded
 	}
 	if errors.Is(err, changelog.ErrDamaged) {
-		return &checkpoint.DamagedError{Alias: c.cfg.Task.Alias, What: err.Error()}
+		return &checkpoint.DamagedError{Alias: d.cfg.Task.Alias, What: err.Error()}
 	}
 	return err
 }
 
-// Promoted reports whether a standby has become this incarnation, and no large state had to be read whole for that.
-func (c *Core) Promoted() bool { return c.promoted }
-
 // freezeKeyed begins the keyed part of a snapshot, and reports whether the snapshot is full.
-func (c *Core) freezeKeyed(full bool) bool {
-	if c.files == nil && c.fileEnv != nil && !c.cfg.Rules.StateInSnapshots() && (*keyed.Store)(c.store).Weigh() >= c.cfg.LargeState {
-		c.toFiles()
+func (d *snapshots) freezeKeyed(full bool) bool {
+	if d.files == nil && d.fileEnv != nil && !d.cfg.Rules.StateInSnapshots() && (*keyed.Store)(d.store).Weigh() >= d.cfg.LargeState {
+		d.toFiles()
 	}
-	if c.files != nil {
-		return c.files.Freeze(full || c.chain >= maxManifests || !c.store.Used())
+	if d.files != nil {
+		return d.files.Freeze(full || d.chain >= maxManifests || !d.store.Used())
 	}
-	full = full || c.store.Size() < c.cfg.SmallState || c.wantsFull()
-	c.store.Begin(full)
+	full = full || d.store.Size() < d.cfg.SmallState || d.wantsFull()
+	d.store.Begin(full)
 	return full
 }
 
@@ -136,47 +139,55 @@ func (c *Core) freezeKeyed(full bool) bool {
 const maxManifests = 8
 
 // workOnFiles goes on with the changelog or a base. It reports whether there was work.
-func (c *Core) workOnFiles() bool {
+func (d *snapshots) workOnFiles() bool {
 	budget := captureStep
-	if c.disk {
+	if d.disk {
 		budget *= 8 // a frame takes long there, and a snapshot must not take many
 	}
-	worked, err := c.files.Work(budget, c.draining || c.done)
+	worked, err := d.files.Work(budget, d.phase.draining || d.done)
 	if err != nil {
-		c.fail(fmt.Errorf("snapshot %v: %w", c.cfg.Task.Alias, err))
+		d.fail(fmt.Errorf("snapshot %v: %w", d.cfg.Task.Alias, err))
 		return false
 	}
-	if c.trial == 0 && c.fileEnv != nil {
-		if up, ok := c.files.Next(); ok {
-			c.fileEnv.StoreFile(c.era, up)
+	if d.phase.trial == 0 && d.fileEnv != nil {
+		if up, ok := d.files.Next(); ok {
+			d.fileEnv.StoreFile(d.era, up)
 			worked = true
 		}
 	}
-	if s := c.capture; s != nil && !s.encoded {
-		if s.stalled = !worked; c.files.Ready() {
-			s.encoded, s.keyed, worked = true, c.files.Take(), true
-			c.storeCapture()
+	if s := d.capture; s != nil && !s.encoded {
+		if s.stalled = !worked; d.files.Ready() {
+			s.encoded, s.keyed, worked = true, d.files.Take(), true
+			d.storeCapture()
 		}
 	}
 	return worked
 }
 
-// fetchKeys has an operator of package stream read the entries from disk that the delivered frame will need.
-func (c *Core) fetchKeys() {
-	if b, ok := c.bolt.(interface{ Fetch([]byte, tuple.Origin) }); ok {
-		ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
-		b.Fetch(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
-	}
+// measureState notes the size of keyed state. A map belongs to the step that its name begins with,
+// or else to the operator.
+func (d *snapshots) measureState() {
+	d.stateKeys, d.stateBytes, d.steps = 0, d.store.Size(), nil
+	d.store.Sizes(func(name string, entries, bytes int) {
+		step, _, within := strings.Cut(name, ".")
+		if !within {
+			step = d.cfg.Task.Operator.Name
+		}
+		i := slices.IndexFunc(d.steps, func(s status.StepState) bool { return s.Step == step })
+		if i < 0 {
+			i, d.steps = len(d.steps), append(d.steps, status.StepState{Step: step})
+		}
+		if !strings.HasSuffix(name, timeline.Suffix) {
+			d.stateKeys += entries
+			d.steps[i].Keys += entries
+		}
+		d.steps[i].Bytes += bytes
+	})
 }
 
-// stateFault returns the fault of the local disk that has made the state unusable, or nil. A map
-// panics at such a fault, and user code may have recovered. So nothing leaves the task without this check.
-func (c *Core) stateFault() error {
-	if !c.disk {
-		return nil
+func (d *snapshots) measureFiles() {
+	if d.files != nil {
+		base, pieces := d.files.Size()
+		d.storedBytes = base + pieces
 	}
-	if err := c.files.Err(); err != nil {
-		return fmt.Errorf("keyed state of task %v: %w", c.cfg.Task.Alias, err)
-	}
-	return nil
 }

@@ -12,14 +12,8 @@ import (
 // keyEvery is how often a task looks at the key of a tuple, in milliseconds. It walks over up to a frame to reach the tuple.
 const keyEvery = 10
 
-// A Keyed bolt knows the keys of its tuples where they are in no field, as those of package stream are.
-type Keyed interface {
-	// KeyOf returns the text of the key by which a tuple came to this task; false if it came in another way. It changes nothing.
-	KeyOf(t tuple.Tuple) (string, bool)
-}
-
 // sampleKey adds the key of one tuple of the frame that is delivered to the sample.
-func (c *Core) sampleKey() {
+func (c *consumer) sampleKey() {
 	c.keyAt = c.now + keyEvery
 	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
 	byKey := ch.Edge.Grouping == topology.GroupBy || ch.Edge.Grouping == topology.PartialKey || ch.Edge.Grouping == topology.Keyed
@@ -28,7 +22,7 @@ func (c *Core) sampleKey() {
 	}
 	// Tuples of one call of the source often lie together, and the first word of a line is no word like any other.
 	at := f.First + msgid.Seq(systemRand()%uint64(f.Last()-f.First+1))
-	c.sampled.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
+	c.sampled.Reset(f.Payload(), originOf(ch, f.First))
 	for c.sampled.Seq() < at {
 		if item, err := c.sampled.Next(); err != nil || item == tuple.None || c.sampled.Seq() == at && item != tuple.Data {
 			return
@@ -40,10 +34,9 @@ func (c *Core) sampleKey() {
 }
 
 // keyOf returns the text of a tuple's key.
-func (c *Core) keyOf(e *topology.Edge, t tuple.Tuple) (key string, ok bool) {
+func (c *consumer) keyOf(e *topology.Edge, t tuple.Tuple) (key string, ok bool) {
 	if e.Grouping == topology.Keyed {
-		b, knows := c.bolt.(Keyed)
-		if !knows {
+		if c.op.typed == nil { // only typed steps know a key that is in no field
 			return "", false
 		}
 		defer func() {
@@ -51,7 +44,7 @@ func (c *Core) keyOf(e *topology.Edge, t tuple.Tuple) (key string, ok bool) {
 				key, ok = "", false
 			}
 		}()
-		return b.KeyOf(t)
+		return c.op.typed.KeyOf(t)
 	}
 	parts := make([]string, len(e.Fields))
 	for i, field := range e.Fields {

@@ -23,14 +23,14 @@ func BenchmarkSampleKey(b *testing.B) {
 	}
 	its := plan.Operator("count").Tasks[0]
 	var keys hotkeys.Sample
-	c := &Core{cfg: Config{Plan: plan, Task: its, Keys: &keys}}
+	c := assemble(Config{Plan: plan, Task: its, Keys: &keys})
 	builder := transport.NewBuilder(plan.Version, its.In[0].Number, 1, 1, 0, 1<<20)
 	for n := 0; n < 1200; n++ {
 		builder.Append(encoded(b, fmt.Sprint("word", n%500), n))
 	}
 	c.work.Frame = builder.Seal()
 	for b.Loop() {
-		c.sampleKey()
+		c.consumer.sampleKey()
 	}
 	if _, of := keys.Top(1); of == 0 {
 		b.Fatal("no key was looked at")

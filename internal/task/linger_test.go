@@ -72,13 +72,13 @@ func TestPollsFollowTheData(t *testing.T) {
 	}
 	c.Start()
 	for _, poll := range []struct{ at, pause recovery.Tick }{{1, 1}, {20, 1}, {321, 11}, {10_000, longestPoll}} {
-		if c.Turn(poll.at); c.pollAt != poll.at+poll.pause || c.Brisk() {
-			t.Errorf("the poll after that at %d is at %d, want a pause of %d; brisk: %t", poll.at, c.pollAt, poll.pause, c.Brisk())
+		if c.Turn(poll.at); c.source.pollAt != poll.at+poll.pause || c.Brisk() {
+			t.Errorf("the poll after that at %d is at %d, want a pause of %d; brisk: %t", poll.at, c.source.pollAt, poll.pause, c.Brisk())
 		}
 	}
-	*c.spout.(*once) = once{then: spout.ErrIdle}
-	if c.Turn(20_000); c.pollAt != 20_001 {
-		t.Errorf("the poll after a tuple at 20,000 is at %d", c.pollAt)
+	*c.op.spout.(*once) = once{then: spout.ErrIdle}
+	if c.Turn(20_000); c.source.pollAt != 20_001 {
+		t.Errorf("the poll after a tuple at 20,000 is at %d", c.source.pollAt)
 	}
 }
 

@@ -17,11 +17,11 @@ import (
 // Strategy backtrack delivers only the part of a frame that is answered, since its output waits for a snapshot, and none
 // is taken within a delivery. Other strategies deliver whole frames, and the task pauses within one.
 type lookahead struct {
-	op     lookup.Operator
+	*loop
 	calls  *lookup.Calls
 	inputs []lookInput
 	most   int  // tuples that are begun, of each input
-	waits  bool // the core's cursor is on a tuple that is not answered yet
+	waits  bool // the consumer's cursor is on a tuple that is not answered yet
 }
 
 // A lookInput is what the machine has accepted on one input, and the operator has not executed.
@@ -43,14 +43,14 @@ type begun struct {
 }
 
 // startLookahead gives a task whose operator makes outside calls its lookahead.
-func (c *Core) startLookahead() {
-	op, ok := c.bolt.(lookup.Operator)
-	if !ok || op.Calls() == nil {
+func (c *consumer) startLookahead() {
+	op := c.op.lookups
+	if op == nil || op.Calls() == nil {
 		return
 	}
 	calls, inputs := op.Calls(), len(c.cfg.Task.In)
 	calls.Start(c.ctx, c.cfg.Task.Alias, c.cfg.Now, c.cfg.Wake)
-	c.lookahead = &lookahead{op: op, calls: calls, inputs: make([]lookInput, inputs), most: lookup.Ahead(calls.InFlight(), inputs)}
+	c.lookahead = &lookahead{loop: c.loop, calls: calls, inputs: make([]lookInput, inputs), most: lookup.Ahead(calls.InFlight(), inputs)}
 }
 
 // backlog returns how many items a channel's source may be ahead of its target; 0: only their bytes count.
@@ -72,19 +72,19 @@ func (cfg *Config) frameSize(ch *topology.Channel) int {
 
 // accepted implements recovery.Config.Accepted. An idle input is active from now on, and not only from its turn: until its
 // answers come, the watermarks of the others would overtake its tuples. That need not be recorded, since no run of the task is repeated.
-func (c *Core) accepted(in recovery.Input, f channel.Frame) {
+func (c *consumer) accepted(in recovery.Input, f channel.Frame) {
 	if c.lookahead == nil {
 		return
 	}
 	f.Raw = bytes.Clone(f.Raw)
 	c.lookahead.inputs[in].frames.Push(f)
-	if c.eventTime.active(in); c.idleness.hinted != nil {
-		c.idleness.hinted[in] = hint{}
+	if c.clock.eventTime.active(in); c.clock.hinted != nil {
+		c.clock.hinted[in] = hint{}
 	}
 }
 
 // runnable implements recovery.Config.Runnable.
-func (c *Core) runnable(in recovery.Input, first, last msgid.Seq) uint64 {
+func (c *consumer) runnable(in recovery.Input, first, last msgid.Seq) uint64 {
 	if c.lookahead != nil {
 		p := &c.lookahead.inputs[in]
 		last = min(last, p.seen)
@@ -97,18 +97,17 @@ func (c *Core) runnable(in recovery.Input, first, last msgid.Seq) uint64 {
 	return uint64(max(last+1, first) - first)
 }
 
-// lookAhead begins calls as far as there is room. It reports whether it has begun any.
-func (c *Core) lookAhead() (some bool) {
-	l := c.lookahead
-	if c.trial != 0 && c.work.Kind == 0 { // a trial does no more than its proofs need
+// begin begins calls as far as there is room. It reports whether it has begun any.
+func (l *lookahead) begin() (some bool) {
+	if l.phase.trial != 0 && l.work.Kind == 0 { // a trial does no more than its proofs need
 		return false
 	}
 	most := l.most
-	if c.cfg.Wake == nil { // calls take no time, and a test is to see frames that are answered in part
+	if l.cfg.Wake == nil { // calls take no time, and a test is to see frames that are answered in part
 		most = l.calls.InFlight()
 	}
 	for in := range l.inputs {
-		for len(l.inputs[in].begun) < most && c.beginNext(in) {
+		for len(l.inputs[in].begun) < most && l.beginNext(in) {
 			some = true
 		}
 	}
@@ -116,17 +115,17 @@ func (c *Core) lookAhead() (some bool) {
 }
 
 // beginNext begins the calls for the next tuple of an input. It reports whether there is one.
-func (c *Core) beginNext(in int) bool {
-	p, ch := &c.lookahead.inputs[in], c.cfg.Task.In[in]
-	for c.err == nil {
+func (l *lookahead) beginNext(in int) bool {
+	p, ch := &l.inputs[in], l.cfg.Task.In[in]
+	for l.err == nil {
 		if p.frame.Count == 0 {
 			if p.frames.Len() == 0 {
 				return false
 			}
 			f := p.frames.Pop()
-			c.checkShape(ch, &f)
+			l.checkShape(ch, &f)
 			p.frame = f.Header
-			p.cursor.Reset(f.Payload(), tuple.Origin{Channel: &ch.ID, First: f.First, Fields: ch.Edge.Stream.Fields})
+			p.cursor.Reset(f.Payload(), originOf(ch, f.First))
 			continue
 		}
 		item, err := p.cursor.Next()
@@ -135,19 +134,19 @@ func (c *Core) beginNext(in int) bool {
 		case err != nil, item == tuple.None: // executeFrame reports the error when it comes there
 			p.seen, p.frame.Count = p.frame.Last(), 0
 		case item == tuple.Data:
-			p.begun = append(p.begun, begun{p.frame.Incarnation, p.seen, c.lookahead.op.Begin(p.cursor.Tuple())})
+			p.begun = append(p.begun, begun{p.frame.Incarnation, p.seen, l.op.lookups.Begin(p.cursor.Tuple())})
 			return true
 		}
 	}
 	return false
 }
 
-// calledFor returns the calls for the tuple at the core's cursor. It drops those before it: a machine has taken their
+// calledFor returns the calls for a tuple of the delivered frame. It drops those before it: a machine has taken their
 // tuples back, or they were given up without being executed.
-func (c *Core) calledFor() []*lookup.Call {
-	p := &c.lookahead.inputs[c.work.Input]
-	for len(p.begun) > 0 || c.beginNext(int(c.work.Input)) {
-		if b := &p.begun[0]; b.seq == c.cursor.Seq() && b.source == c.work.Frame.Incarnation {
+func (l *lookahead) calledFor(seq msgid.Seq) []*lookup.Call {
+	p := &l.inputs[l.work.Input]
+	for len(p.begun) > 0 || l.beginNext(int(l.work.Input)) {
+		if b := &p.begun[0]; b.seq == seq && b.source == l.work.Frame.Incarnation {
 			return b.calls
 		}
 		p.drop()
@@ -163,13 +162,12 @@ func (p *lookInput) drop() {
 	}
 }
 
-// answer passes the calls for the tuple at the core's cursor to the operator. If they are not done, the task waits.
-func (c *Core) answer() {
-	l := c.lookahead
-	calls := c.calledFor()
+// answer passes the calls for such a tuple to the operator. If they are not done, the task waits.
+func (l *lookahead) answer(seq msgid.Seq) {
+	calls := l.calledFor(seq)
 	if l.waits = !lookup.Done(calls); !l.waits {
-		l.op.Answer(calls)
-		l.inputs[c.work.Input].drop()
+		l.op.lookups.Answer(calls)
+		l.inputs[l.work.Input].drop()
 	}
 }
 
@@ -192,17 +190,4 @@ func (l *lookahead) outage() (oldest *lookup.Outage) {
 		}
 	}
 	return oldest
-}
-
-// Awaits reports whether the next tuple of an input waits for an outside call.
-func (c *Core) Awaits() bool {
-	if c.lookahead == nil {
-		return false
-	}
-	for in := range c.lookahead.inputs {
-		if p := &c.lookahead.inputs[in]; len(p.begun) > 0 && !lookup.Done(p.begun[0].calls) {
-			return true
-		}
-	}
-	return false
 }

@@ -2,16 +2,52 @@ package task
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
+
+// A loop gives events to the recovery machine and performs its actions. It is what the drivers
+// share: they report to the machine through it, end the operator's calls, and fail the task.
+type loop struct {
+	cfg         Config
+	ctx         context.Context // of the operator's calls; ends when the incarnation is stopped or superseded
+	env         Env
+	incarnation msgid.Incarnation
+	now         recovery.Tick
+	phase       phase
+
+	machine recovery.Machine
+	events  []recovery.Event       // that the machine is still to handle
+	answers recovery.Actions       // to events that do not go through the queue; see request
+	scratch []byte                 // for signals
+	persist func(*recovery.Action) // performs those that concern the log
+	diskErr func() error           // nil unless keyed state is on disk
+
+	op           resolved
+	work         recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
+	paused       bool            // a Deliver stands at a tuple that is to be tried again
+	determinants determinants
+	outputs      *outputs
+	tracker      *tracking.Tracker // nil unless the strategy follows tuples
+	load         Load
+	appendedAt   recovery.Tick // when the last append began
+
+	counters Counters
+	lost     Lost
+	marks    marks
+	done     bool
+	err      error
+}
 
 // handle gives an event to the machine, and performs the actions that it returns:
 //
@@ -22,29 +58,29 @@ import (
 // The loop is not entered again while it runs: events that an action leads to are queued, and an Env answers later.
 // Neither is the operator called from it: perform takes note of Deliver, Poll, RunTimer and Finish, and Work, whose
 // event led to one of them, does it when the loop has come to its end.
-func (c *Core) handle(ev recovery.Event) {
-	c.events = append(c.events, ev)
-	c.drain()
+func (l *loop) handle(ev recovery.Event) {
+	l.events = append(l.events, ev)
+	l.drain()
 }
 
-func (c *Core) drain() {
-	if len(c.events) == 0 {
+func (l *loop) drain() {
+	if len(l.events) == 0 {
 		return
 	}
-	if c.disk {
-		c.fail(nil)
+	if l.diskErr != nil {
+		l.fail(nil)
 	}
 	actions := actionLists.Get().(*recovery.Actions)
-	for i := 0; i < len(c.events) && c.err == nil; i++ {
-		c.machine.Step(c.events[i], actions)
+	for i := 0; i < len(l.events) && l.err == nil; i++ {
+		l.machine.Step(l.events[i], actions)
 		for k := range actions.List {
-			c.perform(&actions.List[k])
+			l.perform(&actions.List[k])
 		}
 		actions.Reset()
 	}
 	actionLists.Put(actions)
-	clear(c.events)
-	c.events = c.events[:0]
+	clear(l.events)
+	l.events = l.events[:0]
 }
 
 // actionLists holds the empty lists of actions of all tasks. A list grows with its task's channels, and few tasks run at a time: lists of their
@@ -52,70 +88,63 @@ func (c *Core) drain() {
 var actionLists = sync.Pool{New: func() any { return new(recovery.Actions) }}
 
 // queueSealed queues the frames that were sealed since the last time.
-func (c *Core) queueSealed() {
-	for i := range c.outputs.sealed {
-		s := &c.outputs.sealed[i]
-		c.checkShape(c.cfg.Task.Out[s.output], &s.frame)
-		c.events = append(c.events, recovery.Event{Kind: recovery.Sealed, Output: s.output, Frame: s.frame})
+func (l *loop) queueSealed() {
+	for i := range l.outputs.sealed {
+		s := &l.outputs.sealed[i]
+		l.checkShape(l.cfg.Task.Out[s.output], &s.frame)
+		l.events = append(l.events, recovery.Event{Kind: recovery.Sealed, Output: s.output, Frame: s.frame})
 	}
-	c.outputs.taken()
+	l.outputs.taken()
 }
 
 // seal seals the frames that have been open for that long, and queues them. It does not while a call waits to be tried
 // again, since that call's output was taken back.
-func (c *Core) seal(age recovery.Tick) {
-	if !c.retry.waits {
-		c.outputs.seal(age)
-		c.queueSealed()
+func (l *loop) seal(age recovery.Tick) {
+	if !l.paused {
+		l.outputs.seal(age)
+		l.queueSealed()
 	}
 }
 
 // perform performs the machine's actions.
-func (c *Core) perform(a *recovery.Action) {
-	t := c.cfg.Task
+func (l *loop) perform(a *recovery.Action) {
+	t := l.cfg.Task
 	switch a.Kind {
 	case recovery.Deliver, recovery.Poll, recovery.RunTimer, recovery.Finish:
-		c.work = *a
+		l.work = *a
 	case recovery.Publish:
-		c.env.Send(channel.Data, t.Out[a.Output].Target.Alias, a.Frame.Raw)
+		l.env.Send(channel.Data, t.Out[a.Output].Target.Alias, a.Frame.Raw)
 	case recovery.Resend:
-		c.env.Send(channel.Replay, t.Out[a.Output].Target.Alias, a.Frame.Raw)
+		l.env.Send(channel.Replay, t.Out[a.Output].Target.Alias, a.Frame.Raw)
 	case recovery.Signal:
-		c.signal(a)
+		l.signal(a)
 	case recovery.Free:
 		transport.Recycle(a.Frame.Raw)
 	case recovery.Append:
-		c.appendedAt = c.now
-		c.env.Append(c.era, a.Data)
-	case recovery.Freeze:
-		c.freeze(a.Full)
-	case recovery.Upload:
-		if c.capture != nil {
-			c.capture.due, c.capture.tentative = true, a.Tentative
-			c.storeCapture()
-		}
-	case recovery.Commit:
-		c.commit()
+		l.appendedAt = l.now
+		l.persist(a)
+	case recovery.Freeze, recovery.Upload, recovery.Commit:
+		l.persist(a)
 	case recovery.Done:
-		c.done = true
+		l.done = true
 	case recovery.Fail:
-		c.complete(a.Err)
-		c.fail(c.changed(a.Err))
+		l.complete(a.Err)
+		l.fail(l.changed(a.Err))
 	}
 }
 
 // complete adds to an error of the machine what only the plan knows.
-func (c *Core) complete(err error) {
+func (l *loop) complete(err error) {
 	var back *recovery.RollbackError
 	var diverged *recovery.DivergedError
 	var replay *recovery.ReplayError
 	switch {
 	case errors.As(err, &back):
-		back.Culprit = c.culprit(back.Channel)
+		back.Culprit = l.culprit(back.Channel)
 	case errors.As(err, &diverged):
-		diverged.Steps = stepsOf(c.cfg.Plan.Operator(diverged.ID.Channel.Source.Operator))
+		diverged.Steps = stepsOf(l.cfg.Plan.Operator(diverged.ID.Channel.Source.Operator))
 	case errors.As(err, &replay):
-		replay.Steps = stepsOf(c.cfg.Plan.Operator(replay.Operator()))
+		replay.Steps = stepsOf(l.cfg.Plan.Operator(replay.Operator()))
 	}
 }
 
@@ -132,23 +161,23 @@ func stepsOf(o *topology.Operator) string {
 }
 
 // signal sends a signal to the other end of its channel.
-func (c *Core) signal(a *recovery.Action) {
+func (l *loop) signal(a *recovery.Action) {
 	to, kind := msgid.Alias{}, channel.Control
 	if recovery.FromSource(a.Signal.Kind) {
-		to = c.cfg.Task.Out[a.Output].Target.Alias
+		to = l.cfg.Task.Out[a.Output].Target.Alias
 	} else {
-		to = c.cfg.Task.In[a.Input].Source.Alias
+		to = l.cfg.Task.In[a.Input].Source.Alias
 	}
 	if a.InBand {
 		kind = channel.Data
 	}
-	c.scratch = a.Signal.AppendBinary(c.scratch[:0])
-	c.env.Send(kind, to, c.scratch)
+	l.scratch = a.Signal.AppendBinary(l.scratch[:0])
+	l.env.Send(kind, to, l.scratch)
 }
 
 // culprit names the failed task that causes this rollback; see recovery.RollbackError.
-func (c *Core) culprit(channel uint32) string {
-	if ch := c.cfg.Plan.Channel(channel - 1); channel != 0 && ch != nil {
+func (l *loop) culprit(channel uint32) string {
+	if ch := l.cfg.Plan.Channel(channel - 1); channel != 0 && ch != nil {
 		return ch.Source.Alias.String()
 	}
 	return "the coordinator"
@@ -156,8 +185,23 @@ func (c *Core) culprit(channel uint32) string {
 
 // fail stops the core for good. The first error counts. A fault of the local disk is the cause of any
 // other, and counts without one too.
-func (c *Core) fail(err error) {
-	if c.err == nil {
-		c.err = cmp.Or(c.stateFault(), err)
+func (l *loop) fail(err error) {
+	if l.err == nil {
+		l.err = cmp.Or(l.stateFault(), err)
 	}
 }
+
+// stateFault returns the fault of the local disk that has made the state unusable, or nil. A map
+// panics at such a fault, and user code may have recovered. So nothing leaves the task without this check.
+func (l *loop) stateFault() error {
+	if l.diskErr == nil {
+		return nil
+	}
+	if err := l.diskErr(); err != nil {
+		return fmt.Errorf("keyed state of task %v: %w", l.cfg.Task.Alias, err)
+	}
+	return nil
+}
+
+// emitted implements recovery.Config.Emitted.
+func (l *loop) emitted(out int) msgid.Seq { return l.outputs.channels[out].builder.Next() - 1 }

@@ -19,11 +19,11 @@ type marks struct {
 const coreWithMarks = 7
 
 // appendMarks appends the counts of marks to the version of a snapshot. All frames are sealed.
-func (c *Core) appendMarks(version []byte) []byte {
+func (l *loop) appendMarks(version []byte) []byte {
 	if version[0] < coreWithMarks {
 		return version
 	}
-	m, all := c.measureMarks(), byte(0)
+	m, all := l.measureMarks(), byte(0)
 	if m.AllMarks {
 		all = 1
 	}
@@ -47,21 +47,21 @@ func cutMarks(own []byte) (m status.Marks, rest []byte, err error) {
 }
 
 // resumeMarks goes on from the counts in the core's part of the snapshot that was decoded; nil: there is none.
-func (c *Core) resumeMarks(own []byte) {
+func (l *loop) resumeMarks(own []byte) {
 	m := status.Marks{AllMarks: true}
 	if len(own) > 0 {
 		m, _, _ = cutMarks(own)
 	}
 	// Other strategies skip what the last incarnation has passed, with the marks in it.
-	m.AllMarks = m.AllMarks && (c.cfg.Plan.Strategy.ExactlyOnce || c.incarnation <= 1)
-	c.marks.before = m
+	m.AllMarks = m.AllMarks && (l.cfg.Plan.Strategy.ExactlyOnce || l.incarnation <= 1)
+	l.marks.before = m
 }
 
 // measureMarks returns the marks among all items that the task has consumed and emitted.
-func (c *Core) measureMarks() status.Marks {
-	m := c.marks.before
-	m.ConsumedMarks += c.marks.in
-	m.EmittedMarks += c.outputs.sealedMarks()
+func (l *loop) measureMarks() status.Marks {
+	m := l.marks.before
+	m.ConsumedMarks += l.marks.in
+	m.EmittedMarks += l.outputs.sealedMarks()
 	return m
 }
 

@@ -2,14 +2,20 @@ package task
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"time"
+	"io"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/contract"
+	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/task/unsaved"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
-	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"
 )
 
@@ -19,105 +25,173 @@ type System interface {
 	Join(plan *topology.Plan, settings recovery.Config) recovery.Tick
 }
 
-// makeOperator makes the bolt or the spout, and has it prepare itself.
-func (c *Core) makeOperator() error {
-	op := c.cfg.Task.Operator
-	if op.Tick > 0 {
-		c.tickEvery = max(1, recovery.Tick(op.Tick.Milliseconds()))
-	}
+// A resolved is a bolt or a spout with its optional interfaces; nil: it has not that one. No other
+// file of the package asks an operator for its type.
+type resolved struct {
+	made     any // the bolt or the spout
+	closer   io.Closer
+	late     bolt.LateCounter
+	progress spout.Progresser
+	lagger   spout.Lagger
+
+	spout  spout.Spout
+	opener spout.Opener
+	acker  spout.Acker
+	pacer  spout.Pacer
+
+	bolt        bolt.Bolt
+	preparer    bolt.Preparer
+	frames      bolt.FrameExecutor
+	ticker      bolt.Ticker
+	finisher    bolt.Finisher
+	watermarks  bolt.WatermarkHandler
+	idle        bolt.IdleHandler
+	snapshotter bolt.Snapshotter
+	committer   bolt.Committer
+	renameSafe  bolt.RenameSafe
+
+	// What only our own operators have; see package contract.
+	typed    *operator.Instance
+	declarer contract.Declarer[bolt.Context]
+	composed contract.Composed
+	assigner eventtime.Assigner
+	chain    contract.Chain[bolt.Bolt]
+	inputs   eventtime.Inputs
+	lookups  lookup.Operator
+	gatherer gather.Sink
+	hosting  gather.Hosting
+	system   System
+}
+
+// newOperator makes the bolt or the spout of one task.
+func newOperator(op *topology.Operator) resolved {
 	if op.Spout != nil {
-		c.spout = op.Spout.New()
-		if s, ok := c.spout.(spout.Opener); ok {
-			if err := s.Open(taskContext{c}); err != nil {
-				return err
-			}
-		}
-		c.watchFields()
-		return nil
+		return resolve(op.Spout.New(), nil)
 	}
-	c.bolt = op.Bolt()
-	if c.bolt == nil {
-		return fmt.Errorf("the factory of operator %q returned nil", op.Name)
+	return resolve(nil, op.Bolt())
+}
+
+// resolve takes a spout or a bolt. The methods of the other role do not count, if it has them too.
+func resolve(s spout.Spout, b bolt.Bolt) resolved {
+	r := resolved{made: b, spout: s, bolt: b}
+	if s != nil {
+		r.made = s
 	}
-	if err := c.mute(); err != nil {
-		return err
+	r.closer, _ = r.made.(io.Closer)
+	r.late, _ = r.made.(bolt.LateCounter)
+	r.progress, _ = r.made.(spout.Progresser)
+	r.lagger, _ = r.made.(spout.Lagger)
+
+	r.opener, _ = s.(spout.Opener)
+	r.acker, _ = s.(spout.Acker)
+	r.pacer, _ = s.(spout.Pacer)
+
+	r.preparer, _ = b.(bolt.Preparer)
+	r.frames, _ = b.(bolt.FrameExecutor)
+	r.ticker, _ = b.(bolt.Ticker)
+	r.finisher, _ = b.(bolt.Finisher)
+	r.watermarks, _ = b.(bolt.WatermarkHandler)
+	r.idle, _ = b.(bolt.IdleHandler)
+	r.snapshotter, _ = b.(bolt.Snapshotter)
+	r.committer, _ = b.(bolt.Committer)
+	r.renameSafe, _ = b.(bolt.RenameSafe)
+
+	if x, ok := r.made.(contract.Typed[*operator.Instance]); ok {
+		r.typed = x.Typed()
 	}
-	if b, ok := c.bolt.(System); ok && op.System {
-		c.tickEvery = b.Join(c.cfg.Plan, c.cfg.Settings.Defaulted())
+	r.declarer, _ = r.made.(contract.Declarer[bolt.Context])
+	r.composed, _ = r.made.(contract.Composed)
+	r.assigner, _ = r.made.(eventtime.Assigner)
+	r.chain, _ = b.(contract.Chain[bolt.Bolt])
+	r.inputs, _ = b.(eventtime.Inputs)
+	r.lookups, _ = b.(lookup.Operator)
+	r.gatherer, _ = b.(gather.Sink)
+	r.hosting, _ = b.(gather.Hosting)
+	r.system, _ = b.(System)
+	return r
+}
+
+// releaser returns the source within the spout, as far as it wants to hear of stored positions, and
+// its part of a position.
+func (r *resolved) releaser(at []byte) (releaser spout.Releaser, reporter reading.Reporter, own []byte) {
+	source, own := position.Innermost(r.spout, at)
+	releaser, _ = source.(spout.Releaser)
+	reporter, _ = source.(reading.Reporter)
+	return releaser, reporter, own
+}
+
+// fusedSteps returns the bolts that the rows of an operator's spout run through.
+func fusedSteps(op *topology.Operator) []string {
+	if fused, ok := op.Spout.(bolt.Composition); ok {
+		return fused.Steps()
 	}
-	if b, ok := c.bolt.(bolt.Preparer); ok {
-		if err := b.Prepare(taskContext{c}); err != nil {
-			return err
-		}
-	}
-	c.watchFields()
 	return nil
 }
 
-// watchFields begins to watch the fields of a bolt, or of those steps of an operator, that keep neither keyed state nor a
-// snapshot.
-func (c *Core) watchFields() {
-	if c.cfg.OnUnsaved == nil || c.cfg.Task.Operator.System {
-		return
+func (r *resolved) prepare(ctx bolt.Context) error {
+	switch {
+	case r.opener != nil:
+		return r.opener.Open(ctx)
+	case r.preparer != nil:
+		return r.preparer.Prepare(ctx)
 	}
-	watch := func(step string, op any) {
-		if w := unsaved.New(step, op); w != nil {
-			c.watches = append(c.watches, w)
+	return nil
+}
+
+// discard closes a bolt that has not run. It may panic, since it may count on Prepare.
+func (r *resolved) discard() {
+	if r.bolt != nil && r.closer != nil {
+		_ = Guard(msgid.Alias{}, r.closer.Close)
+	}
+}
+
+// hasEffects reports whether a run of the operator may change the world outside.
+func (r *resolved) hasEffects(t *topology.Task) bool {
+	if r.typed != nil {
+		return r.typed.HasSink()
+	}
+	return r.committer != nil || r.bolt != nil && t.Sink() && !t.Operator.System
+}
+
+// mute puts a MutedBolt in the place of a sink of package topology. Typed steps mute themselves.
+func (r *resolved) mute(t *topology.Task) error {
+	if r.typed != nil || !r.hasEffects(t) {
+		return nil
+	}
+	if r.committer != nil && t.Operator.Stream("") != nil && !t.Sink() {
+		return bolt.Permanent(fmt.Errorf("operator %q has effects outside, and others read what it emits: it cannot run with --no-output", t.Operator.Name))
+	}
+	*r = resolve(nil, operator.MutedBolt{})
+	return nil
+}
+
+// outline returns the steps of an operator that is not prepared; see operator.Rows.
+func (r *resolved) outline(op *topology.Operator) (all []savepoint.Declared) {
+	for inner := r.made; inner != nil; {
+		if typed, ok := inner.(contract.Declarer[bolt.Context]); ok {
+			return typed.Outline(op.Parallel)
 		}
-	}
-	if b, ok := c.Operator().(unsaved.Parts); ok {
-		b.Unsaved(watch)
-	} else if c.spout != nil {
-		return // its position is its state
-	} else if _, ok := c.bolt.(bolt.Snapshotter); !ok && !c.store.Used() {
-		watch("", c.bolt)
-	}
-}
-
-// findUnsaved reports the fields that have changed between snapshots.
-func (c *Core) findUnsaved() {
-	for _, w := range c.watches {
-		for _, f := range w.Look() {
-			c.cfg.OnUnsaved(f)
+		w, ok := inner.(position.Wrapper)
+		if !ok {
+			break
 		}
+		inner, _ = w.Unwrap(nil)
 	}
-}
-
-// taskContext is the bolt.Context of a core.
-type taskContext struct{ c *Core }
-
-func (x taskContext) Task() bolt.Task {
-	t := x.c.cfg.Task
-	return bolt.Task{
-		Topology: x.c.cfg.Instance, Job: x.c.cfg.Job, Alias: t.Alias, Parallel: t.Operator.Parallel, Strategy: x.c.cfg.Plan.Strategy, Incarnation: x.c.incarnation, Run: x.c.run,
-		Drained: x.c.followsDrain(), Rules: int(x.c.cfg.Rules),
+	add := func(name string, _ bolt.Bolt) {
+		all = append(all, savepoint.Declared{Step: savepoint.Step{Name: name, Tasks: op.Parallel, Semantics: op.Semantics}, Unseen: true})
 	}
-}
-
-// Restored reports, while the operator is prepared, whether the task goes on from a snapshot or a savepoint.
-func (x taskContext) Restored() bool { return x.c.chain > 0 || x.c.cfg.Start != nil }
-
-// Warn implements gather.Warner. The first task speaks for all of its operator.
-func (x taskContext) Warn(step, text string) {
-	switch cfg := &x.c.cfg; {
-	case cfg.Task.Alias.Index != 0:
-	case cfg.OnWarning != nil:
-		cfg.OnWarning(step, text)
-	default:
-		cfg.Log.Warn(step + ": " + text)
+	if r.chain != nil {
+		r.chain.Parts(add)
+	} else {
+		add(op.Name, nil)
 	}
+	for _, name := range fusedSteps(op) {
+		add(name, nil)
+	}
+	if op.Spout != nil {
+		all[0].Role = savepoint.Source
+	} else if op.Tasks[0].Sink() {
+		all[len(all)-1].Role = savepoint.Sink
+	}
+	return all
 }
-
-// LargeState returns that of the Config: steps store their indexes of time from about that size on.
-func (x taskContext) LargeState() int { return x.c.cfg.LargeState }
-
-func (x taskContext) State() *state.Store { return x.c.store }
-
-func (x taskContext) Now() time.Time {
-	fresh := uint64(x.c.cfg.Now().UnixNano())
-	return time.Unix(0, int64(x.c.recorded(recovery.DeterminantTime, fresh)))
-}
-
-func (x taskContext) Rand() uint64 { return x.c.recorded(recovery.DeterminantRand, x.c.cfg.Rand()) }
-
-func systemRand() uint64 { return rand.Uint64() }

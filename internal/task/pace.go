@@ -14,39 +14,24 @@ type Load struct {
 	Pressed bool
 }
 
-// channelCost is about how many bytes of a snapshot cost as much as one channel does: its frame is
-// sealed early, and it carries an urge and an ACK.
-const channelCost = 2 << 10
-
-// pace takes the load of the moment, and returns the machine's part.
-func (c *Core) pace() recovery.Pace {
-	c.load, c.outputs.early = c.cfg.Load(c.outputs.early), 0
-	if c.quiesce() != 0 {
-		c.load = Load{}
-	}
-	c.source.pace.Store(int64(c.load.Append))
-	cost := c.lastSnapshot + channelCost*(len(c.cfg.Task.In)+len(c.cfg.Task.Out))
-	return recovery.Pace{Append: c.load.Append, Pressed: c.load.Pressed, Costly: cost >= c.cfg.SmallState}
-}
-
 // sealFrom returns the moment before which open frames stay open, however old they are: sealed, they
 // would only wait for the next append.
-func (c *Core) sealFrom() recovery.Tick {
-	if c.appendedAt == 0 {
+func (l *loop) sealFrom() recovery.Tick {
+	if l.appendedAt == 0 {
 		return 0
 	}
-	return min(c.appendedAt, c.outputs.oldest) + c.load.Append
+	return min(l.appendedAt, l.outputs.oldest) + l.load.Append
 }
 
 // sealAfter returns when the open frames are due, if the load stays as it is.
-func (c *Core) sealAfter() recovery.Tick {
-	return max(c.now+1, c.outputs.oldest+c.load.Linger, c.sealFrom())
+func (l *loop) sealAfter() recovery.Tick {
+	return max(l.now+1, l.outputs.oldest+l.load.Linger, l.sealFrom())
 }
 
 // sealDue seals the open frames, if the oldest has waited as the load wants, and at least so long.
-func (c *Core) sealDue(least recovery.Tick) {
-	if c.now >= c.sealFrom() {
-		c.seal(max(least, c.load.Linger))
+func (l *loop) sealDue(least recovery.Tick) {
+	if l.now >= l.sealFrom() {
+		l.seal(max(least, l.load.Linger))
 	}
-	c.drain()
+	l.drain()
 }

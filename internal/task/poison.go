@@ -28,8 +28,8 @@ type Panics struct {
 // A suspect is a tuple as one incarnation saw it.
 type suspect struct {
 	id      msgid.ID
-	sum     uint64 // see Core.sum
-	from    uint64 // see Core.inheritPoison
+	sum     uint64 // see consumer.sum
+	from    uint64 // see consumer.inheritPoison
 	givenUp bool   // it was to be given up, so that does not help
 }
 
@@ -146,7 +146,7 @@ func (p *Panics) Again(err error) int {
 
 // inheritPoison takes the tuples that a restored task gives up, and sets c.from. That names where in
 // its input the task begins, and is 0 unless a tuple may come again with another id or other bytes.
-func (c *Core) inheritPoison() {
+func (c *consumer) inheritPoison() {
 	if s := c.cfg.Plan.Strategy; s.Snapshots && !s.KeepsIDs() {
 		c.from = 1
 		for _, at := range c.machine.Status().Inputs {
@@ -158,14 +158,14 @@ func (c *Core) inheritPoison() {
 }
 
 // suspect describes a tuple of the delivered frame.
-func (c *Core) suspect(t tuple.Tuple) suspect {
+func (c *consumer) suspect(t tuple.Tuple) suspect {
 	id := t.ID()
 	givenUp := slices.ContainsFunc(c.work.GivenUp, func(g recovery.GivenUp) bool { return g.Seq == id.Seq })
 	return suspect{id, c.sum(t), c.from, givenUp}
 }
 
 // sum hashes the bytes and the stream of a tuple. It is 0 where the id is enough.
-func (c *Core) sum(t tuple.Tuple) uint64 {
+func (c *consumer) sum(t tuple.Tuple) uint64 {
 	if c.cfg.Plan.Strategy.KeepsIDs() {
 		return 0
 	}
@@ -174,7 +174,7 @@ func (c *Core) sum(t tuple.Tuple) uint64 {
 }
 
 // markPoison adds the frame's poison to the tuples that the record gives up.
-func (c *Core) markPoison() {
+func (c *consumer) markPoison() {
 	ch, f := c.cfg.Task.In[c.work.Input].ID, &c.work.Frame
 	var near []poison
 	for _, x := range c.poison {

@@ -126,7 +126,7 @@ func TestDivergedSteps(t *testing.T) {
 		its := plan.Operator(operator)
 		from := msgid.Channel{Source: msgid.Alias{Operator: operator}, Target: msgid.Alias{Operator: "plain"}}
 		for _, err := range []error{&recovery.DivergedError{ID: msgid.ID{Channel: from, Seq: 7}}, &recovery.ReplayError{Alias: from.Source}} {
-			c := &Core{cfg: Config{Plan: plan, Task: its.Tasks[0]}}
+			c := assemble(Config{Plan: plan, Task: its.Tasks[0]})
 			c.perform(&recovery.Action{Kind: recovery.Fail, Err: err})
 			if c.Err() == nil || !strings.HasPrefix(c.Err().Error(), want) {
 				t.Errorf("%v, want %s", c.Err(), want)

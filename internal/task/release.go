@@ -1,12 +1,6 @@
 package task
 
-import (
-	"slices"
-
-	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/connector/reading"
-	"github.com/askback/askback/spout"
-)
+import "slices"
 
 // A storedPosition is the position of a spout in a snapshot that is stored.
 type storedPosition struct {
@@ -19,44 +13,42 @@ type storedPosition struct {
 const maxPositions = 256
 
 // releasable returns the part of a spout's position that its Releaser is to get; nil if there is none.
-func (c *Core) releasable(at []byte) []byte {
-	if c.spout == nil || c.cfg.ReadOnly {
+func (d *source) releasable(at []byte) []byte {
+	if d.op.spout == nil || d.cfg.ReadOnly {
 		return nil
 	}
-	source, own := position.Innermost(c.spout, at)
-	if c.releaser, _ = source.(spout.Releaser); c.releaser == nil {
+	if d.releaser, d.reporter, at = d.op.releaser(at); d.releaser == nil {
 		return nil
 	}
-	return slices.Clone(own)
+	return slices.Clone(at)
 }
 
 // release takes note of a stored snapshot, and tells the spout from which position on a restored task would read. Kept is how many snapshots, the newest ones, a restore may begin
 // at.
-func (c *Core) release(at []byte, kept int) {
-	c.snapshots++
-	if c.releaser == nil {
+func (d *source) release(at []byte, number, kept int) {
+	if d.releaser == nil {
 		return
 	}
-	if len(c.positions) == maxPositions {
+	if len(d.positions) == maxPositions {
 		for k := range maxPositions / 2 {
-			c.positions[k] = c.positions[2*k]
+			d.positions[k] = d.positions[2*k]
 		}
-		c.positions = slices.Delete(c.positions, maxPositions/2, maxPositions)
+		d.positions = slices.Delete(d.positions, maxPositions/2, maxPositions)
 	}
-	c.positions = append(c.positions, storedPosition{c.snapshots, at})
-	if c.onProbation() {
+	d.positions = append(d.positions, storedPosition{number, at})
+	if d.phase.onProbation() {
 		return
 	}
-	if r, ok := c.releaser.(reading.Reporter); ok {
-		r.Stored(at)
+	if d.reporter != nil {
+		d.reporter.Stored(at)
 	}
-	oldest, n := c.snapshots-kept+1, 0
-	for n < len(c.positions) && c.positions[n].snapshot <= oldest {
+	oldest, n := number-kept+1, 0
+	for n < len(d.positions) && d.positions[n].snapshot <= oldest {
 		n++
 	}
 	if n == 0 || kept == 0 {
 		return
 	}
-	c.releaser.Release(c.positions[n-1].position)
-	c.positions = slices.Delete(c.positions, 0, n)
+	d.releaser.Release(d.positions[n-1].position)
+	d.positions = slices.Delete(d.positions, 0, n)
 }

@@ -23,7 +23,7 @@ type Seed struct {
 // configuration is that of the old plan's task. It fails with ErrSnapshot if the history has no snapshot, or one that
 // cannot be read.
 func ReadSeed(cfg Config, h *checkpoint.History) (*Seed, *recovery.Status, error) {
-	m, own, keyed, err := (&Core{cfg: cfg}).restoreMachine(h)
+	m, own, keyed, err := assemble(cfg).restoreMachine(h)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -50,18 +50,18 @@ func ReadSeed(cfg Config, h *checkpoint.History) (*Seed, *recovery.Status, error
 
 // ReadMachine returns the machine of a task as it is restored from a history.
 func ReadMachine(cfg Config, h *checkpoint.History) (recovery.Machine, error) {
-	m, _, _, err := (&Core{cfg: cfg}).restoreMachine(h)
+	m, _, _, err := assemble(cfg).restoreMachine(h)
 	return m, err
 }
 
 // adopt begins with a seed.
-func (c *Core) adopt(s *Seed) error {
-	if err := c.restoreKeyed(s.history, s.keyed); err != nil {
+func (d *snapshots) adopt(s *Seed) error {
+	if err := d.restoreKeyed(s.history, s.keyed); err != nil {
 		return err
 	}
-	if c.files != nil {
-		c.files.Reset() // they are in the other log
+	if d.files != nil {
+		d.files.Reset() // they are in the other log
 	}
-	c.lost, c.eventTime = s.lost, s.eventTime
-	return c.resume(s.own)
+	d.lost, d.clock.eventTime = s.lost, s.eventTime
+	return d.resume(s.own)
 }

@@ -4,15 +4,60 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
-	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/acker/tracking"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/task/unsaved"
 )
+
+// snapshots drives the task's log and owns its keyed state: it captures the task, passes records,
+// files and snapshots to the Env, takes the answers, and reads a snapshot back.
+type snapshots struct {
+	*loop
+	source *source
+	sink   *sink
+	clock  *clock
+
+	keyedState
+	fileEnv  FileEnv // nil unless env is one
+	writer   uint64  // see checkpoint.History
+	promoted bool
+	watches  []*unsaved.Watch // over the fields of the bolt that no snapshot holds
+
+	era     int      // of the log; see LogWriter
+	capture *capture // the snapshot under way
+	count   int      // stored by this incarnation
+	chain   int      // snapshots since the last full one, that one included
+	exports int      // how many are under way
+
+	lastSnapshot          int                // its bytes, with those of files since the one before
+	filed                 int                // bytes of files since then
+	stateKeys, stateBytes int                // of keyed state, at the last snapshot
+	storedBytes           int64              // of its files
+	steps                 []status.StepState // the same by step; never changed, only replaced
+	durable               status.Snapshots   // of this incarnation
+}
+
+// act is loop.persist.
+func (d *snapshots) act(a *recovery.Action) {
+	switch a.Kind {
+	case recovery.Append:
+		d.env.Append(d.era, a.Data)
+	case recovery.Freeze:
+		d.freeze(a.Full)
+	case recovery.Upload:
+		if d.capture != nil {
+			d.capture.due, d.capture.tentative = true, a.Tentative
+			d.storeCapture()
+		}
+	case recovery.Commit:
+		d.sink.commit()
+	}
+}
 
 // A capture is a snapshot on its way to the log. The operator's own state is captured at once; keyed state is frozen, and
 // encoded a little at a time between frames. The machine decides when to store it.
@@ -36,61 +81,61 @@ const (
 )
 
 // freeze begins a snapshot of the task as it is now.
-func (c *Core) freeze(full bool) {
-	c.seal(0)
-	own, at, err := c.encode()
+func (d *snapshots) freeze(full bool) {
+	d.seal(0)
+	own, at, err := d.encode()
 	if err != nil {
-		c.fail(fmt.Errorf("snapshot %v: %w", c.cfg.Task.Alias, err))
+		d.fail(fmt.Errorf("snapshot %v: %w", d.cfg.Task.Alias, err))
 		return
 	}
-	c.findUnsaved()
-	if full = c.freezeKeyed(full || c.chain == 0); full {
-		c.chain = 0
+	d.findUnsaved()
+	if full = d.freezeKeyed(full || d.chain == 0); full {
+		d.chain = 0
 	}
-	c.capture = &capture{full: full, began: c.now, own: own, position: c.releasable(own[at:])}
-	c.measureState()
-	c.events = append(c.events, recovery.Event{Kind: recovery.Frozen})
+	d.capture = &capture{full: full, began: d.now, own: own, position: d.source.releasable(own[at:])}
+	d.measureState()
+	d.events = append(d.events, recovery.Event{Kind: recovery.Frozen})
 }
 
 // wantsFull reports whether the chain of increments is long enough. A full snapshot is put off during an export, since
 // the drain at its end would wait for one that is under way.
-func (c *Core) wantsFull() bool {
-	if c.exports > 0 {
-		return c.chain >= 8*maxChain
+func (d *snapshots) wantsFull() bool {
+	if d.exports > 0 {
+		return d.chain >= 8*maxChain
 	}
-	return c.chain >= maxChain || c.store.WantFull()
+	return d.chain >= maxChain || d.store.WantFull()
 }
 
 // encodeSome encodes some of the frozen state. It reports whether there was any.
-func (c *Core) encodeSome() bool {
-	if c.files != nil {
-		return c.workOnFiles()
+func (d *snapshots) encodeSome() bool {
+	if d.files != nil {
+		return d.workOnFiles()
 	}
-	s := c.capture
+	s := d.capture
 	if s == nil || s.encoded {
 		return false
 	}
-	done, err := c.store.Step(captureStep)
+	done, err := d.store.Step(captureStep)
 	if err != nil {
-		c.fail(fmt.Errorf("snapshot %v: %w", c.cfg.Task.Alias, err))
+		d.fail(fmt.Errorf("snapshot %v: %w", d.cfg.Task.Alias, err))
 		return false
 	}
 	if done {
-		s.encoded, s.keyed = true, c.store.Take()
-		c.storeCapture()
+		s.encoded, s.keyed = true, d.store.Take()
+		d.storeCapture()
 	}
 	return true
 }
 
 // storeCapture passes the snapshot to Store, when it is complete and the machine has asked for its upload.
-func (c *Core) storeCapture() {
-	s := c.capture
-	if s == nil || !s.encoded || !s.due || !c.covered() {
+func (d *snapshots) storeCapture() {
+	s := d.capture
+	if s == nil || !s.encoded || !s.due || !d.sink.covered() {
 		return
 	}
-	machine := c.machine.Capture(nil, s.full)
+	machine := d.machine.Capture(nil, s.full)
 	s.size = len(s.own) + len(machine) + len(s.keyed)
-	c.env.Store(c.era, [][]byte{
+	d.env.Store(d.era, [][]byte{
 		binary.AppendUvarint(nil, uint64(len(s.own))), s.own,
 		binary.AppendUvarint(nil, uint64(len(machine))), machine,
 		s.keyed,
@@ -98,26 +143,91 @@ func (c *Core) storeCapture() {
 	s.own, s.keyed, s.due = nil, nil, false
 }
 
-// commit has a sink make the output visible that its last stored snapshot closed.
-func (c *Core) commit() {
-	if c.group.sink != nil {
-		c.group.sink.Stored()
+// answered takes an answer of the log writer. One of an era that is over is void.
+func (d *snapshots) answered(a Answer) {
+	switch {
+	case a.Kind == LogLost:
+		d.era = a.Era
+		d.logLost()
+	case a.Era != d.era:
+	case a.Kind == RecordAppended:
+		d.handle(recovery.Event{Kind: recovery.Appended})
+	case a.Kind == FileStored:
+		size := d.files.Stored()
+		d.durable.Bytes += uint64(size)
+		d.filed += int(size)
+	case a.Kind == SnapshotStored:
+		d.stored(a.Kept)
 	}
-	if s, ok := c.bolt.(bolt.Committer); ok {
-		if err := s.Commit(); err != nil {
-			c.fail(fmt.Errorf("commit %v: %w", c.cfg.Task.Alias, err))
+}
+
+// stored reports that the snapshot is durable. A sink may make its effects visible only now.
+func (d *snapshots) stored(kept int) {
+	if d.capture == nil {
+		return
+	}
+	tentative := d.capture.tentative
+	d.durable.Bytes += uint64(d.capture.size)
+	d.durable.Took += time.Duration(d.now-d.capture.began) * time.Millisecond
+	d.chain++
+	d.lastSnapshot, d.filed = d.capture.size+d.filed, 0
+	d.measureFiles()
+	d.count++
+	d.source.release(d.capture.position, d.count, kept)
+	d.capture = nil
+	if !tentative {
+		d.sink.commit()
+	}
+	d.handle(recovery.Event{Kind: recovery.Uploaded})
+}
+
+// logLost reports that the log has vanished or gone back, and that this incarnation has begun in it again. It replaces the
+// outstanding answers.
+func (d *snapshots) logLost() {
+	if d.files != nil {
+		d.files.Reset()
+	} else if d.capture != nil {
+		d.store.Abort()
+	}
+	d.capture, d.chain, d.source.positions = nil, 0, nil
+	d.handle(recovery.Event{Kind: recovery.LogLost})
+}
+
+// watchFields begins to watch the fields of a bolt, or of those steps of an operator, that keep neither keyed state nor a
+// snapshot.
+func (d *snapshots) watchFields() {
+	if d.cfg.OnUnsaved == nil || d.cfg.Task.Operator.System {
+		return
+	}
+	watch := func(step string, op any) {
+		if w := unsaved.New(step, op); w != nil {
+			d.watches = append(d.watches, w)
+		}
+	}
+	if d.op.composed != nil {
+		d.op.composed.Unsaved(watch)
+	} else if d.op.bolt != nil && d.op.snapshotter == nil && !d.store.Used() { // a spout has its position
+		watch("", d.op.bolt)
+	}
+}
+
+// findUnsaved reports the fields that have changed between snapshots.
+func (d *snapshots) findUnsaved() {
+	for _, w := range d.watches {
+		for _, f := range w.Look() {
+			d.cfg.OnUnsaved(f)
 		}
 	}
 }
 
 // encode returns the core's own part of a snapshot: counts, routing cursors, and from at on the operator's position or state.
-func (c *Core) encode() (b []byte, at int, err error) {
-	b = c.appendMarks([]byte{c.cfg.Rules.Core()})
-	b = binary.AppendUvarint(b, c.lost.Dead)
-	b = binary.AppendUvarint(b, c.lost.Dropped)
-	b = c.eventTime.append(b)
+func (d *snapshots) encode() (b []byte, at int, err error) {
+	b = d.appendMarks([]byte{d.cfg.Rules.Core()})
+	b = binary.AppendUvarint(b, d.lost.Dead)
+	b = binary.AppendUvarint(b, d.lost.Dropped)
+	b = d.clock.eventTime.append(b)
 	var state []byte
-	for _, s := range c.outputs.streams {
+	for _, s := range d.outputs.streams {
 		for i := range s.routes {
 			state = s.routes[i].router.AppendState(state[:0])
 			b = binary.AppendUvarint(b, uint64(len(state)))
@@ -126,12 +236,12 @@ func (c *Core) encode() (b []byte, at int, err error) {
 	}
 	at = len(b)
 	switch {
-	case c.spout != nil && c.tracker != nil:
-		return append(b, c.tracker.Pending().Position()...), at, nil
-	case c.spout != nil:
-		return c.spout.Position(b), at, nil
+	case d.op.spout != nil && d.tracker != nil:
+		return append(b, d.tracker.Pending().Position()...), at, nil
+	case d.op.spout != nil:
+		return d.op.spout.Position(b), at, nil
 	}
-	if s, ok := c.bolt.(bolt.Snapshotter); ok {
+	if s := d.op.snapshotter; s != nil {
 		own, err := s.Snapshot()
 		if err != nil {
 			return nil, 0, err
@@ -145,112 +255,19 @@ func (c *Core) encode() (b []byte, at int, err error) {
 // the runtime or of the topology.
 var ErrSnapshot = errors.New("unreadable snapshot")
 
-// restore makes the operator, and restores it and the machine to the end of the history (R2).
-func (c *Core) restore(h *checkpoint.History) error {
-	c.incarnation, c.run = h.Incarnation, h.Run
-	m, own, keyed, err := c.restoreMachine(h)
-	if err != nil {
-		return err
-	}
-	c.machine = m
-	c.outputs = newOutputs(&c.cfg, h.Incarnation, m.Status().Outputs)
-	c.outputs.settle = c.settle
-	c.chain = len(h.Chain)
-	if err := c.beginKeyed(h); err != nil {
-		return err
-	}
-	if err := c.makeOperator(); err != nil {
-		return err
-	}
-	if err := c.restoreKeyed(h, keyed); err != nil {
-		return err
-	}
-	if len(h.Chain) > 0 {
-		if err := c.decode(own); err != nil {
-			return err
-		}
-	} else if c.cfg.Start != nil {
-		if err := c.importStart(); err != nil {
-			return err
-		}
-	} else if c.cfg.Seed != nil {
-		if err := c.adopt(c.cfg.Seed); err != nil {
-			return err
-		}
-	} else if t := c.cfg.Task; c.cfg.Job != c.cfg.Instance && !t.Operator.System { // it must not begin empty
-		return &checkpoint.DamagedError{Alias: t.Alias, What: "the snapshot with the state that it took over from an earlier plan is not there: begin from a savepoint"}
-	}
-	if names := c.store.Unopened(); len(names) > 0 {
-		return fmt.Errorf("%w: it holds keyed state %q, which operator %q does not open when it is prepared: open it under that name, or begin with another log",
-			ErrSnapshot, names, c.cfg.Task.Operator.Name)
-	}
-	c.measureState()
-	c.measureFiles()
-	c.resumeMarks(own)
-	c.planTime()
-	c.follow()
-	c.gather()
-	c.startLookahead()
-	c.beginProbation()
-	if err := c.beginBackground(); err != nil {
-		return err
-	}
-	return c.inspect()
-}
-
-// restoreMachine makes the machine of a history. It also returns the newest core's part of its snapshots, and the keyed state of all of them.
-func (c *Core) restoreMachine(h *checkpoint.History) (m recovery.Machine, own []byte, keyed [][]byte, err error) {
-	if err := checkHistory(h); err != nil { // a replay and a migration read it without Open
-		return nil, nil, nil, err
-	}
-	mh := recovery.History{Incarnation: h.Incarnation, Determinants: h.Determinants}
-	for _, snapshot := range h.Chain {
-		part, machine, state, err := cutSnapshot(snapshot)
-		if err != nil {
-			return nil, nil, nil, err
-		}
-		own, mh.Chain, keyed = part, append(mh.Chain, machine), append(keyed, state)
-	}
-	for _, snapshot := range h.Later {
-		_, machine, _, err := cutSnapshot(snapshot)
-		if err != nil {
-			return nil, nil, nil, err
-		}
-		mh.Later = append(mh.Later, machine)
-	}
-	m, err = c.cfg.Strategy(c.machineConfig(h.Incarnation), mh)
-	return m, own, keyed, err
-}
-
-// follow starts the tracker, if the strategy follows tuples and the task takes part in that.
-func (c *Core) follow() {
-	m, ok := c.machine.(tracking.Machine)
-	t := c.cfg.Task
-	if !ok || t.Operator.Stream(tracking.Stream) == nil {
-		return
-	}
-	var position []byte
-	if c.spout != nil {
-		position = c.spout.Position(nil)
-	}
-	c.tracker = m.Tracker()
-	c.tracker.Start(t.Number, c.incarnation, c.outputs.on(tracking.Stream).row, position)
-	c.outputs.follow(t, c.incarnation, c.tracker)
-}
-
 // decode reads the result of encode.
-func (c *Core) decode(b []byte) error {
-	if versionAt(b, 0) > c.cfg.Rules.Core() && versionAt(b, 0) <= stored.Core {
+func (d *snapshots) decode(b []byte) error {
+	if versionAt(b, 0) > d.cfg.Rules.Core() && versionAt(b, 0) <= stored.Core {
 		return fmt.Errorf("%w: the log is upgraded, and this worker was not told so: upgrade each nimbus and supervisor, then activate the topology", ErrSnapshot)
 	}
-	b, err := c.lost.decode(fromFormat0(b))
+	b, err := d.lost.decode(fromFormat0(b))
 	if err == nil {
-		b, err = c.eventTime.decode(b)
+		b, err = d.clock.eventTime.decode(b)
 	}
 	if err != nil {
 		return err
 	}
-	for _, s := range c.outputs.streams {
+	for _, s := range d.outputs.streams {
 		for i := range s.routes {
 			state, rest, ok := cutPart(b)
 			if !ok {
@@ -262,7 +279,7 @@ func (c *Core) decode(b []byte) error {
 			b = rest
 		}
 	}
-	return c.resume(b)
+	return d.resume(b)
 }
 
 // decode reads the version and the counts from the front of the core's part of a snapshot, and returns the rest.
@@ -284,18 +301,18 @@ func (l *Lost) decode(b []byte) (rest []byte, err error) {
 }
 
 // resume gives the operator its position or its state.
-func (c *Core) resume(b []byte) error {
-	if c.spout != nil {
-		return c.spout.Seek(b)
+func (d *snapshots) resume(b []byte) error {
+	if d.op.spout != nil {
+		return d.op.spout.Seek(b)
 	}
-	if _, muted := c.bolt.(operator.MutedBolt); !muted && string(b) == operator.Muted {
+	if string(b) == operator.Muted && d.op.made != (operator.MutedBolt{}) {
 		return operator.ErrMuted
 	}
-	if s, ok := c.bolt.(bolt.Snapshotter); ok {
+	if s := d.op.snapshotter; s != nil {
 		if err := s.Restore(b); err != nil {
 			return err
 		}
-		if s, ok := c.bolt.(bolt.Committer); ok {
+		if s := d.op.committer; s != nil {
 			return s.Commit()
 		}
 	}

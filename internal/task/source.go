@@ -1,19 +1,43 @@
 package task
 
 import (
+	"errors"
+	"io"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
 
-// A source is what a spout has asked of its task through reading.Task.
+// A source drives a spout: it polls it, lets it rest, and tells it which input it may release. It
+// is the spout's reading.Task. That of a bolt's task does nothing.
 type source struct {
+	*loop
+	pollAt    recovery.Tick // an idle spout is asked again
+	yielding  atomic.Bool   // see Core.Yield
+	hurried   bool          // the spout was asked to hurry
+	unhurried bool          // it need not hurry any more
+	outage    error         // that its last call has returned
+	idleness  idleness
+	cursor    tuple.Cursor // see takeAnswers
+
+	spared, sealAt int // polls of a quiescent spout; see spare
+
+	// See release.go.
+	releaser  spout.Releaser
+	reporter  reading.Reporter
+	positions []storedPosition // in snapshots that a restore may begin at
+
+	// What the spout has asked for:
 	woken  atomic.Bool
 	pace   atomic.Int64  // see reading.Task
 	rest   recovery.Tick // that the running call has asked for; 0: none
@@ -21,7 +45,7 @@ type source struct {
 	vacant bool          // see reading.Task
 
 	// Of a spout that is polled:
-	emitted    uint64        // items, when it last had nothing
+	items      uint64        // emitted, when it last had nothing
 	quiet      recovery.Tick // it has had nothing since
 	briskUntil recovery.Tick
 
@@ -34,21 +58,125 @@ type source struct {
 // deactivated is not called, so it could not report the end.
 const awayFor = 3000
 
-// rest follows a call of the spout that had nothing to emit. Earlier calls of the poll may have had.
-func (c *Core) rest(emitted bool) {
-	s := &c.source
-	if s.rest == 0 {
-		c.pollAt = c.now + c.pollPause()
-		c.polled(!emitted && c.away == nil)
+// resting reports whether the spout is not to be polled now.
+func (d *source) resting() bool {
+	if d.pollAt > d.now && !d.woken.Load() {
+		return true
+	}
+	if d.pollAt = 0; d.op.spout != nil && d.phase.quiesce() != 0 && !d.repeating() {
+		d.pollAt = d.now + quietPoll
+	}
+	return d.pollAt != 0
+}
+
+// repeating reports whether a restored task has yet to emit tuples again that its targets have from the incarnation before, or
+// miss.
+func (d *source) repeating() bool {
+	s := d.machine.Status()
+	return s.ReplayDebt || s.Behind || s.Replaying
+}
+
+// quietPoll is the interval at which a quiescent spout task checks Config.Quiesce, in milliseconds.
+const quietPoll = 10
+
+// pollCalls is how often a spout is called at the most before the task takes its messages again.
+const pollCalls = 64
+
+// poll calls the spout until a frame is full. It reports whether the spout emitted a tuple, or has ended.
+func (d *source) poll() bool {
+	d.hurry()
+	d.woken.Store(false)
+	d.rest, d.idle, d.vacant = 0, false, false
+	d.outputs.birth = d.cfg.Now().UnixNano()
+	sparing := d.phase.quiesce() != 0
+	if sparing {
+		d.yielding.Store(true)
+	}
+	for n := range pollCalls {
+		err := d.op.spout.Next(d.ctx, d.outputs.main)
+		switch {
+		case errors.Is(err, io.EOF):
+			if d.tracker != nil {
+				d.tracker.Pending().InputEnded()
+				d.consumed()
+			} else {
+				d.end()
+			}
+			return true
+		case errors.Is(err, position.ErrAnchor):
+			d.handle(recovery.Event{Kind: recovery.Anchor})
+			d.consumed()
+			return true
+		case errors.Is(err, spout.ErrIdle):
+			d.outage = nil
+			if err != spout.ErrIdle && bolt.IsOutage(err) {
+				d.outage = err
+			}
+			d.pause(n > 0)
+			d.consumed()
+			return n > 0
+		case err == nil:
+			err = d.outputs.err
+		}
+		if err != nil {
+			d.failCall("next", err)
+			return false
+		}
+		if d.quiet = d.now; d.called() || d.err != nil {
+			break
+		}
+		if d.yielding.Load() {
+			d.yielding.Store(false)
+			break
+		}
+	}
+	if sparing {
+		d.spare()
+	}
+	d.outage = nil
+	d.polled(false)
+	d.consumed()
+	return true
+}
+
+// spare follows a poll of a quiescent spout, which only repeats earlier output and makes one short call. New input must
+// wait for the drain, since an earlier release's rules may hold until then. But the machine sees only sealed frames, and
+// may not know how much is to be repeated. So frames are sealed whenever the polls have grown by a sixteenth.
+func (d *source) spare() {
+	if d.spared++; d.spared >= d.sealAt {
+		d.sealAt = d.spared + d.spared/16
+		d.seal(0)
+	}
+}
+
+// hurry reports to a spout that paces itself whether its task repeats earlier output. Once that has ended it does not begin
+// again.
+func (d *source) hurry() {
+	if d.unhurried {
 		return
 	}
-	if c.pollAt = c.now + s.rest; len(c.cfg.Task.In) > 0 {
-		c.pollAt = c.now + 1 // the strategy's frames and timeouts have their turn only with a poll
+	first := d.cfg.Start != nil && d.incarnation == d.cfg.Start.Incarnation+1 // of its plan: there is no earlier output
+	on := d.cfg.Hurry || !first && d.machine.Status().Recovery.Open()
+	if p := d.op.pacer; p != nil && on != d.hurried {
+		p.Hurry(on)
 	}
-	if s.idle = s.idle && c.away == nil; emitted {
-		c.polled(false)
+	d.hurried, d.unhurried = on, !on
+}
+
+// pause follows a call of the spout that had nothing to emit. Earlier calls of the poll may have had.
+func (d *source) pause(emitted bool) {
+	if d.rest == 0 {
+		d.pollAt = d.now + d.pollPause()
+		d.polled(!emitted && d.outage == nil)
+		return
 	}
-	c.polled(s.idle)
+	if d.pollAt = d.now + d.rest; len(d.cfg.Task.In) > 0 {
+		d.pollAt = d.now + 1 // the strategy's frames and timeouts have their turn only with a poll
+	}
+	if d.idle = d.idle && d.outage == nil; emitted {
+		d.polled(false)
+	}
+	d.polled(d.idle)
 }
 
 // The pause of a spout that cannot wake its task follows its tuples. It is brisk after so many, and a
@@ -60,45 +188,27 @@ const (
 )
 
 // pollPause returns the pause after a call that had nothing to emit.
-func (c *Core) pollPause() recovery.Tick {
-	if c.cfg.Wake == nil || len(c.cfg.Task.In) > 0 {
+func (d *source) pollPause() recovery.Tick {
+	if d.cfg.Wake == nil || len(d.cfg.Task.In) > 0 {
 		return 1
 	}
-	s, emitted := &c.source, uint64(0)
-	for i := range c.outputs.channels {
-		emitted += uint64(c.outputs.channels[i].builder.Next())
+	emitted := uint64(0)
+	for i := range d.outputs.channels {
+		emitted += uint64(d.outputs.channels[i].builder.Next())
 	}
-	if emitted-s.emitted >= briskItems {
-		s.briskUntil = c.now + 2
+	if emitted-d.items >= briskItems {
+		d.briskUntil = d.now + 2
 	}
-	if emitted != s.emitted { // perhaps by the very call that has returned ErrIdle
-		s.emitted, s.quiet = emitted, c.now
+	if emitted != d.items { // perhaps by the very call that has returned ErrIdle
+		d.items, d.quiet = emitted, d.now
 	}
-	return min(1+(c.now-s.quiet)/quietShare, longestPoll)
+	return min(1+(d.now-d.quiet)/quietShare, longestPoll)
 }
 
-// Brisk reports whether the tuples of a resting spout come so densely that it is worth a poll within
-// the millisecond. Rouse has the next Work make that.
-func (c *Core) Brisk() bool {
-	return c.pollAt == c.now+1 && c.now < c.source.briskUntil && c.load == Load{}
-}
+// The methods of reading.Task follow.
 
-// Rouse ends the rest of a spout.
-func (c *Core) Rouse() { c.source.woken.Store(true) }
-
-// tellAt returns when a resting spout's targets are told next that it is idle; 0: never.
-func (c *Core) tellAt() recovery.Tick {
-	if !c.source.idle || c.idleness.since == 0 || c.pollAt <= c.now || c.quiesce() != 0 {
-		return 0
-	}
-	return c.idleness.tellAt
-}
-
-// sourceTask is the reading.Task of a core.
-type sourceTask struct{ c *Core }
-
-func (t sourceTask) Waker() func() {
-	woken, wake := &t.c.source.woken, t.c.cfg.Wake
+func (d *source) Waker() func() {
+	woken, wake := &d.woken, d.cfg.Wake
 	if wake == nil {
 		return nil
 	}
@@ -108,62 +218,60 @@ func (t sourceTask) Waker() func() {
 	}
 }
 
-func (t sourceTask) Rest(d time.Duration, idle bool) {
-	ms := (d + time.Millisecond - 1) / time.Millisecond
-	t.c.source.rest, t.c.source.idle = recovery.Tick(max(1, ms)), idle
+func (d *source) Rest(pause time.Duration, idle bool) {
+	ms := (pause + time.Millisecond - 1) / time.Millisecond
+	d.rest, d.idle = recovery.Tick(max(1, ms)), idle
 }
 
-func (t sourceTask) Pace() time.Duration {
-	return time.Duration(t.c.source.pace.Load()) * time.Millisecond
+func (d *source) Pace() time.Duration {
+	return time.Duration(d.pace.Load()) * time.Millisecond
 }
 
-func (t sourceTask) Vacant() { t.c.source.vacant = true }
+func (d *source) Vacant() { d.vacant = true }
 
-func (t sourceTask) Away(reason error) {
-	s := &t.c.source
-	if s.away == nil {
-		s.awaySince = t.c.cfg.Now()
+func (d *source) Away(reason error) {
+	if d.away == nil {
+		d.awaySince = d.cfg.Now()
 	}
-	s.away, s.awayUntil = reason, t.c.now+awayFor
+	d.away, d.awayUntil = reason, d.now+awayFor
 }
 
-func (t sourceTask) Warn(what string, cause error) { t.c.cfg.Log.Warn(what, zap.Error(cause)) }
+func (d *source) Warn(what string, cause error) { d.cfg.Log.Warn(what, zap.Error(cause)) }
 
-func (t sourceTask) Now() time.Duration { return time.Duration(t.c.now) * time.Millisecond }
+func (d *source) Now() time.Duration { return time.Duration(d.now) * time.Millisecond }
 
-func (t sourceTask) IdleAfter() time.Duration { return t.c.cfg.Task.Operator.IdleAfter }
+func (d *source) IdleAfter() time.Duration { return d.cfg.Task.Operator.IdleAfter }
 
 // Recorded asks the machine. One that repeats nothing does not answer.
-func (t sourceTask) Recorded() (read string, free bool) {
-	c := t.c
-	c.machine.Step(recovery.Event{Kind: recovery.ReadAsked}, &c.answers)
-	defer c.answers.Reset()
-	if len(c.answers.List) == 0 {
+func (d *source) Recorded() (read string, free bool) {
+	d.machine.Step(recovery.Event{Kind: recovery.ReadAsked}, &d.answers)
+	defer d.answers.Reset()
+	if len(d.answers.List) == 0 {
 		return "", true
 	}
-	return c.answers.List[0].Read, false
+	return d.answers.List[0].Read, false
 }
 
-func (t sourceTask) Repeated() {
-	t.c.machine.Step(recovery.Event{Kind: recovery.ReadRepeated}, &t.c.answers)
+func (d *source) Repeated() {
+	d.machine.Step(recovery.Event{Kind: recovery.ReadRepeated}, &d.answers)
 }
 
-func (t sourceTask) Record(read string) {
-	t.c.machine.Step(recovery.Event{Kind: recovery.ReadMade, Reason: read}, &t.c.answers)
+func (d *source) Record(read string) {
+	d.machine.Step(recovery.Event{Kind: recovery.ReadMade, Reason: read}, &d.answers)
 }
 
-func (t sourceTask) GiveUp(raw []byte, cause error, dead bool) {
-	c, g := t.c, GivenUp{Err: cause, Policy: topology.Drop}
+func (d *source) GiveUp(raw []byte, cause error, dead bool) {
+	g := GivenUp{Err: cause, Policy: topology.Drop}
 	if dead {
 		g.Policy = topology.DeadLetter
-		c.lost.Dead++
+		d.lost.Dead++
 	} else {
-		c.lost.Dropped++
+		d.lost.Dropped++
 	}
-	c.logGivenUp(zap.Skip(), cause)
-	if c.cfg.OnLost != nil {
+	d.logGivenUp(zap.Skip(), cause)
+	if d.cfg.OnLost != nil {
 		_ = tuple.NewRow(RecordFields, (*operator.LastRow)(&g.Tuple)).Begin().Bytes(raw).Emit() // it has its one field
-		c.cfg.OnLost(g)
+		d.cfg.OnLost(g)
 	}
 }
 

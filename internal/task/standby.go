@@ -3,7 +3,6 @@ package task
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
@@ -92,20 +91,13 @@ func (s *Standby) begin() error {
 // openMaps has an operator open its maps, and closes it: entries in memory have Go types, which only
 // the program knows. Sources and sinks are left out, since they would touch the outside.
 func (s *Standby) openMaps() error {
-	op, c := s.cfg.Task.Operator, &Core{cfg: s.cfg}
-	ctx := rehearsal{s.store, taskContext{c}.Task()}
-	if op.Spout != nil {
-		declare(op, ctx)
-		return nil
-	}
-	c.bolt = op.Bolt()
-	if closer, ok := c.bolt.(io.Closer); ok {
-		defer func() { _ = Guard(s.cfg.Task.Alias, closer.Close) }() // it may count on Prepare
-	}
-	if typed, ok := c.bolt.(declarer); ok {
-		typed.Rehearse(ctx) // a map that it fails to open stays opaque
-	} else if b, ok := c.bolt.(bolt.Preparer); ok && !c.hasEffects() && !op.System {
-		return b.Prepare(ctx)
+	op, ctx := s.cfg.Task.Operator, rehearsal{store: s.store, task: s.cfg.describe(0, 0)}
+	made := newOperator(op)
+	defer made.discard()
+	if made.declarer != nil {
+		made.declarer.Rehearse(ctx) // a map that it fails to open stays opaque
+	} else if made.bolt != nil && !made.hasEffects(s.cfg.Task) && !op.System {
+		return made.prepare(ctx)
 	}
 	return nil
 }

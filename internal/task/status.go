@@ -1,14 +1,13 @@
 package task
 
 import (
-	"slices"
-	"strings"
+	"time"
 
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
-	"github.com/askback/askback/spout"
+	"github.com/askback/askback/msgid"
 )
 
 // Measure sets the figures of a task's record that describe the present moment. It calls the
@@ -20,68 +19,165 @@ func (c *Core) Measure(t *status.Task) {
 		t.Blocked = c.cfg.Task.Out[st.Blocked].ID.String()
 	}
 	t.Lost = status.Lost(c.Lost())
-	t.KeepsState, t.StateKeys, t.StateBytes = c.KeepsState(), c.stateKeys, c.stateBytes
-	t.StateStoredBytes, t.StateOnDisk = c.storedBytes, c.disk && c.HasKeyedState()
-	if w, ok := c.Operator().(eventtime.Windower); ok {
-		t.OpenWindows = w.OpenWindows()
+	t.KeepsState, t.StateKeys, t.StateBytes = c.KeepsState(), c.snapshots.stateKeys, c.snapshots.stateBytes
+	t.StateStoredBytes, t.StateOnDisk = c.snapshots.storedBytes, c.snapshots.disk && c.HasKeyedState()
+	if c.op.typed != nil {
+		t.OpenWindows = c.op.typed.OpenWindows()
 	}
 	t.Done, t.Total = c.Progress()
-	t.Lag = c.lag()
-	t.Steps, t.Marks = c.steps, c.measureMarks()
-}
-
-// measureState notes the size of keyed state. A map belongs to the step that its name begins with,
-// or else to the operator.
-func (c *Core) measureState() {
-	c.stateKeys, c.stateBytes, c.steps = 0, c.store.Size(), nil
-	c.store.Sizes(func(name string, entries, bytes int) {
-		step, _, within := strings.Cut(name, ".")
-		if !within {
-			step = c.cfg.Task.Operator.Name
+	if t.Lag = nil; c.op.lagger != nil {
+		if behind, known := c.op.lagger.Lag(); known {
+			t.Lag = &behind
 		}
-		i := slices.IndexFunc(c.steps, func(s status.StepState) bool { return s.Step == step })
-		if i < 0 {
-			i, c.steps = len(c.steps), append(c.steps, status.StepState{Step: step})
-		}
-		if !strings.HasSuffix(name, timeline.Suffix) {
-			c.stateKeys += entries
-			c.steps[i].Keys += entries
-		}
-		c.steps[i].Bytes += bytes
-	})
-}
-
-func (c *Core) measureFiles() {
-	if c.files != nil {
-		base, pieces := c.files.Size()
-		c.storedBytes = base + pieces
 	}
+	t.Steps, t.Marks = c.snapshots.steps, c.measureMarks()
 }
 
 // HasKeyedState reports whether the operator has opened a map.
-func (c *Core) HasKeyedState() bool { return c.store.Used() }
+func (c *Core) HasKeyedState() bool { return c.snapshots.store.Used() }
 
 // Count sets the counts of a task's record to those of this incarnation alone. The caller adds
 // those of earlier ones, with status.Task.AddCounts.
 func (c *Core) Count(t *status.Task) {
-	t.Counters, t.Snapshots = c.Status().Counters, c.durable
+	t.Counters, t.Snapshots = c.Status().Counters, c.snapshots.durable
 	t.ProcessConsumedMarks, t.ProcessEmittedMarks = c.marks.in, c.outputs.sealedMarks()
 }
 
 // Progress returns the progress of a spout that reports one.
 func (c *Core) Progress() (done, total int64) {
-	if p, ok := c.Operator().(spout.Progresser); ok {
+	if p := c.op.progress; p != nil {
 		return p.Progress()
 	}
 	return 0, 0
 }
 
-// lag returns how far a spout is behind its input, if that has no end and it knows; else nil.
-func (c *Core) lag() *int64 {
-	if l, ok := c.Operator().(spout.Lagger); ok {
-		if behind, known := l.Lag(); known {
-			return &behind
+// EventTime returns how far event time has come in the task, and which input holds it back. Since and Quiet are the caller's.
+func (c *Core) EventTime() eventtime.Progress { return c.clock.progress() }
+
+// Alias returns the task's.
+func (c *Core) Alias() msgid.Alias { return c.cfg.Task.Alias }
+
+// Who returns the task's instance, how many tasks its operator has, and its incarnation.
+func (c *Core) Who() (instance string, tasks int, incarnation msgid.Incarnation) {
+	return c.cfg.Instance, c.cfg.Task.Operator.Parallel, c.incarnation
+}
+
+// KeepsState returns the kind of state of the task's operator.
+func (c *Core) KeepsState() status.StateKind {
+	switch op := &c.op; {
+	case c.sink.background != nil && c.sink.background.Anchored():
+		return status.Anchored
+	case op.renameSafe != nil:
+		return status.Effects
+	case op.committer != nil:
+		return status.Anchored
+	case op.chain != nil && !op.chain.KeepsState(): // its snapshot holds only counts
+		return status.Stateless
+	case op.snapshotter != nil:
+		return status.OwnState
+	case c.snapshots.store.Used():
+		return status.KeyState
+	}
+	return status.Stateless
+}
+
+// Promoted reports whether a standby has become this incarnation, and no large state had to be read whole for that.
+func (c *Core) Promoted() bool { return c.snapshots.promoted }
+
+// Lingers reports whether tuples that the task has emitted wait in open frames.
+func (c *Core) Lingers() bool { return len(c.outputs.open) > 0 }
+
+// Brisk reports whether the tuples of a resting spout come so densely that it is worth a poll within
+// the millisecond. Rouse has the next Work make that.
+func (c *Core) Brisk() bool {
+	return c.source.pollAt == c.now+1 && c.now < c.source.briskUntil && c.load == Load{}
+}
+
+// Full reports whether a spout has so many tuples on their way that some must be processed before it is polled again, by a strategy that
+// follows them.
+func (c *Core) Full() bool {
+	return c.op.spout != nil && c.tracker != nil && c.tracker.Pending().Full()
+}
+
+// Away returns the outage that the task waits out: that of a spout's source (see spout.Away), of a partition, or of an outside
+// call. Only the last two say since when, for the task may go on with other inputs meanwhile.
+func (c *Core) Away() (since time.Time, err error) {
+	if s := &c.source; s.away != nil && c.now < s.awayUntil {
+		return s.awaySince, s.away
+	}
+	if c.consumer.lookahead != nil {
+		if o := c.consumer.lookahead.outage(); o != nil {
+			return o.Since, o.Err
 		}
 	}
-	return nil
+	return time.Time{}, c.source.outage
+}
+
+// Awaits reports whether the next tuple of an input waits for an outside call.
+func (c *Core) Awaits() bool {
+	if c.consumer.lookahead == nil {
+		return false
+	}
+	for in := range c.consumer.lookahead.inputs {
+		if p := &c.consumer.lookahead.inputs[in]; len(p.begun) > 0 && !lookup.Done(p.begun[0].calls) {
+			return true
+		}
+	}
+	return false
+}
+
+// Committed is gather.Background.Committed. Another operator has no tuple that waits for a commit.
+func (c *Core) Committed() (ids msgid.Set, all bool) {
+	if c.sink.background == nil {
+		return msgid.Set{}, true
+	}
+	return c.sink.background.Committed()
+}
+
+// Counters returns the counts of this incarnation.
+func (c *Core) Counters() Counters {
+	n := c.counters
+	if c.consumer.lookahead != nil {
+		n.Retries += c.consumer.lookahead.calls.Retries()
+	}
+	return n
+}
+
+// Lost returns the counts of all incarnations, as far as this one was restored.
+func (c *Core) Lost() Lost {
+	if op := c.op.late; op != nil && !(c.snapshots.disk && c.closed) && c.stateFault() == nil { // its state holds the counts
+		c.late.Late, c.late.DroppedLate = op.Late()
+	}
+	l := c.lost
+	l.Late, l.DroppedLate = l.Late+c.late.Late, l.DroppedLate+c.late.DroppedLate
+	return l
+}
+
+// Lost counts the tuples that an operator could not process and gave up by its declared policy, and those that came late. The counts are
+// part of the task's snapshots, so that a restored task counts no tuple twice.
+type Lost struct {
+	Dead        uint64 // emitted on the stream of dead letters
+	Dropped     uint64
+	Late        uint64 // came too late, as the operator counts them: a bolt.LateCounter
+	DroppedLate uint64 // of Late, those that the operator dropped; others read the rest
+}
+
+// Counters count the messages and calls that a core dropped or repeated. Dropped messages are sent again.
+type Counters struct {
+	Damaged  uint64 // messages with a wrong checksum, cut short, of another version
+	Foreign  uint64 // messages of another plan, of a channel that is not ours, or of a sender that is not its end
+	Retries  uint64 // calls of Execute, or outside calls, repeated after an error
+	Replayed uint64 // tuples that a spout emitted again, since they were not processed in time
+	Idle     uint64 // how often event time went on without an input
+	Aligned  uint64 // how often an input that was ahead in event time began to wait for the others
+}
+
+// Add adds the counts of another incarnation.
+func (c *Counters) Add(d Counters) {
+	c.Damaged += d.Damaged
+	c.Foreign += d.Foreign
+	c.Retries += d.Retries
+	c.Replayed += d.Replayed
+	c.Idle += d.Idle
+	c.Aligned += d.Aligned
 }

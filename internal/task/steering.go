@@ -1,27 +1,10 @@
 package task
 
 import (
-	"context"
-
 	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
-
-// Steer implements lane.Steerer.
-func (x taskContext) Steer(stream, to string, by *lane.Steering) {
-	if x.c.outputs == nil { // the operator is only asked for its state
-		return
-	}
-	s := x.c.outputs.on(stream)
-	for i := range s.routes {
-		if rt := &s.routes[i]; rt.router.Outs()[0].ID.Target.Operator == to {
-			rt.steering = by
-		}
-	}
-	if by.Marks || by.Before != nil {
-		s.only = nil
-	}
-}
 
 // pick returns the target of a row, or topology.AllTargets.
 func (rt *route) pick(r *tuple.Row) (int, error) {
@@ -51,14 +34,28 @@ func (o *outputs) steer(rt *route, encoded []byte) []byte {
 	return o.steered
 }
 
-type sampler interface {
-	HandleSample(ctx context.Context, at int64, out tuple.Emitter) error
-}
-
-// takeSample gives the operator the sample that the cursor is at.
-func (c *Core) takeSample() {
-	if op, ok := c.bolt.(sampler); ok {
-		at := lane.SampleIn(c.work.Frame.Payload()[c.skipped+c.cursor.Start():])
-		c.handled("watermark", op.HandleSample(c.ctx, at, c.outputs.main))
+// Route implements lane.Router.
+func (s *stream) Route() *lane.Route {
+	rt, o := s.only, s.to
+	if rt == nil || o.undo || rt.grouping != topology.Keyed && rt.grouping != topology.Shuffle && rt.grouping != topology.Global {
+		return nil
 	}
+	r := &lane.Route{
+		Next: func() int {
+			target, _ := rt.pick(nil) // these groupings do not look at the row
+			return target
+		},
+		Put: func(target int, item []byte) error {
+			if len(item) > o.most {
+				return o.refuse(s.tooLarge(len(item)))
+			}
+			o.put(rt.outs[target], item)
+			rt.outs[target].builder.Open(o.most)
+			return nil
+		},
+	}
+	for _, ch := range rt.outs {
+		r.Lanes = append(r.Lanes, &ch.builder.Lane)
+	}
+	return r
 }

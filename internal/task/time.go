@@ -14,6 +14,20 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
+// A clock drives event time in a bolt's task: it takes watermarks, decides which inputs are idle
+// (idle.go), and holds back those that are ahead (align.go).
+type clock struct {
+	*loop
+	eventTime eventTime
+
+	hinted []hint             // by input
+	wakes  [][]recovery.Input // by input, once it is asked for; see wake
+	due    bool               // some input may be idle, and a run that decides it is due
+
+	holdUntil recovery.Tick // inputs that are ahead wait until then
+	origins   []int         // by input, once it is asked for
+}
+
 // eventTime is how far event time has come in a task: to the least watermark of its inputs, without those that are idle or have no
 // event time. Watermarks are items of the channels, numbered as tuples are, so a restored task meets each at the same place again.
 type eventTime struct {
@@ -45,11 +59,11 @@ const (
 )
 
 // planTime asks the operator which inputs have event time. It is called when the task is restored.
-func (c *Core) planTime() {
+func (c *clock) planTime() {
 	t := &c.eventTime
 	t.rules = c.cfg.Rules
-	op, ok := c.bolt.(eventtime.Inputs)
-	if !ok || t.rules.WaitsForUntimedInputs() {
+	op := c.op.inputs
+	if op == nil || t.rules.WaitsForUntimedInputs() {
 		return
 	}
 	t.retimed = op.Retimed()
@@ -182,10 +196,10 @@ func (t *eventTime) active(in recovery.Input) {
 	}
 }
 
-// EventTime returns how far event time has come in the task, and which input holds it back. Since and Quiet are the caller's.
-func (c *Core) EventTime() (p eventtime.Progress) {
+// progress is Core.EventTime.
+func (c *clock) progress() (p eventtime.Progress) {
 	p.Now, p.Newest = eventtime.None, eventtime.None
-	if a, ok := c.Operator().(eventtime.Assigner); ok {
+	if a := c.op.assigner; a != nil {
 		if p.Assigned = a.Assigned(); p.Assigned != nil {
 			p.Now = p.Assigned.Now
 			return p
@@ -285,7 +299,7 @@ func (t *eventTime) decode(b []byte) (rest []byte, err error) {
 
 // watermark takes a watermark of the input that is being consumed; allTime is its end. When event time has come further, the
 // operator processes that, and passes it on. For one that does not know event time the task does.
-func (c *Core) watermark(at int64) {
+func (c *clock) watermark(at int64) {
 	t := &c.eventTime
 	last := at >= overTime && c.cfg.Task.Operator.CloseIdle && !t.allIdle()
 	if t.raise(len(c.cfg.Task.In), c.work.Input, at) {
@@ -299,28 +313,15 @@ func (c *Core) watermark(at int64) {
 }
 
 // advance has the operator process that event time has come further.
-func (c *Core) advance() {
+func (c *clock) advance() {
 	now := time.Unix(0, c.eventTime.now)
 	var err error
-	if h, ok := c.bolt.(bolt.WatermarkHandler); ok {
+	if h := c.op.watermarks; h != nil {
 		err = h.HandleWatermark(c.ctx, now, c.outputs.main)
 	} else {
 		err = c.outputs.main.EmitWatermark(now)
 	}
 	c.handled("watermark", err)
-}
-
-// handled ends a call of the operator that no tuple and no timer led to.
-func (c *Core) handled(what string, err error) {
-	if err == nil {
-		err = c.outputs.err
-	}
-	if err != nil {
-		c.failCall(what, err)
-		return
-	}
-	c.called()
-	c.determinants.done()
 }
 
 var errFollowed = bolt.Permanent(errors.New("a watermark was emitted, and the strategy emits tuples again that were not processed, " +

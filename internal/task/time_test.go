@@ -58,14 +58,14 @@ func TestEventTimeOfIdleInputs(t *testing.T) {
 
 // An untimed input is not named as the one that holds event time back, also before the first watermark.
 func TestUntimedInputIsNotBlamed(t *testing.T) {
-	var core Core
+	core := &assemble(Config{}).clock
 	core.cfg.Task = &topology.Task{}
 	for _, name := range []string{"rules", "orders"} {
 		core.cfg.Task.In = append(core.cfg.Task.In, &topology.Channel{ID: msgid.Channel{Source: msgid.Alias{Operator: name}}})
 	}
 	core.eventTime.of(2, 0).untimed = true
 	for range 2 {
-		p := core.EventTime()
+		p := core.progress()
 		if p.Since = time.Unix(1, 0); p.Source.Operator != "orders" || !p.Uses() {
 			t.Errorf("event time is held back by %v, and is in use: %v", p.Source, p.Uses())
 		}
@@ -90,7 +90,7 @@ func TestAlignedTicks(t *testing.T) {
 		{59 * time.Minute, 0, true, 60_000}, // the clock was set back
 		{7 * time.Second, 8 * time.Second, false, 60_000},
 	} {
-		core := Core{tickEvery: 60_000, work: recovery.Action{Value: uint64(minute.Add(c.last).UnixNano())}}
+		core := timer{tickEvery: 60_000, loop: &loop{work: recovery.Action{Value: uint64(minute.Add(c.last).UnixNano())}}}
 		core.cfg.Now = func() time.Time { return minute.Add(c.now) }
 		core.cfg.Task = &topology.Task{Operator: &topology.Operator{Tick: time.Minute, Aligned: c.aligned}}
 		if got := core.untilTick(); got != c.want {
@@ -119,7 +119,8 @@ func TestInputsAreAligned(t *testing.T) {
 		{[3]int64{8, 20, 8}, [3]bool{}},
 		{[3]int64{20, 11, 8}, [3]bool{true, true, false}},
 	} {
-		core := Core{now: 5000}
+		core := &assemble(Config{}).clock
+		core.now = 5000
 		core.cfg.Task, core.cfg.Plan = joining, &topology.Plan{MaxDrift: 2 * time.Second}
 		for in, at := range c.at {
 			core.eventTime.raise(3, recovery.Input(in), at*int64(time.Second))

@@ -39,12 +39,6 @@ type Steering struct {
 	Before func(tuple []byte) // if not nil, the task calls it for each tuple: the steps do not emit dead letters
 }
 
-// A Steerer is the context of a task whose edges can be steered.
-type Steerer interface {
-	// Steer is called in Prepare, for the edge from one of the task's streams to an operator.
-	Steer(stream, to string, by *Steering)
-}
-
 // The second bytes of the control items that a Steering adds to those of package tuple. Eight bytes follow.
 const (
 	KeyByte    = 0x04 // a Key, and behind it a tuple. The two are one item

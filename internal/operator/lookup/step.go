@@ -52,6 +52,8 @@ type step struct {
 	of        []*Call // of the tuple; it has several if the step reads a stream twice
 }
 
+var _ Operator = (*step)(nil)
+
 // Calls implements Operator.
 func (l *step) Calls() *Calls { return l.calls }
 

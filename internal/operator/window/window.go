@@ -47,7 +47,7 @@ type Kind interface {
 	Find()                 // finds the open windows of a restored task
 	Advance(now int64)     // closes windows
 	End(limit int64) int64 // when the last open window ends that holds a value up to limit; timeline.Min: there is none
-	Count() int            // how many are open; see eventtime.Windower
+	Count() int            // how many are open; see operator.Instance.OpenWindows
 
 	// Revised returns the key, the window and the accumulator of an entry, for reading; nil if it is closed.
 	Revised(d timeline.Due) (key string, start, end int64, acc operator.Ref)

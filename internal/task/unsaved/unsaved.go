@@ -18,12 +18,6 @@ import (
 	"strings"
 )
 
-// Parts is implemented by operators that are made of several. Unsaved calls yield for each part that has neither keyed state nor
-// a snapshot of its own, with the name of its step.
-type Parts interface {
-	Unsaved(yield func(step string, part any))
-}
-
 // A Finding is a field that has changed between snapshots.
 type Finding struct {
 	Step  string // of a composed operator; "" for one that is not

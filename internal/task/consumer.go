@@ -1,0 +1,224 @@
+package task
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
+)
+
+// A consumer drives a bolt over the frames that the machine delivers.
+type consumer struct {
+	*loop
+	sink      *sink
+	clock     *clock
+	lookahead *lookahead // nil unless the operator makes outside calls
+
+	cursor  tuple.Cursor // over the delivered frame
+	skipped int          // bytes of that frame before the payload of the cursor; see seek
+	batch   tuple.Batch  // of the call of ExecuteFrame that runs or has failed
+	retry   struct {
+		tries int
+		at    recovery.Tick
+		pause recovery.Tick // the backoff, until a Tick has begun it
+	}
+	poison []poison // see inheritPoison
+	from   uint64
+
+	keyAt   recovery.Tick // see sampleKey
+	sampled tuple.Cursor  // over the frame of a sampled tuple
+
+	// Other goroutines set these.
+	stopping atomic.Bool // ctx has ended
+	hailed   atomic.Bool // by Stop or Between, since the last look
+	looks    chan func() // see Core.Between
+}
+
+// executeFrame runs the bolt over the tuples of a frame, one after another. It returns early when a tuple is to be tried
+// again after a pause or waits for an outside call, and continues with that tuple at the next call; and when the incarnation has been stopped.
+func (c *consumer) executeFrame() {
+	if !c.paused {
+		c.openFrame()
+	}
+	b, outputs, cur := c.op.bolt, c.outputs, &c.cursor
+	batches, typed := c.batchers()
+	plain := c.sink.group.sink == nil && c.lookahead == nil
+	c.clock.wake(c.work.Input)
+	c.clock.align(c.work.Input)
+	for c.err == nil && !c.stopping.Load() {
+		if !c.paused {
+			item, err := cur.Next()
+			switch {
+			case err != nil:
+				// The frame's checksum is right, so its source emitted this. Tuples after it cannot be read.
+				c.fail(bolt.Permanent(fmt.Errorf("task %v: item %d of channel %v, and the rest of its frame, cannot be read: %w",
+					c.cfg.Task.Alias, cur.Seq()+1, c.cfg.Task.In[c.work.Input].ID, err)))
+				return
+			case item == tuple.None:
+				c.frameDone()
+				return
+			case item == tuple.Watermark:
+				c.marks.frame++
+				c.clock.watermark(cur.Watermark())
+				continue
+			case item == tuple.Sample:
+				c.marks.frame++
+				c.takeSample()
+				continue
+			case item == tuple.End:
+				c.marks.frame++
+				c.clock.watermark(allTime)
+				c.handle(recovery.Event{Kind: recovery.EndOfInput, Input: c.work.Input})
+				continue
+			case item == tuple.Root && c.tracker != nil:
+				c.marks.frame++
+				c.turn(cur.Root())
+				continue
+			case item != tuple.Data:
+				c.marks.frame++
+				continue
+			}
+			if len(c.work.GivenUp) > 0 && c.giveUpAgain(cur.Tuple()) {
+				continue
+			}
+		}
+		c.paused = false
+		t := cur.Tuple()
+		var err error
+		switch {
+		case batches != nil:
+			err = c.executeBatch(batches)
+		case plain:
+			err = b.Execute(c.ctx, t, outputs.main)
+		case c.sink.group.sink != nil:
+			if err = c.executeGroup(); c.err != nil {
+				return
+			}
+		default:
+			if c.lookahead.answer(cur.Seq()); c.lookahead.waits {
+				return
+			}
+			err = b.Execute(c.ctx, t, outputs.main)
+		}
+		if err == nil {
+			err = outputs.err
+		}
+		if err == nil {
+			err = t.Err()
+		}
+		if typed != nil && plain && err == nil && c.err == nil && !c.hailed.Load() {
+			c.called()
+			err = c.pushBatches(typed.Batch())
+		}
+		if err != nil {
+			if c.failed(t, err) {
+				return
+			}
+			continue
+		}
+		c.retry.tries = 0
+		c.determinants.done()
+		if c.tracker != nil {
+			c.tracker.Executed(cur.Seq())
+		}
+		if c.called(); c.hailed.Load() {
+			c.look()
+		}
+	}
+}
+
+// openFrame puts the cursor before the first tuple of the frame that is delivered.
+func (c *consumer) openFrame() {
+	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
+	c.skipped = 0
+	c.deliver(&c.cursor)
+	if len(c.sink.unchecked) > 0 {
+		c.sink.checkFrame()
+	}
+	if c.now >= c.keyAt {
+		c.sampleKey()
+	}
+	if len(c.poison) > 0 {
+		c.markPoison()
+	}
+	if c.diskErr != nil && c.op.typed != nil { // it reads the entries that the frame will need
+		c.op.typed.Fetch(f.Payload(), originOf(ch, f.First))
+	}
+	c.checkShape(ch, f)
+}
+
+func (c *consumer) resetCursor() { c.cursorBefore(0, c.work.Frame.First) }
+
+func (c *consumer) cursorBefore(offset int, seq msgid.Seq) {
+	ch := c.cfg.Task.In[c.work.Input]
+	c.skipped = offset
+	c.cursor.Reset(c.work.Frame.Payload()[offset:], originOf(ch, seq))
+}
+
+// checkHere returns the Check behind the tuple that is being executed.
+func (c *consumer) checkHere() gather.Check {
+	f, id := &c.work.Frame, msgid.ID{Channel: c.cfg.Task.In[c.work.Input].ID, Seq: c.cursor.Seq()}
+	return gather.Check{Last: id, Sum: channel.Checksum(f.Before, f.Payload()[:c.cursor.Offset()])}
+}
+
+// turn sets another root for the next tuples of a frame.
+func (c *consumer) turn(root uint64) {
+	c.tracker.Turn(root)
+	c.called() // its report stays, whatever becomes of the next call
+}
+
+// takeSample gives the operator the sample that the cursor is at.
+func (c *consumer) takeSample() {
+	if op := c.op.typed; op != nil {
+		at := lane.SampleIn(c.work.Frame.Payload()[c.skipped+c.cursor.Start():])
+		c.handled("watermark", op.HandleSample(c.ctx, at, c.outputs.main))
+	}
+}
+
+func (c *consumer) frameDone() {
+	c.marks.in, c.marks.frame = c.marks.in+c.marks.frame, 0
+	if c.tracker != nil {
+		c.turn(0)
+	}
+	if c.cfg.OnLatency != nil && c.cfg.Task.Sink() && c.work.Frame.Birth != 0 {
+		c.cfg.OnLatency(time.Duration(c.cfg.Now().UnixNano() - c.work.Frame.Birth))
+	}
+	if c.lookahead != nil {
+		c.lookahead.passFrame(c.work.Input, &c.work.Frame)
+	}
+	if c.sink.background != nil {
+		c.sink.passFrame()
+	}
+	raw := c.work.Frame.Raw
+	c.consumed()
+	c.cfg.Recycle(raw)
+	c.sink.askWritten() // a sink may learn it from a tuple
+}
+
+func (c *consumer) finish() {
+	c.outputs.birth = 0
+	if b := c.op.finisher; b == nil || c.handled("finish", b.Finish(c.ctx, c.outputs.main)) {
+		c.end()
+	}
+}
+
+// mostLooks bounds the functions that wait for Between. Further ones are not called.
+const mostLooks = 16
+
+// look calls the functions that wait now.
+func (c *consumer) look() {
+	if !c.hailed.Load() {
+		return
+	}
+	c.hailed.Store(false)
+	for range len(c.looks) {
+		(<-c.looks)()
+	}
+}

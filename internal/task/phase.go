@@ -1,0 +1,107 @@
+package task
+
+import (
+	"math"
+
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/status"
+)
+
+// Hold is a number for Config.Quiesce that keeps spouts and timers from running and begins no drain: snapshots keep their interval.
+const Hold = math.MaxUint64
+
+// A phase is where the task stands in the life of its job. Only its methods read what Config says
+// about that.
+type phase struct {
+	cfg      *Config
+	trial    uint64 // see Core.Proven; 0: none, or it is over
+	draining bool   // as the machine knows it; see Core.heed
+
+	// On probation the earlier program may yet go on. A spout releases no input, and an operator
+	// with effects outside is not run. The others work, so that a fault in them shows.
+	probation bool
+	eager     bool // the operator has work that waits for the end of it
+}
+
+// quiesce returns the number of the standstill that is asked for; 0: the task continues.
+func (p *phase) quiesce() uint64 { return orZero(p.cfg.Quiesce) }
+
+func (p *phase) trialNow() uint64 { return orZero(p.cfg.Trial) }
+
+func (p *phase) reshaped() bool { return orZero(p.cfg.Reshaped) }
+
+// mayRollBack is onProbation for any goroutine.
+func (p *phase) mayRollBack() bool { return orZero(p.cfg.Probation) }
+
+func (p *phase) changed() (remedy string, certain bool) {
+	if p.cfg.Changed == nil {
+		return "", false
+	}
+	return p.cfg.Changed()
+}
+
+func orZero[T any](f func() T) (v T) {
+	if f != nil {
+		v = f()
+	}
+	return v
+}
+
+// passed reports, once, that the trial is over.
+func (p *phase) passed() bool {
+	if p.trial == 0 || p.trialNow() != 0 {
+		return false
+	}
+	p.trial = 0
+	return true
+}
+
+// onProbation reports whether the probation still holds.
+func (p *phase) onProbation() bool {
+	if p.probation && !p.mayRollBack() {
+		p.probation, p.eager = false, false
+	}
+	return p.probation
+}
+
+// heed tells the machine when a drain begins or ends.
+func (c *Core) heed() {
+	number := c.phase.quiesce()
+	if draining := number != 0 && number != Hold; draining != c.phase.draining {
+		c.phase.draining = draining
+		ev := recovery.Event{Kind: recovery.Drain}
+		if draining {
+			ev.Value = 1
+		}
+		c.handle(ev)
+		c.sink.askWritten()
+	}
+}
+
+// Quiesced reports whether the task stands still as Config.Quiesce asks, and for which number: it has no work, and none of
+// its messages is on its way. A task that has finished stands still too, once its end is durable.
+func (c *Core) Quiesced() (number uint64, is bool) {
+	number = c.phase.quiesce()
+	return number, number != 0 && (c.phase.draining || number == Hold) && c.work.Kind == 0 && !c.Lingers() && c.snapshots.capture == nil && c.err == nil && c.machine.Status().Clean
+}
+
+// Rests reports whether a quiesced task, which may have effects outside before its snapshots, has a snapshot that accounts
+// for those of all its incarnations. One that has stored none since a crash has not: its predecessor may have been ahead of the drain.
+func (c *Core) Rests() bool {
+	return c.KeepsState() == status.OwnState && c.cfg.Plan.Strategy.KeepsIDs() && (c.snapshots.count > 0 || c.cfg.followsDrain(c.incarnation))
+}
+
+// Proven returns the number of the trial in which the task has repeated all that the log holds of its work; 0: it has not, or is on none.
+//
+// A program that may be another than the one that wrote the log begins on trial. Whoever starts it makes Config.Trial return a number that no
+// tasks of another program have, for every incarnation, and 0 once each task has been proven for that number. The reports need not be of one
+// moment: a proof holds also if its task is killed. Until then the log stays as it is, so after a divergence the earlier program goes on.
+func (c *Core) Proven() uint64 {
+	if c.err != nil || c.phase.trial == 0 || c.machine.Status().Unproven {
+		return 0
+	}
+	return c.phase.trial
+}
+
+// Probation reports whether the task is on probation, and whether it is Eager: it has work that waits for the end of that.
+func (c *Core) Probation() (on, eager bool) { return c.phase.onProbation(), c.phase.eager }
