@@ -2,12 +2,10 @@ package connect
 
 import (
 	"context"
-	"errors"
-	"io"
-	"sync"
-	"time"
+	"reflect"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/stream"
 )
 
@@ -124,61 +122,30 @@ type Partition[P Position] struct {
 
 // A Source is a connector's source, for stream.From. A connector with options may embed it.
 type Source[T any] struct {
-	reader func() stream.Reader[T]
-	verify func(bolt.Strategy) error
+	core source.Source // without T: see source.InPlace
 }
 
 // NewSource returns the source whose tasks each get an Input from open. Open checks the settings and
 // does no I/O. It is also called when the topology is built, with a task that has only a strategy.
 func NewSource[T any, P Position](open func(task bolt.Task) (Input[T, P], error)) *Source[T] {
-	return &Source[T]{
-		reader: func() stream.Reader[T] { return newReader(open) },
-		verify: func(s bolt.Strategy) error {
-			if err := checkStorable[P](); err != nil {
-				return err
+	s := &Source[T]{source.Source{Positions: reflect.TypeOf((*P)(nil)).Elem()}}
+	if open != nil {
+		s.core.Open = func(task bolt.Task) (*source.Input, error) {
+			in, err := open(task)
+			if err != nil {
+				return nil, err
 			}
-			if open == nil {
-				return errors.New("connect: NewSource was given no function")
-			}
-			in, err := open(bolt.Task{Strategy: s, Parallel: 1})
-			if err == nil {
-				err = closed(in)
-			}
-			return err
-		},
+			return untypedInput(in), nil
+		}
 	}
+	return s
 }
 
 // New implements stream.Source.
-func (s *Source[T]) New() stream.Reader[T] { return s.reader() }
+func (s *Source[T]) New() stream.Reader[T] { return source.NewReader[T](s.core) }
 
 // Verify implements bolt.Verifier.
-func (s *Source[T]) Verify(strategy bolt.Strategy) error { return s.verify(strategy) }
+func (s *Source[T]) Verify(strategy bolt.Strategy) error { return s.core.Verify(strategy) }
 
 // Partitioned marks the source for package stream, which then allows Drop and DeadLetters.
 func (*Source[T]) Partitioned() {}
-
-// abandonAfter is how long the end of a task waits for a call that ignores its context.
-const abandonAfter = 5 * time.Second
-
-// join waits for goroutines whose context has ended. One that stays in a call of the connector is
-// left behind: it changes nothing that a later incarnation has, and Close may end its call.
-func join(goroutines *sync.WaitGroup) {
-	ended := make(chan struct{})
-	go func() {
-		goroutines.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-	case <-time.After(abandonAfter):
-	}
-}
-
-// closed closes x if it is an io.Closer.
-func closed(x any) error {
-	if c, ok := x.(io.Closer); ok {
-		return c.Close()
-	}
-	return nil
-}

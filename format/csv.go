@@ -29,7 +29,7 @@ import (
 // A written file begins with a header. Text that a spreadsheet would take for a formula is written
 // behind an apostrophe, which reading takes away.
 func CSV[T any](options ...CSVOption) Format[T] {
-	var f csvFormat[T]
+	f := new(csvFormat[T])
 	for _, o := range options {
 		if o.set != nil {
 			o.set(&f.options)
@@ -40,7 +40,7 @@ func CSV[T any](options ...CSVOption) Format[T] {
 
 type csvFormat[T any] struct{ options csv.Options }
 
-func (f csvFormat[T]) NewDecoder() (Decoder[T], error) {
+func (f *csvFormat[T]) NewDecoder() (Decoder[T], error) {
 	d, err := csv.NewDecoder[T](f.options)
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (f csvFormat[T]) NewDecoder() (Decoder[T], error) {
 	return d, nil
 }
 
-func (f csvFormat[T]) NewEncoder() (Encoder[T], error) {
+func (f *csvFormat[T]) NewEncoder() (Encoder[T], error) {
 	e, err := csv.NewEncoder[T](f.options)
 	if err != nil {
 		return nil, err

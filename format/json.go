@@ -22,9 +22,9 @@ import (
 // A file is written with one value on each line. It is also read if its values take several lines
 // each, or, where T is a struct or a map, if they are the elements of one array.
 func JSON[T any](options ...JSONOption) Format[T] {
-	f := jsonFormat[T]{jsonOptions{maxBytes: 4 << 20, maxDepth: 128}}
+	f := &jsonFormat[T]{jsonOptions{maxBytes: 4 << 20, maxDepth: 128}}
 	for _, set := range options {
-		set(&f.jsonOptions)
+		set(&f.options)
 	}
 	return f
 }
@@ -50,10 +50,49 @@ func JSONMaxBytes(n int) JSONOption { return func(o *jsonOptions) { o.maxBytes, 
 // 10,000.
 func JSONMaxDepth(n int) JSONOption { return func(o *jsonOptions) { o.maxDepth = n } }
 
-type jsonFormat[T any] struct{ jsonOptions }
+type jsonFormat[T any] struct{ options jsonOptions }
 
-func (f jsonFormat[T]) NewDecoder() (Decoder[T], error) {
-	t := reflect.TypeFor[T]()
+func (f *jsonFormat[T]) NewDecoder() (Decoder[T], error) {
+	d, err := f.options.newReader(reflect.TypeFor[T]())
+	if err != nil {
+		return nil, err
+	}
+	return &jsonDecoder[T]{d, d}, nil
+}
+
+func (*jsonFormat[T]) NewEncoder() (Encoder[T], error) {
+	write, err := newJSONWriter(reflect.TypeFor[T]())
+	if err != nil {
+		return nil, err
+	}
+	return &jsonEncoder[T]{write}, nil
+}
+
+// A splitter is what a generic decoder embeds in place of its core, whose other methods would be
+// compiled again for each type.
+type splitter interface {
+	FileDecoder
+	sizes.Passer
+}
+
+type jsonDecoder[T any] struct {
+	splitter
+	core *jsonReader
+}
+
+func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
+	return d.core.decode(ctx, record, v)
+}
+
+type jsonEncoder[T any] struct {
+	write func(dst []byte, v any) ([]byte, error)
+}
+
+func (e *jsonEncoder[T]) Append(_ context.Context, dst []byte, v *T) ([]byte, error) {
+	return e.write(dst, v)
+}
+
+func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 	switch {
 	case f.maxBytes < 1:
 		return nil, fmt.Errorf("format.JSONMaxBytes(%d): give it 1 or more", f.maxBytes)
@@ -63,14 +102,13 @@ func (f jsonFormat[T]) NewDecoder() (Decoder[T], error) {
 	if err := jsonFits(t, jsonReading); err != nil {
 		return nil, fmt.Errorf("%v cannot be read from JSON: %w", t, err)
 	}
-	return &jsonDecoder[T]{
-		jsonFile: jsonFile{jsonOptions: f.jsonOptions, objects: jsonObject(t)},
+	return &jsonReader{
+		jsonFile: jsonFile{jsonOptions: f, objects: jsonObject(t)},
 		fast:     jsonAgreed(t, jsonReading),
 	}, nil
 }
 
-func (jsonFormat[T]) NewEncoder() (Encoder[T], error) {
-	t := reflect.TypeFor[T]()
+func newJSONWriter(t reflect.Type) (func(dst []byte, v any) ([]byte, error), error) {
 	err := codec.LostInJSON(t, true)
 	if err == nil {
 		err = jsonFits(t, jsonWriting)
@@ -78,26 +116,26 @@ func (jsonFormat[T]) NewEncoder() (Encoder[T], error) {
 	if err != nil {
 		return nil, fmt.Errorf("%v cannot be written as JSON: %w", t, err)
 	}
-	e := &jsonEncoder[T]{}
+	e := &jsonWriter{}
 	e.standard = json.NewEncoder(&e.out)
 	e.standard.SetEscapeHTML(false)
 	if jsonAgreed(t, jsonWriting) {
 		e.fast = fast.NewEncoder(&e.out)
 		e.fast.SetEscapeHTML(false)
 	}
-	return e, nil
+	return e.append, nil
 }
 
-// A jsonDecoder takes from the fast library only its successes. Whatever that refuses, encoding/json
+// A jsonReader takes from the fast library only its successes. Whatever that refuses, encoding/json
 // reads again: an error is stored with a dead letter, so it must not depend on who found it.
-type jsonDecoder[T any] struct {
+type jsonReader struct {
 	jsonFile
 	fast bool
 }
 
 const jsonMark = "\xef\xbb\xbf"
 
-func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
+func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 	if len(record) > d.maxBytes {
 		limit := sizes.LimitOf(ctx)
 		if limit == 0 || d.limited {
@@ -120,24 +158,25 @@ func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error 
 		return fmt.Errorf("byte %d: objects and arrays are nested more than %d deep: "+
 			"raise the limit with format.JSONMaxDepth", skipped+at+1, d.maxDepth)
 	}
-	var zero T
 	if d.fast {
 		if d.quickly(text, v) {
 			return nil
 		}
-		*v = zero
+		reflect.ValueOf(v).Elem().SetZero()
 	}
 	err := d.standard(text, v)
 	if err == nil {
 		return nil
 	}
-	*v = zero
-	return jsonExplain(text, skipped, err, func(part []byte) error { return d.standard(part, new(T)) })
+	reflect.ValueOf(v).Elem().SetZero()
+	return jsonExplain(text, skipped, err, func(part []byte) error {
+		return d.standard(part, reflect.New(reflect.TypeOf(v).Elem()).Interface())
+	})
 }
 
 // quickly reports whether the fast library has decoded the text. Earlier versions of it have
 // panicked at invalid input.
-func (d *jsonDecoder[T]) quickly(text []byte, v *T) (ok bool) {
+func (d *jsonReader) quickly(text []byte, v any) (ok bool) {
 	defer func() { _ = recover() }()
 	if !d.strict {
 		return fast.Unmarshal(text, v) == nil
@@ -147,7 +186,7 @@ func (d *jsonDecoder[T]) quickly(text []byte, v *T) (ok bool) {
 	return stream.Decode(v) == nil && jsonSpace(text, int(stream.InputOffset())) == len(text)
 }
 
-func (d *jsonDecoder[T]) standard(text []byte, v *T) error {
+func (d *jsonReader) standard(text []byte, v any) error {
 	if !d.strict || !json.Valid(text) { // a stream would not look behind its first value
 		return json.Unmarshal(text, v)
 	}
@@ -169,13 +208,13 @@ func jsonAbsent(text []byte, into any) error {
 	return nil
 }
 
-type jsonEncoder[T any] struct {
+type jsonWriter struct {
 	out      jsonOutput
 	standard *json.Encoder
 	fast     *fast.Encoder // nil for a type that is left to encoding/json
 }
 
-func (e *jsonEncoder[T]) Append(_ context.Context, dst []byte, v *T) ([]byte, error) {
+func (e *jsonWriter) append(dst []byte, v any) ([]byte, error) {
 	e.out = dst
 	var err error
 	if e.fast == nil || !e.quickly(v) {
@@ -190,7 +229,7 @@ func (e *jsonEncoder[T]) Append(_ context.Context, dst []byte, v *T) ([]byte, er
 }
 
 // quickly reports whether the fast library has written the value. If not, it has written nothing.
-func (e *jsonEncoder[T]) quickly(v *T) (ok bool) {
+func (e *jsonWriter) quickly(v any) (ok bool) {
 	defer func() { _ = recover() }()
 	return e.fast.Encode(v) == nil
 }

@@ -220,8 +220,8 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 	ctx := context.Background()
 	lax, strict := jsonDecoderOf[T](t, JSONMaxDepth(10_000)), jsonDecoderOf[T](t, JSONMaxDepth(10_000), JSONKnownFields())
 	encoder, err := JSON[T]().NewEncoder()
-	if err != nil || lax.fast != fast {
-		t.Fatalf("%T: fast is %v, error %v", lax, lax.fast, err)
+	if err != nil || lax.core.fast != fast {
+		t.Fatalf("%T: fast is %v, error %v", lax, lax.core.fast, err)
 	}
 	return func(t *testing.T, record []byte) {
 		text := bytes.TrimPrefix(record, []byte(jsonMark))
@@ -237,7 +237,7 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 			err := d.Decode(ctx, scratch, &got)
 			clear(scratch) // the value must not refer to it
 			if good != (err == nil) || good && !reflect.DeepEqual(got, want) && !jsonRefills(text) {
-				t.Errorf("%q as %T, strict %v:\n got %+v, %v\nwant %+v, valid: %v", record, got, d.strict, got, err, want, good)
+				t.Errorf("%q as %T, strict %v:\n got %+v, %v\nwant %+v, valid: %v", record, got, d.core.strict, got, err, want, good)
 			}
 			if !good {
 				break // nor is it for the strict one, which the same code explains

@@ -1,7 +1,5 @@
 package format
 
-import "context"
-
 // A KeyEncoder is an Encoder that can tell keys apart without I/O. A sink needs that to share
 // keys among its tasks. Those of JSON, Text, Bytes, Func, Avro and Protobuf are such encoders.
 type KeyEncoder[T any] interface {
@@ -12,6 +10,4 @@ type KeyEncoder[T any] interface {
 
 func (f funcs[T]) AppendKey(dst []byte, v *T) ([]byte, error) { return f.encode(dst, *v) }
 
-func (e *jsonEncoder[T]) AppendKey(dst []byte, v *T) ([]byte, error) {
-	return e.Append(context.Background(), dst, v)
-}
+func (e *jsonEncoder[T]) AppendKey(dst []byte, v *T) ([]byte, error) { return e.write(dst, v) }

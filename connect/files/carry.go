@@ -9,11 +9,11 @@ import (
 	"github.com/askback/askback/internal/connector/reading"
 )
 
-// SourceKind implements reading.Kinded.
-func (*readInput[T]) SourceKind() string { return "files.Read" }
+// SourceKind implements source.Kinded.
+func (*readInput) SourceKind() string { return "files.Read" }
 
-// SourceKind implements reading.Kinded.
-func (*followInput[T]) SourceKind() string { return "files.Follow" }
+// SourceKind implements source.Kinded.
+func (*tracker) SourceKind() string { return "files.Follow" }
 
 const leftForm = "files.Lines "
 

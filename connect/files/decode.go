@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 const (
@@ -24,15 +24,15 @@ const (
 // processors that are left.
 var decoding atomic.Int32
 
-// decodeSpans returns the values of the spans, and sets their errors. Decoding is most of the work
-// of a source, so several goroutines share a large batch.
-func (s *scanner[T, F]) decodeSpans(ctx context.Context) []T {
-	s.values = slices.Grow(s.values[:0], len(s.spans))[:len(s.spans)]
+// decodeSpans writes the values of the spans to the slots, and sets their errors. Decoding is most
+// of the work of a source, so several goroutines share a large batch.
+func (s *scanner[F]) decodeSpans(ctx context.Context) {
+	s.Reserve(len(s.spans))
 	if s.given {
 		ctx = sizes.WithLimit(ctx, s.limit)
 	}
 	var taken atomic.Int64
-	work := func(d format.Decoder[T]) {
+	work := func(d source.Decoder) {
 		defer decoding.Add(-1)
 		for ok := true; ok; {
 			from := min(int(taken.Add(spansAtOnce))-spansAtOnce, len(s.spans))
@@ -52,16 +52,15 @@ func (s *scanner[T, F]) decodeSpans(ctx context.Context) []T {
 	}
 	work(s.decoders[0])
 	others.Wait()
-	return s.values
 }
 
 // addDecoder reports false if the decoders that are there must do it all.
-func (s *scanner[T, F]) addDecoder() bool {
+func (s *scanner[F]) addDecoder() bool {
 	if s.splitter != nil && s.head == nil {
 		return false
 	}
 	d, err := s.format.NewDecoder()
-	if splitter, ok := d.(format.FileDecoder); ok && err == nil {
+	if splitter, ok := d.Of.(format.FileDecoder); ok && err == nil {
 		_, err = splitter.Header(s.head, s.headIsAll)
 	}
 	if err == nil {
@@ -71,7 +70,7 @@ func (s *scanner[T, F]) addDecoder() bool {
 }
 
 // decodeRange reports false if it has stopped at an error that ends the batch.
-func (s *scanner[T, F]) decodeRange(ctx context.Context, d format.Decoder[T], i, to int) (ok bool) {
+func (s *scanner[F]) decodeRange(ctx context.Context, d source.Decoder, i, to int) (ok bool) {
 	defer func() {
 		if v := recover(); v != nil { // the same record would do it again after a restart
 			s.spans[i].err = bolt.Permanent(fmt.Errorf("the decoder panicked: %v\n%s", v, debug.Stack()))
@@ -81,7 +80,7 @@ func (s *scanner[T, F]) decodeRange(ctx context.Context, d format.Decoder[T], i,
 		x := &s.spans[i]
 		if len(x.record) > s.maxRecord {
 			x.err = s.tooLong()
-		} else if err := d.Decode(ctx, x.record, &s.values[i]); err != nil {
+		} else if err := d.Decode(ctx, x.record, s.Slot(i)); err != nil {
 			if x.err = err; endsBatch(ctx, err) {
 				return false
 			}

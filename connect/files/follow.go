@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/plaintext"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 const defaultGrace = 2 * time.Second
@@ -21,12 +22,12 @@ const defaultGrace = 2 * time.Second
 // and its chained methods set it up. It is not to be changed once a topology is built.
 type FollowSource[T any] struct {
 	*connect.Source[T]
-	records recordFormat[T]
-	followOptions
+	set *followOptions
 }
 
 type followOptions struct {
 	selection
+	records                        recordFormat
 	grace                          time.Duration
 	fromEnd, oldestFirst, skipLost bool
 	poll                           bool // for tests: as if the file system sent no events
@@ -47,11 +48,15 @@ type followOptions struct {
 // no pattern matches them, and reads them before the new file. If records that it still needs are
 // gone, it fails the topology with ErrChanged. docs/connect/follow.md has the guarantee and the limits.
 func Follow[T any](f format.Format[T], patterns ...string) *FollowSource[T] {
-	s := &FollowSource[T]{records: recordFormat[T]{format: f, maxRecord: defaultMaxRecord}}
+	set, untyped := newFollow(source.FormatOf(f), patterns)
+	return &FollowSource[T]{(*connect.Source[T])(untyped), set}
+}
+
+func newFollow(f source.Format, patterns []string) (*followOptions, *connect.Source[source.InPlace]) {
+	s := &followOptions{records: recordFormat{format: f, maxRecord: defaultMaxRecord}}
 	s.patterns, s.grace = slices.Clone(patterns), defaultGrace
 	s.rememberFor, s.rememberMax = 10*time.Minute, 1000
-	s.Source = connect.NewSource(s.open)
-	return s
+	return s, connect.NewSource(s.open)
 }
 
 // Endless reports that the source never ends; see stream.Source.
@@ -59,39 +64,39 @@ func (*FollowSource[T]) Endless() bool { return true }
 
 // Match is as Source.Match.
 func (s *FollowSource[T]) Match(pattern string) *FollowSource[T] {
-	s.match = append(s.match, pattern)
+	s.set.match = append(s.set.match, pattern)
 	return s
 }
 
 // Exclude is as Source.Exclude. A file that was begun under another name is still read to its end.
 func (s *FollowSource[T]) Exclude(pattern string) *FollowSource[T] {
-	s.exclude = append(s.exclude, path.Clean(filepath.ToSlash(pattern)))
+	s.set.exclude = append(s.set.exclude, path.Clean(filepath.ToSlash(pattern)))
 	return s
 }
 
 // MaxRecord is as ReadSource.MaxRecord.
 func (s *FollowSource[T]) MaxRecord(n int) *FollowSource[T] {
-	s.records.maxRecord, s.records.given = n, true
+	s.set.records.maxRecord, s.set.records.given = n, true
 	return s
 }
 
 // FromEnd passes over the records that are complete when the topology first starts. A resumed
 // topology goes on from its positions, and files that appear later are read from their beginning.
-func (s *FollowSource[T]) FromEnd() *FollowSource[T] { s.fromEnd = true; return s }
+func (s *FollowSource[T]) FromEnd() *FollowSource[T] { s.set.fromEnd = true; return s }
 
 // OldestFirst takes all files for one log, as when a writer begins a new file each day. A task reads
 // them one after another, by their time of modification. All but the newest count as rotated.
-func (s *FollowSource[T]) OldestFirst() *FollowSource[T] { s.oldestFirst = true; return s }
+func (s *FollowSource[T]) OldestFirst() *FollowSource[T] { s.set.oldestFirst = true; return s }
 
 // Grace sets how long a file that was renamed or deleted must not grow before the source goes on to
 // its successor; 2 s by default. What is appended to a renamed file later is read out of order.
-func (s *FollowSource[T]) Grace(d time.Duration) *FollowSource[T] { s.grace = d; return s }
+func (s *FollowSource[T]) Grace(d time.Duration) *FollowSource[T] { s.set.grace = d; return s }
 
 // SkipLost goes on without the unread records of a file that is gone, instead of failing with
 // ErrChanged. It does not cover records that a restored task must emit again.
-func (s *FollowSource[T]) SkipLost() *FollowSource[T] { s.skipLost = true; return s }
+func (s *FollowSource[T]) SkipLost() *FollowSource[T] { s.set.skipLost = true; return s }
 
-func (s *FollowSource[T]) open(task bolt.Task) (connect.Input[T, followedEnd], error) {
+func (s *followOptions) open(task bolt.Task) (connect.Input[source.InPlace, followedEnd], error) {
 	if s.grace <= 0 {
 		return nil, fmt.Errorf("Grace(%v): give a time above zero", s.grace)
 	}
@@ -106,19 +111,19 @@ func (s *FollowSource[T]) open(task bolt.Task) (connect.Input[T, followedEnd], e
 		return nil, err
 	}
 	groupOf := func(head []byte) (string, bool) { return s.records.groupOf(head, binary) }
-	return &followInput[T]{newTracker(&s.followOptions, task.Topology, groupOf), s.records}, nil
+	return newTracker(s, task.Topology, groupOf), nil
 }
 
 // groupOf returns the group of a text, which decides its task: a checksum up to the end of its first
 // line behind the header. Rename, copy and compression keep that, so one task alone judges a text in
 // all its forms. It is partial while the text is too short to have one.
-func (f recordFormat[T]) groupOf(head []byte, binary bool) (group string, partial bool) {
+func (f recordFormat) groupOf(head []byte, binary bool) (group string, partial bool) {
 	from := 0
 	if !binary && bytes.HasPrefix(head, []byte(plaintext.Mark)) {
 		from = len(plaintext.Mark)
 	}
 	d, _ := f.format.NewDecoder() // check has seen it work
-	if splitter, ok := d.(format.FileDecoder); ok {
+	if splitter, ok := d.Of.(format.FileDecoder); ok {
 		if size, err := splitter.Header(head[from:], false); err == nil && size < 0 { // the reader reports an error
 			from = len(head)
 		} else if err == nil {

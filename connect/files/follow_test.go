@@ -328,11 +328,11 @@ func TestFollow(t *testing.T) {
 			s.start()
 		},
 		"a mount point is empty for a while, with more files than are remembered": func(s *logSite) {
-			s.source.rememberFor, s.source.rememberMax = 0, 1
+			s.source.set.rememberFor, s.source.set.rememberMax = 0, 1
 			for _, name := range []string{"a.log", "b.log", "c.log"} {
 				s.log("mount/"+name, 2)
 			}
-			s.source.patterns = []string{s.path("mount/*.log"), s.path("probe*.log")}
+			s.source.set.patterns = []string{s.path("mount/*.log"), s.path("probe*.log")}
 			s.start()
 			s.await(false)
 			s.stop()
@@ -509,7 +509,7 @@ func TestFollow(t *testing.T) {
 			s.await(true)
 		},
 		"without events": func(s *logSite) {
-			s.source.poll = true
+			s.source.set.poll = true
 			s.log("a.log", 1)
 			s.start()
 			s.await(true)
@@ -569,7 +569,7 @@ func TestFollowRests(t *testing.T) {
 		t.Skip("the file system of the temporary directory sends no events")
 	}
 	must.Do(t, os.MkdirAll(s.path("x/logs"), 0o777))
-	in := must.Get(s.source.open(bolt.Task{})).(*followInput[string])
+	in := must.Get(s.source.set.open(bolt.Task{})).(*tracker)
 	defer in.Close()
 	known := connect.Known[followedEnd]{Mine: func(string) bool { return true }}
 	for range 3 {

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 const (
@@ -18,31 +19,25 @@ const (
 	pollLive    = time.Minute            // in case that listings fail
 )
 
-// A followInput is a task's part of a FollowSource.
-type followInput[T any] struct {
-	*tracker
-	records recordFormat[T]
-}
-
 // Open implements connect.Input. The reader opens its file at its first Read, so that the readers of
 // a restored task share a survey.
-func (in *followInput[T]) Open(ctx context.Context, name string, at followedEnd) (connect.Reader[T, followedEnd], error) {
-	g := in.generation(name, at, false)
-	if g == nil || in.leavesOut(g, at.File) {
+func (t *tracker) Open(ctx context.Context, name string, at followedEnd) (connect.Reader[source.InPlace, followedEnd], error) {
+	g := t.generation(name, at, false)
+	if g == nil || t.leavesOut(g, at.File) {
 		return nil, io.EOF
 	}
-	s, err := newScanner[T, followedFile](in.records, g.found())
+	s, err := newScanner[followedFile](t.records, g.found())
 	if err != nil {
 		return nil, final(err)
 	}
 	s.bound(ctx, true)
 	s.skip = at.File.Skip
-	return &follower[T]{scanner: s, of: in.tracker, g: g, start: at}, nil
+	return &follower{scanner: s, of: t, g: g, start: at}, nil
 }
 
 // A follower reads one generation, from whichever file holds it.
-type follower[T any] struct {
-	*scanner[T, followedFile]
+type follower struct {
+	*scanner[followedFile]
 	of     *tracker
 	g      *generation
 	start  followedEnd
@@ -56,7 +51,7 @@ type follower[T any] struct {
 }
 
 // Read implements connect.Reader.
-func (r *follower[T]) Read(ctx context.Context, into *connect.Batch[T, followedEnd]) error {
+func (r *follower) Read(ctx context.Context, into *connect.Batch[source.InPlace, followedEnd]) error {
 	_, r.chunk = into.Room()
 	for pause := (retry.Backoff{Min: time.Millisecond, Max: pollRotated}); ; {
 		again, err := r.step(ctx, into)
@@ -82,7 +77,7 @@ func (r *follower[T]) Read(ctx context.Context, into *connect.Batch[T, followedE
 }
 
 // step adds records, or catches up, or asks to be called again.
-func (r *follower[T]) step(ctx context.Context, into *connect.Batch[T, followedEnd]) (again bool, err error) {
+func (r *follower) step(ctx context.Context, into *connect.Batch[source.InPlace, followedEnd]) (again bool, err error) {
 	if r.file == nil {
 		if err := r.connect(ctx); err != nil {
 			return false, err
@@ -117,7 +112,7 @@ func (r *follower[T]) step(ctx context.Context, into *connect.Batch[T, followedE
 	return r.caughtUp(ctx)
 }
 
-func (r *follower[T]) position() followedEnd {
+func (r *follower) position() followedEnd {
 	if !r.headed {
 		return followedEnd{r.start.Offset, r.start.Line, r.evidence()}
 	}
@@ -127,13 +122,13 @@ func (r *follower[T]) position() followedEnd {
 	return followedEnd{r.offset(), r.line, r.evidence()}
 }
 
-func (r *follower[T]) evidence() *followedFile {
+func (r *follower) evidence() *followedFile {
 	file, _, _ := r.g.state()
 	return file
 }
 
 // connect opens the home. It returns io.EOF if there is nothing more to be read from it.
-func (r *follower[T]) connect(ctx context.Context) (err error) {
+func (r *follower) connect(ctx context.Context) (err error) {
 	file, h, judged := r.g.state()
 	if judged == 0 || r.stale || h.logFile == nil {
 		if h, err = r.of.locate(ctx, r.g); err != nil {
@@ -165,7 +160,7 @@ func (r *follower[T]) connect(ctx context.Context) (err error) {
 }
 
 // adopt makes the evidence that of another file.
-func (r *follower[T]) adopt(h home) {
+func (r *follower) adopt(h home) {
 	r.g.mu.Lock()
 	defer r.g.mu.Unlock()
 	if h.logFile == nil {
@@ -180,7 +175,7 @@ func (r *follower[T]) adopt(h home) {
 }
 
 // lost returns the result of a generation that is in no file, and had so many bytes unread.
-func (r *follower[T]) lost(file *followedFile, unread int64) error {
+func (r *follower) lost(file *followedFile, unread int64) error {
 	if err := r.of.unmounted(file); err != nil {
 		return err
 	}
@@ -193,7 +188,7 @@ func (r *follower[T]) lost(file *followedFile, unread int64) error {
 }
 
 // begin reads the header, if it is complete, and goes to the start.
-func (r *follower[T]) begin(ctx context.Context) error {
+func (r *follower) begin(ctx context.Context) error {
 	if r.splitter != nil || r.start.Offset == 0 {
 		r.line = 0
 		if err := r.textFrom(ctx, 0); err != nil {
@@ -217,9 +212,9 @@ func (r *follower[T]) begin(ctx context.Context) error {
 	return nil
 }
 
-func (r *follower[T]) textFrom(ctx context.Context, offset int64) error {
+func (r *follower) textFrom(ctx context.Context, offset int64) error {
 	if !r.home.packed {
-		r.attach(&growingText[T]{r, offset}, offset)
+		r.attach(&growingText{r, offset}, offset)
 		return nil
 	}
 	text, err := unpack(ctx, r.file, r.home.size)
@@ -233,7 +228,7 @@ func (r *follower[T]) textFrom(ctx context.Context, offset int64) error {
 }
 
 // caughtUp decides how to go on when the file has no further complete record.
-func (r *follower[T]) caughtUp(ctx context.Context) (again bool, err error) {
+func (r *follower) caughtUp(ctx context.Context) (again bool, err error) {
 	_, h, _ := r.g.state()
 	if !h.live && r.rotated && time.Since(r.quiet) >= r.of.grace {
 		// A survey for each of many old files would take quadratic time.
@@ -259,13 +254,13 @@ func (r *follower[T]) caughtUp(ctx context.Context) (again bool, err error) {
 }
 
 // grown reports whether the file has more than was seen of it.
-func (r *follower[T]) grown() bool {
+func (r *follower) grown() bool {
 	info, err := r.file.Stat()
 	return err == nil && info.Size() > r.evidence().Size
 }
 
 // Wait implements connect.Waiter.
-func (r *follower[T]) Wait(ctx context.Context) error {
+func (r *follower) Wait(ctx context.Context) error {
 	pause := pollLive
 	if r.rotated {
 		pause = min(pollRotated, r.of.grace)
@@ -281,7 +276,7 @@ func (r *follower[T]) Wait(ctx context.Context) error {
 }
 
 // Close implements io.Closer.
-func (r *follower[T]) Close() error {
+func (r *follower) Close() error {
 	r.release()
 	file := r.file
 	if r.file = nil; file == nil {
@@ -292,12 +287,12 @@ func (r *follower[T]) Close() error {
 
 // A growingText reads a plain file. After each read it checks that the file still has the text that
 // it had before: it may have been truncated, and have grown beyond the offset again.
-type growingText[T any] struct {
-	of *follower[T]
+type growingText struct {
+	of *follower
 	at int64
 }
 
-func (t *growingText[T]) Read(p []byte) (n int, err error) {
+func (t *growingText) Read(p []byte) (n int, err error) {
 	r := t.of
 	r.g.mu.Lock()
 	defer r.g.mu.Unlock()

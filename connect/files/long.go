@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 // A longRecord is one whose end is sought while its bytes are not kept.
@@ -20,7 +21,7 @@ type longRecord struct {
 }
 
 // bound sets the limits of a new scanner by its task.
-func (s *scanner[T, F]) bound(ctx context.Context, followed bool) {
+func (s *scanner[F]) bound(ctx context.Context, followed bool) {
 	s.window = maxSplit
 	limit := sizes.LimitOf(ctx)
 	if limit == 0 {
@@ -37,7 +38,7 @@ func (s *scanner[T, F]) bound(ctx context.Context, followed bool) {
 }
 
 // beginLong begins to pass over the record that the buffer begins with.
-func (s *scanner[T, F]) beginLong(pass sizes.Pass) {
+func (s *scanner[F]) beginLong(pass sizes.Pass) {
 	head := bytes.Clone(s.rest()[:min(s.maxRecord, maxLetter)])
 	s.long = &longRecord{head: head, offset: s.offset(), line: s.line, first: s.line + 1, pass: pass}
 	if head[0] == ',' || head[0] == '[' { // as an element of a JSON array, behind its comma
@@ -47,7 +48,7 @@ func (s *scanner[T, F]) beginLong(pass sizes.Pass) {
 
 // skipLong seeks the end of the long record in the buffer, and rejects the record there. If the format
 // has looked too far, the text must be attached again.
-func (s *scanner[T, F]) skipLong(into *connect.Batch[T, recordEnd[F]], file *F) (found bool, err error) {
+func (s *scanner[F]) skipLong(into *connect.Batch[source.InPlace, recordEnd[F]], file *F) (found bool, err error) {
 	x, cause := s.long, s.tooLong()
 	n, ended, err := x.pass(s.rest(), s.atEnd())
 	var overrun *sizes.OverrunError
@@ -63,6 +64,7 @@ func (s *scanner[T, F]) skipLong(into *connect.Batch[T, recordEnd[F]], file *F) 
 		return false, s.fault(s.where(x.first), fmt.Errorf("the record is not followed by another within %d bytes", s.window))
 	}
 	if next := (recordEnd[F]{s.offset(), s.line, file}); next.Offset > s.skip {
+		s.Reserve(1)
 		into.Reject(s.where(x.first), x.head, cause, next)
 	} else {
 		into.Skip(next)
@@ -72,7 +74,7 @@ func (s *scanner[T, F]) skipLong(into *connect.Batch[T, recordEnd[F]], file *F) 
 }
 
 // tooLong is the cause of a record above the limit. It is part of dead letters, so a replay needs the same words.
-func (s *scanner[T, F]) tooLong() error {
+func (s *scanner[F]) tooLong() error {
 	letter := min(s.maxRecord, maxLetter)
 	if s.limit != 0 && !s.given {
 		return fmt.Errorf("%w: %w (a dead letter has the first %d)", ErrLongLine, &sizes.LimitError{Limit: s.limit}, letter)
@@ -82,7 +84,7 @@ func (s *scanner[T, F]) tooLong() error {
 
 // warnOfOpen tells once of a record of many lines whose end a growing text waits for. Behind a stray
 // quote the lines are other records, which are late.
-func (s *scanner[T, F]) warnOfOpen(ctx context.Context) {
+func (s *scanner[F]) warnOfOpen(ctx context.Context) {
 	offset, line := s.offset(), s.line
 	if s.long != nil {
 		offset, line = s.long.offset, s.long.line

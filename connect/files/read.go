@@ -16,14 +16,19 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/plaintext"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 // A ReadSource reads the records of files, and ends. Read makes one, and its chained methods set it
 // up. It is not to be changed once a topology is built.
 type ReadSource[T any] struct {
 	*connect.Source[T]
+	set *readOptions
+}
+
+type readOptions struct {
 	selection
-	records recordFormat[T]
+	records recordFormat
 	atOnce  int
 }
 
@@ -39,36 +44,40 @@ type ReadSource[T any] struct {
 // it. A task reads its files in the order of their names. A file that is still needed, and is gone,
 // shorter or replaced, fails the topology with ErrChanged. docs/connect/files.md has the limits.
 func Read[T any](f format.Format[T], patterns ...string) *ReadSource[T] {
-	s := &ReadSource[T]{selection: selection{patterns: slices.Clone(patterns)}, records: recordFormat[T]{format: f, maxRecord: defaultMaxRecord}, atOnce: 1}
-	s.Source = connect.NewSource(s.open)
-	return s
+	set, untyped := newRead(source.FormatOf(f), patterns)
+	return &ReadSource[T]{(*connect.Source[T])(untyped), set}
+}
+
+func newRead(f source.Format, patterns []string) (*readOptions, *connect.Source[source.InPlace]) {
+	s := &readOptions{selection{patterns: slices.Clone(patterns)}, recordFormat{format: f, maxRecord: defaultMaxRecord}, 1}
+	return s, connect.NewSource(s.open)
 }
 
 // Match is as Source.Match.
 func (s *ReadSource[T]) Match(pattern string) *ReadSource[T] {
-	s.match = append(s.match, pattern)
+	s.set.match = append(s.set.match, pattern)
 	return s
 }
 
 // Exclude is as Source.Exclude.
 func (s *ReadSource[T]) Exclude(pattern string) *ReadSource[T] {
-	s.exclude = append(s.exclude, path.Clean(filepath.ToSlash(pattern)))
+	s.set.exclude = append(s.set.exclude, path.Clean(filepath.ToSlash(pattern)))
 	return s
 }
 
 // MaxRecord sets the longest record in bytes, without its line end: 64 MiB at most, and by default that of the
 // run (askback.WithMaxRecord). A longer one counts as one that cannot be decoded, with ErrLongLine.
 func (s *ReadSource[T]) MaxRecord(n int) *ReadSource[T] {
-	s.records.maxRecord, s.records.given = n, true
+	s.set.records.maxRecord, s.set.records.given = n, true
 	return s
 }
 
 // AtOnce sets how many files a task reads side by side; 1 by default. Their records are interleaved,
 // those with the earliest event time first. A file that is not begun holds event time back, so all
 // windows stay in memory until the task has begun its last file.
-func (s *ReadSource[T]) AtOnce(n int) *ReadSource[T] { s.atOnce = n; return s }
+func (s *ReadSource[T]) AtOnce(n int) *ReadSource[T] { s.set.atOnce = n; return s }
 
-func (s *ReadSource[T]) open(task bolt.Task) (connect.Input[T, recordEnd[listedFile]], error) {
+func (s *readOptions) open(task bolt.Task) (connect.Input[source.InPlace, recordEnd[listedFile]], error) {
 	if s.atOnce < 1 {
 		return nil, fmt.Errorf("AtOnce(%d): give 1 or more", s.atOnce)
 	}
@@ -78,7 +87,7 @@ func (s *ReadSource[T]) open(task bolt.Task) (connect.Input[T, recordEnd[listedF
 	if _, err := s.records.check(); err != nil {
 		return nil, err
 	}
-	return &readInput[T]{ReadSource: s, topology: task.Topology}, nil
+	return &readInput{readOptions: s, topology: task.Topology}, nil
 }
 
 // checkFor refuses patterns that cannot work where a task runs.
@@ -102,15 +111,15 @@ type listedFile struct {
 }
 
 // A readInput is a task's part of a ReadSource. The name of a partition is the path of its file.
-type readInput[T any] struct {
-	*ReadSource[T]
+type readInput struct {
+	*readOptions
 	topology string
 	leave    func()   // see reads.enter
 	lengths  sync.Map // by path: the estimated length of a text that is not that of its file
 }
 
 // List looks at the file system only once. After that the positions are the list.
-func (in *readInput[T]) List(_ context.Context, known connect.Known[recordEnd[listedFile]]) (connect.Listing[recordEnd[listedFile]], error) {
+func (in *readInput) List(_ context.Context, known connect.Known[recordEnd[listedFile]]) (connect.Listing[recordEnd[listedFile]], error) {
 	l := connect.Listing[recordEnd[listedFile]]{Final: true, AtOnce: in.atOnce}
 	if !known.First {
 		for name, at := range known.Positions {
@@ -146,7 +155,7 @@ func numberLast(path string) string {
 	return dir + stem + name[to:] + name[len(stem):to]
 }
 
-func (in *readInput[T]) Close() error {
+func (in *readInput) Close() error {
 	if in.leave != nil {
 		in.leave()
 	}
@@ -155,7 +164,7 @@ func (in *readInput[T]) Close() error {
 
 var fileSpaces = sync.Pool{New: func() any { return new([readBytes + markBuffer]byte) }}
 
-func (in *readInput[T]) Open(ctx context.Context, name string, at recordEnd[listedFile]) (connect.Reader[T, recordEnd[listedFile]], error) {
+func (in *readInput) Open(ctx context.Context, name string, at recordEnd[listedFile]) (connect.Reader[source.InPlace, recordEnd[listedFile]], error) {
 	f := inputFile{name, at.File.Size, at.File.Mark}
 	if in.excludes(name) {
 		return nil, io.EOF
@@ -166,12 +175,12 @@ func (in *readInput[T]) Open(ctx context.Context, name string, at recordEnd[list
 		}
 		return nil, io.EOF
 	}
-	s, err := newScanner[T, listedFile](in.records, name)
+	s, err := newScanner[listedFile](in.records, name)
 	if err != nil {
 		return nil, final(err)
 	}
 	s.bound(ctx, false)
-	r := &fileReader[T]{scanner: s, of: in, seen: at.File, space: fileSpaces.Get().(*[readBytes + markBuffer]byte)}
+	r := &fileReader{scanner: s, of: in, seen: at.File, space: fileSpaces.Get().(*[readBytes + markBuffer]byte)}
 	if r.file, err = f.open(ctx, at.File.Sample, r.space[:]); err != nil {
 		return nil, final(err)
 	}
@@ -184,9 +193,9 @@ func (in *readInput[T]) Open(ctx context.Context, name string, at recordEnd[list
 }
 
 // A fileReader reads one listed file.
-type fileReader[T any] struct {
-	*scanner[T, listedFile]
-	of    *readInput[T]
+type fileReader struct {
+	*scanner[listedFile]
+	of    *readInput
 	file  *openedFile
 	space *[readBytes + markBuffer]byte
 	disk  *cursor
@@ -195,7 +204,7 @@ type fileReader[T any] struct {
 }
 
 // seek reads the header, and goes to a position.
-func (r *fileReader[T]) seek(at recordEnd[listedFile]) error {
+func (r *fileReader) seek(at recordEnd[listedFile]) error {
 	if f := at.File; f.Read > 0 {
 		if err := r.file.resume(extent{f.Read, f.Sum, f.Modified}); err != nil {
 			return err
@@ -228,7 +237,7 @@ func (r *fileReader[T]) seek(at recordEnd[listedFile]) error {
 	return r.textFrom(form, at.Offset)
 }
 
-func (r *fileReader[T]) textFrom(f form, offset int64) error {
+func (r *fileReader) textFrom(f form, offset int64) error {
 	text, disk, err := r.file.text(f, offset)
 	if err != nil {
 		if r.file.failed == nil { // its words are those of Lines; this brings the cause itself
@@ -245,7 +254,7 @@ func (r *fileReader[T]) textFrom(f form, offset int64) error {
 	return r.fill()
 }
 
-func (r *fileReader[T]) Read(ctx context.Context, into *connect.Batch[T, recordEnd[listedFile]]) error {
+func (r *fileReader) Read(ctx context.Context, into *connect.Batch[source.InPlace, recordEnd[listedFile]]) error {
 	r.file.ctx = ctx
 	if r.src == nil {
 		if err := r.textFrom(r.form, r.offset()); err != nil {
@@ -256,7 +265,7 @@ func (r *fileReader[T]) Read(ctx context.Context, into *connect.Batch[T, recordE
 	return r.blame(err)
 }
 
-func (r *fileReader[T]) evidence() *listedFile {
+func (r *fileReader) evidence() *listedFile {
 	if read := r.file.read; read.size != r.seen.Read {
 		seen := *r.seen
 		seen.Read, seen.Sum, seen.Modified = read.size, read.sum, read.modified
@@ -269,7 +278,7 @@ func (r *fileReader[T]) evidence() *listedFile {
 }
 
 // blame returns the cause of an error in the text: the file system, or else the content.
-func (r *fileReader[T]) blame(err error) error {
+func (r *fileReader) blame(err error) error {
 	switch {
 	case err == nil || err == io.EOF:
 		return err
@@ -290,7 +299,7 @@ func damagedAt(where string, err error) error {
 	return fmt.Errorf("%w: %s: %v: %s, or leave it out with Exclude", ErrContent, where, err, remedy)
 }
 
-func (r *fileReader[T]) Close() error {
+func (r *fileReader) Close() error {
 	r.release()
 	fileSpaces.Put(r.space)
 	return r.file.Close()

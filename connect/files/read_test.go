@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -16,11 +17,13 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 )
 
@@ -180,7 +183,7 @@ func TestReadChangedFile(t *testing.T) {
 		"replaced": func(path string) error { return os.WriteFile(path, []byte("x\ny\nz\n"), 0o666) },
 	} {
 		path := put(t, t.TempDir(), "in", "a\nb\n")
-		in, err := Read(format.Text(), path).open(bolt.Task{})
+		in, err := Read(format.Text(), path).set.open(bolt.Task{})
 		must.Do(t, err)
 		l, err := in.List(t.Context(), connect.Known[recordEnd[listedFile]]{First: true})
 		must.Do(t, errors.Join(err, change(path)))
@@ -200,5 +203,26 @@ func TestReadManyFiles(t *testing.T) {
 	}
 	if got, err := runRead(t, Read(format.Text(), dir), faults.Kill(2, 1)); err != nil || !slices.Equal(got, want) {
 		t.Errorf("%d lines of %d, %v", len(got), len(want), err)
+	}
+}
+
+// Neither a value nor a position is boxed on its way through the untyped runtime.
+func TestReadAllocatesNothingForARecord(t *testing.T) {
+	const records = 100_000
+	path := put(t, t.TempDir(), "in", "N\n"+strings.Repeat("1000\n", records))
+	type row struct{ N int }
+	allocations := testing.AllocsPerRun(1, func() {
+		r, sum := Read(format.CSV[row](), path).New(), 0
+		defer r.(io.Closer).Close()
+		err := r.(spout.Opener).Open(bolttest.NewContext("in", 0, 1))
+		for err == nil || errors.Is(err, spout.ErrIdle) {
+			err = r.Next(t.Context(), func(v row) { sum += v.N })
+		}
+		if err != io.EOF || sum != 1000*records {
+			t.Errorf("the sum is %d: %v", sum, err)
+		}
+	})
+	if allocations > records/10 {
+		t.Errorf("%v allocations for %d records", allocations, records)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/plaintext"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 	aroundRecord     = 64 << 10 // its length, its end, or space
 	// A format that splits its files itself must be shown a whole record to find its end.
 	maxSplit  = sizes.MaxRecord + aroundRecord
-	maxLetter = 512 << 10 // of a dead letter, as in package connect
+	maxLetter = source.MaxRaw
 )
 
 // A recordEnd is the position behind a record. F is the evidence that the file is still the same. The
@@ -36,15 +37,15 @@ type recordEnd[F any] struct {
 func (p recordEnd[F]) At() int64 { return p.Offset }
 
 // A recordFormat is how a source turns text into values.
-type recordFormat[T any] struct {
-	format    format.Format[T]
+type recordFormat struct {
+	format    source.Format
 	maxRecord int
 	given     bool // by the program
 }
 
 // check refuses settings that cannot work, and reports whether the format is binary.
-func (f recordFormat[T]) check() (binary bool, err error) {
-	if f.format == nil {
+func (f recordFormat) check() (binary bool, err error) {
+	if f.format.Of == nil {
 		return false, errors.New("the source was given no format")
 	}
 	if f.maxRecord < 1 || f.maxRecord > sizes.MaxRecord {
@@ -54,22 +55,20 @@ func (f recordFormat[T]) check() (binary bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	_, splits := d.(format.FileDecoder)
-	if binary = isBinary(f.format) || isBinary(d); binary && !splits {
+	_, splits := d.Of.(format.FileDecoder)
+	if binary = f.format.Binary(d); binary && !splits {
 		return false, errors.New("the format is binary and does not say where a record of a file ends: take one whose decoder is a format.FileDecoder")
 	}
 	return binary, nil
 }
 
-func isBinary(x any) bool { _, is := x.(format.Binary); return is }
-
 // A scanner finds and decodes the records in the text of one file.
-type scanner[T, F any] struct {
-	recordFormat[T]
+type scanner[F any] struct {
+	recordFormat
 	path      string
 	prefix    string // of the places of its records
 	binary    bool
-	decoders  []format.Decoder[T]
+	decoders  []source.Decoder
 	splitter  format.FileDecoder // the first decoder; nil: a record is a line
 	head      []byte             // what it has taken its header from, for further decoders; nil if that is not kept
 	headIsAll bool
@@ -92,8 +91,8 @@ type scanner[T, F any] struct {
 	long   *longRecord  // nil unless one is being passed
 	warned int64        // of the record on this line
 
-	spans  []span
-	values []T
+	spans []span
+	source.Slots
 }
 
 // A span is a record that is found, and not yet added to the batch.
@@ -106,13 +105,13 @@ type span struct {
 
 var readBuffers = sync.Pool{New: func() any { return new([readBytes]byte) }}
 
-func newScanner[T, F any](f recordFormat[T], path string) (*scanner[T, F], error) {
+func newScanner[F any](f recordFormat, path string) (*scanner[F], error) {
 	d, err := f.format.NewDecoder()
 	if err != nil {
 		return nil, err
 	}
-	s := &scanner[T, F]{recordFormat: f, path: path, chunk: readBytes, binary: isBinary(f.format) || isBinary(d), decoders: []format.Decoder[T]{d}}
-	s.splitter, _ = d.(format.FileDecoder)
+	s := &scanner[F]{recordFormat: f, path: path, chunk: readBytes, binary: f.format.Binary(d), decoders: []source.Decoder{d}}
+	s.splitter, _ = d.Of.(format.FileDecoder)
 	if s.prefix = path + ":"; s.binary {
 		s.prefix = path + ", record "
 	}
@@ -120,30 +119,30 @@ func newScanner[T, F any](f recordFormat[T], path string) (*scanner[T, F], error
 }
 
 // offset returns where the text begins that is not taken.
-func (s *scanner[T, F]) offset() int64 { return s.base + int64(s.from) }
+func (s *scanner[F]) offset() int64 { return s.base + int64(s.from) }
 
-func (s *scanner[T, F]) rest() []byte { return s.buf[s.from:s.to] }
+func (s *scanner[F]) rest() []byte { return s.buf[s.from:s.to] }
 
 // atEnd reports that the buffer holds all that the text will ever have.
-func (s *scanner[T, F]) atEnd() bool { return s.dry && !s.growing }
+func (s *scanner[F]) atEnd() bool { return s.dry && !s.growing }
 
 // attach goes on with src, which begins at an offset of the text.
-func (s *scanner[T, F]) attach(src io.Reader, offset int64) {
+func (s *scanner[F]) attach(src io.Reader, offset int64) {
 	s.src, s.base, s.from, s.to, s.dry, s.failed = src, offset, 0, 0, false, nil
 }
 
 // release gives up the memory. What was not taken must be attached again.
-func (s *scanner[T, F]) release() {
+func (s *scanner[F]) release() {
 	s.attach(nil, s.offset())
 	if len(s.buf) == readBytes {
 		readBuffers.Put((*[readBytes]byte)(s.buf))
 	}
-	s.buf, s.spans, s.values = nil, nil, nil
+	s.buf, s.spans = nil, nil
 }
 
 // fill reads until the buffer is full or the text is dry. A full buffer is doubled first, so that
 // a long record is searched only a few times.
-func (s *scanner[T, F]) fill() error {
+func (s *scanner[F]) fill() error {
 	if s.failed != nil {
 		return s.failed
 	}
@@ -172,7 +171,7 @@ func (s *scanner[T, F]) fill() error {
 }
 
 // take passes over n bytes that are no record, or one that is dealt with.
-func (s *scanner[T, F]) take(n int) {
+func (s *scanner[F]) take(n int) {
 	if !s.binary {
 		s.line += int64(bytes.Count(s.buf[s.from:s.from+n], []byte{'\n'}))
 	}
@@ -181,7 +180,7 @@ func (s *scanner[T, F]) take(n int) {
 
 // header takes what comes before the first record of a text that is attached at its beginning. It
 // reports false, and takes nothing, if a growing text has not got that far.
-func (s *scanner[T, F]) header() (complete bool, err error) {
+func (s *scanner[F]) header() (complete bool, err error) {
 	for {
 		text, mark, size := s.rest(), 0, -1
 		if !s.binary && bytes.HasPrefix(text, []byte(plaintext.Mark)) {
@@ -212,7 +211,7 @@ func (s *scanner[T, F]) header() (complete bool, err error) {
 }
 
 // showHeader shows the format as little of a text as it needs, since that is kept.
-func (s *scanner[T, F]) showHeader(text []byte) (size int, err error) {
+func (s *scanner[F]) showHeader(text []byte) (size int, err error) {
 	for n := headSize; ; n *= 4 {
 		head := text[:min(n, len(text))]
 		s.headIsAll = s.atEnd() && len(head) == len(text)
@@ -227,19 +226,19 @@ func (s *scanner[T, F]) showHeader(text []byte) (size int, err error) {
 }
 
 // fault returns the error of a file that its format cannot read.
-func (s *scanner[T, F]) fault(where string, err error) error {
+func (s *scanner[F]) fault(where string, err error) error {
 	if bolt.IsOutage(err) {
 		return fmt.Errorf("%s: %w", where, err)
 	}
 	return bolt.Permanent(fmt.Errorf("%s: %w (to go on without this file, leave it out with Exclude)", where, err))
 }
 
-func (s *scanner[T, F]) where(line int64) string { return fmt.Sprint(s.prefix, line) }
+func (s *scanner[F]) where(line int64) string { return fmt.Sprint(s.prefix, line) }
 
 // scan adds the next records to a batch, or passes over what is none. It returns io.EOF at the end
 // of the text, and adds nothing only if a growing text has no complete record. Evidence is called
 // when the bytes of these records have been read.
-func (s *scanner[T, F]) scan(ctx context.Context, into *connect.Batch[T, recordEnd[F]], evidence func() *F) (moved bool, err error) {
+func (s *scanner[F]) scan(ctx context.Context, into *connect.Batch[source.InPlace, recordEnd[F]], evidence func() *F) (moved bool, err error) {
 	for {
 		passing := s.long != nil
 		switch {
@@ -269,7 +268,7 @@ func (s *scanner[T, F]) scan(ctx context.Context, into *connect.Batch[T, recordE
 }
 
 // scanLines takes the complete lines in the buffer.
-func (s *scanner[T, F]) scanLines(ctx context.Context, into *connect.Batch[T, recordEnd[F]], file *F) (moved bool, err error) {
+func (s *scanner[F]) scanLines(ctx context.Context, into *connect.Batch[source.InPlace, recordEnd[F]], file *F) (moved bool, err error) {
 	records, room := into.Room()
 	buf, at, line, spans := s.buf[:s.to], s.from, s.line, s.spans[:0]
 	for stop := min(s.to, at+room); at < stop && len(spans) < records; {
@@ -300,15 +299,14 @@ func (s *scanner[T, F]) scanLines(ctx context.Context, into *connect.Batch[T, re
 }
 
 // addSpans decodes the spans, and moves the batch on to all that is taken.
-func (s *scanner[T, F]) addSpans(ctx context.Context, into *connect.Batch[T, recordEnd[F]], file *F) error {
-	values := s.decodeSpans(ctx)
-	defer clear(values)
+func (s *scanner[F]) addSpans(ctx context.Context, into *connect.Batch[source.InPlace, recordEnd[F]], file *F) error {
+	s.decodeSpans(ctx)
 	for i := range s.spans {
 		x := &s.spans[i]
 		next := recordEnd[F]{s.base + int64(x.next), x.line, file}
 		switch {
 		case x.err == nil:
-			into.AddRecord(connect.Place{Prefix: s.prefix, Number: x.first}, x.record, values[i], next)
+			into.AddRecord(connect.Place{Prefix: s.prefix, Number: x.first}, x.record, source.InPlace{}, next)
 		case endsBatch(ctx, x.err):
 			return fmt.Errorf("%s: %w", s.where(x.first), x.err)
 		case len(x.record) > s.maxRecord:
@@ -327,7 +325,7 @@ func endsBatch(ctx context.Context, err error) bool {
 }
 
 // scanRecords takes the complete records in the buffer, as the format splits them.
-func (s *scanner[T, F]) scanRecords(ctx context.Context, into *connect.Batch[T, recordEnd[F]], file *F) (moved bool, err error) {
+func (s *scanner[F]) scanRecords(ctx context.Context, into *connect.Batch[source.InPlace, recordEnd[F]], file *F) (moved bool, err error) {
 	records, room := into.Room()
 	from, atEnd := s.from, s.atEnd()
 	s.spans = s.spans[:0]

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 )
@@ -32,7 +33,7 @@ func TestStoredGroups(t *testing.T) {
 	}
 	type row struct{ A, B int }
 	lines := func(head []byte, binary bool) (string, bool) {
-		return Follow(format.Text()).records.groupOf(head, binary)
+		return Follow(format.Text()).set.records.groupOf(head, binary)
 	}
 	for _, c := range []struct {
 		groupOf    func([]byte, bool) (string, bool)
@@ -41,8 +42,8 @@ func TestStoredGroups(t *testing.T) {
 		{lines, storedText, "1b26aaac."},
 		{lines, "\uFEFF\r\n\na\r\nb\n", "93fe277e."},
 		{lines, string(make([]byte, 4096)), "98f94189."},
-		{Follow(format.CSV[row]()).records.groupOf, "a;b\n1;2\n3;4\n", "cc71d409."},
-		{Follow(format.JSON[row]()).records.groupOf, "{\"A\":1}\n{\"A\":2}\n", "b680216b."},
+		{Follow(format.CSV[row]()).set.records.groupOf, "a;b\n1;2\n3;4\n", "cc71d409."},
+		{Follow(format.JSON[row]()).set.records.groupOf, "{\"A\":1}\n{\"A\":2}\n", "b680216b."},
 	} {
 		if got, partial := c.groupOf([]byte(c.text), false); got != c.want || partial {
 			t.Errorf("Follow: %.30q has the group %q (partial: %v), want %q", c.text, got, partial, c.want)
@@ -51,7 +52,7 @@ func TestStoredGroups(t *testing.T) {
 }
 
 // firstListed returns the only partition of a first listing, and its position as JSON.
-func firstListed[P connect.Position](t *testing.T, in connect.Input[string, P]) (connect.Partition[P], string) {
+func firstListed[P connect.Position](t *testing.T, in connect.Input[source.InPlace, P]) (connect.Partition[P], string) {
 	defer in.(io.Closer).Close()
 	l := must.Get(in.List(t.Context(), connect.Known[P]{First: true, Mine: func(string) bool { return true }}))
 	if len(l.Partitions) != 1 {
@@ -61,29 +62,29 @@ func firstListed[P connect.Position](t *testing.T, in connect.Input[string, P]) 
 }
 
 // storedAt returns a source whose task begins with one partition at a stored position.
-func storedAt[P connect.Position](t *testing.T, open func(bolt.Task) (connect.Input[string, P], error), name, stored string) *connect.Source[string] {
+func storedAt[P connect.Position](t *testing.T, open func(bolt.Task) (connect.Input[source.InPlace, P], error), name, stored string) *connect.Source[string] {
 	var at P
 	must.Do(t, json.Unmarshal([]byte(stored), &at))
 	if again := string(must.Get(json.Marshal(at))); again != stored {
 		t.Errorf("the position\n%s is stored again as\n%s", stored, again)
 	}
-	return connect.NewSource(func(task bolt.Task) (connect.Input[string, P], error) {
+	return (*connect.Source[string])(connect.NewSource(func(task bolt.Task) (connect.Input[source.InPlace, P], error) {
 		in, err := open(task)
 		return storedInput[P]{in, connect.Partition[P]{Name: name, Start: at}}, err
-	})
+	}))
 }
 
 func TestStoredFormOfRead(t *testing.T) {
 	t.Chdir(t.TempDir())
 	put(t, ".", "a1.log", storedText)
-	source := Read(format.Text(), "*.log")
-	p, start := firstListed(t, must.Get(source.open(bolt.Task{})))
+	from := Read(format.Text(), "*.log")
+	p, start := firstListed(t, must.Get(from.set.open(bolt.Task{})))
 	if got, want := fmt.Sprint(p.Name, " ", p.Group, " ", start), `a1.log a.log1 {"file":{"size":40,"mark":3546723064,"of":8388608}}`; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	const stored = `{"at":27,"line":1,"file":{"size":40,"mark":3546723064,"of":8388608,"read":40,"sum":3546723064,"time":1767225600000000000}}`
 	put(t, ".", "a1.log", storedText+"appended\n")
-	if got, err := runRead(t, storedAt(t, source.open, "a1.log", stored)); err != nil || !slices.Equal(got, []string{"second", "third"}) {
+	if got, err := runRead(t, storedAt(t, from.set.open, "a1.log", stored)); err != nil || !slices.Equal(got, []string{"second", "third"}) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
@@ -92,8 +93,8 @@ func TestStoredFormOfFollow(t *testing.T) {
 	s := newLogSite(t, format.Text(), "unused")
 	t.Chdir(s.dir)
 	s.add("a.log", storedText)
-	source := Follow(format.Text(), "*.log")
-	p, start := firstListed(t, must.Get(source.open(bolt.Task{})))
+	from := Follow(format.Text(), "*.log")
+	p, start := firstListed(t, must.Get(from.set.open(bolt.Task{})))
 	const text = `"size":40,"heads":[406531885,677891990,0,0,0,0,0,0,0],"tail":3546723064`
 	got := regexp.MustCompile(`#[0-9a-f]{8} |"inode":\d+(,"born":\d+)?`).ReplaceAllString(fmt.Sprint(p.Name, " ", p.Group, " ", start), "…")
 	if want := `a.log…1b26aaac. {"file":{` + text + `,…,"log":"a.log","base":"a.log","group":"1b26aaac."}}`; got != want {
@@ -103,7 +104,7 @@ func TestStoredFormOfFollow(t *testing.T) {
 		t.Errorf("part %d of %s", part, key)
 	}
 	const rare = `{"file":{` + text + `,"inode":7,"log":"\\xe4.log","base":"b","group":"g","skip":9,"after":"a#0123abcd","partial":true}}`
-	storedAt(t, source.open, "", rare)
+	storedAt(t, from.set.open, "", rare)
 
 	// It is of another host, and the file has since grown, been rotated and been compressed.
 	const stored = `{"at":27,"line":1,"file":{` + text + `,"inode":7,"born":1767225600000000000,"log":"a.log","base":"a.log","group":"1b26aaac."}}`
@@ -113,7 +114,7 @@ func TestStoredFormOfFollow(t *testing.T) {
 	s.gzip("a.log.1")
 	s.log("a.log", 1)
 	s.declare = func(top *stream.Topology) stream.Stream[string] {
-		return stream.From(top, "in", storedAt(t, source.open, "a.log#0123abcd+1", stored))
+		return stream.From(top, "in", storedAt(t, from.set.open, "a.log#0123abcd+1", stored))
 	}
 	s.start()
 	s.await(false)
@@ -124,7 +125,7 @@ func TestStoredFormOfFollow(t *testing.T) {
 
 // A storedInput lists a stored partition first, and then leaves all to its input.
 type storedInput[P connect.Position] struct {
-	connect.Input[string, P]
+	connect.Input[source.InPlace, P]
 	stored connect.Partition[P]
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 )
@@ -22,22 +23,24 @@ import (
 // A message that f cannot decode fails the topology with the name of the stream and its sequence
 // number, unless the source declares Drop or DeadLetters[[]byte]. Its positions are those of messages.
 func Read[T any](messages *Source[stream.Reader[Message]], f format.Format[T]) stream.Source[T] {
-	return &formattedSource[T]{messages, f}
+	return &formattedSource[T]{formatted{messages, source.FormatOf(f)}}
 }
 
-type formattedSource[T any] struct {
+type formattedSource[T any] struct{ formatted }
+
+type formatted struct {
 	messages *Source[stream.Reader[Message]]
-	format   format.Format[T]
+	format   source.Format
 }
 
 var errFormat = errors.New("jetstream: the format is nil: give one such as format.JSON")
 
 // Verify implements bolt.Verifier.
-func (s *formattedSource[T]) Verify(under bolt.Strategy) error {
+func (s *formatted) Verify(under bolt.Strategy) error {
 	switch {
 	case s.messages == nil:
 		return errors.New("jetstream: Read was given no source: make one with Messages")
-	case s.format == nil:
+	case s.format.Of == nil:
 		return errFormat
 	}
 	_, err := s.format.NewDecoder()
@@ -45,32 +48,41 @@ func (s *formattedSource[T]) Verify(under bolt.Strategy) error {
 }
 
 // Endless reports whether the source never ends; see stream.Source.
-func (s *formattedSource[T]) Endless() bool { return s.messages != nil && s.messages.Endless() }
+func (s *formatted) Endless() bool { return s.messages != nil && s.messages.Endless() }
 
 // Rejects implements reading.Rejecter.
-func (*formattedSource[T]) Rejects() {}
+func (*formatted) Rejects() {}
 
 // New implements stream.Source.
 func (s *formattedSource[T]) New() stream.Reader[T] {
-	r := &valueReader[T]{source: s}
-	r.running = r.record
-	if s.messages != nil {
+	r := newValueReader(&s.formatted)
+	return &typedReader[T]{Methods: r, core: r}
+}
+
+// valueReader is a task's reader of decoded values, and typedReader its loop over them.
+type valueReader struct {
+	task
+	source  *formatted
+	decoder source.Decoder
+	running func() (where string, raw []byte) // record; see reading.Blame
+}
+
+type typedReader[T any] struct {
+	source.Methods
+	core  *valueReader
+	value T // a field, so that it is not allocated for each message
+}
+
+func newValueReader(s *formatted) *valueReader {
+	r := &valueReader{source: s}
+	if r.running = r.record; s.messages != nil {
 		r.input = &s.messages.input
 	}
 	return r
 }
 
-// valueReader is a task's reader of decoded values.
-type valueReader[T any] struct {
-	task
-	source  *formattedSource[T]
-	decoder format.Decoder[T]
-	value   T                                 // a field, so that it is not allocated for each message
-	running func() (where string, raw []byte) // record; see reading.Blame
-}
-
 // Open implements spout.Opener.
-func (r *valueReader[T]) Open(ctx bolt.Context) (err error) {
+func (r *valueReader) Open(ctx bolt.Context) (err error) {
 	if err = r.source.Verify(ctx.Task().Strategy); err == nil {
 		r.decoder, err = r.source.format.NewDecoder()
 	}
@@ -81,19 +93,20 @@ func (r *valueReader[T]) Open(ctx bolt.Context) (err error) {
 }
 
 // Next emits what has come and belongs to this task.
-func (r *valueReader[T]) Next(ctx context.Context, out func(T)) error {
+func (t *typedReader[T]) Next(ctx context.Context, out func(T)) error {
+	r, decoder := t.core, t.core.decoder.Of.(format.Decoder[T])
 	r.begin(ctx)
 	blame := reading.StepsOf(ctx).Blame
 	limit := sizes.GivenLimitOf(ctx)
 	for r.scan() {
-		r.value = *new(T)
+		t.value = *new(T)
 		err := limit.Check(len(r.text))
 		if err == nil {
-			err = r.decoder.Decode(ctx, r.text, &r.value)
+			err = decoder.Decode(ctx, r.text, &t.value)
 		}
 		if err == nil {
 			blame.Record = r.running
-			out(r.value)
+			out(t.value)
 			if blame.Record = nil; blame.Fault == nil {
 				continue
 			}
@@ -110,13 +123,10 @@ func (r *valueReader[T]) Next(ctx context.Context, out func(T)) error {
 	return r.why
 }
 
-const (
-	maxRaw      = 512 << 10              // of a dead letter
-	decodeAgain = 100 * time.Millisecond // during an outage of the decoder
-)
+const decodeAgain = 100 * time.Millisecond // during an outage of the decoder
 
 // record returns the place and the bytes of what scan has found.
-func (r *valueReader[T]) record() (where string, raw []byte) {
+func (r *valueReader) record() (where string, raw []byte) {
 	where = fmt.Sprintf("stream %s, message %d", r.stream, r.next)
 	if r.lines {
 		where += fmt.Sprintf(", byte %d", r.offset)
@@ -125,9 +135,8 @@ func (r *valueReader[T]) record() (where string, raw []byte) {
 }
 
 // reject applies the source's policy to what scan has found. It returns nil if the source goes on.
-func (r *valueReader[T]) reject(ctx context.Context, cause error) error {
+func (r *valueReader) reject(ctx context.Context, cause error) error {
 	where, raw := r.record()
-	policy := reading.StepsOf(ctx).Reject
 	named := fmt.Errorf("%s: %v", where, cause) // not wrapped: an io.EOF would end the source
 	switch {
 	case bolt.IsPermanent(cause):
@@ -137,17 +146,8 @@ func (r *valueReader[T]) reject(ctx context.Context, cause error) error {
 			r.host.Rest(decodeAgain, false)
 		}
 		return spout.Away(named)
-	case policy == nil:
-		return bolt.Permanent(&bolt.TupleError{
-			Tuple: fmt.Sprintf("%.200q", raw),
-			Err: fmt.Errorf("%w; to go on without such messages, declare DeadLetters[[]byte] or Drop on the source "+
-				"(a run that resumes from its log can add only Drop)", named),
-		})
-	case len(raw) > maxRaw:
-		raw, named = raw[:maxRaw], fmt.Errorf("%w (a dead letter has the first %d of its %d bytes)", named, maxRaw, len(raw))
 	}
-	r.host.GiveUp(raw, named, policy(where, raw, named))
-	return nil
+	return source.Reject(r.host, reading.StepsOf(ctx), "messages", where, raw, errors.New(cause.Error()))
 }
 
 // Write returns a sink that publishes each value to c.Subject, as f encodes it:

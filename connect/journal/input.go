@@ -13,9 +13,9 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
-	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/localrun"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 // partition is the name of a webhook's only partition. It is stored.
@@ -43,9 +43,9 @@ func (p position) At() int64 {
 }
 
 // An input is the side of a webhook that reads, for one incarnation of its task.
-type input[T any] struct {
-	source *WebhookSource[T]
-	task   bolt.Task
+type input struct {
+	set  *webhook
+	task bolt.Task
 
 	mu        sync.Mutex
 	receiver  *receiver // nil until a call has brought the run
@@ -54,24 +54,24 @@ type input[T any] struct {
 	nextPurge time.Time // only Release uses it
 }
 
-// SourceKind implements reading.Kinded.
-func (*input[T]) SourceKind() string { return "webhook" }
+// SourceKind implements source.Kinded.
+func (*input) SourceKind() string { return "webhook" }
 
-// Leaving implements reading.Leaver, so that a source keeps its journal under another name.
-func (in *input[T]) Leaving(at position) position {
+// Leaving implements source.Leaver, so that a source keeps its journal under another name.
+func (in *input) Leaving(p any) {
+	at := p.(*position)
 	at.Source = cmp.Or(at.Source, in.task.Alias.Operator)
-	return at
 }
 
 // attach returns the receiver of the journal that a position is in.
-func (in *input[T]) attach(ctx context.Context, at position) (*receiver, error) {
+func (in *input) attach(ctx context.Context, at position) (*receiver, error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.receiver != nil {
 		return in.receiver, nil
 	}
 	name, prefix := in.task.Alias.Operator, ""
-	r := &receiver{webhook: &in.source.webhook, nc: in.source.conn, opt: in.source.journal, run: localrun.Of(ctx), name: name}
+	r := &receiver{webhook: in.set, nc: in.set.conn, opt: in.set.journal, run: localrun.Of(ctx), name: name}
 	if r.run != nil && r.nc == nil {
 		r.nc, prefix, r.opt.Domain = r.run.Conn, r.run.Prefix, cmp.Or(r.opt.Domain, r.run.Domain)
 	}
@@ -85,14 +85,14 @@ func (in *input[T]) attach(ctx context.Context, at position) (*receiver, error) 
 	return in.receiver, nil
 }
 
-func (in *input[T]) attached() *receiver {
+func (in *input) attached() *receiver {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.receiver
 }
 
 // List also keeps the port open, so that a port in use is shown as an outage and tried again.
-func (in *input[T]) List(ctx context.Context, known connect.Known[position]) (l connect.Listing[position], err error) {
+func (in *input) List(ctx context.Context, known connect.Known[position]) (l connect.Listing[position], err error) {
 	r, err := in.attach(ctx, known.Positions[partition])
 	if err != nil {
 		return l, err
@@ -115,7 +115,7 @@ func (in *input[T]) List(ctx context.Context, known connect.Known[position]) (l 
 }
 
 // Open implements connect.Input.
-func (in *input[T]) Open(ctx context.Context, _ string, at position) (connect.Reader[T, position], error) {
+func (in *input) Open(ctx context.Context, _ string, at position) (connect.Reader[source.InPlace, position], error) {
 	r, err := in.attach(ctx, at)
 	if err != nil {
 		return nil, err
@@ -124,11 +124,11 @@ func (in *input[T]) Open(ctx context.Context, _ string, at position) (connect.Re
 	if _, err := r.info(ctx); err != nil {
 		return nil, in.judge(r, err)
 	}
-	decoder, err := in.source.format.NewDecoder()
+	decoder, err := in.set.format.NewDecoder()
 	if err != nil {
 		return nil, bolt.Permanent(err)
 	}
-	return &reader[T]{input: in, from: r, decoder: decoder, at: at}, nil
+	return &reader{input: in, from: r, decoder: decoder, at: at}, nil
 }
 
 // doubtFor is how long the server must say that something is gone. It says so wrongly as it starts
@@ -136,7 +136,7 @@ func (in *input[T]) Open(ctx context.Context, _ string, at position) (connect.Re
 const doubtFor = 3 * time.Second
 
 // judge returns an error of reading as an outage, or as final.
-func (in *input[T]) judge(r *receiver, err error) error {
+func (in *input) judge(r *receiver, err error) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	gone := errors.Is(err, errGone)
@@ -161,7 +161,7 @@ var errYoung = errors.New("some requests are within their window")
 
 // Release removes the requests before a position, but none within the stream's duplicate window: a
 // server that restarts knows only the keys of the messages that it still has.
-func (in *input[T]) Release(ctx context.Context, positions map[string]position) error {
+func (in *input) Release(ctx context.Context, positions map[string]position) error {
 	r, at := in.attached(), positions[partition]
 	if r == nil || time.Now().Before(in.nextPurge) {
 		return errYoung
@@ -193,7 +193,7 @@ func (in *input[T]) Release(ctx context.Context, positions map[string]position) 
 }
 
 // Close ends the receiver, unless a local run does so.
-func (in *input[T]) Close() error {
+func (in *input) Close() error {
 	if r := in.attached(); r != nil && r.run == nil {
 		r.Close()
 	}
@@ -201,17 +201,18 @@ func (in *input[T]) Close() error {
 }
 
 // A reader decodes the requests of a journal.
-type reader[T any] struct {
-	*input[T]
+type reader struct {
+	*input
+	source.Slots
 	from    *receiver
-	decoder format.Decoder[T]
+	decoder source.Decoder
 	at      position
 	checked bool      // the journal has had the request of the first position
 	fetched []request // the first may have lost the lines that were read
 }
 
 // Read implements connect.Reader.
-func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) error {
+func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, position]) error {
 	if len(r.fetched) == 0 {
 		if r.checked && r.at.Seq >= r.from.stored.get() {
 			return nil
@@ -224,7 +225,6 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 		ctx = sizes.WithLimit(ctx, sizes.MaxRecord)
 	}
 	records, size := into.Room()
-	var v T
 	for len(r.fetched) > 0 && records > 0 && size > 0 {
 		m := &r.fetched[0]
 		if m.passed(r.at) {
@@ -245,13 +245,13 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 			m.prefix = fmt.Sprintf("journal %s, request %d, value ", r.from.opt.Stream, m.seq)
 		}
 		where := connect.Place{Prefix: m.prefix, Number: int64(number)}
-		v = *new(T)
-		switch err := r.decoder.Decode(ctx, line, &v); {
+		r.Reserve(1)
+		switch err := r.decoder.Decode(ctx, line, r.Slot(0)); {
 		case err == nil:
-			if r.source.enrich != nil {
-				r.source.enrich(&v, m.delivery())
+			if r.set.describes {
+				r.set.enrich(r.Slot(0), m.delivery())
 			}
-			into.AddRecord(where, line, v, next)
+			into.AddRecord(where, line, source.InPlace{}, next)
 		case bolt.IsOutage(err) || bolt.IsPermanent(err):
 			return err
 		default:
@@ -265,7 +265,7 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 }
 
 // fetch gets the requests from the position on. It begins with that of the position, as evidence.
-func (r *reader[T]) fetch(ctx context.Context) error {
+func (r *reader) fetch(ctx context.Context) error {
 	first, last := r.at.Seq, r.from.stored.get()
 	if r.at.Time == 0 {
 		if first++; first > last {
@@ -296,7 +296,7 @@ func (r *reader[T]) fetch(ctx context.Context) error {
 }
 
 // Wait returns when the receiver has stored a request, or List has found one of another writer.
-func (r *reader[T]) Wait(ctx context.Context) error { return r.from.stored.reach(ctx, r.at.Seq+1) }
+func (r *reader) Wait(ctx context.Context) error { return r.from.stored.reach(ctx, r.at.Seq+1) }
 
 // delivery returns what is stored of the request beside its values.
 func (m *request) delivery() Delivery {

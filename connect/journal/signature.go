@@ -17,7 +17,7 @@ import (
 // GitHub admits only requests that GitHub has signed with a webhook's secret: the header
 // X-Hub-Signature-256 is the HMAC of the body.
 func (s *WebhookSource[T]) GitHub(secret []byte) *WebhookSource[T] {
-	secret = s.secret("GitHub", secret)
+	secret = s.set.secret("GitHub", secret)
 	return s.Authenticate(func(r *http.Request, body []byte) error {
 		shown, ok := strings.CutPrefix(r.Header.Get("X-Hub-Signature-256"), "sha256=")
 		if !ok || !signed(secret, "", body, shown) {
@@ -33,9 +33,9 @@ const stripeTolerance = 5 * time.Minute
 // Stripe admits only requests that Stripe has signed with an endpoint's secret ("whsec_…") within
 // five minutes of now. Unless Key is given, the id of an event is its key.
 func (s *WebhookSource[T]) Stripe(secret []byte) *WebhookSource[T] {
-	secret = s.secret("Stripe", secret)
-	if s.key == nil {
-		s.key = func(_ http.Header, body []byte) string {
+	secret = s.set.secret("Stripe", secret)
+	if s.set.key == nil {
+		s.set.key = func(_ http.Header, body []byte) string {
 			var event struct{ ID string }
 			_ = json.Unmarshal(body, &event) // then it has no key
 			return event.ID

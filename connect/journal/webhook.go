@@ -12,12 +12,14 @@ import (
 	"reflect"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/strategy"
 )
 
@@ -25,13 +27,14 @@ import (
 // not to be changed once a topology runs.
 type WebhookSource[T any] struct {
 	*connect.Source[T]
-	webhook
-	format format.Format[T]
-	enrich func(*T, Delivery)
+	set *webhook
 }
 
-// webhook is the settings that do not depend on the type of the values.
+// webhook is the settings of a WebhookSource.
 type webhook struct {
+	format source.Format
+	enrich func(v unsafe.Pointer, d Delivery) // if describes
+
 	server  ServerOptions
 	journal Options
 	conn    *nats.Conn // nil: the run's
@@ -62,10 +65,13 @@ type Delivery struct {
 // A value that f cannot decode fails the topology, unless the source declares Drop or
 // DeadLetters[[]byte]. The source has one task. The manual is docs/connect/webhook.md.
 func Webhook[T any](addr string, f format.Format[T]) *WebhookSource[T] {
-	s := &WebhookSource[T]{format: f}
-	s.server.Addr, s.split = addr, !takesArrays(reflect.TypeFor[T]())
-	s.Source = connect.NewSource(s.open)
-	return s
+	set, untyped := newWebhook(addr, source.FormatOf(f), reflect.TypeFor[T]())
+	return &WebhookSource[T]{(*connect.Source[T])(untyped), set}
+}
+
+func newWebhook(addr string, f source.Format, values reflect.Type) (*webhook, *connect.Source[source.InPlace]) {
+	w := &webhook{format: f, server: ServerOptions{Addr: addr}, split: !takesArrays(values)}
+	return w, connect.NewSource(w.open)
 }
 
 // Endless reports that the source never ends; see stream.Source.
@@ -81,12 +87,12 @@ func takesArrays(t reflect.Type) bool {
 
 // TLS serves HTTPS. An address other than loopback needs it, and also one of Token, Authenticate,
 // GitHub and Stripe.
-func (s *WebhookSource[T]) TLS(c *tls.Config) *WebhookSource[T] { s.server.TLS = c; return s }
+func (s *WebhookSource[T]) TLS(c *tls.Config) *WebhookSource[T] { s.set.server.TLS = c; return s }
 
 // Token admits only requests with "Authorization: Bearer TOKEN". It has at least 16 characters.
 func (s *WebhookSource[T]) Token(token string) *WebhookSource[T] {
-	if s.server.Token = token; len(token) < minToken {
-		s.err = fmt.Errorf("the token has fewer than %d characters", minToken)
+	if s.set.server.Token = token; len(token) < minToken {
+		s.set.err = fmt.Errorf("the token has fewer than %d characters", minToken)
 	}
 	return s
 }
@@ -97,11 +103,11 @@ func (s *WebhookSource[T]) Token(token string) *WebhookSource[T] {
 func (s *WebhookSource[T]) Authenticate(check func(r *http.Request, body []byte) error) *WebhookSource[T] {
 	switch {
 	case check == nil:
-		s.err = errors.New("the function of Authenticate is nil")
-	case s.authenticate != nil:
-		s.err = errors.New("more than one of Authenticate, GitHub and Stripe is given: take a source for each sender")
+		s.set.err = errors.New("the function of Authenticate is nil")
+	case s.set.authenticate != nil:
+		s.set.err = errors.New("more than one of Authenticate, GitHub and Stripe is given: take a source for each sender")
 	}
-	s.authenticate = check
+	s.set.authenticate = check
 	return s
 }
 
@@ -112,7 +118,7 @@ func (s *WebhookSource[T]) Authenticate(check func(r *http.Request, body []byte)
 // The default is the first of the headers Idempotency-Key, Webhook-Id, Svix-Id, X-GitHub-Delivery
 // and X-Shopify-Webhook-Id, together with the path and the values.
 func (s *WebhookSource[T]) Key(key func(h http.Header, body []byte) string) *WebhookSource[T] {
-	s.key = key
+	s.set.key = key
 	return s
 }
 
@@ -120,39 +126,39 @@ func (s *WebhookSource[T]) Key(key func(h http.Header, body []byte) string) *Web
 // the path of each request and the named headers; it never stores other headers. F must give the
 // same result whenever it is called, for a restored task calls it again.
 func (s *WebhookSource[T]) Enrich(f func(v *T, d Delivery), headers ...string) *WebhookSource[T] {
-	s.enrich, s.describes, s.headers = f, f != nil, slices.Clone(headers)
+	s.set.enrich = func(v unsafe.Pointer, d Delivery) { f((*T)(v), d) }
+	s.set.describes, s.set.headers = f != nil, slices.Clone(headers)
 	for i, name := range headers {
-		s.headers[i] = http.CanonicalHeaderKey(name)
+		s.set.headers[i] = http.CanonicalHeaderKey(name)
 	}
 	return s
 }
 
 // Journal sets the options of the journal. Two defaults differ from those of Open: Stream is made
 // of the names of the topology and the source, and there is no MaxAge.
-func (s *WebhookSource[T]) Journal(o Options) *WebhookSource[T] { s.journal = o; return s }
+func (s *WebhookSource[T]) Journal(o Options) *WebhookSource[T] { s.set.journal = o; return s }
 
 // Conn keeps the journal on the server of a connection, which outlives the topology and reconnects
 // (nats.MaxReconnects(-1)). The default, and that of nil, is the server of a local run.
-func (s *WebhookSource[T]) Conn(nc *nats.Conn) *WebhookSource[T] { s.conn = nc; return s }
+func (s *WebhookSource[T]) Conn(nc *nats.Conn) *WebhookSource[T] { s.set.conn = nc; return s }
 
-func (s *WebhookSource[T]) open(task bolt.Task) (connect.Input[T, position], error) {
-	err := s.check(task)
+func (w *webhook) open(task bolt.Task) (connect.Input[source.InPlace, position], error) {
+	err := w.check(task)
 	if err == nil {
-		err = checkFormat(s.format)
+		err = checkFormat(w.format)
 	}
 	if err != nil {
-		return nil, bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", s.server.Addr, err))
+		return nil, bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", w.server.Addr, err))
 	}
-	return &input[T]{source: s, task: task}, nil
+	return &input{set: w, task: task}, nil
 }
 
-func checkFormat[T any](f format.Format[T]) error {
-	if f == nil {
+func checkFormat(f source.Format) error {
+	if f.Of == nil {
 		return errors.New("the format is nil: give one such as format.JSON")
 	}
 	d, err := f.NewDecoder()
-	_, binaryFormat := f.(format.Binary)
-	if _, binary := d.(format.Binary); binary || binaryFormat {
+	if f.Binary(d) {
 		return errors.New("a body is JSON, and the format is binary: give one such as format.JSON")
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/spout"
 )
 
@@ -74,35 +75,29 @@ func (c *consumer) Close() error {
 	return nil
 }
 
-// An input is a consumer with the type of its values.
-type input[T any] struct {
-	*consumer
-	decoder func(partitionID) (decodeFunc[T], error)
-}
-
 // Open implements connect.Input.
-func (in input[T]) Open(_ context.Context, name string, at position) (connect.Reader[T, position], error) {
+func (c *consumer) Open(_ context.Context, name string, at position) (connect.Reader[source.InPlace, position], error) {
 	id, ok := parsePartition(name)
 	switch {
 	case !ok:
 		return nil, bolt.Permanent(fmt.Errorf("%w: it is no partition of Kafka: go on with the source that has stored it, or give this one another name", spout.ErrPosition))
-	case !in.wants(id.topic): // a deploy has removed it; List keeps its position for Resumes
+	case !c.wants(id.topic): // a deploy has removed it; List keeps its position for Resumes
 		return nil, io.EOF
-	case !in.bounded:
+	case !c.bounded:
 		at.End, at.Until = -1, 0
 	}
-	decode, err := in.decoder(id)
+	decode, err := c.decoder(id)
 	if err != nil {
 		return nil, bolt.Permanent(err)
 	}
-	return &reader[T]{cursor: cursor{consumer: in.consumer, id: id, at: at}, decode: decode, prefix: fmt.Sprintf("%v@", id)}, nil
+	return &reader{cursor: cursor{consumer: c, id: id, at: at}, decode: decode, prefix: fmt.Sprintf("%v@", id)}, nil
 }
 
-// Resumes implements reading.Resumer.
-func (c *consumer) Resumes(name string, at position) bool {
+// Resumes implements source.Resumer.
+func (c *consumer) Resumes(name string, at any) bool {
 	id, ok := parsePartition(name)
-	return ok && c.wants(id.topic) && !at.atEnd()
+	return ok && c.wants(id.topic) && !at.(*position).atEnd()
 }
 
-// SourceKind implements reading.Kinded.
-func (input[T]) SourceKind() string { return "kafka" }
+// SourceKind implements source.Kinded.
+func (*consumer) SourceKind() string { return "kafka" }

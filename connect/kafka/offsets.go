@@ -110,10 +110,10 @@ func (c *consumer) groupOffsets(ctx context.Context) (map[partitionID]int64, err
 }
 
 // A reporter is the input of a source with ReportTo.
-type reporter[T any] struct{ input[T] }
+type reporter struct{ *consumer }
 
 // Report implements connect.Reporter. Its failure stops nothing, so it is logged, once a minute.
-func (r reporter[T]) Report(ctx context.Context, positions map[string]position) error {
+func (r reporter) Report(ctx context.Context, positions map[string]position) error {
 	err := r.commitOffsets(ctx, positions)
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,24 +9,25 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 // A reader decodes the records of one partition.
-type reader[T any] struct {
+type reader struct {
 	cursor
-	decode decodeFunc[T]
+	source.Slots
+	decode decodeFunc
 	limit  sizes.Limit
 	prefix string    // of the places of its records
-	record rawRecord // these two are here so that they are not allocated for each record
-	value  T
-	idle   bool // the last Read has reported that it has caught up
+	record rawRecord // here, so that it is not allocated for each record
+	idle   bool      // the last Read has reported that it has caught up
 }
 
 // blockedEvery is how often a reader that waits for a transaction shows that it is alive.
 const blockedEvery = 2 * time.Second
 
 // Read implements connect.Reader.
-func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) error {
+func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, position]) error {
 	wasIdle := r.idle
 	r.idle = false
 	for {
@@ -69,7 +70,7 @@ func (r *reader[T]) Read(ctx context.Context, into *connect.Batch[T, position]) 
 }
 
 // Wait implements connect.Waiter.
-func (r *reader[T]) Wait(ctx context.Context) error {
+func (r *reader) Wait(ctx context.Context) error {
 	select {
 	case <-r.feed.news:
 		return nil
@@ -79,7 +80,7 @@ func (r *reader[T]) Wait(ctx context.Context) error {
 }
 
 // emit adds records of the runs, as many as the batch has room for.
-func (r *reader[T]) emit(ctx context.Context, into *connect.Batch[T, position]) error {
+func (r *reader) emit(ctx context.Context, into *connect.Batch[source.InPlace, position]) error {
 	records, bytes := into.Room()
 	r.limit = sizes.GivenLimitOf(ctx)
 	freed := 0
@@ -120,7 +121,7 @@ func (r *reader[T]) emit(ctx context.Context, into *connect.Batch[T, position]) 
 }
 
 // add adds the record before the position.
-func (r *reader[T]) add(ctx context.Context, into *connect.Batch[T, position]) error {
+func (r *reader) add(ctx context.Context, into *connect.Batch[source.InPlace, position]) error {
 	early := r.record.offset < r.at.SinceEnd && r.record.millis < r.at.Since
 	if !early {
 		r.at.Since, r.at.SinceEnd = 0, 0
@@ -129,15 +130,14 @@ func (r *reader[T]) add(ctx context.Context, into *connect.Batch[T, position]) e
 		into.Skip(r.at)
 		return nil
 	}
-	var zero T
-	r.value = zero
+	r.Reserve(1)
 	err := r.limit.Check(len(r.record.key) + len(r.record.value) + len(r.record.headers) - 1) // without the number of headers
 	if err == nil {
-		err = r.decode(ctx, &r.record, &r.value)
+		err = r.decode(ctx, &r.record, r.Slot(0))
 	}
 	where := connect.Place{Prefix: r.prefix, Number: r.record.offset}
 	if err == nil {
-		into.AddRecord(where, r.record.value, r.value, r.at)
+		into.AddRecord(where, r.record.value, source.InPlace{}, r.at)
 		return nil
 	}
 	if bolt.IsOutage(err) || bolt.IsPermanent(err) || ctx.Err() != nil {

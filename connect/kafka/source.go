@@ -9,21 +9,25 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 // Topics is a source that reads committed records from Kafka, for stream.From. Its methods set
 // options and return it; call them before the topology is built.
 type Topics[T any] struct {
 	*connect.Source[T]
-	settings
+	set *settings
 }
 
 type settings struct {
 	config  Config
+	format  source.Format
+	with    func(source.Decoder, partitionID) (decodeFunc, error) // makes values of records
 	topics  []string
 	except  []string
 	pattern *regexp.Regexp
@@ -45,21 +49,24 @@ type settings struct {
 // Source returns a source of the values of the topics' records, from the earliest on. A tombstone
 // has no value, so it counts as a record that cannot be decoded, unless SkipTombstones is declared.
 func Source[T any](config Config, f format.Format[T], topics ...string) *Topics[T] {
-	return newTopics(config, f, topics, func(d format.Decoder[T], _ partitionID) (decodeFunc[T], error) {
-		return func(ctx context.Context, r *rawRecord, v *T) error {
+	return newTopics[T](config, source.FormatOf(f), topics, func(untyped source.Decoder, _ partitionID) (decodeFunc, error) {
+		d := untyped.Of.(format.Decoder[T])
+		return func(ctx context.Context, r *rawRecord, v unsafe.Pointer) error {
 			if r.value == nil {
 				return fmt.Errorf("it is a tombstone for the key %.100q, and has no value: read the topic with kafka.Records, or declare SkipTombstones", r.key)
 			}
-			return d.Decode(ctx, r.value, v)
+			return d.Decode(ctx, r.value, (*T)(v))
 		}, nil
 	})
 }
 
 // Records is as Source, but gives whole records, tombstones included.
 func Records[T any](config Config, f format.Format[T], topics ...string) *Topics[Record[T]] {
-	return newTopics(config, f, topics, func(d format.Decoder[T], of partitionID) (decodeFunc[Record[T]], error) {
+	return newTopics[Record[T]](config, source.FormatOf(f), topics, func(untyped source.Decoder, of partitionID) (decodeFunc, error) {
+		d := untyped.Of.(format.Decoder[T])
 		var copies slab
-		return func(ctx context.Context, r *rawRecord, v *Record[T]) error {
+		return func(ctx context.Context, r *rawRecord, p unsafe.Pointer) error {
+			v := (*Record[T])(p)
 			v.Topic, v.Partition, v.Offset = of.topic, of.number, r.offset
 			v.Key, v.Headers, v.Tombstone = copies.clone(r.key), r.cloneHeaders(&copies), r.value == nil
 			if r.millis >= 0 {
@@ -75,7 +82,8 @@ func Records[T any](config Config, f format.Format[T], topics ...string) *Topics
 
 // KeyedRecords is as Records, but decodes keys too. A key that cannot be decoded is its record's fault.
 func KeyedRecords[K, V any](config Config, keys format.Format[K], values format.Format[V], topics ...string) *Topics[KeyedRecord[K, V]] {
-	return newTopics(config, values, topics, func(d format.Decoder[V], of partitionID) (decodeFunc[KeyedRecord[K, V]], error) {
+	return newTopics[KeyedRecord[K, V]](config, source.FormatOf(values), topics, func(untyped source.Decoder, of partitionID) (decodeFunc, error) {
+		d := untyped.Of.(format.Decoder[V])
 		if keys == nil {
 			return nil, errors.New("kafka: the source has no format of keys: give one, such as format.Text")
 		}
@@ -84,7 +92,8 @@ func KeyedRecords[K, V any](config Config, keys format.Format[K], values format.
 			return nil, fmt.Errorf("kafka: the source's keys: %w", err)
 		}
 		var copies slab
-		return func(ctx context.Context, r *rawRecord, v *KeyedRecord[K, V]) error {
+		return func(ctx context.Context, r *rawRecord, p unsafe.Pointer) error {
+			v := (*KeyedRecord[K, V])(p)
 			v.Topic, v.Partition, v.Offset = of.topic, of.number, r.offset
 			v.NoKey, v.Headers, v.Tombstone = r.key == nil, r.cloneHeaders(&copies), r.value == nil
 			if r.millis >= 0 {
@@ -104,37 +113,42 @@ func KeyedRecords[K, V any](config Config, keys format.Format[K], values format.
 }
 
 // A decodeFunc sets *v, which is the zero value, to the value of a record of one partition.
-type decodeFunc[T any] func(ctx context.Context, r *rawRecord, v *T) error
+type decodeFunc func(ctx context.Context, r *rawRecord, v unsafe.Pointer) error
 
-func newTopics[T, V any](config Config, f format.Format[V], topics []string, with func(format.Decoder[V], partitionID) (decodeFunc[T], error)) *Topics[T] {
-	t := &Topics[T]{settings: settings{config: config, topics: slices.Compact(slices.Sorted(slices.Values(topics)))}}
-	decoder := func(of partitionID) (decodeFunc[T], error) {
-		if f == nil {
-			return nil, errors.New("kafka: the source has no format: give one, such as format.JSON")
-		}
-		d, err := f.NewDecoder()
-		if err != nil {
-			return nil, err
-		}
-		return with(d, of)
+// newTopics returns the source of the values that with makes, which must be of type T.
+func newTopics[T any](config Config, f source.Format, topics []string, with func(source.Decoder, partitionID) (decodeFunc, error)) *Topics[T] {
+	s := &settings{config: config, format: f, with: with}
+	return &Topics[T]{(*connect.Source[T])(s.source(topics)), s}
+}
+
+func (s *settings) source(topics []string) *connect.Source[source.InPlace] {
+	s.topics = slices.Compact(slices.Sorted(slices.Values(topics)))
+	return connect.NewSource(s.open)
+}
+
+func (s *settings) open(task bolt.Task) (connect.Input[source.InPlace, position], error) {
+	if err := s.check(); err != nil {
+		return nil, err
 	}
-	t.Source = connect.NewSource(func(task bolt.Task) (connect.Input[T, position], error) {
-		if err := t.check(); err != nil {
-			return nil, err
-		}
-		if _, err := decoder(partitionID{}); err != nil {
-			return nil, err
-		}
-		c, err := newConsumer(t.settings, task.Parallel)
-		if err != nil {
-			return nil, err
-		}
-		if t.reportTo != "" {
-			return reporter[T]{input[T]{c, decoder}}, nil
-		}
-		return input[T]{c, decoder}, nil
-	})
-	return t
+	if _, err := s.decoder(partitionID{}); err != nil {
+		return nil, err
+	}
+	c, err := newConsumer(*s, task.Parallel)
+	if s.reportTo != "" {
+		return reporter{c}, err
+	}
+	return c, err
+}
+
+func (s *settings) decoder(of partitionID) (decodeFunc, error) {
+	if s.format.Of == nil {
+		return nil, errors.New("kafka: the source has no format: give one, such as format.JSON")
+	}
+	d, err := s.format.NewDecoder()
+	if err != nil {
+		return nil, err
+	}
+	return s.with(d, of)
 }
 
 // Matching reads the topics whose whole name matches a regular expression, also those that are
@@ -143,17 +157,17 @@ func newTopics[T, V any](config Config, f format.Format[V], topics []string, wit
 func (t *Topics[T]) Matching(pattern string) *Topics[T] {
 	_, err := regexp.Compile(pattern)
 	if err == nil {
-		t.pattern, err = regexp.Compile("^(?:" + pattern + ")$")
+		t.set.pattern, err = regexp.Compile("^(?:" + pattern + ")$")
 	}
 	if err != nil {
-		t.invalid = fmt.Errorf("kafka: Matching: %w", err)
+		t.set.invalid = fmt.Errorf("kafka: Matching: %w", err)
 	}
 	return t
 }
 
 // Except leaves topics out.
 func (t *Topics[T]) Except(topics ...string) *Topics[T] {
-	t.except = append(t.except, topics...)
+	t.set.except = append(t.set.except, topics...)
 	return t
 }
 
@@ -161,15 +175,15 @@ func (t *Topics[T]) Except(topics ...string) *Topics[T] {
 // source first starts: a restored task goes on from its position, and a partition that is found
 // later is read from its beginning.
 func (t *Topics[T]) FromLatest() *Topics[T] {
-	t.latest = true
+	t.set.latest = true
 	return t
 }
 
 // FromTime begins at the first record of each partition whose timestamp is at least since, or at
 // its end if it has none.
 func (t *Topics[T]) FromTime(since time.Time) *Topics[T] {
-	if t.since = since; since.UnixMilli() < 0 {
-		t.invalid = fmt.Errorf("kafka: FromTime: %v is before 1970: leave it out to read from the earliest record", since)
+	if t.set.since = since; since.UnixMilli() < 0 {
+		t.set.invalid = fmt.Errorf("kafka: FromTime: %v is before 1970: leave it out to read from the earliest record", since)
 	}
 	return t
 }
@@ -177,37 +191,37 @@ func (t *Topics[T]) FromTime(since time.Time) *Topics[T] {
 // FromGroup begins at the offsets that a consumer group has committed, to take over from it. A
 // partition for which it has none is read from its beginning.
 func (t *Topics[T]) FromGroup(group string) *Topics[T] {
-	if t.fromGroup = group; group == "" {
-		t.invalid = errors.New("kafka: FromGroup: the group has no name")
+	if t.set.fromGroup = group; group == "" {
+		t.set.invalid = errors.New("kafka: FromGroup: the group has no name")
 	}
 	return t
 }
 
 // Bounded ends the source at the offsets where the partitions ended when it first started.
 func (t *Topics[T]) Bounded() *Topics[T] {
-	t.bounded = true
+	t.set.bounded = true
 	return t
 }
 
 // ReportTo commits the positions of snapshots to a consumer group, for tools that show lag. The
 // source does not join the group, and does not resume from it.
 func (t *Topics[T]) ReportTo(group string) *Topics[T] {
-	if t.reportTo = group; group == "" {
-		t.invalid = errors.New("kafka: ReportTo: the group has no name")
+	if t.set.reportTo = group; group == "" {
+		t.set.invalid = errors.New("kafka: ReportTo: the group has no name")
 	}
 	return t
 }
 
 // SkipTombstones passes over records without a value.
 func (t *Topics[T]) SkipTombstones() *Topics[T] {
-	t.skipTombstones = true
+	t.set.skipTombstones = true
 	return t
 }
 
 // Compacted allows compacted topics. If compaction removes a record that a restored task must emit
 // again, the topology fails.
 func (t *Topics[T]) Compacted() *Topics[T] {
-	t.compacted = true
+	t.set.compacted = true
 	return t
 }
 
@@ -215,12 +229,12 @@ func (t *Topics[T]) Compacted() *Topics[T] {
 // record, after truncation where the log was cut, and in a recreated topic at its beginning. With
 // Matching, the partitions of a deleted topic end.
 func (t *Topics[T]) AcceptLoss() *Topics[T] {
-	t.acceptLoss = true
+	t.set.acceptLoss = true
 	return t
 }
 
 // Endless reports whether the source never ends; see stream.Source.
-func (t *Topics[T]) Endless() bool { return !t.bounded }
+func (t *Topics[T]) Endless() bool { return !t.set.bounded }
 
 func (s *settings) check() error {
 	for _, topic := range slices.Concat(s.topics, s.except) {

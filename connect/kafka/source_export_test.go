@@ -14,7 +14,7 @@ func TopicID(id [16]byte) string { return topicID(id).String() }
 // Resume opens a partition at a stored position. It returns the name under which the source lists
 // the partition, and the offset of the next record.
 func Resume(ctx context.Context, t *Topics[string], name, stored string) (string, int64, error) {
-	c, err := newConsumer(t.settings, 1)
+	c, err := newConsumer(*t.set, 1)
 	if err != nil {
 		return "", 0, err
 	}
@@ -23,8 +23,8 @@ func Resume(ctx context.Context, t *Topics[string], name, stored string) (string
 	if err := json.Unmarshal([]byte(stored), &at); err != nil {
 		return "", 0, err
 	}
-	opened, err := input[string]{c, func(partitionID) (decodeFunc[string], error) { return nil, nil }}.Open(ctx, name, at)
-	r, _ := opened.(*reader[string])
+	opened, err := c.Open(ctx, name, at)
+	r, _ := opened.(*reader)
 	for err == nil && len(r.runs) == 0 {
 		_, err = r.advance(ctx)
 		time.Sleep(time.Millisecond)

@@ -12,8 +12,8 @@ import (
 // at least until: there FromTime begins. It waits for transactions that were open at the first start.
 // The time must have passed by then. Like Bounded, it holds as it was when the source first started.
 func (t *Topics[T]) UntilTime(until time.Time) *Topics[T] {
-	if t.until, t.bounded = until, true; until.UnixMilli() <= 0 {
-		t.invalid = fmt.Errorf("kafka: UntilTime: %v is not after the start of 1970, so the source would read nothing: give a later time", until)
+	if t.set.until, t.set.bounded = until, true; until.UnixMilli() <= 0 {
+		t.set.invalid = fmt.Errorf("kafka: UntilTime: %v is not after the start of 1970, so the source would read nothing: give a later time", until)
 	}
 	return t
 }
@@ -22,11 +22,11 @@ func (t *Topics[T]) UntilTime(until time.Time) *Topics[T] {
 // those that are yet to be written. Call it once for each topic. Like Bounded, it holds as it was
 // when the source first started.
 func (t *Topics[T]) UntilOffsets(topic string, ends map[int32]int64) *Topics[T] {
-	if t.bounded = true; t.untilOffsets == nil {
-		t.untilOffsets = map[partitionID]int64{}
+	if t.set.bounded = true; t.set.untilOffsets == nil {
+		t.set.untilOffsets = map[partitionID]int64{}
 	}
 	for number, end := range ends {
-		t.untilOffsets[partitionID{topic, number}] = end
+		t.set.untilOffsets[partitionID{topic, number}] = end
 	}
 	return t
 }

@@ -21,83 +21,74 @@ import (
 
 // Plain is the format of records that are all written with one schema, and do not name it. The schema
 // is JSON, as in an .avsc file. If it is "", it is derived from the struct T.
-func Plain[T any](schema string) format.Format[T] { return newFormat[T](schema) }
+func Plain[T any](schema string) format.Format[T] { return newFormat[T](nil, schema) }
 
 // Registered is the format of records that begin with the id of their schema in a registry.
 //
 // A source resolves the schema of each record to the given one, by Avro's rules. A sink writes with
 // the given one, which it finds under r.Subject. If it is "", it is derived from the struct T.
 func Registered[T any](r format.Registry, schema string) format.Format[T] {
-	f, client := newFormat[T](schema), registry.Client(r)
-	f.registry = &client
-	f.writers = registry.NewCache(f.resolve)
-	f.id = registry.NewCache(func(ctx context.Context, _ uint32) (uint32, error) {
-		own, _ := f.schema()
-		return client.ID(ctx, own.String())
-	})
-	return f
+	return newFormat[T](&r, schema)
 }
 
-type avroFormat[T any] struct {
-	framing.Delimited
-	schema func() (*schema, error)
+func newFormat[T any](r *format.Registry, schema string) format.Format[T] {
+	derive := func() (*avro.Schema, error) { return avro.SchemaFor[T]() }
+	return framing.Format[T](newCoder(reflect.TypeFor[T](), r, schema, derive))
+}
+
+// A coder implements framing.Coder.
+type coder struct {
+	values reflect.Type
+	parse  func() error // sets own, once
+	own    *schema
 
 	registry *registry.Client              // nil if it is plain
 	writers  *registry.Cache[*avro.Schema] // each resolved to the format's
 	id       *registry.Cache[uint32]       // one entry: of the format's schema
 }
 
-func newFormat[T any](text string) *avroFormat[T] {
-	return &avroFormat[T]{schema: sync.OnceValues(func() (*schema, error) {
+func newCoder(t reflect.Type, r *format.Registry, text string, derive func() (*avro.Schema, error)) framing.Coder {
+	c := &coder{values: t, registry: (*registry.Client)(r)}
+	c.parse = sync.OnceValue(func() (err error) {
+		var s *avro.Schema
 		if text == "" {
-			s, err := avro.SchemaFor[T]()
-			if err != nil {
-				return nil, fmt.Errorf("no Avro schema can be derived from %v: %w: give one", reflect.TypeFor[T](), err)
+			if s, err = derive(); err != nil {
+				return fmt.Errorf("no Avro schema can be derived from %v: %w: give one", t, err)
 			}
-			return newSchema(s), nil
+		} else if s, err = avro.Parse(text); err != nil {
+			return fmt.Errorf("the Avro schema is invalid: %w", err)
 		}
-		s, err := avro.Parse(text)
-		if err != nil {
-			return nil, fmt.Errorf("the Avro schema is invalid: %w", err)
-		}
-		return newSchema(s), nil
-	})}
+		c.own = newSchema(s)
+		return nil
+	})
+	c.writers = registry.NewCache(c.resolve)
+	c.id = registry.NewCache(func(ctx context.Context, _ uint32) (uint32, error) { return c.registry.ID(ctx, c.own.String()) })
+	return c
 }
 
-func (f *avroFormat[T]) NewDecoder() (format.Decoder[T], error) { return f.coder(false) }
-
-func (f *avroFormat[T]) NewEncoder() (format.Encoder[T], error) { return f.coder(true) }
-
-func (f *avroFormat[T]) coder(writing bool) (interface {
-	format.Decoder[T]
-	format.Encoder[T]
-}, error) {
-	own, err := f.schema()
-	if err != nil {
-		return nil, err
+func (c *coder) Check(writing bool) error {
+	if err := c.parse(); err != nil {
+		return err
 	}
-	t := reflect.TypeFor[T]()
-	if err := fits(t, own.root, writing, map[any]bool{}); err != nil {
-		return nil, fmt.Errorf("%v does not fit its Avro schema: %w", t, err)
+	if err := fits(c.values, c.own.root, writing, map[any]bool{}); err != nil {
+		return fmt.Errorf("%v does not fit its Avro schema: %w", c.values, err)
 	}
-	if f.registry != nil {
-		if err := f.registry.Check(writing); err != nil {
-			return nil, err
-		}
+	if c.registry == nil {
+		return nil
 	}
-	return &coder[T]{f, own}, nil
+	return c.registry.Check(writing)
 }
 
 // resolve returns the schema that reads the records of an id as the format's own.
-func (f *avroFormat[T]) resolve(ctx context.Context, id uint32) (*avro.Schema, error) {
-	found, err := f.registry.Schema(ctx, id)
+func (c *coder) resolve(ctx context.Context, id uint32) (*avro.Schema, error) {
+	found, err := c.registry.Schema(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	if found.Type != sr.TypeAvro {
 		return nil, fmt.Errorf("it is of type %v, and not Avro", found.Type)
 	}
-	texts, err := f.registry.References(ctx, found)
+	texts, err := c.registry.References(ctx, found)
 	if err != nil {
 		return nil, err
 	}
@@ -109,10 +100,9 @@ func (f *avroFormat[T]) resolve(ctx context.Context, id uint32) (*avro.Schema, e
 			return nil, fmt.Errorf("it is invalid: %w", err)
 		}
 	}
-	own, _ := f.schema()
-	resolved, err := avro.Resolve(writer, own.Schema)
+	resolved, err := avro.Resolve(writer, c.own.Schema)
 	if err == nil {
-		err = sameUnits(own.root, newSchema(writer).root, "", map[any]bool{})
+		err = sameUnits(c.own.root, newSchema(writer).root, "", map[any]bool{})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("it cannot be read with the source's schema: %w", err)
@@ -120,14 +110,9 @@ func (f *avroFormat[T]) resolve(ctx context.Context, id uint32) (*avro.Schema, e
 	return resolved, nil
 }
 
-type coder[T any] struct {
-	*avroFormat[T]
-	own *schema
-}
-
 var skipUnknown = []avro.Opt{avro.SkipUnknown()}
 
-func (c *coder[T]) Decode(ctx context.Context, record []byte, v *T) error {
+func (c *coder) Decode(ctx context.Context, record []byte, v any) error {
 	err := framing.CheckSize(ctx, len(record))
 	s, body := c.own.Schema, record
 	if err == nil && c.registry != nil {
@@ -146,7 +131,7 @@ func (c *coder[T]) Decode(ctx context.Context, record []byte, v *T) error {
 	return err
 }
 
-func (c *coder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
+func (c *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
 	out := dst
 	if c.registry != nil {
 		id, err := c.id.Get(ctx, 0)
@@ -165,8 +150,7 @@ func (c *coder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error)
 	return out, nil
 }
 
-// AppendKey implements format.KeyEncoder.
-func (c *coder[T]) AppendKey(dst []byte, v *T) ([]byte, error) {
+func (c *coder) AppendKey(dst []byte, v any) ([]byte, error) {
 	out, err := c.own.AppendEncode(dst, v)
 	if err == nil && c.own.hasMaps {
 		sortMaps(c.own.root, out[len(dst):])

@@ -26,31 +26,27 @@ const maxDepth = 100
 
 // Plain is the format of records that are messages of type T and nothing else. An empty record is a
 // message whose fields all have their defaults.
-func Plain[T proto.Message]() format.Format[T] { return newFormat[T]() }
+func Plain[T proto.Message]() format.Format[T] { return newFormat[T](nil) }
 
 // Registered is the format of records that begin with the id of their schema in a registry, and with
 // the place of their message in that schema.
 //
 // A source refuses a record whose message has another name than T's, packages aside. A sink writes
 // the id of the newest schema of r.Subject, which must have that message. It never registers one.
-func Registered[T proto.Message](r format.Registry) format.Format[T] {
-	f, client := newFormat[T](), registry.Client(r)
-	f.registry = &client
-	f.outlines = registry.NewCache(func(ctx context.Context, id uint32) (*outline, error) {
-		found, err := client.Schema(ctx, id)
-		if err != nil {
-			return nil, err
-		}
-		return outlineOf(found)
-	})
-	f.prefix = registry.NewCache(func(ctx context.Context, _ uint32) ([]byte, error) { return prefixOf(ctx, client, f.name) })
-	return f
+func Registered[T proto.Message](r format.Registry) format.Format[T] { return newFormat[T](&r) }
+
+func newFormat[T proto.Message](r *format.Registry) format.Format[T] {
+	get := func(v any) proto.Message { return *v.(*T) }
+	set := func(v any, m proto.Message) { *v.(*T) = m.(T) }
+	return framing.Format[T](newCoder(new(T), r, get, set))
 }
 
-// A protoFormat has no state of a goroutine, and so is its own decoder and encoder.
-type protoFormat[T proto.Message] struct {
-	framing.Delimited
-	message protoreflect.MessageType // nil if T does not tell it
+// A coder implements framing.Coder.
+type coder struct {
+	values  reflect.Type
+	get     func(v any) proto.Message
+	set     func(v any, m proto.Message)
+	message protoreflect.MessageType // nil if the type does not tell it
 	name    string                   // within its package
 
 	registry *registry.Client // nil if it is plain
@@ -58,34 +54,31 @@ type protoFormat[T proto.Message] struct {
 	prefix   *registry.Cache[[]byte] // one entry: what the written records begin with
 }
 
-func newFormat[T proto.Message]() (f *protoFormat[T]) {
-	f = &protoFormat[T]{}
-	defer func() { _ = recover() }() // only a generated message knows its type when it is nil
-	var none T
-	d := none.ProtoReflect().Descriptor()
-	f.name = strings.TrimPrefix(string(d.FullName()), string(d.ParentFile().Package())+".")
-	f.message = none.ProtoReflect().Type()
+func newCoder(zero any, r *format.Registry, get func(any) proto.Message, set func(any, proto.Message)) framing.Coder {
+	f := &coder{values: reflect.TypeOf(zero).Elem(), get: get, set: set, registry: (*registry.Client)(r)}
+	f.describe(get(zero))
+	f.outlines = registry.NewCache(func(ctx context.Context, id uint32) (*outline, error) {
+		found, err := f.registry.Schema(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		return outlineOf(found)
+	})
+	f.prefix = registry.NewCache(func(ctx context.Context, _ uint32) ([]byte, error) { return prefixOf(ctx, *f.registry, f.name) })
 	return f
 }
 
-func (f *protoFormat[T]) NewDecoder() (format.Decoder[T], error) {
-	if err := f.check(false); err != nil {
-		return nil, err
-	}
-	return f, nil
+func (f *coder) describe(none proto.Message) {
+	defer func() { _ = recover() }() // only a generated message knows its type when it is nil
+	d := none.ProtoReflect().Descriptor()
+	f.name = strings.TrimPrefix(string(d.FullName()), string(d.ParentFile().Package())+".")
+	f.message = none.ProtoReflect().Type()
 }
 
-func (f *protoFormat[T]) NewEncoder() (format.Encoder[T], error) {
-	if err := f.check(true); err != nil {
-		return nil, err
-	}
-	return f, nil
-}
-
-func (f *protoFormat[T]) check(writing bool) error {
+func (f *coder) Check(writing bool) error {
 	switch {
 	case f.message == nil:
-		return fmt.Errorf("%v is no generated Protobuf message: use a pointer to one", reflect.TypeFor[T]())
+		return fmt.Errorf("%v is no generated Protobuf message: use a pointer to one", f.values)
 	case f.registry == nil:
 		return nil
 	case writing && f.registry.Register:
@@ -94,7 +87,7 @@ func (f *protoFormat[T]) check(writing bool) error {
 	return f.registry.Check(writing)
 }
 
-func (f *protoFormat[T]) Decode(ctx context.Context, record []byte, v *T) error {
+func (f *coder) Decode(ctx context.Context, record []byte, v any) error {
 	if err := framing.CheckSize(ctx, len(record)); err != nil {
 		return err
 	}
@@ -116,12 +109,12 @@ func (f *protoFormat[T]) Decode(ctx context.Context, record []byte, v *T) error 
 		}
 		return fmt.Errorf("%s%s", f.place(body, len(record)-len(body)), wording(err))
 	}
-	*v = m.(T)
+	f.set(v, m)
 	return nil
 }
 
 // place names the first field of a message that cannot be decoded, which the library does not.
-func (f *protoFormat[T]) place(body []byte, at int) string {
+func (f *coder) place(body []byte, at int) string {
 	for len(body) > 0 {
 		number, _, _ := protowire.ConsumeTag(body)
 		_, _, size := protowire.ConsumeField(body)
@@ -143,8 +136,8 @@ func wording(err error) string {
 	return strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0")
 }
 
-func (f *protoFormat[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
-	if !(*v).ProtoReflect().IsValid() {
+func (f *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
+	if !f.get(v).ProtoReflect().IsValid() {
 		return dst, errors.New("the message is nil")
 	}
 	out := dst
@@ -165,7 +158,6 @@ func (f *protoFormat[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, 
 	return out, nil
 }
 
-// AppendKey implements format.KeyEncoder.
-func (*protoFormat[T]) AppendKey(dst []byte, v *T) ([]byte, error) {
-	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, *v)
+func (f *coder) AppendKey(dst []byte, v any) ([]byte, error) {
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, f.get(v))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored"
 )
@@ -38,28 +39,16 @@ func (t *table) positions(e *savepoint.Entry, put func(Row) bool) bool {
 	return true
 }
 
-// partitions reads what a task of a source of package connect leaves; see appendPosition there.
+// partitions reads what a task of a source of package connect leaves.
 func partitions(left []byte) (all []Row, ok bool) {
-	r := position.Reader{B: left}
-	r.Text() // the connector
-	if r.B, ok = bytes.CutPrefix(r.B, fmt.Append(nil, "partitions", stored.Partitions, " ")); !ok {
-		return nil, false
-	}
-	_, _, _, _, _ = r.Uvarint(), r.Byte(), r.Uvarint(), r.Uvarint(), r.Varint() // tasks, the listing, the next id, the newest time
-	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
-		_, name, _, _, flags := r.Uvarint(), r.Text(), r.Text(), r.Uvarint(), r.Byte() // id, name, group, predecessor
-		_, _, _, _ = r.Varint(), r.Varint(), r.Varint(), r.Varint()                    // its ids, and its clock
-		at := r.Text()
-		if !json.Valid(at) {
-			return nil, false
-		}
-		row := Row{Key: textJSON(string(name)), Value: plainJSON(at)}
-		if flags&1 != 0 {
+	ok = source.Inspect(left, func(name string, at json.RawMessage, ended bool) {
+		row := Row{Key: textJSON(name), Value: plainJSON(at)}
+		if ended {
 			row.Note = "it has ended"
 		}
 		all = append(all, row)
-	}
-	return all, !r.Bad && len(r.B) == 0
+	})
+	return all, ok
 }
 
 // place reads what a task of spout.Generate, files.Lines or a source of package jetstream leaves.

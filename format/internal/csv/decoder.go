@@ -24,8 +24,15 @@ var (
 
 // A Decoder decodes the rows of one file or partition, on one goroutine.
 type Decoder[T any] struct {
-	decoder
-	value T // the places of the fields are in it
+	splitter // the core; to embed that would compile all its methods for each type
+	core     *decoder
+	value    T // the places of the fields are in it
+}
+
+type splitter interface {
+	Header(text []byte, atEnd bool) (int, error)
+	Split(text []byte, atEnd bool) (int, []byte, error)
+	sizes.Passer
 }
 
 // decoder is the part of a Decoder that does not depend on its type.
@@ -46,14 +53,21 @@ type decoder struct {
 }
 
 // NewDecoder returns a decoder, or why the type or the options cannot work.
-func NewDecoder[T any](o Options) (*Decoder[T], error) {
-	d := &Decoder[T]{decoder: decoder{Options: o}}
+func NewDecoder[T any](o Options) (d *Decoder[T], err error) {
+	d = new(Decoder[T])
+	d.core, err = newDecoder(o, &d.value)
+	d.splitter = d.core
+	return d, err
+}
+
+func newDecoder(o Options, value any) (*decoder, error) {
+	d := &decoder{Options: o}
 	d.clock.Options = &d.Options
 	err := o.check()
 	if err != nil {
 		return nil, err
 	}
-	if d.fields, err = fieldsOf(reflect.ValueOf(&d.value).Elem(), unmarshaler); err != nil {
+	if d.fields, err = fieldsOf(reflect.ValueOf(value).Elem(), unmarshaler); err != nil {
 		return nil, err
 	}
 	if o.Columns != nil {
@@ -69,6 +83,21 @@ func NewDecoder[T any](o Options) (*Decoder[T], error) {
 
 // Decode implements format.Decoder.
 func (d *Decoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
+	var zero T
+	d.value = zero
+	if err := d.core.read(ctx, record); err != nil {
+		return err
+	}
+	*v = d.value
+	err := d.core.checkBreaks(record) // it overwrites d.value
+	if err != nil {
+		*v = zero
+	}
+	return err
+}
+
+// read is decode, with the checks of the whole record.
+func (d *decoder) read(ctx context.Context, record []byte) error {
 	if d.table == nil {
 		return bolt.Permanent(errors.New("format.CSV: a record that is not in a file has no header: name its columns with format.Columns"))
 	}
@@ -82,20 +111,10 @@ func (d *Decoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
 	if d.oneText() && d.Columns == nil && bytes.Equal(trim(record), d.line) {
 		return fmt.Errorf("%s is a value of the only column, or its header again: remove the row, or give it other quotes than the header", show(record))
 	}
-	var zero T
-	d.value = zero
 	if err := d.decode(record); err != nil {
 		return err
 	}
-	if err := d.checkTotals(); err != nil {
-		return err
-	}
-	*v = d.value
-	err := d.checkBreaks(record) // it overwrites d.value
-	if err != nil {
-		*v = zero
-	}
-	return err
+	return d.checkTotals()
 }
 
 // decode sets the fields to the cells of a record.

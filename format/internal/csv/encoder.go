@@ -19,7 +19,7 @@ import (
 // An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the
 // same values; what it would not is an error here.
 type Encoder[T any] struct {
-	encoder
+	core  *encoder
 	value T // the places of the fields are in it
 }
 
@@ -32,12 +32,18 @@ type encoder struct {
 }
 
 // NewEncoder returns an encoder, or why the type or the options cannot work.
-func NewEncoder[T any](o Options) (*Encoder[T], error) {
-	e := &Encoder[T]{encoder: encoder{Options: o}}
+func NewEncoder[T any](o Options) (e *Encoder[T], err error) {
+	e = new(Encoder[T])
+	e.core, err = newEncoder(o, &e.value)
+	return e, err
+}
+
+func newEncoder(o Options, value any) (*encoder, error) {
+	e := &encoder{Options: o}
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	columns, err := fieldsOf(reflect.ValueOf(&e.value).Elem(), marshaler)
+	columns, err := fieldsOf(reflect.ValueOf(value).Elem(), marshaler)
 	if err != nil {
 		return nil, err
 	}
@@ -57,19 +63,19 @@ func NewEncoder[T any](o Options) (*Encoder[T], error) {
 // Append implements format.Encoder.
 func (e *Encoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
 	e.value = *v
-	return e.appendRow(ctx, dst)
+	return e.core.appendRow(ctx, dst)
 }
 
 // AppendHeader implements format.FileEncoder.
-func (e *encoder) AppendHeader(dst []byte) []byte {
-	if e.Columns != nil {
+func (e *Encoder[T]) AppendHeader(dst []byte) []byte {
+	if e.core.Columns != nil {
 		return dst
 	}
-	return e.AppendRecord(dst, e.line)
+	return e.AppendRecord(dst, e.core.line)
 }
 
 // AppendRecord implements format.FileEncoder.
-func (e *encoder) AppendRecord(dst, record []byte) []byte {
+func (e *Encoder[T]) AppendRecord(dst, record []byte) []byte {
 	return append(append(dst, record...), '\n')
 }
 

@@ -102,18 +102,6 @@ type Timed interface {
 	ForgetTime()
 }
 
-// A Kinded input names its connector. It takes no positions that another one has left.
-type Kinded interface{ SourceKind() string }
-
-// A Leaver is an input that adds to a position what the next program could not know.
-type Leaver[P any] interface{ Leaving(at P) P }
-
-// A Resumer is an input that ends the partitions which its program does not read, and lists them on.
-type Resumer[P any] interface {
-	// Resumes reports whether this program reads on in a partition that has ended at a position.
-	Resumes(partition string, at P) bool
-}
-
 // ErrOtherSource occurs when a reader gets what another kind of source has left.
 var ErrOtherSource = OtherInput(errors.New("its positions are those of another kind of source"))
 

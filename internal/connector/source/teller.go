@@ -1,4 +1,4 @@
-package connect
+package source
 
 import (
 	"context"
@@ -17,27 +17,27 @@ const (
 )
 
 // A teller passes positions to a Reporter or a Releaser, on a goroutine of its own. The newest count.
-type teller[P Position] struct {
-	tell func(context.Context, map[string]P) error // nil: there is nobody to tell
-	what string                                    // for the log
+type teller struct {
+	tell func(context.Context, map[string]Position) error // nil: there is nobody to tell
+	what string                                           // for the log
 	task msgid.Alias
 	warn func(what string, cause error) // nil until the source is called
 
 	mu     sync.Mutex
-	newest func() map[string]P // nil: all is told
-	fails  bool                // the last try has, and that is logged
-	more   chan struct{}       // nil until the goroutine runs
+	newest func() map[string]Position // nil: all is told
+	fails  bool                       // the last try has, and that is logged
+	more   chan struct{}              // nil until the goroutine runs
 	stop   context.CancelFunc
 	done   sync.WaitGroup
 }
 
 // Stored implements reading.Reporter.
-func (r *reader[T, P]) Stored(at []byte) { r.pass(&r.reports, at) }
+func (r *reader) Stored(at []byte) { r.pass(&r.reports, at) }
 
 // Release implements spout.Releaser.
-func (r *reader[T, P]) Release(at []byte) { r.pass(&r.releases, at) }
+func (r *reader) Release(at []byte) { r.pass(&r.releases, at) }
 
-func (r *reader[T, P]) pass(t *teller[P], at []byte) {
+func (r *reader) pass(t *teller, at []byte) {
 	if t.tell == nil {
 		return
 	}
@@ -45,10 +45,10 @@ func (r *reader[T, P]) pass(t *teller[P], at []byte) {
 	if r.task != nil {
 		t.warn = r.task.Warn
 	}
-	t.newest = func() map[string]P {
-		var then table[T, P]
+	t.newest = func() map[string]Position {
+		then := table{positions: r.positions}
 		_ = then.decode(at, r.self.Parallel) // it is this reader's own
-		positions := make(map[string]P, len(then.all))
+		positions := make(map[string]Position, len(then.all))
 		for _, p := range then.all {
 			positions[p.name] = p.at
 		}
@@ -71,7 +71,7 @@ func (r *reader[T, P]) pass(t *teller[P], at []byte) {
 	}
 }
 
-func (t *teller[P]) run(ctx context.Context) {
+func (t *teller) run(ctx context.Context) {
 	for {
 		select {
 		case <-t.more:
@@ -88,7 +88,7 @@ func (t *teller[P]) run(ctx context.Context) {
 }
 
 // try tells the newest positions, and reports whether that is done.
-func (t *teller[P]) try(ctx context.Context, within time.Duration) bool {
+func (t *teller) try(ctx context.Context, within time.Duration) bool {
 	t.mu.Lock()
 	positions := t.newest
 	t.newest = nil
@@ -111,7 +111,7 @@ func (t *teller[P]) try(ctx context.Context, within time.Duration) bool {
 }
 
 // close tells the last positions, which no later snapshot would bring.
-func (t *teller[P]) close() {
+func (t *teller) close() {
 	if t.stop != nil {
 		t.stop()
 		t.done.Wait()

@@ -1,4 +1,4 @@
-package connect
+package source
 
 import (
 	"bytes"
@@ -6,12 +6,25 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"testing"
 
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/testkit/must"
 )
+
+type offset int64
+
+func (o offset) At() int64 { return int64(o) }
+
+func at(o offset) Position { return Position{int64(o), &o} }
+
+func newTable() *table {
+	t := &table{positions: reflect.TypeFor[offset]()}
+	t.reset()
+	return t
+}
 
 // Stored positions name the task of each partition, so these results never change.
 func TestOwner(t *testing.T) {
@@ -36,7 +49,7 @@ const golden = "706172746974696f6e73312002011005ffffffffffffffffff010400036f6c64
 
 // A damaged position is refused, where it would else give a table that no reads lead to.
 func TestPositionOfNoTable(t *testing.T) {
-	type part = partition[int, Offset]
+	type part = partition
 	first := &part{name: "a"}
 	for name, c := range map[string]struct {
 		all  []*part
@@ -48,8 +61,10 @@ func TestPositionOfNoTable(t *testing.T) {
 		"a name that follows itself":   {[]*part{first, {id: 1, name: "a", after: first}}, errPosition},
 		"ids that begin again":         {[]*part{{id: math.MaxUint64, name: "b"}, first}, errPosition},
 	} {
-		var stored, read table[int, Offset]
-		stored.reset()
+		stored, read := newTable(), newTable()
+		for _, p := range c.all {
+			p.at = at(0)
+		}
 		stored.all, stored.nextID = c.all, c.all[len(c.all)-1].id+1
 		if err := read.decode(must.Get(stored.appendPosition(nil, 2)), 2); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
@@ -58,13 +73,12 @@ func TestPositionOfNoTable(t *testing.T) {
 }
 
 func FuzzPosition(f *testing.F) {
-	var sample table[int, Offset]
-	sample.reset()
-	old := &partition[int, Offset]{name: "old", group: "log", at: 7, base: 2, clock: eventtime.Clock{Next: 9, Last: -3, Leap: 11}}
+	sample := newTable()
+	old := &partition{name: "old", group: "log", at: at(7), base: 2, clock: eventtime.Clock{Next: 9, Last: -3, Leap: 11}}
 	sample.add(old)
-	sample.add(&partition[int, Offset]{id: 2, name: "new", group: "log", after: old})
-	sample.add(&partition[int, Offset]{id: 3, name: "done", ended: true, at: 1})
-	sample.add(&partition[int, Offset]{id: 4, name: "quiet", idle: true})
+	sample.add(&partition{id: 2, name: "new", group: "log", after: old, at: at(0)})
+	sample.add(&partition{id: 3, name: "done", ended: true, at: at(1)})
+	sample.add(&partition{id: 4, name: "quiet", idle: true, at: at(0)})
 	sample.listed, sample.atOnce = true, 16
 	position := must.Get(sample.appendPosition(nil, 2))
 	if got := hex.EncodeToString(position); got != golden {
@@ -72,7 +86,7 @@ func FuzzPosition(f *testing.F) {
 	}
 	f.Add(position)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		var first, second table[int, Offset]
+		first, second := newTable(), newTable()
 		if err := first.decode(data, 2); err != nil {
 			if bytes.Equal(data, position) {
 				t.Fatal(err)

@@ -1,4 +1,4 @@
-package connect
+package source
 
 import (
 	"encoding/binary"
@@ -29,14 +29,14 @@ const (
 )
 
 // record begins a read; made records it.
-func (r *reader[T, P]) record(kind byte) []byte { return append(r.read[:0], kind) }
+func (r *reader) record(kind byte) []byte { return append(r.read[:0], kind) }
 
-func (r *reader[T, P]) made(read []byte) {
+func (r *reader) made(read []byte) {
 	r.read = read
 	r.task.Record(string(read))
 }
 
-func (r *reader[T, P]) recordFound(p *partition[T, P]) error {
+func (r *reader) recordFound(p *partition) error {
 	read, err := p.append(r.record(readFound))
 	if err != nil {
 		return bolt.Permanent(err)
@@ -45,26 +45,26 @@ func (r *reader[T, P]) recordFound(p *partition[T, P]) error {
 	return nil
 }
 
-func (r *reader[T, P]) recordTurn(p *partition[T, P], records int, exceeded sizes.Limit) {
+func (r *reader) recordTurn(p *partition, records int, exceeded sizes.Limit) {
 	read := binary.AppendUvarint(r.record(readTurn), p.id)
 	if exceeded != 0 {
 		read = binary.AppendUvarint(binary.AppendUvarint(r.record(readTooLong), p.id), uint64(exceeded))
 	}
-	read = binary.AppendVarint(binary.AppendUvarint(read, uint64(records)), p.at.At())
-	if mark, verdicts := fingerprint(&p.at), r.steps.Blame.Verdicts; mark != 0 || len(verdicts) > 0 {
+	read = binary.AppendVarint(binary.AppendUvarint(read, uint64(records)), p.at.Offset)
+	if mark, verdicts := fingerprint(p.at.Value), r.steps.Blame.Verdicts; mark != 0 || len(verdicts) > 0 {
 		read = append(binary.AppendUvarint(read, mark), verdicts...)
 	}
 	r.made(read)
 }
 
 func fingerprint(at any) uint64 {
-	if f, ok := at.(Fingerprinter); ok {
+	if f, ok := at.(fingerprinter); ok {
 		return uint64(f.Fingerprint())
 	}
 	return 0
 }
 
-func (r *reader[T, P]) recordEnded(p *partition[T, P]) error {
+func (r *reader) recordEnded(p *partition) error {
 	at, err := p.position()
 	if err != nil {
 		return bolt.Permanent(err)
@@ -74,14 +74,14 @@ func (r *reader[T, P]) recordEnded(p *partition[T, P]) error {
 }
 
 // goIdle takes a partition out of the account of event time.
-func (r *reader[T, P]) goIdle(p *partition[T, P]) {
+func (r *reader) goIdle(p *partition) {
 	if r.setIdle(p); r.settle != nil {
 		r.settle()
 	}
 }
 
 // finish ends a partition.
-func (r *reader[T, P]) finish(p *partition[T, P]) {
+func (r *reader) finish(p *partition) {
 	if p.fetcher != nil {
 		p.fetcher.stop()
 		r.opened.Add(-1)
@@ -100,7 +100,7 @@ func (r *reader[T, P]) finish(p *partition[T, P]) {
 var errRead = bolt.Permanent(errors.New("connect: a recorded read does not fit the partitions of the snapshot: another source has written the log"))
 
 // repeat does again what an earlier incarnation has recorded.
-func (r *reader[T, P]) repeat(read string, out func(T)) error {
+func (r *reader) repeat(read string) error {
 	r.read = append(r.read[:0], read...)
 	d := &position.Reader{B: r.read}
 	var result error
@@ -132,14 +132,14 @@ func (r *reader[T, P]) repeat(read string, out func(T)) error {
 				mark = d.Uvarint()
 			}
 			r.steps.Blame.Begin(d.B)
-			return r.repeatTurn(p, records, end, mark, exceeded, out)
+			return r.repeatTurn(p, records, end, mark, exceeded)
 		case kind == readIdle:
 			r.goIdle(p)
 		case kind == readAwaited:
 			r.activate(p)
 		case kind == readEnded:
-			var at P
-			if err := decodePosition(p.name, d.Text(), &at); err != nil {
+			at, err := r.decodePosition(p.name, d.Text())
+			if err != nil {
 				return err
 			}
 			r.move(p, at)
@@ -157,7 +157,7 @@ var never atomic.Bool
 
 // repeatTurn emits the records of a recorded turn, or waits for them. It emits none before it has
 // all: a target would find the shifted records of a changed partition first, and blame the program.
-func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, mark uint64, exceeded sizes.Limit, out func(T)) error {
+func (r *reader) repeatTurn(p *partition, records int, end int64, mark uint64, exceeded sizes.Limit) error {
 	if p.fetcher == nil {
 		r.opened.Add(1)
 		r.begin(p)
@@ -167,17 +167,17 @@ func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, ma
 			"Later tasks may have processed them: bring these records back, or begin with another log", p.name, records, end, fmt.Sprintf(how, args...)))
 	}
 	if len(p.batches) == 0 {
-		return r.await(p, p.at.At())
+		return r.await(p, p.at.Offset)
 	}
 	b := r.gather(p, records)
-	n, at := min(records, len(b.values)-b.taken), p.at.At()
+	n, at := min(records, b.Len-b.taken), p.at.Offset
 	if n > 0 {
-		at = b.next[b.taken+n-1].At()
+		at = b.offset(b.taken + n - 1)
 	}
 	switch {
 	case at > end || n == records && at != end:
 		return differs("%d end at %d", n, at)
-	case n == records && mark != 0 && fingerprint(&b.next[b.taken+n-1]) != mark:
+	case n == records && mark != 0 && fingerprint(b.next.Index(b.taken+n-1).Addr().Interface()) != mark:
 		return differs("it has others")
 	case n == records:
 	case b.err == io.EOF:
@@ -193,7 +193,7 @@ func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, ma
 	}
 	r.task.Away(nil)
 	for records > 0 {
-		n, err := r.emit(p, records, &never, out)
+		n, err := r.emit(p, records, &never)
 		if err != nil {
 			return err
 		}
@@ -205,12 +205,12 @@ func (r *reader[T, P]) repeatTurn(p *partition[T, P], records int, end int64, ma
 }
 
 // gather joins the batches of a partition until the first one has so many records, and returns that.
-func (r *reader[T, P]) gather(p *partition[T, P], records int) *Batch[T, P] {
+func (r *reader) gather(p *partition, records int) *Batch {
 	b := p.batches[0]
-	for len(p.batches) > 1 && len(b.values)-b.taken < records {
+	for len(p.batches) > 1 && b.Len-b.taken < records {
 		next := p.batches[1]
 		b.join(next)
-		p.caughtUp, p.heardAt = !next.moved && next.err == nil, r.task.Now()
+		p.caughtUp, p.heardAt = !next.Moved && next.err == nil, r.task.Now()
 		p.batches = slices.Delete(p.batches, 1, 2)
 		p.fetcher.recycle(next)
 	}
@@ -218,7 +218,7 @@ func (r *reader[T, P]) gather(p *partition[T, P], records int) *Batch[T, P] {
 }
 
 // await waits for the records of a recorded turn that follow an offset.
-func (r *reader[T, P]) await(p *partition[T, P], at int64) error {
+func (r *reader) await(p *partition, at int64) error {
 	reason := r.absent(p)
 	if p.away == nil && p.caughtUp {
 		reason = fmt.Errorf("partition %s ends at offset %d, and had more records before the task was restored", p.name, at)

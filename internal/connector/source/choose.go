@@ -1,4 +1,4 @@
-package connect
+package source
 
 import (
 	"container/heap"
@@ -24,7 +24,7 @@ const (
 )
 
 // goOn ends the repetition of reads.
-func (r *reader[T, P]) goOn() error {
+func (r *reader) goOn() error {
 	r.task.Away(nil)
 	if err := r.resume(); err != nil {
 		return err
@@ -41,7 +41,7 @@ func (r *reader[T, P]) goOn() error {
 }
 
 // choose makes the next reads.
-func (r *reader[T, P]) choose(out func(T)) error {
+func (r *reader) choose() error {
 	if err := r.takeNews(); err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (r *reader[T, P]) choose(out func(T)) error {
 		r.review(now)
 	}
 	if p := r.line.next(); p != nil {
-		return r.turn(p, out)
+		return r.turn(p)
 	}
 	r.clocks.Vacant = r.nextID > 0 && r.left == 0 && r.task.IdleAfter() == 0
 	idle := r.listed && r.busy == 0 && r.unlisted == nil
@@ -75,12 +75,12 @@ func (r *reader[T, P]) choose(out func(T)) error {
 }
 
 // turn gives a partition its turn: for records, its end, or its error.
-func (r *reader[T, P]) turn(p *partition[T, P], out func(T)) error {
+func (r *reader) turn(p *partition) error {
 	switch b := p.batches[0]; {
-	case b.taken < len(b.values):
+	case b.taken < b.Len:
 		r.steps.Blame.Begin(nil)
 		exceeded := b.exceeded()
-		n, err := r.emit(p, len(b.values), r.yield, out)
+		n, err := r.emit(p, b.Len, r.yield)
 		if err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func (r *reader[T, P]) turn(p *partition[T, P], out func(T)) error {
 		}
 		r.finish(p)
 	default:
-		return p.failed(p.at.At(), b.err)
+		return p.failed(p.at.Offset, b.err)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (r *reader[T, P]) turn(p *partition[T, P], out func(T)) error {
 var errAnchor = errors.Join(spout.ErrIdle, position.ErrAnchor)
 
 // takeNews takes what the lister has found.
-func (r *reader[T, P]) takeNews() error {
+func (r *reader) takeNews() error {
 	n := r.lister.news()
 	if n == nil {
 		return nil
@@ -118,7 +118,7 @@ func (r *reader[T, P]) takeNews() error {
 		r.unlisted, r.reviewAt = n.err, 0
 	}
 	if len(n.forgotten) > 0 {
-		r.all = slices.DeleteFunc(r.all, func(p *partition[T, P]) bool { return n.forgotten[p] })
+		r.all = slices.DeleteFunc(r.all, func(p *partition) bool { return n.forgotten[p] })
 	}
 	for _, p := range n.found {
 		if p.id = r.nextID; p.after != nil && p.after.ended {
@@ -146,7 +146,7 @@ func (r *reader[T, P]) takeNews() error {
 }
 
 // review looks at all partitions: which have gone idle, and which are away. It is seldom due.
-func (r *reader[T, P]) review(now time.Duration) {
+func (r *reader) review(now time.Duration) {
 	after, due := r.task.IdleAfter(), time.Duration(math.MaxInt64)
 	var away error
 	absent := 0
@@ -191,7 +191,7 @@ func (r *reader[T, P]) review(now time.Duration) {
 }
 
 // absent returns why a partition has no batch for too long; nil if it has, or has caught up.
-func (r *reader[T, P]) absent(p *partition[T, P]) error {
+func (r *reader) absent(p *partition) error {
 	silent := r.task.Now() - p.heardAt
 	switch {
 	case p.away != nil:
@@ -205,29 +205,29 @@ func (r *reader[T, P]) absent(p *partition[T, P]) error {
 
 // A line is the partitions that wait for a turn. The one that is furthest behind in event time goes
 // first, so that few windows are open while a backlog is read; among equals, the one that came first.
-type line[T any, P Position] struct {
-	places  []place[T, P]
+type line struct {
+	places  []place
 	tickets uint64
 }
 
-type place[T any, P Position] struct {
+type place struct {
 	mark   int64
 	ticket uint64
-	of     *partition[T, P]
+	of     *partition
 }
 
-func (l *line[T, P]) offer(p *partition[T, P]) {
+func (l *line) offer(p *partition) {
 	if p.lined || len(p.batches) == 0 {
 		return
 	}
 	p.lined = true
 	l.tickets++
-	l.places = append(l.places, place[T, P]{p.clock.Last, l.tickets, p})
+	l.places = append(l.places, place{p.clock.Last, l.tickets, p})
 	heap.Fix(l, len(l.places)-1)
 }
 
 // next returns the partition whose turn it is; nil if none has a batch.
-func (l *line[T, P]) next() *partition[T, P] {
+func (l *line) next() *partition {
 	if len(l.places) == 0 {
 		return nil
 	}
@@ -239,16 +239,16 @@ func (l *line[T, P]) next() *partition[T, P] {
 
 // These implement heap.Interface. Push and Pop pass no value, since that would be allocated.
 
-func (l *line[T, P]) Len() int      { return len(l.places) }
-func (l *line[T, P]) Swap(i, j int) { l.places[i], l.places[j] = l.places[j], l.places[i] }
-func (l *line[T, P]) Push(any)      {}
+func (l *line) Len() int      { return len(l.places) }
+func (l *line) Swap(i, j int) { l.places[i], l.places[j] = l.places[j], l.places[i] }
+func (l *line) Push(any)      {}
 
-func (l *line[T, P]) Pop() any {
+func (l *line) Pop() any {
 	l.places = slices.Delete(l.places, len(l.places)-1, len(l.places))
 	return nil
 }
 
-func (l *line[T, P]) Less(i, j int) bool {
+func (l *line) Less(i, j int) bool {
 	a, b := &l.places[i], &l.places[j]
 	return a.mark < b.mark || a.mark == b.mark && a.ticket < b.ticket
 }

@@ -1,18 +1,17 @@
-package connect
+package source
 
 import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/eventtime"
 )
 
 // resumable returns the partitions that an earlier program has ended only because it did not read them.
-func (r *reader[T, P]) resumable() (all []*partition[T, P]) {
-	if in, ok := r.input.(reading.Resumer[P]); ok {
+func (r *reader) resumable() (all []*partition) {
+	if in, ok := r.input.Of.(Resumer); ok {
 		for _, p := range r.all {
-			if p.ended && in.Resumes(p.name, p.at) {
+			if p.ended && in.Resumes(p.name, p.at.Value) {
 				all = append(all, p)
 			}
 		}
@@ -22,9 +21,9 @@ func (r *reader[T, P]) resumable() (all []*partition[T, P]) {
 
 // resume finds them anew, each at its position. That precedes all other reads, which could end the
 // source, or take event time past their records.
-func (r *reader[T, P]) resume() error {
+func (r *reader) resume() error {
 	for _, was := range r.resumable() {
-		p := &partition[T, P]{id: r.nextID, name: was.name, group: was.group, base: was.at.At(), at: was.at, clock: eventtime.NewClock(was.name)}
+		p := &partition{id: r.nextID, name: was.name, group: was.group, base: was.at.Offset, at: was.at, clock: eventtime.NewClock(was.name)}
 		r.add(p)
 		r.admit(p)
 		if err := r.recordFound(p); err != nil {
@@ -36,7 +35,7 @@ func (r *reader[T, P]) resume() error {
 }
 
 // refuseEnded fails a task that has ended without such a partition. Under the same plan it is never called again.
-func (r *reader[T, P]) refuseEnded() error {
+func (r *reader) refuseEnded() error {
 	if all := r.resumable(); len(all) > 0 && r.final && r.left == 0 {
 		return bolt.Permanent(fmt.Errorf("the task has ended under a program that did not read partition %s, and cannot read the rest of it: "+
 			"run that program and drain it, then give the source another number of tasks, or begin from a savepoint", all[0].name))

@@ -1,25 +1,24 @@
-package connect
+package source
 
 import (
 	"context"
 	"fmt"
-	"runtime/debug"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/retry"
-	"github.com/askback/askback/msgid"
 )
 
 // A fetcher reads one partition ahead of its task. It has two batches, and waits while the task has both.
-type fetcher[T any, P Position] struct {
-	of       *reader[T, P]
+type fetcher struct {
+	of       *reader
 	name     string
-	at       P
-	reader   Reader[T, P] // nil until it is open, and after an error
-	free     chan *Batch[T, P]
+	at       Position
+	reader   any // nil until it is open, and after an error
+	free     chan *Batch
 	caughtUp bool      // as it has reported last
 	added    bool      // its last Read had records
 	failed   error     // of Wait: it is the result of the next fetch
@@ -40,19 +39,19 @@ const (
 )
 
 // An inbox holds the batches that have been fetched.
-type inbox[T any, P Position] struct {
+type inbox struct {
 	mu      sync.Mutex
-	batches []*Batch[T, P]
+	batches []*Batch
 }
 
-func (in *inbox[T, P]) put(b *Batch[T, P]) {
+func (in *inbox) put(b *Batch) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.batches = append(in.batches, b)
 }
 
 // take returns all batches. The slice that it took before is used again.
-func (in *inbox[T, P]) take(spare []*Batch[T, P]) []*Batch[T, P] {
+func (in *inbox) take(spare []*Batch) []*Batch {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	taken := in.batches
@@ -61,11 +60,16 @@ func (in *inbox[T, P]) take(spare []*Batch[T, P]) []*Batch[T, P] {
 }
 
 // begin gives a partition its fetcher. The caller has counted it in opened.
-func (r *reader[T, P]) begin(p *partition[T, P]) {
-	f := &fetcher[T, P]{of: r, name: p.name, at: p.at, free: make(chan *Batch[T, P], 2)}
+func (r *reader) begin(p *partition) {
+	f := &fetcher{of: r, name: p.name, at: p.at, free: make(chan *Batch, 2)}
 	p.fetcher, p.heardAt = f, r.task.Now()
 	for range cap(f.free) {
-		f.free <- &Batch[T, P]{of: p, origins: origins{keep: r.steps.Blame.NeedsRaw}}
+		b := r.input.NewBatch()
+		if b.values.Type() == reflect.TypeFor[[]InPlace]() {
+			b.values = reflect.New(r.values).Elem()
+		}
+		b.of, b.origins.keep = p, r.steps.Blame.NeedsRaw
+		f.free <- b
 	}
 	if r.wake == nil {
 		f.stop = f.close
@@ -77,7 +81,7 @@ func (r *reader[T, P]) begin(p *partition[T, P]) {
 }
 
 // fetchAll fetches on the task's goroutine.
-func (r *reader[T, P]) fetchAll() {
+func (r *reader) fetchAll() {
 	for _, p := range r.all {
 		if f := p.fetcher; f != nil && !f.over && len(f.free) > 0 {
 			f.fetch(r.ctx, <-f.free)
@@ -86,12 +90,12 @@ func (r *reader[T, P]) fetchAll() {
 }
 
 // recycle takes back a batch that is done. Its values are dropped, so that they hold no memory.
-func (f *fetcher[T, P]) recycle(b *Batch[T, P]) {
-	clear(b.values)
+func (f *fetcher) recycle(b *Batch) {
+	truncate(b.values, 0)
 	f.free <- b
 }
 
-func (f *fetcher[T, P]) run(ctx context.Context) {
+func (f *fetcher) run(ctx context.Context) {
 	defer f.close()
 	polls, outage := retry.Backoff{Min: time.Millisecond, Max: 100 * time.Millisecond}, outagePauses()
 	spins, futile := retry.Backoff{Min: time.Millisecond, Max: 8 * time.Millisecond}, 0
@@ -104,16 +108,16 @@ func (f *fetcher[T, P]) run(ctx context.Context) {
 	f.alarm.Stop()
 	for !f.over && ctx.Err() == nil {
 		var err error
-		from := f.at.At()
+		from := f.at.Offset
 		select {
 		case b := <-f.free:
 			err = f.fetch(ctx, b)
 		case <-ctx.Done():
 			return
 		}
-		waiter, waits := f.reader.(Waiter)
+		waiter, waits := f.reader.(waiter)
 		// A Wait that returns at once, or a Read that only steps in place, must not take a processor.
-		if futile++; f.added || f.at.At() != from {
+		if futile++; f.added || f.at.Offset != from {
 			futile = 0
 			spins.Reset()
 		} else if futile > 2 && err == nil && (waits || !f.caughtUp) {
@@ -139,7 +143,7 @@ func (f *fetcher[T, P]) run(ctx context.Context) {
 const trickle = 64
 
 // gather lets records that come one by one gather, for a part of the time that they would wait in the task.
-func (f *fetcher[T, P]) gather(ctx context.Context) {
+func (f *fetcher) gather(ctx context.Context) {
 	if left := f.of.task.Pace()/2 - time.Since(f.waitedAt); left > 0 && f.records < trickle {
 		_ = retry.Sleep(ctx, left) // the loop looks at ctx
 	}
@@ -151,7 +155,7 @@ func outagePauses() retry.Backoff {
 }
 
 // fetch fills a batch, and passes it to the task unless it has no news.
-func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
+func (f *fetcher) fetch(ctx context.Context, b *Batch) error {
 	b.reset(max(1, int(f.of.opened.Load())))
 	f.call.Store(inRead)
 	timed := f.caughtUp && f.alarm != nil // the task watches the others itself
@@ -167,8 +171,8 @@ func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
 		f.over = true
 		return err
 	}
-	f.records = min(trickle, f.records+len(b.values))
-	if b.err, f.added = err, len(b.values) > 0; b.moved {
+	f.records = min(trickle, f.records+b.Len)
+	if b.err, f.added = err, b.Len > 0; b.Moved {
 		f.at = b.last
 	}
 	if err != nil {
@@ -176,7 +180,7 @@ func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
 		f.over = !isOutage(err)
 	}
 	was := f.caughtUp
-	if f.caughtUp = err == nil && !b.moved; was && f.caughtUp && !wanted {
+	if f.caughtUp = err == nil && !b.Moved; was && f.caughtUp && !wanted {
 		f.free <- b
 		return nil
 	}
@@ -186,41 +190,31 @@ func (f *fetcher[T, P]) fetch(ctx context.Context, b *Batch[T, P]) error {
 	return err
 }
 
-func (f *fetcher[T, P]) read(ctx context.Context, b *Batch[T, P]) error {
+func (f *fetcher) read(ctx context.Context, b *Batch) error {
 	if err := f.failed; err != nil {
 		f.failed = nil
 		return err
 	}
 	if f.reader == nil {
-		reader, err := f.of.input.Open(ctx, f.name, f.at)
+		reader, err := f.of.input.Open(ctx, f.name, f.at.Value)
 		if err != nil {
 			return err
 		}
 		f.reader = reader
 	}
-	err := f.reader.Read(ctx, b)
-	first := b.last
-	if len(b.next) > 0 {
-		first = b.next[0]
+	err := b.fill(ctx, f.reader)
+	back := b.last.Offset
+	if b.Len > 0 {
+		back = min(back, b.offset(0))
 	}
-	if back := min(first.At(), b.last.At()); b.moved && back < f.at.At() {
+	if b.Moved && back < f.at.Offset {
 		b.reset(1)
-		return bolt.Permanent(fmt.Errorf("its reader went back from offset %d to %d, so records would count twice", f.at.At(), back))
+		return bolt.Permanent(fmt.Errorf("its reader went back from offset %d to %d, so records would count twice", f.at.Offset, back))
 	}
 	return err
 }
 
-func (f *fetcher[T, P]) close() {
+func (f *fetcher) close() {
 	_ = guarded(f.of.self.Alias, func() error { return closed(f.reader) }) // it has only read
 	f.reader = nil
-}
-
-// guarded calls a connector, and returns a panic of it as an error of the task.
-func guarded(task msgid.Alias, call func() error) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = &bolt.PanicError{Alias: task, Value: v, Stack: debug.Stack()}
-		}
-	}()
-	return call()
 }

@@ -1,9 +1,10 @@
-package connect
+package source
 
 import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -20,32 +21,32 @@ const (
 
 // A lister finds the partitions of a task, and their ends. It goes on while the task is held back, so
 // that the lag is true when it matters.
-type lister[T any, P Position] struct {
-	of      *reader[T, P]
-	last    news[T, P]  // without partitions; only the lister uses it
-	pending *news[T, P] // under the table's mu
+type lister struct {
+	of      *reader
+	last    news        // without partitions; only the lister uses it
+	pending *news       // under the table's mu
 	some    atomic.Bool // pending is not nil
 	dueAt   time.Duration
 }
 
 // news are what listings have shown since the task has looked.
-type news[T any, P Position] struct {
-	found         []*partition[T, P]
-	forgotten     map[*partition[T, P]]bool
+type news struct {
+	found         []*partition
+	forgotten     map[*partition]bool
 	listed, final bool
 	atOnce        int
 	err           error
 }
 
-func (r *reader[T, P]) startLister() {
-	r.lister = &lister[T, P]{of: r, last: news[T, P]{listed: r.listed, final: r.final, atOnce: r.atOnce}}
+func (r *reader) startLister() {
+	r.lister = &lister{of: r, last: news{listed: r.listed, final: r.final, atOnce: r.atOnce}}
 	if r.wake != nil && !(r.final && r.left == 0) {
 		r.others.Go(func() { r.lister.run(r.ctx) })
 	}
 }
 
 // news returns what is new; nil if nothing is.
-func (l *lister[T, P]) news() *news[T, P] {
+func (l *lister) news() *news {
 	r := l.of
 	if r.wake == nil && r.task.Now() >= l.dueAt {
 		l.dueAt = r.task.Now() + listInline
@@ -62,8 +63,8 @@ func (l *lister[T, P]) news() *news[T, P] {
 	return n
 }
 
-func (l *lister[T, P]) run(ctx context.Context) {
-	waiter, waits := l.of.input.(Waiter)
+func (l *lister) run(ctx context.Context) {
+	waiter, waits := l.of.input.Of.(waiter)
 	for outage := outagePauses(); ctx.Err() == nil; {
 		began := time.Now()
 		l.list(ctx)
@@ -83,7 +84,7 @@ func (l *lister[T, P]) run(ctx context.Context) {
 		pause, cancel := context.WithTimeout(ctx, listEvery)
 		if retry.Sleep(ctx, least) == nil && pause.Err() == nil {
 			if err := guarded(l.of.self.Alias, func() error { return waiter.Wait(pause) }); err != nil && pause.Err() == nil {
-				l.post(Known[P]{}, Listing[P]{}, err)
+				l.post(Known{}, Listing{}, err)
 			}
 		}
 		cancel()
@@ -94,11 +95,11 @@ func (l *lister[T, P]) run(ctx context.Context) {
 }
 
 // list takes one listing.
-func (l *lister[T, P]) list(ctx context.Context) {
+func (l *lister) list(ctx context.Context) {
 	known := l.known()
 	within, cancel := context.WithTimeout(ctx, listWithin)
 	defer cancel()
-	var listing Listing[P]
+	var listing Listing
 	err := guarded(l.of.self.Alias, func() (err error) {
 		listing, err = l.of.input.List(within, known)
 		return err
@@ -111,11 +112,11 @@ func (l *lister[T, P]) list(ctx context.Context) {
 	}
 }
 
-func (l *lister[T, P]) known() Known[P] {
+func (l *lister) known() Known {
 	r := l.of
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := Known[P]{First: !l.last.listed, Positions: make(map[string]P, len(r.byName)), Ended: map[string]bool{}, Mine: l.mine}
+	k := Known{First: !l.last.listed, Positions: make(map[string]Position, len(r.byName)), Ended: map[string]bool{}, Mine: l.mine}
 	for name, p := range r.byName {
 		if k.Positions[name] = p.at; p.ended {
 			k.Ended[name] = true
@@ -124,16 +125,16 @@ func (l *lister[T, P]) known() Known[P] {
 	return k
 }
 
-func (l *lister[T, P]) mine(group string) bool {
+func (l *lister) mine(group string) bool {
 	return owner(group, l.of.self.Parallel) == int(l.of.self.Alias.Index)
 }
 
 // post tells the task of a listing or of its error, if either is news.
-func (l *lister[T, P]) post(known Known[P], listing Listing[P], err error) {
+func (l *lister) post(known Known, listing Listing, err error) {
 	r := l.of
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	was, lag, n := l.last, r.lag.Load(), cmp.Or(l.pending, new(news[T, P]))
+	was, lag, n := l.last, r.lag.Load(), cmp.Or(l.pending, new(news))
 	if err == nil {
 		err = l.merge(n, known, listing)
 	}
@@ -153,7 +154,7 @@ func (l *lister[T, P]) post(known Known[P], listing Listing[P], err error) {
 }
 
 // merge brings the table's names up to date with a listing. The caller holds mu.
-func (l *lister[T, P]) merge(n *news[T, P], known Known[P], listing Listing[P]) error {
+func (l *lister) merge(n *news, known Known, listing Listing) error {
 	r := l.of
 	listed := make(map[string]bool, len(listing.Partitions))
 	ends, records := false, false
@@ -164,13 +165,13 @@ func (l *lister[T, P]) merge(n *news[T, P], known Known[P], listing Listing[P]) 
 		}
 		listed[x.Name] = true
 		at, is := known.Positions[x.Name]
-		ends, records = ends || x.End > 0, records || is && at.At() > 0
+		ends, records = ends || x.End > 0, records || is && at.Offset > 0
 	}
 	r.blind.Store(records && !ends)
 	for name := range known.Ended {
 		if p := r.byName[name]; p != nil && !listed[name] {
 			if n.forgotten == nil {
-				n.forgotten = map[*partition[T, P]]bool{}
+				n.forgotten = map[*partition]bool{}
 			}
 			n.forgotten[p] = true
 			delete(r.byName, name)
@@ -189,7 +190,8 @@ func (l *lister[T, P]) merge(n *news[T, P], known Known[P], listing Listing[P]) 
 			case len(r.byName) >= maxPartitions:
 				return bolt.Permanent(fmt.Errorf("a task has more than %d partitions: read fewer, or give the source more tasks", maxPartitions))
 			}
-			p = &partition[T, P]{name: x.Name, group: x.Group, after: r.byName[x.After], base: x.Start.At(), at: x.Start, clock: eventtime.NewClock(x.Name)}
+			at := positionOf(reflect.ValueOf(x.Start).Elem())
+			p = &partition{name: x.Name, group: x.Group, after: r.byName[x.After], base: at.Offset, at: at, clock: eventtime.NewClock(x.Name)}
 			r.byName[x.Name], n.found = p, append(n.found, p)
 		}
 		p.end = x.End

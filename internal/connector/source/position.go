@@ -1,4 +1,4 @@
-package connect
+package source
 
 import (
 	"bytes"
@@ -38,7 +38,7 @@ func flag(on bool, bit byte) byte {
 }
 
 // appendPosition appends the table of one of so many tasks.
-func (t *table[T, P]) appendPosition(dst []byte, tasks int) ([]byte, error) {
+func (t *table) appendPosition(dst []byte, tasks int) ([]byte, error) {
 	dst = binary.AppendUvarint(append(dst, positionForm...), uint64(tasks))
 	dst = binary.AppendUvarint(t.appendListing(dst), t.nextID)
 	dst = binary.AppendVarint(dst, t.clocks.Newest)
@@ -52,16 +52,16 @@ func (t *table[T, P]) appendPosition(dst []byte, tasks int) ([]byte, error) {
 	return dst, nil
 }
 
-func (t *table[T, P]) appendListing(dst []byte) []byte {
+func (t *table) appendListing(dst []byte) []byte {
 	return binary.AppendUvarint(append(dst, flag(t.listed, flagListed)|flag(t.final, flagFinal)), uint64(t.atOnce))
 }
 
-func (t *table[T, P]) decodeListing(r *position.Reader) {
+func (t *table) decodeListing(r *position.Reader) {
 	flags := r.Byte()
 	t.listed, t.final, t.atOnce = flags&flagListed != 0, flags&flagFinal != 0, int(min(r.Uvarint(), maxPartitions))
 }
 
-func (p *partition[T, P]) append(dst []byte) ([]byte, error) {
+func (p *partition) append(dst []byte) ([]byte, error) {
 	after := uint64(0)
 	if p.after != nil {
 		after = p.after.id + 1
@@ -76,8 +76,8 @@ func (p *partition[T, P]) append(dst []byte) ([]byte, error) {
 }
 
 // decodePartition adds the partition that comes next in r. No lister runs meanwhile.
-func (t *table[T, P]) decodePartition(r *position.Reader) (*partition[T, P], error) {
-	p := &partition[T, P]{id: r.Uvarint(), name: string(r.Text()), group: string(r.Text())}
+func (t *table) decodePartition(r *position.Reader) (*partition, error) {
+	p := &partition{id: r.Uvarint(), name: string(r.Text()), group: string(r.Text())}
 	after, flags := r.Uvarint(), r.Byte()
 	p.ended, p.idle, p.base = flags&flagEnded != 0, flags&flagIdle != 0, r.Varint()
 	p.clock = eventtime.Clock{Next: r.Varint(), Last: r.Varint(), Leap: r.Varint(), Partition: p.name}
@@ -92,25 +92,27 @@ func (t *table[T, P]) decodePartition(r *position.Reader) (*partition[T, P], err
 	if after != 0 {
 		p.after = t.all[i]
 	}
-	if err := decodePosition(p.name, at, &p.at); err != nil {
+	var err error
+	if p.at, err = t.decodePosition(p.name, at); err != nil {
 		return nil, err
 	}
 	t.add(p)
 	return p, nil
 }
 
-func decodePosition[P Position](partition string, text []byte, at *P) error {
-	if err := json.Unmarshal(text, at); err != nil {
-		return bolt.Permanent(fmt.Errorf("%w: partition %s is at %.200s, which is no %T (%v): go on with the connector that has stored it, or give the source another name",
-			spout.ErrPosition, partition, text, *at, err))
+func (t *table) decodePosition(partition string, text []byte) (Position, error) {
+	at := reflect.New(t.positions)
+	if err := json.Unmarshal(text, at.Interface()); err != nil {
+		return Position{}, bolt.Permanent(fmt.Errorf("%w: partition %s is at %.200s, which is no %v (%v): go on with the connector that has stored it, or give the source another name",
+			spout.ErrPosition, partition, text, t.positions, err))
 	}
-	return nil
+	return Position{offsetOf(at.Elem()), at.Interface()}, nil
 }
 
 var errPosition = bolt.Permanent(fmt.Errorf("%w: it is not that of a source with partitions: go on with the source that has stored it, or give this one another name", spout.ErrPosition))
 
 // decode reads the result of appendPosition.
-func (t *table[T, P]) decode(at []byte, tasks int) error {
+func (t *table) decode(at []byte, tasks int) error {
 	t.reset()
 	rest, ok := bytes.CutPrefix(at, positionForm)
 	r := &position.Reader{B: rest}
@@ -136,8 +138,7 @@ func (t *table[T, P]) decode(at []byte, tasks int) error {
 
 // checkStorable refuses a type of positions of which JSON would keep only a part. A restored task
 // would begin elsewhere without a word.
-func checkStorable[P Position]() error {
-	t := reflect.TypeFor[P]()
+func checkStorable(t reflect.Type) error {
 	if t.Kind() == reflect.Pointer {
 		return fmt.Errorf("connect: the position %v is a pointer, so that batches would share it: take %v", t, t.Elem())
 	}

@@ -1,4 +1,4 @@
-package connect
+package source
 
 import (
 	"encoding/json"
@@ -11,56 +11,56 @@ import (
 	"github.com/askback/askback/internal/eventtime"
 )
 
-// The limits of the package comment.
+// The limits that package connect states.
 const (
 	maxPartitions = 20_000
 	maxText       = 4 << 10
 )
 
 // A partition is one that a task reads. The task's goroutine owns it, but see table.
-type partition[T any, P Position] struct {
+type partition struct {
 	// What a snapshot holds.
 	id    uint64 // by which recorded reads name it
 	name  string
 	group string
-	after *partition[T, P] // that must end first
-	base  int64            // the offset at which it was found
-	at    P
+	after *partition // that must end first
+	base  int64      // the offset at which it was found
+	at    Position
 	ended bool
 	idle  bool
 	clock eventtime.Clock
 
 	encoded    []byte // at, as JSON; nil: it has moved
-	successors []*partition[T, P]
+	successors []*partition
 	end        int64 // as listed last
 	lag        int64
 
-	fetcher  *fetcher[T, P] // nil until it is begun, and when it has ended
-	batches  []*Batch[T, P] // fetched and not emitted
-	caughtUp bool           // by the last batch
-	passed   bool           // by any batch of this incarnation
-	away     error          // likewise
-	heardAt  time.Duration  // when it was begun, or its last batch was done
-	lined    bool           // it is in reader.line
-	busy     bool           // it counts in reader.busy
+	fetcher  *fetcher      // nil until it is begun, and when it has ended
+	batches  []*Batch      // fetched and not emitted
+	caughtUp bool          // by the last batch
+	passed   bool          // by any batch of this incarnation
+	away     error         // likewise
+	heardAt  time.Duration // when it was begun, or its last batch was done
+	lined    bool          // it is in reader.line
+	busy     bool          // it counts in reader.busy
 }
 
 // quiet reports whether the partition has nothing more for now. One that is continued has: the
 // records of its successor.
-func (p *partition[T, P]) quiet() bool {
+func (p *partition) quiet() bool {
 	return p.caughtUp && len(p.batches) == 0 && len(p.successors) == 0
 }
 
 // position returns at as JSON.
-func (p *partition[T, P]) position() (text []byte, err error) {
+func (p *partition) position() (text []byte, err error) {
 	if p.encoded == nil {
 		p.encoded, err = encodePosition(p.name, p.at)
 	}
 	return p.encoded, err
 }
 
-func encodePosition[P Position](partition string, at P) ([]byte, error) {
-	text, err := json.Marshal(&at)
+func encodePosition(partition string, at Position) ([]byte, error) {
+	text, err := json.Marshal(at.Value)
 	if err == nil && len(text) > maxText {
 		err = fmt.Errorf("it has %d bytes as JSON, and may have %d", len(text), maxText)
 	}

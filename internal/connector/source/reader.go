@@ -1,10 +1,10 @@
-package connect
+package source
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,17 +15,14 @@ import (
 	"github.com/askback/askback/spout"
 )
 
-// A reader is one task's part of a Source. Each call of Next makes or repeats reads (reads.go):
-//
-//	lister ─── news ────┐                        ┌─► recorded read: repeat.go
-//	fetcher ── batches ─┴─► inbox ─► task: Next ─┴─► else the partition that is furthest behind: choose.go
-//
-// A task without a Waker calls the lister and the fetchers itself, so that its run is repeatable.
-type reader[T any, P Position] struct {
-	table[T, P]
-	open  func(bolt.Task) (Input[T, P], error)
-	input Input[T, P]
-	self  bolt.Task
+// A reader is one task's part of a Source. Each call of Next makes or repeats reads.
+type reader struct {
+	table
+	open   func(bolt.Task) (*Input, error)
+	values reflect.Type // []T
+	out    emitFunc
+	input  Input // zero until Open
+	self   bolt.Task
 
 	// From the first call of Next on.
 	task   reading.Task
@@ -37,54 +34,50 @@ type reader[T any, P Position] struct {
 	stop   context.CancelFunc
 	others sync.WaitGroup
 
-	inbox   inbox[T, P]
-	spare   []*Batch[T, P]
-	waiting []*partition[T, P] // to be begun, oldest first
-	opened  atomic.Int32       // partitions that are begun and have not ended
-	overdue atomic.Bool        // a fetcher has become so since the last review
-	busy    int                // partitions that could be read, and are not quiet
+	inbox   inbox
+	spare   []*Batch
+	waiting []*partition // to be begun, oldest first
+	opened  atomic.Int32 // partitions that are begun and have not ended
+	overdue atomic.Bool  // a fetcher has become so since the last review
+	busy    int          // partitions that could be read, and are not quiet
 
 	read []byte
 
-	emitting *Batch[T, P]
+	emitting *Batch
 	running  func() (where string, raw []byte) // its record; see reading.Blame
 
-	lister   *lister[T, P] // nil while reads are repeated
+	lister   *lister       // nil while reads are repeated
 	unlisted error         // the outage of the last listing
 	freeAt   time.Duration // when the lister began
-	line     line[T, P]
+	line     line
 	reviewAt time.Duration
 
-	reports, releases teller[P]
+	reports, releases teller
 }
 
-func newReader[T any, P Position](open func(bolt.Task) (Input[T, P], error)) *reader[T, P] {
-	r := &reader[T, P]{open: open}
+func newReader(s Source, values any, out emitFunc) *reader {
+	r := &reader{table: table{positions: s.Positions}, open: s.Open, values: reflect.TypeOf(values).Elem(), out: out}
 	r.running = func() (string, []byte) { return r.emitting.record() }
 	r.reset()
 	return r
 }
 
 // Open implements spout.Opener.
-func (r *reader[T, P]) Open(ctx bolt.Context) error {
+func (r *reader) Open(ctx bolt.Context) error {
 	r.self = ctx.Task()
 	r.self.Parallel = max(1, r.self.Parallel)
 	in, err := r.open(r.self)
 	if err != nil {
 		return err
 	}
-	r.input = in
-	if to, ok := in.(Reporter[P]); ok {
-		r.reports.tell, r.reports.what = to.Report, "the source cannot report its positions, will retry"
-	}
-	if to, ok := in.(Releaser[P]); ok {
-		r.releases.tell, r.releases.what = to.Release, "the source cannot release its input, will retry"
-	}
+	r.input = *in
+	r.reports.tell, r.reports.what = in.Report, "the source cannot report its positions, will retry"
+	r.releases.tell, r.releases.what = in.Release, "the source cannot release its input, will retry"
 	return nil
 }
 
 // Position implements stream.Reader.
-func (r *reader[T, P]) Position(dst []byte) []byte {
+func (r *reader) Position(dst []byte) []byte {
 	dst, err := r.appendPosition(dst, r.self.Parallel)
 	if err != nil {
 		panic(err)
@@ -93,7 +86,7 @@ func (r *reader[T, P]) Position(dst []byte) []byte {
 }
 
 // Seek implements stream.Reader.
-func (r *reader[T, P]) Seek(at []byte) error {
+func (r *reader) Seek(at []byte) error {
 	if r.task != nil {
 		return errors.New("connect: Seek after Next")
 	}
@@ -103,9 +96,8 @@ func (r *reader[T, P]) Seek(at []byte) error {
 	return r.refuseEnded()
 }
 
-// Next implements stream.Reader.
-func (r *reader[T, P]) Next(ctx context.Context, out func(T)) error {
-	if r.input == nil {
+func (r *reader) next(ctx context.Context) error {
+	if r.input.Of == nil {
 		return errors.New("connect: Next before Open")
 	}
 	if r.task == nil {
@@ -115,7 +107,7 @@ func (r *reader[T, P]) Next(ctx context.Context, out func(T)) error {
 		read, free := r.task.Recorded()
 		if read != "" {
 			r.collect()
-			return r.repeat(read, out)
+			return r.repeat(read)
 		}
 		if !free {
 			return spout.ErrIdle
@@ -125,10 +117,10 @@ func (r *reader[T, P]) Next(ctx context.Context, out func(T)) error {
 		}
 	}
 	r.collect()
-	return r.choose(out)
+	return r.choose()
 }
 
-func (r *reader[T, P]) start(ctx context.Context) {
+func (r *reader) start(ctx context.Context) {
 	r.task, r.steps, r.yield = reading.TaskOf(ctx), reading.StepsOf(ctx), position.Yield(ctx)
 	r.wake = r.task.Waker()
 	r.ctx, r.stop = context.WithCancel(ctx)
@@ -146,7 +138,7 @@ func (r *reader[T, P]) start(ctx context.Context) {
 }
 
 // admit lets a partition be begun, unless it has ended or waits for another.
-func (r *reader[T, P]) admit(p *partition[T, P]) {
+func (r *reader) admit(p *partition) {
 	if p.after != nil {
 		r.count(p.after)
 	} else if !p.ended {
@@ -156,7 +148,7 @@ func (r *reader[T, P]) admit(p *partition[T, P]) {
 }
 
 // count keeps busy up to date after a change of a partition.
-func (r *reader[T, P]) count(p *partition[T, P]) {
+func (r *reader) count(p *partition) {
 	switch busy := !p.ended && p.after == nil && !p.quiet(); {
 	case busy && !p.busy:
 		p.busy, r.busy = true, r.busy+1
@@ -167,8 +159,8 @@ func (r *reader[T, P]) count(p *partition[T, P]) {
 
 // beginWaiting begins as many partitions as may be open. They are counted first, so that the first
 // batches are no larger than the later ones.
-func (r *reader[T, P]) beginWaiting() {
-	var begun []*partition[T, P]
+func (r *reader) beginWaiting() {
+	var begun []*partition
 	for r.listed && len(r.waiting) > 0 && (r.atOnce == 0 || int(r.opened.Load()) < r.atOnce) {
 		p := r.waiting[0]
 		r.waiting[0], r.waiting = nil, r.waiting[1:]
@@ -183,7 +175,7 @@ func (r *reader[T, P]) beginWaiting() {
 }
 
 // collect takes the batches that have come.
-func (r *reader[T, P]) collect() {
+func (r *reader) collect() {
 	if r.wake == nil {
 		r.fetchAll()
 	}
@@ -199,21 +191,21 @@ func (r *reader[T, P]) collect() {
 
 // tidy drops the batches of a partition that are done. One with the partition's end, or with an
 // error that is no outage, stays: that has a turn of its own.
-func (r *reader[T, P]) tidy(p *partition[T, P]) {
+func (r *reader) tidy(p *partition) {
 	for len(p.batches) > 0 {
 		b := p.batches[0]
-		if b.taken < len(b.values) {
+		if b.taken < b.Len {
 			p.caughtUp = false
 			r.setAway(p, nil)
 			break
 		}
-		if b.moved && (b.taken == 0 || b.last.At() > p.at.At() || b.err == io.EOF) {
+		if b.Moved && (b.taken == 0 || b.last.Offset > p.at.Offset || b.err == io.EOF) {
 			r.move(p, b.last)
 		}
 		if b.err != nil && !isOutage(b.err) {
 			break
 		}
-		p.caughtUp, p.heardAt = !b.moved && b.err == nil, r.task.Now()
+		p.caughtUp, p.heardAt = !b.Moved && b.err == nil, r.task.Now()
 		p.passed = p.passed || p.caughtUp
 		r.setAway(p, b.err)
 		if after := r.task.IdleAfter(); p.caughtUp && !p.idle && after > 0 {
@@ -228,7 +220,7 @@ func (r *reader[T, P]) tidy(p *partition[T, P]) {
 	}
 }
 
-func (r *reader[T, P]) setAway(p *partition[T, P], reason error) {
+func (r *reader) setAway(p *partition, reason error) {
 	if reason != nil && p.away == nil {
 		r.reviewAt = min(r.reviewAt, r.task.Now()+reviewSoon)
 	}
@@ -236,13 +228,13 @@ func (r *reader[T, P]) setAway(p *partition[T, P], reason error) {
 }
 
 // emit emits up to so many records of a partition's first batch, and returns how many they were.
-func (r *reader[T, P]) emit(p *partition[T, P], most int, yield *atomic.Bool, out func(T)) (n int, err error) {
+func (r *reader) emit(p *partition, most int, yield *atomic.Bool) (n int, err error) {
 	r.activate(p)
 	r.clocks.Current = &p.clock
 	b := p.batches[0]
-	from, to := b.taken, min(len(b.values), b.taken+most)
+	from, to := b.taken, min(b.Len, b.taken+most)
 	if len(b.rejects) > 0 && b.rejects[0].index == from {
-		if err := r.reject(&b.rejects[0]); err != nil {
+		if err := b.rejects[0].apply(r.task, r.steps, "records"); err != nil {
 			return 0, err
 		}
 		b.rejects, b.taken = b.rejects[1:], from+1
@@ -250,49 +242,31 @@ func (r *reader[T, P]) emit(p *partition[T, P], most int, yield *atomic.Bool, ou
 		if len(b.rejects) > 0 {
 			to = min(to, b.rejects[0].index)
 		}
-		if err := r.emitValues(b, to, yield, out); err != nil {
+		if err := r.emitValues(b, to, yield); err != nil {
 			return 0, err
 		}
 	}
-	r.move(p, b.next[b.taken-1])
+	r.move(p, positionOf(b.next.Index(b.taken-1)))
 	return b.taken - from, nil
 }
 
 // emitValues emits the values of a batch up to an index. It ends early at one that the steps blame on its record.
-func (r *reader[T, P]) emitValues(b *Batch[T, P], to int, yield *atomic.Bool, out func(T)) (err error) {
+func (r *reader) emitValues(b *Batch, to int, yield *atomic.Bool) (err error) {
 	blame := r.steps.Blame
 	r.emitting, blame.Record = b, r.running
-	for ; ; b.taken++ {
-		if out(b.values[b.taken]); b.taken+1 >= to || yield.Load() || blame.Fault != nil || len(blame.Verdicts) > reading.TurnVerdicts {
-			break
-		}
-	}
+	r.out(b.values.Addr().Interface(), &b.taken, to, yield, blame)
 	if r.emitting, blame.Record = nil, nil; blame.Fault != nil {
 		where, raw := b.record()
-		x := rejected(b.taken, where, raw, blame.Fault)
+		fault := blame.Fault
 		blame.Fault = nil
-		err = r.reject(&x)
+		err = Reject(r.task, r.steps, "records", where, raw, fault)
 	}
 	b.taken++
 	return err
 }
 
-// reject applies the source's policy to a record.
-func (r *reader[T, P]) reject(x *reject) error {
-	cause := fmt.Errorf("%s: %w", x.where, x.cause)
-	if r.steps.Reject == nil {
-		return bolt.Permanent(&bolt.TupleError{
-			Tuple: fmt.Sprintf("%.200q", x.raw),
-			Err: fmt.Errorf("%w; to go on without such records, declare DeadLetters[[]byte] or Drop on the source "+
-				"(a run that resumes from its log can add only Drop)", cause),
-		})
-	}
-	r.task.GiveUp(x.raw, cause, r.steps.Reject(x.where, x.raw, cause))
-	return nil
-}
-
 // Close implements io.Closer.
-func (r *reader[T, P]) Close() error {
+func (r *reader) Close() error {
 	if r.stop != nil {
 		r.stop()
 	}
@@ -309,30 +283,5 @@ func (r *reader[T, P]) Close() error {
 		r.others.Go(r.releases.close)
 		join(&r.others)
 	}
-	return closed(r.input)
-}
-
-// isOutage reports whether an error of a connector is to be waited out.
-func isOutage(err error) bool { return bolt.IsOutage(err) && !bolt.IsPermanent(err) }
-
-// failed returns the error of a partition's Read for the task. That of a partition which had caught
-// up is new, whatever earlier incarnations have met.
-func (p *partition[T, P]) failed(at int64, err error) error {
-	if err = failure("partition "+p.name, err); p.passed {
-		return err
-	}
-	return &reading.StuckError{At: fmt.Sprint(p.name, "@", at), Err: err}
-}
-
-// failure returns an error of a connector for the task. That must not take it for the end of the
-// input, or for a pause, because of what it wraps: a broken connection often is an io.EOF.
-func failure(what string, err error) error {
-	if !errors.Is(err, io.EOF) && !errors.Is(err, spout.ErrIdle) {
-		return fmt.Errorf("%s: %w", what, err)
-	}
-	flat := fmt.Errorf("%s: %v", what, err)
-	if bolt.IsPermanent(err) {
-		return bolt.Permanent(flat)
-	}
-	return flat
+	return closed(r.input.Of)
 }

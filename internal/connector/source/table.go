@@ -1,7 +1,8 @@
-package connect
+package source
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,8 +12,10 @@ import (
 
 // A table is the partitions of one task: all that its position holds. Reads change it, by the same
 // methods whether they are made or repeated.
-type table[T any, P Position] struct {
-	all    []*partition[T, P] // by id
+type table struct {
+	positions reflect.Type // the connector's
+
+	all    []*partition // by id
 	nextID uint64
 	listed bool // a first listing is complete
 	final  bool
@@ -24,24 +27,24 @@ type table[T any, P Position] struct {
 	// The lister reads at and ended of the partitions, and sets their end and lag, under mu. It adds
 	// those that it finds to byName at once: the task may be held back, and take them much later.
 	mu     sync.Mutex
-	byName map[string]*partition[T, P]
+	byName map[string]*partition
 	lag    atomic.Int64
 	sized  atomic.Bool // the lister has set the ends
 	blind  atomic.Bool // its last listing had none, although there are records
 }
 
-func (t *table[T, P]) reset() {
+func (t *table) reset() {
 	t.all, t.nextID, t.listed, t.final, t.atOnce, t.left, t.done = nil, 0, false, false, 0, 0, 0
-	t.clocks, t.byName = eventtime.NewClocks(), map[string]*partition[T, P]{}
+	t.clocks, t.byName = eventtime.NewClocks(), map[string]*partition{}
 }
 
 // index returns the place in all of the partition with an id.
-func (t *table[T, P]) index(id uint64) (i int, found bool) {
-	return slices.BinarySearchFunc(t.all, id, func(p *partition[T, P], id uint64) int { return cmp.Compare(p.id, id) })
+func (t *table) index(id uint64) (i int, found bool) {
+	return slices.BinarySearchFunc(t.all, id, func(p *partition, id uint64) int { return cmp.Compare(p.id, id) })
 }
 
 // live returns the partition with an id, unless it has ended or waits for another.
-func (t *table[T, P]) live(id uint64) *partition[T, P] {
+func (t *table) live(id uint64) *partition {
 	if i, found := t.index(id); found && !t.all[i].ended && t.all[i].after == nil {
 		return t.all[i]
 	}
@@ -49,16 +52,16 @@ func (t *table[T, P]) live(id uint64) *partition[T, P] {
 }
 
 // add adds a partition behind those with lower ids.
-func (t *table[T, P]) add(p *partition[T, P]) {
+func (t *table) add(p *partition) {
 	t.mu.Lock()
 	before := t.byName[p.name]
 	t.byName[p.name] = p
 	t.mu.Unlock()
 	if before != nil && before != p { // it was forgotten, which is not recorded
-		t.all = slices.DeleteFunc(t.all, func(q *partition[T, P]) bool { return q == before })
+		t.all = slices.DeleteFunc(t.all, func(q *partition) bool { return q == before })
 	}
 	t.all, t.nextID = append(t.all, p), p.id+1
-	t.done += p.at.At() - p.base
+	t.done += p.at.Offset - p.base
 	if p.ended {
 		return
 	}
@@ -71,21 +74,21 @@ func (t *table[T, P]) add(p *partition[T, P]) {
 }
 
 // activate makes an idle partition count for event time again.
-func (t *table[T, P]) activate(p *partition[T, P]) {
+func (t *table) activate(p *partition) {
 	if p.idle {
 		p.idle = false
 		t.clocks.Add(&p.clock)
 	}
 }
 
-func (t *table[T, P]) setIdle(p *partition[T, P]) {
+func (t *table) setIdle(p *partition) {
 	p.idle = true
 	t.clocks.Remove(&p.clock)
 }
 
 // move sets the position of a partition.
-func (t *table[T, P]) move(p *partition[T, P], to P) {
-	t.done += to.At() - p.at.At()
+func (t *table) move(p *partition, to Position) {
+	t.done += to.Offset - p.at.Offset
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p.at, p.encoded = to, nil
@@ -93,7 +96,7 @@ func (t *table[T, P]) move(p *partition[T, P], to P) {
 }
 
 // end ends a partition, and returns those that continue it.
-func (t *table[T, P]) end(p *partition[T, P]) (successors []*partition[T, P]) {
+func (t *table) end(p *partition) (successors []*partition) {
 	t.mu.Lock()
 	p.ended = true
 	t.measure(p)
@@ -109,25 +112,25 @@ func (t *table[T, P]) end(p *partition[T, P]) (successors []*partition[T, P]) {
 }
 
 // measure brings the lag up to date. The caller holds mu.
-func (t *table[T, P]) measure(p *partition[T, P]) {
+func (t *table) measure(p *partition) {
 	lag := int64(0)
 	if !p.ended {
-		lag = max(0, p.end-p.at.At())
+		lag = max(0, p.end-p.at.Offset)
 	}
 	t.lag.Add(lag - p.lag)
 	p.lag = lag
 }
 
 // Lag implements spout.Lagger.
-func (t *table[T, P]) Lag() (behind int64, known bool) {
+func (t *table) Lag() (behind int64, known bool) {
 	return t.lag.Load(), t.sized.Load() && !t.blind.Load() && !t.final
 }
 
 // Sizing implements reading.Sizer.
-func (t *table[T, P]) Sizing() bool { return !t.listed || !t.sized.Load() && !(t.final && t.left == 0) }
+func (t *table) Sizing() bool { return !t.listed || !t.sized.Load() && !(t.final && t.left == 0) }
 
 // Progress implements spout.Progresser.
-func (t *table[T, P]) Progress() (done, total int64) {
+func (t *table) Progress() (done, total int64) {
 	if t.final && (t.sized.Load() && !t.blind.Load() || t.left == 0) {
 		total = t.done + t.lag.Load()
 	}

@@ -1,9 +1,13 @@
-package connect
+package source
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/askback/askback/bolt"
@@ -13,8 +17,8 @@ import (
 )
 
 // kind tells the positions of Askback's connectors apart, which JSON would read into each other's types.
-func (r *reader[T, P]) kind() string {
-	if k, ok := r.input.(reading.Kinded); ok {
+func (r *reader) kind() string {
+	if k, ok := r.input.Of.(Kinded); ok {
 		return k.SourceKind()
 	}
 	return ""
@@ -22,15 +26,15 @@ func (r *reader[T, P]) kind() string {
 
 // Leave implements savepoint.Carrier: the kind of the connector, and the task's position. What the lister
 // has found and the task has not taken is found again.
-func (r *reader[T, P]) Leave() ([]byte, error) {
+func (r *reader) Leave() ([]byte, error) {
 	at, err := r.appendPosition(nil, r.self.Parallel)
-	if l, ok := r.input.(reading.Leaver[P]); ok && err == nil {
-		var left table[T, P]
+	if l, ok := r.input.Of.(Leaver); ok && err == nil {
+		left := table{positions: r.positions}
 		if err := left.decode(at, r.self.Parallel); err != nil {
 			return nil, err
 		}
 		for _, p := range left.all {
-			p.at = l.Leaving(p.at)
+			l.Leaving(p.at.Value) // nothing else has it
 		}
 		at, err = left.appendPosition(nil, r.self.Parallel)
 	}
@@ -42,7 +46,7 @@ var errUnlisted = errors.New("only some of its tasks had listed their partitions
 
 // Enter implements savepoint.Carrier. The task takes the partitions whose groups are its own now, the
 // ended ones too, so that no listing finds one of them anew.
-func (r *reader[T, P]) Enter(left [][]byte, _ bool) error {
+func (r *reader) Enter(left [][]byte, _ bool) error {
 	defer func() { r.final = r.final && len(r.resumable()) == 0 }() // no snapshot may look as if the task had ended
 	own := int(r.self.Alias.Index)
 	if len(left) == r.self.Parallel {
@@ -50,9 +54,9 @@ func (r *reader[T, P]) Enter(left [][]byte, _ bool) error {
 	}
 	r.reset()
 	r.final = true
-	var mine []*partition[T, P]
+	var mine []*partition
 	for i := range left {
-		var was table[T, P]
+		was := table{positions: r.positions}
 		if err := r.decodeLeft(&was, left[i], len(left)); err != nil {
 			return err
 		}
@@ -63,7 +67,7 @@ func (r *reader[T, P]) Enter(left [][]byte, _ bool) error {
 		mine = append(mine, was.share(own, r.self.Parallel)...)
 	}
 	// Each task has numbered its partitions in the order of the listings, a successor behind its predecessor.
-	slices.SortStableFunc(mine, func(a, b *partition[T, P]) int { return cmp.Compare(a.id, b.id) })
+	slices.SortStableFunc(mine, func(a, b *partition) int { return cmp.Compare(a.id, b.id) })
 	for _, p := range mine {
 		switch twin := r.byName[p.name]; {
 		case twin != nil && p.ended:
@@ -80,7 +84,7 @@ func (r *reader[T, P]) Enter(left [][]byte, _ bool) error {
 }
 
 // decodeLeft reads what one of so many tasks has left.
-func (r *reader[T, P]) decodeLeft(into *table[T, P], left []byte, tasks int) error {
+func (r *reader) decodeLeft(into *table, left []byte, tasks int) error {
 	d := position.Reader{B: left}
 	kind := string(d.Text())
 	err := into.decode(d.B, tasks)
@@ -92,8 +96,8 @@ func (r *reader[T, P]) decodeLeft(into *table[T, P], left []byte, tasks int) err
 
 // share takes the partitions of one of so many tasks out of a table, which is of no use afterwards. Tasks
 // do not wait for each other, so a partition follows the nearest predecessor that its task has.
-func (t *table[T, P]) share(task, tasks int) (mine []*partition[T, P]) {
-	owns := func(p *partition[T, P]) bool { return owner(cmp.Or(p.group, p.name), tasks) == task }
+func (t *table) share(task, tasks int) (mine []*partition) {
+	owns := func(p *partition) bool { return owner(cmp.Or(p.group, p.name), tasks) == task }
 	for _, p := range t.all {
 		if p.after != nil && !owns(p.after) {
 			p.after = p.after.after // that one is earlier, and so is mended already
@@ -107,7 +111,7 @@ func (t *table[T, P]) share(task, tasks int) (mine []*partition[T, P]) {
 }
 
 // ForgetTime implements reading.Timed.
-func (r *reader[T, P]) ForgetTime() {
+func (r *reader) ForgetTime() {
 	r.clocks = eventtime.NewClocks()
 	for _, p := range r.all {
 		if p.clock, p.idle = eventtime.NewClock(p.name), false; !p.ended && p.after == nil {
@@ -115,3 +119,21 @@ func (r *reader[T, P]) ForgetTime() {
 		}
 	}
 }
+
+// Inspect yields the partitions in the result of Leave, of any connector. It reports whether left is one.
+func Inspect(left []byte, yield func(partition string, at json.RawMessage, ended bool)) bool {
+	d, t := position.Reader{B: left}, table{positions: reflect.TypeFor[anyPosition]()}
+	d.Text()
+	tasks, _ := binary.Uvarint(bytes.TrimPrefix(d.B, positionForm))
+	if d.Bad || t.decode(d.B, int(tasks)) != nil {
+		return false
+	}
+	for _, p := range t.all {
+		yield(p.name, p.at.Value.(*anyPosition).RawMessage, p.ended)
+	}
+	return true
+}
+
+type anyPosition struct{ json.RawMessage }
+
+func (anyPosition) At() int64 { return 0 }

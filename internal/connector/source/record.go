@@ -1,4 +1,4 @@
-package connect
+package source
 
 import (
 	"encoding/json"
@@ -7,8 +7,7 @@ import (
 	"strconv"
 )
 
-// A Place tells where a record is: a text and a number behind it, such as "orders.csv:" and 17. They
-// are joined only for a record that fails.
+// A Place is a connect.Place.
 type Place struct {
 	Prefix string
 	Number int64
@@ -17,16 +16,13 @@ type Place struct {
 // String returns the prefix and the number.
 func (p Place) String() string { return p.Prefix + strconv.FormatInt(p.Number, 10) }
 
-// AddRecord is Add with the place and the bytes of the record. Errors and dead letters have these if
-// the value fails later, as for want of a valid time. Reading the record again must give the same
-// place. Raw is copied if the program declares a policy.
-func (b *Batch[T, P]) AddRecord(where Place, raw []byte, v T, next P) {
+// From notes the place and the bytes of the record that is added next.
+func (b *Batch) From(where Place, raw []byte) {
 	o := &b.origins
 	if o.keep {
 		o.raw = append(o.raw, raw...)
 	}
-	o.all = append(o.all, origin{where, len(b.values), len(o.raw)})
-	b.Add(v, next)
+	o.all = append(o.all, origin{where, b.Len, len(o.raw)})
 }
 
 // origins are the records that the values of a batch were decoded from.
@@ -74,11 +70,11 @@ func (o *origins) find(index int) (i, start int, found bool) {
 }
 
 // record returns the place and the bytes of the record that is taken next.
-func (b *Batch[T, P]) record() (where string, raw []byte) {
+func (b *Batch) record() (where string, raw []byte) {
 	o := &b.origins
 	if i, start, ok := o.find(b.taken); ok {
 		return o.all[i].String(), o.raw[start:o.all[i].end]
 	}
-	raw, _ = json.Marshal(&b.values[b.taken]) // without them, the place still tells which record it is
-	return fmt.Sprintf("partition %s, before offset %d", b.of.name, b.next[b.taken].At()), raw
+	raw, _ = json.Marshal(b.values.Index(b.taken).Addr().Interface()) // without them, the place still tells which record it is
+	return fmt.Sprintf("partition %s, before offset %d", b.of.name, b.offset(b.taken)), raw
 }
