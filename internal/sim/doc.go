@@ -66,6 +66,13 @@
 //
 //	go test ./internal/sim -run 'TestStandbys$' -seeds 20000 -timeout 2h -v
 //
+// # Bundles
+//
+// Under Scenario.WithBundles the workers send through package bundlechan. The faults of the network
+// befall whole bundles, and each worker learns in its own time that a task has moved.
+//
+//	go test ./internal/sim -run 'TestBundles$' -seeds 20000 -timeout 2h -v
+//
 // # Finding and keeping failures
 //
 // The command askback sim sweeps over seeds, prints the last steps before a violation, and looks for a smaller scenario

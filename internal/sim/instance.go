@@ -24,7 +24,8 @@ type instance struct {
 	core     *task.Core
 	endpoint channel.Endpoint
 	inlets   inlets
-	began    uint64 // ms of the world's time
+	inbox    []channel.Message // see bundling.step
+	began    uint64            // ms of the world's time
 
 	writer  *task.LogWriter    // nil without a log
 	log     *checkpoint.Writer // of the writer

@@ -14,9 +14,13 @@ type process struct {
 	joined inlets // of the task that joins
 }
 
-func newProcess(net *memchan.Transport, number int) *process {
+func newProcess(net *memchan.Transport, number int, b *bundling) *process {
 	p := &process{}
-	p.Transport = workerchan.New(workerchan.Config{Memory: noted{net.Within(number), &p.joined}, Network: noted{net.Between(number), &p.joined}})
+	var network channel.Transport = noted{net.Between(number), &p.joined}
+	if b != nil {
+		network = b.over(network, net.Gates(number))
+	}
+	p.Transport = workerchan.New(workerchan.Config{Memory: noted{net.Within(number), &p.joined}, Network: network})
 	return p
 }
 
@@ -38,7 +42,11 @@ func (w *World) join(in *instance) (err error) {
 		in.endpoint, err = noted{w.net, &in.inlets}.Join(in.task.Alias, in.receive)
 		return err
 	}
-	in.endpoint, err = p.Join(in.task.Alias, in.receive)
+	receive := in.receive
+	if w.bundling != nil {
+		receive = func(m channel.Message) { in.inbox = append(in.inbox, m) }
+	}
+	in.endpoint, err = p.Join(in.task.Alias, receive)
 	in.inlets, p.joined = p.joined, nil
 	return err
 }

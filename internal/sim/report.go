@@ -39,6 +39,7 @@ type Tally struct {
 	Aligned    uint64            `json:"aligned"`
 	Local      uint64            `json:"local"`
 	Contested  uint64            `json:"contested"`
+	Bundles    uint64            `json:"bundles,omitempty"`
 	Files      int               `json:"files"` // of keyed state, stored
 	Removed    int               `json:"files_removed"`
 	Standbys   Standbys          `json:"standbys"`
@@ -81,6 +82,7 @@ func (t *Tally) add(x *Result) {
 	t.Aligned += x.Aligned
 	t.Local += x.Local
 	t.Contested += x.Contested
+	t.Bundles += x.Bundles
 	t.Zombies += x.Zombies
 	t.Fenced += x.Fenced
 	t.Files += x.Files
@@ -106,6 +108,9 @@ func (r *Report) String() string {
 			t.Fenced, t.Cuts, t.Losses, c.Consumed, c.Asks, c.Missed, c.Replayed, t.Dead+t.Dropped, t.Refused, t.Violations)
 	}
 	w.Flush()
+	if total.Bundles > 0 {
+		fmt.Fprintf(&b, "bundles: %d of data arrived\n", total.Bundles)
+	}
 	if total.Files > 0 {
 		fmt.Fprintf(&b, "files: %d stored, %d removed\n", total.Files, total.Removed)
 	}

@@ -58,6 +58,9 @@ type Settings struct {
 	FollowEvery int `json:"follow_every,omitempty"` // steps between two readings of some standby; 0: there is none
 
 	Memory bool `json:"memory,omitempty"` // tasks in one place exchange frames in memory; see package workerchan
+	// Bundles is how many times as fast as the world's the clock of package bundlechan runs, whose
+	// periods are as long as a whole run. 0: workers bundle nothing.
+	Bundles int `json:"bundles,omitempty"`
 
 	// See recovery.Config: bytes, and milliseconds.
 	Window         int `json:"window"`
@@ -305,11 +308,13 @@ func (s *Scenario) check() error {
 		return fmt.Errorf("sim: %w", err)
 	}
 	set := &s.Settings
-	least := min(set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.Pace, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
+	least := min(set.Bundles, set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.Pace, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
 		set.SoftBound-1, set.HardBound-1, set.SnapshotEvery-1, set.RetryEvery-1, set.RetryMax-1, set.MarkEvery-1, set.MarkMax-1)
 	switch {
 	case s.Bug != "" && !slices.Contains(Bugs, s.Bug):
 		return fmt.Errorf("sim: no bug is called %q: there are %v", s.Bug, Bugs)
+	case set.Bundles > 0 && (!set.Memory || s.Strategy != "backtrack"):
+		return fmt.Errorf("sim: bundles need the setting memory and the strategy backtrack: %v", *s)
 	case s.Steps < 0 || s.Tuples < 0 || least < 0:
 		return fmt.Errorf("sim: a setting of %v is out of range", *s)
 	}

@@ -73,6 +73,7 @@ func (w *World) once() {
 
 // deliver delivers a message, or a few.
 func (w *World) deliver() {
+	defer w.bundling.step()
 	for range 1 + w.rand.IntN(3) {
 		if w.faulty && w.has(Reorder) && w.chance(6) {
 			if n := w.net.Pending(); n > 0 {
@@ -347,6 +348,7 @@ func (w *World) stir() (any bool) {
 		}
 		any = w.net.Deliver(ready[w.rand.IntN(len(ready))]) || any
 	}
+	any = w.bundling.step() || any
 	order := w.rand.Perm(len(w.alive))
 	all := slices.Clone(w.alive)
 	for _, i := range order {
@@ -368,6 +370,7 @@ func (w *World) stir() (any bool) {
 
 // wake returns the next time at which a task has work; 0: never.
 func (w *World) wake() (at uint64) {
+	at = w.bundling.wake()
 	sooner := func(t uint64) {
 		if at == 0 || t < at {
 			at = t

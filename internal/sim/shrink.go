@@ -17,6 +17,7 @@ func Shrink(failed *Result, runs int) *Result {
 		func(s *Scenario) bool { s.Steps /= 2; return s.Steps > 50 },
 		func(s *Scenario) bool { s.Steps -= s.Steps / 4; return s.Steps > 50 },
 		func(s *Scenario) bool { s.Settings.FaultRate /= 2; return s.Settings.FaultRate > 0 },
+		plain(func(s *Settings) *int { return &s.Bundles }, 0),
 		plain(func(s *Settings) *int { return &s.FollowEvery }, 0),
 		plain(func(s *Settings) *int { return &s.LargeState }, 0),
 		plain(func(s *Settings) *int { return &s.FrameSize }, 16<<10),

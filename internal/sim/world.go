@@ -42,6 +42,7 @@ type World struct {
 
 	net       *memchan.Transport
 	processes [workers]*process // nil without Settings.Memory
+	bundling  *bundling         // nil without Settings.Bundles
 	alive     []*instance       // every instance that is not dead, zombies too
 	faulty    bool
 	depth     int // of steps that happen while another waits for the log
@@ -169,8 +170,9 @@ func (w *World) typed() bool { return w.scenario.Form != Rows }
 func (w *World) connect() {
 	w.net = memchan.New(memchan.Config{Rand: rand.New(rand.NewPCG(w.scenario.Seed, 5+uint64(w.power)))})
 	if w.scenario.Settings.Memory {
+		w.bundling = newBundling(w)
 		for i := range w.processes {
-			w.processes[i] = newProcess(w.net, i+1)
+			w.processes[i] = newProcess(w.net, i+1, w.bundling)
 		}
 	}
 	if w.faulty {

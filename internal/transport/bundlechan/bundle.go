@@ -24,7 +24,7 @@ type bundle struct {
 	mu    sync.Mutex
 	bytes []byte
 	due   time.Duration
-	timer *time.Timer // runs while there are bytes
+	timer Timer // runs while there are bytes
 }
 
 func (b *bundle) add(now time.Duration, from, to uint64, payload []byte) {
@@ -46,7 +46,7 @@ func (b *bundle) add(now time.Duration, from, to uint64, payload []byte) {
 		b.leave()
 	case !first:
 	case b.timer == nil:
-		b.timer = time.AfterFunc(b.due-now, b.flush)
+		b.timer = b.p.t.cfg.Clock.AfterFunc(b.due-now, b.flush)
 	default:
 		b.timer.Reset(b.due - now)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/transport"
@@ -18,7 +19,26 @@ type Config struct {
 	Gate func(self msgid.Alias, deliver func(channel.Message)) (channel.Endpoint, error)
 	// Alone reports whether the messages from one task to another must not be bundled now.
 	Alone func(from, to msgid.Alias) bool
+	// Clock is the package's only source of time and of goroutines. Default: the system's.
+	Clock Clock
 }
+
+// A Clock is as package time.
+type Clock interface {
+	Now() time.Duration // since any fixed moment in the past
+	AfterFunc(d time.Duration, f func()) Timer
+}
+
+// A Timer is as a *time.Timer.
+type Timer interface {
+	Reset(time.Duration) bool
+	Stop() bool
+}
+
+type systemClock struct{ began time.Time }
+
+func (c systemClock) Now() time.Duration                      { return time.Since(c.began) }
+func (systemClock) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
 
 // A Transport carries the messages of one worker. It bundles none before Place. Its methods may be
 // called from several goroutines.
@@ -33,6 +53,9 @@ type Transport struct {
 
 // New returns a transport that closes cfg.Network when it is closed.
 func New(cfg Config) *Transport {
+	if cfg.Clock == nil {
+		cfg.Clock = systemClock{time.Now()}
+	}
 	return &Transport{cfg: cfg, limit: cfg.Network.MaxPayload(), members: map[msgid.Alias][]*endpoint{}}
 }
 

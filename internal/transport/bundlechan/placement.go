@@ -22,7 +22,6 @@ const (
 // A placement is who runs which tasks, and what this worker knows of the others under it.
 type placement struct {
 	t       *Transport
-	began   time.Time
 	sum     uint64
 	seats   map[msgid.Alias]seat
 	tasks   []seat // by number
@@ -50,13 +49,13 @@ type worker struct {
 	bundles [channel.Kinds]bundle
 }
 
-// A period lasts until a time since the placement began. The zero period is over.
+// A period lasts until a time of the Clock. The zero period is over.
 type period struct{ end atomic.Int64 }
 
 func (p *period) lasts(now time.Duration) bool { return int64(now) < p.end.Load() }
 func (p *period) extend(to time.Duration)      { p.end.Store(int64(to)) }
 
-func (p *placement) now() time.Duration { return time.Since(p.began) }
+func (p *placement) now() time.Duration { return p.t.cfg.Clock.Now() }
 
 // newPlacement returns nil if the own tasks are not among those of the workers.
 func newPlacement(t *Transport, workers [][]msgid.Alias, own []msgid.Alias) *placement {
@@ -70,7 +69,7 @@ func newPlacement(t *Transport, workers [][]msgid.Alias, own []msgid.Alias) *pla
 	slices.SortFunc(sorted, func(a, b []msgid.Alias) int { return order(a[0], b[0]) })
 	hash := fnv.New64a()
 	fmt.Fprint(hash, sorted)
-	p := &placement{t: t, began: time.Now(), sum: hash.Sum64(), seats: map[msgid.Alias]seat{}}
+	p := &placement{t: t, sum: hash.Sum64(), seats: map[msgid.Alias]seat{}}
 	for _, tasks := range sorted {
 		w := &worker{gate: tasks[0]}
 		for kind := range w.bundles {
@@ -117,7 +116,7 @@ func (p *placement) close() {
 			p.post(channel.Control, w, []byte{0})
 		}
 	}
-	time.AfterFunc(2*lease, p.leave)
+	p.t.cfg.Clock.AfterFunc(2*lease, p.leave)
 }
 
 func (p *placement) leave() {
@@ -135,7 +134,7 @@ func (p *placement) send(kind channel.Kind, from, to msgid.Alias, payload []byte
 	case p.gate.Load() == nil:
 		if !p.tried.lasts(now) {
 			p.tried.extend(now + reopenAfter)
-			go p.open() // it ends when the network is closed, at the latest
+			p.t.cfg.Clock.AfterFunc(0, p.open) // it ends when the network is closed, at the latest
 		}
 	case w.heard.lasts(now) && !p.doubt.lasts(now) && overhead+len(payload) <= p.t.limit && !p.t.cfg.Alone(from, to):
 		w.bundles[kind].add(now, source.number, target.number, payload)
@@ -155,7 +154,7 @@ const reopenAfter = 10 * time.Second
 func (p *placement) greet(w *worker, now time.Duration) {
 	if w != p.own && !w.greeted.lasts(now) && !p.closed.Load() {
 		w.greeted.extend(now + renewal)
-		go p.post(channel.Control, w, binary.BigEndian.AppendUint64(nil, p.sum))
+		p.t.cfg.Clock.AfterFunc(0, func() { p.post(channel.Control, w, binary.BigEndian.AppendUint64(nil, p.sum)) })
 	}
 }
 

@@ -9,18 +9,24 @@ import (
 type side struct {
 	process int
 	between bool // it reaches other processes, not its own
+	gates   bool
 }
 
 func (s side) reaches(other side) bool {
-	return s.between == other.between && s.between == (s.process != other.process)
+	return s.gates == other.gates && s.between == other.between && s.between == (s.process != other.process)
 }
 
 // Within returns the memory of a process, 1 or more, as a part of the network: its endpoints reach each other only. Their messages are
 // pending, delivered and hit by faults like all others.
-func (t *Transport) Within(process int) channel.Transport { return part{t, side{process, false}} }
+func (t *Transport) Within(process int) channel.Transport { return part{t, side{process: process}} }
 
 // Between returns the connection of a process as a part of the network: its endpoints reach those on the connections of other processes only.
-func (t *Transport) Between(process int) channel.Transport { return part{t, side{process, true}} }
+func (t *Transport) Between(process int) channel.Transport {
+	return part{t, side{process, true, false}}
+}
+
+// Gates is Between for a second connection of each process, which reaches no first one.
+func (t *Transport) Gates(process int) channel.Transport { return part{t, side{process, true, true}} }
 
 type part struct {
 	*Transport
