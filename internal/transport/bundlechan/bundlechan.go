@@ -46,6 +46,7 @@ type Transport struct {
 	cfg    Config
 	limit  int                       // of a message, in bytes
 	placed atomic.Pointer[placement] // nil: none
+	gates  sync.Map                  // of *placement, by gateID: those whose gate is open
 
 	mu      sync.RWMutex
 	members map[msgid.Alias][]*endpoint // the lists are never changed
@@ -63,7 +64,7 @@ func New(cfg Config) *Transport {
 // Calls of Place and Close must not overlap.
 func (t *Transport) Place(workers [][]msgid.Alias, own []msgid.Alias) {
 	old, p := t.placed.Load(), newPlacement(t, workers, own)
-	if old != nil && p != nil && old.sum == p.sum && old.own.gate == p.own.gate {
+	if old != nil && p != nil && old.id() == p.id() {
 		return
 	}
 	if t.placed.Store(p); old != nil {

@@ -162,6 +162,18 @@ func TestPlacementsDiffer(t *testing.T) {
 	})
 }
 
+// A worker that connects anew has no placement for a moment, and then the same one.
+func TestPlacementReturns(t *testing.T) {
+	play(t, func(s *scene) {
+		s.b.Place(nil, nil)
+		s.b.Place([][]msgid.Alias{tasks("a"), tasks("b")}, tasks("b"))
+		s.arrive(1, 1, s.send(channel.Control, task("b", 1), task("a", 1), "the gate opens"))
+		time.Sleep(lease) // the earlier gate has as long again
+		s.greet()
+		s.arrive(0, 1, s.hello())
+	})
+}
+
 func TestFirstTaskLeaves(t *testing.T) {
 	play(t, func(s *scene) {
 		s.check(s.ends[task("b", 0)].Leave())

@@ -23,9 +23,10 @@
 //   - B7: replays, and what Config.Alone selects, travel alone.
 //
 // When a channel changes its way, messages may overtake each other. When a gate's task moves, some
-// may be lost. Use the package only under a strategy that mends both. A task asks for a frame
-// that was overtaken, and may then get it before its replay: it counts more tuples as missed than
-// as replayed.
+// may be lost. Use the package only under a strategy that mends both.
+//
+// So a recovery may count more tuples as missed than as replayed: a frame that was overtaken comes
+// by itself, and one that was lost during the recovery may be replayed after its end.
 //
 // The simulator runs the package as it is, with a Clock of its own.
 package bundlechan

@@ -90,6 +90,14 @@ func newPlacement(t *Transport, workers [][]msgid.Alias, own []msgid.Alias) *pla
 	return p
 }
 
+// A gateID tells which bundles a gate takes.
+type gateID struct {
+	sum   uint64
+	alias msgid.Alias
+}
+
+func (p *placement) id() gateID { return gateID{p.sum, p.own.gate} }
+
 // open opens the gate. If that fails, messages travel alone, and send tries again later.
 func (p *placement) open() {
 	p.opening.Lock()
@@ -100,6 +108,8 @@ func (p *placement) open() {
 	if gate, err := p.t.cfg.Gate(p.own.gate, p.receive); err == nil {
 		if p.gate.Store(&gate); p.closed.Load() {
 			p.leave()
+		} else if earlier, ok := p.t.gates.Swap(p.id(), p); ok && earlier != p {
+			earlier.(*placement).leave() // or both would deliver each bundle
 		}
 	}
 }
@@ -120,6 +130,7 @@ func (p *placement) close() {
 }
 
 func (p *placement) leave() {
+	p.t.gates.CompareAndDelete(p.id(), p)
 	if gate := p.gate.Swap(nil); gate != nil {
 		_ = (*gate).Leave()
 	}
