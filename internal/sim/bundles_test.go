@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/askback/askback/channel"
@@ -51,38 +50,63 @@ func TestBundlesRepeat(t *testing.T) {
 	}
 }
 
-// TestOneCrash with bundles. The network loses nothing and keeps the order of each way, and yet a
-// recovery may have fewer tuples replayed than it has missed. All of the difference was overtaken
-// when its channel changed between bundles and single messages: it was asked for, and came as data.
-func TestBundlesOvertake(t *testing.T) {
-	short := 0
-	for seed := range uint64(400) {
-		s := ScenarioOf(seed).In(Rows).Under("backtrack").Chosen().WithBundles()
-		s.Faults = 0
-		s.Settings.RetryEvery, s.Settings.RetryMax = 5000, 5000 // an ASK that is slow is not lost
-		w := must(newWorld(s))
-		w.crashAt = uint64(s.Steps) / 3
-		placed, overtaken := slices.Clone(w.place), uint64(0)
-		w.bundling.arrives = func(in *instance, m channel.Message) {
-			rec := &in.core.Status().Recovery
-			if f, err := channel.Decode(m.Payload); err == nil && m.Kind == channel.Data && rec.Open() {
-				overtaken += rec.Asked.Of(w.plan.Channel(f.Channel).ID).Intersect(msgid.Ranges{{First: f.First, Last: f.Last()}}).Count()
-			}
-		}
-		if r := w.run(); r.over() {
-			t.Fatalf("seed %d: %v", seed, r)
-		}
-		for _, in := range w.alive {
-			switch rec := in.core.Status().Recovery; {
-			case rec.Replayed > rec.Missed || rec.Replayed+overtaken < rec.Missed:
-				t.Errorf("seed %d, %v: missed %d, replayed %d, overtaken %d", seed, in.task.Alias, rec.Missed, rec.Replayed, overtaken)
-			case rec.Replayed < rec.Missed:
-				short++
-				t.Logf("seed %d, %v: missed %d, replayed %d, overtaken %d; moved: %t %d", seed, in.task.Alias, rec.Missed, rec.Replayed, overtaken, !slices.Equal(placed, w.place), s.Settings.Bundles)
-			}
+// rebalanced returns a world under steady load, whose network loses nothing and keeps the order of
+// each way. Sinks have just been restarted three times, mostly in another worker. Overtaken counts the
+// tuples that one has asked for during its recovery, and that then came as data.
+func rebalanced(seed uint64, bundles int) (w *World, overtaken map[*instance]uint64) {
+	s := Scenario{Seed: seed, Shape: []string{"wide", "keyed"}[seed%2], Strategy: "backtrack"}.Chosen()
+	set := &s.Settings
+	s.Faults, s.Tuples, set.Memory, set.Bundles, set.Linger = 0, 5000, true, bundles, 0
+	set.Window, set.SoftBound, set.HardBound, set.SnapshotEvery = 1<<20, 1<<20, 64<<20, 1000 // sources go on meanwhile
+	set.RetryEvery, set.RetryMax = 5000, 5000                                                // an ASK that is slow is not lost
+	w, overtaken = must(newWorld(s)), map[*instance]uint64{}
+	w.faulty = true
+	w.bundling.arrives = func(in *instance, m channel.Message) {
+		rec := &in.core.Status().Recovery
+		if f, err := channel.Decode(m.Payload); err == nil && m.Kind == channel.Data && rec.Open() {
+			asked := rec.Asked.Of(w.plan.Channel(f.Channel).ID)
+			overtaken[in] += asked.Intersect(msgid.Ranges{{First: f.First, Last: f.Last()}}).Count()
 		}
 	}
-	if short == 0 {
-		t.Error("no recovery had fewer tuples replayed than it had missed")
+	for step := range 5000 {
+		if w.once(); step == 800 || step == 950 || step == 1100 {
+			w.crash(w.some(func(in *instance) bool { return in.task.Sink() }))
+		}
+	}
+	return w, overtaken
+}
+
+// With bundles a recovery may have fewer tuples replayed than it has missed, for two reasons, and
+// the results are exact all the same.
+func TestBundlesReplayFewer(t *testing.T) {
+	for _, c := range []struct {
+		why       string
+		first     uint64 // a seed that shows it; later ones are tried if schedules change
+		bundles   int
+		overtakes bool
+	}{
+		{"a frame is overtaken", 12, 100, true},
+		{"a lost frame is replayed after the recovery", 72, 1, false},
+	} {
+		t.Run(c.why, func(t *testing.T) {
+			for seed := c.first; seed < c.first+500; seed++ {
+				w, overtaken := rebalanced(seed, c.bundles)
+				for _, in := range w.alive {
+					rec := in.core.Status().Recovery
+					if !rec.CaughtUp || rec.Replayed >= rec.Missed || c.overtakes != (overtaken[in] > 0) {
+						continue
+					}
+					t.Logf("seed %d, %v: missed %d, replayed %d, overtaken %d", seed, in.task.Alias, rec.Missed, rec.Replayed, overtaken[in])
+					if r := w.run(); r.over() {
+						t.Error(r)
+					}
+					if all := in.core.Status().Counters; !c.overtakes && all.Replayed != all.Missed {
+						t.Errorf("in the end it has missed %d, and %d were replayed", all.Missed, all.Replayed)
+					}
+					return
+				}
+			}
+			t.Error("no recovery had fewer tuples replayed than it had missed")
+		})
 	}
 }

@@ -238,7 +238,8 @@ func (r committingRecorder) Commit() error { return r.inner.(bolt.Committer).Com
 // A recordedContext notes the times and random numbers that the operator draws.
 type recordedContext struct {
 	bolt.Context
-	contract.NoTask
+	contract.NoTask // but for Steer: with the LargeState of the task, seeds would have other schedules
+
 	r     *recorder
 	apart *state.Store // of bug StateApart: the keyed state, which no snapshot holds
 }

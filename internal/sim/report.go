@@ -39,7 +39,7 @@ type Tally struct {
 	Aligned    uint64            `json:"aligned"`
 	Local      uint64            `json:"local"`
 	Contested  uint64            `json:"contested"`
-	Bundles    uint64            `json:"bundles,omitempty"`
+	Bundles    uint64            `json:"-"`
 	Files      int               `json:"files"` // of keyed state, stored
 	Removed    int               `json:"files_removed"`
 	Standbys   Standbys          `json:"standbys"`

@@ -28,9 +28,9 @@ type Result struct {
 	Idle    uint64 `json:"idle"`    // how often event time went on without an input
 	Aligned uint64 `json:"aligned"` // how often an input that was ahead waited for the others
 
-	Local     uint64 `json:"local"`             // frames that went through the memory of a worker
-	Contested uint64 `json:"contested"`         // those of them that went over the network too, to a rival of their target
-	Bundles   uint64 `json:"bundles,omitempty"` // of frames and marks, that arrived
+	Local     uint64 `json:"local"`     // frames that went through the memory of a worker
+	Contested uint64 `json:"contested"` // those of them that went over the network too, to a rival of their target
+	Bundles   uint64 `json:"-"`         // of frames and marks, that arrived
 
 	Files    int      `json:"files"` // of keyed state, stored
 	Removed  int      `json:"files_removed"`

@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
+
 // TestOperate does to a topology under load what operators do.
 func TestOperate(t *testing.T) {
 	suite.System(t)
@@ -186,7 +187,7 @@ func (f *fixture) bundled() {
 	r.harmAll()
 	r.kill(r.worker())
 	r.flows()
-	r.delayed = true // frames to a task that moves change their way, and may overtake each other
+	r.delayed = true // when a task moves, frames may be overtaken or lost: see sim.TestBundlesReplayFewer
 	operate[view.Topology](f, "rebalance", r.name, "--workers", "3")
 	f.await("three workers run", func() bool { return len(r.workers()) == 3 })
 	r.flows()
