@@ -1,7 +1,11 @@
 package askback
 
 import (
+	"time"
+
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/task"
@@ -12,6 +16,44 @@ import (
 
 // The public types are copies of what the runtime counts, so that the runtime may change without them.
 
+// converting returns a function that calls f with such a copy; nil if f is.
+func converting[In, Out any](f func(Out), convert func(In) Out) func(In) {
+	if f == nil {
+		return nil
+	}
+	return func(in In) { f(convert(in)) }
+}
+
+func reportOf(r *local.Report) *Report {
+	rep := &Report{
+		Plan: r.Plan, Strategy: r.Strategy, Elapsed: r.Elapsed, Drained: r.Drained, Moved: r.Moved, Kills: r.Kills,
+		LostMessages: r.Traffic.Lost + r.Traffic.Dropped, Reconnects: r.Traffic.Reconnects, ended: r.Ended,
+	}
+	for _, c := range r.Changes {
+		rep.Changes = append(rep.Changes, Change{c.Step, string(c.Action), c.Detail})
+	}
+	for _, rec := range r.Recoveries {
+		rep.Recoveries = append(rep.Recoveries, recoveryOf(rec))
+	}
+	for _, i := range r.Tasks {
+		rep.Resumed = rep.Resumed || i.Resumed
+		rep.LostMessages += i.Overflowed
+		rep.Tasks = append(rep.Tasks, taskInfo(&i))
+	}
+	return rep
+}
+
+func progressOf(of local.Progress) Progress {
+	p := Progress{Elapsed: of.Elapsed, plan: of.Plan}
+	for _, i := range of.Tasks {
+		p.Done += i.Done
+		p.Resumed += i.ResumedAt
+		p.Total += i.Total
+		p.Tasks = append(p.Tasks, taskInfo(&i))
+	}
+	return p
+}
+
 var states = map[status.State]TaskState{
 	status.Starting: Starting, status.Running: Running, status.Restoring: Restoring, status.Finishing: Finishing,
 	status.Complete: Complete, status.Restarting: Restarting, status.Failed: Failed,
@@ -21,7 +63,8 @@ func taskInfo(i *executor.Info) TaskInfo {
 	return TaskInfo{
 		Alias: i.Alias, State: states[i.State], Since: i.Since, Incarnation: i.Incarnation, Restarts: i.Restarts,
 		Done: i.Done, Total: i.Total, Resumed: i.Resumed, ResumedAt: i.ResumedAt, Counts: counts(i),
-		Retained: i.Retained, OpenWindows: i.OpenWindows, Blocked: i.Blocked, Starved: i.Starved, LogError: i.LogErr, Err: i.Err, eventTime: i.EventTime,
+		Retained: i.Retained, OpenWindows: i.OpenWindows, Blocked: i.Blocked, Starved: i.Starved, LogError: i.LogErr, Err: i.Err,
+		Problem: problemOf(i.Problem), eventTime: i.EventTime,
 	}
 }
 
@@ -55,7 +98,7 @@ func counts(i *executor.Info) Counts {
 	}
 }
 
-func recoveryOf(r *executor.Recovery) Recovery {
+func recoveryOf(r executor.Recovery) Recovery {
 	return Recovery{
 		Alias: r.Alias, Cause: r.Cause, RolledBack: r.RolledBack(), Promoted: r.Promoted, Incarnation: r.Incarnation, Asked: r.Asked,
 		Missed: r.Missed, Replayed: r.Replayed, Reprocessed: r.Reprocessed, Duplicates: r.Duplicates,
@@ -75,11 +118,55 @@ func givenUp(p *topology.Plan, t *topology.Task, g task.GivenUp) GivenUp {
 	return lost
 }
 
-var eventKinds = [...]EventKind{
+var connectionKinds = [...]EventKind{
 	natschan.Disconnected: Disconnected, natschan.Reconnected: Reconnected, natschan.SlowConsumer: SlowConsumer,
 	natschan.Denied: Denied, natschan.Foreign: Foreign, natschan.Failed: ConnectionError, natschan.Closed: Closed,
 }
 
-func event(e natschan.Event) Event {
-	return Event{Kind: eventKinds[e.Kind], Connection: e.Conn, Err: e.Err}
+func connectionEvent(e natschan.Event) Event {
+	return Event{Kind: connectionKinds[e.Kind], Connection: e.Conn, Err: e.Err}
+}
+
+var eventKinds = map[local.EventKind]EventKind{
+	local.StoreFailed: StoreFailed, local.StoreBack: StoreBack, local.UnsavedState: UnsavedState, local.Undrained: Undrained,
+	local.Notice: Notice, local.StateMoves: StateMoves, local.Saved: Saved, local.NotSaved: NotSaved,
+}
+
+func eventOf(e local.Event) Event { return Event{eventKinds[e.Kind], e.Source, e.Err} }
+
+func operatorTimes(plan *topology.Plan, infos []TaskInfo, now time.Time) (all []OperatorTime) {
+	for _, o := range eventTimes(plan, infos, now) {
+		its := OperatorTime{Operator: o.Name, At: o.Now.Time(), Ended: o.Now == eventtime.End, Behind: o.Behind, Held: o.Sentence(now)}
+		if a := o.Assigned; a != nil {
+			its.Lateness = &Lateness{a.Step, a.Bound, a.Behind, a.Catch99, a.Catch999, a.CatchAll, a.Ahead}
+		}
+		all = append(all, its)
+	}
+	return all
+}
+
+func eventTimes(plan *topology.Plan, infos []TaskInfo, now time.Time) []eventtime.Operator {
+	var names []string
+	from := map[string][]string{}
+	for _, o := range plan.Operators {
+		if o.System {
+			continue
+		}
+		names = append(names, o.Name)
+		for _, s := range o.Streams {
+			for _, e := range s.Edges {
+				from[e.To.Name] = append(from[e.To.Name], o.Name)
+			}
+		}
+	}
+	var tasks []eventtime.Task
+	for i := range infos {
+		t := &infos[i]
+		its := eventtime.Task{Alias: t.Alias, State: t.State.String(), Blocked: t.Blocked, Progress: t.eventTime}
+		if t.Problem != nil && !health.Kind(t.Problem.Kind).Warns() {
+			its.Problem = t.Problem.Text
+		}
+		tasks = append(tasks, its)
+	}
+	return eventtime.Operators(now, names, tasks, from)
 }

@@ -2,14 +2,20 @@ package askback
 
 import (
 	"errors"
+	"fmt"
+	"strings"
+	"time"
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/internal/transport/natscheck"
+	"github.com/askback/askback/msgid"
 )
 
 // Errors of Run, found by errors.Is. The message of the error itself names task, channel and position.
@@ -33,10 +39,10 @@ var (
 	ErrExists = errors.New("askback: the topology runs already")
 	// ErrOtherPlan occurs when the log that the run is to go on from was made by a program with another plan, which has left
 	// no savepoint (see WithDrain), or when this program cannot take some state (see WithDropState). The log stays untouched.
-	ErrOtherPlan = errors.New("askback: the log is of another plan")
+	ErrOtherPlan = local.ErrOtherPlan
 	// ErrNotDrained occurs when a drain was cut short; see WithDrain. The same program goes on from the log, and one with
 	// other functions may fail with ErrNondeterministic.
-	ErrNotDrained = errors.New("askback: the run was not drained")
+	ErrNotDrained = local.ErrNotDrained
 	// ErrNewerFormat occurs when a later release of Askback has written the directory, the log, a
 	// journal or a sink's table. The data stays untouched. Build the program with that release.
 	ErrNewerFormat = stored.ErrNewer
@@ -44,35 +50,66 @@ var (
 	ErrSuperseded = errors.New("askback: superseded by another run")
 )
 
-// A classified error prints as the error within, and is also one of the errors above.
-type classified struct {
-	error
-	class error
-}
-
-func (e classified) Unwrap() []error { return []error{e.error, e.class} }
-
 // classify adds the error above that err is, if there is one.
 func classify(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrNewerFormat):
 		return err
 	case errors.Is(err, natschan.ErrConnect):
-		return classified{err, ErrConnect}
+		return local.Classify(err, ErrConnect)
 	case errors.Is(err, natscheck.ErrTooOld), errors.Is(err, natscheck.ErrNoJetStream):
-		return classified{err, ErrServer}
+		return local.Classify(err, ErrServer)
 	case errors.As(err, new(*natslog.PlanError)):
-		return classified{err, ErrOtherPlan}
+		return local.Classify(err, ErrOtherPlan)
 	case errors.As(err, new(*natschan.ClaimedError)):
-		return classified{err, ErrExists}
+		return local.Classify(err, ErrExists)
 	case errors.Is(err, embed.ErrLocked):
-		return classified{err, ErrInUse}
+		return local.Classify(err, ErrInUse)
 	case errors.As(err, new(*recovery.DivergedError)), errors.As(err, new(*recovery.ReplayError)):
-		return classified{err, ErrNondeterministic}
+		return local.Classify(err, ErrNondeterministic)
 	case errors.As(err, new(*recovery.WentBackError)), errors.Is(err, checkpoint.ErrDamaged), errors.Is(err, checkpoint.ErrWentBack):
-		return classified{err, ErrLogDamaged}
+		return local.Classify(err, ErrLogDamaged)
 	case errors.Is(err, checkpoint.ErrFenced):
-		return classified{err, ErrSuperseded}
+		return local.Classify(err, ErrSuperseded)
 	}
 	return err
+}
+
+// A StuckError reports tasks that did not end although the run was stopped: a method of their operator has not returned,
+// and does not heed its context. Their goroutines are left behind.
+type StuckError struct {
+	Waited time.Duration // since the run was stopped
+	Tasks  []StuckTask
+}
+
+// A StuckTask is a task that did not end.
+type StuckTask struct {
+	Alias  msgid.Alias
+	Method string        // of the operator, such as "Execute"; "" if it is in none of those that take a context
+	For    time.Duration // since the task called the method, or began the frame of tuples that it works on
+	// First and Last are the message ids of the frame whose tuples Execute works on; zero for other methods.
+	First, Last msgid.ID
+}
+
+// Error names each task, its operator and the method.
+func (e *StuckError) Error() string {
+	lines := make([]string, len(e.Tasks))
+	for i, t := range e.Tasks {
+		c := executor.Call(t)
+		lines[i] = fmt.Sprintf("operator %q, task %v %s", t.Alias.Operator, t.Alias, c.Stuck())
+	}
+	return fmt.Sprintf("askback: %d s after the run was stopped %s: an operator must return when its context ends; the goroutine is left behind",
+		int(e.Waited.Seconds()), strings.Join(lines, "; "))
+}
+
+// stuckError returns the error of calls that have not returned; nil if there are none.
+func stuckError(calls []executor.Call, waited time.Duration) error {
+	if len(calls) == 0 {
+		return nil
+	}
+	e := &StuckError{Waited: waited}
+	for _, c := range calls {
+		e.Tasks = append(e.Tasks, StuckTask(c))
+	}
+	return e
 }

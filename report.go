@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -30,6 +31,13 @@ type Report struct {
 	Reconnects   uint64 // connections to the server that broke and were replaced
 
 	ended time.Time
+}
+
+// A Change is one thing that has become of a step's state, when it moved to this program.
+type Change struct {
+	Step   string `json:"step"`
+	Action string `json:"action"` // kept, added, removed, dropped, renamed, rescaled or converted
+	Detail string `json:"detail,omitempty"`
 }
 
 // Totals adds up what all tasks counted.
@@ -279,8 +287,31 @@ type Event struct {
 
 // String returns the event as a line for logs.
 func (e Event) String() string {
-	if e.Err == nil {
-		return e.Connection + ": " + e.Kind.String()
-	}
-	return fmt.Sprintf("%s: %s: %v", e.Connection, e.Kind, e.Err)
+	return local.Event{Kind: local.EventKind(e.Kind.String()), Source: e.Connection, Err: e.Err}.String()
 }
+
+// An OperatorTime is how far event time has come in an operator: in the slowest of its tasks.
+type OperatorTime struct {
+	Operator string
+	At       time.Time     // zero: there has been no watermark, or all input has ended
+	Ended    bool          // all input has ended
+	Behind   time.Duration // the task that is furthest, of all operators
+	Held     string        // what holds event time back, since when and by how much; "": nothing does
+	Lateness *Lateness     // of the values that the operator gives their event time; nil: it gives none
+}
+
+// Lateness tells how many values came later than the bound that stream.AssignTime declares, and which bounds would have caught them.
+type Lateness struct {
+	Step                        string
+	Bound                       time.Duration
+	Behind                      uint64
+	Catch99, Catch999, CatchAll time.Duration // 99 %, 99.9 % and all of them; 0 if there are none
+	Ahead                       uint64        // values more than MaxAhead ahead of all others, which did not move event time
+}
+
+// EventTime returns how far event time has come in each operator, in the order of the plan; nil if no step assigns event time.
+func (p *Progress) EventTime() []OperatorTime { return operatorTimes(p.plan, p.Tasks, time.Now()) }
+
+// EventTime returns how far event time had come in each operator at the end of the run, in the order of the plan; nil if no step assigns
+// event time.
+func (r *Report) EventTime() []OperatorTime { return operatorTimes(r.Plan, r.Tasks, r.ended) }

@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/topology"
 )
 
@@ -41,7 +42,7 @@ func RunIfWorker(t topology.Topology, options ...Option) {
 	role := os.Getenv(cluster.RoleVariable)
 	exit, err := cluster.ExitError, error(nil)
 	b, name := (*topology.Builder)(nil), "askback"
-	if b, err = builderOf(t); err == nil {
+	if b, err = local.BuilderOf(t); err == nil {
 		name = b.Name()
 	}
 	launch := given().raw                 // last: a spare process waits here until it is the worker
@@ -49,7 +50,7 @@ func RunIfWorker(t topology.Topology, options ...Option) {
 	switch {
 	case err != nil:
 	case role == roleWorker:
-		exit, err = work(b, launch, configured(options))
+		exit, err = work(b, launch, local.Configured(options))
 	case role == roleDescribe:
 		if err = describe(os.Stdout, b, launch, options); err == nil {
 			exit = cluster.ExitDone
@@ -64,21 +65,21 @@ func RunIfWorker(t topology.Topology, options ...Option) {
 }
 
 // work runs a worker until it is stopped.
-func work(b *topology.Builder, launch []byte, c *config) (exit int, err error) {
+func work(b *topology.Builder, launch []byte, c *local.Config) (exit int, err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return worker.Run(sizes.WithSetting(ctx, c.maxRecord), b, bytes.NewReader(launch))
+	return worker.Run(sizes.WithSetting(ctx, c.MaxRecord), b, bytes.NewReader(launch))
 }
 
 // describe prints what the topology is, in one line. The launch may name other numbers of tasks, and state to compare with.
 func describe(out io.Writer, b *topology.Builder, launch []byte, options []Option) error {
-	c := configured(options)
-	if err := c.check(); err != nil {
+	c := local.Configured(options)
+	if err := c.Check(); err != nil {
 		return err
 	}
 	var l cluster.Launch
 	_ = json.Unmarshal(launch, &l) // there may be none
-	spec, err := worker.DescribeFor(b.Override(l.Parallel).Rescale(l.Rescaled), c.strategy.String(), c.settings(), c.frameSize, l.State, l.Choices)
+	spec, err := worker.DescribeFor(b.Override(l.Parallel).Rescale(l.Rescaled), c.Strategy.String(), c.Settings(), c.FrameSize, l.State, l.Choices)
 	if err != nil {
 		return err
 	}

@@ -100,12 +100,12 @@ func (m *measurement) run(ctx context.Context, st strategy.Strategy) error {
 		options = append(options, askback.WithTransport(s.Transport))
 	}
 	started := make(chan struct{})
-	options = append(options, inject.Option(func(f *inject.Faults) {
+	options = append(options, inject.Option[askback.Option](func(f *inject.Faults) {
 		f.Started = append(f.Started, func(r inject.Run) {
 			m.control = r
 			close(started)
 		})
-	}).(askback.Option))
+	}))
 	var group sync.WaitGroup
 	watched, over := context.WithCancel(ctx)
 	group.Go(func() {

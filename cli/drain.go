@@ -10,7 +10,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/base/interrupt"
-	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/topology"
 )
 
@@ -36,9 +36,8 @@ type stop struct {
 // stopOf decides how a run stops. One that keeps its log is drained at the end of ctx, or at once with
 // --drain; any other ends with ctx.
 func (l *line) stopOf(ctx context.Context, t topology.Topology, options []askback.Option) (stop, error) {
-	s := stop{ctx: ctx}
-	var dir string
-	dir, s.keeps = inject.Kept(options)
+	c := local.Configured(options)
+	s, dir := stop{ctx: ctx, keeps: c.Keeps()}, c.Dir
 	plan, err := askback.Plan(t, options...)
 	if err != nil {
 		return s, err

@@ -19,9 +19,9 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/task/drain"
 )
 
 // errInterrupted is why a run ended that the user ended.
@@ -54,7 +54,7 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	if err != nil {
 		return err
 	}
-	built := inject.Option(func(f *inject.Faults) { f.Arguments = l.built }).(askback.Option)
+	built := inject.Option[askback.Option](func(f *inject.Faults) { f.Arguments = l.built })
 	ended, told := make(chan struct{}), make(chan struct{})
 	go func() { defer close(told); s.stopping(ctx, stop.drains && !l.drain, ended) }()
 	report, err := askback.Run(stop.ctx, t, append(all, stop.option, built)...)
@@ -330,7 +330,7 @@ func (s *story) event(e askback.Event) {
 		s.line("saved", "%v", e.Err)
 		return
 	case askback.NotSaved:
-		if errors.Is(e.Err, drain.ErrUnsaved) {
+		if errors.Is(e.Err, lifecycle.ErrUnsaved) {
 			s.unsaved.Store(true)
 		}
 		s.line("NOT SAVED", "%v", e.Err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/task/drain"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -86,7 +86,7 @@ func TestOneProblemAfterAnother(t *testing.T) {
 
 // Only the drain's own savepoint decides whether another plan can follow.
 func TestDrainedWithoutSavepoint(t *testing.T) {
-	for cause, want := range map[error]string{drain.ErrUnsaved: "needs the same plan", context.Canceled: "may be a changed program"} {
+	for cause, want := range map[error]string{lifecycle.ErrUnsaved: "needs the same plan", context.Canceled: "may be a changed program"} {
 		var out strings.Builder
 		s := &story{out: &out, err: &out}
 		s.event(askback.Event{Kind: askback.NotSaved, Err: cause})

@@ -44,4 +44,4 @@ func (c *Controller) Plan() *topology.Plan { return c.run.Plan() }
 // reports whether there was one to kill.
 func (c *Controller) Kill(alias msgid.Alias) bool { return c.run.Kill(alias) }
 
-func option(set func(*inject.Faults)) askback.Option { return inject.Option(set).(askback.Option) }
+func option(set func(*inject.Faults)) askback.Option { return inject.Option[askback.Option](set) }

@@ -3,23 +3,22 @@ package cluster
 import (
 	"cmp"
 	"time"
+
+	"github.com/askback/askback/internal/lifecycle"
 )
 
 // A Drain is under way in a topology: its spouts read nothing new and its timers do not fire, until
-// nimbus has seen it stand still. See package drain.
+// nimbus has seen it stand still. See package lifecycle.
 type Drain struct {
 	Since time.Time `json:"since"`
-	// Look is the drain.Look.Sum of the last time that all tasks stood still; 0: they have not yet.
-	Look uint64 `json:"look,string,omitempty"`
+	Look  uint64    `json:"look,string,omitempty"` // see lifecycle.State
 	// Next is the program that the topology goes on with when it is drained; nil: the record's.
 	Next *Deploy `json:"next,omitempty"`
-	// Hold is set when the record's program or rules have changed. The drain then has no time limit: no
-	// input may be read while some task may still run as before.
-	Hold bool `json:"hold,omitempty"`
-	// Trial is the number for task.Config.Trial while the program has yet to show that it repeats a log which was not drained.
+
+	// See lifecycle.State.
+	Hold  bool   `json:"hold,omitempty"`
 	Trial uint64 `json:"trial,omitempty"`
-	// Clean is set while the topology has read nothing since it was drained: any program can go on.
-	Clean bool `json:"clean,omitempty"`
+	Clean bool   `json:"clean,omitempty"`
 }
 
 // A Deploy is what "submit --resume" replaces in a Record.
@@ -54,10 +53,25 @@ func (r *Record) Plan() uint64 {
 	return cmp.Or(r.Written.Plan, r.Spec.Plan)
 }
 
-// Trial returns the number of the trial that the topology's tasks are on; 0: none.
-func (r *Record) Trial() uint64 {
-	if r.Drain == nil {
-		return 0
+// Lifecycle returns the state of the coordinator, which the record stores in several fields.
+func (r *Record) Lifecycle() lifecycle.State {
+	s := lifecycle.State{
+		Stopped: r.Stopped, Unsettled: r.Start != nil,
+		Outdated: len(r.Spec.Versions) > 0 && r.Written.Format < r.Spec.Versions[0].Format,
 	}
-	return r.Drain.Trial
+	switch d, h := r.Drain, r.Handover; {
+	case r.Start != nil && r.Start.Probation:
+		s.Phase = lifecycle.Starting
+	case r.Rescale != nil:
+		s = s.Begin(lifecycle.ToReplace)
+		s.Look = lifecycle.Look(r.Rescale.QuiescePositions).Sum()
+	case d != nil:
+		if d.Next != nil {
+			s = s.Begin(lifecycle.ToReplace)
+		}
+		s.Look, s.Hold, s.Trial, s.Clean = d.Look, d.Hold, d.Trial, d.Clean
+	case h != nil && h.Step != Resuming:
+		s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter = h.Goal(), h.Step, h.Attempt, h.Look, h.Stop
+	}
+	return s
 }

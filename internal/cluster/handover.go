@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 )
@@ -48,39 +49,39 @@ type Handover struct {
 	Stop    bool         `json:"stop,omitempty"`    // see SavepointRequest
 	Detail  string       `json:"detail,omitempty"`  // for the result
 	Next    *Successor   `json:"next,omitempty"`    // nil: there is no next instance
-	// Look is the drain.Look.Sum of the last time that all tasks stood still; 0: they have not yet.
+	// Look is the lifecycle.Look.Sum of the last time that all tasks stood still; 0: they have not yet.
 	Look uint64 `json:"look,string,omitempty"`
 	// Paused is when the drain of this attempt began, and Pause how long the pauses took that are over.
 	Paused time.Time     `json:"paused,omitzero"`
 	Pause  time.Duration `json:"pause,omitempty"`
 }
 
-// A HandoverStep is how far a handover has come. Package nimbus/core has their order.
-type HandoverStep string
+// A HandoverStep is how far a handover has come.
+type HandoverStep = lifecycle.Phase
 
-// The steps.
-const (
-	Preparing HandoverStep = "preparing" // nimbus makes the store and the next log, and waits until all tasks run
-	Writing   HandoverStep = "writing"   // the tasks write ahead
-	Loading   HandoverStep = "loading"   // the next tasks read what was written ahead
-	Draining  HandoverStep = "draining"
-	Cutting   HandoverStep = "cutting"  // the tasks write the rest, and the next ones begin on probation
-	Storing   HandoverStep = "storing"  // the topology goes on, and the last blocks are on their way
-	Starting  HandoverStep = "starting" // a new topology is on probation
-	Resuming  HandoverStep = "resuming" // no state moves: Record.Drain has the next program go on from the log
-)
+// Resuming is the step of a handover in which no state moves: Record.Drain has the next program go
+// on from the log.
+const Resuming HandoverStep = "resuming"
+
+// Goal returns that of a handover in which the tasks write their state.
+func (h *Handover) Goal() lifecycle.Goal {
+	if h.Next != nil {
+		return lifecycle.ToMove
+	}
+	return lifecycle.ToSave
+}
 
 // Pauses reports whether the topology stands still for the handover, which may be nil.
 func (h *Handover) Pauses() bool {
-	return h != nil && (h.Step == Draining || h.Step == Cutting || h.Step == Storing && h.Stop)
+	return h != nil && lifecycle.State{Phase: h.Step, StopAfter: h.Stop}.Pauses()
 }
 
 // Export returns what the topology's workers write for the handover, which may be nil.
 func (h *Handover) Export() *Export {
-	if h == nil || h.Step == Preparing || h.Step == Starting || h.Step == Resuming {
+	if h == nil || h.Step == lifecycle.Preparing || h.Step == lifecycle.Starting || h.Step == Resuming {
 		return nil
 	}
-	return &Export{ID: h.ID, Cut: h.Step == Cutting || h.Step == Storing}
+	return &Export{ID: h.ID, Cut: h.Step == lifecycle.Cutting || h.Step == lifecycle.Storing}
 }
 
 // A Successor is what a topology becomes in a handover.
@@ -107,7 +108,7 @@ func (r *Record) Successor() *Record {
 	s := &Record{
 		Instance: n.Instance, Job: cmp.Or(r.Job, string(r.Instance)), Parallel: n.Parallel, Rescaled: n.Rescaled, Placement: n.Placement,
 		Spec: n.Spec, Artefact: n.Artefact, Args: n.Args, Sealed: n.Sealed, By: n.By, Nonce: n.Nonce,
-		Start: &Start{ID: h.ID, Choices: n.Choices, Incarnation: n.Incarnation, Tasks: len(r.Spec.Tasks()), Written: h.Step != Writing, Probation: true},
+		Start: &Start{ID: h.ID, Choices: n.Choices, Incarnation: n.Incarnation, Tasks: len(r.Spec.Tasks()), Written: h.Step != lifecycle.Writing, Probation: true},
 
 		Durability: r.Durability, TaskLogSize: r.TaskLogSize, Workers: r.Workers, Tags: r.Tags, Last: r.Last, Submitted: r.Submitted,
 		Status: r.Status, Since: r.Since, Stopped: r.Stopped, Revivals: r.Revivals, Level: r.Level, Epoch: r.Epoch,
@@ -126,7 +127,7 @@ type Start struct {
 	Incarnation msgid.Incarnation `json:"incarnation,omitempty"`
 	Tasks       int               `json:"tasks,omitempty"`
 	Written     bool              `json:"written,omitempty"`   // all is stored that could be written ahead
-	Probation   bool              `json:"probation,omitempty"` // see task.Config.Probation
+	Probation   bool              `json:"probation,omitempty"` // see lifecycle.Orders
 }
 
 // An Export orders a worker's tasks to write a savepoint.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored/rules"
-	"github.com/askback/askback/internal/task/drain"
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -50,12 +50,12 @@ func (e *Executor) SetRules(to rules.Rules) {
 	}
 }
 
-// Stands returns where the task stands still for a number of Config.Quiesce, as a drain.Look has it.
+// Stands returns where the task stands still for a number of Config.Quiesce, as a lifecycle.Look has it.
 func (i *Info) Stands(number uint64) uint64 {
 	switch {
 	case number == 0:
 	case i.State == status.Complete:
-		return drain.Ended
+		return lifecycle.Ended
 	case i.Quiesced == number && i.State != status.Restarting && i.State != status.Failed:
 		return i.QuiescePositions
 	}
@@ -96,9 +96,7 @@ func (e *Executor) publishQuiesced(in *incarnation) {
 	}
 	if i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions) {
 		e.notify()
-		if e.opt.OnQuiesced != nil {
-			e.opt.OnQuiesced()
-		}
+		e.opt.OnReport()
 	}
 }
 

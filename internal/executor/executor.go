@@ -64,16 +64,21 @@ type Options struct {
 	// MoreRoom tells a user how the log gets more room. Default: as on a cluster.
 	MoreRoom string
 
-	OnRecovery  func(Recovery)  // called for each recovery when the task has caught up
-	OnFailure   func(err error) // called for each failure that leads to a restart
-	OnProven    func()          // called when Info.Proven has changed, on the task's goroutine
-	OnProbation func()          // called when a task on probation has begun, and when it has become Eager, under the executor's lock
-	OnQuiesced  func()          // called when the task has come to stand still, under the executor's lock
+	OnRecovery func(Recovery)  // called for each recovery when the task has caught up
+	OnFailure  func(err error) // called for each failure that leads to a restart
+
+	// OnReport is called when the task has done what its orders ask: it is proven, stands still, or
+	// has begun or become Eager on probation. OnChange is called whenever the channel of Changed is
+	// closed. Both are called under the executor's lock.
+	OnReport, OnChange func()
 }
 
 func (opt *Options) applyDefaults() {
 	if opt.StuckAfter == 0 {
 		opt.StuckAfter = 10 * time.Second
+	}
+	if opt.OnReport == nil {
+		opt.OnReport = func() {}
 	}
 	if opt.Config.Log == nil {
 		opt.Config.Log = zap.NewNop()
@@ -98,7 +103,7 @@ type Executor struct {
 	at        []recovery.Position // positions of the last incarnation
 	committed msgid.Set           // what its sink, or that of an earlier one, has committed
 	position  []byte              // of a spout without a log
-	changed   chan struct{}       // closed and made anew when info.State changes, or the task comes to stand still
+	changed   chan struct{}       // closed and made anew by notify
 	lost      lost                // the last incarnation
 	first     bool                // the present incarnation is the first here
 	unbegun   bool                // the last one has failed before it ran

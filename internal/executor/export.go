@@ -19,7 +19,7 @@ type Export struct {
 	// OnAhead is called once, when all is stored that can be while the task works. The task goes on
 	// writing what changes.
 	OnAhead func()
-	// Cut is closed when the whole topology stands still, as package drain confirms it.
+	// Cut is closed when the whole topology stands still, as package lifecycle confirms it.
 	Cut <-chan struct{}
 	// OnTaken is called when the task has written its end. The topology may go on once all tasks have.
 	OnTaken func()

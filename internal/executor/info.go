@@ -87,7 +87,8 @@ func (e *Executor) appended(took time.Duration) {
 	e.info.Appends.Observe(took)
 }
 
-// Changed returns a channel that is closed when the task's state changes next, or it comes to stand still.
+// Changed returns a channel that is closed when the task's state changes next, or anything else
+// that package lifecycle waits for.
 func (e *Executor) Changed() <-chan struct{} {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -115,7 +116,10 @@ func (e *Executor) publish(in *incarnation) {
 	e.eventTime = progress(in, &e.eventTime, i.Emitted != emitted)
 	i.Core = e.goneCore
 	i.Core.Add(in.core.Counters())
-	i.HasSnapshot = i.HasSnapshot || st.Counters.Snapshots > 0
+	if !i.HasSnapshot && st.Counters.Snapshots > 0 {
+		i.HasSnapshot = true
+		e.notify()
+	}
 	i.Overflowed, i.Starved = in.inbox.lost(), ""
 	if st.Starved != recovery.NoInput {
 		i.Starved = in.task.In[st.Starved].ID.String()
@@ -168,6 +172,9 @@ func (e *Executor) setState(to status.State) {
 func (e *Executor) notify() {
 	close(e.changed)
 	e.changed = make(chan struct{})
+	if e.opt.OnChange != nil {
+		e.opt.OnChange()
+	}
 }
 
 func (e *Executor) set(f func(*Info)) {

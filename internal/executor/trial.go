@@ -7,10 +7,10 @@ func (e *Executor) publishProven(in *incarnation) {
 		return
 	}
 	e.mu.Lock()
-	known := e.info.Proven == number
-	e.info.Proven = number
-	e.mu.Unlock()
-	if !known && e.opt.OnProven != nil {
-		e.opt.OnProven()
+	defer e.mu.Unlock()
+	if e.info.Proven != number {
+		e.info.Proven = number
+		e.notify()
+		e.opt.OnReport()
 	}
 }

@@ -92,8 +92,7 @@ func (e *Executor) publishProbation(in *incarnation) {
 	on, eager := in.core.Probation()
 	changed := on != i.Probation || eager != i.Eager
 	if i.Probation, i.Eager = on, eager; changed && on {
-		if e.notify(); e.opt.OnProbation != nil {
-			e.opt.OnProbation()
-		}
+		e.notify()
+		e.opt.OnReport()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	gomaps "maps"
 	"slices"
 
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
@@ -17,15 +18,14 @@ const forgets = Cut | destructive
 // A deploy is the change of a world's program, while all other faults go on.
 //
 // With the fault Drain all tasks quiesce until they stand still, and are stopped. A changed program then goes on: each task must be
-// restored exactly where it stood, so the topology switches at one input, as a sequential program would. For the fault Change see trial.
+// restored exactly where it stood, so the topology switches at one input, as a sequential program would. For the fault Change see rollout.
 type deploy struct {
 	program    program   // that the log belongs to
-	trial      *trial    // under way
-	handover   *handover // likewise
+	rollout    *rollout  // the last one
+	handover   *handover // under way
 	quietMoves int       // handovers begun after the faults had ended
 	kept       []*saved  // savepoints from which no plan has gone on, or has already
 
-	quiesce  uint64 // see task.Config
 	begunAt  uint64 // ms
 	quietAt  uint64 // when the faults ended
 	rejected []edit // of programs that have diverged
@@ -36,6 +36,7 @@ type deploy struct {
 // deploys counts those of a run.
 type deploys struct {
 	drained, passed, rejected int
+	decided, crashed          int // by the coordinator, and of it
 	moves
 	longest uint64 // ms that a drain took after the faults had ended
 }
@@ -58,59 +59,64 @@ func standingOf(in *instance) *standing {
 // deploys reports whether the program may change in this world.
 func (w *World) deploys() bool { return w.has(Drain|Change) && !w.has(forgets) && w.remembers() }
 
-func (d *deploy) underWay() bool { return d.quiesce != 0 || d.trial != nil || d.handover != nil }
-
+// beginDrain asks for one as a local run's user does, or a cluster's.
 func (w *World) beginDrain() {
-	if w.deploys() && !w.deploy.underWay() {
-		w.deploy.quiesce, w.deploy.begunAt = w.step, w.now
+	if w.deploys() && !w.underWay() {
+		w.deploy.begunAt = w.now
 		w.event("drain", msgid.Alias{}, 0, "")
+		s := w.coordinator.state.Begin([]lifecycle.Goal{lifecycle.ToStop, lifecycle.ToReplace}[w.rand.IntN(2)])
+		s.Outdated = w.chance(8)
+		w.request(s)
 	}
 }
 
-// advanceDeploy takes the next step of a deploy, and reports whether there was one.
-func (w *World) advanceDeploy() bool {
-	w.settleStage()
-	w.beginHandover()
-	if w.deploy.handover != nil {
-		return w.advanceHandover()
-	}
-	if w.deploy.trial != nil {
-		return w.advanceTrial()
-	}
-	if w.deploy.quiesce == 0 || !w.every(func(in *instance) bool { _, is := in.core.Quiesced(); return is }) {
-		return false
-	}
-	w.drained()
-	return true
-}
-
-// every reports whether all tasks run, and satisfy a condition.
-func (w *World) every(ok func(*instance) bool) bool {
-	return !slices.ContainsFunc(w.slots, func(s *slot) bool { return s.current == nil || !ok(s.current) })
-}
-
-// drained checks a topology that stands still, stops it, and has a changed program go on.
-func (w *World) drained() {
+// drained has a changed program go on: in a new process, or else task by task.
+func (w *World) drained(stopped bool) {
 	d := &w.result.deploys
 	if d.drained++; !w.faulty {
 		d.longest = max(d.longest, w.now-max(w.deploy.begunAt, w.deploy.quietAt))
 	}
+	if w.judgeDrained(); stopped {
+		w.start(w.changed(w.deploy.program), false, true)
+		return
+	}
+	w.roll(w.changed(w.deploy.program), false, false)
+	w.adopt()
+}
+
+// judgeStandstill checks the reports by which the coordinator has found the topology drained:
+// nothing was in flight, and no task has moved since.
+func (w *World) judgeStandstill() {
+	reports := w.coordinator.reports
+	for i, r := range reports {
+		if r.at == nil || r.by == w.slots[i].current && !w.sameStanding(standingOf(r.by), r.at) {
+			w.violate("I2", "the topology counts as drained, and %v moves", w.slots[i].task.Alias)
+			return
+		}
+	}
 	for _, ch := range w.plan.Channels {
-		out := w.slots[ch.Source.Number].current.core.Status().Outputs[ch.Out]
-		in := w.slots[ch.Target.Number].current.core.Status().Inputs[ch.In]
+		out, in := reports[ch.Source.Number].at.outputs[ch.Out], reports[ch.Target.Number].at.inputs[ch.In]
 		if out.Seq != in.Seq && !ch.Target.Operator.System {
 			w.violate("I2", "all stand still, and of %v #%d is emitted, #%d consumed", ch.ID, out.Seq, in.Seq)
 		}
 	}
-	for _, s := range w.slots {
-		w.judgeCommitted(s.current)
-		if !s.task.Operator.System {
-			s.drained = standingOf(s.current)
+}
+
+// judgeDrained checks a topology whose tasks are to be replaced, and notes where they must go on.
+func (w *World) judgeDrained() {
+	w.judgeStandstill()
+	for i, r := range w.coordinator.reports {
+		if w.judgeCommitted(r.by); !r.by.task.Operator.System {
+			w.slots[i].drained = r.at
 		}
 	}
-	w.deploy.quiesce = 0
-	w.deploy.program = w.changed(w.deploy.program)
-	w.start(w.deploy.program, false, true)
+}
+
+func (w *World) sameStanding(a, b *standing) bool {
+	same := func(a, b recovery.Position) bool { return a.Seq == b.Seq }
+	// A target under ack steps back in its source's numbers without a snapshot; see rule A6.
+	inputs := w.strategy.Guarantee() != strategy.ExactlyOnce || slices.EqualFunc(a.inputs, b.inputs, same)
+	return a.work == b.work && inputs && slices.EqualFunc(a.outputs, b.outputs, same)
 }
 
 // judgeCommitted checks that the transactional sinks of a drained task have made all visible that they have closed.
@@ -139,14 +145,12 @@ func (w *World) resumed(in *instance) {
 	if s.drained == nil {
 		return
 	}
-	got, want := standingOf(in), s.drained
-	same := func(a, b recovery.Position) bool { return a.Seq == b.Seq }
-	// A target under ack steps back in its source's numbers without a snapshot; see rule A6.
-	inputs := w.strategy.Guarantee() != strategy.ExactlyOnce || slices.EqualFunc(got.inputs, want.inputs, same)
-	if got.work != want.work || !inputs || !slices.EqualFunc(got.outputs, want.outputs, same) || in.core.Status().Replaying {
+	if got, want := standingOf(in), s.drained; !w.sameStanding(got, want) || in.core.Status().Replaying {
 		w.violate("I1", "%v was drained at %v, and is restored at %v", in.task.Alias, *want, *got)
 	}
-	s.drained = nil
+	if !w.outgoing(s) {
+		s.drained = nil
+	}
 }
 
 // changed returns a program in which the function of one operator, or those of a few, differ from those of another.

@@ -58,6 +58,14 @@
 //
 //	go test ./internal/sim -run 'TestHandovers$' -seeds 20000 -timeout 2h
 //
+// # The coordinator
+//
+// Drains, trials and handovers are led by the machine of package lifecycle, as in production. Its
+// orders and the tasks' reports are late, and it crashes too (coordinator.go). This runs so many
+// schedules in each of which it decides something:
+//
+//	go test ./internal/sim -run 'TestCoordinator$' -seeds 20000 -timeout 2h -v
+//
 // # Files and standbys
 //
 // Scenario.WithFiles keeps the keyed state of any scenario in tiny files. WithStandbys also gives each task up to two

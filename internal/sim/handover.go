@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
@@ -14,14 +15,12 @@ import (
 
 // Bugs of whoever leads a handover.
 const (
-	CutEarly       Bug = "cut_early"       // a task ends its export as soon as it stands still, though others move
-	NoProbation    Bug = "no_probation"    // the next plan writes output at once
-	StartForgotten Bug = "start_forgotten" // the savepoint is deleted before all tasks have snapshots
-	AgainUnasked   Bug = "again_unasked"   // sinks go on from any savepoint
+	NoProbation  Bug = "no_probation"  // the next plan writes output at once
+	AgainUnasked Bug = "again_unasked" // sinks go on from any savepoint
 )
 
-// HandoverBugs lists them.
-var HandoverBugs = []Bug{CutEarly, NoProbation, StartForgotten, AgainUnasked}
+// HandoverBugs lists them, with those of the machine.
+var HandoverBugs = []Bug{lifecycle.CutEarly, lifecycle.CommitEarly, lifecycle.StartForgotten, NoProbation, AgainUnasked}
 
 // MovingOf returns the scenario with changes of plan that a seed stands for.
 func MovingOf(seed uint64) Scenario {
@@ -37,25 +36,33 @@ func MovingOf(seed uint64) Scenario {
 	return s
 }
 
-// A handover moves the state of a world, while all other faults go on:
-//
-//	ahead      the tasks write to a savepoint while they work. If one of them dies, the handover is given up
-//	cut        the topology is drained, and they write the rest
-//	probation  another plan begins from it, or from an older one. The earlier plan may yet go on
+// A handover is one attempt to move the state of a world, while all other faults go on. Another plan
+// begins from its savepoint, or from an older one. Only one plan has tasks at a time.
 //
 // The oracle knows nothing of it: the sinks must hold what a sequential program makes of the input.
 type handover struct {
 	saved
-	tasks   []*instance // that write
-	exports []*task.Export
+	parts     []exporter // by task number; nil until the tasks are to write
+	cut       bool       // all have written their end
+	stored    bool
+	obstacle  string
+	transient bool
 
 	before  *stage // that may go on; nil before the probation
 	was     variant
 	fails   bool // the next program does
+	older   bool // it begins from an older savepoint
 	stale   bool // the sinks have passed its savepoint
 	refused bool // a task has; see refusesStart
 	begun   []bool
 	unread  []*partition // that the earlier plan has not opened
+}
+
+// An exporter is a task that writes its part of a savepoint.
+type exporter struct {
+	in           *instance
+	out          *task.Export // nil before it has begun, and after its end
+	ahead, taken bool
 }
 
 // A saved is a savepoint, with what the oracle needs to know of it.
@@ -76,108 +83,122 @@ type moves struct{ saved, moved, fallen, refused, broken int }
 
 // beginHandover begins one now and then, and a few more when the faults have ended.
 func (w *World) beginHandover() {
-	if !w.has(Move) || w.parts == nil || !w.parts.exact() || w.has(forgets) || w.deploy.underWay() || w.from != nil || w.deploy.quietMoves == 3 {
+	if !w.has(Move) || w.parts == nil || !w.parts.exact() || w.has(forgets) || w.underWay() || w.from != nil || w.deploy.quietMoves == 3 {
 		return
 	}
-	if w.faulty && !w.chance(150) || !w.faulty && !w.chance(5) || !w.every(func(*instance) bool { return true }) {
+	if w.faulty && !w.chance(150) || !w.faulty && !w.chance(5) {
 		return
 	}
 	if !w.faulty {
 		w.deploy.quietMoves++
 	}
-	h := &handover{saved: saved{blocks: new(savepoint.Memory), variant: w.parts.variant}}
-	w.deploy.handover = h
+	w.deploy.handover = w.newHandover()
 	w.event("handover", msgid.Alias{}, 0, "")
-	for _, s := range w.slots {
-		e, err := s.current.core.Export(fmt.Sprint(w.step), 200+w.rand.IntN(300), func(block []byte) {
+	s := w.coordinator.state.Begin([]lifecycle.Goal{lifecycle.ToSave, lifecycle.ToMove}[w.rand.IntN(5)/3])
+	s.StopAfter = s.Goal == lifecycle.ToSave && !w.chance(4)
+	w.request(s)
+}
+
+func (w *World) newHandover() *handover {
+	return &handover{saved: saved{blocks: new(savepoint.Memory), variant: w.parts.variant}}
+}
+
+// view adds how far the handover has come.
+func (h *handover) view(v *lifecycle.View) {
+	const lack = "a task has yet to write its state"
+	if slices.ContainsFunc(h.parts, func(x exporter) bool { return !x.ahead }) {
+		v.Unwritten = lack
+	}
+	if !h.cut {
+		v.Uncut = lack
+	}
+	if !h.stored {
+		v.Unstored = lack
+	}
+	if v.Next = v.Reports; h.before == nil {
+		v.Next.Missing = lack
+	}
+	v.Obstacle, v.Transient = h.obstacle, h.transient
+}
+
+// advanceHandover has tasks and store do some of their part, and reports whether they have.
+func (w *World) advanceHandover() (acted bool) {
+	switch h := w.deploy.handover; {
+	case h == nil || h.parts == nil || h.obstacle != "":
+	case h.before != nil:
+		w.watchProbation(h)
+	case slices.ContainsFunc(h.parts, func(x exporter) bool { return x.in != nil && (x.in.dead || x.in.zombie) }):
+		w.result.deploys.broken++
+		h.obstacle, h.transient = "a task was restored", true
+	case slices.ContainsFunc(h.parts, func(x exporter) bool { return !x.taken }):
+		for i, s := range w.slots {
+			if x := &h.parts[i]; !x.taken && s.current != nil && s.host.revision == w.coordinator.revision && w.sometimes(6) {
+				acted = w.export(h, x, s.current) || acted
+			}
+		}
+	case !h.cut:
+		h.cut, h.records = true, w.parts.records()
+		if slices.ContainsFunc(h.parts, func(x exporter) bool { return x.in.task.Operator.Bolt != nil && x.in.core.Status().Finished }) {
+			h.obstacle = "a step has emitted its final results, so its state cannot move"
+		}
+		return true
+	case !h.stored && w.sometimes(4):
+		h.stored, w.deploy.kept = true, append(w.deploy.kept, &h.saved)
+		if w.coordinator.state.Goal == lifecycle.ToMove {
+			w.beginProbation(h, &h.saved)
+		}
+		return true
+	}
+	return acted
+}
+
+// export has a task write some of its state, and reports whether it has come further.
+func (w *World) export(h *handover, x *exporter, in *instance) (further bool) {
+	var err error
+	was := *x
+	switch {
+	case x.in == nil:
+		x.in = in
+		x.out, err = in.core.Export(fmt.Sprint(w.coordinator.revision), 200+w.rand.IntN(300), func(block []byte) {
 			for range 1 + w.rand.IntN(8)/7 { // a lost answer stores it twice
 				_ = h.blocks.Put(context.Background(), block)
 			}
 		})
-		if err != nil {
-			w.violate("I8", "%v cannot begin its export: %v", s.task.Alias, err)
-			return
-		}
-		h.tasks, h.exports = append(h.tasks, s.current), append(h.exports, e)
+	case w.coordinator.state.Phase == lifecycle.Cutting:
+		err = x.out.Rest()
+		x.out.Close()
+		x.out, x.taken = nil, true
+	case !x.ahead && w.sometimes(2): // a cut must be right however little is written ahead
+		x.ahead = true
+	case w.faulty && w.chance(3):
+		_, err = x.out.Ahead()
 	}
-}
-
-// advanceHandover takes the next step of a handover, and reports whether there was one.
-func (w *World) advanceHandover() bool {
-	h := w.deploy.handover
-	still := func(in *instance) bool { _, is := in.core.Quiesced(); return is }
-	switch i := w.rand.IntN(len(h.tasks)); {
-	case h.before != nil:
-		return w.advanceProbation(h)
-	case slices.ContainsFunc(h.tasks, func(in *instance) bool { return in.dead || in.zombie }):
-		w.result.deploys.broken++
-		w.endExport(h)
-		w.deploy.handover = nil
-	case w.deploy.quiesce == 0 && (!w.faulty || w.chance(40)):
-		w.deploy.quiesce = w.step
-	case w.deploy.quiesce != 0 && w.every(still):
-		w.cutState(h)
-	case h.exports[i] == nil || !w.faulty || !w.chance(8):
-		return false
-	case w.scenario.Bug == CutEarly && still(h.tasks[i]):
-		if h.exports[i].Rest() == nil {
-			h.exports[i].Close()
-			h.exports[i] = nil
-		}
-	default:
-		if _, err := h.exports[i].Ahead(); err != nil {
-			w.violate("I8", "%v cannot export ahead: %v", h.tasks[i].task.Alias, err)
-		}
-	}
-	return true
-}
-
-// endExport lets the tasks go on.
-func (w *World) endExport(h *handover) {
-	for _, e := range h.exports {
-		if e != nil {
-			e.Close()
-		}
-	}
-	w.deploy.quiesce = 0
-}
-
-// cutState completes the savepoint of a topology that stands still. The topology goes on, or another plan does.
-func (w *World) cutState(h *handover) {
-	var err error
-	for _, i := range w.rand.Perm(len(h.exports)) {
-		if e := h.exports[i]; e != nil && err == nil {
-			err = e.Rest()
-		}
-	}
-	w.endExport(h)
 	if err != nil {
-		w.violate("I8", "a topology that stands still refuses a savepoint: %v", err)
-		return
+		w.violate("I8", "%v refuses a savepoint while %s: %v", in.task.Alias, w.coordinator.state.Phase, err)
 	}
-	if slices.ContainsFunc(h.tasks, func(in *instance) bool { return in.task.Operator.Bolt != nil && in.core.Status().Finished }) {
-		w.deploy.handover = nil // a step has emitted its final results, so its state cannot move
-		return
-	}
-	h.records = w.parts.records()
-	from := &h.saved
-	if kept := w.deploy.kept; len(kept) > 0 && w.chance(3) {
-		from = kept[w.rand.IntN(len(kept))]
-		h.stale, h.fails = from.records != h.records, true // input that it needs may be released, so it never reads on for good
-	}
-	w.deploy.kept = append(w.deploy.kept, &h.saved)
-	if !h.fails && w.chance(5) {
+	return *x != was
+}
+
+// savedState lets the topology go on after its savepoint. If it has stopped, another plan starts.
+func (w *World) savedState(h *handover) {
+	if !w.coordinator.state.Stopped {
 		w.result.deploys.saved++
 		w.deploy.handover = nil
 		return
 	}
-	h.fails = h.fails || w.chance(4)
+	from := &h.saved
+	if kept := w.deploy.kept; len(kept) > 1 && !w.chance(3) {
+		from = kept[w.rand.IntN(len(kept)-1)]
+	}
+	w.request(lifecycle.State{Phase: lifecycle.Starting})
 	w.beginProbation(h, from)
 }
 
 // beginProbation draws another plan, and has it begin from a savepoint.
 func (w *World) beginProbation(h *handover, from *saved) {
 	k := w.parts
+	h.older, h.stale = from != &h.saved, from.records != h.records
+	h.fails = h.older || w.chance(4) // input that an older one needs may be released, so it never reads on for good
 	var r savepoint.Reader
 	if err := r.Read(context.Background(), from.blocks); err != nil {
 		w.violate("I8", "the savepoint cannot be read: %v", err)
@@ -209,50 +230,65 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	next.name, next.from, next.above = fmt.Sprint("sim-", w.step), start, start.Incarnation
 	h.before, h.begun, h.records = &before, make([]bool, len(plan.Tasks)), k.records()
 	h.unread = slices.DeleteFunc(slices.Clone(k.partitions), func(p *partition) bool { return p.opened })
-	w.deploy.quiesce = 0
-	if from != &h.saved {
-		w.deploy.quiesce = task.Hold
-	}
 	w.event("plan", msgid.Alias{}, 0, fmt.Sprintf("%s, %d tasks, stale %v, fails %v, %+v", next.name, len(plan.Tasks), h.stale, h.fails, start.Choices))
 	w.enter(next)
+	for _, s := range w.slots {
+		w.order(s)
+	}
 }
 
-// advanceProbation ends a probation when all tasks have begun, or at any time with the earlier plan.
-func (w *World) advanceProbation(h *handover) bool {
+// watchProbation lets a program that is to fail do so, at any time.
+func (w *World) watchProbation(h *handover) {
 	for i, s := range w.slots {
 		h.begun[i] = h.begun[i] || s.current != nil
 	}
-	begun := !slices.Contains(h.begun, false)
-	switch {
+	switch begun := !slices.Contains(h.begun, false); {
 	case h.refused:
 		w.result.deploys.refused++
+		h.obstacle = "a task refuses the savepoint"
 	case h.stale && begun:
 		w.violate("I13", "all tasks have begun from a savepoint that the sinks have passed")
-	case w.faulty && !w.chance(60), !begun && (h.stale || !h.fails || !w.faulty):
-		return false
-	case h.fails:
+	case h.fails && !h.stale && (begun || w.faulty) && w.sometimes(20):
 		w.result.deploys.fallen++
-	default:
-		w.result.deploys.moved++
-		w.event("moved", msgid.Alias{}, 0, "")
-		w.deploy.handover = nil
-		return true
+		h.obstacle = "the next program fails"
+	}
+}
+
+func (w *World) commitHandover(h *handover) {
+	if h.fails || h.refused {
+		w.violate("I13", "the state has moved to a plan that cannot begin")
+	}
+	w.result.deploys.moved++
+	w.deploy.handover = nil
+}
+
+// dropHandover ends the attempt, if there is one. The earlier plan goes on.
+func (w *World) dropHandover() {
+	h := w.deploy.handover
+	if w.deploy.handover = nil; h == nil {
+		return
+	}
+	for _, x := range h.parts {
+		if x.out != nil {
+			x.out.Close()
+		}
+	}
+	if h.before == nil {
+		return
 	}
 	w.event("back", msgid.Alias{}, 0, "the earlier plan goes on")
 	w.enter(*h.before)
 	for _, p := range h.unread { // no output has come of "the latest" that the probation chose
 		p.opened = false
 	}
-	w.parts.variant, w.deploy.handover, w.deploy.quiesce = h.was, nil, 0
-	return true
+	w.parts.variant = h.was
 }
 
 // refusesStart reports whether an error rightly ends a probation: a sink has passed the savepoint, or a
 // source had not begun in all its tasks.
 func (w *World) refusesStart(err error) bool {
 	says := func(text string) bool { return strings.Contains(err.Error(), text) }
-	older := w.deploy.quiesce == task.Hold
-	if !w.onProbation() || !(older && says("--write-again") || says("only some of its tasks had listed")) {
+	if !w.onProbation() || !(w.deploy.handover.older && says("--write-again") || says("only some of its tasks had listed")) {
 		return false
 	}
 	w.deploy.handover.refused = true
@@ -263,14 +299,6 @@ func (w *World) refusesStart(err error) bool {
 func (w *World) onProbation() bool {
 	h := w.deploy.handover
 	return h != nil && h.before != nil
-}
-
-// handOver tells a task what it goes on from.
-func (w *World) handOver(cfg *task.Config) {
-	cfg.Instance, cfg.Job, cfg.Start = w.name, w.plan.Name, w.from
-	if h := w.deploy.handover; w.onProbation() && w.scenario.Bug != NoProbation {
-		cfg.Probation = func() bool { return w.deploy.handover == h }
-	}
 }
 
 // records returns how many all sinks have committed.

@@ -38,8 +38,8 @@ type instance struct {
 	storing snapshot // that the writer took last
 	era     int      // of the writer
 
-	trial *trial      // on which its program has begun; nil: none
-	edit  edit        // of its operator in that program
+	host  *host
+	edit  edit        // of its operator in the host's program
 	reads *topicInput // nil unless it reads partitions
 
 	dead    bool

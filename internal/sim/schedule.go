@@ -51,7 +51,7 @@ func (w *World) once() {
 	if w.step == w.againAt {
 		w.loseAgain()
 	}
-	if w.depth == 0 && (w.advanceDeploy() || w.fault()) {
+	if w.depth == 0 && (w.coordinate() || w.fault()) {
 		return
 	}
 	w.follow()
@@ -335,7 +335,7 @@ func (w *World) settle() {
 
 // stir does one round of all steps that are possible now, and reports whether there was any.
 func (w *World) stir() (any bool) {
-	any = w.advanceDeploy()
+	any = w.coordinate()
 	for _, s := range w.slots {
 		if w.open(s) {
 			any = true
@@ -381,7 +381,10 @@ func (w *World) wake() (at uint64) {
 			sooner(in.began + uint64(t))
 		}
 	}
-	if w.deploy.trial != nil && w.deploy.quietAt+stuckAfter > w.now {
+	if c := &w.coordinator; c.state.Busy() && c.wakeAt != 0 {
+		sooner(c.wakeAt)
+	}
+	if w.coordinator.state.Trial != 0 && w.deploy.quietAt+stuckAfter > w.now {
 		sooner(w.deploy.quietAt + stuckAfter)
 	}
 	for _, s := range w.slots {
@@ -394,7 +397,7 @@ func (w *World) wake() (at uint64) {
 
 // complete reports whether every task has come to its end, or, if spouts do not end, has caught up.
 func (w *World) complete() bool {
-	if w.deploy.underWay() {
+	if w.underWay() {
 		return false
 	}
 	for _, s := range w.slots {

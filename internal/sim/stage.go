@@ -33,7 +33,7 @@ func (w *World) stageOf(p *topology.Plan) stage {
 		delivered: make([]msgid.Seq, channels), losses: make([][]loss, tasks), met: make([][][]byte, channels),
 	}
 	for _, t := range p.Tasks {
-		s.slots = append(s.slots, &slot{task: t})
+		s.slots = append(s.slots, &slot{task: t, host: new(host)})
 	}
 	return s
 }
@@ -48,17 +48,5 @@ func (w *World) enter(s stage) {
 	w.stage, w.trace.plan = s, s.plan
 	w.store.SetFault(w.storeFault)
 	w.connect()
-}
-
-// settleStage gives up the savepoint that the stage began from, when no task needs it any more.
-func (w *World) settleStage() {
-	if w.from == nil || w.deploy.handover != nil {
-		return
-	}
-	for _, s := range w.slots {
-		if !s.saved && w.scenario.Bug != StartForgotten {
-			return
-		}
-	}
-	w.from = nil
+	w.resetCoordinator()
 }

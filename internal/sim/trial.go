@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 )
@@ -12,25 +13,22 @@ import (
 // NoTrial is a bug of whoever starts a changed program: its tasks go on at once, as after any crash.
 const NoTrial Bug = "no_trial"
 
-// A trial is the start of a program, as task.Core.Proven describes it. Its tasks replace those before, all at once or one after another.
+// A rollout is the start of a program. Its tasks replace those before, all at once or one after another.
 //
 // With the fault Change the program is a changed one, and the log is not drained. If a task then diverges, the program before is started in the same
 // way. That one may not diverge, and nothing that the other has done may be left at the end.
-type trial struct {
-	number   uint64
+type rollout struct {
 	program  program
-	doubted  bool    // it may diverge
+	doubted  bool    // it may yet diverge
 	diverged bool    // it has
-	passed   bool    // all tasks were proven
 	waiting  []*slot // that still run an earlier program
-	proven   []bool  // by task number
 }
 
 // stuckAfter is how long, in ms after the last fault, a changed program may wait for input to show whether it diverges. Then it is given up.
 const stuckAfter = 20_000
 
 func (w *World) beginChange() {
-	if w.deploys() && !w.deploy.underWay() {
+	if w.deploys() && !w.underWay() {
 		if w.parts != nil {
 			w.parts.deployed = true
 		}
@@ -38,11 +36,19 @@ func (w *World) beginChange() {
 	}
 }
 
-// start begins the trial of a program.
+// start begins a program on trial. Only if it is known to be another one is there a Hold.
 func (w *World) start(p program, doubted, atOnce bool) {
-	t := &trial{number: w.step, program: p, doubted: doubted, proven: make([]bool, len(w.slots))}
-	w.deploy.trial = t
-	w.event("trial", msgid.Alias{}, 0, fmt.Sprintf("%d, doubted %v", t.number, doubted))
+	s := lifecycle.State{Unsettled: w.coordinator.state.Unsettled}.Switched(w.step)
+	s.Hold = w.chance(2)
+	w.request(s)
+	w.roll(p, doubted, atOnce)
+}
+
+// roll begins to replace the tasks.
+func (w *World) roll(p program, doubted, atOnce bool) {
+	t := &rollout{program: p, doubted: doubted}
+	w.deploy.rollout = t
+	w.event("rollout", msgid.Alias{}, 0, fmt.Sprintf("doubted %v, %+v", doubted, w.coordinator.state))
 	for _, i := range w.rand.Perm(len(w.slots)) {
 		t.waiting = append(t.waiting, w.slots[i])
 	}
@@ -54,37 +60,29 @@ func (w *World) start(p program, doubted, atOnce bool) {
 	}
 }
 
-// replace stops the next task, so that it starts with the program of a trial.
-func (w *World) replace(t *trial) {
+// replace stops the next task, so that it starts with the program of a rollout.
+func (w *World) replace(t *rollout) {
 	s := t.waiting[0]
-	t.waiting, s.program, s.trial = t.waiting[1:], t.program, t
-	if s.current != nil {
+	t.waiting, s.program, s.host = t.waiting[1:], t.program, &host{rollout: t}
+	if w.order(s); s.current != nil {
 		w.kill(s.current, "replaced")
 	}
 }
 
-// onTrial implements task.Config.Trial.
-func (in *instance) onTrial() uint64 {
-	if t := in.trial; t != nil && !t.passed && in.w.scenario.Bug != NoTrial {
-		return t.number
-	}
-	return 0
+// outgoing reports whether a task has yet to be replaced. It gets no more orders.
+func (w *World) outgoing(s *slot) bool {
+	return w.deploy.rollout != nil && slices.Contains(w.deploy.rollout.waiting, s)
 }
 
-// advanceTrial takes the next step of a trial, and reports whether there was one.
-func (w *World) advanceTrial() bool {
-	t := w.deploy.trial
-	for i, s := range w.slots {
-		if in := s.current; in != nil && in.trial == t {
-			st := in.core.Status()
-			t.proven[i] = t.proven[i] || in.core.Proven() == t.number || w.scenario.Bug == NoTrial && !w.faulty && st.Retained == 0 && !st.Recovery.Open()
-		}
-	}
-	stuck := t.doubted && (w.shape.endless || w.scenario.Bug == NoTrial) && !w.faulty && w.now >= w.deploy.quietAt+stuckAfter
-	switch {
-	case w.faulty && !w.chance(15):
+// advanceRollout replaces a task, or returns to the earlier program. It reports whether it has.
+func (w *World) advanceRollout() bool {
+	switch t := w.deploy.rollout; {
+	case t == nil:
 		return false
-	case t.diverged || stuck:
+	case t.diverged, t.doubted && (w.shape.endless || w.scenario.Bug == NoTrial) && !w.faulty && w.now >= w.deploy.quietAt+stuckAfter:
+		if !w.sometimes(5) {
+			break // the topology has failed, and nothing is decided for it
+		}
 		w.result.deploys.rejected++
 		for name, e := range t.program.edits {
 			if e != w.deploy.program.edits[name] {
@@ -92,21 +90,24 @@ func (w *World) advanceTrial() bool {
 			}
 		}
 		w.start(w.deploy.program, false, w.chance(2))
-	case len(t.waiting) > 0:
+	case len(t.waiting) > 0 && w.sometimes(5):
 		w.replace(t)
-	case !slices.Contains(t.proven, false):
-		w.event("passed", msgid.Alias{}, 0, "")
-		t.passed, w.deploy.trial, w.deploy.program = true, nil, t.program
-		for _, e := range t.program.edits {
-			w.deploy.filtered = w.deploy.filtered || e.filters()
-		}
-		if t.doubted {
-			w.result.deploys.passed++
-		}
 	default:
 		return false
 	}
 	return true
+}
+
+// adopt makes the program of the rollout that of the log.
+func (w *World) adopt() {
+	t := w.deploy.rollout
+	for _, e := range t.program.edits {
+		w.deploy.filtered = w.deploy.filtered || e.filters()
+	}
+	if t.doubted {
+		w.result.deploys.passed++
+	}
+	w.deploy.program, t.doubted = t.program, false
 }
 
 // diverges reports whether an error says that an operator has not done the same again.
@@ -119,21 +120,21 @@ func (w *World) rejects(in *instance, err error) bool {
 	if !diverges(err) {
 		return false
 	}
-	t := in.trial
-	if now := w.deploy.trial; w.scenario.Bug == NoTrial && now != nil && (now.doubted || len(now.waiting) > 0) {
+	t := in.host.rollout
+	if now := w.deploy.rollout; w.scenario.Bug == NoTrial && now != nil && (now.doubted || len(now.waiting) > 0) {
 		now.diverged = now.doubted // tasks of two programs meet
 		return true
 	}
-	if t != nil && t.doubted && !t.passed {
+	if t != nil && t.doubted {
 		t.diverged = true
 		return true
 	}
-	return in.zombie && t != w.slots[in.task.Number].trial // it has met the tuples of a later program
+	return in.zombie && t != w.slots[in.task.Number].host.rollout // it has met the tuples of a later program
 }
 
 // writes checks an instance that writes to the log.
 func (w *World) writes(in *instance) {
-	if in.audit != nil && in.onTrial() != 0 {
+	if in.audit != nil && in.host.orders.Trial != 0 {
 		w.violate("I4", "%v writes to the log while it is on trial", in.task.Alias)
 	}
 }

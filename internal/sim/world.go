@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/task"
@@ -60,6 +61,8 @@ type World struct {
 	trace   trace
 	result  *Result
 	outside
+
+	coordinator coordinator
 }
 
 // A slot is the world's record of a task alias, in all its incarnations.
@@ -72,7 +75,7 @@ type slot struct {
 	position  []byte // of a spout without a log
 	panics    task.Panics
 	program   program // that its next incarnation runs
-	trial     *trial  // on which that begins, unless it is passed
+	host      *host   // in which it does
 	saved     bool    // its log has a snapshot
 	commits   int     // of snapshots
 	standbys  [2]*standby
@@ -235,7 +238,7 @@ func (w *World) open(s *slot) bool {
 
 // incarnate restores a task from its log and joins it to the network.
 func (w *World) incarnate(s *slot) (*instance, error) {
-	in := &instance{w: w, task: s.task, trial: s.trial, edit: s.program.editOf(s.task.Operator)}
+	in := &instance{w: w, task: s.task, host: s.host, edit: s.program.editOf(s.task.Operator)}
 	history := &checkpoint.History{Incarnation: s.last + 1}
 	if w.strategy.Keeps(s.task.Operator) {
 		w.writer++
@@ -282,7 +285,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 	set := w.scenario.Settings
 	cfg := task.Config{
 		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.machine), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
-		Now: w.clock, Quiesce: func() uint64 { return w.deploy.quiesce }, Trial: in.onTrial,
+		Now: w.clock, Instance: w.name, Job: w.plan.Name, Start: w.from,
 		LargeState: set.LargeState, FileSize: set.FileSize,
 		Rand: w.luck.Uint64, Panics: &s.panics,
 		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
@@ -298,7 +301,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		warm, _ = b.Warm()
 	}
 	w.move(s.task, &cfg)
-	w.handOver(&cfg)
+	cfg.Obey(func() *lifecycle.Orders { return &in.host.orders })
 	if w.scenario.Bug == LostForgotten {
 		forgetLost(history)
 	}

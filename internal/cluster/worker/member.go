@@ -111,9 +111,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		LogRoom:      w.room.get,
 		MoreRoom:     fmt.Sprintf("give it more with \"askback task-log %s SIZE\"", w.launch.Slot.Instance.Name()),
 		OnRecovery:   w.onRecovery,
-		OnProven:     env{w}.Heartbeat,
-		OnProbation:  env{w}.Heartbeat,
-		OnQuiesced:   env{w}.Heartbeat,
+		OnReport:     env{w}.Heartbeat,
 		OnFailure: func(err error) {
 			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + status.OneLine(err)})
 		},

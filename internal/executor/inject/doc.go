@@ -1,7 +1,7 @@
 // Package inject is how test kits and benchmarks reach into a local run: they look at it, and kill its tasks. Programs
 // use package faults, which is a front of this one.
 //
-// The root package must not export any of this, so it installs Option instead:
+// The root package must not export any of this, so Option makes its options here:
 //
-//	option := inject.Option(func(f *inject.Faults) { f.Kills = 3 }).(askback.Option)
+//	option := inject.Option[askback.Option](func(f *inject.Faults) { f.Kills = 3 })
 package inject

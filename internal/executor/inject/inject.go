@@ -8,11 +8,12 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-// Option makes an askback.Option of a change to the faults of a run. Package askback sets it when the program starts.
-var Option func(set func(*Faults)) any
+// Option makes an askback.Option of a change to the faults of a run. That package imports this one,
+// so its type is a parameter.
+func Option[O ~func(C), C interface{ Faults() any }](set func(*Faults)) O {
+	return func(c C) { set(c.Faults().(*Faults)) }
+}
 
-// Kept reports whether a []askback.Option keeps the log of a run, and in which directory, if in one. Package askback sets it.
-var Kept func(options any) (dir string, kept bool)
 
 // Faults are what is done to a run. The zero value does nothing.
 type Faults struct {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/lifecycle"
 )
 
 // handovers is what the oracle knows of them.
@@ -84,7 +85,7 @@ func (o *oracle) handing(was, r *cluster.Record) {
 	if r.Handed(h.Nonce) != nil {
 		w.violate("I8", "request %s begins a %s of %s, and has a result already", h.Nonce, h.Kind, r.Instance)
 	}
-	if h.Step == cluster.Cutting {
+	if h.Step == lifecycle.Cutting {
 		o.cuts[h.ID] = o.moves[r.Instance]
 		if why := o.moving(r.Instance); why != "" && o.exact(r.Instance) {
 			w.violate("I12", "the cut of %s is ordered while %s", r.Instance, why)
@@ -228,7 +229,7 @@ func (o *oracle) storeDeleted(name core.Store) {
 func (w *World) judgeHandovers() string {
 	for _, c := range w.bucket.records() {
 		switch r := c.Record; {
-		case r.Shortage != "" && (r.Handover == nil || r.Handover.Step == cluster.Starting || r.Handover.Step == cluster.Resuming):
+		case r.Shortage != "" && (r.Handover == nil || r.Handover.Step == lifecycle.Starting || r.Handover.Step == cluster.Resuming):
 		case r.Handover != nil:
 			return fmt.Sprintf("I6 the %s of %s is %s", r.Handover.Kind, r.Instance, r.Handover.Step)
 		case r.Start != nil && r.Status == cluster.Active:
@@ -249,7 +250,7 @@ const handoverWithin = 90 * time.Second
 // deadline returns by when all must be as it must be.
 func (w *World) deadline(healed time.Duration) time.Duration {
 	for _, c := range w.bucket.records() {
-		if h := c.Record.Handover; h != nil && h.Step != cluster.Starting && h.Step != cluster.Resuming {
+		if h := c.Record.Handover; h != nil && h.Step != lifecycle.Starting && h.Step != cluster.Resuming {
 			return healed + handoverWithin
 		}
 	}

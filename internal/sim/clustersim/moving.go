@@ -220,7 +220,7 @@ func (wk *worker) snapshot(m *member) {
 	})
 }
 
-// A flight is how far the newest tuple of an instance has come. With it, a task can stand still and move again, as package drain has it.
+// A flight is how far the newest tuple of an instance has come. With it, a task can stand still and move again, as package lifecycle has it.
 type flight int
 
 const (

@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/lease"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
 )
 
@@ -104,8 +105,8 @@ func (w *World) misreport(wk *worker, t *status.Task) {
 // miswrite changes the handover of a record that is about to be written.
 func (w *World) miswrite(r *cluster.Record) {
 	switch h, n := r.Handover, len(r.Handovers); {
-	case w.bug(OneLook) && h != nil && h.Step == cluster.Draining && h.Look != 0:
-		h.Step = cluster.Cutting
+	case w.bug(OneLook) && h != nil && h.Step == lifecycle.Draining && h.Look != 0:
+		h.Step = lifecycle.Cutting
 	case w.bug(StopForgets) && r.Stopped:
 		r.Status, r.Stopped = cluster.Active, false
 	case w.bug(ResultLost) && n > 0 && r.Handovers[n-1].Failed != "":

@@ -26,7 +26,7 @@ const root = "../../.."
 var house = []string{
 	// Helpers and values, which import little or nothing of ours.
 	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules",
-	"internal/keyed/changelog", "internal/stored/meaning", "internal/task/drain",
+	"internal/keyed/changelog", "internal/stored/meaning",
 	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
 	"internal/task/linger",
 	"internal/testkit/must", "internal/testkit/surface",
@@ -67,7 +67,7 @@ var house = []string{
 	"internal/recovery/acker/tracking", "internal/recovery/acker", "internal/recovery/strategies",
 
 	// Tasks, and what runs them.
-	"internal/status", "internal/task", "internal/task/migrate", "internal/executor",
+	"internal/status", "internal/lifecycle", "internal/task", "internal/task/migrate", "internal/executor",
 	"internal/inspect", "internal/replay", "internal/sim", "stream/streamtest",
 
 	// The cluster: what its roles share.
@@ -87,7 +87,7 @@ var house = []string{
 	"internal/metrics", "internal/executor/inject", "internal/jobdir",
 
 	// The runtime, and what stands on it.
-	".", "faults", "cli", "connect/connecttest", "connect/journal",
+	"internal/local", ".", "faults", "cli", "connect/connecttest", "connect/journal",
 
 	// Daemons, tools and tests: "internal" is each package there without a floor of its own.
 	"internal/cluster/settings", "internal/cluster/daemon", "internal/cluster/election",
@@ -102,7 +102,7 @@ var house = []string{
 var machines = []string{
 	"internal/recovery", "internal/recovery/backtrack", "internal/recovery/ack", "internal/recovery/acker",
 	"internal/recovery/acker/tracking", "internal/recovery/barrier", "internal/recovery/none",
-	"internal/cluster/schedule",
+	"internal/cluster/schedule", "internal/lifecycle",
 }
 
 // notForMachines are packages of the standard library by which a machine could reach beyond itself.
@@ -125,16 +125,16 @@ var natsUsers = []string{
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are
 // free.
 var pure = map[string][]string{
-	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime", "internal/savepoint"},
+	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime", "internal/savepoint", "internal/lifecycle"},
 	"internal/cluster/schedule":        {"msgid"},
 	"internal/cluster/lease":           {"internal/cluster"},
 	"internal/cluster/follow":          {"internal/cluster/lease"},
-	"internal/cluster/nimbus/core":     {"msgid", "internal/status", "internal/cluster", "internal/cluster/schedule", "internal/task/drain", "internal/status/health", "internal/base/numeral"},
+	"internal/cluster/nimbus/core":     {"msgid", "internal/status", "internal/cluster", "internal/cluster/schedule", "internal/lifecycle", "internal/status/health", "internal/base/numeral"},
 	"internal/cluster/nimbus/loop":     {"internal/cluster", "internal/cluster/nimbus/core"},
 	"internal/cluster/supervisor/core": {"msgid", "internal/cluster"},
 	"internal/sim/clustersim": {
 		"msgid", "internal/status", "internal/sim/seeds", "internal/cluster", "internal/cluster/lease", "internal/cluster/follow", "internal/cluster/nimbus/core", "internal/cluster/nimbus/loop",
-		"internal/cluster/supervisor/core", "internal/cluster/worker/core", "internal/savepoint",
+		"internal/cluster/supervisor/core", "internal/cluster/worker/core", "internal/savepoint", "internal/lifecycle",
 	},
 	"internal/cluster/worker/core": {"msgid", "internal/cluster"},
 	"internal/cluster/view":        {"msgid", "internal/status", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime", "internal/savepoint"},
@@ -170,7 +170,7 @@ func TestImportFloors(t *testing.T) {
 					t.Errorf("%s imports %s, which is for tests", f.path, imported)
 				}
 			case ours && f.test && (dir == "." || dir == "internal/jobdir") && within(f.dir, "connect"): // a connector is tested in whole runs
-			case ours && f.test && dir == "state" && f.dir == "internal/keyed": // an engine is tested through its shell
+			case ours && f.test && (dir == "state" && f.dir == "internal/keyed" || dir == "." && f.dir == "internal/local"): // an engine is tested through its shell
 			case ours && f.test && floor(dir) > floor(f.dir):
 				t.Errorf("%s imports %s, which is above it", f.path, imported)
 			case !f.test && pure[f.dir] != nil && (isNATS(imported) || ours && !slices.Contains(pure[f.dir], dir)):

@@ -47,7 +47,7 @@ type step struct {
 
 // raced are the packages that start goroutines. The machines and the simulator have one each.
 var raced = []string{
-	".", "./internal/task/...", "./internal/executor/...", "./internal/operator/lookup/...", "./channel", "./internal/transport/...", "./internal/checkpoint/...", "./bolt/...", "./spout/...",
+	"./internal/local", "./internal/task/...", "./internal/executor/...", "./internal/operator/lookup/...", "./channel", "./internal/transport/...", "./internal/checkpoint/...", "./bolt/...", "./spout/...",
 	"./state/disk", "./connect/...", "./internal/cluster/...", "./examples/...",
 }
 

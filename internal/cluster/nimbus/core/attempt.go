@@ -6,10 +6,35 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
 )
 
 // What heartbeats tell of the attempt of a handover.
+
+// viewAttempt adds it to a view.
+func (c *Core) viewAttempt(now time.Time, t *topology, v *lifecycle.View) {
+	v.Obstacle, v.Transient = c.obstacle(now, t)
+	v.Progress = t.progress()
+	v.Unwritten = t.exporting(func(x cluster.ExportStatus) bool { return x.Ahead })
+	v.Uncut = t.exporting(func(x cluster.ExportStatus) bool { return x.Taken })
+	v.Unstored = t.exporting(func(x cluster.ExportStatus) bool { return x.Stored })
+	if t.next != nil {
+		v.Next, v.Unloaded = c.reports(t.next), t.next.loading()
+	}
+	switch h := t.record.Handover; {
+	case h.Step != lifecycle.Preparing || v.Obstacle != "" || v.Missing != "":
+	case !t.attempt.prepared:
+		v.Unprepared = "NATS has yet to make the store"
+	case !c.ready(now):
+		v.Unprepared = "nimbus has just begun to lead"
+	case h.Next != nil:
+		t.attempt.placement, v.Unprepared = c.placeSuccessor(now, t)
+		if h.Attempt == 1 { // else the host that has broken the last attempt may come back
+			v.Obstacle, v.Transient = v.Unprepared, false
+		}
+	}
+}
 
 // exports returns how a worker stands with a savepoint.
 func (w *worker) exports(id string) cluster.ExportStatus {
@@ -73,9 +98,6 @@ func (t *topology) changes() (text string) {
 // progress returns a number that changes while the step of a handover comes nearer to its end.
 func (t *topology) progress() (n uint64) {
 	h := t.record.Handover
-	if h.Step == cluster.Draining {
-		return 0
-	}
 	for _, w := range t.placed {
 		n += w.exports(h.ID).Blocks
 	}
@@ -83,7 +105,7 @@ func (t *topology) progress() (n uint64) {
 		return n
 	}
 	for _, w := range t.next.placed {
-		if i := w.imports(); !i.Loaded || h.Step == cluster.Cutting {
+		if i := w.imports(); !i.Loaded || h.Step == lifecycle.Cutting {
 			n += i.Blocks
 		}
 	}
@@ -97,8 +119,8 @@ func (c *Core) obstacle(now time.Time, t *topology) (why string, again bool) {
 	if why = c.outdatedHost(t); why != "" {
 		return why, false
 	}
-	if h.Step == cluster.Preparing {
-		return t.follow(now).lack, true
+	if h.Step == lifecycle.Preparing {
+		return t.attempt.lack, true
 	}
 	for p, w := range t.placed {
 		if c.away(now, p, w) {

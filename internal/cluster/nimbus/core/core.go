@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/schedule"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
@@ -38,16 +39,16 @@ type Core struct {
 
 // A topology is a record, with the heartbeats of its workers.
 type topology struct {
-	record         *cluster.Record
-	revision       uint64
-	workers        map[schedule.Slot]*worker   // one for each placement
-	lost           map[msgid.Alias]status.Lost // as heartbeats reported them
-	killAt         time.Time                   // as this process's clock runs: the wall's may jump
-	log            cluster.LogUse              // as it was read last
-	quiescingSince time.Time                   // when it began to come to a standstill, likewise
-	next           *topology                   // of record.Successor; nil: there is none
-	attempt        attempt                     // of its handover
-	move           moveTimes                   // of its planned move
+	record   *cluster.Record
+	revision uint64
+	workers  map[schedule.Slot]*worker   // one for each placement
+	lost     map[msgid.Alias]status.Lost // as heartbeats reported them
+	killAt   time.Time                   // as this process's clock runs: the wall's may jump
+	log      cluster.LogUse              // as it was read last
+	machine  lifecycle.Machine           // a new one for each request
+	next     *topology                   // of record.Successor; nil: there is none
+	attempt  attempt                     // of its handover
+	move     moveTimes                   // of its planned move
 }
 
 func newTopology() *topology {
@@ -141,7 +142,10 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 		t.killAt = killAt(now, w.Record)
 	}
 	if w.Record.Rescale != nil && (t.record == nil || t.record.Rescale == nil) || w.Record.Next() != nil && (t.record == nil || !submitted(t.record, w.Record.Next().Nonce)) {
-		t.quiescingSince = now
+		t.machine = lifecycle.Machine{}
+	}
+	if h := w.Record.Handover; h != nil && h.ID != t.attempt.id {
+		t.machine, t.attempt = lifecycle.Machine{}, attempt{id: h.ID}
 	}
 	if t.record != nil && t.record.Status == cluster.Failed && w.Record.Status == cluster.Active {
 		t.clearStartFailures()

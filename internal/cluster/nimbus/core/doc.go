@@ -6,7 +6,7 @@
 //   - A Core is the knowledge of one leader: the records and hosts as it has written them, and the heartbeats that it
 //     has received.
 //   - A Write is one record as it is to be from now on, or its end, with the events to publish with it.
-//   - A handover moves a topology's state, in attempts; handover.go has its steps. The next instance is known as a topology
+//   - A handover moves a topology's state, in attempts; package lifecycle has its steps. The next instance is known as a topology
 //     of its own, beside the present one.
 //   - A standby follows a task from another host (standby.go) and takes it over (takeover.go), also in a planned move (move.go).
 //   - A slot is silent for the time since its last heartbeat, as far as nimbus was listening.

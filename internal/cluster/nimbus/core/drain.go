@@ -1,61 +1,16 @@
 package core
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/status"
-	"github.com/askback/askback/internal/task/drain"
+	"github.com/askback/askback/internal/lifecycle"
 )
 
-// Another program. Each step is one write, and all but the first wait until the topology is drained:
-//
-//	asked      Drain.Next: the program to come; spouts and timers are shut
-//	switched   the record has that program; Drain.Hold, while supervisors replace the workers
-//	upgraded   only if the log has an earlier format than the program: Written is the program's; Drain.Hold
-//	released   no Drain
-//
-// Why hold: a worker with the former program would process the tuples of a worker with the new one.
-// Until the second step nothing has happened, and the topology can go on as it was. One that has failed
-// cannot be drained, and begins at the second step with Drain.Trial: the new program repeats the log, or
-// diverges and leaves it as it is.
-
-// minQuiesceTimeout is how long a topology may take to come to a standstill.
-const minQuiesceTimeout = 30 * time.Second
-
-// quiesceTimeout is how long a topology may take to come to a standstill: some waves of snapshots.
-func (t *topology) quiesceTimeout() time.Duration {
-	return max(minQuiesceTimeout, 4*time.Duration(t.record.Spec.Settings.SnapshotEvery)*time.Millisecond)
-}
-
-// look returns where the tasks stand by the heartbeats that follow the record, and why not all stand still; "" if they do.
-func look(all []status.Task, missing string) (l drain.Look, why string) {
-	if missing != "" {
-		return nil, missing
-	}
-	l = drain.Look{}
-	problem := false
-	for i := range all {
-		its := &all[i]
-		at := its.QuiescePositions
-		if its.State == status.Complete {
-			at = drain.Ended
-		}
-		l[its.Alias.String()] = at
-		switch {
-		case at != 0:
-		case its.Problem.Hinders() && (!problem || its.Problem.WaitsFor == nil):
-			why, problem = its.Problem.Text, true
-		case why == "":
-			why = fmt.Sprintf("task %s, which is %s and retains %d bytes, does not come to a standstill", its.Alias, its.State, its.Retained)
-		}
-	}
-	return l, why
-}
+// Another program goes on from the log. Record.Drain holds the state of that.
 
 // drains reports whether the tasks of a program can tell that they stand still. In release 0.1 only those of
 // backtrack can. The strategies without a log for each task repeat nothing from it, and need no drain.
@@ -94,13 +49,12 @@ func newest(s *cluster.Spec) cluster.Version {
 // startDrain returns the record of a topology that is drained for another program.
 func (t *topology) startDrain(now time.Time, p *cluster.Deploy) *Write {
 	next := t.change()
-	next.Reason, next.Drain = "", cmp.Or(withoutNext(t.record.Drain), &cluster.Drain{})
-	next.Drain.Since, next.Drain.Next = wall(now), p
+	next.Reason, next.Drain = "", drainOf(t.record.Lifecycle().Begin(lifecycle.ToReplace), wall(now), p)
 	return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: fmt.Sprintf("is being drained for program %.12s", p.Artefact.SHA256)})
 }
 
 // switchTo returns the record of a topology that goes on with another program.
-func (t *topology) switchTo(now time.Time, p *cluster.Deploy, drained bool) *Write {
+func (t *topology) switchTo(now time.Time, p *cluster.Deploy, s lifecycle.State) *Write {
 	r, at := t.record, wall(now)
 	next := t.change()
 	next.Written, _ = versionFor(r, &p.Spec)
@@ -109,8 +63,6 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, drained bool) *Wri
 	if h := r.Handover; h != nil && h.Step == cluster.Resuming && h.Next.Nonce == p.Nonce {
 		next.Parallel, next.Rescaled, next.Previous = h.Next.Parallel, h.Next.Rescaled, previous(r)
 	}
-	drained = drained || clean(r)
-	next.Drain = &cluster.Drain{Since: at, Hold: true, Clean: drained}
 	if next.Status == cluster.Failed {
 		become(next, cluster.Active, at)
 	}
@@ -118,7 +70,8 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, drained bool) *Wri
 	if p.By != "" {
 		text += ", submitted by " + p.By
 	}
-	if drained {
+	var trial uint64
+	if s.Clean {
 		next.Writer = ""
 	} else if drains(&next.Spec) {
 		text += ", without a drain"
@@ -127,11 +80,12 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, drained bool) *Wri
 		}
 		switch {
 		case writer(next) == writer(r): // its processes stay, and so does their trial
-			next.Drain.Trial = r.Trial()
+			trial = s.Trial
 		case len(next.Spec.Versions) > 0: // release 0.1 has no trial
-			next.Drain.Trial = t.revision
+			trial = t.revision
 		}
 	}
+	next.Drain = drainOf(s.Switched(trial), at, nil)
 	if next.Writer == writer(next) {
 		next.Writer = ""
 	}
@@ -146,57 +100,42 @@ func writer(r *cluster.Record) string {
 	return fmt.Sprintf("%.12s-%.4x", r.Artefact.SHA256, sha256.Sum256(fmt.Appendf(nil, "%q", r.Args)))
 }
 
-// advanceDrain takes the next step of one that is under way, if it is time.
-func (c *Core) advanceDrain(now time.Time, t *topology) *Write {
-	r := t.record
-	if r.Drain == nil {
-		return nil
-	}
-	all, missing := c.taskStates(t)
-	// A restored spout of release 0.1 repeats nothing while it quiesces, so its hold ends when its tasks have begun.
-	if r.Drain.Next == nil && missing == "" && (!drains(&r.Spec) || len(r.Spec.Versions) == 0) {
-		return t.drained(now, all)
-	}
-	if trial := r.Trial(); trial != 0 && missing == "" && !slices.ContainsFunc(all, func(its status.Task) bool { return its.Proven != trial }) {
-		next, d := t.change(), *r.Drain
-		d.Trial, next.Drain, next.Writer = 0, &d, ""
-		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: "the log was not drained: " + drain.Unchecked})
-	}
-	l, why := look(all, missing)
-	switch {
-	case why != "" && r.Drain.Next != nil && now.Sub(t.quiescingSince) >= t.quiesceTimeout():
-		next := t.change()
-		next.Drain = withoutNext(r.Drain)
-		next.Reason = shorten(fmt.Sprintf("program %.12s was refused, since the topology was not drained within %v: %s", r.Drain.Next.Artefact.SHA256, t.quiesceTimeout(), why))
+// performDrain is perform for a topology with a Drain.
+func (t *topology) performDrain(now time.Time, d lifecycle.Decision) *Write {
+	r, next := t.record, t.change()
+	next.Drain = drainOf(d.Next, r.Drain.Since, r.Drain.Next)
+	var text string
+	switch d.Do {
+	case lifecycle.Switch:
+		return t.switchTo(now, r.Drain.Next, d.Next)
+	case lifecycle.GiveUp:
+		next.Reason = shorten(fmt.Sprintf("program %.12s was refused, since the topology was not drained within %v: %s", r.Drain.Next.Artefact.SHA256, duration(d.After), d.Why))
 		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.Refused, Text: next.Reason})
-	case why != "":
-		return nil
-	case !l.Confirms(r.Drain.Look):
-		next, d := t.change(), *r.Drain
-		d.Look, next.Drain = l.Sum(), &d
+	case lifecycle.Pass:
+		text = "the log was not drained: " + lifecycle.Unchecked
+	case lifecycle.PutOff:
+		text = d.Why + ", then submit it with --resume"
+	case lifecycle.Upgrade:
+		next.Written, next.Drain.Since = newest(&r.Spec), wall(now)
+		text = fmt.Sprintf("is drained under the rules of format %d, and goes on under those of format %d", r.Written.Format, next.Written.Format)
+	case lifecycle.Release:
+		text = fmt.Sprintf("all tasks run program %.12s", r.Artefact.SHA256)
+	default:
 		return t.write(next)
 	}
-	return t.drained(now, all)
+	next.Writer = "" // the log is this program's
+	return t.write(next, news(now, "%s", text))
 }
 
-// drained returns the step that follows a standstill.
-func (t *topology) drained(now time.Time, all []status.Task) *Write {
-	r := t.record
-	if p := r.Drain.Next; p != nil {
-		return t.switchTo(now, p, true)
+// drainOf returns the stored form of a state, in which the next program may wait for a drain.
+func drainOf(s lifecycle.State, since time.Time, next *cluster.Deploy) *cluster.Drain {
+	if !s.Busy() {
+		return nil
 	}
-	next := t.change()
-	next.Drain, next.Writer = nil, ""
-	if i := slices.IndexFunc(all, func(its status.Task) bool { return its.Unsure }); i >= 0 && !clean(r) {
-		text := drain.Unsure(all[i].Alias.Operator) + ", then submit it with --resume"
-		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: text})
+	if s.Goal != lifecycle.ToReplace {
+		next = nil
 	}
-	if to := newest(&r.Spec); r.Written.Format < to.Format {
-		next.Written, next.Drain = to, &cluster.Drain{Since: wall(now), Hold: true, Clean: true}
-		text := fmt.Sprintf("is drained under the rules of format %d, and goes on under those of format %d", r.Written.Format, to.Format)
-		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: text})
-	}
-	return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: fmt.Sprintf("all tasks run program %.12s", r.Artefact.SHA256)})
+	return &cluster.Drain{Since: since, Next: next, Look: s.Look, Hold: s.Hold, Trial: s.Trial, Clean: s.Clean}
 }
 
 // withoutNext returns what is left of a drain when the next program is given up.

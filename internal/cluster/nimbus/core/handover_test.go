@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
@@ -44,7 +45,7 @@ func newHanding(t *testing.T, q *cluster.SubmitRequest, hosts ...string) *handin
 
 func (h *handing) obey(r *cluster.Record, b *cluster.Heartbeat) {
 	if x := r.Handover.Export(); x != nil {
-		b.Export = &cluster.ExportStatus{ID: x.ID, Ahead: true, Taken: x.Cut, Stored: x.Cut && r.Handover.Step == cluster.Storing}
+		b.Export = &cluster.ExportStatus{ID: x.ID, Ahead: true, Taken: x.Cut, Stored: x.Cut && r.Handover.Step == lifecycle.Storing}
 	}
 	probation := r.Start != nil && r.Start.Probation
 	if probation {
@@ -148,13 +149,13 @@ func TestUpgradeAndRollback(t *testing.T) {
 	q := program("b", 2)
 	q.Spec.Operators[1].Name, q.Spec.Edges[0].To, q.Choices.Rename = "sum", "sum", map[string]string{"count": "sum"}
 	h.must(h.upgrade(q))
-	h.until(cluster.Loading)
+	h.until(lifecycle.Loading)
 	next := h.record().Successor()
 	if _, of, err := h.core.TasksOf(next.WorkerSlot(&next.Placement[0])); err != nil || of.Start.ID != h.record().Handover.ID {
 		t.Fatalf("a new worker gets no login for its store: %v", err)
 	}
 	result := h.ends("")
-	if want := []cluster.HandoverStep{cluster.Preparing, cluster.Writing, cluster.Loading, cluster.Draining, cluster.Cutting}; !slices.Equal(h.steps, want) {
+	if want := []cluster.HandoverStep{lifecycle.Preparing, lifecycle.Writing, lifecycle.Loading, lifecycle.Draining, lifecycle.Cutting}; !slices.Equal(h.steps, want) {
 		t.Errorf("steps %v, want %v", h.steps, want)
 	}
 	r := h.record()
@@ -225,7 +226,7 @@ func TestHandoverSurvives(t *testing.T) {
 			})
 		}, 2},
 	} {
-		for _, step := range []cluster.HandoverStep{cluster.Writing, cluster.Loading, cluster.Draining, cluster.Cutting} {
+		for _, step := range []cluster.HandoverStep{lifecycle.Writing, lifecycle.Loading, lifecycle.Draining, lifecycle.Cutting} {
 			t.Run(fmt.Sprint(name, " while ", step), func(t *testing.T) {
 				h := newHanding(t, program("a", 1), "a", "b")
 				h.must(h.upgrade(program("b", 2)))
@@ -282,7 +283,7 @@ func TestProbationWithoutOutput(t *testing.T) {
 		}
 	}
 	h.must(h.upgrade(program("b", 2)))
-	h.until(cluster.Cutting)
+	h.until(lifecycle.Cutting)
 	cut := h.now
 	if result := h.ends(""); h.now.Sub(cut) < 2*time.Second || result.Pause >= 2*time.Second {
 		t.Errorf("the probation took %v, and the pause %v", h.now.Sub(cut), result.Pause)
@@ -292,7 +293,7 @@ func TestProbationWithoutOutput(t *testing.T) {
 func TestSavepoint(t *testing.T) {
 	h := newHanding(t, program("a", 1), "a")
 	h.must(h.save("one", false))
-	h.until(cluster.Storing)
+	h.until(lifecycle.Storing)
 	if h.record().Handover.Pauses() {
 		t.Error("it stands still while the last blocks are stored")
 	}
@@ -308,7 +309,7 @@ func TestSavepoint(t *testing.T) {
 	}
 
 	h.must(h.save("stop", true))
-	if h.until(cluster.Storing); !h.record().Handover.Pauses() {
+	if h.until(lifecycle.Storing); !h.record().Handover.Pauses() {
 		t.Error("it goes on after the cut")
 	}
 	h.ends("")
@@ -324,7 +325,7 @@ func TestSavepoint(t *testing.T) {
 func TestKillDuringHandover(t *testing.T) {
 	h := newHanding(t, program("a", 1), "a", "b")
 	h.must(h.upgrade(program("b", 2)))
-	h.until(cluster.Cutting)
+	h.until(lifecycle.Cutting)
 	h.kill("job", time.Minute)
 	if result := h.ends("killed"); h.record().Successor() != nil || !slices.Equal(h.deletable(), []string{result.ID}) {
 		t.Errorf("it is %+v; to delete: %v", h.record(), h.deletable())
@@ -338,7 +339,7 @@ func TestTaskLogDuringHandover(t *testing.T) {
 		return h.decided(h.core.TaskLog(h.now, &cluster.TaskLogRequest{Name: "job", Size: 1 << 30}))
 	}
 	h.must(h.upgrade(program("b", 2)))
-	h.until(cluster.Loading)
+	h.until(lifecycle.Loading)
 	h.refuses(resize(), "in the middle of its upgrade")
 	h.ends("")
 	h.must(resize())
@@ -358,7 +359,7 @@ func TestSuccessorNeedsRoom(t *testing.T) {
 
 	h = newHanding(t, program("a", 1), "a", "b")
 	h.must(h.upgrade(program("b", 2)))
-	h.until(cluster.Writing)
+	h.until(lifecycle.Writing)
 	if h.submit("other", 1); h.places("other") != "" {
 		t.Errorf("another topology has taken %s", h.places("other"))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/schedule"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
@@ -31,7 +32,7 @@ type moveTimes struct{ began, progress time.Time }
 // pinned reports whether the tasks of a topology must stay where they are just now.
 func pinned(r *cluster.Record) bool {
 	h := r.Handover
-	return r.Status == cluster.Killing || r.Rescale != nil || h != nil && h.Step != cluster.Resuming && h.Step != cluster.Starting
+	return r.Status == cluster.Killing || r.Rescale != nil || h != nil && h.Step != cluster.Resuming && h.Step != lifecycle.Starting
 }
 
 // incoming returns how many tasks are about to move.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/msgid"
 )
 
@@ -155,7 +156,7 @@ func (c *Core) Rebalance(now time.Time, q *cluster.RebalanceRequest) (*Write, *c
 	if t.record.Rescale != nil {
 		return nil, nil, unavailable("%s comes to a standstill for other numbers of tasks: try again in a moment", q.Name)
 	}
-	if h := t.record.Handover; h != nil && h.Step != cluster.Resuming && h.Step != cluster.Starting {
+	if h := t.record.Handover; h != nil && h.Step != cluster.Resuming && h.Step != lifecycle.Starting {
 		return nil, nil, busy(t.record)
 	}
 	if !c.ready(now) {

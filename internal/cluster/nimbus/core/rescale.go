@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
-	"github.com/askback/askback/internal/task/drain"
 )
 
 // Other numbers of tasks for a program of an earlier release, which cannot take part in a handover. The topology
@@ -20,7 +20,8 @@ import (
 //	another    Instance, and From: what it was, once all have stood still there since they heard of the step before
 //	settled    no From, once all tasks have snapshots of their own
 //
-// Package drain says why twice. Until the third step nothing has happened, and the topology can go on as it was.
+// For package lifecycle it is a drain ToReplace. Until the third step
+// nothing has happened, and the topology can go on as it was.
 
 // maxRescaleTasks bounds the number of tasks whose positions a record holds.
 const maxRescaleTasks = 10_000
@@ -184,42 +185,30 @@ func parallelismChange(from, to *cluster.Spec) string {
 	return strings.Join(all, ", ")
 }
 
-// advanceRescale takes the next step of one that is under way, if it is time.
-func (c *Core) advanceRescale(now time.Time, t *topology) *Write {
+// settleRescale gives up the log of the earlier instance when no task needs it.
+func (t *topology) settleRescale(now time.Time) *Write {
 	r := t.record
 	if r.From != nil && t.haveSnapshots() {
 		next := t.change()
 		next.From = nil
 		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: "all tasks have snapshots of their own: the log of " + string(r.From.Instance) + " is not needed any more"})
 	}
-	if r.Rescale == nil {
-		return nil
-	}
-	all, why := c.taskStates(t)
-	if text := rescaleObstacle(&r.Spec, all, r.Rescale.Spec.Parallelism(nil)); text != "" {
-		return t.abandonRescale(now, text)
-	}
-	stands, why := look(all, why)
-	switch {
-	case why != "" && now.Sub(t.quiescingSince) >= t.quiesceTimeout():
-		return t.abandonRescale(now, why)
-	case why != "":
-		return nil
-	case !stands.Confirms(drain.Look(r.Rescale.QuiescePositions).Sum()):
-		next := t.change()
-		rescale := *r.Rescale
-		rescale.QuiescePositions = stands
-		next.Rescale = &rescale
-		return t.write(next)
-	}
-	return t.completeRescale(now)
+	return nil
 }
 
-// abandonRescale lets a topology go on as it was.
-func (t *topology) abandonRescale(now time.Time, why string) *Write {
-	next := t.change()
-	next.Rescale, next.Reason = nil, shorten("the numbers of tasks are as before: "+why)
-	return t.write(next, cluster.Event{At: wall(now), Kind: cluster.Refused, Text: next.Reason})
+// performRescale is perform for a topology with a Rescale.
+func (c *Core) performRescale(now time.Time, t *topology, d lifecycle.Decision) *Write {
+	next, rescale := t.change(), *t.record.Rescale
+	switch d.Do {
+	case lifecycle.Switch: // it needs no Hold: the next instance has channels of its own
+		return t.completeRescale(now)
+	case lifecycle.GiveUp:
+		next.Rescale, next.Reason = nil, shorten("the numbers of tasks are as before: "+d.Why)
+		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.Refused, Text: next.Reason})
+	}
+	rescale.QuiescePositions, _ = c.reports(t).Look()
+	next.Rescale = &rescale
+	return t.write(next)
 }
 
 // completeRescale makes a topology that stands still the one that it is to be.

@@ -23,13 +23,13 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 			}
 		case cluster.Active, cluster.Inactive:
 			if w = c.changeTaskStatus(now, t); w == nil {
-				w = c.advanceRescale(now, t)
+				w = t.settleRescale(now)
 			}
 			if w == nil {
-				w = c.advanceHandover(now, t)
+				w = t.advanceResuming(now)
 			}
 			if w == nil {
-				w = c.advanceDrain(now, t)
+				w = c.advance(now, t)
 			}
 		}
 		if w == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
 )
 
 // A Store names the store of a savepoint.
@@ -17,9 +18,9 @@ const KeepStores = time.Hour
 
 // Unprepared returns the records whose handover waits for its store, and for the log of its next instance. It returns each attempt
 // once: Prepared must follow.
-func (c *Core) Unprepared(now time.Time) (all []*cluster.Record) {
+func (c *Core) Unprepared() (all []*cluster.Record) {
 	for _, t := range c.topologies {
-		if h := t.record.Handover; h != nil && h.Step == cluster.Preparing && !t.follow(now).asked {
+		if h := t.record.Handover; h != nil && h.Step == lifecycle.Preparing && !t.attempt.asked {
 			t.attempt.asked = true
 			all = append(all, t.record)
 		}

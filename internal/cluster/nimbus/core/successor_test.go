@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
 )
 
 // Two handovers that come to their first step at the same moment must not take the same free slots.
@@ -18,7 +19,7 @@ func TestSuccessorsShareNoSlot(t *testing.T) {
 	h.pass(time.Second)
 	h.must(h.upgrade(program("b", 2)))
 	h.must(h.upgrade(other(program("b", 2))))
-	h.until(cluster.Writing)
+	h.until(lifecycle.Writing)
 	for _, p := range h.record().Successor().Placement {
 		for _, q := range h.core.Record("other").Successor().Placement {
 			if p.Supervisor == q.Supervisor && p.Slot == q.Slot {

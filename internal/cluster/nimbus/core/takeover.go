@@ -92,7 +92,7 @@ func (c *Core) Offer(now time.Time, q *cluster.Offer) *Write {
 	}
 	write := t.write(t.change())
 	if t.record.Handover.Export() != nil { // the worker has taken its part of the attempt with it
-		write = c.giveUp(now, t, loss.Cause, true)
+		write = c.perform(now, t, t.record.Lifecycle().Abandon(loss.Cause, true))
 	}
 	write.Record.Placement = l.tidy()
 	return t.write(write.Record, append(write.Events, takenOver(now, q.Slot, &loss, taken))...)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/msgid"
 )
 
@@ -76,7 +77,8 @@ func (c *Core) exportable(t *topology) error {
 func (c *Core) begin(now time.Time, t *topology, h *cluster.Handover, what string) *Write {
 	next := t.change()
 	endHandover(now, next, overtaken)
-	c.newAttempt(next.Spec.Name, h)
+	setState(now, h, next.Lifecycle().Begin(h.Goal()))
+	c.nameAttempt(next.Spec.Name, h)
 	h.Since, h.Nonce, next.Handover = wall(now), cmp.Or(h.Nonce, h.ID), h
 	return t.write(next, news(now, "the %s begins%s", h.Kind, what))
 }
@@ -238,7 +240,7 @@ func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitReques
 	if t.mustDrain(q) {
 		return t.startDrain(wall(now), p), nil
 	}
-	return t.switchTo(wall(now), p, false), nil
+	return t.switchTo(wall(now), p, t.record.Lifecycle()), nil
 }
 
 // startFrom has a new topology begin from the savepoint of its submission.
@@ -246,7 +248,7 @@ func startFrom(r *cluster.Record, q *cluster.SubmitRequest) {
 	r.Job = q.From.Job
 	r.Start = &cluster.Start{ID: q.From.ID, Choices: q.Choices, Incarnation: q.From.Incarnation, Probation: true}
 	r.Handover = &cluster.Handover{
-		Kind: cluster.ForStart, Nonce: q.Nonce, ID: q.From.ID, Since: r.Since, By: r.By, Step: cluster.Starting, Doing: doing[cluster.Starting],
+		Kind: cluster.ForStart, Nonce: q.Nonce, ID: q.From.ID, Since: r.Since, By: r.By, Step: lifecycle.Starting, Doing: doing[lifecycle.Starting],
 	}
 }
 

@@ -214,7 +214,7 @@ func (w *world) settle() {
 		w.events = append(w.events, events...)
 		w.story.published(events)
 		if len(writes) == 0 {
-			for _, r := range w.core.Unprepared(w.now) {
+			for _, r := range w.core.Unprepared() {
 				w.core.Prepared(core.Store{Topology: r.Spec.Name, ID: r.Handover.ID}, nil)
 			}
 			return

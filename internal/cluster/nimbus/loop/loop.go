@@ -88,7 +88,7 @@ func (l *Loop) Decide(ctx context.Context) {
 		writes := l.Core.Decide(l.cfg.Now())
 		l.cfg.Publish(l.Core.Events()...)
 		if len(writes) == 0 {
-			for _, r := range l.Unprepared(l.cfg.Now()) {
+			for _, r := range l.Unprepared() {
 				l.cfg.PrepareHandover(r)
 			}
 			return

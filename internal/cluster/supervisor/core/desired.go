@@ -47,11 +47,12 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	if lost == nil || w.Placement.Lost != nil && w.Placement.Lost.DetectedAt.After(lost.DetectedAt) {
 		lost = w.Placement.Lost
 	}
+	life := r.Lifecycle()
 	a := &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
-		Active: r.Status == cluster.Active, Quiesce: r.Rescale != nil || r.Drain != nil || r.Handover.Pauses() || r.Stopped,
+		Active: r.Status == cluster.Active, Quiesce: life.Pauses(),
 		Start: r.Start, Export: r.Handover.Export(), Bundled: r.Bundled(),
-		Format: r.Written.Format, Trial: r.Trial(), Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
+		Format: r.Written.Format, Trial: life.Trial, Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
 	if a.Standbys = w.Placement.Followed(); len(a.Tasks) == 0 {
 		a.Export = nil

@@ -1,0 +1,65 @@
+package local
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/askback/askback/internal/savepoint"
+)
+
+// A choice is kept as it stands on a command line, also in the log.
+const (
+	DropState   = "--drop-state"
+	RenameState = "--rename-state"
+	WriteAgain  = "--write-again"
+)
+
+func parseChoices(all []string) (savepoint.Choices, error) {
+	of := map[string][]string{}
+	for _, text := range all {
+		flag, value, _ := strings.Cut(text, " ")
+		of[flag] = append(of[flag], value)
+	}
+	return savepoint.ParseChoices(of[DropState], of[RenameState], of[WriteAgain])
+}
+
+// unspent returns the choices that have yet to have their effect.
+func (r *run) unspent(spent []string) (savepoint.Choices, error) {
+	return parseChoices(without(r.opt.Choices, spent))
+}
+
+// spend adds the run's choices to those that are spent. None is ever forgotten: a start without a flag, such as one with
+// --drain, would else let the next one drop what the step has gathered since.
+func (r *run) spend(spent []string) []string { return append(spent, without(r.opt.Choices, spent)...) }
+
+// leftOver tells of the choices that are given and have no effect; "" if there are none.
+func (r *run) leftOver(spent []string) string {
+	var all []string
+	fresh := without(r.opt.Choices, spent)
+	for _, text := range slices.Compact(slices.Sorted(slices.Values(r.opt.Choices))) {
+		if !slices.Contains(fresh, text) {
+			times := 1 + len(spent) - len(slices.DeleteFunc(slices.Clone(spent), func(s string) bool { return s == text }))
+			all = append(all, fmt.Sprintf("%s was for an earlier start, and is passed over (to apply it again, give it %d times)", text, times))
+		}
+	}
+	return strings.Join(all, "; ")
+}
+
+func (r *run) tellLeftOver(spent []string) {
+	if text := r.leftOver(spent); text != "" {
+		r.onNotice(slog.LevelInfo, "state", text)
+	}
+}
+
+// without returns all, less one of its texts for each equal one in some.
+func without(all, some []string) []string {
+	all = slices.Clone(all)
+	for _, text := range some {
+		if i := slices.Index(all, text); i >= 0 {
+			all = slices.Delete(all, i, i+1)
+		}
+	}
+	return all
+}

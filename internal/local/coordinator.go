@@ -1,0 +1,208 @@
+package local
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/strategy"
+)
+
+// A coordinator is the part of a run that drives package lifecycle. Only orders and news are used
+// by other goroutines than that of Run.
+type coordinator struct {
+	machine  lifecycle.Machine
+	life     lifecycle.State
+	revision uint64 // of life
+	orders   atomic.Pointer[lifecycle.Orders]
+	news     chan struct{} // the view may have changed; one signal stands for many
+
+	saving         *export // nil: no savepoint is under way
+	drained, moved bool    // for the report
+}
+
+// firstState reads the state from the log. For a move, choose has set the phase.
+func (r *run) firstState() lifecycle.State {
+	s := r.life
+	s.Stopped, s.Unsettled = r.drains() && r.draining(), r.start != nil
+	s.Hold, s.Clean, s.Outdated = r.found != r.own, r.stopped.Drained, r.found.Format < r.own.Format
+	// A program may differ in ways that no digest shows, so each one that resumes is on trial. The
+	// tasks of a run meet no others, so any number will do.
+	if r.resumes && r.strategy.Strategy == strategy.Backtrack {
+		s.Trial = 1
+	}
+	return s
+}
+
+// lead returns when every task is complete or the topology is drained, or why that will not be.
+func (r *run) lead(ctx context.Context) (natslog.Stop, error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	limiter := make(chan struct{})
+	go func() { defer close(limiter); r.limitDrain(ctx, stop) }()
+	defer func() { stop(nil); <-limiter }()
+
+	err := r.drive(ctx) // through a probation, or the takeover of another program's log
+	if err == nil {
+		err = r.work(ctx)
+	}
+	close(r.ending)
+	if err == nil && r.draining() && !r.all(complete) {
+		if !r.drains() {
+			return natslog.Stop{}, Classify(fmt.Errorf("topology %q was stopped without a drain, which the strategy %v does not have", r.plan.Name, r.strategy), ErrNotDrained)
+		}
+		err = r.drain(ctx)
+	}
+	switch {
+	case err == nil:
+		return r.part(ctx), nil
+	case r.draining() && ctx.Err() != nil && !r.failed.Load():
+		err = r.notDrained(err)
+	}
+	return natslog.Stop{}, err
+}
+
+// work lets the topology run until it is complete or shall be drained. It takes savepoints
+// meanwhile, one at a time.
+func (r *run) work(ctx context.Context) error {
+	if r.draining() {
+		return nil
+	}
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	meanwhile, stop := context.WithCancelCause(ctx)
+	defer stop(errEnding)
+	beside.Go(func() { r.settle(meanwhile) })
+	beside.Go(func() { r.backUp(meanwhile) })
+	beside.Go(func() {
+		select {
+		case <-r.opt.Drain:
+			stop(errEnding)
+		case <-meanwhile.Done():
+		}
+	})
+	for {
+		if err := r.drive(ctx); err != nil || r.all(complete) {
+			return err
+		}
+		select {
+		case <-r.news:
+		case q := <-r.requests:
+			r.serve(meanwhile, q)
+		case <-meanwhile.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// begin sets out for a goal.
+func (r *run) begin(g lifecycle.Goal) {
+	r.machine = lifecycle.Machine{}
+	r.enter(r.life.Begin(g))
+}
+
+// drive takes all steps that are due, and waits for more while the topology is Busy.
+func (r *run) drive(ctx context.Context) error {
+	for !r.life.Idle() {
+		now := time.Since(r.began).Milliseconds()
+		d := r.machine.Step(now, r.life, r.view())
+		if d.Do != lifecycle.Wait {
+			if err := r.perform(ctx, &d); err != nil {
+				return err
+			}
+			r.enter(d.Next)
+			continue
+		}
+		if !r.life.Busy() {
+			break
+		}
+		var due <-chan time.Time
+		if d.Wake != 0 {
+			due = time.After(time.Duration(d.Wake-now) * time.Millisecond)
+		}
+		select {
+		case <-r.news:
+		case <-due:
+		case <-ctx.Done():
+			if r.life.Phase == lifecycle.Starting {
+				return r.notMoved(context.Cause(ctx))
+			}
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+func (r *run) wake() {
+	select {
+	case r.news <- struct{}{}:
+	default:
+	}
+}
+
+func (r *run) view() *lifecycle.View {
+	v := &lifecycle.View{Streamed: true}
+	for _, t := range r.tasks {
+		i := t.Info()
+		i.QuiescePositions = i.Stands(r.orders.Load().Quiesce)
+		v.Tasks = append(v.Tasks, i.Task)
+	}
+	if e := r.saving; e != nil { // the limit of a drain to stop is the user's: see limitDrain
+		lacks := func(n *atomic.Int64) string {
+			if int(n.Load()) < len(r.tasks) {
+				return "a task has yet to write its state"
+			}
+			return ""
+		}
+		v.Unwritten, v.Uncut, v.Unstored = lacks(&e.ahead), lacks(&e.taken), lacks(&e.stored)
+		v.Patience = lifecycle.PatienceFor(r.opt.SnapshotEvery.Milliseconds())
+	}
+	return v
+}
+
+// perform carries a decision out. After an error the state stays as it is.
+func (r *run) perform(ctx context.Context, d *lifecycle.Decision) error {
+	switch d.Do {
+	case lifecycle.Commit:
+		return r.commit(ctx)
+	case lifecycle.Settle:
+		close(r.snapshotted)
+	case lifecycle.Upgrade:
+		return r.takeOver(ctx, *d)
+	case lifecycle.Release, lifecycle.PutOff:
+		err := r.takeOver(ctx, *d)
+		if err == nil && r.stopped.Drained { // it stays drained only until input is read
+			r.noteStop(ctx, natslog.Stop{})
+		}
+		d.Next.Stopped = r.draining() // asked for meanwhile, so no input is read in between
+		return err
+	case lifecycle.Export:
+		r.saving.start()
+	case lifecycle.Cut:
+		if r.all(complete) {
+			return errEnding
+		}
+		close(r.saving.cut)
+	case lifecycle.GiveUp:
+		return r.notSaved(*d)
+	case lifecycle.Stop:
+		r.drained = !r.all(complete)
+		r.noteRested(ctx)
+	}
+	return nil
+}
+
+// enter makes a state the run's, and gives the tasks its orders.
+func (r *run) enter(s lifecycle.State) {
+	r.life = s
+	r.revision++
+	o := s.Orders(r.revision)
+	o.Doubt = r.doubt()
+	r.orders.Store(&o)
+	for _, t := range r.tasks {
+		t.Poke()
+	}
+}

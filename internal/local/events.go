@@ -1,0 +1,107 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/task/unsaved"
+	"github.com/askback/askback/internal/transport/natschan"
+)
+
+// An Event is something that a run tells its user.
+type Event struct {
+	Kind   EventKind
+	Source string // "store", "log", "state", or the name of an operator
+	Err    error  // may be nil
+}
+
+// An EventKind is the askback.EventKind of the same name, in words.
+type EventKind string
+
+// The kinds.
+const (
+	StoreFailed  EventKind = "failed"
+	StoreBack    EventKind = "takes writes again"
+	UnsavedState EventKind = "unsaved state?"
+	Undrained    EventKind = "not drained"
+	Notice       EventKind = "notice"
+	StateMoves   EventKind = "moves"
+	Saved        EventKind = "saved"
+	NotSaved     EventKind = "not saved"
+)
+
+// String returns the event as a line for logs.
+func (e Event) String() string {
+	if e.Err == nil {
+		return e.Source + ": " + string(e.Kind)
+	}
+	return fmt.Sprintf("%s: %s: %v", e.Source, e.Kind, e.Err)
+}
+
+// onStore reports that the store of the server in this process takes no writes, and why, or that it takes them again.
+func (r *run) onStore(err error) {
+	if err != nil {
+		err = fmt.Errorf("%w; make room there or remove the cause, and the run goes on by itself", err)
+	}
+	r.mu.Lock()
+	if r.store == nil { // else only the reason has changed
+		r.storeSince = time.Now()
+	}
+	r.store = err
+	r.mu.Unlock()
+	level, e := slog.LevelInfo, Event{Kind: StoreBack, Source: "store", Err: err}
+	if err != nil {
+		level, e.Kind = slog.LevelWarn, StoreFailed
+	}
+	r.note(cluster.Event{Kind: cluster.StoreFull, Text: e.String()})
+	r.tell(level, e)
+}
+
+// onUnsaved reports a field of an operator that no snapshot holds, once for all its tasks and incarnations.
+func (r *run) onUnsaved(operator string, f unsaved.Finding) {
+	r.mu.Lock()
+	key := operator + "\x00" + f.Step + "\x00" + f.Field
+	known := r.unsaved[key]
+	if r.unsaved == nil {
+		r.unsaved = make(map[string]bool)
+	}
+	r.unsaved[key] = true
+	r.mu.Unlock()
+	if known {
+		return
+	}
+	r.tell(slog.LevelWarn, Event{Kind: UnsavedState, Source: operator, Err: errors.New(f.String())})
+}
+
+func (r *run) onNotice(level slog.Level, source, text string) {
+	r.tell(level, Event{Kind: Notice, Source: source, Err: errors.New(text)})
+}
+
+// tell logs an event, and reports it.
+func (r *run) tell(level slog.Level, e Event) {
+	r.opt.Log.Log(context.Background(), level, e.String())
+	if r.opt.OnEvent != nil {
+		r.opt.OnEvent(e)
+	}
+}
+
+func (r *run) onEvent(e natschan.Event) {
+	if r.closing.Load() {
+		return // the run itself ends the connections
+	}
+	level, attrs := slog.LevelWarn, []any{"connection", e.Conn}
+	if e.Err != nil {
+		attrs = append(attrs, "error", e.Err)
+	}
+	if e.Kind == natschan.Reconnected {
+		level = slog.LevelInfo
+	}
+	r.opt.Log.Log(context.Background(), level, "connection "+e.Kind.String(), attrs...)
+	if r.opt.OnConnection != nil {
+		r.opt.OnConnection(e)
+	}
+}

@@ -1,0 +1,55 @@
+package local
+
+import (
+	"net/http"
+	"sync/atomic"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/worker"
+	"github.com/askback/askback/internal/inspect"
+	"github.com/askback/askback/internal/metrics"
+)
+
+// A Handle reaches a run from other goroutines, while it runs. The zero value is ready for use.
+type Handle struct{ run atomic.Pointer[run] }
+
+// Progress returns how the run stands, and whether there is one.
+func (h *Handle) Progress() (p Progress, runs bool) {
+	if r := h.run.Load(); r != nil {
+		return r.progress(), true
+	}
+	return p, false
+}
+
+// State returns that of the run's tasks; nil if there is no run.
+func (h *Handle) State() inspect.Source {
+	if r := h.run.Load(); r != nil {
+		return r.state()
+	}
+	return nil
+}
+
+// Metrics implements askback.Health.Metrics.
+func (h *Handle) Metrics() http.Handler {
+	return metrics.Handler(metrics.Local(func() metrics.Run {
+		r := h.run.Load()
+		if r == nil {
+			return metrics.Run{}
+		}
+		m := metrics.Run{Topology: r.plan.Name, Began: r.began, Ready: true, Tasks: r.reported()}
+		for i := range m.Tasks {
+			m.Ready = m.Ready && m.Tasks[i].Healthy()
+		}
+		return m
+	}), metrics.Channels(func() []cluster.WorkerChannels {
+		r := h.run.Load()
+		if r == nil {
+			return nil
+		}
+		all := cluster.WorkerChannels{Topology: r.plan.Name}
+		for _, e := range r.tasks {
+			all.Tasks, all.Channels = append(all.Tasks, e.Info().Alias), append(all.Channels, worker.ChannelsOf(e)...)
+		}
+		return []cluster.WorkerChannels{all}
+	}))
+}

@@ -1,0 +1,234 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/savepoint/natsstore"
+	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/msgid"
+)
+
+// A move gives the state of a savepoint to the tasks of a new log. They begin on probation, and the
+// earlier log stays the topology's until one update of its label: see natslog.Life.
+
+// choose decides what the run goes on from: r.log as it is, or a savepoint, for which it replaces r.log.
+func (r *run) choose(ctx context.Context) error {
+	life := r.log.Life()
+	logged, err := r.log.Tasks(ctx)
+	if err != nil {
+		return err
+	}
+	if r.stopped, err = r.log.Stopped(ctx); err != nil {
+		return err
+	}
+	switch begun := len(logged) > 0 || life.Instance != ""; {
+	case !begun && r.file != nil:
+		return r.moveFromFile(ctx)
+	case !begun:
+		return r.beginEmpty(ctx)
+	case r.file != nil && r.file.ID != life.From:
+		return fmt.Errorf("askback: topology %q has a log already, which has not begun from savepoint %s: "+
+			"leave out --from (WithSavepoint) to go on from that log, or take another directory or name", r.plan.Name, r.opt.From)
+	case r.file != nil:
+		r.onNotice(slog.LevelInfo, "log", fmt.Sprintf("it has begun from savepoint %s, and goes on from where it is now", r.opt.From))
+	}
+	choices, err := r.unspent(life.Spent)
+	if err != nil {
+		return err
+	}
+	was, blocks, err := r.parting(ctx)
+	if err != nil {
+		return err
+	}
+	moves := r.log.OtherPlan() != nil || !choices.IsZero()
+	switch {
+	case moves && (was == nil || !r.drains()):
+		return r.cannotMove()
+	case was != nil:
+		// With such a sink the same plan stays on its log, where a restore checks the types.
+		stuck := slices.ContainsFunc(was.Steps, func(s savepoint.Step) bool { return s.Stuck != "" })
+		if changes := task.Compare(r.plan, was, choices); moves || !stuck && !changes.Plain() {
+			if err := changes.Err(); err != nil {
+				return Classify(r.refused("that the earlier program has left", err, life.Spent), ErrOtherPlan)
+			}
+			return r.beginMove(ctx, life, r.stopped.Parting, blocks, was, choices, changes, "the earlier program")
+		}
+	}
+	return r.resume(ctx)
+}
+
+// parting returns the savepoint that the last stop has left; nil if there is none, or it is not whole.
+func (r *run) parting(ctx context.Context) (*savepoint.Manifest, savepoint.Blocks, error) {
+	if r.stopped.Parting == "" {
+		return nil, nil, nil
+	}
+	store, err := natsstore.Open(r.nats.Control(), r.storeName(r.stopped.Parting))
+	if err != nil {
+		return nil, nil, err
+	}
+	ends := savepoint.Reader{Steps: []string{}}
+	if err = ends.Read(ctx, store.Written()); errors.Is(err, savepoint.ErrDamaged) || errors.Is(err, natsstore.ErrGone) {
+		r.stopped.Failed = err.Error()
+		return nil, nil, nil
+	}
+	return &ends.Manifest, store.Written(), err
+}
+
+// cannotMove returns the error of a run that needs a parting savepoint, and finds none.
+func (r *run) cannotMove() error {
+	const anew = ", or begin anew in another directory or under another name"
+	why := "the last run was not drained, or by a release without savepoints: run the earlier program, built with this release, with --drain (askback.WithDrain), and then this one" + anew
+	switch {
+	case !r.drains():
+		why = fmt.Sprintf("the strategy %v takes no snapshots of bolts, so no state can move to it: run the program that made the log%s", r.strategy, anew)
+	case r.stopped.Complete:
+		why = "the input has ended, and the steps have given out their state: begin anew in another directory or under another name"
+	case r.stopped.Failed != "":
+		why = fmt.Sprintf("the last stop has left no savepoint (%s): remove the cause, run the earlier program with --drain (askback.WithDrain), and then this one%s", r.stopped.Failed, anew)
+	}
+	if other := r.log.OtherPlan(); other != nil {
+		other.Remedy = why
+		return other
+	}
+	return Classify(fmt.Errorf("askback: %s cannot be applied to the log of topology %q; %s",
+		strings.Join(without(r.opt.Choices, r.log.Life().Spent), " "), r.plan.Name, why), ErrOtherPlan)
+}
+
+// refused returns the error of state that this program cannot take.
+func (r *run) refused(which string, err error, spent []string) error {
+	if again := r.leftOver(spent); again != "" {
+		err = fmt.Errorf("%w\n%s", err, again)
+	}
+	return fmt.Errorf("topology %q cannot go on with the state %s, and nothing has changed:\n%w", r.plan.Name, which, err)
+}
+
+// beginEmpty prepares a log that no task has written to. An attempt to begin from a savepoint may have labelled it.
+func (r *run) beginEmpty(ctx context.Context) (err error) {
+	if life := r.log.Life(); r.log.OtherPlan() != nil {
+		if r.log, err = r.log.Successor(ctx, life); err == nil {
+			err = r.log.Succeed(ctx)
+		}
+	}
+	if err == nil {
+		err = r.log.Note(ctx, func(life *natslog.Life) { life.Spent = r.spend(life.Spent) })
+	}
+	if err != nil {
+		return err
+	}
+	if len(r.opt.Choices) > 0 {
+		r.onNotice(slog.LevelInfo, "state", "there is none yet, so this has no effect, now or at a later start: "+strings.Join(r.opt.Choices, " "))
+	}
+	r.tidy(ctx)
+	return nil
+}
+
+// resume prepares to go on from the log, which voids its parting savepoint.
+func (r *run) resume(ctx context.Context) error {
+	if start := r.log.Life().Start; start != nil {
+		store, err := natsstore.Open(r.nats.Control(), r.storeName(start.Store))
+		if err != nil {
+			return err
+		}
+		r.start = &savepoint.Start{Blocks: store.Written(), Choices: start.Choices, Incarnation: start.Incarnation}
+	}
+	r.tellLeftOver(r.log.Life().Spent)
+	r.noteStop(ctx, natslog.Stop{Drained: r.stopped.Drained}) // it stays drained until input is read
+	r.tidy(ctx)
+	return nil
+}
+
+// checkFile checks the file of WithSavepoint, before anything is made.
+func (r *run) checkFile(ctx context.Context) (err error) {
+	if r.opt.From == "" {
+		return nil
+	}
+	if !r.drains() {
+		return fmt.Errorf("askback: the strategy %v takes no snapshots of bolts, so it cannot begin from a savepoint: take another one", r.strategy)
+	}
+	r.file, err = r.opt.From.Check(ctx)
+	return err
+}
+
+// moveFromFile copies the file into a store, so that the run no longer depends on it.
+func (r *run) moveFromFile(ctx context.Context) error {
+	choices, err := parseChoices(r.opt.Choices)
+	if err != nil {
+		return err
+	}
+	changes := task.Compare(r.plan, r.file, choices)
+	if err := changes.Err(); err != nil {
+		return Classify(r.refused("of savepoint "+string(r.opt.From), err, nil), ErrOtherPlan)
+	}
+	r.tidy(ctx)
+	id, store, err := r.makeStore(ctx)
+	if err != nil {
+		return err
+	}
+	copied, err := savepoint.Copy(ctx, r.opt.From, store.Put)
+	if err == nil && copied.ID != r.file.ID {
+		err = errors.New("it was replaced meanwhile")
+	}
+	if err != nil {
+		return fmt.Errorf("load savepoint %s: %w", r.opt.From, err)
+	}
+	life := natslog.Life{From: r.file.ID, Stores: r.log.Life().Stores}
+	what := fmt.Sprintf("savepoint %s of %s", r.opt.From, r.file.Created.UTC().Format(time.DateTime+" MST"))
+	return r.beginMove(ctx, life, id, store.Written(), r.file, choices, changes, what)
+}
+
+// beginMove replaces r.log by its successor, whose tasks begin from a store.
+func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, blocks savepoint.Blocks, was *savepoint.Manifest,
+	choices savepoint.Choices, changes savepoint.Changes, from string,
+) error {
+	r.tellLeftOver(life.Spent)
+	id := newID()
+	life.Instance = r.plan.Name[:min(len(r.plan.Name), msgid.MaxName-1-len(id))] + "-" + id
+	life.Job, life.Spent, life.Stop = cmp.Or(was.Job, was.Topology), r.spend(life.Spent), natslog.Stop{}
+	life.Start = &natslog.Start{Store: store, Choices: choices, Incarnation: was.Incarnation}
+	next, err := r.log.Successor(ctx, life)
+	if err != nil {
+		return err
+	}
+	r.log, r.start = next, &savepoint.Start{Blocks: blocks, Choices: choices, Incarnation: was.Incarnation}
+	r.changes, r.life.Phase = changes, lifecycle.Starting
+	r.tell(slog.LevelInfo, Event{Kind: StateMoves, Source: "state", Err: errors.New("from " + from + "\n" + strings.TrimSuffix(changes.String(), "\n"))})
+	return nil
+}
+
+// newID returns a name that no other store or instance has.
+func newID() string { return strings.ToLower(rand.Text()[:12]) }
+
+// commit passes the point of no return of a move.
+func (r *run) commit(ctx context.Context) error {
+	// The store is on the disk before the label that needs it, and that before any output.
+	_, err := r.sync()
+	if err = cmp.Or(context.Cause(ctx), err); err != nil {
+		return r.notMoved(err)
+	}
+	if err = r.insist(ctx, func() error { return r.log.Succeed(context.WithoutCancel(ctx)) }); err == nil {
+		_, err = r.sync()
+	}
+	if err != nil {
+		return fmt.Errorf("note that the state of topology %q has moved: %w; no output was written, so start this program again", r.plan.Name, err)
+	}
+	r.moved = true
+	return nil
+}
+
+func (r *run) notMoved(err error) error {
+	if r.file != nil && r.stopped.Parting == "" {
+		return fmt.Errorf("%w\nno output was written: begin from savepoint %s again", err, r.opt.From)
+	}
+	return fmt.Errorf("%w\nno output was written, and the state has not moved: the earlier program can go on, and so can a changed one", err)
+}

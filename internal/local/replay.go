@@ -1,0 +1,167 @@
+package local
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/base/slogzap"
+	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/checkpoint/logfile"
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/connector/localrun"
+	"github.com/askback/askback/internal/replay"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/savepoint/natsstore"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/transport/natschan"
+	"github.com/askback/askback/internal/transport/natschan/embed"
+	"github.com/askback/askback/internal/transport/natscheck"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/strategy"
+	"github.com/askback/askback/topology"
+)
+
+// Replay implements askback.Replay.
+func Replay(ctx context.Context, t topology.Topology, name string, c *Config) (replay.Result, error) {
+	if err := c.Check(); err != nil {
+		return replay.Result{}, err
+	}
+	if c.Dir == "" && c.Server == "" && c.TaskLog == "" {
+		return replay.Result{}, errors.New("askback: a replay needs the log of a run: name it by WithDir, as the run did")
+	}
+	if c.Strategy != strategy.Backtrack {
+		return replay.Result{}, fmt.Errorf("askback: a replay needs the strategy backtrack: %v does not record what a task consumes", c.Strategy)
+	}
+	t, copied, err := openCopy(t, c)
+	if err != nil {
+		return replay.Result{}, err
+	}
+	p, _, err := Plan(t, c)
+	if err != nil {
+		return replay.Result{}, err
+	}
+	alias, err := msgid.ParseAlias(name)
+	if err != nil {
+		return replay.Result{}, fmt.Errorf("askback: replay %.80q: want a task, such as %v", name, p.Tasks[len(p.Tasks)-1].Alias)
+	}
+	if one := p.Task(alias); one != nil && one.Sink() && one.Operator.Bolt != nil {
+		return replay.Result{}, fmt.Errorf("askback: task %v has no output, so its work is outside, and a replay would do it again: replay a task before it", alias)
+	}
+	cfg := replay.Config{Plan: p, Task: alias, FrameSize: c.FrameSize, Logger: slogzap.New(c.Log.Handler())}
+	lent := &localrun.Run{Prefix: c.Prefix, Domain: c.Domain, Replay: true}
+	ctx = localrun.With(sizes.WithSetting(ctx, c.MaxRecord), lent)
+	if copied != nil {
+		if err := copied.fits(p, alias); err != nil {
+			return replay.Result{}, err
+		}
+		cfg.Log, cfg.Continued, cfg.Rules, p.Version = copied.log, true, copied.rules(p), copied.Plan
+		return replay.Run(ctx, cfg)
+	}
+	log, end, err := openRecord(ctx, p, c, lent)
+	if err != nil {
+		return replay.Result{}, err
+	}
+	if cfg.Since, err = log.Since(ctx); err != nil {
+		return replay.Result{}, errors.Join(err, end())
+	}
+	life := log.Life()
+	cfg.Continued, cfg.Instance, cfg.Job = life.Instance != "", life.Instance, life.Job
+	if s := life.Start; s != nil {
+		store, err := natsstore.Open(lent.Conn, natsstore.Name{Domain: c.Domain, Prefix: c.Prefix, Topology: p.Name, ID: s.Store})
+		if err != nil {
+			return replay.Result{}, errors.Join(err, end())
+		}
+		cfg.Continued, cfg.Start = false, &savepoint.Start{Blocks: store.Written(), Choices: s.Choices, Incarnation: s.Incarnation}
+	}
+	cfg.Log, cfg.Rules, p.Version = log, rules.OfFormat(log.Label().Format), log.Label().Messages
+	r, err := replay.Run(ctx, cfg)
+	return r, errors.Join(err, end())
+}
+
+// A logCopy is the log of a topology of a cluster.
+type logCopy struct {
+	logfile.Header
+	file string
+	log  checkpoint.Log
+}
+
+// openCopy reads the file of WithTaskLog, and returns the topology with as many tasks as it had in the cluster. Without a file it returns t and nil.
+func openCopy(t topology.Topology, c *Config) (topology.Topology, *logCopy, error) {
+	if c.TaskLog == "" {
+		return t, nil, nil
+	}
+	b, err := BuilderOf(t)
+	if err != nil {
+		return nil, nil, err
+	}
+	file, err := os.Open(c.TaskLog)
+	if err != nil {
+		return nil, nil, fmt.Errorf("askback: the task log: %w", err)
+	}
+	defer func() { _ = file.Close() }()
+	h, log, err := logfile.Read(bufio.NewReader(file))
+	if errors.Is(err, stored.ErrNewer) {
+		return nil, nil, fmt.Errorf("askback: task log %s: %w", c.TaskLog, err)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("askback: task log %s: %w; copy it again with \"askback replay\"", c.TaskLog, err)
+	}
+	c.FrameSize = cmp.Or(c.FrameSize, h.FrameSize)
+	return b.Override(h.Parallel).Rescale(h.Rescaled), &logCopy{h, c.TaskLog, log}, nil
+}
+
+// rules returns those that the log was written under. If the header does not name them, its plan tells.
+func (l *logCopy) rules(p *topology.Plan) rules.Rules {
+	if l.Rules == 0 && l.Plan == p.Version {
+		return rules.Latest
+	}
+	return rules.OfFormat(l.Rules)
+}
+
+// fits returns an error unless the file is the log of this plan, and has what the task needs.
+func (l *logCopy) fits(p *topology.Plan, task msgid.Alias) error {
+	if cmp.Or(l.Written, l.Plan) != p.VersionUnder(int(l.rules(p))) {
+		return fmt.Errorf("askback: task log %s is that of another program, or of one with other arguments: take those with which topology %s was submitted", l.file, l.Topology)
+	}
+	if task.String() != l.Task {
+		return fmt.Errorf("askback: task log %s was copied for task %s, and %v may need others: \"askback replay %s %v\" copies them", l.file, l.Task, task, l.Topology, task)
+	}
+	return nil
+}
+
+// openRecord opens the log that a run has left, and lends its connection to the sources.
+func openRecord(ctx context.Context, p *topology.Plan, c *Config, lent *localrun.Run) (log *natslog.Log, end func() error, err error) {
+	dial := c.dial(p.Name)
+	end = func() error { return nil }
+	if c.Server == "" {
+		if _, err := os.Stat(c.Dir); err != nil { // the server would make it
+			return nil, nil, fmt.Errorf("askback: the log of the run: %w", err)
+		}
+		s, err := embed.Start(embed.Options{Dir: c.Dir, SyncInterval: syncInterval})
+		if err != nil {
+			return nil, nil, err
+		}
+		dial.InProcess, end = s.InProcess(), s.Stop
+	}
+	transport, err := natschan.Dial(dial)
+	if err != nil {
+		return nil, nil, errors.Join(err, end())
+	}
+	lent.Conn = transport.Control()
+	stop := end
+	end = func() error { return errors.Join(transport.Close(), stop()) }
+	log, err = natslog.Open(ctx, transport.Control(), natslog.Options{Domain: c.Domain, Prefix: c.Prefix, Topology: p.Name, Plan: p.Version, PlanOf: planOf(p), Attach: true})
+	if errors.Is(err, checkpoint.ErrGone) {
+		err = fmt.Errorf("askback: there is no log of topology %q in %s%s: only a run with a directory, or one that keeps its log on a server, leaves one", p.Name, c.Dir, natscheck.Redact(c.Server))
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, end())
+	}
+	return log, end, nil
+}

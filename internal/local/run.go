@@ -1,0 +1,324 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/base/slogzap"
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/connector/localrun"
+	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/inspect"
+	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/linger"
+	"github.com/askback/askback/internal/task/unsaved"
+	"github.com/askback/askback/internal/transport/localchan"
+	"github.com/askback/askback/internal/transport/natschan"
+	"github.com/askback/askback/internal/transport/natschan/embed"
+	"github.com/askback/askback/topology"
+)
+
+// Run implements askback.Run.
+func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
+	r := &run{opt: c, linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
+	r.news, r.snapshotted = make(chan struct{}, 1), make(chan struct{})
+	err := r.opt.Check()
+	if err != nil {
+		return nil, err
+	}
+	r.zap = slogzap.New(r.opt.Log.Handler())
+	if r.plan, r.strategy, err = Plan(t, r.opt); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(r.checkSchedule(), r.checkFile(ctx)); err != nil {
+		return nil, err
+	}
+	if err := r.open(ctx); err != nil {
+		return nil, errors.Join(err, r.close())
+	}
+	for _, warning := range r.plan.Warnings() {
+		r.onNotice(slog.LevelWarn, "plan", warning)
+	}
+	err = r.run(ctx)
+	report := r.report()
+	return report, errors.Join(err, r.close())
+}
+
+// Plan returns the plan of a topology under the strategy of c.
+func Plan(t topology.Topology, c *Config) (*topology.Plan, *strategies.Implementation, error) {
+	s, err := strategies.Of(c.Strategy)
+	if err != nil {
+		return nil, nil, fmt.Errorf("askback: %w", err)
+	}
+	b, err := BuilderOf(t)
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := b.BuildWith(s.Extension, s.Described())
+	return p, s, err
+}
+
+// BuilderOf returns the operators of a topology.
+func BuilderOf(t topology.Topology) (*topology.Builder, error) {
+	if t == nil {
+		return nil, errors.New("askback: the topology is nil: make one with stream.New or topology.New")
+	}
+	b := t.Builder()
+	if b == nil {
+		return nil, fmt.Errorf("askback: %T has no operators: its method Builder returned nil", t)
+	}
+	return b, nil
+}
+
+// run is one call of Run.
+type run struct {
+	plan     *topology.Plan
+	strategy *strategies.Implementation
+	opt      *Config
+	zap      *zap.Logger // for the runtime, onto opt.log
+
+	server    *embed.Server
+	nats      *natschan.Transport
+	transport channel.Transport // nats, or one within the process
+	claim     *natschan.Claim   // of the topology's name, on a server that others use
+	log       *natslog.Log      // nil: the strategy keeps none
+	linger    *linger.Linger
+	lent      *localrun.Run  // to the sources
+	source    inspect.Source // see state; under mu
+
+	began   time.Time
+	tasks   []*executor.Executor
+	chaos   *inject.Chaos
+	closing atomic.Bool
+	failed  atomic.Bool // a task has FAILED
+
+	room room // see large.go
+
+	coordinator
+
+	// See takeover.go.
+	found, own natslog.Label // the log's at the start, and this program's
+	resumes    bool          // some task has written to the log
+	takenOver  bool          // this program has caught up with another's log, and drained it
+
+	// See move.go and parting.go.
+	file        *savepoint.Manifest // of WithSavepoint
+	stopped     natslog.Stop        // how the last run has ended
+	start       *savepoint.Start    // of tasks without a snapshot; nil: they begin empty
+	changes     savepoint.Changes   // what becomes of the state that moves
+	snapshotted chan struct{}       // closed when no task needs start any more
+
+	// See savepoint.go.
+	requests chan *request
+	ending   chan struct{} // closed when no more of them are taken
+
+	ended time.Time       // before the tasks were stopped, which may take long
+	last  []executor.Info // at that time, for their problems
+	stuck []executor.Call // of tasks that did not stop
+
+	mu         sync.Mutex
+	recoveries []executor.Recovery
+	events     []cluster.Event // for the page: see note
+	store      error           // why the store of the server in this process takes no writes just now
+	storeSince time.Time       // since when it takes none
+	unsaved    map[string]bool // fields of operators that are reported
+}
+
+// open connects to a server, or starts one, and opens the topology's log.
+func (r *run) open(ctx context.Context) (err error) {
+	dial := r.opt.dial(r.plan.Name)
+	dial.OnEvent = r.onEvent
+	if r.opt.Server == "" {
+		r.server, err = embed.Start(embed.Options{
+			Dir: r.opt.Dir, SyncAlways: r.opt.Durability == power, SyncInterval: syncInterval, MaxPayload: r.opt.MaxPayload,
+			OnStore: r.onStore,
+		})
+		if err != nil {
+			return err
+		}
+		dial.InProcess = r.server.InProcess()
+	}
+	if r.nats, err = natschan.Dial(dial); err != nil {
+		return err
+	}
+	if r.transport = r.nats; r.opt.Transport == inMemory {
+		r.transport = localchan.New(r.nats.MaxPayload())
+	}
+	if r.server == nil {
+		if r.claim, err = natschan.NewClaim(dial); err != nil {
+			return err
+		}
+	}
+	r.lent = &localrun.Run{
+		Conn: r.nats.Control(), Prefix: r.opt.Prefix, Domain: r.opt.Domain, Notice: r.onNotice,
+		Temporary: r.server != nil && r.opt.Dir == "",
+	}
+	if r.strategy.Log == nil {
+		return nil
+	}
+	opt := natslog.Options{Prefix: r.opt.Prefix, Topology: r.plan.Name, Plan: r.plan.Version, Durability: natslog.Durability(r.opt.Durability)}
+	opt.Domain, opt.Probe, opt.AnyPlan = r.opt.Domain, true, true
+	opt.PlanOf, opt.Layout, opt.Program = planOf(r.plan), r.plan.Layout(), r.program()
+	if r.server != nil {
+		opt.SyncInterval = syncInterval
+	}
+	if r.shared() {
+		if err := r.deleteLog(ctx); err != nil {
+			return err
+		}
+	}
+	log, err := natslog.Open(ctx, r.nats.Control(), opt)
+	if err == nil {
+		r.log = log
+		err = r.choose(ctx)
+	}
+	if err == nil {
+		var logged []string
+		logged, err = r.log.Tasks(ctx)
+		r.resumes = len(logged) > 0
+	}
+	if err == nil {
+		return r.follow(ctx)
+	}
+	if r.server != nil {
+		if store := r.server.Check(); store != nil { // a better reason than the server's answer
+			return fmt.Errorf("askback: %w; make room there or remove the cause, and start again (%w)", store, err)
+		}
+	}
+	return err
+}
+
+// shared reports whether the run must leave nothing behind, and must not find anything left, on a server that
+// others use.
+func (r *run) shared() bool { return r.server == nil && !r.opt.Keep && r.strategy.Log != nil }
+
+// syncInterval is how often the embedded server syncs its store under process durability. It bounds what the log
+// keeps for the case of a power cut.
+const syncInterval = 5 * time.Second
+
+func (r *run) close() error {
+	var errs []error
+	if r.lent != nil {
+		r.lent.Close()
+	}
+	r.closing.Store(true)
+	if r.nats != nil {
+		if r.shared() && r.log != nil {
+			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+			errs = append(errs, r.deleteLog(ctx))
+			cancel()
+		}
+		if r.transport != nil {
+			errs = append(errs, r.transport.Close())
+		}
+		errs = append(errs, r.nats.Close())
+	}
+	if r.claim != nil {
+		r.claim.Close()
+	}
+	if r.server != nil {
+		errs = append(errs, r.server.Stop())
+	}
+	return errors.Join(errs...)
+}
+
+// run runs every task until all are complete or drained, one has failed, or ctx ends.
+func (r *run) run(ctx context.Context) error {
+	r.began = time.Now()
+	ctx, stop := context.WithCancelCause(localrun.With(sizes.WithSetting(ctx, r.opt.MaxRecord), r.lent))
+	defer stop(nil)
+	if r.opt.Faults.Kills > 0 {
+		r.chaos = inject.NewChaos(r.opt.Faults)
+		r.chaos.Gate(r.plan)
+	}
+	r.enter(r.firstState()) // before any spout reads
+	r.dropLocalState()
+	var tasks crew
+	var group sync.WaitGroup
+	for _, t := range r.plan.Tasks {
+		r.tasks = append(r.tasks, executor.New(r.options(t)))
+	}
+	for _, h := range []*Handle{r.opt.Health, r.opt.Job} {
+		if h != nil {
+			h.run.Store(r)
+			defer h.run.CompareAndSwap(r, nil)
+		}
+	}
+	defer r.listen()()
+	for _, started := range r.opt.Faults.Started {
+		started(control{r})
+	}
+	for _, s := range r.tasks {
+		tasks.begin(s, func() {
+			if err := s.Run(ctx); err != nil {
+				r.failed.Store(true)
+				stop(fmt.Errorf("topology %q: %w", r.plan.Name, err))
+			}
+		})
+	}
+	group.Go(func() { r.watch(ctx) })
+	if r.chaos != nil {
+		group.Go(func() { r.chaos.Loop(ctx, control{r}) })
+	}
+	stopped, err := r.lead(ctx)
+	r.ended, r.last = time.Now(), r.infos()
+	stop(errComplete)
+	group.Wait()
+	r.stuck = tasks.wait(r.opt.StopTimeout)
+	if err == nil {
+		r.rest(context.WithoutCancel(ctx), stopped)
+	}
+	return err
+}
+
+var errComplete = errors.New("askback: complete")
+
+// options describes one task to its supervisor.
+func (r *run) options(t *topology.Task) executor.Options {
+	o := executor.Options{
+		Config: task.Config{
+			Plan: r.plan, Task: t, Settings: r.opt.Settings(),
+			FrameSize: r.opt.FrameSize, MaxPayload: r.transport.MaxPayload(), Log: r.zap,
+			OnLatency: r.opt.OnLatency,
+			Strategy:  r.strategy.New,
+			Start:     r.start, ReadOnly: r.opt.NoOutput,
+		},
+		Transport:  r.transport,
+		Linger:     r.linger,
+		OnChange:   r.wake,
+		StuckAfter: r.opt.StuckAfter,
+		Base:       r.strategy.Base,
+		OnRecovery: r.onRecovery,
+	}
+	o.Config.Obey(r.orders.Load)
+	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
+	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }
+	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }
+	if r.opt.OnLost != nil {
+		o.Config.OnLost = func(g task.GivenUp) { r.opt.OnLost(r.plan, t, g) }
+	}
+	if r.log != nil {
+		life := r.log.Life()
+		o.Config.Instance, o.Config.Job = life.Instance, life.Job
+	}
+	r.keepState(t, &o)
+	if r.strategy.Keeps(t.Operator) {
+		o.Log, o.Config.Rules = r.log, rules.OfFormat(r.found.Format)
+		o.Config.Rested = r.log.Rested(t.Alias)
+	}
+	return o
+}

@@ -1,0 +1,169 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/task"
+)
+
+// Savepoint implements askback.Job.Savepoint.
+func (h *Handle) Savepoint(ctx context.Context, file string) error {
+	r := h.run.Load()
+	if r == nil {
+		return fmt.Errorf("write savepoint %s: the topology does not run", file)
+	}
+	_, err := r.save(ctx, savepoint.File(file))
+	return err
+}
+
+// attempts are those of a savepoint. A task that is restored breaks one.
+var attempts = retry.Policy{Min: 10 * time.Millisecond, Max: time.Second, For: time.Minute, Again: broken}
+
+func broken(err error) bool {
+	return errors.Is(err, executor.ErrNotRunning) || errors.Is(err, task.ErrMoving)
+}
+
+func (r *run) save(ctx context.Context, file savepoint.File) (m *savepoint.Manifest, err error) {
+	if err := file.Free(); err != nil {
+		return nil, fmt.Errorf("write savepoint %s: %w", file, err)
+	}
+	err = retry.Do(ctx, attempts, func() error {
+		m, err = file.Write(ctx, live{r})
+		return err
+	})
+	return m, err
+}
+
+// live is the state of a run. Each Read is one attempt at a savepoint, whose blocks go straight to the reader.
+type live struct{ *run }
+
+// A request is such an attempt. It is its own store.
+type request struct {
+	savepoint.Blocks // nobody reads them again
+	ctx              context.Context
+	blocks           chan []byte // the tasks wait while it is full
+	err              error       // when blocks is closed
+}
+
+// Put implements savepoint.Store.
+func (q *request) Put(ctx context.Context, block []byte) error {
+	select {
+	case q.blocks <- slices.Clone(block):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// Read implements savepoint.Blocks.
+func (l live) Read(ctx context.Context, _ []string) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		q := &request{ctx: ctx, blocks: make(chan []byte, 4)}
+		if err := l.ask(q); err != nil {
+			yield(nil, err)
+			return
+		}
+		for block := range q.blocks {
+			if !yield(block, nil) {
+				return
+			}
+		}
+		if q.err != nil {
+			yield(nil, q.err)
+		}
+	}
+}
+
+var errEnding = errors.New("the topology has stopped or completed meanwhile")
+
+// ask hands a request to the coordinator.
+func (r *run) ask(q *request) error {
+	if err := r.canSave(); err != nil {
+		return err
+	}
+	select {
+	case r.requests <- q:
+		return nil
+	case <-r.ending:
+		return errEnding
+	case <-q.ctx.Done():
+		return context.Cause(q.ctx)
+	}
+}
+
+func (r *run) canSave() error {
+	switch {
+	case !r.drains():
+		return fmt.Errorf("the strategy %v cannot drain, so it has no savepoints: take another one", r.strategy)
+	case r.opt.NoOutput:
+		return errors.New("a run without output has no savepoints, since they would tell of output that was never written")
+	}
+	return nil
+}
+
+// serve answers a request.
+func (r *run) serve(ctx context.Context, q *request) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	defer context.AfterFunc(q.ctx, func() { stop(context.Cause(q.ctx)) })()
+	q.err = r.export(ctx, executor.Export{ID: newID(), Store: q})
+	close(q.blocks)
+}
+
+// An export is an attempt at a savepoint that is under way.
+type export struct {
+	start                func()
+	cut                  chan struct{}
+	ahead, taken, stored atomic.Int64 // tasks that have come so far
+}
+
+// export makes one attempt at a savepoint. A reader cannot take blocks back, so the caller repeats
+// one that is broken.
+func (r *run) export(ctx context.Context, x executor.Export) error {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	e := &export{cut: make(chan struct{})}
+	count := func(n *atomic.Int64) { n.Add(1); r.wake() }
+	x.Cut, x.OnAhead, x.OnTaken = e.cut, func() { count(&e.ahead) }, func() { count(&e.taken) }
+	e.start = func() {
+		for _, t := range r.tasks {
+			tasks.Go(func() {
+				if err := t.Export(ctx, x); err != nil {
+					stop(err)
+				} else {
+					count(&e.stored)
+				}
+			})
+		}
+	}
+	r.saving = e
+	r.begin(lifecycle.ToSave)
+	err := r.drive(ctx)
+	if r.saving = nil; err != nil {
+		r.enter(r.life.Abandon(err.Error(), false).Next)
+	}
+	return err
+}
+
+// notSaved returns the error of a savepoint that has run out of time.
+func (r *run) notSaved(d lifecycle.Decision) error {
+	if r.life.Phase == lifecycle.Preparing {
+		return Classify(errors.New(d.Why), executor.ErrNotRunning)
+	}
+	return fmt.Errorf("topology %q is not drained after %v, and goes on%s", r.plan.Name, time.Duration(d.After)*time.Millisecond, r.moving())
+}
