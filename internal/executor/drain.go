@@ -22,7 +22,7 @@ type restart string
 func (r restart) Error() string { return string(r) }
 func (r restart) Unwrap() error { return ErrKilled }
 
-// Poke makes the task look at Config.Quiesce and Config.Trial at once, even if it sleeps or polls a slow spout.
+// Poke makes the task look at Config.Orders at once, even if it sleeps or polls a slow spout.
 func (e *Executor) Poke() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -50,7 +50,7 @@ func (e *Executor) SetRules(to rules.Rules) {
 	}
 }
 
-// Stands returns where the task stands still for a number of Config.Quiesce, as a lifecycle.Look has it.
+// Stands returns where the task stands still for a number of Orders.Quiesce, as a lifecycle.Look has it.
 func (i *Info) Stands(number uint64) uint64 {
 	switch {
 	case number == 0:

@@ -44,7 +44,7 @@ func TestExportUnderLoad(t *testing.T) {
 		return s.Builder()
 	}
 	var quiesce atomic.Uint64
-	old := open(t, declare(2), memlog.Options{}, func(o *executor.Options) { o.Config.Quiesce = quiesce.Load })
+	old := open(t, declare(2), memlog.Options{}, func(o *executor.Options) { o.Config.Orders = quiescing(&quiesce) })
 	old.until("each key has come", func() bool { return read.Load() > keys })
 	for name, e := range old.tasks {
 		old.until(name+" has begun", func() bool { return e.Info().Incarnation > 0 })
@@ -119,7 +119,7 @@ func TestExportBesideLongTurns(t *testing.T) {
 		return i % keys
 	}))
 	stream.Filter(stream.KeyBy(in, func(i int64) int64 { return i }).Count("count").Parallel(1), "none", func(stream.Entry[int64, int64]) bool { return false })
-	h := open(t, s.Builder(), memlog.Options{}, func(o *executor.Options) { o.Config.Quiesce = quiesce.Load })
+	h := open(t, s.Builder(), memlog.Options{}, func(o *executor.Options) { o.Config.Orders = quiescing(&quiesce) })
 	e := h.tasks["count.0"]
 	h.until("each key has come", func() bool { return e.Info().StateKeys >= keys })
 

@@ -23,7 +23,7 @@ type Info struct {
 	ResumedAt  int64         // Done at that moment
 	Core       task.Counters // of all incarnations here
 	Overflowed uint64        // messages dropped by a full inbox; they are asked for again
-	Quiesced   uint64        // the number of Config.Quiesce for which it stands still; 0: it does not
+	Quiesced   uint64        // the number of Orders.Quiesce for which it stands still; 0: it does not
 	Starved    string        // the channel that recorded order waits for, if there is one
 	Recovering bool          // this incarnation was restored and has not caught up, even if it has finished
 	LogErr     error         // whose text is LogError

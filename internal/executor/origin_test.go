@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/msgid"
@@ -107,7 +108,7 @@ func TestSpoutKilledWhileQuiet(t *testing.T) {
 	}
 	var quiet atomic.Uint64
 	h := openPlan(t, plan, memlog.Options{}, func(o *executor.Options) {
-		o.Config.Quiesce = quiet.Load
+		o.Config.Orders = quiescing(&quiet)
 		o.Config.Settings.SnapshotEvery = 500 // the first is not taken yet when the spout is killed
 	})
 	h.until("numbers are counted", func() bool { return h.tasks["tally.0"].Info().Counters.Consumed > 1000 })
@@ -140,7 +141,7 @@ func TestOrigin(t *testing.T) {
 				limit.Store(n * int64(phase+2) / 3)
 				var own *memlog.Log
 				h := openPlan(t, next, memlog.Options{}, func(o *executor.Options) {
-					o.Config.Quiesce = quiet.Load
+					o.Config.Orders = quiescing(&quiet)
 					own = o.Log.(*memlog.Log)
 					if log != nil {
 						o.From = &migrate.Origin{Log: log, Plan: plan}
@@ -225,7 +226,7 @@ func TestOriginElse(t *testing.T) {
 		t.Fatal(err)
 	}
 	var quiet atomic.Uint64
-	h := openPlan(t, plan, memlog.Options{}, func(o *executor.Options) { o.Config.Quiesce = quiet.Load })
+	h := openPlan(t, plan, memlog.Options{}, func(o *executor.Options) { o.Config.Orders = quiescing(&quiet) })
 	h.until("half is read", func() bool { return h.tasks["numbers.0"].Info().Done >= 50 })
 	prints := h.still(&quiet)
 	h.stop()
@@ -239,4 +240,9 @@ func TestOriginElse(t *testing.T) {
 		}
 		h.stop()
 	}
+}
+
+// quiescing returns orders that follow a number.
+func quiescing(number *atomic.Uint64) func() *lifecycle.Orders {
+	return func() *lifecycle.Orders { return &lifecycle.Orders{Quiesce: number.Load()} }
 }

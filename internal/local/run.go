@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/inspect"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
@@ -36,6 +37,7 @@ import (
 func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	r := &run{opt: c, linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
 	r.news, r.snapshotted = make(chan struct{}, 1), make(chan struct{})
+	r.orders.Store(new(lifecycle.Orders))
 	err := r.opt.Check()
 	if err != nil {
 		return nil, err
@@ -295,7 +297,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 			FrameSize: r.opt.FrameSize, MaxPayload: r.transport.MaxPayload(), Log: r.zap,
 			OnLatency: r.opt.OnLatency,
 			Strategy:  r.strategy.New,
-			Start:     r.start, ReadOnly: r.opt.NoOutput,
+			Orders:    r.orders.Load, Start: r.start, ReadOnly: r.opt.NoOutput,
 		},
 		Transport:  r.transport,
 		Linger:     r.linger,
@@ -304,7 +306,6 @@ func (r *run) options(t *topology.Task) executor.Options {
 		Base:       r.strategy.Base,
 		OnRecovery: r.onRecovery,
 	}
-	o.Config.Obey(r.orders.Load)
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }
 	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }

@@ -37,7 +37,7 @@ type report struct {
 // A host is the process in which incarnations of one task run one program.
 type host struct {
 	rollout  *rollout // that has started it; nil: none
-	orders   lifecycle.Orders
+	orders   *lifecycle.Orders
 	revision uint64
 	proven   uint64
 	backAt   uint64 // the step until which it has no contact with the coordinator
@@ -127,7 +127,7 @@ func (w *World) order(s *slot) {
 	if bug := w.scenario.Bug; bug == NoTrial && o.Trial != 0 || bug == NoProbation && o.Probation {
 		o = lifecycle.Orders{}
 	}
-	s.host.orders, s.host.revision = o, c.revision
+	s.host.orders, s.host.revision = &o, c.revision
 }
 
 // report tells the coordinator how a task stands, as its executor would.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -33,7 +34,7 @@ func (w *World) stageOf(p *topology.Plan) stage {
 		delivered: make([]msgid.Seq, channels), losses: make([][]loss, tasks), met: make([][][]byte, channels),
 	}
 	for _, t := range p.Tasks {
-		s.slots = append(s.slots, &slot{task: t, host: new(host)})
+		s.slots = append(s.slots, &slot{task: t, host: &host{orders: new(lifecycle.Orders)}})
 	}
 	return s
 }

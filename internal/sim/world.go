@@ -301,7 +301,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		warm, _ = b.Warm()
 	}
 	w.move(s.task, &cfg)
-	cfg.Obey(func() *lifecycle.Orders { return &in.host.orders })
+	cfg.Orders = func() *lifecycle.Orders { return in.host.orders }
 	if w.scenario.Bug == LostForgotten {
 		forgetLost(history)
 	}

@@ -66,7 +66,7 @@ type Task struct {
 	// Proven is the last trial in which the task has repeated its log; see task.Core.Proven.
 	Proven uint64 `json:"proven,omitempty"`
 	// Probation is set when the task has begun on probation, and Eager while it has work that waits for
-	// the end of that; see task.Config.Probation.
+	// the end of that; see lifecycle.Orders.Probation.
 	Probation bool `json:"probation,omitempty"`
 	Eager     bool `json:"eager,omitempty"`
 }

@@ -26,7 +26,7 @@ func (e *ChangedError) Error() string {
 
 func (e *ChangedError) Unwrap() error { return e.Err }
 
-// changed explains a divergence by a change of the program, if Config.Changed knows of one.
+// changed explains a divergence by a change of the program, if the orders have such a Doubt.
 func (l *loop) changed(err error) error {
 	var diverged *recovery.DivergedError
 	var replay *recovery.ReplayError
@@ -42,12 +42,12 @@ func (l *loop) changed(err error) error {
 	default:
 		return err
 	}
-	remedy, certain := l.phase.changed()
+	doubt := l.phase.orders().Doubt
 	switch {
-	case certain:
-		return &ChangedError{Err: err, What: what, Remedy: remedy}
-	case remedy != "":
-		return fmt.Errorf("%w. If instead the program, its arguments or its environment have changed since the log was written: %s", err, remedy)
+	case doubt.Certain:
+		return &ChangedError{Err: err, What: what, Remedy: doubt.Remedy}
+	case doubt.Remedy != "":
+		return fmt.Errorf("%w. If instead the program, its arguments or its environment have changed since the log was written: %s", err, doubt.Remedy)
 	}
 	return err
 }
@@ -61,16 +61,16 @@ func (l *loop) bySinkKey(operator string) bool {
 // checkShape fails the task at a frame with a tuple while the log has another layout of values. One that it gets it would misread, and
 // one that it makes the earlier program would.
 func (l *loop) checkShape(ch *topology.Channel, f *channel.Frame) {
-	if !l.phase.reshaped() {
+	doubt := &l.phase.orders().Doubt
+	if !doubt.Reshaped {
 		return
 	}
 	var cur tuple.Cursor
 	cur.Reset(f.Payload(), originOf(ch, f.First))
 	for item, err := cur.Next(); err != nil || item != tuple.None; item, err = cur.Next() {
 		if err != nil || item == tuple.Data {
-			remedy, _ := l.phase.changed()
 			what := fmt.Sprintf("tuples of %v are under way, and the values of this program have other fields", ch.ID)
-			l.fail(&ChangedError{Err: &recovery.ReplayError{Alias: l.cfg.Task.Alias, What: what}, What: what, Remedy: remedy})
+			l.fail(&ChangedError{Err: &recovery.ReplayError{Alias: l.cfg.Task.Alias, What: what}, What: what, Remedy: doubt.Remedy})
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status/hotkeys"
@@ -28,10 +29,6 @@ type Config struct {
 	// Start is what the task begins from, unless its history has a snapshot; nil: nothing. NewCore reads
 	// it until it is complete, or its context ends.
 	Start *savepoint.Start
-	// Probation reports whether the earlier program may yet go on in place of this one. Until it reports
-	// false, which is for good, the task does nothing that would rule that out: see Core.Probation. It is
-	// called often, from all tasks' goroutines. Default: it may not.
-	Probation func() bool
 	// OnAgain is told what comes of it when a sink goes on by the user's word. Default: Log has it as a warning.
 	OnAgain func(text string)
 	// OnWarning is told what a step runs with, but hardly as its author means it to. Default: Log has it.
@@ -66,20 +63,10 @@ type Config struct {
 	// LocalFor is the number of tuples of an edge for which a result of Local is used. Default 16384.
 	LocalFor uint64
 
-	// Quiesce returns a number other than 0 when spouts are not to be polled and timers not to fire, so that the topology
-	// comes to a standstill. A quiescent task reports the number; see Info. It is called often, from all tasks' goroutines.
-	// The caller wakes the task when it changes. Default: the topology always runs.
-	Quiesce func() uint64
-	// Trial returns a number other than 0 while the topology is on trial; see Proven. It is called often, from all tasks' goroutines.
-	// Default: there is none.
-	Trial func() uint64
-
-	// Changed is asked when the task diverges from its log. If another program may have written the log, it returns
-	// the way out, and whether that is certain. Default: it is this program's.
-	Changed func() (remedy string, certain bool)
-	// Reshaped reports whether the tuples that the log holds have other fields than the plan's. The task fails before it
-	// reads one. It is called once a frame. Default: they have the same.
-	Reshaped func() bool
+	// Orders returns the newest orders of the coordinator, which never change in place. It is called
+	// often and from any goroutine, so it is the Load of an atomic pointer. The caller wakes the task
+	// for new ones. Default: the task just runs.
+	Orders func() *lifecycle.Orders
 
 	Now  func() time.Time // the wall clock; default time.Now
 	Rand func() uint64    // source of ctx.Rand's fresh values; default: a generator seeded by the system

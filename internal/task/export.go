@@ -93,7 +93,7 @@ func (e *Export) Ahead() (more bool, err error) {
 // ErrMoving occurs when a task is to end its export, and does not stand still.
 var ErrMoving = errors.New("does not stand still")
 
-// Rest writes all that is left, and the end. The whole topology must stand still; see package drain.
+// Rest writes all that is left, and the end. The whole topology must stand still; see package lifecycle.
 func (e *Export) Rest() error {
 	if _, still := e.quiesced(); !still && !e.of.done {
 		return fmt.Errorf("task %v %w", e.of.cfg.Task.Alias, ErrMoving)

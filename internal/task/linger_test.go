@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/none"
 	"github.com/askback/askback/msgid"
@@ -26,8 +27,8 @@ func TestLinger(t *testing.T) {
 	linger, early, quiet := recovery.Tick(50), 0, uint64(0)
 	c, err := NewCore(t.Context(), Config{
 		Plan: plan, Task: plan.Tasks[0], Strategy: none.New,
-		Load:    func(sealed int) Load { early += sealed; return Load{Linger: linger} },
-		Quiesce: func() uint64 { return quiet },
+		Load:   func(sealed int) Load { early += sealed; return Load{Linger: linger} },
+		Orders: func() *lifecycle.Orders { return &lifecycle.Orders{Quiesce: quiet} },
 	}, &checkpoint.History{Incarnation: 1}, &eras{})
 	if err != nil {
 		t.Fatal(err)

@@ -3,17 +3,17 @@ package task
 import (
 	"math"
 
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
 )
 
-// Hold is a number for Config.Quiesce that keeps spouts and timers from running and begins no drain: snapshots keep their interval.
+// Hold is a number for Orders.Quiesce that keeps spouts and timers from running and begins no drain: snapshots keep their interval.
 const Hold = math.MaxUint64
 
-// A phase is where the task stands in the life of its job. Only its methods read what Config says
-// about that.
+// A phase is where the task stands in the life of its job.
 type phase struct {
-	cfg      *Config
+	orders   func() *lifecycle.Orders
 	trial    uint64 // see Core.Proven; 0: none, or it is over
 	draining bool   // as the machine knows it; see Core.heed
 
@@ -23,33 +23,23 @@ type phase struct {
 	eager     bool // the operator has work that waits for the end of it
 }
 
+func newPhase(orders func() *lifecycle.Orders) phase {
+	if orders == nil {
+		none := new(lifecycle.Orders)
+		orders = func() *lifecycle.Orders { return none }
+	}
+	return phase{orders: orders}
+}
+
 // quiesce returns the number of the standstill that is asked for; 0: the task continues.
-func (p *phase) quiesce() uint64 { return orZero(p.cfg.Quiesce) }
-
-func (p *phase) trialNow() uint64 { return orZero(p.cfg.Trial) }
-
-func (p *phase) reshaped() bool { return orZero(p.cfg.Reshaped) }
+func (p *phase) quiesce() uint64 { return p.orders().Quiesce }
 
 // mayRollBack is onProbation for any goroutine.
-func (p *phase) mayRollBack() bool { return orZero(p.cfg.Probation) }
-
-func (p *phase) changed() (remedy string, certain bool) {
-	if p.cfg.Changed == nil {
-		return "", false
-	}
-	return p.cfg.Changed()
-}
-
-func orZero[T any](f func() T) (v T) {
-	if f != nil {
-		v = f()
-	}
-	return v
-}
+func (p *phase) mayRollBack() bool { return p.orders().Probation }
 
 // passed reports, once, that the trial is over.
 func (p *phase) passed() bool {
-	if p.trial == 0 || p.trialNow() != 0 {
+	if p.trial == 0 || p.orders().Trial != 0 {
 		return false
 	}
 	p.trial = 0
@@ -78,7 +68,7 @@ func (c *Core) heed() {
 	}
 }
 
-// Quiesced reports whether the task stands still as Config.Quiesce asks, and for which number: it has no work, and none of
+// Quiesced reports whether the task stands still as Orders.Quiesce asks, and for which number: it has no work, and none of
 // its messages is on its way. A task that has finished stands still too, once its end is durable.
 func (c *Core) Quiesced() (number uint64, is bool) {
 	number = c.phase.quiesce()
@@ -93,7 +83,7 @@ func (c *Core) Rests() bool {
 
 // Proven returns the number of the trial in which the task has repeated all that the log holds of its work; 0: it has not, or is on none.
 //
-// A program that may be another than the one that wrote the log begins on trial. Whoever starts it makes Config.Trial return a number that no
+// A program that may be another than the one that wrote the log begins on trial. Whoever starts it sets Orders.Trial to a number that no
 // tasks of another program have, for every incarnation, and 0 once each task has been proven for that number. The reports need not be of one
 // moment: a proof holds also if its task is killed. Until then the log stays as it is, so after a divergence the earlier program goes on.
 func (c *Core) Proven() uint64 {

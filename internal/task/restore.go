@@ -53,7 +53,7 @@ func assemble(cfg Config) *Core {
 	c.consumer = consumer{loop: l, sink: &c.sink, clock: &c.clock, looks: make(chan func(), mostLooks)}
 	c.snapshots = snapshots{loop: l, source: &c.source, sink: &c.sink, clock: &c.clock}
 	c.savepoints = savepoints{loop: l, snapshots: &c.snapshots}
-	l.phase.cfg, l.persist = &l.cfg, c.snapshots.act
+	l.phase, l.persist = newPhase(cfg.Orders), c.snapshots.act
 	return c
 }
 
@@ -141,7 +141,7 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 	m := c.cfg.Settings
 	t := c.cfg.Task
 	m.Self, m.Incarnation, m.Plan = t.Alias, inc, c.cfg.Plan.Version
-	c.phase.trial = c.phase.trialNow()
+	c.phase.trial = c.phase.orders().Trial
 	m.Trial, m.Emitted = c.phase.trial, c.emitted
 	m.Spout = t.Operator.Spout != nil
 	m.Timers = t.Operator.TimedUnder(int(c.cfg.Rules))

@@ -76,7 +76,7 @@ func (d *source) repeating() bool {
 	return s.ReplayDebt || s.Behind || s.Replaying
 }
 
-// quietPoll is the interval at which a quiescent spout task checks Config.Quiesce, in milliseconds.
+// quietPoll is the interval at which a quiescent spout task checks Orders.Quiesce, in milliseconds.
 const quietPoll = 10
 
 // pollCalls is how often a spout is called at the most before the task takes its messages again.

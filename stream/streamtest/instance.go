@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
@@ -92,7 +93,7 @@ func (in *instance) restore() error {
 		Panics: &s.panics, Recycle: func(raw []byte) { clear(raw) }, Rules: h.rules,
 	}
 	if !s.task.Operator.System {
-		cfg.Quiesce = in.quiesce
+		cfg.Orders = in.orders
 	}
 	in.core, err = task.NewCore(ctx, cfg, history, in)
 	if err != nil {
@@ -106,17 +107,19 @@ func (in *instance) restore() error {
 	return nil
 }
 
-// quiesce lets a bolt's timer fire only when the harness fires it, and keeps a spout from being polled before a checkpoint.
+var held, free = lifecycle.Orders{Quiesce: task.Hold}, lifecycle.Orders{}
+
+// orders lets a bolt's timer fire only when the harness fires it, and keeps a spout from being polled before a checkpoint.
 // It has no other effect on a task.
-func (in *instance) quiesce() uint64 {
+func (in *instance) orders() *lifecycle.Orders {
 	hold := in.h.quiescing
 	if in.slot.task.Operator.Bolt != nil {
 		hold = !in.ticks
 	}
 	if hold {
-		return task.Hold
+		return &held
 	}
-	return 0
+	return &free
 }
 
 // machine makes the task's machine, observed.

@@ -220,7 +220,7 @@ func (b taskBlocks) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, 
 
 // watchProbation has each change of a task on probation reported at once: the earlier program waits for the outcome.
 func (w *worker) watchProbation(m *member) {
-	for w.probation.Load() {
+	for w.onProbation() {
 		changed := m.Changed()
 		env{w}.Heartbeat()
 		select {

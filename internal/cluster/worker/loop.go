@@ -146,18 +146,15 @@ func (w env) Apply(o *cluster.Assignment) {
 	w.local.Store(&local)
 	w.limitMemory(o.Memory)
 	if o.Quiesce { // first, so that a spout that becomes active reads nothing
-		w.quiesce.Store(o.Revision)
+		w.orders.Store(ordersOf(o))
 	}
 	w.active.Store(o.Active)
-	w.changed.Store(o.Changed)
-	w.trial.Store(o.Trial)
-	w.probation.Store(o.Start != nil && o.Start.Probation)
 	w.followExport(o.Export)
 	if w.importer != nil && o.Start != nil && o.Start.Written {
 		w.importer.written()
 	}
 	if !o.Quiesce {
-		w.quiesce.Store(0)
+		w.orders.Store(ordersOf(o))
 	}
 	for _, m := range w.members {
 		m.SetRules(w.rulesOf(o))

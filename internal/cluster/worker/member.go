@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status"
@@ -74,7 +75,7 @@ func (w *worker) runMember(ctx context.Context, alias msgid.Alias, e *executor.E
 		close(m.done)
 		w.wakeUp()
 	})
-	if w.probation.Load() {
+	if w.onProbation() {
 		w.group.Go(func() { w.watchProbation(m) })
 	}
 	return m
@@ -95,8 +96,8 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		Config: task.Config{
 			Plan: w.plan, Task: t, Job: w.launch.Job, Settings: w.settings(), FrameSize: w.launch.Spec.FrameSize,
 			MaxPayload: w.transport.MaxPayload(), Log: w.log.Logger, Strategy: w.strategy.New,
-			Local:   func(other msgid.Alias) bool { return (*w.local.Load())[other] },
-			Quiesce: w.quiesce.Load, Rules: w.rulesOf(w.core.Assignment()), Changed: w.wayOut, Trial: w.trial.Load,
+			Local:  func(other msgid.Alias) bool { return (*w.local.Load())[other] },
+			Orders: w.orders.Load, Rules: w.rulesOf(w.core.Assignment()),
 			StateDir: filepath.Join(w.stateRoot(), alias.String()),
 			OnUnsaved: func(f unsaved.Finding) {
 				w.log.Warn("unsaved state?", zap.Stringer("task", alias), zap.Stringer("field", f))
@@ -118,7 +119,6 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 	}
 	if start := w.core.Assignment().Start; start != nil && w.importer != nil {
 		o.Config.Start = &savepoint.Start{Blocks: w.importer.blocksOf(alias), Choices: start.Choices, Incarnation: start.Incarnation}
-		o.Config.Probation = w.probation.Load
 	}
 	if w.strategy.Keeps(t.Operator) {
 		o.Log = w.tasklog
@@ -131,22 +131,28 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 
 // repeats reports whether the spout of an inactive topology must emit again what its targets have, or miss: no drain ends without that.
 func (w *worker) repeats(alias msgid.Alias) bool {
-	if w.quiesce.Load() == 0 {
+	if w.orders.Load().Quiesce == 0 {
 		return false
 	}
 	w.mu.Lock()
 	m := w.members[alias]
 	w.mu.Unlock()
-	return m != nil && (w.trial.Load() != 0 || m.Info().Recovering)
+	return m != nil && (w.orders.Load().Trial != 0 || m.Info().Recovering)
 }
 
-// wayOut implements task.Config.Changed.
-func (w *worker) wayOut() (remedy string, certain bool) {
-	if !w.changed.Load() {
-		return "", false
+// ordersOf returns the part of an assignment that comes from package lifecycle.
+func ordersOf(a *cluster.Assignment) *lifecycle.Orders {
+	o := &lifecycle.Orders{Trial: a.Trial, Probation: a.Start != nil && a.Start.Probation}
+	if a.Quiesce {
+		o.Quiesce = a.Revision
 	}
-	return "nothing is lost: submit the earlier program with --resume, and then this one, without --no-drain", true
+	if a.Changed {
+		o.Doubt = lifecycle.Doubt{Certain: true, Remedy: "nothing is lost: submit the earlier program with --resume, and then this one, without --no-drain"}
+	}
+	return o
 }
+
+func (w *worker) onProbation() bool { return w.orders.Load().Probation }
 
 // loss returns how the last incarnation of a task that is started now was lost, as far as the assignment has it. A loss
 // from before this process began is not of a task that a later assignment brings, unless it was held back.

@@ -23,6 +23,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/worker/core"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
@@ -107,19 +108,16 @@ type worker struct {
 	placed       bool                               // the transport knows the assignment
 	reconnectDue bool                               // the transport may have connected with a JWT that has been replaced
 
-	active       atomic.Bool                   // spouts emit
-	quiesce      atomic.Uint64                 // revision of the order by which all is to stand still; 0: it is not
-	trial        atomic.Uint64                 // see cluster.Assignment.Trial
-	changed      atomic.Bool                   // see cluster.Assignment.Changed
-	level        atomic.Pointer[cluster.Level] // of the log
-	local        atomic.Pointer[tasks]         // that are to run here
-	revision     atomic.Uint64                 // of the last order that has been followed to its end
-	heartbeatNow chan struct{}                 // something is worth a heartbeat at once; one is enough
-	denials      atomic.Uint64                 // by the server's permissions
-	memory       atomic.Int64                  // see cluster.Assignment.Memory
+	active       atomic.Bool                      // spouts emit
+	orders       atomic.Pointer[lifecycle.Orders] // of the assignment
+	level        atomic.Pointer[cluster.Level]    // of the log
+	local        atomic.Pointer[tasks]            // that are to run here
+	revision     atomic.Uint64                    // of the last order that has been followed to its end
+	heartbeatNow chan struct{}                    // something is worth a heartbeat at once; one is enough
+	denials      atomic.Uint64                    // by the server's permissions
+	memory       atomic.Int64                     // see cluster.Assignment.Memory
 	room         logRoom
 	profiles     profile.Taker
-	probation    atomic.Bool            // see cluster.Start
 	export       atomic.Pointer[export] // that the assignment asks for; nil: none
 	importer     *importer              // of the launch's Start; nil: there is none
 
@@ -153,6 +151,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, 
 			return nil, err
 		}
 	}
+	w.orders.Store(ordersOf(&l.Assignment))
 	w.subjects = w.conn.Subjects()
 	if w.user, err = w.conn.User(); err != nil {
 		return nil, err
@@ -163,7 +162,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, 
 		}
 	}
 	if l.Assignment.Start != nil {
-		w.importer = newImporter(w.probation.Load, env{w}.Heartbeat)
+		w.importer = newImporter(w.onProbation, env{w}.Heartbeat)
 	}
 	w.core = core.New(env{w}, w.stopWait())
 	_, err = w.core.Assign(&l.Assignment)

@@ -2,7 +2,7 @@
 // the topology such as another parallelism.
 //
 // A change goes through a standstill: spouts are not polled and timers do not fire until every task is without work and no
-// message is on its way (task.Config.Quiesce). Each task then reports the hash of its channel positions, and the tasks of
+// message is on its way (lifecycle.Orders.Quiesce). Each task then reports the hash of its channel positions, and the tasks of
 // the new plan start with an Origin that names the old log, the old plan and that hash. A task reads its origin until its
 // own log has a snapshot. Migration is refused if the origin's log has moved since the quiesce.
 package migrate
