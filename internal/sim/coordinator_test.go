@@ -13,6 +13,7 @@ func coordinated(seed uint64) (s Scenario) {
 	} else {
 		s = under([]string{"backtrack", "backtrack", "backtrack", "ack", "barrier"}[seed%5], seed)
 		s.Faults |= []Faults{Drain, Drain, Change, Drain | Change}[seed%4]
+		s.Steps += 3000 // the faults outlast a drain and its Hold
 	}
 	s.Faults = s.Faults&^forgets | Crash
 	return s

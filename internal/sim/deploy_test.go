@@ -18,6 +18,8 @@ func deploying(t *testing.T, n uint64, with Faults, choose func(seed uint64) Sce
 			t.Errorf("%v", r)
 		}
 		all.drained += r.deploys.drained
+		all.decided += r.deploys.decided
+		all.crashed += r.deploys.crashed
 		all.passed += r.deploys.passed
 		all.rejected += r.deploys.rejected
 		all.longest = max(all.longest, r.deploys.longest)

@@ -22,6 +22,7 @@ type rollout struct {
 	doubted  bool    // it may yet diverge
 	diverged bool    // it has
 	waiting  []*slot // that still run an earlier program
+	pace     int     // one is replaced in so many turns
 }
 
 // stuckAfter is how long, in ms after the last fault, a changed program may wait for input to show whether it diverges. Then it is given up.
@@ -39,14 +40,14 @@ func (w *World) beginChange() {
 // start begins a program on trial. Only if it is known to be another one is there a Hold.
 func (w *World) start(p program, doubted, atOnce bool) {
 	s := lifecycle.State{Unsettled: w.coordinator.state.Unsettled}.Switched(w.step)
-	s.Hold = w.chance(2)
+	s.Hold = w.chance(2) && w.scenario.Bug != NoTrial
 	w.request(s)
 	w.roll(p, doubted, atOnce)
 }
 
 // roll begins to replace the tasks.
 func (w *World) roll(p program, doubted, atOnce bool) {
-	t := &rollout{program: p, doubted: doubted}
+	t := &rollout{program: p, doubted: doubted, pace: []int{2, 5, 50}[w.rand.IntN(3)]}
 	w.deploy.rollout = t
 	w.event("rollout", msgid.Alias{}, 0, fmt.Sprintf("doubted %v, %+v", doubted, w.coordinator.state))
 	for _, i := range w.rand.Perm(len(w.slots)) {
@@ -90,7 +91,7 @@ func (w *World) advanceRollout() bool {
 			}
 		}
 		w.start(w.deploy.program, false, w.chance(2))
-	case len(t.waiting) > 0 && w.sometimes(5):
+	case len(t.waiting) > 0 && w.sometimes(t.pace):
 		w.replace(t)
 	default:
 		return false
