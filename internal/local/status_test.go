@@ -371,7 +371,7 @@ func TestUnsavedState(t *testing.T) {
 		of   topology.Topology
 		want []string
 	}{
-		{rows, []string{`chain: unsaved state?: step "first": field total of local_test.forgetful`, `plain: unsaved state?: field total of askback_test.forgetful`}},
+		{rows, []string{`chain: unsaved state?: step "first": field total of local_test.forgetful`, `plain: unsaved state?: field total of local_test.forgetful`}},
 		{through, []string{`numbers: unsaved state?: step "step": field total`}},
 		{typed, []string{`field sum of local_test.adding`}},
 	} {

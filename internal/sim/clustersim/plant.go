@@ -98,7 +98,9 @@ func (w *World) readRecords(all []cluster.Change) []cluster.Change {
 
 // misreport changes how a task is said to stand.
 func (w *World) misreport(wk *worker, t *status.Task) {
-	t.Probation = t.Probation || wk.probation && w.bug(BegunEarly)
+	if wk.probation && t.State == status.Starting && w.bug(BegunEarly) {
+		t.State, t.Probation = status.Running, true
+	}
 	t.HasSnapshot = t.HasSnapshot || w.bug(StoreDeletedEarly)
 }
 
