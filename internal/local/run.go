@@ -91,7 +91,7 @@ type run struct {
 	plan     *topology.Plan
 	strategy *strategies.Implementation
 	opt      *Config
-	zap      *zap.Logger // for the runtime, onto opt.log
+	zap      *zap.Logger // for the runtime, onto opt.Log
 
 	server    *embed.Server
 	nats      *natschan.Transport

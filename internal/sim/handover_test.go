@@ -47,7 +47,8 @@ func TestHandoverBugs(t *testing.T) {
 	}
 }
 
-// TestRareHandovers runs schedules of which a sweep has one in thousands.
+// TestRareHandovers runs scenarios that have failed once, as one in thousands. Their schedules
+// change with the simulator, so only a long sweep is sure to meet these cases again.
 func TestRareHandovers(t *testing.T) {
 	for seed, what := range map[uint64]string{
 		1352:  "a source emits what Combine held when it imports that, before it has asked for its recorded reads",

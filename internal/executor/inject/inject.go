@@ -14,7 +14,6 @@ func Option[O ~func(C), C interface{ Faults() any }](set func(*Faults)) O {
 	return func(c C) { set(c.Faults().(*Faults)) }
 }
 
-
 // Faults are what is done to a run. The zero value does nothing.
 type Faults struct {
 	Kills int    // how many times to kill a random task; see Chaos
