@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/report"
 )
 
@@ -271,8 +272,7 @@ func (r *record) backToRate(at, from, until int64) *float64 {
 	if len(before) == 0 {
 		return nil
 	}
-	slices.Sort(before)
-	enough := min(0.9*before[len(before)/2], before[len(before)/20])
+	enough := min(0.9*rig.Percentile(before, 50), rig.Percentile(before, 5))
 	const step = rateOver / 10
 	slow := at
 	for slow += step; r.rate(slow-rateOver, slow) >= enough; slow += step {

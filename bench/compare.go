@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/report"
 )
 
@@ -64,49 +66,39 @@ func (c *Comparison) Run(ctx context.Context) (*report.Report, error) {
 	if w.Name == "hops" {
 		rep.Settings.Hops = s.Hops
 	}
-	for repeat := 1; repeat <= c.Repeat; repeat++ {
-		for _, name := range c.Strategies {
-			s := c.Spec
-			s.Strategy = name
-			s.Seed += uint64(repeat - 1) // another task is killed, the same of each strategy
-			if plain(name) {
-				s.Fault = Fault{}
-			}
-			c.OnStart(name, repeat)
-			run := c.measure(ctx, &s)
-			run.Repeat = repeat
-			rep.Runs = append(rep.Runs, run)
-			c.OnRun(run)
-			if ctx.Err() != nil {
-				rep.Interrupted = true
-				return rep, nil
-			}
-		}
-		for _, other := range c.Others {
-			run := other(ctx, repeat)
-			rep.Runs = append(rep.Runs, run)
-			c.OnRun(run)
-			if ctx.Err() != nil {
-				rep.Interrupted = true
-				return rep, nil
-			}
-		}
+	type contender = func(context.Context, int) *report.Run
+	var all []contender
+	for _, name := range c.Strategies {
+		all = append(all, func(ctx context.Context, repeat int) *report.Run { return c.measure(ctx, name, repeat) })
 	}
+	all = append(all, c.Others...)
+	for repeat, measure := range rig.Rounds(ctx, c.Repeat, func(int) []contender { return all }) {
+		run := measure(ctx, repeat)
+		rep.Runs = append(rep.Runs, run)
+		c.OnRun(run)
+	}
+	rep.Interrupted = ctx.Err() != nil
 	return rep, nil
 }
 
 // measure makes one measurement. Errors are in the run.
-func (c *Comparison) measure(ctx context.Context, s *Spec) *report.Run {
+func (c *Comparison) measure(ctx context.Context, strategy string, repeat int) *report.Run {
+	s := c.Spec
+	s.Seed += uint64(repeat - 1) // another task is killed, the same of each strategy
+	if s.Strategy = strategy; plain(strategy) {
+		s.Fault = Fault{}
+	}
+	c.OnStart(strategy, repeat)
 	r := new(record)
-	err := c.record(ctx, s, r)
-	run := r.run(s)
+	err := c.record(ctx, &s, r)
+	run := r.run(&s)
 	switch {
 	case err != nil && run.Error == "":
 		run.Error = err.Error()
 	case run.Error == "" && !run.Cut && r.steady == nil:
 		run.Error = "the run ended before there was anything to measure"
 	}
-	run.Cut = run.Cut || ctx.Err() != nil
+	run.Repeat, run.Cut = repeat, run.Cut || ctx.Err() != nil
 	return run
 }
 
@@ -117,29 +109,35 @@ func (c *Comparison) record(ctx context.Context, s *Spec, r *record) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	var server *process
+	var server *rig.Child
 	s.Dir = filepath.Join(dir, "store") // so that nothing is left behind, however the process ends
 	if s.Fault.Kind == KillNATS {
 		s.Dir = ""
 		if server, s.Server, err = c.serve(filepath.Join(dir, "nats"), "127.0.0.1:0"); err != nil {
 			return err
 		}
-		defer func() { server.stop() }()
+		defer func() { server.Stop(time.Second) }()
 	}
 	p, err := c.start(s)
 	if err != nil {
 		return err
 	}
-	defer func() { p.stop() }()
+	defer func() { p.Stop(time.Second) }()
 
 	var kill, thaw <-chan time.Time
 	cancelled := ctx.Done()
 	told := time.Now()
 	for {
 		select {
-		case m, ok := <-p.messages:
-			if !ok {
-				return p.ended(r.end != nil)
+		case line, ok := <-p.Lines:
+			var m message
+			switch {
+			case !ok && r.end == nil:
+				return fmt.Errorf("the measuring process ended early, %s", p.Exit())
+			case !ok:
+				return nil
+			case r.end == nil && json.Unmarshal([]byte(line), &m) != nil:
+				return fmt.Errorf("the measuring process printed %q, which is no figure", line)
 			}
 			r.add(&m)
 			switch {
@@ -154,16 +152,20 @@ func (c *Comparison) record(ctx context.Context, s *Spec, r *record) (err error)
 			zero := r.begin.Due.Add(s.Warmup)
 			r.fault = &injected{At: time.Since(zero).Microseconds(), Victims: []string{s.Fault.Kind}}
 			if s.Fault.Kind == KillNATS {
-				server.kill()
+				server.Kill()
+				_ = server.Wait()
 				if server, _, err = c.serve(filepath.Join(dir, "nats"), strings.TrimPrefix(s.Server, "nats://")); err != nil {
 					return err
 				}
 				continue
 			}
-			p.kill()
-			for m := range p.messages { // its messages from before
-				r.add(&m)
+			p.Kill()
+			for line := range p.Lines { // its messages from before
+				if m := new(message); json.Unmarshal([]byte(line), m) == nil {
+					r.add(m)
+				}
 			}
+			_ = p.Wait()
 			r.detected = append(r.detected, time.Since(zero).Microseconds())
 			again := *s
 			again.Resume = r.resume(s)
@@ -172,7 +174,7 @@ func (c *Comparison) record(ctx context.Context, s *Spec, r *record) (err error)
 			}
 		case <-cancelled:
 			cancelled = nil
-			p.interrupt()
+			p.Interrupt()
 			thaw = time.After(5 * time.Second)
 		case <-thaw:
 			return errors.New("interrupted, and did not end within 5s")
@@ -201,24 +203,10 @@ func (r *record) resume(s *Spec) *Resume {
 
 // Machine describes this machine.
 func Machine() report.Machine {
-	m := report.Machine{OS: runtime.GOOS, Arch: runtime.GOARCH, Cores: runtime.NumCPU(), Go: runtime.Version()}
-	m.CPU = field("/proc/cpuinfo", "model name")
-	var kb int64
-	if _, err := fmt.Sscan(field("/proc/meminfo", "MemTotal"), &kb); err == nil {
-		m.Memory = kb << 10
+	return report.Machine{
+		OS: runtime.GOOS, Arch: runtime.GOARCH, Cores: runtime.NumCPU(), Go: runtime.Version(),
+		CPU: rig.Field("/proc/cpuinfo", "model name"), Memory: rig.Number("/proc/meminfo", "MemTotal") << 10,
 	}
-	return m
-}
-
-// field returns the value of the first line "name: value" of a file, "" if there is none.
-func field(path, name string) string {
-	data, _ := os.ReadFile(path)
-	for line := range strings.Lines(string(data)) {
-		if k, v, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(k) == name {
-			return strings.TrimSpace(v)
-		}
-	}
-	return ""
 }
 
 // Commit returns the commit that the program was built from.

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/askback/askback/internal/bench/rig"
 )
 
 // Elsewhere returns how long the processors have worked, or were taken away by the host, for other programs than this process and
@@ -15,7 +17,7 @@ func Elsewhere() (time.Duration, bool) {
 		return 0, false
 	}
 	all, ok := busy(string(data))
-	return all - cpuTime() - childTime(), ok
+	return all - rig.CPU() - rig.ChildrenCPU(), ok
 }
 
 // busy reads the first line of /proc/stat, in hundredths of a second: cpu user nice system idle iowait irq softirq steal.

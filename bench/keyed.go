@@ -35,9 +35,6 @@ func keyed(s *Spec, restores bool) (*job, error) {
 
 // keyedTyped is keyed in package stream. Its counts are known at the end only, so the sources count the tuples.
 func keyedTyped(s *Spec, restores bool) (*job, error) {
-	if err := s.optimistic(); err != nil {
-		return nil, err
-	}
 	j, table, results := keyJob(s, restores)
 	j.filters, results[0] = true, map[int64]int64{}
 	type event struct{ Key, N int64 }

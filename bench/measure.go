@@ -12,9 +12,11 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/strategy"
+	"github.com/askback/askback/topology"
 )
 
 const (
@@ -40,12 +42,15 @@ func Measure(ctx context.Context, s *Spec, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if w.optimistic && s.mode != topology.Optimistic {
+		return fmt.Errorf("bench: %s has no bolts that could be pessimistic", s.Workload)
+	}
 	job, err := w.build(s, st.Guarantee() == strategy.ExactlyOnce)
 	if err != nil {
 		return err
 	}
 	debug.FreeOSMemory() // the memory of the preparation is not the run's
-	m := &measurement{job: job, spec: s, out: json.NewEncoder(out), input: resident()}
+	m := &measurement{job: job, spec: s, out: json.NewEncoder(out), input: rig.Resident()}
 	return m.run(ctx, st.Strategy)
 }
 
@@ -168,7 +173,7 @@ func (m *measurement) watch(ctx context.Context, stop time.Time, giveUp context.
 		case now := <-tick.C:
 			m.send(message{Sample: m.sample(now)})
 			if n%10 == 0 {
-				m.memory = max(m.memory, resident())
+				m.memory = max(m.memory, rig.Resident())
 			}
 			if now.After(m.zero) && now.Before(stop) {
 				m.killNext(now)
@@ -288,7 +293,7 @@ type gauge struct {
 }
 
 func (m *measurement) gauge() gauge {
-	g := gauge{at: time.Now(), results: m.results(), cpu: cpuTime(), kinds: m.control.Traffic()}
+	g := gauge{at: time.Now(), results: m.results(), cpu: rig.CPU(), kinds: m.control.Traffic()}
 	g.log.Messages, g.log.Bytes = m.control.Logged()
 	return g
 }
@@ -308,7 +313,7 @@ func (m *measurement) steady(from, to gauge) *steady {
 func (m *measurement) end(ctx context.Context, r *askback.Report, err error) *end {
 	total := r.Totals()
 	e := &end{
-		Elapsed: r.Elapsed, Memory: max(m.memory, resident()),
+		Elapsed: r.Elapsed, Memory: max(m.memory, rig.Resident()),
 		Missed: total.Missed, Replayed: total.Replayed, Resent: total.Resent,
 	}
 	switch cause := context.Cause(ctx); {

@@ -22,7 +22,7 @@ const (
 // nexmarkWorkloads are the queries as programs have them, see package queries. Throughput is that of the events that the sources emit.
 func nexmarkWorkloads() (all []*Workload) {
 	add := func(name, about string, build func(s *Spec, restores bool) (*job, error)) {
-		all = append(all, &Workload{Name: "nexmark-" + name, About: "Nexmark's events: " + about, Unit: "events", build: build})
+		all = append(all, &Workload{Name: "nexmark-" + name, About: "Nexmark's events: " + about, Unit: "events", build: build, optimistic: true})
 	}
 	add("q0", "bids passed on", nexmarkQuery(discarded(queries.Q0), nil))
 	add("q1", "bids with the price in another currency", nexmarkQuery(discarded(queries.Q1), nil))
@@ -87,9 +87,6 @@ func NexmarkRecording() (*nexmark.Recording, error) {
 // not measured.
 func nexmarkQuery[T any](query func(stream.Stream[nexmark.Event]) stream.Stream[T], at func(T) int64) func(*Spec, bool) (*job, error) {
 	return func(s *Spec, restores bool) (*job, error) {
-		if err := s.optimistic(); err != nil {
-			return nil, err
-		}
 		rec, err := NexmarkRecording()
 		if err != nil {
 			return nil, err

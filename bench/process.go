@@ -1,148 +1,44 @@
 package bench
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"os/signal"
-	"strings"
+	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
-// A process is a child of this one. It ends when its standard input does, so that it never outlives us.
-type process struct {
-	cmd      *exec.Cmd
-	input    io.WriteCloser
-	messages chan message // closed when it has ended
-	said     tail
-	gone     chan struct{}
-	err      error // of Wait
-}
-
-func launch(argv []string) (p *process, out io.ReadCloser, err error) {
-	p = &process{cmd: exec.Command(argv[0], argv[1:]...), gone: make(chan struct{})}
-	p.cmd.Stderr = &p.said
-	if p.input, err = p.cmd.StdinPipe(); err != nil {
-		return nil, nil, err
-	}
-	if out, err = p.cmd.StdoutPipe(); err != nil {
-		return nil, nil, err
-	}
-	if err := p.cmd.Start(); err != nil {
-		return nil, nil, fmt.Errorf("start a process for the measurement: %w", err)
-	}
-	return p, out, nil
-}
-
 // start starts a process that measures.
-func (c *Comparison) start(s *Spec) (*process, error) {
-	p, out, err := launch(c.Measurer)
+func (c *Comparison) start(s *Spec) (*rig.Child, error) {
+	spec, err := json.Marshal(s)
 	if err != nil {
 		return nil, err
 	}
-	p.messages = make(chan message, 1000)
-	go func() { // it ends with the process
-		defer close(p.gone)
-		defer close(p.messages)
-		for d := json.NewDecoder(bufio.NewReaderSize(out, 1<<20)); ; {
-			var m message
-			if d.Decode(&m) != nil {
-				break
-			}
-			p.messages <- m
-		}
-		p.err = p.cmd.Wait()
-	}()
-	if err := json.NewEncoder(p.input).Encode(s); err != nil {
-		p.stop()
-		return nil, fmt.Errorf("start a process for the measurement: %w: %s", err, p.said.last())
+	p, err := rig.Start(exec.Command(c.Measurer[0], c.Measurer[1:]...))
+	if err == nil {
+		p.Send(string(spec))
 	}
-	return p, nil
+	return p, err
 }
 
 // serve starts a process that is a NATS server, and returns its URL.
-func (c *Comparison) serve(dir, listen string) (*process, string, error) {
-	p, out, err := launch(append(append([]string{}, c.Server...), dir, listen))
+func (c *Comparison) serve(dir, listen string) (*rig.Child, string, error) {
+	p, err := rig.Start(exec.Command(c.Server[0], append(slices.Clone(c.Server[1:]), dir, listen)...))
 	if err != nil {
 		return nil, "", err
 	}
-	lines := bufio.NewScanner(out)
-	ok := lines.Scan()
-	go func() {
-		defer close(p.gone)
-		_, _ = io.Copy(io.Discard, out)
-		p.err = p.cmd.Wait()
-	}()
+	url, ok := <-p.Lines
 	if !ok {
-		<-p.gone
-		return nil, "", fmt.Errorf("the NATS server did not start: %s", p.said.last())
+		return nil, "", fmt.Errorf("the NATS server did not start: %s", p.Exit())
 	}
-	return p, lines.Text(), nil
-}
-
-// interrupt asks a process to end with what it has.
-func (p *process) interrupt() { _ = p.input.Close() }
-
-// kill is kill -9. A process that measures counts as gone when its messages are read.
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill()
-	if p.messages == nil {
-		<-p.gone
-	}
-}
-
-// stop ends a process in any case. There may be none.
-func (p *process) stop() {
-	if p == nil {
-		return
-	}
-	p.interrupt()
-	late := time.After(time.Second)
-	for messages := p.messages; ; {
-		select {
-		case <-p.gone:
-			return
-		case _, ok := <-messages: // they are not needed any more
-			if !ok {
-				messages = nil
-			}
-		case <-late:
-			_ = p.cmd.Process.Kill()
-		}
-	}
-}
-
-// ended returns the error of a process that has ended.
-func (p *process) ended(finished bool) error {
-	<-p.gone
-	if finished {
-		return nil
-	}
-	if said := p.said.last(); said != "" {
-		return errors.New(said)
-	}
-	return fmt.Errorf("the measuring process ended early: %v", p.err)
-}
-
-// A tail keeps the last of what is written to it.
-type tail struct{ b []byte }
-
-func (t *tail) Write(b []byte) (int, error) {
-	t.b = append(t.b, b...)
-	t.b = t.b[max(0, len(t.b)-8<<10):]
-	return len(b), nil
-}
-
-func (t *tail) last() string {
-	lines := strings.Split(strings.TrimSpace(string(t.b)), "\n")
-	return strings.Join(lines[max(0, len(lines)-3):], "; ")
+	return p, url, nil
 }
 
 // Measured is the whole of a process that measures: it reads what to do, and measures until that is done or its

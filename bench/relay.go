@@ -26,9 +26,6 @@ func relay(s *Spec, restores bool) (*job, error) {
 
 // relayTyped is relay in package stream. Isolate keeps its two hops.
 func relayTyped(s *Spec, restores bool) (*job, error) {
-	if err := s.optimistic(); err != nil {
-		return nil, err
-	}
 	j := numbered(s, restores, s.Parallel, s.Parallel)
 	j.check = j.checkSum
 	t := stream.New("relay")
@@ -85,9 +82,6 @@ func (m *meter) checkSum(prior *Resume) (v verdict, err error) {
 // relayFused is relay as one operator: each step is a call of the next. The last one drops the number, since a sink is an operator
 // of its own, and so the source counts.
 func relayFused(s *Spec, restores bool) (*job, error) {
-	if err := s.optimistic(); err != nil {
-		return nil, err
-	}
 	j := numbered(s, restores, s.Parallel, 1)
 	j.filters = true
 	j.check = func(*Resume) (verdict, error) {

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/tools/words"
 )
 
@@ -40,7 +41,7 @@ func measureLoop(ctx context.Context, s *Spec, w *Workload, out io.Writer) error
 	if err != nil {
 		return err
 	}
-	input := resident()
+	input := rig.Resident()
 	var failed error
 	send := func(m message) {
 		if err := json.NewEncoder(out).Encode(m); err != nil && failed == nil {
@@ -56,7 +57,7 @@ func measureLoop(ctx context.Context, s *Spec, w *Workload, out io.Writer) error
 	warm := s.Warmup == 0
 	for now := began; ctx.Err() == nil && failed == nil && now.Sub(zero) < s.Duration; now = time.Now() {
 		if !warm && !now.Before(zero) {
-			warm, since, before, steadyCPU = true, now, results, cpuTime()
+			warm, since, before, steadyCPU = true, now, results, rig.CPU()
 		}
 		if now.Sub(sampled) >= sampleEvery {
 			sampled = now
@@ -66,8 +67,8 @@ func measureLoop(ctx context.Context, s *Spec, w *Workload, out io.Writer) error
 		from += loopBatch
 	}
 	now := time.Now()
-	send(message{Steady: &steady{Seconds: now.Sub(since).Seconds(), Results: results - before, CPU: cpuTime() - steadyCPU}})
-	send(message{End: &end{Elapsed: now.Sub(began), Memory: resident(), Interrupted: ctx.Err() != nil}})
+	send(message{Steady: &steady{Seconds: now.Sub(since).Seconds(), Results: results - before, CPU: rig.CPU() - steadyCPU}})
+	send(message{End: &end{Elapsed: now.Sub(began), Memory: rig.Resident(), Interrupted: ctx.Err() != nil}})
 	return failed
 }
 

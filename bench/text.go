@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/spout"
 )
@@ -74,7 +75,7 @@ func (s *Spec) text() (*Text, error) {
 var wholeText = sync.OnceValues(func() (*Text, error) {
 	t, err := GoSource(0)
 	if err == nil {
-		t.data, err = offHeap(t.data)
+		t.data, err = rig.OffHeap(t.data)
 	}
 	return t, err
 })

@@ -36,7 +36,7 @@ type counting struct {
 // windowWorkloads are one count by key, without event time, with it, and in windows of each kind.
 func windowWorkloads() (all []*Workload) {
 	add := func(name, about string, c counting) {
-		all = append(all, &Workload{Name: name, About: about, Unit: "events", build: c.build})
+		all = append(all, &Workload{Name: name, About: about, Unit: "events", build: c.build, optimistic: true})
 	}
 	tumbling, hopping := stream.Tumbling(visitWindow), stream.Hopping(visitSlices*visitWindow, visitWindow)
 	sessions := stream.Sessions(2 * manyUsers * visitEvery)
@@ -52,9 +52,6 @@ func windowWorkloads() (all []*Workload) {
 const userStride = 611_953
 
 func (c counting) build(s *Spec, restores bool) (*job, error) {
-	if err := s.optimistic(); err != nil {
-		return nil, err
-	}
 	j := numbered(s, restores, s.Parallel, s.Parallel)
 	j.filters = true
 	j.check = func(*Resume) (verdict, error) { return j.checkTallies(c.overlap), nil }

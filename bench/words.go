@@ -35,9 +35,6 @@ func wordcount(s *Spec, restores bool) (*job, error) {
 
 // wordcountFused is wordcount with sources that split their lines.
 func wordcountFused(s *Spec, restores bool) (*job, error) {
-	if err := s.optimistic(); err != nil {
-		return nil, err
-	}
 	j, text, err := wordJob(s, restores, s.Parallel)
 	if err != nil {
 		return nil, err
@@ -60,9 +57,6 @@ func wordcountCombined(s *Spec, restores bool) (*job, error) { return typedWords
 
 // typedWords is TypedWordCount, fused. Its counts are known at the end only, so the sources count lines.
 func typedWords(s *Spec, restores, combine bool) (*job, error) {
-	if err := s.optimistic(); err != nil {
-		return nil, err
-	}
 	j, text, err := wordJob(s, restores, s.Parallel)
 	if err != nil {
 		return nil, err

@@ -20,6 +20,8 @@ type Workload struct {
 	Unit  string // of throughput, "words"
 	Rate  string // of --rate, if it differs: "lines"
 
+	optimistic bool // it has no bolt between source and sink that could be pessimistic
+
 	build func(s *Spec, restores bool) (*job, error)
 	loop  func(s *Spec) (loop, error) // the same as a plain loop; nil if there is none
 	// byHand is the same as a program of goroutines that hand each other frames; nil if there is none.
@@ -41,14 +43,14 @@ type job struct {
 // Workloads lists the workloads.
 var Workloads = slices.Concat([]*Workload{
 	{Name: "relay", About: "numbers through a bolt that passes them on to one that counts them: Storm's ConstSpoutIdBoltNullBolt", Unit: "tuples", build: relay, loop: relayLoop},
-	{Name: "relay-typed", About: "the same, written with package stream", Unit: "tuples", build: relayTyped},
-	{Name: "relay-fused", About: "the same as one operator, without a way between tasks", Unit: "tuples", build: relayFused},
+	{Name: "relay-typed", About: "the same, written with package stream", Unit: "tuples", build: relayTyped, optimistic: true},
+	{Name: "relay-fused", About: "the same as one operator, without a way between tasks", Unit: "tuples", build: relayFused, optimistic: true},
 	{Name: "wordcount", About: "lines of Go's own source, again and again → words → a count of each", Unit: "words", Rate: "lines", build: wordcount, loop: wordLoop, byHand: wordsByHand},
-	{Name: "wordcount-fused", About: "the same, and the sources split their lines themselves", Unit: "words", Rate: "lines", build: wordcountFused},
-	{Name: "wordcount-typed", About: "the same, written with package stream", Unit: "words", Rate: "lines", build: wordcountTyped},
-	{Name: "wordcount-combined", About: "the same, and the words of a source are counted before they travel", Unit: "words", Rate: "lines", build: wordcountCombined},
+	{Name: "wordcount-fused", About: "the same, and the sources split their lines themselves", Unit: "words", Rate: "lines", build: wordcountFused, optimistic: true},
+	{Name: "wordcount-typed", About: "the same, written with package stream", Unit: "words", Rate: "lines", build: wordcountTyped, optimistic: true},
+	{Name: "wordcount-combined", About: "the same, and the words of a source are counted before they travel", Unit: "words", Rate: "lines", build: wordcountCombined, optimistic: true},
 	{Name: "keyed", About: "a count for each of a million keys, drawn from a Zipf distribution of exponent 1.1", Unit: "tuples", build: keyed, loop: keyLoop},
-	{Name: "keyed-typed", About: "the same, written with package stream", Unit: "tuples", build: keyedTyped},
+	{Name: "keyed-typed", About: "the same, written with package stream", Unit: "tuples", build: keyedTyped, optimistic: true},
 	{Name: "fanout", About: "each tuple to one task and to all tasks, joined again by key", Unit: "joins", Rate: "tuples", build: fanout},
 	{Name: "hops", About: "a chain of bolts that pass tuples on, as many as --hops says", Unit: "tuples", build: hops},
 }, windowWorkloads(), nexmarkWorkloads())
@@ -107,14 +109,6 @@ func (s *Spec) middle(n *topology.Node) *topology.Node {
 		n.Nondeterministic(s.mode)
 	}
 	return n
-}
-
-// optimistic rejects a pessimistic contender, for a workload without a bolt between source and sink.
-func (s *Spec) optimistic() error {
-	if s.mode != topology.Optimistic {
-		return fmt.Errorf("bench: %s has no bolts that could be pessimistic", s.Workload)
-	}
-	return nil
 }
 
 // A taker is a sink that notes each number.

@@ -12,6 +12,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"github.com/askback/askback/internal/bench/rig"
 )
 
 // The systems.
@@ -71,10 +73,12 @@ func Build(ctx context.Context, system, dir string) error {
 	fmt.Fprintf(os.Stderr, "peers: Maven builds %s in %s; the first time it downloads what is needed\n", system, dir)
 	began := time.Now()
 	cmd := exec.CommandContext(ctx, mvn, "--batch-mode", "--quiet", "--projects", system, "--also-make", "package")
-	cmd.Dir = dir
-	cmd.WaitDelay = 5 * time.Second
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("peers: build %s: %w\n%s", system, err, lastLines(out))
+	var out rig.Tail
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = dir, &out, &out, 5*time.Second
+	// Maven ends before Java's optimising compiler has paid for itself.
+	cmd.Env = append(os.Environ(), "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("peers: build %s: %w\n%s", system, err, bytes.TrimSpace(out))
 	}
 	fmt.Fprintf(os.Stderr, "peers: built %s in %.0f s\n", system, time.Since(began).Seconds())
 	return os.WriteFile(built(system, dir), nil, 0o644)
@@ -115,15 +119,4 @@ func eachProgramFile(do func(name string, data []byte) error) error {
 		}
 		return do(name, data)
 	})
-}
-
-// lastLines returns the end of the output of a program, which is where it names the error.
-func lastLines(said []byte) []byte {
-	const most = 4 << 10
-	said = bytes.TrimSpace(said)
-	if len(said) > most {
-		said = said[len(said)-most:]
-		said = said[bytes.IndexByte(said, '\n')+1:]
-	}
-	return said
 }

@@ -24,8 +24,14 @@ func TestBuild(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: Maven takes half a minute, and longer when it must download")
 	}
-	dir := t.TempDir()
+	// Storm is built from nothing. Flink is built once for all tests, in the folder of these sources.
+	shared, err := Dir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dirs := map[string]string{Storm: t.TempDir(), Flink: shared}
 	for _, system := range Systems {
+		dir := dirs[system]
 		if err := Build(t.Context(), system, dir); err != nil {
 			if offline(err) {
 				suite.Lacks(t, "Maven reached no repository: "+err.Error())
@@ -36,11 +42,11 @@ func TestBuild(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	sameWords(t, dir)
+	sameWords(t, dirs[Storm])
 
 	t.Setenv("PATH", t.TempDir())
 	for _, system := range Systems {
-		if err := Build(t.Context(), system, dir); err != nil {
+		if err := Build(t.Context(), system, dirs[system]); err != nil {
 			t.Errorf("second build of %s: %v", system, err)
 		}
 	}

@@ -90,6 +90,8 @@ func needPeer(t *testing.T, system string) (dir string) {
 	if _, err := exec.LookPath("mvn"); err != nil {
 		suite.Lacks(t, system+" needs Java 17 and Maven: install the Debian package maven")
 	}
+	// Results are checked here, not speed: a short run spends much of its time compiling and verifying.
+	t.Setenv("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmn256m -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote")
 	dir = os.Getenv("ASKBACK_PEERS") // a folder in which they are built
 	if err := Build(t.Context(), system, dir); err != nil {
 		if offline(err) {

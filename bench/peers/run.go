@@ -1,8 +1,6 @@
 package peers
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -14,6 +12,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/askback/askback/internal/bench/rig"
 )
 
 // A Spec is one run of one system.
@@ -134,29 +134,22 @@ func Run(ctx context.Context, spec Spec, onSample func(Sample)) (Result, error) 
 	}
 	defer os.RemoveAll(scratch)
 
-	cmd := exec.CommandContext(ctx, java, spec.command(scratch)...)
-	cmd.WaitDelay = 5 * time.Second
-	var log tail
-	cmd.Stderr = &log
-	out, err := cmd.StdoutPipe()
+	child, err := rig.Start(exec.CommandContext(ctx, java, spec.command(scratch)...))
 	if err != nil {
 		return Result{}, fmt.Errorf("peers: run %s: %w", spec.System, err)
 	}
-	if err := cmd.Start(); err != nil {
-		return Result{}, fmt.Errorf("peers: run %s: %w", spec.System, err)
+	result, err := read(child.Lines, onSample)
+	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
+		child.Kill() // it may go on printing for ever
 	}
-	result, err := read(out, onSample)
-	if err != nil {
-		cmd.Process.Kill() // it may go on printing for ever
-	}
-	waited := cmd.Wait()
+	waited := child.Wait()
 	switch {
 	case ctx.Err() != nil:
 		return Result{}, fmt.Errorf("peers: run %s: %w", spec.System, ctx.Err())
 	case err != nil && !errors.Is(err, io.ErrUnexpectedEOF):
 		return Result{}, fmt.Errorf("peers: run %s: %w", spec.System, err)
 	case err != nil || waited != nil:
-		return Result{}, fmt.Errorf("peers: run %s: %w\n%s", spec.System, cmp.Or(waited, err), lastLines(log.end))
+		return Result{}, fmt.Errorf("peers: run %s: %w\n%s", spec.System, cmp.Or(waited, err), child.Stderr())
 	}
 	if err := spec.checkSnapshots(result); err != nil {
 		return Result{}, err
@@ -243,43 +236,18 @@ func (s Spec) command(scratch string) []string {
 }
 
 // read reads what a program prints: samples, and at last the result, which is the line that names its system.
-func read(out io.Reader, onSample func(Sample)) (Result, error) {
-	lines := bufio.NewScanner(out)
-	for lines.Scan() {
+func read(lines <-chan string, onSample func(Sample)) (Result, error) {
+	for line := range lines {
 		var result Result
-		if err := parse(lines.Bytes(), &result); err != nil {
-			return Result{}, err
-		}
-		if result.System != "" {
-			_, err := io.Copy(io.Discard, out)
-			return result, err
-		}
 		var sample Sample
-		if err := parse(lines.Bytes(), &sample); err != nil {
-			return Result{}, err
-		}
-		if onSample != nil {
+		switch err := cmp.Or(json.Unmarshal([]byte(line), &result), json.Unmarshal([]byte(line), &sample)); {
+		case err != nil:
+			return Result{}, fmt.Errorf("it printed %q, which is no figure: %w", line, err)
+		case result.System != "":
+			return result, nil
+		case onSample != nil:
 			onSample(sample)
 		}
 	}
-	return Result{}, cmp.Or(lines.Err(), io.ErrUnexpectedEOF)
-}
-
-func parse(line []byte, into any) error {
-	if err := json.Unmarshal(line, into); err != nil {
-		return fmt.Errorf("it printed %q, which is no figure: %w", line, err)
-	}
-	return nil
-}
-
-// A tail keeps the end of what is written to it: a log may be long, and its end names the error.
-type tail struct{ end []byte }
-
-func (t *tail) Write(p []byte) (int, error) {
-	const most = 64 << 10
-	t.end = append(t.end, p...)
-	if extra := len(t.end) - most; extra > 0 {
-		t.end = bytes.Clone(t.end[extra:])
-	}
-	return len(p), nil
+	return Result{}, io.ErrUnexpectedEOF
 }

@@ -8,4 +8,7 @@
 //   - A Recovery is what happened around the fault.
 //
 // WriteTable prints a report for a terminal, WriteHTML draws it as a page in one file that needs no network.
+//
+// The public package bench returns these types, so their names and this import path are promised.
+// The runner is in internal/bench.
 package report

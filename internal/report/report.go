@@ -7,6 +7,8 @@ import (
 	"io"
 	"slices"
 	"time"
+
+	"github.com/askback/askback/internal/bench/rig"
 )
 
 // Format is the version of the JSON form. It goes up when a field changes its meaning.
@@ -177,11 +179,7 @@ func Decode(r io.Reader) (*Report, error) {
 }
 
 // Encode writes the report as JSON.
-func (r *Report) Encode(w io.Writer) error {
-	e := json.NewEncoder(w)
-	e.SetIndent("", " ")
-	return e.Encode(r)
-}
+func (r *Report) Encode(w io.Writer) error { return rig.Encode(w, r) }
 
 // A Summary is the median of all runs of one strategy, figure by figure: a disturbed run does not spoil it.
 type Summary struct {
@@ -297,6 +295,5 @@ func median(runs []*Run, of func(*Run) *float64) float64 {
 	if len(all) == 0 {
 		return 0
 	}
-	slices.Sort(all)
-	return all[len(all)/2]
+	return rig.Percentile(all, 50)
 }

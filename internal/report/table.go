@@ -4,44 +4,48 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
-	"text/tabwriter"
+
+	"github.com/askback/askback/internal/base/numeral"
+	"github.com/askback/askback/internal/bench/rig"
 )
 
 // WriteTable prints the summaries for a terminal: the cost of each strategy, its recovery from the fault, and the
 // project's own claims that do not hold.
 func (r *Report) WriteTable(w io.Writer) error {
+	var p rig.Page
+	Print(&p, r)
+	_, err := p.WriteTo(w)
+	return err
+}
+
+// Print adds to a page what WriteTable prints.
+func Print(p *rig.Page, r *Report) {
 	all := r.Summaries()
-	fmt.Fprintf(w, "%s\n\n", r.heading())
-	if len(all) == 0 {
-		fmt.Fprintln(w, "nothing was measured")
-		return nil
+	if p.Line("%s\n", r.heading()); len(all) == 0 {
+		p.Line("nothing was measured")
+		return
 	}
-	if err := writeRows(w, r.costs(all)); err != nil {
-		return err
-	}
+	p.Table(r.costs(all))
 	if rows := r.faults(all); len(rows) > 1 {
-		fmt.Fprintf(w, "\n%s:\n\n", r.faultHeading())
-		if err := writeRows(w, rows); err != nil {
-			return err
-		}
+		p.Line("%s:\n", r.faultHeading())
+		p.Table(rows)
 	}
-	fmt.Fprintln(w)
 	for _, line := range r.notes() {
-		fmt.Fprintln(w, line)
+		p.Line("%s", line)
 	}
 	for _, c := range r.Claims() {
-		fmt.Fprintln(w, c)
+		p.Line("%s", c)
 	}
-	_, err := fmt.Fprintln(w, r.footer())
-	return err
+	p.Line("%s", r.footer())
 }
 
 // heading names workload, rate and duration.
 func (r *Report) heading() string {
 	s := &r.Settings
-	return fmt.Sprintf("%s · %s · %d %s · fault %s · %d %s of each", s.Workload, s.rate(), s.Parallel,
-		plural(s.Parallel, "task an operator", "tasks an operator"), s.Fault, s.Repeat, plural(s.Repeat, "run", "runs"))
+	return fmt.Sprintf("%s · %s · %s an operator · fault %s · %s of each",
+		s.Workload, s.rate(), numeral.Plural(s.Parallel, "task"), s.Fault, numeral.Plural(s.Repeat, "run"))
 }
 
 func (r *Report) faultHeading() string {
@@ -102,14 +106,6 @@ func (r *Report) faults(all []*Summary) [][]string {
 	return rows
 }
 
-func writeRows(w io.Writer, rows [][]string) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	for _, row := range rows {
-		fmt.Fprintln(t, strings.Join(row, "\t")+"\t")
-	}
-	return t.Flush()
-}
-
 // notes returns the errors of runs, and what the engine COSTs.
 func (r *Report) notes() (lines []string) {
 	for _, run := range r.Runs {
@@ -148,18 +144,23 @@ func (r *Report) cost() string {
 		number(ours.Throughput/loop.Throughput), verdict, r.Machine.Cores)
 }
 
-// footer names the machine and the commit.
 func (r *Report) footer() string {
-	m := r.Machine
+	return Origin(r.Machine, r.Commit) + " Only ratios within one report say something."
+}
+
+// Origin names a machine and the commits that were measured on it, each once.
+func Origin(m Machine, commits ...string) string {
 	text := fmt.Sprintf("%s/%s, %d cores", m.OS, m.Arch, m.Cores)
 	if m.CPU != "" {
 		text += " (" + m.CPU + ")"
 	}
 	text += ", " + m.Go
-	if r.Commit != "" {
-		text += ", commit " + r.Commit
+	for i, commit := range commits {
+		if commit != "" && slices.Index(commits, commit) == i {
+			text += ", commit " + commit
+		}
 	}
-	return text + ". Only ratios within one report say something."
+	return text + "."
 }
 
 func (s *Settings) rate() string {
@@ -311,11 +312,4 @@ func megabytes(b int64) string {
 		return "–"
 	}
 	return fmt.Sprintf("%.0f", float64(b)/(1<<20))
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
 }

@@ -44,7 +44,7 @@ import org.apache.flink.streaming.api.functions.source.legacy.SourceFunction;
 import org.apache.flink.util.Collector;
 
 /**
- * The job of askback bench life, in a MiniCluster that stays up. Package internal/benchrig has the observer's protocol.
+ * The job of askback bench life, in a MiniCluster that stays up. Package internal/bench has the observer's protocol.
  *
  * <p>A line of standard input, such as "true 3", asks for a job: whether it is the upgraded one, and how many tasks
  * count. The job before it is stopped with a savepoint, from which it begins. A line is printed when it is submitted.

@@ -38,7 +38,7 @@ import org.apache.flink.util.Collector;
 import org.rocksdb.CompressionType;
 
 /**
- * The job of askback bench state. It computes what internal/statebench/job.go does.
+ * The job of askback bench state. It computes what internal/bench/state_job.go does.
  *
  * <p>It answers each line of standard input with a line: "checkpoint" when a new one is complete, and "kill" when the
  * keyed task is bound to fail at its next record.
