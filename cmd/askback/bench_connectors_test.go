@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/connectbench"
+	"github.com/askback/askback/internal/bench"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -19,12 +19,14 @@ func TestBenchConnectors(t *testing.T) {
 	if _, err := exec.LookPath("mvn"); err != nil {
 		suite.Lacks(t, "Kafka and the peers need Java 17 and Maven: install the Debian package maven")
 	}
+	// Results are checked here, not speed: a short run spends much of its time compiling and verifying.
+	t.Setenv("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote")
 	out, progress, err := compared(t.Context(), strings.Fields(
 		"bench connectors --json --repeat 1 --duration 1s --lines 130000 --records 130000 --rate 1000 --wide 20")...)
-	if err != nil {
-		t.Fatalf("%v\n%s", err, progress)
+	if t.Log(progress); err != nil {
+		t.Fatal(err)
 	}
-	var r connectbench.Results
+	var r bench.Connectors
 	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Figures) != 11 {
 		t.Errorf("want the figures of 11 measurements: %v\n%s", err, out)
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/lifebench"
+	"github.com/askback/askback/internal/bench"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -16,7 +16,7 @@ func TestBenchLife(t *testing.T) {
 	if t.Log(progress, out); err != nil {
 		t.Fatal(err)
 	}
-	var r lifebench.Results
+	var r bench.Life
 	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Rows) != 8 {
 		t.Fatalf("want 8 rows: %v", err)
 	}

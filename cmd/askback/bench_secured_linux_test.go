@@ -1,10 +1,11 @@
 package main
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/report/scores"
+	"github.com/askback/askback/internal/bench"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -15,8 +16,8 @@ func TestBenchSecured(t *testing.T) {
 	if t.Log(progress); err != nil {
 		t.Fatal(err)
 	}
-	r, err := scores.Decode(strings.NewReader(out))
-	if err != nil || len(r.Runs) != 2 {
+	var r bench.Scores
+	if err := json.Unmarshal([]byte(out), &r); err != nil || r.Format != 1 || len(r.Runs) != 2 {
 		t.Fatalf("want 2 runs: %v\n%s", err, out)
 	}
 	for _, run := range r.Runs {

@@ -1,12 +1,13 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/statebench"
+	"github.com/askback/askback/internal/bench"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 )
@@ -15,26 +16,26 @@ import (
 func TestBenchState(t *testing.T) {
 	suite.System(t)
 	file, svg := filepath.Join(t.TempDir(), "state.json"), filepath.Join(t.TempDir(), "state.svg")
-	bench := func(flags string) (string, error) {
+	measure := func(flags string) (string, error) {
 		out, progress, err := compared(t.Context(), append(strings.Fields("bench state "+flags), "--json-file", file, "--svg", svg)...)
 		t.Log(progress)
 		return out, err
 	}
 	series := nightly.Pick([]string{"memory", "disk-standby"}, []string{"memory", "disk", "memory-worker", "memory-standby", "disk-standby", "flink-heap", "flink-rocksdb"})
 	for _, name := range series {
-		if _, err := bench("--keys 2000,5000 --duration 100ms --kills 1 --rate 1000 --warmup 100ms --series " + name); err != nil {
+		if _, err := measure("--keys 2000,5000 --duration 100ms --kills 1 --rate 1000 --warmup 100ms --series " + name); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := bench("--series memory --keys 2000 --rate 2000"); err == nil || !strings.Contains(err.Error(), "--rate 1000") {
+	if _, err := measure("--series memory --keys 2000 --rate 2000"); err == nil || !strings.Contains(err.Error(), "--rate 1000") {
 		t.Errorf("results under another load: %v", err)
 	}
-	out, err := bench("--series none --json")
+	out, err := measure("--series none --json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := statebench.Decode([]byte(out))
-	if err != nil || len(r.Measurements) != 2*len(series) {
+	var r bench.State
+	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Measurements) != 2*len(series) {
 		t.Fatalf("want two sizes of each series: %v\n%s", err, out)
 	}
 	for _, m := range r.Measurements {

@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/cli"
+	"github.com/askback/askback/internal/bench"
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/report"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -121,7 +122,7 @@ func TestBenchInterrupted(t *testing.T) {
 	time.AfterFunc(time.Second, cancel)
 	began := time.Now()
 	out, _, err := compared(ctx, "bench", "--workload", "relay", "--strategies", "backtrack,none", "--rate", "20000", "--warmup", "100ms", "--duration", "60s")
-	if !errors.Is(err, errIncomplete) || time.Since(began) > 5*time.Second {
+	if !errors.Is(err, bench.ErrIncomplete) || time.Since(began) > 5*time.Second {
 		t.Errorf("%v after %v", err, time.Since(began))
 	}
 	if !strings.Contains(out, "backtrack") || !strings.Contains(out, "20.") || !strings.Contains(out, "interrupted") {
@@ -214,7 +215,7 @@ func TestBenchScoresFails(t *testing.T) {
 	args := []string{"bench", "scores", "--only", "latency", "--quick", "--duration", "200ms"}
 	t.Setenv("TMPDIR", filepath.Join(dir, "missing")) // no measurement can make its log
 
-	if out, _, err := compared(t.Context(), args...); !errors.Is(err, errIncomplete) || !strings.Contains(out, "2 not measured") {
+	if out, _, err := compared(t.Context(), args...); !errors.Is(err, bench.ErrIncomplete) || !strings.Contains(out, "2 not measured") {
 		t.Errorf("failed measurements: %v\n%s", err, out)
 	}
 	args = append(args, "--json-file", file)

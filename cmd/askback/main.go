@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/bench"
 	"github.com/askback/askback/internal/cluster/daemon"
 )
 
@@ -69,8 +70,10 @@ learns to complete commands and names of topologies.
 		newCommand(), submitCommand(), upgradeCommand(), rollbackCommand(), savepointCommand(), stateCommand(), listCommand(), describeCommand(), topCommand(), explainCommand(), timeCommand(), uiCommand(), logsCommand(), tapCommand(), keysCommand(), profileCommand(), replayCommand(),
 		activateCommand(), deactivateCommand(), rebalanceCommand(), restartCommand(), taskLogCommand(), levelCommand(), killCommand(),
 		devCommand(), serverCommand(), authCommand(), settingsCommand(), drainHostCommand(), removeCommand(), programsCommand(),
-		simCommand(), benchCommand(), measureCommand(), jobCommand(), natsCommand(), wordsCommand(), roleCommand(), lifeClusterCommand(), lifeJobCommand(), benchStateChildCommand(), manualsCommand(), versionCommand(),
+		simCommand(),
 	)
+	c.AddCommand(bench.Commands(devCommand(), serverCommand(), daemon.NimbusCommand(), daemon.SupervisorCommand())...)
+	c.AddCommand(manualsCommand(), versionCommand())
 	for _, tool := range c.Commands() {
 		if tool.GroupID == "" {
 			tool.GroupID = groupTools

@@ -8,19 +8,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/askback/askback/internal/bench"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/connectbench"
-	"github.com/askback/askback/internal/lifebench"
 	"github.com/askback/askback/internal/report"
-	"github.com/askback/askback/internal/report/scores"
 	"github.com/askback/askback/internal/sim"
 	"github.com/askback/askback/internal/sim/clustersim"
-	"github.com/askback/askback/internal/statebench"
 	"github.com/askback/askback/internal/testkit/surface"
 )
 
@@ -50,12 +47,12 @@ var printed = map[string]any{
 	"askback auth init":    summaryJSON(&auth.Summary{}),
 	"askback sim":          sim.Report{},
 	"askback sim cluster":  clustersim.Report{},
-	"askback bench":        report.Report{},  // also the file of --json-file
-	"askback bench scores": scores.Results{}, // likewise
+	"askback bench":        report.Report{}, // also the file of --json-file
+	"askback bench scores": bench.Scores{},  // likewise
 
-	"askback bench connectors": connectbench.Results{},
-	"askback bench life":       lifebench.Results{},
-	"askback bench state":      statebench.Results{},
+	"askback bench connectors": bench.Connectors{},
+	"askback bench life":       bench.Life{},
+	"askback bench state":      bench.State{},
 
 	"askback tap": nil, // it is written by hand: package client lists it
 	"askback ui":  nil, // it prints no JSON
@@ -101,7 +98,7 @@ func TestSurface(t *testing.T) {
 	l.JSON("askback explain --follow", view.Event{})
 	l.JSON("/readyz of askback server", serverHealth{})
 	l.JSON("/readyz of askback ui", uiHealth{})
-	for _, dir := range []string{".", "../../internal/cluster/view", "../../internal/report/scores"} {
+	for _, dir := range []string{".", "../../internal/cluster/view", "../../internal/bench"} {
 		l.Covers(dir)
 	}
 	l.Check()

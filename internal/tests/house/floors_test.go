@@ -91,10 +91,10 @@ var house = []string{
 
 	// Daemons, tools and tests: "internal" is each package there without a floor of its own.
 	"internal/cluster/settings", "internal/cluster/daemon", "internal/cluster/election",
-	"internal/compat/scenario", "internal", "internal/report/scores",
+	"internal/compat/scenario", "internal/bench/rig", "internal",
 
 	// Programs.
-	"bench/nexmark", "bench/nexmark/queries", "bench", "internal/connectbench", "internal/lifebench", "internal/statebench", "cmd", "examples",
+	"bench/nexmark", "bench/nexmark/queries", "bench", "internal/bench", "cmd", "examples",
 }
 
 // machines decide and do not act: time reaches them as a tick, chance as a seed, and the rest as an event. Their
@@ -119,7 +119,7 @@ var natsUsers = []string{
 	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client",
 	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck",
 	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election",
-	"internal/metrics", "internal/connector/localrun", "internal/connectbench", "internal/savepoint/natsstore",
+	"internal/metrics", "internal/connector/localrun", "internal/bench", "internal/savepoint/natsstore",
 }
 
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are
@@ -150,7 +150,7 @@ var testKits = []string{
 }
 
 // usesTestKits are the programs and examples that show faults.
-var usesTestKits = []string{"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop", "internal/statebench"}
+var usesTestKits = []string{"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop", "internal/bench"}
 
 // Imports run downward only.
 func TestImportFloors(t *testing.T) {
