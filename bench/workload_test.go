@@ -54,6 +54,7 @@ func TestWorkloads(t *testing.T) {
 				continue // the queries have one source, which is what keeps to the rate
 			}
 			t.Run(w.Name+"/"+name, func(t *testing.T) {
+				t.Parallel()
 				s := short(w.Name, "backtrack")
 				s.Rate = rate
 				var st *steady
@@ -91,6 +92,7 @@ func TestContenders(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			s := short("wordcount", name)
 			s.Rate = 5000
 			_, e := measured(t, s)

@@ -39,8 +39,9 @@ type LocalItem struct {
 
 // Q3 returns the auctions of category 10 whose sellers live in Oregon, Idaho or California, whichever of the two came first.
 func Q3(events []Event) (results []LocalItem) {
+	people := peopleOf(events)
 	for _, a := range auctionsOf(events) {
-		for _, p := range peopleOf(events) {
+		for _, p := range people {
 			state := string(p.State)
 			if a.Category == 10 && a.Seller == p.ID && (state == "OR" || state == "ID" || state == "CA") {
 				results = append(results, LocalItem{string(p.Name), string(p.City), state, a.ID})
@@ -147,8 +148,9 @@ type NewSeller struct {
 
 // Q8 returns the auctions whose sellers arrived in the same window of 10 s. The SQL returns each seller once.
 func Q8(events []Event) (results []NewSeller) {
+	people := peopleOf(events)
 	for _, a := range auctionsOf(events) {
-		for _, p := range peopleOf(events) {
+		for _, p := range people {
 			if a.Seller == p.ID && tumble(a.Time) == tumble(p.Time) {
 				results = append(results, NewSeller{p.ID, string(p.Name), a.Reserve})
 			}

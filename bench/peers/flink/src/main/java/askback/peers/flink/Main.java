@@ -9,6 +9,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.configuration.CheckpointingOptions;
@@ -23,7 +25,6 @@ import org.apache.flink.runtime.util.EnvironmentInformation;
 import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.streaming.api.functions.sink.v2.DiscardingSink;
-import org.apache.flink.util.CloseableIterator;
 
 /**
  * Runs a workload in Flink's MiniCluster.
@@ -63,9 +64,9 @@ public final class Main {
         Configuration config = config(o, chained, exactlyOnce);
         String workload = o.text("--workload");
         if (!o.text("--results").isEmpty()) {
-            for (String query : workload.substring("nexmark-".length()).split(",")) {
-                write(Nexmark.query(StreamExecutionEnvironment.createLocalEnvironment(parallel, config), query), o.text("--results") + "/" + query);
-            }
+            config.set(RestartStrategyOptions.RESTART_STRATEGY, "none"); // a restart would repeat results
+            write(StreamExecutionEnvironment.createLocalEnvironment(parallel, config),
+                workload.substring("nexmark-".length()).split(","), o.text("--results"));
             new Json().text("system", "flink").text("workload", workload).print();
             return;
         }
@@ -85,12 +86,20 @@ public final class Main {
         Meter.measure(o, feed, parallel, result);
     }
 
-    /** Runs a job to its end, and writes its results to a file, one on each line. */
-    private static void write(DataStream<?> results, String file) throws Exception {
-        try (CloseableIterator<String> all = results.map(Object::toString).returns(Types.STRING).executeAndCollect();
-                PrintWriter out = new PrintWriter(file, StandardCharsets.ISO_8859_1)) {
-            all.forEachRemaining(out::println);
+    /** The file of each query. Tasks run in this process. */
+    private static final Map<String, PrintWriter> FILES = new ConcurrentHashMap<>();
+
+    /** Runs queries to their end, and writes the results of each to a file. They are one job, since each job starts a cluster. */
+    private static void write(StreamExecutionEnvironment env, String[] queries, String dir) throws Exception {
+        for (String query : queries) {
+            Nexmark.query(env, query).filter(result -> {
+                FILES.get(query).println(result);
+                return false;
+            }).sinkTo(new DiscardingSink<>());
+            FILES.put(query, new PrintWriter(dir + "/" + query, StandardCharsets.ISO_8859_1));
         }
+        env.execute("results");
+        FILES.values().forEach(PrintWriter::close);
     }
 
     private static Configuration config(Options o, boolean chained, boolean exactlyOnce) throws Exception {
