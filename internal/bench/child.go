@@ -109,7 +109,7 @@ func (j job) topology() (topology.Topology, error) {
 	return j.orders()
 }
 
-// The requests to a job. It answers each with its usage, and prints that also when its input ends.
+// The requests to a job. It answers each with its usage, and prints that when a finite job ends.
 const (
 	usageRequest   = "usage"
 	killRequest    = "kill"    // of the keyed task of the job state

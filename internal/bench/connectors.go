@@ -12,6 +12,7 @@ import (
 
 	workloads "github.com/askback/askback/bench"
 	"github.com/askback/askback/bench/peers"
+	"github.com/askback/askback/internal/bench/retail"
 	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/report"
 	"github.com/askback/askback/internal/testkit/kafkatest/broker"
@@ -146,9 +147,9 @@ func (s *connectorsSuite) prepare(r *runner) error {
 	return cmp.Or(
 		among("--only", o.Only, connectorGroups), among("--peers", unlessNone(o.Peers), kafkaPeers),
 		atLeast("--repeat", o.Repeat, 1), atLeast("--parallel", o.Parallel, 1), atLeast("--rate", o.Rate, 1), atLeast("--duration", o.Duration, time.Second),
-		require(min(o.Lines, o.Records) >= minRecords, "--lines and --records: want %d or more, so that windows close", minRecords),
-		require(min(o.Partitions, o.Wide) >= o.Parallel && max(o.Partitions, o.Wide) <= shops,
-			"--partitions and --wide: want from --parallel, which is %d, to %d, so that each task and partition has input", o.Parallel, shops),
+		require(min(o.Lines, o.Records) >= retail.MinRecords, "--lines and --records: want %d or more, so that windows close", retail.MinRecords),
+		require(min(o.Partitions, o.Wide) >= o.Parallel && max(o.Partitions, o.Wide) <= retail.Shops,
+			"--partitions and --wide: want from --parallel, which is %d, to %d, so that each task and partition has input", o.Parallel, retail.Shops),
 	)
 }
 

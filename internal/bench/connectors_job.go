@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/connect/jetstream"
 	"github.com/askback/askback/connect/kafka"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/bench/retail"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )
@@ -23,9 +24,9 @@ import (
 // orders builds the job of a kind. That of the kind loop is empty: it runs without Askback.
 func (j job) orders() (topology.Topology, error) {
 	t := stream.New(filepath.Base(j.Output))
-	orders, config := format.JSON[order](), kafka.Config{Brokers: []string{j.Server}}
-	toFiles := func(in stream.Stream[order], options ...files.Option) {
-		stream.To(sum(in), "out", files.Write(format.JSON[revenue](), filepath.Join(j.Output, "revenue"), options...))
+	orders, config := format.JSON[retail.Order](), kafka.Config{Brokers: []string{j.Server}}
+	toFiles := func(in stream.Stream[retail.Order], options ...files.Option) {
+		stream.To(sum(in), "out", files.Write(format.JSON[retail.Revenue](), filepath.Join(j.Output, "revenue"), options...))
 	}
 	switch j.Kind {
 	case "read":
@@ -38,18 +39,18 @@ func (j job) orders() (topology.Topology, error) {
 			return nil, err
 		}
 		messages := stream.From(t, "orders", jetstream.Messages(nc, j.Input)).Parallel(j.Parallel)
-		toFiles(stream.TryMap(messages, "decode", func(_ context.Context, m jetstream.Message) (o order, err error) {
+		toFiles(stream.TryMap(messages, "decode", func(_ context.Context, m jetstream.Message) (o retail.Order, err error) {
 			err = json.Unmarshal(m.Data, &o)
 			return o, err
 		}))
 	case "kafka":
 		in := stream.From(t, "orders", kafka.Source(config, orders, j.Input)).Parallel(j.Parallel)
 		// It commits once a second, as Flink's job does. The broker shares the cores, and pays for each commit.
-		sink := kafka.Sink(config, format.JSON[revenue](), j.Output).Interval(time.Second)
-		stream.To(sum(in), "out", sink.Key(func(r revenue) string { return r.Shop }))
+		sink := kafka.Sink(config, format.JSON[retail.Revenue](), j.Output).Interval(time.Second)
+		stream.To(sum(in), "out", sink.Key(func(r retail.Revenue) string { return r.Shop }))
 	case "relay":
 		in := stream.From(t, "orders", kafka.Source(config, orders, j.Input)).Parallel(j.Parallel)
-		stream.To(in, "out", kafka.Sink(config, orders, j.Output).Key(func(o order) string { return o.Shop }))
+		stream.To(in, "out", kafka.Sink(config, orders, j.Output).Key(func(o retail.Order) string { return o.Shop }))
 	}
 	return t, nil
 }
@@ -61,13 +62,13 @@ type sale struct {
 }
 
 // sum is the job: the revenue of each shop and minute.
-func sum(orders stream.Stream[order]) stream.Stream[revenue] {
-	sales := stream.Map(orders, "sale", func(o order) sale { return sale{o.Shop, o.Time, o.Cents} })
-	timed := stream.AssignTime(sales, "time", func(s sale) time.Time { return time.UnixMilli(s.Time) }, lateness)
+func sum(orders stream.Stream[retail.Order]) stream.Stream[retail.Revenue] {
+	sales := stream.Map(orders, "sale", func(o retail.Order) sale { return sale{o.Shop, o.Time, o.Cents} })
+	timed := stream.AssignTime(sales, "time", func(s sale) time.Time { return time.UnixMilli(s.Time) }, retail.Lateness)
 	minutes := stream.Window(stream.KeyBy(timed, func(s sale) string { return s.Shop }), stream.Tumbling(time.Minute))
 	sums := stream.AggregateWindow(minutes.DropLate(), "sum", stream.Sum(func(s sale) int64 { return s.Cents }))
-	return stream.Map(sums, "revenue", func(r stream.Result[string, int64]) revenue {
-		return revenue{r.Key, r.Start.UnixMilli(), r.Value}
+	return stream.Map(sums, "revenue", func(r stream.Result[string, int64]) retail.Revenue {
+		return retail.Revenue{Shop: r.Key, Minute: r.Start.UnixMilli(), Cents: r.Value}
 	})
 }
 
@@ -79,13 +80,13 @@ func (j job) loop() error {
 		return err
 	}
 	defer in.Close()
-	sums, lines := map[revenue]int64{}, bufio.NewScanner(bufio.NewReaderSize(in, 1<<16))
+	sums, lines := map[retail.Revenue]int64{}, bufio.NewScanner(bufio.NewReaderSize(in, 1<<16))
 	for lines.Scan() {
-		var o order
+		var o retail.Order
 		if err := json.Unmarshal(lines.Bytes(), &o); err != nil {
 			return err
 		}
-		sums[revenue{Shop: o.Shop, Minute: o.Time - o.Time%perMinute}] += o.Cents
+		sums[retail.Revenue{Shop: o.Shop, Minute: o.Time - o.Time%retail.PerMinute}] += o.Cents
 	}
 	var text []byte
 	for r, cents := range sums {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/askback/askback/internal/bench/retail"
 	"github.com/askback/askback/internal/testkit/kafkatest/broker"
 )
 
@@ -40,7 +41,7 @@ func (t ordersTrial) client(options ...kgo.Opt) *kgo.Client {
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(t.broker.Addr()), kgo.DisableClientMetrics(),
 		kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
-	t.check(err)
+	t.expect(err == nil, "connect to Kafka: %v", err)
 	return c
 }
 
@@ -81,9 +82,9 @@ func (t ordersTrial) produce(topic string, partitions, n int, pace func(i int), 
 	}
 	for i := 0; i < n && t.ctx.Err() == nil; i++ {
 		pace(i)
-		shop := shopOf(i)
-		data := appendOrder(append(make([]byte, 0, 208), shopNames[shop]...), i)
-		key := len(shopNames[shop])
+		shop := retail.ShopOf(i)
+		data := retail.AppendOrder(append(make([]byte, 0, 208), retail.ShopNames[shop]...), i)
+		key := len(retail.ShopNames[shop])
 		c.Produce(t.ctx, &kgo.Record{Topic: topic, Partition: int32(shop % partitions), Key: data[:key], Value: data[key:]}, note)
 	}
 	t.check(c.Flush(t.ctx))
@@ -122,23 +123,23 @@ type point struct{ seconds, orders float64 }
 // follow checks the results in a topic until all have come, or for so long after the first. The tasks of a
 // sink commit one by one, so a result may overtake an earlier one of its shop: it then waits for that one, without counting it.
 func (t ordersTrial) follow(topic string, n int, limit time.Duration) (points []point) {
-	sums := newTally(n, true)
+	sums := retail.NewTally(n, true)
 	var first time.Time
 	var cut *time.Timer
 	t.consume(topic, func(records []*kgo.Record) bool {
 		first = cmp.Or(first, time.Now())
 		at := time.Since(first)
 		for _, r := range records {
-			t.check(sums.add(r.Value))
+			t.check(sums.Add(r.Value))
 		}
 		if cut == nil {
-			if points = append(points, point{at.Seconds(), float64(sums.results) * perMinute / shops}); at < limit {
-				return !sums.complete()
+			if points = append(points, point{at.Seconds(), float64(sums.Results) * retail.PerMinute / retail.Shops}); at < limit {
+				return !sums.Complete()
 			}
-			sums.cut()
+			sums.Cut()
 			cut = time.AfterFunc(time.Minute, func() { t.fail(errors.New("waited a minute after a later result")) })
 		}
-		if missing := sums.gaps(); missing != nil {
+		if missing := sums.Gaps(); missing != nil {
 			t.doing = missing.Error()
 			return true
 		}
@@ -197,8 +198,8 @@ func (t ordersTrial) relay() []time.Duration {
 			started()
 		}
 		for _, r := range records {
-			i := indexOf(r.Value)
-			if want = appendOrder(want[:0], max(i, 0)); i < 0 || i >= n || string(want) != string(r.Value) {
+			i := retail.IndexOf(r.Value)
+			if want = retail.AppendOrder(want[:0], max(i, 0)); i < 0 || i >= n || string(want) != string(r.Value) {
 				t.check(fmt.Errorf("the result %s is no order of the input", r.Value))
 			}
 			if latencies[i] != 0 {

@@ -15,6 +15,7 @@ import (
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bench/peers"
+	"github.com/askback/askback/internal/bench/retail"
 	"github.com/askback/askback/internal/bench/rig"
 )
 
@@ -34,17 +35,17 @@ func (t ordersTrial) launch(j job) child {
 
 // toFiles starts a job on n orders, in files or in a stream. Each call of collect moves the results
 // that it has written into a tally.
-func (t ordersTrial) toFiles(kind string, n, parts int) (c child, collect func(*tally)) {
+func (t ordersTrial) toFiles(kind string, n, parts int) (c child, collect func(*retail.Tally)) {
 	j := job{Kind: kind, Input: "ORDERS", Output: filepath.Join(t.dir, "out")}
 	if t.check(os.Mkdir(j.Output, 0o755)); kind == "jetstream" {
 		j.Server = t.publish(j.Input, n)
 	} else {
 		j.Input = t.shared(fmt.Sprintf("%d orders in %d files", n, parts), func(dir string) string {
-			t.check(writeOrders(dir, n, parts))
+			t.check(retail.WriteOrders(dir, n, parts))
 			return dir
 		})
 	}
-	return t.launch(j), func(sums *tally) {
+	return t.launch(j), func(sums *retail.Tally) {
 		entries, err := os.ReadDir(j.Output)
 		t.check(err)
 		for _, entry := range entries {
@@ -52,7 +53,7 @@ func (t ordersTrial) toFiles(kind string, n, parts int) (c child, collect func(*
 				text, err := os.ReadFile(name)
 				t.check(cmp.Or(err, os.Remove(name)))
 				for line := range bytes.Lines(text) {
-					t.check(sums.add(bytes.TrimSpace(line)))
+					t.check(sums.Add(bytes.TrimSpace(line)))
 				}
 			}
 		}
@@ -70,9 +71,9 @@ func (t ordersTrial) publish(name string, n int) string {
 	_, err = js.CreateStream(t.ctx, natsjs.StreamConfig{Name: name, Subjects: []string{"orders"}})
 	for i := 0; i < n && err == nil; i++ {
 		if i%1000 == 999 || i == n-1 { // the answer paces us
-			_, err = js.Publish(t.ctx, "orders", appendOrder(nil, i))
+			_, err = js.Publish(t.ctx, "orders", retail.AppendOrder(nil, i))
 		} else {
-			err = nc.Publish("orders", appendOrder(nil, i))
+			err = nc.Publish("orders", retail.AppendOrder(nil, i))
 		}
 	}
 	t.check(err)
@@ -82,9 +83,9 @@ func (t ordersTrial) publish(name string, n int) string {
 // fileRate returns the lines a second of a job that reads one file.
 func (t ordersTrial) fileRate(kind string) float64 {
 	c, collect := t.toFiles(kind, t.Lines, 1)
-	used, sums := t.usage(c.line()), newTally(t.Lines, false)
+	used, sums := t.usage(c.line()), retail.NewTally(t.Lines, false)
 	collect(sums)
-	t.check(sums.gaps())
+	t.check(sums.Gaps())
 	return float64(t.Lines) / used.Wall.Seconds()
 }
 
@@ -125,7 +126,7 @@ func (t ordersTrial) caughtUp(kind string, n, partitions int) child {
 		return c
 	}
 	c, collect := t.toFiles(kind, n, partitions)
-	for sums := newTally(n, true); !sums.complete(); collect(sums) {
+	for sums := retail.NewTally(n, true); !sums.Complete(); collect(sums) {
 		t.sleep(100 * time.Millisecond)
 	}
 	return c
@@ -133,7 +134,7 @@ func (t ordersTrial) caughtUp(kind string, n, partitions int) child {
 
 // idle returns the milliseconds of CPU a second of a job that has read all its input.
 func (t ordersTrial) idle(kind string) float64 {
-	c := t.caughtUp(kind, minRecords, t.Partitions)
+	c := t.caughtUp(kind, retail.MinRecords, t.Partitions)
 	t.sleep(t.Duration / 15) // for the last snapshots
 	before := t.usage(c.request(usageRequest))
 	t.sleep(t.Duration / 10)

@@ -43,7 +43,7 @@ type writer struct {
 // observe starts an observer on loopback, which ends with the trial.
 func (t *trial) observe(oracle oracle) *observer {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	t.check(err)
+	t.expect(err == nil, "start the observer: %v", err)
 	o := &observer{trial: t, address: l.Addr().String(), oracle: oracle, writers: map[string]writer{}}
 	o.more = sync.NewCond(&o.mu)
 	t.running.Go(func() {
@@ -54,7 +54,7 @@ func (t *trial) observe(oracle oracle) *observer {
 	t.running.Go(func() {
 		for {
 			conn, err := l.Accept()
-			t.check(err)
+			t.expect(err == nil, "the observer: %v", err)
 			t.running.Go(func() { o.serve(conn) })
 		}
 	})

@@ -163,11 +163,10 @@ func (o output) save() error {
 
 // earlier returns what an earlier run has saved in a file; nothing if there is no such file.
 func earlier(name string) ([]byte, error) {
-	data, err := os.ReadFile(name)
-	if errors.Is(err, fs.ErrNotExist) {
+	if info, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil, nil
 	}
-	return data, err
+	return os.ReadFile(name)
 }
 
 // sameMachine refuses to add figures to those of another machine.

@@ -21,7 +21,7 @@ type Scores struct {
 	Machine report.Machine `json:"machine"`
 	Quick   bool           `json:"quick,omitempty"` // short runs: they show that it works, and not how fast
 	Runs    []*scoredRun   `json:"runs"`
-	Table   []score        `json:"scores"` // worked out anew from the runs
+	Table   []*score       `json:"scores"` // worked out anew from the runs
 
 	only    []string          // the groups that are chosen; none: all
 	skipped map[string]string // measurements that are not made now, and why
@@ -55,7 +55,10 @@ func (r *Scores) resume(data []byte) error {
 }
 
 func (r *Scores) encode(w io.Writer) error {
-	r.Table = r.scores()
+	r.Table = nil
+	for _, s := range r.scores() {
+		r.Table = append(r.Table, &s)
+	}
 	return rig.Encode(w, r)
 }
 

@@ -66,7 +66,7 @@ func (t *trial) check(err error) {
 	}
 }
 
-// expect is check for a condition.
+// expect fails the trial and ends the caller, unless a condition holds.
 func (t *trial) expect(holds bool, format string, args ...any) {
 	if !holds {
 		t.check(fmt.Errorf(format, args...))

@@ -91,7 +91,7 @@ var house = []string{
 
 	// Daemons, tools and tests: "internal" is each package there without a floor of its own.
 	"internal/cluster/settings", "internal/cluster/daemon", "internal/cluster/election",
-	"internal/compat/scenario", "internal/bench/rig", "internal",
+	"internal/compat/scenario", "internal/bench/rig", "internal/bench/retail", "internal",
 
 	// Programs.
 	"bench/nexmark", "bench/nexmark/queries", "bench", "internal/bench", "cmd", "examples",
