@@ -21,7 +21,7 @@ type ruledContext struct {
 
 func (c ruledContext) State() *state.Store { return c.store }
 
-func (c ruledContext) Task() bolt.Task { return bolt.Task{Rules: int(c.rules)} }
+func (c ruledContext) Task() bolt.Task { return bolt.Task{Parallel: 1, Rules: int(c.rules)} }
 
 type sighting struct {
 	Key    string

@@ -6,7 +6,6 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 )
 
-
 // A Task is the bolt.Context of a running task. Who wraps one forwards all of it, by embedding.
 type Task interface {
 	// Restored reports, in Prepare, whether the task goes on from a snapshot or a savepoint.
