@@ -16,7 +16,7 @@ import (
 func TestNoVariableIsSetFromOutside(t *testing.T) {
 	t.Chdir(root)
 	for _, f := range goFiles(t) {
-		if f.test || f.path == "options.go" { // which fills package inject
+		if f.test {
 			continue
 		}
 		for _, name := range setFromOutside(t, f.path, nil) {
