@@ -2,9 +2,13 @@ package connect
 
 import (
 	"context"
+	"errors"
+	"io"
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/stream"
 )
 
@@ -54,13 +58,81 @@ type SinkOptions struct {
 // Each value is committed exactly once. That needs a strategy under which a restored task gets the
 // same values under the same message ids, such as the default one.
 func NewSink[T, R any](open func(task bolt.Task) (Output[T, R], error), o SinkOptions) stream.Sink[T] {
-	return &sink[T, R]{open, o}
+	connect := func(task bolt.Task) (sink.Conn, error) {
+		if open == nil {
+			return nil, errors.New("connect: NewSink was given no function")
+		}
+		out, err := open(task)
+		return &conn[T, R]{out: out}, err
+	}
+	return newWriter[T](func() stream.Writer[T] {
+		core := sink.NewWriter(connect, sink.Options(o))
+		return &writer[T, R]{core, core}
+	})
 }
 
-type sink[T, R any] struct {
-	open func(bolt.Task) (Output[T, R], error)
-	SinkOptions
-}
+type newWriter[T any] func() stream.Writer[T]
 
 // New implements stream.Sink.
-func (s *sink[T, R]) New() stream.Writer[T] { return &writer[T, R]{sink: *s} }
+func (f newWriter[T]) New() stream.Writer[T] { return f() }
+
+type writerMethods interface {
+	sink.Methods
+	stream.Identifier
+	bolt.Finisher
+	gather.Background
+	gather.Eager
+}
+
+// A writer is the typed shell of a sink.Writer.
+type writer[T, R any] struct {
+	writerMethods
+	core *sink.Writer
+}
+
+// Write implements stream.Writer. It encodes also a value that it skips: one that was refused before
+// must be given up again.
+func (w *writer[T, R]) Write(ctx context.Context, v T) error {
+	to, err := w.core.Ready(ctx)
+	if err != nil {
+		return err
+	}
+	c := to.(*conn[T, R])
+	record, err := c.out.Encode(ctx, v)
+	if err != nil || !w.core.Wanted() {
+		return err
+	}
+	c.added = append(c.added, record)
+	return w.core.Added()
+}
+
+// A conn is an Output as a sink.Conn.
+type conn[T, R any] struct {
+	out                  Output[T, R]
+	added, queued, batch []R
+}
+
+func (c *conn[T, R]) Claim(ctx context.Context) (string, error) { return c.out.Claim(ctx) }
+
+func (c *conn[T, R]) Queue() {
+	c.queued = append(c.queued, c.added...)
+	clear(c.added)
+	c.added = c.added[:0]
+}
+
+func (c *conn[T, R]) Take(n int) {
+	c.batch, c.queued = c.queued[:n], append(c.batch[:0], c.queued[n:]...)
+	clear(c.batch[n : n+len(c.queued)])
+}
+
+func (c *conn[T, R]) Commit(ctx context.Context, position string) error {
+	defer clear(c.batch)
+	return c.out.Commit(ctx, c.batch, position)
+}
+
+func (c *conn[T, R]) Close() error {
+	if out, ok := c.out.(io.Closer); ok {
+		return out.Close()
+	}
+	return nil
+}

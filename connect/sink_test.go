@@ -3,6 +3,7 @@ package connect_test
 import (
 	"context"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -169,8 +170,28 @@ func TestStrategiesOfASink(t *testing.T) {
 // The log goes back, as after a power cut, and the partitions are read in another order.
 func TestOtherValuesUnderTheSameIDs(t *testing.T) {
 	t.Parallel()
+	t.Run("plain", func(t *testing.T) { otherValues(t, func(s stream.Sink[tick]) stream.Sink[tick] { return s }) })
+	t.Run("wrapped", func(t *testing.T) { otherValues(t, func(s stream.Sink[tick]) stream.Sink[tick] { return wrapped{s} }) })
+}
+
+// A wrapped sink has only the methods that a user knows of. It claims its output within a frame.
+type wrapped struct{ stream.Sink[tick] }
+
+func (s wrapped) New() stream.Writer[tick] {
+	type public interface {
+		stream.Writer[tick]
+		stream.Identifier
+		bolt.Preparer
+		bolt.Snapshotter
+		bolt.Finisher
+		io.Closer
+	}
+	return struct{ public }{s.Sink.New().(public)}
+}
+
+func otherValues(t *testing.T, wrap func(stream.Sink[tick]) stream.Sink[tick]) {
 	b, out, dir, earlier := newBoard("a", "b"), new(ledger[tick]), t.TempDir(), t.TempDir()
-	top := copying(b.source(), out.sink(connect.SinkOptions{}))
+	top := copying(b.source(), wrap(out.sink(connect.SinkOptions{})))
 	run := func(dir string, records int) {
 		drain := make(chan struct{})
 		j := start(t, top, askback.WithDir(dir), askback.WithDrain(drain, time.Minute))

@@ -38,6 +38,7 @@ const (
 	recordsFirst
 	positionFirst
 	noFencing
+	dropsSums
 	keepsPosition
 )
 
@@ -294,6 +295,8 @@ func (c *client) Commit(ctx context.Context, records []string, position string) 
 		return then(transaction(records, ""), func() error { return transaction(nil, position) })
 	case positionFirst:
 		return then(transaction(nil, position), func() error { return transaction(records, "") })
+	case dropsSums:
+		position = strings.Replace(position, `"sums"`, `"unknown"`, 1)
 	case swapsRecords:
 		slices.Reverse(records)
 	}

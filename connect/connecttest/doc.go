@@ -21,25 +21,28 @@
 // Each case is a subtest with an Outside of its own. They run one after another, under the default
 // strategy. A case is skipped, with the reason, if a hook that it needs is nil.
 //
-//	plain          no fault
-//	task_kills     the connector's task and its neighbour are killed in turn, between snapshots
-//	pair_kills     both are killed at once
-//	no_snapshot    kills before any periodic snapshot: all that was done is repeated
-//	tasks          the connector has three tasks, which are killed
-//	resume         the run is stopped three times, and resumed from its log
-//	process_kills  the same with SIGKILL
-//	rescale        a source is drained, renamed and given other numbers of tasks, and killed between
-//	live           a Live source gets its records while it runs and is killed
-//	bad_records    AppendBad: a record fails the run, or is exactly one dead letter
-//	outage         Down and Up: a problem is reported, nothing is given up, the run goes on by itself
-//	crash          Crash, or Down and Up at once; with two tasks, unless case tasks is skipped
-//	bad_login      BadLogin: an error or a problem, and the secret is in no text
-//	damage         Damage: an error, a problem, or the right result
-//	zombie         a writer that was replaced goes on writing, or starts late
-//	moves          a sink goes from savepoints to 3, 2, 4 and 1 tasks, is killed, and renamed
-//	second_start   after a start from a savepoint, a second one and the first job are refused
-//	old_savepoint  a start is refused when the job has gone on, and does that no harm
-//	goroutines     none that the cases have started is left
+//	plain            no fault
+//	task_kills       the connector's task and its neighbour are killed in turn, between snapshots
+//	pair_kills       both are killed at once
+//	no_snapshot      kills before any periodic snapshot: all that was done is repeated
+//	tasks            the connector has three tasks, which are killed
+//	resume           the run is stopped three times, and resumed from its log
+//	process_kills    the same with SIGKILL
+//	rescale          a source is drained, renamed and given other numbers of tasks, and killed between
+//	live             a Live source gets its records while it runs and is killed
+//	bad_records      AppendBad: a record fails the run, or is exactly one dead letter
+//	outage           Down and Up: a problem is reported, nothing is given up, the run goes on by itself
+//	crash            Crash, or Down and Up at once; with two tasks, unless case tasks is skipped
+//	bad_login        BadLogin: an error or a problem, and the secret is in no text
+//	damage           Damage: an error, a problem, or the right result
+//	zombie           a writer that was replaced goes on writing, or starts late
+//	moves            a sink goes from savepoints to 3, 2, 4 and 1 tasks, is killed, and renamed
+//	second_start     after a start from a savepoint, a second one and the first job are refused
+//	old_savepoint    a start is refused when the job has gone on, and does that no harm
+//	log_went_back    an older copy of the log is resumed, and reads in another order: the right output or an error
+//	changed_program  the same after a crash, on the same log
+//	two_jobs         the same for two jobs that run side by side, from copies of one log
+//	goroutines       none that the cases have started is left
 //
 // # The child process
 //

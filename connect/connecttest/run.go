@@ -35,6 +35,7 @@ type settings struct {
 	From            string // a savepoint
 	Again           bool
 	Rename, Renamed bool // the sink gets its second name now; has it
+	Reversed        bool // the rest of the records comes last to first; see history.go
 
 	Name, Address, Dir string
 	Seed               uint64

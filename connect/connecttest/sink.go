@@ -39,7 +39,7 @@ func (s Sink[T]) Test(t *testing.T) {
 func (s Sink[T]) connector() *connector {
 	return &connector{
 		outside: s.New, declare: s.declare, skip: s.Skip, sink: true, ordered: s.Ordered, repeats: s.AtLeastOnce, each: 1500,
-		cases: slices.Concat(killCases, outsideCases, []testCase{{"zombie", s.zombie}}, moveCases), carried: s.carried,
+		cases: slices.Concat(killCases, outsideCases, []testCase{{"zombie", s.zombie}}, moveCases, historyCases), carried: s.carried,
 	}
 }
 
@@ -57,7 +57,11 @@ func (s Sink[T]) declare(t *testing.T, top *stream.Topology, set settings, p *pr
 		sources = 1
 	}
 	texts := stream.From(top, "records", stream.Slice(p.records.texts...)).Parallel(sources)
-	values := stream.Map(texts, "value", func(text string) T { return s.Value(p.tap(text)) })
+	order := func(text string) string { return text }
+	if set.Reversed {
+		order = p.records.reverser()
+	}
+	values := stream.Map(texts, "value", func(text string) T { return s.Value(p.tap(order(text))) })
 	if step := stream.To(values.Rebalance(), set.sinkName(), sink).Parallel(set.Tasks); set.Policy {
 		step.Drop()
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/numeral"
-	"github.com/askback/askback/internal/connector/lineage"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/msgid"
 )
 
@@ -33,28 +33,28 @@ type openPart struct {
 }
 
 // judge compares a cell and its series with the savepoint.
-func (o *output) judge(f *findings, s *estate, cell int, owner, receipt string) {
-	l, names := &o.lineage, o.namesFor(cell)
-	mark, task := cellMark(owner, receipt), l.TaskOf(cell).Alias
+func (o *output) judge(f *findings, s *inventory, cell int, owner, receipt string) {
+	names := o.namesFor(cell)
+	mark, task := cellMark(owner, receipt), o.TaskOf(cell).Alias
 	part, by, published := names.parseStaged(receipt)
 	writer := msgid.Incarnation(math.MaxInt32)
 	if published {
 		writer = by
-	} else if receipt == "" && l.Pending.UpTo > 0 {
+	} else if receipt == "" && o.Pending.UpTo > 0 {
 		writer = 0 // nothing was published
 	}
-	want, known := l.Marks[cell]
+	want, known := o.Marks[cell]
 	wantOwner, wantReceipt := cutMark(want)
 	wanted, _, _ := names.parseStaged(wantReceipt)
 	// A directory that was copied without its attributes has no notes. Its parts tell how far it is.
 	copied := mark == "" && wanted > 0 && (s.next[cell] > wanted || cell == 0 && s.next[lone] > wanted)
 	// Of a cell that the job has never had, a receipt without an owner is an earlier run's.
-	counts := !copied && (known || l.Pending.New || owner != "")
-	differs := counts && l.Differs(lineage.Finding{Cell: cell, Mark: mark, Incarnation: writer})
-	if l.Pending.New && published && counts && !differs {
+	counts := !copied && (known || o.Pending.New || owner != "")
+	differs := counts && o.Differs(sink.Finding{Cell: cell, Mark: mark, Incarnation: writer})
+	if o.Pending.New && published && counts && !differs {
 		return
 	}
-	less := by <= l.Floor && part < wanted || mark == ""
+	less := by <= o.Floor && part < wanted || mark == ""
 	before := len(f.unknown)
 	for _, series := range []int{cell, lone} {
 		first, last := o.next(series), s.next[series]-1
@@ -67,7 +67,7 @@ func (o *output) judge(f *findings, s *estate, cell int, owner, receipt string) 
 	}
 	switch {
 	case !differs:
-	case l.Pending.New:
+	case o.Pending.New:
 		f.more = append(f.more, fmt.Sprintf("task %v has written there, and the savepoint has no position of the sink", task))
 	case less && wanted > 0:
 		f.less = append(f.less, fmt.Sprintf("there is no trace of part %d of task %v, which was published before the savepoint", wanted, task))
@@ -100,7 +100,7 @@ func (o *output) refuse(f findings) error {
 	if err != nil || len(f.more)+len(f.less)+len(own.facts) == 0 {
 		return err
 	}
-	t, again := own, o.lineage.Pending.Again
+	t, again := own, o.Pending.Again
 	if !again || own.doomed {
 		if t, err = o.trace(true); err != nil {
 			return err
@@ -117,10 +117,10 @@ func (o *output) refuse(f findings) error {
 	}
 	var errs []error
 	if len(f.more) > 0 {
-		errs = append(errs, o.lineage.Refuse(text(f.more), false))
+		errs = append(errs, o.Refuse(text(f.more), false))
 	}
 	if len(f.less) > 0 {
-		errs = append(errs, o.lineage.Refuse(text(f.less), true))
+		errs = append(errs, o.Refuse(text(f.less), true))
 	}
 	return errors.Join(errs...)
 }
@@ -134,14 +134,14 @@ type trail struct {
 
 // trace follows the open parts of this task, or of all.
 func (o *output) trace(all bool) (t trail, err error) {
-	l, parts := &o.lineage, o.left
+	parts := o.left
 	if parts == nil {
-		parts = []openPart{{cell: l.Task().Alias.Index, header: int64(len(o.header)), segments: o.state.Segments}}
+		parts = []openPart{{cell: o.Task().Alias.Index, header: int64(len(o.header)), segments: o.state.Segments}}
 	}
 	var kept, taken, deleted, doomed pile
 	unsure := false
 	for _, p := range parts {
-		if !all && !l.Has(p.cell) {
+		if !all && !o.Has(p.cell) {
 			continue
 		}
 		gone, size, err := o.missing(p)
@@ -154,7 +154,7 @@ func (o *output) trace(all bool) (t trail, err error) {
 		if err != nil {
 			return t, err
 		}
-		wantOwner, wantReceipt := cutMark(l.Marks[p.cell])
+		wantOwner, wantReceipt := cutMark(o.Marks[p.cell])
 		moved, published := owner != "" && owner != wantOwner, receipt != "" && receipt != wantReceipt
 		there, err := o.holds(p.final, size)
 		switch {
@@ -165,7 +165,7 @@ func (o *output) trace(all bool) (t trail, err error) {
 			continue
 		case there && (published || !o.single): // a single file may be an earlier run's
 			kept.add(p.final, gone.bytes)
-			if o.single && p.cell < l.Tasks() && (len(parts) == 1) == (l.Tasks() == 1) {
+			if o.single && p.cell < o.Tasks() && (len(parts) == 1) == (o.Tasks() == 1) {
 				doomed.add(p.final, gone.bytes)
 			}
 		case published || moved:

@@ -15,7 +15,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/format"
-	"github.com/askback/askback/internal/connector/lineage"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
@@ -55,7 +55,7 @@ func TestOpenPartWasPublishedLater(t *testing.T) {
 		keep := "do not remove out.00000001, which has 290 bytes of lines from before the savepoint"
 		_, err := next.run(t)
 		says(t, err, keep, "does not know of out.00000001", "--write-again out", "!position", "!.tmp", "!missing", "!lost")
-		if !errors.Is(err, bolt.ErrOutputExists) || errors.Is(err, lineage.ErrLacks) {
+		if !errors.Is(err, bolt.ErrOutputExists) || errors.Is(err, sink.ErrLacks) {
 			t.Error("the output has more than the savepoint, and lacks nothing")
 		}
 		says(t, must.Get(next.writeAgain(t)), keep, "!missing", "!lost")
@@ -125,7 +125,7 @@ func TestOpenPartIsDeleted(t *testing.T) {
 	must.Do(t, os.Remove(staged))
 	next.limit, next.last = 200, true
 	_, err := next.run(t)
-	if says(t, err, "290 bytes of lines from before the savepoint are lost", filepath.Base(staged), "!do not remove", "!still have"); !errors.Is(err, lineage.ErrLacks) {
+	if says(t, err, "290 bytes of lines from before the savepoint are lost", filepath.Base(staged), "!do not remove", "!still have"); !errors.Is(err, sink.ErrLacks) {
 		t.Error("the output lacks lines")
 	}
 	says(t, must.Get(next.writeAgain(t)), "290 bytes of lines from before the savepoint are lost")
@@ -138,7 +138,7 @@ func TestAnotherDirectoryIsRefused(t *testing.T) {
 	next.from = must.Get(next.run(t))
 	next.sink, next.last = files.Write(format.CSV[moved](), filepath.Join(t.TempDir(), "with space")), true
 	_, err := next.run(t)
-	if says(t, err, "no trace of part", "!position", "!.tmp"); !errors.Is(err, lineage.ErrLacks) {
+	if says(t, err, "no trace of part", "!position", "!.tmp"); !errors.Is(err, sink.ErrLacks) {
 		t.Error("the output lacks lines")
 	}
 }

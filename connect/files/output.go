@@ -2,6 +2,7 @@ package files
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,7 +14,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/lineage"
+	"github.com/askback/askback/internal/connector/sink"
 )
 
 // An output is one task's files: it stages lines, and publishes what a snapshot covers. It is the core of both forms of
@@ -26,17 +27,17 @@ import (
 // Each incarnation stages to files of its own, so a paused predecessor that comes back spoils nothing: it may
 // only append to a segment, behind the bytes that the snapshot covers.
 type output struct {
+	sink.TwoPhase
 	options
 	path     string
 	header   []byte // what each part begins with
 	dir      string
 	names    fileNames
-	ready    bool   // leftovers are removed and the way is clear
-	leave    func() // see running
-	restored bool   // from a snapshot
-	broken   error  // a sync has failed: the content of the disk is unknown from then on
+	derive   func() error // makes the shell ready to format values
+	leave    func()       // see running
+	restored bool         // from a snapshot
+	broken   error        // a sync has failed: the content of the disk is unknown from then on
 
-	lineage lineage.Lineage
 	state   outputState
 	file    *os.File // nil: this incarnation has staged nothing
 	staged  stagedFile
@@ -56,7 +57,7 @@ type outputState struct {
 	Closed   []stagedFile `json:"closed,omitempty"`   // complete parts that Commit makes visible
 	Garbage  []string     `json:"garbage,omitempty"`  // staged files that were joined to closed parts, which Commit removes
 
-	// Of a task that has moved; see heir.go.
+	// Of a task that has moved; see series.go.
 	Others    map[int]int `json:"others,omitempty"`    // the next part of each other series
 	Inherited string      `json:"inherited,omitempty"` // the receipt that it has found
 	Spared    []string    `json:"spared,omitempty"`    // staged files of its cells that are segments of other tasks
@@ -70,10 +71,13 @@ type stagedFile struct {
 	Skip int64  `json:"skip,omitempty"` // a header, in the segment of another task
 }
 
-// Prepare checks the path.
+// Prepare derives the form of a record, and checks the path.
 func (o *output) Prepare(ctx bolt.Context) error {
+	if err := o.derive(); err != nil {
+		return bolt.Permanent(err)
+	}
 	o.dir = filepath.Dir(o.path)
-	o.lineage.Prepare(ctx, o.kind(), o)
+	o.Attach(ctx, o.kind(), o)
 	o.names = o.namesFor(o.series())
 	o.state.Part = 1
 	info, err := os.Stat(o.dir)
@@ -98,6 +102,9 @@ func (o *output) Prepare(ctx bolt.Context) error {
 
 // Verify refuses a strategy under which nothing would ever be published, and a path at which no user would find it.
 func (o *output) Verify(s bolt.Strategy) error {
+	if err := o.derive(); err != nil {
+		return err
+	}
 	if o.path == "" || os.IsPathSeparator(o.path[len(o.path)-1]) {
 		return fmt.Errorf("sink %q: there is no name in its path: give the beginning of a file name", o.path)
 	}
@@ -115,11 +122,11 @@ func (o *output) Verify(s bolt.Strategy) error {
 }
 
 // accept is called before each line is formatted.
-func (o *output) accept() error {
-	if err := o.TakeOver(context.Background()); err != nil {
-		return err
+func (o *output) accept(ctx context.Context) error {
+	if o.broken != nil {
+		return o.broken
 	}
-	if err := o.begin(); err != nil {
+	if err := o.Begin(ctx); err != nil {
 		return err
 	}
 	if o.ended || o.complete() {
@@ -150,38 +157,31 @@ func (o *output) beginPart() {
 
 // Finish lets the next snapshot end the last part.
 func (o *output) Finish(ctx context.Context, _ bolt.Emitter) error {
-	if err := o.TakeOver(ctx); err != nil {
-		return err
-	}
 	o.ended = true
-	return o.begin()
+	return cmp.Or(o.broken, o.Begin(ctx))
 }
 
-// Snapshot makes what is staged durable, and ends the part if it is time.
-func (o *output) Snapshot() ([]byte, error) {
-	if o.lineage.Pending != nil {
-		return o.lineage.Wrap(json.Marshal(o.state))
-	}
-	if err := o.begin(); err != nil {
-		return nil, err
+// Precommit makes what is staged durable, and ends the part if it is time.
+func (o *output) Precommit() error {
+	if o.broken != nil {
+		return o.broken
 	}
 	if o.single && o.ended && !o.complete() {
 		o.beginPart()
 	}
 	if err := o.flush(); err != nil {
-		return nil, err
+		return err
 	}
 	if o.single && o.ended && !o.complete() && o.file == nil && len(o.state.Segments) == 0 {
 		if err := o.create(); err != nil { // no output at all is an empty file
-			return nil, err
+			return err
 		}
 	}
-	segments := o.state.Segments
+	segments := o.segments()
 	if o.file != nil {
 		if err := o.sync(o.file); err != nil {
-			return nil, err
+			return err
 		}
-		segments = append(slices.Clip(segments), o.staged)
 	}
 	size := int64(0)
 	for _, seg := range segments {
@@ -189,16 +189,25 @@ func (o *output) Snapshot() ([]byte, error) {
 	}
 	if len(segments) > 0 && (o.ended || !o.single && size >= o.roll) {
 		if err := o.closePart(segments); err != nil {
-			return nil, err
+			return err
 		}
-		segments = nil
 	}
-	if err := o.syncDir(); err != nil { // a created file must survive by name too
-		return nil, err
+	return o.syncDir() // a created file must survive by name too
+}
+
+// segments returns all staged files of the open part.
+func (o *output) segments() []stagedFile {
+	if o.file == nil {
+		return o.state.Segments
 	}
+	return append(slices.Clip(o.state.Segments), o.staged)
+}
+
+// Checkpoint implements sink.Output.
+func (o *output) Checkpoint() ([]byte, error) {
 	state := o.state
-	state.Segments, state.Garbage = segments, o.garbage
-	return o.lineage.Wrap(json.Marshal(state))
+	state.Segments, state.Garbage = o.segments(), o.garbage
+	return json.Marshal(state)
 }
 
 // RenameSafe declares that the files do not depend on the topology's name.
@@ -230,12 +239,8 @@ func (o *output) Commit() error {
 	return nil
 }
 
-// Restore goes on from a snapshot. It removes nothing: the snapshot may yet turn out not to count, see bolt.Snapshotter.
-func (o *output) Restore(data []byte) error {
-	data, err := o.lineage.Unwrap(data)
-	if err != nil {
-		return err
-	}
+// Recover implements sink.Output.
+func (o *output) Recover(data []byte) error {
 	o.names = o.namesFor(o.series())
 	var state outputState
 	if err := json.Unmarshal(data, &state); err != nil {
@@ -251,7 +256,7 @@ func (o *output) Restore(data []byte) error {
 			return bolt.Permanent(fmt.Errorf("restore sink %s: the snapshot names %.100q, which is no staged file of it", o.path, name))
 		}
 	}
-	if o.lineage.Pending != nil { // Inspect looks at its segments
+	if o.Pending != nil { // Survey looks at its segments
 		o.state = state
 		return nil
 	}
@@ -269,7 +274,7 @@ func (o *output) Restore(data []byte) error {
 			return err
 		}
 	}
-	o.state, o.garbage, o.ready, o.restored = state, state.Garbage, false, true
+	o.state, o.garbage, o.restored = state, state.Garbage, true
 	return nil
 }
 
@@ -316,12 +321,8 @@ func (o *output) closeFile() error {
 	return err
 }
 
-// begin removes, once, what earlier incarnations staged and the snapshot does not cover. It comes with the first tuple, the end
-// of the input or the first snapshot: then the snapshot that this incarnation was restored from counts.
-func (o *output) begin() error {
-	if o.ready || o.broken != nil {
-		return o.broken
-	}
+// Abort implements sink.Stager.
+func (o *output) Abort(context.Context) error {
 	if err := o.checkOwner(); err != nil {
 		return err
 	}
@@ -354,11 +355,7 @@ func (o *output) begin() error {
 			return err
 		}
 	}
-	if err := o.checkReceipt(); err != nil {
-		return err
-	}
-	o.ready = true
-	return nil
+	return o.checkReceipt()
 }
 
 // publish gives the first of some closed parts its name. Once that has happened it does nothing; a paused predecessor may
@@ -366,9 +363,17 @@ func (o *output) begin() error {
 func (o *output) publish(parts []stagedFile) error {
 	part := parts[0]
 	staged, final := filepath.Join(o.dir, part.Name), filepath.Join(o.dir, o.names.final(part.Part))
+	// First: if the staged file is still there afterwards, no successor of this task has written the receipt.
+	rival, err := o.rival()
+	if err != nil {
+		return err
+	}
+	errRival := o.Match("directory "+o.dir, sink.Receipt{Number: int64(part.Part), Writer: part.Name}, rival)
 	_, errFinal := os.Stat(final)
 	info, err := os.Stat(staged)
 	switch {
+	case errRival != nil && (err == nil || rival.Number == int64(part.Part)):
+		return errRival
 	case err != nil:
 		err = outage(err)
 	case errFinal == nil && !o.single:

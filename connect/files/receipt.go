@@ -7,9 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A task's receipt names the staged file that it published last. A restored task commits its snapshot again; if a part is
@@ -22,7 +25,7 @@ import (
 // The kinds of notes.
 const (
 	receiptNote = "published"
-	ownerNote   = "owner" // see heir.go
+	ownerNote   = "owner" // see series.go
 )
 
 func attrOf(note string) string { return "user.askback." + note }
@@ -84,10 +87,20 @@ func (o *output) published(parts []stagedFile) (bool, error) {
 	return slices.ContainsFunc(parts, func(f stagedFile) bool { return f.Name == name }), err
 }
 
+// rival returns the receipt, unless it is of the closed parts or says nothing about them.
+func (o *output) rival() (sink.Receipt, error) {
+	name, _, err := o.receipt()
+	part, _, ok := o.names.parseStaged(name)
+	if !ok || o.single || name == o.state.Inherited || slices.ContainsFunc(o.state.Closed, func(f stagedFile) bool { return f.Name == name }) {
+		return sink.Receipt{}, err
+	}
+	return sink.Receipt{Number: int64(part), Writer: name}, err
+}
+
 // checkReceipt refuses to write parts again that were published and taken away: the log has gone back in time, and the
 // consumer would get their lines twice. A run that begins has nothing to do with the receipt of an earlier one.
 func (o *output) checkReceipt() error {
-	if !o.restored && !o.lineage.Moved() {
+	if !o.restored && !o.Moved() {
 		return o.dropReceipt()
 	}
 	name, removal, err := o.receipt()
@@ -97,4 +110,42 @@ func (o *output) checkReceipt() error {
 			bolt.ErrOutputExists, filepath.Join(o.dir, o.names.final(part)), o.state.Part, removal))
 	}
 	return err
+}
+
+// cell returns the notes of a cell.
+func (o *output) cell(index int) (owner, receipt string, err error) {
+	names := o.namesFor(index)
+	if owner, _, err = o.readNote(names.note(ownerNote)); err == nil {
+		receipt, _, err = o.readNote(names.note(receiptNote))
+	}
+	return owner, receipt, err
+}
+
+func cellMark(owner, receipt string) string { return strings.TrimSpace(owner + " " + receipt) }
+
+// owner returns the task's note of ownership; "" in the job's first plan. Its length is fixed, since it
+// may be written over another one.
+func (o *output) owner() string {
+	if !o.Moved() {
+		return ""
+	}
+	return fmt.Sprintf("%016x", o.Run)
+}
+
+// checkOwner refuses to go on where another start has taken over. A run that begins afresh has nothing to
+// do with the owners before it.
+func (o *output) checkOwner() error {
+	note := o.names.note(ownerNote)
+	owner, _, err := o.readNote(note)
+	if err != nil || owner == o.owner() {
+		return err
+	}
+	run, _ := strconv.ParseUint(owner, 16, 64)
+	switch fresh := o.Task().Run; {
+	case owner == "": // the directory was copied without its attributes
+		return o.writeNote(note, o.owner())
+	case !o.Moved() && !o.restored && !stored.RunBegan(run).After(stored.RunBegan(fresh)):
+		return o.dropNote(note)
+	}
+	return o.Replaced("directory " + o.dir)
 }

@@ -141,3 +141,20 @@ func TestDirectoryThatCannotBeSynced(t *testing.T) {
 		must.Do(t, errors.Join(s.Execute(context.Background(), fileTuple(t, n), nil), commit(s)))
 	}
 }
+
+// Two jobs from copies of one log close a part of the same number and size.
+func TestPartOfAnotherJob(t *testing.T) {
+	for _, staged := range []bool{true, false} {
+		w := newFileWorld(t, fileMode{})
+		one, twin := sinkOf(t, filepath.Join(w.dir, "out"), 0, 1), sinkOf(t, filepath.Join(w.dir, "out"), 0, 1)
+		if must.Do(t, one.Execute(t.Context(), fileTuple(t, 1), nil)); !staged {
+			must.Get(one.Snapshot()) // the other job takes the file for a leftover
+		}
+		if must.Do(t, errors.Join(twin.Execute(t.Context(), fileTuple(t, 2), nil), commit(twin))); staged {
+			w.takeAway()
+		}
+		if err := commit(one); !errors.Is(err, bolt.ErrOutputExists) {
+			t.Errorf("its file is still staged: %v; error %v", staged, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/tuple"
 )
@@ -67,7 +68,8 @@ func Format[V any](f func(dst []byte, v V) []byte) Option {
 // notes which part it published last in an extended attribute of the directory; where there are none, in a file
 // path.out.0.published.tmp, which stays when the run has ended.
 func Sink[T any](path string, opts ...Option) stream.Sink[T] {
-	return &sink[T]{path: path, options: optionsOf(opts)}
+	o := optionsOf(opts)
+	return newWriter[T](func() *writer[T] { return lineWriter(path, o, formatterOf[T]) })
 }
 
 // Bolt returns the factory of the same sink for a topology of rows: each tuple is a line of its values.
@@ -78,7 +80,8 @@ func Sink[T any](path string, opts ...Option) stream.Sink[T] {
 func Bolt(path string, opts ...Option) func() bolt.Bolt {
 	o := optionsOf(opts)
 	return func() bolt.Bolt {
-		return &rowWriter{writer[tuple.Tuple]{output: output{options: o, path: path}, derive: tupleFormatter}}
+		w := lineWriter(path, o, tupleFormatter)
+		return &rowWriter{w.out, w}
 	}
 }
 
@@ -90,64 +93,59 @@ func optionsOf(opts []Option) options {
 	return o
 }
 
-// sink is a typed sink.
-type sink[T any] struct {
-	options
-	path string
+type newWriter[T any] func() *writer[T]
+
+// New implements stream.Sink.
+func (f newWriter[T]) New() stream.Writer[T] { return f() }
+
+type writerMethods interface {
+	sink.Methods
+	bolt.Finisher
+	bolt.RenameSafe
 }
 
-// New returns the writer of one task.
-func (s *sink[T]) New() stream.Writer[T] {
-	return &writer[T]{output: output{options: s.options, path: s.path}, derive: formatterOf[T]}
-}
-
-// A writer is one task's part of a sink for values of type V.
+// A writer is the typed shell of an output; see sink.Methods.
 type writer[V any] struct {
-	output
-	derive func(*options) (formatter[V], error)
-	format formatter[V]
+	writerMethods
+	out    *output
+	format formatter[V]                             // of a line
+	encode func(context.Context, V) ([]byte, error) // else, of a record with its framing
 	line   []byte
 }
 
-// Prepare derives the form of a line, and checks the path.
-func (w *writer[V]) Prepare(ctx bolt.Context) (err error) {
-	if w.format, err = w.derive(&w.options); err != nil {
-		return bolt.Permanent(err)
+func lineWriter[V any](path string, o options, derive func(*options) (formatter[V], error)) *writer[V] {
+	out := &output{options: o, path: path}
+	w := &writer[V]{writerMethods: out, out: out}
+	out.derive = func() (err error) {
+		w.format, err = derive(&out.options)
+		return err
 	}
-	return w.output.Prepare(ctx)
+	return w
 }
 
-// Verify refuses a type that has no line, and a strategy under which nothing would ever be published.
-func (w *writer[V]) Verify(s bolt.Strategy) error {
-	if _, err := w.derive(&w.options); err != nil {
+// Write adds a record.
+func (w *writer[V]) Write(ctx context.Context, v V) (err error) {
+	if err := w.out.accept(ctx); err != nil {
 		return err
 	}
-	return w.output.Verify(s)
-}
-
-// Write adds a line.
-func (w *writer[V]) Write(_ context.Context, v V) (err error) {
-	if err := w.accept(); err != nil {
+	if w.encode != nil {
+		w.line, err = w.encode(ctx, v)
+	} else if w.line, err = w.format(w.line[:0], v); err == nil {
+		w.line = append(w.line, '\n')
+	}
+	if err != nil {
 		return err
 	}
-	if w.line, err = w.format(w.line[:0], v); err != nil {
-		return err
-	}
-	w.line = append(w.line, '\n')
-	return w.add(w.line)
+	return w.out.add(w.line)
 }
 
 // A rowWriter is the sink's bolt of one task.
-type rowWriter struct{ writer[tuple.Tuple] }
+type rowWriter struct {
+	*output
+	rows *writer[tuple.Tuple]
+}
 
 // Execute adds a line.
 func (w *rowWriter) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) error {
-	return w.Write(ctx, t)
+	return w.rows.Write(ctx, t)
 }
-
-var (
-	_ bolt.Preparer   = (*writer[int])(nil)
-	_ bolt.Finisher   = (*writer[int])(nil)
-	_ bolt.RenameSafe = (*writer[int])(nil)
-	_ bolt.Verifier   = (*writer[int])(nil)
-)

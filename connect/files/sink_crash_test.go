@@ -293,13 +293,13 @@ func (task *fileTask) sink() (o testedSink, put func(i int) error) {
 	}
 	path, opts := filepath.Join(w.dir, "out"), append(slices.Clone(w.mode.opts), seam)
 	if w.mode.csv {
-		s := Write(format.CSV[wordRow](format.Separator('\t')), path, opts...).New().(*formatWriter[wordRow])
-		core = &s.output
+		s := Write(format.CSV[wordRow](format.Separator('\t')), path, opts...).New().(*writer[wordRow])
+		core = s.out
 		return s, func(i int) error { return s.Write(context.Background(), wordRow{"row", i}) }
 	}
 	if !w.mode.typed {
 		s := Bolt(path, opts...)().(*rowWriter)
-		core = &s.output
+		core = s.output
 		return s, func(i int) error { return s.Execute(context.Background(), fileTuple(w.t, i), nil) }
 	}
 	type row struct {
@@ -307,7 +307,7 @@ func (task *fileTask) sink() (o testedSink, put func(i int) error) {
 		N    int
 	}
 	s := Sink[row](path, opts...).New().(*writer[row])
-	core = &s.output
+	core = s.out
 	return s, func(i int) error { return s.Write(context.Background(), row{[]byte("row"), i}) }
 }
 

@@ -20,8 +20,8 @@ type wordRow struct {
 	N    int
 }
 
-func startWriter[T any](t *testing.T, s stream.Sink[T], incarnation msgid.Incarnation) *formatWriter[T] {
-	w := s.New().(*formatWriter[T])
+func startWriter[T any](t *testing.T, s stream.Sink[T], incarnation msgid.Incarnation) *writer[T] {
+	w := s.New().(*writer[T])
 	must.Do(t, w.Prepare(taskContext(0, 1, incarnation)))
 	t.Cleanup(func() { w.Close() })
 	return w

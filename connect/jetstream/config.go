@@ -37,6 +37,7 @@ type SinkConfig struct {
 	// Domain is the JetStream domain of the stream. Default: that of the server to which Conn leads.
 	Domain string
 	// RiskDuplicates publishes a message where the sink would fail with ErrUnsure. It may then be in the stream twice.
+	// It also silences the warnings about a stream that cannot be read back, such as a work queue.
 	RiskDuplicates bool
 	// Ordered has at most one message of each subject in flight, so that no outage reorders them. A subject then takes one
 	// message for each round trip. It is implied for a stream with max_msgs_per_subject, and from the first Nats-Rollup on.

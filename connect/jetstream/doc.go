@@ -66,7 +66,8 @@
 // This needs a strategy that keeps message ids. Under ack, or with AtLeastOnce, the sink skips no
 // tuple, reads nothing back, and adds neither of the two headers below.
 //
-// The header Askback-Tuple names the run and the tuple of a message. A task reads the stream back
+// The header Askback-Tuple names the run and the tuple of a message, and the checksum of its channel
+// there. A task fails if its own tuples have another one. It reads the stream back
 // when it is restored in a new process, and when half the duplicate window has passed since its
 // last acknowledgement: answers may have been lost, or it may have been replaced. It asks the
 // leader for each message since its snapshot, of any publisher. A replay publishes in order the

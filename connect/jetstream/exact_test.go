@@ -82,7 +82,7 @@ func (g *stage) start(denied ...string) {
 
 // An actor is an incarnation of a sink's task. The value of a tuple is its number.
 type actor struct {
-	*writer[Message]
+	*publisher
 	g     *stage
 	input string
 	given bool // its messages have IDs of their own
@@ -91,7 +91,7 @@ type actor struct {
 // task begins an incarnation, with a snapshot or without.
 func (g *stage) task(index int, incarnation msgid.Incarnation, snapshot ...[]byte) *actor {
 	g.Helper()
-	a := &actor{writer: Sink(g.config, func(m Message) Message { return m }).New().(*writer[Message]), g: g, input: "in"}
+	a := &actor{publisher: newPublisher(g.config, newRun(), true), g: g, input: "in"}
 	if g.factory != nil {
 		a.run = g.factory
 	}
@@ -106,6 +106,8 @@ func (g *stage) task(index int, incarnation msgid.Incarnation, snapshot ...[]byt
 	}
 	return a
 }
+
+func (a *actor) Write(ctx context.Context, m Message) error { return a.publish(ctx, a.id, m) }
 
 func (a *actor) tuple(n int) (msgid.ID, Message) {
 	m := Message{Data: fmt.Appendf(nil, "%s%d-%d", a.input, a.task.Alias.Index, n)}

@@ -15,11 +15,12 @@ import (
 )
 
 // publish publishes the message of a tuple, and waits while too much is without an acknowledgement.
-func (s *sink) publish(ctx context.Context, id msgid.ID, msg Message) error {
-	if s.lineage.Pending != nil || s.left {
-		if err := s.goOn(ctx); err != nil {
-			return err
-		}
+func (s *publisher) publish(ctx context.Context, id msgid.ID, msg Message) error {
+	if s.left { // a job may have begun from the savepoint
+		s.left, s.ledger.stale = false, true
+	}
+	if err := s.Own(ctx); err != nil {
+		return err
 	}
 	s.begin(false)
 	if !s.AtLeastOnce {
@@ -63,7 +64,7 @@ func (s *sink) publish(ctx context.Context, id msgid.ID, msg Message) error {
 var once = jetstream.WithRetryAttempts(0)
 
 // send publishes a message. A connection that is away would keep it, for however long.
-func (s *sink) send(m *outgoing) {
+func (s *publisher) send(m *outgoing) {
 	m.ack, m.fail, m.left, m.sent = nil, nil, false, s.now()
 	if s.Conn.IsReconnecting() {
 		m.err = errAway
@@ -78,7 +79,7 @@ func (s *sink) send(m *outgoing) {
 // settle takes acknowledgements, in order, and waits until at most so many messages are without. A failure, or
 // silence, has all that is pending sent again, after a pause. It returns an outage when Timeout has passed, and ctx's error
 // when that has ended.
-func (s *sink) settle(ctx context.Context, most int) error {
+func (s *publisher) settle(ctx context.Context, most int) error {
 	s.heard = time.Now()
 	pauses := newPauses()
 	for len(s.pending) > 0 {
@@ -116,7 +117,7 @@ func (s *sink) settle(ctx context.Context, most int) error {
 }
 
 // answer returns the stream's answer to a message, and waits for it if it must. Without one it returns nil twice.
-func (s *sink) answer(ctx context.Context, m *outgoing, wait bool) (*jetstream.PubAck, error) {
+func (s *publisher) answer(ctx context.Context, m *outgoing, wait bool) (*jetstream.PubAck, error) {
 	if m.err != nil {
 		return nil, m.err
 	}
@@ -145,7 +146,7 @@ func (s *sink) answer(ctx context.Context, m *outgoing, wait bool) (*jetstream.P
 }
 
 // acknowledged takes an acknowledgement, unless it shows that the sink must not go on.
-func (s *sink) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
+func (s *publisher) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
 	switch {
 	case s.Domain != "" && ack.Domain != s.Domain:
 		return fmt.Errorf("%w: a stream of the same name in domain %q takes the subject too: give each its own subjects", ErrUnfit, ack.Domain)
@@ -165,7 +166,7 @@ func (s *sink) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
 }
 
 // harvest takes the answers that have come, and stops waiting for the others.
-func (s *sink) harvest() (fatal error) {
+func (s *publisher) harvest() (fatal error) {
 	left := s.pending[:0]
 	for _, m := range s.pending {
 		ack, err := s.answer(context.Background(), &m, false)
@@ -195,7 +196,7 @@ func (s *sink) harvest() (fatal error) {
 }
 
 // resend sends again, in order, what is pending and is not in the stream.
-func (s *sink) resend(ctx context.Context) error {
+func (s *publisher) resend(ctx context.Context) error {
 	if err := s.harvest(); err != nil || len(s.pending) == 0 {
 		return err
 	}
@@ -204,6 +205,9 @@ func (s *sink) resend(ctx context.Context) error {
 		err := s.look(ctx)
 		if s.heard = heard; err != nil {
 			return err
+		}
+		if s.failed != nil {
+			return s.failed
 		}
 		before := len(s.pending)
 		s.pending = slices.DeleteFunc(s.pending, func(m outgoing) bool { return s.ledger.Stored.Contains(m.id) })
@@ -225,7 +229,7 @@ func (s *sink) resend(ctx context.Context) error {
 }
 
 // patiently calls f until it succeeds, there is no hope, or Timeout has passed without progress.
-func (s *sink) patiently(ctx context.Context, f func() error) error {
+func (s *publisher) patiently(ctx context.Context, f func() error) error {
 	s.heard = time.Now()
 	for pauses := newPauses(); ; {
 		err := f()
@@ -237,15 +241,17 @@ func (s *sink) patiently(ctx context.Context, f func() error) error {
 
 // hopeless reports whether this incarnation need not try again.
 func hopeless(err error) bool {
-	return errors.Is(err, bolt.ErrOutputExists) || errors.Is(err, ErrUnsure) || errors.Is(err, ErrUnfit) || errors.Is(err, errRival) ||
+	return bolt.IsPermanent(err) || errors.Is(err, bolt.ErrOutputExists) || errors.Is(err, ErrUnsure) || errors.Is(err, ErrUnfit) || errors.Is(err, errRival) ||
 		errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, jetstream.ErrStreamNotFound)
 }
 
 // failure is the error for a message that the sink gives up, through no fault of its tuple.
-func (s *sink) failure(ctx context.Context, m *outgoing, err error) error {
+func (s *publisher) failure(ctx context.Context, m *outgoing, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case s.failed != nil:
+		return s.failed
 	case errors.Is(err, nats.ErrConnectionClosed) && s.Conn.LastError() != nil:
 		return bolt.Permanent(s.rejected(m, fmt.Errorf("%w (its last error: %v)", err, s.Conn.LastError())))
 	case errors.Is(err, jetstream.ErrStreamNotFound), errors.Is(err, errRival): // the next incarnation finds out
@@ -259,13 +265,13 @@ func (s *sink) failure(ctx context.Context, m *outgoing, err error) error {
 }
 
 // forbidden adds to an error that the connection may not publish to a subject, if that is so.
-func (s *sink) forbidden(err error, subject string) error {
+func (s *publisher) forbidden(err error, subject string) error {
 	if denies(s.Conn.LastError(), subject) {
 		return fmt.Errorf("%w: the server has refused subject %s: permit the user to publish to it", err, subject)
 	}
 	return err
 }
 
-func (s *sink) rejected(m *outgoing, err error) error {
+func (s *publisher) rejected(m *outgoing, err error) error {
 	return &RejectedError{Stream: s.Stream, Subject: m.Subject, ID: fmt.Sprintf("tuple %v", m.id), Err: err}
 }

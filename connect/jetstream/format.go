@@ -157,59 +157,35 @@ func (r *valueReader) reject(ctx context.Context, cause error) error {
 // A value that f cannot encode follows the sink's error policy. In all else it is Sink, which can
 // also set a subject, headers and an id for each value. Make a new one for each run.
 func Write[T any](c SinkConfig, f format.Format[T]) stream.Sink[T] {
-	return &formattedSink[T]{SinkConfig: c, run: newRun(), format: f}
+	return &formattedSink[T]{c, newRun(), f}
 }
 
 type formattedSink[T any] struct {
-	SinkConfig
+	config SinkConfig
 	run    *run
 	format format.Format[T]
 }
 
 // New returns the writer of one task.
 func (s *formattedSink[T]) New() stream.Writer[T] {
-	w := &valueWriter[T]{}
-	w.SinkConfig, w.run, w.message = s.SinkConfig, s.run, func(data []byte) Message { return Message{Data: data} }
+	var encoder format.Encoder[T]
+	var value T // here, so that it is not allocated for each message
+	var data []byte
+	p := newPublisher(s.config, s.run, true)
 	switch {
 	case s.format == nil:
-		w.unfit = errFormat
-	case s.Subject == "":
-		w.unfit = errors.New("jetstream: SinkConfig.Subject is missing: Write publishes to it")
+		p.unfit = errFormat
+	case p.Subject == "":
+		p.unfit = errors.New("jetstream: SinkConfig.Subject is missing: Write publishes to it")
 	default:
-		w.encoder, w.unfit = s.format.NewEncoder()
+		encoder, p.unfit = s.format.NewEncoder()
 	}
-	return w
-}
-
-// valueWriter is one task's part of the sink of Write.
-type valueWriter[T any] struct {
-	writer[[]byte]
-	encoder format.Encoder[T]
-	unfit   error
-	value   T // a field, so that it is not allocated for each message
-	data    []byte
-}
-
-// Verify implements bolt.Verifier.
-func (w *valueWriter[T]) Verify(s bolt.Strategy) error {
-	return errors.Join(w.unfit, w.writer.Verify(s))
-}
-
-// Prepare checks that the stream is there and fit.
-func (w *valueWriter[T]) Prepare(ctx bolt.Context) error {
-	if w.unfit != nil {
-		return bolt.Permanent(w.unfit)
-	}
-	return w.writer.Prepare(ctx)
-}
-
-// Write publishes a value.
-func (w *valueWriter[T]) Write(ctx context.Context, v T) error {
-	w.value = v
-	data, err := w.encoder.Append(ctx, w.data[:0], &w.value)
-	if w.value = *new(T); err != nil {
-		return fmt.Errorf("jetstream: stream %s: encode tuple %v: %w", w.Stream, w.id, err)
-	}
-	w.data = data
-	return w.writer.Write(ctx, data)
+	return &writer[T]{p, func(ctx context.Context, v T) (err error) {
+		value = v
+		data, err = encoder.Append(ctx, data[:0], &value)
+		if value = *new(T); err != nil {
+			return fmt.Errorf("jetstream: stream %s: encode tuple %v: %w", p.Stream, p.id, err)
+		}
+		return p.publish(ctx, p.id, Message{Data: data})
+	}}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
@@ -46,6 +47,7 @@ type ledger struct {
 	Blind  bool `json:",omitempty"` // an earlier incarnation may have published anything above Seen
 
 	Stored tuples
+	Sums   sink.Sums `json:",omitempty"`
 	// Unanswered are the tuples whose messages were sent, and neither acknowledged nor refused nor
 	// found: at most SinkConfig.InFlight.
 	Unanswered map[tupleID]unanswered `json:",omitempty"`
@@ -152,6 +154,7 @@ func (l *ledger) found(id msgid.ID) {
 func (l *ledger) acknowledged(m *outgoing, ack *jetstream.PubAck, prompt bool) {
 	_, resent := l.Unanswered[tupleID(m.id)]
 	l.found(m.id)
+	l.Sums.Note(m.check)
 	seq := msgid.Range{First: msgid.Seq(ack.Sequence), Last: msgid.Seq(ack.Sequence)}
 	if ack.Duplicate {
 		l.explain(seq)

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
@@ -21,8 +22,9 @@ import (
 type outgoing struct {
 	*nats.Msg
 	id    msgid.ID
-	given bool // its Nats-Msg-Id is not the sink's
-	alone bool // nothing else is in flight, so its tuple can fail by itself
+	check gather.Check // after its tuple; zero if it has none
+	given bool         // its Nats-Msg-Id is not the sink's
+	alone bool         // nothing else is in flight, so its tuple can fail by itself
 
 	sent instant
 	ack  <-chan *jetstream.PubAck
@@ -69,7 +71,7 @@ func checkUnaltered(m *Message) error {
 }
 
 // compose makes the message of a tuple. An error is the tuple's fault.
-func (s *sink) compose(id msgid.ID, msg Message) (m outgoing, err error) {
+func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 	msg.Subject = cmp.Or(msg.Subject, s.Subject)
 	if err := checkSubject(msg.Subject); err != nil {
 		return m, fmt.Errorf("nothing can be published to subject %.80q: %w", msg.Subject, err)
@@ -80,6 +82,10 @@ func (s *sink) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 		}
 	}
 	m = outgoing{id: id, given: msg.ID != "", alone: s.InFlight == 1}
+	if k := s.Here(); k.Last == id && !s.AtLeastOnce && rules.Rules(s.task.Rules).ProvesOutput() {
+		m.check = k
+		s.recent.Note(k)
+	}
 	header := maps.Clone(msg.Header)
 	for name := range header {
 		switch {
@@ -103,7 +109,7 @@ func (s *sink) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 }
 
 // label sets the sink's headers, in place of those that a copied message has.
-func (s *sink) label(m *outgoing, given string) {
+func (s *publisher) label(m *outgoing, given string) {
 	values := make([]string, 3)
 	values[0], values[1] = s.Stream, given
 	m.Header[jetstream.ExpectedStreamHeader] = values[0:1:1]
@@ -118,7 +124,7 @@ func (s *sink) label(m *outgoing, given string) {
 		if s.origin.header != nil {
 			m.Header[originHeader] = s.origin.header
 		}
-		values[2] = mark{s.signature, s.ledger.Start, id}.String()
+		values[2] = mark{s.signature, s.ledger.Start, id, m.check.Sum, m.check.Last.Seq != 0}.String()
 		m.Header[markHeader] = values[2:3:3]
 	}
 	if values[1] != "" {
@@ -160,12 +166,17 @@ type mark struct {
 	signature uint64 // of the run and the task
 	start     uint64 // ledger.Start
 	id        string // the tuple's
+	sum       uint32 // of its channel, after it
+	summed    bool   // there is a sum
 }
 
 func (m mark) String() string {
 	b := strconv.AppendUint(make([]byte, 0, 96), m.signature, 36)
 	b = strconv.AppendUint(append(b, '/'), m.start, 36)
-	return string(append(append(b, '/'), m.id...))
+	if b = append(append(b, '/'), m.id...); m.summed {
+		b = strconv.AppendUint(append(b, '/'), uint64(m.sum), 36)
+	}
+	return string(b)
 }
 
 // markOf reads the mark of a message.
@@ -176,7 +187,9 @@ func markOf(h nats.Header) (m mark, ok bool) {
 		return m, false
 	}
 	var err1, err2 error
-	m.id = id
+	id, text, _ := strings.Cut(id, "/")
+	sum, err := strconv.ParseUint(text, 36, 32)
+	m.id, m.sum, m.summed = id, uint32(sum), err == nil
 	m.signature, err1 = strconv.ParseUint(signature, 36, 64)
 	m.start, err2 = strconv.ParseUint(start, 36, 64)
 	return m, err1 == nil && err2 == nil

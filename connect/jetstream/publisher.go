@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,29 +15,32 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
-	"github.com/askback/askback/internal/connector/lineage"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
 
-// sink publishes the messages of one task. It is the core of both forms. This file has its life,
+// A publisher publishes the messages of one task. It is the core of both forms. This file has its life,
 // flight.go the messages on their way, readback.go how it learns what the stream has, ledger.go
 // what it has learnt, and rival.go how it notices another job.
 //
 // Invariant: a message that was taken and is not pending is in the stream, or its tuple has failed.
-type sink struct {
+type publisher struct {
+	sink.Runtime
 	SinkConfig
-	run  *run
-	task bolt.Task
+	run   *run
+	task  bolt.Task
+	unfit error    // why no message can be made
+	id    msgid.ID // of a typed sink's next value
 
-	lineage  lineage.Lineage
 	origin   origin // of its messages
 	cut      cut    // of the savepoint, while the task is pending or unproven
 	unproven bool   // it has taken over, and is yet to see that no other job has published since the cut
 	left     bool   // a savepoint was taken since its last message
-	replaced bool   // it has read a message of a later plan
+	failed   error  // it has read a message of a later plan, or of another tuple than its own
+	recent   sink.Recent
 	watch    watch
 
 	leader  *streamLeader
@@ -48,12 +52,13 @@ type sink struct {
 	warned  bool                     // see warnOfOrder
 	highest map[msgid.Channel]uint64 // see noteStored
 
-	ledger    *ledger
-	signature uint64 // see mark
-	begun     bool   // it is decided which ledger counts
-	unmarked  *unmarked
-	adopted   instant   // when it was decided: this incarnation was the newest then
-	rivalled  time.Time // until when the incarnation before may publish without having noticed this one
+	ledger     *ledger
+	signature  uint64 // see mark
+	begun      bool   // it is decided which ledger counts
+	unmarked   *unmarked
+	toldUnread bool      // see warnUnread
+	adopted    instant   // when it was decided: this incarnation was the newest then
+	rivalled   time.Time // until when the incarnation before may publish without having noticed this one
 
 	// What the server has said last.
 	ahead       instant       // how far its clock is
@@ -63,6 +68,7 @@ type sink struct {
 	blockLength uint64        // see blockOf
 	server      string        // its id
 	async       bool          // the stream acknowledges a message before it has written it
+	forgets     bool          // it removes a message when that is consumed
 	denied      bool          // the stream must not be read
 }
 
@@ -79,7 +85,7 @@ type run struct {
 	js jetstream.JetStream
 	// ended has the ledger of each task's last incarnation. With it the next one knows what was
 	// published even where the stream has not kept it.
-	ended map[taskName]bequest
+	ended map[taskName]endedTask
 	end   sighting // of the stream, when the first task began
 }
 
@@ -89,12 +95,12 @@ type taskName struct {
 	alias    msgid.Alias
 }
 
-type bequest struct {
+type endedTask struct {
 	from   msgid.Incarnation
 	ledger *ledger
 }
 
-func newRun() *run { return &run{resendAfter: 2 * time.Second, ended: map[taskName]bequest{}} }
+func newRun() *run { return &run{resendAfter: 2 * time.Second, ended: map[taskName]endedTask{}} }
 
 func (r *run) publisher(of *streamLeader) (js jetstream.JetStream, err error) {
 	r.mu.Lock()
@@ -135,26 +141,19 @@ func newLedger(t bolt.Task) *ledger {
 	return &ledger{Topology: t.Topology, Run: t.Run, first: first, stale: !first, Blind: !first}
 }
 
-var errMessage = errors.New("jetstream: the function that makes messages is nil: give one")
+// Verify refuses settings that cannot work, and a strategy under which messages would be dropped.
+func (s *publisher) Verify(of bolt.Strategy) error { return errors.Join(s.unfit, s.verify(of)) }
 
-// verify is for Verify; made reports whether there is a function that makes messages.
-func (s *sink) verify(of bolt.Strategy, made bool) error {
-	if !made {
-		return errMessage
-	}
-	return s.SinkConfig.verify(of)
-}
+// Identify implements stream.Identifier.
+func (s *publisher) Identify(id msgid.ID) { s.id = id }
 
-// prepare checks that the stream is there and fit.
-func (s *sink) prepare(ctx bolt.Context, made bool) (err error) {
-	if !made {
-		return bolt.Permanent(errMessage)
-	}
-	if err := s.normalize(); err != nil {
+// Prepare checks that the stream is there and fit.
+func (s *publisher) Prepare(ctx bolt.Context) (err error) {
+	if err := cmp.Or(s.unfit, s.normalize()); err != nil {
 		return bolt.Permanent(err)
 	}
-	s.task = ctx.Task()
-	s.lineage.Prepare(ctx, "jetstream", s)
+	s.task, s.recent = ctx.Task(), sink.Recent{}
+	s.Attach(ctx, "jetstream", s)
 	// Where an id may come again with another tuple, to skip by it would lose that tuple. InFlight stays
 	// as it is: verify has made sure of snapshots, and these wait for all acknowledgements.
 	if under := s.task.Strategy; under.Name != "" && !under.KeepsIDs() {
@@ -169,6 +168,10 @@ func (s *sink) prepare(ctx bolt.Context, made bool) (err error) {
 	}
 	switch err := s.patiently(context.Background(), s.check); {
 	case err == nil:
+		if s.forgets && !s.AtLeastOnce && !s.RiskDuplicates {
+			s.toldUnread = true
+			gather.Warn(ctx, s.task.Alias.Operator, "stream "+s.Stream+" removes messages when they are consumed, "+cannotTell)
+		}
 		if s.async {
 			gather.Warn(ctx, s.task.Alias.Operator, "stream "+s.Stream+" has persist_mode async, so it loses acknowledged messages when its server is killed, "+
 				"and they are not published again: publish to a stream without it")
@@ -186,7 +189,7 @@ func (s *sink) prepare(ctx bolt.Context, made bool) (err error) {
 }
 
 // check asks the server about the stream.
-func (s *sink) check() error {
+func (s *publisher) check() error {
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
 	info, err := s.describe(ctx)
@@ -194,6 +197,7 @@ func (s *sink) check() error {
 		return err
 	}
 	s.run.firstEnd(info)
+	s.forgets = info.Config.Retention != jetstream.LimitsPolicy
 	s.async = info.Config.PersistMode != jetstream.DefaultPersistMode
 	if l := s.ledger; l.first && !l.Placed {
 		l.Placed, l.Start, l.Seen, l.Sure, l.Server = true, info.State.LastSeq, info.State.LastSeq, instantOf(info.TimeStamp), s.memoryOf(info)
@@ -211,14 +215,13 @@ func (s *sink) check() error {
 	return err
 }
 
-// Restore takes the ledger of a snapshot, or the inherited one if that knows as much, and reads the stream back from
+// Recover takes the ledger of a snapshot, or the inherited one if that knows as much, and reads the stream back from
 // where it ends.
-func (s *sink) Restore(data []byte) error {
-	data, err := s.lineage.Unwrap(data)
+func (s *publisher) Recover(data []byte) error {
 	switch {
-	case err != nil || s.AtLeastOnce:
-		return err
-	case s.lineage.Pending != nil:
+	case s.AtLeastOnce:
+		return nil
+	case s.Pending != nil:
 		return s.restoreCut(data)
 	}
 	if len(data) == 0 { // of release 0.1
@@ -244,7 +247,7 @@ func (s *sink) Restore(data []byte) error {
 }
 
 // begin goes on without the ledger of a snapshot. Unmarked reports whether there is one of release 0.1.
-func (s *sink) begin(unmarked bool) {
+func (s *publisher) begin(unmarked bool) {
 	if s.begun {
 		return
 	}
@@ -256,11 +259,12 @@ func (s *sink) begin(unmarked bool) {
 }
 
 // adopt makes the ledger the one that counts.
-func (s *sink) adopt(searches bool) {
+func (s *publisher) adopt(searches bool) {
 	s.begun, s.adopted = true, s.now()
 	s.signature = s.ledger.Run ^ tuple.Hash([]byte(s.task.Topology+"/"+s.task.Alias.String()))
 	s.origin = s.ownOrigin()
-	s.watch.on = s.lineage.Moved() || s.task.Incarnation > 1 // no snapshot tells whether it has left a savepoint
+	s.failed = cmp.Or(s.failed, s.Expect(s.ledger.Sums, skipsNothing))
+	s.watch.on = s.Moved() || s.task.Incarnation > 1 // no snapshot tells whether it has left a savepoint
 	if searches || !rules.Rules(s.task.Rules).MarksMessages() && s.task.Incarnation > 1 {
 		s.unmarked = &unmarked{searched: map[msgid.Channel]bool{}, ids: map[uint64]bool{}}
 	}
@@ -269,15 +273,11 @@ func (s *sink) adopt(searches bool) {
 	}
 }
 
-// Snapshot waits until everything that it covers is acknowledged: that is not consumed again. It keeps the ledger.
-func (s *sink) Snapshot() ([]byte, error) {
-	if s.lineage.Pending != nil {
-		return s.lineage.Wrap(json.Marshal(s.cut))
+// Checkpoint waits until all that the snapshot covers is acknowledged: that is not consumed again.
+func (s *publisher) Checkpoint() ([]byte, error) {
+	if s.Pending != nil {
+		return json.Marshal(s.cut)
 	}
-	return s.lineage.Wrap(s.snapshot())
-}
-
-func (s *sink) snapshot() ([]byte, error) {
 	if err := s.settle(context.Background(), 0); err != nil || s.AtLeastOnce {
 		return nil, err
 	}
@@ -296,7 +296,7 @@ func (s *sink) snapshot() ([]byte, error) {
 }
 
 // current returns the ledger for a snapshot, as of now if the server answers.
-func (s *sink) current() *ledger {
+func (s *publisher) current() *ledger {
 	if s.ledger.stale || len(s.ledger.Unanswered) > 0 {
 		return s.ledger
 	}
@@ -317,8 +317,8 @@ func (s *sink) current() *ledger {
 }
 
 // WrittenIDs implements gather.Eager.
-func (s *sink) WrittenIDs(ctx context.Context) (msgid.Set, error) {
-	if s.AtLeastOnce || s.lineage.Pending != nil {
+func (s *publisher) WrittenIDs(ctx context.Context) (msgid.Set, error) {
+	if s.AtLeastOnce || s.Pending != nil {
 		return msgid.Set{}, nil
 	}
 	if s.begin(false); s.ledger.stale {
@@ -339,22 +339,22 @@ func (s *sink) WrittenIDs(ctx context.Context) (msgid.Set, error) {
 }
 
 // UnsureOfWritten is for gather.Unsure. Messages of release 0.1 with IDs of their own do not name their tuples.
-func (s *sink) UnsureOfWritten() bool {
+func (s *publisher) UnsureOfWritten() bool {
 	return !s.AtLeastOnce && s.ledger != nil && (s.ledger.Doubt != nil || s.unmarked != nil && s.unmarked.ends != nil && s.unmarked.ends.Empty())
 }
 
 // Finish waits for the last acknowledgements.
-func (s *sink) Finish(ctx context.Context, _ bolt.Emitter) error { return s.settle(ctx, 0) }
+func (s *publisher) Finish(ctx context.Context, _ bolt.Emitter) error { return s.settle(ctx, 0) }
 
 // Close leaves the ledger to the next incarnation.
-func (s *sink) Close() error {
-	if s.ledger == nil || s.AtLeastOnce || s.js == nil || s.lineage.Pending != nil {
+func (s *publisher) Close() error {
+	if s.ledger == nil || s.AtLeastOnce || s.js == nil || s.Pending != nil || s.failed != nil {
 		return nil
 	}
 	_ = s.harvest() // the next incarnation gets the same answer
 	s.run.mu.Lock()
 	defer s.run.mu.Unlock()
-	s.run.ended[taskName{s.task.Topology, s.task.Alias}] = bequest{s.task.Incarnation, s.ledger}
+	s.run.ended[taskName{s.task.Topology, s.task.Alias}] = endedTask{s.task.Incarnation, s.ledger}
 	s.js = nil
 	return nil
 }

@@ -1,9 +1,11 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -11,6 +13,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
@@ -25,14 +29,14 @@ var ErrUnsure = errors.New("jetstream: the message may have been published befor
 var errRival = errors.New("somebody else has published messages that cannot be read back: the task begins again, to make sure that it was not replaced")
 
 // now returns the server's time.
-func (s *sink) now() instant { return instant(time.Now().UnixNano()) + s.ahead }
+func (s *publisher) now() instant { return instant(time.Now().UnixNano()) + s.ahead }
 
 // remembers reports whether the stream will drop a message that is sent now, if it has taken the same
 // one after some instant. The other half of its window is for the message's way.
-func (s *sink) remembers(since instant) bool { return s.now()-since < instant(s.window/2) }
+func (s *publisher) remembers(since instant) bool { return s.now()-since < instant(s.window/2) }
 
 // describe asks the stream's leader for its settings and its state.
-func (s *sink) describe(ctx context.Context) (*jetstream.StreamInfo, error) {
+func (s *publisher) describe(ctx context.Context) (*jetstream.StreamInfo, error) {
 	if !s.Conn.IsConnected() && !s.Conn.IsClosed() {
 		return nil, errAway
 	}
@@ -53,7 +57,7 @@ func (s *sink) describe(ctx context.Context) (*jetstream.StreamInfo, error) {
 
 // memoryOf names the memory in which a stream keeps the ids of its duplicate window: the life of
 // the server, or in a cluster the term of the leader.
-func (s *sink) memoryOf(info *jetstream.StreamInfo) string {
+func (s *publisher) memoryOf(info *jetstream.StreamInfo) string {
 	if c := info.Cluster; c != nil && c.Name != "" {
 		if c.LeaderSince == nil {
 			return c.Leader
@@ -65,7 +69,7 @@ func (s *sink) memoryOf(info *jetstream.StreamInfo) string {
 
 // admit reports whether a message is to be sent: its tuple is not in the stream. It reads the stream
 // back if it must.
-func (s *sink) admit(ctx context.Context, m *outgoing) (send bool, err error) {
+func (s *publisher) admit(ctx context.Context, m *outgoing) (send bool, err error) {
 	if s.unproven {
 		if err := s.comeFirst(ctx, m); err != nil {
 			return false, err
@@ -86,8 +90,8 @@ func (s *sink) admit(ctx context.Context, m *outgoing) (send bool, err error) {
 			}
 		}
 	}
-	if s.replaced {
-		return false, s.lineage.Replaced("stream " + s.Stream)
+	if s.failed != nil {
+		return false, s.failed
 	}
 	if l.Stored.Contains(m.id) || s.unmarked.has(m) {
 		return false, nil
@@ -99,7 +103,7 @@ func (s *sink) admit(ctx context.Context, m *outgoing) (send bool, err error) {
 }
 
 // vouch returns ErrUnsure if the stream might take a message for the second time.
-func (s *sink) vouch(m *outgoing) error {
+func (s *publisher) vouch(m *outgoing) error {
 	since := s.ledger.doubted(m.id)
 	if since == 0 || s.remembers(since) || s.RiskDuplicates {
 		return nil
@@ -114,7 +118,7 @@ func (s *sink) vouch(m *outgoing) error {
 }
 
 // lookFor reads back what must be known before a message is sent.
-func (s *sink) lookFor(ctx context.Context, m *outgoing) error {
+func (s *publisher) lookFor(ctx context.Context, m *outgoing) error {
 	info, err := s.describe(ctx)
 	if err != nil {
 		return err
@@ -139,7 +143,7 @@ func (s *sink) lookFor(ctx context.Context, m *outgoing) error {
 }
 
 // look reads the stream back.
-func (s *sink) look(ctx context.Context) error {
+func (s *publisher) look(ctx context.Context) error {
 	info, err := s.describe(ctx)
 	if err != nil {
 		return err
@@ -148,7 +152,7 @@ func (s *sink) look(ctx context.Context) error {
 }
 
 // readBack reads from where the ledger ends to the stream's end. After an error it goes on where it was.
-func (s *sink) readBack(ctx context.Context, info *jetstream.StreamInfo) error {
+func (s *publisher) readBack(ctx context.Context, info *jetstream.StreamInfo) error {
 	l, state, server := s.ledger, &info.State, s.Conn.ConnectedServerId()
 	if !l.Placed {
 		if err := s.place(ctx, info); err != nil {
@@ -188,6 +192,9 @@ func (s *sink) readBack(ctx context.Context, info *jetstream.StreamInfo) error {
 		return err
 	}
 	hidden = l.read(state.LastSeq, between(l.Seen, state.LastSeq), true) || hidden // nothing, if reading is permitted
+	if hidden && l.stale {
+		s.warnUnread()
+	}
 	l.readAll(instantOf(info.TimeStamp), memory, lossy)
 	if s.server = server; silent && hidden && !s.RiskDuplicates {
 		l.Shared = true
@@ -197,7 +204,7 @@ func (s *sink) readBack(ctx context.Context, info *jetstream.StreamInfo) error {
 }
 
 // permitted calls f, unless reading is known not to be permitted. That is no error.
-func (s *sink) permitted(f func() error) error {
+func (s *publisher) permitted(f func() error) error {
 	if s.denied {
 		return nil
 	}
@@ -209,7 +216,7 @@ func (s *sink) permitted(f func() error) error {
 }
 
 // reread reads what an earlier incarnation was not permitted to.
-func (s *sink) reread(ctx context.Context) error {
+func (s *publisher) reread(ctx context.Context) error {
 	l := s.ledger
 	d := l.Doubt
 	if d == nil || !d.Denied {
@@ -233,9 +240,12 @@ func (s *sink) reread(ctx context.Context) error {
 }
 
 // note enters the task's own messages in the ledger, and returns how many they are.
-func (s *sink) note(found []sighting) (own int) {
+func (s *publisher) note(found []sighting) (own int) {
+	s.compare(found)
 	for _, m := range found {
-		s.replaced = s.replaced || s.precedes(m)
+		if s.precedes(m) {
+			s.failed = s.Replaced("stream " + s.Stream)
+		}
 		if mark, ok := markOf(m.header); ok && mark.signature == s.signature {
 			if id, err := msgid.ParseID(mark.id); err == nil {
 				s.ledger.found(id)
@@ -246,13 +256,46 @@ func (s *sink) note(found []sighting) (own int) {
 	return own
 }
 
+// skipsNothing is the setting with which a sink goes on whose tuples are not those in the stream.
+const skipsNothing = "AtLeastOnce"
+
+// compare has the checksums of the task's own messages compared with those of its tuples.
+func (s *publisher) compare(found []sighting) {
+	var sums sink.Sums
+	for _, m := range found {
+		mark, ok := markOf(m.header)
+		id, err := msgid.ParseID(mark.id)
+		if !ok || err != nil || !mark.summed || mark.signature != s.signature {
+			continue
+		}
+		k := gather.Check{Last: id, Sum: mark.sum}
+		if s.failed == nil && s.recent.Contradicts(k) {
+			s.failed = s.Diverged(id, skipsNothing)
+		}
+		sums.Note(k)
+		s.ledger.Sums.Note(k)
+	}
+	s.failed = cmp.Or(s.failed, s.Expect(sums, skipsNothing))
+}
+
+// warnUnread tells, once, that a restored task has met what it cannot compare.
+func (s *publisher) warnUnread() {
+	if !s.toldUnread && !s.RiskDuplicates {
+		s.toldUnread = true
+		slog.Warn("jetstream: messages since the sink's snapshot are gone or may not be read, "+cannotTell, "stream", s.Stream)
+	}
+}
+
+const cannotTell = "so the sink cannot notice a log that went back, a program that was changed without a drain, or a second job from its state, " +
+	"and may then publish values twice: let the stream keep its messages and the sink read them, or accept that with SinkConfig.RiskDuplicates"
+
 // clockSlack is how far the clocks of two workers may differ.
 const clockSlack = instant(time.Minute)
 
 // place finds where the run began, for a task that was restarted before its first snapshot. Going
 // back from the end, the first of these tells: a message of its own, one of an earlier run, one that
 // is older than the run.
-func (s *sink) place(ctx context.Context, info *jetstream.StreamInfo) error {
+func (s *publisher) place(ctx context.Context, info *jetstream.StreamInfo) error {
 	l := s.ledger
 	if s.unmarked != nil { // findUnmarked does the search
 		l.Placed, l.Seen, l.Sure = true, info.State.LastSeq, instantOf(info.TimeStamp)
@@ -283,7 +326,7 @@ func (s *sink) place(ctx context.Context, info *jetstream.StreamInfo) error {
 }
 
 // tupleOf returns the tuple that a message's Nats-Msg-Id names, if a sink of this topology has made that.
-func (s *sink) tupleOf(h nats.Header) (id msgid.ID, ok bool) {
+func (s *publisher) tupleOf(h nats.Header) (id msgid.ID, ok bool) {
 	topology, rest, _ := strings.Cut(h.Get(jetstream.MsgIDHeader), "/")
 	text, _, ok := strings.Cut(rest, "/")
 	if !ok || topology != s.task.Topology {
@@ -310,7 +353,7 @@ func hashOfID(h nats.Header) uint64 { return tuple.Hash([]byte(h.Get(jetstream.M
 
 // findUnmarked searches for the messages of a channel, given that of its first tuple after the
 // snapshot. They follow that of an earlier tuple; where that cannot be told, they begin with this one.
-func (s *sink) findUnmarked(ctx context.Context, info *jetstream.StreamInfo, first *outgoing) error {
+func (s *publisher) findUnmarked(ctx context.Context, info *jetstream.StreamInfo, first *outgoing) error {
 	channel, last := first.id.Channel, info.State.LastSeq
 	numbered := !first.given && first.id.Seq > 1
 	var anchor sighting
@@ -327,7 +370,11 @@ func (s *sink) findUnmarked(ctx context.Context, info *jetstream.StreamInfo, fir
 		}
 		return s.forward(ctx, ">", anchor.seq-min(anchor.seq, 1), last, func(found []sighting, _ uint64, missing msgid.Ranges) {
 			holes = holes.Union(missing)
+			s.compare(found)
 			for _, m := range found {
+				if mark, _ := markOf(m.header); mark.summed && mark.signature != s.signature {
+					continue // from before a run with AtLeastOnce, whose snapshots are empty too: its id is void
+				}
 				if id, made := s.tupleOf(m.header); made && id.Channel == channel && numbered {
 					s.ledger.found(id)
 				} else if anchor.seq != 0 && !numbered {
@@ -352,7 +399,7 @@ const endSlack = instant(10 * time.Second)
 
 // findEnds searches for the last message of each channel, once. The drain of an upgrade must reach these, since values take
 // other channels afterwards. It goes back until it has them all, or is among messages that the task has consumed.
-func (s *sink) findEnds(ctx context.Context, consumed map[msgid.Channel]msgid.Seq) error {
+func (s *publisher) findEnds(ctx context.Context, consumed map[msgid.Channel]msgid.Seq) error {
 	if s.unmarked.ends != nil {
 		return nil
 	}

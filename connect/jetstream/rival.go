@@ -6,16 +6,82 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
 )
 
 // This file keeps two jobs of one lineage from publishing side by side. A stream has no owner, so they
 // can only find each other's messages. A job that began from a savepoint does not start to publish
-// behind another one, and of two that both publish the earlier one fails.
+// behind another one, and of two that both publish the earlier one fails. Two jobs from copies of one
+// log are the same run. They may both go on, until one finds a checksum that is not its own.
+
+// originHeader is the header that holds an origin. Only a sink that has moved sets it.
+const originHeader = "Askback-Sink"
+
+// An origin is a task, whichever plan of its job it is of.
+type origin struct {
+	sink  uint64 // the hash of its lasting name
+	floor msgid.Incarnation
+	run   uint64
+	index int
+
+	header []string
+	suffix string // of its Nats-Msg-Id: two starts from one savepoint may agree in all else
+}
+
+const originForm = "%x/%d/%x/%d"
+
+func (s *publisher) ownOrigin() origin {
+	o := origin{sink: tuple.Hash([]byte(s.Task().Topology + "/" + s.Name)), floor: s.Floor, run: s.ledger.Run, index: s.task.Alias.Index}
+	if s.Moved() {
+		o.run = s.Run
+		o.header, o.suffix = []string{fmt.Sprintf(originForm, o.sink, o.floor, o.run, o.index)}, suffixOf(o.run)
+	}
+	return o
+}
+
+// originOf returns the origin of a message; zero if it names none.
+func originOf(h nats.Header) (o origin) {
+	if text := h.Get(originHeader); text != "" {
+		if _, err := fmt.Sscanf(text, originForm, &o.sink, &o.floor, &o.run, &o.index); err != nil {
+			return origin{}
+		}
+	}
+	return o
+}
+
+// otherRun returns the origin of a message, and reports whether that is the same sink in another job or plan. The tasks
+// of one plan have a run each, so the message must have the task's cell, another floor, or an id of another topology.
+func (s *publisher) otherRun(own origin, m sighting) (o origin, is bool) {
+	if o = originOf(m.header); o.sink != own.sink || o.run == own.run {
+		return o, false
+	}
+	_, ofPlan := s.tupleOf(m.header)
+	made := strings.HasSuffix(m.header.Get(jetstream.MsgIDHeader), suffixOf(o.run))
+	return o, s.Has(o.index) || o.floor != own.floor || made && !ofPlan
+}
+
+func suffixOf(run uint64) string { return "." + strconv.FormatUint(run, 36) }
+
+// compare orders two runs by the second in which they began, and then by the age of their savepoints.
+func (o origin) compare(other origin) int {
+	return cmp.Or(stored.RunBegan(o.run).Compare(stored.RunBegan(other.run)), cmp.Compare(o.floor, other.floor))
+}
+
+// precedes reports whether a message, which may be older than the task, is that of a later job or plan.
+func (s *publisher) precedes(m sighting) bool {
+	other, is := s.otherRun(s.origin, m)
+	return is && s.origin.compare(other) < 0
+}
 
 // What one look at the stream reads at most, however much others have published.
 const (
@@ -54,31 +120,30 @@ func (w *watch) acknowledged(m *outgoing, ack *jetstream.PubAck, seen uint64) {
 
 // giveWay precedes a snapshot. It fails if a later job has published between the task's messages.
 // If the stream does not answer, the next snapshot asks again.
-func (s *sink) giveWay() error {
+func (s *publisher) giveWay() error {
 	w := &s.watch
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
 	found, err := s.sample(ctx, w.gaps[:w.n], w.subject)
 	if slices.ContainsFunc(found, s.yieldsTo) {
-		s.replaced = true
-		return s.lineage.Replaced("stream " + s.Stream)
+		s.failed = s.Replaced("stream " + s.Stream)
 	}
-	if err == nil {
+	if s.compare(found); err == nil {
 		w.n = 0
 	}
-	return nil
+	return s.failed
 }
 
 // yieldsTo reports whether a message that was published while the task ran is that of a later job.
 // Unlike precedes it decides for one of any two jobs.
-func (s *sink) yieldsTo(m sighting) bool {
+func (s *publisher) yieldsTo(m sighting) bool {
 	other, is := s.otherRun(s.origin, m)
-	return is && (!s.lineage.Moved() || cmp.Or(s.origin.compare(other), cmp.Compare(s.origin.run, other.run)) < 0)
+	return is && (!s.Moved() || cmp.Or(s.origin.compare(other), cmp.Compare(s.origin.run, other.run)) < 0)
 }
 
 // comeFirst precedes the first message of a task that has begun from a savepoint. Another job may have
-// published since Inspect, and the task would repeat that.
-func (s *sink) comeFirst(ctx context.Context, m *outgoing) error {
+// published since Survey, and the task would repeat that.
+func (s *publisher) comeFirst(ctx context.Context, m *outgoing) error {
 	var found []sighting
 	if err := s.patiently(ctx, func() error {
 		info, err := s.describe(ctx)
@@ -92,7 +157,7 @@ func (s *sink) comeFirst(ctx context.Context, m *outgoing) error {
 	if i := slices.IndexFunc(found, func(m sighting) bool { return s.rivals(s.origin, m) }); i >= 0 {
 		return bolt.Permanent(fmt.Errorf("sink %q: %w: stream %s has message %d of another run of job %q, and the savepoint has left it at %d. "+
 			"Go on with that run, or stop it and start from a savepoint with --write-again %[1]s",
-			s.task.Alias.Operator, bolt.ErrOutputExists, s.Stream, found[i].seq, s.lineage.Task().Job, s.cut.Seq))
+			s.task.Alias.Operator, bolt.ErrOutputExists, s.Stream, found[i].seq, s.Task().Job, s.cut.Seq))
 	}
 	s.unproven = false
 	return nil
@@ -100,7 +165,7 @@ func (s *sink) comeFirst(ctx context.Context, m *outgoing) error {
 
 // sample reads the messages in some gaps. If they are many it reads some, evenly spread, and a few in a
 // row on one subject, where the server passes over those of other publishers.
-func (s *sink) sample(ctx context.Context, gaps []gap, subject string) (found []sighting, err error) {
+func (s *publisher) sample(ctx context.Context, gaps []gap, subject string) (found []sighting, err error) {
 	var total uint64
 	for _, g := range gaps {
 		total += g.to - g.after
@@ -140,7 +205,7 @@ func locate(gaps []gap, i uint64) (gap, uint64) {
 }
 
 // follow reads the next messages on a subject after a sequence number, as many as there are and fit.
-func (s *sink) follow(ctx context.Context, subject string, after uint64, into []sighting) (err error) {
+func (s *publisher) follow(ctx context.Context, subject string, after uint64, into []sighting) (err error) {
 	for i := range into {
 		if into[i], err = s.next(ctx, subject, after+1); into[i].seq == 0 {
 			return err

@@ -42,10 +42,10 @@ var errDenied = errors.New("reading is not permitted")
 // getSubject is where a stream's leader answers for single messages. A consumer would be faster.
 // But a replica that lags may serve it, a work queue allows no second one, and under interest
 // retention it decides what is kept.
-func (s *sink) getSubject() string { return s.leader.prefix + "STREAM.MSG.GET." + s.Stream }
+func (s *publisher) getSubject() string { return s.leader.prefix + "STREAM.MSG.GET." + s.Stream }
 
 // next returns the first message on a subject from a sequence number on; one with number 0 if there is none.
-func (s *sink) next(ctx context.Context, subject string, from uint64) (sighting, error) {
+func (s *publisher) next(ctx context.Context, subject string, from uint64) (sighting, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	var answer struct {
@@ -78,7 +78,7 @@ func denies(err error, subject string) bool {
 }
 
 // block returns the messages on a subject from one sequence number to another, in order.
-func (s *sink) block(ctx context.Context, subject string, from, to uint64) ([]sighting, error) {
+func (s *publisher) block(ctx context.Context, subject string, from, to uint64) ([]sighting, error) {
 	stripes := make([][]sighting, (to-from)/stripeLength+1)
 	errs := make([]error, len(stripes))
 	var wg sync.WaitGroup
@@ -104,7 +104,7 @@ func (s *sink) block(ctx context.Context, subject string, from, to uint64) ([]si
 
 // forward reads the messages on a subject after one sequence number up to another. It yields them
 // block by block, each with the last number of the block and those in it that it has not found.
-func (s *sink) forward(ctx context.Context, subject string, after, to uint64, yield func(found []sighting, last uint64, holes msgid.Ranges)) error {
+func (s *publisher) forward(ctx context.Context, subject string, after, to uint64, yield func(found []sighting, last uint64, holes msgid.Ranges)) error {
 	for after < to {
 		first, err := s.next(ctx, subject, after+1)
 		if err != nil {
@@ -135,7 +135,7 @@ func between(after, to uint64) (r msgid.Ranges) {
 }
 
 // backward returns the newest message that is wanted; one with number 0 if there is none.
-func (s *sink) backward(ctx context.Context, state *jetstream.StreamState, wanted func(sighting) bool) (sighting, error) {
+func (s *publisher) backward(ctx context.Context, state *jetstream.StreamState, wanted func(sighting) bool) (sighting, error) {
 	// Steps grow, so that a stream which is mostly holes is passed quickly.
 	for to, step := state.LastSeq, uint64(stripeLength); to > 0 && to >= state.FirstSeq; step *= 2 {
 		var newest sighting

@@ -2,11 +2,12 @@ package jetstream
 
 import (
 	"context"
-	"io"
+	"errors"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/wire"
-	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/tuple"
 )
@@ -21,7 +22,7 @@ import (
 func Bolt(c SinkConfig, message func(t tuple.Tuple) Message) func() bolt.Bolt {
 	run := newRun()
 	return func() bolt.Bolt {
-		return &rowWriter{writer[tuple.Tuple]{sink: sink{SinkConfig: c, run: run}, message: message}}
+		return &rowWriter{newPublisher(c, run, message != nil), message}
 	}
 }
 
@@ -48,22 +49,37 @@ func Field(name string) func(t tuple.Tuple) Message {
 //
 // Make a new one for each run.
 func Sink[T any](c SinkConfig, message func(v T) Message) stream.Sink[T] {
-	return &typedSink[T]{SinkConfig: c, run: newRun(), message: message}
+	return &typedSink[T]{c, newRun(), message}
 }
 
 type typedSink[T any] struct {
-	SinkConfig
+	config  SinkConfig
 	run     *run
 	message func(v T) Message
 }
 
 // New returns the writer of one task.
 func (s *typedSink[T]) New() stream.Writer[T] {
-	return &writer[T]{sink: sink{SinkConfig: s.SinkConfig, run: s.run}, message: s.message}
+	p := newPublisher(s.config, s.run, s.message != nil)
+	return &writer[T]{p, func(ctx context.Context, v T) error { return p.publish(ctx, p.id, s.message(v)) }}
 }
 
+// newPublisher is told whether there is a function that makes messages.
+func newPublisher(c SinkConfig, r *run, made bool) *publisher {
+	p := &publisher{SinkConfig: c, run: r}
+	if !made {
+		p.unfit = errMessage
+	}
+	return p
+}
+
+var errMessage = errors.New("jetstream: the function that makes messages is nil: give one")
+
 // rowWriter is the bolt of one task.
-type rowWriter struct{ writer[tuple.Tuple] }
+type rowWriter struct {
+	*publisher
+	message func(tuple.Tuple) Message
+}
 
 // Identifies implements bolt.Identifier.
 func (*rowWriter) Identifies() {}
@@ -77,30 +93,19 @@ func (w *rowWriter) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) 
 	return w.publish(ctx, t.ID(), m)
 }
 
-// writer is one task's part of a typed sink.
-type writer[T any] struct {
-	sink
-	message func(v T) Message
-	id      msgid.ID // of the value that comes next
+type writerMethods interface {
+	sink.Methods
+	stream.Identifier
+	bolt.Finisher
+	gather.Eager
+	UnsureOfWritten() bool
 }
 
-// Prepare checks that the stream is there and fit.
-func (w *writer[T]) Prepare(ctx bolt.Context) error { return w.prepare(ctx, w.message != nil) }
-
-// Verify refuses settings that cannot work, and a strategy under which messages would be dropped.
-func (w *writer[T]) Verify(s bolt.Strategy) error { return w.verify(s, w.message != nil) }
-
-// Identify implements stream.Identifier.
-func (w *writer[T]) Identify(id msgid.ID) { w.id = id }
+// A writer is the typed shell of a publisher; see sink.Methods.
+type writer[T any] struct {
+	writerMethods
+	write func(context.Context, T) error
+}
 
 // Write publishes a value, and waits while too much is without an acknowledgement.
-func (w *writer[T]) Write(ctx context.Context, v T) error { return w.publish(ctx, w.id, w.message(v)) }
-
-var (
-	_ bolt.Snapshotter = (*writer[int])(nil)
-	_ bolt.Finisher    = (*writer[int])(nil)
-	_ bolt.Verifier    = (*writer[int])(nil)
-	_ io.Closer        = (*writer[int])(nil)
-
-	_ stream.Identifier = (*writer[int])(nil)
-)
+func (w *writer[T]) Write(ctx context.Context, v T) error { return w.write(ctx, v) }

@@ -89,7 +89,7 @@ func testSink(t *testing.T, atOnce bool) {
 
 	t.Run("a slow stream that fails once is not given up", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &sink{SinkConfig: SinkConfig{Conn: nc, Timeout: time.Second, AtLeastOnce: true}, run: newRun(), js: &slow{}, ledger: &ledger{}}
+			s := &publisher{SinkConfig: SinkConfig{Conn: nc, Timeout: time.Second, AtLeastOnce: true}, run: newRun(), js: &slow{}, ledger: &ledger{}}
 			for range 5 {
 				m := outgoing{Msg: nats.NewMsg("x")}
 				s.send(&m)
@@ -174,7 +174,7 @@ func testSink(t *testing.T, atOnce bool) {
 			t.Errorf("error %v, want %v", err, bolt.ErrOutputExists)
 		}
 		check(t, s.Close())
-		next := &rowWriter{writer[tuple.Tuple]{sink: sink{SinkConfig: c, run: s.run}, message: s.message}}
+		next := &rowWriter{newPublisher(c, s.run, true), s.message}
 		check(t, next.Prepare(taskContext(2)))
 		if err := refusal(t, next, 1, "a"); !errors.Is(err, bolt.ErrOutputExists) {
 			t.Errorf("the next incarnation: error %v, want %v", err, bolt.ErrOutputExists)

@@ -181,7 +181,7 @@ func (p *Producer[T]) open(task bolt.Task) (connect.Output[T, outgoing], error) 
 	}
 	// The id is also the key of the position, so its form must never change.
 	id := p.prefix + url.PathEscape(task.Topology) + "/" + url.PathEscape(task.Alias.String())
-	o := &output[T]{of: p, encoder: encoder, txnWriter: txnWriter{sinkSettings: p.sinkSettings, id: id, keyed: p.key != nil, manual: p.partition != nil}}
+	o := &output[T]{of: p, encoder: encoder, txn: txnWriter{sinkSettings: p.sinkSettings, id: id, keyed: p.key != nil, manual: p.partition != nil}}
 	if p.key != nil {
 		if o.keys, err = p.key(rules.Rules(task.Rules)); err != nil {
 			return nil, fmt.Errorf("kafka: the sink's key: %w", err)

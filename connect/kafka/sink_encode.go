@@ -15,11 +15,10 @@ import (
 // An output is one task's part of a Producer. The task's goroutine encodes, and another commits:
 // they share no field that changes.
 type output[T any] struct {
-	txnWriter
+	txn     txnWriter
 	of      *Producer[T]
 	encoder format.Encoder[T]
 	keys    keyEncoder[T] // nil if records have none
-	facts   map[string]topicFacts
 
 	value   T      // being encoded; a variable of Encode would be allocated each time
 	scratch []byte // its bytes
@@ -39,6 +38,17 @@ type outgoing struct {
 	millis     int64 // negative: the time of the transaction
 	partition  int32
 }
+
+// Claim implements connect.Output.
+func (o *output[T]) Claim(ctx context.Context) (string, error) { return o.txn.Claim(ctx) }
+
+// Commit implements connect.Output.
+func (o *output[T]) Commit(ctx context.Context, records []outgoing, position string) error {
+	return o.txn.Commit(ctx, records, position)
+}
+
+// Close implements io.Closer.
+func (o *output[T]) Close() error { return o.txn.Close() }
 
 // Encode implements connect.Output.
 func (o *output[T]) Encode(ctx context.Context, v T) (r outgoing, err error) {

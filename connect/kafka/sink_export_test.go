@@ -39,21 +39,21 @@ func (s SinkTask[T]) Write(ctx context.Context, position string, values ...T) er
 // Begin is Write without the end of the transaction.
 func (s SinkTask[T]) Begin(ctx context.Context, position string, values ...T) error {
 	records, err := s.encodeAll(ctx, values)
-	if err = cmp.Or(err, s.client.BeginTransaction()); err != nil {
+	if err = cmp.Or(err, s.txn.client.BeginTransaction()); err != nil {
 		return err
 	}
-	s.open = true
-	if s.now.producer, s.now.number, err = s.client.ProducerID(ctx); err != nil {
+	s.txn.open = true
+	if s.txn.now.producer, s.txn.now.number, err = s.txn.client.ProducerID(ctx); err != nil {
 		return err
 	}
-	return s.produce(ctx, records, position)
+	return s.txn.produce(ctx, records, position)
 }
 
 // Unreachable reports whether a connection has failed.
-func (s SinkTask[T]) Unreachable() bool { return s.connects.failure.Load() != nil }
+func (s SinkTask[T]) Unreachable() bool { return s.txn.connects.failure.Load() != nil }
 
 // Die ends the task as kill -9 does.
 func (s SinkTask[T]) Die() {
-	s.open = false
+	s.txn.open = false
 	_ = s.Close()
 }

@@ -6,7 +6,7 @@ import (
 	"reflect"
 
 	"github.com/askback/askback/format"
-	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored/rules"
 )
 
@@ -43,7 +43,7 @@ func (p *Producer[T]) NewKey() func(dst []byte, v T) []byte {
 		return nil
 	}
 	value := new(T)
-	return gather.SteadyKey(func(dst []byte, v T) []byte {
+	return sink.SteadyKey(func(dst []byte, v T) []byte {
 		*value = v
 		if out, keyed := keys.route(append(dst, 0), value); keyed { // a byte more, since the empty key is one
 			return out

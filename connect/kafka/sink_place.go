@@ -23,10 +23,10 @@ const factsEvery = 5 * time.Minute
 // place returns the partition that the sink's Partition chooses for the value, and refuses a null
 // key for a compacted topic.
 func (o *output[T]) place(ctx context.Context, topic string, null bool) (int32, error) {
-	if o.client == nil { // a muted output asks no broker
+	if o.txn.client == nil { // a muted output asks no broker
 		return 0, nil
 	}
-	t, err := o.factsOf(ctx, topic)
+	t, err := o.txn.factsOf(ctx, topic)
 	switch {
 	case err != nil:
 		return 0, err
@@ -42,27 +42,27 @@ func (o *output[T]) place(ctx context.Context, topic string, null bool) (int32, 
 	return int32(n), nil
 }
 
-func (o *output[T]) factsOf(ctx context.Context, topic string) (topicFacts, error) {
-	was, known := o.facts[topic]
+func (w *txnWriter) factsOf(ctx context.Context, topic string) (topicFacts, error) {
+	was, known := w.facts[topic]
 	if known && time.Since(was.asked) < factsEvery {
 		return was, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.timeout)
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
-	t, _, err := o.layout(ctx, topic)
+	t, _, err := w.layout(ctx, topic)
 	if err != nil {
-		return was, o.explainWrite("find topic "+topic, err)
+		return was, w.explainWrite("find topic "+topic, err)
 	}
-	configs, err := o.topicConfigs(ctx, topic)
+	configs, err := w.topicConfigs(ctx, topic)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) { // see checkTopic
-		return was, o.explainWrite("read the settings of topic "+topic, err)
+		return was, w.explainWrite("read the settings of topic "+topic, err)
 	}
 	if known && len(t.Partitions) != was.partitions {
-		o.client.ForceMetadataRefresh() // if a commit comes first, it is an outage, and the task restarts
+		w.client.ForceMetadataRefresh() // if a commit comes first, it is an outage, and the task restarts
 	}
-	if o.facts == nil {
-		o.facts = map[string]topicFacts{}
+	if w.facts == nil {
+		w.facts = map[string]topicFacts{}
 	}
-	o.facts[topic] = topicFacts{len(t.Partitions), strings.Contains(configs["cleanup.policy"], "compact"), time.Now()}
-	return o.facts[topic], nil
+	w.facts[topic] = topicFacts{len(t.Partitions), strings.Contains(configs["cleanup.policy"], "compact"), time.Now()}
+	return w.facts[topic], nil
 }

@@ -36,6 +36,8 @@ type txnWriter struct {
 	open    bool  // the brokers may have that transaction
 	blind   bool  // the brokers do not tell when a transaction is complete
 
+	facts map[string]topicFacts // only the goroutine that encodes uses them
+
 	claimed  *claimedAt // until the first commit has confirmed it
 	connects connectWatch
 

@@ -121,8 +121,8 @@ func life(c Config, ctx bolt.Context, step func(string)) (err error) {
 }
 
 func databaseOf(b bolt.Bolt) *database {
-	if s, ok := b.(*heldBolt); ok {
+	if s, ok := b.(*held); ok {
 		return &s.db
 	}
-	return &b.(*directBolt).db
+	return &b.(*direct).db
 }

@@ -43,6 +43,10 @@ type Config struct {
 	// Location is the zone in which a time is taken for a column that has none: a date, a timestamp, a time of day. Default:
 	// the zone that the time has when it reaches the sink; see the package's comment.
 	Location *time.Location
+	// WriteAgain has a restored task skip nothing, so rows since its last snapshot may be written twice.
+	// It is for one run, after the sink has failed because it gets other values than it has committed.
+	// Drain that run before you unset it. With Hold it has no effect.
+	WriteAgain bool
 }
 
 // A Column takes a field of each tuple or value.

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -17,7 +18,7 @@ type database struct {
 	timeout   time.Duration
 	positions string    // quoted
 	task      bolt.Task // under its lasting name
-	owner     string    // precedes its position, if it has moved; see carrier
+	owner     string    // precedes its position, if it has moved; see positions.go
 
 	db      *sql.DB
 	conn    *sql.Conn // nil after an error
@@ -66,7 +67,7 @@ func (d *database) claim(ctx context.Context, restored bool) (position string, e
 	run := int64(d.task.Run) // 0: it has a snapshot
 	err = d.row(ctx, d.conn, "INSERT INTO "+d.positions+" AS p (topology, task, run, incarnation, position) VALUES ($1, $2, $3, $4, '') "+
 		"ON CONFLICT (topology, task) DO UPDATE SET run = EXCLUDED.run, incarnation = EXCLUDED.incarnation "+
-		"WHERE p.incarnation <= EXCLUDED.incarnation AND p.position NOT LIKE '@%' AND (p.position = '' OR $5 OR p.run = EXCLUDED.run AND p.run <> 0) RETURNING position",
+		"WHERE p.incarnation <= EXCLUDED.incarnation AND p.position NOT LIKE '@%' AND (split_part(p.position, '|', 1) = '' OR $5 OR p.run = EXCLUDED.run AND p.run <> 0) RETURNING position",
 		d.task.Topology, d.task.Alias.String(), run, int64(d.task.Incarnation), restored).Scan(&position)
 	if !errors.Is(err, sql.ErrNoRows) {
 		d.doing("claimed")
@@ -82,7 +83,7 @@ func (d *database) claim(ctx context.Context, restored bool) (position string, e
 		return "", err
 	case d.foreign(position, by) != nil:
 		return "", d.foreign(position, by)
-	case position == "" || restored || of == run && run != 0:
+	case markOf(position) == "" || restored || of == run && run != 0:
 		return "", d.fenced(by)
 	}
 	d.refused = bolt.Permanent(fmt.Errorf("postgres: task %v: %w: %s has rows of an earlier run of %s at %q: delete the topology's positions, and its rows, or choose another name",
@@ -138,12 +139,7 @@ func (d *database) advance(ctx context.Context, from, to string, also func(trans
 	if err := also(tx); err != nil {
 		return err
 	}
-	d.doing("commit")
-	if err := tx.tx.Commit(); err != nil {
-		return fmt.Errorf("commit: %w", err)
-	}
-	d.doing("committed")
-	return nil
+	return tx.commit()
 }
 
 // look finds out why the position was not where it was expected.
@@ -176,4 +172,32 @@ func (d *database) doing(what string) {
 	if d.step != nil {
 		d.step(what)
 	}
+}
+
+// claimMoved is claim for a task that has taken its position over.
+func (d *database) claimMoved(ctx context.Context) (position string, err error) {
+	err = d.row(ctx, d.conn, "UPDATE "+d.positions+" SET incarnation = $3 WHERE topology = $1 AND task = $2 AND incarnation <= $3 AND position LIKE $4 RETURNING position",
+		d.task.Topology, d.task.Alias.String(), int64(d.task.Incarnation), d.owner+"%").Scan(&position)
+	if !errors.Is(err, sql.ErrNoRows) {
+		d.doing("claimed")
+		return strings.TrimPrefix(position, d.owner), err
+	}
+	if err = d.look(ctx, d.conn, "", ""); err == nil {
+		err = errAgain{sql.ErrNoRows}
+	}
+	return "", err
+}
+
+// foreign returns the error of a position that is not of this task's plan, or nil.
+func (d *database) foreign(position string, incarnation int64) error {
+	switch moved := strings.HasPrefix(position, "@"); {
+	case moved == (d.owner != "") && strings.HasPrefix(position, d.owner):
+		return nil
+	case d.owner != "" && (!moved || incarnation < int64(d.task.Incarnation)) && !strings.HasPrefix(position, sealed):
+		return bolt.Permanent(fmt.Errorf("%w: %s is at %.200q, which another run of %s has written: was it put back to an older state, or has a job begun from a savepoint? "+
+			"Go on with that job, or start from a savepoint with --write-again", ErrFenced, d.positions, position, d.task.Topology))
+	}
+	return bolt.Permanent(fmt.Errorf("%w: %w: %s is at %.200q: a job that has begun from a savepoint of %s has taken the output over. "+
+		"Go on with that job, or start from a savepoint with --write-again; to begin afresh, delete the topology's positions, and its rows",
+		ErrFenced, bolt.ErrOutputExists, d.positions, position, d.task.Topology))
 }

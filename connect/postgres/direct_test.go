@@ -121,10 +121,10 @@ func TestSink(t *testing.T) {
 		c := w.table(t, "n bigint, word text")
 		one := w.task(t, c, 1)
 		row(t, one, 1, int64(1), "old")
-		claimed := make(chan *directBolt, 1)
-		err := one.db.advance(t.Context(), "", one.reached(), func(tx transaction) error {
+		claimed := make(chan *direct, 1)
+		err := one.db.advance(t.Context(), "", one.textOf(one.After(one.ids, nil)), func(tx transaction) error {
 			go func() {
-				s := Bolt(c)().(*directBolt)
+				s := Bolt(c)().(*direct)
 				if err := s.Prepare(contextOf(2)); err != nil {
 					t.Error(err)
 				}
@@ -146,7 +146,7 @@ func TestSink(t *testing.T) {
 		c := w.table(t, "n bigint, word text")
 		s := w.task(t, c, 1)
 		row(t, s, 1, int64(1), "once")
-		check(t, s.db.advance(t.Context(), "", s.reached(), func(tx transaction) error { return s.rows.insert(tx, s.all()) }))
+		check(t, s.db.advance(t.Context(), "", s.textOf(s.After(s.ids, nil)), func(tx transaction) error { return s.rows.insert(tx, s.all()) }))
 		check(t, s.flush(t.Context())) // as if the answer had not come
 		row(t, s, 2, int64(2), "next")
 		check(t, s.Finish(context.Background(), nil))
@@ -207,8 +207,8 @@ func TestSink(t *testing.T) {
 				t.Errorf("error %v, want %v for good", err, bolt.ErrOutputExists)
 			}
 		}
-		other := func(run uint64, incarnation msgid.Incarnation) (*directBolt, error) {
-			s := Bolt(c)().(*directBolt)
+		other := func(run uint64, incarnation msgid.Incarnation) (*direct, error) {
+			s := Bolt(c)().(*direct)
 			t.Cleanup(func() { _ = s.Close() })
 			return s, s.Prepare(contextOfRun(run, incarnation))
 		}
@@ -343,7 +343,7 @@ func TestConfig(t *testing.T) {
 		`key "b" is none of the columns`:          {Open: open, Table: "t", Columns: Columns("a"), Key: []string{"b"}},
 		"task sink.0, table t: open: no such dat": {Open: open, Table: "t", Columns: Columns("a")},
 	} {
-		if err := Bolt(c)().(*directBolt).Prepare(contextOf(1)); err == nil || !strings.Contains(err.Error(), text) {
+		if err := Bolt(c)().(*direct).Prepare(contextOf(1)); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("error %v, want one with %s", err, text)
 		}
 	}
@@ -432,9 +432,9 @@ func (w *world) has(t *testing.T, c Config, want string) {
 	}
 }
 
-func (w *world) task(t *testing.T, c Config, incarnation msgid.Incarnation) *directBolt {
+func (w *world) task(t *testing.T, c Config, incarnation msgid.Incarnation) *direct {
 	t.Helper()
-	s := Bolt(c)().(*directBolt)
+	s := Bolt(c)().(*direct)
 	t.Cleanup(func() { _ = s.Close() })
 	check(t, s.Prepare(contextOf(incarnation)))
 	return s

@@ -50,8 +50,8 @@
 // # How a row is written once
 //
 // The position moves in the transaction that inserts the rows. So the database itself knows which
-// tuples it has, and a restored task skips them. That needs a strategy under which a message id
-// means the same tuple after a failure. Hold does not:
+// tuples it has, and a restored task skips them, if their checksum is the same. That needs a
+// strategy under which a message id means the same tuple after a failure. Hold does not:
 //
 //	Execute   "words_held": rows of batch 8, a transaction for each Config.Batch of them
 //	Snapshot  the rest of batch 8; the rows from now on are of batch 9
@@ -60,7 +60,7 @@
 // Only the newest incarnation of a task writes. An earlier one, paused and back, finds that the
 // position is not its own any more and gets ErrFenced; its transaction is rolled back.
 //
-// After a move of the state, a position begins with the run that owns it ("@6b30f1a2c4d5e6f7 "); see heir.go.
+// After a move of the state, a position begins with the run that owns it ("@6b30f1a2c4d5e6f7 "); see positions.go.
 //
 // The sink leaves neither a setting nor a prepared statement in its session, for poolers' sake.
 //

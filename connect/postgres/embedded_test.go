@@ -3,6 +3,7 @@ package postgres
 import (
 	"database/sql"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +14,7 @@ import (
 // columnsFor returns the names of a type's columns, or why it has none.
 func columnsFor[T any](columns ...string) string {
 	c := Config{Table: "t", Columns: Columns(columns...)}
-	if err := new(values[T]).derive(&c); err != nil {
+	if err := (&values{place: reflect.ValueOf(new(T)).Elem()}).derive(&c); err != nil {
 		return err.Error()
 	}
 	var names []string

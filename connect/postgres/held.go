@@ -1,48 +1,53 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/msgid"
 )
 
 // held holds the rows of one task back. It writes them to a table beside the target as they come; Snapshot ends a batch, and
-// Commit moves it. It is the core of both forms of the sink with Config.Hold.
+// Commit moves it.
 //
 //	target               held                            gathered
 //	… batches 1 to 6     batch 7, closed by a snapshot   batch 8, its end
 //	                     batch 8, its beginning
 //
 // The position of the task is the number of the last batch in the target, and moves in the same transaction.
+// Its proof names two writers: that of this batch, and that of the held rows. Incarnations would not do,
+// since a job from a copy of the log has the same ones.
 type held struct {
-	Config
-	rows
-	carrier
+	core
+	sink.TwoPhase
 
 	table  string // of the rows that are held, quoted
 	moved  int64  // the last batch in the target
 	closed batches
 	n      int64  // how many rows the open batch has, held or gathered; it is the one after closed
 	rivals string // see findRivals
-	ready  bool   // rows that no snapshot covers are removed
 
-	broken error // as in direct
+	movedBy, holder string // the two writers
+	self            msgid.Alias
+	count           msgid.Seq // values of a typed sink since the task began
 }
 
 // batches is what a snapshot holds, as JSON: those that it closed and that were not in the target yet. As a rule it is
 // one batch, or none if nothing came. It is more if an earlier snapshot was abandoned.
 type batches struct {
-	After int64 `json:"after"` // the last one that was in the target
-	Last  int64 `json:"last"`
-	Rows  int64 `json:"rows"` // how many they have together
+	After int64  `json:"after"` // the last one that was in the target
+	Last  int64  `json:"last"`
+	Rows  int64  `json:"rows"`         // how many they have together
+	By    string `json:"by,omitempty"` // the writer of Last
 }
 
 // heldBy are the columns of a held row that name its owner. A column for its number in the batch follows.
@@ -50,20 +55,24 @@ var heldBy = []string{"askback_topology", "askback_task", "askback_batch"}
 
 const heldNumber = "askback_row"
 
-// prepare opens the database and reads which batch was the last. It fences earlier incarnations that may still be about to
-// write.
-func (s *held) prepare(ctx bolt.Context) error {
-	s.of, s.reclaim, s.describe, s.probeOwn = &s.Config, s.claim, s.describeHeld, s.probeHeld
-	s.stands = func() (string, bool) { return batch(s.moved), s.n == 0 && s.closed.Last == s.moved && s.broken == nil }
-	s.discard = func(tx transaction, task msgid.Alias) error {
-		return tx.exec("DELETE FROM "+s.table+s.mine(">"), s.db.task.Topology, task.String(), int64(0))
-	}
-	return s.open(ctx, &s.Config)
+// Prepare opens the database and reads which batch was the last. It fences earlier incarnations.
+func (s *held) Prepare(ctx bolt.Context) error {
+	s.Attach(ctx, "postgres", s)
+	s.self = ctx.Task().Alias
+	return s.prepare(&s.Runtime, s)
 }
 
-// describeHeld reads the columns and rules of the target, and makes the table of held rows.
-func (s *held) describeHeld(ctx context.Context) (err error) {
-	if s.types, err = s.db.describe(ctx, &s.Config); err != nil {
+// Save implements sink.Output.
+func (s *held) Save(into *sink.Saved) (*string, error) {
+	if s.db.refused == nil && (s.n > 0 || s.closed.Last != s.moved) {
+		return nil, s.Unsettled()
+	}
+	return s.core.Save(into)
+}
+
+// describe reads the columns and rules of the target, and makes the table of held rows.
+func (s *held) describe(ctx context.Context) (err error) {
+	if err := s.core.describe(ctx); err != nil {
 		return err
 	}
 	s.table = table(s.Held)
@@ -92,7 +101,7 @@ func (s *held) compareColumns(ctx context.Context) error {
 	var facts, changes []string
 	var name, want, bare, has string
 	var other bool
-	err := s.db.each(ctx, s.db.conn, columnsQuery, []any{table(s.Table), s.table, s.list(), s.lineage.Pending != nil}, []any{&name, &want, &bare, &has, &other}, func() {
+	err := s.db.each(ctx, s.db.conn, columnsQuery, []any{table(s.Table), s.table, s.list(), s.Pending != nil}, []any{&name, &want, &bare, &has, &other}, func() {
 		fact, change := fmt.Sprintf("has column %s as %s instead of %s", name, has, want), "ALTER "+quote(name)+" TYPE "+want
 		if has == "" {
 			fact, change = "lacks column "+name, "ADD "+quote(name)+" "+want
@@ -108,36 +117,15 @@ func (s *held) compareColumns(ctx context.Context) error {
 		s.Held, strings.Join(facts, ", and "), s.table, strings.Join(changes, ", ")))
 }
 
-// probeHeld has the server check the rights to hold rows and to move them.
-func (s *held) probeHeld(ctx context.Context) error {
-	columns := strings.Join(slices.Concat(heldBy, []string{heldNumber}, s.names()), ", ")
-	if err := s.db.exec(ctx, fmt.Sprintf("EXPLAIN INSERT INTO %s (%s) SELECT %[2]s FROM %[1]s", s.table, columns)); err != nil {
-		return err
-	}
-	return s.db.exec(ctx, "EXPLAIN DELETE FROM "+s.table)
-}
-
-// claim makes this incarnation the one that writes; see database.claim.
-func (s *held) claim(restored bool) error {
-	var position string
-	err := s.db.retry(context.Background(), func(ctx context.Context) (err error) {
-		if position, err = s.db.claim(ctx, restored); err != nil {
-			return err
-		}
-		return s.describe(ctx)
-	})
-	if err != nil {
-		return s.in(s.db.task, err)
-	}
+func (s *held) claimed() (err error) {
+	position, writers, _ := strings.Cut(s.position, "|")
+	s.movedBy, s.holder, _ = strings.Cut(writers, " ")
 	if s.moved, err = parseBatch(position); err != nil {
 		return bolt.Permanent(fmt.Errorf("postgres: table %s is at %q for %v: it was written without Config.Hold, which must not change in a run",
 			s.Positions, position, s.db.task.Alias))
 	}
 	return nil
 }
-
-// Verify refuses settings that cannot work, and a strategy under which no row would ever reach the table.
-func (s *held) Verify(of bolt.Strategy) error { return s.Config.verify(of) }
 
 // definition returns the columns of the table of rows that are held. It has the target's checks, so that a row is refused
 // when its tuple is known, and not only by Commit.
@@ -149,54 +137,59 @@ func (s *held) definition() string {
 	return b.String()
 }
 
-// Restore goes on after a snapshot. Commit follows.
-func (s *held) Restore(data []byte) error {
-	data, err := s.restore(data)
-	if err != nil {
+// Recover goes on after a snapshot. Commit follows.
+func (s *held) Recover(data []byte) error {
+	if err := s.reclaim(); err != nil {
 		return err
 	}
 	var b batches
 	if err := json.Unmarshal(data, &b); err != nil || b.After < 0 || b.Last < b.After || b.Rows < 0 {
 		return bolt.Permanent(fmt.Errorf("postgres: restore %v: the snapshot %.100q is of no sink with Config.Hold: it must not change in a run", s.db.task.Alias, data))
 	}
-	s.closed, s.ready = b, false
+	s.closed = b
 	return s.compare()
 }
 
 // compare makes sure that the database is where the snapshot left it, or the Commit after it.
 func (s *held) compare() error {
+	found := sink.Receipt{Number: s.closed.Last, Writer: s.holder}
 	switch s.moved {
-	case s.closed.After:
 	case s.closed.Last: // the Commit after the snapshot was made already
-		s.closed = batches{After: s.moved, Last: s.moved}
+		s.closed.After, s.closed.Rows, found.Writer = s.moved, 0, s.movedBy
+	case s.closed.After:
 	default:
 		return s.elsewhere()
 	}
-	return nil
+	return s.Match("table "+s.Positions, sink.Receipt{Number: s.closed.Last, Writer: s.closed.By}, found)
 }
 
-// begin removes, once, the rows that no snapshot covers. It comes with the first tuple or the first snapshot: then the snapshot
-// that this incarnation was restored from counts, see bolt.Snapshotter.
-func (s *held) begin(ctx context.Context) error {
-	switch {
-	case s.db.refused != nil:
-		return s.db.refused
-	case s.ready || s.broken != nil || s.lineage.Pending != nil:
-		return s.broken
-	}
-	if err := s.compare(); err != nil {
+// Abort implements sink.Stager. From now on no other writer can hold a row.
+func (s *held) Abort(ctx context.Context) error {
+	if err := cmp.Or(s.db.refused, s.broken, s.compare()); err != nil {
 		return err
 	}
-	err := s.db.retry(ctx, func(ctx context.Context) error {
-		return s.db.advance(ctx, batch(s.moved), batch(s.moved), func(tx transaction) error {
-			return tx.exec("DELETE FROM "+s.table+s.mine(">"), s.db.task.Topology, s.db.task.Alias.String(), s.closed.Last)
-		})
-	})
-	if err != nil {
-		return s.in(s.db.task, err)
+	if s.holder = ""; s.proves() {
+		s.holder = strconv.FormatUint(rand.Uint64(), 36)
 	}
-	s.ready = true
-	return nil
+	return s.advance(ctx, s.moved, s.movedBy, func(tx transaction) error { return s.discard(tx, s.db.task.Alias, s.closed.Last) })
+}
+
+// discard removes the held rows of a task that follow a batch.
+func (s *core) discard(tx transaction, task msgid.Alias, after int64) error {
+	return tx.exec("DELETE FROM "+table(s.Held)+s.mine(">"), s.db.task.Topology, task.String(), after)
+}
+
+// advance moves the position, together with what also does.
+func (s *held) advance(ctx context.Context, to int64, by string, also func(transaction) error) error {
+	next := batch(to)
+	if s.holder != "" {
+		next += "|" + by + " " + s.holder
+	}
+	err := s.retry(ctx, func(ctx context.Context) error { return s.db.advance(ctx, s.position, next, also) })
+	if err == nil {
+		s.position, s.moved, s.movedBy = next, to, by
+	}
+	return err
 }
 
 // elsewhere is the error of a database and a snapshot that do not fit.
@@ -209,43 +202,25 @@ func (s *held) elsewhere() error {
 		bolt.ErrOutputExists, s.Positions, s.moved, s.db.task.Alias, s.closed.Last))
 }
 
-// take gathers the row that was read, and holds what is gathered when it is enough.
+// take names a value without an id by its number, for errors. The task stands for the channel.
 func (s *held) take(ctx context.Context, id msgid.ID) error {
-	if s.broken != nil {
-		return nil
+	if s.count++; id.Seq == 0 {
+		id = msgid.ID{Channel: msgid.Channel{Source: s.self, Target: s.self}, Seq: s.count}
 	}
-	if err := s.begin(ctx); bolt.IsOutage(err) || bolt.IsPermanent(err) || ctx.Err() != nil {
+	if err := s.Begin(ctx); bolt.IsOutage(err) || bolt.IsPermanent(err) || ctx.Err() != nil {
 		return err
 	} else if err != nil {
 		s.broken = err
 		return nil
 	}
 	s.n++
-	if !s.add(id) {
-		return nil
-	}
-	err := s.flush(ctx)
-	switch {
-	case err == nil || bolt.IsOutage(err) || ctx.Err() != nil:
-		return err
-	case refuses(err) && s.Batch == 1:
-		s.refuse()
-		return err
-	}
-	s.broken = s.whole(err)
-	return nil
+	return s.gather(ctx, id)
 }
 
-// Flush implements gather.Sink.
-func (s *held) Flush(ctx context.Context) (refused bool, err error) {
-	if err = s.flush(ctx); refuses(err) {
-		s.refuse()
-	}
-	return refuses(err), err
-}
-
-// refuse forgets the rows that are refused.
 func (s *held) refuse() {
+	if len(s.ids) > 1 { // the values of a group come again, with the same numbers
+		s.count -= msgid.Seq(len(s.ids))
+	}
 	s.n -= int64(len(s.ids))
 	s.clear()
 }
@@ -269,7 +244,7 @@ func (s *held) flush(ctx context.Context) error {
 	if s.grouped {
 		together = s.holdTried
 	}
-	err := s.write(ctx, &s.db, batch(s.moved), batch(s.moved), together, func(tx transaction, part span) error {
+	err := s.write(ctx, &s.db, s.position, s.position, together, func(tx transaction, part span) error {
 		_, err := s.hold(tx, part)
 		return err
 	})
@@ -303,36 +278,28 @@ func (s *held) owner(batch int64, more ...any) []any {
 	return append([]any{s.db.task.Topology, s.db.task.Alias.String(), batch}, more...)
 }
 
-// Snapshot closes the open batch, if there is anything in it.
-func (s *held) Snapshot() ([]byte, error) {
-	if err := s.begin(context.Background()); err != nil {
-		return nil, err
+// Precommit closes the open batch, if there is anything in it.
+func (s *held) Precommit() error {
+	err := s.whole(s.flush(context.Background()))
+	if err == nil && s.n > 0 {
+		s.closed, s.n = batches{s.closed.After, s.closed.Last + 1, s.closed.Rows + s.n, s.holder}, 0
 	}
-	if err := s.whole(s.flush(context.Background())); err != nil {
-		return nil, err
-	}
-	if s.n > 0 {
-		s.closed.Last++
-		s.closed.Rows += s.n
-		s.n = 0
-	}
-	return s.lineage.Wrap(json.Marshal(s.closed))
+	return err
 }
+
+// Checkpoint implements sink.Output.
+func (s *held) Checkpoint() ([]byte, error) { return json.Marshal(s.closed) }
 
 // Commit moves what the last snapshot closed to the target. Once that has happened it does nothing.
 func (s *held) Commit() error {
 	if s.moved == s.closed.Last {
 		return nil
 	}
-	err := s.db.retry(context.Background(), func(ctx context.Context) error {
-		return s.db.advance(ctx, batch(s.moved), batch(s.closed.Last), s.move)
-	})
-	if err != nil {
-		return s.in(s.db.task, err)
+	err := s.advance(context.Background(), s.closed.Last, s.closed.By, s.move)
+	if err == nil {
+		s.closed.After, s.closed.Rows = s.moved, 0
 	}
-	s.moved = s.closed.Last
-	s.closed = batches{After: s.moved, Last: s.moved}
-	return nil
+	return err
 }
 
 // move moves the batches that are closed.
@@ -386,12 +353,9 @@ func (s *held) copy(tx transaction, where string, values []any) error {
 }
 
 // mine returns the condition for this task's rows ($1, $2) in the batches that compare so with $3.
-func (s *held) mine(compare string) string {
+func (*core) mine(compare string) string {
 	return fmt.Sprintf(" WHERE %s = $1 AND %s = $2 AND %s %s $3", heldBy[0], heldBy[1], heldBy[2], compare)
 }
-
-// Close lets go of the database. Rows that are held stay for the next incarnation to judge.
-func (s *held) Close() error { return s.db.close() }
 
 // batch returns the position of a task whose last batch in the target is n. At the beginning it is "", as for any sink.
 func batch(n int64) string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -105,7 +106,7 @@ func TestHeld(t *testing.T) {
 		check(t, s.Commit())
 		data := snapshot(t, s)
 		check(t, s.Commit())
-		if want := `{"after":1,"last":1,"rows":0}`; string(data) != want {
+		if want := `{"after":1,"last":1,"rows":0,"by":"` + s.holder + `"}`; string(data) != want {
 			t.Errorf("the snapshot is %s, want %s", data, want)
 		}
 		w.has(t, c, "1 x")
@@ -137,7 +138,7 @@ func TestHeld(t *testing.T) {
 		check(t, s.flush(t.Context()))
 		s.ids, s.values = []msgid.ID{numbered(t, 1, int64(1), "once").ID()}, []any{int64(1), "once"} // as if the answer had not come
 		snapshot(t, s)
-		check(t, s.db.advance(t.Context(), batch(0), batch(1), s.move))
+		check(t, s.db.advance(t.Context(), s.position, "1|"+s.holder+" "+s.holder, s.move))
 		check(t, s.Commit()) // the same
 		row(t, s, 2, int64(2), "next")
 		snapshot(t, s)
@@ -168,12 +169,32 @@ func TestHeld(t *testing.T) {
 		w.has(t, c, "1 kept, 2 mine")
 	})
 
+	for _, commits := range []bool{false, true} {
+		t.Run(fmt.Sprint("a job from a copy of the log has the same batch; committed: ", commits), func(t *testing.T) {
+			c := w.table(t, "n bigint, word text")
+			one := w.held(t, c, 1)
+			row(t, one, 1, int64(1), "mine")
+			data := snapshot(t, one)
+			twin := w.held(t, c, 1)
+			row(t, twin, 1, int64(2), "the other's")
+			if snapshot(t, twin); commits {
+				check(t, twin.Commit())
+			}
+			if err := one.Commit(); !errors.Is(err, ErrFenced) {
+				t.Errorf("Commit: %v, want %v", err, ErrFenced)
+			}
+			if err := w.held(t, c, 2).Restore(data); !errors.Is(err, bolt.ErrOutputExists) {
+				t.Errorf("Restore: %v, want %v", err, bolt.ErrOutputExists)
+			}
+		})
+	}
+
 	t.Run("several tasks hold side by side", func(t *testing.T) {
 		c := w.table(t, "n bigint, word text")
 		c.Batch = 1
 		one := w.held(t, c, 1)
 		ctx := contextOf(1)
-		two := Bolt(holding(c))().(*heldBolt)
+		two := Bolt(holding(c))().(*held)
 		check(t, two.Prepare(other{ctx}))
 		defer two.Close()
 		row(t, one, 1, int64(1), "x")
@@ -239,7 +260,7 @@ func TestHeld(t *testing.T) {
 		row(t, s, 1, int64(1), "x")
 		snapshot(t, s)
 		check(t, s.Commit())
-		other := Bolt(holding(c))().(*heldBolt)
+		other := Bolt(holding(c))().(*held)
 		if err := errors.Join(other.Prepare(contextOfRun(2, 1)), other.Close()); !errors.Is(err, bolt.ErrOutputExists) {
 			t.Errorf("error %v, want %v", err, bolt.ErrOutputExists)
 		}
@@ -330,9 +351,9 @@ func (o other) Task() bolt.Task {
 	return t
 }
 
-func (w *world) held(t *testing.T, c Config, incarnation msgid.Incarnation) *heldBolt {
+func (w *world) held(t *testing.T, c Config, incarnation msgid.Incarnation) *held {
 	t.Helper()
-	s := Bolt(holding(c))().(*heldBolt)
+	s := Bolt(holding(c))().(*held)
 	t.Cleanup(func() { _ = s.Close() })
 	check(t, s.Prepare(contextOf(incarnation)))
 	return s
@@ -353,7 +374,7 @@ func (w *world) exec(t *testing.T, statement string) {
 	check(t, err)
 }
 
-func snapshot(t *testing.T, s *heldBolt) []byte {
+func snapshot(t *testing.T, s *held) []byte {
 	t.Helper()
 	data, err := s.Snapshot()
 	check(t, err)

@@ -9,24 +9,25 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/sink"
 )
 
 // NewKey implements stream.KeyedSink for an upsert.
 //
 // The senders know no types of columns, and a replay must not depend on these. So the bytes leave out
 // what a column may ignore. Keys that differ only in that share a task, which harms no order.
-func (s sink[T]) NewKey() func(dst []byte, v T) []byte {
-	var row values[T]
-	if len(s.Key) == 0 || row.derive(&s.Config) != nil || s.normalize() != nil { // Verify reports these
+func (s typedSink[T]) NewKey() func(dst []byte, v T) []byte {
+	c, place := &s.config, new(T)
+	row := values{place: reflect.ValueOf(place).Elem()}
+	if len(c.Key) == 0 || row.derive(c) != nil || c.normalize() != nil { // Verify reports these
 		return nil
 	}
 	var fields []reflect.Value
-	for _, name := range s.Key {
-		fields = append(fields, row.columns[s.column(name)])
+	for _, name := range c.Key {
+		fields = append(fields, row.columns[c.column(name)])
 	}
-	return gather.SteadyKey(func(dst []byte, v T) []byte {
-		*row.place = v
+	return sink.SteadyKey(func(dst []byte, v T) []byte {
+		*place = v
 		for _, f := range fields {
 			dst = append(appendKey(dst, f), ',')
 		}

@@ -18,7 +18,7 @@ func routingKey[K any](id K) string {
 		ID    K
 	}
 	c := Config{Open: func() (*sql.DB, error) { return nil, sql.ErrConnDone }, Table: "t", Key: []string{"id"}}
-	return string(sink[row]{c}.NewKey()(nil, row{rand.Text(), id}))
+	return string(typedSink[row]{c}.NewKey()(nil, row{rand.Text(), id}))
 }
 
 func TestEqualKeysShareATask(t *testing.T) {

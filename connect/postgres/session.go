@@ -119,6 +119,15 @@ func (d *database) begin(ctx context.Context) (transaction, error) {
 	return transaction{ctx, tx, d}, nil
 }
 
+func (t transaction) commit() error {
+	t.d.doing("commit")
+	if err := t.tx.Commit(); err != nil {
+		return fmt.Errorf("commit: %w", err)
+	}
+	t.d.doing("committed")
+	return nil
+}
+
 func (t transaction) exec(statement string, values ...any) error {
 	_, err := t.count(statement, values...)
 	return err

@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 )
@@ -32,146 +33,100 @@ import (
 // interval.
 //
 // Without Config.Hold the sink recognizes a value that is written already by its message id, so it is an operator of its own.
-func Sink[T any](c Config) stream.Sink[T] { return sink[T]{c} }
+func Sink[T any](c Config) stream.Sink[T] { return typedSink[T]{c} }
 
-type sink[T any] struct{ Config }
+type typedSink[T any] struct{ config Config }
 
 // flushEvery is how long a row waits for its batch to become full.
 const flushEvery = time.Second
 
 // Every returns the interval on which writers are ticked. Rows that are held are written with snapshots, and a batch of one
 // row does not wait.
-func (s sink[T]) Every() time.Duration {
-	if s.Hold || s.Batch == 1 {
+func (s typedSink[T]) Every() time.Duration {
+	if s.config.Hold || s.config.Batch == 1 {
 		return 0
 	}
 	return flushEvery
 }
 
 // Exact tells package stream that a log of format 2 sent this sink the offsets of times, and empty bytes that are not nil.
-func (sink[T]) Exact() {}
+func (typedSink[T]) Exact() {}
 
 // New returns the writer of one task.
-func (s sink[T]) New() stream.Writer[T] {
-	if s.Hold {
-		return &heldWriter[T]{held: held{Config: s.Config}}
+func (s typedSink[T]) New() stream.Writer[T] {
+	place := new(T)
+	row, c := &values{place: reflect.ValueOf(place).Elem()}, core{Config: s.config}
+	if c.unfit = row.derive(&c.Config); c.Hold {
+		h := &held{core: c}
+		return &heldWriter[T]{h, h, place, row}
 	}
-	return &directWriter[T]{direct: direct{Config: s.Config}}
+	d := &direct{core: c}
+	return &directWriter[T]{d, d, place, row}
 }
 
-// directWriter is one task's part of a sink that writes rows as they come.
-type directWriter[T any] struct {
-	direct
-	values values[T]
-	id     msgid.ID // of the value that comes next
-}
-
-// Prepare derives the columns, opens the database and reads the position.
-func (w *directWriter[T]) Prepare(ctx bolt.Context) error {
-	if err := w.values.derive(&w.Config); err != nil {
-		return bolt.Permanent(err)
+// The typed shells of the two modes; see sink.Methods.
+type (
+	directMethods interface {
+		sink.Methods
+		gather.Sink
+		gather.Eager
+		bolt.Ticker
+		bolt.Finisher
+		stream.Identifier
 	}
-	return w.prepare(ctx)
-}
+	directWriter[T any] struct {
+		directMethods
+		core  *direct
+		place *T
+		row   *values
+	}
+	heldMethods interface {
+		sink.Methods
+		gather.Sink
+		bolt.Ticker
+		bolt.Committer
+	}
+	heldWriter[T any] struct {
+		heldMethods
+		core  *held
+		place *T
+		row   *values
+	}
+)
 
-// Verify refuses a type that has no columns, settings that cannot work, and a strategy under which rows would be lost.
-func (w *directWriter[T]) Verify(s bolt.Strategy) error { return verifyType[T](w.Config, s) }
-
-// Identify implements stream.Identifier.
-func (w *directWriter[T]) Identify(id msgid.ID) { w.id = id }
-
-// Write gathers a row, and writes what is gathered when it is enough.
+// Write implements stream.Writer.
 func (w *directWriter[T]) Write(ctx context.Context, v T) error {
-	if err := w.own(ctx); err != nil {
-		return err
-	}
-	if err := w.values.read(&w.rows, v); err != nil { // first, so that a bad value is one on a replay too
-		return err
-	}
-	return w.take(ctx, w.id)
+	*w.place = v
+	return w.core.put(ctx, w.core.id, w.row.read)
 }
 
-// heldWriter is one task's part of a sink that holds its rows back.
-type heldWriter[T any] struct {
-	held
-	values values[T]
-	count  counter // of values since the task began; for errors
-}
-
-// Prepare derives the columns, opens the database and reads which batch was the last.
-func (w *heldWriter[T]) Prepare(ctx bolt.Context) error {
-	if err := w.values.derive(&w.Config); err != nil {
-		return bolt.Permanent(err)
-	}
-	w.count.task = ctx.Task().Alias
-	return w.prepare(ctx)
-}
-
-// Verify refuses a type that has no columns, settings that cannot work, and a strategy under which no row would reach the
-// table.
-func (w *heldWriter[T]) Verify(s bolt.Strategy) error { return verifyType[T](w.Config, s) }
-
-// Flush implements gather.Sink. The values of a group that is refused come again, with the same numbers.
-func (w *heldWriter[T]) Flush(ctx context.Context) (refused bool, err error) {
-	n := len(w.ids)
-	if refused, err = w.held.Flush(ctx); refused && n > 1 {
-		w.count.n -= msgid.Seq(n)
-	}
-	return refused, err
-}
-
-// Write gathers a row, and holds what is gathered when it is enough.
+// Write implements stream.Writer.
 func (w *heldWriter[T]) Write(ctx context.Context, v T) error {
-	if err := w.own(ctx); err != nil {
-		return err
-	}
-	if err := w.values.read(&w.rows, v); err != nil {
-		return err
-	}
-	id := w.count.next()
-	w.count.n++
-	return w.take(ctx, id)
+	*w.place = v
+	return w.core.put(ctx, msgid.ID{}, w.row.read)
 }
 
-// A counter gives the values of one task ids for errors: their numbers since it began. The task itself stands for the channel.
-type counter struct {
-	task msgid.Alias
-	n    msgid.Seq // values that were taken
-}
-
-// next returns the id of the next value.
-func (c *counter) next() msgid.ID {
-	return msgid.ID{Channel: msgid.Channel{Source: c.task, Target: c.task}, Seq: c.n + 1}
-}
-
-func verifyType[T any](c Config, s bolt.Strategy) error {
-	if err := new(values[T]).derive(&c); err != nil {
-		return err
-	}
-	return c.verify(s)
-}
-
-// values makes rows of values of type T. A value is copied to one place whose fields the columns read.
-type values[T any] struct {
-	place   *T
+// values makes rows of structs. Each is copied to one place, whose fields the columns read.
+type values struct {
+	place   reflect.Value
 	columns []reflect.Value
 }
 
 // derive finds the field of each column, and the columns if the Config names none.
-func (f *values[T]) derive(c *Config) error {
-	typ := reflect.TypeFor[T]()
+func (f *values) derive(c *Config) error {
+	typ := f.place.Type()
 	refuse := func(format string, args ...any) error {
 		return fmt.Errorf("postgres: table %s: values of type %v cannot be rows: %w", c.Table, typ, fmt.Errorf(format, args...))
 	}
 	if typ.Kind() != reflect.Struct {
 		return refuse("it is no struct")
 	}
-	f.place = new(T)
-	found, err := columnsOf(reflect.ValueOf(f.place).Elem())
+	found, err := columnsOf(f.place)
 	if err != nil {
 		return refuse("%w", err)
 	}
 	if len(c.Columns) == 0 {
+		c.Columns = nil // tasks must not share its array
 		for _, col := range found {
 			c.Columns = append(c.Columns, Column{Name: col.name, Field: col.field})
 			f.columns = append(f.columns, col.place)
@@ -204,9 +159,8 @@ func (f *values[T]) derive(c *Config) error {
 	return nil
 }
 
-// read makes the row of r the fields of a value.
-func (f *values[T]) read(r *rows, v T) error {
-	*f.place = v
+// read makes the row of r the fields of the value in place.
+func (f *values) read(r *rows) error {
 	r.row = r.row[:0]
 	for i, place := range f.columns {
 		x, err := r.types[i].field(place)
@@ -296,18 +250,3 @@ func snake(name string) string {
 	}
 	return b.String()
 }
-
-var (
-	_ bolt.Ticker      = (*directWriter[struct{}])(nil)
-	_ bolt.Finisher    = (*directWriter[struct{}])(nil)
-	_ bolt.Snapshotter = (*directWriter[struct{}])(nil)
-	_ bolt.Verifier    = (*directWriter[struct{}])(nil)
-
-	_ stream.Identifier = (*directWriter[struct{}])(nil)
-
-	_ gather.Sink = (*directWriter[struct{}])(nil)
-	_ gather.Sink = (*heldWriter[struct{}])(nil)
-
-	_ bolt.Committer = (*heldWriter[struct{}])(nil)
-	_ bolt.Verifier  = (*heldWriter[struct{}])(nil)
-)

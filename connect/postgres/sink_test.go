@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/big"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -220,7 +221,7 @@ func TestDerive(t *testing.T) {
 		{[]Column{{Name: "item_name"}, {Name: "buyer", Field: "UserID"}}, []string{"item_name=Item", "buyer=UserID"}},
 	} {
 		c := Config{Table: "t", Columns: test.given}
-		if check(t, new(values[order]).derive(&c)); !slices.Equal(names(c.Columns), test.want) {
+		if check(t, (&values{place: reflect.ValueOf(new(order)).Elem()}).derive(&c)); !slices.Equal(names(c.Columns), test.want) {
 			t.Errorf("the columns are %v, want %v", names(c.Columns), test.want)
 		}
 	}

@@ -24,7 +24,11 @@ type consumer struct {
 	cursor  tuple.Cursor // over the delivered frame
 	skipped int          // bytes of that frame before the payload of the cursor; see seek
 	batch   tuple.Batch  // of the call of ExecuteFrame that runs or has failed
-	retry   struct {
+	checked struct {     // where in that frame checkHere was called last
+		offset int
+		sum    uint32
+	}
+	retry struct {
 		tries int
 		at    recovery.Tick
 		pause recovery.Tick // the backoff, until a Tick has begun it
@@ -137,10 +141,10 @@ func (c *consumer) executeFrame() {
 // openFrame puts the cursor before the first tuple of the frame that is delivered.
 func (c *consumer) openFrame() {
 	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
-	c.skipped = 0
+	c.skipped, c.checked.offset = 0, 0
 	c.deliver(&c.cursor)
-	if len(c.sink.unchecked) > 0 {
-		c.sink.checkFrame()
+	if len(c.sink.skips.unchecked) > 0 {
+		c.fail(c.sink.skips.checkFrame(c.work.Input, f))
 	}
 	if c.now >= c.keyAt {
 		c.sampleKey()
@@ -162,10 +166,17 @@ func (c *consumer) cursorBefore(offset int, seq msgid.Seq) {
 	c.cursor.Reset(c.work.Frame.Payload()[offset:], originOf(ch, seq))
 }
 
-// checkHere returns the Check behind the tuple that is being executed.
+// checkHere is gather.Move.Here. It goes on from its last call, so a sink may ask for each tuple.
 func (c *consumer) checkHere() gather.Check {
-	f, id := &c.work.Frame, msgid.ID{Channel: c.cfg.Task.In[c.work.Input].ID, Seq: c.cursor.Seq()}
-	return gather.Check{Last: id, Sum: channel.Checksum(f.Before, f.Payload()[:c.cursor.Offset()])}
+	if c.work.Kind != recovery.Deliver {
+		return gather.Check{}
+	}
+	s, f, to := &c.checked, &c.work.Frame, c.skipped+c.cursor.Offset()
+	if s.offset == 0 || s.offset > to { // a group that was refused comes again
+		s.offset, s.sum = 0, f.Before
+	}
+	s.offset, s.sum = to, channel.Checksum(s.sum, f.Payload()[s.offset:to])
+	return gather.Check{Last: msgid.ID{Channel: c.cfg.Task.In[c.work.Input].ID, Seq: c.cursor.Seq()}, Sum: s.sum}
 }
 
 // turn sets another root for the next tuples of a frame.

@@ -24,6 +24,7 @@ type taskContext struct {
 	snapshots *snapshots
 	sink      *sink
 	clock     *clock
+	here      func() gather.Check
 }
 
 var (
@@ -90,6 +91,8 @@ func (x *taskContext) Adopted(step string) bool { return slices.Contains(x.sink.
 func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 	x.sink.heirs, x.sink.adopted = append(x.sink.heirs, h), append(x.sink.adopted, step)
 	m := gather.Move{
+		Here:      x.here,
+		Expect:    x.sink.expect,
 		Probation: x.phase.mayRollBack,
 		Warn:      func(text string) { x.cfg.Log.Warn(text, zap.String("step", step)) },
 	}

@@ -188,8 +188,10 @@ func (c *Core) Work() (busy bool) {
 		}
 	}
 	busy = c.snapshots.encodeSome()
-	if c.sink.background != nil && c.sink.covered() {
-		c.snapshots.storeCapture()
+	if c.sink.background != nil || c.sink.skips.used {
+		if c.sink.oweUnchecked(); c.sink.covered() {
+			c.snapshots.storeCapture()
+		}
 	}
 	if l := c.consumer.lookahead; l != nil {
 		if busy = l.begin() || busy; l.waits && !lookup.Done(l.calledFor(c.consumer.cursor.Seq())) {

@@ -70,7 +70,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	if err := c.snapshots.beginKeyed(h); err != nil {
 		return err
 	}
-	ctx := &taskContext{loop: &c.loop, run: h.Run, snapshots: &c.snapshots, sink: &c.sink, clock: &c.clock}
+	ctx := &taskContext{loop: &c.loop, run: h.Run, snapshots: &c.snapshots, sink: &c.sink, clock: &c.clock, here: c.consumer.checkHere}
 	if err := c.makeOperator(ctx); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	c.sink.gather()
 	c.consumer.startLookahead()
 	c.phase.probation = c.phase.mayRollBack()
-	if err := c.sink.beginBackground(c.consumer.checkHere); err != nil {
+	if err := c.sink.beginBackground(); err != nil {
 		return err
 	}
 	return c.sink.inspect()

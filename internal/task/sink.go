@@ -3,14 +3,11 @@ package task
 import (
 	"errors"
 	"fmt"
-	"slices"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
-	"github.com/askback/askback/topology"
 )
 
 // A sink drives the effects that a bolt has outside: when they may begin, what a snapshot must wait
@@ -19,7 +16,7 @@ type sink struct {
 	*loop
 	group      group
 	background gather.Background // nil unless the operator is such a sink
-	unchecked  []unchecked
+	skips      skips
 	heirs      []gather.Heir // until they have taken over
 	adopted    []string      // their steps
 }
@@ -102,7 +99,7 @@ func (d *sink) consumedByChannel() map[msgid.Channel]msgid.Seq {
 }
 
 // beginBackground starts a sink that writes on a goroutine of its own; see gather.Background.
-func (d *sink) beginBackground(here func() gather.Check) error {
+func (d *sink) beginBackground() error {
 	op := d.op.hosting
 	if op == nil || op.Background() == nil {
 		return nil
@@ -110,46 +107,7 @@ func (d *sink) beginBackground(here func() gather.Check) error {
 	if d.background = op.Background(); d.cfg.ReadOnly {
 		d.background.Mute()
 	}
-	if err := d.background.Begin(d.ctx, d.cfg.Wake, here); err != nil {
-		return d.superseded(err)
-	}
-	for _, check := range d.background.Checks() {
-		in := slices.IndexFunc(d.cfg.Task.In, func(ch *topology.Channel) bool { return ch.ID == check.Last.Channel })
-		if in >= 0 && d.machine.Status().Inputs[in].Seq < check.Last.Seq {
-			d.unchecked = append(d.unchecked, unchecked{recovery.Input(in), check})
-		}
-	}
-	return nil
-}
-
-// An unchecked is a place in an input up to which the sink skips tuples, and which has not come again.
-//
-// These are the tuples that it has written, unless the logs before it have gone back, as after a
-// power cut. No snapshot is stored until that is known, so none of them is lost.
-type unchecked struct {
-	input recovery.Input
-	gather.Check
-}
-
-// oweUnchecked makes these tuples a debt of the sources, which else might wait for a snapshot (C7).
-func (d *sink) oweUnchecked() {
-	for _, u := range d.unchecked {
-		d.handle(recovery.Event{Kind: recovery.Written, Input: u.input, Value: uint64(u.Last.Seq)})
-	}
-}
-
-// checkFrame compares the checksum of a frame that reaches such a place. It precedes the frame's
-// tuples, since the sink may commit some before the frame has ended.
-func (d *sink) checkFrame() {
-	f := &d.work.Frame
-	if i := slices.IndexFunc(d.unchecked, func(u unchecked) bool { return u.input == d.work.Input }); i >= 0 && d.unchecked[i].Last.Seq <= f.Last() {
-		u := d.unchecked[i]
-		if upTo, err := f.Cut(f.First, u.Last.Seq); err != nil || upTo.After != u.Sum {
-			d.failUnchecked(u)
-			return
-		}
-		d.unchecked = slices.Delete(d.unchecked, i, i+1)
-	}
+	return d.superseded(d.background.Begin(d.ctx, d.cfg.Wake))
 }
 
 // passFrame hands the tuples of the consumed frame to the sink's goroutine.
@@ -160,28 +118,14 @@ func (d *sink) passFrame() {
 	}
 }
 
-func (d *sink) failUnchecked(u unchecked) {
-	d.fail(bolt.Permanent(fmt.Errorf("operator %q has committed the values up to %v, and now gets other ones in their place, which it would leave out. "+
-		"The log has gone back, as after a power cut, or the program was changed without a drain. Nothing is lost: "+
-		"run the earlier program with --drain, or go on once with the sink declared AtLeastOnce, which may write values twice", d.cfg.Task.Operator.Name, u.Last)))
-}
-
 // covered reports whether the sink has written all that the last snapshot counts on.
 func (d *sink) covered() bool {
 	if d.background == nil {
-		return true
+		return len(d.skips.unchecked) == 0
 	}
 	covered, err := d.background.Covered()
 	if err != nil {
 		d.failCall("write", err)
 	}
-	return covered && err == nil && len(d.unchecked) == 0
-}
-
-// checkEnd fails the task, and reports false, if its input has ended before an unchecked place.
-func (d *sink) checkEnd() bool {
-	if len(d.unchecked) > 0 {
-		d.failUnchecked(d.unchecked[0])
-	}
-	return len(d.unchecked) == 0
+	return covered && err == nil && len(d.skips.unchecked) == 0
 }

@@ -14,11 +14,8 @@ type Background interface {
 	// Mute precedes Begin in a replay for a debugger: the sink then leaves the outside alone.
 	Mute()
 	// Begin is called once, when the sink is restored. Wake has the task call Covered again; it may
-	// be called from any goroutine. If it is nil, the sink starts no goroutine. Here returns,
-	// within a frame, the Check behind the tuple that is being executed.
-	Begin(ctx context.Context, wake func(), here func() Check) error
-	// Checks returns, after Begin, the last Check of each channel whose tuples the outside has.
-	Checks() []Check
+	// be called from any goroutine. If it is nil, the sink starts no goroutine.
+	Begin(ctx context.Context, wake func()) error
 	// Pass follows the last tuple of a frame of that many bytes. It waits while much is unwritten.
 	Pass(end Check, bytes int) error
 	// Covered reports whether all tuples before the last Snapshot are written.

@@ -7,7 +7,7 @@ import (
 )
 
 // An Heir is a sink that keeps a position outside, and so must take its output over when the job's state
-// has moved to another plan. See package lineage. An error ends the incarnation.
+// has moved to another plan. See package sink. An error ends the incarnation.
 type Heir interface {
 	// Inspect is called while the task begins, after Restore or Enter. The earlier job may yet go on.
 	Inspect(ctx context.Context) error
@@ -24,6 +24,14 @@ type Move struct {
 
 	Probation func() bool
 	Warn      func(text string)
+
+	// Here returns the Check after the tuple that is being executed; outside a frame, the zero one.
+	// It is nil, like Expect, if the context is no Adopter.
+	Here func() Check
+	// Expect has the task compare a channel with a Check when it gets there, and store no snapshot
+	// until then. If they differ it fails with the given error, or returns that if it knows at once.
+	// It ignores a place before the present frame. Any call of the sink may call it.
+	Expect func(k Check, differs error) error
 }
 
 // An Adopter is the context of a task, or of a step in it. A sink calls it in Prepare, so the task

@@ -1,7 +1,8 @@
-package connect
+package sink
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -17,24 +18,22 @@ const maxPending = 16 << 20
 // so a commit for each would ignore the interval.
 const longestHold = time.Second
 
-// A committer commits the records of a writer. While one commit is under way the next one gathers, so
+// A committer commits the records of a Writer. While one commit is under way the next one gathers, so
 // a slow outside gets larger transactions and not a longer queue. Without wake it has no goroutine,
 // and wait commits.
-type committer[T, R any] struct {
-	of      *writer[T, R] // of which it reads only what Claim has left
-	ctx     context.Context
-	stop    context.CancelFunc
-	wake    func()
-	running sync.WaitGroup
-	more    chan struct{} // has a token when records have come, or a snapshot waits
-	less    chan struct{} // has one when a commit has begun or ended
+type committer struct {
+	of    *Writer // of which it reads only what Claim has left
+	ctx   context.Context
+	stop  context.CancelFunc
+	wake  func()
+	ended chan struct{} // closed when run has returned
+	more  chan struct{} // has a token when records have come, or a snapshot waits
+	less  chan struct{} // has one when a commit has begun or ended
 
-	written msgid.Set // only commit uses these
-	checks  []gather.Check
-	batch   []R
+	written Position // only commit uses it
 
 	mu        sync.Mutex
-	records   []R
+	records   int // in the queue of the Conn
 	pieces    []piece
 	bytes     int
 	added     uint64 // records in all
@@ -48,13 +47,15 @@ type committer[T, R any] struct {
 type piece struct {
 	records, bytes int
 	last           msgid.ID
-	end            gather.Check // zero behind a user's wrapper
+	end            gather.Check // zero if no task tells it
 }
 
-func newCommitter[T, R any](ctx context.Context, w *writer[T, R], wake func()) *committer[T, R] {
-	c := &committer[T, R]{of: w, wake: wake, written: w.claimed.Clone(), outside: w.claimed, checks: slices.Clone(w.checks), more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
+func newCommitter(ctx context.Context, w *Writer, wake func()) *committer {
+	c := &committer{of: w, wake: wake, written: Position{w.At.IDs.Clone(), maps.Clone(w.At.Sums)}, outside: w.At.IDs,
+		more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
 	if c.ctx, c.stop = context.WithCancel(ctx); wake != nil {
-		c.running.Go(c.run)
+		c.ended = make(chan struct{})
+		go c.run()
 	}
 	return c
 }
@@ -66,23 +67,24 @@ func signal(c chan struct{}) {
 	}
 }
 
-func (c *committer[T, R]) add(records []R, p piece) {
+func (c *committer) add(p piece) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.records, c.pieces = append(c.records, records...), append(c.pieces, p)
+	c.of.conn.Queue()
+	c.records, c.pieces = c.records+p.records, append(c.pieces, p)
 	c.bytes += p.bytes
-	if c.added += uint64(len(records)); len(c.pieces) == 1 || c.full() {
+	if c.added += uint64(p.records); len(c.pieces) == 1 || c.full() {
 		signal(c.more)
 	}
 }
 
 // full reports whether the task must wait. The caller holds mu.
-func (c *committer[T, R]) full() bool {
-	return len(c.records) >= c.of.MaxRecords || c.bytes >= maxPending
+func (c *committer) full() bool {
+	return c.records >= c.of.opt.MaxRecords || c.bytes >= maxPending
 }
 
 // hurry has all records committed within longestHold, and returns how many there have been.
-func (c *committer[T, R]) hurry() uint64 {
+func (c *committer) hurry() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.urgent = c.added
@@ -91,21 +93,21 @@ func (c *committer[T, R]) hurry() uint64 {
 }
 
 // done reports whether so many records are committed.
-func (c *committer[T, R]) done(records uint64) (bool, error) {
+func (c *committer) done(records uint64) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.committed >= records, c.err
 }
 
 // progress returns what the outside has, and whether that is all that was added.
-func (c *committer[T, R]) progress() (ids msgid.Set, all bool) {
+func (c *committer) progress() (ids msgid.Set, all bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.outside, c.committed == c.added
 }
 
 // wait waits until there is room, or until all records are committed.
-func (c *committer[T, R]) wait(all bool) error {
+func (c *committer) wait(all bool) error {
 	for {
 		c.mu.Lock()
 		err, waits := c.err, c.full() || all && c.committed < c.added
@@ -125,14 +127,15 @@ func (c *committer[T, R]) wait(all bool) error {
 	}
 }
 
-func (c *committer[T, R]) run() {
+func (c *committer) run() {
+	defer close(c.ended)
 	var last time.Time
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
 		c.mu.Lock()
 		failed, some, now := c.err != nil, len(c.pieces) > 0, c.full()
-		interval := c.of.Interval
+		interval := c.of.opt.Interval
 		if c.committed < c.urgent {
 			interval = min(interval, longestHold)
 		}
@@ -158,20 +161,19 @@ func (c *committer[T, R]) run() {
 }
 
 // commit commits the oldest pieces.
-func (c *committer[T, R]) commit() {
+func (c *committer) commit() {
 	w := c.of
-	c.take()
+	n := c.take()
 	signal(c.less)
 	position := ""
-	if !w.AtLeastOnce {
-		position = w.position(c.written, c.checks)
+	if !w.opt.AtLeastOnce {
+		position = w.position(c.written)
 	}
-	err := w.call(c.ctx, "commit", func(ctx context.Context) error { return w.output.Commit(ctx, c.batch, position) })
-	clear(c.batch)
+	err := w.send(c.ctx, w.conn, position)
 	c.mu.Lock()
 	awaited := c.committed < c.urgent
 	if c.err = err; err == nil {
-		c.committed, c.outside = c.committed+uint64(len(c.batch)), c.written.Clone()
+		c.committed, c.outside = c.committed+uint64(n), c.written.IDs.Clone()
 	}
 	c.mu.Unlock()
 	if signal(c.less); c.wake != nil && (awaited || err != nil) {
@@ -179,32 +181,19 @@ func (c *committer[T, R]) commit() {
 	}
 }
 
-// take moves as many pieces to batch as one commit may have.
-func (c *committer[T, R]) take() {
+// take moves as many pieces to the batch as one commit may have, and counts their records.
+func (c *committer) take() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n, k := 0, 0
-	for ; k < len(c.pieces) && n+c.pieces[k].records <= c.of.MaxRecords; k++ {
+	for ; k < len(c.pieces) && n+c.pieces[k].records <= c.of.opt.MaxRecords; k++ {
 		p := &c.pieces[k]
 		n, c.bytes = n+p.records, c.bytes-p.bytes
-		c.note(p)
+		c.written.IDs.Advance(p.last.Channel, p.last.Seq)
+		c.written.Sums.Note(p.end)
 	}
 	c.pieces = slices.Delete(c.pieces, 0, k)
-	c.batch, c.records = c.records[:n], append(c.batch[:0], c.records[n:]...)
-	clear(c.batch[n : n+len(c.records)])
-}
-
-// note moves the position behind a piece.
-func (c *committer[T, R]) note(p *piece) {
-	if p.last.Seq == 0 { // a user's wrapper of a sink that is AtLeastOnce need not pass ids on
-		return
-	}
-	c.written.Advance(p.last.Channel, p.last.Seq)
-	switch i := slices.IndexFunc(c.checks, func(k gather.Check) bool { return k.Last.Channel == p.last.Channel }); {
-	case p.end.Last.Seq == 0:
-	case i < 0:
-		c.checks = append(c.checks, p.end)
-	default:
-		c.checks[i] = p.end
-	}
+	c.records -= n
+	c.of.conn.Take(n)
+	return n
 }

@@ -54,7 +54,7 @@ func (g *stage) from(b backup, name string, tasks int, again bool) (all []*actor
 
 func (g *stage) heir(b backup, name string, index, tasks int, again bool) *actor {
 	g.Helper()
-	a := &actor{writer: Sink(g.config, func(m Message) Message { return m }).New().(*writer[Message]), g: g, input: "in"}
+	a := &actor{publisher: newPublisher(g.config, newRun(), true), g: g, input: "in"}
 	ctx := bolttest.NewContext("sink", index, tasks)
 	ctx.Who.Job, ctx.Who.Topology, ctx.Who.Incarnation, ctx.Who.Run = ctx.Who.Topology, name, b.incarnation+1, stored.NewWriter(time.Now())
 	move := gather.Move{Begins: true, Incarnation: b.incarnation, Again: again, Probation: func() bool { return true }, Warn: func(string) {}}
@@ -162,7 +162,7 @@ func TestTwoJobs(t *testing.T) {
 		ctx := bolttest.NewContext("sink", 0, 1)
 		ctx.Who = lost.task
 		ctx.Who.Incarnation, ctx.Who.Run = 3, 0
-		lost.writer = Sink(g.config, lost.message).New().(*writer[Message])
+		lost.publisher = newPublisher(g.config, newRun(), true)
 		check(g, lost.Prepare(ctx))
 		check(g, lost.Restore(data))
 		g.ends(lost.try(4, 4))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -15,7 +16,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/connector/gather"
-	"github.com/askback/askback/internal/connector/lineage"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/jobdir"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/testkit/must"
@@ -61,7 +62,7 @@ func TestStartFromSavepoint(t *testing.T) {
 		from := savepointOf(t, dir)
 		w.exec(t, fmt.Sprintf("DELETE FROM %s WHERE n >= 10; TRUNCATE %s; INSERT INTO %[2]s TABLE %s", table(c.Table), table(c.Positions), backup))
 
-		if err := writeUpTo(t, c, 30, same, from); !errors.Is(err, lineage.ErrLacks) || !strings.Contains(err.Error(), "--write-again out") {
+		if err := writeUpTo(t, c, 30, same, from); !errors.Is(err, sink.ErrLacks) || !strings.Contains(err.Error(), "--write-again out") {
 			t.Fatalf("without the user's word: %v", err)
 		}
 		w.is(t, c, rows, "10 10")
@@ -85,6 +86,25 @@ func TestStartFromSavepoint(t *testing.T) {
 		check(t, writeUpTo(t, c, 30, widen, savepointOf(t, dir)))
 		w.is(t, c, rows, "30 30")
 	})
+}
+
+func TestOtherRowsUnderTheSameIDs(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	w, dir, older := newWorld(t), t.TempDir(), t.TempDir()
+	c := w.typed(t, "n bigint", false)
+	same, negated := func(v number) number { return v }, func(v number) number { return number{-v.N} }
+	check(t, writeUpTo(t, c, 10, same, askback.WithDir(dir)))
+	check(t, os.CopyFS(older, os.DirFS(dir)))
+	check(t, writeUpTo(t, c, 20, same, askback.WithDir(dir)))
+	if err := writeUpTo(t, c, 30, negated, askback.WithDir(older)); !strings.Contains(fmt.Sprint(err), "declared WriteAgain") {
+		t.Fatal(err)
+	}
+	c.WriteAgain = true
+	check(t, writeUpTo(t, c, 40, negated, askback.WithDir(older)))
+	c.WriteAgain = false
+	check(t, writeUpTo(t, c, 50, negated, askback.WithDir(older)))
+	w.is(t, c, "SELECT concat_ws(' ', count(*), count(DISTINCT n)) FROM %s WHERE n < 0", "40 40")
 }
 
 func TestHeldTableHasTheTypesOfTheTarget(t *testing.T) {

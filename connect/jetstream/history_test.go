@@ -1,0 +1,80 @@
+package jetstream
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/spout"
+	"github.com/askback/askback/stream"
+)
+
+// numbers is a source of the numbers below its own, which then idles.
+type numbers byte
+
+func (n numbers) New() stream.Reader[int] { return &counter{limit: byte(n)} }
+
+type counter struct{ next, limit byte }
+
+func (c *counter) Position(dst []byte) []byte { return append(dst, c.next) }
+func (c *counter) Seek(at []byte) error       { c.next = at[0]; return nil }
+
+func (c *counter) Next(_ context.Context, out func(int)) error {
+	if c.next >= c.limit {
+		return spout.ErrIdle
+	}
+	out(int(c.next))
+	c.next++
+	return nil
+}
+
+// The log goes back, as in a power cut, and other values get the ids of published ones. The sink fails,
+// and its remedy loses none, also if the run with AtLeastOnce ends before the last of those ids.
+func TestJetStreamSinkAfterTheLogWentBack(t *testing.T) {
+	nc, js := embedded(t)
+	c, dir, older, same, again := newStream(t, nc, js, nil), t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
+	run := func(dir, prefix string, limit numbers) error {
+		top, read := stream.New("copy"), make(chan struct{})
+		drain := sync.OnceFunc(func() { close(read) })
+		stream.To(stream.Map(stream.From(top, "in", limit), "name", func(n int) string {
+			if n == int(limit)-1 {
+				drain()
+			}
+			return fmt.Sprint(prefix, n)
+		}), "out", Sink(c, func(s string) Message { return Message{Data: []byte(s)} }))
+		_, err := askback.Run(t.Context(), top, askback.WithDir(dir), askback.WithDrain(read, time.Minute))
+		return err
+	}
+	check(t, run(dir, "a", 2))
+	for _, to := range []string{older, same, again} {
+		check(t, os.CopyFS(to, os.DirFS(dir)))
+	}
+	check(t, run(dir, "a", 4))
+	check(t, run(same, "a", 5)) // the same values come again
+	if err := run(older, "b", 6); !strings.Contains(fmt.Sprint(err), "declared AtLeastOnce") {
+		t.Fatal(err)
+	}
+	c.AtLeastOnce = true
+	check(t, run(again, "b", 3))
+	c.AtLeastOnce = false
+	check(t, run(again, "b", 6))
+	if got, want := strings.Join(messages(t, js, c), " "), "a0 a1 a2 a3 a4 b2 b3 b4 b5"; got != want {
+		t.Errorf("the stream has %s, want %s", got, want)
+	}
+}
+
+func TestWorkQueueIsARisk(t *testing.T) {
+	onStage(t, "declared, or warned of", workQueue, func(g *stage) {
+		for _, g.config.RiskDuplicates = range []bool{false, true} {
+			ctx := &warned{Context: taskContext(1)}
+			if check(g, newPublisher(g.config, newRun(), true).Prepare(ctx)); strings.Contains(ctx.of, "RiskDuplicates") == g.config.RiskDuplicates {
+				g.Errorf("declared: %v; warning %q", g.config.RiskDuplicates, ctx.of)
+			}
+		}
+	})
+}

@@ -1,0 +1,135 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/msgid"
+)
+
+// A row of the table of positions is a cell of package sink. Its text is
+//
+//	[@sealed ][@RUN ]POSITION[|PROOF]
+//
+// A task that has moved writes its run. Each write compares the whole text, so no task of another start
+// can write. The first task that takes over also seals all other rows of the sink, which stops each
+// task of the earlier job at once. POSITION and PROOF are message ids and their sink.Sums, or with
+// Config.Hold the number of a batch and its writers.
+const sealed = "@sealed "
+
+// markOf returns such a text without its proof.
+func markOf(text string) string {
+	mark, _, _ := strings.Cut(text, "|")
+	return mark
+}
+
+// Survey implements sink.Output.
+func (s *core) Survey(ctx context.Context) error {
+	return s.retry(ctx, func(ctx context.Context) error {
+		for _, check := range []func(context.Context) error{s.db.ready, s.mode.describe, s.mayWrite} {
+			if err := check(ctx); err != nil {
+				return err
+			}
+		}
+		found, err := s.read(ctx, s.db.conn, "")
+		if err != nil {
+			return err
+		}
+		return s.judge(found)
+	})
+}
+
+// cells are the sink's rows of positions, by index.
+type cells struct {
+	positions    map[int]string
+	incarnations map[int]int64
+}
+
+func (s *core) read(ctx context.Context, q querier, lock string) (cells, error) {
+	found := cells{map[int]string{}, map[int]int64{}}
+	var task, position string
+	var incarnation int64
+	err := s.db.each(ctx, q, "SELECT task, incarnation, position FROM "+s.db.positions+" WHERE topology = $1 AND split_part(task, '.', 1) = $2 ORDER BY task"+lock,
+		[]any{s.db.task.Topology, s.rt.Name}, []any{&task, &incarnation, &position}, func() {
+			if a, err := msgid.ParseAlias(task); err == nil {
+				found.positions[a.Index], found.incarnations[a.Index] = position, incarnation
+			}
+		})
+	return found, err
+}
+
+func (s *core) judge(found cells) error {
+	for _, cell := range s.rt.Cells(s.rt.Marks, found.positions) {
+		position, by := found.positions[cell], found.incarnations[cell]
+		if strings.HasPrefix(position, s.db.owner) {
+			if by > int64(s.db.task.Incarnation) {
+				return s.db.fenced(by)
+			}
+			continue
+		}
+		f := sink.Finding{Cell: cell, Where: "table " + s.Positions, Mark: markOf(strings.TrimPrefix(position, sealed)),
+			Incarnation: msgid.Incarnation(min(by, math.MaxInt32))}
+		if err := s.rt.Judge(f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Seize implements sink.Output.
+func (s *core) Seize(ctx context.Context) (map[int]string, error) {
+	marks := map[int]string{}
+	if err := s.retry(ctx, func(ctx context.Context) error { return s.seize(ctx, marks) }); err != nil {
+		return nil, err
+	}
+	return marks, s.claim(true)
+}
+
+// seize takes the task's cells over in one transaction, and notes their marks.
+func (s *core) seize(ctx context.Context, marks map[int]string) error {
+	d := &s.db
+	tx, err := d.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.tx.Rollback() }() // after a commit there is nothing to roll back
+	found, err := s.read(ctx, tx.tx, " FOR UPDATE")
+	if err == nil && !s.rt.Pending.Again {
+		err = s.judge(found)
+	}
+	if err != nil {
+		return err
+	}
+	for _, cell := range s.rt.Cells(s.rt.Marks, found.positions) {
+		was, task := found.positions[cell], s.rt.TaskOf(cell).Alias
+		if marks[cell] = d.owner; strings.HasPrefix(was, d.owner) {
+			continue
+		}
+		n, err := tx.count("INSERT INTO "+d.positions+" AS p (topology, task, run, incarnation, position) VALUES ($1, $2, 0, $3, $4) "+
+			"ON CONFLICT (topology, task) DO UPDATE SET run = 0, incarnation = $3, position = $4 WHERE p.position = $5",
+			d.task.Topology, task.String(), int64(d.task.Incarnation), d.owner, was)
+		if err == nil && n == 0 {
+			err = errAgain{errors.New("another task has just made the position")}
+		}
+		if err == nil && s.Hold {
+			err = s.discard(tx, task, 0)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, cell := range slices.Sorted(maps.Keys(s.rt.Marks)) {
+		if was, there := found.positions[cell]; there && !s.rt.Has(cell) && markOf(was) == s.rt.Marks[cell] {
+			err := tx.exec("UPDATE "+d.positions+" SET position = $3 WHERE topology = $1 AND task = $2", d.task.Topology, s.rt.TaskOf(cell).Alias.String(), sealed+was)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return tx.commit()
+}

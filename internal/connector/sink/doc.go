@@ -1,0 +1,40 @@
+// Package sink is the runtime of all sinks that write exactly once (ADR 0066, 0078). It knows no type
+// of values and does no I/O. A connector implements Output, embeds the type of its mode, and puts a
+// generic shell on top that adds Write. Package gather is the contract with the task.
+//
+// # Mode one: a position within each commit
+//
+// The output stores, atomically with the records, a Position: the message ids that it has, and the
+// running checksum of each channel at the last of them. A restored task gets the same tuples under
+// the same ids, and skips these. It stores no snapshot until its channels have reached the
+// checksums, and fails if they differ. So a log that went back, a changed program or a second job
+// costs no value in silence.
+//
+//	Positioned  decides what is skipped; the connector commits on the task's goroutine (PostgreSQL)
+//	Writer      also commits, on a goroutine that Close waits for (connect.NewSink, Kafka)
+//	Sums        for an output without transactions, whose records each carry a position (JetStream)
+//
+// # Mode two: two-phase commit
+//
+// Records are staged out of sight. A snapshot names what is staged, and Commit publishes that when
+// the snapshot is durable. Ids do not matter, so any strategy with snapshots will do. See TwoPhase
+// (files, PostgreSQL with Hold).
+//
+// # Takeover
+//
+// When a job's state moves to another plan, message ids begin again. In both modes:
+//
+//   - A sink's lasting name is bolt.Task.Job and the name that its step had first.
+//   - A cell is the position that the output keeps under that name for one index. Of n tasks, task i
+//     has the cells i, i+n, i+2n and so on. Those from n on are retired.
+//   - A mark is a cell's content as a text, which changes whenever its owner writes.
+//   - A run is bolt.Task.Run of a cell's owner. Two starts from one savepoint may agree in all
+//     names, and in their incarnations, but not in this.
+//
+// A task that begins from a savepoint is pending. It compares its cells with the marks of the
+// savepoint, and changes nothing. After the probation it puts its run into each one, unless that has
+// changed meanwhile. Then neither the earlier job nor a second start finds what it expects.
+//
+//	the task calls   Leave   Enter   Inspect   TakeOver   Snapshot     Restore
+//	Runtime calls    Save    Load    Survey    Seize      Checkpoint   Recover
+package sink

@@ -1,0 +1,253 @@
+package sink
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/msgid"
+)
+
+// An Output is the I/O of one task of a sink. Its methods are called on the task's goroutine.
+type Output interface {
+	// Checkpoint returns the sink's own part of a snapshot. A pending task must change nothing.
+	Checkpoint() ([]byte, error)
+	// Recover goes on from that. The task may have another lasting name than before the call.
+	Recover(snapshot []byte) error
+	// Save sets Run and More for a savepoint, and returns the mark of the task's own cell; nil if the
+	// sink keeps no position. The task is not pending, and may go on.
+	Save(into *Saved) (mark *string, err error)
+	// Load is Recover for what each task of the earlier plan has saved.
+	Load(saved []Saved) error
+	// Survey reads the task's cells and passes them to Judge. The earlier job may yet go on.
+	Survey(ctx context.Context) error
+	// Seize makes the task the owner of its cells, and returns their new marks. It must fail for a
+	// cell that has changed since Survey, and may be repeated by the next incarnation.
+	Seize(ctx context.Context) (marks map[int]string, err error)
+}
+
+// Methods are what a task, or a user's wrapper, looks for in the writer of any sink. A generic shell
+// embeds such an interface and not its core, whose methods would all be compiled again for each type.
+type Methods interface {
+	bolt.Preparer
+	bolt.Verifier
+	bolt.Snapshotter
+	io.Closer
+	savepoint.Carrier
+	savepoint.Named
+}
+
+// A Runtime takes one task's Output through snapshots, savepoints and takeovers.
+type Runtime struct {
+	lineage
+
+	kind     string
+	task     bolt.Task
+	move     gather.Move
+	out      Output
+	moved    bool
+	surveyed bool
+}
+
+// A lineage is what a task knows of the plans before its own. It is in its snapshots if it has moved.
+type lineage struct {
+	Name string `json:"name"`       // of the step, at first
+	Run  uint64 `json:"run,string"` // of a task that has moved
+	// Floor is the incarnation of the savepoint that it began from.
+	Floor msgid.Incarnation `json:"floor,omitempty"`
+	// Marks are by cell. Of a pending task they are the savepoint's, of another one those of its retired cells.
+	Marks   map[int]string `json:"marks,omitempty"`
+	Pending *Terms         `json:"pending,omitempty"`
+}
+
+// Terms say what a pending task accepts.
+type Terms struct {
+	Again bool `json:"again,omitempty"` // anything
+	// New is set if the savepoint has no marks. The task then accepts cells that incarnations up to UpTo have
+	// written: the sink was removed from the job, and is added again.
+	New  bool              `json:"new,omitempty"`
+	UpTo msgid.Incarnation `json:"upTo,omitempty"`
+	// Since is the earliest run of the tasks that have left, if the sink knows it.
+	Since uint64 `json:"since,omitempty,string"`
+}
+
+// Attach is called in the sink's Prepare. Only a sink of the same kind can load what this one saves.
+func (r *Runtime) Attach(ctx bolt.Context, kind string, out Output) {
+	t := ctx.Task()
+	t.Job = cmp.Or(t.Job, t.Topology)
+	*r = Runtime{lineage: lineage{Name: t.Alias.Operator}, kind: kind, task: t, out: out, move: gather.Adopt(ctx, t.Alias.Operator, r)}
+	m := &r.move
+	// The names tell it too, behind a wrapper that passes on a context of its own.
+	if r.moved = m.Begins || t.Job != t.Topology; m.Begins || r.moved && t.Run != 0 {
+		r.Run, r.Floor, r.Pending = t.Run, m.Incarnation, &Terms{Again: m.Again, New: true}
+		if !m.Dropped {
+			r.Pending.UpTo = m.Incarnation
+		}
+	}
+}
+
+// Moved reports whether the task is not of the job's first plan.
+func (r *Runtime) Moved() bool { return r.moved }
+
+// First reports whether the task is the first incarnation after a savepoint.
+func (r *Runtime) First() bool { return r.move.Begins && r.task.Incarnation == r.move.Incarnation+1 }
+
+// OnProbation reports whether the earlier job may yet go on.
+func (r *Runtime) OnProbation() bool { return r.move.Probation() }
+
+// Task returns the task under its lasting name.
+func (r *Runtime) Task() bolt.Task { return r.TaskOf(r.task.Alias.Index) }
+
+// TaskOf is Task for any cell.
+func (r *Runtime) TaskOf(cell int) bolt.Task {
+	t := r.task
+	t.Topology, t.Alias, t.Parallel = t.Job, msgid.Alias{Operator: r.Name, Index: cell}, max(t.Parallel, cell+1)
+	return t
+}
+
+// Tasks returns how many the sink has.
+func (r *Runtime) Tasks() int { return max(1, r.task.Parallel) }
+
+// Inspect implements gather.Heir.
+func (r *Runtime) Inspect(ctx context.Context) (err error) {
+	if r.Pending != nil {
+		err = r.out.Survey(ctx)
+		r.surveyed = err == nil
+	}
+	return err
+}
+
+// TakeOver implements gather.Heir.
+func (r *Runtime) TakeOver(ctx context.Context) error {
+	if r.Pending == nil {
+		return nil
+	}
+	if !r.surveyed {
+		if err := r.Inspect(ctx); err != nil {
+			return err
+		}
+	}
+	marks, err := r.out.Seize(ctx)
+	if err == nil {
+		delete(marks, r.task.Alias.Index)
+		r.Pending, r.Marks = nil, marks
+	}
+	return err
+}
+
+// Own precedes each value, since the task cannot reach a sink whose wrapper passes on a context of
+// its own.
+func (r *Runtime) Own(ctx context.Context) error { return notTheValue(r.TakeOver(ctx)) }
+
+// notTheValue keeps a policy for errors from giving a value up for an error of the output.
+func notTheValue(err error) error {
+	if err == nil || bolt.IsPermanent(err) {
+		return err
+	}
+	return bolt.Outage(err)
+}
+
+// Saved is what one task puts into a savepoint.
+type Saved struct {
+	Version int    `json:"version"`
+	Kind    string `json:"kind"`
+	Name    string `json:"name"`
+	// Marks are by cell; nil if the sink keeps no position.
+	Marks map[int]string  `json:"marks,omitempty"`
+	Run   uint64          `json:"run,omitempty,string"`
+	More  json.RawMessage `json:"more,omitempty"` // the sink's own
+}
+
+// Leave implements savepoint.Carrier.
+func (r *Runtime) Leave() ([]byte, error) {
+	if r.Pending != nil && r.OnProbation() {
+		return nil, r.Unsettled()
+	}
+	if err := r.TakeOver(context.Background()); err != nil {
+		return nil, err
+	}
+	left := Saved{Version: stored.Lineage, Kind: r.kind, Name: r.Name}
+	mark, err := r.out.Save(&left)
+	if err != nil {
+		return nil, err
+	}
+	if mark != nil {
+		left.Marks = map[int]string{r.task.Alias.Index: *mark}
+		maps.Copy(left.Marks, r.Marks)
+	}
+	return json.Marshal(left)
+}
+
+// Unsettled is the error of Save for a sink that has not written all that it has taken.
+func (r *Runtime) Unsettled() error {
+	return fmt.Errorf("task %v has not finished writing: try again", r.task.Alias)
+}
+
+// Enter implements savepoint.Carrier.
+func (r *Runtime) Enter(left [][]byte, again bool) error {
+	all := make([]Saved, len(left))
+	r.moved, r.Run, r.Marks = true, r.task.Run, map[int]string{}
+	r.Pending = &Terms{Again: again, UpTo: r.move.Incarnation}
+	for i, text := range left {
+		was := &all[i]
+		switch err := json.Unmarshal(text, was); {
+		case err == nil && was.Version > stored.Lineage:
+			return bolt.Permanent(&stored.NewerError{What: "the position of the sink"})
+		case err != nil || was.Kind != r.kind || !msgid.ValidName(was.Name):
+			return bolt.Permanent(fmt.Errorf("the state of sink %q is that of another kind of sink (%.40q, now %q): begin it afresh with --drop-state %[1]s",
+				r.task.Alias.Operator, was.Kind, r.kind))
+		}
+		r.Name, r.Pending.New = was.Name, was.Marks == nil
+		if maps.Copy(r.Marks, was.Marks); i == 0 || was.Run < r.Pending.Since {
+			r.Pending.Since = was.Run
+		}
+	}
+	return r.out.Load(all)
+}
+
+// LastingName implements savepoint.Named.
+func (r *Runtime) LastingName() string { return r.Name }
+
+// envelope begins the snapshot of a task that has moved, and no other one. A version, the lineage as a line
+// of JSON, and the sink's own snapshot follow.
+const envelope = '@'
+
+// Snapshot implements bolt.Snapshotter.
+func (r *Runtime) Snapshot() ([]byte, error) {
+	own, err := r.out.Checkpoint()
+	if !r.moved || err != nil {
+		return own, err
+	}
+	text, err := json.Marshal(&r.lineage)
+	return slices.Concat([]byte{envelope, stored.Lineage}, text, []byte{'\n'}, own), err
+}
+
+// Restore implements bolt.Snapshotter.
+func (r *Runtime) Restore(data []byte) error {
+	step := r.task.Alias.Operator
+	if r.move.Begins {
+		return bolt.Permanent(fmt.Errorf("sink %q is given the snapshot of another plan, by a writer that wraps it: begin it afresh with --drop-state %[1]s", step))
+	}
+	if len(data) < 2 || data[0] != envelope {
+		r.moved, r.Pending = false, nil
+		return r.out.Recover(data)
+	}
+	if data[1] > stored.Lineage {
+		return bolt.Permanent(&stored.NewerError{What: "the snapshot of the sink"})
+	}
+	text, own, _ := bytes.Cut(data[2:], []byte{'\n'})
+	r.moved, r.Marks, r.Pending = true, nil, nil
+	if err := json.Unmarshal(text, &r.lineage); err != nil || !msgid.ValidName(r.Name) {
+		return bolt.Permanent(fmt.Errorf("the snapshot %.100q is not one of sink %q", text, step))
+	}
+	return r.out.Recover(own)
+}

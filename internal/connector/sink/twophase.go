@@ -1,0 +1,82 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/askback/askback/bolt"
+)
+
+// A Stager is an Output whose Checkpoint names records that are staged durably, and are not visible.
+// Its Commit, that of bolt.Committer, publishes them. That also follows each Recover, so the output
+// must keep a Receipt of what it has published last.
+type Stager interface {
+	Output
+	// Precommit precedes Checkpoint. It makes all records durable, and may close their transaction.
+	Precommit() error
+	// Abort removes what earlier incarnations have staged and the snapshot does not name. It fails
+	// if the output has published more than the snapshot knows of.
+	Abort(ctx context.Context) error
+}
+
+// TwoPhase is the runtime of a sink that publishes its records when their snapshot is durable.
+type TwoPhase struct {
+	Runtime
+	stager Stager
+	begun  bool
+}
+
+// Attach is that of Runtime.
+func (t *TwoPhase) Attach(ctx bolt.Context, kind string, out Stager) {
+	t.stager = out
+	t.Runtime.Attach(ctx, kind, out)
+}
+
+// Begin precedes each record, and the end of the input. It aborts once. Restore must not: its snapshot
+// may turn out not to count, and a newer one needs what it has staged (see bolt.Snapshotter).
+func (t *TwoPhase) Begin(ctx context.Context) (err error) {
+	if t.begun {
+		return nil
+	}
+	if err = t.Own(ctx); err == nil {
+		err = t.stager.Abort(ctx)
+	}
+	t.begun = err == nil
+	return err
+}
+
+// Snapshot implements bolt.Snapshotter. A pending task leaves the output alone.
+func (t *TwoPhase) Snapshot() ([]byte, error) {
+	if t.Pending == nil {
+		if err := t.Begin(context.Background()); err != nil {
+			return nil, err
+		}
+		if err := t.stager.Precommit(); err != nil {
+			return nil, err
+		}
+	}
+	return t.Runtime.Snapshot()
+}
+
+// Restore implements bolt.Snapshotter.
+func (t *TwoPhase) Restore(data []byte) error {
+	t.begun = false
+	return t.Runtime.Restore(data)
+}
+
+// A Receipt names a transaction. The number alone does not: two jobs from copies of one log count
+// alike, and end their transactions at other tuples.
+type Receipt struct {
+	Number int64
+	Writer string // random, of the incarnation or the transaction; "" if an earlier release has written it
+}
+
+// Match returns an error if the output has another job's transaction in the place of the task's.
+func (t *TwoPhase) Match(where string, own, found Receipt) error {
+	if found.Number < own.Number || found.Number == own.Number && (found.Writer == own.Writer || found.Writer == "" || own.Writer == "") {
+		return nil
+	}
+	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s has transaction %d of task %v from another job, which has gone on from a copy of this log. "+
+		"Go on with the log of that job, or start from a savepoint with --write-again %[1]s",
+		t.task.Alias.Operator, bolt.ErrOutputExists, where, found.Number, t.task.Alias))
+}
