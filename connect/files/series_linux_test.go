@@ -19,7 +19,7 @@ import (
 func TestProbationTestsTheRightToWrite(t *testing.T) {
 	dir, ctx := t.TempDir(), bolttest.NewContext("out", 0, 1)
 	ctx.Who.Job = "earlier"
-	o := &output{path: filepath.Join(dir, "out")}
+	o := &output{derive: func() error { return nil }, path: filepath.Join(dir, "out")}
 	must.Do(t, errors.Join(o.Prepare(ctx), o.Inspect(t.Context()), os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o555)))
 
 	runtime.LockOSThread() // for good, so that the thread ends with the test
