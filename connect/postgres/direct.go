@@ -69,6 +69,8 @@ func (s *direct) Recover(data []byte) error {
 
 func (s *direct) take(ctx context.Context, id msgid.ID) error {
 	switch write, refused := s.Admit(id); {
+	case id.Seq == 0:
+		return sink.ErrWrapped
 	case refused:
 		return s.refuseAgain(ctx, id)
 	case !write:

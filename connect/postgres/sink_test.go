@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
 )
@@ -141,6 +142,12 @@ func TestTypedSink(t *testing.T) {
 		write(t, s, 3, "or")
 		check(t, s.Finish(context.Background(), nil))
 		has(t, c, "1 to, 3 or")
+	})
+
+	t.Run("a wrapper passes no ids on", func(t *testing.T) {
+		if err := begin(t, typed(t, "n bigint, word text"), 1).Write(t.Context(), word{}); !errors.Is(err, sink.ErrWrapped) {
+			t.Errorf("error %v, want %v", err, sink.ErrWrapped)
+		}
 	})
 
 	t.Run("held rows appear when their snapshot is committed", func(t *testing.T) {

@@ -77,6 +77,7 @@ func (c *storeConn) Commit(_ context.Context, position string) error {
 type host struct {
 	bolt.Context
 	move     gather.Move
+	on       msgid.Channel // if it is not in
 	at       msgid.Seq
 	expected []gather.Check
 	warnings []string
@@ -154,7 +155,7 @@ func (s *store) refuses(o start, with string) {
 // frame passes tuples as the shell and the task do.
 func (k task) frame(from, to msgid.Seq) error {
 	for k.at = from; k.at <= to; k.at++ {
-		k.Identify(id(k.at))
+		k.Identify(msgid.ID{Channel: cmp.Or(k.on, in), Seq: k.at})
 		conn, err := k.Ready(k.t.Context())
 		if err == nil && k.Wanted() {
 			conn.(*storeConn).added = append(conn.(*storeConn).added, k.at)
@@ -186,6 +187,16 @@ func TestSkipsAndChecks(t *testing.T) {
 			t.Errorf("%+v: the task is to check %v", o, two.expected)
 		}
 	}
+}
+
+func TestEachChannelHasItsPosition(t *testing.T) {
+	s := newStore(t)
+	for n := range msgid.Seq(2) {
+		k := s.start(start{wrap: true, incarnation: msgid.Incarnation(n + 1)}).write(1, 3+n)
+		k.on = msgid.Channel{Source: msgid.Alias{Operator: "other"}, Target: in.Target}
+		k.write(1, 1+n).snapshot()
+	}
+	s.has(1, 2, 3, 1, 4, 2)
 }
 
 func TestPositionOfAnEarlierEraIsVoid(t *testing.T) {
@@ -277,6 +288,11 @@ func TestOutputDiffersFromTheSavepoint(t *testing.T) {
 	wider.second, wider.index, wider.tasks = 2, 1, 2
 	s.start(wider).write(1, 1)
 	s.refuses(from, "for task out.1")
+	from.again = true
+	if k := s.start(from); k.TakeOver(t.Context()) != nil || len(k.Marks) != 1 {
+		t.Errorf("it has taken over the retired cells %v", k.Marks)
+	}
+	from.again, from.second, s.positions["out.0"] = false, 3, same
 	from.savepoint = [][]byte{} // the sink is new, and accepts only what is older than the savepoint
 	s.refuses(from, "out.1, and the savepoint has no position")
 	from.savepoint = [][]byte{[]byte(`{"version":1,"kind":"files","name":"out"}`)}

@@ -171,7 +171,7 @@ func (w *Writer) Identify(id msgid.ID) {
 func (w *Writer) Ready(ctx context.Context) (Conn, error) {
 	switch {
 	case w.conn == nil || w.id.Seq == 0 && !w.opt.AtLeastOnce:
-		return nil, errWrapped
+		return nil, ErrWrapped
 	case w.commit != nil && w.Pending == nil:
 		return w.conn, nil
 	}
@@ -204,7 +204,8 @@ func (w *Writer) Added() error {
 	return notTheValue(w.commit.wait(false))
 }
 
-var errWrapped = bolt.Permanent(errors.New("the sink's writer has had no call of Prepare or Identify, so it would commit values twice: " +
+// ErrWrapped occurs when a sink that skips by message id is told none.
+var ErrWrapped = bolt.Permanent(errors.New("the sink's writer has had no call of Prepare or Identify, so it would commit values twice: " +
 	"a writer that wraps it must pass on Prepare, Identify, Snapshot, Restore, Finish and Close"))
 
 // hand hands the records to the committer.
