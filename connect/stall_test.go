@@ -10,7 +10,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/spout"
 )

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"math"
 
-	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 const leftForm = "generate "

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A Generator is a source that computes its tuples. Make one with Generate, and do not change it once a topology

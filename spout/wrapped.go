@@ -4,7 +4,7 @@ import (
 	"io"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator/contract"
 )

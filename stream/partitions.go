@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator"
 
 	"github.com/askback/askback/topology"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/msgid"

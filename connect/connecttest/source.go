@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/stream"
 )
 

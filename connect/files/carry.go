@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // SourceKind implements source.Kinded.

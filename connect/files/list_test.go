@@ -15,7 +15,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/connector/plaintext/savedtest"
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"

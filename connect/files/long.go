@@ -8,8 +8,8 @@ import (
 
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/sizes"
-	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A longRecord is one whose end is sought while its bytes are not kept.

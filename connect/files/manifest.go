@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
 )

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/spout"
 )

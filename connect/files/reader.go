@@ -13,7 +13,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/plaintext"
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
 )

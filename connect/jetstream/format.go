@@ -9,8 +9,8 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/base/sizes"
-	"github.com/askback/askback/internal/connector/reading"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 )

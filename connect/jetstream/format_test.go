@@ -18,7 +18,7 @@ import (
 	"github.com/askback/askback/connect/jetstream"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/format"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"

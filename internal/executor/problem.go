@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"

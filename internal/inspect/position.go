@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/askback/askback/internal/connector/position"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored"
 )

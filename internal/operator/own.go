@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/savepoint"
 )
 

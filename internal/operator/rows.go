@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"

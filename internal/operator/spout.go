@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/spout"
 )

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/tuple"
 )
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/tuple"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
-	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/contract"

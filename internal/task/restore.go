@@ -6,8 +6,8 @@ import (
 
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/msgid"

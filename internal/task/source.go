@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/spout"

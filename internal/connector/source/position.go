@@ -10,7 +10,7 @@ import (
 	"reflect"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/spout"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/position"
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/spout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/askback/askback/internal/connector/reading"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"

@@ -3,7 +3,7 @@ package reading
 import (
 	"encoding/binary"
 
-	"github.com/askback/askback/internal/connector/position"
+	"github.com/askback/askback/internal/connector/source/position"
 )
 
 // A Blame links the failures of steps to the record that their source is emitting.
