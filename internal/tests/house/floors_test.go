@@ -187,7 +187,10 @@ func TestImportFloors(t *testing.T) {
 // The table of dependencies is that of go.mod: the imports of the code and its tests, and the tools.
 func TestDependencies(t *testing.T) {
 	t.Chdir(root)
-	mod := parseMod(t)
+	mod, tools := parseMod(t, "go.mod"), parseMod(t, "tools/go.mod")
+	if len(mod.tools) > 0 {
+		t.Errorf("go.mod has the tools %v, which users would depend on: move them to tools/go.mod", mod.tools)
+	}
 	used := map[string]bool{}
 	for _, f := range goFiles(t) {
 		for _, imported := range f.imports {
@@ -196,8 +199,8 @@ func TestDependencies(t *testing.T) {
 			}
 		}
 	}
-	for _, tool := range mod.tools {
-		used[mod.providing(tool)] = true
+	for _, tool := range tools.tools {
+		used[tools.providing(tool)] = true
 	}
 	page, err := os.ReadFile("docs/dependencies.md")
 	if err != nil {
@@ -336,9 +339,9 @@ type modFile struct {
 	tools            []string // packages
 }
 
-func parseMod(t *testing.T) (m modFile) {
+func parseMod(t *testing.T, path string) (m modFile) {
 	t.Helper()
-	data, err := os.ReadFile("go.mod")
+	data, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
