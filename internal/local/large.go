@@ -54,10 +54,8 @@ func (r *run) measureRoom() {
 		return
 	}
 	free, known := capacity.FreeDisk(r.server.Dir())
-	if s := r.server.NATS(); s != nil && known {
-		if is, err := s.Jsz(nil); err == nil {
-			r.room.used.Store(int64(is.Store))
-			r.room.limit.Store(int64(is.Store) + free)
-		}
+	if used, err := r.server.Stored(); err == nil && known {
+		r.room.used.Store(used)
+		r.room.limit.Store(used + free)
 	}
 }

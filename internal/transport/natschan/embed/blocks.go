@@ -43,7 +43,7 @@ func (s *Server) evict(ctx context.Context) {
 		case <-time.After(checkEvery):
 		}
 		for looks := 1; looks > 0 && retry.Sleep(ctx, evictEvery) == nil; looks-- {
-			for _, store := range storesOf(s.NATS()) {
+			for _, store := range storesOf(s) {
 				if evictBlocks(store) {
 					looks = calmLooks
 					select {
@@ -70,7 +70,8 @@ func (c watchedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func storesOf(n *server.Server) (stores []reflect.Value) {
+func storesOf(of *Server) (stores []reflect.Value) {
+	n, _ := running(of)
 	var account reflect.Value
 	var streams []any
 	locked(reflect.ValueOf(n.GlobalAccount()), "js", reflect.Pointer, func(js reflect.Value) { account = reflect.ValueOf(js.Interface()) })

@@ -15,7 +15,7 @@ import (
 
 // blocksInMemory returns how many blocks the server has, and how many of them have a cache.
 func blocksInMemory(s *Server) (all, cached int) {
-	for _, store := range storesOf(s.NATS()) {
+	for _, store := range storesOf(s) {
 		locked(store, "blks", reflect.Slice, func(blocks reflect.Value) {
 			for _, block := range blocks.Seq2() {
 				locked(block, "ecache", reflect.Struct, func(cache reflect.Value) {

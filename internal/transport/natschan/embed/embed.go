@@ -64,9 +64,11 @@ type Server struct {
 	stop sync.Once
 	err  error // of stop
 
-	mu   sync.Mutex
-	nats *server.Server // another one after each restart
-	said *silence       // its logger
+	mu sync.Mutex
+	// nats is a *server.Server, another one after each restart. No field or method names that
+	// type: each package that can reach it compiles the server's 600 generic functions again.
+	nats any
+	said *silence // its logger
 
 	endKeeper context.CancelFunc
 	keeper    sync.WaitGroup
@@ -113,7 +115,7 @@ type inProcess struct{ *Server }
 
 // InProcessConn connects to the server that runs now.
 func (s inProcess) InProcessConn() (net.Conn, error) {
-	n, _ := s.running()
+	n, _ := running(s.Server)
 	conn, err := n.InProcessConn()
 	if err != nil {
 		return nil, err
@@ -122,21 +124,26 @@ func (s inProcess) InProcessConn() (net.Conn, error) {
 }
 
 // running returns the NATS server that runs now, or has run last, and its logger.
-func (s *Server) running() (*server.Server, *silence) {
+func running(s *Server) (*server.Server, *silence) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.nats, s.said
+	n, _ := s.nats.(*server.Server)
+	return n, s.said
 }
 
-// NATS returns the NATS server that runs now, or has run last. It is replaced when it starts again.
-func (s *Server) NATS() *server.Server {
-	n, _ := s.running()
-	return n
+// Stored returns how many bytes the store holds.
+func (s *Server) Stored() (int64, error) {
+	n, _ := running(s)
+	is, err := n.Jsz(nil)
+	if err != nil {
+		return 0, err
+	}
+	return int64(is.Store), nil
 }
 
 // URL returns the address for clients, "nats://127.0.0.1:4222", or "" if the server does not listen.
 func (s *Server) URL() string {
-	n, _ := s.running()
+	n, _ := running(s)
 	if addr, ok := n.Addr().(*net.TCPAddr); ok {
 		return "nats://" + addr.String()
 	}
@@ -195,7 +202,7 @@ func (s *Server) openDir() (err error) {
 
 // end ends the NATS server and waits for that.
 func (s *Server) end() {
-	if n, _ := s.running(); n != nil {
+	if n, _ := running(s); n != nil {
 		n.Shutdown()
 		n.WaitForShutdown()
 	}

@@ -2,6 +2,6 @@ package embed
 
 // EndJetStream ends JetStream in a running server, as the server itself does when a permission is denied.
 func EndJetStream(s *Server) error {
-	n, _ := s.running()
+	n, _ := running(s)
 	return n.ShutdownJetStream()
 }

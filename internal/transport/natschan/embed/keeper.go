@@ -126,7 +126,7 @@ func (s *Server) failure() error {
 	if s.removed() {
 		return errRemoved
 	}
-	n, said := s.running()
+	n, said := running(s)
 	err := Failure(n)
 	if errors.Is(err, errEnded) {
 		err = fmt.Errorf("%w: %s", err, said.last())
