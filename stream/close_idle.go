@@ -25,9 +25,7 @@ func (w Windowed[K, T]) CloseIdle() Windowed[K, T] {
 // A value that is too far ahead of all others (see MaxAhead) stays open, unless the machine's clock shows that it has just
 // happened. If there is no watermark yet, a value stays open if that clock puts it in the future.
 func (s Stream[T]) CloseIdle() Stream[T] {
-	if n := producer(s.t, s.from, "CloseIdle"); n != nil {
-		n.closeIdle = true
-	}
+	stepOf(s.t, s.from, "CloseIdle").closeIdle = true
 	return s
 }
 

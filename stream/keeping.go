@@ -4,9 +4,7 @@ import "github.com/askback/askback/state"
 
 // OnDisk keeps the keyed state of the step, and of the steps fused with it, on disk; see package state/disk.
 func (s Stream[T]) OnDisk(d *state.Disk) Stream[T] {
-	if n := producer(s.t, s.from, "OnDisk"); n != nil {
-		n.disk = d
-	}
+	stepOf(s.t, s.from, "OnDisk").disk = d
 	return s
 }
 
@@ -19,9 +17,7 @@ func (t *Topology) OnDisk(d *state.Disk) *Topology {
 // Standby gives each task of the step a standby: a copy of its keyed state on another host, which
 // takes over when the task is lost. It takes as much memory or disk as the task's state.
 func (s Stream[T]) Standby() Stream[T] {
-	if n := producer(s.t, s.from, "Standby"); n != nil {
-		n.standby = true
-	}
+	stepOf(s.t, s.from, "Standby").standby = true
 	return s
 }
 

@@ -71,6 +71,8 @@ type site struct {
 func (x site) push(o *output) operator.Push { return x.Output(slices.Index(x.node.outputs, o)) }
 
 // stateless returns the part of a step that has one port, and nothing else.
+//
+//go:noinline
 func stateless(port operator.Push) *operator.Part {
 	return &operator.Part{Ports: []operator.Push{port}}
 }

@@ -9,15 +9,17 @@ import "slices"
 // The step is an operator of its own, as with Isolate, and each batch of its output waits for a write to the task log. A
 // source cannot be declared so, nor can a step with Combine. For many calls at a time use Lookup.
 func (s Stream[T]) Nondeterministic() Stream[T] {
-	if n := producer(s.t, s.from, "Nondeterministic"); n != nil {
-		for _, p := range n.ports {
-			if slices.ContainsFunc(p.edges, func(e edge) bool { return e.from.node.combines }) {
-				s.t.reject(n.name, "Nondeterministic: Combine calls the step's function where the values are made, and nothing is stored there: leave Combine out")
-			}
-		}
-		n.setNondeterministic()
-	}
+	stepOf(s.t, s.from, "Nondeterministic").declareNondeterministic()
 	return s
+}
+
+func (n *node) declareNondeterministic() {
+	for _, p := range n.ports {
+		if slices.ContainsFunc(p.edges, func(e edge) bool { return e.from.node.combines }) {
+			n.t.reject(n.name, "Nondeterministic: Combine calls the step's function where the values are made, and nothing is stored there: leave Combine out")
+		}
+	}
+	n.setNondeterministic()
 }
 
 // setNondeterministic fuses the step with none. A step behind it would see output that is not stored yet, and the state of

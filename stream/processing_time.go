@@ -20,6 +20,7 @@ import (
 // Results tell the processing time of their windows. Give that to steps behind by AssignTime, with Result.Time.
 func (s Stream[T]) ByProcessingTime() Stream[T] { return Stream[T]{s.t, clockedEdges(s.t, s.from)} }
 
+//go:noinline
 func clockedEdges(t *Topology, from []edge) []edge {
 	declared(t, "of ByProcessingTime")
 	to := slices.Clone(from)

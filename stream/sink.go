@@ -108,7 +108,7 @@ func (s *SinkStep[T]) Retry(times int, backoff time.Duration) *SinkStep[T] {
 
 // Drop drops and counts a value that the sink cannot take; see Stream.Drop.
 func (s *SinkStep[T]) Drop() *SinkStep[T] {
-	s.n.policies = append(s.n.policies, topology.Drop)
+	s.n.setDrop()
 	return s
 }
 

@@ -26,9 +26,7 @@ func (k Keyed[K, T]) Sort(name string) Stream[T] {
 
 // DropLate drops the values that come too late for the step, which is a Sort or has windows. The report counts them.
 func (s Stream[T]) DropLate() Stream[T] {
-	if n := producer(s.t, s.from, "DropLate"); n != nil {
-		n.dropLate()
-	}
+	stepOf(s.t, s.from, "DropLate").dropLate()
 	return s
 }
 

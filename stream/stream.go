@@ -21,35 +21,27 @@ type Stream[T any] struct {
 // Parallel sets how many tasks the step has, 1 to topology.MaxParallel. The default is as many as the step's first input
 // has; for a source, and for a step that reads a Global stream, 1.
 func (s Stream[T]) Parallel(tasks int) Stream[T] {
-	if n := producer(s.t, s.from, "Parallel"); n != nil {
-		n.setParallel(tasks)
-	}
+	stepOf(s.t, s.from, "Parallel").setParallel(tasks)
 	return s
 }
 
 // Isolate keeps the step apart: it is an operator of its own, and values travel to it and from it encoded.
 func (s Stream[T]) Isolate() Stream[T] {
-	if n := producer(s.t, s.from, "Isolate"); n != nil {
-		n.isolated = true
-	}
+	stepOf(s.t, s.from, "Isolate").isolated = true
 	return s
 }
 
 // Retry tries a value again that the step cannot process, at most that many times, backoff apart. Such a step begins an
 // operator of its own, so that no other step's state is changed twice.
 func (s Stream[T]) Retry(times int, backoff time.Duration) Stream[T] {
-	if n := producer(s.t, s.from, "Retry"); n != nil {
-		n.setRetry(times, backoff)
-	}
+	stepOf(s.t, s.from, "Retry").setRetry(times, backoff)
 	return s
 }
 
 // Drop drops and counts a value that the step cannot process. The default is that the topology fails. Such a step begins an
 // operator of its own, unless that would part AssignTime from a source of package connect.
 func (s Stream[T]) Drop() Stream[T] {
-	if n := producer(s.t, s.from, "Drop"); n != nil {
-		n.policies = append(n.policies, topology.Drop)
-	}
+	stepOf(s.t, s.from, "Drop").setDrop()
 	return s
 }
 
@@ -58,27 +50,21 @@ func (s Stream[T]) Drop() Stream[T] {
 // restarted and gives the value up. The default is that a second panic at a value fails the topology. No step is fused behind
 // such a step.
 func (s Stream[T]) IncludePanics() Stream[T] {
-	if n := producer(s.t, s.from, "IncludePanics"); n != nil {
-		n.panics = true
-	}
+	stepOf(s.t, s.from, "IncludePanics").panics = true
 	return s
 }
 
 // Restart sets the step's restart policy. The default is that of the topology; see Topology.Restart. Of fused steps only one
 // may declare a policy.
 func (s Stream[T]) Restart(p topology.RestartPolicy) Stream[T] {
-	if n := producer(s.t, s.from, "Restart"); n != nil {
-		n.restart = p
-	}
+	stepOf(s.t, s.from, "Restart").restart = p
 	return s
 }
 
 // IdleAfter declares that event time goes on without a task of the source that has had no value for that long, at least a millisecond.
 // Behind a source of package connect that holds for each partition. Values that it reads later may then come late. Without this event time waits for every task of every source.
 func (s Stream[T]) IdleAfter(d time.Duration) Stream[T] {
-	if n := producer(s.t, s.from, "IdleAfter"); n != nil {
-		n.setIdleAfter(d)
-	}
+	stepOf(s.t, s.from, "IdleAfter").setIdleAfter(d)
 	return s
 }
 
@@ -94,6 +80,8 @@ func (s Stream[T]) Broadcast() Stream[T] { return Stream[T]{s.t, regrouped(s.fro
 func (s Stream[T]) Global() Stream[T] { return Stream[T]{s.t, regrouped(s.from, global)} }
 
 // regrouped returns edges with another grouping.
+//
+//go:noinline
 func regrouped(from []edge, g grouping) []edge {
 	to := slices.Clone(from)
 	for i := range to {
@@ -116,6 +104,23 @@ func producer(t *Topology, from []edge, method string) *node {
 	}
 	return from[0].from.node
 }
+
+// stepOf is producer for a method that only sets something. After rejecting the call it returns
+// a step of no topology.
+//
+// Go compiles each method of Stream four times for each type, with all that it inlines. So the
+// methods have no branch, and what they call is kept from being inlined.
+//
+//go:noinline
+func stepOf(t *Topology, from []edge, method string) *node {
+	if n := producer(t, from, method); n != nil {
+		return n
+	}
+	return &node{t: new(Topology)}
+}
+
+//go:noinline
+func (n *node) setDrop() { n.policies = append(n.policies, topology.Drop) }
 
 func (n *node) setParallel(tasks int) {
 	if tasks < 1 || tasks > topology.MaxParallel {
@@ -158,6 +163,8 @@ func (t *Topology) reader(name string, k kind, from []edge, typ *operator.Type, 
 }
 
 // output adds an output to a step.
+//
+//go:noinline
 func (n *node) output(typ *operator.Type) *output {
 	o := &output{node: n, typ: typ}
 	n.outputs = append(n.outputs, o)

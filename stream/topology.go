@@ -85,6 +85,7 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("stream: topology %q: step %q: %s", e.Topology, e.Step, e.Problem)
 }
 
+//go:noinline
 func (t *Topology) reject(step, format string, args ...any) {
 	t.problems = append(t.problems, &Error{Topology: t.name, Step: step, Problem: fmt.Sprintf(format, args...)})
 }

@@ -41,9 +41,7 @@ func AssignTime[T any](in Stream[T], name string, of func(v T) time.Time, late t
 //
 // A deploy may change d.
 func (s Stream[T]) MaxAhead(d time.Duration) Stream[T] {
-	if n := producer(s.t, s.from, "MaxAhead"); n != nil {
-		n.setMaxAhead(d)
-	}
+	stepOf(s.t, s.from, "MaxAhead").setMaxAhead(d)
 	return s
 }
 
