@@ -1,4 +1,6 @@
-// Package nightly lengthens tests. They are short by default, and long for go run ./internal/tools/check -nightly.
+// Package nightly sets how often a test repeats its check. There are three lengths: a sample for
+// a plain "go test", the full length for go run ./internal/tools/check and CI, and a long one for
+// go run ./internal/tools/check -nightly.
 package nightly
 
 import (
@@ -33,4 +35,29 @@ func Pick[T any](short, long T) T {
 		return long
 	}
 	return short
+}
+
+// FullVariable is the environment variable that asks for the full length, with any value.
+const FullVariable = "ASKBACK_FULL"
+
+// Full reports whether tests run all their seeds and fixtures, and not only a sample.
+func Full() bool { return os.Getenv(FullVariable) != "" || Long() }
+
+// Seeds returns how many seeds a test runs: full or long, and for a sample an eighth of full.
+func Seeds[N int | uint64](full, long N) N {
+	if !Full() {
+		return (full + 7) / 8
+	}
+	return Pick(full, long)
+}
+
+// Cases returns the cases that a test runs: all, or for a sample each eighth from the first on.
+func Cases[T any](all []T) (some []T) {
+	if Full() {
+		return all
+	}
+	for i := 0; i < len(all); i += 8 {
+		some = append(some, all[i])
+	}
+	return some
 }

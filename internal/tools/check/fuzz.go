@@ -1,10 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -23,14 +26,46 @@ func fuzz(ctx context.Context) error {
 		return errors.New("no fuzz test was found")
 	}
 	for _, dir := range slices.Sorted(maps.Keys(tests.fuzz)) {
-		for _, name := range tests.fuzz[dir] {
-			began := time.Now()
-			out, err := command(ctx, []string{"go", "test", "./" + dir, "-run", "^$", "-fuzz", "^" + name + "$", "-fuzztime", fuzzRuns}).CombinedOutput()
-			if err != nil {
-				return fmt.Errorf("%s in %s: %w\n%s", name, dir, err, out)
-			}
-			fmt.Printf("    %s in %s, %v\n", name, dir, time.Since(began).Round(time.Second))
+		if err := fuzzPackage(ctx, dir, tests.fuzz[dir]); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+func fuzzPackage(ctx context.Context, dir string, targets []string) error {
+	work, err := os.MkdirTemp("", "askback-fuzz-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(work) }()
+	program := filepath.Join(work, "fuzz.exe")
+	build := slices.Concat([]string{"go", "test", "-c", "-vet=off", "-ldflags=-s", "-o", program}, fuzzFlags, []string{"./" + dir})
+	if out, err := command(ctx, build).CombinedOutput(); err != nil {
+		return fmt.Errorf("build the tests of %s: %w\n%s", dir, err, out)
+	}
+	for _, name := range targets {
+		began := time.Now()
+		cmd := command(ctx, []string{program, "-test.run=^$", "-test.fuzz=^" + name + "$", "-test.fuzztime=" + fuzzRuns, "-test.fuzzcachedir=" + work})
+		cmd.Dir = dir
+		out, err := cmd.CombinedOutput()
+		if err == nil && !bytes.Contains(out, []byte("new interesting")) {
+			err = errors.New("the fuzzer has not run, or not by coverage")
+		}
+		if err != nil {
+			return fmt.Errorf("%s in %s: %w\n%s", name, dir, err, out)
+		}
+		fmt.Printf("    %s in %s, %v\n", name, dir, time.Since(began).Round(time.Second))
+	}
+	return nil
+}
+
+// compileFuzz returns the command that compiles the packages with fuzz tests.
+func compileFuzz() []string {
+	tests, _ := findTests(".") // fuzz reports the error
+	var packages []string
+	for dir := range tests.fuzz {
+		packages = append(packages, "./"+dir)
+	}
+	return compile(fuzzFlags, packages)
 }

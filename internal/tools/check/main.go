@@ -1,7 +1,7 @@
 // Check runs everything that a change must pass, step by step, and stops at the first that fails:
 //
 //	go run ./internal/tools/check               all of it
-//	go run ./internal/tools/check -quick        format, vet, lint, and the quick suite with -short
+//	go run ./internal/tools/check -quick        format, vet, lint, and a sample of the quick suite
 //	go run ./internal/tools/check -only system  the system suite (see package suite)
 //	go run ./internal/tools/check -skip race,fuzz
 //	go run ./internal/tools/check -nightly      both suites at full length and with the race detector, 50,000 schedules of each simulator: hours
@@ -43,6 +43,10 @@ type step struct {
 	// needs is called first, and may return why the step cannot run here.
 	needs func(context.Context) string
 	do    func(context.Context) error // in place of args
+	env   []string                    // of args
+	// ahead returns a command that compiles what the step will need; see compileAhead.
+	ahead func() []string
+	waits bool // much of its time, so later steps are compiled meanwhile
 }
 
 // raced are the packages that start goroutines. The machines and the simulator have one each.
@@ -52,30 +56,37 @@ var raced = []string{
 }
 
 func steps(quick bool) []step {
-	test := []string{"go", "test", "./..."}
-	if quick {
-		test = []string{"go", "test", "-short", "./..."}
+	full := []string{nightly.FullVariable + "=1"}
+	test := step{name: "test", args: []string{"go", "test", "-vet=off", "./..."}}
+	if !quick {
+		test.env = full
 	}
-	system := &testRun{out: os.Stdout, flags: []string{"-timeout=20m"}}
+	system := &testRun{out: os.Stdout, flags: []string{"-timeout=20m"}, env: full}
 	return []step{
 		{name: "fmt", args: []string{"gofmt", "-l", "."}, silent: "these files are not formatted; run gofmt -w on them"},
 		{name: "mod", args: []string{"go", "mod", "verify"}},
 		{name: "build", args: []string{"go", "build", "./..."}},
 		{name: "vet", args: []string{"go", "vet", "./..."}},
-		{name: "staticcheck", args: []string{"go", "tool", "staticcheck", "./..."}},
+		{name: "staticcheck", args: tool("staticcheck", "./...")},
 		{name: "notice", args: []string{"go", "run", "./internal/tools/notices", "-check"}},
-		{name: "vuln", slow: true, needs: vulnerabilities, args: []string{"go", "tool", "govulncheck", "-db", database(), "./..."}},
-		{name: "test", args: test},
-		{name: "system", slow: true, do: system.run},
-		{name: "race", slow: true, needs: compiler, args: append([]string{"go", "test", "-race", "-short", "-vet=off"}, raced...)},
-		{name: "fuzz", slow: true, do: fuzz},
+		{name: "vuln", slow: true, needs: vulnerabilities, args: tool("govulncheck", "-db", database(), "./...")},
+		test,
+		{name: "system", slow: true, waits: true, do: system.run},
+		{name: "race", slow: true, needs: compiler, env: full, ahead: func() []string { return compile(raceFlags, raced) },
+			args: slices.Concat([]string{"go", "test", "-short", "-vet=off"}, raceFlags, raced)},
+		{name: "fuzz", slow: true, ahead: compileFuzz, do: fuzz},
 	}
+}
+
+// tool returns the command that runs a tool of the module in tools.
+func tool(args ...string) []string {
+	return append([]string{"go", "tool", "-modfile=tools/go.mod"}, args...)
 }
 
 // nights are the steps of -nightly.
 func nights() []step {
 	long := &testRun{out: os.Stdout, flags: []string{"-timeout=3h"}, env: []string{nightly.Variable + "=1m"}, packages: []string{"./..."}}
-	race := &testRun{out: os.Stdout, flags: []string{"-timeout=1h", "-race", "-short"}, packages: raced} // with their system tests
+	race := &testRun{out: os.Stdout, flags: append([]string{"-timeout=1h", "-short"}, raceFlags...), packages: raced} // with their system tests
 	sweep := func(name, simulator string) step {
 		return step{name: name, args: []string{"go", "test", "-count=1", "-timeout=8h", simulator, "-run", "^TestSweep$", "-seeds", "50000"}}
 	}
@@ -91,7 +102,7 @@ func nights() []step {
 
 func main() {
 	all := flag.Bool("all", false, "fail if a step cannot run here")
-	quick := flag.Bool("quick", false, "leave out the system suite, the race detector and fuzzing, and run tests with -short")
+	quick := flag.Bool("quick", false, "leave out the system suite, the race detector and fuzzing, and run a sample of the seeds")
 	night := flag.Bool("nightly", false, "run only the steps that take hours")
 	skip := flag.String("skip", "", "names of steps to leave out, separated by commas")
 	only := flag.String("only", "", "names of the only steps to run, separated by commas")
@@ -143,7 +154,7 @@ func check(ctx context.Context, all []step, needAll bool) error {
 	}
 	began := time.Now()
 	var missed []string
-	for _, s := range all {
+	for n, s := range all {
 		if s.needs != nil {
 			if why := s.needs(ctx); why != "" {
 				fmt.Printf("--- %-12s NOT RUN: %s\n", s.name, why)
@@ -152,8 +163,12 @@ func check(ctx context.Context, all []step, needAll bool) error {
 			}
 		}
 		fmt.Printf("--- %-12s %s\n", s.name, strings.Join(s.args, " "))
-		start := time.Now()
-		if err := s.run(ctx); err != nil {
+		start, wait := time.Now(), func() {}
+		if s.waits {
+			wait = compileAhead(ctx, all[n+1:])
+		}
+		err := s.run(ctx)
+		if wait(); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		fmt.Printf("    %-12s passed in %.1f s\n", s.name, time.Since(start).Seconds())
@@ -175,6 +190,7 @@ func (s step) run(ctx context.Context) error {
 		return s.do(ctx)
 	}
 	cmd := command(ctx, s.args)
+	cmd.Env = append(os.Environ(), s.env...)
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = io.MultiWriter(os.Stdout, &said), os.Stderr
 	if s.silent == "" {

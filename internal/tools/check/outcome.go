@@ -6,18 +6,24 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // An outcome is what one "go test -json" has reported of one package.
 type outcome struct {
-	passed, failed []string // top-level tests
-	skipped        []string // each with its reason
-	late           []string // top-level tests in which suite.OutOfTime ended something, and nothing failed
-	whyLate        string   // the output of the late ones
-	text           string   // the output of the failed and unfinished ones, and of the package
+	passed, failed []string      // top-level tests
+	skipped        []string      // each with its reason
+	late           []string      // top-level tests in which suite.OutOfTime ended something, and nothing failed
+	whyLate        string        // the output of the late ones
+	text           string        // the output of the failed and unfinished ones, and of the package
+	slow           []string      // top-level tests of slowTest or more, each with its time
+	cpu            time.Duration // of go test and all that it has started
 }
+
+// slowTest is the number of seconds from which the check names a test.
+const slowTest = 10
 
 // readOutcome reads the events of "go test -json". Other lines count as output of the package.
 func readOutcome(events []byte) (o outcome) {
@@ -25,7 +31,10 @@ func readOutcome(events []byte) (o outcome) {
 	output, ended := map[string]*strings.Builder{}, map[string]string{}
 	late := map[string]bool{}
 	for line := range bytes.Lines(events) {
-		var e struct{ Action, Test, Output, Key string }
+		var e struct {
+			Action, Test, Output, Key string
+			Elapsed                   float64
+		}
 		if json.Unmarshal(line, &e) != nil {
 			e.Output = string(line)
 		}
@@ -40,6 +49,9 @@ func readOutcome(events []byte) (o outcome) {
 			late[e.Test], late[topLevel(e.Test)] = true, true
 		case e.Action == "pass" || e.Action == "fail" || e.Action == "skip":
 			ended[e.Test] = e.Action
+			if e.Elapsed >= slowTest && e.Test != "" && e.Test == topLevel(e.Test) {
+				o.slow = append(o.slow, fmt.Sprintf("%s %.0f s", e.Test, e.Elapsed))
+			}
 		}
 	}
 	for _, test := range order {

@@ -120,7 +120,8 @@ func (r *testRun) runPackage(ctx context.Context, dir string, system []string, a
 		fmt.Fprintf(r.out, "%sFAIL  %s\n", o.text, dir)
 		return fmt.Errorf("%s: %w", strings.Join(slices.Concat([]string{dir}, o.failed, o.late), " "), err)
 	}
-	fmt.Fprintf(r.out, "ok    %-44s %4d tests %6.1f s\n", dir, len(o.passed), time.Since(began).Seconds())
+	fmt.Fprintf(r.out, "ok    %-44s %4d tests %6.1f s, CPU %4.0f s  %s\n", dir, len(o.passed), time.Since(began).Seconds(),
+		o.cpu.Seconds(), strings.Join(o.slow, ", "))
 	if r.packages == nil {
 		for _, reason := range o.skipped {
 			fmt.Fprintf(r.out, "      NOT RUN: %s\n", reason)
@@ -141,7 +142,11 @@ func (r *testRun) goTest(ctx context.Context, dir string, tests []string, try st
 	cmd := guarded(ctx, append(args, "./"+dir))
 	cmd.Env = slices.Concat(os.Environ(), r.env, []string{suite.Variable + "=" + try})
 	events, err := cmd.CombinedOutput()
-	return readOutcome(events), err
+	o := readOutcome(events)
+	if ended := cmd.ProcessState; ended != nil {
+		o.cpu = ended.UserTime() + ended.SystemTime()
+	}
+	return o, err
 }
 
 // testedDirs returns the directories of the packages that match the patterns and have tests.
