@@ -78,10 +78,7 @@ func TestCombine(t *testing.T) {
 // Sums are right whichever tasks are killed, and whenever, under both strategies that promise it; and the combined values of a
 // source's task reach no other task twice.
 func TestCombineUnderKills(t *testing.T) {
-	seeds := nightly.Pick(100, 400)
-	if testing.Short() {
-		seeds = 40
-	}
+	seeds := nightly.Seeds(100, 400)
 	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 		t.Run(s.String(), func(t *testing.T) {
 			for seed := range uint64(seeds) {

@@ -92,10 +92,7 @@ func (s *tally) take(_ *stream.Context, a Act, out func(string)) error {
 // ExpireAfter counts each value once, the late ones too, and has the same results whatever is killed. Package results
 // compares it with a plain program.
 func TestExpiry(t *testing.T) {
-	seeds := nightly.Pick[uint64](13, 40)
-	if testing.Short() {
-		seeds = 5
-	}
+	seeds := nightly.Seeds[uint64](13, 40)
 	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 8))
 		all, late := acts(r, 80), time.Duration(r.IntN(3))*700*time.Millisecond

@@ -91,7 +91,7 @@ func TestEnrich(t *testing.T) {
 		for _, outer := range []bool{false, true} {
 			t.Run(fmt.Sprintf("expire=%v/outer=%v", expire, outer), func(t *testing.T) {
 				late := 0
-				for seed := range uint64(40) {
+				for seed := range nightly.Seeds[uint64](40, 40) {
 					late += checkEnriched(t, streamtest.New(t), seed, 60, outer, expire)
 				}
 				if late < 10 {
@@ -107,10 +107,7 @@ func TestEnrichKilledEverywhere(t *testing.T) {
 }
 
 func TestEnrichUnderKills(t *testing.T) {
-	seeds := nightly.Pick[uint64](66, 200)
-	if testing.Short() {
-		seeds = 20
-	}
+	seeds := nightly.Seeds[uint64](66, 200)
 	for seed := range seeds {
 		for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 			r := rand.New(rand.NewPCG(seed, 3))

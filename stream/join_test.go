@@ -234,7 +234,7 @@ func TestJoin(t *testing.T) {
 	for _, c := range joinCases() {
 		t.Run(c.name, func(t *testing.T) {
 			late := 0
-			for seed := range uint64(20) {
+			for seed := range nightly.Seeds[uint64](20, 20) {
 				late += c.check(t, streamtest.New(t), seed, 60)
 			}
 			if late < 10 {
@@ -258,10 +258,7 @@ func TestJoinKilledEverywhere(t *testing.T) {
 
 // A join is that of a plain program under every strategy, and under any kills.
 func TestJoinUnderKills(t *testing.T) {
-	seeds := nightly.Pick[uint64](100, 300)
-	if testing.Short() {
-		seeds = 30
-	}
+	seeds := nightly.Seeds[uint64](100, 300)
 	cases := joinCases()
 	for seed := range seeds {
 		for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {

@@ -271,10 +271,7 @@ func merging(k int64) stage {
 // Random pipelines, with tasks killed at random points, emit the same values as the same functions over slices, each as
 // often.
 func TestRandomPipelines(t *testing.T) {
-	seed, runs := uint64(time.Now().UnixNano()), nightly.Pick(1000, 3000)
-	if testing.Short() {
-		runs = 300
-	}
+	seed, runs := uint64(time.Now().UnixNano()), nightly.Seeds(1000, 3000)
 	defer func() {
 		if t.Failed() {
 			t.Logf("seed %d", seed)

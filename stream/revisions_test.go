@@ -242,10 +242,7 @@ func (p plainTable) topology(t testing.TB, h *streamtest.Harness, all []Act) (go
 
 // What is told of windows before they are final, what is final, and what is late are that of a plain program, whatever is killed.
 func TestRevisions(t *testing.T) {
-	seeds := nightly.Pick[uint64](20, 60)
-	if testing.Short() {
-		seeds = 6
-	}
+	seeds := nightly.Seeds[uint64](20, 60)
 	for name, g := range groupings {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

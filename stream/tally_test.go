@@ -17,10 +17,7 @@ import (
 // Counts are right under kills when a frame has more keys, or more bytes of them, than a batch; also of keys that are a part of their value.
 func TestCountInBatches(t *testing.T) {
 	type line struct{ Text []byte }
-	seeds := nightly.Pick(250, 1000)
-	if testing.Short() {
-		seeds = 40
-	}
+	seeds := nightly.Seeds(250, 1000)
 	for seed := range uint64(seeds) {
 		r, h := rand.New(rand.NewPCG(seed, 2)), streamtest.New(t)
 		width := []int{1, 12, 60}[r.IntN(3)]

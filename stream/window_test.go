@@ -94,10 +94,7 @@ func TestTumbling(t *testing.T) {
 
 // The same values are late under every strategy, and under any kills.
 func TestLateUnderKills(t *testing.T) {
-	seeds := nightly.Pick[uint64](66, 200)
-	if testing.Short() {
-		seeds = 20
-	}
+	seeds := nightly.Seeds[uint64](66, 200)
 	for seed := range seeds {
 		wantCounts, wantLate := windows(t, streamtest.New(t), seed)
 		for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {

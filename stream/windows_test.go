@@ -239,10 +239,7 @@ func (d division) check(t testing.TB, results []stream.Result[string, string], t
 
 // Windows of each kind hold what a plain program finds, in an order that no kill changes.
 func TestWindows(t *testing.T) {
-	seeds := nightly.Pick[uint64](50, 150)
-	if testing.Short() {
-		seeds = 12
-	}
+	seeds := nightly.Seeds[uint64](50, 150)
 	for _, d := range divisions {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	seeds = flag.Uint64("seeds", 0, "how many pipelines to run; the default is 300, 40 with -short, and 20,000 at night")
+	seeds = flag.Uint64("seeds", 0, "how many pipelines to run; the default is 38, 300 in CI, and 20,000 at night")
 	first = flag.Uint64("first", 1, "the first seed")
 	only  = flag.Uint64("seed", 0, "run this seed alone")
 )
@@ -33,10 +33,8 @@ func seedRange() (from, n uint64) {
 	case *only != 0:
 		from, n = *only, 1
 	case n != 0:
-	case testing.Short():
-		n = 40
 	default:
-		n = nightly.Pick[uint64](defaultSeeds, 20_000)
+		n = nightly.Seeds[uint64](defaultSeeds, 20_000)
 	}
 	return from, n
 }
