@@ -160,7 +160,7 @@ func TestJSONAgreesOnRepeatedFields(t *testing.T) {
 // The fuzzer seldom builds nested values, long strings or long numbers, which have their own code.
 func TestJSONAgreesOnRandomDocuments(t *testing.T) {
 	checks := jsonComparisons(t)
-	for seed := range uint64(nightly.Pick(1000, 1_000_000)) {
+	for seed := range uint64(nightly.Seeds(1000, 1_000_000)) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		record := []byte(jsonRandom(r, 3))
 		if r.IntN(5) == 0 {

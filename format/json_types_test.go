@@ -137,7 +137,7 @@ func (r *jsonShapes) fill(v reflect.Value, depth int) {
 // Where a type is given to the fast library, its successes are those of encoding/json, also if
 // several goroutines are the first to use the type.
 func TestJSONAgreesOnRandomTypes(t *testing.T) {
-	for seed := range uint64(nightly.Pick(300, 20_000)) {
+	for seed := range uint64(nightly.Seeds(300, 20_000)) {
 		r := &jsonShapes{Rand: rand.New(rand.NewPCG(seed, 0))}
 		typ := r.typ(r.IntN(5))
 		reads, writes := jsonAgreed(typ, jsonReading), jsonAgreed(typ, jsonWriting)

@@ -696,7 +696,7 @@ func (r *rotor) rotate(pause func()) {
 }
 
 func TestFollowAgainstWriters(t *testing.T) {
-	for range nightly.Pick(4, 200) {
+	for range nightly.Seeds(4, 200) {
 		seed := rand.Uint64()
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

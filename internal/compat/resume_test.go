@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/natschan/embed"
@@ -32,6 +33,12 @@ const patience = 2 * time.Minute
 
 func fixturePath(format int, name string) string {
 	return filepath.Join("testdata", fmt.Sprint("format", format), name+".tar.gz")
+}
+
+// sampled reports whether this run resumes a fixture. A sample has the oldest and the newest format.
+func sampled(path string) bool {
+	dir := filepath.Base(filepath.Dir(path))
+	return nightly.Full() || dir == "format1" || dir == fmt.Sprint("format", stored.Format)
 }
 
 // fixtureNames returns the names of the fixtures that a format must have.
@@ -67,7 +74,7 @@ func resumeAll(t *testing.T, pg *pgtest.Server) {
 	}
 	for _, path := range paths {
 		name := strings.TrimSuffix(filepath.Base(path), ".tar.gz")
-		if s := must.Get(scenario.Named(name)); (s.Outside == scenario.Postgres) == (pg != nil) {
+		if s := must.Get(scenario.Named(name)); (s.Outside == scenario.Postgres) == (pg != nil) && sampled(path) {
 			t.Run(filepath.Base(filepath.Dir(path))+"/"+name, func(t *testing.T) {
 				resume(t, s, must.Get(os.ReadFile(path)), pg)
 			})

@@ -64,7 +64,7 @@ func beginAll(t *testing.T, pg *pgtest.Server) {
 		t.Fatal("testdata has no savepoints")
 	}
 	for _, path := range paths {
-		if s, _ := savedScenario(strings.TrimSuffix(filepath.Base(path), ".tar.gz")); (s.Outside == scenario.Postgres) == (pg != nil) {
+		if s, _ := savedScenario(strings.TrimSuffix(filepath.Base(path), ".tar.gz")); (s.Outside == scenario.Postgres) == (pg != nil) && sampled(path) {
 			t.Run(filepath.Base(filepath.Dir(path))+"/"+s.Shape, func(t *testing.T) { beginFrom(t, s, must.Get(os.ReadFile(path)), pg) })
 		}
 	}

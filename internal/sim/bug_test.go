@@ -1,11 +1,16 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/askback/askback/internal/testkit/nightly"
+)
 
 // mustCatch runs schedules with a planted bug until one of them violates an invariant. The test fails if none does, or if
 // that one does without the bug too.
 func mustCatch(t *testing.T, bug Bug, within uint64, choose func(seed uint64) Scenario) {
 	t.Helper()
+	nightly.Search(t)
 	for seed := uint64(1); seed <= within; seed++ {
 		s := choose(seed)
 		with := s
@@ -57,9 +62,6 @@ func TestPlantedBugs(t *testing.T) {
 		}},
 	} {
 		t.Run(string(c.bug), func(t *testing.T) {
-			if testing.Short() && c.where != nil {
-				t.Skip("it takes seconds")
-			}
 			mustCatch(t, c.bug, c.within, func(seed uint64) Scenario {
 				s := ScenarioOf(seed)
 				s.Strategy = "backtrack"

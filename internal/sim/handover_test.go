@@ -10,7 +10,7 @@ import (
 func TestHandovers(t *testing.T) {
 	n := *schedules
 	if n == defaultSchedules {
-		n = nightly.Pick[uint64](200, 2000)
+		n = nightly.Seeds[uint64](200, 2000)
 	}
 	var all moves
 	changed, failed := 0, 0
@@ -34,7 +34,7 @@ func TestHandovers(t *testing.T) {
 }
 
 func TestHandoversRepeat(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range nightly.Seeds[uint64](10, 10) {
 		if a, b := must(Run(MovingOf(seed))), must(Run(MovingOf(seed))); a.Hash != b.Hash {
 			t.Errorf("seed %d: hash %x, then %x", seed, a.Hash, b.Hash)
 		}

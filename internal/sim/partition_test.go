@@ -12,7 +12,7 @@ import (
 func TestPartitions(t *testing.T) {
 	n := *schedules
 	if n == defaultSchedules {
-		n = nightly.Pick[uint64](200, 2000)
+		n = nightly.Seeds[uint64](200, 2000)
 	}
 	changed, other := 0, 0
 	report, err := Sweep(*origin, n, 1, PartitionedOf, func(r *Result) bool {
@@ -41,7 +41,7 @@ func partitionsOf(seed uint64, shape string, faults Faults) Scenario {
 }
 
 func TestPartitionsRepeat(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range nightly.Seeds[uint64](10, 10) {
 		a, b := must(Run(PartitionedOf(seed))), must(Run(PartitionedOf(seed)))
 		if a.Hash != b.Hash {
 			t.Errorf("seed %d: hash %x, then %x", seed, a.Hash, b.Hash)

@@ -10,7 +10,7 @@ import (
 	"github.com/askback/askback/internal/testkit/nightly"
 )
 
-var defaultSchedules = nightly.Pick[uint64](600, 1900)
+var defaultSchedules = nightly.Seeds[uint64](600, 1900)
 
 var (
 	schedules = flag.Uint64("seeds", defaultSchedules, "schedules of TestSweep or TestPartitions")
@@ -47,7 +47,7 @@ func TestSweep(t *testing.T) {
 
 // A scenario repeats exactly: the same hash of all that happened.
 func TestReplay(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range nightly.Seeds[uint64](40, 40) {
 		s := ScenarioOf(seed)
 		a, err := Run(s)
 		if err != nil {
@@ -69,10 +69,7 @@ func TestReplay(t *testing.T) {
 
 // scaled returns n in the nightly run, and less otherwise.
 func scaled(n uint64) uint64 {
-	if testing.Short() {
-		return n / 8
-	}
-	return nightly.Pick(n/4, n)
+	return nightly.Seeds(n/4, n)
 }
 
 // When one task crashes and the network loses no other message, exactly the missed tuples are replayed, and no other task
@@ -200,7 +197,7 @@ func TestRegressions(t *testing.T) {
 		if err != nil {
 			t.Fatalf("line %d: %v", n+1, err)
 		}
-		for range 20 {
+		for range nightly.Seeds(20, 20) {
 			r, err := Run(s)
 			if err != nil {
 				t.Fatal(err)

@@ -1,6 +1,10 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/askback/askback/internal/testkit/nightly"
+)
 
 // mixedOf returns scenarios of all families.
 func mixedOf(seed uint64) Scenario {
@@ -44,7 +48,7 @@ func TestStandbys(t *testing.T) {
 }
 
 func TestStandbysRepeat(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range nightly.Seeds[uint64](10, 10) {
 		s := mixedOf(seed).WithStandbys()
 		if a, b := must(Run(s)), must(Run(must(ParseScenario(s.String())))); a.Hash != b.Hash {
 			t.Errorf("seed %d: hash %x, then %x", seed, a.Hash, b.Hash)

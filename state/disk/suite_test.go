@@ -15,7 +15,7 @@ import (
 	"github.com/askback/askback/state"
 )
 
-var seeds = flag.Int("seeds", nightly.Pick(3, 200), "how many runs TestBackends makes of each backend")
+var seeds = flag.Int("seeds", nightly.Seeds(3, 200), "how many runs TestBackends makes of each backend")
 
 // Each backend answers random calls as a store without one does, whatever happens to its task. The
 // name of a subtest ends with its seed.

@@ -1,6 +1,10 @@
 package clustersim
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/askback/askback/internal/testkit/nightly"
+)
 
 // A simulator proves nothing until it catches planted bugs. Each of these must violate an invariant within so many
 // schedules of the sweep, which do not without it; some only with their fault.
@@ -56,6 +60,7 @@ func TestPlantedBugs(t *testing.T) {
 
 // Each bug of a handover must be caught by the invariant that it is about.
 func TestPlantedHandoverBugs(t *testing.T) {
+	nightly.Search(t)
 	for bug, invariant := range map[Bug]string{
 		OneLook: "I12", CutResumes: "I12", NoProbation: "I12", BegunEarly: "I12", StopForgets: "I8", ResultLost: "I8", StoreDeletedEarly: "I1", StoreLeft: "I9",
 	} {
@@ -85,6 +90,7 @@ func good(s Scenario) bool {
 
 // Spouts that are not held break other invariants too, so this bug must be caught by its own.
 func TestSpoutsAreHeld(t *testing.T) {
+	nightly.Search(t)
 	for seed := range uint64(500) {
 		s := ScenarioOf(seed + 1)
 		s.Faults, s.Users, s.Busy, s.Bug = Stubborn|Late, 4, 1, NoHold
@@ -102,6 +108,7 @@ func TestSpoutsAreHeld(t *testing.T) {
 // that one does without the bug too.
 func mustCatch(t *testing.T, bug Bug, within uint64, choose func(seed uint64) Scenario) {
 	t.Helper()
+	nightly.Search(t)
 	for seed := uint64(1); seed <= within; seed++ {
 		s := choose(seed)
 		with := s

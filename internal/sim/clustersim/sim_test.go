@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	schedules = flag.Uint64("seeds", nightly.Pick[uint64](600, 3000), "schedules of TestSweep")
+	schedules = flag.Uint64("seeds", nightly.Seeds[uint64](600, 3000), "schedules of TestSweep")
 	origin    = flag.Uint64("first", 1, "first seed of TestSweep")
 )
 
@@ -63,7 +63,7 @@ func TestStandbys(t *testing.T) {
 
 // A scenario repeats exactly: the same hash of all that happened.
 func TestReplay(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range nightly.Seeds[uint64](60, 60) {
 		s := ScenarioOf(seed)
 		a, err := Run(s)
 		if err != nil {
@@ -85,7 +85,7 @@ func TestReplay(t *testing.T) {
 
 // Without faults every worker starts once, no worker is given up, and no request waits for long.
 func TestNoFaults(t *testing.T) {
-	for seed := range nightly.Pick[uint64](50, 200) {
+	for seed := range nightly.Seeds[uint64](50, 200) {
 		s := ScenarioOf(seed)
 		s.Faults = 0
 		r, err := Run(s)
@@ -184,7 +184,7 @@ func TestRegressions(t *testing.T) {
 		if err != nil {
 			t.Fatalf("line %d: %v", n+1, err)
 		}
-		for range 40 {
+		for range nightly.Seeds(40, 40) {
 			r, err := Run(s)
 			if err != nil {
 				t.Fatal(err)

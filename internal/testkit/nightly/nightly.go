@@ -6,6 +6,7 @@ package nightly
 import (
 	"fmt"
 	"os"
+	"testing"
 	"time"
 )
 
@@ -60,4 +61,13 @@ func Cases[T any](all []T) (some []T) {
 		some = append(some, all[i])
 	}
 	return some
+}
+
+// Search skips, in a sample, a test that searches seeds for a planted bug. Such a test checks the
+// other tests, not the product, and has no verdict with fewer seeds.
+func Search(t *testing.T) {
+	t.Helper()
+	if !Full() {
+		t.Skip("it needs all its seeds: set " + FullVariable + "=1")
+	}
 }

@@ -264,7 +264,7 @@ func TestSameResults(t *testing.T) {
 	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
 			revised := 0
-			for seed := range nightly.Pick[uint64](6, 300) {
+			for seed := range nightly.Seeds[uint64](6, 300) {
 				r := rand.New(rand.NewPCG(seed, 1))
 				pauses := []int{r.IntN(length/2 - further), length/2 + r.IntN(length/2-further)}
 				tasks := []int{1 + r.IntN(5), 1 + r.IntN(5), 1 + r.IntN(5)}

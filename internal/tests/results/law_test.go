@@ -52,7 +52,7 @@ func eachLawSeed(t *testing.T, n int, try func(d lawDraw)) {
 }
 
 func TestLawForDrawnTypes(t *testing.T) {
-	eachLawSeed(t, nightly.Pick(800, 100_000), func(d lawDraw) {
+	eachLawSeed(t, nightly.Seeds(800, 100_000), func(d lawDraw) {
 		typ := d.typ(3, false)
 		if typ == reflect.TypeFor[struct{}]() {
 			return // a tuple needs a field
@@ -69,7 +69,7 @@ func TestLawForDrawnTypes(t *testing.T) {
 
 // Values are one key if and only if they are equal, on whatever path they came.
 func TestLawForDrawnKeys(t *testing.T) {
-	eachLawSeed(t, nightly.Pick(400, 100_000), func(d lawDraw) {
+	eachLawSeed(t, nightly.Seeds(400, 100_000), func(d lawDraw) {
 		typ := d.typ(2, true)
 		form := must.Get(codec.KeyFor(typ))
 		key := func(v reflect.Value) []byte { return form.Append(nil, v.Addr().UnsafePointer()) }
@@ -191,7 +191,7 @@ func (k *lawKeeper[T]) end(_ *stream.Context, out func(T)) error {
 // lawOnEveryPath sends values along all paths, with a restore after each. Each path ends in what a function there observes.
 func lawOnEveryPath[T any](t *testing.T) {
 	see := func(v T) string { return observed(reflect.ValueOf(&v).Elem(), false) }
-	eachLawSeed(t, nightly.Pick(2, 200), func(d lawDraw) {
+	eachLawSeed(t, nightly.Seeds(2, 200), func(d lawDraw) {
 		var values []T
 		var all []string
 		for i := range 3 {

@@ -198,7 +198,7 @@ func newOrderRun(seed uint64) *orderRun {
 // eachOrderRun calls declare with merged sources, each with a time function of its own. It then reads the sources ahead
 // of each other, with kills and restores, and calls what declare has returned.
 func eachOrderRun(t *testing.T, steps []string, declare func(r *orderRun, h *streamtest.Harness, all stream.Stream[orderValue]) (check func())) {
-	for seed := range nightly.Pick[uint64](6, 600) {
+	for seed := range nightly.Seeds[uint64](6, 600) {
 		r := newOrderRun(seed)
 		for way := range min(3, 2*len(r.sources)-1) { // the first is ahead, the last is, or they take turns
 			h := streamtest.New(t, streamtest.WithStrategy([]strategy.Strategy{strategy.Backtrack, strategy.Barrier}[r.IntN(2)]))

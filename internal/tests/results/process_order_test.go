@@ -204,7 +204,7 @@ func chores(r *rand.Rand, n, late int) (all []chore) {
 // takes them in the order of their times, whichever source is read first.
 func TestProcessAgreesWithAPlainProgram(t *testing.T) {
 	when := func(v chore) time.Time { return v.At }
-	for seed := range nightly.Pick[uint64](40, 2000) {
+	for seed := range nightly.Seeds[uint64](40, 2000) {
 		r := rand.New(rand.NewPCG(seed, 24))
 		sources, late := 1+r.IntN(2), r.IntN(3)*4
 		h := streamtest.New(t, streamtest.WithStrategy([]strategy.Strategy{strategy.Backtrack, strategy.Barrier}[r.IntN(2)]))

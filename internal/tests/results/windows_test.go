@@ -17,7 +17,7 @@ import (
 // Fixed windows with any offset hold the values that a plain program puts into them: with thousands open, with keys far ahead of the watermark and
 // behind it, with Combine, and across restores. Every second seed collects the values, since such accumulators are merged in another way.
 func TestManyOpenWindowsWithOffsets(t *testing.T) {
-	for seed := range uint64(nightly.Pick(16, 400)) {
+	for seed := range uint64(nightly.Seeds(16, 400)) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		every := time.Duration(1+r.IntN(3)) * time.Second
 		size, offset := every+time.Duration(r.IntN(4)*r.IntN(4))*time.Second, time.Duration(r.IntN(20_000)-10_000)*time.Millisecond
@@ -94,7 +94,7 @@ func TestHoppingKeepsTheOrderOfKeysFarAhead(t *testing.T) {
 
 // Thousands of sessions of one key are opened, moved and joined in any order.
 func TestManyOpenSessionsOfOneKey(t *testing.T) {
-	for seed := range uint64(nightly.Pick(2, 50)) {
+	for seed := range uint64(nightly.Seeds(2, 50)) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		h := streamtest.New(t)
 		in := streamtest.In[event](h, "in")
