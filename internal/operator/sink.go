@@ -102,6 +102,9 @@ func (MutedBolt) Execute(context.Context, tuple.Tuple, bolt.Emitter) error { ret
 // Tick implements bolt.Ticker.
 func (MutedBolt) Tick(context.Context, time.Time, bolt.Emitter) error { return nil }
 
+// HandleIdle implements bolt.IdleHandler.
+func (MutedBolt) HandleIdle(context.Context, bolt.Emitter) error { return nil }
+
 // Snapshot implements bolt.Snapshotter.
 func (MutedBolt) Snapshot() ([]byte, error) { return []byte(Muted), nil }
 

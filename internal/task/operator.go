@@ -153,6 +153,12 @@ func (r *resolved) hasEffects(t *topology.Task) bool {
 	return r.committer != nil || r.bolt != nil && t.Sink() && !t.Operator.System
 }
 
+// A plan may declare Tick and CloseIdle for the sink that a MutedBolt replaces.
+var (
+	_ bolt.Ticker      = operator.MutedBolt{}
+	_ bolt.IdleHandler = operator.MutedBolt{}
+)
+
 // mute puts a MutedBolt in the place of a sink of package topology. Typed steps mute themselves.
 func (r *resolved) mute(t *topology.Task) error {
 	if r.typed != nil || !r.hasEffects(t) {
