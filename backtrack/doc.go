@@ -190,4 +190,16 @@
 // effects happen once (package bolt); restarts, and the decision that a task is dead (packages
 // internal/executor and internal/cluster). Correctness does not depend on detecting failures: a
 // task that was wrongly believed dead is fenced.
+//
+// # Default bounds
+//
+//   - A channel has 1 MiB of credit (Window). Without credit the source takes no input.
+//   - At 1 MiB of retained frames (SoftBound) a task urges its targets to snapshot. At 64 MiB
+//     (HardBound) it takes no input, unless it is in replay debt (ADR 0006). On a cluster both are
+//     lower if three snapshots of all tasks would take more than half of the log.
+//   - A task holds HardBound and four windows of received frames, and twice that for frames that
+//     fill a hole. It drops further frames, counts them (Overflow) and asks for them again.
+//   - One append of at most 64 KiB of determinants is in flight. The rest gathers, run-length
+//     encoded.
+//   - Each bound lets one frame with a single tuple of up to 65 MiB pass (ADR 0076).
 package backtrack

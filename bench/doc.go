@@ -24,7 +24,7 @@
 // and the parts of the hot path one by one. A claim made from them is benchstat over ten runs:
 //
 //	go test ./bench -run '^$' -bench WordCount -count 10 | tee new.txt
-//	go tool benchstat new.txt
+//	go tool -modfile=tools/go.mod benchstat new.txt
 //
 // Compare the ratios within one run: absolute times depend on the machine.
 package bench

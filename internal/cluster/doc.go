@@ -32,4 +32,30 @@
 //
 // Only the leading nimbus writes records, and each of its writes is conditional on its epoch: see Writer. Everything
 // else is repeated until it has taken effect, so nothing depends on a single message.
+//
+// # One submission
+//
+//  1. client.Submit runs the program to get its Spec. It checks names, sizes and settings, and
+//     nimbus checks them again.
+//  2. The program is uploaded unless the cluster has its SHA-256. The user's key signs the digest
+//     with the topology's name, the arguments and a nonce.
+//  3. The leading nimbus takes the name, verifies signature and digest, and makes the log's
+//     stream.
+//  4. Nimbus writes the record, and then writes it again with a placement, which answers Submit.
+//  5. Each supervisor with a slot in the record fetches the program, checks signature and digest,
+//     requests the worker's permissions, and executes it with the Launch on descriptor 3 (ADR
+//     0027). The workers of each of up to 32 topologies have a NATS account of their own (ADR
+//     0017, 0032).
+//  6. The worker builds the plan, compares it with the Spec's version, opens the log and starts
+//     its tasks.
+//
+// # One worker killed
+//
+//  1. The kernel notifies the supervisor, which kills what is left in the worker's cgroup.
+//  2. The spare process gets the Launch and becomes the worker (ADR 0038). Without one the program
+//     is checked and executed. A second later another spare starts.
+//  3. The worker's tasks are restored, and ask for what they missed. No other task restarts. A
+//     task with a ready standby moves to the standby's worker instead.
+//  4. If supervisor and worker are both silent for the detection time, nimbus places the tasks
+//     elsewhere (ADR 0037). A worker that was only cut off is fenced at its next append, and ends.
 package cluster

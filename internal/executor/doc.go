@@ -51,6 +51,19 @@
 // Run each Executor once, and wait for it. Info, Changed, Calling and Kill may be called from any goroutine; the
 // functions in Options and Config are called from the task's and must not block.
 //
+// # Goroutines and bounds
+//
+//   - The goroutine of Run does all work of the task. Others reach it through the inbox, or read
+//     what it publishes under the executor's lock. No goroutine holds two of our locks.
+//   - Each incarnation starts and awaits its logger, which writes one record of determinants or
+//     one chunk of a snapshot at a time. Determinants go between chunks, so no frame waits for a
+//     snapshot. The task waits for the logger only after a loss of the log.
+//   - A Standby's goroutine is awaited by Close, or by the incarnation that takes it.
+//   - The inbox holds 262,144 messages or 128 MiB. It drops and counts further ones
+//     (Info.Overflowed), but never an answer of the log.
+//   - A task remembers 1,024 tuples that it gave up for a panic. At a forgotten one it panics
+//     again.
+//
 // # Caveats
 //
 // The inbox is bounded, and a message that a full one drops is asked for again. An operator that blocks also blocks its

@@ -10,4 +10,11 @@
 //
 // The page asks for no credentials. It is served on loopback only, to requests that name a host of loopback, so that no page from elsewhere
 // can read it under another name; a key keeps other users of the machine out. Everything is in the program; nothing is loaded from a network.
+//
+// # Goroutines and bounds
+//
+//   - Each feed of output or tuples has a goroutine and a connection, until 10 s after the last
+//     request or Page.Close. There are at most 8 feeds, each with the newest 2,000 lines or 1 MiB.
+//   - Operations beyond 30 a minute are refused.
+//   - The rates of two minutes are kept for the 32 topologies that were viewed last.
 package web

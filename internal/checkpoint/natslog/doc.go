@@ -34,6 +34,18 @@
 // reconnects: an append under way when the connection breaks ends as ErrUnknown after its time limit, and the Writer
 // settles it. A restore reads megabytes: do not share the connection with the data channels.
 //
+// # Size, and a full log
+//
+//   - For each task the log keeps two snapshots that are synced to disk, and what was written
+//     since: about three sync intervals (ADR 0033). A task whose state is in files keeps only one
+//     when it is idle or the log is full, since the one before may hold an old base.
+//   - On a cluster the log is limited to its share of the store (ADR 0024). The embedded server
+//     has no limit but its disk.
+//   - When the log is full, appends are retried with growing pauses. Frames wait for their gates,
+//     and backpressure stops the rest. LogError of the task's status holds the reason.
+//   - If the log vanishes, each writer begins a new era with a full snapshot. Until that is
+//     stored, a task that has lost a determinant or a snapshot refuses to restart.
+//
 // # Caveats
 //
 // A denied publish gets no answer, so missing permissions show as ErrUnknown here and as an asynchronous error of the

@@ -36,4 +36,9 @@
 //	P.changed.key                        hints that a key of the bucket has been written
 //	P.room.N                             a stream that asks how much room is free, see Reserve
 //	P.event.I                            events of a topology; P.event.cluster those of no topology
+//
+// # Events
+//
+// Events.Run sends events until the stream has them. A process queues 256, and counts the oldest
+// that it drops. The stream keeps 2,000 of a topology, for 30 days and within 256 MiB.
 package natscluster

@@ -28,6 +28,13 @@
 // hear; hearServers, with one for each NATS server of several.
 // The client library reads the connections, and calls the handlers of heartbeats and requests, which only enqueue work for the loop.
 //
+// # Bounds
+//
+//   - The loop queues 256 steps, and one renewal of each worker's login. Further requests are
+//     refused, to be tried again.
+//   - It queues 8,192 heartbeats. After it has dropped one, no worker is declared lost before all
+//     have had time to send another.
+//
 // # Caveats
 //
 // If the bucket is lost, so are all decisions: the cluster starts over from nothing, and supervisors stop all workers.

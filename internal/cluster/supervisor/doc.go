@@ -51,6 +51,16 @@
 //	Dir/logs/INSTANCE/SLOT/      of a slot: output, output.1 and so on, kept for a day after the slot's end
 //	Dir/workers/INSTANCE/SLOT/   of a slot: work, tmp and state-RANDOM, the process's own; gone with the slot
 //
+// # Goroutines and bounds
+//
+//   - Run awaits all goroutines: those that watch records, fetch programs ahead, send heartbeats
+//     and keepalives, and join nimbus; a manager for each slot; and one for each relay.
+//   - A manager keeps only the newest update and the newest heartbeat.
+//   - A relay queues 16 chunks of 64 KiB, and drops what the disk does not take within a second
+//     (ADR 0028). It keeps a file of --max-log and four older ones.
+//   - At most 16 requests read output at once. Each reads the newest 64 MiB and returns 4 MiB, in
+//     messages of 64 KiB.
+//
 // # Caveats
 //
 // Linux 5.10 or newer only, with kernel.yama.ptrace_scope below 3. Run as root, workers are another user; otherwise they

@@ -31,6 +31,12 @@
 // A task that has FAILED ends nothing else. Without NATS, without nimbus and without its supervisor, the worker goes on
 // with its last assignment.
 //
+// # Goroutines
+//
+// The loop runs on that of Run. Each member has one, and so have the connecting, the heartbeats
+// and the renewal of the login. A look into state ends within 1.5 s. The timers of bundles are not
+// awaited: each ends with one call to the network.
+//
 // # Caveats
 //
 // A task whose operator does not return cannot be ended. Run leaves it behind after five seconds, since the process

@@ -21,4 +21,10 @@
 // lacks are gone.
 //
 // The files are kept beside the task log, by package checkpoint. ADR 0068 has the reasons.
+//
+// # Goroutines and bounds
+//
+// A restore or a standby reads up to three files ahead, each on a goroutine that Source.Each
+// awaits. Two files of the changelog, of 4 MiB each, and two of a base may wait for their upload.
+// Then encoding waits, and what a cache evicts meanwhile stays on the local disk.
 package changelog

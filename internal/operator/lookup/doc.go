@@ -13,6 +13,12 @@
 //
 // Up to Settings.InFlight workers take calls from a queue, and end when it is empty. A worker runs each try on a further
 // goroutine, so that it can leave a function behind that ignores its context. Close waits for all but those.
+//
+// # Bounds
+//
+// At most 16 × InFlight calls are queued, in flight or answered. The inputs share them, and each
+// has at least InFlight. A channel holds three times as many items; then its source takes no
+// input.
 package lookup
 
 import "github.com/askback/askback/tuple"

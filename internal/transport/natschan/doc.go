@@ -28,6 +28,13 @@
 // The client library reads each connection on one goroutine and calls deliver on one more for each kind and
 // endpoint. Events come on one goroutine per connection, Foreign on that of the endpoint.
 //
+// # Bounds
+//
+// A subscription holds 524,288 messages or 64 MiB. The client drops further ones; they are counted
+// in Stats.Lost, and asked for again. Of a message above max_payload, 2 MiB travel without a
+// receipt; then the sender waits, for 3 s if nobody answers. A receiver joins four messages of a
+// sender at once. It loses the oldest for a fifth, and any that gets no piece for 10 s.
+//
 // # Caveats
 //
 // Core NATS loses messages without an error when a server dies or a connection breaks. Stats.Lost counts the losses that

@@ -15,6 +15,11 @@
 //
 // Close all clients, then Stop. A store belongs to one server at a time; Start fails when another process has it.
 //
+// # Goroutines
+//
+// Beside those of NATS, Start begins two that Stop awaits. One drops blocks of streams from
+// memory. The other restarts the server in place when a store that has failed takes writes again.
+//
 // # Caveats
 //
 // The server dies with the process. In production NATS does not run inside the master, so that the cluster survives the
