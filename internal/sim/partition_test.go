@@ -71,7 +71,7 @@ func TestPartitionsDeployed(t *testing.T) {
 		}
 		passed, rejected = passed+r.deploys.passed, rejected+r.deploys.rejected
 	}
-	if passed == 0 || rejected == 0 {
+	if passed == 0 || rejected == 0 && nightly.Full() {
 		t.Errorf("%d programs went on and %d diverged in %d runs", passed, rejected, n)
 	}
 }

@@ -25,9 +25,6 @@ func under(strategy string, seed uint64) Scenario {
 // TestSweep runs many schedules of all shapes and strategies. None may violate an invariant.
 func TestSweep(t *testing.T) {
 	n := *schedules
-	if testing.Short() {
-		n = min(n, 300)
-	}
 	report, err := Sweep(*origin, n, 1, ScenarioOf, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +37,7 @@ func TestSweep(t *testing.T) {
 		t.Errorf("%d violations", report.Total.Violations)
 	}
 	c := report.Total
-	if c.Crashes == 0 || c.Zombies == 0 || c.Fenced == 0 || c.Cuts == 0 || c.Losses == 0 || c.Refused == 0 || c.Counters.Replayed == 0 || c.Outages == 0 || c.Dead == 0 || c.Dropped == 0 || c.Idle == 0 || c.Aligned == 0 || c.Local == 0 || c.Contested == 0 {
+	if c.Crashes == 0 || c.Zombies == 0 || c.Fenced == 0 || c.Cuts == 0 || c.Losses == 0 || c.Refused == 0 || c.Counters.Replayed == 0 || c.Outages == 0 || c.Dead == 0 || c.Dropped == 0 && nightly.Full() || c.Idle == 0 || c.Aligned == 0 || c.Local == 0 || c.Contested == 0 {
 		t.Errorf("some fault did not happen at all: %+v", c)
 	}
 }

@@ -20,9 +20,6 @@ var (
 // TestSweep runs many schedules. None may violate an invariant.
 func TestSweep(t *testing.T) {
 	n := *schedules
-	if testing.Short() {
-		n = min(n, 300)
-	}
 	report, err := Sweep(*origin, n, 1, ScenarioOf, nil)
 	if err != nil {
 		t.Fatal(err)

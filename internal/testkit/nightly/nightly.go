@@ -52,17 +52,6 @@ func Seeds[N int | uint64](full, long N) N {
 	return Pick(full, long)
 }
 
-// Cases returns the cases that a test runs: all, or for a sample each eighth from the first on.
-func Cases[T any](all []T) (some []T) {
-	if Full() {
-		return all
-	}
-	for i := 0; i < len(all); i += 8 {
-		some = append(some, all[i])
-	}
-	return some
-}
-
 // Search skips, in a sample, a test that searches seeds for a planted bug. Such a test checks the
 // other tests, not the product, and has no verdict with fewer seeds.
 func Search(t *testing.T) {

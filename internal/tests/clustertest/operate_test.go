@@ -16,7 +16,6 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-
 // TestOperate does to a topology under load what operators do.
 func TestOperate(t *testing.T) {
 	suite.System(t)

@@ -335,7 +335,7 @@ func TestSameResults(t *testing.T) {
 					t.Fatalf("seed %d, tasks %v, pauses %v: restored tasks emit other results, or in another order\n%q\n%q", seed, tasks, pauses, without(again, got), without(got, again))
 				}
 			}
-			if revised == 0 && c.name != "count combined" && c.name != "reduce combined" { // their few keys stay in the combiner
+			if revised == 0 && nightly.Full() && c.name != "count combined" && c.name != "reduce combined" { // their few keys stay in the combiner
 				t.Error("no entry was revised")
 			}
 		})

@@ -94,8 +94,9 @@ func nights() []step {
 		{name: "long", do: long.run},
 		{name: "race", needs: compiler, do: race.run},
 		sweep("sim", "./internal/sim"),
-		{name: "standbys", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^Test(Files|Standbys)$", "-seeds", "20000"}},
+		{name: "standbys", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^Test(Files|Standbys|Bundles)$", "-seeds", "20000"}},
 		{name: "partitions", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestPartitions$", "-seeds", "20000"}},
+		{name: "coordinator", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestCoordinator$", "-seeds", "20000"}},
 		sweep("clustersim", "./internal/sim/clustersim"),
 	}
 }
