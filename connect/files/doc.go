@@ -65,4 +65,9 @@
 //
 // A savepoint counts on staged files in the same way. If one is gone, the start tells which published
 // file has its lines, or how many bytes are lost. No start writes those lines again.
+//
+// # Goroutines
+//
+// A task of Follow watches its directories until it is closed. Up to three goroutines decode a
+// large batch.
 package files

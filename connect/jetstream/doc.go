@@ -113,6 +113,11 @@
 //
 // The header of a feature that the stream does not allow is an outage: the stream may be at fault.
 //
+// # Goroutines
+//
+// Each task of a source prefetches on one, which Close awaits. A sink that reads its stream back
+// uses up to 64 for that time.
+//
 // # Caveats
 //
 // A process that dies before its tasks' first snapshots decides the start and the end again. Tasks

@@ -44,4 +44,9 @@
 //
 // The Nats-Msg-Id of the stored message is a hash of the sender's key, the subject and the data.
 // The stream drops a message whose id it took within its duplicate window, Options.Window.
+//
+// # Goroutines
+//
+// A Journal has one that gives up writes without an answer; Close waits for it. A webhook's HTTP
+// server starts with its task, and ends with the task or the local run.
 package journal

@@ -7,6 +7,11 @@
 // docs/disk.md describes sizing and faults.
 //
 // The storage engine is github.com/cockroachdb/pebble. Only programs that import this package link it.
+//
+// # Goroutines
+//
+// Pebble flushes and compacts on goroutines of its own, and one more makes the checkpoint of a
+// base. Up to three read the keys of a frame. The task awaits them all.
 package disk
 
 import (
