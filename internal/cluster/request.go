@@ -99,6 +99,11 @@ type RequestError struct {
 
 func (e *RequestError) Error() string { return e.Text }
 
+// Errorf returns a RequestError of this code.
+func (c ErrCode) Errorf(format string, args ...any) error {
+	return &RequestError{Code: c, Text: fmt.Sprintf(format, args...)}
+}
+
 // ErrNoNimbus occurs when no answer comes: no nimbus runs or leads, or NATS is down. Running topologies go on.
 var ErrNoNimbus = errors.New("no nimbus answers")
 

@@ -44,25 +44,22 @@ func (c *Client) deployed(ctx context.Context, s Submission, r *cluster.Record) 
 			s.Draining()
 		}
 	}
-	refused := func(format string, args ...any) (*cluster.Record, error) {
-		return nil, &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf(format, args...)}
-	}
 	var switched time.Time
 	for {
 		switch next := r.Next(); {
 		case r.Instance != instance || r.Status == cluster.Killing:
-			return refused("%s was killed meanwhile", name)
+			return nil, cluster.CodeConflict.Errorf("%s was killed meanwhile", name)
 		case next != nil && next.Nonce == nonce:
 		case r.Nonce != nonce && r.Status == cluster.Failed:
-			return refused("%s has failed while it was drained, and keeps its program: %s; submit again to go on without a drain", name, r.Reason)
+			return nil, cluster.CodeConflict.Errorf("%s has failed while it was drained, and keeps its program: %s; submit again to go on without a drain", name, r.Reason)
 		case r.Nonce != nonce && r.Status == cluster.Completed:
-			return refused("%s has completed while it was drained, with its former program", name)
+			return nil, cluster.CodeConflict.Errorf("%s has completed while it was drained, with its former program", name)
 		case r.Nonce != nonce && r.Reason != "":
-			return refused("%s goes on as it was: %s; remove the cause and submit again, or add --no-drain if the program emits the same for the tuples under way", name, r.Reason)
+			return nil, cluster.CodeConflict.Errorf("%s goes on as it was: %s; remove the cause and submit again, or add --no-drain if the program emits the same for the tuples under way", name, r.Reason)
 		case r.Nonce != nonce:
-			return refused("%s has another program: a later submission has overtaken this one", name)
+			return nil, cluster.CodeConflict.Errorf("%s has another program: a later submission has overtaken this one", name)
 		case r.Status == cluster.Failed:
-			return refused("%s has failed with this program: %s", name, r.Reason)
+			return nil, cluster.CodeConflict.Errorf("%s has failed with this program: %s", name, r.Reason)
 		case r.Drain == nil:
 			return r, nil
 		case switched.IsZero():

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
@@ -41,23 +40,20 @@ const handoverEvery = 50 * time.Millisecond
 // handed waits for the handover that a request has begun. If it has failed, the error is a *cluster.RequestError of CodeConflict.
 func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, doing func(string)) (*Outcome, error) {
 	name, said := r.Spec.Name, ""
-	refused := func(format string, args ...any) (*Outcome, error) {
-		return nil, &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf(format, args...)}
-	}
 	for {
 		switch result, h := r.Handed(nonce), r.Handover; {
 		case result != nil && result.Failed == "":
 			return &Outcome{r, *result}, nil
 		case result != nil && (r.Status == cluster.Active || r.Status == cluster.Inactive) && result.Kind != cluster.ForStart:
-			return refused("the %s has failed, and %s goes on as it was: %s", result.Kind, name, result.Failed)
+			return nil, cluster.CodeConflict.Errorf("the %s has failed, and %s goes on as it was: %s", result.Kind, name, result.Failed)
 		case result != nil && r.Status == cluster.Failed && result.Kind == cluster.ForStart:
-			return refused("%s has not begun from the savepoint: %s\nremove it with \"askback kill %[1]s --wait 0s\" before you submit it again", name, cmp.Or(r.Reason, result.Failed))
+			return nil, cluster.CodeConflict.Errorf("%s has not begun from the savepoint: %s\nremove it with \"askback kill %[1]s --wait 0s\" before you submit it again", name, cmp.Or(r.Reason, result.Failed))
 		case result != nil:
-			return refused("the %s has failed, and %s is %s: %s", result.Kind, name, r.Status, result.Failed)
+			return nil, cluster.CodeConflict.Errorf("the %s has failed, and %s is %s: %s", result.Kind, name, r.Status, result.Failed)
 		case r.Status == cluster.Killing:
-			return refused("%s was killed meanwhile", name)
+			return nil, cluster.CodeConflict.Errorf("%s was killed meanwhile", name)
 		case h == nil || h.Nonce != nonce:
-			return refused("%s is %s, and knows no result of this request: it may have been submitted anew; \"askback explain %[1]s\" shows what has happened", name, r.Status)
+			return nil, cluster.CodeConflict.Errorf("%s is %s, and knows no result of this request: it may have been submitted anew; \"askback explain %[1]s\" shows what has happened", name, r.Status)
 		}
 		stage := r.Handover.Doing
 		if r.Shortage != "" {
@@ -72,7 +68,7 @@ func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, do
 		}
 		d, err := c.Describe(ctx, name)
 		if gone, ok := errors.AsType[*cluster.RequestError](err); ok && gone.Code == cluster.CodeNotFound {
-			return refused("%s was killed meanwhile", name)
+			return nil, cluster.CodeConflict.Errorf("%s was killed meanwhile", name)
 		} else if err != nil {
 			return nil, &UnknownError{Check: "askback describe " + name, Err: err}
 		}

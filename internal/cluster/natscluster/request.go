@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -105,6 +106,29 @@ func awaitReply(ctx context.Context, answers *nats.Subscription, limit time.Dura
 		err = nats.ErrNoResponders
 	}
 	return m, err
+}
+
+// Reply answers a request with a value, or refuses it if err is not nil: with CodeInternal, unless
+// that is a cluster.RequestError. It sends nothing to a subject that is no ValidReply.
+func Reply(nc *nats.Conn, to string, value any, err error) error {
+	if !ValidReply(to) {
+		return nil
+	}
+	m := nats.NewMsg(to)
+	if err == nil {
+		m.Data, err = json.Marshal(value)
+	}
+	if err == nil {
+		err = Pack(m, nc.MaxPayload())
+	}
+	if err != nil {
+		m.Data = nil
+		refused := &cluster.RequestError{Code: cluster.CodeInternal, Text: err.Error()}
+		_ = errors.As(err, &refused)
+		m.Header.Set(micro.ErrorCodeHeader, string(refused.Code))
+		m.Header.Set(micro.ErrorHeader, strings.NewReplacer("\r", " ", "\n", " ").Replace(refused.Text))
+	}
+	return nc.PublishMsg(m)
 }
 
 // ReadReply returns the value in an answer that is no error.

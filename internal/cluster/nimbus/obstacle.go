@@ -7,7 +7,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/nats-io/nats.go/micro"
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/cluster"
@@ -40,14 +39,11 @@ const refusePause = 2 * time.Second
 // is called. The next attempt to lead may take ten seconds to fail, and users must get the reason meanwhile, too.
 func (n *Nimbus) refuse(nc *nats.Conn, reason string) (stop func()) {
 	var subs []*nats.Subscription
+	refusal := cluster.CodeUnavailable.Errorf("nimbus %s cannot lead: %s", n.cfg.Name, reason)
 	answer := func(m *nats.Msg) {
-		if !natscluster.ValidReply(m.Reply) || natscluster.FromStream(m) {
-			return
+		if !natscluster.FromStream(m) {
+			_ = natscluster.Reply(nc, m.Reply, nil, refusal) // the request is sent again
 		}
-		refusal := nats.NewMsg(m.Reply)
-		refusal.Header.Set(micro.ErrorCodeHeader, string(cluster.CodeUnavailable))
-		refusal.Header.Set(micro.ErrorHeader, oneLine("nimbus "+n.cfg.Name+" cannot lead: "+reason))
-		_ = nc.PublishMsg(refusal) // the request is sent again
 	}
 	anybody := ""
 	if !n.cfg.Trust.Open() {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -132,30 +131,10 @@ type reply struct {
 
 // send answers with a value, or with an error.
 func (r reply) send(value any, err error) {
-	if r.to == "" {
-		return
-	}
-	m := nats.NewMsg(r.to)
-	if err == nil {
-		m.Data, err = json.Marshal(value)
-	}
-	if err == nil {
-		err = natscluster.Pack(m, r.nc.MaxPayload())
-	}
-	if err != nil {
-		m.Data = nil
-		refused := &cluster.RequestError{Code: cluster.CodeInternal, Text: err.Error()}
-		_ = errors.As(err, &refused)
-		m.Header.Set(micro.ErrorCodeHeader, string(refused.Code))
-		m.Header.Set(micro.ErrorHeader, oneLine(refused.Text))
-	}
-	if err := r.nc.PublishMsg(m); err != nil {
+	if err := natscluster.Reply(r.nc, r.to, value, err); err != nil {
 		r.log.Warn("an answer was not sent", zap.Error(err))
 	}
 }
-
-// oneLine makes a text fit for a header.
-func oneLine(text string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(text) }
 
 // forged reports whether a request misuses nimbus: the server does not check its reply subject, and nimbus may publish
 // where the sender may not. Or JetStream has sent the request from a stream.

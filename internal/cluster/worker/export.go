@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/savepoint"
@@ -146,13 +144,12 @@ func (s *countedStore) Put(ctx context.Context, block []byte) error {
 const stepsTimeout = 1500 * time.Millisecond
 
 // onSteps answers with the steps of all tasks.
-func (w *worker) onSteps(m *nats.Msg) {
+func (w *worker) onSteps() (any, error) {
 	w.mu.Lock()
 	members := slices.Collect(maps.Values(w.members))
 	w.mu.Unlock()
 	if len(members) < len(*w.local.Load()) {
-		w.refuse(m, cluster.CodeUnavailable, fmt.Sprintf("the tasks of worker %s have yet to begin", w.launch.Slot))
-		return
+		return nil, cluster.CodeUnavailable.Errorf("the tasks of worker %s have yet to begin", w.launch.Slot)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stepsTimeout)
 	defer cancel()
@@ -162,15 +159,13 @@ func (w *worker) onSteps(m *nats.Msg) {
 		switch {
 		case err == nil:
 			all.Add(its)
-			continue
 		case ctx.Err() != nil:
-			w.refuse(m, cluster.CodeUnavailable, fmt.Sprintf("task %v is busy, and does not describe its state", member.alias))
+			return nil, cluster.CodeUnavailable.Errorf("task %v is busy, and does not describe its state", member.alias)
 		case errors.Is(err, executor.ErrNotRunning):
-			w.refuse(m, cluster.CodeUnavailable, status.OneLine(err))
+			return nil, cluster.CodeUnavailable.Errorf("%s", status.OneLine(err))
 		default:
-			w.refuse(m, cluster.CodeConflict, status.OneLine(err))
+			return nil, cluster.CodeConflict.Errorf("%s", status.OneLine(err))
 		}
-		return
 	}
-	w.reply(m, all)
+	return all, nil
 }

@@ -1,11 +1,8 @@
 package worker
 
 import (
-	"fmt"
 	"sync"
 	"time"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/msgid"
@@ -34,11 +31,10 @@ func (m *mirrors) wanted(from, to msgid.Alias) bool {
 }
 
 // onMirror begins or renews a mirror.
-func (w *worker) onMirror(m *nats.Msg, ask cluster.MirrorRequest) {
+func (w *worker) onMirror(ask cluster.MirrorRequest) (any, error) {
 	if w.plan.Task(ask.Task) == nil || w.plan.Operator(ask.To) == nil {
-		w.refuse(m, cluster.CodeNotFound, fmt.Sprintf("topology %s has no task %.80s, or no operator %.80q", w.plan.Name, ask.Task, ask.To))
-		return
+		return nil, cluster.CodeNotFound.Errorf("topology %s has no task %.80s, or no operator %.80q", w.plan.Name, ask.Task, ask.To)
 	}
 	w.mirrors.renew(ask.Task.Operator, ask.To)
-	w.answer(m, nats.Header{}, "{}")
+	return struct{}{}, nil
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/micro"
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/profile"
@@ -24,7 +23,8 @@ func (w *worker) listen() error {
 	for verb, f := range map[string]nats.MsgHandler{
 		cluster.VerbAssign: w.onAssignment, cluster.VerbCrash: decoded(w, w.onCrash), cluster.VerbSpec: decoded(w, w.onSpec),
 		cluster.VerbProfile: decoded(w, w.onProfile), cluster.VerbKeys: decoded(w, w.onKeys), cluster.VerbMirror: decoded(w, w.onMirror),
-		cluster.VerbSteps: w.onSteps, cluster.VerbState: decoded(w, w.onState),
+		cluster.VerbSteps: func(m *nats.Msg) { w.answer(m, w.onSteps) },
+		cluster.VerbState: func(m *nats.Msg) { go decoded(w, w.onState)(m) },
 	} {
 		_, err := w.nc.Subscribe(w.subjects.Worker(w.launch.Slot, verb), func(m *nats.Msg) {
 			if !natscluster.FromStream(m) {
@@ -38,22 +38,29 @@ func (w *worker) listen() error {
 	return nil
 }
 
-// decoded returns a handler that decodes a request for f, and refuses one that it cannot decode.
-func decoded[Request any](w *worker, f func(*nats.Msg, Request)) nats.MsgHandler {
+// decoded returns a handler that answers with what f makes of a request, and refuses one that it
+// cannot decode.
+func decoded[Request any](w *worker, f func(Request) (any, error)) nats.MsgHandler {
 	return func(m *nats.Msg) {
-		var ask Request
-		if err := json.Unmarshal(m.Data, &ask); err != nil {
-			w.refuse(m, cluster.CodeBadRequest, "the request is not JSON as it should be")
-			return
-		}
-		f(m, ask)
+		w.answer(m, func() (any, error) {
+			var ask Request
+			if json.Unmarshal(m.Data, &ask) != nil {
+				return nil, cluster.CodeBadRequest.Errorf("the request is not JSON as it should be")
+			}
+			return f(ask)
+		})
 	}
+}
+
+func (w *worker) answer(m *nats.Msg, f func() (any, error)) {
+	value, err := f()
+	_ = natscluster.Reply(w.nc, m.Reply, value, err) // a client without an answer asks again
 }
 
 // onAssignment puts an assignment into the mail. The newest of those waiting counts.
 func (w *worker) onAssignment(m *nats.Msg) {
 	if m.Header.Get(cluster.ChannelsWanted) != "" {
-		w.onChannels(m)
+		w.answer(m, w.onChannels)
 		return
 	}
 	o := &cluster.Assignment{}
@@ -74,20 +81,20 @@ func (w *worker) onAssignment(m *nats.Msg) {
 }
 
 // onCrash ends a task as a crash would.
-func (w *worker) onCrash(m *nats.Msg, ask cluster.TaskRequest) {
+func (w *worker) onCrash(ask cluster.TaskRequest) (any, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch member := w.members[ask.Task]; {
 	case ask.Nonce != "" && w.crashed[ask.Task] == ask.Nonce: // the same request again
-		w.answer(m, nats.Header{}, "{}")
+		return struct{}{}, nil
 	case member == nil:
-		w.refuse(m, cluster.CodeNotFound, fmt.Sprintf("task %.80s does not run in worker %s", ask.Task, w.launch.Slot))
+		return nil, cluster.CodeNotFound.Errorf("task %.80s does not run in worker %s", ask.Task, w.launch.Slot)
 	case !member.Kill():
-		w.refuse(m, cluster.CodeConflict, fmt.Sprintf("task %s is %s, so there is nothing to end", ask.Task, member.Info().State))
+		return nil, cluster.CodeConflict.Errorf("task %s is %s, so there is nothing to end", ask.Task, member.Info().State)
 	default:
 		w.crashed[ask.Task] = ask.Nonce
 		w.endWith(ask.Task, member)
-		w.answer(m, nats.Header{}, "{}")
+		return struct{}{}, nil
 	}
 }
 
@@ -109,40 +116,38 @@ func (w *worker) endWith(alias msgid.Alias, m *member) {
 }
 
 // onSpec answers with the program's Spec at other numbers of tasks.
-func (w *worker) onSpec(m *nats.Msg, ask cluster.SpecRequest) {
+func (w *worker) onSpec(ask cluster.SpecRequest) (any, error) {
 	is := &w.launch.Spec
 	spec, err := DescribeFor(w.builder.Override(ask.Parallel).Rescale(ask.Rescaled), is.Strategy, configOf(&is.Settings), is.FrameSize, ask.State, savepoint.Choices{})
 	if err != nil {
-		w.refuse(m, cluster.CodeConflict, status.OneLine(err))
-		return
+		return nil, cluster.CodeConflict.Errorf("%s", status.OneLine(err))
 	}
 	spec.Name = is.Name
-	w.reply(m, spec)
+	return spec, nil
 }
 
 // onProfile answers with a profile of this process, or with none while it is being taken.
-func (w *worker) onProfile(m *nats.Msg, ask cluster.ProfileRequest) {
+func (w *worker) onProfile(ask cluster.ProfileRequest) (any, error) {
 	data, err := w.profiles.Ask(ask.Nonce, profile.Query{Kind: ask.Kind, Duration: ask.Duration})
 	switch {
 	case errors.Is(err, profile.ErrQuery):
-		w.refuse(m, cluster.CodeBadRequest, status.OneLine(err))
+		return nil, cluster.CodeBadRequest.Errorf("%s", status.OneLine(err))
 	case errors.Is(err, profile.ErrBusy):
-		w.refuse(m, cluster.CodeConflict, fmt.Sprintf("worker %s: %s", w.launch.Slot, status.OneLine(err)))
+		return nil, cluster.CodeConflict.Errorf("worker %s: %s", w.launch.Slot, status.OneLine(err))
 	case err != nil:
-		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
+		return nil, cluster.CodeInternal.Errorf("%s", status.OneLine(err))
 	default:
-		w.reply(m, cluster.ProfileReply{Slot: w.launch.Slot, Profile: data})
+		return cluster.ProfileReply{Slot: w.launch.Slot, Profile: data}, nil
 	}
 }
 
 // onKeys answers with the most frequent keys of a task.
-func (w *worker) onKeys(m *nats.Msg, ask cluster.KeysRequest) {
+func (w *worker) onKeys(ask cluster.KeysRequest) (any, error) {
 	w.mu.Lock()
 	member := w.members[ask.Task]
 	w.mu.Unlock()
 	if member == nil {
-		w.refuse(m, cluster.CodeNotFound, fmt.Sprintf("task %.80s does not run in worker %s", ask.Task, w.launch.Slot))
-		return
+		return nil, cluster.CodeNotFound.Errorf("task %.80s does not run in worker %s", ask.Task, w.launch.Slot)
 	}
 	reply := cluster.KeysReply{Keys: []cluster.HotKey{}}
 	keys, of := member.HotKeys(cluster.MostKeys)
@@ -150,11 +155,11 @@ func (w *worker) onKeys(m *nats.Msg, ask cluster.KeysRequest) {
 		reply.Keys = append(reply.Keys, cluster.HotKey(k))
 	}
 	reply.Sampled = of
-	w.reply(m, reply)
+	return reply, nil
 }
 
 // onChannels answers with the channels of all tasks.
-func (w *worker) onChannels(m *nats.Msg) {
+func (w *worker) onChannels() (any, error) {
 	all := []cluster.Channel{}
 	w.mu.Lock()
 	for _, member := range w.members {
@@ -162,10 +167,9 @@ func (w *worker) onChannels(m *nats.Msg) {
 	}
 	w.mu.Unlock()
 	if len(all) > cluster.MaxChannels {
-		w.refuse(m, cluster.CodeConflict, fmt.Sprintf("the worker has %d ends of channels, more than %d", len(all), cluster.MaxChannels))
-		return
+		return nil, cluster.CodeConflict.Errorf("the worker has %d ends of channels, more than %d", len(all), cluster.MaxChannels)
 	}
-	w.reply(m, all)
+	return all, nil
 }
 
 // ChannelsOf returns the channels of a task.
@@ -174,29 +178,4 @@ func ChannelsOf(e *executor.Executor) (all []cluster.Channel) {
 		all = append(all, cluster.Channel{Source: id.Source, Stream: id.Stream, Target: id.Target, Emitted: emitted, Items: uint64(items)})
 	})
 	return all
-}
-
-// refuse answers with an error, as services do.
-func (w *worker) refuse(m *nats.Msg, code cluster.ErrCode, text string) {
-	w.answer(m, nats.Header{micro.ErrorHeader: {text}, micro.ErrorCodeHeader: {string(code)}}, "")
-}
-
-// reply answers with a value as JSON, packed if it is too long for a message.
-func (w *worker) reply(m *nats.Msg, value any) {
-	reply := nats.NewMsg("")
-	var err error
-	if reply.Data, err = json.Marshal(value); err == nil {
-		err = natscluster.Pack(reply, w.nc.MaxPayload())
-	}
-	if err != nil {
-		w.refuse(m, cluster.CodeInternal, status.OneLine(err))
-		return
-	}
-	w.answer(m, reply.Header, string(reply.Data))
-}
-
-func (w *worker) answer(m *nats.Msg, header nats.Header, text string) {
-	if natscluster.ValidReply(m.Reply) {
-		_ = m.RespondMsg(&nats.Msg{Header: header, Data: []byte(text)}) // a client without an answer asks again
-	}
 }
