@@ -3,33 +3,15 @@ package nimbus
 import "sync"
 
 // lanes let one request of each worker wait for the loop at a time: a flood of one worker's requests takes no room from others.
-type lanes struct {
-	mu   sync.Mutex
-	busy map[string]bool
-}
+type lanes struct{ busy sync.Map }
 
 // enter reports whether a lane was free; it is busy then, until leave. The lane "" is always free.
 func (l *lanes) enter(lane string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if lane == "" {
-		return true
-	}
-	if l.busy[lane] {
-		return false
-	}
-	if l.busy == nil {
-		l.busy = map[string]bool{}
-	}
-	l.busy[lane] = true
-	return true
+	_, taken := l.busy.LoadOrStore(lane, true)
+	return !taken || lane == ""
 }
 
-func (l *lanes) leave(lane string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.busy, lane)
-}
+func (l *lanes) leave(lane string) { l.busy.Delete(lane) }
 
 // maxDenied bounds how many senders of denied requests are counted.
 const maxDenied = 10_000

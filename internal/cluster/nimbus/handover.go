@@ -19,14 +19,6 @@ import (
 	"github.com/askback/askback/internal/stored"
 )
 
-func (t *term) savepoint(ctx context.Context, _ sender, q *cluster.SavepointRequest) (*cluster.Record, error) {
-	return t.Savepoint(ctx, q)
-}
-
-func (t *term) rollback(ctx context.Context, _ sender, q *cluster.RollbackRequest) (*cluster.Record, error) {
-	return t.Rollback(ctx, q)
-}
-
 // listSteps answers with the steps of a topology, as its tasks describe them.
 func (t *term) listSteps(ctx context.Context, _ sender, q *cluster.NameRequest, r reply) {
 	workers, err := t.Exporters(q.Name)

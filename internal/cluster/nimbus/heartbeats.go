@@ -16,27 +16,16 @@ import (
 
 // subscribeHeartbeats subscribes to all heartbeats. The returned function unsubscribes.
 func (t *term) subscribeHeartbeats() (stop func(), err error) {
-	var subs []*nats.Subscription
-	stop = func() {
-		for _, s := range subs {
-			_ = s.Unsubscribe()
-		}
+	hosts, err := t.nc.Subscribe(t.subjects.HostHeartbeat("*"), t.onHostHeartbeat)
+	if err != nil {
+		return nil, err
 	}
-	for _, on := range []struct {
-		subject string
-		f       nats.MsgHandler
-	}{
-		{t.subjects.HostHeartbeat("*"), t.onHostHeartbeat},
-		{t.subjects.WorkerHeartbeats("*"), t.onWorkerHeartbeat},
-	} {
-		s, err := t.nc.Subscribe(on.subject, on.f)
-		if err != nil {
-			stop()
-			return nil, err
-		}
-		subs = append(subs, s)
+	workers, err := t.nc.Subscribe(t.subjects.WorkerHeartbeats("*"), t.onWorkerHeartbeat)
+	if err != nil {
+		_ = hosts.Unsubscribe()
+		return nil, err
 	}
-	return stop, nil
+	return func() { _, _ = hosts.Unsubscribe(), workers.Unsubscribe() }, nil
 }
 
 // onHostHeartbeat enqueues a supervisor's heartbeat. It drops one whose subject is another supervisor's.

@@ -79,12 +79,8 @@ func (n *Nimbus) Run(ctx context.Context) error {
 			return err
 		}
 		if !nc.IsConnected() {
-			endRefusal()
-			said.log(n.log, "not leading, will try again", errNotConnected)
-			_ = retry.Sleep(ctx, 200*time.Millisecond)
-			continue
-		}
-		if reason := n.obstacle(ctx, js, err); reason != "" {
+			err = errNotConnected
+		} else if reason := n.obstacle(ctx, js, err); reason != "" {
 			endLast := endRefusal
 			endRefusal = n.refuse(nc, reason)
 			endLast()

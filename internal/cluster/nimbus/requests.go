@@ -13,10 +13,6 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-func (t *term) kill(ctx context.Context, _ sender, q *cluster.KillRequest) (*cluster.Record, error) {
-	return t.Kill(ctx, q)
-}
-
 func (t *term) activate(ctx context.Context, _ sender, q *cluster.NameRequest) (*cluster.Record, error) {
 	return t.Activate(ctx, q.Name, true)
 }
@@ -31,10 +27,6 @@ func (t *term) rebalance(ctx context.Context, who sender, q *cluster.RebalanceRe
 		return
 	}
 	r.send(t.Rebalance(ctx, q))
-}
-
-func (t *term) level(ctx context.Context, _ sender, q *cluster.LevelRequest) (*cluster.Record, error) {
-	return t.Level(ctx, q)
 }
 
 func (t *term) list(context.Context, sender, *struct{}) (*cluster.ListReply, error) {
@@ -152,10 +144,6 @@ func (t *term) offer(ctx context.Context, who sender, q *cluster.Offer) (*cluste
 		return nil, t.denied("supervisor "+who[0], fmt.Sprintf("supervisor %s offered the tasks of %.200q", who[0], q.Slot.String()))
 	}
 	return t.Offer(ctx, q)
-}
-
-func (t *term) drainHost(ctx context.Context, _ sender, q *cluster.DrainHostRequest) (*cluster.DrainHostReply, error) {
-	return t.DrainHost(ctx, q)
 }
 
 // remove forgets a supervisor that is gone.

@@ -63,15 +63,15 @@ func (t *term) endpoints() []endpoint {
 	}
 	return []endpoint{
 		user(cluster.Operate, cluster.VerbSubmit, handle(t, maxSubmit, t.submit)),
-		user(cluster.Operate, cluster.VerbKill, handle(t, maxRequest, answering(t.kill))),
+		user(cluster.Operate, cluster.VerbKill, handle(t, maxRequest, byLoop(t.Kill))),
 		user(cluster.Operate, cluster.VerbActivate, handle(t, maxRequest, answering(t.activate))),
 		user(cluster.Operate, cluster.VerbDeactivate, handle(t, maxRequest, answering(t.deactivate))),
 		user(cluster.Operate, cluster.VerbRebalance, handle(t, maxRequest, t.rebalance)),
 		user(cluster.Operate, cluster.VerbSteps, handle(t, maxRequest, t.listSteps)),
-		user(cluster.Operate, cluster.VerbSavepoint, handle(t, maxRequest, answering(t.savepoint))),
-		user(cluster.Operate, cluster.VerbRollback, handle(t, maxRequest, answering(t.rollback))),
+		user(cluster.Operate, cluster.VerbSavepoint, handle(t, maxRequest, byLoop(t.Savepoint))),
+		user(cluster.Operate, cluster.VerbRollback, handle(t, maxRequest, byLoop(t.Rollback))),
 		user(cluster.Operate, cluster.VerbRestart, handle(t, maxRequest, t.restart)),
-		user(cluster.Operate, cluster.VerbLevel, handle(t, maxRequest, answering(t.level))),
+		user(cluster.Operate, cluster.VerbLevel, handle(t, maxRequest, byLoop(t.Level))),
 		user(cluster.Operate, cluster.VerbTaskLog, handle(t, maxRequest, t.taskLog)),
 		user(cluster.Operate, cluster.VerbProfile, handle(t, maxRequest, t.profile)),
 		user(cluster.Operate, cluster.VerbKeys, handle(t, maxRequest, t.keys)),
@@ -85,7 +85,7 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.View, cluster.VerbDescribe, handle(t, maxRequest, answering(t.describe))),
 		user(cluster.View, cluster.VerbExplain, handle(t, maxRequest, t.explain)),
 		user(cluster.Operate, cluster.VerbPrograms, handle(t, maxRequest, t.programs)),
-		user(cluster.Operate, cluster.VerbDrainHost, handle(t, maxRequest, answering(t.drainHost))),
+		user(cluster.Operate, cluster.VerbDrainHost, handle(t, maxRequest, byLoop(t.DrainHost))),
 		user(cluster.Admin, cluster.VerbRemove, handle(t, maxRequest, answering(t.remove))),
 		{"host-" + cluster.VerbJoin, t.subjects.HostAPI("*", cluster.VerbJoin), handle(t, maxRequest, answering(t.join))},
 		{"host-" + cluster.VerbLogin, t.subjects.HostAPI("*", cluster.VerbLogin), handle(t, maxRequest, answering(t.login))},
@@ -193,6 +193,11 @@ func answering[Q, A any](decide func(ctx context.Context, who sender, q *Q) (A, 
 		answer, err := decide(ctx, who, q)
 		r.send(answer, err)
 	}
+}
+
+// byLoop is answering for a method of the loop, which finds the user in its context.
+func byLoop[Q, A any](decide func(context.Context, *Q) (A, error)) func(context.Context, sender, *Q, reply) {
+	return func(ctx context.Context, _ sender, q *Q, r reply) { r.send(decide(ctx, q)) }
 }
 
 // read reads one JSON value of bounded size. Empty data is the zero value.
