@@ -14,18 +14,10 @@ type environment struct {
 	given  []bool // the value is in the arguments, where other users of the machine can read it
 }
 
-// String implements flag.Value. It shows no value.
-func (e *environment) String() string {
-	if e == nil {
-		return ""
-	}
-	return strings.Join(e.names, ", ")
-}
-
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// Set implements flag.Value: it takes NAME=VALUE, or NAME of a variable that is set here.
-func (e *environment) Set(text string) error {
+// set takes NAME=VALUE, or NAME of a variable that is set here.
+func (e *environment) set(text string) error {
 	name, value, valued := strings.Cut(text, "=")
 	if !variableName.MatchString(name) {
 		return wrong("--env: %.80q is not the name of a variable: want NAME=VALUE, or NAME", name)

@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"maps"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/askback/askback"
@@ -13,16 +11,8 @@ import (
 // secretFiles is the value of --secret-file: files of secrets, by name.
 type secretFiles map[string]string
 
-// String implements flag.Value.
-func (s *secretFiles) String() string {
-	if s == nil {
-		return ""
-	}
-	return strings.Join(slices.Sorted(maps.Keys(*s)), ", ")
-}
-
-// Set implements flag.Value: it takes NAME=PATH.
-func (s *secretFiles) Set(text string) error {
+// set takes NAME=PATH.
+func (s *secretFiles) set(text string) error {
 	name, path, err := client.SecretFile(text)
 	if err != nil {
 		return wrong("--secret-file: %w", err)
@@ -47,16 +37,8 @@ func (s secretFiles) apply() error {
 // secretVariables is the value of --secret-env: environment variables that hold the secret of their name.
 type secretVariables []string
 
-// String implements flag.Value.
-func (s *secretVariables) String() string {
-	if s == nil {
-		return ""
-	}
-	return strings.Join(*s, ", ")
-}
-
-// Set implements flag.Value.
-func (s *secretVariables) Set(name string) error {
+// set takes NAME.
+func (s *secretVariables) set(name string) error {
 	if !variableName.MatchString(name) || strings.HasPrefix(name, "ASKBACK_") {
 		return wrong("--secret-env: %.80q is not the name of a variable: want NAME; --secret-file NAME=PATH has the secret", name)
 	}
