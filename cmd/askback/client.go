@@ -47,13 +47,13 @@ func (c *clientFlags) settings() *settings.Table {
 // errTimeout occurs when the command line has an invalid timeout.
 var errTimeout = errors.New("--timeout: want more than 0, such as 5s")
 
-// dial connects to the cluster. The caller closes the session.
-func (c *clientFlags) dial(cmd *cobra.Command) (*session, error) {
+// connected runs f with a session, and adds the remedy to its error.
+func (c *clientFlags) connected(cmd *cobra.Command, f func(*session) error) error {
 	if err := c.table.Resolve(); err != nil {
-		return nil, usage(err)
+		return usage(err)
 	}
 	if c.timeout <= 0 {
-		return nil, usage(errTimeout)
+		return usage(errTimeout)
 	}
 	s := c.offline(cmd)
 	var err error
@@ -61,22 +61,16 @@ func (c *clientFlags) dial(cmd *cobra.Command) (*session, error) {
 		Connection: c.Connection, Name: "askback " + cmd.Name(), Timeout: c.timeout,
 		OnWaiting: func() { fmt.Fprintln(s.err, "waiting for an answer of nimbus …") },
 	})
-	return s, remedy(err, c.timeout)
+	if err == nil {
+		defer s.Close()
+		err = f(s)
+	}
+	return remedy(err, c.timeout)
 }
 
 // offline returns a session that only prints.
 func (c *clientFlags) offline(cmd *cobra.Command) *session {
 	return &session{timeout: c.timeout, json: c.json, out: cmd.OutOrStdout(), err: cmd.ErrOrStderr()}
-}
-
-// connected runs f with a session, and adds the remedy to its error.
-func (c *clientFlags) connected(cmd *cobra.Command, f func(*session) error) error {
-	s, err := c.dial(cmd)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	return remedy(f(s), c.timeout)
 }
 
 // A session is a connection to the cluster, for one command, and where the command prints.
@@ -161,9 +155,7 @@ func (o *oneTopology) command() *cobra.Command {
 			}
 			return o.connected(cmd, func(s *session) error { return o.run(cmd.Context(), s, args) })
 		},
-		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return o.completion(cmd, args)
-		},
+		ValidArgsFunction: o.completion,
 	}
 	if o.flags != nil {
 		o.flags(cmd)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 )
 
@@ -13,20 +14,19 @@ import (
 const completionTime = time.Second
 
 // completing completes with names that come from a cluster, and with nothing if there is none.
-func (c *clientFlags) completing(cmd *cobra.Command, names func(ctx context.Context, s *session) []string) ([]string, cobra.ShellCompDirective) {
+func (c *clientFlags) completing(cmd *cobra.Command, names func(ctx context.Context, s *session) []string) (all []string, _ cobra.ShellCompDirective) {
 	ctx, stop := context.WithTimeout(context.Background(), completionTime)
 	defer stop()
 	c.timeout = completionTime
-	s, err := c.dial(cmd)
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	defer s.Close()
-	return names(ctx, s), cobra.ShellCompDirectiveNoFileComp
+	_ = c.connected(cmd, func(s *session) error {
+		all = names(ctx, s)
+		return nil
+	})
+	return all, cobra.ShellCompDirectiveNoFileComp
 }
 
 // completion completes the name of a topology, and then the argument after it.
-func (o *oneTopology) completion(cmd *cobra.Command, args []string) ([]string, cobra.ShellCompDirective) {
+func (o *oneTopology) completion(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	return o.completing(cmd, func(ctx context.Context, s *session) (names []string) {
 		if len(args) > 0 {
 			if o.complete == nil || topologyName(args[0]) != nil {
@@ -39,7 +39,7 @@ func (o *oneTopology) completion(cmd *cobra.Command, args []string) ([]string, c
 }
 
 // nameThenFile completes the name of a topology, and then files.
-func (c *clientFlags) nameThenFile(cmd *cobra.Command, args []string) ([]string, cobra.ShellCompDirective) {
+func (c *clientFlags) nameThenFile(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveDefault
 	}
@@ -60,11 +60,7 @@ func topologies(ctx context.Context, s *session) (names []string) {
 
 // tasksOf completes the name of a task of a topology.
 func tasksOf(s *session, ctx context.Context, name string) (tasks []string) {
-	d, err := s.Describe(ctx, name)
-	if err != nil {
-		return nil
-	}
-	for _, t := range d.Record.Spec.Tasks() {
+	for _, t := range s.specOf(ctx, name).Tasks() {
 		tasks = append(tasks, t.String())
 	}
 	return tasks
@@ -72,11 +68,7 @@ func tasksOf(s *session, ctx context.Context, name string) (tasks []string) {
 
 // operatorsOf completes the name of an operator of a topology.
 func operatorsOf(s *session, ctx context.Context, name string) (operators []string) {
-	d, err := s.Describe(ctx, name)
-	if err != nil {
-		return nil
-	}
-	for _, o := range d.Record.Spec.Operators {
+	for _, o := range s.specOf(ctx, name).Operators {
 		operators = append(operators, o.Name)
 	}
 	return operators
@@ -84,13 +76,16 @@ func operatorsOf(s *session, ctx context.Context, name string) (operators []stri
 
 // edgesOf completes an edge of a topology, in the form of tap.
 func edgesOf(s *session, ctx context.Context, name string) (edges []string) {
-	d, err := s.Describe(ctx, name)
-	if err != nil {
-		return nil
-	}
-	for i := range d.Record.Spec.Edges {
-		e := &d.Record.Spec.Edges[i]
-		edges = append(edges, client.RouteOf(e).String()+"\t"+printable(e.Grouping))
+	for _, e := range s.specOf(ctx, name).Edges {
+		edges = append(edges, client.RouteOf(&e).String()+"\t"+printable(e.Grouping))
 	}
 	return edges
+}
+
+// specOf returns that of a topology; an empty one if there is nothing to complete with.
+func (s *session) specOf(ctx context.Context, name string) *cluster.Spec {
+	if d, err := s.Describe(ctx, name); err == nil {
+		return &d.Record.Spec
+	}
+	return &cluster.Spec{}
 }

@@ -53,11 +53,9 @@ With --check it reads a whole file, and lists its steps. That needs no cluster.`
   askback savepoint wordcount backups --every 1h --keep 24
   askback savepoint --dir store words.savepoint
   askback savepoint --check words.savepoint`,
-		Args: p.args,
-		RunE: p.run,
-		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return p.nameThenFile(cmd, args)
-		},
+		Args:              p.args,
+		RunE:              p.run,
+		ValidArgsFunction: p.nameThenFile,
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&p.stop, "stop", false, "leave the topology stopped at the savepoint")

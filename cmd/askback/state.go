@@ -53,7 +53,7 @@ The exit status is 7 if the step holds nothing of KEY.`,
 		Args: l.args,
 		RunE: l.run,
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return (&oneTopology{clientFlags: l.clientFlags, complete: stepsOf}).completion(cmd, args)
+			return (&oneTopology{clientFlags: l.clientFlags, complete: stepsOf}).completion(cmd, args, "")
 		},
 	}
 	flags := cmd.Flags()

@@ -79,33 +79,30 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 			if from == "" && (cmd.Flags().Changed("from") || !choices.IsZero()) {
 				return usage(errors.New("--from needs a file, and --drop-state, --rename-state and --write-again need --from"))
 			}
-			session, err := c.dial(cmd)
-			if err != nil {
-				return err
-			}
-			defer session.Close()
 			s.TaskLogSize = int64(taskLog)
 			s.Path, s.Progress = args[0], moving(cmd.ErrOrStderr(), "uploaded")
 			s.Draining = func() { fmt.Fprintln(cmd.ErrOrStderr(), "draining …") }
-			var r *cluster.Record
-			if from != "" {
-				r, err = session.submitFrom(cmd.Context(), s, savepoint.File(from), choices)
-			} else {
-				r, err = session.Submit(cmd.Context(), s)
-			}
-			if err != nil {
-				return remedy(err, c.timeout)
-			}
-			view.WriteWarnings(cmd.ErrOrStderr(), r)
-			return session.print(view.OfRecord(r), func() error {
-				if text := view.DrainText(r); text != "" {
-					fmt.Fprintln(cmd.ErrOrStderr(), text)
+			return c.connected(cmd, func(session *session) (err error) {
+				var r *cluster.Record
+				if from != "" {
+					r, err = session.submitFrom(cmd.Context(), s, savepoint.File(from), choices)
+				} else {
+					r, err = session.Submit(cmd.Context(), s)
 				}
-				if r.Shortage != "" {
-					fmt.Fprintln(cmd.ErrOrStderr(), printable("short: "+r.Shortage))
+				if err != nil {
+					return err
 				}
-				return session.say("%s is %s with %s in %s; \"askback describe %s\" shows its workers and tasks", r.Instance, r.Status,
-					numeral.Plural(len(r.Spec.Tasks()), "task"), numeral.Plural(len(r.Placement), "worker"), r.Spec.Name)
+				view.WriteWarnings(cmd.ErrOrStderr(), r)
+				return session.print(view.OfRecord(r), func() error {
+					if text := view.DrainText(r); text != "" {
+						fmt.Fprintln(cmd.ErrOrStderr(), text)
+					}
+					if r.Shortage != "" {
+						fmt.Fprintln(cmd.ErrOrStderr(), printable("short: "+r.Shortage))
+					}
+					return session.say("%s is %s with %s in %s; \"askback describe %s\" shows its workers and tasks", r.Instance, r.Status,
+						numeral.Plural(len(r.Spec.Tasks()), "task"), numeral.Plural(len(r.Placement), "worker"), r.Spec.Name)
+				})
 			})
 		},
 	}

@@ -28,29 +28,26 @@ the command ends. "askback dev" has the page already.`,
   askback ui --server tls://n1:4222 --ca ca.pem --creds view.creds --http 127.0.0.1:8080`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := c.dial(cmd)
-			if err != nil {
-				return err
-			}
-			defer s.Close()
-			if _, err := s.List(cmd.Context()); err != nil {
-				return remedy(err, c.timeout)
-			}
-			key := rand.Text()
-			page := web.NewOperable(s, func() (*client.Client, error) {
-				return client.Dial(client.Options{Connection: c.Connection, Name: "askback ui", Timeout: c.timeout})
-			}, key)
-			defer page.Close()
-			at, close, err := probe.Serve(probe.Address{Listen: listen}, probe.Handlers{Ready: reachable(s), Metrics: http.NotFoundHandler(), Page: page})
-			if err != nil {
-				return usage(fmt.Errorf("--http: %w", err))
-			}
-			defer close()
-			if err := s.say("the cluster is shown on http://%s/%s/", at, key); err != nil {
-				return err
-			}
-			<-cmd.Context().Done()
-			return nil
+			return c.connected(cmd, func(s *session) error {
+				if _, err := s.List(cmd.Context()); err != nil {
+					return err
+				}
+				key := rand.Text()
+				page := web.NewOperable(s, func() (*client.Client, error) {
+					return client.Dial(client.Options{Connection: c.Connection, Name: "askback ui", Timeout: c.timeout})
+				}, key)
+				defer page.Close()
+				at, close, err := probe.Serve(probe.Address{Listen: listen}, probe.Handlers{Ready: reachable(s), Metrics: http.NotFoundHandler(), Page: page})
+				if err != nil {
+					return usage(fmt.Errorf("--http: %w", err))
+				}
+				defer close()
+				if err := s.say("the cluster is shown on http://%s/%s/", at, key); err != nil {
+					return err
+				}
+				<-cmd.Context().Done()
+				return nil
+			})
 		},
 	}
 	cmd.Flags().StringVar(&listen, "http", listen, "address of the page, on loopback; port 0 is a free one")

@@ -63,10 +63,8 @@ the numbers of tasks that "askback rebalance" has given them.`,
 			}
 			return topologyName(args[0])
 		},
-		RunE: p.run,
-		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return p.nameThenFile(cmd, args)
-		},
+		RunE:              p.run,
+		ValidArgsFunction: p.nameThenFile,
 	}
 	cmd.Flags().BoolVar(&p.dryRun, "dry-run", false, "print the plan of changes, and change nothing")
 	p.choices.bind(cmd)
