@@ -48,7 +48,7 @@
 //
 // # The caller's duties
 //
-// Run each Executor once, and wait for it. Info, Changed, Calling and Kill may be called from any goroutine; the
+// Run each Executor once, and wait for it. Info, Calling and Kill may be called from any goroutine; the
 // functions in Options and Config are called from the task's and must not block.
 //
 // # Goroutines and bounds

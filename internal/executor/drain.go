@@ -95,7 +95,7 @@ func (e *Executor) publishQuiesced(in *incarnation) {
 		}
 	}
 	if i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions) {
-		e.notify()
+		e.opt.OnChange()
 		e.opt.OnReport()
 	}
 }

@@ -46,12 +46,19 @@ func Example() {
 	log := memlog.New(memlog.Options{})
 
 	var group sync.WaitGroup
+	changed := make(chan struct{}, 1)
 	var tasks []*executor.Executor
 	for _, t := range plan.Tasks {
 		s := executor.New(executor.Options{
 			Config:    task.Config{Plan: plan, Task: t, Strategy: backtrack.New},
 			Transport: transport,
 			Log:       log,
+			OnChange: func() {
+				select {
+				case changed <- struct{}{}:
+				default:
+				}
+			},
 		})
 		tasks = append(tasks, s)
 		group.Go(func() {
@@ -62,11 +69,7 @@ func Example() {
 		})
 	}
 	for _, s := range tasks {
-		for ctx.Err() == nil {
-			changed := s.Changed()
-			if s.Info().State == status.Complete {
-				break
-			}
+		for ctx.Err() == nil && s.Info().State != status.Complete {
 			select {
 			case <-changed:
 			case <-ctx.Done():

@@ -68,14 +68,17 @@ type Options struct {
 	OnFailure  func(err error) // called for each failure that leads to a restart
 
 	// OnReport is called when the task has done what its orders ask: it is proven, stands still, or
-	// has begun or become Eager on probation. OnChange is called whenever the channel of Changed is
-	// closed. Both are called under the executor's lock.
+	// has begun or become Eager on probation. OnChange is called then too, when its state changes,
+	// and at its first snapshot. Both are called under the executor's lock.
 	OnReport, OnChange func()
 }
 
 func (opt *Options) applyDefaults() {
 	if opt.StuckAfter == 0 {
 		opt.StuckAfter = 10 * time.Second
+	}
+	if opt.OnChange == nil {
+		opt.OnChange = func() {}
 	}
 	if opt.OnReport == nil {
 		opt.OnReport = func() {}
@@ -103,7 +106,6 @@ type Executor struct {
 	at        []recovery.Position // positions of the last incarnation
 	committed msgid.Set           // what its sink, or that of an earlier one, has committed
 	position  []byte              // of a spout without a log
-	changed   chan struct{}       // closed and made anew by notify
 	lost      lost                // the last incarnation
 	first     bool                // the present incarnation is the first here
 	unbegun   bool                // the last one has failed before it ran
@@ -129,7 +131,7 @@ type Executor struct {
 // New returns the executor of a task. Run starts it.
 func New(opt Options) *Executor {
 	opt.applyDefaults()
-	e := &Executor{opt: opt, changed: make(chan struct{}), first: true, rules: opt.Config.Rules, rested: opt.Config.Rested}
+	e := &Executor{opt: opt, first: true, rules: opt.Config.Rules, rested: opt.Config.Rested}
 	e.opt.Config.Keys, e.opt.Config.Recycle = &e.keys, transport.Recycle
 	if e.opt.LogOption.Pause == nil {
 		e.opt.LogOption.Pause = e.pause

@@ -87,14 +87,6 @@ func (e *Executor) appended(took time.Duration) {
 	e.info.Appends.Observe(took)
 }
 
-// Changed returns a channel that is closed when the task's state changes next, or anything else
-// that package lifecycle waits for.
-func (e *Executor) Changed() <-chan struct{} {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.changed
-}
-
 // publish copies the state, on the task's goroutine.
 func (e *Executor) publish(in *incarnation) {
 	in.published = time.Now()
@@ -118,7 +110,7 @@ func (e *Executor) publish(in *incarnation) {
 	i.Core.Add(in.core.Counters())
 	if !i.HasSnapshot && st.Counters.Snapshots > 0 {
 		i.HasSnapshot = true
-		e.notify()
+		e.opt.OnChange()
 	}
 	i.Overflowed, i.Starved = in.inbox.lost(), ""
 	if st.Starved != recovery.NoInput {
@@ -166,15 +158,7 @@ func (e *Executor) setState(to status.State) {
 		return
 	}
 	e.info.State, e.info.Since = to, time.Now()
-	e.notify()
-}
-
-func (e *Executor) notify() {
-	close(e.changed)
-	e.changed = make(chan struct{})
-	if e.opt.OnChange != nil {
-		e.opt.OnChange()
-	}
+	e.opt.OnChange()
 }
 
 func (e *Executor) set(f func(*Info)) {

@@ -10,7 +10,7 @@ func (e *Executor) publishProven(in *incarnation) {
 	defer e.mu.Unlock()
 	if e.info.Proven != number {
 		e.info.Proven = number
-		e.notify()
+		e.opt.OnChange()
 		e.opt.OnReport()
 	}
 }

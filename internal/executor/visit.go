@@ -92,7 +92,7 @@ func (e *Executor) publishProbation(in *incarnation) {
 	on, eager := in.core.Probation()
 	changed := on != i.Probation || eager != i.Eager
 	if i.Probation, i.Eager = on, eager; changed && on {
-		e.notify()
+		e.opt.OnChange()
 		e.opt.OnReport()
 	}
 }

@@ -219,14 +219,8 @@ func (b taskBlocks) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, 
 }
 
 // watchProbation has each change of a task on probation reported at once: the earlier program waits for the outcome.
-func (w *worker) watchProbation(m *member) {
-	for w.onProbation() {
-		changed := m.Changed()
+func (w *worker) watchProbation() {
+	if w.onProbation() {
 		env{w}.Heartbeat()
-		select {
-		case <-changed:
-		case <-m.done:
-			return
-		}
 	}
 }

@@ -75,9 +75,6 @@ func (w *worker) runMember(ctx context.Context, alias msgid.Alias, e *executor.E
 		close(m.done)
 		w.wakeUp()
 	})
-	if w.onProbation() {
-		w.group.Go(func() { w.watchProbation(m) })
-	}
 	return m
 }
 
@@ -113,6 +110,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		MoreRoom:     fmt.Sprintf("give it more with \"askback task-log %s SIZE\"", w.launch.Slot.Instance.Name()),
 		OnRecovery:   w.onRecovery,
 		OnReport:     env{w}.Heartbeat,
+		OnChange:     w.watchProbation,
 		OnFailure: func(err error) {
 			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + status.OneLine(err)})
 		},
