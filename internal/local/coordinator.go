@@ -159,6 +159,10 @@ func (r *run) view() *lifecycle.View {
 		}
 		v.Unwritten, v.Uncut, v.Unstored = lacks(&e.ahead), lacks(&e.taken), lacks(&e.stored)
 		v.Patience = lifecycle.PatienceFor(r.opt.SnapshotEvery.Milliseconds())
+		// A complete topology has no state to cut, and its end must not wait for the reader.
+		if p := r.life.Phase; p != lifecycle.Cutting && p != lifecycle.Storing && r.all(complete) {
+			v.Obstacle = errEnding.Error()
+		}
 	}
 	return v
 }
@@ -182,9 +186,6 @@ func (r *run) perform(ctx context.Context, d *lifecycle.Decision) error {
 	case lifecycle.Export:
 		r.saving.start()
 	case lifecycle.Cut:
-		if r.all(complete) {
-			return errEnding
-		}
 		close(r.saving.cut)
 	case lifecycle.GiveUp:
 		return r.notSaved(*d)

@@ -160,9 +160,12 @@ func (r *run) export(ctx context.Context, x executor.Export) error {
 	return err
 }
 
-// notSaved returns the error of a savepoint that has run out of time.
+// notSaved returns the error of a savepoint that has run out of time, or come too late.
 func (r *run) notSaved(d lifecycle.Decision) error {
-	if r.life.Phase == lifecycle.Preparing {
+	switch {
+	case d.After == 0:
+		return errEnding
+	case r.life.Phase == lifecycle.Preparing:
 		return Classify(errors.New(d.Why), executor.ErrNotRunning)
 	}
 	return fmt.Errorf("topology %q is not drained after %v, and goes on%s", r.plan.Name, time.Duration(d.After)*time.Millisecond, r.moving())

@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/jobdir"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
@@ -108,6 +109,27 @@ func TestSavepointsWhileTasksAreKilled(t *testing.T) {
 		t.Errorf("the parting savepoint is at %d, want %d", first, end)
 	}
 	says(t, saveDir(t.Context(), t.TempDir(), parting), "has no job")
+}
+
+func TestCompleteRunDoesNotWaitForReaderOfSavepoint(t *testing.T) {
+	job := askback.WithJob(new(askback.Job))
+	wrote, reads, ended := make(chan struct{}), make(chan struct{}), make(chan error)
+	hold := sync.OnceFunc(func() { close(wrote); <-reads })
+	go func() { // its tasks write more blocks than wait for a reader
+		_, err := version{tasks: 8, upTo: 100, last: true, out: &sums{wrote: func(subtotal) { hold() }}}.run(t.Context(), job)
+		ended <- err
+	}()
+	select {
+	case <-wrote:
+	case err := <-ended:
+		t.Fatal(err)
+	}
+	stall := sync.OnceFunc(func() { close(reads); must.Do(t, <-ended) })
+	var last error
+	for _, last = range local.Configured([]askback.Option{job}).Job.Live().Read(t.Context(), nil) {
+		stall()
+	}
+	says(t, last, "completed meanwhile")
 }
 
 func TestFromSavepoint(t *testing.T) {
