@@ -84,7 +84,7 @@ func developmentServer(ctx context.Context, listen, dir string, http probe.Addre
 	if err != nil {
 		return err
 	}
-	stop, err := watchServer(http, s.NATS)
+	stop, err := watchServer(http, func() *server.Server { return embed.NATS(s) })
 	if err != nil {
 		return errors.Join(err, s.Stop())
 	}

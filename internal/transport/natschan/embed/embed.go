@@ -131,6 +131,12 @@ func running(s *Server) (*server.Server, *silence) {
 	return n, s.said
 }
 
+// NATS returns the NATS server that runs now, or has run last. It is no method: see Server.nats.
+func NATS(s *Server) *server.Server {
+	n, _ := running(s)
+	return n
+}
+
 // Stored returns how many bytes the store holds.
 func (s *Server) Stored() (int64, error) {
 	n, _ := running(s)
