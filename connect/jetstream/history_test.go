@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/askback/askback"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
@@ -33,23 +35,31 @@ func (c *counter) Next(_ context.Context, out func(int)) error {
 	return nil
 }
 
+// publishUpTo runs a job until it has read the numbers below a limit, and drains it.
+func publishUpTo(t *testing.T, c SinkConfig, dir, prefix string, limit numbers, ownIDs bool) error {
+	top, read := stream.New("copy"), make(chan struct{})
+	drain := sync.OnceFunc(func() { close(read) })
+	stream.To(stream.Map(stream.From(top, "in", limit), "name", func(n int) string {
+		if n == int(limit)-1 {
+			drain()
+		}
+		return fmt.Sprint(prefix, n)
+	}), "out", Sink(c, func(s string) (m Message) {
+		if m.Data = []byte(s); ownIDs {
+			m.ID = s
+		}
+		return m
+	}))
+	_, err := askback.Run(t.Context(), top, askback.WithDir(dir), askback.WithDrain(read, time.Minute))
+	return err
+}
+
 // The log goes back, as in a power cut, and other values get the ids of published ones. The sink fails,
 // and its remedy loses none, also if the run with AtLeastOnce ends before the last of those ids.
 func TestJetStreamSinkAfterTheLogWentBack(t *testing.T) {
 	nc, js := embedded(t)
 	c, dir, older, same, again := newStream(t, nc, js, nil), t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
-	run := func(dir, prefix string, limit numbers) error {
-		top, read := stream.New("copy"), make(chan struct{})
-		drain := sync.OnceFunc(func() { close(read) })
-		stream.To(stream.Map(stream.From(top, "in", limit), "name", func(n int) string {
-			if n == int(limit)-1 {
-				drain()
-			}
-			return fmt.Sprint(prefix, n)
-		}), "out", Sink(c, func(s string) Message { return Message{Data: []byte(s)} }))
-		_, err := askback.Run(t.Context(), top, askback.WithDir(dir), askback.WithDrain(read, time.Minute))
-		return err
-	}
+	run := func(dir, prefix string, limit numbers) error { return publishUpTo(t, c, dir, prefix, limit, false) }
 	check(t, run(dir, "a", 2))
 	for _, to := range []string{older, same, again} {
 		check(t, os.CopyFS(to, os.DirFS(dir)))
@@ -65,6 +75,29 @@ func TestJetStreamSinkAfterTheLogWentBack(t *testing.T) {
 	check(t, run(again, "b", 6))
 	if got, want := strings.Join(messages(t, js, c), " "), "a0 a1 a2 a3 a4 b2 b3 b4 b5"; got != want {
 		t.Errorf("the stream has %s, want %s", got, want)
+	}
+}
+
+// The remedy works more than once, and in a stream whose first messages have expired.
+func TestRemedyForAReplayThatDiffers(t *testing.T) {
+	nc, js := embedded(t)
+	for _, ownIDs := range []bool{false, true} {
+		t.Run(fmt.Sprint("own ids ", ownIDs), func(t *testing.T) {
+			c, dir := newStream(t, nc, js, func(c *jetstream.StreamConfig) { c.MaxMsgs = 8 }), t.TempDir()
+			again := c
+			again.AtLeastOnce = true
+			check(t, publishUpTo(t, c, dir, "a", 10, ownIDs))
+			for _, n := range []numbers{10, 14} {
+				lost := t.TempDir()
+				check(t, os.CopyFS(lost, os.DirFS(dir)))
+				check(t, publishUpTo(t, c, lost, "lost", n+3, ownIDs))
+				check(t, publishUpTo(t, again, dir, "a", n+1, ownIDs))
+				check(t, publishUpTo(t, c, dir, "a", n+4, ownIDs))
+			}
+			if got, want := strings.Join(messages(t, js, c), " "), "a13 lost14 lost15 lost16 a14 a15 a16 a17"; got != want {
+				t.Errorf("the stream has %s, want %s", got, want)
+			}
+		})
 	}
 }
 

@@ -278,8 +278,11 @@ func (s *publisher) Checkpoint() ([]byte, error) {
 	if s.Pending != nil {
 		return json.Marshal(s.cut)
 	}
-	if err := s.settle(context.Background(), 0); err != nil || s.AtLeastOnce {
+	if err := s.settle(context.Background(), 0); err != nil {
 		return nil, err
+	}
+	if s.AtLeastOnce {
+		return s.blankLedger()
 	}
 	s.begin(false)
 	if err := s.giveWay(); err != nil {
@@ -293,6 +296,20 @@ func (s *publisher) Checkpoint() ([]byte, error) {
 	s.ledger.cover()
 	s.ledger.Unmarked = s.unmarked != nil && (len(s.unmarked.searched) == 0 || !rules.Rules(s.task.Rules).MarksMessages())
 	return s.current().encode()
+}
+
+// blankLedger is the snapshot under AtLeastOnce. It begins at the stream's end, so a later run without
+// that option ignores all earlier messages: their ids may stand for other tuples. An empty snapshot
+// is safe too, but has that run search the stream as for release 0.1, which may end in a refusal.
+func (s *publisher) blankLedger() ([]byte, error) {
+	if s.task.Strategy.KeepsIDs() && rules.Rules(s.task.Rules).ProvesOutput() {
+		if info, err := s.describe(context.Background()); err == nil {
+			l := ledger{Topology: s.task.Topology, Run: cmp.Or(s.task.Run, s.Run), Placed: true,
+				Seen: info.State.LastSeq, Sure: instantOf(info.TimeStamp), Server: s.memoryOf(info)}
+			return l.encode()
+		}
+	}
+	return nil, nil
 }
 
 // current returns the ledger for a snapshot, as of now if the server answers.

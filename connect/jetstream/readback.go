@@ -373,7 +373,7 @@ func (s *publisher) findUnmarked(ctx context.Context, info *jetstream.StreamInfo
 			s.compare(found)
 			for _, m := range found {
 				if mark, _ := markOf(m.header); mark.summed && mark.signature != s.signature {
-					continue // from before a run with AtLeastOnce, whose snapshots are empty too: its id is void
+					continue // from before a run with AtLeastOnce, whose snapshot may be empty too: its id is void
 				}
 				if id, made := s.tupleOf(m.header); made && id.Channel == channel && numbered {
 					s.ledger.found(id)
