@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -372,7 +373,7 @@ func (o *output) publish(parts []stagedFile) error {
 	_, errFinal := os.Stat(final)
 	info, err := os.Stat(staged)
 	switch {
-	case errRival != nil && (err == nil || rival.Number == int64(part.Part)):
+	case errRival != nil && !o.single && (err == nil || rival.Number == int64(part.Part)):
 		return errRival
 	case err != nil:
 		err = outage(err)
@@ -381,6 +382,10 @@ func (o *output) publish(parts []stagedFile) error {
 	case info.Size() < part.Size:
 		return o.lost(part)
 	default:
+		if errRival != nil { // no refusal: a single file is the whole output, so this one is right too
+			slog.Warn("files: the file was already published during this job, and the sink now replaces it: "+
+				"its log has gone back, or another job writes to this path and needs one of its own", "path", final)
+		}
 		if err = o.writeReceipt(part); err == nil {
 			err = o.try("rename", func() error { return os.Rename(staged, final) })
 		}

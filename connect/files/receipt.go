@@ -91,7 +91,7 @@ func (o *output) published(parts []stagedFile) (bool, error) {
 func (o *output) rival() (sink.Receipt, error) {
 	name, _, err := o.receipt()
 	part, _, ok := o.names.parseStaged(name)
-	if !ok || o.single || name == o.state.Inherited || slices.ContainsFunc(o.state.Closed, func(f stagedFile) bool { return f.Name == name }) {
+	if !ok || name == o.state.Inherited || slices.ContainsFunc(o.state.Closed, func(f stagedFile) bool { return f.Name == name }) {
 		return sink.Receipt{}, err
 	}
 	return sink.Receipt{Number: int64(part), Writer: name}, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"path/filepath"
 	"slices"
@@ -157,4 +158,26 @@ func TestPartOfAnotherJob(t *testing.T) {
 			t.Errorf("its file is still staged: %v; error %v", staged, err)
 		}
 	}
+}
+
+func TestSingleOfAnotherJob(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	eachReceipt(t, func(t *testing.T, kind Option) {
+		path := filepath.Join(t.TempDir(), "out")
+		copied := must.Get(sinkOf(t, path, 0, 1, Single(), kind).Snapshot())
+		for n, job := range []string{"resumed", "from the copy", "fresh"} {
+			logged.Reset()
+			s := sinkOf(t, path, 0, 1, Single(), kind)
+			if job != "fresh" {
+				must.Do(t, s.Restore(copied))
+			}
+			must.Do(t, errors.Join(s.Execute(t.Context(), fileTuple(t, n), nil), s.Finish(t.Context(), nil), commit(s)))
+			got := string(must.Get(os.ReadFile(path)))
+			if strings.Contains(logged.String(), path) != (job == "from the copy") || got != fmt.Sprintf("row\t%d\n", n) {
+				t.Errorf("job %s: the file has %q, and the log %q", job, got, &logged)
+			}
+		}
+	})
 }
