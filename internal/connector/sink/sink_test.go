@@ -343,6 +343,13 @@ func TestSums(t *testing.T) {
 	}
 }
 
+// A step that reads the clock looks like a log that went back, so the error has the remedies of both.
+func TestDivergedNamesItsRemedies(t *testing.T) {
+	for _, remedy := range []string{"with --drain", "declared Again, which keeps all state", "drain and remove", "Now and Rand"} {
+		fails(t, new(Runtime).Diverged(id(1), "Again"), remedy)
+	}
+}
+
 // A script is a Stager that notes its calls, and fails one of them once.
 type script struct {
 	TwoPhase
