@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/operator/contract"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -448,7 +449,7 @@ func (c *chain) Snapshot() ([]byte, error) {
 // step of the chain.
 func (c *chain) Restore(data []byte) error {
 	for len(data) > 0 {
-		name, rest, ok := cutPart(data)
+		name, rest, ok := stored.CutText(data)
 		seq, width := binary.Uvarint(rest)
 		if !ok || width <= 0 || len(rest) == width || rest[width] > 1 {
 			return Permanent(errors.New("bolt: the snapshot is not that of a chain"))
@@ -456,7 +457,7 @@ func (c *chain) Restore(data []byte) error {
 		kept := rest[width] == 1
 		var own []byte
 		if data = rest[width+1:]; kept {
-			if own, data, ok = cutPart(data); !ok {
+			if own, data, ok = stored.CutText(data); !ok {
 				return Permanent(errors.New("bolt: the snapshot is not that of a chain"))
 			}
 		}
@@ -482,15 +483,6 @@ func (c *chain) Restore(data []byte) error {
 		}
 	}
 	return nil
-}
-
-// cutPart splits off a part with its length in front.
-func cutPart(b []byte) (part, rest []byte, ok bool) {
-	n, width := binary.Uvarint(b)
-	if width <= 0 || n > uint64(len(b)-width) {
-		return nil, nil, false
-	}
-	return b[width : width+int(n)], b[width+int(n):], true
 }
 
 // A chain has Commit, RenameSafe and Tick if its steps have, since the runtime derives from them the state that a task

@@ -154,7 +154,7 @@ func (g *generated) Position(dst []byte) []byte {
 func readPosition(at []byte) (parallel, next int64, earlier position.Passed, ok bool) {
 	r := position.Reader{B: at}
 	if parallel, next = int64(r.Uvarint()), int64(r.Uvarint()); len(r.B) > 0 {
-		earlier = r.Passed()
+		earlier = position.ReadPassed(&r)
 	}
 	return parallel, next, earlier, !r.Bad && len(r.B) == 0 && parallel > 0 && next >= 0
 }

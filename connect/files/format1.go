@@ -47,12 +47,12 @@ func (r *reader) position1(dst []byte) []byte {
 // and lengths: it has nothing else of the list. That list stays under later rules, and so does the form of a file that
 // is begun.
 func (r *reader) seek1(p *position.Reader) error {
-	print, files, bytes := p.Uint64(), p.Uvarint(), p.Uvarint()
+	print, files, bytes := p.BigEndian(8), p.Uvarint(), p.Uvarint()
 	number := p.Uvarint()
 	at := spot{number: int(number), form: formByName}
 	var filePrint uint64
 	if number < files {
-		filePrint, at.offset = p.Uint64(), int64(p.Uvarint())
+		filePrint, at.offset = p.BigEndian(8), int64(p.Uvarint())
 	}
 	counted := len(p.B) > 0 // a position of format 0 ends here
 	if counted && number < files {

@@ -55,7 +55,7 @@ func (l *fileList) encode(newest int64) []byte {
 // decode returns the list of a manifest.
 func (s selection) decode(manifest []byte) (*fileList, error) {
 	p := position.Reader{B: manifest}
-	flags, sample, count, print := p.Byte(), int64(p.Uvarint()), p.Uvarint(), p.Uint64()
+	flags, sample, count, print := p.Byte(), int64(p.Uvarint()), p.Uvarint(), p.BigEndian(8)
 	bad := fmt.Errorf("%w: its list of files is damaged", spout.ErrPosition)
 	if p.Bad || flags > flagByName|flagSketch || sample < minSample || sample > maxSample {
 		return nil, bad
@@ -63,7 +63,7 @@ func (s selection) decode(manifest []byte) (*fileList, error) {
 	byName := flags&flagByName != 0
 	var files []inputFile
 	if flags&flagSketch != 0 {
-		newest := int64(p.Uint64())
+		newest := int64(p.BigEndian(8))
 		if len(p.B) != sketchBytes {
 			return nil, bad
 		}

@@ -43,7 +43,7 @@ const (
 func readPlace(p *position.Reader) (settled bool, at spot, earlier position.Passed) {
 	how, at := p.Uvarint(), readSpot(p)
 	if how == listInherited {
-		earlier = p.Passed()
+		earlier = position.ReadPassed(p)
 	}
 	return how != listUnsettled, at, earlier
 }

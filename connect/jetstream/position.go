@@ -126,7 +126,7 @@ func (t *task) parse(data []byte, tasks int) (span, cursor, error) {
 	}
 	r := position.Reader{B: rest}
 	if flags&flagEarlier != 0 {
-		at.earlier = r.Passed()
+		at.earlier = position.ReadPassed(&r)
 	}
 	switch {
 	case r.Bad || len(r.B) > 0 || of.start == 0 || at.next < of.start || of.end == math.MaxUint64 || offset > math.MaxInt32 || offset > 0 && !t.lines,

@@ -6,6 +6,8 @@ import (
 	"math"
 	"math/bits"
 	"time"
+
+	"github.com/askback/askback/internal/stored"
 )
 
 // Step is the progress of event time at which a watermark is emitted. Watermarks are multiples of it.
@@ -99,25 +101,15 @@ var errLedger = errors.New("the ledger of late values is damaged")
 
 // Decode reads a ledger that takes all of b.
 func (l *Ledger) Decode(b []byte) error {
-	*l = Ledger{}
-	ahead, width := binary.Uvarint(b)
-	if width <= 0 {
-		return errLedger
-	}
-	b = b[width:]
-	most, width := binary.Uvarint(b)
-	if width <= 0 {
-		return errLedger
-	}
-	l.ahead, l.most = ahead, int64(most)
-	last := -1
-	for b = b[width:]; len(b) > 0; b = b[1+width:] {
-		var n uint64
-		if n, width = binary.Uvarint(b[1:]); width <= 0 || b[0] >= buckets || int(b[0]) <= last {
+	r := stored.Reader{B: b}
+	*l = Ledger{ahead: r.Uvarint(), most: int64(r.Uvarint())}
+	for last := -1; !r.Done(); {
+		i, n := int(r.Byte()), r.Uvarint()
+		if r.Bad || i >= buckets || i <= last {
 			return errLedger
 		}
-		last = int(b[0])
-		l.counts[b[0]] = n
+		last = i
+		l.counts[i] = n
 		l.behind += n
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/internal/connector/source"
-	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored"
 )
@@ -17,7 +16,7 @@ func (t *table) positions(e *savepoint.Entry, put func(Row) bool) bool {
 	if len(e.Notes) > 0 {
 		task = e.Notes[0]
 	}
-	r := position.Reader{B: e.Value} // a []byte of package state
+	r := stored.Reader{B: e.Value} // a []byte of package state
 	r.Byte()
 	at := r.Text()
 	if r.Bad || len(r.B) > 0 {
@@ -54,13 +53,13 @@ func partitions(left []byte) (all []Row, ok bool) {
 // place reads what a task of spout.Generate, files.Lines or a source of package jetstream leaves.
 func place(left []byte) (value json.RawMessage, ok bool) {
 	form, rest, _ := bytes.Cut(left, []byte(" "))
-	r := position.Reader{B: rest}
+	r := stored.Reader{B: rest}
 	switch string(form) {
 	case "generate":
 		r.Uvarint()
 		value = fmt.Appendf(nil, `{"next":%d}`, r.Uvarint())
 	case "jetstream":
-		_, _, _, _, _, _ = r.Byte(), r.Uint64(), r.Uint64(), r.Uvarint(), r.Uvarint(), r.Uvarint() // the stream, tasks, the range
+		_, _, _, _, _, _ = r.Byte(), r.BigEndian(8), r.BigEndian(8), r.Uvarint(), r.Uvarint(), r.Uvarint() // the stream, tasks, the range
 		value = fmt.Appendf(nil, `{"next_sequence":%d}`, r.Uvarint())
 	case "files.Lines":
 		if version, _, _ := r.Byte(), r.Uvarint(), r.Byte(); version != stored.FilesPosition { // tasks, the kind of list

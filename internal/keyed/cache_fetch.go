@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"unsafe"
+
+	"github.com/askback/askback/internal/stored"
 )
 
 // appendKey appends the key of an entry's 'k' row.
@@ -57,11 +59,11 @@ func (h *cache) admit(q probe, row []byte, found bool) slot {
 }
 
 func (h *cache) decode(s slot, row []byte) {
-	r := reader{data: row}
-	number, kind := r.uvarint(), r.uvarint()
+	r := stored.Reader{B: row}
+	number, kind := r.Uvarint(), r.Uvarint()
 	err := errValue
-	if !r.bad && kind < uint64(len(h.readers)) && h.readers[kind].read != nil {
-		err = h.m.readValue(&h.readers[kind], r.data, s.value())
+	if !r.Bad && kind < uint64(len(h.readers)) && h.readers[kind].read != nil {
+		err = h.m.readValue(&h.readers[kind], r.B, s.value())
 	}
 	if err != nil {
 		h.d.fail(fmt.Errorf("read map %q: %w", h.m.name, h.m.wrongRecord(err, "entry", number)))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/stored"
 )
 
 // The engine has two rows for each entry, and one for the store. Map, number and kind are varints,
@@ -41,11 +42,7 @@ var (
 )
 
 func appendDiskRecord(piece []byte, op byte, key, row []byte) []byte {
-	return appendSized(appendSized(append(piece, op), key), row)
-}
-
-func appendSized(dst, text []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+	return stored.AppendText(stored.AppendText(append(piece, op), key), row)
 }
 
 func appendRows(dst []byte, id uint64, which byte) []byte {
@@ -112,22 +109,22 @@ func (h *mapHead) clone() mapHead {
 }
 
 func (h *mapHead) appendRecord(piece []byte) []byte {
-	b := appendSized(appendSized(nil, bytesOf(h.name)), bytesOf(h.keys))
+	b := stored.AppendText(stored.AppendText(nil, h.name), h.keys)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, h.next), uint64(h.latest))
 	for _, k := range h.kinds {
-		b = binary.AppendUvarint(appendSized(b, bytesOf(k.name)), k.rows)
+		b = binary.AppendUvarint(stored.AppendText(b, k.name), k.rows)
 	}
 	return appendDiskRecord(piece, diskHead, binary.AppendUvarint(nil, h.id), b)
 }
 
 func (d *diskStore) readHead(id uint64, data []byte) {
-	r := reader{data: data}
-	h := mapHead{id: id, name: string(r.bytes()), keys: string(r.bytes()), next: r.uvarint()}
-	latest := r.uvarint()
-	for len(r.data) > 0 {
-		h.kinds = append(h.kinds, kindRows{string(r.bytes()), r.uvarint()})
+	r := stored.Reader{B: data}
+	h := mapHead{id: id, name: string(r.Text()), keys: string(r.Text()), next: r.Uvarint()}
+	latest := r.Uvarint()
+	for len(r.B) > 0 {
+		h.kinds = append(h.kinds, kindRows{string(r.Text()), r.Uvarint()})
 	}
-	if r.bad || !validTitle(h.name) || h.next > maxSeq || latest >= uint64(len(h.kinds)) {
+	if r.Bad || !validTitle(h.name) || h.next > maxSeq || latest >= uint64(len(h.kinds)) {
 		d.fail(errDiskPiece)
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/stored"
 )
 
 // Load implements changelog.Loader. It begins afresh after a fault, too.
@@ -26,10 +27,8 @@ func (d *diskStore) Load(base []changelog.File, from changelog.Source) error {
 
 // Apply implements changelog.Loader.
 func (d *diskStore) Apply(piece []byte) error {
-	for r := (reader{data: piece}); len(r.data) > 0 && d.err == nil; {
-		op := r.data[0]
-		r.data = r.data[1:]
-		if key, row := r.bytes(), r.bytes(); r.bad {
+	for r := (stored.Reader{B: piece}); len(r.B) > 0 && d.err == nil; {
+		if op, key, row := r.Byte(), r.Text(), r.Text(); r.Bad {
 			d.fail(errDiskPiece)
 		} else {
 			d.perform(op, key, row)

@@ -86,19 +86,19 @@ func parse(data []byte) (h header, sections []section, err error) {
 	if crc32.Checksum(data[:body], castagnoli) != binary.LittleEndian.Uint32(data[body:]) {
 		return h, nil, errors.New("checksum does not match")
 	}
-	r := reader{data: data[4:body]}
-	h = header{full: data[3] == 1, number: r.uvarint(), base: r.uvarint(), sections: r.uvarint()}
-	if r.bad || data[3] > 1 || h.number > maxSeq || h.sections > uint64(len(data)) {
+	r := stored.Reader{B: data[4:body]}
+	h = header{full: data[3] == 1, number: r.Uvarint(), base: r.Uvarint(), sections: r.Uvarint()}
+	if r.Bad || data[3] > 1 || h.number > maxSeq || h.sections > uint64(len(data)) {
 		return h, nil, errors.New("bad header")
 	}
 	for range h.sections {
-		s, ok := r.section()
+		s, ok := readSection(&r)
 		if !ok {
 			return h, nil, errors.New("bad section")
 		}
 		sections = append(sections, s)
 	}
-	if r.bad || len(r.data) > 0 {
+	if r.Bad || len(r.B) > 0 {
 		return h, nil, errors.New("bad length")
 	}
 	return h, sections, nil
@@ -107,34 +107,12 @@ func parse(data []byte) (h header, sections []section, err error) {
 // maxSeq bounds the numbers of entries, so that no sum overflows.
 const maxSeq = 1 << 62
 
-// A reader reads varints and texts, and remembers whether anything was missing.
-type reader struct {
-	data []byte
-	bad  bool
-}
-
-func (r *reader) uvarint() uint64 {
-	n, width := binary.Uvarint(r.data)
-	if width <= 0 {
-		r.data, r.bad = nil, true
-		return 0
-	}
-	r.data = r.data[width:]
-	return n
-}
-
-func (r *reader) bytes() []byte {
-	b, rest, ok := readBytes(r.data)
-	r.data, r.bad = rest, r.bad || !ok
-	return b
-}
-
-func (r *reader) section() (s section, ok bool) {
-	from := r.data
-	s = section{name: string(r.bytes()), key: string(r.bytes()), value: string(r.bytes())}
-	s.count, s.nextSeq, s.records = r.uvarint(), r.uvarint(), r.bytes()
-	s.raw = from[:len(from)-len(r.data)]
-	return s, !r.bad && validTitle(s.name) && s.nextSeq <= maxSeq
+func readSection(r *stored.Reader) (s section, ok bool) {
+	from := r.B
+	s = section{name: string(r.Text()), key: string(r.Text()), value: string(r.Text())}
+	s.count, s.nextSeq, s.records = r.Uvarint(), r.Uvarint(), r.Text()
+	s.raw = from[:len(from)-len(r.B)]
+	return s, !r.Bad && validTitle(s.name) && s.nextSeq <= maxSeq
 }
 
 // each yields the records of a section. A body is what follows the jump, up to end among the records.
@@ -143,7 +121,7 @@ func (s *section) each(yield func(op byte, seq uint64, body []byte, end int) err
 	for rest := s.records; len(rest) > 0; count++ {
 		var record []byte
 		var ok bool
-		if record, rest, ok = readBytes(rest); !ok || len(record) == 0 {
+		if record, rest, ok = stored.CutText(rest); !ok || len(record) == 0 {
 			return corrupt(count, "bad length")
 		}
 		jump, width := binary.Varint(record[1:])
@@ -162,20 +140,6 @@ func (s *section) each(yield func(op byte, seq uint64, body []byte, end int) err
 		return corrupt(count, "another number of records than promised")
 	}
 	return nil
-}
-
-// readBytes reads a length and as many bytes, and returns what follows.
-func readBytes(src []byte) (b, rest []byte, ok bool) {
-	if len(src) > 0 && src[0] < 0x80 && int(src[0]) < len(src) {
-		end := 1 + int(src[0])
-		return src[1:end:end], src[end:], true
-	}
-	n, width := binary.Uvarint(src)
-	if width <= 0 || n > uint64(len(src)-width) {
-		return nil, nil, false
-	}
-	src = src[width:]
-	return src[:n:n], src[n:], true
 }
 
 // varint is binary.Varint. It reads the nine bytes of a time in nanoseconds, of which windows have millions, without a loop.

@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec/short"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A keyKind knows how the keys of one map are hashed, stored and read.
@@ -107,7 +108,7 @@ var errKey = errors.New("bad key")
 // read reads a key, which may share src, and returns what follows it.
 func (kind *keyKind) read(src []byte) (q probe, rest []byte, err error) {
 	if kind.text {
-		b, rest, ok := readBytes(src)
+		b, rest, ok := stored.CutText(src)
 		if !ok {
 			return q, nil, errKey
 		}

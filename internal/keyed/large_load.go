@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/stored"
 )
 
 // loading is how far a map is restored.
@@ -29,8 +30,8 @@ func (l *large) Load(base []changelog.File, from changelog.Source) error {
 		t.reset(l.s.epoch)
 	}
 	return from.Each(base, func(data []byte) error {
-		for r := (reader{data: data}); len(r.data) > 0; {
-			if err := l.Apply(r.bytes()); err != nil {
+		for r := (stored.Reader{B: data}); len(r.B) > 0; {
+			if err := l.Apply(r.Text()); err != nil {
 				return err
 			}
 		}
@@ -39,10 +40,10 @@ func (l *large) Load(base []changelog.File, from changelog.Source) error {
 }
 
 func (l *large) Apply(piece []byte) error {
-	r := reader{data: piece}
-	end, entries := r.uvarint(), r.uvarint()
-	sec, ok := r.section()
-	if !ok || len(r.data) > 0 || end > uint64(lastOfSnapshot) || entries > maxPages*pageSize {
+	r := stored.Reader{B: piece}
+	end, entries := r.Uvarint(), r.Uvarint()
+	sec, ok := readSection(&r)
+	if !ok || len(r.B) > 0 || end > uint64(lastOfSnapshot) || entries > maxPages*pageSize {
 		return fmt.Errorf("%w: bad piece", ErrCorrupt)
 	}
 	b := l.book(sec.name)

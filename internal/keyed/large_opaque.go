@@ -3,6 +3,8 @@ package keyed
 import (
 	"reflect"
 	"unsafe"
+
+	"github.com/askback/askback/internal/stored"
 )
 
 // An opaqueValue is one of a map that is not open, as it was stored. A standby does not open the
@@ -42,9 +44,9 @@ func (m *Map) reveal(kind string, yield func(*section) error) (err error) {
 	var piece []byte
 	w := pieceWriter{m: m, size: 1 << 20, inserted: new(tally), put: func(parts ...[]byte) {
 		piece = append(append(piece[:0], parts[0]...), parts[1]...)
-		r := reader{data: piece}
-		_, _ = r.uvarint(), r.uvarint()
-		if sec, _ := r.section(); err == nil {
+		r := stored.Reader{B: piece}
+		_, _ = r.Uvarint(), r.Uvarint()
+		if sec, _ := readSection(&r); err == nil {
 			err = yield(&sec)
 		}
 	}}

@@ -14,6 +14,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/tuple"
 )
 
@@ -342,7 +343,7 @@ func (f field) read(src []byte, p unsafe.Pointer) ([]byte, error) {
 		*(*bool)(p) = src[0] == 1
 		return src[1:], nil
 	case reflect.String:
-		b, rest, ok := readBytes(src)
+		b, rest, ok := stored.CutText(src)
 		if !ok {
 			return nil, errValue
 		}
@@ -358,7 +359,7 @@ func (f field) read(src []byte, p unsafe.Pointer) ([]byte, error) {
 		if src[0] == 0 {
 			return src[1:], nil
 		}
-		b, rest, ok := readBytes(src[1:])
+		b, rest, ok := stored.CutText(src[1:])
 		if !ok {
 			return nil, errValue
 		}

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A Copy exports the state of all steps while the task works, as a virtual machine is moved: a first round writes all
@@ -159,13 +160,13 @@ func (c *Copy) tell(k *copying) bool {
 		if c.left <= 0 {
 			return false
 		}
-		key, rest, _ := Cut(k.gone[k.taken:])
+		r := stored.Reader{B: k.gone[k.taken:]}
+		key := r.Bytes(r.Uvarint())
 		clear(k.notes)
 		for i := range k.Identity {
-			n, width := binary.Varint(rest)
-			k.notes[i], rest = n, rest[width:]
+			k.notes[i] = r.Varint()
 		}
-		k.taken, k.entry.Revises, k.entry.Gone = len(k.gone)-len(rest), true, true
+		k.taken, k.entry.Revises, k.entry.Gone = len(k.gone)-len(r.B), true, true
 		k.put(key, nil, k.notes...)
 	}
 	k.gone, k.taken = k.gone[:0], 0

@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -48,7 +49,7 @@ func (s snapshotting) Restore(data []byte) error {
 			continue
 		}
 		var own []byte
-		switch own, data, ok = Cut(data); {
+		switch own, data, ok = stored.CutText(data); {
 		case !ok:
 			return ErrSnapshot
 		case w == nil:
@@ -64,15 +65,6 @@ func (s snapshotting) Restore(data []byte) error {
 		return ErrSnapshot
 	}
 	return nil
-}
-
-// Cut splits off the bytes that follow their length.
-func Cut(data []byte) (first, rest []byte, ok bool) {
-	n, width := binary.Uvarint(data)
-	if width <= 0 || n > uint64(len(data)-width) {
-		return nil, nil, false
-	}
-	return data[width : width+int(n)], data[width+int(n):], true
 }
 
 // Commit implements bolt.Committer.

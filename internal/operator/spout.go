@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/spout"
 )
@@ -122,7 +123,7 @@ func (r *reader) Seek(position []byte) error {
 	if !r.small {
 		return r.Reader.Seek(position)
 	}
-	own, steps, ok := Cut(position)
+	own, steps, ok := stored.CutText(position)
 	if !ok {
 		return spout.ErrPosition
 	}
@@ -137,7 +138,7 @@ func (r *reader) Unwrap(position []byte) (source any, own []byte) {
 	if !r.small {
 		return r.Reader, position
 	}
-	own, _, ok := Cut(position)
+	own, _, ok := stored.CutText(position)
 	if !ok {
 		return nil, nil
 	}

@@ -2,29 +2,20 @@ package recovery
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/askback/askback/internal/stored"
 )
 
 // A Decoder reads a machine's records in the log. After an error every field reads as zero.
 type Decoder struct {
-	b   []byte
-	bad bool
+	stored.Reader
 	why error // the first reason to reject the record, if it is more than a missing field
 }
 
 // Decode returns a decoder of b, which it does not change. The result of Bytes shares b.
-func Decode(b []byte) *Decoder { return &Decoder{b: b} }
-
-// Bad reports whether a field was missing, or Fail was called.
-func (d *Decoder) Bad() bool { return d.bad }
-
-// Done reports whether the record was read to its end, and no field was missing.
-func (d *Decoder) Done() bool { return !d.bad && len(d.b) == 0 }
-
-// Fail rejects the record, since its content is invalid. No more of it can be read.
-func (d *Decoder) Fail() { d.b, d.bad = nil, true }
+func Decode(b []byte) *Decoder { return &Decoder{Reader: stored.Reader{B: b}} }
 
 // Err returns nil if the decoder is Done, and else the first thing that was wrong.
 func (d *Decoder) Err() error {
@@ -35,7 +26,7 @@ func (d *Decoder) Err() error {
 }
 
 func (d *Decoder) failf(format string, args ...any) {
-	if !d.bad {
+	if !d.Bad {
 		d.why = fmt.Errorf(format, args...)
 	}
 	d.Fail()
@@ -55,57 +46,14 @@ func (d *Decoder) Port(p Port) {
 	}
 }
 
-// Byte reads a byte.
-func (d *Decoder) Byte() byte {
-	if b := d.Bytes(1); len(b) == 1 {
-		return b[0]
-	}
-	return 0
-}
-
 // Bool reads the result of AppendBool.
 func (d *Decoder) Bool() bool { return d.Byte() != 0 }
 
 // Uint32 reads four bytes, little-endian.
-func (d *Decoder) Uint32() uint32 {
-	if b := d.Bytes(4); len(b) == 4 {
-		return binary.LittleEndian.Uint32(b)
-	}
-	return 0
-}
-
-// Uint64 reads eight bytes, little-endian.
-func (d *Decoder) Uint64() uint64 {
-	if b := d.Bytes(8); len(b) == 8 {
-		return binary.LittleEndian.Uint64(b)
-	}
-	return 0
-}
-
-// Uvarint reads a number of variable length.
-func (d *Decoder) Uvarint() uint64 {
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 {
-		d.Fail()
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-// Bytes reads n bytes, or none if there are not as many.
-func (d *Decoder) Bytes(n uint64) []byte {
-	if n > uint64(len(d.b)) {
-		d.Fail()
-		return nil
-	}
-	b := d.b[:n]
-	d.b = d.b[n:]
-	return b
-}
+func (d *Decoder) Uint32() uint32 { return uint32(d.LittleEndian(4)) }
 
 // Rest reads all that is left.
-func (d *Decoder) Rest() []byte { return d.Bytes(uint64(len(d.b))) }
+func (d *Decoder) Rest() []byte { return d.Bytes(uint64(len(d.B))) }
 
 // AppendBool appends a byte, 1 or 0.
 func AppendBool(dst []byte, v bool) []byte {

@@ -16,7 +16,7 @@ func ExampleDecode() {
 	b := recovery.AppendBool(binary.AppendUvarint(nil, 300), true)
 	d := recovery.Decode(b)
 	fmt.Println(d.Uvarint(), d.Bool(), d.Done())
-	fmt.Println(d.Uint32(), d.Bad())
+	fmt.Println(d.Uint32(), d.Bad)
 	// Output:
 	// 300 true true
 	// 0 true

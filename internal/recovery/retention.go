@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
@@ -98,9 +99,7 @@ func (r *Retention) Append(dst []byte, from, to int) []byte {
 	frames := r.frames[r.head+from : r.head+to]
 	dst = binary.AppendUvarint(slices.Grow(dst, r.Size(from, to)), uint64(len(frames)))
 	for k := range frames {
-		raw := frames[k].Frame.Raw
-		dst = binary.AppendUvarint(dst, uint64(len(raw)))
-		dst = append(dst, raw...)
+		dst = stored.AppendText(dst, frames[k].Frame.Raw)
 	}
 	return dst
 }

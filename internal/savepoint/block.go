@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -66,7 +65,7 @@ const blockOverhead = 1 + 3*binary.MaxVarintLen64 + 2 + 128 + crc32.Size
 func (b *block) encode() []byte {
 	out := append(make([]byte, 0, len(b.bytes)+blockOverhead), Version)
 	out = binary.AppendUvarint(binary.AppendUvarint(out, b.task), b.writer)
-	out = append(binary.AppendUvarint(position.AppendText(out, b.step), b.number), b.bytes...)
+	out = append(binary.AppendUvarint(stored.AppendText(out, b.step), b.number), b.bytes...)
 	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
 }
 
@@ -86,7 +85,7 @@ func decodeBlock(raw []byte) (block, error) {
 }
 
 func cutBlock(raw []byte) (block, bool) {
-	r := position.Reader{B: raw}
+	r := stored.Reader{B: raw}
 	r.Byte()
 	b := block{task: r.Uvarint(), writer: r.Uvarint(), step: string(r.Text()), number: r.Uvarint()}
 	b.bytes = r.B

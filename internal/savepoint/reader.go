@@ -2,13 +2,12 @@ package savepoint
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/tuple"
 )
 
@@ -98,12 +97,11 @@ func (r *Reader) Add(raw []byte) error {
 	l.blocks++
 	rest := append(l.pending, b.bytes...)
 	for l.pending = rest; ; {
-		n, width := binary.Uvarint(rest)
-		if width <= 0 || n > uint64(len(rest)-width) {
+		record, after, whole := stored.CutText(rest)
+		if !whole {
 			break
 		}
-		record := rest[width:][:n:n]
-		if rest = rest[width+int(n):]; b.step == "" {
+		if rest = after; b.step == "" {
 			err = r.note(b.task, t, record)
 		} else {
 			err = r.record(b.step, l, record)
@@ -156,7 +154,7 @@ func (r *Reader) note(number uint64, t *taskIn, text []byte) error {
 
 // record takes a table or an entry.
 func (r *Reader) record(step string, l *laneIn, record []byte) error {
-	in := position.Reader{B: record}
+	in := stored.Reader{B: record}
 	flags := in.Byte()
 	if flags == flagTable {
 		l.table, l.form = string(in.Text()), string(in.Text())

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/tuple"
 )
 
@@ -69,7 +69,7 @@ func (w *Writer) Add(e *Entry) {
 	l := w.lane(e.Step)
 	if l.entries == 0 || l.table != e.Table || l.form != e.Form {
 		l.table, l.form = e.Table, e.Form
-		w.append(l, position.AppendText(position.AppendText([]byte{flagTable}, e.Table), e.Form))
+		w.append(l, stored.AppendText(stored.AppendText([]byte{flagTable}, e.Table), e.Form))
 	}
 	b := append(w.record[:0], byte(e.Scope))
 	if e.Revises {
@@ -82,7 +82,7 @@ func (w *Writer) Add(e *Entry) {
 		b[0] |= flagHash
 		b = binary.AppendUvarint(b, e.Hash)
 	}
-	b = binary.AppendUvarint(position.AppendText(b, e.Key), uint64(len(e.Notes)))
+	b = binary.AppendUvarint(stored.AppendText(b, e.Key), uint64(len(e.Notes)))
 	for _, n := range e.Notes {
 		b = binary.AppendVarint(b, n)
 	}
@@ -92,7 +92,7 @@ func (w *Writer) Add(e *Entry) {
 }
 
 func (w *Writer) append(l *laneOut, record []byte) {
-	if l.pending = position.AppendText(l.pending, record); len(l.pending) >= w.MaxBlock {
+	if l.pending = stored.AppendText(l.pending, record); len(l.pending) >= w.MaxBlock {
 		w.flush(l, w.MaxBlock)
 	}
 }

@@ -57,7 +57,7 @@ func (h history) append(b []byte) []byte {
 }
 
 func readHistory(d *recovery.Decoder) (h history) {
-	for n := d.Uvarint(); n > 0 && !d.Bad(); n-- {
+	for n := d.Uvarint(); n > 0 && !d.Bad; n-- {
 		h = append(h, readMoment(d))
 	}
 	return h

@@ -348,7 +348,7 @@ func (s snapshotting) Restore(b []byte) error {
 func (f *fold) read(b []byte) error {
 	d := recovery.Decode(b)
 	f.sum, f.n, f.keys = d.Uvarint(), d.Uvarint(), &list{}
-	for !d.Done() && !d.Bad() {
+	for !d.Done() && !d.Bad {
 		f.keys.add(string(d.Bytes(d.Uvarint())), d.Uvarint())
 	}
 	return d.Err()

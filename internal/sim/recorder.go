@@ -211,7 +211,7 @@ func (r snapshottingRecorder) Snapshot() ([]byte, error) {
 
 func (r snapshottingRecorder) Restore(b []byte) error {
 	d := recovery.Decode(b)
-	if r.past = readHistory(d); d.Bad() {
+	if r.past = readHistory(d); d.Bad {
 		return d.Err()
 	}
 	b = d.Rest()
@@ -225,7 +225,7 @@ func (r snapshottingRecorder) Restore(b []byte) error {
 func swapped(b []byte) []byte {
 	d := recovery.Decode(b)
 	first, second := d.Bytes(d.Uvarint()), d.Bytes(d.Uvarint())
-	if d.Bad() {
+	if d.Bad {
 		return b
 	}
 	return append(appendPart(appendPart(nil, second), first), d.Rest()...)

@@ -165,14 +165,14 @@ func (s *staging) restore(d *recovery.Decoder) error {
 		return nil
 	}
 	pieces := func() (all []piece) {
-		for n := d.Uvarint(); n > 0 && !d.Bad(); n-- {
+		for n := d.Uvarint(); n > 0 && !d.Bad; n-- {
 			all = append(all, piece{d.Uvarint(), d.Uvarint()})
 		}
 		return all
 	}
 	s.batch = d.Uvarint()
 	s.segments, s.closed = pieces(), pieces()
-	if d.Bad() {
+	if d.Bad {
 		return d.Err()
 	}
 	for _, p := range s.segments {

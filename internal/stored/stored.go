@@ -4,6 +4,8 @@
 // format that it needs, which is checked before anything else is read or written. A store without
 // a stamp has format 1 or 0. The encodings within a store have versions of their own, listed in
 // parts.go. docs/compatibility.md has the promise.
+//
+// Most encodings are varints, and texts after their length. A Reader reads these (fields.go).
 package stored
 
 import (

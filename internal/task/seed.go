@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A Seed is the state of an operator, taken out of the log of another plan, that a task begins with: the operator's own
@@ -37,7 +38,7 @@ func ReadSeed(cfg Config, h *checkpoint.History) (*Seed, *recovery.Status, error
 	seed.eventTime.inputs, seed.idles = nil, 0 // the other plan's
 	for _, stream := range cfg.Task.Operator.Streams {
 		for range stream.Edges {
-			_, rest, ok := cutPart(own)
+			_, rest, ok := stored.CutText(own)
 			if !ok {
 				return nil, nil, fmt.Errorf("%w: routing state is cut short", ErrSnapshot)
 			}

@@ -269,7 +269,7 @@ func (d *snapshots) decode(b []byte) error {
 	}
 	for _, s := range d.outputs.streams {
 		for i := range s.routes {
-			state, rest, ok := cutPart(b)
+			state, rest, ok := stored.CutText(b)
 			if !ok {
 				return fmt.Errorf("%w: routing state is cut short", ErrSnapshot)
 			}
@@ -321,19 +321,10 @@ func (d *snapshots) resume(b []byte) error {
 
 // cutSnapshot splits a snapshot into the core's part, the machine's, and keyed state.
 func cutSnapshot(snapshot []byte) (own, machine, keyed []byte, err error) {
-	own, rest, ok1 := cutPart(snapshot)
-	machine, keyed, ok2 := cutPart(rest)
+	own, rest, ok1 := stored.CutText(snapshot)
+	machine, keyed, ok2 := stored.CutText(rest)
 	if !ok1 || !ok2 {
 		return nil, nil, nil, fmt.Errorf("%w: its parts do not add up", ErrSnapshot)
 	}
 	return own, machine, keyed, nil
-}
-
-// cutPart splits off a part with its length in front.
-func cutPart(b []byte) (part, rest []byte, ok bool) {
-	n, k := binary.Uvarint(b)
-	if k <= 0 || n > uint64(len(b)-k) {
-		return nil, nil, false
-	}
-	return b[k : k+int(n)], b[k+int(n):], true
 }

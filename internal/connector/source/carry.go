@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/stored"
 )
 
 // kind tells the positions of Askback's connectors apart, which JSON would read into each other's types.
@@ -38,7 +39,7 @@ func (r *reader) Leave() ([]byte, error) {
 		}
 		at, err = left.appendPosition(nil, r.self.Parallel)
 	}
-	return append(position.AppendText(nil, r.kind()), at...), err
+	return append(stored.AppendText(nil, r.kind()), at...), err
 }
 
 var errUnlisted = errors.New("only some of its tasks had listed their partitions, so it is not known where the others begin: " +

@@ -66,13 +66,13 @@ func (p *partition) append(dst []byte) ([]byte, error) {
 	if p.after != nil {
 		after = p.after.id + 1
 	}
-	dst = position.AppendText(position.AppendText(binary.AppendUvarint(dst, p.id), p.name), p.group)
+	dst = stored.AppendText(stored.AppendText(binary.AppendUvarint(dst, p.id), p.name), p.group)
 	dst = append(binary.AppendUvarint(dst, after), flag(p.ended, flagEnded)|flag(p.idle, flagIdle))
 	for _, n := range []int64{p.base, p.clock.Next, p.clock.Last, p.clock.Leap} {
 		dst = binary.AppendVarint(dst, n)
 	}
 	at, err := p.position()
-	return position.AppendText(dst, at), err
+	return stored.AppendText(dst, at), err
 }
 
 // decodePartition adds the partition that comes next in r. No lister runs meanwhile.

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/spout"
 )
 
@@ -69,7 +70,7 @@ func (r *reader) recordEnded(p *partition) error {
 	if err != nil {
 		return bolt.Permanent(err)
 	}
-	r.made(position.AppendText(binary.AppendUvarint(r.record(readEnded), p.id), at))
+	r.made(stored.AppendText(binary.AppendUvarint(r.record(readEnded), p.id), at))
 	return nil
 }
 

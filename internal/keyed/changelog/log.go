@@ -3,6 +3,8 @@ package changelog
 import (
 	"cmp"
 	"slices"
+
+	"github.com/askback/askback/internal/stored"
 )
 
 // DefaultFileSize is that of Options.
@@ -116,7 +118,7 @@ func (l *Log) Append(parts ...[]byte) {
 // pack makes a run of the tail.
 func (l *Log) pack() {
 	m := &l.now
-	up, first := InBuffer(m.tail), (&reader{data: m.tail}).number()
+	up, first := InBuffer(m.tail), (&stored.Reader{B: m.tail}).Uvarint()
 	up.ID = l.newID()
 	m.runs = append(m.runs, run{up.File, first, m.head.number})
 	l.out.addRun(up)

@@ -67,15 +67,15 @@ func decode(keyed []byte) (m *Manifest, full bool, err error) {
 	if body < 4 || !Is(keyed) || xxhash.Sum64(keyed[:body]) != binary.LittleEndian.Uint64(keyed[body:]) {
 		return nil, false, fmt.Errorf("%w: the checksum of a manifest does not match", ErrDamaged)
 	}
-	r := reader{data: keyed[4:body]}
-	m = &Manifest{from: r.mark(), head: r.mark(), next: r.id()}
-	for n := r.number(); n > 0 && !r.bad; n-- {
-		m.base = append(m.base, r.file())
+	r := stored.Reader{B: keyed[4:body]}
+	m = &Manifest{from: readMark(&r), head: readMark(&r), next: readID(&r)}
+	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
+		m.base = append(m.base, readFile(&r))
 	}
-	for n := r.number(); n > 0 && !r.bad; n-- {
-		m.runs = append(m.runs, run{r.file(), r.number(), r.number()})
+	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
+		m.runs = append(m.runs, run{readFile(&r), r.Uvarint(), r.Uvarint()})
 	}
-	if m.tail = r.bytes(); r.bad || len(r.data) > 0 {
+	if m.tail = r.Text(); r.Bad || len(r.B) > 0 {
 		return nil, false, fmt.Errorf("%w: the parts of a manifest do not add up", ErrDamaged)
 	}
 	return m, keyed[3] == 1, nil
@@ -163,38 +163,11 @@ func appendFile(b []byte, f File) []byte {
 	return appendNumbers(b, uint64(f.Size), f.Sum)
 }
 
-// A reader remembers whether anything was missing.
-type reader struct {
-	data []byte
-	bad  bool
-}
+func readMark(r *stored.Reader) mark { return mark{r.Uvarint(), r.Uvarint()} }
+func readID(r *stored.Reader) ID     { return ID{uint32(r.Uvarint()), r.Uvarint(), r.Uvarint()} }
 
-func (r *reader) number() uint64 {
-	n, width := binary.Uvarint(r.data)
-	if width <= 0 {
-		r.data, r.bad = nil, true
-		return 0
-	}
-	r.data = r.data[width:]
-	return n
-}
-
-// bytes shares them with the data; to append to them copies.
-func (r *reader) bytes() (b []byte) {
-	n := r.number()
-	if n > uint64(len(r.data)) {
-		r.data, r.bad = nil, true
-		return nil
-	}
-	b, r.data = r.data[:n:n], r.data[n:]
-	return b
-}
-
-func (r *reader) mark() mark { return mark{r.number(), r.number()} }
-func (r *reader) id() ID     { return ID{uint32(r.number()), r.number(), r.number()} }
-
-func (r *reader) file() File {
-	f := File{r.id(), Content{string(r.bytes()), int64(r.number()), r.number()}}
-	r.bad = r.bad || f.Size < 0
+func readFile(r *stored.Reader) File {
+	f := File{readID(r), Content{string(r.Text()), int64(r.Uvarint()), r.Uvarint()}}
+	r.Bad = r.Bad || f.Size < 0
 	return f
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/askback/askback/internal/stored"
 )
 
 var errBroken = fmt.Errorf("%w: a piece of the changelog does not follow the one before", ErrDamaged)
@@ -78,12 +80,12 @@ func (l *Log) apply(m *Manifest, from Source) error {
 // applyAll applies those of some pieces that are new.
 func (l *Log) applyAll(pieces []byte) error {
 	head := &l.now.head
-	for r := (reader{data: pieces}); len(r.data) > 0; {
-		is, after, piece := r.mark(), r.number(), r.bytes()
+	for r := (stored.Reader{B: pieces}); len(r.B) > 0; {
+		is, after, piece := readMark(&r), r.Uvarint(), r.Text()
 		switch {
-		case !r.bad && is.number <= head.number:
+		case !r.Bad && is.number <= head.number:
 			continue
-		case r.bad || is.number != head.number+1 || after != head.writer:
+		case r.Bad || is.number != head.number+1 || after != head.writer:
 			return errBroken
 		}
 		if err := l.backend.Apply(piece); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/tuple"
 )
 
@@ -42,14 +43,9 @@ func (c *Table) Restore(data []byte) error {
 		return err
 	}
 	c.fill()
-	for len(data) > 0 {
-		i, n := binary.Uvarint(data)
-		if n <= 0 || i >= combinedKeys || n == len(data) {
-			return operator.ErrSnapshot
-		}
-		s, age := c.place(i), data[n]
-		value, rest, ok := operator.Cut(data[n+1:])
-		if !ok {
+	for r := (stored.Reader{B: data}); len(r.B) > 0; {
+		i, age, value := r.Uvarint(), r.Byte(), r.Text()
+		if r.Bad || i >= combinedKeys {
 			return operator.ErrSnapshot
 		}
 		t, err := tuple.Parse(f, bytes.Clone(value)) // a value may hold views of it
@@ -64,12 +60,12 @@ func (c *Table) Restore(data []byte) error {
 		if len(key) > combinedKey {
 			return operator.ErrSnapshot
 		}
+		s := c.place(i)
 		s.Begin(key)
 		if s.age = age; c.form.At > 0 {
 			s.At = *operator.As[int64](operator.Field(out, c.form.At))
 		}
 		c.join(s.Value(), operator.Field(out, c.form.Value))
-		data = rest
 	}
 	return nil
 }

@@ -215,7 +215,7 @@ func (m *Machine) restoreOutput(d *recovery.Decoder, out *output) error {
 	out.stable, out.stableInc = msgid.Seq(d.Uvarint()), msgid.Incarnation(d.Uvarint())
 	out.begun, out.floor, out.acked, out.sent = out.emitted, out.stable, out.stable, out.stable
 	frames := d.Frames(out.port, m.cfg.Plan)
-	if d.Bad() {
+	if d.Bad {
 		return nil // restore reports it
 	}
 	if err := out.retained.Restore(frames, out.port, m.cfg.Incarnation, out.stable, out.emitted); err != nil {

@@ -396,8 +396,7 @@ func encodeDeterminants(last uint64, entries []entry) []byte {
 		b = binary.AppendUvarint(b, uint64(e.input))
 		b = binary.AppendUvarint(b, e.value)
 		if e.kind == givenUpKind || e.kind == readKind {
-			b = binary.AppendUvarint(b, uint64(len(e.reason)))
-			b = append(b, e.reason...)
+			b = stored.AppendText(b, e.reason)
 		}
 	}
 	return b
@@ -422,7 +421,7 @@ func decodeDeterminants(b []byte, inputs int) (first uint64, entries []entry, er
 			e.reason = string(d.Bytes(d.Uvarint()))
 		}
 		known := e.kind >= turn && e.kind <= lastKind && e.kind != requested
-		if d.Bad() || !known || int(e.input) >= max(inputs, 1) {
+		if d.Bad || !known || int(e.input) >= max(inputs, 1) {
 			return 0, nil, errDeterminants
 		}
 		entries = append(entries, e)

@@ -115,7 +115,7 @@ func (m *Task) restore(snapshot []byte) error {
 	if !begins(d, ofTask) {
 		return fmt.Errorf("%w: it is not a task's, or of another version", errSnapshot)
 	}
-	m.base = wave(d.Uint64())
+	m.base = wave(d.LittleEndian(8))
 	m.stored, m.committed = m.base, m.base
 	if m.captured.ended = d.Bool(); m.captured.ended {
 		m.stage.Finish()
@@ -141,8 +141,8 @@ func (m *Task) restore(snapshot []byte) error {
 func waveIn(snapshot []byte) (wave, error) {
 	d := recovery.Decode(snapshot)
 	ok := begins(d, ofTask)
-	w := wave(d.Uint64())
-	if !ok || d.Bad() {
+	w := wave(d.LittleEndian(8))
+	if !ok || d.Bad {
 		return 0, errSnapshot
 	}
 	return w, nil
@@ -165,7 +165,7 @@ func (x decision) append(dst []byte) []byte {
 func decodeDecision(snapshot []byte) (x decision, err error) {
 	d := recovery.Decode(snapshot)
 	ok := begins(d, ofCoordinator)
-	x.epoch, x.committed, x.final = d.Uint32(), wave(d.Uint64()), d.Bool()
+	x.epoch, x.committed, x.final = d.Uint32(), wave(d.LittleEndian(8)), d.Bool()
 	if !ok || !d.Done() {
 		return decision{}, fmt.Errorf("%w: it is not the coordinator's, or of another version", errSnapshot)
 	}
@@ -181,12 +181,12 @@ func appendPosition(dst []byte, number uint32, p recovery.Position) []byte {
 // begins reads the beginning of a snapshot, and reports whether this build reads it, and it is of that role.
 func begins(d *recovery.Decoder, role byte) bool {
 	version, of := d.Byte(), d.Byte()
-	return !d.Bad() && version == snapshotVersion && of == role
+	return !d.Bad && version == snapshotVersion && of == role
 }
 
 func position(d *recovery.Decoder, number uint32) recovery.Position {
 	if d.Uint32() != number {
 		d.Fail()
 	}
-	return recovery.Position{Seq: msgid.Seq(d.Uint64()), Sum: d.Uint32()}
+	return recovery.Position{Seq: msgid.Seq(d.LittleEndian(8)), Sum: d.Uint32()}
 }

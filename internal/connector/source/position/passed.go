@@ -54,8 +54,8 @@ func (p Passed) Append(dst []byte) []byte {
 	return dst
 }
 
-// Passed reads what Passed.Append has written, which is not empty.
-func (r *Reader) Passed() (p Passed) {
+// ReadPassed reads what Passed.Append has written, which is not empty.
+func ReadPassed(r *Reader) (p Passed) {
 	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
 		var marks []Mark
 		for k := r.Uvarint(); k > 0 && !r.Bad; k-- {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/stored"
 )
 
 // A Blame links the failures of steps to the record that their source is emitting.
@@ -39,7 +40,7 @@ func (b *Blame) Begin(recorded []byte) {
 // Note adds the verdict on a step's nth value of the turn.
 func (b *Blame) Note(step string, n uint64, reason string) {
 	if len(b.Verdicts) < maxVerdicts {
-		b.Verdicts = position.AppendText(binary.AppendUvarint(position.AppendText(b.Verdicts, step), n), reason)
+		b.Verdicts = stored.AppendText(binary.AppendUvarint(stored.AppendText(b.Verdicts, step), n), reason)
 	}
 }
 
