@@ -59,37 +59,17 @@ func tupleKind(t reflect.Type) (valueKind, bool) {
 	if err != nil {
 		return valueKind{}, false
 	}
-	fields, err := tuple.NewFields(form.Fields()...)
-	if err != nil {
-		return valueKind{}, false
-	}
-	reader, err := form.Bind(fields)
-	out := new(appender)
-	row := tuple.NewRow(fields, out)
+	tuples, err := form.Tuples()
 	return valueKind{
 		name: binaryName,
 		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			*out = dst
-			form.Append(row.Begin(), p)
-			err := row.Emit()
-			return *out, err
+			b, err := tuples.Encode(p)
+			return append(dst, b...), err
 		},
 		read: func(src []byte, p unsafe.Pointer) error {
-			values, err := tuple.Parse(fields, bytes.Clone(src))
-			if err != nil {
-				return err
-			}
-			return within(".", reader.Decode(values, p))
+			return within(".", tuples.Decode(bytes.Clone(src), p))
 		},
 	}, err == nil
-}
-
-// An appender is a sink of rows that gathers their bytes.
-type appender []byte
-
-func (a *appender) Take(r *tuple.Row) error {
-	*a = append(*a, r.Encoded()...)
-	return nil
 }
 
 // msgpackKind stores values by msgpack, which has no zones. It reads their times in UTC, as the tuples of these formats

@@ -9,7 +9,6 @@ import (
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator/contract"
-	"github.com/askback/askback/tuple"
 )
 
 // The runtime cannot take back a call of a source, so policies in a source's operator apply in place:
@@ -79,19 +78,11 @@ func (o *original) get() (Ref, error) {
 	if o.encoded == nil {
 		return o.value, nil
 	}
-	fields, err := tuple.NewFields(o.form.Fields()...)
+	tuples, err := o.form.Tuples()
 	if err != nil {
 		return nil, err
 	}
-	r, err := o.form.Bind(fields)
-	if err != nil {
-		return nil, err
-	}
-	t, err := tuple.Parse(fields, o.encoded)
-	if err != nil {
-		return nil, err
-	}
-	return o.value, r.Decode(t, pointer(o.value))
+	return o.value, tuples.Decode(o.encoded, pointer(o.value))
 }
 
 // giveUp drops the value of the step's guard or makes it a dead letter, and counts it.

@@ -51,15 +51,7 @@ func (t *Type) Dead(letters *Type) *Type { return &Type{Type: letters.Type, Set:
 
 // takeDead is take for dead letters: t is the type of Dead[T], and they have the fields id, error and tuple.
 func (t *Type) takeDead(f *tuple.Fields, to Push, under rules.Rules) (func(tuple.Tuple) error, error) {
-	c, err := FormUnder(under, t.dead.Type, false)
-	if err != nil {
-		return nil, err
-	}
-	fields, err := tuple.NewFields(c.Fields()...)
-	if err != nil {
-		return nil, err
-	}
-	r, err := c.Bind(fields)
+	letters, err := t.dead.Tuples(under)
 	if err != nil {
 		return nil, err
 	}
@@ -71,11 +63,11 @@ func (t *Type) takeDead(f *tuple.Fields, to Push, under rules.Rules) (func(tuple
 	head, v := As[deadHead](d), Field(d, t.Field(2).Offset)
 	return func(t tuple.Tuple) error {
 		*head = deadHead{t.String(id), t.String(reason)}
-		letter, err := tuple.Parse(fields, t.Bytes(value))
+		letter, err := tuple.Parse(letters.Fields, t.Bytes(value))
 		if err != nil {
 			return err
 		}
-		if err := r.Decode(letter, pointer(v)); err != nil {
+		if err := letters.Reader.Decode(letter, pointer(v)); err != nil {
 			return err
 		}
 		to.At(d)
@@ -125,28 +117,26 @@ func (t *Type) summary(v Ref) string {
 // maxSummary bounds the text of a value in an error, in bytes.
 const maxSummary = 512
 
-var errNoTuple = errors.New("stream: no tuple was encoded")
+// Tuples returns how values are written as tuples outside of a stream, under some rules.
+func (t *Type) Tuples(under rules.Rules) (*codec.Tuples, error) {
+	c, err := FormUnder(under, t.Type, false)
+	if err != nil {
+		return nil, err
+	}
+	return c.Tuples()
+}
 
 // encoded returns a value as a tuple.
 func (t *Type) encoded(v Ref) (tuple.Tuple, error) {
-	c, err := codec.Exact(t.Type)
+	tuples, err := t.Tuples(rules.Latest)
 	if err != nil {
 		return tuple.Tuple{}, err
 	}
-	f, err := tuple.NewFields(c.Fields()...)
+	b, err := tuples.Encode(pointer(v))
 	if err != nil {
 		return tuple.Tuple{}, err
 	}
-	var kept LastRow
-	row := tuple.NewRow(f, &kept).Begin()
-	c.Append(row, pointer(v))
-	if err := row.Emit(); err != nil {
-		return tuple.Tuple{}, err
-	}
-	if kept == nil {
-		return tuple.Tuple{}, errNoTuple
-	}
-	return tuple.Parse(f, kept)
+	return tuple.Parse(tuples.Fields, b)
 }
 
 // A LastRow is a sink of rows that keeps the last one's bytes.

@@ -5,25 +5,20 @@ import (
 	"encoding/binary"
 	"unsafe"
 
-	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/tuple"
 )
 
 // Snapshot implements bolt.Snapshotter: for each place in use its number, its age, and the value as a tuple after its length.
 func (c *Table) Snapshot() (all []byte, err error) {
-	form, f, err := c.tuples()
+	tuples, err := c.form.Tuples(c.rules)
 	if err != nil {
 		return nil, err
 	}
-	var value operator.LastRow
-	row := tuple.NewRow(f, &value)
 	for i, s := range c.All {
 		c.write(s.text(), s.At, s.Value())
-		row.Begin()
-		form.Append(row, unsafe.Pointer(c.out))
-		if err := row.Emit(); err != nil {
+		value, err := tuples.Encode(unsafe.Pointer(c.out))
+		if err != nil {
 			return nil, err
 		}
 		all = append(binary.AppendUvarint(all, i), s.age)
@@ -34,11 +29,7 @@ func (c *Table) Snapshot() (all []byte, err error) {
 
 // Restore implements bolt.Snapshotter.
 func (c *Table) Restore(data []byte) error {
-	form, f, err := c.tuples()
-	if err != nil {
-		return err
-	}
-	read, err := form.Bind(f)
+	tuples, err := c.form.Tuples(c.rules)
 	if err != nil {
 		return err
 	}
@@ -48,12 +39,8 @@ func (c *Table) Restore(data []byte) error {
 		if r.Bad || i >= combinedKeys {
 			return operator.ErrSnapshot
 		}
-		t, err := tuple.Parse(f, bytes.Clone(value)) // a value may hold views of it
-		if err != nil {
-			return err
-		}
-		out := c.form.Make() // a value must not share memory with the one before
-		if err := read.Decode(t, unsafe.Pointer(out)); err != nil {
+		out := c.form.Make()                                                           // a value must not share memory with the one before
+		if err := tuples.Decode(bytes.Clone(value), unsafe.Pointer(out)); err != nil { // it may hold views
 			return err
 		}
 		key := *operator.As[[]byte](out)
@@ -68,16 +55,6 @@ func (c *Table) Restore(data []byte) error {
 		c.join(s.Value(), operator.Field(out, c.form.Value))
 	}
 	return nil
-}
-
-// tuples returns how combined values are written as tuples.
-func (c *Table) tuples() (*codec.Form, *tuple.Fields, error) {
-	form, err := operator.FormUnder(c.rules, c.form.Type.Type, false)
-	if err != nil {
-		return nil, nil, err
-	}
-	f, err := tuple.NewFields(form.Fields()...)
-	return form, f, err
 }
 
 // table exports the combined values. The task that imports one emits it.
