@@ -20,7 +20,12 @@ func cloner(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
 	case t.Kind() == reflect.Interface:
 		return cloneDynamic(t)
 	case t.Kind() == reflect.Struct:
-		return cloneFields(t, append(above, t))
+		return eachField(t, func(f reflect.StructField) func(unsafe.Pointer) {
+			if f.Tag.Get("askback") == "-" { // such as a client
+				return nil
+			}
+			return cloner(f.Type, append(above, t))
+		})
 	}
 	elem := cloner(t.Elem(), append(above, t))
 	if elem == nil {
@@ -44,23 +49,6 @@ func isMutable(t reflect.Type) bool {
 		}
 	}
 	return false
-}
-
-func cloneFields(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
-	var each []func(unsafe.Pointer)
-	for f := range t.Fields() {
-		if f.Tag.Get("askback") == "-" { // such as a client
-			continue
-		}
-		if clone, at := cloner(f.Type, above), f.Offset; clone != nil {
-			each = append(each, func(p unsafe.Pointer) { clone(unsafe.Add(p, at)) })
-		}
-	}
-	return func(p unsafe.Pointer) {
-		for _, clone := range each {
-			clone(p)
-		}
-	}
 }
 
 // cloneByForm writes and reads a value. One that this fails for stays as it is, and fails its snapshot.

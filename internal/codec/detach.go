@@ -22,7 +22,14 @@ func detacher(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
 	above = append(above, t)
 	switch t.Kind() {
 	case reflect.Struct:
-		return detachFields(t, above)
+		private := hasForm(t) // a method that reads a form copies what it keeps
+		return eachField(t, func(f reflect.StructField) func(unsafe.Pointer) {
+			shared := f.Type.Kind() == reflect.Pointer && (!f.IsExported() || f.Tag.Get("askback") == "-") // such as a client
+			if shared || private && !f.IsExported() {
+				return nil
+			}
+			return detacher(f.Type, above)
+		})
 	case reflect.Array, reflect.Slice, reflect.Pointer, reflect.Map:
 		if elem := detacher(t.Elem(), above); elem != nil {
 			return func(p unsafe.Pointer) { detachElements(reflect.NewAt(t, p).Elem(), elem) }
@@ -31,16 +38,12 @@ func detacher(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
 	return nil
 }
 
-func detachFields(t reflect.Type, above []reflect.Type) func(unsafe.Pointer) {
+// eachField joins the functions that copy the fields of a struct; nil if no field has one.
+func eachField(t reflect.Type, of func(reflect.StructField) func(unsafe.Pointer)) func(unsafe.Pointer) {
 	var offsets []uintptr
 	var each []func(unsafe.Pointer)
-	private := hasForm(t) // a method that reads a form copies what it keeps
 	for f := range t.Fields() {
-		shared := f.Type.Kind() == reflect.Pointer && (!f.IsExported() || f.Tag.Get("askback") == "-") // such as a client
-		if shared || private && !f.IsExported() {
-			continue
-		}
-		if detach := detacher(f.Type, above); detach != nil {
+		if detach := of(f); detach != nil {
 			offsets, each = append(offsets, f.Offset), append(each, detach)
 		}
 	}

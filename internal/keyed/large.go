@@ -146,10 +146,7 @@ func (l *large) Rebase(base, pieces int64) changelog.Base {
 // Before the first snapshot it encodes a few values of each map.
 func (s *Store) Weigh() int {
 	const samples = 16
-	c := s.stored
-	if s.phase == taken {
-		c = s.taken
-	}
+	c := s.newest()
 	n := c.full + c.increments
 	for _, t := range s.tables {
 		if c.number != 0 || t.memory.bytes || t.len < samples {

@@ -20,10 +20,7 @@ func (s *Store) Apply(data []byte) error {
 	if err != nil {
 		return fmt.Errorf("apply snapshot: %w: %w", ErrCorrupt, err)
 	}
-	at := s.stored
-	if s.phase == taken {
-		at = s.taken
-	}
+	at := s.newest()
 	switch {
 	case h.full && h.number > 0:
 	case h.base == 0 || h.base != at.number || h.number <= h.base:

@@ -137,12 +137,17 @@ func (s *Store) Changed() bool {
 	return slices.ContainsFunc(s.tables, func(t *Map) bool { return t.dirty })
 }
 
+// newest returns the chain up to the last snapshot that was taken and not aborted.
+func (s *Store) newest() chain {
+	if s.phase == taken {
+		return s.taken
+	}
+	return s.stored
+}
+
 // WantFull reports whether the chain should begin anew.
 func (s *Store) WantFull() bool {
-	c := s.stored
-	if s.phase == taken {
-		c = s.taken
-	}
+	c := s.newest()
 	return c.number == 0 || c.increments > c.full
 }
 

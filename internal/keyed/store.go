@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/msgid"
 )
 
 // The errors of package state, which says when they occur.
@@ -89,7 +90,7 @@ func (s *Store) Open(name string, key, value reflect.Type) (*Map, error) {
 	switch {
 	case s == nil:
 		return nil, fmt.Errorf("open map %.80q: %w: call Open in Prepare, with the context given there", name, ErrNoStore)
-	case !validName(name):
+	case !msgid.ValidName(name):
 		return nil, fmt.Errorf("open map %.80q: %w: want 1 to 64 of A-Z a-z 0-9 _ -", name, ErrName)
 	}
 	user := s.user
@@ -160,21 +161,7 @@ func (s *Store) Sizes(yield func(name string, entries, bytes int)) {
 // validTitle reports whether a name is that of a map in the store: its own, after the names of views.
 func validTitle(s string) bool {
 	for part := range strings.SplitSeq(s, ".") {
-		if !validName(part) {
-			return false
-		}
-	}
-	return true
-}
-
-func validName(s string) bool {
-	if len(s) == 0 || len(s) > 64 {
-		return false
-	}
-	for i := range len(s) {
-		switch c := s[i]; {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '_', c == '-':
-		default:
+		if !msgid.ValidName(part) {
 			return false
 		}
 	}

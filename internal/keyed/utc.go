@@ -2,6 +2,7 @@ package keyed
 
 import (
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -9,10 +10,8 @@ var timeType = reflect.TypeFor[time.Time]()
 
 // holdsTime reports whether values of a type may hold a time.Time that msgpack reads.
 func holdsTime(t reflect.Type, within []reflect.Type) bool {
-	for _, outer := range within {
-		if outer == t {
-			return false // seen
-		}
+	if slices.Contains(within, t) {
+		return false
 	}
 	within = append(within, t)
 	switch t.Kind() {
