@@ -14,39 +14,43 @@ const Forever = time.Duration(math.MaxInt64)
 
 // Enrich makes the step of an Enrich. A version counts for the time valid. Deletes may be nil.
 func Enrich[L, R any](x operator.Host, left Input[L], versions Input[R], valid time.Duration, deletes func(R) bool, emit func(l *L, r *R, at int64)) *operator.Part {
-	return newTable(x, left, versions, valid, deletes, emit).part()
+	var deleted func(operator.Ref) bool
+	if deletes != nil {
+		deleted = func(v operator.Ref) bool { return deletes(*operator.As[R](v)) }
+	}
+	return newTable(x, inputOf(left), inputOf(versions), valid, deleted, emitterOf(emit)).part()
 }
 
-func newTable[L, R any](x operator.Host, left Input[L], versions Input[R], valid time.Duration, deletes func(R) bool, emit func(l *L, r *R, at int64)) *table[L, R] {
+func newTable(x operator.Host, left, versions input, valid time.Duration, deletes func(operator.Ref) bool, emit emitter) *table {
 	j := &joining{x: x, runs: x.Index()}
-	t := &table[L, R]{joining: j, left: newSide(j, 0, left, 0), right: newSide(j, 1, versions, timeline.Step), valid: int64(valid), deletes: deletes, emit: emit}
+	t := &table{joining: j, left: newSide(j, 0, left, 0), right: newSide(j, 1, versions, timeline.Step), valid: int64(valid), deletes: deletes, emit: emit}
 	t.waiting, t.restore = t.left.due, t.find
 	t.right.due.Setting = operator.Flag(deletes != nil)
 	t.indexed()
 	return t
 }
 
-func (t *table[L, R]) part() *operator.Part {
+func (t *table) part() *operator.Part {
 	return &operator.Part{
-		Ports:   []operator.Push{operator.InPlace(t.value), operator.InPlace(t.version)},
+		Ports:   []operator.Push{{At: t.value}, {At: t.version}},
 		Prepare: func(ctx bolt.Context) error { return t.open(ctx, t.left.prepare, t.right.prepare) },
 		Late:    t.LateSoFar, Advance: t.advance, End: t.waitsUntil, ByIndex: true,
 	}
 }
 
 // A table is the join of one task: the left values that wait, and the versions of the rows.
-type table[L, R any] struct {
+type table struct {
 	*joining
-	left    *side[L]
-	right   *side[R]
+	left    *side
+	right   *side
 	valid   int64 // how long a version counts
-	deletes func(R) bool
+	deletes func(operator.Ref) bool
 	waiting *timeline.Queue // the marks of the left values
-	emit    func(*L, *R, int64)
+	emit    emitter
 }
 
 // value takes a left value, which waits.
-func (t *table[L, R]) value(v *L) {
+func (t *table) value(v operator.Ref) {
 	if t.x.Failed() {
 		return
 	}
@@ -63,7 +67,7 @@ func (t *table[L, R]) value(v *L) {
 }
 
 // version takes a version of a row.
-func (t *table[L, R]) version(v *R) {
+func (t *table) version(v operator.Ref) {
 	if t.x.Failed() {
 		return
 	}
@@ -72,8 +76,8 @@ func (t *table[L, R]) version(v *R) {
 		return
 	}
 	t.begin()
-	key := t.right.text(v)
-	if (t.right.keyless == nil || !t.right.keyless()) && (at >= t.Now || !t.forgot(key, at)) {
+	key := t.right.keyer.Text(v)
+	if (t.right.Keyless == nil || !t.right.Keyless(t.right.keyer.Key)) && (at >= t.Now || !t.forgot(key, at)) {
 		t.place(key, t.right.put(at, v, false), v)
 	}
 	if at < t.Now {
@@ -82,7 +86,7 @@ func (t *table[L, R]) version(v *R) {
 }
 
 // forgot reports whether the row of a key may have been deleted after a time, by a version that is forgotten.
-func (t *table[L, R]) forgot(key []byte, at int64) bool {
+func (t *table) forgot(key []byte, at int64) bool {
 	if deleted, ok := t.Kept.Get("deleted"); !ok || at >= deleted {
 		return false
 	}
@@ -91,22 +95,22 @@ func (t *table[L, R]) forgot(key []byte, at int64) bool {
 }
 
 // versionAt returns the newest version of a key up to a time, and whether there is one.
-func (t *table[L, R]) versionAt(key []byte, at int64) (mark, bool) {
+func (t *table) versionAt(key []byte, at int64) (mark, bool) {
 	return t.runs.UpTo(t.runs.Of(key)[t.right.number], at)
 }
 
-func (t *table[L, R]) deleted(m mark) bool {
-	return t.deletes != nil && t.deletes(t.right.get(m).Value)
+func (t *table) deleted(m mark) bool {
+	return t.deletes != nil && t.deletes(t.right.get(m))
 }
 
 // place adds a version to its run, and sees to it that the run is trimmed when the version has replaced another one, or is replaced, and when it
 // expires or deletes the row.
-func (t *table[L, R]) place(key []byte, m mark, v *R) {
+func (t *table) place(key []byte, m mark, v operator.Ref) {
 	versions := &t.runs.Edit(key)[t.right.number]
 	_, replaces := t.runs.UpTo(*versions, m.At)
 	next, replaced := t.runs.From(*versions, m.At+1)
 	t.runs.Put(versions, m)
-	if replaces || t.deletes != nil && t.deletes(*v) {
+	if replaces || t.deletes != nil && t.deletes(v) {
 		t.enter(key, m.At)
 	}
 	if !replaces && replaced {
@@ -118,13 +122,13 @@ func (t *table[L, R]) place(key []byte, m mark, v *R) {
 }
 
 // enter has a run trimmed when the day of a time is over.
-func (t *table[L, R]) enter(key []byte, at int64) {
+func (t *table) enter(key []byte, at int64) {
 	number := t.runs.Number(key)
 	t.right.due.Put(timeline.Item{At: t.right.of(at), Number: number, Value: number})
 }
 
 // trim drops the versions that no value can meet whose time is still to come.
-func (t *table[L, R]) trim(r *run) {
+func (t *table) trim(r *run) {
 	versions := &r[t.right.number]
 	if current, ok := t.runs.UpTo(*versions, t.Now); ok {
 		done := false
@@ -133,14 +137,14 @@ func (t *table[L, R]) trim(r *run) {
 				return false
 			}
 			done = m == current
-			t.right.values.Delete(m.Number)
+			t.right.delete(m.Number)
 			return true
 		})
 	}
 }
 
 // counts reports whether the newest version up to event time must be kept. It takes note of a deletion that need not.
-func (t *table[L, R]) counts(m mark) bool {
+func (t *table) counts(m mark) bool {
 	if t.valid != int64(Forever) && m.At < t.Now-t.valid {
 		return false
 	}
@@ -155,21 +159,21 @@ func (t *table[L, R]) counts(m mark) bool {
 }
 
 // find finds the values and versions of a restored task.
-func (t *table[L, R]) find() {
+func (t *table) find() {
 	if t.left.loaded() && t.right.loaded() {
 		return
 	}
 	t.runs.Clear()
-	for id, h := range t.left.values.All() {
-		t.waiting.Put(t.left.markOf(id, &h))
+	for id, h := range t.left.all {
+		t.waiting.Put(t.left.markOf(id, h))
 	}
-	for id, h := range t.right.values.All() {
-		t.place(t.right.text(&h.Value), t.right.markOf(id, &h), &h.Value)
+	for id, h := range t.right.all {
+		t.place(t.right.keyer.Text(h), t.right.markOf(id, h), h)
 	}
 }
 
 // advance emits the values that event time has passed, and drops the versions that only they could meet.
-func (t *table[L, R]) advance(now int64) {
+func (t *table) advance(now int64) {
 	t.progress(now)
 	for m, ok := t.waiting.First(); ok && m.At < t.Now && !t.x.Failed(); m, ok = t.waiting.First() {
 		t.release(m)
@@ -184,12 +188,12 @@ func (t *table[L, R]) advance(now int64) {
 }
 
 // release emits a value that has waited.
-func (t *table[L, R]) release(m mark) {
-	v := &t.left.get(m).Value
-	t.left.values.Delete(m.Number)
+func (t *table) release(m mark) {
+	v := t.left.get(m)
+	t.left.delete(m.Number)
 	t.waiting.Delete(m)
-	if row, ok := t.versionAt(t.left.text(v), m.At); ok && m.At-row.At <= t.valid && !t.deleted(row) {
-		t.emit(v, &t.right.get(row).Value, m.At)
+	if row, ok := t.versionAt(t.left.keyer.Text(v), m.At); ok && m.At-row.At <= t.valid && !t.deleted(row) {
+		t.emit(v, t.right.get(row), m.At)
 	} else if t.left.Outer {
 		t.emit(v, nil, m.At)
 	}

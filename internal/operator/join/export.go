@@ -2,31 +2,29 @@ package join
 
 import (
 	"math"
-	"reflect"
 
-	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
 )
 
 // An index is what finds the values of one side, as an import builds it.
-type index[T any] struct {
-	add     func(m mark, v *T)
-	remove  func(m mark, v *T) // the value is deleted already
-	runless bool               // the values are in no run
+type index struct {
+	add     func(m mark, v operator.Ref)
+	remove  func(m mark, v operator.Ref) // the value is deleted already
+	runless bool                         // the values are in no run
 }
 
 // table exports the values, in the order in which they came, each with its serial in place of its id, and with whether it is closed.
-func (s *side[T]) table() operator.Table {
-	values, keyer := (*keyed.Map)(s.values), s.Key.Keyer() // the side's own may hold the key of the running call
-	ids := s.runs.Queue(s.name + ".imported")              // of the imported values, by their serials
-	t := operator.Table{Name: s.name, Type: reflect.TypeFor[held[T]](), Notes: 2, Identity: 1, Rows: values}
+func (s *side) table() operator.Table {
+	values, keyer := s.values, s.Key.Keyer()  // the side's own may hold the key of the running call
+	ids := s.runs.Queue(s.name + ".imported") // of the imported values, by their serials
+	t := operator.Table{Name: s.name, Type: s.held.Type, Notes: 2, Identity: 1, Rows: values}
 	t.Split = func(r operator.Row, notes []int64) ([]byte, operator.Ref) {
 		if notes[0], notes[1] = s.x.Serial(r), 0; s.closed != nil {
 			closed, _ := s.closed.Get(r.ID)
 			notes[1] = operator.Flag(closed)
 		}
-		return keyer.Text(operator.RefTo(&(*held[T])(r.Value).Value)), operator.Ref(r.Value)
+		return keyer.Text(operator.Ref(r.Value)), operator.Ref(r.Value)
 	}
 	if !s.index.runless {
 		t.Find = func(key []byte, yield func(operator.Row)) {
@@ -36,8 +34,7 @@ func (s *side[T]) table() operator.Table {
 			})
 		}
 	}
-	t.Import = func(_ []byte, v operator.Ref, notes []int64) {
-		h := operator.As[held[T]](v)
+	t.Import = func(_ []byte, h operator.Ref, notes []int64) {
 		id, again := ids.Find(notes[0])
 		if !again {
 			id = timeline.Item{At: notes[0], Number: s.nextID()}
@@ -56,12 +53,12 @@ func (s *side[T]) table() operator.Table {
 }
 
 // admit imports a value. One that comes again has had a partner since, or is closed.
-func (s *side[T]) admit(id uint64, h *held[T], again, closed bool) {
+func (s *side) admit(id uint64, h operator.Ref, again, closed bool) {
 	if closed && s.closed == nil { // the user has given CloseIdle up, and the value must not be emitted alone again
-		h.Met, closed = true, false
+		*s.met(h), closed = true, false
 	}
-	if s.values.Put(id, *h); !again {
-		s.index.add(s.markOf(id, h), &h.Value)
+	if s.held.Set(s.entry(id), h); !again {
+		s.index.add(s.markOf(id, h), h)
 	}
 	if closed {
 		s.closed.Put(id, true)
@@ -69,42 +66,42 @@ func (s *side[T]) admit(id uint64, h *held[T], again, closed bool) {
 }
 
 // takeBack removes an imported value.
-func (s *side[T]) takeBack(id uint64) {
+func (s *side) takeBack(id uint64) {
 	h := s.get(mark{Number: id})
-	if s.values.Delete(id); s.closed != nil {
+	if s.delete(id); s.closed != nil {
 		s.closed.Delete(id)
 	}
-	s.index.remove(s.markOf(id, h), &h.Value)
+	s.index.remove(s.markOf(id, h), h)
 }
 
 // unplace removes a mark from its run.
-func (s *side[T]) unplace(m mark, v *T) {
-	key := s.text(v)
+func (s *side) unplace(m mark, v operator.Ref) {
+	key := s.keyer.Text(v)
 	r := s.runs.Edit(key)
 	s.runs.Delete(&r[s.number], m)
 	s.runs.Release(operator.View(key), r)
 }
 
 // indexed has an import list a run for each of its values, since any of them may be removed again.
-func (i *interval[A, B]) indexed() {
-	i.index.add = func(m mark, v *A) {
-		key := i.text(v)
+func (i *interval) indexed() {
+	i.index.add = func(m mark, v operator.Ref) {
+		key := i.keyer.Text(v)
 		i.runs.Put(&i.runs.Edit(key)[i.number], m)
 		i.enter(key, m, i.dayOf(m))
 	}
-	i.index.remove = func(m mark, v *A) {
+	i.index.remove = func(m mark, v operator.Ref) {
 		i.unplace(m, v)
 		i.due.Delete(timeline.Item{At: i.dayOf(m), Number: m.Number})
 	}
 }
 
-func (t *table[L, R]) indexed() {
-	t.left.index = index[L]{runless: true,
-		add:    func(m mark, _ *L) { t.waiting.Put(m) },
-		remove: func(m mark, _ *L) { t.waiting.Delete(m) },
+func (t *table) indexed() {
+	t.left.index = index{runless: true,
+		add:    func(m mark, _ operator.Ref) { t.waiting.Put(m) },
+		remove: func(m mark, _ operator.Ref) { t.waiting.Delete(m) },
 	}
-	t.right.index.add = func(m mark, v *R) { t.place(t.right.text(v), m, v) }
-	t.right.index.remove = func(m mark, v *R) {
+	t.right.index.add = func(m mark, v operator.Ref) { t.place(t.right.keyer.Text(v), m, v) }
+	t.right.index.remove = func(m mark, v operator.Ref) {
 		t.right.unplace(m, v)
 		t.prune()
 	}
@@ -112,7 +109,7 @@ func (t *table[L, R]) indexed() {
 
 // prune drops the first items of the agenda while there is nothing to do for them. An import calls it as it goes, or
 // all that would be left to the first progress of time.
-func (t *table[L, R]) prune() {
+func (t *table) prune() {
 	for it, ok := t.right.due.First(); ok; it, ok = t.right.due.First() {
 		if _, r := t.runs.Numbered(it.Value); r != nil && !t.trimsNothing(r, it.At) {
 			return
@@ -122,7 +119,7 @@ func (t *table[L, R]) prune() {
 }
 
 // trimsNothing reports whether a run has no version that can be dropped at the end of a day.
-func (t *table[L, R]) trimsNothing(r *run, day int64) bool {
+func (t *table) trimsNothing(r *run, day int64) bool {
 	n := 0
 	return t.runs.Each(r[t.right.number], math.MinInt64, t.right.last(day), func(m mark) bool {
 		n++

@@ -18,12 +18,12 @@ type Bounds struct {
 
 // Interval makes the step of a Join. A missing value of a pair is nil.
 func Interval[L, R any](x operator.Host, left Input[L], right Input[R], b Bounds, emit func(l *L, r *R, at int64)) *operator.Part {
-	return partOf(newIntervals(x, left, right, b, emit))
+	return partOf(newIntervals(x, inputOf(left), inputOf(right), b, emitterOf(emit)))
 }
 
-func partOf[L, R any](l *interval[L, R], r *interval[R, L]) *operator.Part {
+func partOf(l, r *interval) *operator.Part {
 	return &operator.Part{
-		Ports: []operator.Push{operator.InPlace(l.take), operator.InPlace(r.take)},
+		Ports: []operator.Push{{At: l.take}, {At: r.take}},
 		Late:  l.LateSoFar, ByIndex: true,
 		Prepare: func(ctx bolt.Context) error {
 			return l.open(ctx, l.prepare, r.prepare, l.openClosed, r.openClosed)
@@ -41,11 +41,11 @@ func partOf[L, R any](l *interval[L, R], r *interval[R, L]) *operator.Part {
 	}
 }
 
-func newIntervals[L, R any](x operator.Host, left Input[L], right Input[R], b Bounds, emit func(l *L, r *R, at int64)) (*interval[L, R], *interval[R, L]) {
+func newIntervals(x operator.Host, left, right input, b Bounds, emit emitter) (*interval, *interval) {
 	j, lower, upper, size := &joining{x: x, runs: x.Index()}, int64(b.Lower), int64(b.Upper), int64(b.Size)
-	l := &interval[L, R]{side: newSide(j, 0, left, cmp.Or(size, timeline.Step)), lower: lower, upper: upper, size: size, closeIdle: b.CloseIdle, emit: emit}
-	r := &interval[R, L]{side: newSide(j, 1, right, l.length), lower: -upper, upper: -lower, size: size, closeIdle: b.CloseIdle,
-		emit: func(r *R, l *L, at int64) { emit(l, r, at) }}
+	l := &interval{side: newSide(j, 0, left, cmp.Or(size, timeline.Step)), lower: lower, upper: upper, size: size, closeIdle: b.CloseIdle, emit: emit}
+	r := &interval{side: newSide(j, 1, right, l.length), lower: -upper, upper: -lower, size: size, closeIdle: b.CloseIdle,
+		emit: func(r, l operator.Ref, at int64) { emit(l, r, at) }}
 	l.other, r.other = r.side, l.side
 	l.indexed()
 	r.indexed()
@@ -59,19 +59,19 @@ func newIntervals[L, R any](x operator.Host, left Input[L], right Input[R], b Bo
 	return l, r
 }
 
-// An interval is the view that one side of an interval join has of it: a value of type A is joined to those of type B that are at least
+// An interval is the view that one side of an interval join has of it: a value is joined to those of the other side that are at least
 // lower and at most upper later.
-type interval[A, B any] struct {
-	*side[A]
-	other        *side[B]
+type interval struct {
+	*side
+	other        *side
 	lower, upper int64
 	size         int64 // of windows; 0: the bounds count
 	closeIdle    bool
-	emit         func(a *A, b *B, at int64)
+	emit         emitter
 }
 
 // reach returns the first and the last time that a partner of a value may have. Both go up with the value's time.
-func (i *interval[A, B]) reach(at int64) (first, last int64) {
+func (i *interval) reach(at int64) (first, last int64) {
 	if i.size == 0 {
 		return at + i.lower, at + i.upper
 	}
@@ -80,7 +80,7 @@ func (i *interval[A, B]) reach(at int64) (first, last int64) {
 }
 
 // take joins a value to those that came before it, and keeps it for those that may come.
-func (i *interval[A, B]) take(v *A) {
+func (i *interval) take(v operator.Ref) {
 	if i.x.Failed() {
 		return
 	}
@@ -94,8 +94,8 @@ func (i *interval[A, B]) take(v *A) {
 		i.reject(v)
 		return
 	}
-	key := i.text(v)
-	if i.keyless != nil && i.keyless() {
+	key := i.keyer.Text(v)
+	if i.Keyless != nil && i.Keyless(i.keyer.Key) {
 		if i.Outer {
 			i.emit(v, nil, i.pairTime(at, last))
 		}
@@ -109,10 +109,10 @@ func (i *interval[A, B]) take(v *A) {
 		}
 		i.runs.Each(partners, first, last, func(m mark) bool {
 			h := i.other.get(m)
-			if i.other.Outer && !h.Met {
-				i.other.values.Entry(m.Number).Met = true
+			if i.other.Outer && !*i.other.met(h) {
+				*i.other.met(i.other.entry(m.Number)) = true
 			}
-			i.emit(v, &h.Value, i.pairTime(max(at, m.At), last))
+			i.emit(v, h, i.pairTime(max(at, m.At), last))
 			paired = true
 			return !i.x.Failed()
 		})
@@ -125,7 +125,7 @@ func (i *interval[A, B]) take(v *A) {
 }
 
 // pairTime returns the time of a pair whose later value is of the time at, and whose window, if it has one, ends with last.
-func (i *interval[A, B]) pairTime(at, last int64) int64 {
+func (i *interval) pairTime(at, last int64) int64 {
 	if i.size > 0 {
 		return last
 	}
@@ -133,7 +133,7 @@ func (i *interval[A, B]) pairTime(at, last int64) int64 {
 }
 
 // place adds a mark to a run, and sees to it that it is dropped at the end of its day.
-func (i *interval[A, B]) place(key []byte, m mark, day int64) {
+func (i *interval) place(key []byte, m mark, day int64) {
 	marks := &i.runs.Edit(key)[i.number]
 	on := func(m mark, ok bool) bool { return ok && i.dayOf(m) == day }
 	listed := !marks.Empty() && (on(i.runs.UpTo(*marks, m.At)) || on(i.runs.From(*marks, m.At)))
@@ -143,26 +143,26 @@ func (i *interval[A, B]) place(key []byte, m mark, day int64) {
 }
 
 // enter lists a run on a day. The runs of a day are in the order in which their first values came.
-func (i *interval[A, B]) enter(key []byte, m mark, day int64) {
+func (i *interval) enter(key []byte, m mark, day int64) {
 	i.due.Put(timeline.Item{At: day, Number: m.Number, Value: i.runs.Number(key)})
 }
 
 // dayOf returns the day with whose end no partner of a value can come any more.
-func (i *interval[A, B]) dayOf(m mark) int64 {
+func (i *interval) dayOf(m mark) int64 {
 	_, last := i.reach(m.At)
 	return i.of(last)
 }
 
 // find finds the runs of a restored task. The values come in the order in which they were put there, so runs and agenda are as they were.
-func (i *interval[A, B]) find() {
-	for id, h := range i.values.All() {
-		m := i.markOf(id, &h)
-		i.place(i.text(&h.Value), m, i.dayOf(m))
+func (i *interval) find() {
+	for id, h := range i.all {
+		m := i.markOf(id, h)
+		i.place(i.keyer.Text(h), m, i.dayOf(m))
 	}
 }
 
 // advance drops the values to which no partner can come any more.
-func (i *interval[A, B]) advance() {
+func (i *interval) advance() {
 	for today := i.of(i.Now); !i.x.Failed(); {
 		it, ok := i.next(today)
 		if !ok {
@@ -175,17 +175,17 @@ func (i *interval[A, B]) advance() {
 	}
 }
 
-func (i *interval[A, B]) drop(r *run, day int64) {
+func (i *interval) drop(r *run, day int64) {
 	i.runs.DropWhile(&r[i.number], func(m mark) bool {
 		if i.dayOf(m) > day {
 			return false
 		}
 		if i.Outer {
-			if h := i.get(m); !h.Met && (i.closed == nil || !i.closed.Delete(m.Number)) {
-				i.emit(&h.Value, nil, max(m.At, i.last(day)))
+			if h := i.get(m); !*i.met(h) && (i.closed == nil || !i.closed.Delete(m.Number)) {
+				i.emit(h, nil, max(m.At, i.last(day)))
 			}
 		}
-		i.values.Delete(m.Number)
+		i.delete(m.Number)
 		return true
 	})
 }

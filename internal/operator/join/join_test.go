@@ -55,7 +55,7 @@ func items(q *timeline.Queue) (n int) {
 
 func joinTrades(within Bounds) maker {
 	return func(task *joinTask, in Input[Trade]) *operator.Part {
-		l, r := newIntervals(task.Host, in, in, within, task.emit)
+		l, r := newIntervals(task.Host, inputOf(in), inputOf(in), within, emitterOf(task.emit))
 		task.held = func() (int, int, int) {
 			return l.values.Len() + r.values.Len(), l.runs.Keys(), items(l.due) + items(r.due)
 		}
@@ -63,10 +63,10 @@ func joinTrades(within Bounds) maker {
 	}
 }
 
-func enrichBy(valid time.Duration, deletes func(Trade) bool) maker {
+func enrichBy(valid time.Duration, deletes func(operator.Ref) bool) maker {
 	return func(task *joinTask, in Input[Trade]) *operator.Part {
 		in.Outer = true
-		t := newTable(task.Host, in, in, valid, deletes, task.emit)
+		t := newTable(task.Host, inputOf(in), inputOf(in), valid, deletes, emitterOf(task.emit))
 		task.held = func() (int, int, int) {
 			return t.left.values.Len() + t.right.values.Len(), t.runs.Keys(), items(t.waiting) + items(t.right.due)
 		}
@@ -74,7 +74,7 @@ func enrichBy(valid time.Duration, deletes func(Trade) bool) maker {
 	}
 }
 
-var enrichTrades, deleteTrades = enrichBy(time.Second, nil), enrichBy(Forever, func(Trade) bool { return true })
+var enrichTrades, deleteTrades = enrichBy(time.Second, nil), enrichBy(Forever, func(operator.Ref) bool { return true })
 
 // A task forgets all values whose time has passed, and their keys with them.
 func TestJoinForgets(t *testing.T) {

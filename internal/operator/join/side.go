@@ -1,11 +1,13 @@
 // Package join executes Join (interval.go) and Enrich (enrich.go). Both keep the values of two sides
-// in keyed state, and drop them by an agenda as event time goes on.
+// in keyed state, and drop them by an agenda as event time goes on. They know values by their
+// addresses: only the functions that make the steps are compiled for each type (ADR 0048).
 package join
 
 import (
 	"math"
 	"reflect"
 	"time"
+	"unsafe"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
@@ -22,6 +24,33 @@ type Input[T any] struct {
 	Time    func(T) time.Time
 	Late    func(*T)
 	Outer   bool // values without a partner are emitted
+}
+
+// An input is an Input to the code that is not compiled for its type.
+type input struct {
+	Key       *operator.Keying
+	Keyless   func(key operator.Ref) bool
+	Time      func(operator.Ref) time.Time
+	Late      func(operator.Ref)
+	Outer     bool
+	typ, held *operator.Type // T and held[T]
+}
+
+func inputOf[T any](in Input[T]) input {
+	timeOf := in.Time
+	return input{
+		Key: in.Key, Keyless: in.Keyless, Late: operator.InPlace(in.Late).At, Outer: in.Outer,
+		Time: func(v operator.Ref) time.Time { return timeOf(*operator.As[T](v)) },
+		typ:  operator.TypeOf[T](), held: operator.TypeOf[held[T]](),
+	}
+}
+
+// An emitter emits a pair, of which a missing value is nil.
+type emitter func(a, b operator.Ref, at int64)
+
+// emitterOf returns the very same function, as operator.Untyped does.
+func emitterOf[L, R any](emit func(*L, *R, int64)) emitter {
+	return *operator.As[emitter](operator.RefTo(&emit))
 }
 
 // Storable returns why a join cannot keep values of type T; nil if it can.
@@ -44,31 +73,27 @@ type joining struct {
 // A run is the marks of a key's values on both sides.
 type run = [2]timeline.Set
 
-// A side is one side of a join: the values of type T that are kept.
-type side[T any] struct {
+// A side is one side of a join: the values that are kept.
+type side struct {
 	*joining
-	Input[T]
-	number  int // 0 is the left one
-	name    string
-	text    func(*T) []byte    // encodes the key
-	keyless func() bool        // reports whether the value that text was given last has no key; nil: all have one
-	detach  func(operator.Ref) // nil if values hold no views
-	values  *state.Map[uint64, held[T]]
-	closed  *state.Map[uint64, bool] // the values that CloseIdle has emitted without a partner; nil if it emits none
-	found   held[T]                  // the value that was looked up last
-	index   index[T]
+	input
+	number int // 0 is the left one
+	name   string
+	keyer  *operator.Keyer
+	detach func(operator.Ref)       // nil if values hold no views
+	values *keyed.Map               // held values, by their ids
+	metAt  uintptr                  // where these have Met
+	closed *state.Map[uint64, bool] // the values that CloseIdle has emitted without a partner; nil if it emits none
+	found  operator.Ref             // the held value that was looked up last
+	index  index
 	agenda
 }
 
 // newSide makes a side whose agenda has days of a length.
-func newSide[T any](j *joining, number int, in Input[T], length int64) *side[T] {
-	key := in.Key.Keyer()
-	s := &side[T]{joining: j, Input: in, number: number, name: []string{"left", "right"}[number], detach: operator.TypeOf[T]().Detach(),
-		text: func(v *T) []byte { return key.Text(operator.RefTo(v)) }}
-	if s.agenda = (agenda{length, j.runs.Queue(s.name)}); in.Keyless != nil {
-		s.keyless = func() bool { return in.Keyless(key.Key) }
-	}
-	return s
+func newSide(j *joining, number int, in input, length int64) *side {
+	name := []string{"left", "right"}[number]
+	return &side{joining: j, input: in, number: number, name: name, keyer: in.Key.Keyer(), detach: in.typ.Detach(),
+		metAt: in.held.Field(2).Offset, found: in.held.Make(), agenda: agenda{length, j.runs.Queue(name)}}
 }
 
 // open opens the state of the join and of its sides.
@@ -86,9 +111,9 @@ func (j *joining) open(ctx bolt.Context, sides ...func(bolt.Context) error) (err
 	return nil
 }
 
-func (s *side[T]) prepare(ctx bolt.Context) (err error) {
-	if s.values, err = state.Open[uint64, held[T]](ctx, s.name); err == nil {
-		(*keyed.Map)(s.values).Serial()
+func (s *side) prepare(ctx bolt.Context) (err error) {
+	if s.values, err = (*keyed.Store)(ctx.State()).Open(s.name, reflect.TypeFor[uint64](), s.held.Type); err == nil {
+		s.values.Serial()
 		s.x.Exports(s.table())
 	}
 	return err
@@ -109,17 +134,17 @@ const sample = 8
 
 // loaded reports whether the index has the side's values. A deploy may have changed the functions that
 // tell their keys and times, so it looks for some that are spread over the map.
-func (s *side[T]) loaded() bool {
+func (s *side) loaded() bool {
 	if !s.due.Load() {
 		return false
 	}
-	number, id, h := s.values.From(0)
-	for stride := (s.values.NextNumber()-number)/sample + 1; h != nil; number, id, h = s.values.From(number + stride) {
-		marks := s.due.Set()
+	r := s.values.From(0)
+	for stride := (s.values.NextNumber()-r.Number)/sample + 1; r.Value != nil; r = s.values.From(r.Number + stride) {
+		h, marks := operator.Ref(r.Value), s.due.Set()
 		if !s.index.runless {
-			marks = s.runs.Of(s.text(&h.Value))[s.number]
+			marks = s.runs.Of(s.keyer.Text(h))[s.number]
 		}
-		if !s.runs.Has(marks, s.markOf(id, h)) {
+		if !s.runs.Has(marks, s.markOf(r.ID, h)) {
 			return false
 		}
 	}
@@ -133,16 +158,16 @@ func (j *joining) progress(now int64) {
 }
 
 // reject counts a late value and passes it on.
-func (s *side[T]) reject(v *T) {
+func (s *side) reject(v operator.Ref) {
 	s.CountLate()
 	s.Late(v)
 }
 
 // when returns a value's time. One that has none which can be compared fails the call.
-func (s *side[T]) when(v *T) (at int64, ok bool) {
-	t := s.Time(*v)
+func (s *side) when(v operator.Ref) (at int64, ok bool) {
+	t := s.Time(v)
 	if at, ok = timeline.Nanos(t); !ok {
-		s.x.FailValue(errEventTime{t}, operator.TypeOf[T](), operator.RefTo(v))
+		s.x.FailValue(errEventTime{t}, s.typ, v)
 	}
 	return at, ok
 }
@@ -155,30 +180,55 @@ func (e errEventTime) Error() string {
 }
 
 // get looks a value up. The result is valid until the next call.
-func (s *side[T]) get(m mark) *held[T] {
-	s.found, _ = s.values.Get(m.Number)
-	return &s.found
+func (s *side) get(m mark) operator.Ref {
+	h := operator.Ref(s.values.Get(s.values.Probe(unsafe.Pointer(&m.Number))))
+	if h == nil {
+		h = s.held.Make()
+	}
+	s.held.Set(s.found, h)
+	return s.found
+}
+
+// entry returns a held value for changing, and makes one if there is none.
+func (s *side) entry(id uint64) operator.Ref {
+	return operator.Ref(s.values.Entry(s.values.Probe(unsafe.Pointer(&id))))
+}
+
+func (s *side) delete(id uint64) { s.values.Delete(s.values.Probe(unsafe.Pointer(&id))) }
+
+// met returns the field Met of a held value.
+func (s *side) met(h operator.Ref) *bool { return operator.As[bool](operator.Field(h, s.metAt)) }
+
+// all yields the held values with their ids, for reading until the next call on their map.
+func (s *side) all(yield func(uint64, operator.Ref) bool) {
+	var id uint64
+	for w := s.values.Walk(); ; {
+		if h := w.Next(unsafe.Pointer(&id)); h == nil || !yield(id, operator.Ref(h)) {
+			return
+		}
+	}
 }
 
 // put keeps a value, and returns its mark.
-func (s *side[T]) put(at int64, v *T, paired bool) mark {
+func (s *side) put(at int64, v operator.Ref, paired bool) mark {
 	id := s.nextID()
-	h := s.values.Entry(id)
-	if h.Value, h.Met = *v, paired; s.detach != nil {
-		s.detach(operator.RefTo(&h.Value))
+	h := operator.Ref(s.values.Entry(s.values.Probe(unsafe.Pointer(&id)))) // entry, without its call
+	s.typ.Set(h, v)
+	if *s.met(h) = paired; s.detach != nil {
+		s.detach(h)
 	}
 	return mark{At: at, Number: id}
 }
 
 // nextID returns the id of the next value. Invariant: no id is above the map's next number.
-func (s *side[T]) nextID() uint64 { return s.values.NextNumber() + 1 }
+func (s *side) nextID() uint64 { return s.values.NextNumber() + 1 }
 
-func (s *side[T]) markOf(id uint64, h *held[T]) mark {
-	return mark{At: s.Time(h.Value).UnixNano(), Number: id}
+func (s *side) markOf(id uint64, h operator.Ref) mark {
+	return mark{At: s.Time(h).UnixNano(), Number: id}
 }
 
 // A held value is one that waits for partners. Formats 1 and 2 stored it as a tuple of Value and Met, so these keep their
-// names and their order.
+// names and their order. Its address is that of Value.
 type held[T any] struct {
 	_     codec.Sent
 	Value T
