@@ -142,7 +142,7 @@ func Number(name string, get func() int64, take func(int64)) Table {
 // Greatest returns the table of a map of numbers that each task of a step has. A task imports the
 // greatest of each: a task that CloseIdle or its clock has moved further has closed what was before.
 // But "late" is a count, and one task gets the sum.
-func (h Host) Greatest(name string, m *state.Map[string, int64]) Table {
+func Greatest(h Host, name string, m *state.Map[string, int64]) Table {
 	return Table{Name: name, Scope: OfStep, Notes: 1,
 		Export: func(yield func([]byte, Ref, ...int64)) {
 			for key, n := range m.All() {

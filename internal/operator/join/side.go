@@ -102,7 +102,7 @@ func (j *joining) open(ctx bolt.Context, sides ...func(bolt.Context) error) (err
 	if err = j.Clock.Open(ctx); err != nil {
 		return err
 	}
-	j.x.Exports(j.x.Greatest("clock", j.Kept))
+	j.x.Exports(operator.Greatest(j.x, "clock", j.Kept))
 	for _, open := range sides {
 		if err := open(ctx); err != nil {
 			return err

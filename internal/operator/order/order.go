@@ -43,7 +43,7 @@ func (o *Order) Open(ctx state.Opener) (err error) {
 		return err
 	}
 	if o.Held, err = OpenHold(o.x, ctx, "held", o.Type); err == nil {
-		o.x.Exports(o.x.Greatest("clock", o.Kept), o.Held.Table(o.x, "held", o.Key))
+		o.x.Exports(operator.Greatest(o.x, "clock", o.Kept), o.Held.Table(o.x, "held", o.Key))
 	}
 	return err
 }

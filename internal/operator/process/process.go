@@ -90,7 +90,7 @@ func (p *Task) open() (err error) {
 	if p.kept, err = state.Open[string, int64](own, "time"); err != nil {
 		return err
 	}
-	p.x.Exports(p.x.Greatest("process.time", p.kept).After(p.begin))
+	p.x.Exports(operator.Greatest(p.x, "process.time", p.kept).After(p.begin))
 	if p.Clocked {
 		return nil
 	}

@@ -34,19 +34,24 @@ type Index struct {
 	spare [2][][]Item // memory of small sets and of pages, to use again
 }
 
+// No field or method names the types of the maps. Each package that can reach an Index, as all do
+// that import stream, would compile their methods again (ADR 0048).
 type maps struct {
-	heads *state.Map[string, head]   // of the queues
-	roots *state.Map[string, [2]Set] // by key
-	pages *state.Map[uint64, Set]    // all nodes below these
+	heads *keyed.Map // of the queues
+	roots *keyed.Map // by key
+	pages *keyed.Map // all nodes below these
 }
 
-func openMaps(in *state.Store) (m maps, err error) {
-	var errs [3]error
+func headsOf(x *Index) *state.Map[string, head]   { return (*state.Map[string, head])(x.heads) }
+func rootsOf(x *Index) *state.Map[string, [2]Set] { return (*state.Map[string, [2]Set])(x.roots) }
+func pagesOf(x *Index) *state.Map[uint64, Set]    { return (*state.Map[uint64, Set])(x.pages) }
+
+func openMaps(in *state.Store) (maps, error) {
 	in = in.Within("by")
-	m.heads, errs[0] = state.Open[string, head](in.Within("heads"), mapName)
-	m.roots, errs[1] = state.Open[string, [2]Set](in.Within("roots"), mapName)
-	m.pages, errs[2] = state.Open[uint64, Set](in.Within("pages"), mapName)
-	return m, errors.Join(errs[:]...)
+	heads, err1 := state.Open[string, head](in.Within("heads"), mapName)
+	roots, err2 := state.Open[string, [2]Set](in.Within("roots"), mapName)
+	pages, err3 := state.Open[uint64, Set](in.Within("pages"), mapName)
+	return maps{(*keyed.Map)(heads), (*keyed.Map)(roots), (*keyed.Map)(pages)}, errors.Join(err1, err2, err3)
 }
 
 // Open opens the maps in a step's part of the task's store. The index moves there when the store has
@@ -61,7 +66,7 @@ func (x *Index) Open(task *state.Store, step string, from int) (err error) {
 func (x *Index) load() {
 	switch heads := x.stored.heads; {
 	case x.heads != nil:
-	case heads != nil && (heads.Len() > 0 || x.task.Len() >= x.from || (*keyed.Map)(heads).OnDisk()):
+	case heads != nil && (heads.Len() > 0 || x.task.Len() >= x.from || heads.OnDisk()):
 		x.maps, x.task = x.stored, nil
 	default:
 		x.maps, _ = openMaps(state.NewStore()) // names and types are constant
@@ -88,24 +93,23 @@ func (x *Index) move() {
 	if x.wait = x.width; x.task == nil || x.task.Len() < x.from {
 		return
 	}
-	copyMap(x.stored.heads, x.heads)
-	copyMap(x.stored.roots, x.roots)
-	copyMap(x.stored.pages, x.pages)
+	copyMap(x.stored.heads, headsOf(x))
+	copyMap(x.stored.roots, rootsOf(x))
+	copyMap(x.stored.pages, pagesOf(x))
 	x.maps, x.task = x.stored, nil
 }
 
-func copyMap[K state.Key, V any](to, from *state.Map[K, V]) {
-	numbers := (*keyed.Map)(to)
+func copyMap[K state.Key, V any](to *keyed.Map, from *state.Map[K, V]) {
 	for n, key, v := from.From(0); v != nil; n, key, v = from.From(n + 1) {
-		numbers.Skip(n)
-		to.Put(key, *v)
+		to.Skip(n)
+		(*state.Map[K, V])(to).Put(key, *v)
 	}
-	numbers.Skip(from.NextNumber())
+	to.Skip(from.NextNumber())
 }
 
 // Of returns the sets of a key, for reading until they are changed.
 func (x *Index) Of(key []byte) [2]Set {
-	sets, _ := x.roots.Peek(key)
+	sets, _ := rootsOf(x).Peek(key)
 	return sets
 }
 
@@ -113,7 +117,7 @@ func (x *Index) Of(key []byte) [2]Set {
 // or a number, or adds to a queue.
 func (x *Index) Edit(key []byte) *[2]Set {
 	x.grow()
-	return x.roots.At(key)
+	return rootsOf(x).At(key)
 }
 
 // Number returns the number of a key that has sets. No other key will have it.
@@ -121,8 +125,8 @@ func (x *Index) Number(key []byte) uint64 { return x.roots.Number(key) }
 
 // Numbered is Edit for the key of a number. The pointer is nil if that has been released.
 func (x *Index) Numbered(n uint64) (key string, sets *[2]Set) {
-	if key, sets = x.roots.ByNumber(n); sets != nil {
-		sets = x.roots.Entry(key)
+	if key, sets = rootsOf(x).ByNumber(n); sets != nil {
+		sets = rootsOf(x).Entry(key)
 	}
 	return key, sets
 }
@@ -130,7 +134,7 @@ func (x *Index) Numbered(n uint64) (key string, sets *[2]Set) {
 // Release forgets a key if its sets are empty.
 func (x *Index) Release(key string, sets *[2]Set) {
 	if sets[0].Empty() && sets[1].Empty() {
-		x.roots.Delete(key)
+		rootsOf(x).Delete(key)
 	}
 }
 
@@ -138,14 +142,14 @@ func (x *Index) Release(key string, sets *[2]Set) {
 func (x *Index) Keys() int { return x.roots.Len() }
 
 // Rows returns the stored map of the keys, for fetching; nil if there is none.
-func (x *Index) Rows() *keyed.Map { return (*keyed.Map)(x.stored.roots) }
+func (x *Index) Rows() *keyed.Map { return x.stored.roots }
 
 // Clear empties all sets and queues.
 func (x *Index) Clear() {
-	for key, sets := range x.roots.All() {
+	for key, sets := range rootsOf(x).All() {
 		x.dropBelow(sets[0])
 		x.dropBelow(sets[1])
-		x.roots.Delete(key)
+		rootsOf(x).Delete(key)
 	}
 	for _, q := range x.queues {
 		q.Clear()

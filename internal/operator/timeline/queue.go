@@ -43,7 +43,7 @@ func (x *Index) Queue(name string) *Queue {
 // the queue has its items. If not, it is empty, and the caller adds them.
 func (q *Queue) Load() bool {
 	q.x.load()
-	if h, ok := q.x.heads.Get(q.name); ok && h.Setting == q.Setting {
+	if h, ok := headsOf(q.x).Get(q.name); ok && h.Setting == q.Setting {
 		return true
 	}
 	q.Clear()
@@ -53,13 +53,13 @@ func (q *Queue) Load() bool {
 // Clear removes all items.
 func (q *Queue) Clear() {
 	q.x.dropBelow(q.Set())
-	q.x.heads.Put(q.name, head{Setting: q.Setting})
+	headsOf(q.x).Put(q.name, head{Setting: q.Setting})
 	q.known, q.back, q.above = false, reach{}, reach{}
 }
 
 // Set returns the items, for reading until they are changed.
 func (q *Queue) Set() Set {
-	h, _ := q.x.heads.Get(q.name)
+	h, _ := headsOf(q.x).Get(q.name)
 	return h.Root
 }
 
@@ -101,14 +101,14 @@ func (q *Queue) findFirst() {
 
 func (q *Queue) edit(id uint64) *Set {
 	if id == root {
-		return &q.x.heads.Entry(q.name).Root
+		return &headsOf(q.x).Entry(q.name).Root
 	}
-	return q.x.pages.Entry(id)
+	return pagesOf(q.x).Entry(id)
 }
 
 // reshape makes a change that may add or remove pages.
 func (q *Queue) reshape(change func(*Index, *Set, Item), it Item) {
-	h, pages := q.x.heads.Entry(q.name), q.x.pages.Len()
+	h, pages := headsOf(q.x).Entry(q.name), q.x.pages.Len()
 	change(q.x, &h.Root, it)
 	h.Pages += q.x.pages.Len() - pages
 	q.known, q.back, q.above = false, reach{}, reach{}
@@ -247,13 +247,13 @@ const slack, sweeps = 3, 4
 func (q *Queue) sweep() {
 	x := q.x
 	for range sweeps {
-		h := x.heads.Entry(q.name)
+		h := headsOf(x).Entry(q.name)
 		if (h.Pages-sweeps)*x.width <= slack*q.live() {
 			return
 		}
 		from := h.Swept
 		q.seek(from)
-		l, h := q.back, x.heads.Entry(q.name)
+		l, h := q.back, headsOf(x).Entry(q.name)
 		if h.Swept = l.high; l.high == highest {
 			h.Swept = lowest
 		}

@@ -85,7 +85,7 @@ func (s *Set) put(it Item) int {
 func (s *Set) cut(from, to int) { s.Items = append(s.Items[:from], s.Items[to:]...) }
 
 func (x *Index) read(id uint64) Set {
-	page, _ := x.pages.Get(id)
+	page, _ := pagesOf(x).Get(id)
 	return page
 }
 
@@ -94,7 +94,7 @@ func (x *Index) edit(s *Set, id uint64) *Set {
 	if id == root {
 		return s
 	}
-	return x.pages.Entry(id)
+	return pagesOf(x).Entry(id)
 }
 
 // A turn is one step on the way to a leaf: a node, and which of its pages was taken.
@@ -143,7 +143,7 @@ func (x *Index) Put(s *Set, it Item) {
 
 func (x *Index) addPage(page Set) (id uint64) {
 	id = x.pages.NextNumber() + 1
-	x.pages.Put(id, page)
+	pagesOf(x).Put(id, page)
 	return id
 }
 
@@ -187,7 +187,7 @@ func (x *Index) shrink(s *Set, id uint64, node *Set) {
 		if x.recycle(node); depth == 0 {
 			return
 		}
-		x.pages.Delete(id)
+		pagesOf(x).Delete(id)
 		above := x.path[depth-1]
 		id, node = above.id, x.edit(s, above.id)
 		node.cut(above.part, above.part+1)
@@ -195,8 +195,8 @@ func (x *Index) shrink(s *Set, id uint64, node *Set) {
 	for s.Height > 0 && len(s.Items) == 1 {
 		only := s.Items[0].Value
 		x.recycle(s)
-		*s = *x.pages.Entry(only)
-		x.pages.Delete(only)
+		*s = *pagesOf(x).Entry(only)
+		pagesOf(x).Delete(only)
 	}
 }
 
@@ -204,7 +204,7 @@ func (x *Index) shrink(s *Set, id uint64, node *Set) {
 func (x *Index) dropBelow(s Set) {
 	for i := 0; s.Height > 0 && i < len(s.Items); i++ {
 		x.dropBelow(x.read(s.Items[i].Value))
-		x.pages.Delete(s.Items[i].Value)
+		pagesOf(x).Delete(s.Items[i].Value)
 	}
 }
 

@@ -146,7 +146,7 @@ func (f *Task) prepare(ctx bolt.Context) (err error) {
 	if err := f.Open(ctx); err != nil {
 		return err
 	}
-	f.Host.Exports(f.Host.Greatest("clock", f.Kept).After(f.kind.Find), f.behind())
+	f.Host.Exports(operator.Greatest(f.Host, "clock", f.Kept).After(f.kind.Find), f.behind())
 	return f.kind.Prepare(ctx)
 }
 
