@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -116,9 +117,7 @@ func aliases(t *testing.T, s Subject) {
 		pos := mustAppend(t, s, a, 0, a.String())
 		mustAppend(t, s, a, pos, a.String())
 	}
-	if err := s.Purge(limited(t), count3, 1<<40); err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, s.Purge(limited(t), count3, 1<<40))
 	want(t, s, count3, 0)
 	for _, a := range names[1:] {
 		want(t, s, a, 0, a.String(), a.String())
@@ -230,9 +229,7 @@ func purgeWhileReading(t *testing.T, s Subject) {
 		seen = append(seen, e.Pos)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	for i := 1; i < len(seen); i++ {
 		if seen[i] <= seen[i-1] {
 			t.Fatalf("positions %v do not grow", seen)
@@ -330,9 +327,7 @@ func vanished(t *testing.T, s Subject) {
 		t.Fatalf("last: %v, want ErrGone", err)
 	}
 	for range 2 {
-		if err := s.Reopen(ctx); err != nil {
-			t.Fatal(err)
-		}
+		must.Do(t, s.Reopen(ctx))
 	}
 	want(t, s, count3, 0)
 	mustAppend(t, s, count3, 0, "c")

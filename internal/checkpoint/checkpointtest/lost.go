@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -25,9 +26,7 @@ func entries(t *testing.T, l checkpoint.Log) (all []checkpoint.Entry) {
 func goBack(t *testing.T, s Subject, old []checkpoint.Entry) {
 	t.Helper()
 	s.Vanish()
-	if err := s.Log.Reopen(limited(t)); err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, s.Log.Reopen(limited(t)))
 	at := checkpoint.Pos(0)
 	for _, e := range old {
 		at = mustAppend(t, s, count3, at, string(e.Data))
@@ -36,9 +35,7 @@ func goBack(t *testing.T, s Subject, old []checkpoint.Entry) {
 
 func mustRebegin(t *testing.T, w *checkpoint.Writer) {
 	t.Helper()
-	if err := w.Rebegin(limited(t)); err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, w.Rebegin(limited(t)))
 }
 
 // A vanishing log vanishes once more before the n-th read.
@@ -150,9 +147,7 @@ func strays(t *testing.T, s Subject) {
 	for _, e := range old {
 		at = mustAppend(t, s, count3, at, string(e.Data))
 		h, err := checkpoint.Peek(limited(t), s.Log, count3, small)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Do(t, err)
 		wantHistory(t, h, []string{"b"}, []string{"4", "5"})
 	}
 	mustRecord(t, w, "6")

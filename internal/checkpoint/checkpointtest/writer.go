@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -64,9 +65,7 @@ func mustOpen(t testing.TB, log checkpoint.Log) (*checkpoint.Writer, *checkpoint
 func mustOpenAs(t testing.TB, log checkpoint.Log, alias msgid.Alias, opt checkpoint.Options) (*checkpoint.Writer, *checkpoint.History) {
 	t.Helper()
 	w, h, err := checkpoint.Open(limited(t), log, alias, opt)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	return w, h
 }
 
@@ -339,9 +338,7 @@ func zombiePurged(t *testing.T, s Subject) {
 	mustRecord(t, old, "1")
 	w, _ := mustOpen(t, s.Log)
 	mustUpload(t, w, true, "a")
-	if err := s.Purge(limited(t), count3, w.Last()); err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, s.Purge(limited(t), count3, w.Last()))
 	if err := old.Append(limited(t), []byte("z")); !errors.Is(err, checkpoint.ErrFenced) {
 		t.Fatalf("the zombie's append: %v, want ErrFenced", err)
 	}
@@ -425,9 +422,7 @@ func damage(t *testing.T, s Subject) {
 		u := w.Begin([][]byte{[]byte(long(name))}, full)
 		for i := 0; ; i++ {
 			done, err := u.Step(limited(t))
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Do(t, err)
 			if done {
 				mark(name + " commit")
 				return
@@ -520,9 +515,7 @@ func purgeRule(t *testing.T, s Subject) {
 	}
 	first := func(want checkpoint.Pos) {
 		t.Helper()
-		if err := w.Purge(limited(t)); err != nil {
-			t.Fatal(err)
-		}
+		must.Do(t, w.Purge(limited(t)))
 		if got := entries(t, s)[0].Pos; got <= want-1 || got > want+1 && want != 0 {
 			t.Fatalf("the log begins at %d, want just after %d", got, want-1)
 		}
@@ -594,9 +587,7 @@ func purgeAfterRestarts(t *testing.T, s Subject) {
 		if n >= 4 {
 			synced = begins[n-4] // four incarnations are not safe
 		}
-		if err := w.Purge(limited(t)); err != nil {
-			t.Fatal(err)
-		}
+		must.Do(t, w.Purge(limited(t)))
 		all := entries(t, s)
 		kept, oldest := len(all), all[0].Pos
 		if most := 9 * 8; kept > most {

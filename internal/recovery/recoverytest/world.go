@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -279,9 +280,7 @@ func (w *World) Overstate(lane, what string) {
 	w.t.Helper()
 	for _, m := range w.take(lane, what) {
 		f, err := channel.Decode(slices.Clone(m.raw))
-		if err != nil {
-			w.t.Fatal(err)
-		}
+		must.Do(w.t, err)
 		f.Count++
 		f.WriteHeader()
 		w.lane(lane).flight = append(w.lane(lane).flight, m, message{m.kind, f.Raw})

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -46,13 +47,9 @@ func Start(t *testing.T) *Browser {
 		t.Skip("a browser takes seconds")
 	}
 	commands, to, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	from, answers, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	args := []string{
 		"--headless", "--remote-debugging-pipe", "--user-data-dir=" + filepath.Join(t.TempDir(), "profile"), "--disable-gpu", "--disable-quic", "--no-first-run",
 		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--hide-scrollbars",
@@ -62,9 +59,7 @@ func Start(t *testing.T) *Browser {
 	}
 	cmd := exec.Command(path, args...)
 	cmd.ExtraFiles = []*os.File{commands, answers}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, cmd.Start())
 	_, _ = commands.Close(), answers.Close()
 	b := &Browser{t: t, to: to, from: from, read: bufio.NewReader(from), complaints: map[string][]string{}}
 	t.Cleanup(func() {
@@ -90,9 +85,7 @@ type message struct {
 // call sends a command, and fails the test if the browser rejects it.
 func (b *Browser) call(session, method string, params, result any) {
 	b.t.Helper()
-	if err := b.try(session, method, params, result); err != nil {
-		b.t.Fatal(err)
-	}
+	must.Do(b.t, b.try(session, method, params, result))
 }
 
 // try sends a command and reads until its answer comes. The error is the browser's rejection.
@@ -100,9 +93,7 @@ func (b *Browser) try(session, method string, params, result any) error {
 	b.t.Helper()
 	b.last++
 	text, err := json.Marshal(params)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	must.Do(b.t, err)
 	if params == nil {
 		text = []byte("{}")
 	}
@@ -282,9 +273,7 @@ func (t *Tab) Shoot(name string) {
 	if *shots == "" {
 		return
 	}
-	if err := os.MkdirAll(*shots, 0o755); err != nil {
-		t.b.t.Fatal(err)
-	}
+	must.Do(t.b.t, os.MkdirAll(*shots, 0o755))
 	for _, of := range []struct {
 		name, scheme string
 		width        int
@@ -295,9 +284,7 @@ func (t *Tab) Shoot(name string) {
 			Data []byte `json:"data"` // Base64 in JSON
 		}
 		t.call("Page.captureScreenshot", map[string]any{"format": "png", "captureBeyondViewport": true}, &shot)
-		if err := os.WriteFile(filepath.Join(*shots, name+"-"+of.name+".png"), shot.Data, 0o644); err != nil {
-			t.b.t.Fatal(err)
-		}
+		must.Do(t.b.t, os.WriteFile(filepath.Join(*shots, name+"-"+of.name+".png"), shot.Data, 0o644))
 	}
 }
 

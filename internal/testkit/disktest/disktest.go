@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -54,9 +55,7 @@ func (d *Disk) Fill(leave int64) (release func()) {
 	d.t.Helper()
 	name := filepath.Join(d.Dir, filler)
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		d.t.Fatalf("disktest: %v", err)
-	}
+	must.Do(d.t, err)
 	defer func() { _ = f.Close() }()
 	page := make([]byte, 4096)
 	// Most of it at once. If others write meanwhile and this fails, the loop takes what is left.
@@ -85,18 +84,14 @@ func (d *Disk) Shrink(bytes int64) {
 	if err == nil {
 		err = os.Truncate(name, taken.Size()-bytes)
 	}
-	if err != nil {
-		d.t.Fatalf("disktest: %v", err)
-	}
+	must.Do(d.t, err)
 }
 
 // Free returns how many bytes are left.
 func (d *Disk) Free() int64 {
 	d.t.Helper()
 	var s syscall.Statfs_t
-	if err := syscall.Statfs(d.Dir, &s); err != nil {
-		d.t.Fatalf("disktest: %v", err)
-	}
+	must.Do(d.t, syscall.Statfs(d.Dir, &s))
 	return int64(s.Bavail) * s.Bsize
 }
 
@@ -107,9 +102,7 @@ const immutable = 0x10 // FS_IMMUTABLE_FL of linux/fs.h
 func (d *Disk) Forbid(on bool) {
 	d.t.Helper()
 	f, err := os.Open(d.Dir)
-	if err != nil {
-		d.t.Fatalf("disktest: %v", err)
-	}
+	must.Do(d.t, err)
 	defer func() { _ = f.Close() }()
 	flags := 0
 	if on {

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -56,9 +57,7 @@ func After(t testing.TB, script string, args ...string) {
 	t.Helper()
 	suite.Uses(t, "a shell")
 	sweep, err := Start(script, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	t.Cleanup(func() {
 		if err := sweep(); err != nil {
 			t.Error(err)
@@ -75,12 +74,8 @@ func Dir(t testing.TB, prefix string) string {
 	t.Helper()
 	suite.Uses(t, "a shell")
 	dir, err := os.MkdirTemp("", prefix)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	After(t, Remove, dir)
-	if err := os.Chmod(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, os.Chmod(dir, 0o755))
 	return dir
 }

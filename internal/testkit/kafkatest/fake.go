@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // Fake starts a kfake of its own for the test.
@@ -37,7 +39,7 @@ func Fake(t testing.TB, o Options) *Broker {
 	}
 	var err error
 	b.Fake, err = kfake.NewCluster(append(options, o.Fake...)...)
-	b.must(err)
+	must.Do(b.t, err)
 	t.Cleanup(func() {
 		g.Kill()
 		b.Fake.Close()

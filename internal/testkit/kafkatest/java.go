@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/askback/askback/internal/testkit/kafkatest/broker"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -30,7 +31,7 @@ func (b *Broker) JavaCommitted(topics ...string) (records []*kgo.Record) {
 	}
 	number := func(word string) int64 {
 		n, err := strconv.ParseInt(word, 10, 64)
-		b.must(err)
+		must.Do(b.t, err)
 		return n
 	}
 	raw := func(word string) []byte {
@@ -38,7 +39,7 @@ func (b *Broker) JavaCommitted(topics ...string) (records []*kgo.Record) {
 			return nil
 		}
 		data, err := hex.DecodeString(word[1:])
-		b.must(err)
+		must.Do(b.t, err)
 		return data
 	}
 	for line := range strings.Lines(java(b.t, nil, append([]string{"consume", addr}, topics...)...)) {
@@ -67,9 +68,7 @@ func JavaPartitions(t testing.TB, partitions int, keys ...[]byte) (chosen []int3
 	}
 	for word := range strings.FieldsSeq(java(t, input, "partition", strconv.Itoa(partitions))) {
 		n, err := strconv.ParseInt(word, 10, 32)
-		if err != nil {
-			t.Fatalf("kafkatest: %v", err)
-		}
+		must.Do(t, err)
 		chosen = append(chosen, int32(n))
 	}
 	return chosen

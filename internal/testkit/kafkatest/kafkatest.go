@@ -40,6 +40,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // A Start is Fake or Real.
@@ -96,10 +98,10 @@ func (b *Broker) Restart() {
 }
 
 // Freeze stops the broker: connections stay open, and nothing is answered.
-func (b *Broker) Freeze() { b.t.Helper(); b.must(b.server.Freeze()) }
+func (b *Broker) Freeze() { b.t.Helper(); must.Do(b.t, b.server.Freeze()) }
 
 // Thaw lets a frozen broker go on.
-func (b *Broker) Thaw() { b.t.Helper(); b.must(b.server.Thaw()) }
+func (b *Broker) Thaw() { b.t.Helper(); must.Do(b.t, b.server.Thaw()) }
 
 // Client returns a client that may do everything, until the test ends.
 func (b *Broker) Client(options ...kgo.Opt) *kgo.Client {
@@ -109,7 +111,7 @@ func (b *Broker) Client(options ...kgo.Opt) *kgo.Client {
 		kgo.RetryBackoffFn(func(int) time.Duration { return 25 * time.Millisecond }), kgo.UnknownTopicRetries(-1),
 	}
 	c, err := kgo.NewClient(slices.Concat(b.access, eager, options)...)
-	b.must(err)
+	must.Do(b.t, err)
 	b.t.Cleanup(c.Close)
 	return c
 }
@@ -145,7 +147,7 @@ func (b *Broker) Create(topic string, partitions int, settings ...string) {
 		}
 		return nil
 	})
-	b.must(err)
+	must.Do(b.t, err)
 	b.until("topic "+topic, func(ctx context.Context) error {
 		ends, err := b.Admin().ListEndOffsets(ctx, topic)
 		if err == nil && len(ends[topic]) != partitions {
@@ -159,7 +161,7 @@ func (b *Broker) Create(topic string, partitions int, settings ...string) {
 func (b *Broker) Delete(topic string) {
 	b.t.Helper()
 	_, err := b.Admin().DeleteTopic(context.Background(), topic)
-	b.must(err)
+	must.Do(b.t, err)
 	b.until("the end of topic "+topic, func(ctx context.Context) error {
 		b.client.PurgeTopicsFromClient(topic)
 		topics, err := b.Admin().ListTopics(ctx, topic)
@@ -175,7 +177,7 @@ func (b *Broker) Produce(records ...*kgo.Record) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	b.must(b.client.ProduceSync(ctx, records...).FirstErr())
+	must.Do(b.t, b.client.ProduceSync(ctx, records...).FirstErr())
 }
 
 // Committed returns what a read_committed consumer sees of a topic now, by partition and offset.
@@ -205,7 +207,7 @@ func (b *Broker) Committed(topic string) (records []*kgo.Record) {
 	defer cancel()
 	for len(ends) > 0 {
 		fetches := c.PollFetches(ctx)
-		b.must(fetches.Err())
+		must.Do(b.t, fetches.Err())
 		for r := range fetches.RecordsAll() {
 			if r.Offset < ends[r.Partition] && !r.Attrs.IsControl() {
 				records = append(records, r)
@@ -245,12 +247,5 @@ func (b *Broker) until(what string, f func(context.Context) error) {
 		if time.Sleep(20 * time.Millisecond); ctx.Err() != nil {
 			b.t.Fatalf("kafkatest: waiting for %s: %v", what, err)
 		}
-	}
-}
-
-func (b *Broker) must(err error) {
-	b.t.Helper()
-	if err != nil {
-		b.t.Fatalf("kafkatest: %v", err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/askback/askback/internal/testkit/janitor"
 	"github.com/askback/askback/internal/testkit/kafkatest/broker"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -157,12 +158,12 @@ func (b *Broker) Truncate(topic string, partition int) {
 	b.t.Helper()
 	b.Kill()
 	segments, err := filepath.Glob(filepath.Join(b.server.(*process).dir, "*", fmt.Sprint(topic, "-", partition), "*.log"))
-	if b.must(err); len(segments) != 1 {
+	if must.Do(b.t, err); len(segments) != 1 {
 		b.t.Fatalf("kafkatest: the partition has the segments %q, want one", segments)
 	}
 	log, err := os.ReadFile(segments[0])
-	b.must(err)
-	b.must(os.Truncate(segments[0], 12+int64(binary.BigEndian.Uint32(log[8:])))) // offset, length, the rest
+	must.Do(b.t, err)
+	must.Do(b.t, os.Truncate(segments[0], 12+int64(binary.BigEndian.Uint32(log[8:])))) // offset, length, the rest
 	b.Restart()
 }
 

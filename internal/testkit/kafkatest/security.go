@@ -13,6 +13,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // A Security is what a listener asks of its clients.
@@ -36,14 +38,14 @@ const User, Password = "tester", "tester-password"
 func Certificate() (cert, key []byte) { return certificate() }
 
 var certificate = sync.OnceValues(func() (cert, key []byte) {
-	private := sure(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	private := must.Get(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: User}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, DNSNames: []string{"localhost"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 0, 7), IsCA: true, BasicConstraintsValid: true,
 	}
-	der := sure(x509.CreateCertificate(rand.Reader, template, template, &private.PublicKey, private))
+	der := must.Get(x509.CreateCertificate(rand.Reader, template, template, &private.PublicKey, private))
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: sure(x509.MarshalPKCS8PrivateKey(private))})
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must.Get(x509.MarshalPKCS8PrivateKey(private))})
 })
 
 // ClientTLS returns the settings of a client that trusts the Certificate, and shows it if asked.
@@ -51,13 +53,5 @@ func ClientTLS() *tls.Config {
 	cert, key := Certificate()
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(cert)
-	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{sure(tls.X509KeyPair(cert, key))}}
-}
-
-// sure is for calls that cannot fail with the arguments above.
-func sure[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
+	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{must.Get(tls.X509KeyPair(cert, key))}}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -98,9 +99,7 @@ func (c *Cluster) Start(i int) {
 func (c *Cluster) launch(i int) {
 	c.t.Helper()
 	s, err := server.NewServer(c.members[i].options())
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	must.Do(c.t, err)
 	c.Servers[i] = s
 	s.Start()
 }
@@ -123,9 +122,7 @@ func (c *Cluster) stopAll() {
 func (c *Cluster) Wipe(i int) {
 	c.t.Helper()
 	c.Stop(i)
-	if err := os.RemoveAll(c.members[i].Dir); err != nil {
-		c.t.Fatal(err)
-	}
+	must.Do(c.t, os.RemoveAll(c.members[i].Dir))
 }
 
 // URLs returns the addresses of all servers for a client, that of the first one given before the others.

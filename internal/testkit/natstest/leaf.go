@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -18,9 +19,7 @@ func HubAndLeaf(t testing.TB, own bool, more string) (hub, leaf string) {
 	t.Helper()
 	start := func(format string, args ...any) *server.Server {
 		file := filepath.Join(t.TempDir(), "server.conf")
-		if err := os.WriteFile(file, fmt.Appendf(nil, "listen: 127.0.0.1:-1\n"+format, args...), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must.Do(t, os.WriteFile(file, fmt.Appendf(nil, "listen: 127.0.0.1:-1\n"+format, args...), 0o600))
 		s := Configured(t, file)
 		Ready(t, s)
 		return s

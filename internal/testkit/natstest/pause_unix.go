@@ -2,14 +2,16 @@
 
 package natstest
 
-import "syscall"
+import (
+	"syscall"
+
+	"github.com/askback/askback/internal/testkit/must"
+)
 
 // Pause stops the server where it stands, and returns when nothing in it moves any more. Kill ends it.
 func (s *Server) Pause() {
 	s.t.Helper()
-	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		s.t.Fatal(err)
-	}
+	must.Do(s.t, s.cmd.Process.Signal(syscall.SIGSTOP))
 	var status syscall.WaitStatus
 	for !status.Stopped() {
 		// A signal only begins to stop a process of several threads.

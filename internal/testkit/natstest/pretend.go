@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // Pretend listens as a NATS server of some version does, until the test ends, and returns its address. It lets clients
@@ -15,9 +17,7 @@ import (
 func Pretend(t testing.TB, version string) (url string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	var clients sync.WaitGroup
 	t.Cleanup(func() {
 		_ = l.Close()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -24,9 +25,7 @@ func Serve(t testing.TB, o *server.Options) *server.Server {
 	t.Helper()
 	o.NoSigs, o.NoLog = true, true
 	s, err := server.NewServer(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	return s
@@ -36,9 +35,7 @@ func Serve(t testing.TB, o *server.Options) *server.Server {
 func Configured(t testing.TB, file string) *server.Server {
 	t.Helper()
 	o, err := server.ProcessConfigFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, err)
 	return Serve(t, o)
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -64,9 +65,7 @@ const resendAfter = 250 * time.Millisecond
 func (l *Link) forward(port int) int {
 	l.t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	must.Do(l.t, err)
 	l.keep(listener)
 	l.group.Go(func() {
 		for {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -171,9 +172,7 @@ func (h *Host) Start(name string, argv ...string) *Process {
 	h.lab.t.Helper()
 	path := filepath.Join(h.lab.dir, h.Name+"-"+name+".log")
 	out, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		h.lab.t.Fatal(err)
-	}
+	must.Do(h.lab.t, err)
 	defer func() { _ = out.Close() }()
 	p := &Process{Name: name, Log: path, host: h, ended: make(chan struct{})}
 	p.cmd = h.command(context.Background(), argv)

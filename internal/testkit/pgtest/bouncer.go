@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -29,7 +30,7 @@ func (s *Server) Bouncer(sessions int) string {
 	dir := janitor.Dir(s.t, "askback-bouncer-")
 	s.Own(dir)
 	ini, pid := filepath.Join(dir, "pgbouncer.ini"), filepath.Join(dir, "pid")
-	s.must(os.WriteFile(ini, fmt.Appendf(nil, `[databases]
+	must.Do(s.t, os.WriteFile(ini, fmt.Appendf(nil, `[databases]
 postgres = host=%s port=%d user=askback
 [pgbouncer]
 listen_port = %[2]d
@@ -44,17 +45,17 @@ server_round_robin = 1
 	cmd := exec.Command(bin, ini)
 	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = dir, &said, &syscall.SysProcAttr{Credential: s.as}
 	janitor.After(s.t, `[ ! -e "$1" ] || kill -KILL "$(cat "$1")"`, pid)
-	s.must(cmd.Start())
+	must.Do(s.t, cmd.Start())
 	end := func() {
 		_ = cmd.Process.Kill() // it fails only if the process has ended
 		_ = os.Remove(pid)
 		_ = cmd.Wait()
 	}
 	s.t.Cleanup(end)
-	s.must(os.WriteFile(pid, []byte(strconv.Itoa(cmd.Process.Pid)), 0o600))
+	must.Do(s.t, os.WriteFile(pid, []byte(strconv.Itoa(cmd.Process.Pid)), 0o600))
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 		if conn, err := net.Dial("unix", filepath.Join(dir, fmt.Sprint(".s.PGSQL.", port))); err == nil {
-			s.must(conn.Close())
+			must.Do(s.t, conn.Close())
 			return dsn(dir)
 		}
 		if time.Now().After(deadline) {

@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -102,9 +103,9 @@ func (s *Server) initdb() {
 	for _, f := range empty.files {
 		path := filepath.Join(s.data(), f.name)
 		if f.dir {
-			s.must(os.Mkdir(path, 0o700))
+			must.Do(s.t, os.Mkdir(path, 0o700))
 		} else {
-			s.must(os.WriteFile(path, f.data, 0o600))
+			must.Do(s.t, os.WriteFile(path, f.data, 0o600))
 		}
 		s.Own(path)
 	}
@@ -116,7 +117,7 @@ func (s *Server) initdb() {
 		s.t.Fatalf("pgtest: initdb: %v\n%s", err, out)
 	}
 	var files []file
-	s.must(fs.WalkDir(os.DirFS(s.data()), ".", func(name string, d fs.DirEntry, err error) error {
+	must.Do(s.t, fs.WalkDir(os.DirFS(s.data()), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -188,14 +189,14 @@ func (s *Server) run() {
 		"-c", "listen_addresses=", "-c", "fsync=off", "-c", "max_connections=50", "-c", "shared_buffers=16MB",
 		"-c", "dynamic_shared_memory_type=mmap") // in its directory: a killed server leaves them behind
 	s.cmd.Stderr = &s.said
-	s.must(s.cmd.Start())
+	must.Do(s.t, s.cmd.Start())
 	exited := make(chan struct{})
 	go func(cmd *exec.Cmd) {
 		_ = cmd.Wait() // it was killed, or has printed the reason on stderr
 		close(exited)
 	}(s.cmd)
 	s.exited = exited
-	s.must(os.WriteFile(s.pidFile(), []byte(strconv.Itoa(s.cmd.Process.Pid)), 0o600))
+	must.Do(s.t, os.WriteFile(s.pidFile(), []byte(strconv.Itoa(s.cmd.Process.Pid)), 0o600))
 }
 
 // ended waits for the process to end, for a while.
@@ -217,13 +218,6 @@ func (s *Server) command(name string, args ...string) *exec.Cmd {
 	cmd.Dir, cmd.WaitDelay = s.dir, time.Second // its sessions may hold stderr for a moment longer
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.as}
 	return cmd
-}
-
-func (s *Server) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatalf("pgtest: %v", err)
-	}
 }
 
 // find returns the directory with initdb and postgres, "" if there is none.
@@ -260,6 +254,6 @@ func other(t testing.TB) *syscall.Credential {
 func (s *Server) Own(dir string) {
 	s.t.Helper()
 	if s.as != nil {
-		s.must(os.Chown(dir, int(s.as.Uid), int(s.as.Gid)))
+		must.Do(s.t, os.Chown(dir, int(s.as.Uid), int(s.as.Gid)))
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 var update = flag.Bool("update", false, "rewrite the lines of the stories in testdata that show what happens")
@@ -28,14 +30,10 @@ func Run(t *testing.T, begin func(t *testing.T) Site) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Do(t, err)
 			got := play(begin(t), string(text))
 			if *update {
-				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
+				must.Do(t, os.WriteFile(file, []byte(got), 0o644))
 			} else if got != string(text) {
 				t.Errorf("%s: %s", file, difference(got, string(text)))
 			}

@@ -23,6 +23,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 const (
@@ -100,8 +102,6 @@ func (l *List) check(update bool) {
 		// Sorted, so that lines which two branches add seldom meet.
 		text := head + strings.Join(slices.Sorted(maps.Keys(all)), "\n") + "\n"
 		err := os.MkdirAll(filepath.Dir(file), 0o755)
-		if err = errors.Join(err, os.WriteFile(file, []byte(text), 0o644)); err != nil {
-			l.t.Fatal(err)
-		}
+		must.Do(l.t, errors.Join(err, os.WriteFile(file, []byte(text), 0o644)))
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // Covers fails the test if the package in a directory has a struct with json tags that JSON has
@@ -78,9 +80,7 @@ func (l *List) inspect(dir string, visit func(ast.Node, token.Position)) {
 			continue
 		}
 		f, err := parser.ParseFile(set, path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		must.Do(l.t, err)
 		for n := range ast.Preorder(f) {
 			visit(n, set.Position(n.Pos()))
 		}

@@ -149,8 +149,12 @@ var testKits = []string{
 	"stream/streamtest", "internal/connector/plaintext/savedtest", "connect/connecttest",
 }
 
-// usesTestKits are the programs and examples that show faults.
-var usesTestKits = []string{"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop", "internal/bench"}
+// usesTestKits are the programs and examples that show faults, and kits that stand on others.
+var usesTestKits = []string{
+	"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop", "internal/bench",
+	"internal/testkit", "internal/checkpoint/checkpointtest", "internal/recovery/recoverytest",
+	"internal/transport/channeltest",
+}
 
 // Imports run downward only.
 func TestImportFloors(t *testing.T) {

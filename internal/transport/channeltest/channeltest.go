@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -267,7 +268,7 @@ func sameAlias(s *suite) {
 	s.wait(older, 2)
 	s.wait(newer, 1)
 	s.wait(third, 1)
-	s.must(older.Leave())
+	must.Do(s, older.Leave())
 	s.send(from, channel.Data, count3, []byte("3"))
 	s.wait(newer, 2)
 	s.wait(third, 2)
@@ -314,7 +315,7 @@ func leave(s *suite) {
 		s.send(from, channel.Data, count3, []byte("x"))
 	}
 	s.waitFor(to, 1)
-	s.must(to.Leave())
+	must.Do(s, to.Leave())
 	n := len(to.messages())
 	for range 100 {
 		s.send(from, channel.Data, count3, []byte("x"))
@@ -326,7 +327,7 @@ func leave(s *suite) {
 	if err := to.Send(channel.Data, split0, nil); !errors.Is(err, channel.ErrClosed) {
 		s.Errorf("send after leave: %v, want ErrClosed", err)
 	}
-	s.must(to.Leave())
+	must.Do(s, to.Leave())
 	again := s.join(t, count3)
 	s.send(from, channel.Data, count3, []byte("y"))
 	s.wait(again, 1)
@@ -339,8 +340,8 @@ func leave(s *suite) {
 func closing(s *suite) {
 	t, other := s.dial("askback", "wc"), s.dial("askback", "wc")
 	m, o := s.join(t, count3), s.join(other, split0)
-	s.must(t.Close())
-	s.must(t.Close())
+	must.Do(s, t.Close())
+	must.Do(s, t.Close())
 	s.send(o, channel.Data, count3, []byte("x"))
 	s.settle()
 	if n := len(m.messages()); n != 0 {
@@ -352,7 +353,7 @@ func closing(s *suite) {
 	if _, err := t.Join(split1, func(channel.Message) {}); !errors.Is(err, channel.ErrClosed) {
 		s.Errorf("join after close: %v, want ErrClosed", err)
 	}
-	s.must(m.Leave())
+	must.Do(s, m.Leave())
 }
 
 // Many goroutines may send, to tasks that answer from within deliver.
@@ -434,7 +435,7 @@ type member struct {
 func (s *suite) dial(prefix, topology string) channel.Transport {
 	s.Helper()
 	t, err := s.network.Dial(prefix, topology)
-	s.must(err)
+	must.Do(s, err)
 	s.Cleanup(func() {
 		if err := t.Close(); err != nil {
 			s.Errorf("close: %v", err)
@@ -447,7 +448,7 @@ func (s *suite) join(t channel.Transport, self msgid.Alias) *member {
 	s.Helper()
 	m := &member{self: self}
 	e, err := t.Join(self, m.hear)
-	s.must(err)
+	must.Do(s, err)
 	m.Endpoint = e
 	return m
 }
@@ -491,13 +492,6 @@ func (s *suite) pump() {
 	}
 	s.network.Pump()
 	runtime.Gosched()
-}
-
-func (s *suite) must(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
 }
 
 func (m *member) hear(msg channel.Message) {
