@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -66,7 +67,7 @@ func (k *keeper) finish(u *checkpoint.FileUpload) (err error) {
 func (k *keeper) store(size int) changelog.File {
 	k.t.Helper()
 	up := k.file(size)
-	wantError(k.t, k.finish(k.w.BeginFile(up)), nil)
+	must.Do(k.t, k.finish(k.w.BeginFile(up)))
 	return up.File
 }
 
@@ -75,7 +76,7 @@ func (k *keeper) commit(full bool, files ...changelog.File) {
 	k.t.Helper()
 	text, _ := json.Marshal(manifest{files, k.next})
 	mustUpload(k.t, k.w, full, string(text))
-	wantError(k.t, k.w.Purge(limited(k.t)), nil)
+	must.Do(k.t, k.w.Purge(limited(k.t)))
 }
 
 // fetch reads a file, and checks its sum.
@@ -89,6 +90,9 @@ func wantError(t testing.TB, err, want error) {
 		t.Fatalf("error %v, want %v", err, want)
 	}
 }
+
+// errorOf returns the error of a call with two results.
+func errorOf[V any](_ V, err error) error { return err }
 
 func wantFiles(t testing.TB, log checkpoint.Log, want ...changelog.File) {
 	t.Helper()
@@ -185,7 +189,7 @@ func fetchFaults(t *testing.T, s Subject) {
 	k := openKeeper(t, log, count3, small)
 	f := k.store(2000)
 	log.Log, log.Deaf = halting{s.Log}, 2
-	wantError(t, k.fetch(f), nil)
+	must.Do(t, k.fetch(f))
 
 	log.Log = s.Log
 	r, closed := io.Pipe()
@@ -214,13 +218,13 @@ func fileVanished(t *testing.T, s Subject) {
 	f := k.store(1)
 	u := k.w.BeginFile(k.file(500))
 	_, err := u.Step(limited(t))
-	wantError(t, err, nil)
+	must.Do(t, err)
 	s.Vanish()
 	wantError(t, k.finish(u), checkpoint.ErrGone)
-	wantError(t, s.Reopen(limited(t)), nil)
+	must.Do(t, s.Reopen(limited(t)))
 	wantError(t, k.finish(u), checkpoint.ErrWentBack)
 	wantError(t, k.fetch(f), checkpoint.ErrWentBack)
-	wantError(t, k.w.Rebegin(limited(t)), nil)
+	must.Do(t, k.w.Rebegin(limited(t)))
 	wantError(t, k.finish(u), checkpoint.ErrAbandoned)
 	wantFiles(t, s, k.store(500))
 }
@@ -249,7 +253,7 @@ func filesAfterRestarts(t *testing.T, s Subject) {
 		k := openKeeper(t, log, count3, small)
 		k.commit(true, first, k.store(1))
 		k.store(1)
-		wantError(t, k.fetch(first), nil)
+		must.Do(t, k.fetch(first))
 	}
 	if files, err := s.Files(limited(t), count3); err != nil || len(files) > 25 {
 		t.Fatalf("%d of 61 files are left: %v", len(files), err)
@@ -276,7 +280,7 @@ func orphans(t *testing.T, s Subject) {
 	fill := func() {
 		flaky.Fates = []Fate{Full}
 		wantError(t, k.w.Append(limited(t), nil), checkpoint.ErrFull)
-		wantError(t, k.w.Purge(limited(t)), nil)
+		must.Do(t, k.w.Purge(limited(t)))
 	}
 	fill()
 	wantFiles(t, s, a, b, orphan, own) // a power cut may let the first incarnation go on

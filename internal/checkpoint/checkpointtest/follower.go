@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -56,7 +57,7 @@ func follower(t *testing.T, s Subject) {
 
 	mustUpload(t, w, true, "c")
 	mustUpload(t, w, true, long("d"))
-	wantError(t, w.Purge(limited(t)), nil)
+	must.Do(t, w.Purge(limited(t)))
 	peek(true, 6, long("d"))
 
 	mustRecord(t, w, "2")

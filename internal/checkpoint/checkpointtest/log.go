@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -74,21 +75,13 @@ func compareAndSet(t *testing.T, s Subject) {
 	if second <= first {
 		t.Fatalf("positions %d, %d do not grow", first, second)
 	}
-	if _, err := s.Append(ctx, count3, first, []byte("x")); !errors.Is(err, checkpoint.ErrConflict) {
-		t.Fatalf("append expecting the last but one: %v, want ErrConflict", err)
-	}
+	wantError(t, errorOf(s.Append(ctx, count3, first, []byte("x"))), checkpoint.ErrConflict)
 	want(t, s, count3, 0, "a", "b")
 }
 
 func order(t *testing.T, s Subject) {
-	var at []checkpoint.Pos
-	var all []string
-	pos := checkpoint.Pos(0)
-	for i := range 20 {
-		all = append(all, fmt.Sprint(i))
-		pos = mustAppend(t, s, count3, pos, all[i])
-		at = append(at, pos)
-	}
+	all := numbers(20)
+	at := appendAll(t, s, all...)
 	for i := range at {
 		want(t, s, count3, at[i], all[i:]...)
 	}
@@ -97,8 +90,7 @@ func order(t *testing.T, s Subject) {
 }
 
 func stop(t *testing.T, s Subject) {
-	pos := mustAppend(t, s, count3, 0, "a")
-	mustAppend(t, s, count3, pos, "b")
+	appendAll(t, s, "a", "b")
 	for _, end := range []error{checkpoint.ErrStop, errors.New("enough")} {
 		seen := 0
 		err := s.Read(limited(t), count3, 0, checkpoint.End, func(checkpoint.Entry) error {
@@ -135,16 +127,15 @@ func ranges(t *testing.T, s Subject) {
 	for i, from := range at {
 		for k, to := range at {
 			got := ""
-			err := s.Read(limited(t), count3, from, to, func(e checkpoint.Entry) error {
+			for _, e := range entries(t, s, count3, from, to) {
 				got += string(e.Data)
-				return nil
-			})
+			}
 			want := ""
 			if i <= k {
 				want = "0123456789"[i : k+1]
 			}
-			if err != nil || got != want {
-				t.Fatalf("entries %d to %d: %q, %v; want %q", i, k, got, err, want)
+			if got != want {
+				t.Fatalf("entries %d to %d: %q, want %q", i, k, got, want)
 			}
 		}
 	}
@@ -163,12 +154,8 @@ func last(t *testing.T, s Subject) {
 }
 
 func purge(t *testing.T, s Subject) {
-	var at []checkpoint.Pos
-	pos := checkpoint.Pos(0)
-	for i := range 5 {
-		pos = mustAppend(t, s, count3, pos, fmt.Sprint(i))
-		at = append(at, pos)
-	}
+	at := appendAll(t, s, numbers(5)...)
+	pos := at[4]
 	for _, below := range []checkpoint.Pos{0, at[0], at[2], at[2], at[1]} {
 		if err := s.Purge(limited(t), count3, below); err != nil {
 			t.Fatalf("purge below %d: %v", below, err)
@@ -184,12 +171,9 @@ func purge(t *testing.T, s Subject) {
 func large(t *testing.T, s Subject) {
 	most := s.MaxEntry()
 	big := bytes.Repeat([]byte("0123456789abcdef"), most/16+1)[:most]
-	pos := mustAppend(t, s, count3, 0, string(big))
-	for range 3 {
-		pos = mustAppend(t, s, count3, pos, string(big))
-	}
-	pos = mustAppend(t, s, count3, pos, "") // the smallest
-	want(t, s, count3, 0, string(big), string(big), string(big), string(big), "")
+	all := append(slices.Repeat([]string{string(big)}, 4), "") // the largest, and the smallest
+	pos := appendAll(t, s, all...)[4]
+	want(t, s, count3, 0, all...)
 	if _, err := s.Append(limited(t), count3, pos, append(big, 'x')); !errors.Is(err, checkpoint.ErrTooLarge) {
 		t.Fatalf("append of %d bytes: %v, want ErrTooLarge", len(big)+1, err)
 	}
@@ -212,13 +196,8 @@ func many(t *testing.T, s Subject) {
 }
 
 func purgeWhileReading(t *testing.T, s Subject) {
-	pos := checkpoint.Pos(0)
 	body := string(bytes.Repeat([]byte("x"), 100<<10))
-	var at []checkpoint.Pos
-	for range 30 {
-		pos = mustAppend(t, s, count3, pos, body)
-		at = append(at, pos)
-	}
+	at := appendAll(t, s, slices.Repeat([]string{body}, 30)...)
 	var seen []checkpoint.Pos
 	err := s.Read(limited(t), count3, 0, checkpoint.End, func(e checkpoint.Entry) error {
 		if len(seen) == 3 {
@@ -235,10 +214,8 @@ func purgeWhileReading(t *testing.T, s Subject) {
 			t.Fatalf("positions %v do not grow", seen)
 		}
 	}
-	for i, p := range at[20:] {
-		if got := seen[max(len(seen)-10, 0):]; len(got) != 10 || got[i] != p {
-			t.Fatalf("read %v, want it to end in %v: entries that were not purged must be there", seen, at[20:])
-		}
+	if !slices.Equal(seen[max(len(seen)-10, 0):], at[20:]) {
+		t.Fatalf("read %v, want it to end in %v: entries that were not purged must be there", seen, at[20:])
 	}
 }
 
@@ -314,18 +291,10 @@ func vanished(t *testing.T, s Subject) {
 	pos := mustAppend(t, s, count3, 0, "a")
 	s.Vanish()
 	ctx := limited(t)
-	if _, err := s.Append(ctx, count3, pos, []byte("b")); !errors.Is(err, checkpoint.ErrGone) {
-		t.Fatalf("append: %v, want ErrGone", err)
-	}
-	if err := s.Read(ctx, count3, 0, checkpoint.End, func(checkpoint.Entry) error { return nil }); !errors.Is(err, checkpoint.ErrGone) {
-		t.Fatalf("read: %v, want ErrGone", err)
-	}
-	if err := s.Purge(ctx, count3, 1); !errors.Is(err, checkpoint.ErrGone) {
-		t.Fatalf("purge: %v, want ErrGone", err)
-	}
-	if _, err := s.Last(ctx, count3); !errors.Is(err, checkpoint.ErrGone) {
-		t.Fatalf("last: %v, want ErrGone", err)
-	}
+	wantError(t, errorOf(s.Append(ctx, count3, pos, []byte("b"))), checkpoint.ErrGone)
+	wantError(t, s.Read(ctx, count3, 0, checkpoint.End, func(checkpoint.Entry) error { return nil }), checkpoint.ErrGone)
+	wantError(t, s.Purge(ctx, count3, 1), checkpoint.ErrGone)
+	wantError(t, errorOf(s.Last(ctx, count3)), checkpoint.ErrGone)
 	for range 2 {
 		must.Do(t, s.Reopen(ctx))
 	}
@@ -344,28 +313,48 @@ func mustAppend(t testing.TB, l checkpoint.Log, alias msgid.Alias, expect checkp
 	return pos
 }
 
-// want checks the entries of alias at and after from.
-func want(t testing.TB, l checkpoint.Log, alias msgid.Alias, from checkpoint.Pos, want ...string) {
+// appendAll appends the first entries of count3, and returns their positions.
+func appendAll(t testing.TB, l checkpoint.Log, all ...string) (at []checkpoint.Pos) {
 	t.Helper()
-	var got []string
+	pos := checkpoint.Pos(0)
+	for _, data := range all {
+		pos = mustAppend(t, l, count3, pos, data)
+		at = append(at, pos)
+	}
+	return at
+}
+
+func numbers(n int) (all []string) {
+	for i := range n {
+		all = append(all, fmt.Sprint(i))
+	}
+	return all
+}
+
+// entries returns what the log holds between two positions, and checks that these grow.
+func entries(t testing.TB, l checkpoint.Log, alias msgid.Alias, from, to checkpoint.Pos) (all []checkpoint.Entry) {
+	t.Helper()
 	last := checkpoint.Pos(0)
-	err := l.Read(limited(t), alias, from, checkpoint.End, func(e checkpoint.Entry) error {
+	must.Do(t, l.Read(limited(t), alias, from, to, func(e checkpoint.Entry) error {
 		if e.Pos <= last || e.Pos < from {
 			t.Errorf("position %d after %d, from %d", e.Pos, last, from)
 		}
-		last = e.Pos
-		got = append(got, string(e.Data))
+		last, all = e.Pos, append(all, e)
 		return nil
-	})
-	if err != nil {
-		t.Fatalf("read %s from %d: %v", alias, from, err)
-	}
+	}))
+	return all
+}
+
+// want checks the entries of alias at and after from.
+func want(t testing.TB, l checkpoint.Log, alias msgid.Alias, from checkpoint.Pos, want ...string) {
+	t.Helper()
+	got := entries(t, l, alias, from, checkpoint.End)
 	if len(got) != len(want) {
 		t.Fatalf("read %s from %d: %d entries, want %d", alias, from, len(got), len(want))
 	}
-	for i := range got {
-		if got[i] != want[i] {
-			t.Fatalf("read %s from %d: entry %d is %.60q, want %.60q", alias, from, i, got[i], want[i])
+	for i, e := range got {
+		if string(e.Data) != want[i] {
+			t.Fatalf("read %s from %d: entry %d is %.60q, want %.60q", alias, from, i, e.Data, want[i])
 		}
 	}
 }

@@ -10,18 +10,6 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// entries returns what the log holds.
-func entries(t *testing.T, l checkpoint.Log) (all []checkpoint.Entry) {
-	t.Helper()
-	if err := l.Read(limited(t), count3, 0, checkpoint.End, func(e checkpoint.Entry) error {
-		all = append(all, e)
-		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
-	return all
-}
-
 // goBack takes the log back to the entries that it held earlier.
 func goBack(t *testing.T, s Subject, old []checkpoint.Entry) {
 	t.Helper()
@@ -33,9 +21,11 @@ func goBack(t *testing.T, s Subject, old []checkpoint.Entry) {
 	}
 }
 
-func mustRebegin(t *testing.T, w *checkpoint.Writer) {
+// wantRefusal demands that a restart is refused.
+func wantRefusal(t *testing.T, log checkpoint.Log) {
 	t.Helper()
-	must.Do(t, w.Rebegin(limited(t)))
+	_, _, err := checkpoint.Open(limited(t), log, count3, small)
+	wantError(t, err, checkpoint.ErrDamaged)
 }
 
 // A vanishing log vanishes once more before the n-th read.
@@ -83,23 +73,15 @@ func logVanished(t *testing.T, s Subject) {
 	mustRecord(t, w, "2")
 	up := w.Begin([][]byte{[]byte(long("b"))}, false)
 	s.Vanish()
-	if err := w.Append(limited(t), []byte("3")); !errors.Is(err, checkpoint.ErrGone) {
-		t.Fatalf("append: %v, want ErrGone", err)
-	}
-	mustRebegin(t, w)
+	wantError(t, w.Append(limited(t), []byte("3")), checkpoint.ErrGone)
+	must.Do(t, w.Rebegin(limited(t)))
 	if w.Incarnation() != 1 {
 		t.Fatalf("incarnation %d after Rebegin, want 1", w.Incarnation())
 	}
-	if _, err := up.Step(limited(t)); !errors.Is(err, checkpoint.ErrAbandoned) {
-		t.Fatalf("the upload continues: %v, want ErrAbandoned", err)
-	}
+	wantError(t, errorOf(up.Step(limited(t))), checkpoint.ErrAbandoned)
 	mustRecord(t, w, "3")
-	if _, err := w.Begin(nil, false).Step(limited(t)); !errors.Is(err, checkpoint.ErrNeedsFull) {
-		t.Fatalf("an increment: %v, want ErrNeedsFull", err)
-	}
-	if _, _, err := checkpoint.Open(limited(t), s.Log, count3, small); !errors.Is(err, checkpoint.ErrDamaged) {
-		t.Fatalf("a restart before the full snapshot: %v, want ErrDamaged", err)
-	}
+	wantError(t, errorOf(w.Begin(nil, false).Step(limited(t))), checkpoint.ErrNeedsFull)
+	wantRefusal(t, s.Log)
 	mustUpload(t, w, true, "c", "4")
 	mustRecord(t, w, "5")
 	_, h := mustOpen(t, s.Log)
@@ -117,7 +99,7 @@ func nothingLost(t *testing.T, s Subject) {
 	lose := func() {
 		t.Helper()
 		s.Vanish()
-		mustRebegin(t, w)
+		must.Do(t, w.Rebegin(limited(t)))
 	}
 	lose()
 	w, h := mustOpen(t, s.Log)
@@ -125,9 +107,7 @@ func nothingLost(t *testing.T, s Subject) {
 	mustRecord(t, w, "1")
 	for range 2 {
 		lose()
-		if _, _, err := checkpoint.Open(limited(t), s.Log, count3, small); !errors.Is(err, checkpoint.ErrDamaged) {
-			t.Fatalf("a restart without a record: %v, want ErrDamaged", err)
-		}
+		wantRefusal(t, s.Log)
 	}
 }
 
@@ -138,9 +118,9 @@ func strays(t *testing.T, s Subject) {
 	mustRecord(t, w, "1")
 	mustUpload(t, w, true, "a", "2")
 	mustRecord(t, w, "3")
-	old := entries(t, s.Log)
+	old := entries(t, s.Log, count3, 0, checkpoint.End)
 	s.Vanish()
-	mustRebegin(t, w)
+	must.Do(t, w.Rebegin(limited(t)))
 	mustUpload(t, w, true, "b", "4")
 	mustRecord(t, w, "5")
 	at := w.Last()
@@ -162,10 +142,10 @@ func hiddenBreak(t *testing.T, s Subject) {
 	s.needVanish(t)
 	w, _ := mustOpen(t, s.Log)
 	mustRecord(t, w, "1")
-	old := entries(t, s.Log)
+	old := entries(t, s.Log, count3, 0, checkpoint.End)
 	mustUpload(t, w, true, "a")
 	goBack(t, s, old)
-	mustRebegin(t, w)
+	must.Do(t, w.Rebegin(limited(t)))
 	begun := w.Last()
 	mustRecord(t, w, "2")
 	for _, byteAt := range []int{0, 5, 20, 1 << 30} {
@@ -185,16 +165,14 @@ func otherPast(t *testing.T, s Subject) {
 	s.needVanish(t)
 	paused, _ := mustOpen(t, s.Log)
 	mustRecord(t, paused, "1")
-	old := entries(t, s.Log)
+	old := entries(t, s.Log, count3, 0, checkpoint.End)
 	w, h := mustOpen(t, s.Log)
 	wantHistory(t, h, nil, []string{"1"})
 	goBack(t, s, old)
 	mustRecord(t, paused, "2 of another past")
-	mustRebegin(t, w)
+	must.Do(t, w.Rebegin(limited(t)))
 	mustRecord(t, w, "2")
-	if _, h, err := checkpoint.Open(limited(t), s.Log, count3, small); !errors.Is(err, checkpoint.ErrDamaged) {
-		t.Fatalf("a restart gives %+v, %v, want ErrDamaged", h, err)
-	}
+	wantRefusal(t, s.Log)
 	mustUpload(t, w, true, "a")
 	_, h = mustOpen(t, s.Log)
 	wantHistory(t, h, []string{"a"}, []string{"2"})

@@ -309,9 +309,7 @@ func zombie(t *testing.T, s Subject) {
 	old, _ := mustOpen(t, s.Log)
 	mustRecord(t, old, "1")
 	up := old.Begin([][]byte{[]byte(long("z"))}, true)
-	if _, err := up.Step(limited(t)); err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, errorOf(up.Step(limited(t))))
 	w, h := mustOpen(t, s.Log)
 	wantHistory(t, h, nil, []string{"1"})
 	for i := range 3 {
@@ -320,14 +318,10 @@ func zombie(t *testing.T, s Subject) {
 		if !errors.As(err, &fenced) || !errors.Is(err, checkpoint.ErrFenced) || fenced.By != 2 || fenced.Mine != 1 {
 			t.Fatalf("the zombie's append: %v", err)
 		}
-		if _, err := up.Step(limited(t)); !errors.Is(err, checkpoint.ErrFenced) {
-			t.Fatalf("the zombie's snapshot: %v", err)
-		}
+		wantError(t, errorOf(up.Step(limited(t))), checkpoint.ErrFenced)
 		mustRecord(t, w, fmt.Sprint(2+i))
 	}
-	if err := old.Rebegin(limited(t)); !errors.Is(err, checkpoint.ErrFenced) {
-		t.Fatalf("the zombie begins again: %v", err)
-	}
+	wantError(t, old.Rebegin(limited(t)), checkpoint.ErrFenced)
 	_, h = mustOpen(t, s.Log)
 	wantHistory(t, h, nil, []string{"1", "2", "3", "4"})
 }
@@ -339,24 +333,7 @@ func zombiePurged(t *testing.T, s Subject) {
 	w, _ := mustOpen(t, s.Log)
 	mustUpload(t, w, true, "a")
 	must.Do(t, s.Purge(limited(t), count3, w.Last()))
-	if err := old.Append(limited(t), []byte("z")); !errors.Is(err, checkpoint.ErrFenced) {
-		t.Fatalf("the zombie's append: %v, want ErrFenced", err)
-	}
-}
-
-// meddler is a log in which another writer appends just before each of the first appends.
-type meddler struct {
-	checkpoint.Log
-	meddle []func()
-}
-
-func (m *meddler) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.Pos, data []byte) (checkpoint.Pos, error) {
-	if len(m.meddle) > 0 {
-		f := m.meddle[0]
-		m.meddle = m.meddle[1:]
-		f()
-	}
-	return m.Log.Append(ctx, alias, expect, data)
+	wantError(t, old.Append(limited(t), []byte("z")), checkpoint.ErrFenced)
 }
 
 // beginAgainstRival: a writer that begins while others append or begin gets all that they have appended.
@@ -364,19 +341,22 @@ func beginAgainstRival(t *testing.T, s Subject) {
 	old, _ := mustOpen(t, s.Log)
 	mustRecord(t, old, "1")
 	var rival *checkpoint.Writer
-	m := &meddler{Log: s.Log, meddle: []func(){
+	meddle := []func(){ // one before each of the first appends
 		func() { mustRecord(t, old, "2") },
 		func() { rival, _ = mustOpen(t, s.Log) },
 		func() { mustRecord(t, rival, "3") },
-	}}
-	w, h := mustOpen(t, m)
+	}
+	w, h := mustOpen(t, &watched{Log: s.Log, before: func() {
+		if len(meddle) > 0 {
+			meddle[0]()
+			meddle = meddle[1:]
+		}
+	}})
 	wantHistory(t, h, nil, []string{"1", "2", "3"})
 	if w.Incarnation() != 3 {
 		t.Fatalf("incarnation %d, want 3: after the rival's", w.Incarnation())
 	}
-	if err := rival.Append(limited(t), nil); !errors.Is(err, checkpoint.ErrFenced) {
-		t.Fatalf("the rival's append: %v, want ErrFenced", err)
-	}
+	wantError(t, rival.Append(limited(t), nil), checkpoint.ErrFenced)
 }
 
 // torn: a snapshot without its commit record does not count.
@@ -395,21 +375,15 @@ func torn(t *testing.T, s Subject) {
 
 	w, _ = mustOpen(t, s.Log)
 	u = w.Begin([][]byte{[]byte(long("b"))}, true)
-	if _, err := u.Step(limited(t)); err != nil {
-		t.Fatal(err)
-	}
+	must.Do(t, errorOf(u.Step(limited(t))))
 	other := w.Begin([][]byte{[]byte("c")}, false)
-	if _, err := u.Step(limited(t)); !errors.Is(err, checkpoint.ErrAbandoned) {
-		t.Fatalf("step of an abandoned upload: %v", err)
-	}
+	wantError(t, errorOf(u.Step(limited(t))), checkpoint.ErrAbandoned)
 	mustFinish(t, w, other)
 	_, h = mustOpen(t, s.Log)
 	wantHistory(t, h, []string{"a", "c"}, []string{"2", "2", "2"})
 
 	fresh, _ := mustOpenAs(t, s.Log, msgid.Alias{Operator: "fresh"}, small)
-	if _, err := fresh.Begin(nil, false).Step(limited(t)); !errors.Is(err, checkpoint.ErrNeedsFull) {
-		t.Fatalf("an increment without a predecessor: %v, want ErrNeedsFull", err)
-	}
+	wantError(t, errorOf(fresh.Begin(nil, false).Step(limited(t))), checkpoint.ErrNeedsFull)
 }
 
 // damage flips a bit in, and hides, each record of a log in turn. A restart restores the same past without the record, or
@@ -516,7 +490,7 @@ func purgeRule(t *testing.T, s Subject) {
 	first := func(want checkpoint.Pos) {
 		t.Helper()
 		must.Do(t, w.Purge(limited(t)))
-		if got := entries(t, s)[0].Pos; got <= want-1 || got > want+1 && want != 0 {
+		if got := entries(t, s, count3, 0, checkpoint.End)[0].Pos; got <= want-1 || got > want+1 && want != 0 {
 			t.Fatalf("the log begins at %d, want just after %d", got, want-1)
 		}
 	}
@@ -588,7 +562,7 @@ func purgeAfterRestarts(t *testing.T, s Subject) {
 			synced = begins[n-4] // four incarnations are not safe
 		}
 		must.Do(t, w.Purge(limited(t)))
-		all := entries(t, s)
+		all := entries(t, s, count3, 0, checkpoint.End)
 		kept, oldest := len(all), all[0].Pos
 		if most := 9 * 8; kept > most {
 			t.Fatalf("after %d restarts the log has %d entries, want %d at most", n, kept, most)
@@ -629,12 +603,8 @@ func abandoned(t *testing.T, s Subject) {
 	mustRecord(t, w, "1", "2")
 	u := w.Begin(nil, true)
 	f.Fates, f.Deaf = []Fate{Lost}, 1
-	if _, err := u.Step(limited(t)); !errors.Is(err, checkpoint.ErrUnknown) {
-		t.Fatalf("the last step: %v, want ErrUnknown", err)
-	}
-	if _, err := w.Begin([][]byte{[]byte("i")}, false).Step(limited(t)); !errors.Is(err, checkpoint.ErrNeedsFull) {
-		t.Fatalf("an increment: %v, want ErrNeedsFull", err)
-	}
+	wantError(t, errorOf(u.Step(limited(t))), checkpoint.ErrUnknown)
+	wantError(t, errorOf(w.Begin([][]byte{[]byte("i")}, false).Step(limited(t))), checkpoint.ErrNeedsFull)
 	mustUpload(t, w, true, "b", "3")
 	_, h := mustOpen(t, f)
 	wantHistory(t, h, []string{"b"}, []string{"1", "2", "3"})
