@@ -1,7 +1,6 @@
 package recoverytest
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,10 +15,9 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/storytest"
 	"github.com/askback/askback/msgid"
 )
-
-var update = flag.Bool("update", false, "rewrite the lines of the stories in testdata that show the tasks' actions")
 
 // Stories are the scripts in a strategy's testdata, and how its worlds are made. README.md explains the language.
 type Stories struct {
@@ -37,27 +35,18 @@ type Stories struct {
 // above it, and is compared to the letter. After a deliberate change run the test with -update and read the difference:
 // commit only what you can explain.
 func (s Stories) Run(t *testing.T) {
-	for _, file := range scripts(t) {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-			text := read(t, file)
-			if !*update {
-				s.check(t, text)
-			} else if err := os.WriteFile(file, []byte(s.play(t, text)), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		})
-	}
+	storytest.Compare(t, func(t *testing.T, text string) string { return s.play(t, text) })
 }
 
 // ShowBugs demands that a story differs for each bug of a strategy that is planted: a rule that can be broken without a
 // difference in any story is not shown by any.
 func ShowBugs(t *testing.T, s Stories, bugs []recovery.Bug) {
-	files, strategy := scripts(t), s.Factory
+	files, strategy := storytest.Files(t), s.Factory
 	for _, bug := range bugs {
 		s.Factory = recovery.Planted(strategy, bug)
 		var noticed []string
 		for _, file := range files {
-			if text := read(t, file); !s.same(text) {
+			if text := read(file); !s.same(text) {
 				noticed = append(noticed, strings.TrimSuffix(filepath.Base(file), ".txt"))
 			}
 		}
@@ -80,14 +69,14 @@ func ShowRules(t *testing.T, doc string, patterns ...string) {
 		}
 		for _, file := range files {
 			if !strings.HasSuffix(file, "_test.go") && filepath.Base(file) != "bugs.go" && file != "doc.go" {
-				code.WriteString(read(t, file))
+				code.WriteString(read(file))
 			}
 		}
 	}
-	for _, file := range scripts(t) {
-		stories.WriteString(read(t, file))
+	for _, file := range storytest.Files(t) {
+		stories.WriteString(read(file))
 	}
-	rules := regexp.MustCompile(`(?m)^//   - ([A-Z]\d): `).FindAllStringSubmatch(read(t, doc), -1)
+	rules := regexp.MustCompile(`(?m)^//   - ([A-Z]\d): `).FindAllStringSubmatch(read(doc), -1)
 	if len(rules) == 0 {
 		t.Fatalf("%s defines no rules", doc)
 	}
@@ -102,21 +91,7 @@ func ShowRules(t *testing.T, doc string, patterns ...string) {
 	}
 }
 
-func scripts(t *testing.T) []string {
-	t.Helper()
-	files, err := filepath.Glob("testdata/*.txt")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no stories in testdata: %v", err)
-	}
-	return files
-}
-
-func read(t *testing.T, file string) string {
-	t.Helper()
-	b, err := os.ReadFile(file)
-	must.Do(t, err)
-	return string(b)
-}
+func read(file string) string { return string(must.Get(os.ReadFile(file))) }
 
 // check fails the test if the actions of a story's tasks differ from its text, or an expectation in it fails.
 func (s Stories) check(t testing.TB, text string) {

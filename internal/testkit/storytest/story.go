@@ -23,22 +23,32 @@ type Site func(verb string, args []string) []string
 // with -update and read the difference: commit only what you can explain.
 func Run(t *testing.T, begin func(t *testing.T) Site) {
 	t.Helper()
+	Compare(t, func(t *testing.T, text string) string { return play(begin(t), text) })
+}
+
+// Compare is Run for a caller that plays a whole story, and returns it with what happens in it.
+func Compare(t *testing.T, play func(t *testing.T, text string) string) {
+	t.Helper()
+	for _, file := range Files(t) {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
+			text := string(must.Get(os.ReadFile(file)))
+			if got := play(t, text); *update {
+				must.Do(t, os.WriteFile(file, []byte(got), 0o644))
+			} else if got != text {
+				t.Errorf("%s: %s", file, difference(got, text))
+			}
+		})
+	}
+}
+
+// Files returns those of the stories. There must be some.
+func Files(t *testing.T) []string {
+	t.Helper()
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no stories in testdata: %v", err)
 	}
-	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-			text, err := os.ReadFile(file)
-			must.Do(t, err)
-			got := play(begin(t), string(text))
-			if *update {
-				must.Do(t, os.WriteFile(file, []byte(got), 0o644))
-			} else if got != string(text) {
-				t.Errorf("%s: %s", file, difference(got, string(text)))
-			}
-		})
-	}
+	return files
 }
 
 // play returns a story with what happens in it.
