@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -23,20 +22,6 @@ func (w *World) move(t *topology.Task, cfg *task.Config) {
 
 // LocalUnrecorded (D1): which targets are local is not recorded.
 const LocalUnrecorded Bug = "local_unrecorded"
-
-// A forgetful machine does not record one kind of determinant: bugs LocalUnrecorded and IdleUnrecorded.
-type forgetful struct {
-	recovery.Machine
-	kind recovery.Determinant
-}
-
-func (m forgetful) Step(ev recovery.Event, do *recovery.Actions) {
-	if ev.Kind == recovery.DeterminantRequested && ev.Determinant == m.kind {
-		do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: ev.Value})
-		return
-	}
-	m.Machine.Step(ev, do)
-}
 
 // follow returns the target of a tuple that was dealt out by place. The oracle does not know where tasks were at that time,
 // but each tuple must be the next one in exactly one target's history.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -23,15 +22,6 @@ const (
 
 // PartitionBugs lists them.
 var PartitionBugs = []Bug{AwayIdle, OneWatermark, AnchorIgnored, ClaimIgnored, ChecksumsLost, ShuffledEdges}
-
-// A drifting machine has bug AnchorIgnored.
-type drifting struct{ recovery.Machine }
-
-func (m drifting) Step(ev recovery.Event, do *recovery.Actions) {
-	if ev.Kind != recovery.Anchor {
-		m.Machine.Step(ev, do)
-	}
-}
 
 // justified reports whether a task is right to refuse, for a reason that only these shapes have.
 func (k *partitioned) justified(t *topology.Task, err error) bool {

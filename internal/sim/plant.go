@@ -35,27 +35,55 @@ const (
 // CoreBugs lists them.
 var CoreBugs = []Bug{TimerUnrecorded, WideWindow, OldEra, ReleaseEarly, TimidRestore}
 
-// A careless machine has bug TimerUnrecorded.
-type careless struct {
+// A hooked machine has a bug planted around it, or is watched. Either function may be nil.
+type hooked struct {
 	recovery.Machine
-	execute bool // the present call is one of Execute
+	intercept func(recovery.Event, *recovery.Actions) bool // true: the machine does not get the event
+	observe   func(*recovery.Action)                       // may change an action of the machine
 }
 
-func (m *careless) Step(ev recovery.Event, do *recovery.Actions) {
-	if ev.Kind == recovery.DeterminantRequested && !m.execute && ev.Determinant != recovery.DeterminantLocal {
-		do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: ev.Value})
+func (m *hooked) Step(ev recovery.Event, do *recovery.Actions) {
+	if m.intercept != nil && m.intercept(ev, do) {
 		return
 	}
 	n := len(do.List)
 	m.Machine.Step(ev, do)
-	for _, a := range do.List[n:] {
+	for ; m.observe != nil && n < len(do.List); n++ {
+		m.observe(&do.List[n])
+	}
+}
+
+// onDeliver returns a machine that calls f with each of its deliveries.
+func onDeliver(m recovery.Machine, f func(*recovery.Action)) recovery.Machine {
+	return &hooked{Machine: m, observe: func(a *recovery.Action) {
+		if a.Kind == recovery.Deliver {
+			f(a)
+		}
+	}}
+}
+
+// forgetful returns a machine that does not record some determinants.
+func forgetful(m recovery.Machine, forgets func(recovery.Determinant) bool) *hooked {
+	return &hooked{Machine: m, intercept: func(ev recovery.Event, do *recovery.Actions) bool {
+		if ev.Kind != recovery.DeterminantRequested || !forgets(ev.Determinant) {
+			return false
+		}
+		do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: ev.Value})
+		return true
+	}}
+}
+
+// careless returns a machine with bug TimerUnrecorded.
+func careless(m recovery.Machine) recovery.Machine {
+	execute := false // the present call is one of Execute
+	h := forgetful(m, func(d recovery.Determinant) bool { return !execute && d != recovery.DeterminantLocal })
+	h.observe = func(a *recovery.Action) {
 		switch a.Kind {
-		case recovery.Deliver:
-			m.execute = true
-		case recovery.RunTimer, recovery.Finish:
-			m.execute = false
+		case recovery.Deliver, recovery.RunTimer, recovery.Finish:
+			execute = a.Kind == recovery.Deliver
 		}
 	}
+	return h
 }
 
 // forgetLost sets the counts of tuples given up to 0 in the snapshots that a task is restored from.
@@ -78,30 +106,16 @@ func (w *World) witnessed(in *instance, f recovery.Factory) recovery.Factory {
 		if _, ok := m.(tracking.Machine); ok || err != nil {
 			return m, err // it records no outcome
 		}
-		return witness{m, in}, nil
+		return onDeliver(m, in.witness), nil
 	}
 }
 
-type witness struct {
-	recovery.Machine
-	in *instance
-}
-
-func (m witness) Step(ev recovery.Event, do *recovery.Actions) {
-	n := len(do.List)
-	m.Machine.Step(ev, do)
-	w := m.in.w
-	for i := range do.List[n:] {
-		a := &do.List[n+i]
-		if a.Kind != recovery.Deliver {
-			continue
-		}
-		for k := range a.GivenUp {
-			g := &a.GivenUp[k]
-			w.recorded[msgid.ID{Channel: m.in.task.In[a.Input].ID, Seq: g.Seq}] = g.Reason
-			if w.scenario.Bug == ReasonReplayed {
-				g.Reason = fmt.Sprintf("%s, incarnation %d", g.Reason, m.in.inc)
-			}
+func (in *instance) witness(a *recovery.Action) {
+	for k := range a.GivenUp {
+		g := &a.GivenUp[k]
+		in.w.recorded[msgid.ID{Channel: in.task.In[a.Input].ID, Seq: g.Seq}] = g.Reason
+		if in.w.scenario.Bug == ReasonReplayed {
+			g.Reason = fmt.Sprintf("%s, incarnation %d", g.Reason, in.inc)
 		}
 	}
 }

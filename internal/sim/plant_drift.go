@@ -11,9 +11,8 @@ import (
 // gets its tuples from the same task.
 const DriftDeadlock Bug = "drift_deadlock"
 
-// A stubborn machine has bug DriftDeadlock.
+// A stubborn aligns the inputs of a machine with bug DriftDeadlock.
 type stubborn struct {
-	recovery.Machine
 	drift int64
 	at    []int64 // by input: its last watermark
 }
@@ -24,23 +23,12 @@ func (w *World) stubborn(cfg recovery.Config, h recovery.History) (recovery.Mach
 		cfg.Held = m.held
 	}
 	inner, err := w.strategy.New(cfg, h)
-	m.Machine = inner
-	return m, err
+	return onDeliver(inner, m.deliver), err
 }
 
 func (m *stubborn) held(in int) bool {
 	least := slices.Min(m.at)
 	return least != none && m.at[in] != ended && m.at[in] > least+m.drift
-}
-
-func (m *stubborn) Step(ev recovery.Event, do *recovery.Actions) {
-	n := len(do.List)
-	m.Machine.Step(ev, do)
-	for i := range do.List[n:] {
-		if a := &do.List[n+i]; a.Kind == recovery.Deliver {
-			m.deliver(a)
-		}
-	}
 }
 
 // deliver takes note of the watermarks in a frame.

@@ -10,7 +10,6 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -224,19 +223,7 @@ func holderIdle(old []byte) []byte {
 	return b
 }
 
-// A hasty machine delivers each watermark before the tuple that it follows.
-type hasty struct{ recovery.Machine }
-
-func (m hasty) Step(ev recovery.Event, do *recovery.Actions) {
-	n := len(do.List)
-	m.Machine.Step(ev, do)
-	for i := range do.List[n:] {
-		if a := &do.List[n+i]; a.Kind == recovery.Deliver {
-			a.Frame.Raw = hastened(a.Frame)
-		}
-	}
-}
-
+// hastened returns a frame with each watermark before the tuple that it follows.
 func hastened(f channel.Frame) []byte {
 	items := [][]byte{f.Raw[:channel.HeaderSize]}
 	var c tuple.Cursor

@@ -356,15 +356,15 @@ func (w *World) machine(cfg recovery.Config, h recovery.History) (recovery.Machi
 	m, err := recovery.Planted(w.strategy.New, bug)(cfg, h)
 	switch {
 	case bug == LocalUnrecorded:
-		m = forgetful{m, recovery.DeterminantLocal}
+		m = forgetful(m, func(d recovery.Determinant) bool { return d == recovery.DeterminantLocal })
 	case bug == IdleUnrecorded:
-		m = forgetful{m, recovery.DeterminantIdle}
+		m = forgetful(m, func(d recovery.Determinant) bool { return d == recovery.DeterminantIdle })
 	case bug == AnchorIgnored:
-		m = drifting{m}
+		m = &hooked{Machine: m, intercept: func(ev recovery.Event, _ *recovery.Actions) bool { return ev.Kind == recovery.Anchor }}
 	case bug == TimerUnrecorded:
-		m = &careless{Machine: m}
+		m = careless(m)
 	case bug == WatermarkEarly && h.Incarnation > 1:
-		m = hasty{m}
+		m = onDeliver(m, func(a *recovery.Action) { a.Frame.Raw = hastened(a.Frame) })
 	}
 	return m, err
 }
