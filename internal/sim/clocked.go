@@ -170,13 +170,8 @@ func (f *expiryFold) watermark(now int64, emit func(*stepOutput, value)) {
 
 // expire emits the keys whose time is over, in the order of their last values.
 func (f *expiryFold) expire(now int64, emit func(*stepOutput, value)) {
-	over := slices.Clone(f.keys)
-	slices.SortStableFunc(over, func(a, b expiring) int { return cmp.Compare(a.last, b.last) })
-	f.keys = slices.DeleteFunc(f.keys, func(e expiring) bool { return e.last+f.after <= now })
-	for _, e := range over {
-		if e.last+f.after <= now {
-			emit(f.step.main, e.value)
-		}
+	for _, e := range takeDue(&f.keys, now, func(e expiring) int64 { return e.last + f.after }) {
+		emit(f.step.main, e.value)
 	}
 }
 

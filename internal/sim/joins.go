@@ -278,13 +278,7 @@ func (f *enrichFold) take(v value, _ *draws, emit func(*stepOutput, value)) erro
 
 func (f *enrichFold) watermark(now int64, emit func(*stepOutput, value)) {
 	f.now = now
-	over := slices.Clone(f.waiting)
-	slices.SortStableFunc(over, func(a, b timedItem) int { return cmp.Compare(a.at, b.at) })
-	f.waiting = slices.DeleteFunc(f.waiting, func(i timedItem) bool { return i.at < now })
-	for _, i := range over {
-		if i.at >= now {
-			break
-		}
+	for _, i := range takeDue(&f.waiting, now, func(i timedItem) int64 { return i.at + 1 }) { // those before now
 		pair := value{at: i.at, joined: [2]*item{&i.item}}
 		best := int64(longAgo)
 		for n := range f.table {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/operator/lookup"
-	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -32,7 +31,11 @@ var lookupShapes = []Shape{
 func (k *typed) lookup(name string, in flow) flow {
 	in = in.through()
 	st := k.reader(name, itemValue, in)
-	st.fold = func(msgid.Alias) stepFold { return lookupFold{step: st} }
+	st.computes(func(v value, d *draws, out func(item)) error {
+		v.item.Value = d.of(luckMoment)() // the history has each answer
+		out(v.item)
+		return nil
+	})
 	return k.flowOf(st, stream.Lookup(in.read(), name, func(_ context.Context, v item) (item, error) {
 		if err := k.w.outage(); err != nil {
 			return item{}, err
@@ -43,18 +46,6 @@ func (k *typed) lookup(name string, in flow) flow {
 		v.Value = k.w.luck.Uint64()
 		return v, nil
 	}, stream.InFlight(1+k.rand.IntN(3)*k.rand.IntN(3))))
-}
-
-// A lookupFold takes each answer from the history.
-type lookupFold struct {
-	stateless
-	step *step
-}
-
-func (f lookupFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
-	v.item.Value = d.of(luckMoment)()
-	emit(f.step.main, value{item: v.item})
-	return nil
 }
 
 // Calls implements lookup.Operator. A call is done when serve says so.

@@ -88,28 +88,20 @@ func (stateless) tick(int64, *draws, func(*stepOutput, value)) {}
 func (stateless) finish(*draws, func(*stepOutput, value))      {}
 func (stateless) check(any) error                              { return nil }
 
-// A passFold is that of a step which was drawn.
-type passFold struct {
+// A funcFold is that of a step without state.
+type funcFold struct {
 	stateless
 	step *step
-	pass *pass
+	of   func(v value, d *draws, out func(item)) error
 }
 
-func (f passFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
-	f.pass.apply(v.item, func(v item) { emit(f.step.main, value{item: v}) })
-	return nil
+// computes gives a step such a fold.
+func (st *step) computes(of func(v value, d *draws, out func(item)) error) {
+	st.fold = func(msgid.Alias) stepFold { return funcFold{step: st, of: of} }
 }
 
-// A mapFold is that of a step which computes.
-type mapFold struct {
-	stateless
-	step *step
-	of   func(value) item
-}
-
-func (f mapFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
-	emit(f.step.main, value{item: f.of(v)})
-	return nil
+func (f funcFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
+	return f.of(v, d, func(v item) { emit(f.step.main, value{item: v}) })
 }
 
 // A logicFold is that of a step which runs a logic.

@@ -205,7 +205,10 @@ func (k *typed) keyed(name string, kind valueKind, tasks int, in flow) (*step, s
 func (k *typed) mapper(name string, kind valueKind, from []reading, of func(value) item) *step {
 	st := k.step(name, kind)
 	st.port(from)
-	st.fold = func(msgid.Alias) stepFold { return mapFold{step: st, of: of} }
+	st.computes(func(v value, _ *draws, out func(item)) error {
+		out(of(v))
+		return nil
+	})
 	return st
 }
 
@@ -322,7 +325,10 @@ func (f flow) add(p *pass) flow {
 	name := fmt.Sprintf("%s%d", p.name, k.added)
 	s := p.declare(k, f.s, name)
 	st := k.reader(name, itemValue, f)
-	st.fold = func(msgid.Alias) stepFold { return passFold{step: st, pass: p} }
+	st.computes(func(v value, _ *draws, out func(item)) error {
+		p.apply(v.item, out)
+		return nil
+	})
 	return k.flowOf(st, s)
 }
 

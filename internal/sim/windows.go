@@ -94,7 +94,9 @@ func hopping(size, every time.Duration) division {
 }
 
 func sessions(gap time.Duration) division {
-	return division{stream.Sessions(gap), func(st *step) stepFold { return &sessionFold{step: st, gap: int64(gap), now: none} }}
+	return division{stream.Sessions(gap), func(st *step) stepFold {
+		return &sessionFold{step: st, gap: int64(gap), now: none, closed: map[string]int64{}}
+	}}
 }
 
 // hops and gaps are the windows that a seed has: with slices of one length and of two, few of them and many.
@@ -153,22 +155,22 @@ func resulted(key string, start, end int64, n uint64) item {
 // punctual reads a stream on which nothing may come: results that are late for the windows behind them.
 func (k *typed) punctual(name string, in flow) {
 	st := k.reader(name, itemValue, in)
-	st.fold = func(msgid.Alias) stepFold { return punctualFold{step: st, idle: k.w.scenario.idleAfter() > 0} }
+	st.computes(func(v value, _ *draws, out func(item)) error {
+		if k.w.scenario.idleAfter() == 0 { // else a source that was idle may bring what is late by then
+			return fmt.Errorf("%s was emitted before its watermark, and came late", v.item.Root)
+		}
+		out(changed(v.item))
+		return nil
+	})
 	k.to(name+"_out", sink, k.flowOf(st, stream.Map(in.s, name, changed)))
 }
 
-type punctualFold struct {
-	stateless
-	step *step
-	idle bool // a source that was idle may bring what is late by then
-}
-
-func (f punctualFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
-	if !f.idle {
-		return fmt.Errorf("%s was emitted before its watermark, and came late", v.item.Root)
-	}
-	emit(f.step.main, value{item: changed(v.item)})
-	return nil
+// takeDue removes from a list what is due by now. It returns that by time, and else in its order.
+func takeDue[T any](list *[]T, now int64, at func(T) int64) []T {
+	due := slices.DeleteFunc(slices.Clone(*list), func(v T) bool { return at(v) > now })
+	*list = slices.DeleteFunc(*list, func(v T) bool { return at(v) <= now })
+	slices.SortStableFunc(due, func(a, b T) int { return cmp.Compare(at(a), at(b)) })
+	return due
 }
 
 // A windowFold keeps the sums of its windows as a list.
@@ -176,7 +178,12 @@ type windowFold struct {
 	stateless
 	step   *step
 	closed int64 // windows before it
-	open   []value
+	open   []*window
+}
+
+type window struct {
+	value
+	changed bool // since its last revision
 }
 
 func (f *windowFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
@@ -185,24 +192,19 @@ func (f *windowFold) take(v value, _ *draws, emit func(*stepOutput, value)) erro
 		emit(f.step.sides[0], v)
 		return nil
 	}
-	i := slices.IndexFunc(f.open, func(w value) bool { return w.start == start && w.key == key })
+	i := slices.IndexFunc(f.open, func(w *window) bool { return w.start == start && w.key == key })
 	if i < 0 {
 		i = len(f.open)
-		f.open = append(f.open, value{start: start, end: start + int64(itemWindow), key: key})
+		f.open = append(f.open, &window{value: value{start: start, end: start + int64(itemWindow), key: key}})
 	}
-	f.open[i].n = aggregated(f.open[i].n, v.item)
+	f.open[i].n, f.open[i].changed = aggregated(f.open[i].n, v.item), true
 	return nil
 }
 
 func (f *windowFold) watermark(at int64, emit func(*stepOutput, value)) {
 	f.closed = max(f.closed, floor(at, itemWindow))
-	over := slices.Clone(f.open)
-	slices.SortStableFunc(over, func(a, b value) int { return int(a.start - b.start) })
-	f.open = slices.DeleteFunc(f.open, func(w value) bool { return w.start < f.closed })
-	for _, w := range over {
-		if w.start < f.closed {
-			emit(f.step.main, w)
-		}
+	for _, w := range takeDue(&f.open, f.closed, func(w *window) int64 { return w.end }) {
+		emit(f.step.main, w.value)
 	}
 }
 
@@ -369,21 +371,9 @@ func (f *sessionFold) end() int64 {
 func (f *sessionFold) watermark(now int64, emit func(*stepOutput, value)) {
 	before := f.now
 	f.now = max(f.now, now) // after CloseIdle less may come
-	over := slices.Clone(f.open)
-	slices.SortStableFunc(over, func(a, b session) int { return cmp.Compare(a.last, b.last) })
-	f.open = slices.DeleteFunc(f.open, func(s session) bool { return s.last+f.gap <= now })
-	for _, s := range over {
-		if s.last+f.gap > now {
-			break
-		}
-		result := value{key: s.key, start: s.start, end: s.last + f.gap}
-		if f.closed == nil {
-			f.closed = make(map[string]int64)
-		}
+	for _, s := range takeDue(&f.open, now, func(s session) int64 { return s.last + f.gap }) {
+		result := value{key: s.key, start: s.start, end: s.last + f.gap, n: aggregatedAll(s.items)}
 		f.closed[s.key] = result.end
-		for _, i := range s.items {
-			result.n = aggregated(result.n, i)
-		}
 		emit(f.step.main, result)
 	}
 	for key, end := range f.closed { // it is forgotten a gap later, unless the key has an open session then
