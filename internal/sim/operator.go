@@ -63,30 +63,33 @@ type chance struct {
 	edit      func() uint64 // how the running program differs from the first; nil in a world without deploys
 }
 
-// A halfway output takes a few tuples only: those that a call emits before it fails.
-type halfway struct {
+// A filtered output changes the values of its tuples, or leaves tuples out.
+type filtered struct {
 	output
-	left *int
+	apply func(root string, value uint64) (_ uint64, kept bool)
 }
 
-func (h halfway) emit(root string, value uint64) {
-	if *h.left--; *h.left >= 0 {
-		h.output.emit(root, value)
+func (o filtered) emit(root string, value uint64) {
+	if v, kept := o.apply(root, value); kept {
+		o.output.emit(root, v)
 	}
 }
 
-func (h halfway) direct(root string, value uint64, target int) {
-	if *h.left--; *h.left >= 0 {
-		h.output.direct(root, value, target)
+func (o filtered) direct(root string, value uint64, target int) {
+	if v, kept := o.apply(root, value); kept {
+		o.output.direct(root, v, target)
 	}
 }
 
-func (h halfway) on(stream string) output { return halfway{h.output.on(stream), h.left} }
+func (o filtered) on(stream string) output { return filtered{o.output.on(stream), o.apply} }
 
 // failing returns the output of a call that will fail at some place between its first tuple and its end.
 func (w *World) failing(out output) output {
 	left := []int{1, 2, 3, 1 << 30}[w.luck.IntN(4)]
-	return halfway{out, &left}
+	return filtered{out, func(_ string, value uint64) (uint64, bool) {
+		left--
+		return value, left >= 0
+	}}
 }
 
 // A fold is the state of a logic.
@@ -149,9 +152,9 @@ func newOperator(w *World, l *logic) bolt.Bolt {
 	case l.commit:
 		return committing{snapshotting{o}}
 	case l.keyed && w.scenario.Seed%3 != 0:
-		return batching{finishing{o}}
+		return batching{o}
 	case l.keyed:
-		return finishing{o}
+		return o
 	default:
 		return snapshotting{o}
 	}
@@ -235,7 +238,7 @@ func (o *operator) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) e
 }
 
 // batching adds ExecuteFrame to an operator with keyed state.
-type batching struct{ finishing }
+type batching struct{ *operator }
 
 // ExecuteFrame implements bolt.FrameExecutor. Each incarnation cuts its batches in other places.
 func (b batching) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bolt.Emitter) (err error) {
@@ -324,8 +327,6 @@ func (f *fold) append(b []byte) []byte {
 
 // row returns the operator, whatever optional interfaces it has.
 func (o *operator) row() *operator { return o }
-
-type finishing struct{ *operator }
 
 // snapshotting is an operator whose state is stored whole.
 type snapshotting struct{ *operator }

@@ -32,27 +32,8 @@ func (e edit) of(out output) output {
 	if e == 0 {
 		return out
 	}
-	return edited{out, e}
+	return filtered{out, e.apply}
 }
-
-type edited struct {
-	output
-	edit edit
-}
-
-func (o edited) emit(root string, value uint64) {
-	if v, kept := o.edit.apply(root, value); kept {
-		o.output.emit(root, v)
-	}
-}
-
-func (o edited) direct(root string, value uint64, target int) {
-	if v, kept := o.edit.apply(root, value); kept {
-		o.output.direct(root, v, target)
-	}
-}
-
-func (o edited) on(stream string) output { return edited{o.output.on(stream), o.edit} }
 
 // run runs a logic for a tuple, as the running program has it.
 func (l *logic) run(f *fold, in input, out output) {
