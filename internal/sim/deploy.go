@@ -49,7 +49,10 @@ type standing struct {
 
 func standingOf(in *instance) *standing {
 	st := in.core.Status()
-	s := &standing{inputs: slices.Clone(st.Inputs), outputs: slices.Clone(st.Outputs), work: uint64(len(historyOf(in)))}
+	s := &standing{inputs: slices.Clone(st.Inputs), outputs: slices.Clone(st.Outputs)}
+	if o, ok := in.core.Operator().(journaling); ok {
+		s.work = uint64(o.moments())
+	}
 	if src := sourceOf(in); src != nil {
 		s.work = src.next
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/state"
 )
 
 // A history is all that an operator has met, in order. It is part of the operator's state, so it is restored with
@@ -59,6 +60,51 @@ func (h history) append(b []byte) []byte {
 func readHistory(d *recovery.Decoder) (h history) {
 	for n := d.Uvarint(); n > 0 && !d.Bad; n-- {
 		h = append(h, readMoment(d))
+	}
+	return h
+}
+
+// A journal keeps the history of an operator: in its keyed state, or else for its own snapshots.
+type journal struct {
+	past  history
+	keyed *state.Map[uint64, string] // in place of past
+}
+
+// A journaling operator has one.
+type journaling interface {
+	history() history
+	moments() int
+}
+
+// meet appends to the history.
+func (j *journal) meet(m moment) {
+	if j.keyed == nil {
+		j.past = append(j.past, m)
+	} else {
+		j.keyed.Put(uint64(j.keyed.Len()), string(m.append(nil)))
+	}
+}
+
+// moments returns the length of the history, without decoding it.
+func (j *journal) moments() int {
+	if j.keyed == nil {
+		return len(j.past)
+	}
+	return j.keyed.Len()
+}
+
+// history returns all that the operator has met. A keyed one must have kept its keys and their order.
+func (j *journal) history() history {
+	if j.keyed == nil {
+		return j.past
+	}
+	h := make(history, 0, j.keyed.Len())
+	for _, text := range j.keyed.All() {
+		var m moment // of no kind, which the oracle refuses
+		if byKey, _ := j.keyed.Get(uint64(len(h))); byKey == text {
+			m = readMoment(recovery.Decode([]byte(text)))
+		}
+		h = append(h, m)
 	}
 	return h
 }

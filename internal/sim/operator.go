@@ -138,8 +138,8 @@ type operator struct {
 	plan  *topology.Task
 	edit  edit
 
+	journal
 	fold fold
-	past history
 	maps *maps // if keyed
 
 	staging staging // if it commits
@@ -171,19 +171,13 @@ func (o *operator) Prepare(ctx bolt.Context) error {
 		o.fold.keys = &list{}
 		return nil
 	}
-	var err error
-	o.maps, err = openMaps(ctx)
+	var errs [3]error
+	o.maps = new(maps)
+	o.maps.counts, errs[0] = state.Open[string, uint64](ctx, "counts")
+	o.maps.folded, errs[1] = state.Open[string, uint64](ctx, "folded")
+	o.keyed, errs[2] = state.Open[uint64, string](ctx, "past")
 	o.fold.keys = o.maps
-	return err
-}
-
-// meet appends to the history.
-func (o *operator) meet(m moment) {
-	if o.maps != nil {
-		o.maps.meet(m)
-	} else {
-		o.past = append(o.past, m)
-	}
+	return errors.Join(errs[:]...)
 }
 
 // begin loads the fold from the keyed state, and save stores it there.
@@ -305,14 +299,10 @@ func (o *operator) Finish(_ context.Context, out bolt.Emitter) error {
 	return nil
 }
 
-// state returns the history and the encoded fold.
-func (o *operator) state() (history, []byte) {
-	past := o.past
-	if o.maps != nil {
-		past = o.maps.history()
-	}
+// state returns the encoded fold.
+func (o *operator) state() []byte {
 	o.begin()
-	return past, o.fold.append(nil)
+	return o.fold.append(nil)
 }
 
 func (f *fold) append(b []byte) []byte {
@@ -390,20 +380,10 @@ func (l *list) all(yield func(string, uint64)) {
 	}
 }
 
-// maps is a table, and a history, in keyed state.
+// maps is a table, and the rest of a fold, in keyed state.
 type maps struct {
 	counts *state.Map[string, uint64]
 	folded *state.Map[string, uint64]
-	past   *state.Map[uint64, string]
-}
-
-func openMaps(ctx bolt.Context) (*maps, error) {
-	var m maps
-	var errs [3]error
-	m.counts, errs[0] = state.Open[string, uint64](ctx, "counts")
-	m.folded, errs[1] = state.Open[string, uint64](ctx, "folded")
-	m.past, errs[2] = state.Open[uint64, string](ctx, "past")
-	return &m, errors.Join(errs[:]...)
 }
 
 func (m *maps) add(key string, n uint64) uint64 {
@@ -427,16 +407,6 @@ func (m *maps) set(key string, v uint64) {
 	if m.get(key) != v {
 		m.folded.Put(key, v)
 	}
-}
-
-func (m *maps) meet(x moment) { m.past.Put(uint64(m.past.Len()), string(x.append(nil))) }
-
-func (m *maps) history() (h history) {
-	for i := range m.past.Len() {
-		s, _ := m.past.Get(uint64(i))
-		h = append(h, readMoment(recovery.Decode([]byte(s))))
-	}
-	return h
 }
 
 // source is the spout of one task: it emits its roots in order, each with a value that follows from its number.

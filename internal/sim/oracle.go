@@ -105,8 +105,7 @@ func (w *World) consumed() map[string]int {
 			if !s.task.Sink() {
 				continue
 			}
-			past, _ := o.row().state()
-			for _, m := range past {
+			for _, m := range o.row().history() {
 				if m.kind == tupleMoment {
 					count[rootIn(m.data)]++
 				}
@@ -128,14 +127,11 @@ func rootIn(encoded []byte) string {
 }
 
 // historyOf returns the history of the bolt of an instance.
-func historyOf(in *instance) (past history) {
-	switch o := in.core.Operator().(type) {
-	case recording:
-		return o.recorded().history()
-	case interface{ row() *operator }:
-		past, _ = o.row().state()
+func historyOf(in *instance) history {
+	if o, ok := in.core.Operator().(journaling); ok {
+		return o.history()
 	}
-	return past
+	return nil
 }
 
 // A folder folds the history of a bolt again.
@@ -331,7 +327,7 @@ func (f *rowFold) finish() error {
 
 func (f *rowFold) check(in *instance, past history) error {
 	o := in.core.Operator().(interface{ row() *operator }).row()
-	_, state := o.state()
+	state := o.state()
 	if want := f.fold.append(nil); !bytes.Equal(want, state) {
 		return fmt.Errorf("its state is %x, the fold of its history gives %x", state, want)
 	}

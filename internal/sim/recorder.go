@@ -28,11 +28,11 @@ type recorder struct {
 	plan  *topology.Task
 	edit  edit
 
-	id   msgid.ID // of the running call
-	call history  // of the running call: it counts when the call has succeeded
-	past history
-	maps *state.Map[uint64, string] // the past, of an operator that has no state of its own form
-	held []time.Time                // of bug WatermarkLate
+	journal // keyed if the operator has no state of its own form
+
+	id   msgid.ID    // of the running call
+	call history     // of the running call: it counts when the call has succeeded
+	held []time.Time // of bug WatermarkLate
 
 	slow    []func()       // of a Lookup: each makes a call done
 	answers []*lookup.Call // for its next tuple
@@ -62,12 +62,12 @@ func (r *recorder) Prepare(ctx bolt.Context) (err error) {
 	r.alias = ctx.Task().Alias
 	r.plan = r.k.w.plan.Task(r.alias)
 	if _, whole := r.inner.(bolt.Snapshotter); !whole {
-		if r.maps, err = state.Open[uint64, string](ctx, "recorded"); err != nil {
+		if r.keyed, err = state.Open[uint64, string](ctx, "recorded"); err != nil {
 			return err
 		}
 	}
 	own := &recordedContext{Context: ctx, r: r}
-	if r.k.w.scenario.Bug == StateApart && r.maps == nil {
+	if r.k.w.scenario.Bug == StateApart && r.keyed == nil {
 		own.apart = state.NewStore()
 	}
 	if b, ok := r.inner.(bolt.Preparer); ok {
@@ -95,17 +95,6 @@ var (
 	_ contract.Task    = (*recordedContext)(nil)
 )
 
-// history returns the items that the operator has consumed.
-func (r *recorder) history() (h history) {
-	if r.maps == nil {
-		return r.past
-	}
-	for _, text := range r.maps.All() {
-		h = append(h, readMoment(recovery.Decode([]byte(text))))
-	}
-	return h
-}
-
 // run runs a call of the operator that begins with a moment.
 func (r *recorder) run(m moment, f func() error) error {
 	before := r.k.running
@@ -116,11 +105,7 @@ func (r *recorder) run(m moment, f func() error) error {
 		return err
 	}
 	for _, m := range r.call {
-		if r.maps == nil {
-			r.past = append(r.past, m)
-		} else {
-			r.maps.Put(uint64(r.maps.Len()), string(m.append(nil)))
-		}
+		r.meet(m)
 	}
 	return nil
 }

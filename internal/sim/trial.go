@@ -142,6 +142,9 @@ func (w *World) writes(in *instance) {
 
 // judgeEdits checks that no state at the end has come of a program that diverged.
 func (w *World) judgeEdits() {
+	if len(w.deploy.rejected) == 0 {
+		return
+	}
 	for _, s := range w.slots {
 		var all []edit
 		for _, m := range historyOf(s.current) {
