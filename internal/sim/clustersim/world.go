@@ -1,11 +1,11 @@
 package clustersim
 
 import (
-	"container/heap"
 	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -18,8 +18,7 @@ type World struct {
 	scenario Scenario
 	rand     *rand.Rand
 	now      time.Duration // since the world began
-	events   events
-	made     uint64 // events, which orders those of one moment
+	events   []event       // the next one last
 	links    map[[2]*node]time.Duration
 
 	bucket   *bucket
@@ -41,25 +40,8 @@ type World struct {
 
 // An event is something that happens at a moment.
 type event struct {
-	at   time.Duration
-	made uint64
-	do   func()
-}
-
-type events []event
-
-func (e events) Len() int { return len(e) }
-func (e events) Less(i, j int) bool {
-	return e[i].at < e[j].at || e[i].at == e[j].at && e[i].made < e[j].made
-}
-func (e events) Swap(i, j int) { e[i], e[j] = e[j], e[i] }
-func (e *events) Push(x any)   { *e = append(*e, x.(event)) }
-func (e *events) Pop() any {
-	old := *e
-	last := old[len(old)-1]
-	old[len(old)-1] = event{}
-	*e = old[:len(old)-1]
-	return last
+	at time.Duration
+	do func()
 }
 
 // newWorld makes the world of a scenario.
@@ -86,16 +68,19 @@ func newWorld(s Scenario) (*World, error) {
 	return w, nil
 }
 
-// at has something happen after a while.
+// at has something happen after a while, and after all that was planned for the same moment. Most
+// events are due soon, so few others move: that costs less than a heap.
 func (w *World) at(after time.Duration, do func()) {
-	w.made++
-	heap.Push(&w.events, event{w.now + max(after, 0), w.made, do})
+	e := event{w.now + max(after, 0), do}
+	i := sort.Search(len(w.events), func(i int) bool { return w.events[i].at <= e.at })
+	w.events = slices.Insert(w.events, i, e)
 }
 
 // until lets events happen up to a moment, or until the run is over.
 func (w *World) until(end time.Duration) {
-	for len(w.events) > 0 && w.events[0].at <= end && !w.result.over() {
-		e := heap.Pop(&w.events).(event)
+	for len(w.events) > 0 && w.events[len(w.events)-1].at <= end && !w.result.over() {
+		e := w.events[len(w.events)-1]
+		w.events = w.events[:len(w.events)-1]
 		w.now = e.at
 		w.result.Steps++
 		e.do()
@@ -231,6 +216,8 @@ func (w *World) arrive(to *node, do func()) {
 // requestTimeout is how long one request to the bucket or a log may take.
 const requestTimeout = time.Second
 
+var errNoAnswer = fmt.Errorf("%w: %w", cluster.ErrUnknown, context.DeadlineExceeded)
+
 // call makes a request to NATS: the server does something, and answers. Without an answer in time the outcome is
 // cluster.ErrUnknown. Done is called once.
 func call[A any](p *proc, deadline time.Duration, do func() (A, error), done func(A, error)) {
@@ -252,7 +239,7 @@ func ask[A any](p *proc, deadline time.Duration, leader bool, do func() (A, erro
 	}
 	p.after(limit, func() {
 		var none A
-		finish(none, fmt.Errorf("%w: %w", cluster.ErrUnknown, context.DeadlineExceeded))
+		finish(none, errNoAnswer)
 	})
 	w.send(p.node, nil, func() {
 		if leader && w.bucket.away() {
@@ -312,17 +299,15 @@ type waiting struct {
 func (p *proc) entryOf(life uint64, do func()) func() { return p.gate(life, false, do) }
 
 func (p *proc) gate(life uint64, timer bool, do func()) func() {
-	var enter func()
-	enter = func() {
+	return func() {
 		switch {
 		case !p.alive || p.life != life:
 		case p.paused:
-			p.backlog = append(p.backlog, waiting{enter, timer})
+			p.backlog = append(p.backlog, waiting{p.gate(life, timer, do), timer})
 		default:
 			do()
 		}
 	}
-	return enter
 }
 
 // after has the process do something after a while.
