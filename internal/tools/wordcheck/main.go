@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
@@ -283,7 +284,7 @@ func input(s *settings) (lines, error) {
 		}
 		source = files.Lines(root).Match("**/*.go")
 	}
-	return lines{source.Cut(64<<10, cutBetweenWords).MaxPiece(piece), s.passes, s.rate}, nil
+	return lines{source.Cut(64<<10, words.Cut).MaxPiece(piece), s.passes, s.rate}, nil
 }
 
 // ordinal returns "1st", "2nd", "3rd", "4th" …

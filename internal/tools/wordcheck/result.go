@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/stream"
 )
@@ -33,15 +32,4 @@ func (p *newest) New() stream.Writer[Total] {
 	r := &result{}
 	p.Store(r)
 	return r
-}
-
-// cutBetweenWords returns the length of the longest prefix of b that does not end within a word: where a line of many
-// megabytes may be cut.
-func cutBetweenWords(b []byte) int {
-	for n := len(b); n > 0; n-- {
-		if !words.Is(b[n-1]) {
-			return n
-		}
-	}
-	return 0
 }

@@ -11,6 +11,16 @@ import (
 // Is reports whether words may hold c.
 func Is(c byte) bool { return classify(uint64(c)) != 0 }
 
+// Cut returns the length of the longest prefix of b that does not end within a word: where a line
+// of many megabytes may be cut.
+func Cut(b []byte) int {
+	n := len(b)
+	for n > 0 && Is(b[n-1]) {
+		n--
+	}
+	return n
+}
+
 // Of returns the words of a line, as views of it.
 //
 // It looks at 64 bytes at a time: one bit for each is set if it belongs to a word, and words begin and end where

@@ -42,7 +42,7 @@ func main() {
 	flag.Parse()
 	// The steps are those of examples/wordcount on a cluster.
 	t := stream.New("counter")
-	lines := stream.From(t, "lines", source{files.Lines(flag.Args()...).Cut(64<<10, betweenWords)}).Parallel(1)
+	lines := stream.From(t, "lines", source{files.Lines(flag.Args()...).Cut(64<<10, words.Cut)}).Parallel(1)
 	text := stream.Map(lines, "text", func(l files.Line) []byte { return l.Text })
 	if *step != "" {
 		text = stream.Map(text, *step, func(line []byte) []byte {
@@ -62,15 +62,6 @@ func main() {
 	askback.RunIfWorker(t)
 	fmt.Fprintln(os.Stderr, "counter: it is for clusters only")
 	os.Exit(2)
-}
-
-// betweenWords returns where a long line may be cut.
-func betweenWords(b []byte) int {
-	n := len(b)
-	for n > 0 && words.Is(b[n-1]) {
-		n--
-	}
-	return n
 }
 
 type source struct{ files stream.Source[files.Line] }
