@@ -61,7 +61,7 @@ func (s suite) clean(t *testing.T) {
 	w := s.world(t, "a>b")
 	s.start(w)
 	w.Emit("a", 1)
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	w.rest()
 	if !w.Status("a").Clean || !w.Status("b").Clean {

@@ -212,27 +212,34 @@ func (s *script) perform(verb string, args []string) {
 		for _, task := range args {
 			map[string]func(string){
 				"crash": w.Crash, "restart": w.Restart, "pause": w.Pause, "resume": w.Resume,
-				"stick": w.Stick, "unstick": w.Unstick, "timer": w.Timer, "upload": w.Upload, "drain": w.Drain, "pass": w.Pass,
+				"stick": w.Stick, "unstick": w.Unstick, "timer": w.Timer,
+				"upload": func(task string) { w.writer(task, func(x *instance) bool { return x.uploading != nil }).uploaded() },
+				"drain":  func(task string) { w.running(task).tell(recovery.Event{Kind: recovery.Drain, Value: 1}) },
+				"pass":   func(task string) { w.running(task).tell(recovery.Event{Kind: recovery.Passed}) },
 			}[verb](task)
 		}
 	case "pace":
-		w.Pace(arg(0), recovery.Pace{Append: recovery.Tick(s.number(arg(1))), Pressed: slices.Contains(args, "pressed"), Costly: slices.Contains(args, "costly")})
+		x := w.running(arg(0))
+		x.pace = recovery.Pace{Append: recovery.Tick(s.number(arg(1))), Pressed: slices.Contains(args, "pressed"), Costly: slices.Contains(args, "costly")}
+		x.tick()
 	case "append":
-		w.Append(arg(0), arg(1) != "unanswered")
+		w.writer(arg(0), func(x *instance) bool { return x.appending != nil }).appended(arg(1) != "unanswered")
 	case "forget":
 		w.Forget(arg(0), s.number(arg(1)))
 	case "lose-log":
 		w.LoseLog(arg(0))
 	case "trial":
-		w.Trial(uint64(s.number(arg(0))))
+		w.settings.Trial = uint64(s.number(arg(0)))
 	case "change":
-		w.Change(arg(0), args[1:]...)
+		w.task(arg(0)).without = args[1:]
 	case "written":
-		w.Written(arg(0), s.number(arg(1)))
+		w.running(arg(0)).tell(recovery.Event{Kind: recovery.Written, Value: uint64(s.number(arg(1)))})
 	case "answer":
-		w.Answer(arg(0), s.number(arg(1)))
+		x := w.running(arg(0))
+		x.answered = msgid.Seq(s.number(arg(1)))
+		x.work()
 	case "poison":
-		w.Poison(arg(0), arg(1))
+		w.task(arg(0)).op.Poison = arg(1)
 	case "tick":
 		w.Tick(recovery.Tick(s.number(arg(0))))
 	case "settle":
@@ -302,7 +309,7 @@ func (s *script) expect(task, what string, want []string) {
 	case "consumed":
 		got = s.w.Consumed(task)
 	case "given-up":
-		got = s.w.GivenUp(task)
+		got = s.w.running(task).state.givenUp
 	case "failed", "done", "not-done":
 		if what == "failed" && s.w.Err(task) == nil || what != "failed" && s.w.Done(task) != (what == "done") {
 			s.t.Errorf("%s: it is not so", s.line)

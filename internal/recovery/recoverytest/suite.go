@@ -155,17 +155,11 @@ func emit(w *World, n int, spouts ...string) {
 	}
 }
 
-func end(w *World, spouts ...string) {
-	for _, spout := range spouts {
-		w.End(spout)
-	}
-}
-
 func (s suite) chain(t *testing.T) {
 	w := s.world(t, "a>b", "b>c", "c>d")
 	w.Start()
 	emit(w, 20, "a")
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	for _, task := range []string{"b", "c", "d"} {
 		whole(t, w, task, "a", 20)
@@ -179,12 +173,12 @@ func (s suite) join(t *testing.T) {
 	emit(w, 10, "a")
 	w.Deliver("a>c")
 	emit(w, 10, "b")
-	end(w, "b")
+	w.End("b")
 	w.Settle()
 	if w.Status("c").Finished {
 		t.Error("c has finished though one of its inputs has not ended")
 	}
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	whole(t, w, "d", "a", 10)
 	whole(t, w, "d", "b", 10)
@@ -196,7 +190,7 @@ func (s suite) fork(t *testing.T) {
 	w.Start()
 	emit(w, 10, "a")
 	w.Deliver("a>c")
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	whole(t, w, "b", "a", 10)
 	whole(t, w, "c", "a", 10)
@@ -211,7 +205,7 @@ func (s suite) twoStreams(t *testing.T) {
 	w.Start()
 	emit(w, 10, "a")
 	w.Deliver("a:x>b")
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	if n := len(w.Consumed("b")); n != 20 {
 		t.Errorf("b consumed %d tuples, want each of 10 on two streams", n)
@@ -222,7 +216,7 @@ func (s suite) twoStreams(t *testing.T) {
 func (s suite) noInput(t *testing.T) {
 	w := s.world(t, "a>b", "b>c")
 	w.Start()
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	s.ended(t, w)
 }
@@ -240,7 +234,7 @@ func (s suite) duplicates(t *testing.T) {
 		w.Duplicate("b>c", "")
 		w.Deliver()
 	}
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	whole(t, w, "b", "a", 10)
 	whole(t, w, "c", "a", 10)
@@ -260,7 +254,7 @@ func (s suite) overstated(t *testing.T) {
 		w.Overstate("a>b", "")
 		w.Deliver()
 	}
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	whole(t, w, "b", "a", 6)
 	s.ended(t, w)
@@ -279,14 +273,14 @@ func (s suite) loss(t *testing.T) {
 			w.Deliver("b>a")
 		}
 		if k == 7 {
-			end(w, "a")
+			w.End("a")
 			w.write() // or the end mark may have to wait
 			if w.flies("a>b", 8) {
 				w.Drop("a>b", "8")
 			}
 		}
 		w.Drop("a>b", fmt.Sprint(k))
-		end(w, "a")
+		w.End("a")
 		w.Settle()
 		s.promised(t, w, "c", "a", 7)
 		if got := w.Status("b").Counters; s.AtMostOnce && got.Lost == 0 {
@@ -321,7 +315,7 @@ func (s suite) credit(t *testing.T) {
 		t.Fatalf("c consumed %v", got)
 	}
 	w.Unstick("c")
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	whole(t, w, "c", "a", 100)
 	s.ended(t, w)
@@ -331,7 +325,7 @@ func (s suite) credit(t *testing.T) {
 func (s suite) lateStart(t *testing.T) {
 	w := s.world(t, "a>b", "b>c")
 	emit(w, 10, "a")
-	end(w, "a")
+	w.End("a")
 	w.task("a").start()
 	w.Deliver()
 	w.Tick(50)
@@ -360,7 +354,7 @@ func (s suite) staleSource(t *testing.T) {
 		t.Errorf("b counts %d rejected tuples, want %d", got-rejected, late)
 	}
 	w.Emit("a", 2)
-	end(w, "a")
+	w.End("a")
 	w.Settle()
 	s.promised(t, w, "c", "a", 4)
 	s.ended(t, w)
@@ -382,7 +376,7 @@ func (s suite) signalsLost(t *testing.T) {
 	w.Deliver("c>b", "b>c")
 	w.link("b>c").signals.flight = nil
 	w.Tick(100)
-	end(w, "a")
+	w.End("a")
 	w.Deliver("a>b", "b>c")
 	w.link("a>b").signals.flight, w.link("b>c").signals.flight = nil, nil
 	w.Settle()
@@ -417,7 +411,8 @@ func (s suite) restart(t *testing.T) {
 						w.Settle() // the later steps begin from snapshots
 					}
 				}
-				end(w, "a", "b")
+				w.End("a")
+				w.End("b")
 				w.Settle()
 				for _, spout := range []string{"a", "b"} {
 					s.promised(t, w, "c", spout, map[string]int{"a": 12, "b": 6}[spout])
@@ -463,7 +458,8 @@ func (s suite) restartBetweenWrites(t *testing.T) {
 			w.Crash("c")
 			w.Restart("c")
 			w.Settle()
-			end(w, "a", "b")
+			w.End("a")
+			w.End("b")
 			w.Settle()
 			s.promised(t, w, "d", "a", 6)
 			s.promised(t, w, "d", "b", 6)

@@ -23,7 +23,7 @@ type Operator struct {
 	Reads     bool // a spout whose output depends on when its input arrives; see read
 	Poison    string
 	Pessimism recovery.Pessimism
-	Backlog   int // if not 0, it makes an outside call for each tuple (World.Answer), and so many items fill a window of its inputs
+	Backlog   int // if not 0, it makes an outside call for each tuple (command answer), and so many items fill a window of its inputs
 }
 
 // A task outlives its instances.
@@ -31,7 +31,7 @@ type task struct {
 	w       *World
 	alias   msgid.Alias
 	op      Operator
-	without []string // see World.Change
+	without []string // see command change
 	in, out []*link
 
 	feed   [][]string // of a spout: its input, a frame each
@@ -85,7 +85,7 @@ type instance struct {
 	appending   []byte
 	frozen      *snapshot // of a strategy with a coordinator: it waits for Upload
 	uploading   *snapshot
-	answered    msgid.Seq // see World.Answer
+	answered    msgid.Seq // see command answer
 	waits       bool      // a spout on trial has no recorded read left
 	done        bool
 	err         error

@@ -5,19 +5,12 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/msgid"
 )
 
 // Operator sets the operator of a bolt. Call it before Start.
 func (w *World) Operator(task string, op Operator) {
 	w.t.Helper()
 	w.task(task).op = op
-}
-
-// Poison makes a bolt give up a tuple; "" none.
-func (w *World) Poison(task, text string) {
-	w.t.Helper()
-	w.task(task).op.Poison = text
 }
 
 // Emit adds tuples to a spout's input, as one frame: a4, a5 … of spout "a" that has had three.
@@ -59,49 +52,6 @@ func (w *World) Timer(task string) {
 	x.t.live.work()
 }
 
-// Drain reports to a task that a drain begins.
-func (w *World) Drain(task string) {
-	w.t.Helper()
-	w.running(task).tell(recovery.Event{Kind: recovery.Drain, Value: 1})
-}
-
-// Pace tells a task what its writes to the log cost from now on.
-func (w *World) Pace(task string, pace recovery.Pace) {
-	w.t.Helper()
-	x := w.running(task)
-	x.pace = pace
-	x.tick()
-}
-
-// Written reports to a sink that it has written its first input up to a tuple outside.
-func (w *World) Written(task string, tuple int) {
-	w.t.Helper()
-	w.running(task).tell(recovery.Event{Kind: recovery.Written, Value: uint64(tuple)})
-}
-
-// Answer lets the outside calls of a task's instance have their answers, up to a tuple of each input.
-func (w *World) Answer(task string, tuple int) {
-	w.t.Helper()
-	x := w.running(task)
-	x.answered = msgid.Seq(tuple)
-	x.work()
-}
-
-// Trial makes the tasks that start from now on begin on the trial of that number; 0: on none.
-func (w *World) Trial(number uint64) { w.settings.Trial = number }
-
-// Pass reports to a task that its trial is over.
-func (w *World) Pass(task string) {
-	w.t.Helper()
-	w.running(task).tell(recovery.Event{Kind: recovery.Passed})
-}
-
-// Change gives a task another function, which leaves out the tuples that begin so; with none it has its first one again.
-func (w *World) Change(task string, without ...string) {
-	w.t.Helper()
-	w.task(task).without = without
-}
-
 // Stick keeps a task from running its operator, and Unstick lets it again.
 func (w *World) Stick(task string) {
 	w.t.Helper()
@@ -113,19 +63,6 @@ func (w *World) Unstick(task string) {
 	w.t.Helper()
 	w.task(task).stuck = false
 	w.running(task).work()
-}
-
-// Append makes a task's pending record of determinants durable; its answer is lost unless it is answered.
-func (w *World) Append(task string, answered bool) {
-	w.t.Helper()
-	x := w.writer(task, func(x *instance) bool { return x.appending != nil })
-	x.appended(answered)
-}
-
-// Upload makes a task's pending snapshot durable.
-func (w *World) Upload(task string) {
-	w.t.Helper()
-	w.writer(task, func(x *instance) bool { return x.uploading != nil }).uploaded()
 }
 
 // writer returns the instance of a task, living or paused, that has a write pending.
@@ -199,12 +136,6 @@ func (w *World) LoseLog(task string) {
 func (w *World) Consumed(task string) []string {
 	w.t.Helper()
 	return w.running(task).state.seen
-}
-
-// GivenUp returns the tuples that a task gave up.
-func (w *World) GivenUp(task string) []string {
-	w.t.Helper()
-	return w.running(task).state.givenUp
 }
 
 // Status returns the status of a task's machine.
