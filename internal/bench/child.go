@@ -72,8 +72,8 @@ func asChild(answer func(request string) error, run func(context.Context) error)
 		stop(err)
 	}()
 	err := run(ctx)
-	if os.Getppid() != parent && strings.HasPrefix(filepath.Base(os.TempDir()), tempPrefix) {
-		_ = os.RemoveAll(os.TempDir()) // nobody is left to hear of an error
+	if dir := os.Getenv(trialVariable); dir != "" && os.Getppid() != parent {
+		_ = os.RemoveAll(dir) // nobody is left to hear of an error
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }

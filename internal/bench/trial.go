@@ -101,10 +101,11 @@ func (t *trial) shared(what string, create func(dir string) (name string)) strin
 	return t.inputs[what]
 }
 
-const tempPrefix = "askback-bench-"
+// trialVariable gives a child the directory that its trial has made.
+const trialVariable = "ASKBACK_BENCH_TRIAL"
 
 func (t *trial) tempDir(owner *cleanups) string {
-	dir, err := os.MkdirTemp("", tempPrefix)
+	dir, err := os.MkdirTemp("", "askback-bench-")
 	owner.add(func() error { return os.RemoveAll(dir) })
 	t.check(err)
 	t.check(os.Chmod(dir, 0o711)) // workers of another user pass through
@@ -120,8 +121,8 @@ type child struct {
 // start starts a child, unless making its command has failed.
 func (t *trial) start(cmd *exec.Cmd, err error) child {
 	t.check(err)
-	cmd.Env = append(cmd.Environ(), "TMPDIR="+t.dir)      // for the store of a child that is killed
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // after Ctrl-C, too, children end in order
+	cmd.Env = append(cmd.Environ(), "TMPDIR="+t.dir, trialVariable+"="+t.dir) // for the store of a child that is killed
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                     // after Ctrl-C, too, children end in order
 	c, err := rig.Start(cmd)
 	t.cleanups.add(func() error { c.Stop(30 * time.Second); return nil })
 	t.check(err)
