@@ -4,6 +4,7 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/surface"
 )
@@ -52,6 +53,11 @@ func TestSurface(t *testing.T) {
 	l.Covers(".")
 	l.Covers("../status")
 	l.Words(".")
+	for _, step := range []HandoverStep{
+		lifecycle.Preparing, lifecycle.Writing, lifecycle.Loading, lifecycle.Draining, lifecycle.Cutting, lifecycle.Storing, lifecycle.Starting,
+	} {
+		l.Add("word HandoverStep %q", step)
+	}
 	for _, decides := range []status.State{status.Finishing, status.Complete, status.Failed} {
 		l.Add("word TaskState %q", decides)
 	}

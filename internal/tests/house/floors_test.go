@@ -25,7 +25,7 @@ const root = "../../.."
 // internal/transport/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
 	// Helpers and values, which import little or nothing of ours.
-	"internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules",
+	"internal/testkit/nightly", "internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules",
 	"internal/keyed/changelog", "internal/stored/meaning",
 	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
 	"internal/task/linger",
@@ -39,7 +39,7 @@ var house = []string{
 	// Servers, browsers and probes, mostly for tests.
 	"internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look",
 	"internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest",
-	"internal/testkit/disktest", "internal/testkit/nightly", "internal/transport/natscheck",
+	"internal/testkit/disktest", "internal/transport/natscheck",
 	"internal/testkit/kafkatest/broker", "internal/testkit/kafkatest",
 
 	// The engine of state on disk, above what its tests need.
