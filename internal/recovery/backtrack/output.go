@@ -346,6 +346,10 @@ func (m *machine) watchDebt() {
 		m.debt.reportAt = 0
 	case m.trial.on() && !m.debt.reported:
 		m.reportDebt()
+	case m.debt.reportAt == 0 && m.snap.Draining():
+		// A quiescent spout reads only a little for each report. No ACK of a snapshot carries one,
+		// since a sink stores none before its debt is paid.
+		m.debt.reportAt = m.now + 1
 	case m.debt.reportAt == 0:
 		m.debt.reportAt = m.now + m.cfg.RetryEvery
 	}
