@@ -108,7 +108,7 @@ func (e *Executor) publish(in *incarnation) {
 	e.eventTime = progress(in, &e.eventTime, i.Emitted != emitted)
 	i.Core = e.goneCore
 	i.Core.Add(in.core.Counters())
-	if !i.HasSnapshot && st.Counters.Snapshots > 0 {
+	if !i.HasSnapshot && in.core.HasSnapshot() {
 		i.HasSnapshot = true
 		e.opt.OnChange()
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -287,3 +288,34 @@ func (r *restored) Restore([]byte) error {
 	}
 	return nil
 }
+
+// A snapshot of a checkpoint that is not committed does not count: after a rollback the task needs
+// the savepoint that it has begun from, which is deleted once all tasks have a snapshot.
+func TestTentativeSnapshotDoesNotCount(t *testing.T) {
+	s := must.Get(strategies.Named("barrier"))
+	var all atomic.Bool
+	hold, release := context.WithCancel(t.Context())
+	defer release()
+	b := topology.New("t")
+	b.Spout("numbers", heldNumbers(&all)).Fields("n")
+	b.Bolt("sink", func() bolt.Bolt { return slowSnapshot{hold.Done()} }).Global("numbers")
+	h := openPlan(t, must.Get(b.BuildWith(s.Extension, s.Described())), memlog.Options{}, func(o *executor.Options) {
+		o.Config.Strategy, o.Base = s.New, s.Base
+	})
+	source := h.tasks["numbers.0"]
+	h.until("the source has stored a snapshot", func() bool { return source.Info().Counters.Snapshots > 0 })
+	if source.Info().HasSnapshot {
+		t.Error("the source's snapshot counts, though the sink has none of that checkpoint")
+	}
+	release()
+	h.until("the snapshot counts", func() bool { return source.Info().HasSnapshot })
+	all.Store(true)
+	h.complete()
+}
+
+// A slowSnapshot takes none until its channel is closed.
+type slowSnapshot struct{ until <-chan struct{} }
+
+func (slowSnapshot) Execute(context.Context, tuple.Tuple, bolt.Emitter) error { return nil }
+func (s slowSnapshot) Snapshot() ([]byte, error)                              { <-s.until; return nil, nil }
+func (slowSnapshot) Restore([]byte) error                                     { return nil }

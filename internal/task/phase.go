@@ -81,6 +81,10 @@ func (c *Core) Rests() bool {
 	return c.KeepsState() == status.OwnState && c.cfg.Plan.Strategy.KeepsIDs() && (c.snapshots.count > 0 || c.cfg.followsDrain(c.incarnation))
 }
 
+// HasSnapshot reports whether this incarnation has stored a snapshot that a restart would use. Under
+// barrier a stored one may yet be rolled back, and the task then needs what it has begun from.
+func (c *Core) HasSnapshot() bool { return c.snapshots.committed }
+
 // Proven returns the number of the trial in which the task has repeated all that the log holds of its work; 0: it has not, or is on none.
 //
 // A program that may be another than the one that wrote the log begins on trial. Whoever starts it sets Orders.Trial to a number that no

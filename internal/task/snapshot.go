@@ -28,11 +28,12 @@ type snapshots struct {
 	promoted bool
 	watches  []*unsaved.Watch // over the fields of the bolt that no snapshot holds
 
-	era     int      // of the log; see LogWriter
-	capture *capture // the snapshot under way
-	count   int      // stored by this incarnation
-	chain   int      // snapshots since the last full one, that one included
-	exports int      // how many are under way
+	era       int      // of the log; see LogWriter
+	capture   *capture // the snapshot under way
+	count     int      // stored by this incarnation
+	committed bool     // see Core.HasSnapshot
+	chain     int      // snapshots since the last full one, that one included
+	exports   int      // how many are under way
 
 	lastSnapshot          int                // its bytes, with those of files since the one before
 	filed                 int                // bytes of files since then
@@ -55,7 +56,7 @@ func (d *snapshots) act(a *recovery.Action) {
 			d.storeCapture()
 		}
 	case recovery.Commit:
-		d.sink.commit()
+		d.commit()
 	}
 }
 
@@ -176,9 +177,15 @@ func (d *snapshots) stored(kept int) {
 	d.source.release(d.capture.position, d.count, kept)
 	d.capture = nil
 	if !tentative {
-		d.sink.commit()
+		d.commit()
 	}
 	d.handle(recovery.Event{Kind: recovery.Uploaded})
+}
+
+// commit takes note that no restart goes back beyond the last stored snapshot.
+func (d *snapshots) commit() {
+	d.committed = true
+	d.sink.commit()
 }
 
 // logLost reports that the log has vanished or gone back, and that this incarnation has begun in it again. It replaces the
