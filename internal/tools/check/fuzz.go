@@ -59,13 +59,3 @@ func fuzzPackage(ctx context.Context, dir string, targets []string) error {
 	}
 	return nil
 }
-
-// compileFuzz returns the command that compiles the packages with fuzz tests.
-func compileFuzz() []string {
-	tests, _ := findTests(".") // fuzz reports the error
-	var packages []string
-	for dir := range tests.fuzz {
-		packages = append(packages, "./"+dir)
-	}
-	return compile(fuzzFlags, packages)
-}

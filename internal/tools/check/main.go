@@ -44,9 +44,6 @@ type step struct {
 	needs func(context.Context) string
 	do    func(context.Context) error // in place of args
 	env   []string                    // of args
-	// ahead returns a command that compiles what the step will need; see compileAhead.
-	ahead func() []string
-	waits bool // much of its time, so later steps are compiled meanwhile
 }
 
 // raced are the packages that start goroutines. The machines and the simulator have one each.
@@ -54,6 +51,17 @@ var raced = []string{
 	"./internal/local", "./internal/task/...", "./internal/executor/...", "./internal/operator/lookup/...", "./channel", "./internal/transport/...", "./internal/checkpoint/...", "./bolt/...", "./spout/...",
 	"./state/disk", "./connect/...", "./internal/cluster/...", "./examples/...",
 }
+
+const ourPackages = "github.com/askback/askback/..."
+
+// The race detector and the fuzzer each need a build of their own. Neither reads debug information.
+var (
+	// raceFlags find races in all packages, but check the use of unsafe only in ours.
+	raceFlags = []string{"-race", "-gcflags=all=-dwarf=false -d=checkptr=0", "-gcflags=" + ourPackages + "=-dwarf=false"}
+	// fuzzFlags guide the fuzzer by the coverage of our packages. "go test -fuzz" would compile the
+	// libraries again too, and compare the counters of a whole NATS server after each input.
+	fuzzFlags = []string{"-gcflags=" + ourPackages + "=-dwarf=false -d=libfuzzer"}
+)
 
 func steps(quick bool) []step {
 	full := []string{nightly.FullVariable + "=1"}
@@ -71,10 +79,10 @@ func steps(quick bool) []step {
 		{name: "notice", args: []string{"go", "run", "./internal/tools/notices", "-check"}},
 		{name: "vuln", slow: true, needs: vulnerabilities, args: tool("govulncheck", "-db", database(), "./...")},
 		test,
-		{name: "system", slow: true, waits: true, do: system.run},
-		{name: "race", slow: true, needs: compiler, env: full, ahead: func() []string { return compile(raceFlags, raced) },
+		{name: "system", slow: true, do: system.run},
+		{name: "race", slow: true, needs: compiler, env: full,
 			args: slices.Concat([]string{"go", "test", "-short", "-vet=off"}, raceFlags, raced)},
-		{name: "fuzz", slow: true, ahead: compileFuzz, do: fuzz},
+		{name: "fuzz", slow: true, do: fuzz},
 	}
 }
 
@@ -155,7 +163,7 @@ func check(ctx context.Context, all []step, needAll bool) error {
 	}
 	began := time.Now()
 	var missed []string
-	for n, s := range all {
+	for _, s := range all {
 		if s.needs != nil {
 			if why := s.needs(ctx); why != "" {
 				fmt.Printf("--- %-12s NOT RUN: %s\n", s.name, why)
@@ -164,12 +172,8 @@ func check(ctx context.Context, all []step, needAll bool) error {
 			}
 		}
 		fmt.Printf("--- %-12s %s\n", s.name, strings.Join(s.args, " "))
-		start, wait := time.Now(), func() {}
-		if s.waits {
-			wait = compileAhead(ctx, all[n+1:])
-		}
-		err := s.run(ctx)
-		if wait(); err != nil {
+		start := time.Now()
+		if err := s.run(ctx); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		fmt.Printf("    %-12s passed in %.1f s\n", s.name, time.Since(start).Seconds())
