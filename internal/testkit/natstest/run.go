@@ -18,5 +18,9 @@ func Run(m *testing.M) {
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}
-	goleak.VerifyTestMain(m, uploadLeak)
+	// A NATS server of a cluster now and then leaves one file store open at its Shutdown. A server
+	// that was not stopped shows by its other goroutines.
+	const server = "github.com/nats-io/nats-server/v2/server"
+	goleak.VerifyTestMain(m, uploadLeak, goleak.IgnoreTopFunction(server+".(*fileStore).flushStreamStateLoop"),
+		goleak.IgnoreTopFunction(server+"/ats.Register.func1"))
 }
