@@ -56,8 +56,8 @@ const ourPackages = "github.com/askback/askback/..."
 
 // The race detector and the fuzzer each need a build of their own. Neither reads debug information.
 var (
-	// raceFlags find races in all packages, but check the use of unsafe only in ours.
-	raceFlags = []string{"-race", "-gcflags=all=-dwarf=false -d=checkptr=0", "-gcflags=" + ourPackages + "=-dwarf=false"}
+	// raceFlags must check pointers in all packages alike: pebble fails if only some do.
+	raceFlags = []string{"-race", "-gcflags=all=-dwarf=false"}
 	// fuzzFlags guide the fuzzer by the coverage of our packages. "go test -fuzz" would compile the
 	// libraries again too, and compare the counters of a whole NATS server after each input.
 	fuzzFlags = []string{"-gcflags=" + ourPackages + "=-dwarf=false -d=libfuzzer"}
