@@ -14,8 +14,8 @@ func (k *typed) resolve(p *topology.Plan) (*grouped, error) {
 	g := &grouped{k: k, op: map[*step]*topology.Operator{}, steps: map[string][]*step{}, streams: map[*topology.Stream]carried{}}
 	for _, st := range k.steps {
 		op := p.Operator(st.name)
-		if op == nil && len(st.ports) > 0 {
-			op = g.op[st.ports[0].from[0].from.step]
+		if op == nil && len(st.inputs) > 0 {
+			op = g.op[st.inputs[0].from.step]
 		}
 		if op == nil {
 			return nil, fmt.Errorf("sim: step %s is in no operator", st.name)
@@ -81,11 +81,9 @@ func (g *grouped) carried(e *topology.Edge) (carried, error) {
 // between returns how the steps of one operator read those of another.
 func (g *grouped) between(from, to *topology.Operator) (list []reading) {
 	for _, st := range g.steps[to.Name] {
-		for _, p := range st.ports {
-			for _, r := range p.from {
-				if g.op[r.from.step] == from && from != to {
-					list = append(list, r)
-				}
+		for _, r := range st.inputs {
+			if g.op[r.from.step] == from && from != to {
+				list = append(list, r)
 			}
 		}
 	}
@@ -95,15 +93,13 @@ func (g *grouped) between(from, to *topology.Operator) (list []reading) {
 // complete reports an output that a step of another operator reads, and no stream carries.
 func (g *grouped) complete() error {
 	for _, st := range g.k.steps {
-		for _, p := range st.ports {
-			for _, r := range p.from {
-				from, to := g.op[r.from.step], g.op[st]
-				if from == to {
-					continue
-				}
-				if !slices.ContainsFunc(to.Inputs, func(e *topology.Edge) bool { return g.streams[e.Stream] == carried{r.from, r.key} }) {
-					return fmt.Errorf("sim: no stream carries the output of step %[2]s that step %[1]s reads", st.name, r.from.step.name)
-				}
+		for _, r := range st.inputs {
+			from, to := g.op[r.from.step], g.op[st]
+			if from == to {
+				continue
+			}
+			if !slices.ContainsFunc(to.Inputs, func(e *topology.Edge) bool { return g.streams[e.Stream] == carried{r.from, r.key} }) {
+				return fmt.Errorf("sim: no stream carries the output of step %[2]s that step %[1]s reads", st.name, r.from.step.name)
 			}
 		}
 	}

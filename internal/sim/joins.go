@@ -44,14 +44,14 @@ func textTime(text string) time.Time { return itemTime(textItem(text)) }
 func textKey(text string) string     { return shortKey(textItem(text)) }
 
 // texts adds a step that makes texts of items.
-func (k *typed) texts(name string, in flow) (stream.Keyed[string, string], []reading) {
+func (k *typed) texts(name string, in flow) (stream.Keyed[string, string], *stepOutput) {
 	in = in.through()
-	st := k.mapper(name, textValue, in.readings(), func(v value) item { return v.item })
+	st := k.mapper(name, textValue, in.readings(0), func(v value) item { return v.item })
 	s := stream.Map(in.read(), name, itemText)
 	if k.isolate() {
 		s.Isolate()
 	}
-	return stream.KeyBy(s.TimeBy(textTime), textKey), []reading{{st.main, topology.Keyed, byShort}}
+	return stream.KeyBy(s.TimeBy(textTime), textKey), st.main
 }
 
 // lateTexts adds a step that makes items of the late values of a join's side.
@@ -72,8 +72,7 @@ func (k *typed) join(name string, tasks int, j joint, left, right flow) (pairs, 
 	r, fromRight := k.texts(name+"_right", right)
 	st := k.step(name, pairValue)
 	st.tasks = tasks
-	st.port(fromLeft)
-	st.port(fromRight)
+	st.inputs = []reading{{0, fromLeft, topology.Keyed, byShort}, {1, fromRight, topology.Keyed, byShort}}
 	st.fold = func(msgid.Alias) stepFold { return j.fold(st) }
 	joined := j.join(name, l, r).Parallel(tasks)
 	if k.isolate() {

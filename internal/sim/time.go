@@ -77,12 +77,7 @@ func (w *World) untimed(ch *topology.Channel) bool {
 	}
 	var timed func(st *step) bool
 	timed = func(st *step) bool {
-		for _, p := range st.ports {
-			if !st.arrives && slices.ContainsFunc(p.from, func(r reading) bool { return timed(r.from.step) }) {
-				return true
-			}
-		}
-		return st.assigns
+		return st.assigns || !st.arrives && slices.ContainsFunc(st.inputs, func(r reading) bool { return timed(r.from.step) })
 	}
 	has := func(ch *topology.Channel) bool {
 		c, ok := w.kit.grouped.streams[ch.Edge.Stream]

@@ -250,12 +250,10 @@ func (f *groupFold) steps() []*step { return f.g.steps[f.task.Operator.Name] }
 // read gives a value of an output to the operator's steps that read it.
 func (f *groupFold) read(from *stepOutput, v value) {
 	for _, st := range f.steps() {
-		for _, p := range st.ports {
-			for _, r := range p.from {
-				if v.port = p.number; r.from == from && f.err == nil {
-					if err := f.folds[st].take(v, f.draws, f.emit); err != nil {
-						f.err = fmt.Errorf("step %s: %w", st.name, err)
-					}
+		for _, r := range st.inputs {
+			if v.port = r.port; r.from == from && f.err == nil {
+				if err := f.folds[st].take(v, f.draws, f.emit); err != nil {
+					f.err = fmt.Errorf("step %s: %w", st.name, err)
 				}
 			}
 		}

@@ -91,7 +91,7 @@ type typed struct {
 type step struct {
 	name    string
 	tasks   int // 0: as its first input
-	ports   []*port
+	inputs  []reading
 	main    *stepOutput
 	sides   []*stepOutput
 	dead    *stepOutput // nil unless its dead letters are read
@@ -110,14 +110,9 @@ type stepOutput struct {
 	kind valueKind
 }
 
-// A port is an input of a step, and the output that it reads.
-type port struct {
-	number int
-	from   []reading
-}
-
 // A reading is the way in which an output is read.
 type reading struct {
+	port     int // of the step that reads; the outputs of a merge share one
 	from     *stepOutput
 	grouping topology.Grouping // Shuffle: forward
 	key      keyKind
@@ -189,7 +184,7 @@ func (k *typed) step(name string, kind valueKind) *step {
 // reader adds a step that reads a flow.
 func (k *typed) reader(name string, kind valueKind, in flow) *step {
 	st := k.step(name, kind)
-	st.port(in.readings())
+	st.inputs = in.readings(0)
 	return st
 }
 
@@ -204,7 +199,7 @@ func (k *typed) keyed(name string, kind valueKind, tasks int, in flow) (*step, s
 // mapper adds a step that makes an item of each value that it reads.
 func (k *typed) mapper(name string, kind valueKind, from []reading, of func(value) item) *step {
 	st := k.step(name, kind)
-	st.port(from)
+	st.inputs = from
 	st.computes(func(v value, _ *draws, out func(item)) error {
 		out(of(v))
 		return nil
@@ -332,9 +327,9 @@ func (f flow) add(p *pass) flow {
 	return k.flowOf(st, s)
 }
 
-func (f flow) readings() (from []reading) {
+func (f flow) readings(port int) (from []reading) {
 	for _, o := range f.outs {
-		from = append(from, reading{o, f.grouping, f.key})
+		from = append(from, reading{port: port, from: o, grouping: f.grouping, key: f.key})
 	}
 	return from
 }
@@ -348,11 +343,6 @@ func (f flow) read() stream.Stream[item] {
 		return f.s.Global()
 	}
 	return f.s
-}
-
-// port adds a port to a step.
-func (st *step) port(from []reading) {
-	st.ports = append(st.ports, &port{number: len(st.ports), from: from})
 }
 
 // side adds a side output to a step.
@@ -395,9 +385,9 @@ func declare[P interface{ part() *stepper }](st *step, in []flow, make func() P)
 	l := make().part().logic
 	take := func(p P, c *stream.Context, v item, out func(item)) error { return p.part().take(c, v, out) }
 	var inputs []stream.Input[P, item]
-	for _, f := range in {
+	for port, f := range in {
 		inputs = append(inputs, keyedInput(f, take))
-		st.port(f.readings())
+		st.inputs = append(st.inputs, f.readings(port)...)
 	}
 	if l.tick != nil {
 		inputs = append(inputs, stream.OnTick(l.every, func(p P, c *stream.Context, now time.Time, out func(item)) error {
@@ -433,7 +423,7 @@ func keyedInput[P any](f flow, take func(P, *stream.Context, item, func(item)) e
 // try adds a step without state that may fail: a TryMap.
 func (k *typed) try(name string, in flow) flow {
 	in = in.through()
-	st := k.mapper(name, itemValue, in.readings(), func(v value) item { return tried(v.item) })
+	st := k.mapper(name, itemValue, in.readings(0), func(v value) item { return tried(v.item) })
 	return k.flowOf(st, stream.TryMap(in.read(), name, func(_ context.Context, v item) (item, error) {
 		if st.fails && k.w.poisons(st.name, k.running.id, v.Root) {
 			return item{}, k.w.poisoned(k.running.id, v.Root, k.running.plan.Operator)
