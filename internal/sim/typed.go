@@ -307,14 +307,9 @@ func (f flow) through() flow {
 
 // pass adds a step that has no state.
 func (f flow) pass(p *pass) flow {
-	f = f.add(p)
-	if p.then != nil {
-		f = f.add(p.then)
+	if p == nil {
+		return f
 	}
-	return f
-}
-
-func (f flow) add(p *pass) flow {
 	k := f.k
 	k.added++
 	name := fmt.Sprintf("%s%d", p.name, k.added)
@@ -324,7 +319,7 @@ func (f flow) add(p *pass) flow {
 		p.apply(v.item, out)
 		return nil
 	})
-	return k.flowOf(st, s)
+	return k.flowOf(st, s).pass(p.then)
 }
 
 func (f flow) readings(port int) (from []reading) {
