@@ -54,12 +54,12 @@ type clockedFold struct {
 	blind bool // the step does not ask for the time of a value
 }
 
-func (f *clockedFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
+func (f *clockedFold) take(v value, d *draws, emit func(*stepOutput, value)) {
 	if f.now == none && !f.blind { // a value that comes before the first tick reads the clock
 		f.tick(int64(d.chance().now()), d, emit)
 	}
 	v.came = f.now
-	return f.timedFold.take(v, d, emit)
+	f.timedFold.take(v, d, emit)
 }
 
 func (f *clockedFold) tick(now int64, _ *draws, emit func(*stepOutput, value)) {
@@ -114,7 +114,7 @@ type expiring struct {
 	first, last int64
 }
 
-func (f *expiryFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
+func (f *expiryFold) take(v value, d *draws, emit func(*stepOutput, value)) {
 	if v.at = itemTime(v.item).UnixNano(); f.clocked {
 		f.now = max(f.now, int64(d.chance().now()))
 		v.at = f.now
@@ -124,7 +124,6 @@ func (f *expiryFold) take(v value, d *draws, emit func(*stepOutput, value)) erro
 	} else {
 		f.held = append(f.held, v)
 	}
-	return nil
 }
 
 func (f *expiryFold) add(v value, emit func(*stepOutput, value)) {

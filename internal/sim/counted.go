@@ -43,7 +43,7 @@ type lastFold struct {
 	open        []string // the keys with a window, in the order in which they got it
 }
 
-func (f *lastFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
+func (f *lastFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 	key := shortKey(v.item)
 	if !slices.Contains(f.open, key) {
 		f.open = append(f.open, key)
@@ -53,7 +53,6 @@ func (f *lastFold) take(v value, _ *draws, emit func(*stepOutput, value)) error 
 		f.emit(key, n, emit)
 		f.open = slices.DeleteFunc(f.open, func(open string) bool { return open == key && f.size == f.every })
 	}
-	return nil
 }
 
 // emit emits the window that ends with a key's value of some number.

@@ -160,12 +160,12 @@ func (f *joinFold) dayOf(side int, i timedItem) int64 {
 	return floor(last, f.day)
 }
 
-func (f *joinFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
+func (f *joinFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 	i, side := timedOf(v), v.port
 	first, last := f.reach(side, i.at)
 	if i.at < f.now && (f.size == 0 || last < f.now) {
 		emit(f.step.sides[side], v)
-		return nil
+		return
 	}
 	var partners []*timedItem
 	for n := range f.sides[1-side] {
@@ -188,7 +188,6 @@ func (f *joinFold) take(v value, _ *draws, emit func(*stepOutput, value)) error 
 	} else {
 		f.leave(side, i, emit)
 	}
-	return nil
 }
 
 // leave emits an item that has had no partner, and can have none any more.
@@ -259,7 +258,7 @@ type enrichFold struct {
 	table   []timedItem
 }
 
-func (f *enrichFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
+func (f *enrichFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 	i := timedOf(v)
 	switch late := i.at < f.now; {
 	case v.port == 1:
@@ -272,7 +271,6 @@ func (f *enrichFold) take(v value, _ *draws, emit func(*stepOutput, value)) erro
 	default:
 		f.waiting = append(f.waiting, i)
 	}
-	return nil
 }
 
 func (f *enrichFold) watermark(now int64, emit func(*stepOutput, value)) {

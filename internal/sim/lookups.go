@@ -31,10 +31,9 @@ var lookupShapes = []Shape{
 func (k *typed) lookup(name string, in flow) flow {
 	in = in.through()
 	st := k.reader(name, itemValue, in)
-	st.computes(func(v value, d *draws, out func(item)) error {
+	st.computes(func(v value, d *draws, out func(item)) {
 		v.item.Value = d.of(luckMoment)() // the history has each answer
 		out(v.item)
-		return nil
 	})
 	return k.flowOf(st, stream.Lookup(in.read(), name, func(_ context.Context, v item) (item, error) {
 		if err := k.w.outage(); err != nil {

@@ -134,12 +134,12 @@ func historyOf(in *instance) history {
 	return nil
 }
 
-// A folder folds the history of a bolt again.
+// A folder folds the history of a bolt again. Its twin keeps the errors of what it emits.
 type folder interface {
 	tuple(ch *topology.Channel, data []byte) error
-	tick(now int64) error
-	watermark(at int64) error
-	finish() error
+	tick(now int64)
+	watermark(at int64)
+	finish()
 	// check compares the bolt's state, and its visible effects, with the fold.
 	check(in *instance, past history) error
 }
@@ -229,17 +229,17 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 				err = f.tuple(ch, m.data)
 			}
 		case tickMoment:
-			err = f.tick(int64(m.value))
+			f.tick(int64(m.value))
 		case watermarkMoment:
 			if err = timeline.advance(int64(m.value)); err == nil {
-				err = f.watermark(int64(m.value))
+				f.watermark(int64(m.value))
 			}
 		case idleMoment:
 			if err = timeline.allIdle(); err == nil {
-				err = f.(*groupFold).idle()
+				f.(*groupFold).idle()
 			}
 		case finishMoment:
-			err = f.finish()
+			f.finish()
 		default:
 			return fmt.Errorf("its history has a determinant too many at %d", d.at)
 		}
@@ -277,7 +277,6 @@ func (w *World) repeat(s *slot, t *twin) {
 			f.emit(from, value{item: v})
 		}
 	}
-	t.err = cmp.Or(t.err, f.err)
 }
 
 // A rowFold folds the history of an operator of a row shape.
@@ -306,23 +305,21 @@ func (f *rowFold) tuple(_ *topology.Channel, data []byte) error {
 	return nil
 }
 
-func (f *rowFold) tick(now int64) error {
+func (f *rowFold) tick(now int64) {
 	if f.logic.tick != nil {
 		f.logic.tick(&f.fold, now, f.draws.chance(), f.out)
 	}
-	return nil
 }
 
-func (f *rowFold) watermark(at int64) error {
+func (f *rowFold) watermark(at int64) {
 	f.fold.mix("watermark", uint64(at))
-	return f.out.(rows).Emitter.(tuple.WatermarkEmitter).EmitWatermark(time.Unix(0, at))
+	_ = f.out.(rows).Emitter.(tuple.WatermarkEmitter).EmitWatermark(time.Unix(0, at))
 }
 
-func (f *rowFold) finish() error {
+func (f *rowFold) finish() {
 	if f.logic.finish != nil {
 		f.logic.finish(&f.fold, f.draws.chance(), f.out)
 	}
-	return nil
 }
 
 func (f *rowFold) check(in *instance, past history) error {

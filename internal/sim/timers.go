@@ -191,9 +191,8 @@ func newAlarmFold(st *step) *alarmFold {
 	return f
 }
 
-func (f *alarmFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
+func (f *alarmFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 	f.logic.take(v.item, f.out(emit))
-	return nil
 }
 
 func (f *alarmFold) out(emit func(*stepOutput, value)) func(item) {

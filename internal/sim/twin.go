@@ -3,7 +3,6 @@ package sim
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -74,7 +73,7 @@ func (k valueKind) read(encoded []byte) (v value, err error) {
 
 // A stepFold folds the input of one task of a step, as the step should.
 type stepFold interface {
-	take(v value, d *draws, emit func(*stepOutput, value)) error
+	take(v value, d *draws, emit func(*stepOutput, value))
 	tick(now int64, d *draws, emit func(*stepOutput, value))
 	finish(d *draws, emit func(*stepOutput, value))
 	// check compares the state of the step's task, nil if it has none, with the fold.
@@ -92,16 +91,16 @@ func (stateless) check(any) error                              { return nil }
 type funcFold struct {
 	stateless
 	step *step
-	of   func(v value, d *draws, out func(item)) error
+	of   func(v value, d *draws, out func(item))
 }
 
 // computes gives a step such a fold.
-func (st *step) computes(of func(v value, d *draws, out func(item)) error) {
+func (st *step) computes(of func(v value, d *draws, out func(item))) {
 	st.fold = func(msgid.Alias) stepFold { return funcFold{step: st, of: of} }
 }
 
-func (f funcFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
-	return f.of(v, d, func(v item) { emit(f.step.main, value{item: v}) })
+func (f funcFold) take(v value, d *draws, emit func(*stepOutput, value)) {
+	f.of(v, d, func(v item) { emit(f.step.main, value{item: v}) })
 }
 
 // A logicFold is that of a step which runs a logic.
@@ -115,10 +114,9 @@ func newLogicFold(st *step, l *logic, self msgid.Alias) *logicFold {
 	return &logicFold{step: st, logic: l, fold: fold{keys: &list{}, self: self}}
 }
 
-func (f *logicFold) take(v value, d *draws, emit func(*stepOutput, value)) error {
+func (f *logicFold) take(v value, d *draws, emit func(*stepOutput, value)) {
 	in := input{root: v.item.Root, value: v.item.Value, chance: d.chance()}
 	f.logic.run(&f.fold, in, outputs{f.step.main, emit})
-	return nil
 }
 
 func (f *logicFold) tick(now int64, d *draws, emit func(*stepOutput, value)) {
@@ -171,13 +169,12 @@ type aggregateFold struct {
 	changed   []string
 }
 
-func (f *aggregateFold) take(v value, _ *draws, _ func(*stepOutput, value)) error {
+func (f *aggregateFold) take(v value, _ *draws, _ func(*stepOutput, value)) {
 	key := shortKey(v.item)
 	f.sums.set(key, aggregated(f.sums.get(key), v.item))
 	if f.ticks && !slices.Contains(f.changed, key) {
 		f.changed = append(f.changed, key)
 	}
-	return nil
 }
 
 func (f *aggregateFold) tick(_ int64, _ *draws, emit func(*stepOutput, value)) {
@@ -197,9 +194,8 @@ type sinkFold struct {
 	written history
 }
 
-func (f *sinkFold) take(v value, _ *draws, _ func(*stepOutput, value)) error {
+func (f *sinkFold) take(v value, _ *draws, _ func(*stepOutput, value)) {
 	f.written = append(f.written, writtenMoment(v.item))
-	return nil
 }
 
 func (f *sinkFold) check(part any) error {
@@ -229,7 +225,6 @@ type groupFold struct {
 	folds map[*step]stepFold
 	draws *draws
 	clock *clockFold // nil if no step assigns event time
-	err   error
 }
 
 func (w *World) newGroupFold(t *topology.Task, x *twin, d *draws) *groupFold {
@@ -251,10 +246,8 @@ func (f *groupFold) steps() []*step { return f.g.steps[f.task.Operator.Name] }
 func (f *groupFold) read(from *stepOutput, v value) {
 	for _, st := range f.steps() {
 		for _, r := range st.inputs {
-			if v.port = r.port; r.from == from && f.err == nil {
-				if err := f.folds[st].take(v, f.draws, f.emit); err != nil {
-					f.err = fmt.Errorf("step %s: %w", st.name, err)
-				}
+			if v.port = r.port; r.from == from && f.twin.err == nil {
+				f.folds[st].take(v, f.draws, f.emit)
 			}
 		}
 	}
@@ -287,7 +280,7 @@ func (f *groupFold) emit(from *stepOutput, v value) {
 		if c.key != noKey {
 			row.Key(c.key.hash(v.item))
 		}
-		f.err = cmp.Or(f.err, row.Emit())
+		f.twin.err = cmp.Or(f.twin.err, row.Emit())
 	}
 }
 
@@ -306,19 +299,16 @@ func (f *groupFold) tuple(ch *topology.Channel, data []byte) error {
 	}
 	v.channel = int(ch.ID.Source.Index)
 	f.read(c.from, v)
-	return f.err
+	return nil
 }
 
-func (f *groupFold) tick(now int64) error {
+func (f *groupFold) tick(now int64) {
 	for _, st := range f.steps() {
-		if r := f.folds[st]; r != nil {
-			r.tick(now, f.draws, f.emit)
-		}
+		f.folds[st].tick(now, f.draws, f.emit)
 	}
-	return f.err
 }
 
-func (f *groupFold) watermark(at int64) error {
+func (f *groupFold) watermark(at int64) {
 	takes := f.clock == nil || at == ended
 	if w := f.g.k.w; at == over {
 		takes = w.pointwise(f.task) || takes && w.mixed(f.task.Operator)
@@ -326,12 +316,11 @@ func (f *groupFold) watermark(at int64) error {
 	if takes {
 		f.advance(at)
 	}
-	return f.err
 }
 
 // idle closes the windows of steps that do so when all sources are idle: event time goes on to the end of the last one. No item has a
 // wrong clock, so the step believes them all; it may look at the machine's clock for that.
-func (f *groupFold) idle() error {
+func (f *groupFold) idle() {
 	if d := f.draws; d.at+1 < len(d.past) && d.past[d.at+1].kind == nowMoment {
 		d.at++
 	}
@@ -344,7 +333,6 @@ func (f *groupFold) idle() error {
 	if end != none {
 		f.advance(end)
 	}
-	return f.err
 }
 
 // advance has the steps process that event time has come further, and passes that on.
@@ -367,16 +355,13 @@ func (f *groupFold) advance(at int64) {
 	if told == over {
 		at = over
 	}
-	f.err = errors.Join(f.err, f.twin.EmitWatermark(time.Unix(0, at)))
+	_ = f.twin.EmitWatermark(time.Unix(0, at))
 }
 
-func (f *groupFold) finish() error {
+func (f *groupFold) finish() {
 	for _, st := range f.steps() {
-		if r := f.folds[st]; r != nil {
-			r.finish(f.draws, f.emit)
-		}
+		f.folds[st].finish(f.draws, f.emit)
 	}
-	return f.err
 }
 
 // check implements folder.

@@ -200,10 +200,7 @@ func (k *typed) keyed(name string, kind valueKind, tasks int, in flow) (*step, s
 func (k *typed) mapper(name string, kind valueKind, from []reading, of func(value) item) *step {
 	st := k.step(name, kind)
 	st.inputs = from
-	st.computes(func(v value, _ *draws, out func(item)) error {
-		out(of(v))
-		return nil
-	})
+	st.computes(func(v value, _ *draws, out func(item)) { out(of(v)) })
 	return st
 }
 
@@ -315,10 +312,7 @@ func (f flow) pass(p *pass) flow {
 	name := fmt.Sprintf("%s%d", p.name, k.added)
 	s := p.declare(k, f.s, name)
 	st := k.reader(name, itemValue, f)
-	st.computes(func(v value, _ *draws, out func(item)) error {
-		p.apply(v.item, out)
-		return nil
-	})
+	st.computes(func(v value, _ *draws, out func(item)) { p.apply(v.item, out) })
 	return k.flowOf(st, s).pass(p.then)
 }
 

@@ -53,12 +53,12 @@ type clockFold struct {
 	advance func(at int64)
 }
 
-func (f *clockFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
+func (f *clockFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 	at := itemTime(v.item).Add(-itemLate).UnixNano()
 	emit(f.step.main, v)
 	if f.first == none {
 		f.first = at
-		return nil
+		return
 	}
 	if f.last == none {
 		at = max(at, f.first)
@@ -67,7 +67,6 @@ func (f *clockFold) take(v value, _ *draws, emit func(*stepOutput, value)) error
 		f.last = mark
 		f.advance(mark)
 	}
-	return nil
 }
 
 // floor returns the last multiple of size that is not after at.
@@ -155,12 +154,11 @@ func resulted(key string, start, end int64, n uint64) item {
 // punctual reads a stream on which nothing may come: results that are late for the windows behind them.
 func (k *typed) punctual(name string, in flow) {
 	st := k.reader(name, itemValue, in)
-	st.computes(func(v value, _ *draws, out func(item)) error {
+	st.computes(func(v value, _ *draws, out func(item)) {
 		if k.w.scenario.idleAfter() == 0 { // else a source that was idle may bring what is late by then
-			return fmt.Errorf("%s was emitted before its watermark, and came late", v.item.Root)
+			k.w.violate("I1", "step %s: %s was emitted before its watermark, and came late", name, v.item.Root)
 		}
 		out(changed(v.item))
-		return nil
 	})
 	k.to(name+"_out", sink, k.flowOf(st, stream.Map(in.s, name, changed)))
 }
@@ -186,11 +184,11 @@ type window struct {
 	changed bool // since its last revision
 }
 
-func (f *windowFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
+func (f *windowFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 	start, key := floor(itemTime(v.item).UnixNano(), itemWindow), shortKey(v.item)
 	if start < f.closed {
 		emit(f.step.sides[0], v)
-		return nil
+		return
 	}
 	i := slices.IndexFunc(f.open, func(w *window) bool { return w.start == start && w.key == key })
 	if i < 0 {
@@ -198,7 +196,6 @@ func (f *windowFold) take(v value, _ *draws, emit func(*stepOutput, value)) erro
 		f.open = append(f.open, &window{value: value{start: start, end: start + int64(itemWindow), key: key}})
 	}
 	f.open[i].n, f.open[i].changed = aggregated(f.open[i].n, v.item), true
-	return nil
 }
 
 func (f *windowFold) watermark(at int64, emit func(*stepOutput, value)) {
@@ -240,11 +237,11 @@ type hoppingFold struct {
 	items []timedItem
 }
 
-func (f *hoppingFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
+func (f *hoppingFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 	i := timedOf(v)
 	if floor(i.at, f.every)+f.size <= f.now {
 		emit(f.step.sides[0], v)
-		return nil
+		return
 	}
 	if f.step.closes && f.earliest(i.at)+f.size <= f.now { // it has missed some of its windows
 		emit(f.step.sides[0], v)
@@ -252,7 +249,6 @@ func (f *hoppingFold) take(v value, _ *draws, emit func(*stepOutput, value)) err
 	if f.items = append(f.items, i); !slices.Contains(f.keys, i.key) {
 		f.keys = append(f.keys, i.key)
 	}
-	return nil
 }
 
 func (f *hoppingFold) end() int64 {
@@ -319,7 +315,7 @@ type session struct {
 	items       []item
 }
 
-func (f *sessionFold) take(v value, _ *draws, emit func(*stepOutput, value)) error {
+func (f *sessionFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 	i := timedOf(v)
 	var of []int // the sessions of its key that it belongs to
 	newest := -1 // of its key
@@ -357,7 +353,6 @@ func (f *sessionFold) take(v value, _ *draws, emit func(*stepOutput, value)) err
 			f.open = slices.Delete(f.open, of[0], of[0]+1)
 		}
 	}
-	return nil
 }
 
 func (f *sessionFold) end() int64 {
