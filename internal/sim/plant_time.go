@@ -40,71 +40,58 @@ var TimeBugs = []Bug{
 
 // changeTime plants a bug of event time in what a task is restored from.
 func (w *World) changeTime(t *topology.Task, h *checkpoint.History) {
-	var change func(st *step, s *state.Store)
-	switch w.scenario.Bug {
-	case TimeForgotten:
+	switch bug := w.scenario.Bug; {
+	case bug == TimeForgotten:
 		changeEventTime(h, func([]byte) []byte { return []byte{0} })
-	case IdleStays:
+	case bug == IdleStays:
 		changeEventTime(h, holderIdle)
-	case ClosedForgotten:
-		change = func(st *step, s *state.Store) {
-			if st.main.kind == windowValue {
-				opened[string, int64](s, st, "clock").Delete("now")
-			}
-		}
-	case SessionForgotten:
-		change = func(st *step, s *state.Store) {
-			if st.main.kind != windowValue {
-				return
-			}
-			if _, ok := st.fold(t.Alias).(*sessionFold); !ok {
-				return
-			}
-			open := opened[string, savedSession](s, st, "sessions")
-			for key := range open.All() {
-				open.Delete(key)
-				return
-			}
-		}
-	case RevisionLost:
-		change = func(st *step, s *state.Store) {
-			if len(st.sides) < 2 || st.sides[1].kind != revisionValue {
-				return
-			}
-			notes := opened[uint64, savedNotes](s, st, "revisions")
-			for number := range notes.All() {
-				notes.Entry(number).Changed = false
-			}
-		}
-	case PartnerForgotten:
-		change = func(st *step, s *state.Store) {
-			if st.main.kind != pairValue {
-				return
-			}
-			for _, side := range []string{"left", "right"} {
-				values := opened[uint64, savedValue](s, st, side)
-				for id, v := range values.All() {
-					values.Put(id, savedValue{Value: v.Value})
-				}
-			}
-		}
-	}
-	if slices.Contains(TimerBugs, w.scenario.Bug) {
-		change = func(st *step, s *state.Store) {
-			if st.fold == nil { // a source
-				return
-			}
-			if _, ok := st.fold(t.Alias).(*alarmFold); ok {
-				w.changeTimers(st, s)
-			}
-		}
-	}
-	if change != nil && w.typed() && len(h.Chain) > 0 {
+	case slices.Contains(stateBugs, bug) && w.typed() && len(h.Chain) > 0:
 		changeState(h, func(s *state.Store) {
 			for _, st := range w.kit.grouped.steps[t.Operator.Name] {
-				change(st, s)
+				if st.fold != nil { // else it is a source
+					changeStep(bug, st, st.fold(t.Alias), s)
+				}
 			}
 		})
+	}
+}
+
+// stateBugs are planted in the keyed state of steps.
+var stateBugs = append([]Bug{ClosedForgotten, SessionForgotten, PartnerForgotten, RevisionLost}, TimerBugs...)
+
+// changeStep plants one of them, if the step is of the kind that it concerns.
+func changeStep(bug Bug, st *step, fold stepFold, s *state.Store) {
+	switch {
+	case bug == ClosedForgotten && st.main.kind == windowValue:
+		opened[string, int64](s, st, "clock").Delete("now")
+	case bug == SessionForgotten && is[*sessionFold](fold):
+		deleteFirst(opened[string, savedSession](s, st, "sessions"))
+	case bug == RevisionLost && is[*revisedFold](fold):
+		notes := opened[uint64, savedNotes](s, st, "revisions")
+		for number := range notes.All() {
+			notes.Entry(number).Changed = false
+		}
+	case bug == PartnerForgotten && st.main.kind == pairValue:
+		for _, side := range []string{"left", "right"} {
+			values := opened[uint64, savedValue](s, st, side)
+			for id, v := range values.All() {
+				values.Put(id, savedValue{Value: v.Value})
+			}
+		}
+	case slices.Contains(TimerBugs, bug) && is[*alarmFold](fold):
+		changeTimers(bug, st, s)
+	}
+}
+
+func is[T any](v any) bool {
+	_, ok := v.(T)
+	return ok
+}
+
+func deleteFirst[V any](m *state.Map[string, V]) {
+	for key := range m.All() {
+		m.Delete(key)
+		return
 	}
 }
 
@@ -146,7 +133,7 @@ func appendPart(b, part []byte) []byte {
 
 // smallState is below which size of its state a task's snapshots are full: any, for bugs that change the state, as no increment follows that.
 func (w *World) smallState() int {
-	if slices.Contains(append(TimerBugs, ClosedForgotten, SessionForgotten, PartnerForgotten, RevisionLost), w.scenario.Bug) {
+	if slices.Contains(stateBugs, w.scenario.Bug) {
 		return 1 << 30
 	}
 	return w.scenario.Settings.SmallState

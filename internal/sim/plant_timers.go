@@ -13,9 +13,9 @@ const (
 var TimerBugs = []Bug{TimerAgain, TimerLost, TimerBurst}
 
 // changeTimers plants a bug in the state of a step with timers.
-func (w *World) changeTimers(st *step, s *state.Store) {
+func changeTimers(bug Bug, st *step, s *state.Store) {
 	timers, fired := opened[string, int64](s, st, "by_key"), opened[string, int64](s, st, "fired")
-	switch w.scenario.Bug {
+	switch bug {
 	case TimerAgain:
 		for key, at := range fired.All() {
 			if _, set := timers.Get(key); !set {
@@ -23,10 +23,7 @@ func (w *World) changeTimers(st *step, s *state.Store) {
 			}
 		}
 	case TimerLost:
-		for key := range timers.All() {
-			timers.Delete(key)
-			return
-		}
+		deleteFirst(timers)
 	case TimerBurst:
 		for key := range timers.All() {
 			timers.Put(key, 0)
