@@ -2,7 +2,7 @@ package sim
 
 import (
 	"fmt"
-	gomaps "maps"
+	"maps"
 	"slices"
 
 	"github.com/askback/askback/internal/lifecycle"
@@ -159,7 +159,7 @@ func (w *World) resumed(in *instance) {
 // changed returns a program in which the function of one operator, or those of a few, differ from those of another.
 func (w *World) changed(from program) program {
 	p := program{edits: map[string]edit{}}
-	gomaps.Copy(p.edits, from.edits)
+	maps.Copy(p.edits, from.edits)
 	for range min(1+w.rand.IntN(2), len(w.plan.Channels)) {
 		ch := w.plan.Channels[w.rand.IntN(len(w.plan.Channels))]
 		op, e := ch.Source.Operator, edit(w.step<<3|w.rand.Uint64N(8))

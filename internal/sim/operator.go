@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
+	"iter"
 	"slices"
 	"time"
 
@@ -41,7 +43,10 @@ type output interface {
 // rows emits a logic's output as rows.
 type rows struct{ tuple.Emitter }
 
-func (r rows) emit(root string, value uint64) { emit(r.Emitter, root, value) }
+// emit emits a tuple whose length follows from its root.
+func (r rows) emit(root string, value uint64) {
+	_ = r.Row().String(root).Uint(value).Bytes(make([]byte, padding(root))).Emit() // the emitter remembers errors
+}
 
 func (r rows) direct(root string, value uint64, target int) {
 	_ = r.Row().String(root).Uint(value).Bytes(nil).To(target).Emit()
@@ -94,10 +99,11 @@ func (w *World) failing(out output) output {
 
 // A fold is the state of a logic.
 type fold struct {
-	sum  uint64
-	n    uint64
-	keys table
-	self msgid.Alias
+	sum    uint64
+	n      uint64
+	keys   table
+	self   msgid.Alias
+	stored keyedMap // has sum and n between calls; nil unless the state is keyed
 }
 
 // A table counts by key and remembers the order in which keys came.
@@ -114,11 +120,6 @@ func (f *fold) mix(s string, v uint64) uint64 {
 }
 
 func hashOf(s string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(s))) }
-
-// emit emits a tuple whose length follows from its root.
-func emit(out tuple.Emitter, root string, value uint64) {
-	_ = out.Row().String(root).Uint(value).Bytes(make([]byte, padding(root))).Emit() // the emitter remembers errors
-}
 
 // padding is how long the third field of a tuple is.
 func padding(root string) int {
@@ -140,7 +141,6 @@ type operator struct {
 
 	journal
 	fold fold
-	maps *maps // if keyed
 
 	staging staging // if it commits
 }
@@ -171,27 +171,43 @@ func (o *operator) Prepare(ctx bolt.Context) error {
 		o.fold.keys = &list{}
 		return nil
 	}
-	var errs [3]error
-	o.maps = new(maps)
-	o.maps.counts, errs[0] = state.Open[string, uint64](ctx, "counts")
-	o.maps.folded, errs[1] = state.Open[string, uint64](ctx, "folded")
-	o.keyed, errs[2] = state.Open[uint64, string](ctx, "past")
-	o.fold.keys = o.maps
-	return errors.Join(errs[:]...)
+	counts, err := state.Open[string, uint64](ctx, "counts")
+	folded, err2 := state.Open[string, uint64](ctx, "folded")
+	past, err3 := state.Open[uint64, string](ctx, "past")
+	o.fold.keys, o.fold.stored, o.keyed = keyedTable{counts.Entry, counts.All()}, folded, past
+	return errors.Join(err, err2, err3)
 }
 
-// begin loads the fold from the keyed state, and save stores it there.
-func (o *operator) begin() {
-	if o.maps != nil {
-		o.fold.sum, o.fold.n = o.maps.get("sum"), o.maps.get("n")
+// load takes sum and n from the keyed state, if they are there.
+func (f *fold) load() {
+	if f.stored != nil {
+		f.sum, _ = f.stored.Get("sum")
+		f.n, _ = f.stored.Get("n")
 	}
 }
 
+// save stores them if they have changed. A stepper stores them in any case.
 func (o *operator) save() {
-	if o.maps != nil {
-		o.maps.set("sum", o.fold.sum)
-		o.maps.set("n", o.fold.n)
+	was := o.fold
+	if was.load(); was.n != o.fold.n {
+		o.fold.save()
 	}
+}
+
+func (f *fold) save() {
+	if f.stored != nil {
+		f.stored.Put("sum", f.sum)
+		f.stored.Put("n", f.n)
+	}
+}
+
+// check compares the fold of an operator with the oracle's.
+func (f *fold) check(oracle *fold) error {
+	f.load()
+	if got, want := f.append(nil), oracle.append(nil); !bytes.Equal(got, want) {
+		return fmt.Errorf("its state is %x, the fold of its history gives %x", got, want)
+	}
+	return nil
 }
 
 var errPoison = errors.New("sim: poison")
@@ -208,7 +224,7 @@ func (o *operator) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) e
 		return o.world.poisoned(t.ID(), in.root, o.plan.Operator)
 	}
 	o.world.panics()
-	o.begin()
+	o.fold.load()
 	before := o.fold
 	o.meet(moment{kind: tupleMoment, port: port, seq: seq, data: append([]byte(nil), t.Encoded()...)})
 	met := len(o.past)
@@ -269,7 +285,7 @@ func (o *operator) note(kind momentKind, v uint64) uint64 {
 
 // Tick implements bolt.Ticker.
 func (o *operator) Tick(_ context.Context, now time.Time, out bolt.Emitter) error {
-	o.begin()
+	o.fold.load()
 	o.meet(moment{kind: tickMoment, value: uint64(now.UnixNano())})
 	if o.logic.tick != nil {
 		o.logic.tick(&o.fold, now.UnixNano(), o.chance(), rows{out})
@@ -280,7 +296,7 @@ func (o *operator) Tick(_ context.Context, now time.Time, out bolt.Emitter) erro
 
 // HandleWatermark implements bolt.WatermarkHandler.
 func (o *operator) HandleWatermark(_ context.Context, at time.Time, out bolt.Emitter) error {
-	o.begin()
+	o.fold.load()
 	o.meet(moment{kind: watermarkMoment, value: uint64(at.UnixNano())})
 	o.fold.mix("watermark", uint64(at.UnixNano()))
 	o.save()
@@ -289,7 +305,7 @@ func (o *operator) HandleWatermark(_ context.Context, at time.Time, out bolt.Emi
 
 // Finish implements bolt.Finisher.
 func (o *operator) Finish(_ context.Context, out bolt.Emitter) error {
-	o.begin()
+	o.fold.load()
 	o.meet(moment{kind: finishMoment})
 	if o.logic.finish != nil {
 		o.logic.finish(&o.fold, o.chance(), rows{out})
@@ -297,12 +313,6 @@ func (o *operator) Finish(_ context.Context, out bolt.Emitter) error {
 	o.save()
 	o.staging.ended = true
 	return nil
-}
-
-// state returns the encoded fold.
-func (o *operator) state() []byte {
-	o.begin()
-	return o.fold.append(nil)
 }
 
 func (f *fold) append(b []byte) []byte {
@@ -380,32 +390,27 @@ func (l *list) all(yield func(string, uint64)) {
 	}
 }
 
-// maps is a table, and the rest of a fold, in keyed state.
-type maps struct {
-	counts *state.Map[string, uint64]
-	folded *state.Map[string, uint64]
+// A keyedMap is a map of package state or of package stream.
+type keyedMap interface {
+	Get(key string) (uint64, bool)
+	Put(key string, n uint64)
 }
 
-func (m *maps) add(key string, n uint64) uint64 {
-	p := m.counts.Entry(key)
+// A keyedTable is a table in such a map.
+type keyedTable struct {
+	at      func(key string) *uint64
+	entries iter.Seq2[string, uint64]
+}
+
+func (m keyedTable) add(key string, n uint64) uint64 {
+	p := m.at(key)
 	*p += n
 	return *p
 }
 
-func (m *maps) all(yield func(string, uint64)) {
-	for k, n := range m.counts.All() {
+func (m keyedTable) all(yield func(string, uint64)) {
+	for k, n := range m.entries {
 		yield(k, n)
-	}
-}
-
-func (m *maps) get(key string) uint64 {
-	v, _ := m.folded.Get(key)
-	return v
-}
-
-func (m *maps) set(key string, v uint64) {
-	if m.get(key) != v {
-		m.folded.Put(key, v)
 	}
 }
 

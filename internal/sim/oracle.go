@@ -107,7 +107,7 @@ func (w *World) consumed() map[string]int {
 			}
 			for _, m := range o.row().history() {
 				if m.kind == tupleMoment {
-					count[rootIn(m.data)]++
+					count[tupleIn(m.data).String(0)]++
 				}
 			}
 		}
@@ -117,14 +117,8 @@ func (w *World) consumed() map[string]int {
 
 func (w *World) emittedBy(s *slot) uint64 { return sourceOf(s.current).next }
 
-func rootIn(encoded []byte) string {
-	var c tuple.Cursor
-	c.Reset(encoded, tuple.Origin{First: 1})
-	if item, err := c.Next(); err != nil || item != tuple.Data {
-		return ""
-	}
-	return c.Tuple().String(0)
-}
+// tupleIn returns the tuple that an operator has consumed.
+func tupleIn(encoded []byte) tuple.Tuple { return must(tuple.Parse(nil, encoded)) }
 
 // historyOf returns the history of the bolt of an instance.
 func historyOf(in *instance) history {
@@ -296,7 +290,8 @@ func (w *World) newRowFold(t *topology.Task, x *twin, d *draws) *rowFold {
 func (f *rowFold) tuple(_ *topology.Channel, data []byte) error {
 	in := input{chance: f.draws.chance()}
 	if f.logic != morgue {
-		in.root, in.value = rootIn(data), valueIn(data)
+		t := tupleIn(data)
+		in.root, in.value = t.String(0), t.Uint(1)
 		if f.op.Retry.Times > 0 && f.w.incurable(f.op.Name, in.root) {
 			return fmt.Errorf("it has processed %s, which cannot be", in.root)
 		}
@@ -324,12 +319,8 @@ func (f *rowFold) finish() {
 
 func (f *rowFold) check(in *instance, past history) error {
 	o := in.core.Operator().(interface{ row() *operator }).row()
-	state := o.state()
-	if want := f.fold.append(nil); !bytes.Equal(want, state) {
-		return fmt.Errorf("its state is %x, the fold of its history gives %x", state, want)
-	}
-	if !f.logic.commit {
-		return nil
+	if err := o.fold.check(&f.fold); err != nil || !f.logic.commit {
+		return err
 	}
 	var want history
 	for _, m := range past {
@@ -338,13 +329,6 @@ func (f *rowFold) check(in *instance, past history) error {
 		}
 	}
 	return f.w.judgeEffects(o.alias, &o.staging, want)
-}
-
-func valueIn(encoded []byte) uint64 {
-	var c tuple.Cursor
-	c.Reset(encoded, tuple.Origin{First: 1})
-	_, _ = c.Next()
-	return c.Tuple().Uint(1)
 }
 
 // judgeEffects compares a sink's visible effects with its input: each tuple once, in order.

@@ -2,7 +2,7 @@ package sim
 
 import (
 	"cmp"
-	gomaps "maps"
+	"maps"
 	"slices"
 	"strings"
 
@@ -131,7 +131,7 @@ func (k *partitioned) committed(sink string) map[record]int {
 
 // compare checks that each record was committed as often as the strategy promises, and no other.
 func (k *partitioned) compare(sink string, got, want map[record]int) {
-	all := slices.AppendSeq(slices.Collect(gomaps.Keys(got)), gomaps.Keys(want))
+	all := slices.AppendSeq(slices.Collect(maps.Keys(got)), maps.Keys(want))
 	slices.SortFunc(all, func(a, b record) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.N, b.N), cmp.Compare(a.Count, b.Count))
 	})

@@ -53,10 +53,7 @@ type stepper struct {
 	k     *typed
 	step  *step
 	logic *logic
-	alias msgid.Alias
 	fold  fold
-	// folded holds sum and n of the fold if the state is keyed.
-	folded *stream.State[string, uint64]
 
 	// The running call.
 	c   *stream.Context
@@ -66,11 +63,6 @@ type stepper struct {
 
 func (p *stepper) part() *stepper { return p }
 
-func (p *stepper) open(c *stream.Context, keys table) {
-	p.alias = c.Task().Alias
-	p.fold.self, p.fold.keys = p.alias, keys
-}
-
 func (p *stepper) take(c *stream.Context, v item, out func(item)) error {
 	w := p.k.w
 	w.panics()
@@ -78,7 +70,7 @@ func (p *stepper) take(c *stream.Context, v item, out func(item)) error {
 		return err
 	}
 	if !v.intact() {
-		w.violate("I3", "%v gets %q with the pad %x", p.alias, v.Root, v.Pad)
+		w.violate("I3", "%v gets %q with the pad %x", p.fold.self, v.Root, v.Pad)
 	}
 	poison := p.step.fails && w.poisons(p.step.name, p.k.running.id, v.Root)
 	if poison && v.Value%2 == 0 {
@@ -95,7 +87,7 @@ func (p *stepper) take(c *stream.Context, v item, out func(item)) error {
 		p.fold = before
 		return p.k.w.poisoned(p.k.running.id, v.Root, p.k.running.plan.Operator)
 	}
-	p.save()
+	p.fold.save()
 	return nil
 }
 
@@ -111,37 +103,20 @@ func (p *stepper) chance(c *stream.Context) chance {
 // begin begins a call, with the fold as it is stored.
 func (p *stepper) begin(c *stream.Context, v item, out func(item)) {
 	p.c, p.in, p.put = c, v, out
-	if p.folded != nil {
-		p.fold.sum, _ = p.folded.Get("sum")
-		p.fold.n, _ = p.folded.Get("n")
-	}
-}
-
-// save stores the fold.
-func (p *stepper) save() {
-	if p.folded != nil {
-		p.folded.Put("sum", p.fold.sum)
-		p.folded.Put("n", p.fold.n)
-	}
-}
-
-// state returns the encoded fold.
-func (p *stepper) state() []byte {
-	p.begin(nil, item{}, nil)
-	return p.fold.append(nil)
+	p.fold.load()
 }
 
 func (p *stepper) tick(c *stream.Context, now time.Time, out func(item)) error {
 	p.begin(c, item{}, out)
 	p.logic.tick(&p.fold, now.UnixNano(), p.chance(c), p)
-	p.save()
+	p.fold.save()
 	return p.k.w.outage()
 }
 
 func (p *stepper) end(c *stream.Context, out func(item)) error {
 	p.begin(c, item{}, out)
 	p.logic.finish(&p.fold, p.chance(c), p)
-	p.save()
+	p.fold.save()
 	return p.k.w.outage()
 }
 
@@ -171,33 +146,15 @@ type keyedStepper struct{ stepper }
 func (p *keyedStepper) Open(c *stream.Context) error {
 	counts, err := stream.OpenState[string, uint64](c, "counts")
 	folded, err2 := stream.OpenState[string, uint64](c, "folded")
-	p.folded = folded
-	p.open(c, stateTable{counts})
+	p.fold = fold{self: c.Task().Alias, keys: keyedTable{counts.At, counts.All()}, stored: folded}
 	return errors.Join(err, err2)
-}
-
-// stateTable is a table in keyed state.
-type stateTable struct {
-	*stream.State[string, uint64]
-}
-
-func (t stateTable) add(key string, n uint64) uint64 {
-	p := t.At(key)
-	*p += n
-	return *p
-}
-
-func (t stateTable) all(yield func(string, uint64)) {
-	for k, n := range t.All() {
-		yield(k, n)
-	}
 }
 
 // An ownStepper stores its fold whole.
 type ownStepper struct{ stepper }
 
 func (p *ownStepper) Open(c *stream.Context) error {
-	p.open(c, &list{})
+	p.fold = fold{self: c.Task().Alias, keys: &list{}}
 	return nil
 }
 

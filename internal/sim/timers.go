@@ -79,12 +79,10 @@ func (k *typed) alarms(name string, tasks int, clocked bool, in flow) flow {
 // An alarmStepper runs the logic in one task.
 type alarmStepper struct {
 	k     *typed
-	alias msgid.Alias
 	logic alarmLogic
 }
 
 func (p *alarmStepper) Open(c *stream.Context) error {
-	p.alias = c.Task().Alias
 	byKey, err := stream.OpenTimers(c, "by_key", func(_ *stream.Context, key string, at time.Time, out func(item)) error {
 		p.logic.fireKey(key, at, out)
 		return p.k.w.outage()

@@ -136,10 +136,7 @@ func (f *logicFold) check(part any) error {
 	if !ok {
 		return fmt.Errorf("it keeps %T", part)
 	}
-	if got, want := p.part().state(), f.fold.append(nil); !bytes.Equal(got, want) {
-		return fmt.Errorf("its state is %x, the fold of its history gives %x", got, want)
-	}
-	return nil
+	return p.part().fold.check(&f.fold)
 }
 
 // outputs takes the tuples that a logic emits in a fold.
