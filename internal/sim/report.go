@@ -7,7 +7,6 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/sim/seeds"
 )
 
@@ -20,30 +19,14 @@ type Report struct {
 
 // A Tally counts the events of some runs.
 type Tally struct {
-	Name       string            `json:"name"` // of the shape
-	Form       string            `json:"form"` // rows, fused, isolated or mixed
-	Schedules  int               `json:"schedules"`
-	Violations int               `json:"violations"`
-	Refused    int               `json:"refused"` // rightly, after a destructive fault
-	Crashes    int               `json:"crashes"`
-	Outages    int               `json:"outages"` // that steps reported
-	Zombies    int               `json:"zombies"`
-	Fenced     int               `json:"fenced"`
-	Cuts       int               `json:"cuts"`
-	Losses     int               `json:"losses"` // of the log, while its tasks lived
-	Steps      uint64            `json:"steps"`
-	Time       uint64            `json:"time_ms"` // ms of the worlds' time
-	Dead       uint64            `json:"dead"`    // tuples given up, as their tasks count them at the end
-	Dropped    uint64            `json:"dropped"`
-	Idle       uint64            `json:"idle"`
-	Aligned    uint64            `json:"aligned"`
-	Local      uint64            `json:"local"`
-	Contested  uint64            `json:"contested"`
-	Bundles    uint64            `json:"-"`
-	Files      int               `json:"files"` // of keyed state, stored
-	Removed    int               `json:"files_removed"`
-	Standbys   Standbys          `json:"standbys"`
-	Counters   recovery.Counters `json:"counters"`
+	Name       string `json:"name"` // of the shape
+	Form       string `json:"form"` // rows, fused, isolated or mixed
+	Schedules  int    `json:"schedules"`
+	Violations int    `json:"violations"`
+	Refused    int    `json:"refused"` // rightly, after a destructive fault
+	Dead       uint64 `json:"dead"`    // tuples given up, as their tasks count them at the end
+	Dropped    uint64 `json:"dropped"`
+	Counts
 }
 
 // Add adds a result.
@@ -74,25 +57,9 @@ func (t *Tally) add(x *Result) {
 	if x.Refused != "" {
 		t.Refused++
 	}
-	t.Crashes += x.Crashes
-	t.Outages += x.Outages
 	t.Dead += x.Lost.Dead
 	t.Dropped += x.Lost.Dropped
-	t.Idle += x.Idle
-	t.Aligned += x.Aligned
-	t.Local += x.Local
-	t.Contested += x.Contested
-	t.Bundles += x.Bundles
-	t.Zombies += x.Zombies
-	t.Fenced += x.Fenced
-	t.Files += x.Files
-	t.Removed += x.Removed
-	t.Standbys.add(x.Standbys)
-	t.Cuts += x.Cuts
-	t.Losses += x.Losses
-	t.Steps += x.Steps
-	t.Time += x.Time
-	t.Counters.Add(x.Counters)
+	seeds.Add(&t.Counts, &x.Counts)
 }
 
 // String returns the report as a table.

@@ -16,9 +16,18 @@ type Result struct {
 	Hash      uint64   `json:"hash"`      // of all that happened: two runs of a scenario have the same
 	Trace     string   `json:"trace"`     // the last things that happened, of a violation
 
+	Counts
+	Starts   int       `json:"starts"`
+	Lost     task.Lost `json:"lost"`     // tuples given up, as the last incarnations count them
+	Consumed uint64    `json:"consumed"` // tuples by the last incarnations
+
+	deploys deploys
+}
+
+// Counts are the events of a run that add up over many.
+type Counts struct {
 	Steps   uint64 `json:"steps"`   // that the run took
 	Time    uint64 `json:"time_ms"` // ms of the world's time
-	Starts  int    `json:"starts"`
 	Crashes int    `json:"crashes"`
 	Outages int    `json:"outages"` // reported by steps
 	Zombies int    `json:"zombies"`
@@ -37,10 +46,6 @@ type Result struct {
 	Standbys Standbys `json:"standbys"`
 
 	Counters recovery.Counters `json:"counters"` // of all incarnations
-	Lost     task.Lost         `json:"lost"`     // tuples given up, as the last incarnations count them
-	Consumed uint64            `json:"consumed"` // tuples by the last incarnations
-
-	deploys deploys
 }
 
 // over reports whether the run has come to an end before its time.

@@ -45,10 +45,6 @@ type Standbys struct {
 	Lost     int `json:"lost"`    // of one that had lost what the standby had read
 }
 
-func (c *Standbys) add(x Standbys) {
-	*c = Standbys{c.Promoted + x.Promoted, c.Warm + x.Warm, c.Lagging + x.Lagging, c.Alive + x.Alive, c.Twice + x.Twice, c.Purged + x.Purged, c.Lost + x.Lost}
-}
-
 // A standby is one of the two that a task may have. They outlive power cuts, as on another host.
 type standby struct {
 	*task.Standby

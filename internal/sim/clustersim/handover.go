@@ -124,7 +124,7 @@ func (o *oracle) handedOver(was, r *cluster.Record) {
 		return
 	}
 	w.log("bucket", "the %s of %s has ended: %q", h.Kind, was.Instance, result.Failed)
-	w.result.handovers.count(h, result)
+	w.result.Handovers.count(h, result)
 	switch failed := result.Failed != ""; {
 	case failed && (r.Instance != was.Instance || h.Step != cluster.Resuming && r.Artefact.SHA256 != was.Artefact.SHA256):
 		w.violate("I8", "the %s of %s is said to have failed, and has had its effect", h.Kind, was.Instance)
@@ -258,33 +258,29 @@ func (w *World) deadline(healed time.Duration) time.Duration {
 }
 
 // outcomes counts handovers by how they have ended.
-type outcomes struct{ savepoints, stops, upgrades, rollbacks, rescales, starts, resumed, retried, failed int }
+type outcomes struct{ Savepoints, Stops, Upgrades, Rollbacks, Rescales, Starts, Resumed, Retried, Failed int }
 
 func (c *outcomes) count(h *cluster.Handover, r *cluster.HandoverResult) {
 	switch {
 	case r.Failed != "":
-		c.failed++
+		c.Failed++
 		return
 	case h.Step == cluster.Resuming:
-		c.resumed++
+		c.Resumed++
 	case h.Stop:
-		c.stops++
+		c.Stops++
 	default:
 		*map[cluster.HandoverKind]*int{
-			cluster.ForSavepoint: &c.savepoints, cluster.ForUpgrade: &c.upgrades, cluster.ForRollback: &c.rollbacks,
-			cluster.ForRescale: &c.rescales, cluster.ForStart: &c.starts,
+			cluster.ForSavepoint: &c.Savepoints, cluster.ForUpgrade: &c.Upgrades, cluster.ForRollback: &c.Rollbacks,
+			cluster.ForRescale: &c.Rescales, cluster.ForStart: &c.Starts,
 		}[h.Kind]++
 	}
 	if h.Attempt > 1 {
-		c.retried++
+		c.Retried++
 	}
-}
-
-func (c *outcomes) all() []*int {
-	return []*int{&c.savepoints, &c.stops, &c.upgrades, &c.rollbacks, &c.rescales, &c.starts, &c.resumed, &c.retried, &c.failed}
 }
 
 func (c *outcomes) String() string {
 	return fmt.Sprintf("savepoints %d, with a stop %d, upgrades %d, rollbacks %d, rescales %d, starts %d, from the log %d; at a later attempt %d; failed %d",
-		c.savepoints, c.stops, c.upgrades, c.rollbacks, c.rescales, c.starts, c.resumed, c.retried, c.failed)
+		c.Savepoints, c.Stops, c.Upgrades, c.Rollbacks, c.Rescales, c.Starts, c.Resumed, c.Retried, c.Failed)
 }

@@ -25,7 +25,7 @@ func (r *Report) Add(x *Result) {
 	r.Steps += x.Steps
 	r.Time += x.Time
 	r.Longest = max(r.Longest, x.Settled)
-	r.Total.add(&x.Tally)
+	seeds.Add(&r.Total, &x.Tally)
 	if x.Violation != "" {
 		r.Violations++
 		r.Failures = seeds.Keep(r.Failures, x, func(x *Result) uint64 { return x.Scenario.Seed })
@@ -40,7 +40,7 @@ func (r *Report) String() string {
 	fmt.Fprintf(&b, "faults %d, crashes %d, power cuts %d, messages lost %d, answers lost %d\n", t.Faults, t.Crashes, t.PowerCuts, t.Lost, t.LostAnswers)
 	fmt.Fprintf(&b, "terms %d, requests %d, granted %d, workers started %d, adopted %d, appends fenced %d, events %d\n",
 		t.Terms, t.Requests, t.Answers, t.Starts, t.Adopted, t.Fenced, t.Events)
-	fmt.Fprintf(&b, "%v\n", &t.handovers)
+	fmt.Fprintf(&b, "%v\n", &t.Handovers)
 	return b.String()
 }
 

@@ -37,27 +37,7 @@ type Tally struct {
 	Promotions  int `json:"promotions"` // of standbys
 	Moves       int `json:"moves"`      // of tasks to a worker that has followed them for that
 
-	handovers outcomes
-}
-
-func (t *Tally) add(x *Tally) {
-	t.Faults += x.Faults
-	t.Crashes += x.Crashes
-	t.PowerCuts += x.PowerCuts
-	t.Lost += x.Lost
-	t.LostAnswers += x.LostAnswers
-	t.Terms += x.Terms
-	t.Requests += x.Requests
-	t.Answers += x.Answers
-	t.Starts += x.Starts
-	t.Adopted += x.Adopted
-	t.Fenced += x.Fenced
-	t.Events += x.Events
-	t.Promotions += x.Promotions
-	t.Moves += x.Moves
-	for i, n := range x.handovers.all() {
-		*t.handovers.all()[i] += *n
-	}
+	Handovers outcomes `json:"-"`
 }
 
 func (r *Result) over() bool { return r.Violation != "" }

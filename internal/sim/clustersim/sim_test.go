@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,8 +35,8 @@ func TestSweep(t *testing.T) {
 		c.Adopted == 0 || c.Fenced == 0 || c.Promotions == 0 || c.Moves == 0 {
 		t.Errorf("some fault did not happen at all: %+v", c)
 	}
-	if slices.ContainsFunc(c.handovers.all(), func(n *int) bool { return *n == 0 }) {
-		t.Errorf("some handover did not happen at all: %v", &c.handovers)
+	if h := c.Handovers; min(h.Savepoints, h.Stops, h.Upgrades, h.Rollbacks, h.Rescales, h.Starts, h.Resumed, h.Retried, h.Failed) == 0 {
+		t.Errorf("some handover did not happen at all: %v", &c.Handovers)
 	}
 }
 

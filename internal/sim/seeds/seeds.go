@@ -5,6 +5,7 @@ package seeds
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -57,6 +58,22 @@ func Keep[R any](failures []R, failed R, seed func(R) uint64) []R {
 	failures = append(failures, failed)
 	slices.SortFunc(failures, func(a, b R) int { return cmp.Compare(seed(a), seed(b)) })
 	return failures[:min(len(failures), 10)]
+}
+
+// Add adds counts to a sum, field by field. T consists of exported integers, and structs of them.
+func Add[T any](sum, counts *T) { add(reflect.ValueOf(sum).Elem(), reflect.ValueOf(counts).Elem()) }
+
+func add(sum, n reflect.Value) {
+	switch {
+	case sum.CanInt():
+		sum.SetInt(sum.Int() + n.Int())
+	case sum.CanUint():
+		sum.SetUint(sum.Uint() + n.Uint())
+	default:
+		for i := range sum.NumField() {
+			add(sum.Field(i), n.Field(i))
+		}
+	}
 }
 
 // A Search looks for a smaller scenario that fails as a given one does.
