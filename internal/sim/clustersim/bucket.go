@@ -82,10 +82,12 @@ func (b *bucket) slowness() time.Duration {
 	return 0
 }
 
-// value returns the lease or the epoch.
-func (b *bucket) value(key string) lease.Value {
-	e := b.keys[key]
-	return lease.Value{Revision: e.revision, Gone: e.gone, Claim: e.claim}
+// reading returns the request for the lease or the epoch.
+func (b *bucket) reading(key string) func() (lease.Value, error) {
+	return func() (lease.Value, error) {
+		e := b.keys[key]
+		return lease.Value{Revision: e.revision, Gone: e.gone, Claim: e.claim}, nil
+	}
 }
 
 // put stores an entry if the revision of a key is the expected one. A message with an id is stored once.

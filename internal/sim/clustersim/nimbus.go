@@ -92,14 +92,12 @@ func (n *nimbus) candidacy() {
 	case lease.Wait:
 		n.waits.reset(&n.proc, n.left(s.At), next)
 	case lease.ReadLease:
-		call(&n.proc, 0, func() (lease.Value, error) { return b.value(leaseKey), nil },
-			func(v lease.Value, err error) { c.LeaseRead(n.clock(), n.w.readLease(v), err); next() })
+		call(&n.proc, 0, b.reading(leaseKey), func(v lease.Value, err error) { c.LeaseRead(n.clock(), n.w.readLease(v), err); next() })
 	case lease.WriteLease:
 		call(&n.proc, 0, func() (uint64, error) { return n.putLease(s) },
 			func(r uint64, err error) { c.LeaseWritten(n.clock(), sent, r, err); next() })
 	case lease.ReadEpoch:
-		call(&n.proc, 0, func() (lease.Value, error) { return b.value(epochKey), nil },
-			func(v lease.Value, err error) { c.EpochRead(n.clock(), v, err); next() })
+		call(&n.proc, 0, b.reading(epochKey), func(v lease.Value, err error) { c.EpochRead(n.clock(), v, err); next() })
 	case lease.WriteEpoch:
 		call(&n.proc, 0, func() (uint64, error) { return b.put(epochKey, entry{claim: s.Claim}, "", epochKey, s.Revision) },
 			func(r uint64, err error) { c.EpochWritten(n.clock(), r, err); next() })
@@ -147,11 +145,9 @@ func (n *nimbus) renew() {
 		call(&n.proc, deadline, func() (uint64, error) { return n.putLease(s) },
 			func(r uint64, err error) { h.LeaseWritten(n.clock(), sent, r, err); next() })
 	case lease.ReadLease:
-		call(&n.proc, deadline, func() (lease.Value, error) { return b.value(leaseKey), nil },
-			func(v lease.Value, err error) { h.LeaseRead(n.clock(), v, err); next() })
+		call(&n.proc, deadline, b.reading(leaseKey), func(v lease.Value, err error) { h.LeaseRead(n.clock(), v, err); next() })
 	case lease.ReadEpoch:
-		call(&n.proc, deadline, func() (lease.Value, error) { return b.value(epochKey), nil },
-			func(v lease.Value, err error) { h.EpochRead(n.clock(), v, err); next() })
+		call(&n.proc, deadline, b.reading(epochKey), func(v lease.Value, err error) { h.EpochRead(n.clock(), v, err); next() })
 	}
 }
 
@@ -198,8 +194,7 @@ type term struct {
 
 	serving    bool
 	steps      []func(context.Context)
-	heartbeats map[string]func()
-	order      []string      // of heartbeats
+	heartbeats []heartbeat
 	due        bool          // the loop is to look
 	echoed     time.Duration // when messages were sent through the servers last
 	answered   bool          // an answer of NATS waits
@@ -208,8 +203,15 @@ type term struct {
 	swept      time.Duration
 }
 
+// A heartbeat waits for the loop.
+type heartbeat struct {
+	subject string
+	at      time.Time
+	do      func(at time.Time)
+}
+
 func newTerm(n *nimbus, h *lease.Holder) *term {
-	t := &term{nimbus: n, fence: h.Fence, epoch: h.Epoch, heartbeats: map[string]func(){}, swept: -sweeping}
+	t := &term{nimbus: n, fence: h.Fence, epoch: h.Epoch, swept: -sweeping}
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
 	t.loop = loop.New(loop.Config{
 		Core:       core.Config{MostDetection: n.w.mostDetection(), Grace: n.w.grace(), NewInstance: n.w.newInstance},
@@ -277,7 +279,7 @@ func (t *term) run() {
 	t.due = true
 	t.keep()
 	for t.ctx.Err() == nil {
-		for t.ctx.Err() == nil && len(t.steps) == 0 && len(t.order) == 0 && !t.answered && !t.due {
+		for t.ctx.Err() == nil && len(t.steps) == 0 && len(t.heartbeats) == 0 && !t.answered && !t.due {
 			t.idle = true
 			if !t.block() {
 				return
@@ -297,8 +299,10 @@ func (t *term) run() {
 func (t *term) turn() {
 	switch {
 	case t.ctx.Err() != nil:
-	case len(t.order) > 0:
-		if t.hear(); t.loop.Urgent() && len(t.order) == 0 {
+	case len(t.heartbeats) > 0:
+		b := t.heartbeats[0]
+		t.heartbeats = slices.Delete(t.heartbeats, 0, 1)
+		if b.do(b.at); t.loop.Urgent() && len(t.heartbeats) == 0 {
 			t.loop.Decide(t.ctx)
 		}
 	case len(t.steps) > 0:
@@ -316,15 +320,6 @@ func (t *term) turn() {
 	case t.due:
 		t.look()
 	}
-}
-
-// hear takes the oldest heartbeat.
-func (t *term) hear() {
-	subject := t.order[0]
-	t.order = t.order[1:]
-	do := t.heartbeats[subject]
-	delete(t.heartbeats, subject)
-	do()
 }
 
 // wakeUp has an idle loop look at its queues.
@@ -393,11 +388,12 @@ func (t *term) heartbeat(subject string, do func(now time.Time)) {
 	if !t.serving || t.ctx.Err() != nil {
 		return
 	}
-	at := t.clock()
-	if t.heartbeats[subject] == nil {
-		t.order = append(t.order, subject)
+	b := heartbeat{subject, t.clock(), do}
+	if i := slices.IndexFunc(t.heartbeats, func(b heartbeat) bool { return b.subject == subject }); i >= 0 {
+		t.heartbeats[i] = b
+	} else {
+		t.heartbeats = append(t.heartbeats, b)
 	}
-	t.heartbeats[subject] = func() { do(at) }
 	t.wakeUp()
 }
 
@@ -406,38 +402,29 @@ type writer struct{ *term }
 
 var _ cluster.Writer = writer{}
 
-// await makes a request and blocks the coroutine until it is answered. It returns false if the term is over.
-func await[A any](t *term, do func() (A, error)) (a A, err error, ok bool) {
+// wait blocks the coroutine until wake is called, or the term is over. It returns why it is.
+func (t *term) wait(begin func(wake func())) error {
 	done := false
-	call(&t.proc, 0, do, func(answer A, failed error) {
-		if t.nimbus.term == t && !done {
-			a, err, done = answer, failed, true
-			t.resume()
-		}
-	})
-	for !done {
-		if t.ctx.Err() != nil || !t.block() {
-			return a, cluster.ErrUnknown, false
-		}
-	}
-	return a, err, t.ctx.Err() == nil
-}
-
-// pauseUntil blocks the coroutine for a while.
-func (t *term) pauseUntil(at time.Time) bool {
-	done := false
-	t.after(t.left(at), func() {
+	begin(func() {
 		if t.nimbus.term == t {
 			done = true
 			t.resume()
 		}
 	})
-	for !done {
-		if t.ctx.Err() != nil || !t.block() {
-			return false
-		}
+	for !done && t.ctx.Err() == nil && t.block() {
 	}
-	return t.ctx.Err() == nil
+	return context.Cause(t.ctx)
+}
+
+// await makes a request and blocks the coroutine until it is answered, or the term is over.
+func await[A any](t *term, do func() (A, error)) (a A, err error) {
+	over := t.wait(func(wake func()) {
+		call(&t.proc, 0, do, func(answer A, failed error) {
+			a, err = answer, failed
+			wake()
+		})
+	})
+	return a, cmp.Or(over, err)
 }
 
 func (t writer) Epoch() uint64 { return t.epoch }
@@ -447,19 +434,11 @@ func (t writer) Leads() bool {
 }
 
 func (t writer) Records(context.Context) ([]cluster.Change, error) {
-	return read(t.term, func() ([]cluster.Change, error) { return t.w.readRecords(t.w.bucket.records()), nil })
+	return await(t.term, func() ([]cluster.Change, error) { return t.w.readRecords(t.w.bucket.records()), nil })
 }
 
 func (t writer) Hosts(context.Context) ([]cluster.Host, error) {
-	return read(t.term, func() ([]cluster.Host, error) { return t.w.bucket.hosts(), nil })
-}
-
-func read[A any](t *term, do func() (A, error)) (a A, err error) {
-	a, err, ok := await(t, do)
-	if !ok {
-		err = context.Cause(t.ctx)
-	}
-	return a, err
+	return await(t.term, func() ([]cluster.Host, error) { return t.w.bucket.hosts(), nil })
 }
 
 func (t writer) PutRecord(_ context.Context, r *cluster.Record) (uint64, error) {
@@ -494,7 +473,6 @@ func (t writer) write(key string, e entry) (uint64, error) {
 	id, b := fmt.Sprint(t.w.names), t.w.bucket
 	e.by = t.epoch
 	for w := lease.NewWrite(t.fence); ; {
-		ok := true
 		switch s := w.Next(t.clock()); s.Request {
 		case lease.Over:
 			revision, err := w.Outcome()
@@ -503,23 +481,17 @@ func (t writer) write(key string, e entry) (uint64, error) {
 			}
 			return revision, err
 		case lease.Wait:
-			ok = t.pauseUntil(s.At)
+			_ = t.wait(func(wake func()) { t.after(t.left(s.At), wake) })
 		case lease.Store:
-			var revision uint64
-			var err error
-			if revision, err, ok = await(t.term, func() (uint64, error) { return b.put(key, e, id, epochKey, s.Revision) }); ok {
-				if w.Stored(t.clock(), revision, err); err != nil && t.w.bug(UnknownIsDone) {
-					return b.revision, nil
-				}
+			revision, err := await(t.term, func() (uint64, error) { return b.put(key, e, id, epochKey, s.Revision) })
+			if w.Stored(t.clock(), revision, err); err != nil && t.ctx.Err() == nil && t.w.bug(UnknownIsDone) {
+				return b.revision, nil
 			}
 		case lease.ReadEpoch:
-			var v lease.Value
-			var err error
-			if v, err, ok = await(t.term, func() (lease.Value, error) { return b.value(epochKey), nil }); ok {
-				w.EpochRead(t.clock(), v, err)
-			}
+			v, err := await(t.term, b.reading(epochKey))
+			w.EpochRead(t.clock(), v, err)
 		}
-		if !ok {
+		if t.ctx.Err() != nil {
 			return 0, fmt.Errorf("%w: %w", cluster.ErrUnknown, context.Cause(t.ctx))
 		}
 	}
