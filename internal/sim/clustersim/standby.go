@@ -31,7 +31,7 @@ func (w *World) withStandbys(s *cluster.Spec) {
 // drainHost drains a host, or lets it have workers again.
 func (u *user) drainHost() {
 	q := &cluster.DrainHostRequest{Name: some(u.w, u.w.hosts).name, Undo: u.w.chance(3)}
-	u.do(fmt.Sprintf("drain (undo %v)", q.Undo), q.Name, func(t *term, ctx context.Context, answer func(*cluster.Record, error)) {
+	u.do(fmt.Sprintf("drain (undo %v)", q.Undo), q.Name, func(t *term, ctx context.Context, answer reply) {
 		_, err := t.loop.DrainHost(ctx, q)
 		answer(nil, err)
 	})
@@ -79,10 +79,6 @@ func (wk *worker) reportStandbys() (all []status.Standby) {
 }
 
 func (m slotEnv) Offer(q *cluster.Offer) {
-	answered := func(revision uint64) {
-		m.core.Offered(m.clock(), q, revision)
-		m.step()
-	}
 	if m.w.bug(NotHeldBack) {
 		m.core.Offered(m.clock(), q, 0)
 	}
@@ -90,7 +86,8 @@ func (m slotEnv) Offer(q *cluster.Offer) {
 		answer(t.loop.Offer(ctx, q))
 	}, func(r *cluster.OfferReply, err error) {
 		if err == nil {
-			answered(r.Revision)
+			m.core.Offered(m.clock(), q, r.Revision)
+			m.step()
 		}
 	})
 }

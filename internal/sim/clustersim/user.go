@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/msgid"
 )
 
 // request asks the leading nimbus, again and again until an answer comes, or for a while; 0 is for ever. It repeats as
@@ -52,7 +50,8 @@ func (q *asking[A]) send() {
 	if q.over {
 		return
 	}
-	w, next := q.p.w, q.pause
+	var none A
+	w := q.p.w
 	for _, n := range w.nimbuses {
 		answer := func(a A, err error) {
 			w.send(n.node, q.p.node, q.p.entryOf(q.life, func() { q.answered(a, err) }))
@@ -64,19 +63,17 @@ func (q *asking[A]) send() {
 			}
 			taken := t.enqueue(func(ctx context.Context) {
 				if ctx.Err() != nil && !w.bug(DeposedAnswers) {
-					var none A
 					answer(none, loop.ErrOver)
 					return
 				}
 				q.ask(t, ctx, answer)
 			})
 			if !taken {
-				var none A
 				answer(none, loop.ErrBusy)
 			}
 		}))
 	}
-	q.again.reset(q.p, max(q.timeout, next), q.send)
+	q.again.reset(q.p, q.timeout, q.send)
 	q.timeout, q.pause = min(2*q.timeout, 4*time.Second), min(2*q.pause, 500*time.Millisecond)
 }
 
@@ -94,14 +91,11 @@ func (q *asking[A]) answered(a A, err error) {
 
 // A user submits and ends topologies, and changes them.
 type user struct {
-	w    *World
-	name string
 	proc
 	asked int // requests without an answer
 }
 
 func (u *user) start() {
-	u.proc = proc{w: u.w, name: u.name, node: u.w.clients}
 	u.begin()
 	u.later()
 }
@@ -115,11 +109,14 @@ func (u *user) later() {
 	})
 }
 
+// A reply takes the answer to a user's request.
+type reply = func(*cluster.Record, error)
+
 // maxAsk is how long a user waits for an answer.
 const maxAsk = time.Minute
 
 // do makes a request for a topology.
-func (u *user) do(verb, name string, ask func(*term, context.Context, func(*cluster.Record, error))) {
+func (u *user) do(verb, name string, ask func(*term, context.Context, reply)) {
 	u.asked++
 	u.w.result.Requests++
 	u.w.log(u.name, "asks to %s %s", verb, name)
@@ -149,9 +146,6 @@ func (u *user) act() {
 		u.hand(name)
 		return
 	}
-	record := func(f func(t *term, ctx context.Context) (*cluster.Record, error)) func(*term, context.Context, func(*cluster.Record, error)) {
-		return func(t *term, ctx context.Context, answer func(*cluster.Record, error)) { answer(f(t, ctx)) }
-	}
 	switch k := w.rand.IntN(100); {
 	case k < 5:
 		u.list()
@@ -159,22 +153,22 @@ func (u *user) act() {
 		u.submit(name, false)
 	case k < 60:
 		wait := time.Duration(w.rand.IntN(3)) * time.Second
-		u.do("kill", name, record(func(t *term, ctx context.Context) (*cluster.Record, error) {
-			return t.loop.Kill(ctx, &cluster.KillRequest{Name: name, Wait: wait})
-		}))
+		u.do("kill", name, func(t *term, ctx context.Context, answer reply) {
+			answer(t.loop.Kill(ctx, &cluster.KillRequest{Name: name, Wait: wait}))
+		})
 	case k < 66:
-		u.do("deactivate", name, record(func(t *term, ctx context.Context) (*cluster.Record, error) {
-			return t.loop.Activate(ctx, name, false)
-		}))
+		u.do("deactivate", name, func(t *term, ctx context.Context, answer reply) {
+			answer(t.loop.Activate(ctx, name, false))
+		})
 	case k < 76:
-		u.do("activate", name, record(func(t *term, ctx context.Context) (*cluster.Record, error) {
-			return t.loop.Activate(ctx, name, true)
-		}))
+		u.do("activate", name, func(t *term, ctx context.Context, answer reply) {
+			answer(t.loop.Activate(ctx, name, true))
+		})
 	case k < 86:
 		workers := 1 + w.rand.IntN(3)
-		u.do("rebalance", name, record(func(t *term, ctx context.Context) (*cluster.Record, error) {
-			return t.loop.Rebalance(ctx, &cluster.RebalanceRequest{Name: name, Workers: workers})
-		}))
+		u.do("rebalance", name, func(t *term, ctx context.Context, answer reply) {
+			answer(t.loop.Rebalance(ctx, &cluster.RebalanceRequest{Name: name, Workers: workers}))
+		})
 	case k < 92:
 		u.submit(name, true)
 	case k < 97:
@@ -190,7 +184,7 @@ func (u *user) submit(name string, resume bool) {
 	if resume {
 		verb = "resume"
 	}
-	u.do(verb, name, func(t *term, _ context.Context, answer func(*cluster.Record, error)) { t.loop.Submit(q, answer) })
+	u.do(verb, name, func(t *term, _ context.Context, answer reply) { t.loop.Submit(q, answer) })
 }
 
 // program returns the submission of a new program.
@@ -227,8 +221,8 @@ func versioned(s cluster.Spec, savepoints int) cluster.Spec {
 func (u *user) hand(name string) {
 	w := u.w
 	r, q := w.bucket.keys[recordKey+name].record, u.program(name, false)
-	var ask func(*term, context.Context, func(*cluster.Record, error))
-	verb, submit := "", func(t *term, _ context.Context, answer func(*cluster.Record, error)) { t.loop.Submit(q, answer) }
+	var ask func(*term, context.Context, reply)
+	verb, submit := "", func(t *term, _ context.Context, answer reply) { t.loop.Submit(q, answer) }
 	switch k := w.rand.IntN(10); {
 	case r == nil && k < 7:
 		u.submit(name, false)
@@ -240,7 +234,7 @@ func (u *user) hand(name string) {
 			q.Args = []string{some(w, []string{flunks, refuses})}
 		}
 	case k < 1 || k < 5 && r.Previous != nil:
-		verb, ask = "roll back", func(t *term, ctx context.Context, answer func(*cluster.Record, error)) {
+		verb, ask = "roll back", func(t *term, ctx context.Context, answer reply) {
 			answer(t.loop.Rollback(ctx, &cluster.RollbackRequest{Name: name, Nonce: q.Nonce}))
 		}
 	case k < 6:
@@ -252,11 +246,11 @@ func (u *user) hand(name string) {
 		u.rescale(name, 1+w.rand.IntN(3))
 		return
 	default:
-		verb, ask = "save", func(t *term, ctx context.Context, answer func(*cluster.Record, error)) {
+		verb, ask = "save", func(t *term, ctx context.Context, answer reply) {
 			answer(t.loop.Savepoint(ctx, &cluster.SavepointRequest{Name: name, Nonce: q.Nonce, Stop: k == 9}))
 		}
 	}
-	u.do(verb, name, func(t *term, ctx context.Context, answer func(*cluster.Record, error)) {
+	u.do(verb, name, func(t *term, ctx context.Context, answer reply) {
 		ask(t, ctx, func(r *cluster.Record, err error) {
 			if err == nil && r != nil && r.Handed(q.Nonce) == nil && (r.Handover == nil || r.Handover.Nonce != q.Nonce) {
 				w.violate("I8", "the request to %s %s is granted, and neither under way nor over", verb, name)
@@ -266,22 +260,11 @@ func (u *user) hand(name string) {
 	})
 }
 
-// behaviour returns after how many appends the tasks of a program are complete, or fail; 0 is never.
-func behaviour(r *cluster.Record) (limit, failsAt int) {
-	switch strings.Join(r.Args, " ") {
-	case "complete":
-		return 6, 0
-	case "fail":
-		return 0, 5
-	}
-	return 0, 0
-}
-
 // rescale gives a topology other numbers of tasks.
 func (u *user) rescale(name string, tasks int) {
 	u.w.names++
 	q := &cluster.RebalanceRequest{Name: name, Parallel: map[string]int{"count": tasks}, Nonce: fmt.Sprintf("n%d", u.w.names)}
-	u.do("rescale", name, func(t *term, _ context.Context, answer func(*cluster.Record, error)) {
+	u.do("rescale", name, func(t *term, _ context.Context, answer reply) {
 		_, _, r, err := t.loop.CheckRescale(t.clock(), q)
 		if err != nil || r != nil {
 			answer(r, err)
@@ -314,7 +297,7 @@ func (u *user) rescale(name string, tasks int) {
 
 // list asks for the cluster at a glance.
 func (u *user) list() {
-	u.do("list", "", func(t *term, _ context.Context, answer func(*cluster.Record, error)) {
+	u.do("list", "", func(t *term, _ context.Context, answer reply) {
 		u.w.oracle.listed(t, t.loop.List(t.clock()))
 		answer(nil, nil)
 	})
@@ -322,7 +305,7 @@ func (u *user) list() {
 
 // remove forgets a host that is gone.
 func (u *user) remove(host string) {
-	u.do("remove", host, func(t *term, ctx context.Context, answer func(*cluster.Record, error)) {
+	u.do("remove", host, func(t *term, ctx context.Context, answer reply) {
 		_, err := t.loop.Remove(ctx, host)
 		answer(nil, err)
 	})
@@ -335,8 +318,4 @@ func specOf(name string, counts int) cluster.Spec {
 		Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 2, Log: true}, {Name: "count", Parallel: counts, Log: true}},
 		Edges:     []cluster.Edge{{From: "lines", To: "count", Grouping: "group by", Targets: counts}},
 	}
-}
-
-func compareAlias(a, b msgid.Alias) int {
-	return cmp.Or(cmp.Compare(a.Operator, b.Operator), cmp.Compare(a.Index, b.Index))
 }

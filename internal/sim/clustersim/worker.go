@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -86,7 +87,12 @@ func newWorker(h *host, slot cluster.WorkerSlot, r *cluster.Record, a *cluster.A
 		standbys: map[msgid.Alias]*standby{},
 	}
 	wk.stubborn = h.w.faulty && h.w.has(Stubborn) && h.w.chance(4)
-	wk.limit, wk.failsAt = behaviour(r)
+	switch strings.Join(r.Args, " ") {
+	case "complete":
+		wk.limit = 6
+	case "fail":
+		wk.failsAt = 5
+	}
 	wk.flaw = flawOf(r.Args)
 	return wk
 }
@@ -330,11 +336,7 @@ func (wk *worker) beginTask(m *member) {
 		switch {
 		case m.over:
 		case err != nil:
-			wk.after(200*time.Millisecond, func() {
-				if !m.over {
-					wk.beginTask(m)
-				}
-			})
+			wk.retry(m, 200*time.Millisecond, wk.beginTask)
 		default:
 			m.incarnation, m.busy = incarnation, false
 			wk.restore(m)
@@ -383,7 +385,7 @@ func (wk *worker) append(m *member) {
 		case err == errGone:
 			wk.beginTask(m)
 		case err != nil:
-			wk.appendLater(m)
+			wk.retry(m, 100*time.Millisecond, wk.append)
 		default:
 			m.appended, m.snapshot, m.busy = max(m.appended, n), true, false
 			m.appends++
@@ -392,11 +394,11 @@ func (wk *worker) append(m *member) {
 	})
 }
 
-// appendLater appends once more after a while.
-func (wk *worker) appendLater(m *member) {
-	wk.after(100*time.Millisecond, func() {
+// retry has a member do something once more after a while, unless it has ended by then.
+func (wk *worker) retry(m *member, after time.Duration, do func(*member)) {
+	wk.after(after, func() {
 		if !m.over {
-			wk.append(m)
+			do(m)
 		}
 	})
 }
@@ -414,10 +416,10 @@ func (wk *worker) progressed(m *member) {
 }
 
 // running returns the tasks that a worker runs, sorted by name.
-func (wk *worker) running() (all []string) {
-	for _, alias := range slices.SortedFunc(maps.Keys(wk.members), compareAlias) {
+func (wk *worker) running() (all []msgid.Alias) {
+	for _, alias := range slices.SortedFunc(maps.Keys(wk.members), msgid.Alias.Compare) {
 		if m := wk.members[alias]; !m.over && m.incarnation > 0 {
-			all = append(all, alias.String())
+			all = append(all, alias)
 		}
 	}
 	return all

@@ -63,7 +63,7 @@ func newWorld(s Scenario) (*World, error) {
 		w.hosts = append(w.hosts, newHost(w, fmt.Sprintf("host-%d", i)))
 	}
 	for i := range s.Users {
-		w.users = append(w.users, &user{w: w, name: fmt.Sprintf("user-%d", i)})
+		w.users = append(w.users, &user{proc: proc{w: w, name: fmt.Sprintf("user-%d", i), node: w.clients}})
 	}
 	return w, nil
 }
