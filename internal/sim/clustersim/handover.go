@@ -1,6 +1,7 @@
 package clustersim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -99,16 +100,14 @@ func (o *oracle) exact(i cluster.Instance) bool { return !o.damaged && !o.usurpe
 
 // moving returns why an instance does not stand still; "" if it does.
 func (o *oracle) moving(i cluster.Instance) string {
-	for _, h := range o.w.hosts {
-		for _, wk := range h.workers {
-			if wk.slot.Instance == i && wk.flight() != arrived && !o.w.has(LostLog) {
-				return "a tuple is on its way"
-			}
-			for _, alias := range wk.spec.Tasks() {
-				m := wk.members[alias]
-				if wk.slot.Instance == i && m != nil && !m.over && !m.complete && m.begun && m.incarnation == o.w.incarnation(i, alias) && (m.busy || wk.active) {
-					return fmt.Sprintf("task %v of %s works", alias, wk.name)
-				}
+	for _, wk := range o.w.workersOf(i) {
+		if wk.flight() != arrived && !o.w.has(LostLog) {
+			return "a tuple is on its way"
+		}
+		for _, alias := range wk.spec.Tasks() {
+			m := wk.members[alias]
+			if m != nil && !m.over && !m.complete && m.begun && m.incarnation == o.w.incarnation(i, alias) && (m.busy || wk.active) {
+				return fmt.Sprintf("task %v of %s works", alias, wk.name)
 			}
 		}
 	}
@@ -181,10 +180,7 @@ func (o *oracle) whole(was *cluster.Record) {
 // taskBegun notes an incarnation that begins where its task is no longer placed. Its supervisor knows no better, and nothing in the
 // control plane keeps it from working until that has the record.
 func (o *oracle) taskBegun(wk *worker, m *member) {
-	r := o.recordOf(wk.slot.Instance)
-	if r == nil {
-		r = o.last[wk.slot.Instance]
-	}
+	r := cmp.Or(o.recordOf(wk.slot.Instance), o.last[wk.slot.Instance])
 	if placeOf(r, m.alias) != fmt.Sprintf("%s/%d", wk.slot.Supervisor, wk.slot.Number) {
 		o.usurped[wk.slot.Instance] = true
 	}

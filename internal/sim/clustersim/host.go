@@ -538,3 +538,16 @@ func (s *supervisor) heard(b *cluster.Heartbeat) {
 		m.step()
 	}
 }
+
+// host returns the host of a name.
+func (w *World) host(name string) *host {
+	return w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.name == name })]
+}
+
+// workersOf returns the living processes of an instance, on all hosts.
+func (w *World) workersOf(i cluster.Instance) (all []*worker) {
+	for _, h := range w.hosts {
+		all = append(all, h.workers...)
+	}
+	return slices.DeleteFunc(all, func(wk *worker) bool { return wk.slot.Instance != i })
+}

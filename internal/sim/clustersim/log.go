@@ -67,16 +67,17 @@ func (w *World) beginTask(i cluster.Instance, alias msgid.Alias, before uint64) 
 
 // appendTask appends a record of an incarnation. It returns how many there are.
 func (w *World) appendTask(i cluster.Instance, alias msgid.Alias, incarnation uint64) (int, error) {
-	l := w.logs[i]
-	if l == nil || l.tasks[alias] == nil {
+	s := w.taskState(i, alias)
+	if s == nil {
 		return 0, errGone
 	}
-	s := l.tasks[alias]
 	if s.incarnation != incarnation && !w.bug(NoLogFence) {
 		w.result.Fenced++
 		return 0, errFenced
 	}
-	w.oracle.append(i, alias, incarnation, s.incarnation)
+	if s.incarnation != incarnation {
+		w.violate("I4", "incarnation %d of task %v of %s commits, but %d has begun", incarnation, alias, i, s.incarnation)
+	}
 	s.appended++
 	s.last, s.snapshot = w.now, true
 	return s.appended, nil

@@ -16,10 +16,9 @@ import (
 type oracle struct {
 	w       *World
 	ended   map[cluster.Instance]bool            // whose record was removed, or became another instance's
-	born    map[cluster.Instance]time.Duration   // when an instance was written first
 	killed  map[cluster.Instance]bool            // whose end was promised to a user
 	wanted  map[cluster.Instance]bool            // whose start was promised to a user
-	killAsk map[string]time.Duration             // when the end of a topology was asked for last
+	killAsk map[string]bool                      // topologies whose end was asked for
 	starts  map[taskOf]int                       // how often a task was started
 	causes  map[taskOf]int                       // how often it should be
 	damaged bool                                 // NATS has lost writes: promises may be broken
@@ -35,8 +34,8 @@ type taskOf struct {
 
 func (o *oracle) init(w *World) {
 	*o = oracle{
-		w: w, ended: map[cluster.Instance]bool{}, born: map[cluster.Instance]time.Duration{}, killed: map[cluster.Instance]bool{},
-		wanted: map[cluster.Instance]bool{}, killAsk: map[string]time.Duration{}, starts: map[taskOf]int{}, causes: map[taskOf]int{},
+		w: w, ended: map[cluster.Instance]bool{}, killed: map[cluster.Instance]bool{},
+		wanted: map[cluster.Instance]bool{}, killAsk: map[string]bool{}, starts: map[taskOf]int{}, causes: map[taskOf]int{},
 		last: map[cluster.Instance]*cluster.Record{}, handovers: newHandovers(),
 	}
 }
@@ -68,12 +67,9 @@ func (o *oracle) write(key string, e *entry) {
 	if key == epochKey {
 		o.onlyLeader(e.claim.Name)
 	}
-	if e.host != nil {
-		for _, h := range o.w.hosts {
-			if h.name == e.host.Name { // until now nimbus did not count its heartbeats
-				h.unsupervised = max(h.unsupervised, w.now)
-			}
-		}
+	if e.host != nil { // until now nimbus did not count its heartbeats
+		h := w.host(e.host.Name)
+		h.unsupervised = max(h.unsupervised, w.now)
 	}
 	name, topology := strings.CutPrefix(key, recordKey)
 	if topology || strings.HasPrefix(key, hostKey) {
@@ -92,9 +88,6 @@ func (o *oracle) write(key string, e *entry) {
 	r := e.record
 	if o.ended[r.Instance] {
 		w.violate("I8", "%s is written, but has ended", r.Instance)
-	}
-	if _, known := o.born[r.Instance]; !known {
-		o.born[r.Instance] = w.now
 	}
 	if was != nil {
 		o.follows(was, r)
@@ -130,7 +123,7 @@ func (o *oracle) removed(name string, was *cluster.Record) {
 	if was == nil {
 		return
 	}
-	if _, asked := o.killAsk[name]; !asked {
+	if !o.killAsk[name] {
 		o.w.violate("I8", "%s is removed, but nobody asked for that", was.Instance)
 	}
 	o.ended[was.Instance] = true
@@ -240,14 +233,13 @@ func (o *oracle) rightlyLost(r *cluster.Record, alias msgid.Alias, host string, 
 	if w.has(Loss|Late) || o.damaged {
 		return
 	}
-	for _, h := range w.hosts {
-		unhurt := w.now > h.troubled+2*detection
-		lives := slices.ContainsFunc(h.workers, func(wk *worker) bool {
-			return wk.slot.Instance == r.Instance && wk.slot.Number == slot && w.now > wk.since+2*detection
-		})
-		if h.name == host && unhurt && (lives || w.now > h.unsupervised+2*detection) {
-			w.violate("I6", "task %v of %s leaves %s/%d, which no fault has hurt for %v", alias, r.Instance, host, slot, w.now-h.troubled)
-		}
+	h := w.host(host)
+	unhurt := w.now > h.troubled+2*detection
+	lives := slices.ContainsFunc(h.workers, func(wk *worker) bool {
+		return wk.slot.Instance == r.Instance && wk.slot.Number == slot && w.now > wk.since+2*detection
+	})
+	if unhurt && (lives || w.now > h.unsupervised+2*detection) {
+		w.violate("I6", "task %v of %s leaves %s/%d, which no fault has hurt for %v", alias, r.Instance, host, slot, w.now-h.troubled)
 	}
 }
 
@@ -257,25 +249,16 @@ func (o *oracle) reads(wk *worker, a *cluster.Assignment) {
 	if o.damaged {
 		return
 	}
-	for _, h := range o.w.hosts {
-		for _, other := range h.workers {
-			// A worker with a later program is held, and waits for this one to be replaced.
-			if other.slot.Instance != wk.slot.Instance || other.program == wk.program || other.first.Revision > a.Revision {
-				continue
-			}
-			for _, alias := range other.spec.Tasks() {
-				if m := other.members[alias]; m != nil && !m.over && m.incarnation > 0 && m.incarnation == o.w.incarnation(wk.slot.Instance, alias) {
-					o.w.violate("I11", "%s reads input, while %s has task %v with a former program", wk.name, other.name, alias)
-				}
+	for _, other := range o.w.workersOf(wk.slot.Instance) {
+		// A worker with a later program is held, and waits for this one to be replaced.
+		if other.program == wk.program || other.first.Revision > a.Revision {
+			continue
+		}
+		for _, alias := range other.spec.Tasks() {
+			if m := other.members[alias]; m != nil && !m.over && m.incarnation > 0 && m.incarnation == o.w.incarnation(wk.slot.Instance, alias) {
+				o.w.violate("I11", "%s reads input, while %s has task %v with a former program", wk.name, other.name, alias)
 			}
 		}
-	}
-}
-
-// append judges an append that the log accepts.
-func (o *oracle) append(i cluster.Instance, alias msgid.Alias, incarnation, newest uint64) {
-	if incarnation != newest {
-		o.w.violate("I4", "incarnation %d of task %v of %s commits, but %d has begun", incarnation, alias, i, newest)
 	}
 }
 
@@ -329,11 +312,9 @@ func (o *oracle) deleted(i cluster.Instance) {
 			o.w.violate("I1", "the log of %s is deleted, but %s, which is %s, needs it", i, r.Instance, r.Status)
 		}
 	}
-	for _, h := range o.w.hosts {
-		for _, wk := range h.workers {
-			if wk.slot.Instance == i && o.w.now > h.troubled+2*grace && o.w.scenario.Faults&^gentle == 0 {
-				o.w.violate("I1", "the log of %s is deleted while %s lives", i, wk.name)
-			}
+	for _, wk := range o.w.workersOf(i) {
+		if o.w.now > wk.host.troubled+2*grace && o.w.scenario.Faults&^gentle == 0 {
+			o.w.violate("I1", "the log of %s is deleted while %s lives", i, wk.name)
 		}
 	}
 }
@@ -343,13 +324,6 @@ func uses(r *cluster.Record, i cluster.Instance) bool {
 	n := nextOf(r)
 	return r.Status != cluster.Completed &&
 		(r.Instance == i || n != nil && n.Instance == i || r.From != nil && r.From.Instance == i || r.Rescale != nil && r.Rescale.Instance == i)
-}
-
-// asked notes a user's request.
-func (o *oracle) asked(verb, name string) {
-	if verb == "kill" {
-		o.killAsk[name] = o.w.now
-	}
 }
 
 // answered notes what a user was promised.
@@ -367,7 +341,7 @@ func (o *oracle) answered(verb, name string, r *cluster.Record, err error) {
 		o.killed[r.Instance] = true
 	case verb == "submit":
 		o.wanted[r.Instance] = true
-		if _, known := o.born[r.Instance]; !known {
+		if o.last[r.Instance] == nil {
 			o.w.violate("I8", "%s is said to be submitted, and was never written", r.Instance)
 		}
 	}
@@ -513,19 +487,11 @@ const mustAppend = 4 * time.Second
 // judgePlacement judges that a placement's worker runs its tasks, and no other does.
 func (w *World) judgePlacement(c *cluster.Change, p *cluster.Placement) string {
 	r, slot := c.Record, c.Record.WorkerSlot(p)
-	var found []*worker
-	for _, h := range w.hosts {
-		if h.name == p.Supervisor {
-			found = h.in(slot)
-		}
-	}
+	found := w.host(p.Supervisor).in(slot)
 	if len(found) != 1 {
 		return fmt.Sprintf("I6 worker %s is %d processes", slot, len(found))
 	}
-	var want []string
-	for _, alias := range slices.SortedFunc(slices.Values(p.Tasks), compareAlias) {
-		want = append(want, alias.String())
-	}
+	want := slices.SortedFunc(slices.Values(p.Tasks), msgid.Alias.Compare)
 	wk := found[0]
 	if wk.revision != c.Revision && (wk.refused == "" || !onProbation(r.Start)) {
 		return fmt.Sprintf("I6 %s follows revision %d, and the record has %d", wk.name, wk.revision, c.Revision)

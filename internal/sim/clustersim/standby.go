@@ -100,10 +100,8 @@ func (w *World) drained(host string) bool {
 
 // workerOf returns the process of a placement, or nil.
 func (w *World) workerOf(r *cluster.Record, p *cluster.Placement) *worker {
-	for _, h := range w.hosts {
-		if in := h.in(r.WorkerSlot(p)); len(in) > 0 {
-			return in[0]
-		}
+	if in := w.host(p.Supervisor).in(r.WorkerSlot(p)); len(in) > 0 {
+		return in[0]
 	}
 	return nil
 }

@@ -120,7 +120,6 @@ func (u *user) do(verb, name string, ask func(*term, context.Context, reply)) {
 	u.asked++
 	u.w.result.Requests++
 	u.w.log(u.name, "asks to %s %s", verb, name)
-	u.w.oracle.asked(verb, name)
 	request(&u.proc, maxAsk, ask, func(r *cluster.Record, err error) {
 		u.asked--
 		u.w.oracle.answered(verb, name, r, err)
@@ -153,6 +152,7 @@ func (u *user) act() {
 		u.submit(name, false)
 	case k < 60:
 		wait := time.Duration(w.rand.IntN(3)) * time.Second
+		w.oracle.killAsk[name] = true
 		u.do("kill", name, func(t *term, ctx context.Context, answer reply) {
 			answer(t.loop.Kill(ctx, &cluster.KillRequest{Name: name, Wait: wait}))
 		})
