@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/strategies"
+	"github.com/askback/askback/internal/sim/seeds"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
@@ -127,11 +128,7 @@ func newWorld(s Scenario) (*World, error) {
 	if err := w.build(); err != nil {
 		return nil, fmt.Errorf("sim: shape %s: %w", s.Shape, err)
 	}
-	for i := range faultNames {
-		if kind := Faults(1) << i; w.has(kind) && scheduled&kind != 0 {
-			w.kinds = append(w.kinds, kind)
-		}
-	}
+	w.kinds = seeds.Members(s.Faults & scheduled)
 	w.stage = w.stageOf(w.plan)
 	w.trace.plan = w.plan
 	w.connect()

@@ -90,12 +90,7 @@ func (w *World) faultSoon() {
 
 // faultWithin has one of the scenario's faults happen, and then something else.
 func (w *World) faultWithin(d time.Duration, then func()) {
-	var kinds []Faults
-	for i := range faultNames {
-		if kind := Faults(1) << i; w.has(kind) && scheduled&kind != 0 {
-			kinds = append(kinds, kind)
-		}
-	}
+	kinds := seeds.Members(w.scenario.Faults & scheduled)
 	if len(kinds) == 0 || w.scenario.Rate == 0 {
 		return
 	}

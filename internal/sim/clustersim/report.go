@@ -59,9 +59,9 @@ func Sweep(first, n uint64, parallel int, choose func(seed uint64) Scenario, eac
 // hosts, nimbuses, users and topologies, and less time. It makes at most so many runs, and returns the smallest failure found.
 func Shrink(failed *Result, runs int) *Result {
 	search := seeds.Search[Scenario, *Result]{
-		Of:    func(r *Result) Scenario { return r.Scenario },
+		Of:    func(r *Result) (Scenario, string) { return r.Scenario, r.Invariant },
 		Seed:  func(s *Scenario) *uint64 { return &s.Seed },
-		Fail:  failed.again,
+		Run:   Run,
 		Steps: seeds.Without(faultNames, func(s *Scenario) *Faults { return &s.Faults }),
 	}
 	for _, of := range []func(*Scenario) *int{
@@ -76,10 +76,4 @@ func Shrink(failed *Result, runs int) *Result {
 		})
 	}
 	return search.Shrink(failed, runs)
-}
-
-// again runs a scenario, and reports whether it violates the same invariant.
-func (r *Result) again(s Scenario) (*Result, bool) {
-	other, err := Run(s)
-	return other, err == nil && other.Violation != "" && other.Invariant == r.Invariant
 }

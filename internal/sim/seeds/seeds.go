@@ -78,9 +78,9 @@ func add(sum, n reflect.Value) {
 
 // A Search looks for a smaller scenario that fails as a given one does.
 type Search[S, R any] struct {
-	Of   func(R) S              // the scenario of a result
-	Seed func(*S) *uint64       // its seed
-	Fail func(S) (r R, ok bool) // runs a scenario, and reports whether it fails as the given one does
+	Run  func(S) (R, error)
+	Of   func(R) (scenario S, invariant string) // that it has violated; "": none
+	Seed func(*S) *uint64
 	// Steps make a scenario smaller in one way each, if they can.
 	Steps []func(*S) bool
 }
@@ -88,13 +88,18 @@ type Search[S, R any] struct {
 // Shrink applies the search's steps until none leads to a failure any more. A smaller scenario has another schedule, so each is tried
 // with several seeds. It makes at most so many runs, and returns the smallest failure found.
 func (s *Search[S, R]) Shrink(best R, runs int) R {
+	_, want := s.Of(best)
+	fails := func(r R) bool {
+		_, got := s.Of(r)
+		return got == want
+	}
 	try := func(smaller S) bool {
 		seed := s.Seed(&smaller)
 		first := *seed
 		for k := uint64(0); k < 8 && runs > 0; k++ {
 			runs--
 			*seed = first + k*1_000_003
-			if r, ok := s.Fail(smaller); ok {
+			if r, err := s.Run(smaller); err == nil && fails(r) {
 				best = r
 				return true
 			}
@@ -104,7 +109,7 @@ func (s *Search[S, R]) Shrink(best R, runs int) R {
 	for again := true; again && runs > 0; {
 		again = false
 		for _, step := range s.Steps {
-			if smaller := s.Of(best); step(&smaller) {
+			if smaller, _ := s.Of(best); step(&smaller) {
 				again = try(smaller) || again
 			}
 		}
@@ -145,6 +150,14 @@ func (n Names) Parse(text string) (set uint64, err error) {
 		set |= 1 << i
 	}
 	return set, nil
+}
+
+// Members returns those of a set, each as a set of its own.
+func Members[F ~uint32](set F) (all []F) {
+	for ; set != 0; set &= set - 1 {
+		all = append(all, set&-set)
+	}
+	return all
 }
 
 // Without returns a step for each member: it takes that out of a scenario's set.

@@ -2,6 +2,7 @@ package seeds
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -38,9 +39,11 @@ type scenario struct {
 func TestShrink(t *testing.T) {
 	runs := 0
 	s := Search[scenario, scenario]{
-		Of:   func(s scenario) scenario { return s },
+		Of: func(s scenario) (scenario, string) {
+			return s, fmt.Sprint(s.faults&2 != 0 && s.size >= 3 && s.seed%2 == 1)
+		},
 		Seed: func(s *scenario) *uint64 { return &s.seed },
-		Fail: func(s scenario) (scenario, bool) { runs++; return s, s.faults&2 != 0 && s.size >= 3 && s.seed%2 == 1 },
+		Run:  func(s scenario) (scenario, error) { runs++; return s, nil },
 		Steps: append(Without(Names{"a", "b", "c"}, func(s *scenario) *uint32 { return &s.faults }),
 			func(s *scenario) bool { s.size--; return s.size > 0 }),
 	}
