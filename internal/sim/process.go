@@ -54,15 +54,11 @@ func (w *World) join(in *instance) (err error) {
 // inlets are the endpoints of an incarnation in the simulated network.
 type inlets []*memchan.Endpoint
 
-func (all inlets) pause() {
-	for _, e := range all {
-		e.Pause()
-	}
-}
-
-func (all inlets) resume() {
-	for _, e := range all {
-		e.Resume()
+// pause stops an incarnation and its messages, or lets them go on.
+func (in *instance) pause(on bool) {
+	in.paused = on
+	for _, e := range in.inlets {
+		e.SetPaused(on)
 	}
 }
 

@@ -204,8 +204,7 @@ func (w *World) undead() {
 	}
 	if z := w.some(func(in *instance) bool { return in.zombie && in.paused }); z != nil && w.chance(2) {
 		w.event("back", z.task.Alias, z.inc, "it was paused")
-		z.paused = false
-		z.inlets.resume()
+		z.pause(false)
 		return
 	}
 	in := w.victim()
@@ -218,8 +217,7 @@ func (w *World) undead() {
 		w.event("zombie", in.task.Alias, in.inc, "taken for dead")
 	} else {
 		w.event("zombie", in.task.Alias, in.inc, "paused")
-		in.paused = true
-		in.inlets.pause()
+		in.pause(true)
 	}
 	s := w.slots[in.task.Number]
 	s.current, s.restartAt = nil, w.now
@@ -290,10 +288,7 @@ func (w *World) heal() {
 	_ = w.store.Reopen(context.Background())
 	for _, in := range w.alive {
 		in.slow = 0
-		if in.paused {
-			in.paused = false
-			in.inlets.resume()
-		}
+		in.pause(false)
 	}
 	for _, s := range w.slots {
 		s.restartAt = min(s.restartAt, w.now)

@@ -74,13 +74,8 @@ func (e *Endpoint) Leave() error {
 	return nil
 }
 
-// Pause keeps messages to the endpoint pending until Resume, as for a process that is stopped.
-func (e *Endpoint) Pause() { e.setPaused(true) }
-
-// Resume ends Pause.
-func (e *Endpoint) Resume() { e.setPaused(false) }
-
-func (e *Endpoint) setPaused(to bool) {
+// SetPaused sets whether messages to the endpoint stay pending, as for a process that is stopped.
+func (e *Endpoint) SetPaused(to bool) {
 	e.t.mu.Lock()
 	defer e.t.mu.Unlock()
 	e.paused = to

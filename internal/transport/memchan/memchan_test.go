@@ -126,7 +126,7 @@ func TestSeverOneWay(t *testing.T) {
 func TestPause(t *testing.T) {
 	n := memchan.New(memchan.Config{})
 	a, older, newer := join(t, n, split0), join(t, n, count3), join(t, n, count3)
-	older.Pause()
+	older.SetPaused(true)
 	send(t, a, channel.Data, count3, "1", "2")
 	n.Drain()
 	wantHeard(t, older)
@@ -134,7 +134,7 @@ func TestPause(t *testing.T) {
 	if n.Deliver(0) || n.Pending() != 2 {
 		t.Error("a paused endpoint's message did not stay pending")
 	}
-	older.Resume()
+	older.SetPaused(false)
 	n.Drain()
 	wantHeard(t, older, "1", "2")
 }
