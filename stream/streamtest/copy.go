@@ -10,54 +10,39 @@ func copyOf[T any](v T) T {
 	if !refers(reflect.TypeFor[T]()) {
 		return v
 	}
-	c := reflect.New(reflect.TypeFor[T]()).Elem()
-	copyTo(c, reflect.ValueOf(&v).Elem())
-	return c.Interface().(T)
+	return copied(reflect.ValueOf(&v).Elem()).Interface().(T)
+}
+
+func copied(src reflect.Value) reflect.Value {
+	dst := reflect.New(src.Type()).Elem()
+	copyTo(dst, src)
+	return dst
 }
 
 // copyTo sets dst, which is the zero value, to a copy of src.
 func copyTo(dst, src reflect.Value) {
 	dst.Set(src)
-	if !refers(src.Type()) {
+	if !refers(src.Type()) || src.IsZero() {
 		return
 	}
 	switch src.Kind() {
 	case reflect.Slice:
-		if src.IsNil() {
-			return
-		}
 		dst.Set(reflect.MakeSlice(src.Type(), src.Len(), src.Len()))
-		for i := range src.Len() {
-			copyTo(dst.Index(i), src.Index(i))
-		}
+		fallthrough
 	case reflect.Array:
 		for i := range src.Len() {
 			copyTo(dst.Index(i), src.Index(i))
 		}
 	case reflect.Map:
-		if src.IsNil() {
-			return
-		}
 		dst.Set(reflect.MakeMapWithSize(src.Type(), src.Len()))
 		for it := src.MapRange(); it.Next(); {
-			k, v := reflect.New(src.Type().Key()).Elem(), reflect.New(src.Type().Elem()).Elem()
-			copyTo(k, it.Key())
-			copyTo(v, it.Value())
-			dst.SetMapIndex(k, v)
+			dst.SetMapIndex(copied(it.Key()), copied(it.Value()))
 		}
 	case reflect.Pointer:
-		if src.IsNil() {
-			return
-		}
 		dst.Set(reflect.New(src.Type().Elem()))
 		copyTo(dst.Elem(), src.Elem())
 	case reflect.Interface:
-		if src.IsNil() {
-			return
-		}
-		v := reflect.New(src.Elem().Type()).Elem()
-		copyTo(v, src.Elem())
-		dst.Set(v)
+		dst.Set(copied(src.Elem()))
 	case reflect.Struct:
 		for i := range src.NumField() {
 			if src.Type().Field(i).IsExported() {

@@ -13,8 +13,8 @@ import (
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/memchan"
-	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
@@ -296,64 +296,52 @@ func (h *Harness) Restart() {
 // name is as for Kill.
 func (h *Harness) Dead(names ...string) (n uint64) {
 	h.t.Helper()
-	for _, s := range h.named(names) {
-		n += h.lost(s).Dead
-	}
-	return n
+	return h.lost(names).Dead
 }
 
 // Dropped returns how many tuples these operators have dropped; without names, those of all operators. A name is as for
 // Kill.
 func (h *Harness) Dropped(names ...string) (n uint64) {
 	h.t.Helper()
-	for _, s := range h.named(names) {
-		n += h.lost(s).Dropped
-	}
-	return n
+	return h.lost(names).Dropped
 }
 
 // Late returns how many tuples came to these operators after their window was closed; without names, to all operators. A name is as for Kill.
 func (h *Harness) Late(names ...string) (n uint64) {
 	h.t.Helper()
-	for _, s := range h.named(names) {
-		n += h.lost(s).Late
-	}
-	return n
+	return h.lost(names).Late
 }
 
-func (h *Harness) named(names []string) []*slot {
+// lost adds up the counts of some tasks, each once; without names, of all.
+func (h *Harness) lost(names []string) (sum task.Lost) {
 	h.t.Helper()
 	h.Start()
-	if len(names) == 0 {
-		return h.tasks
-	}
-	var of []*slot
+	var named []*slot
 	for _, name := range names {
-		for _, s := range h.find(name) {
-			if !slices.Contains(of, s) {
-				of = append(of, s)
-			}
-		}
+		named = append(named, h.find(name)...)
 	}
-	return of
+	for _, s := range h.tasks {
+		if len(names) > 0 && !slices.Contains(named, s) {
+			continue
+		}
+		if s.live != nil {
+			s.lost = s.live.core.Lost()
+		}
+		sum.Dead, sum.Dropped, sum.Late = sum.Dead+s.lost.Dead, sum.Dropped+s.lost.Dropped, sum.Late+s.lost.Late
+	}
+	return sum
 }
 
 // find returns the tasks that a name stands for.
 func (h *Harness) find(name string) (of []*slot) {
 	h.t.Helper()
 	operator, number, single := strings.Cut(name, ".")
-	index := 0
-	if single {
-		var err error
-		if index, err = strconv.Atoi(number); err != nil {
-			index = -1
-		}
-	}
+	index, err := strconv.Atoi(number)
 	if h.plan.Operator(operator) == nil {
 		operator = h.fused(operator)
 	}
 	for _, s := range h.tasks {
-		if s.task.Alias.Operator == operator && (!single || s.task.Alias == (msgid.Alias{Operator: operator, Index: index})) {
+		if s.task.Alias.Operator == operator && (!single || err == nil && s.task.Alias.Index == index) {
 			of = append(of, s)
 		}
 	}

@@ -286,14 +286,6 @@ func (h *Harness) bury(s *slot) {
 	_ = task.Guard(in.slot.task.Alias, in.core.Close)
 }
 
-// lost returns the counts of a task.
-func (h *Harness) lost(s *slot) task.Lost {
-	if s.live != nil {
-		return s.live.core.Lost()
-	}
-	return s.lost
-}
-
 // describe returns the reason for which the task waits.
 func (in *instance) describe() string {
 	st := in.core.Status()
