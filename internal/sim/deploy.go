@@ -127,8 +127,8 @@ func (w *World) judgeCommitted(in *instance) {
 	var sinks []*staging
 	switch o := in.core.Operator().(type) {
 	case recording:
-		for _, part := range o.recorded().parts {
-			if wr, ok := part.(*writer); ok && wr.commits {
+		for _, wr := range partsOf[*writer](o.recorded().parts) {
+			if wr.commits {
 				sinks = append(sinks, &wr.staging)
 			}
 		}

@@ -94,11 +94,9 @@ func (w *World) consumed() map[string]int {
 	for _, s := range w.slots {
 		switch o := s.current.core.Operator().(type) {
 		case recording:
-			for _, part := range o.recorded().parts {
-				if wr, ok := part.(*writer); ok {
-					for _, m := range wr.written {
-						count[string(m.data)]++
-					}
+			for _, wr := range partsOf[*writer](o.recorded().parts) {
+				for _, m := range wr.written {
+					count[string(m.data)]++
 				}
 			}
 		case interface{ row() *operator }:

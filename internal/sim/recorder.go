@@ -28,7 +28,8 @@ type recorder struct {
 	plan  *topology.Task
 	edit  edit
 
-	journal // keyed if the operator has no state of its own form
+	eventtime.Inputs // of inner
+	journal          // keyed if the operator has no state of its own form
 
 	id   msgid.ID    // of the running call
 	call history     // of the running call: it counts when the call has succeeded
@@ -39,7 +40,8 @@ type recorder struct {
 }
 
 func newRecorder(k *typed, b bolt.Bolt, parts map[*step]any) *recorder {
-	return &recorder{k: k, inner: b, parts: parts, edit: k.w.deploy.making}
+	inputs, _ := b.(eventtime.Inputs)
+	return &recorder{Inputs: inputs, k: k, inner: b, parts: parts, edit: k.w.deploy.making}
 }
 
 // bolt returns the recorder with the optional interfaces of its operator.
@@ -89,10 +91,9 @@ func (r *recorder) Rehearse(ctx bolt.Context) []savepoint.Declared {
 type declarer = contract.Declarer[bolt.Context]
 
 var (
-	_ declarer         = (*recorder)(nil)
-	_ eventtime.Inputs = (*recorder)(nil)
-	_ lookup.Operator  = (*recorder)(nil)
-	_ contract.Task    = (*recordedContext)(nil)
+	_ declarer        = (*recorder)(nil)
+	_ lookup.Operator = (*recorder)(nil)
+	_ contract.Task   = (*recordedContext)(nil)
 )
 
 // run runs a call of the operator that begins with a moment.
@@ -157,17 +158,6 @@ func (r *recorder) advance(ctx context.Context, at time.Time, out bolt.Emitter) 
 func (r *recorder) HandleIdle(ctx context.Context, out bolt.Emitter) error {
 	return r.run(moment{kind: idleMoment}, func() error { return r.inner.(bolt.IdleHandler).HandleIdle(ctx, out) })
 }
-
-// Untimed implements eventtime.Inputs.
-func (r *recorder) Untimed(operator, stream string) bool {
-	return r.inner.(eventtime.Inputs).Untimed(operator, stream)
-}
-
-// Unused implements eventtime.Inputs.
-func (r *recorder) Unused(ch msgid.Channel) bool { return r.inner.(eventtime.Inputs).Unused(ch) }
-
-// Retimed implements eventtime.Inputs.
-func (r *recorder) Retimed() bool { return r.inner.(eventtime.Inputs).Retimed() }
 
 // Finish implements bolt.Finisher.
 func (r *recorder) Finish(ctx context.Context, out bolt.Emitter) error {
@@ -254,16 +244,6 @@ type recordedSpout struct {
 	src *source
 }
 
-func newRecordedSpout(k *typed, s spout.Spout, parts map[*step]any) *recordedSpout {
-	r := &recordedSpout{Spout: s, k: k}
-	for _, p := range parts {
-		if roots, ok := p.(*rootReader); ok {
-			r.src = &roots.source
-		}
-	}
-	return r
-}
-
 // Open implements spout.Opener.
 func (r *recordedSpout) Open(ctx bolt.Context) error {
 	if o, ok := r.Spout.(spout.Opener); ok {
@@ -290,4 +270,14 @@ func sourceOf(in *instance) *source {
 		return s.src
 	}
 	return nil
+}
+
+// partsOf returns the parts of a type.
+func partsOf[T any](parts map[*step]any) (all []T) {
+	for _, part := range parts {
+		if p, ok := part.(T); ok {
+			all = append(all, p)
+		}
+	}
+	return all
 }

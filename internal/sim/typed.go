@@ -533,7 +533,7 @@ func (k *typed) record(p *topology.Plan) {
 		if source := op.Spout; source != nil {
 			op.Spout = spout.Func(func() spout.Spout {
 				s, parts := build(k, source.New)
-				return newRecordedSpout(k, s, parts)
+				return &recordedSpout{s, k, &partsOf[*rootReader](parts)[0].source}
 			})
 			continue
 		}
