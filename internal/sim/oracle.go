@@ -370,8 +370,7 @@ func (w *World) judgeChannels(items [][][]byte) {
 // A twin is the emitter of a fold: it routes, and keeps the items of each channel.
 type twin struct {
 	task    *topology.Task
-	streams []*twinStream
-	main    *twinStream
+	streams map[string]*twinStream
 	items   [][][]byte
 	got     map[uint32][][]byte // by channel, of those that are dealt out by place: the tuples that the target consumed
 	err     error
@@ -379,23 +378,19 @@ type twin struct {
 
 type twinStream struct {
 	*twin
-	name    string
 	row     *tuple.Row
 	routers []*topology.Router
 }
 
 func (w *World) newTwin(t *topology.Task, items [][][]byte) *twin {
-	x := &twin{task: t, items: items, got: map[uint32][][]byte{}}
+	x := &twin{task: t, items: items, streams: map[string]*twinStream{}, got: map[uint32][][]byte{}}
 	for _, s := range t.Operator.Streams {
-		ts := &twinStream{twin: x, name: s.Name}
+		ts := &twinStream{twin: x}
 		ts.row = tuple.NewRow(s.Fields, ts)
 		for _, e := range s.Edges {
 			ts.routers = append(ts.routers, topology.NewRouter(e, t))
 		}
-		x.streams = append(x.streams, ts)
-		if s.Name == "" {
-			x.main = ts
-		}
+		x.streams[s.Name] = ts
 	}
 	for _, ch := range t.Out {
 		if ch.Edge.Stream.Name != topology.DeadStream {
@@ -408,17 +403,10 @@ func (w *World) newTwin(t *topology.Task, items [][][]byte) *twin {
 	return x
 }
 
-func (t *twin) Row() *tuple.Row          { return t.main.row.Begin() }
+func (t *twin) Row() *tuple.Row          { return t.On("").Row() }
 func (t *twin) Emit(values ...any) error { return t.Row().Values(values...).Emit() }
 
-func (t *twin) On(stream string) tuple.Emitter {
-	for _, s := range t.streams {
-		if s.name == stream {
-			return s
-		}
-	}
-	return t
-}
+func (t *twin) On(stream string) tuple.Emitter { return t.streams[stream] }
 
 func (s *twinStream) Row() *tuple.Row          { return s.row.Begin() }
 func (s *twinStream) Emit(values ...any) error { return s.Row().Values(values...).Emit() }

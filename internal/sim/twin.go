@@ -149,12 +149,8 @@ func (o outputs) emit(root string, v uint64)          { o.yield(o.to, value{item
 func (o outputs) direct(root string, v uint64, _ int) { o.emit(root, v) }
 
 func (o outputs) on(name string) output {
-	for _, side := range o.to.step.sides {
-		if side.name == name {
-			return outputs{side, o.yield}
-		}
-	}
-	return o
+	sides := o.to.step.sides
+	return outputs{sides[slices.IndexFunc(sides, func(s *stepOutput) bool { return s.name == name })], o.yield}
 }
 
 // An aggregateFold is that of an aggregation.
