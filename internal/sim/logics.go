@@ -25,15 +25,10 @@ var (
 			out.emit("all", f.mix("end", chance.now()))
 		},
 	}
-	totalsKeyed = &logic{
-		keyed:  true,
-		tuple:  func(f *fold, in input, _ output) { f.keys.add(keyOf(in.root), f.mix(in.root, in.value)&0xff) },
-		finish: totals.finish,
-	}
-	drop = &logic{tuple: func(f *fold, in input, _ output) { f.mix(in.root, in.value) }}
-	sink = drop
+	totalsKeyed = &logic{keyed: true, tuple: totals.tuple, finish: totals.finish}
+	sink        = &logic{tuple: func(f *fold, in input, _ output) { f.mix(in.root, in.value) }}
 	// transactional shows its input to the world outside, exactly once.
-	transactional = &logic{commit: true, tuple: drop.tuple}
+	transactional = &logic{commit: true, tuple: sink.tuple}
 	named         = &logic{tuple: func(f *fold, in input, out output) {
 		v := f.mix(in.root, in.value)
 		if hashOf(in.root)%2 == 0 {

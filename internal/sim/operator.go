@@ -417,7 +417,6 @@ func (m keyedTable) all(yield func(string, uint64)) {
 // source is the spout of one task: it emits its roots in order, each with a value that follows from its number.
 type source struct {
 	world *World
-	logic func(alias msgid.Alias, n uint64, e edit, out tuple.Emitter)
 	edit  edit
 	edits edits // under which its roots were emitted
 	alias msgid.Alias
@@ -438,7 +437,7 @@ func (s *source) Next(_ context.Context, out spout.Emitter) error {
 	if _, err := s.available(); err != nil {
 		return err
 	}
-	s.logic(s.alias, s.next, s.editNext(), out)
+	s.world.emitRoot(s.alias, s.next, s.editNext(), out)
 	s.next++
 	s.world.emitted(s.alias, s.next)
 	return nil

@@ -258,7 +258,7 @@ func (w *World) repeat(s *slot, t *twin) {
 	n, edits := w.emittedBy(s), sourceOf(s.current).edits
 	if !w.typed() {
 		for i := range n {
-			w.kit.sources[s.task.Operator.Name](s.task.Alias, i, edits.at(i), t)
+			w.emitRoot(s.task.Alias, i, edits.at(i), t)
 		}
 		return
 	}

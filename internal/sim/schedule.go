@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -61,9 +62,13 @@ func (w *World) once() {
 	case r < 75:
 		w.turn()
 	case r < 87:
-		w.write()
+		if in := w.some((*instance).canWrite); in != nil {
+			in.write()
+		}
 	case r < 93:
-		w.answer()
+		if in := w.some(func(in *instance) bool { return !in.paused && len(in.answers) > 0 }); in != nil {
+			in.answer()
+		}
 	case r < 96:
 		w.restart()
 	default:
@@ -110,18 +115,6 @@ func (w *World) turn() {
 		if in.dead || !in.turn() {
 			return
 		}
-	}
-}
-
-func (w *World) write() {
-	if in := w.some((*instance).canWrite); in != nil {
-		in.write()
-	}
-}
-
-func (w *World) answer() {
-	if in := w.some(func(in *instance) bool { return !in.paused && len(in.answers) > 0 }); in != nil {
-		in.answer()
 	}
 }
 
@@ -366,11 +359,7 @@ func (w *World) stir() (any bool) {
 // wake returns the next time at which a task has work; 0: never.
 func (w *World) wake() (at uint64) {
 	at = w.bundling.wake()
-	sooner := func(t uint64) {
-		if at == 0 || t < at {
-			at = t
-		}
-	}
+	sooner := func(t uint64) { at = min(cmp.Or(at, t), t) }
 	for _, in := range w.alive {
 		if t := in.core.Wake(); t != 0 {
 			sooner(in.began + uint64(t))

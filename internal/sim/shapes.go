@@ -31,12 +31,10 @@ type Shape struct {
 
 // A kit builds a shape for one world.
 type kit struct {
-	w *World
-	b *topology.Builder
-	// The oracle computes logics and sources again, by operator.
-	logics  map[string]*logic
-	sources map[string]func(alias msgid.Alias, n uint64, e edit, out tuple.Emitter)
-	grouped *grouped // of a typed shape: its steps
+	w       *World
+	b       *topology.Builder
+	logics  map[string]*logic // by operator, for the oracle
+	grouped *grouped          // of a typed shape: its steps
 }
 
 var fields = []string{"root", "value", "pad"}
@@ -51,24 +49,24 @@ func (w *World) builder() *topology.Builder {
 
 // spout declares a spout that emits its roots.
 func (k *kit) spout(name string) *topology.Node {
-	f := func(alias msgid.Alias, n uint64, e edit, out tuple.Emitter) {
-		root := rootOf(alias, n)
-		e.of(rows{out}).emit(root, hashOf(root))
-		if n%3 == 1 && !k.w.strategy.Described().Reemits {
-			_ = out.(tuple.WatermarkEmitter).EmitWatermark(time.UnixMilli(int64(n)).Add(time.Duration(alias.Index)))
-		}
-	}
-	k.sources[name] = f
-	n := k.b.Spout(name, spout.Func(func() spout.Spout { return &source{world: k.w, logic: f, edit: k.w.deploy.making} })).Fields(fields...)
+	n := k.b.Spout(name, spout.Func(func() spout.Spout { return &source{world: k.w, edit: k.w.deploy.making} })).Fields(fields...)
 	if after := k.w.scenario.idleAfter(); after > 0 {
 		n.IdleAfter(after)
 	}
 	return n
 }
 
+// emitRoot emits the n-th root of such a spout, and now and then a watermark.
+func (w *World) emitRoot(alias msgid.Alias, n uint64, e edit, out tuple.Emitter) {
+	root := rootOf(alias, n)
+	e.of(rows{out}).emit(root, hashOf(root))
+	if n%3 == 1 && !w.strategy.Described().Reemits {
+		_ = out.(tuple.WatermarkEmitter).EmitWatermark(time.UnixMilli(int64(n)).Add(time.Duration(alias.Index)))
+	}
+}
+
 func rootOf(alias msgid.Alias, n uint64) string { return fmt.Sprintf("%v.%d", alias, n) }
 
-// bolt declares a bolt.
 // includePanics extends the policy of an operator to panics, if the strategy allows that.
 func (k *kit) includePanics(n *topology.Node) {
 	if !k.w.strategy.Described().Reemits {
@@ -76,6 +74,7 @@ func (k *kit) includePanics(n *topology.Node) {
 	}
 }
 
+// bolt declares a bolt.
 func (k *kit) bolt(name string, l *logic) *topology.Node {
 	k.logics[name] = l
 	return k.b.Bolt(name, func() bolt.Bolt { return newOperator(k.w, l) })

@@ -20,7 +20,6 @@ import (
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
-	"github.com/askback/askback/tuple"
 )
 
 // A World is one simulated topology: its tasks, its network, its log and its time. All of it runs on the goroutine that
@@ -140,7 +139,7 @@ func (w *World) clock() time.Time { return time.UnixMilli(1e12 + int64(w.now) + 
 
 // build builds the shape.
 func (w *World) build() (err error) {
-	w.kit = &kit{w: w, b: w.builder(), logics: map[string]*logic{}, sources: map[string]func(msgid.Alias, uint64, edit, tuple.Emitter){}}
+	w.kit = &kit{w: w, b: w.builder(), logics: map[string]*logic{}}
 	x, s := broken(w.strategy.Extension, w.scenario.Bug), w.strategy.Described()
 	if w.shape.partitioned != nil {
 		w.plan, err = w.buildPartitioned().Builder().BuildWith(x, s)
