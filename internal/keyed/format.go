@@ -168,8 +168,8 @@ const spoolChunk = 64 << 10
 
 // begin returns the chunk to append a record to.
 func (s *spool) begin() []byte {
-	if s.chunk == nil {
-		s.chunk = make([]byte, 0, spoolChunk)
+	if s.chunk == nil { // the first one grows on demand: most snapshots are small
+		s.chunk = make([]byte, 0, min(256+2*s.size, spoolChunk))
 	}
 	return append(s.chunk, 0) // room for the length of a short record
 }

@@ -27,11 +27,14 @@ type segment struct {
 	depth uint8 // how many top bits of the hash its keys share
 }
 
+// vacant is the segment of all indexes that have had no entry, and is never written. It counts as
+// full, so that the first insertion replaces it and no later one has to ask.
+var vacant = &segment{used: segmentFull}
+
 // newIndex returns an index that need not split before it holds as many entries as are expected.
 func newIndex(expected int) index {
 	if expected <= segmentFull {
-		s := new(segment)
-		return index{dir: []*segment{s, s}, shift: 63}
+		return index{dir: []*segment{vacant, vacant}, shift: 63}
 	}
 	// Hashes spread with a standard deviation of about 1/30 of a segment: at 7/8 few segments get too many.
 	depth := min(uint8(bits.Len(uint(expected/(segmentFull*7/8)))), maxDepth)
@@ -120,6 +123,11 @@ func (x *index) slot(hash uint64, at place) (*segment, uint32) {
 
 // split replaces the segment that holds hash by two, and doubles the directory when it must.
 func (x *index) split(old *segment, hash uint64) {
+	if old == vacant {
+		s := new(segment)
+		x.dir[0], x.dir[1] = s, s
+		return
+	}
 	if bits := 64 - x.shift; old.depth == bits {
 		dir := make([]*segment, 2*len(x.dir))
 		for i, s := range x.dir {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 )
@@ -103,14 +104,15 @@ func (s *Store) Open(name string, key, value reflect.Type) (*Map, error) {
 	case slices.ContainsFunc(s.tables, func(t *Map) bool { return t.name == name }):
 		return nil, fmt.Errorf("open map %q: %w: open it once, in Prepare", name, ErrOpen)
 	}
-	form, err := valueKindOf(value)
+	form, err := codec.Once(value, valueKindOf)
 	if err != nil {
 		return nil, fmt.Errorf("open map %q: %w: %w", name, ErrValue, err)
 	}
 	if s.rules.StoresByMsgpack() {
 		form = formerKind(value, form)
 	}
-	m := &Map{name: name, kind: keyKindOf(key, s.seed), value: form, memory: memoryOf(value)}
+	layout, _ := codec.Once(value, func(t reflect.Type) (memory, error) { return memoryOf(t), nil })
+	m := &Map{name: name, kind: keyKindOf(key, s.seed), value: form, memory: layout}
 	m.reset(s.epoch)
 	if s.disk != nil {
 		if err := s.disk.open(m); err != nil {
