@@ -21,6 +21,7 @@ type coordinator struct {
 	revision uint64
 
 	machine lifecycle.Machine
+	view    lifecycle.View
 	tasks   []status.Task // the newest reports, by task number
 	reports []report      // likewise
 	backAt  uint64        // the step at which the next one leads
@@ -157,7 +158,8 @@ func (w *World) report(s *slot) {
 
 func (w *World) view() *lifecycle.View {
 	c := &w.coordinator
-	v := &lifecycle.View{Reports: lifecycle.Reports{Tasks: c.tasks}}
+	v := &c.view
+	*v = lifecycle.View{Reports: lifecycle.Reports{Tasks: c.tasks}}
 	if slices.ContainsFunc(c.reports, func(r report) bool { return r.revision != c.revision }) {
 		v.Missing = "a task has yet to report"
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/state"
@@ -50,7 +51,7 @@ func readMoment(d *recovery.Decoder) moment {
 }
 
 func (h history) append(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(h)))
+	b = binary.AppendUvarint(slices.Grow(b, 56*len(h)), uint64(len(h)))
 	for _, m := range h {
 		b = m.append(b)
 	}

@@ -67,7 +67,7 @@ type snapshot struct {
 
 // Send implements task.Env.
 func (in *instance) Send(kind channel.Kind, to msgid.Alias, payload []byte) {
-	in.w.log(line{what: "send " + kind.String(), who: in.task.Alias, inc: in.inc, to: to, payload: append([]byte(nil), payload...)})
+	in.w.log(line{what: "send ", kind: kind.String(), who: in.task.Alias, inc: in.inc, to: to, payload: payload})
 	if err := in.endpoint.Send(kind, to, payload); err != nil && !errors.Is(err, channel.ErrClosed) {
 		in.w.violate("I2", "%v cannot send: %v", in.task.Alias, err)
 	}
@@ -107,7 +107,7 @@ func (in *instance) receive(m channel.Message) {
 		in.w.violate("I2", "%v/%d receives a message after it has left", in.task.Alias, in.inc)
 		return
 	}
-	in.w.log(line{what: "receive " + m.Kind.String(), who: in.task.Alias, inc: in.inc, to: m.From, payload: m.Payload})
+	in.w.log(line{what: "receive ", kind: m.Kind.String(), who: in.task.Alias, inc: in.inc, to: m.From, payload: m.Payload})
 	in.do(func() { in.core.Receive(m) })
 }
 

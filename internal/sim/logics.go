@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 )
 
@@ -110,7 +111,7 @@ var (
 	}}
 )
 
-func keyOf(root string) string { return fmt.Sprintf("k%d", hashOf(root)%11) }
+func keyOf(root string) string { return "k" + strconv.Itoa(int(hashOf(root)%11)) }
 
 // morgue takes dead letters: their fields are others than those of all other tuples.
 var morgue = &logic{tuple: func(*fold, input, output) {}}

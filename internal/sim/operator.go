@@ -11,6 +11,7 @@ import (
 	"iter"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
@@ -119,7 +120,10 @@ func (f *fold) mix(s string, v uint64) uint64 {
 	return f.sum
 }
 
-func hashOf(s string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(s))) }
+// bytesOf is for reading only. Passed to package crc32, a conversion would allocate.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
+func hashOf(s string) uint64 { return uint64(crc32.ChecksumIEEE(bytesOf(s))) }
 
 // padding is how long the third field of a tuple is.
 func padding(root string) int {

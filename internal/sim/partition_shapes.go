@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -52,7 +53,7 @@ type record struct {
 }
 
 func (v record) key() string  { return v.Partition }
-func (v record) root() string { return fmt.Sprintf("%s#%d", v.Partition, v.N) }
+func (v record) root() string { return v.Partition + "#" + strconv.Itoa(int(v.N)) }
 
 // weight counts a record in the low 16 bits of a sum, and names it in the others.
 func (v record) weight() int64 { return int64(hashOf(v.root()))<<16 | 1 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/askback/askback/internal/recovery"
@@ -338,7 +337,7 @@ func (w *World) stir() (any bool) {
 	}
 	any = w.bundling.step() || any
 	order := w.rand.Perm(len(w.alive))
-	all := slices.Clone(w.alive)
+	all := w.alive // bury makes another
 	for _, i := range order {
 		in := all[i]
 		for n := 0; n < 8 && !in.dead && in.turn(); n++ {

@@ -25,6 +25,7 @@ type line struct {
 	step    uint64
 	now     uint64
 	what    string
+	kind    string // of a message
 	who     msgid.Alias
 	inc     msgid.Incarnation
 	to      msgid.Alias
@@ -34,11 +35,13 @@ type line struct {
 }
 
 func (t *trace) add(l line) {
-	t.lines[t.n%traceLines] = l
+	kept := &t.lines[t.n%traceLines]
+	l.payload = append(kept.payload[:0], l.payload...) // the caller's may be overwritten
+	*kept = l
 	t.n++
 	h := t.hash
 	for _, v := range [...]uint64{
-		l.now, hashOf(l.what), hashOf(l.who.Operator), uint64(l.who.Index), uint64(l.inc), hashOf(l.to.Operator), uint64(l.to.Index),
+		l.now, uint64(crc32.Update(uint32(hashOf(l.what)), crc32.IEEETable, bytesOf(l.kind))), hashOf(l.who.Operator), uint64(l.who.Index), uint64(l.inc), hashOf(l.to.Operator), uint64(l.to.Index),
 		uint64(crc32.ChecksumIEEE(l.payload)), l.a, l.b,
 	} {
 		h = (h ^ v) * 0x9e3779b97f4a7c15
@@ -52,11 +55,11 @@ func (t *trace) last() string {
 	var b strings.Builder
 	for i := t.n - min(t.n, traceLines); i < t.n; i++ {
 		l := &t.lines[i%traceLines]
-		fmt.Fprintf(&b, "%6d %5d ms  %-10s %s/%d", l.step, l.now, l.what, l.who, l.inc)
+		fmt.Fprintf(&b, "%6d %5d ms  %-10s %s/%d", l.step, l.now, l.what+l.kind, l.who, l.inc)
 		if l.to.Operator != "" {
 			fmt.Fprintf(&b, " > %s", l.to)
 		}
-		if l.payload != nil {
+		if len(l.payload) > 0 {
 			fmt.Fprintf(&b, "  %s", t.describe(l.payload))
 		}
 		if l.a != 0 || l.b != 0 {

@@ -246,7 +246,7 @@ func (in *instance) do(f func()) {
 		in.h.failed(in.slot, err)
 		return
 	}
-	if rec := &in.core.Status().Recovery; !rec.Restored || rec.CaughtUp {
+	if in.slot.failures > 0 && !in.core.Status().Recovery.Open() {
 		in.slot.failures = 0
 	}
 }

@@ -75,23 +75,13 @@ func (h *Harness) act(s *slot, action int) bool {
 	case in == nil:
 		return action == receive && h.begin(s)
 	case action == receive:
-		return h.deliver(s)
+		return in.endpoint.DeliverNext()
 	case action == work:
 		return in.turn()
 	case action == write:
 		return in.write()
 	}
 	return in.answer()
-}
-
-// deliver delivers the oldest message for a task.
-func (h *Harness) deliver(s *slot) bool {
-	for i := range h.net.Pending() {
-		if h.net.Peek(i).To == s.task.Alias {
-			return h.net.Deliver(i)
-		}
-	}
-	return false
 }
 
 // settle runs until no work is left before the clock moves. Where a tick has fired, a snapshot covers it then: else a task

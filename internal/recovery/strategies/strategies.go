@@ -41,10 +41,12 @@ type Implementation struct {
 // Keeps reports whether a task of an operator keeps a log.
 func (i *Implementation) Keeps(o *topology.Operator) bool { return i.Log != nil && i.Log(o) }
 
+var plainBolt topology.Operator
+
 // Described returns the strategy as operators see it.
 func (i *Implementation) Described() bolt.Strategy {
 	return bolt.Strategy{
-		Name: i.String(), ExactlyOnce: i.Guarantee() == strategy.ExactlyOnce, Snapshots: i.Keeps(&topology.Operator{}), RollsBack: i.Base != nil,
+		Name: i.String(), ExactlyOnce: i.Guarantee() == strategy.ExactlyOnce, Snapshots: i.Keeps(&plainBolt), RollsBack: i.Base != nil,
 		Reemits: i.Strategy == strategy.Acker,
 	}
 }

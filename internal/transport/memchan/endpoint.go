@@ -39,7 +39,7 @@ func (e *Endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 		t.ways[from] = new(way)
 	}
 	p := parcel{Message: channel.Message{Kind: kind, From: e.self, Payload: payload}, to: to, side: e.side, way: t.ways[from]}
-	switch reached := t.reached(&p); {
+	switch reached := t.reached(make([]*Endpoint, 0, 4), &p); {
 	case t.severed[from]:
 		t.stats.Lost++
 	case t.isLate(&p):
@@ -72,6 +72,18 @@ func (e *Endpoint) Leave() error {
 		return p.ep == e
 	})
 	return nil
+}
+
+// DeliverNext is Deliver for the oldest message that is on its way to the endpoint.
+func (e *Endpoint) DeliverNext() bool {
+	t, i := e.t, 0
+	t.mu.Lock()
+	for i < len(t.pending) && t.pending[i].ep != e {
+		i++
+	}
+	found := i < len(t.pending)
+	t.mu.Unlock()
+	return found && t.Deliver(i)
 }
 
 // SetPaused sets whether messages to the endpoint stay pending, as for a process that is stopped.

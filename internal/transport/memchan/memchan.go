@@ -147,7 +147,7 @@ func (t *Transport) Deliver(i int) bool {
 	t.remove(i)
 	to := []*Endpoint{p.ep}
 	if p.ep == nil {
-		to = t.reached(&p)
+		to = t.reached(nil, &p)
 	}
 	severed := t.severed[pair{p.From, p.to}]
 	if severed || len(to) == 0 {
@@ -174,7 +174,10 @@ func (t *Transport) Deliver(i int) bool {
 func (t *Transport) Deliverable() []int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.ready = slices.AppendSeq(t.ready[:0], t.heads)
+	t.ready = t.ready[:0]
+	for i := range t.heads {
+		t.ready = append(t.ready, i)
+	}
 	return t.ready
 }
 
@@ -230,12 +233,12 @@ func (t *Transport) first() (int, bool) {
 	return 0, false
 }
 
-// remove takes the i-th message off the queue; the first, which is the usual one, without moving the others.
+// remove takes the i-th message off the queue; the first of many without moving the others.
 func (t *Transport) remove(i int) {
 	if t.pending[i].ep == nil {
 		t.late--
 	}
-	if i == 0 {
+	if i == 0 && len(t.pending) > 32 { // a short queue keeps its room
 		t.pending[0] = parcel{}
 		t.pending = t.pending[1:]
 		return

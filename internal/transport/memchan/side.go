@@ -38,8 +38,8 @@ func (p part) Join(self msgid.Alias, deliver func(channel.Message)) (channel.End
 	return p.join(p.side, self, deliver)
 }
 
-// reached returns the endpoints that get a message now.
-func (t *Transport) reached(p *parcel) (to []*Endpoint) {
+// reached appends the endpoints that get a message now.
+func (t *Transport) reached(to []*Endpoint, p *parcel) []*Endpoint {
 	for _, e := range t.endpoints[p.to] {
 		if p.side.reaches(e.side) {
 			to = append(to, e)
