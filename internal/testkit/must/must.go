@@ -9,8 +9,8 @@ type T interface {
 
 // Do ends the test if err is an error.
 func Do(t T, err error) {
-	t.Helper()
 	if err != nil {
+		t.Helper() // only now: it walks the stack, and tests call Do for each tuple
 		t.Fatal(err)
 	}
 }

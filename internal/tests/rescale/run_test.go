@@ -17,11 +17,14 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
+
+func TestMain(m *testing.M) { suite.Simulations(m) }
 
 // A run executes a plan on one goroutine. A tuple is executed as soon as it is emitted, so the run is
 // drained between any two calls of a source.
