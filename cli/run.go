@@ -18,6 +18,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status/health"
@@ -215,18 +216,11 @@ const stoppingAfter = 2 * time.Second
 
 // stopping prints that an interrupted run is drained; of another one, why it has not ended yet, if that takes long.
 func (s *story) stopping(ctx context.Context, drains bool, ended <-chan struct{}) {
-	select {
-	case <-ended:
-		return
-	case <-ctx.Done():
-	}
-	if drains {
+	switch {
+	case routine.Await(ctx, ended):
+	case drains:
 		s.line("draining", "the tuples under way are processed; another Ctrl-C stops at once")
-		return
-	}
-	select {
-	case <-ended:
-	case <-time.After(stoppingAfter):
+	case !routine.Within(stoppingAfter, ended):
 		s.line("stopping", "operators have yet to return; another Ctrl-C ends the program at once")
 	}
 }

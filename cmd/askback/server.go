@@ -10,7 +10,6 @@ import (
 	"net"
 	"os"
 	"os/signal"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/cluster/election"
 	"github.com/askback/askback/internal/cluster/natscluster"
@@ -178,8 +178,7 @@ type configured struct {
 	dir    string                        // of the store
 	room   int64                         // the store's limit when the server started first; see start
 
-	endElections context.CancelFunc
-	elections    sync.WaitGroup
+	endElections func()
 
 	story func(error)
 
@@ -225,9 +224,7 @@ func (c *configured) start() error {
 	if js := c.s.JetStreamConfig(); js != nil {
 		c.room = max(c.room, js.MaxStore)
 	}
-	var ctx context.Context
-	ctx, c.endElections = context.WithCancel(context.Background())
-	c.elections.Go(func() { election.Watch(ctx, c.s) })
+	c.endElections = routine.Start(context.Background(), func(ctx context.Context) { election.Watch(ctx, c.s) })
 	return nil
 }
 
@@ -243,7 +240,6 @@ func (c *configured) reload() error {
 func (c *configured) end() {
 	if c.endElections != nil {
 		c.endElections()
-		c.elections.Wait()
 	}
 	c.s.Shutdown()
 	c.s.WaitForShutdown()

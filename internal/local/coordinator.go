@@ -3,10 +3,10 @@ package local
 import (
 	"context"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/strategy"
@@ -41,9 +41,8 @@ func (r *run) firstState() lifecycle.State {
 // lead returns when every task is complete or the topology is drained, or why that will not be.
 func (r *run) lead(ctx context.Context) (natslog.Stop, error) {
 	ctx, stop := context.WithCancelCause(ctx)
-	limiter := make(chan struct{})
-	go func() { defer close(limiter); r.limitDrain(ctx, stop) }()
-	defer func() { stop(nil); <-limiter }()
+	defer stop(nil)
+	defer routine.Start(ctx, func(ctx context.Context) { r.limitDrain(ctx, stop) })()
 
 	err := r.drive(ctx) // through a probation, or the takeover of another program's log
 	if err == nil {
@@ -71,19 +70,13 @@ func (r *run) work(ctx context.Context) error {
 	if r.draining() {
 		return nil
 	}
-	var beside sync.WaitGroup
-	defer beside.Wait()
 	meanwhile, stop := context.WithCancelCause(ctx)
-	defer stop(errEnding)
-	beside.Go(func() { r.settle(meanwhile) })
-	beside.Go(func() { r.backUp(meanwhile) })
-	beside.Go(func() {
-		select {
-		case <-r.opt.Drain:
+	defer routine.Start(meanwhile, r.settle, r.backUp, func(ctx context.Context) {
+		if routine.Await(ctx, r.opt.Drain) {
 			stop(errEnding)
-		case <-meanwhile.Done():
 		}
-	})
+	})()
+	defer stop(errEnding)
 	for {
 		if err := r.drive(ctx); err != nil || r.all(complete) {
 			return err
@@ -136,12 +129,7 @@ func (r *run) drive(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) wake() {
-	select {
-	case r.news <- struct{}{}:
-	default:
-	}
-}
+func (r *run) wake() { routine.Wake(r.news) }
 
 func (r *run) view() *lifecycle.View {
 	v := &lifecycle.View{Streamed: true}

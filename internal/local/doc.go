@@ -18,5 +18,5 @@
 // The caller's is the coordinator. Each task has one, and another while it writes a savepoint. Beside
 // them, watch reports progress and problems, limitDrain ends a drain that takes too long, backUp runs
 // the schedule of savepoints, settle deletes the one that the tasks have begun from, and a socket
-// answers commands with --dir. Run waits for all of them, except a task that is stuck (stuck.go).
+// answers commands with --dir. Run waits for all of them, except a task that is stuck.
 package local

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
@@ -16,14 +17,7 @@ import (
 func (r *run) drains() bool { return r.strategy.Described().Snapshots }
 
 // draining reports whether the caller has asked for a drain.
-func (r *run) draining() bool {
-	select {
-	case <-r.opt.Drain:
-		return true
-	default:
-		return false
-	}
-}
+func (r *run) draining() bool { return routine.Ready(r.opt.Drain) }
 
 // drain drains the topology for good.
 func (r *run) drain(ctx context.Context) error {
@@ -53,12 +47,7 @@ func (r *run) noteRested(ctx context.Context) {
 
 // limitDrain ends ctx when a drain has taken too long.
 func (r *run) limitDrain(ctx context.Context, stop context.CancelCauseFunc) {
-	select {
-	case <-r.opt.Drain:
-	case <-ctx.Done():
-		return
-	}
-	if r.opt.DrainLimit != 0 && retry.Sleep(ctx, r.opt.DrainLimit) == nil {
+	if routine.Await(ctx, r.opt.Drain) && r.opt.DrainLimit != 0 && retry.Sleep(ctx, r.opt.DrainLimit) == nil {
 		stop(fmt.Errorf("its time limit of %v has passed (--drain-timeout, askback.WithDrain)", r.opt.DrainLimit))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/lifecycle"
@@ -80,9 +81,7 @@ func hasSnapshot(i *executor.Info) bool { return i.HasSnapshot }
 
 // settle deletes what the tasks have begun from, once each has a snapshot that a power cut leaves.
 func (r *run) settle(ctx context.Context) {
-	select {
-	case <-r.snapshotted:
-	case <-ctx.Done():
+	if !routine.Await(ctx, r.snapshotted) {
 		return
 	}
 	for pause := (retry.Backoff{Min: attempts.Min, Max: attempts.Max}); pause.Wait(ctx) == nil; {

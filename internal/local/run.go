@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/base/slogzap"
 	"github.com/askback/askback/internal/checkpoint/natslog"
@@ -249,8 +250,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	r.enter(r.firstState()) // before any spout reads
 	r.dropLocalState()
-	var tasks crew
-	var group sync.WaitGroup
+	var tasks, group sync.WaitGroup
 	for _, t := range r.plan.Tasks {
 		r.tasks = append(r.tasks, executor.New(r.options(t)))
 	}
@@ -264,8 +264,10 @@ func (r *run) run(ctx context.Context) error {
 	for _, started := range r.opt.Faults.Started {
 		started(control{r})
 	}
-	for _, s := range r.tasks {
-		tasks.begin(s, func() {
+	ended := make([]atomic.Bool, len(r.tasks))
+	for n, s := range r.tasks {
+		tasks.Go(func() {
+			defer ended[n].Store(true)
 			if err := s.Run(ctx); err != nil {
 				r.failed.Store(true)
 				stop(fmt.Errorf("topology %q: %w", r.plan.Name, err))
@@ -280,7 +282,12 @@ func (r *run) run(ctx context.Context) error {
 	r.ended, r.last = time.Now(), r.infos()
 	stop(errComplete)
 	group.Wait()
-	r.stuck = tasks.wait(r.opt.StopTimeout)
+	routine.Within(r.opt.StopTimeout, routine.Done(&tasks))
+	for n, s := range r.tasks {
+		if !ended[n].Load() { // its goroutine is left behind
+			r.stuck = append(r.stuck, s.Calling())
+		}
+	}
 	if err == nil {
 		r.rest(context.WithoutCancel(ctx), stopped)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
@@ -58,12 +59,7 @@ type request struct {
 
 // Put implements savepoint.Store.
 func (q *request) Put(ctx context.Context, block []byte) error {
-	select {
-	case q.blocks <- slices.Clone(block):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return routine.Send(ctx, q.blocks, slices.Clone(block))
 }
 
 // Read implements savepoint.Blocks.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/askback/askback/internal/base/retry"
 )
 
 // The kinds of profiles.
@@ -70,12 +72,7 @@ func Take(ctx context.Context, q Query) ([]byte, error) {
 	if err := pprof.StartCPUProfile(&b); err != nil { // the program itself takes one
 		return nil, fmt.Errorf("%w: %w", ErrBusy, err)
 	}
-	enough := time.NewTimer(q.Duration)
-	defer enough.Stop()
-	select {
-	case <-enough.C:
-	case <-ctx.Done():
-	}
+	_ = retry.Sleep(ctx, q.Duration)
 	pprof.StopCPUProfile()
 	return b.Bytes(), nil
 }

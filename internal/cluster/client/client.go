@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"
@@ -50,9 +51,6 @@ type Client struct {
 // Dial connects to a cluster. Close ends the connection.
 func Dial(o Options) (*Client, error) {
 	o.Name, o.Timeout = cmp.Or(o.Name, "askback"), cmp.Or(o.Timeout, 10*time.Second)
-	if o.OnWaiting == nil {
-		o.OnWaiting = func() {}
-	}
 	user, err := o.Connection.User()
 	if err != nil {
 		return nil, err
@@ -77,10 +75,7 @@ func (c *Client) onError(_ *nats.Conn, _ *nats.Subscription, err error) {
 	// After a failed upload package jetstream purges what came of it, which users may not and nimbus does. That denial would hide the
 	// failure.
 	if errors.Is(err, nats.ErrPermissionViolation) && !strings.Contains(err.Error(), "$JS.API.STREAM.PURGE.OBJ_") {
-		select {
-		case c.denied <- err:
-		default:
-		}
+		routine.Offer(c.denied, err)
 	}
 }
 
@@ -95,44 +90,30 @@ func ask[Answer any](ctx context.Context, c *Client, role cluster.Role, verb str
 
 // request is ask for a caller that is guarded already.
 func request[Answer any](ctx context.Context, c *Client, role cluster.Role, verb string, question any) (Answer, error) {
-	defer c.noticeWaiting()()
+	defer routine.Start(ctx, func(ctx context.Context) {
+		if retry.Sleep(ctx, waitingAfter) == nil && c.opt.OnWaiting != nil {
+			c.opt.OnWaiting()
+		}
+	})()
 	ctx, stop := context.WithTimeout(ctx, c.opt.Timeout)
 	defer stop()
 	return natscluster.RequestAs[Answer](ctx, c.nc, c.user, c.subjects.UserAPI(role, verb, c.user.Key()), question)
 }
 
-// noticeWaiting calls OnWaiting after a while, unless stop is called before; after stop it is not called.
-func (c *Client) noticeWaiting() (stop func()) {
-	stopped, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		timer := time.NewTimer(waitingAfter)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			c.opt.OnWaiting()
-		case <-stopped:
-		}
-	}()
-	return func() { close(stopped); <-ended }
-}
-
 // guarded calls f, and cancels its context when the server denies something meanwhile: then the error is ErrDenied.
 func (c *Client) guarded(ctx context.Context, role cluster.Role, verb string, f func(context.Context) error) error {
 	guarded, cancel := context.WithCancelCause(ctx)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
+	defer cancel(nil)
+	stop := routine.Start(guarded, func(ctx context.Context) {
 		select {
 		case err := <-c.denied:
 			cancel(denied(verb, role, err))
-		case <-guarded.Done():
+		case <-ctx.Done():
 		}
-	}()
+	})
 	err := f(guarded)
 	cause := context.Cause(guarded)
-	cancel(nil)
-	<-watched
+	stop()
 	switch {
 	case err == nil || cause == nil:
 		return err

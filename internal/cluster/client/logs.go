@@ -13,6 +13,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"
@@ -138,16 +140,9 @@ func (l *logs) deliver(one line, f func(LogLine) error) error {
 
 // refresh begins to read workers that have started meanwhile.
 func (l *logs) refresh(ctx context.Context) {
-	tick := time.NewTicker(refreshEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			if d, err := l.Describe(ctx, l.query.Topology); err == nil {
-				l.begin(ctx, d)
-			}
+	for retry.Sleep(ctx, refreshEvery) == nil {
+		if d, err := l.Describe(ctx, l.query.Topology); err == nil {
+			l.begin(ctx, d)
 		}
 	}
 }
@@ -280,8 +275,5 @@ func (l *logs) read(ctx context.Context, slot cluster.WorkerSlot, known *memory,
 }
 
 func (l *logs) send(ctx context.Context, slot cluster.WorkerSlot, text string, err error) {
-	select {
-	case l.lines <- line{LogLine{Supervisor: slot.Supervisor, Slot: slot.Number, Line: text}, err}:
-	case <-ctx.Done():
-	}
+	_ = routine.Send(ctx, l.lines, line{LogLine{Supervisor: slot.Supervisor, Slot: slot.Number, Line: text}, err})
 }

@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/transport/pieces"
@@ -75,12 +75,9 @@ func (c *Client) Tap(ctx context.Context, q TapQuery, f func(line []byte) error)
 	if q.OnListening != nil {
 		q.OnListening(d.Record.Instance)
 	}
-	renewing, stop := context.WithCancel(ctx)
-	var renewer sync.WaitGroup
-	renewer.Go(func() { m.renew(renewing) })
+	stop := routine.Start(ctx, m.renew)
 	err = c.tapped(ctx, t, q.Count, f)
 	stop()
-	renewer.Wait()
 	dropped, _ := sub.Dropped()
 	return TapResult{Skipped: t.skipped.Load(), Dropped: uint64(dropped) + t.unjoined.Load(), Damaged: t.damaged.Load()}, err
 }

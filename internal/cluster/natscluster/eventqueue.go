@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/msgid"
 )
@@ -66,7 +67,7 @@ func (e *EventQueue) Publish(event cluster.Event) {
 		e.dropped++
 	}
 	e.mu.Unlock()
-	nudge(e.wake)
+	routine.Wake(e.wake)
 }
 
 // Dropped returns the number of lost events: the stream of events could not be reached for too long, or rejected them.
@@ -86,10 +87,7 @@ func (e *EventQueue) drop(n int) {
 func (e *EventQueue) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if !e.send(ctx) {
-			select {
-			case <-ctx.Done():
-			case <-e.wake:
-			}
+			routine.Await(ctx, e.wake)
 		}
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/lease"
 	"github.com/askback/askback/msgid"
@@ -36,7 +37,7 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 		return nil, fmt.Errorf("lease of %v: want %v to %v", ttl, lease.MinTTL, lease.MaxTTL)
 	}
 	wake := make(chan struct{}, 1)
-	sub, err := nc.Subscribe(p.LeaseChanged(), func(*nats.Msg) { nudge(wake) })
+	sub, err := nc.Subscribe(p.LeaseChanged(), func(*nats.Msg) { routine.Wake(wake) })
 	if err != nil {
 		return nil, fmt.Errorf("campaign: %w", err)
 	}
@@ -71,8 +72,7 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 				}
 			}
 		}
-		if wakes := len(wake); wakes > 0 {
-			<-wake
+		if routine.Ready(wake) {
 			c.Wake()
 		}
 		switch {
@@ -103,21 +103,11 @@ const silentFor = 10 * time.Second
 
 // wait waits until a moment, or until there is something in wake; it leaves it there.
 func wait(ctx context.Context, until time.Time, wake chan struct{}) {
-	timer := time.NewTimer(time.Until(until))
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
-	case <-timer.C:
+	case <-time.After(time.Until(until)):
 	case <-wake:
-		nudge(wake)
-	}
-}
-
-// nudge ends a wait, now or when it begins. It never blocks.
-func nudge(wake chan<- struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
+		routine.Wake(wake)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/follow"
 )
@@ -52,7 +53,7 @@ func (b *Bucket) Watch(ctx context.Context, f func(cluster.Change), caughtUp fun
 func (w *watch) hint(m *nats.Msg) {
 	revision, _ := strconv.ParseUint(m.Header.Get("Nats-Sequence"), 10, 64)
 	w.hinted.Store(revision)
-	nudge(w.wake)
+	routine.Wake(w.wake)
 }
 
 // step makes the next request, or waits.
@@ -78,10 +79,8 @@ func (w *watch) step(ctx context.Context) (err error) {
 
 // takeHint passes on a hint that has come meanwhile.
 func (w *watch) takeHint() {
-	select {
-	case <-w.wake:
+	if routine.Ready(w.wake) {
 		w.Hint(time.Now(), w.hinted.Load())
-	default:
 	}
 }
 

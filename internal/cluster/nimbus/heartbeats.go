@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"
@@ -81,12 +82,8 @@ func (s *heartbeatQueue) put(subject string, keepalive bool, heartbeat func()) b
 	switch {
 	case s.latest[subject] != nil && keepalive:
 		return true
-	case s.latest[subject] == nil:
-		select {
-		case s.subjects <- subject:
-		default:
-			return false
-		}
+	case s.latest[subject] == nil && !routine.Offer(s.subjects, subject):
+		return false
 	}
 	s.latest[subject] = heartbeat
 	return true
@@ -119,15 +116,10 @@ func (t *term) hear(ctx context.Context) {
 		err := t.nc.FlushWithContext(limited)
 		cancel()
 		if err == nil {
-			select {
-			case t.answers <- struct{}{}:
-			default:
-			}
+			routine.Wake(t.answers)
 		}
-		select {
-		case <-ctx.Done():
+		if !routine.Await(ctx, asked) {
 			return
-		case <-asked:
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/stored"
@@ -61,11 +62,7 @@ func (n *Nimbus) Run(ctx context.Context) error {
 		return fmt.Errorf("JetStream: %w", err)
 	}
 	events := natscluster.NewEventQueue(nc, n.subjects)
-	telling, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var group sync.WaitGroup
-	group.Go(func() { events.Run(telling) })
-	defer group.Wait()
-	defer stop()
+	defer routine.Start(context.WithoutCancel(ctx), events.Run)()
 	var said complaint
 	endRefusal := func() {}
 	defer func() { endRefusal() }()

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
@@ -93,12 +94,9 @@ func (t *term) newLoop(ctx context.Context) *loop.Loop {
 // run leads until ctx ends (it returns nil), or another nimbus may lead; why returns the reason then.
 func (t *term) run(ctx context.Context, over <-chan struct{}, why func() error) error {
 	ctx, t.depose = context.WithCancelCause(ctx)
-	defer t.depose(nil)
 	t.group.Go(func() {
-		select {
-		case <-over:
+		if routine.Await(ctx, over) {
 			t.depose(why())
-		case <-ctx.Done():
 		}
 	})
 	defer t.group.Wait()
@@ -167,13 +165,8 @@ func (t *term) follow(ctx context.Context) {
 	}
 	// Requests that came too late are refused, and sent again to the next leader.
 	t.End()
-	for {
-		select {
-		case do := <-t.steps:
-			do(ctx)
-		default:
-			return
-		}
+	for len(t.steps) > 0 {
+		(<-t.steps)(ctx)
 	}
 }
 
@@ -226,33 +219,16 @@ func (t *term) publish(events ...cluster.Event) {
 }
 
 // enqueue gives the loop something to do, and reports whether it will.
-func (t *term) enqueue(do step) bool {
-	select {
-	case <-t.ended:
-		return false
-	default:
-	}
-	select {
-	case t.steps <- do:
-		return true
-	default:
-		return false
-	}
-}
+func (t *term) enqueue(do step) bool { return !routine.Ready(t.ended) && routine.Offer(t.steps, do) }
 
 // enqueueWait is enqueue for steps that must not be lost while the term goes on: it waits for room.
 func (t *term) enqueueWait(ctx context.Context, do step) {
-	select {
-	case t.steps <- do:
-	case <-ctx.Done():
-	}
+	_ = routine.Send(ctx, t.steps, do)
 }
 
 // runAsync calls a slow function on a goroutine of its own. It reports false, and does not, when maxAsync are under way.
 func (t *term) runAsync(do func()) bool {
-	select {
-	case t.asyncSlots <- struct{}{}:
-	default:
+	if !routine.Offer(t.asyncSlots, struct{}{}) {
 		return false
 	}
 	t.group.Go(func() {

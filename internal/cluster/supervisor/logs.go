@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"
@@ -77,9 +78,7 @@ func (l *logService) handle(m micro.Request) {
 		refuse(err.Code, err.Text)
 		return
 	}
-	select {
-	case l.readers <- struct{}{}:
-	default:
+	if !routine.Offer(l.readers, struct{}{}) {
 		refuse(cluster.CodeUnavailable, fmt.Sprintf("supervisor %s is read by %d already: try again", l.cfg.Name, mostReaders))
 		return
 	}
@@ -143,8 +142,7 @@ func (l *logService) follow(f *follower, p *packer, to string) {
 	alive := nats.NewMsg(to)
 	alive.Reply = inbox
 	alive.Header.Set(cluster.LogsAlive, "1")
-	tick := time.NewTicker(pollOutput)
-	defer tick.Stop()
+	tick := time.Tick(pollOutput)
 	begun, asked := time.Now(), time.Time{}
 	for now := begun; now.Sub(begun) < mostFollow; {
 		f.read(l.ctx, p.add)
@@ -159,7 +157,7 @@ func (l *logService) follow(f *follower, p *packer, to string) {
 		select {
 		case <-l.ctx.Done():
 			return
-		case now = <-tick.C:
+		case now = <-tick:
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
 )
@@ -32,10 +33,7 @@ func (m slotEnv) Offer(q *cluster.Offer) {
 		var reply cluster.OfferReply
 		answer, err := m.nc.RequestWithContext(ctx, m.subjects.HostAPI(m.cfg.Name, cluster.VerbOffer), text)
 		if errors.Is(err, nats.ErrNoResponders) || err == nil && json.Unmarshal(answer.Data, &reply) == nil && reply.Revision > 0 {
-			select {
-			case m.answers <- offerAnswer{q, reply.Revision}:
-			case <-m.work.Done():
-			}
+			_ = routine.Send(m.work, m.answers, offerAnswer{q, reply.Revision})
 		}
 	})
 }

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/askback/askback/internal/base/routine"
 )
 
 // An output is the text that a worker has written: a file that its relay appends to, and older ones, "output.1" being the
@@ -47,15 +49,8 @@ const touchEvery = time.Second
 // touch has the time of the file follow the clock, until stop is closed. A relay does so, and ends with its worker. So the
 // next supervisor knows until when that lived, however long ago it wrote its last line.
 func (o *output) touch(stop <-chan struct{}) {
-	tick := time.NewTicker(touchEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-stop:
-			return
-		case now := <-tick.C:
-			_ = os.Chtimes(o.path, time.Time{}, now) // a file that is missing is made with the next line
-		}
+	for !routine.Within(touchEvery, stop) {
+		_ = os.Chtimes(o.path, time.Time{}, time.Now()) // a file that is missing is made with the next line
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 )
 
@@ -216,10 +217,7 @@ func (p *process) watchThreads() *threadWatch {
 				return
 			}
 			if s, _ := statOf(p.pid); s.doomed { // else only the thread has ended
-				select {
-				case w.dying <- struct{}{}:
-				default:
-				}
+				routine.Wake(w.dying)
 			}
 		})
 	}

@@ -3,11 +3,11 @@ package supervisor
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
@@ -29,17 +29,15 @@ func (s *Supervisor) reconcile(ctx, life context.Context) error {
 	r := &reconciler{Supervisor: s, life: life, ahead: make(chan []*cluster.Record, 1)}
 	r.Reconciler = core.NewReconciler(s.cfg.Name, r)
 	changes, caughtUp := make(chan cluster.Change), make(chan struct{}, 1)
-	watching, stop := context.WithCancel(ctx)
+	if s.cfg.StopWorkers {
+		defer r.stopAll()
+	}
 	watched := make(chan error, 1)
-	go func() { watched <- s.watchRecords(watching, changes, caughtUp) }()
-	var fetching sync.WaitGroup
-	fetching.Go(func() { s.fetchAhead(watching, r.ahead) })
-	defer fetching.Wait()
-	defer stop()
-	tidy := time.NewTicker(housekeeping)
-	defer tidy.Stop()
-	var err error
-	for running := true; running; {
+	defer routine.Start(ctx,
+		func(ctx context.Context) { watched <- s.watchRecords(ctx, changes, caughtUp) },
+		func(ctx context.Context) { s.fetchAhead(ctx, r.ahead) },
+	)()
+	for tidy := time.Tick(housekeeping); ; {
 		select {
 		case c := <-changes:
 			r.Change(&c)
@@ -47,42 +45,26 @@ func (s *Supervisor) reconcile(ctx, life context.Context) error {
 		case <-caughtUp:
 			r.onCaughtUp()
 		case m := <-s.done:
-			r.onManagerDone(m)
-		case <-tidy.C:
+			r.forget(m)
+			r.Ended(m.slot)
+		case <-tidy:
 			r.tidy()
-		case err = <-watched:
-			watched <- nil
-			running = false
+		case err := <-watched:
+			return err
 		case <-ctx.Done():
-			running = false
+			return nil
 		}
 	}
-	stop()
-	<-watched
-	if s.cfg.StopWorkers {
-		r.stopAll()
-	}
-	return err
 }
 
 // watchRecords watches the records once the supervisor has joined: until then it might not be the one of its name.
 func (s *Supervisor) watchRecords(ctx context.Context, changes chan<- cluster.Change, caughtUp chan<- struct{}) error {
-	select {
-	case <-s.joined:
-	case <-ctx.Done():
+	if !routine.Await(ctx, s.joined) {
 		return nil
 	}
 	return natscluster.OpenReader(s.nc, s.subjects).Watch(ctx, func(c cluster.Change) {
-		select {
-		case changes <- c:
-		case <-ctx.Done():
-		}
-	}, func() {
-		select {
-		case caughtUp <- struct{}{}:
-		default:
-		}
-	})
+		_ = routine.Send(ctx, changes, c)
+	}, func() { routine.Wake(caughtUp) })
 }
 
 // Managed implements core.Slots.
@@ -115,12 +97,11 @@ func (r *reconciler) onCaughtUp() {
 	r.tidy()
 }
 
-// onManagerDone forgets a worker manager that has ended.
-func (r *reconciler) onManagerDone(m *workerManager) {
+// forget forgets a worker manager that has ended.
+func (r *reconciler) forget(m *workerManager) {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	delete(r.managers, m.slot)
-	r.mu.Unlock()
-	r.Ended(m.slot)
 }
 
 // tidy removes programs that no slot needs, and old output.
@@ -144,15 +125,12 @@ func (r *reconciler) stopAll() {
 	for _, m := range r.all() {
 		sendLatest(m.updates, update{})
 	}
-	limit := time.NewTimer(r.cfg.StopWait + 5*time.Second)
-	defer limit.Stop()
+	limit := time.After(r.cfg.StopWait + 5*time.Second)
 	for len(r.all()) > 0 {
 		select {
 		case m := <-r.done:
-			r.mu.Lock()
-			delete(r.managers, m.slot)
-			r.mu.Unlock()
-		case <-limit.C:
+			r.forget(m)
+		case <-limit:
 			r.cfg.Log.Warn("workers are left that do not end")
 			return
 		}

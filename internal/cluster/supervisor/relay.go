@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 )
 
@@ -87,20 +88,13 @@ type chunkOf struct {
 
 // enqueue reports whether there was room in the queue, at once or, unless it has stalled, soon.
 func enqueue(queue chan<- chunkOf, c chunkOf, stalled bool) bool {
+	if sent := routine.Offer(queue, c); sent || stalled {
+		return sent
+	}
 	select {
 	case queue <- c:
 		return true
-	default:
-	}
-	if stalled {
-		return false
-	}
-	limit := time.NewTimer(relayWait)
-	defer limit.Stop()
-	select {
-	case queue <- c:
-		return true
-	case <-limit.C:
+	case <-time.After(relayWait):
 		return false
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 )
 
@@ -73,20 +74,11 @@ const (
 // settle waits until the relay has written everything. One that goes on, since an escaped process has the pipe open, is
 // killed.
 func (r *relay) settle() {
-	if r == nil || r.endsWithin(relayTime) || writerless(r.pipe) && r.endsWithin(relayPatience) {
+	if r == nil || routine.Within(relayTime, r.ended) || writerless(r.pipe) && routine.Within(relayPatience, r.ended) {
 		return
 	}
 	_ = unix.Kill(r.pid, unix.SIGKILL)
 	<-r.ended
-}
-
-func (r *relay) endsWithin(limit time.Duration) bool {
-	select {
-	case <-r.ended:
-		return true
-	case <-time.After(limit):
-		return false
-	}
 }
 
 // writerless reports whether no process has a named pipe open for writing.

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/secret"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
@@ -54,14 +55,7 @@ type relay struct {
 }
 
 // over reports whether it has ended.
-func (r *relay) over() bool {
-	select {
-	case <-r.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (r *relay) over() bool { return routine.Ready(r.ended) }
 
 // start starts a process. Its program has just been checked.
 func (m *workerManager) start(w *core.Desired, a *cluster.Assignment, now time.Time) (core.Run, error) {

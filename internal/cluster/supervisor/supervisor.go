@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/filelock"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
@@ -164,12 +165,7 @@ func (s *Supervisor) connect() (err error) {
 }
 
 // registerAgain has the host join once more, soon.
-func (s *Supervisor) registerAgain() {
-	select {
-	case s.rejoin <- struct{}{}:
-	default:
-	}
-}
+func (s *Supervisor) registerAgain() { routine.Wake(s.rejoin) }
 
 // renew reads the credentials again, since expired ones may be the reason why there is no connection.
 func (s *Supervisor) renew() {
@@ -182,14 +178,8 @@ func (s *Supervisor) renew() {
 // supervise begins everything, and waits until all has ended.
 func (s *Supervisor) supervise(ctx context.Context) error {
 	s.events = natscluster.NewEventQueue(s.nc, s.subjects)
-	helpers, stop := context.WithCancel(context.WithoutCancel(ctx)) // they end after the worker managers
-	var help sync.WaitGroup
-	defer help.Wait()
-	defer stop()
-	help.Go(func() { s.events.Run(helpers) })
-	help.Go(func() { s.sendHeartbeats(helpers) })
-	help.Go(func() { s.sendKeepalives(helpers) })
-	help.Go(func() { s.join(helpers) })
+	helpers := context.WithoutCancel(ctx) // they end after the worker managers
+	defer routine.Start(helpers, s.events.Run, s.sendHeartbeats, s.sendKeepalives, s.join)()
 
 	life, leave := context.WithCancel(context.WithoutCancel(ctx))
 	defer s.work.Wait()
@@ -230,10 +220,7 @@ func (s *Supervisor) launch(life context.Context, m *workerManager) {
 	m.publishStatus()
 	s.work.Go(func() {
 		m.manage(life)
-		select {
-		case s.done <- m:
-		case <-life.Done():
-		}
+		_ = routine.Send(life, s.done, m)
 	})
 }
 

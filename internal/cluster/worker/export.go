@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/savepoint"
@@ -129,10 +130,8 @@ type countedStore struct {
 // Put implements savepoint.Store.
 func (s *countedStore) Put(ctx context.Context, block []byte) error {
 	err := s.Store.Put(ctx, block)
-	select {
-	case <-s.of.cut:
+	if routine.Ready(s.of.cut) {
 		s.revises.Store(false)
-	default:
 	}
 	if err == nil && !s.revises.Load() {
 		s.of.blocks.Add(1)

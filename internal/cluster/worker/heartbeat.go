@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/build"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/status"
@@ -21,15 +21,7 @@ import (
 // keepalives between, until ctx ends.
 func (w *worker) sendHeartbeats(ctx context.Context) {
 	beats := make(chan struct{}, 1)
-	var beating sync.WaitGroup
-	defer beating.Wait()
-	beating.Go(func() {
-		beat.Each(ctx, func() {
-			if len(beats) == 0 {
-				beats <- struct{}{}
-			}
-		})
-	})
+	defer routine.Start(ctx, func(ctx context.Context) { beat.Each(ctx, func() { routine.Wake(beats) }) })()
 	subject, keepalive := w.subjects.WorkerHeartbeat(w.launch.Slot), cluster.KeepaliveOf(w.started).Marshal()
 	var known []health.Problem // at the last heartbeat
 	for {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/savepoint/natsstore"
@@ -146,9 +147,7 @@ const (
 
 // awaitLoaded reports when the tasks have read what was written ahead, and are close behind the revisions.
 func (i *importer) awaitLoaded(ctx context.Context, tasks []msgid.Alias) {
-	select {
-	case <-i.ahead:
-	case <-ctx.Done():
+	if !routine.Await(ctx, i.ahead) {
 		return
 	}
 	for range mostRounds {

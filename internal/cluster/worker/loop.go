@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker/core"
 	"github.com/askback/askback/internal/status"
@@ -75,12 +76,7 @@ func (w *worker) noteEnds() {
 }
 
 // wakeUp has the loop look at its mail and at its members.
-func (w *worker) wakeUp() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
-}
+func (w *worker) wakeUp() { routine.Wake(w.wake) }
 
 // accept takes an assignment that has come.
 func (w *worker) accept(o *cluster.Assignment) {
@@ -209,9 +205,4 @@ func (w env) Settled(revision uint64) {
 }
 
 // Heartbeat implements core.Env.
-func (w env) Heartbeat() {
-	select {
-	case w.heartbeatNow <- struct{}{}:
-	default:
-	}
-}
+func (w env) Heartbeat() { routine.Wake(w.heartbeatNow) }

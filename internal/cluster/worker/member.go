@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
@@ -36,14 +37,7 @@ type member struct {
 }
 
 // over reports whether the member has ended.
-func (m *member) over() bool {
-	select {
-	case <-m.done:
-		return true
-	default:
-		return false
-	}
-}
+func (m *member) over() bool { return routine.Ready(m.done) }
 
 // fenced reports whether the member has ended since its next incarnation runs elsewhere.
 func (m *member) fenced() bool { return m.over() && errors.Is(m.err, checkpoint.ErrFenced) }

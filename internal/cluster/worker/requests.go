@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/profile"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/executor"
@@ -108,10 +109,7 @@ func (w *worker) endWith(alias msgid.Alias, m *member) {
 		}
 		err := fmt.Errorf("killed, %s: the process ends, so that the task can start again", m.stuckText())
 		w.publish(cluster.Event{Kind: cluster.TaskStuck, Task: alias.String(), Text: status.OneLine(err)})
-		select {
-		case w.abandon <- err:
-		default: // it ends already
-		}
+		routine.Offer(w.abandon, err) // else it ends already
 	})
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/base/profile"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
@@ -189,7 +190,7 @@ func (w *worker) run(ctx context.Context) error {
 	if err := w.openControl(ctx); err != nil || w.nc == nil {
 		return err
 	}
-	events := w.runEvents()
+	events := routine.Start(context.Background(), w.events.Run) // they outlast the tasks
 	w.group.Go(func() { w.opened <- w.open(ctx) })
 	w.group.Go(func() { w.sendHeartbeats(ctx) })
 	w.group.Go(func() { w.renew(ctx) })
@@ -206,22 +207,10 @@ func (w *worker) run(ctx context.Context) error {
 	return err
 }
 
-// runEvents sends events until it is ordered to end, and then those that are left.
-func (w *worker) runEvents() (end func()) {
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() { w.events.Run(ctx); close(ended) }()
-	return func() { stop(); <-ended }
-}
-
 // wait waits until all goroutines of the worker have ended, or returns an error that names the tasks that have not.
 func (w *worker) wait() error {
-	ended := make(chan struct{})
-	go func() { w.group.Wait(); close(ended) }()
-	select {
-	case <-ended:
+	if routine.Within(w.stopWait(), routine.Done(&w.group)) {
 		return nil
-	case <-time.After(w.stopWait()):
 	}
 	var stuck []string
 	w.mu.Lock()

@@ -25,7 +25,7 @@ const root = "../../.."
 // internal/transport/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
 	// Helpers and values, which import little or nothing of ours.
-	"internal/testkit/nightly", "internal/testkit/suite", "internal/base", "internal/stored", "internal/stored/rules",
+	"internal/testkit/nightly", "internal/testkit/suite", "internal/base", "internal/base/profile", "internal/stored", "internal/stored/rules",
 	"internal/keyed/changelog", "internal/stored/meaning",
 	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
 	"internal/task/linger",
