@@ -16,9 +16,11 @@ type Cluster struct {
 }
 
 // Nimbus returns the metrics of a nimbus. The leading one has those of the topologies; supervisors have those of tasks.
-func Nimbus(state func() Cluster) prometheus.Collector { return nimbus(state) }
-
-type nimbus func() Cluster
+func Nimbus(state func() Cluster) prometheus.Collector {
+	return collector{[]describer{processes, connections, nimbuses, clusters, topologies}, func(to chan<- prometheus.Metric) {
+		state().collect(to)
+	}}
+}
 
 var nimbuses = newSet(nil,
 	is("askback_nimbus_leader", "1 while this nimbus leads. Only the leading one has the metrics below.", func(c *Cluster) bool { return c.List != nil }),
@@ -65,30 +67,13 @@ var topologies = newSet([]string{"topology"},
 			}
 		}),
 	is("askback_topology_short", "1 while the cluster has no room for all tasks of the topology.", func(t topology) bool { return t.Shortage != "" }),
-	some("askback_topology_log_bytes", "Size of the task log in the store of the NATS servers.", "", func(t topology, emit emit) {
-		if t.Log != (cluster.LogUse{}) {
-			emit(float64(t.Log.Bytes))
-		}
-	}),
-	some("askback_topology_log_limit_bytes", "Room of the task log; left out if it has no limit.", "", func(t topology, emit emit) {
-		if t.Log.Limit > 0 {
-			emit(float64(t.Log.Limit))
-		}
-	}),
+	optional("askback_topology_log_bytes", "Size of the task log in the store of the NATS servers.",
+		func(t topology) (int64, bool) { return t.Log.Bytes, t.Log != (cluster.LogUse{}) }),
+	optional("askback_topology_log_limit_bytes", "Room of the task log; left out if it has no limit.",
+		func(t topology) (int64, bool) { return t.Log.Limit, t.Log.Limit > 0 }),
 )
 
-// Describe implements prometheus.Collector.
-func (n nimbus) Describe(to chan<- *prometheus.Desc) {
-	processes.describe(to)
-	connections.describe(to)
-	nimbuses.describe(to)
-	clusters.describe(to)
-	topologies.describe(to)
-}
-
-// Collect implements prometheus.Collector.
-func (n nimbus) Collect(to chan<- prometheus.Metric) {
-	c := n()
+func (c Cluster) collect(to chan<- prometheus.Metric) {
 	process{c.Ready, c.NATS}.collect(to)
 	nimbuses.collect(to, &c)
 	if c.List == nil {

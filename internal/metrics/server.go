@@ -12,9 +12,13 @@ type NATSServer struct {
 }
 
 // Server returns the metrics of a NATS server.
-func Server(state func() NATSServer) prometheus.Collector { return natsServer(state) }
-
-type natsServer func() NATSServer
+func Server(state func() NATSServer) prometheus.Collector {
+	return collector{[]describer{processes, servers}, func(to chan<- prometheus.Metric) {
+		s := state()
+		process{s.Ready, nil}.collect(to)
+		servers.collect(to, &s)
+	}}
+}
 
 var servers = newSet(nil,
 	gauge("askback_server_connections", "Clients of the NATS server.", func(s *NATSServer) int { return s.Connections }),
@@ -24,16 +28,3 @@ var servers = newSet(nil,
 	gauge("askback_server_store_bytes", "Size of the server's copies of all streams.", func(s *NATSServer) uint64 { return s.Stored }),
 	gauge("askback_server_store_limit_bytes", "Room for them.", func(s *NATSServer) uint64 { return s.StoreSize }),
 )
-
-// Describe implements prometheus.Collector.
-func (n natsServer) Describe(to chan<- *prometheus.Desc) {
-	processes.describe(to)
-	servers.describe(to)
-}
-
-// Collect implements prometheus.Collector.
-func (n natsServer) Collect(to chan<- prometheus.Metric) {
-	s := n()
-	process{s.Ready, nil}.collect(to)
-	servers.collect(to, &s)
-}

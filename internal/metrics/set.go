@@ -9,6 +9,25 @@ import (
 	"github.com/askback/askback/internal/status/activity"
 )
 
+// A collector is a function that collects the metrics of some sets.
+type collector struct {
+	sets    []describer
+	collect func(to chan<- prometheus.Metric)
+}
+
+// A describer is a set of any kind.
+type describer interface{ describe(chan<- *prometheus.Desc) }
+
+// Describe implements prometheus.Collector.
+func (c collector) Describe(to chan<- *prometheus.Desc) {
+	for _, s := range c.sets {
+		s.describe(to)
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c collector) Collect(to chan<- prometheus.Metric) { c.collect(to) }
+
 // A set is the metrics of one kind of thing, such as a task, with the labels that all of them have.
 type set[T any] struct {
 	labels  []string
@@ -86,6 +105,15 @@ func counter[T any, N number](name, help string, of func(T) N) metric[T] {
 // gauge returns a metric that goes up and down.
 func gauge[T any, N number](name, help string, of func(T) N) metric[T] {
 	return some(name, help, "", func(x T, emit emit) { emit(float64(of(x))) })
+}
+
+// optional returns a gauge that is left out while it has no value.
+func optional[T any, N number](name, help string, of func(T) (value N, has bool)) metric[T] {
+	return some(name, help, "", func(x T, emit emit) {
+		if value, has := of(x); has {
+			emit(float64(value))
+		}
+	})
 }
 
 // is returns a gauge that is 1 or 0.

@@ -21,11 +21,13 @@ type Host struct {
 }
 
 // Supervisor returns the metrics of a supervisor and its workers, which have no port of their own.
-func Supervisor(state func() Host) prometheus.Collector { return &supervisor{state: state} }
-
-type supervisor struct {
-	state func() Host
-	tasks taskCollector
+func Supervisor(state func() Host) prometheus.Collector {
+	var counts taskCollector
+	return collector{[]describer{processes, connections, hosts, workers, tasks, standbys}, func(to chan<- prometheus.Metric) {
+		h := state()
+		process{h.Ready, h.NATS}.collect(to)
+		h.collect(to, &counts)
+	}}
 }
 
 var hosts = newSet(nil,
@@ -38,81 +40,41 @@ var workers = newSet([]string{"topology", "worker"},
 		func(w *cluster.WorkerStatus) bool { return w.Process.State == cluster.ProcessRunning }),
 	counter("askback_worker_restarts_total", "Processes of the worker that ended and were replaced.",
 		func(w *cluster.WorkerStatus) int { return w.Process.Restarts }),
-	ofHeartbeat("askback_worker_last_heartbeat_timestamp_seconds", "When the worker's last heartbeat arrived, in seconds since 1970.",
-		func(w *cluster.WorkerStatus) float64 { return timestamp(w.LastHeartbeat) }),
-	ofHeartbeat("askback_worker_resident_memory_bytes", "Resident memory of the worker's process.",
-		func(w *cluster.WorkerStatus) float64 { return float64(w.Heartbeat.Memory) }),
-	ofHeartbeat("askback_worker_other_build", "1 if the worker's program was built with another Askback than its supervisor, as after an upgrade.",
-		func(w *cluster.WorkerStatus) float64 {
-			if w.Heartbeat.Build.Differs(build.Current()) {
-				return 1
-			}
-			return 0
-		}),
-	ofProcess("askback_worker_nats_reconnects_total", "Connections of the worker to NATS that broke and were replaced.",
-		func(b *cluster.Heartbeat) uint64 { return b.Reconnects }),
-	ofProcess("askback_worker_lost_messages_total", "Messages of the worker that were lost on the way. Their tuples are asked for.",
-		func(b *cluster.Heartbeat) uint64 { return b.Lost }),
+	ofHeartbeat(gauge("askback_worker_last_heartbeat_timestamp_seconds", "When the worker's last heartbeat arrived, in seconds since 1970.",
+		func(w *cluster.WorkerStatus) float64 { return timestamp(w.LastHeartbeat) })),
+	ofHeartbeat(gauge("askback_worker_resident_memory_bytes", "Resident memory of the worker's process.",
+		func(w *cluster.WorkerStatus) float64 { return float64(w.Heartbeat.Memory) })),
+	ofHeartbeat(is("askback_worker_other_build", "1 if the worker's program was built with another Askback than its supervisor, as after an upgrade.",
+		func(w *cluster.WorkerStatus) bool { return w.Heartbeat.Build.Differs(build.Current()) })),
+	ofHeartbeat(counter("askback_worker_nats_reconnects_total", "Connections of the worker to NATS that broke and were replaced.",
+		func(w *cluster.WorkerStatus) uint64 { return w.Heartbeat.Reconnects })),
+	ofHeartbeat(counter("askback_worker_lost_messages_total", "Messages of the worker that were lost on the way. Their tuples are asked for.",
+		func(w *cluster.WorkerStatus) uint64 { return w.Heartbeat.Lost })),
 )
 
-// ofHeartbeat returns a gauge that is left out until the worker has sent a heartbeat.
-func ofHeartbeat(name, help string, of func(*cluster.WorkerStatus) float64) metric[*cluster.WorkerStatus] {
-	return some(name, help, "", func(w *cluster.WorkerStatus, emit emit) {
+// ofHeartbeat leaves a metric out until the worker has sent a heartbeat.
+func ofHeartbeat(m metric[*cluster.WorkerStatus]) metric[*cluster.WorkerStatus] {
+	of := m.of
+	m.of = func(w *cluster.WorkerStatus, emit emit) {
 		if w.Heartbeat != nil {
-			emit(of(w))
+			of(w, emit)
 		}
-	})
-}
-
-// ofProcess returns a counter of the worker's present process.
-func ofProcess(name, help string, of func(*cluster.Heartbeat) uint64) metric[*cluster.WorkerStatus] {
-	m := ofHeartbeat(name, help, func(w *cluster.WorkerStatus) float64 { return float64(of(w.Heartbeat)) })
-	m.kind = prometheus.CounterValue
+	}
 	return m
-}
-
-// Describe implements prometheus.Collector.
-func (s *supervisor) Describe(to chan<- *prometheus.Desc) {
-	processes.describe(to)
-	connections.describe(to)
-	hosts.describe(to)
-	workers.describe(to)
-	tasks.describe(to)
-	standbys.describe(to)
-}
-
-// Collect implements prometheus.Collector.
-func (s *supervisor) Collect(to chan<- prometheus.Metric) {
-	h := s.state()
-	process{h.Ready, h.NATS}.collect(to)
-	s.collectHost(to, &h)
 }
 
 // Dev returns the metrics of a process that is nimbus and supervisor. Its readiness and its connection are those of nimbus.
 func Dev(cluster func() Cluster, host func() Host) prometheus.Collector {
-	return &dev{nimbus(cluster), supervisor{state: host}}
+	var counts taskCollector
+	sets := []describer{processes, connections, nimbuses, clusters, topologies, hosts, workers, tasks, standbys}
+	return collector{sets, func(to chan<- prometheus.Metric) {
+		cluster().collect(to)
+		host().collect(to, &counts)
+	}}
 }
 
-type dev struct {
-	nimbus     nimbus
-	supervisor supervisor
-}
-
-// Describe implements prometheus.Collector, which allows a description twice.
-func (d *dev) Describe(to chan<- *prometheus.Desc) {
-	d.nimbus.Describe(to)
-	d.supervisor.Describe(to)
-}
-
-// Collect implements prometheus.Collector.
-func (d *dev) Collect(to chan<- prometheus.Metric) {
-	d.nimbus.Collect(to)
-	h := d.supervisor.state()
-	d.supervisor.collectHost(to, &h)
-}
-
-func (s *supervisor) collectHost(to chan<- prometheus.Metric, h *Host) {
-	hosts.collect(to, h)
+func (h Host) collect(to chan<- prometheus.Metric, counts *taskCollector) {
+	hosts.collect(to, &h)
 	var all []taskProcess
 	for _, w := range distinct(h.Workers) {
 		p := taskProcess{topology: w.Slot.Instance.Name(), worker: workerName(w.Slot), instance: string(w.Slot.Instance), tasks: w.Tasks}
@@ -123,7 +85,7 @@ func (s *supervisor) collectHost(to chan<- prometheus.Metric, h *Host) {
 		workers.collect(to, &w, p.topology, p.worker)
 		all = append(all, p)
 	}
-	s.tasks.collect(to, all)
+	counts.collect(to, all)
 }
 
 // distinct returns one worker for each topology and slot. After a topology was killed and submitted again its old worker may still

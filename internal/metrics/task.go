@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -78,12 +79,8 @@ var tasks = newSet([]string{"topology", "operator", "task", "worker"},
 			}
 		},
 	},
-	some("askback_task_last_snapshot_timestamp_seconds", "When the last snapshot became durable, in seconds since 1970; left out until the first one.", "",
-		func(t *status.Task, emit emit) {
-			if !t.Snapshot.IsZero() {
-				emit(timestamp(t.Snapshot))
-			}
-		}),
+	optional("askback_task_last_snapshot_timestamp_seconds", "When the last snapshot became durable, in seconds since 1970; left out until the first one.",
+		func(t *status.Task) (float64, bool) { return timestamp(t.Snapshot), !t.Snapshot.IsZero() }),
 	some("askback_task_event_time_timestamp_seconds", "How far event time has come, in seconds since 1970; left out before the first watermark and after the last.", "",
 		func(t *status.Task, emit emit) {
 			if t.EventTime != nil && t.EventTime.Now.Known() {
@@ -122,24 +119,16 @@ var tasks = newSet([]string{"topology", "operator", "task", "worker"},
 		func(t *status.Task) int64 { return t.StateStoredBytes }),
 	is("askback_task_state_on_disk", "1 if its keyed state is on disk.",
 		func(t *status.Task) bool { return t.StateOnDisk }),
-	some("askback_task_source_done", "How much of its input a spout has emitted, in its own unit; left out for bolts.", "",
-		func(t *status.Task, emit emit) {
-			if t.Done > 0 || t.Total > 0 {
-				emit(float64(t.Done))
-			}
-		}),
+	optional("askback_task_source_done", "How much of its input a spout has emitted, in its own unit; left out for bolts.",
+		func(t *status.Task) (int64, bool) { return t.Done, t.Done > 0 || t.Total > 0 }),
 	some("askback_task_source_lag", "How far a spout is behind what has been written to an input without an end, in its own unit, such as messages; left out if it does not know.", "",
 		func(t *status.Task, emit emit) {
 			if t.Lag != nil {
 				emit(float64(*t.Lag))
 			}
 		}),
-	some("askback_task_source_size", "The input of a spout that knows its end, in its own unit.", "",
-		func(t *status.Task, emit emit) {
-			if t.Total > 0 {
-				emit(float64(t.Total))
-			}
-		}),
+	optional("askback_task_source_size", "The input of a spout that knows its end, in its own unit.",
+		func(t *status.Task) (int64, bool) { return t.Total, t.Total > 0 }),
 )
 
 // byKind adds up the time of each kind of activity, and leaves out kinds that do not exist.
@@ -216,10 +205,7 @@ func (c *taskCollector) collect(to chan<- prometheus.Metric, all []taskProcess) 
 		}
 		for _, alias := range p.tasks {
 			key := taskKey{p.instance, p.worker, alias}
-			was := c.known[key]
-			if was == nil {
-				was = &counted{}
-			}
+			was := cmp.Or(c.known[key], &counted{})
 			known[key] = was
 			if t := reported[alias]; t != nil {
 				sum := was.add(p.pid, *t)
