@@ -104,6 +104,14 @@ func (c ErrCode) Errorf(format string, args ...any) error {
 	return &RequestError{Code: c, Text: fmt.Sprintf(format, args...)}
 }
 
+// CodeOf returns the code of the RequestError in err; "" if there is none.
+func CodeOf(err error) ErrCode {
+	if refused, ok := errors.AsType[*RequestError](err); ok {
+		return refused.Code
+	}
+	return ""
+}
+
 // ErrNoNimbus occurs when no answer comes: no nimbus runs or leads, or NATS is down. Running topologies go on.
 var ErrNoNimbus = errors.New("no nimbus answers")
 

@@ -20,33 +20,28 @@ import (
 )
 
 // listSteps answers with the steps of a topology, as its tasks describe them.
-func (t *term) listSteps(ctx context.Context, _ sender, q *cluster.NameRequest, r reply) {
+func (t *term) listSteps(ctx context.Context, _ sender, q *cluster.NameRequest, r reply) error {
 	workers, err := t.Exporters(q.Name)
 	if err != nil {
-		r.send(nil, err)
-		return
+		return err
 	}
-	t.runAsyncFor(r, func() { r.send(t.gatherSteps(ctx, workers)) })
+	return t.runAsync(func() { r.send(t.gatherSteps(ctx, workers)) })
 }
 
 // gatherSteps asks all workers at once for their steps.
 func (t *term) gatherSteps(ctx context.Context, workers []cluster.WorkerSlot) (*savepoint.Manifest, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	parts, errs := make([]savepoint.Manifest, len(workers)), make([]error, len(workers))
 	var asking sync.WaitGroup
 	for i, slot := range workers {
 		asking.Go(func() {
-			parts[i], errs[i] = natscluster.Request[savepoint.Manifest](ctx, t.nc, t.subjects.Worker(slot, cluster.VerbSteps), struct{}{})
+			parts[i], errs[i] = askWorker[savepoint.Manifest](ctx, t, slot, cluster.VerbSteps, struct{}{}, " does not describe its state")
 		})
 	}
 	asking.Wait()
 	all := new(savepoint.Manifest)
 	for i, err := range errs {
-		if refused, ok := errors.AsType[*cluster.RequestError](err); ok {
-			return nil, refused
-		} else if err != nil {
-			return nil, unavailable(fmt.Errorf("worker %v does not describe its state", workers[i]))
+		if err != nil {
+			return nil, err
 		}
 		all.Add(&parts[i])
 	}

@@ -1,6 +1,7 @@
 package nimbus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,10 +76,7 @@ func (t *term) health(ctx context.Context) Health {
 		l, _ := t.list(ctx, nil, nil) // it has no error
 		h := Health{Leader: t.cfg.Name, List: l}
 		if t.full() {
-			h.Reason = "the store of the NATS servers is full, so nothing can be written"
-			if l.Store.Full != "" {
-				h.Reason = l.Store.Full
-			}
+			h.Reason = cmp.Or(l.Store.Full, "the store of the NATS servers is full, so nothing can be written")
 		}
 		answers <- h
 	})

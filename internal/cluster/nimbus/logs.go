@@ -49,25 +49,16 @@ func (t *term) keepLogs(ctx context.Context) {
 				swept = time.Now()
 			}
 		}
-		records, over := t.logs(ctx)
+		records, _ := inLoop(ctx, t, t.Core.Logs)
 		if err := t.restoreLogs(ctx, records); err != nil && ctx.Err() == nil {
 			t.log.Warn("cannot look after task logs", zap.Error(err))
 		}
+		over, _ := inLoop(ctx, t, t.DeletableLogs)
 		for _, i := range over {
 			t.deleteLog(ctx, i)
 		}
 		t.deleteStores(ctx)
 	}
-}
-
-// logs returns, from the loop, the records whose logs must exist, and the instances whose logs can be deleted.
-func (t *term) logs(ctx context.Context) ([]*cluster.Record, []cluster.Instance) {
-	type answer struct {
-		records []*cluster.Record
-		over    []cluster.Instance
-	}
-	a, _ := inLoop(ctx, t, func() answer { return answer{t.Core.Logs(), t.Core.DeletableLogs()} })
-	return a.records, a.over
 }
 
 // restoreLogs makes missing logs anew.
@@ -141,13 +132,12 @@ func (t *term) makeLog(ctx context.Context, i cluster.Instance, d natslog.Durabi
 }
 
 // taskLog gives the log of a topology another room, and then notes it in the record: its tasks go on if the log was full.
-func (t *term) taskLog(ctx context.Context, who sender, q *cluster.TaskLogRequest, r reply) {
+func (t *term) taskLog(ctx context.Context, who sender, q *cluster.TaskLogRequest, r reply) error {
 	_, record, err := t.Core.TaskLog(time.Now(), q) // checks the request; the decision is made below
 	if err != nil {
-		r.send(nil, err)
-		return
+		return err
 	}
-	t.runAsyncFor(r, func() {
+	return t.runAsync(func() {
 		if err := t.resizeLog(ctx, record.Instance, q.Size); err != nil {
 			r.send(nil, unavailable(fmt.Errorf("the log of %s stays as it is: %w", q.Name, err)))
 			return

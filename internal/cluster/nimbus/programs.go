@@ -76,7 +76,7 @@ func (t *term) removeProgram(ctx context.Context, store jetstream.ObjectStore, o
 		}
 	}()
 	if !t.bucket.Leads() { // another nimbus may take submissions
-		return false, errTermOver
+		return false, cluster.ErrOver
 	}
 	if err := store.Delete(ctx, o.Name); err != nil && !errors.Is(err, jetstream.ErrObjectNotFound) {
 		return false, fmt.Errorf("remove program %.12s: %w", o.Name, err)
@@ -98,15 +98,13 @@ func inLoop[A any](ctx context.Context, t *term, f func() A) (a A, err error) {
 }
 
 // programs lists the programs in the object store, and removes those that no topology has if that is asked for.
-func (t *term) programs(ctx context.Context, who sender, q *cluster.ProgramsRequest, r reply) {
-	t.runAsyncFor(r, func() {
-		ctx, cancel := context.WithTimeout(ctx, programsTimeout)
-		defer cancel()
+func (t *term) programs(ctx context.Context, who sender, q *cluster.ProgramsRequest, r reply) error {
+	return t.answerLater(ctx, r, programsTimeout, func(ctx context.Context) (any, error) {
 		list, err := t.listPrograms(ctx, q)
 		if n := countRemoved(list); n > 0 {
 			t.publish(cluster.Event{At: time.Now().UTC(), Kind: cluster.ProgramsRemoved, By: who.name(), Text: fmt.Sprintf("%d unused programs were removed", n)})
 		}
-		r.send(&cluster.ProgramsReply{Programs: list}, unavailable(err))
+		return &cluster.ProgramsReply{Programs: list}, err
 	})
 }
 

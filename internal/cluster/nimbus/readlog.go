@@ -12,24 +12,18 @@ import (
 )
 
 // readLog answers with some entries of a task's log: only workers of the topology may read it themselves.
-func (t *term) readLog(ctx context.Context, _ sender, q *cluster.ReadLogRequest, r reply) {
+func (t *term) readLog(ctx context.Context, _ sender, q *cluster.ReadLogRequest, r reply) error {
 	record, err := t.Core.LogOf(q.Name, q.Task)
 	if err != nil {
-		r.send(nil, err)
-		return
+		return err
 	}
 	instance := record.Instance // the loop may change the record
-	t.runAsyncFor(r, func() {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
+	return t.answerLater(ctx, r, requestTimeout, func(ctx context.Context) (any, error) {
 		page, err := t.readPage(ctx, instance, q)
-		switch {
-		case errors.Is(err, checkpoint.ErrGone):
+		if errors.Is(err, checkpoint.ErrGone) {
 			err = &cluster.RequestError{Code: cluster.CodeNotFound, Text: fmt.Sprintf("topology %s has no task log any more: it was removed when the topology ended", q.Name)}
-		case err != nil:
-			err = unavailable(err)
 		}
-		r.send(page, err)
+		return page, err
 	})
 }
 

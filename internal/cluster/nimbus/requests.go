@@ -3,7 +3,6 @@ package nimbus
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -21,12 +20,11 @@ func (t *term) deactivate(ctx context.Context, _ sender, q *cluster.NameRequest)
 	return t.Activate(ctx, q.Name, false)
 }
 
-func (t *term) rebalance(ctx context.Context, who sender, q *cluster.RebalanceRequest, r reply) {
+func (t *term) rebalance(ctx context.Context, who sender, q *cluster.RebalanceRequest, r reply) error {
 	if len(q.Parallel) > 0 {
-		t.rescale(ctx, who, q, r)
-		return
+		return t.rescale(ctx, who, q, r)
 	}
-	r.send(t.Rebalance(ctx, q))
+	return byLoop(t.Rebalance)(ctx, who, q, r)
 }
 
 func (t *term) list(context.Context, sender, *struct{}) (*cluster.ListReply, error) {
@@ -44,32 +42,29 @@ func (t *term) describe(_ context.Context, _ sender, q *cluster.NameRequest) (*c
 }
 
 // explain answers with the events of a topology. A killed one can still be explained, by its instance.
-func (t *term) explain(ctx context.Context, _ sender, q *cluster.ExplainRequest, r reply) {
+func (t *term) explain(ctx context.Context, _ sender, q *cluster.ExplainRequest, r reply) error {
 	of, earlier := q.Name, []cluster.Instance(nil)
 	if record := t.Record(q.Name); record != nil {
 		of, earlier = string(record.Instance), record.Earlier
 	} else if of != "" && cluster.Instance(of).Check() != nil {
 		_, err := t.Core.Describe(time.Now(), q.Name) // the error names the rule that the name breaks
-		r.send(nil, err)
-		return
+		return err
 	}
 	lost, failure := t.Lost(q.Name)
-	t.runAsyncFor(r, func() {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
+	return t.answerLater(ctx, r, requestTimeout, func(ctx context.Context) (any, error) {
 		events, err := natscluster.ReadEvents(ctx, t.nc, t.subjects, of, q.Limit)
 		for i := len(earlier) - 1; i >= 0 && err == nil && (q.Limit <= 0 || len(events) < q.Limit); i-- {
 			var before []cluster.Event
 			before, err = natscluster.ReadEvents(ctx, t.nc, t.subjects, string(earlier[i]), max(0, q.Limit-len(events)))
 			events = append(before, events...)
 		}
-		r.send(cluster.ExplainReply{Events: events, Lost: lost, Failure: failure}, unavailable(err))
+		return cluster.ExplainReply{Events: events, Lost: lost, Failure: failure}, err
 	})
 }
 
 // restart has the worker of a task end it as by a crash.
-func (t *term) restart(ctx context.Context, who sender, q *cluster.RestartRequest, r reply) {
-	askWorker(ctx, t, q.Name, q.Task, cluster.VerbCrash, cluster.TaskRequest{Task: q.Task, Nonce: q.Nonce}, r, func(record *cluster.Record, _ any) any {
+func (t *term) restart(ctx context.Context, who sender, q *cluster.RestartRequest, r reply) error {
+	return askTask(ctx, t, q.Name, q.Task, cluster.VerbCrash, cluster.TaskRequest{Task: q.Task, Nonce: q.Nonce}, r, func(record *cluster.Record, _ any) any {
 		if who.name() != "" {
 			t.publish(cluster.Event{Kind: cluster.StatusChanged, Instance: record.Instance, Task: q.Task.String(), By: who.name(), Text: "restart, by " + who.name()})
 		}
@@ -77,54 +72,55 @@ func (t *term) restart(ctx context.Context, who sender, q *cluster.RestartReques
 	})
 }
 
-// profile passes the request for a profile on to the worker of a task, which answers at once.
-func (t *term) profile(ctx context.Context, _ sender, q *cluster.ProfileRequest, r reply) {
-	askWorker(ctx, t, q.Name, q.Task, cluster.VerbProfile, q, r, func(_ *cluster.Record, p cluster.ProfileReply) any { return p })
+// relay returns the decision that passes a request on to the worker of the task which it names.
+func relay[Answer any](t *term, verb string) decision[json.RawMessage] {
+	return func(ctx context.Context, _ sender, q *json.RawMessage, r reply) error {
+		var to cluster.KeysRequest // the others begin with the same fields
+		if err := read(*q, maxRequest, &to); err != nil {
+			return err
+		}
+		return askTask(ctx, t, to.Name, to.Task, verb, q, r, func(_ *cluster.Record, a Answer) any { return a })
+	}
 }
 
-// keys passes the request for a task's most frequent keys on to its worker.
-func (t *term) keys(ctx context.Context, _ sender, q *cluster.KeysRequest, r reply) {
-	askWorker(ctx, t, q.Name, q.Task, cluster.VerbKeys, q, r, func(_ *cluster.Record, k cluster.KeysReply) any { return k })
-}
-
-// state passes a question about a task's state on to its worker.
-func (t *term) state(ctx context.Context, _ sender, q *cluster.StateRequest, r reply) {
-	askWorker(ctx, t, q.Name, q.Task, cluster.VerbState, q, r, func(_ *cluster.Record, a json.RawMessage) any { return a })
-}
-
-// mirror passes the request of a tap on to the worker of a task.
-func (t *term) mirror(ctx context.Context, _ sender, q *cluster.MirrorRequest, r reply) {
-	askWorker(ctx, t, q.Name, q.Task, cluster.VerbMirror, q, r, func(_ *cluster.Record, done struct{}) any { return done })
-}
-
-// askWorker sends a question to the worker of a task, and replies with what answer makes of the worker's answer. A worker that does not
-// answer is a refusal.
-func askWorker[Answer any](ctx context.Context, t *term, name string, task msgid.Alias, verb string, question any, r reply, answer func(*cluster.Record, Answer) any) {
+// askTask sends a question to the worker of a task, and replies with what answer makes of the worker's.
+func askTask[Answer any](ctx context.Context, t *term, name string, task msgid.Alias, verb string, question any, r reply, answer func(*cluster.Record, Answer) any) error {
 	slot, record, err := t.Core.WorkerOf(name, task)
 	if err != nil {
-		r.send(nil, err)
-		return
+		return err
 	}
-	t.runAsyncFor(r, func() {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		a, err := natscluster.Request[Answer](ctx, t.nc, t.subjects.Worker(slot, verb), question)
-		if refused := (*cluster.RequestError)(nil); err != nil && !errors.As(err, &refused) {
-			err = &cluster.RequestError{Code: cluster.CodeUnavailable, Text: fmt.Sprintf("worker %v, which runs task %v, does not answer", slot, task)}
-		}
+	return t.answerLater(ctx, r, requestTimeout, func(ctx context.Context) (any, error) {
+		a, err := askWorker[Answer](ctx, t, slot, verb, question, fmt.Sprintf(", which runs task %v, does not answer", task))
 		if err != nil {
-			r.send(nil, err)
-			return
+			return nil, err
 		}
-		r.send(answer(record, a), nil)
+		return answer(record, a), nil
 	})
 }
 
-// runAsyncFor is runAsync for a request, which is refused when too many operations are under way.
-func (t *term) runAsyncFor(r reply, do func()) {
-	if !t.runAsync(do) {
-		r.send(nil, errBusy)
+// askWorker returns a worker's answer. Its silence is a refusal, in which these words follow its name.
+func askWorker[Answer any](ctx context.Context, t *term, slot cluster.WorkerSlot, verb string, question any, silent string) (Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	a, err := natscluster.Request[Answer](ctx, t.nc, t.subjects.Worker(slot, verb), question)
+	if err != nil && cluster.CodeOf(err) == "" {
+		err = cluster.CodeUnavailable.Errorf("worker %v%s", slot, silent)
 	}
+	return a, err
+}
+
+// answerLater answers with the result of a slow function, which runs beside the loop. After an
+// error that is no refusal the request may be repeated.
+func (t *term) answerLater(ctx context.Context, r reply, limit time.Duration, do func(context.Context) (any, error)) error {
+	return t.runAsync(func() {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		answer, err := do(ctx)
+		if cluster.CodeOf(err) == "" {
+			err = unavailable(err)
+		}
+		r.send(answer, err)
+	})
 }
 
 // join adds a supervisor to the cluster.

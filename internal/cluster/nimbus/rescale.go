@@ -2,33 +2,30 @@ package nimbus
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
 )
 
 // rescale begins to give a topology other numbers of tasks. Nimbus does not run programs: a worker computes the new Spec.
 // For a program of an earlier release the new instance's log is made before the decision; without one it is deleted as an orphan.
-func (t *term) rescale(ctx context.Context, who sender, q *cluster.RebalanceRequest, r reply) {
+func (t *term) rescale(ctx context.Context, who sender, q *cluster.RebalanceRequest, r reply) error {
 	slot, parallel, record, err := t.Core.CheckRescale(time.Now(), q)
 	if err != nil || record != nil {
 		r.send(record, err)
-		return
+		return nil
 	}
 	of, as := t.Core.Record(q.Name), t.Core.NewInstance(q.Name)
 	var exporters []cluster.WorkerSlot
 	if of.Spec.Savepoint != 0 {
 		if exporters, err = t.Exporters(q.Name); err != nil {
-			r.send(nil, err)
-			return
+			return err
 		}
 	}
-	t.runAsyncFor(r, func() {
+	return t.runAsync(func() {
 		spec, err := t.prepareRescale(ctx, as, slot, parallel, of, exporters)
 		if err != nil {
 			r.send(nil, err)
@@ -54,12 +51,7 @@ func (t *term) prepareRescale(ctx context.Context, as cluster.Instance, slot clu
 		}
 		ask = cluster.SpecRequest{Parallel: of.Parallel, Rescaled: parallel, State: state}
 	}
-	limited, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	spec, err := natscluster.Request[cluster.Spec](limited, t.nc, t.subjects.Worker(slot, cluster.VerbSpec), ask)
-	if refused := (*cluster.RequestError)(nil); err != nil && !errors.As(err, &refused) {
-		err = &cluster.RequestError{Code: cluster.CodeUnavailable, Text: fmt.Sprintf("worker %v does not describe its program at other numbers of tasks", slot)}
-	}
+	spec, err := askWorker[cluster.Spec](ctx, t, slot, cluster.VerbSpec, ask, " does not describe its program at other numbers of tasks")
 	if err != nil || len(exporters) > 0 { // each attempt of a handover has a log of its own
 		return &spec, err
 	}

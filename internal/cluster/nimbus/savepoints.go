@@ -23,29 +23,24 @@ const (
 )
 
 // withStore answers a request about the store of a savepoint, on a goroutine of its own.
-func (t *term) withStore(ctx context.Context, q *cluster.StoreName, r reply, do func(context.Context, natsstore.Name) (any, error)) {
+func (t *term) withStore(ctx context.Context, q *cluster.StoreName, r reply, do func(context.Context, natsstore.Name) (any, error)) error {
 	if err := q.Check(); err != nil {
-		r.send(nil, &cluster.RequestError{Code: cluster.CodeBadRequest, Text: err.Error()})
-		return
+		return &cluster.RequestError{Code: cluster.CodeBadRequest, Text: err.Error()}
 	}
-	t.runAsyncFor(r, func() {
-		ctx, cancel := context.WithTimeout(ctx, pageTimeout)
-		defer cancel()
+	return t.answerLater(ctx, r, pageTimeout, func(ctx context.Context) (any, error) {
 		answer, err := do(ctx, natsstore.Name{Prefix: string(t.subjects), Topology: q.Name, ID: q.ID, Inlet: t.subjects.Uploads()})
 		switch {
 		case errors.Is(err, natsstore.ErrGone):
 			err = &cluster.RequestError{Code: cluster.CodeNotFound, Text: fmt.Sprintf("savepoint %s of %s is no longer in the cluster: begin again", q.ID, q.Name)}
 		case errors.Is(err, natsstore.ErrFull):
 			err = &cluster.RequestError{Code: cluster.CodeConflict, Text: err.Error()}
-		case !errors.As(err, new(*cluster.RequestError)):
-			err = unavailable(err)
 		}
-		r.send(answer, err)
+		return answer, err
 	})
 }
 
-func (t *term) readSavepoint(ctx context.Context, _ sender, q *cluster.ReadSavepointRequest, r reply) {
-	t.withStore(ctx, &q.StoreName, r, func(ctx context.Context, name natsstore.Name) (any, error) {
+func (t *term) readSavepoint(ctx context.Context, _ sender, q *cluster.ReadSavepointRequest, r reply) error {
+	return t.withStore(ctx, &q.StoreName, r, func(ctx context.Context, name natsstore.Name) (any, error) {
 		store, err := natsstore.Open(t.nc, name)
 		if err != nil {
 			return nil, err
@@ -56,16 +51,14 @@ func (t *term) readSavepoint(ctx context.Context, _ sender, q *cluster.ReadSavep
 	})
 }
 
-func (t *term) writeSavepoint(ctx context.Context, _ sender, q *cluster.WriteSavepointRequest, r reply) {
+func (t *term) writeSavepoint(ctx context.Context, _ sender, q *cluster.WriteSavepointRequest, r reply) error {
 	switch {
 	case q.Size < 0 || q.Size > maxUpload:
-		r.send(nil, &cluster.RequestError{Code: cluster.CodeBadRequest, Text: fmt.Sprintf("a savepoint of %d bytes: want 1 to %d", q.Size, int64(maxUpload))})
-		return
+		return &cluster.RequestError{Code: cluster.CodeBadRequest, Text: fmt.Sprintf("a savepoint of %d bytes: want 1 to %d", q.Size, int64(maxUpload))}
 	case t.Record(q.Name) != nil:
-		r.send(nil, &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf("topology %s exists, and only a new one begins from a savepoint: kill it, or take another --name", q.Name)})
-		return
+		return &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf("topology %s exists, and only a new one begins from a savepoint: kill it, or take another --name", q.Name)}
 	}
-	t.withStore(ctx, &q.StoreName, r, func(ctx context.Context, name natsstore.Name) (any, error) {
+	return t.withStore(ctx, &q.StoreName, r, func(ctx context.Context, name natsstore.Name) (any, error) {
 		store, err := natsstore.Open(t.nc, name)
 		if err == nil && q.Size > 0 {
 			err = t.makeUpload(ctx, name, q.Size+q.Size/8+uploadSpare)
@@ -98,12 +91,11 @@ func (t *term) makeUpload(ctx context.Context, name natsstore.Name, room int64) 
 	return err
 }
 
-func (t *term) dropSavepoint(ctx context.Context, _ sender, q *cluster.StoreName, r reply) {
+func (t *term) dropSavepoint(ctx context.Context, _ sender, q *cluster.StoreName, r reply) error {
 	if t.NeedsStore(core.Store{Topology: q.Name, ID: q.ID}) {
-		r.send(nil, &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf("topology %s uses savepoint %.80s: nimbus removes it afterwards", q.Name, q.ID)})
-		return
+		return &cluster.RequestError{Code: cluster.CodeConflict, Text: fmt.Sprintf("topology %s uses savepoint %.80s: nimbus removes it afterwards", q.Name, q.ID)}
 	}
-	t.withStore(ctx, q, r, func(ctx context.Context, name natsstore.Name) (any, error) {
+	return t.withStore(ctx, q, r, func(ctx context.Context, name natsstore.Name) (any, error) {
 		return struct{}{}, natsstore.Delete(ctx, t.nc, name)
 	})
 }

@@ -73,10 +73,10 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.Operate, cluster.VerbRestart, handle(t, maxRequest, t.restart)),
 		user(cluster.Operate, cluster.VerbLevel, handle(t, maxRequest, byLoop(t.Level))),
 		user(cluster.Operate, cluster.VerbTaskLog, handle(t, maxRequest, t.taskLog)),
-		user(cluster.Operate, cluster.VerbProfile, handle(t, maxRequest, t.profile)),
-		user(cluster.Operate, cluster.VerbKeys, handle(t, maxRequest, t.keys)),
-		user(cluster.Operate, cluster.VerbState, handle(t, maxRequest, t.state)),
-		user(cluster.Operate, cluster.VerbMirror, handle(t, maxRequest, t.mirror)),
+		user(cluster.Operate, cluster.VerbProfile, handle(t, maxRequest, relay[cluster.ProfileReply](t, cluster.VerbProfile))),
+		user(cluster.Operate, cluster.VerbKeys, handle(t, maxRequest, relay[cluster.KeysReply](t, cluster.VerbKeys))),
+		user(cluster.Operate, cluster.VerbState, handle(t, maxRequest, relay[json.RawMessage](t, cluster.VerbState))),
+		user(cluster.Operate, cluster.VerbMirror, handle(t, maxRequest, relay[struct{}](t, cluster.VerbMirror))),
 		user(cluster.Operate, cluster.VerbReadLog, handle(t, maxRequest, t.readLog)),
 		user(cluster.Operate, cluster.VerbReadSavepoint, handle(t, maxRequest, t.readSavepoint)),
 		user(cluster.Operate, cluster.VerbWriteSavepoint, handle(t, maxSubmit, t.writeSavepoint)),
@@ -142,8 +142,11 @@ func forged(req micro.Request) bool {
 	return req.Reply() != "" && !natscluster.ValidReply(req.Reply()) || natscluster.FromStream(&nats.Msg{Header: nats.Header(req.Headers())})
 }
 
+// A decision is made by the loop. It returns a refusal, or else sees to the reply, now or later.
+type decision[Q any] = func(ctx context.Context, who sender, q *Q, r reply) error
+
 // handle returns a handler that decodes a request and enqueues its decision.
-func handle[Q any](t *term, most int, decide func(ctx context.Context, who sender, q *Q, r reply)) micro.Handler {
+func handle[Q any](t *term, most int, decide decision[Q]) micro.Handler {
 	return micro.HandlerFunc(func(req micro.Request) {
 		if forged(req) {
 			t.log.Warn("request dropped: its sender may not publish on its reply subject", zap.String("on", req.Subject()), zap.String("reply", req.Reply()))
@@ -160,44 +163,40 @@ func handle[Q any](t *term, most int, decide func(ctx context.Context, who sende
 			lane = req.Subject()
 		}
 		if !t.lanes.enter(lane) {
-			r.send(nil, errBusy)
+			r.send(nil, loop.ErrBusy)
 			return
 		}
 		do := func(ctx context.Context) {
 			t.lanes.leave(lane)
 			if ctx.Err() != nil {
-				r.send(nil, errTermOver)
+				r.send(nil, cluster.ErrOver)
 				return
 			}
 			if len(who) == 2 {
 				ctx = loop.WithUser(ctx, who.name())
 			}
-			decide(ctx, who, q, r)
+			if err := decide(ctx, who, q, r); err != nil {
+				r.send(nil, err)
+			}
 		}
 		if !t.enqueue(do) {
 			t.lanes.leave(lane)
-			r.send(nil, errBusy)
+			r.send(nil, loop.ErrBusy)
 		}
 	})
 }
 
-// Refusals after which a request may be repeated.
-var (
-	errBusy     = loop.ErrBusy
-	errTermOver = loop.ErrOver
-)
-
 // answering makes a decision that answers at once.
-func answering[Q, A any](decide func(ctx context.Context, who sender, q *Q) (A, error)) func(context.Context, sender, *Q, reply) {
-	return func(ctx context.Context, who sender, q *Q, r reply) {
-		answer, err := decide(ctx, who, q)
-		r.send(answer, err)
+func answering[Q, A any](decide func(ctx context.Context, who sender, q *Q) (A, error)) decision[Q] {
+	return func(ctx context.Context, who sender, q *Q, r reply) error {
+		r.send(decide(ctx, who, q))
+		return nil
 	}
 }
 
 // byLoop is answering for a method of the loop, which finds the user in its context.
-func byLoop[Q, A any](decide func(context.Context, *Q) (A, error)) func(context.Context, sender, *Q, reply) {
-	return func(ctx context.Context, _ sender, q *Q, r reply) { r.send(decide(ctx, q)) }
+func byLoop[Q, A any](decide func(context.Context, *Q) (A, error)) decision[Q] {
+	return answering(func(ctx context.Context, _ sender, q *Q) (A, error) { return decide(ctx, q) })
 }
 
 // read reads one JSON value of bounded size. Empty data is the zero value.

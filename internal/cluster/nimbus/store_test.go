@@ -79,7 +79,7 @@ func TestLaneOfFullQueue(t *testing.T) {
 	l := newTerm(&Nimbus{log: zap.NewNop()}, nil, nil, nil, nil, nil)
 	for l.enqueue(func(context.Context) {}) {
 	}
-	renew := handle(l, maxRequest, func(context.Context, sender, *cluster.LoginRequest, reply) {})
+	renew := handle(l, maxRequest, func(context.Context, sender, *cluster.LoginRequest, reply) error { return nil })
 	renew.Handle(fromWorker{})
 	<-l.steps
 	if renew.Handle(fromWorker{}); len(l.steps) != maxSteps {

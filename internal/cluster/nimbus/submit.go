@@ -14,23 +14,23 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/cluster/nimbus/loop"
 )
 
 // prepareTimeout limits the preparation of a submission: reading a gigabyte, and making a stream with replicas.
 const prepareTimeout = time.Minute
 
 // submit prepares a submission asynchronously, then writes it.
-func (t *term) submit(_ context.Context, who sender, q *cluster.SubmitRequest, r reply) {
+func (t *term) submit(_ context.Context, who sender, q *cluster.SubmitRequest, r reply) error {
 	if signer := q.Artefact.Signer; !t.cfg.Trust.Open() && signer != "" && signer != who.key() {
-		r.send(nil, t.denied(who.name(), fmt.Sprintf("%s submits %.80s with the signature of %.80q", who.name(), q.Spec.Name, signer)))
-		return
+		return t.denied(who.name(), fmt.Sprintf("%s submits %.80s with the signature of %.80q", who.name(), q.Spec.Name, signer))
 	}
 	if t.removing[q.Artefact.SHA256] {
-		r.send(nil, errBusy)
-		return
+		return loop.ErrBusy
 	}
 	q.By = who.name()
 	t.Submit(q, func(record *cluster.Record, err error) { r.send(record, err) })
+	return nil
 }
 
 // prepareAsync prepares a submission on a goroutine of its own, unless too many are under way.
@@ -38,7 +38,7 @@ func (t *term) prepareAsync(ctx context.Context, s *core.Submission) bool {
 	return t.runAsync(func() {
 		err := t.prepare(ctx, s)
 		t.enqueueWait(ctx, func(ctx context.Context) { t.Submitted(ctx, s, s.Request.By, err) })
-	})
+	}) == nil
 }
 
 // prepare verifies the program, and makes the log unless the topology has one.

@@ -226,14 +226,14 @@ func (t *term) enqueueWait(ctx context.Context, do step) {
 	_ = routine.Send(ctx, t.steps, do)
 }
 
-// runAsync calls a slow function on a goroutine of its own. It reports false, and does not, when maxAsync are under way.
-func (t *term) runAsync(do func()) bool {
+// runAsync calls a slow function on a goroutine of its own. It returns loop.ErrBusy instead when maxAsync are under way.
+func (t *term) runAsync(do func()) error {
 	if !routine.Offer(t.asyncSlots, struct{}{}) {
-		return false
+		return loop.ErrBusy
 	}
 	t.group.Go(func() {
 		defer func() { <-t.asyncSlots }()
 		do()
 	})
-	return true
+	return nil
 }
