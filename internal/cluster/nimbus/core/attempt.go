@@ -79,8 +79,8 @@ func (t *topology) loading() string {
 
 // withProblem adds the first problem of the worker's tasks to a text.
 func (w *worker) withProblem(text string) string {
-	for i := 0; w.heartbeat != nil && i < len(w.heartbeat.Tasks); i++ {
-		if p := w.heartbeat.Tasks[i].Problem; p.Hinders() {
+	for _, its := range w.tasks() {
+		if p := its.Problem; p.Hinders() {
 			return text + ": " + p.Text
 		}
 	}
@@ -129,8 +129,8 @@ func (c *Core) obstacle(now time.Time, t *topology) (why string, again bool) {
 		if x := w.exports(h.ID); x.Error != "" {
 			return fmt.Sprintf("worker %s: %s", slot(p), x.Error), x.Broken
 		}
-		for i := 0; h.Next != nil && w.heartbeat != nil && i < len(w.heartbeat.Tasks); i++ {
-			if its := &w.heartbeat.Tasks[i]; its.Incarnation > h.Next.Incarnation { // the next tasks must begin above it
+		for _, its := range w.tasks() {
+			if h.Next != nil && its.Incarnation > h.Next.Incarnation { // the next tasks must begin above it
 				return fmt.Sprintf("task %s was restored", its.Alias), true
 			}
 		}
@@ -158,10 +158,10 @@ func (c *Core) fault(now time.Time, t *topology, attempt int) (why string, again
 		if _, lost := c.lost(now, p, w); lost || w.heartbeat != nil && c.away(now, p, w) {
 			return fmt.Sprintf("the new worker %s is silent", slot(p)), true
 		}
-		for i := 0; w.heartbeat != nil && i < len(w.heartbeat.Tasks); i++ {
-			switch its := &w.heartbeat.Tasks[i]; {
+		for _, its := range w.tasks() {
+			switch {
 			case its.Error != "": // once may be an outage
-				return "the new program has failed: " + taskFailure(its), attempt == 1 && its.State != status.Failed
+				return "the new program has failed: " + taskFailure(&its), attempt == 1 && its.State != status.Failed
 			case its.Restarts > 0:
 				return fmt.Sprintf("task %s of the new program was restored", its.Alias), true
 			}

@@ -1,7 +1,9 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -64,16 +66,9 @@ type Write struct {
 
 // New returns a Core that knows nothing.
 func New(cfg Config) *Core {
-	if cfg.Detection <= 0 {
-		cfg.Detection = cluster.Detection
-	}
-	if cfg.MostDetection <= 0 {
-		cfg.MostDetection = cluster.MostDetection
-	}
-	cfg.MostDetection = max(cfg.MostDetection, cfg.Detection)
-	if cfg.Grace <= 0 {
-		cfg.Grace = 10 * time.Second
-	}
+	cfg.Detection = cmp.Or(cfg.Detection, cluster.Detection)
+	cfg.MostDetection = max(cmp.Or(cfg.MostDetection, cluster.MostDetection), cfg.Detection)
+	cfg.Grace = cmp.Or(cfg.Grace, 10*time.Second)
 	if cfg.NewInstance == nil {
 		cfg.NewInstance = cluster.NewInstance
 	}
@@ -105,11 +100,7 @@ func (c *Core) Load(now time.Time, records []cluster.Change, hosts []cluster.Hos
 		joined[hosts[i].Name] = true
 		c.joined(&hosts[i])
 	}
-	for name := range c.hosts {
-		if !joined[name] {
-			delete(c.hosts, name)
-		}
-	}
+	maps.DeleteFunc(c.hosts, func(name string, _ *host) bool { return !joined[name] })
 }
 
 // Stored must be called when a Write is in the bucket, at a revision.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -75,9 +76,7 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, s lifecycle.State)
 		next.Writer = ""
 	} else if drains(&next.Spec) {
 		text += ", without a drain"
-		if next.Writer == "" {
-			next.Writer = writer(r)
-		}
+		next.Writer = cmp.Or(next.Writer, writer(r))
 		switch {
 		case writer(next) == writer(r): // its processes stay, and so does their trial
 			trial = s.Trial

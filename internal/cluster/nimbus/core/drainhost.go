@@ -17,14 +17,14 @@ import (
 // the host as it is to be stored, or nil if it is so already; call Drained when it is.
 func (c *Core) DrainHost(now time.Time, q *cluster.DrainHostRequest) (*cluster.Host, error) {
 	if err := cluster.CheckName("supervisor", q.Name, msgid.MaxName); err != nil {
-		return nil, badRequest("%v", err)
+		return nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	h := c.hosts[q.Name]
 	switch {
 	case h == nil:
-		return nil, notFound("no supervisor is called %s", q.Name)
+		return nil, cluster.CodeNotFound.Errorf("no supervisor is called %s", q.Name)
 	case !c.ready(now):
-		return nil, unavailable("nimbus has just begun to lead, and waits for its supervisors' heartbeats")
+		return nil, cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors' heartbeats")
 	case q.Look || h.Drained != q.Undo:
 		return nil, nil
 	}
@@ -42,7 +42,7 @@ func (c *Core) DrainHost(now time.Time, q *cluster.DrainHostRequest) (*cluster.H
 		w, lack := after.evacuated(now, t.record, lost)
 		if tasks, _, _ := t.on(q.Name); lack != "" && tasks > 0 {
 			lack = strings.Replace(lack, "no supervisor is there", "no other supervisor takes workers", 1)
-			return nil, conflict("supervisor %s is not drained, since the other supervisors have no room for its tasks: %s", q.Name, c.withDrained(lack))
+			return nil, cluster.CodeConflict.Errorf("supervisor %s is not drained, since the other supervisors have no room for its tasks: %s", q.Name, c.withDrained(lack))
 		}
 		if w != nil {
 			after = *after.with(w.Record)

@@ -84,17 +84,17 @@ func (c *Core) reportSilentHosts(now time.Time) {
 
 // Join decides whether a supervisor may join. It returns the host as it is to be stored; call Joined when it is.
 func (c *Core) Join(now time.Time, h *cluster.Host) (*cluster.Host, error) {
-	if err := checkHost(h); err != nil {
-		return nil, err
+	if h.Runtime != cluster.Runtime {
+		return nil, cluster.CodeConflict.Errorf("supervisor %.80q has runtime %.20q, and this nimbus has %q: upgrade the older of the two", h.Name, h.Runtime, cluster.Runtime)
+	}
+	if err := h.Check(); err != nil {
+		return nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	joined := *h
 	joined.Joined = wall(now)
 	old := c.hosts[h.Name]
 	joined.Drained = old != nil && old.Drained
-	if old == nil {
-		return &joined, nil
-	}
-	if !old.Started.IsZero() && !h.Started.IsZero() && !old.Started.Equal(h.Started) {
+	if old != nil && !old.Started.IsZero() && !h.Started.IsZero() && !old.Started.Equal(h.Started) {
 		if err := c.checkReplacement(now, old, h); err != nil {
 			return nil, err
 		}
@@ -112,20 +112,10 @@ func (c *Core) checkReplacement(now time.Time, old *host, h *cluster.Host) error
 	case c.silence(0, &old.signs) >= 3*cluster.HeartbeatEvery:
 		return nil
 	case old.lastHeartbeat.Sub(old.successor.since) > cluster.HeartbeatEvery/5: // an earlier heartbeat may have been on its way
-		return conflict("supervisor %s is run by another process already, which was started %s and is alive: stop it, or give this one another name",
+		return cluster.CodeConflict.Errorf("supervisor %s is run by another process already, which was started %s and is alive: stop it, or give this one another name",
 			h.Name, old.Started.Format(time.RFC3339))
 	}
-	return unavailable("supervisor %s sent a heartbeat a moment ago as another process: waiting until that is gone", h.Name)
-}
-
-func checkHost(h *cluster.Host) error {
-	if h.Runtime != cluster.Runtime {
-		return conflict("supervisor %.80q has runtime %.20q, and this nimbus has %q: upgrade the older of the two", h.Name, h.Runtime, cluster.Runtime)
-	}
-	if err := h.Check(); err != nil {
-		return badRequest("%v", err)
-	}
-	return nil
+	return cluster.CodeUnavailable.Errorf("supervisor %s sent a heartbeat a moment ago as another process: waiting until that is gone", h.Name)
 }
 
 // Joined must be called when a host is in the bucket.
@@ -160,14 +150,14 @@ func (c *Core) Unchanged(h *cluster.Host) bool {
 // Remove decides whether a supervisor may be forgotten. Call Removed when it is.
 func (c *Core) Remove(now time.Time, name string) (*cluster.Host, error) {
 	if err := cluster.CheckName("supervisor", name, msgid.MaxName); err != nil {
-		return nil, badRequest("%v", err)
+		return nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	h := c.hosts[name]
 	switch {
 	case h == nil:
-		return nil, notFound("no supervisor is called %s", name)
+		return nil, cluster.CodeNotFound.Errorf("no supervisor is called %s", name)
 	case c.up(h) || !c.ready(now) || !h.joinedAt.IsZero() && now.Sub(h.joinedAt) < c.cfg.MostDetection:
-		return nil, conflict("supervisor %s is up, or was a moment ago: stop it and wait some seconds, or it would join again", name)
+		return nil, cluster.CodeConflict.Errorf("supervisor %s is up, or was a moment ago: stop it and wait some seconds, or it would join again", name)
 	}
 	return &h.Host, nil
 }

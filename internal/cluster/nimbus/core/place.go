@@ -23,7 +23,8 @@ func (c *Core) place(now time.Time) (writes []Write) {
 	if !c.ready(now) {
 		return nil
 	}
-	lost, responsive := c.losses(now), c.upHosts()
+	lost := c.losses(now)
+	responsive := slices.DeleteFunc(slices.Collect(maps.Keys(c.hosts)), func(name string) bool { return !c.up(c.hosts[name]) })
 	for slot := range maps.Keys(lost) {
 		responsive = append(responsive, slot.String())
 	}
@@ -79,16 +80,6 @@ func (c *Core) losses(now time.Time) losses {
 		}
 	}
 	return all
-}
-
-// upHosts returns the hosts that send heartbeats.
-func (c *Core) upHosts() (names []string) {
-	for name, h := range c.hosts {
-		if c.up(h) {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // inOrder returns the topologies that run in the order of their submission.

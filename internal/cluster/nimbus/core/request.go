@@ -14,18 +14,18 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// find returns a topology by its name.
-func (c *Core) find(name string) (*topology, error) {
-	if err := cluster.CheckName("topology", name, cluster.MaxName); err != nil {
-		return nil, badRequest("%v", err)
+// find returns a topology by its name, unless one of the other checks of the request has failed.
+func (c *Core) find(name string, checks ...error) (*topology, error) {
+	if err := cmp.Or(cmp.Or(checks...), cluster.CheckName("topology", name, cluster.MaxName)); err != nil {
+		return nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	if t := c.topologies[name]; t != nil {
 		return t, nil
 	}
 	if s := c.pending[name]; s != nil {
-		return nil, unavailable("topology %s is being submitted", name)
+		return nil, cluster.CodeUnavailable.Errorf("topology %s is being submitted", name)
 	}
-	return nil, notFound("no topology is called %s", name)
+	return nil, cluster.CodeNotFound.Errorf("no topology is called %s", name)
 }
 
 // findTask is find for a request about one of the topology's tasks.
@@ -35,7 +35,7 @@ func (c *Core) findTask(name string, task msgid.Alias) (*topology, error) {
 		return nil, err
 	}
 	if o := t.record.Spec.Operator(task.Operator); o == nil || task.Index < 0 || task.Index >= o.Parallel {
-		return nil, notFound("topology %s has no task %.80s", t.record.Instance.Name(), task)
+		return nil, cluster.CodeNotFound.Errorf("topology %s has no task %.80s", t.record.Instance.Name(), task)
 	}
 	return t, nil
 }
@@ -43,7 +43,7 @@ func (c *Core) findTask(name string, task msgid.Alias) (*topology, error) {
 // Kill decides about the end of a topology. Without a Write, the record is as requested already, or was at its end.
 func (c *Core) Kill(now time.Time, q *cluster.KillRequest) (*Write, *cluster.Record, error) {
 	if err := q.Check(); err != nil {
-		return nil, nil, badRequest("%v", err)
+		return nil, nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	t, err := c.find(q.Name)
 	if err != nil {
@@ -120,13 +120,13 @@ func (c *Core) Activate(now time.Time, name string, active bool) (*Write, *clust
 		to, from = cluster.Active, []cluster.Status{cluster.Inactive, cluster.Failed}
 	}
 	if t.record.Rescale != nil {
-		return nil, nil, unavailable("%s comes to a standstill for other numbers of tasks: try again in a moment", name)
+		return nil, nil, cluster.CodeUnavailable.Errorf("%s comes to a standstill for other numbers of tasks: try again in a moment", name)
 	}
 	if t.record.Status == to {
 		return nil, t.record, nil
 	}
 	if !slices.Contains(from, t.record.Status) {
-		return nil, nil, conflict("%s: it cannot become %s", statusSince(t.record), to)
+		return nil, nil, cluster.CodeConflict.Errorf("%s: it cannot become %s", statusSince(t.record), to)
 	}
 	next := t.change()
 	become(next, to, wall(now))
@@ -143,32 +143,27 @@ func become(r *cluster.Record, to cluster.Status, at time.Time) {
 
 // Rebalance decides how a topology is placed afresh.
 func (c *Core) Rebalance(now time.Time, q *cluster.RebalanceRequest) (*Write, *cluster.Record, error) {
-	if err := q.Check(); err != nil {
-		return nil, nil, badRequest("%v", err)
-	}
-	t, err := c.find(q.Name)
+	t, err := c.find(q.Name, q.Check())
 	if err != nil {
 		return nil, nil, err
 	}
 	if t.record.Status == cluster.Completed || t.record.Status == cluster.Killing {
-		return nil, nil, conflict("%s: it cannot be placed afresh", statusSince(t.record))
+		return nil, nil, cluster.CodeConflict.Errorf("%s: it cannot be placed afresh", statusSince(t.record))
 	}
 	if t.record.Rescale != nil {
-		return nil, nil, unavailable("%s comes to a standstill for other numbers of tasks: try again in a moment", q.Name)
+		return nil, nil, cluster.CodeUnavailable.Errorf("%s comes to a standstill for other numbers of tasks: try again in a moment", q.Name)
 	}
 	if h := t.record.Handover; h != nil && h.Step != cluster.Resuming && h.Step != lifecycle.Starting {
 		return nil, nil, busy(t.record)
 	}
 	if !c.ready(now) {
-		return nil, nil, unavailable("nimbus has just begun to lead, and waits for its supervisors' heartbeats")
+		return nil, nil, cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors' heartbeats")
 	}
 	next := t.change()
-	if q.Workers > 0 {
-		next.Workers = q.Workers
-	}
+	next.Workers = cmp.Or(q.Workers, next.Workers)
 	w, lack := c.rebalanced(now, next, c.losses(now))
 	if lack != "" {
-		return nil, nil, conflict("%s", lack)
+		return nil, nil, cluster.CodeConflict.Errorf("%s", lack)
 	}
 	w = c.startMove(now, t, w, cluster.MoveRebalance)
 	return w, w.Record, nil
@@ -206,30 +201,23 @@ const levelFor = 10 * time.Minute
 
 // Level decides how much the workers of a topology log for a while.
 func (c *Core) Level(now time.Time, q *cluster.LevelRequest) (*Write, *cluster.Record, error) {
-	if err := q.Check(); err != nil {
-		return nil, nil, badRequest("%v", err)
-	}
-	q.For = cmp.Or(q.For, levelFor)
-	t, err := c.find(q.Name)
+	t, err := c.find(q.Name, q.Check())
 	if err != nil {
 		return nil, nil, err
 	}
 	next := t.change()
-	next.Level = cluster.Level{Name: q.Level, Until: wall(now).Add(q.For)}
+	next.Level = cluster.Level{Name: q.Level, Until: wall(now).Add(cmp.Or(q.For, levelFor))}
 	return t.write(next), next, nil
 }
 
 // TaskLog decides the room of a topology's log. The log has it already.
 func (c *Core) TaskLog(now time.Time, q *cluster.TaskLogRequest) (*Write, *cluster.Record, error) {
-	if err := q.Check(); err != nil {
-		return nil, nil, badRequest("%v", err)
-	}
-	t, err := c.find(q.Name)
+	t, err := c.find(q.Name, q.Check())
 	if err != nil {
 		return nil, nil, err
 	}
 	if !t.record.Status.Running() {
-		return nil, nil, conflict("%s: it has no log", statusSince(t.record))
+		return nil, nil, cluster.CodeConflict.Errorf("%s: it has no log", statusSince(t.record))
 	}
 	if h := t.record.Handover; h != nil && h.Next != nil && h.Step != cluster.Resuming { // the next log has its room already
 		return nil, nil, busy(t.record)
@@ -252,9 +240,9 @@ func (c *Core) WorkerOf(name string, task msgid.Alias) (cluster.WorkerSlot, *clu
 		}
 	}
 	if t.record.Shortage == "" || !t.record.Status.Running() {
-		return cluster.WorkerSlot{}, nil, conflict("%s: task %s does not run", statusSince(t.record), task)
+		return cluster.WorkerSlot{}, nil, cluster.CodeConflict.Errorf("%s: task %s does not run", statusSince(t.record), task)
 	}
-	return cluster.WorkerSlot{}, nil, conflict("task %s runs nowhere: %s", task, t.record.Shortage)
+	return cluster.WorkerSlot{}, nil, cluster.CodeConflict.Errorf("task %s runs nowhere: %s", task, t.record.Shortage)
 }
 
 // LogOf returns the record of the topology whose log has the history of a task.
@@ -264,7 +252,7 @@ func (c *Core) LogOf(name string, task msgid.Alias) (*cluster.Record, error) {
 		return nil, err
 	}
 	if t.record.From != nil || t.record.Start != nil {
-		return nil, unavailable("topology %s has become another instance a moment ago, and some tasks have no snapshots of their own yet: try again in some seconds", name)
+		return nil, cluster.CodeUnavailable.Errorf("topology %s has become another instance a moment ago, and some tasks have no snapshots of their own yet: try again in some seconds", name)
 	}
 	return t.record, nil
 }
@@ -272,16 +260,16 @@ func (c *Core) LogOf(name string, task msgid.Alias) (*cluster.Record, error) {
 // TasksOf returns the tasks that a worker is to run or follow, for requests of its permissions.
 func (c *Core) TasksOf(s cluster.WorkerSlot) ([]msgid.Alias, *cluster.Record, error) {
 	if err := s.Check(); err != nil {
-		return nil, nil, badRequest("%v", err)
+		return nil, nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	t := c.instance(s.Instance)
 	if t == nil {
-		return nil, nil, notFound("there is no %s: it was killed", s.Instance)
+		return nil, nil, cluster.CodeNotFound.Errorf("there is no %s: it was killed", s.Instance)
 	}
 	for i := range t.record.Placement {
 		if p := &t.record.Placement[i]; t.record.WorkerSlot(p) == s {
 			return p.Held(), t.record, nil
 		}
 	}
-	return nil, nil, conflict("nothing of %s is placed in slot %d of supervisor %s", s.Instance, s.Number, s.Supervisor)
+	return nil, nil, cluster.CodeConflict.Errorf("nothing of %s is placed in slot %d of supervisor %s", s.Instance, s.Number, s.Supervisor)
 }

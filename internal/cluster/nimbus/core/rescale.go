@@ -29,10 +29,7 @@ const maxRescaleTasks = 10_000
 // CheckRescale decides whether a topology's numbers of tasks may change. It returns the worker to ask for its Spec, and all
 // numbers that differ from the program's. With a Record, there is nothing to do, or it is under way.
 func (c *Core) CheckRescale(now time.Time, q *cluster.RebalanceRequest) (slot cluster.WorkerSlot, parallel map[string]int, r *cluster.Record, err error) {
-	if err := q.Check(); err != nil {
-		return slot, nil, nil, badRequest("%v", err)
-	}
-	t, err := c.find(q.Name)
+	t, err := c.find(q.Name, q.Check())
 	if err != nil {
 		return slot, nil, nil, err
 	}
@@ -40,31 +37,29 @@ func (c *Core) CheckRescale(now time.Time, q *cluster.RebalanceRequest) (slot cl
 		return c.checkRescaleSteps(now, t, q)
 	}
 	r = t.record
-	parallel = maps.Clone(r.Parallel)
-	if parallel == nil {
-		parallel = map[string]int{}
-	}
+	parallel = map[string]int{}
+	maps.Copy(parallel, r.Parallel)
 	maps.Copy(parallel, q.Parallel)
 	numbers := r.Spec.Parallelism(q.Parallel)
 	switch {
 	case r.Rescale != nil && maps.Equal(r.Rescale.Parallel, parallel), maps.Equal(numbers, r.Spec.Parallelism(nil)):
 		return slot, nil, r, nil
 	case r.Rescale != nil:
-		err = conflict("%s is coming to a standstill for other numbers of tasks already", q.Name)
+		err = cluster.CodeConflict.Errorf("%s is coming to a standstill for other numbers of tasks already", q.Name)
 	case r.Drain != nil:
-		err = unavailable("%s is being drained for another program: try again in a moment", q.Name)
+		err = cluster.CodeUnavailable.Errorf("%s is being drained for another program: try again in a moment", q.Name)
 	case q.Workers != 0:
-		err = badRequest("--workers and --parallel: ask for one after the other")
+		err = cluster.CodeBadRequest.Errorf("--workers and --parallel: ask for one after the other")
 	case r.Status != cluster.Active && r.Status != cluster.Inactive:
-		err = conflict("%s: its numbers of tasks cannot change", statusSince(r))
+		err = cluster.CodeConflict.Errorf("%s: its numbers of tasks cannot change", statusSince(r))
 	case r.Spec.Strategy != "backtrack":
-		err = conflict("topology %s runs with strategy %s: only with backtrack can numbers of tasks change", q.Name, r.Spec.Strategy)
+		err = cluster.CodeConflict.Errorf("topology %s runs with strategy %s: only with backtrack can numbers of tasks change", q.Name, r.Spec.Strategy)
 	case t.unplaced() > 0 && r.Shortage != "":
-		err = conflict("the numbers of tasks of %s cannot change before all of its tasks run: %s", q.Name, r.Shortage)
+		err = cluster.CodeConflict.Errorf("the numbers of tasks of %s cannot change before all of its tasks run: %s", q.Name, r.Shortage)
 	case r.From != nil && r.Status == cluster.Inactive:
-		err = conflict("the tasks of %s have yet to write snapshots after its last change, and an inactive topology may write none: activate it first", q.Name)
+		err = cluster.CodeConflict.Errorf("the tasks of %s have yet to write snapshots after its last change, and an inactive topology may write none: activate it first", q.Name)
 	case r.From != nil || !c.ready(now):
-		err = unavailable("the tasks of %s are yet to begin: try again in a moment", q.Name)
+		err = cluster.CodeUnavailable.Errorf("the tasks of %s are yet to begin: try again in a moment", q.Name)
 	default:
 		err = c.checkRescale(t, q.Parallel)
 	}
@@ -78,27 +73,27 @@ func (c *Core) CheckRescale(now time.Time, q *cluster.RebalanceRequest) (slot cl
 func (c *Core) checkRescale(t *topology, parallel map[string]int) error {
 	spec := &t.record.Spec
 	if n := len(spec.Tasks()); n > maxRescaleTasks {
-		return conflict("topology %s has %d tasks: of more than %d the numbers cannot change", spec.Name, n, maxRescaleTasks)
+		return cluster.CodeConflict.Errorf("topology %s has %d tasks: of more than %d the numbers cannot change", spec.Name, n, maxRescaleTasks)
 	}
 	for _, name := range slices.Sorted(maps.Keys(parallel)) {
 		switch o := spec.Operator(name); {
 		case o == nil:
-			return badRequest("topology %s has no operator %s", spec.Name, name)
+			return cluster.CodeBadRequest.Errorf("topology %s has no operator %s", spec.Name, name)
 		case o.Spout || o.System:
-			return conflict("operator %s: only bolts can have another number of tasks", name)
+			return cluster.CodeConflict.Errorf("operator %s: only bolts can have another number of tasks", name)
 		}
 		for _, e := range spec.Edges {
 			if e.To == name && e.Grouping == cluster.GroupingDirect {
-				return conflict("operator %s is sent to by Direct: %s names its tasks by number", name, e.From)
+				return cluster.CodeConflict.Errorf("operator %s is sent to by Direct: %s names its tasks by number", name, e.From)
 			}
 		}
 	}
 	all, missing := c.taskStates(t)
 	if missing != "" {
-		return unavailable("%s: try again in a moment", missing)
+		return cluster.CodeUnavailable.Errorf("%s: try again in a moment", missing)
 	}
 	if text := rescaleObstacle(spec, all, parallel); text != "" {
-		return conflict("%s", text)
+		return cluster.CodeConflict.Errorf("%s", text)
 	}
 	return nil
 }
@@ -136,10 +131,8 @@ func (t *topology) unplaced() int {
 func rescaleObstacle(spec *cluster.Spec, all []status.Task, parallel map[string]int) string {
 	for i := range all {
 		its := &all[i]
-		_, changes := parallel[its.Alias.Operator]
-		if changes && spec.Operator(its.Alias.Operator).Parallel == parallel[its.Alias.Operator] {
-			changes = false
-		}
+		n, named := parallel[its.Alias.Operator]
+		changes := named && spec.Operator(its.Alias.Operator).Parallel != n
 		switch {
 		case its.State == status.Finishing || its.State == status.Complete:
 			return fmt.Sprintf("task %s has come to its end: a topology that ends cannot change any more", its.Alias)
@@ -160,13 +153,13 @@ func (c *Core) StartRescale(now time.Time, q *cluster.RebalanceRequest, as clust
 	}
 	t := c.topologies[q.Name]
 	if err := spec.Check(); err != nil {
-		return nil, nil, badRequest("%v", err)
+		return nil, nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	if t.record.Spec.Savepoint != 0 {
 		return c.rescaleSteps(now, t, q, parallel, spec)
 	}
 	if !t.record.Spec.SameProgram(spec) || !maps.Equal(spec.Parallelism(nil), t.record.Spec.Parallelism(q.Parallel)) || spec.Plan == t.record.Spec.Plan {
-		return nil, nil, conflict("the program of %s is not the same with other numbers of tasks", q.Name)
+		return nil, nil, cluster.CodeConflict.Errorf("the program of %s is not the same with other numbers of tasks", q.Name)
 	}
 	next := t.change()
 	next.Reason = ""
@@ -243,11 +236,9 @@ const mostEarlier = 10
 func (t *topology) haveSnapshots() bool {
 	n := 0
 	for p, w := range t.placed {
-		if w.heartbeat != nil {
-			for _, its := range w.heartbeat.Tasks {
-				if its.HasSnapshot && slices.Contains(p.Tasks, its.Alias) {
-					n++
-				}
+		for _, its := range w.tasks() {
+			if its.HasSnapshot && slices.Contains(p.Tasks, its.Alias) {
+				n++
 			}
 		}
 	}

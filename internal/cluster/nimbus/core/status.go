@@ -140,11 +140,8 @@ func (t *topology) totals() (all []cluster.OperatorTotals) {
 		sum := cluster.OperatorTotals{Operator: o.Name}
 		sum.AllMarks = true
 		for _, w := range t.placed {
-			if w.heartbeat == nil {
-				continue
-			}
-			for i := range w.heartbeat.Tasks {
-				if its := &w.heartbeat.Tasks[i]; its.Alias.Operator == o.Name {
+			for _, its := range w.tasks() {
+				if its.Alias.Operator == o.Name {
 					sum.Consumed, sum.Emitted = sum.Consumed+its.Consumed, sum.Emitted+its.Emitted
 					sum.AddMarks(its.Marks)
 					if its.EventTime != nil {

@@ -21,7 +21,7 @@ type Submission struct {
 // prepared, the same Submission, with first false.
 func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cluster.Record, err error) {
 	if err := q.Check(); err != nil {
-		return nil, false, nil, badRequest("%v", err)
+		return nil, false, nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	if err := checkState(q); err != nil {
 		return nil, false, nil, err
@@ -32,7 +32,7 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 			return nil, false, t.record, nil
 		}
 		if !q.Resume {
-			return nil, false, nil, conflict("exists: %s; %s, or choose another name", statusSince(t.record), freeing(t.record))
+			return nil, false, nil, cluster.CodeConflict.Errorf("exists: %s; %s, or choose another name", statusSince(t.record), freeing(t.record))
 		}
 		if _, err := c.changeable(t, q); err != nil {
 			return nil, false, nil, err
@@ -45,13 +45,13 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 		if s.Request.Nonce == q.Nonce {
 			return s, false, nil, nil
 		}
-		return nil, false, nil, conflict("exists: %s is being submitted by another user; choose another name", name)
+		return nil, false, nil, cluster.CodeConflict.Errorf("exists: %s is being submitted by another user; choose another name", name)
 	}
 	s = &Submission{Instance: c.NewInstance(name), Request: q}
 	if t := c.topologies[name]; t != nil {
 		s.Instance = t.record.Instance
 	} else if q.Resume {
-		return nil, false, nil, notFound("no topology is called %s, so none can go on from its log; submit without --resume", name)
+		return nil, false, nil, cluster.CodeNotFound.Errorf("no topology is called %s, so none can go on from its log; submit without --resume", name)
 	}
 	c.pending[name] = s
 	return s, true, nil, nil
@@ -94,24 +94,24 @@ func (t *topology) resumable(q *cluster.SubmitRequest) error {
 	written, fits := versionFor(r, spec)
 	switch {
 	case r.Start != nil && spec.Savepoint < r.Spec.Savepoint:
-		return conflict("some tasks of %s have no snapshots of their own yet, and the program, of an earlier release of Askback, cannot read what they began from: use a later one", spec.Name)
+		return cluster.CodeConflict.Errorf("some tasks of %s have no snapshots of their own yet, and the program, of an earlier release of Askback, cannot read what they began from: use a later one", spec.Name)
 	case r.Spec.Strategy != spec.Strategy:
-		return conflict("%s with strategy %s, and the program has strategy %s: it cannot go on from that log", statusSince(r), r.Spec.Strategy, spec.Strategy)
+		return cluster.CodeConflict.Errorf("%s with strategy %s, and the program has strategy %s: it cannot go on from that log", statusSince(r), r.Spec.Strategy, spec.Strategy)
 	case !fits && written.Format > max(1, newest(spec).Format):
-		return conflict("%s with a log of format %d, and the program, or the command that submits it, is of an earlier release of Askback: use a later one", statusSince(r), written.Format)
+		return cluster.CodeConflict.Errorf("%s with a log of format %d, and the program, or the command that submits it, is of an earlier release of Askback: use a later one", statusSince(r), written.Format)
 	case !fits && len(r.Parallel) > 0 && !maps.Equal(spec.Parallelism(r.Parallel), spec.Parallelism(nil)):
-		return conflict("%s, and its numbers of tasks were changed to %v: build the program with this release of Askback and submit it with this release, "+
+		return cluster.CodeConflict.Errorf("%s, and its numbers of tasks were changed to %v: build the program with this release of Askback and submit it with this release, "+
 			"or give it these numbers", statusSince(r), r.Parallel)
 	case !fits:
-		return conflict("%s with plan %x, and the program's is %x: operators, streams and numbers of tasks must be the same to go on from its log; "+
+		return cluster.CodeConflict.Errorf("%s with plan %x, and the program's is %x: operators, streams and numbers of tasks must be the same to go on from its log; "+
 			"kill it, or submit the program under another name", statusSince(r), written.Plan, spec.Plan)
 	case !t.mustDrain(q) && !clean(r) && drains(&r.Spec) && r.Spec.Layout != 0 && spec.Layout != 0 && r.Spec.Layout != spec.Layout:
-		return conflict("%s, and the values of this program have other fields than the tuples under way: it needs a drain, "+
+		return cluster.CodeConflict.Errorf("%s, and the values of this program have other fields than the tuples under way: it needs a drain, "+
 			"so go on with a program that has the same fields first, and submit this one without --no-drain", statusSince(r))
 	case t.mustDrain(q) && r.Next() != nil:
-		return conflict("%s is being drained for program %.12s already: submit again when that has ended", spec.Name, r.Next().Artefact.SHA256)
+		return cluster.CodeConflict.Errorf("%s is being drained for program %.12s already: submit again when that has ended", spec.Name, r.Next().Artefact.SHA256)
 	case t.mustDrain(q) && t.unplaced() > 0 && r.Shortage != "":
-		return conflict("%s cannot be drained before all of its tasks run: %s; add a supervisor, or --no-drain if the program emits the same for the tuples under way", spec.Name, r.Shortage)
+		return cluster.CodeConflict.Errorf("%s cannot be drained before all of its tasks run: %s; add a supervisor, or --no-drain if the program emits the same for the tuples under way", spec.Name, r.Shortage)
 	}
 	return nil
 }
@@ -173,9 +173,9 @@ func (c *Core) resume(now time.Time, s *Submission, by string) (*Write, error) {
 	t := c.topologies[q.Spec.Name]
 	switch {
 	case t != nil && slices.Contains(t.record.Earlier, s.Instance):
-		return nil, conflict("%s has become another instance meanwhile: ask again", q.Spec.Name)
+		return nil, cluster.CodeConflict.Errorf("%s has become another instance meanwhile: ask again", q.Spec.Name)
 	case t == nil || t.record.Instance != s.Instance:
-		return nil, conflict("%s was killed meanwhile", q.Spec.Name)
+		return nil, cluster.CodeConflict.Errorf("%s was killed meanwhile", q.Spec.Name)
 	}
 	var h *cluster.Handover
 	if q.Upgrade {
@@ -189,18 +189,15 @@ func (c *Core) Programs() map[string][]string {
 	used := map[string][]string{}
 	for name, t := range c.topologies {
 		for _, sha := range programs(t.record) {
-			if !slices.Contains(used[sha], name) {
-				used[sha] = append(used[sha], name)
-			}
-		}
-	}
-	for name, s := range c.pending {
-		if sha := s.Request.Artefact.SHA256; !slices.Contains(used[sha], name) {
 			used[sha] = append(used[sha], name)
 		}
 	}
-	for _, names := range used {
-		slices.Sort(names)
+	for name, s := range c.pending {
+		sha := s.Request.Artefact.SHA256
+		used[sha] = append(used[sha], name)
+	}
+	for sha, names := range used {
+		used[sha] = slices.Compact(slices.Sorted(slices.Values(names)))
 	}
 	return used
 }

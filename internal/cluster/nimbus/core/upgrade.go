@@ -21,7 +21,7 @@ func handed(r *cluster.Record, nonce string) bool {
 // busy is the refusal of a topology that has a handover.
 func busy(r *cluster.Record) error {
 	h := r.Handover
-	return conflict("%s is in the middle of its %s (%s): ask again when \"askback describe %s\" shows that it has ended", r.Spec.Name, h.Kind, h.Doing, r.Spec.Name)
+	return cluster.CodeConflict.Errorf("%s is in the middle of its %s (%s): ask again when \"askback describe %s\" shows that it has ended", r.Spec.Name, h.Kind, h.Doing, r.Spec.Name)
 }
 
 // immobile returns why the tasks of a topology cannot export their state, with what would make them able; "" if they can.
@@ -44,13 +44,13 @@ func immobile(r *cluster.Record) (why, remedy string) {
 func idle(r *cluster.Record) error {
 	switch {
 	case r.Status == cluster.Completed || r.Status == cluster.Killing:
-		return conflict("%s: it cannot go on", statusSince(r))
+		return cluster.CodeConflict.Errorf("%s: it cannot go on", statusSince(r))
 	case r.Handover != nil && r.Handover.Step != cluster.Resuming:
 		return busy(r)
 	case onProbation(r):
-		return conflict("%s has not begun from its savepoint: remove the cause and activate it, or kill it and submit again", r.Spec.Name)
+		return cluster.CodeConflict.Errorf("%s has not begun from its savepoint: remove the cause and activate it, or kill it and submit again", r.Spec.Name)
 	case r.Rescale != nil:
-		return unavailable("%s comes to a standstill for other numbers of tasks: try again in a moment", r.Spec.Name)
+		return cluster.CodeUnavailable.Errorf("%s comes to a standstill for other numbers of tasks: try again in a moment", r.Spec.Name)
 	}
 	return nil
 }
@@ -62,13 +62,13 @@ func (c *Core) exportable(t *topology) error {
 		return err
 	}
 	if why, remedy := immobile(r); why != "" {
-		return conflict("%s %s: %s", r.Spec.Name, why, remedy)
+		return cluster.CodeConflict.Errorf("%s %s: %s", r.Spec.Name, why, remedy)
 	}
 	if t.unplaced() > 0 && r.Shortage != "" {
-		return conflict("the state of %s cannot move before all of its tasks run: %s", r.Spec.Name, r.Shortage)
+		return cluster.CodeConflict.Errorf("the state of %s cannot move before all of its tasks run: %s", r.Spec.Name, r.Shortage)
 	}
 	if why := c.outdatedHost(t); why != "" {
-		return conflict("%s", why)
+		return cluster.CodeConflict.Errorf("%s", why)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (c *Core) begin(now time.Time, t *topology, h *cluster.Handover, what strin
 
 // Savepoint decides that the tasks of a topology write their state. Without a Write they do so already, or have.
 func (c *Core) Savepoint(now time.Time, q *cluster.SavepointRequest) (*Write, *cluster.Record, error) {
-	t, err := c.findFor(q.Name, q.Nonce)
+	t, err := c.find(q.Name, cluster.CheckName("nonce", q.Nonce, msgid.MaxName))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -99,17 +99,9 @@ func (c *Core) Savepoint(now time.Time, q *cluster.SavepointRequest) (*Write, *c
 	return w, w.Record, nil
 }
 
-// findFor is find for a request with a nonce.
-func (c *Core) findFor(name, nonce string) (*topology, error) {
-	if err := cluster.CheckName("nonce", nonce, msgid.MaxName); err != nil {
-		return nil, badRequest("%v", err)
-	}
-	return c.find(name)
-}
-
 // Rollback decides that a topology returns to the program before its last upgrade, with the numbers of tasks that it had.
 func (c *Core) Rollback(now time.Time, q *cluster.RollbackRequest) (*Write, *cluster.Record, error) {
-	t, err := c.findFor(q.Name, q.Nonce)
+	t, err := c.find(q.Name, cluster.CheckName("nonce", q.Nonce, msgid.MaxName))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -121,7 +113,7 @@ func (c *Core) Rollback(now time.Time, q *cluster.RollbackRequest) (*Write, *clu
 		return nil, nil, err
 	}
 	if p == nil {
-		return nil, nil, conflict("%s has no earlier program: it was not upgraded, or was rolled back already; name a program with \"askback upgrade\"", q.Name)
+		return nil, nil, cluster.CodeConflict.Errorf("%s has no earlier program: it was not upgraded, or was rolled back already; name a program with \"askback upgrade\"", q.Name)
 	}
 	back := &cluster.SubmitRequest{
 		Spec: p.Spec, Artefact: p.Artefact, Args: p.Args, Sealed: p.Sealed, Nonce: p.Nonce,
@@ -188,11 +180,11 @@ func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, er
 	case !fits && written.Format > max(1, newest(&q.Spec).Format):
 		return false, t.resumable(q) // it names the formats
 	case !fits || r.Spec.Strategy != q.Spec.Strategy:
-		return false, conflict("%s %s, so its plan cannot change: %s", r.Spec.Name, why, remedy)
+		return false, cluster.CodeConflict.Errorf("%s %s, so its plan cannot change: %s", r.Spec.Name, why, remedy)
 	case !q.Choices.IsZero():
-		return false, conflict("%s %s, so no state can be dropped or renamed, and no output written again: %s", r.Spec.Name, why, remedy)
+		return false, cluster.CodeConflict.Errorf("%s %s, so no state can be dropped or renamed, and no output written again: %s", r.Spec.Name, why, remedy)
 	case outdated != "":
-		return false, conflict("%s", outdated)
+		return false, cluster.CodeConflict.Errorf("%s", outdated)
 	}
 	return false, t.resumable(q)
 }
@@ -211,10 +203,10 @@ func unfit(s *cluster.Spec, version int) (why, remedy string) {
 // checkState returns an error if a submission cannot take the state that it is to go on with.
 func checkState(q *cluster.SubmitRequest) error {
 	if err := q.Spec.Changes.Err(); err != nil {
-		return conflict("%v", err)
+		return cluster.CodeConflict.Errorf("%v", err)
 	}
 	if why, remedy := unfit(&q.Spec, 1); why != "" && q.From != nil {
-		return conflict("%s %s: %s", q.Spec.Name, why, remedy)
+		return cluster.CodeConflict.Errorf("%s %s: %s", q.Spec.Name, why, remedy)
 	}
 	return nil
 }
@@ -261,14 +253,14 @@ func (c *Core) checkRescaleSteps(now time.Time, t *topology, q *cluster.Rebalanc
 	case handed(r, q.Nonce), q.Nonce == "" && h != nil && h.Kind == cluster.ForRescale && maps.Equal(h.Next.Rescaled, steps):
 		return slot, nil, r, nil
 	case q.Workers != 0:
-		err = badRequest("--workers and --parallel: ask for one after the other")
+		err = cluster.CodeBadRequest.Errorf("--workers and --parallel: ask for one after the other")
 	case q.Nonce != "" && !msgid.ValidName(q.Nonce):
-		err = badRequest("%v", cluster.CheckName("nonce", q.Nonce, msgid.MaxName))
+		err = cluster.CodeBadRequest.Errorf("%v", cluster.CheckName("nonce", q.Nonce, msgid.MaxName))
 	default:
 		err = c.exportable(t)
 	}
 	if err == nil && (len(r.Placement) == 0 || !c.ready(now)) {
-		err = unavailable("the tasks of %s are yet to begin: try again in a moment", q.Name)
+		err = cluster.CodeUnavailable.Errorf("the tasks of %s are yet to begin: try again in a moment", q.Name)
 	}
 	if err != nil {
 		return slot, nil, nil, err
@@ -280,10 +272,10 @@ func (c *Core) checkRescaleSteps(now time.Time, t *topology, q *cluster.Rebalanc
 func (c *Core) rescaleSteps(now time.Time, t *topology, q *cluster.RebalanceRequest, steps map[string]int, spec *cluster.Spec) (*Write, *cluster.Record, error) {
 	r := t.record
 	if err := spec.Changes.Err(); err != nil {
-		return nil, nil, conflict("%v", err)
+		return nil, nil, cluster.CodeConflict.Errorf("%v", err)
 	}
 	if spec.Name != r.Spec.Name {
-		return nil, nil, conflict("a worker of %s describes topology %s", q.Name, spec.Name)
+		return nil, nil, cluster.CodeConflict.Errorf("a worker of %s describes topology %s", q.Name, spec.Name)
 	}
 	if spec.Plan == r.Plan() {
 		return nil, r, nil
@@ -304,13 +296,13 @@ func (c *Core) Exporters(name string) (all []cluster.WorkerSlot, err error) {
 	r := t.record
 	switch why, remedy := immobile(r); {
 	case r.Status == cluster.Completed:
-		return nil, conflict("%s: it has no state any more", statusSince(r))
+		return nil, cluster.CodeConflict.Errorf("%s: it has no state any more", statusSince(r))
 	case why != "":
-		return nil, conflict("%s %s: %s", name, why, remedy)
+		return nil, cluster.CodeConflict.Errorf("%s %s: %s", name, why, remedy)
 	case t.unplaced() > 0 && r.Shortage != "":
-		return nil, conflict("not all tasks of %s run: %s", name, r.Shortage)
+		return nil, cluster.CodeConflict.Errorf("not all tasks of %s run: %s", name, r.Shortage)
 	case t.unplaced() > 0:
-		return nil, unavailable("the tasks of %s are yet to begin: try again in a moment", name)
+		return nil, cluster.CodeUnavailable.Errorf("the tasks of %s are yet to begin: try again in a moment", name)
 	}
 	for p := range t.placed {
 		all = append(all, r.WorkerSlot(p))

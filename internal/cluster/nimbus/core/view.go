@@ -75,25 +75,16 @@ func (c *Core) problems(now time.Time, t *topology) []health.Problem {
 			all = append(all, *of)
 			continue
 		}
-		if w.heartbeat == nil {
-			continue
-		}
-		for _, its := range w.heartbeat.Tasks {
+		for _, its := range w.tasks() {
 			if its.Problem != nil && its.Problem.Task == its.Alias && slices.Contains(p.Tasks, its.Alias) {
 				all = append(all, *its.Problem)
 			}
 		}
 	}
 	// Warnings come last, so that they hide nothing which stops a task.
-	var causes, warnings []health.Problem
-	for _, p := range health.Causes(all) {
-		if p.Hinders() {
-			causes = append(causes, p)
-		} else {
-			warnings = append(warnings, p)
-		}
-	}
-	causes = append(causes, warnings...)
+	causes := health.Causes(all)
+	warnings := without(causes, func(p health.Problem) bool { return p.Hinders() })
+	causes = append(without(causes, func(p health.Problem) bool { return !p.Hinders() }), warnings...)
 	return causes[:min(len(causes), cluster.MaxProblems)]
 }
 

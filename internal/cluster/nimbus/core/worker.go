@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/schedule"
+	"github.com/askback/askback/internal/status"
 )
 
 // A worker is the knowledge about one worker in its slot.
@@ -107,4 +108,12 @@ func (c *Core) lost(now time.Time, p *cluster.Placement, w *worker) (*cluster.Lo
 		Cause:    "supervisor " + p.Supervisor + " and its worker " + slot(p).String() + " were silent for " + silent.Round(100*time.Millisecond).String(),
 		LastSeen: wall(last), DetectedAt: wall(now),
 	}, true
+}
+
+// tasks returns those of the worker's last heartbeat.
+func (w *worker) tasks() []status.Task {
+	if w.heartbeat == nil {
+		return nil
+	}
+	return w.heartbeat.Tasks
 }
