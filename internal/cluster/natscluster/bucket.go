@@ -1,6 +1,7 @@
 package natscluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -173,17 +174,11 @@ func change(e entry) (cluster.Change, error) {
 	if e.gone {
 		return c, nil
 	}
-	if err := e.checkFormat(); err != nil {
-		return cluster.Change{}, err
-	}
-	if err := checkRecord0(c.Name, e.data); err != nil {
+	if err := cmp.Or(e.checkFormat(), checkRecord0(c.Name, e.data)); err != nil {
 		return cluster.Change{}, err
 	}
 	c.Record = &cluster.Record{}
-	if err := json.Unmarshal(e.data, c.Record); err != nil {
-		return cluster.Change{}, damaged(e.key, err)
-	}
-	if err := c.Record.Check(c.Name); err != nil {
+	if err := cmp.Or(json.Unmarshal(e.data, c.Record), c.Record.Check(c.Name)); err != nil {
 		return cluster.Change{}, damaged(e.key, err)
 	}
 	return c, nil

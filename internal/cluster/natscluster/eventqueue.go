@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -30,7 +31,7 @@ type EventQueue struct {
 
 	mu      sync.Mutex
 	queue   []*nats.Msg // bounded: when it is full, the oldest are dropped and counted
-	dropped uint64
+	dropped atomic.Uint64
 	wake    chan struct{}
 }
 
@@ -44,44 +45,26 @@ func (e *EventQueue) Publish(event cluster.Event) {
 	if event.At.IsZero() {
 		event.At = time.Now()
 	}
-	of := cluster.ClusterEvents
-	if event.Instance != "" {
-		of = string(event.Instance)
-		if event.Instance.Check() != nil {
-			e.drop(1)
-			return
-		}
-	}
 	event.Shorten()
 	data, err := json.Marshal(event)
-	if err != nil {
-		e.drop(1)
+	if err != nil || event.Instance != "" && event.Instance.Check() != nil {
+		e.dropped.Add(1)
 		return
 	}
-	m := nats.NewMsg(e.p.Event(of))
+	m := nats.NewMsg(e.p.Event(cmp.Or(string(event.Instance), cluster.ClusterEvents)))
 	m.Data = data
 	m.Header.Set(nats.MsgIdHdr, rand.Text()) // it may be sent again
 	e.mu.Lock()
 	if e.queue = append(e.queue, m); len(e.queue) > maxQueuedEvents {
 		e.queue = e.queue[1:]
-		e.dropped++
+		e.dropped.Add(1)
 	}
 	e.mu.Unlock()
 	routine.Wake(e.wake)
 }
 
 // Dropped returns the number of lost events: the stream of events could not be reached for too long, or rejected them.
-func (e *EventQueue) Dropped() uint64 {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.dropped
-}
-
-func (e *EventQueue) drop(n int) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.dropped += uint64(n)
-}
+func (e *EventQueue) Dropped() uint64 { return e.dropped.Load() }
 
 // Run sends queued events until ctx ends, and then the remaining ones for a second at most.
 func (e *EventQueue) Run(ctx context.Context) {
@@ -96,7 +79,7 @@ func (e *EventQueue) Run(ctx context.Context) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.dropped += uint64(len(e.queue))
+	e.dropped.Add(uint64(len(e.queue)))
 	e.queue = nil
 }
 
@@ -116,7 +99,7 @@ func (e *EventQueue) send(ctx context.Context) (found bool) {
 		if !repeatable(err) && len(e.queue) > 0 && e.queue[0] == m {
 			e.queue = e.queue[1:]
 			if err != nil {
-				e.dropped++
+				e.dropped.Add(1)
 			}
 		}
 		return err

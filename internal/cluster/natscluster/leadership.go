@@ -109,12 +109,7 @@ func (l *Leadership) Done() <-chan struct{} { return l.ctx.Done() }
 func (l *Leadership) Full() bool { return l.full.Load() }
 
 // Err returns why the leadership is over, and nil before that.
-func (l *Leadership) Err() error {
-	if l.ctx.Err() == nil {
-		return nil
-	}
-	return context.Cause(l.ctx)
-}
+func (l *Leadership) Err() error { return context.Cause(l.ctx) }
 
 // ErrClosed occurs after Close.
 var ErrClosed = errors.New("leadership closed")
@@ -278,24 +273,21 @@ func (l *Leadership) bound(ctx context.Context) (context.Context, context.Cancel
 
 // Records implements Reader.
 func (l *Leadership) Records(ctx context.Context) ([]cluster.Change, error) {
-	ctx, cancel := l.bound(ctx)
-	defer cancel()
-	c, err := l.Bucket.Records(ctx)
-	return c, withCause(ctx, err)
+	return readWhileLeading(ctx, l, l.Bucket.Records)
 }
 
 // Hosts implements Reader.
 func (l *Leadership) Hosts(ctx context.Context) ([]cluster.Host, error) {
-	ctx, cancel := l.bound(ctx)
-	defer cancel()
-	h, err := l.Bucket.Hosts(ctx)
-	return h, withCause(ctx, err)
+	return readWhileLeading(ctx, l, l.Bucket.Hosts)
 }
 
-// withCause adds to an error why its context ended.
-func withCause(ctx context.Context, err error) error {
+// readWhileLeading ends a read with the leadership, and then adds the reason to its error.
+func readWhileLeading[T any](ctx context.Context, l *Leadership, read func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := l.bound(ctx)
+	defer cancel()
+	all, err := read(ctx)
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
 	}
-	return err
+	return all, err
 }

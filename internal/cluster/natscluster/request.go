@@ -61,7 +61,7 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 		if err == nil {
 			open++
 			var reply *nats.Msg
-			if reply, err = awaitReply(ctx, answers, timeout); errors.Is(err, context.DeadlineExceeded) {
+			if reply, err = nextMessage(ctx, answers, timeout); errors.Is(err, context.DeadlineExceeded) {
 				timeout = min(2*timeout, maxReplyTimeout)
 			} else if errors.Is(err, nats.ErrNoResponders) {
 				open--
@@ -98,15 +98,6 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 type mayBeDone struct{ error }
 
 func (e mayBeDone) Unwrap() []error { return []error{e.error, cluster.ErrMayBeDone} }
-
-// awaitReply waits for an answer. If there is no subscriber, the server answers so.
-func awaitReply(ctx context.Context, answers *nats.Subscription, limit time.Duration) (*nats.Msg, error) {
-	m, err := nextMessage(ctx, answers, limit)
-	if err == nil && len(m.Data) == 0 && m.Header.Get("Status") == "503" {
-		err = nats.ErrNoResponders
-	}
-	return m, err
-}
 
 // Reply answers a request with a value, or refuses it if err is not nil: with CodeInternal, unless
 // that is a cluster.RequestError. It sends nothing to a subject that is no ValidReply.

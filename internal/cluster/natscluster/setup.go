@@ -1,6 +1,7 @@
 package natscluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,10 +131,7 @@ func (k streamConfig) ensure(ctx context.Context, js jetstream.JetStream, replic
 func (k streamConfig) attempt(ctx context.Context, js jetstream.JetStream, replicas int) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	want := replicas
-	if replicas == 0 {
-		want = bestReplicas
-	}
+	want := cmp.Or(replicas, bestReplicas)
 	s, err := js.Stream(ctx, k.name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		err = k.make(ctx, js, want)

@@ -114,40 +114,46 @@ func nextMessage(ctx context.Context, sub *nats.Subscription, patience time.Dura
 	return sub.NextMsgWithContext(ctx)
 }
 
-// readLast reads the newest message on a subject from a stream's leader; its revision is 0 if there is none.
-func readLast(ctx context.Context, nc *nats.Conn, stream, subject string, patience time.Duration) (message, error) {
+// A streamAnswer is that of JetStream to a get, or to a message that it is to store.
+type streamAnswer struct {
+	Error   *jetstream.APIError `json:"error"`
+	Seq     uint64              `json:"seq"`
+	Message struct {
+		Subject string `json:"subject"`
+		Seq     uint64 `json:"seq"`
+		Header  []byte `json:"hdrs"`
+		Data    []byte `json:"data"`
+	} `json:"message"`
+}
+
+// askStream makes one request to a stream's leader.
+func askStream(ctx context.Context, nc *nats.Conn, m *nats.Msg, patience time.Duration) (got streamAnswer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	fail := func(err error) (message, error) {
-		return message{}, fmt.Errorf("read stream %s: %w", stream, err)
-	}
-	body, _ := json.Marshal(getRequest{LastFor: subject})
-	reply, err := nc.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET."+stream, body)
+	reply, err := nc.RequestMsgWithContext(ctx, m)
 	if err != nil {
-		return fail(noAnswer(err))
-	}
-	var got struct {
-		Error   *jetstream.APIError `json:"error"`
-		Message struct {
-			Subject string `json:"subject"`
-			Seq     uint64 `json:"seq"`
-			Header  []byte `json:"hdrs"`
-			Data    []byte `json:"data"`
-		} `json:"message"`
+		return got, noAnswer(err)
 	}
 	if err := json.Unmarshal(reply.Data, &got); err != nil {
-		return fail(fmt.Errorf("%w: unreadable answer: %w", cluster.ErrUnknown, err))
+		return streamAnswer{}, fmt.Errorf("%w: unreadable answer: %w", cluster.ErrUnknown, err)
 	}
 	if got.Error != nil {
-		if got.Error.ErrorCode == jetstream.JSErrCodeMessageNotFound {
-			return message{}, nil
-		}
-		return fail(apiError(got.Error))
+		return streamAnswer{}, apiError(got.Error)
+	}
+	return got, nil
+}
+
+// readLast reads the newest message on a subject from a stream's leader; its revision is 0 if there is none.
+func readLast(ctx context.Context, nc *nats.Conn, stream, subject string, patience time.Duration) (message, error) {
+	body, _ := json.Marshal(getRequest{LastFor: subject})
+	got, err := askStream(ctx, nc, &nats.Msg{Subject: "$JS.API.STREAM.MSG.GET." + stream, Data: body}, patience)
+	if err != nil && codeOf(err) != jetstream.JSErrCodeMessageNotFound {
+		return message{}, fmt.Errorf("read stream %s: %w", stream, err)
 	}
 	m := message{subject: got.Message.Subject, revision: got.Message.Seq, data: got.Message.Data}
 	if len(got.Message.Header) > 0 {
 		if m.header, err = nats.DecodeHeadersMsg(got.Message.Header); err != nil {
-			return fail(fmt.Errorf("%w: unreadable answer: %w", cluster.ErrUnknown, err))
+			return message{}, fmt.Errorf("read stream %s: %w: unreadable answer: %w", stream, cluster.ErrUnknown, err)
 		}
 	}
 	return m, nil
@@ -158,25 +164,11 @@ var errConflict = lease.ErrConflict
 
 // publish publishes to a stream and returns the message's sequence number.
 func publish(ctx context.Context, nc *nats.Conn, m *nats.Msg, patience time.Duration) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	reply, err := nc.RequestMsgWithContext(ctx, m)
-	if err != nil {
-		return 0, noAnswer(err)
+	ack, err := askStream(ctx, nc, m, patience)
+	if err == nil && ack.Seq == 0 {
+		err = fmt.Errorf("%w: an answer without a sequence number", cluster.ErrUnknown)
 	}
-	var ack struct {
-		Error *jetstream.APIError `json:"error"`
-		Seq   uint64              `json:"seq"`
-	}
-	switch err := json.Unmarshal(reply.Data, &ack); {
-	case err != nil:
-		return 0, fmt.Errorf("%w: unreadable answer: %w", cluster.ErrUnknown, err)
-	case ack.Error != nil:
-		return 0, apiError(ack.Error)
-	case ack.Seq == 0:
-		return 0, fmt.Errorf("%w: an answer without a sequence number", cluster.ErrUnknown)
-	}
-	return ack.Seq, nil
+	return ack.Seq, err
 }
 
 // errMessageIDInProcess occurs while the first copy of a message is being stored.

@@ -164,8 +164,8 @@ func (l *logService) follow(f *follower, p *packer, to string) {
 
 // left reports whether the server has reported that no client subscribes.
 func left(replies *nats.Subscription) bool {
-	m, err := replies.NextMsg(time.Microsecond)
-	return errors.Is(err, nats.ErrNoResponders) || err == nil && len(m.Data) == 0 && m.Header.Get("Status") == "503"
+	_, err := replies.NextMsg(time.Microsecond)
+	return errors.Is(err, nats.ErrNoResponders)
 }
 
 // A packer puts lines together into messages.
