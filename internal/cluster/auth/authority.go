@@ -24,40 +24,29 @@ type pair struct {
 }
 
 // newKeys makes the keys of a cluster.
-func newKeys() (k keys, err error) {
-	if k.operator, err = newPair(nkeys.CreateOperator); err != nil {
-		return keys{}, err
-	}
-	accounts := []*pair{&k.system, &k.account}
+func newKeys() keys {
+	k := keys{operator: newPair(nkeys.CreateOperator), system: newPair(nkeys.CreateAccount), account: newPair(nkeys.CreateAccount)}
 	for n := range cluster.Accounts {
-		accounts = append(accounts, &k.workers[n], &k.signing[n])
+		k.workers[n], k.signing[n] = newPair(nkeys.CreateAccount), newPair(nkeys.CreateAccount)
 	}
-	for _, to := range accounts {
-		if *to, err = newPair(nkeys.CreateAccount); err != nil {
-			return keys{}, err
-		}
-	}
-	return k, nil
+	return k
 }
 
-func newPair(make func() (nkeys.KeyPair, error)) (p pair, err error) {
-	if p.KeyPair, err = make(); err != nil {
-		return p, fmt.Errorf("make key: %w", err)
+func newPair(create func() (nkeys.KeyPair, error)) pair {
+	made := sure(create())
+	return pair{made, sure(made.PublicKey())}
+}
+
+// sure is for what cannot fail: crypto/rand, and the encoding of what this package has just made.
+func sure[T any](value T, err error) T {
+	if err != nil {
+		panic("auth: " + err.Error())
 	}
-	if p.public, err = p.PublicKey(); err != nil {
-		return p, fmt.Errorf("make key: %w", err)
-	}
-	return p, nil
+	return value
 }
 
 // seed returns the text that a key is kept as.
-func (p pair) seed() string {
-	s, err := p.Seed()
-	if err != nil {
-		panic("a key that was made has a seed: " + err.Error())
-	}
-	return string(s)
-}
+func (p pair) seed() string { return string(sure(p.Seed())) }
 
 func (p pair) String() string   { return p.public }
 func (p pair) GoString() string { return p.public }
@@ -69,18 +58,14 @@ type tokens struct {
 }
 
 // issue makes the JWTs of the operator and its accounts, for servers that take a number of connections.
-func (k keys) issue(name string, p natscluster.Subjects, connections int) (t tokens, err error) {
+func (k keys) issue(name string, p natscluster.Subjects, connections int) (t tokens) {
 	operator := jwt.NewOperatorClaims(k.operator.public)
 	operator.Name = name
 	operator.SystemAccount = k.system.public
-	if t.operator, err = operator.Encode(k.operator.KeyPair); err != nil {
-		return t, fmt.Errorf("%w: operator: %w", ErrIssue, err)
-	}
+	t.operator = sure(operator.Encode(k.operator.KeyPair))
 	system := jwt.NewAccountClaims(k.system.public)
 	system.Name = "SYS"
-	if t.system, err = system.Encode(k.operator.KeyPair); err != nil {
-		return t, fmt.Errorf("%w: system account: %w", ErrIssue, err)
-	}
+	t.system = sure(system.Encode(k.operator.KeyPair))
 	account := newAccount(k.account.public, "ASKBACK")
 	account.Limits.JetStreamLimits = jwt.JetStreamLimits{
 		MemoryStorage: jwt.NoLimit, DiskStorage: jwt.NoLimit, Streams: jwt.NoLimit, Consumer: jwt.NoLimit,
@@ -91,14 +76,10 @@ func (k keys) issue(name string, p natscluster.Subjects, connections int) (t tok
 		workers.Limits.Conn = int64(connections - connections/4)
 		workers.Limits.Subs = workersSubscriptions
 		join(account, workers, p, n)
-		if t.workers[n], err = workers.Encode(k.operator.KeyPair); err != nil {
-			return t, fmt.Errorf("%w: workers' account: %w", ErrIssue, err)
-		}
+		t.workers[n] = sure(workers.Encode(k.operator.KeyPair))
 	}
-	if t.account, err = account.Encode(k.operator.KeyPair); err != nil {
-		return t, fmt.Errorf("%w: account: %w", ErrIssue, err)
-	}
-	return t, nil
+	t.account = sure(account.Encode(k.operator.KeyPair))
+	return t
 }
 
 // Limits of subscriptions: of all workers on a server together, and of single users. A worker's depends on its tasks.
@@ -197,10 +178,7 @@ func person(p natscluster.Subjects, name string, role cluster.Role) user {
 
 // credentials makes a user's key, and returns the text of its credentials file, which holds for a time; 0 is for ever.
 func (u user) credentials(account nkeys.KeyPair, validity time.Duration) ([]byte, error) {
-	own, err := newPair(nkeys.CreateUser)
-	if err != nil {
-		return nil, err
-	}
+	own := newPair(nkeys.CreateUser)
 	defer own.Wipe()
 	claims := jwt.NewUserClaims(own.public)
 	claims.Name = u.name
@@ -216,9 +194,5 @@ func (u user) credentials(account nkeys.KeyPair, validity time.Duration) ([]byte
 	if err != nil {
 		return nil, fmt.Errorf("%w: user %s: %w", ErrIssue, u.name, err)
 	}
-	text, err := jwt.FormatUserConfig(token, []byte(own.seed()))
-	if err != nil {
-		return nil, fmt.Errorf("%w: user %s: %w", ErrIssue, u.name, err)
-	}
-	return text, nil
+	return jwt.FormatUserConfig(token, []byte(own.seed()))
 }

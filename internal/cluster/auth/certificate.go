@@ -9,7 +9,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"time"
 )
@@ -27,24 +26,15 @@ type ca struct {
 }
 
 // newCA makes an authority that issues certificates of servers, and nothing else.
-func newCA(name string, validity time.Duration) (*ca, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, fmt.Errorf("make key: %w", err)
-	}
-	template := certificate(name+" authority", validity)
-	template.IsCA, template.BasicConstraintsValid, template.MaxPathLenZero = true, true, true
-	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
-	c := &ca{template, key}
-	der, err := c.sign(template, key)
-	if err != nil {
-		return nil, err
-	}
-	if c.cert, err = x509.ParseCertificate(der); err != nil {
-		return nil, fmt.Errorf("make certificate: %w", err)
-	}
-	return c, nil
+func newCA(name string, validity time.Duration) *ca {
+	key, t := newKey(), certificate(name+" authority", validity)
+	t.IsCA, t.BasicConstraintsValid, t.MaxPathLenZero = true, true, true
+	t.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
+	der := sure(x509.CreateCertificate(rand.Reader, t, t, &key.PublicKey, key))
+	return &ca{sure(x509.ParseCertificate(der)), key}
 }
+
+func newKey() *ecdsa.PrivateKey { return sure(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) }
 
 // readCA reads an authority.
 func readCA(certPEM, keyPEM []byte) (*ca, error) {
@@ -75,65 +65,33 @@ func parseCertificate(text []byte) (*x509.Certificate, error) {
 	return cert, nil
 }
 
-// server issues a certificate by which clients know a server.
-func (c *ca) server(name string, hosts []string, validity time.Duration) (cert, key []byte, err error) {
-	t := certificate(name, validity, hosts...)
-	t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	return c.issue(t)
-}
-
-// route issues a certificate by which servers know each other, in both directions.
-func (c *ca) route(name string, hosts []string, validity time.Duration) (cert, key []byte, err error) {
-	t := certificate(name, validity, hosts...)
-	t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-	return c.issue(t)
-}
-
 // again issues a certificate like an old one, with a new key.
 func (c *ca) again(old *x509.Certificate, validity time.Duration) (cert, key []byte, err error) {
 	t := certificate(old.Subject.CommonName, validity)
-	t.DNSNames, t.IPAddresses, t.ExtKeyUsage = old.DNSNames, old.IPAddresses, old.ExtKeyUsage
-	return c.issue(t)
+	t.DNSNames, t.IPAddresses = old.DNSNames, old.IPAddresses
+	return c.issue(t, old.ExtKeyUsage...)
 }
 
-func (c *ca) issue(t *x509.Certificate) (certPEM, keyPEM []byte, err error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, fmt.Errorf("make key: %w", err)
-	}
-	t.KeyUsage = x509.KeyUsageDigitalSignature
-	der, err := c.sign(t, key)
-	if err != nil {
-		return nil, nil, err
-	}
-	if keyPEM, err = formatKey(key); err != nil {
-		return nil, nil, err
-	}
-	return formatCertificate(der), keyPEM, nil
-}
-
-func (c *ca) sign(t *x509.Certificate, key *ecdsa.PrivateKey) ([]byte, error) {
-	if c.cert != t && t.NotAfter.After(c.cert.NotAfter) {
+// issue issues a certificate for some uses, with a new key.
+func (c *ca) issue(t *x509.Certificate, uses ...x509.ExtKeyUsage) (certPEM, keyPEM []byte, err error) {
+	t.KeyUsage, t.ExtKeyUsage = x509.KeyUsageDigitalSignature, uses
+	if t.NotAfter.After(c.cert.NotAfter) {
 		t.NotAfter = c.cert.NotAfter
 	}
+	key := newKey()
 	der, err := x509.CreateCertificate(rand.Reader, t, c.cert, &key.PublicKey, c.key)
 	if err != nil {
-		return nil, fmt.Errorf("make certificate of %s: %w", t.Subject.CommonName, err)
+		return nil, nil, fmt.Errorf("make certificate of %s: %w", t.Subject.CommonName, err)
 	}
-	return der, nil
+	return formatCertificate(der), formatKey(key), nil
 }
 
 func certificate(name string, validity time.Duration, hosts ...string) *x509.Certificate {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		panic("no randomness: " + err.Error()) // crypto/rand never fails
-	}
 	now := time.Now()
 	t := &x509.Certificate{
-		SerialNumber: serial,
-		Subject:      pkix.Name{CommonName: name},
-		NotBefore:    now.Add(-backdated),
-		NotAfter:     now.Add(validity),
+		Subject:   pkix.Name{CommonName: name},
+		NotBefore: now.Add(-backdated),
+		NotAfter:  now.Add(validity),
 	}
 	for _, host := range hosts {
 		if ip := net.ParseIP(host); ip != nil {
@@ -149,10 +107,6 @@ func formatCertificate(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-func formatKey(key *ecdsa.PrivateKey) ([]byte, error) {
-	der, err := x509.MarshalECPrivateKey(key)
-	if err != nil {
-		return nil, fmt.Errorf("make key: %w", err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), nil
+func formatKey(key *ecdsa.PrivateKey) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: sure(x509.MarshalECPrivateKey(key))})
 }

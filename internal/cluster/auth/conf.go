@@ -93,10 +93,7 @@ func serverName(n int) string { return "server-" + strconv.Itoa(n+1) }
 // listen returns where a server listens. One that others reach by loopback does not listen to the network.
 func listen(host string, port int) string {
 	if !natscluster.Loopback(host) {
-		host = "0.0.0.0"
-		if ip := net.ParseIP(host); ip != nil && ip.To4() == nil {
-			host = "::"
-		}
+		host = "0.0.0.0" // for Go that includes IPv6
 	}
 	return address(host, port)
 }

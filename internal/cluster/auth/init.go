@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,14 +91,8 @@ func (s *draft) add(offline bool, path, what, content string) {
 
 // fill makes the files' contents.
 func (s *draft) fill(o *Options) error {
-	k, err := newKeys()
-	if err != nil {
-		return err
-	}
-	t, err := k.issue(o.Prefix, natscluster.Subjects(o.Prefix), o.MaxConnections)
-	if err != nil {
-		return err
-	}
+	k := newKeys()
+	t := k.issue(o.Prefix, natscluster.Subjects(o.Prefix), o.MaxConnections)
 	var workers strings.Builder
 	var made issuerFile
 	if !o.SyncAlways {
@@ -112,11 +107,7 @@ func (s *draft) fill(o *Options) error {
 	s.add(true, accountFile, "the cluster's account's key: makes supervisors and people", k.account.seed())
 	s.add(true, issuedFile, "the credentials that were made, for their revocation", "")
 	s.add(true, "offline/workers.nk", "the keys of the workers' accounts", workers.String())
-	issuer, err := json.Marshal(made)
-	if err != nil {
-		return fmt.Errorf("credentials: %w", err)
-	}
-	s.add(false, issuerOfFile, "for nimbus: the keys by which it makes workers", string(issuer)+"\n")
+	s.add(false, issuerOfFile, "for nimbus: the keys by which it makes workers", string(sure(json.Marshal(made)))+"\n")
 	s.add(false, trustFile, "for nimbus and supervisors: whose users may submit (public)", k.account.public+"\n")
 	seed, public, err := secret.NewKeys()
 	if err != nil {
@@ -124,9 +115,7 @@ func (s *draft) fill(o *Options) error {
 	}
 	s.add(false, secretsFile, "for supervisors: the key that opens the secrets of topologies", seed+"\n")
 	s.add(false, SealFile, "for people who submit: the key that secrets are sealed with (public)", public+"\n")
-	if err := s.fillUsers(o, k); err != nil {
-		return err
-	}
+	s.fillUsers(o, k)
 	if err := s.fillCertificates(o); err != nil {
 		return err
 	}
@@ -153,50 +142,29 @@ func NewSecretsKeys(dir string) (seedFile string, err error) {
 	return seedFile, writeNew(seedFile, []byte(seed+"\n"))
 }
 
-func (s *draft) fillUsers(o *Options, k keys) error {
+func (s *draft) fillUsers(o *Options, k keys) {
 	p := natscluster.Subjects(o.Prefix)
-	system, err := user{name: "system"}.credentials(k.system.KeyPair, 0)
-	if err != nil {
-		return err
-	}
+	system := sure(user{name: "system"}.credentials(k.system.KeyPair, 0))
 	s.add(true, "offline/system.creds", "to look after the NATS servers themselves", string(system))
-	type made struct {
-		file, what string
-		user       user
+	add := func(file, what string, u user) {
+		s.add(false, file, what, string(sure(u.credentials(k.account.KeyPair, o.UserValidity))))
 	}
-	users := []made{
-		{"nimbus.creds", "for nimbus", nimbusUser(p)},
-		{"view.creds", "for people who may only look", person(p, "view", cluster.View)},
-		{"operate.creds", "for people who submit and kill", person(p, "operate", cluster.Operate)},
-		{"admin.creds", "for people who administer the cluster", person(p, "admin", cluster.Admin)},
-	}
+	add("nimbus.creds", "for nimbus", nimbusUser(p))
+	add("view.creds", "for people who may only look", person(p, "view", cluster.View))
+	add("operate.creds", "for people who submit and kill", person(p, "operate", cluster.Operate))
+	add("admin.creds", "for people who administer the cluster", person(p, "admin", cluster.Admin))
 	for _, name := range o.Supervisors {
-		users = append(users, made{supervisorFile(name), "for the supervisor " + name, supervisorUser(p, name)})
+		add(supervisorFile(name), "for the supervisor "+name, supervisorUser(p, name))
 	}
-	for _, m := range users {
-		text, err := m.user.credentials(k.account.KeyPair, o.UserValidity)
-		if err != nil {
-			return err
-		}
-		s.add(false, m.file, m.what, string(text))
-	}
-	return nil
 }
 
 func (s *draft) fillCertificates(o *Options) error {
-	authority, err := newCA(o.Prefix, caValidity)
-	if err != nil {
-		return err
-	}
-	key, err := formatKey(authority.key)
-	if err != nil {
-		return err
-	}
-	s.add(true, caKeyFile, "the key by which servers' certificates are made; needed for renewal", string(key))
+	authority := newCA(o.Prefix, caValidity)
+	s.add(true, caKeyFile, "the key by which servers' certificates are made; needed for renewal", string(formatKey(authority.key)))
 	s.add(false, caFile, "for all: the authority that servers' certificates are checked against (public)", string(formatCertificate(authority.cert.Raw)))
 	for i, server := range o.Servers {
 		name := serverName(i)
-		cert, key, err := authority.server(name, server.Hosts, o.Validity)
+		cert, key, err := authority.issue(certificate(name, o.Validity, server.Hosts...), x509.ExtKeyUsageServerAuth)
 		if err != nil {
 			return err
 		}
@@ -205,7 +173,8 @@ func (s *draft) fillCertificates(o *Options) error {
 		if len(o.Servers) == 1 {
 			continue
 		}
-		if cert, key, err = authority.route(name, server.Hosts, o.Validity); err != nil {
+		// Servers know each other in both directions.
+		if cert, key, err = authority.issue(certificate(name, o.Validity, server.Hosts...), x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth); err != nil {
 			return err
 		}
 		s.add(false, name+"-route.pem", "for the NATS server "+name+": its certificate towards the others", string(cert))

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
 
@@ -217,21 +218,9 @@ func RenewUsers(dir string, validity time.Duration, now time.Time) (made []strin
 // renewed returns the key and the text of credentials with a later end.
 func renewed(path string, account nkeys.KeyPair, until time.Time) (key string, text []byte, err error) {
 	bad := func(err error) (string, []byte, error) { return "", nil, fmt.Errorf("%s: %w", path, err) }
-	if text, err = os.ReadFile(path); err != nil {
-		return bad(err)
-	}
-	token, err := nkeys.ParseDecoratedJWT(text)
+	token, seed, err := natscheck.ReadCredentials(path)
 	if err != nil {
-		return bad(err)
-	}
-	pair, err := nkeys.ParseDecoratedUserNKey(text)
-	if err != nil {
-		return bad(err)
-	}
-	defer pair.Wipe()
-	seed, err := pair.Seed()
-	if err != nil {
-		return bad(err)
+		return "", nil, err
 	}
 	claims, err := jwt.DecodeUserClaims(token)
 	if err != nil {
@@ -241,6 +230,6 @@ func renewed(path string, account nkeys.KeyPair, until time.Time) (key string, t
 	if token, err = claims.Encode(account); err != nil {
 		return bad(err)
 	}
-	text, err = jwt.FormatUserConfig(token, seed)
+	text, err = jwt.FormatUserConfig(token, []byte(seed))
 	return claims.Subject, text, err
 }
