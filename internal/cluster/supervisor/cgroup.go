@@ -1,8 +1,6 @@
 package supervisor
 
 import (
-	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -227,11 +225,8 @@ func (g *cgroups) oomKills(s cluster.WorkerSlot) (n uint64) {
 		return 0
 	}
 	text, _ := os.ReadFile(filepath.Join(g.of(s), "memory.events"))
-	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
-		if count, ok := strings.CutPrefix(lines.Text(), "oom_kill "); ok {
-			n, _ = strconv.ParseUint(count, 10, 64)
-		}
-	}
+	_, count, _ := strings.Cut("\n"+string(text), "\noom_kill ")
+	_, _ = fmt.Sscan(count, &n)
 	return n
 }
 

@@ -99,17 +99,21 @@ func (d dir) drop(s cluster.WorkerSlot, name string) {
 
 // forget removes all that belongs to a slot but its output.
 func (d dir) forget(s cluster.WorkerSlot) error {
-	var failed []error
-	for _, kind := range []string{"slots", "workers"} {
-		failed = append(failed, os.RemoveAll(d.of(kind, s)))
-		_ = os.Remove(filepath.Dir(d.of(kind, s))) // unless another slot of the instance is there
-	}
-	return errors.Join(failed...)
+	return errors.Join(d.remove("slots", s), d.remove("workers", s))
+}
+
+func (d dir) remove(kind string, s cluster.WorkerSlot) error {
+	err := os.RemoveAll(d.of(kind, s))
+	_ = os.Remove(filepath.Dir(d.of(kind, s))) // unless another slot of the instance is there
+	return err
 }
 
 // slots returns the slots of which there are files.
-func (d dir) slots(supervisor string) (all []cluster.WorkerSlot) {
-	found, _ := filepath.Glob(filepath.Join(string(d), "slots", "*", "*"))
+func (d dir) slots(supervisor string) []cluster.WorkerSlot { return d.having("slots", supervisor) }
+
+// having returns the slots that have a directory of a kind.
+func (d dir) having(kind, supervisor string) (all []cluster.WorkerSlot) {
+	found, _ := filepath.Glob(filepath.Join(string(d), kind, "*", "*"))
 	for _, path := range found {
 		slot, err := strconv.Atoi(filepath.Base(path))
 		s := cluster.WorkerSlot{Instance: cluster.Instance(filepath.Base(filepath.Dir(path))), Supervisor: supervisor, Number: slot}
@@ -122,16 +126,10 @@ func (d dir) slots(supervisor string) (all []cluster.WorkerSlot) {
 
 // pruneLogs removes the output of slots that has not been written to for a while, unless they are in use.
 func (d dir) pruneLogs(before time.Time, used func(cluster.WorkerSlot) bool, supervisor string) {
-	found, _ := filepath.Glob(filepath.Join(string(d), "logs", "*", "*"))
-	for _, path := range found {
-		slot, err := strconv.Atoi(filepath.Base(path))
-		s := cluster.WorkerSlot{Instance: cluster.Instance(filepath.Base(filepath.Dir(path))), Supervisor: supervisor, Number: slot}
-		info, err2 := os.Stat(filepath.Join(path, "output"))
-		if err != nil || used(s) || err2 == nil && info.ModTime().After(before) {
-			continue
+	for _, s := range d.having("logs", supervisor) {
+		if info, err := os.Stat(d.output(s)); !used(s) && (err != nil || !info.ModTime().After(before)) {
+			_ = d.remove("logs", s)
 		}
-		_ = os.RemoveAll(path)
-		_ = os.Remove(filepath.Dir(path))
 	}
 }
 

@@ -20,12 +20,9 @@ type Health struct {
 
 // probed is the part of a supervisor's state that Health reads.
 type probed struct {
-	nc     atomic.Pointer[nats.Conn]  // nil before Run
-	answer atomic.Pointer[joinAnswer] // of nimbus to the last request to join; nil: none yet
+	nc     atomic.Pointer[nats.Conn] // nil before Run
+	answer atomic.Pointer[error]     // of nimbus to the last request to join; nil: none yet
 }
-
-// A joinAnswer is the outcome of a request to join.
-type joinAnswer struct{ err error }
 
 // Health reports whether this supervisor is ready: it is connected, and nimbus has let it join. Workers that do not run make it no less
 // ready; they are in Host. It may be called from any goroutine, also before Run.
@@ -45,8 +42,8 @@ func (s *Supervisor) Health() Health {
 		h.Reason = "no NATS server is connected; workers run on"
 	case answer == nil:
 		h.Reason = "nimbus has not answered yet"
-	case answer.err != nil:
-		h.Reason = fmt.Sprintf("nimbus has not let it join: %s", oneLine(answer.err))
+	case *answer != nil:
+		h.Reason = fmt.Sprintf("nimbus has not let it join: %s", oneLine(*answer))
 	}
 	return h
 }

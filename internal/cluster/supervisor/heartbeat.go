@@ -103,8 +103,8 @@ func (s *Supervisor) join(ctx context.Context) {
 		limited, cancel := context.WithTimeout(ctx, joinTimeout)
 		reply, err := natscluster.Request[cluster.JoinReply](limited, s.nc, s.subjects.HostAPI(s.cfg.Name, cluster.VerbJoin), host)
 		cancel()
-		s.probed.answer.Store(&joinAnswer{err})
-		switch refused := (*cluster.RequestError)(nil); {
+		s.probed.answer.Store(&err)
+		switch {
 		case err == nil:
 			reason = ""
 			if s.cfg.Detection == 0 && reply.Detection > 0 {
@@ -118,7 +118,7 @@ func (s *Supervisor) join(ctx context.Context) {
 				}
 				close(s.joined)
 			}
-		case errors.As(err, &refused):
+		case cluster.CodeOf(err) != "":
 			s.cfg.Log.Error("nimbus refuses this supervisor", zap.Error(err))
 			pause = joinAgain
 		case errors.Is(err, nats.ErrConnectionClosed):

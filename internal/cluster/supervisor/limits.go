@@ -1,8 +1,10 @@
 package supervisor
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/askback/askback/internal/cluster"
 )
@@ -66,23 +68,17 @@ func (n need) rlimit() int64 {
 }
 
 func (n need) words(memory, cpu string) string {
-	text := ""
+	var all []string
+	if n.Undeclared {
+		memory += " (this host's default)"
+	}
 	if n.Memory > 0 {
-		text = "memory " + size(n.Memory) + " " + memory
-		if n.Undeclared {
-			text += " (this host's default)"
-		}
+		all = append(all, "memory "+size(n.Memory)+" "+memory)
 	}
 	if n.CPU > 0 {
-		if text != "" {
-			text += ", "
-		}
-		text += fmt.Sprintf("CPU %d %% of a core %s", n.CPU, cpu)
+		all = append(all, fmt.Sprintf("CPU %d %% of a core %s", n.CPU, cpu))
 	}
-	if text == "" {
-		return "none: no operator declares a demand"
-	}
-	return text
+	return cmp.Or(strings.Join(all, ", "), "none: no operator declares a demand")
 }
 
 // size returns "512 MiB".

@@ -58,7 +58,7 @@ const (
 // tail returns at most n of the newest lines that are wanted, and a follower that goes on behind them, which must be closed.
 // Cut reports that there are older lines, which are not read or not returned because of their length.
 func (o *output) tail(ctx context.Context, n int, wanted func([]byte) bool) (lines [][]byte, after *follower, cut bool) {
-	files := o.all()
+	files, after := o.all(), &follower{out: o, wanted: wanted}
 	scan, kept := int64(mostScan), mostKept
 	for i, f := range files {
 		if ctx.Err() != nil || len(lines) >= n || cut {
@@ -82,18 +82,15 @@ func (o *output) tail(ctx context.Context, n int, wanted func([]byte) bool) (lin
 			}
 		})
 		if i == 0 {
-			after = &follower{out: o, wanted: wanted, file: f, at: at}
+			after.file, after.at = f, at
 		}
 		kept, cut = older.room, cut || older.cut
 		lines = append(older.all, lines...)
 	}
 	for _, f := range files {
-		if after == nil || f != after.file {
+		if f != after.file {
 			_ = f.Close()
 		}
-	}
-	if after == nil {
-		after = &follower{out: o, wanted: wanted}
 	}
 	return lines, after, cut
 }
@@ -190,8 +187,6 @@ func (f *follower) from(ctx context.Context, last bool, give func(line []byte)) 
 }
 
 func (f *follower) close() {
-	if f.file != nil {
-		_ = f.file.Close()
-		f.file = nil
-	}
+	_ = f.file.Close() // it may be nil
+	f.file = nil
 }

@@ -152,7 +152,7 @@ func (m *workerManager) leave() {
 		m.run.threads.close()
 		m.run.began.close()
 	}
-	if r := m.currentRelay(); r != nil {
+	if r := m.relay.Load(); r != nil {
 		r.close()
 	}
 }
@@ -242,16 +242,6 @@ func (m slotEnv) RefreshLogin(w *core.Desired) {
 	})
 }
 
-func (m slotEnv) Start(w *core.Desired, a *cluster.Assignment) (core.Run, error) {
-	started, err := m.start(w, a, time.Now())
-	if err != nil && permanent(err) {
-		err = core.PermanentError{Err: err}
-	}
-	return started, err
-}
-
-func (m slotEnv) Limit(w *core.Desired) { m.updateLimits(w) }
-
 func (m slotEnv) Terminate() {
 	m.log.Info("stopping", zap.Int("pid", m.run.pid))
 	m.run.forked = m.run.strays()
@@ -279,8 +269,6 @@ func (m slotEnv) Send(a *cluster.Assignment, login bool) bool {
 }
 
 func (m slotEnv) Steady(now time.Time) (time.Time, bool) { return m.pulse.Steady(now) }
-
-func (m slotEnv) Detection() time.Duration { return m.detection() }
 
 func (m slotEnv) Event(kind cluster.EventKind, text string) {
 	m.events.Publish(cluster.Event{Kind: kind, Instance: m.slot.Instance, Slot: &m.slot, Text: text})

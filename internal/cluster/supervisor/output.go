@@ -142,18 +142,11 @@ func (o *output) mark() mark {
 
 // in reports whether the mark is in a file.
 func (m mark) in(f os.FileInfo) bool {
-	if m.file == nil {
-		return false
-	}
-	is, err := m.file.Stat()
+	is, err := m.file.Stat() // a nil file has an error for each method
 	return err == nil && os.SameFile(is, f)
 }
 
-func (m mark) close() {
-	if m.file != nil {
-		_ = m.file.Close()
-	}
-}
+func (m mark) close() { _ = m.file.Close() }
 
 // end returns at most the last reportBytes of the output since a mark, of the newest two files.
 func (o *output) end(since mark) (text []byte) {

@@ -24,13 +24,7 @@ type prepared struct {
 func (s *Supervisor) prepare(ctx context.Context, m *workerManager, w *core.Desired, old *login) (p prepared) {
 	a := w.Record.Artefact
 	p.sha = a.SHA256
-	if p.err = artefact.Verify(a, artefact.Of(w.Record), s.cfg.Trust); p.err != nil {
-		return p
-	}
-	if p.path, p.err = s.cache.Fetch(ctx, a); p.err != nil {
-		return p
-	}
-	if s.open() {
+	if p.path, p.err = s.fetch(ctx, w.Record); p.err != nil || s.open() {
 		return p
 	}
 	if p.login = old; !old.covers(w, time.Now()) {
@@ -42,6 +36,14 @@ func (s *Supervisor) prepare(ctx context.Context, m *workerManager, w *core.Desi
 		}
 	}
 	return p
+}
+
+// fetch returns the path of a record's program, whose signature and digest it has checked.
+func (s *Supervisor) fetch(ctx context.Context, r *cluster.Record) (string, error) {
+	if err := artefact.Verify(r.Artefact, artefact.Of(r), s.cfg.Trust); err != nil {
+		return "", err
+	}
+	return s.cache.Fetch(ctx, r.Artefact)
 }
 
 // aheadPause is how long a program is not fetched ahead after a change: supervisors that need it at once come first.
@@ -65,8 +67,8 @@ func (s *Supervisor) fetchAhead(ctx context.Context, running <-chan []*cluster.R
 		for _, r := range all {
 			a := r.Artefact
 			keep[a.SHA256] = fetched[a.SHA256]
-			if !keep[a.SHA256] && artefact.Verify(a, artefact.Of(r), s.cfg.Trust) == nil {
-				_, err := s.cache.Fetch(ctx, a)
+			if !keep[a.SHA256] {
+				_, err := s.fetch(ctx, r)
 				keep[a.SHA256] = err == nil
 			}
 		}

@@ -1,7 +1,7 @@
 package supervisor
 
 import (
-	"errors"
+	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -114,15 +114,16 @@ type relayed struct {
 func (r *relayed) write(text []byte) {
 	for len(text) > 0 {
 		if r.file != nil && r.size >= r.most {
-			_ = r.rotate() // the file does not grow all the same
+			r.rotate()
 		}
 		if err := r.ready(); err != nil {
 			r.drop(int64(len(text)), err)
 			return
 		}
 		part := text
-		if room := r.most - r.size; int64(len(text)) >= room {
-			part = text[:lineEnd(text, int(max(room, 1)-1))]
+		full := min(max(r.most-r.size-1, 0), int64(len(text))) // the byte that fills the file
+		if i := bytes.IndexByte(text[full:], '\n'); i >= 0 {
+			part = text[:int(full)+i+1]
 		}
 		n, err := r.file.Write(part)
 		r.size += int64(n)
@@ -131,17 +132,6 @@ func (r *relayed) write(text []byte) {
 		}
 		text = text[len(part):]
 	}
-}
-
-// lineEnd returns the length of text up to the end of the line that holds the byte at an index; all of it if no line
-// ends.
-func lineEnd(text []byte, at int) int {
-	for i := min(at, len(text)-1); i < len(text); i++ {
-		if text[i] == '\n' {
-			return i + 1
-		}
-	}
-	return len(text)
 }
 
 // ready opens the file, and reports in it what was dropped before.
@@ -177,14 +167,12 @@ func (r *relayed) drop(n int64, why error) {
 }
 
 // rotate renames the files, or empties the newest if they cannot be renamed: it must not grow for ever.
-func (r *relayed) rotate() error {
-	f := r.file
-	r.file, r.size = nil, 0
-	err := r.output.rotate()
-	if err != nil {
-		err = errors.Join(err, f.Truncate(0))
+func (r *relayed) rotate() {
+	if r.output.rotate() != nil {
+		_ = r.file.Truncate(0)
 	}
-	return errors.Join(err, f.Close())
+	_ = r.file.Close()
+	r.file, r.size = nil, 0
 }
 
 func (r *relayed) close() {

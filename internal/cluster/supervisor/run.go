@@ -57,13 +57,15 @@ type relay struct {
 // over reports whether it has ended.
 func (r *relay) over() bool { return routine.Ready(r.ended) }
 
-// start starts a process. Its program has just been checked.
-func (m *workerManager) start(w *core.Desired, a *cluster.Assignment, now time.Time) (core.Run, error) {
+// Start starts a process. Its program has just been checked.
+func (m slotEnv) Start(w *core.Desired, a *cluster.Assignment) (core.Run, error) {
 	path := m.path
 	m.path, m.spareless = "", false // it is checked again for the next
 	r := &run{}
-	r.saved = savedProcess{Boot: m.boot, SHA256: w.Record.Artefact.SHA256, Args: w.Record.Args, Secrets: w.Record.Sealed.ID(), Started: now.Round(0), Restarts: m.core.Restarts(), Need: m.need(w), Other: m.other}
-	if err := m.exec(r, w, a, path); err != nil {
+	r.saved = savedProcess{Boot: m.boot, SHA256: w.Record.Artefact.SHA256, Args: w.Record.Args, Secrets: w.Record.Sealed.ID(), Started: time.Now().Round(0), Restarts: m.core.Restarts(), Need: m.need(w), Other: m.other}
+	if err := m.exec(r, w, a, path); permanent(err) {
+		return core.Run{}, core.PermanentError{Err: err}
+	} else if err != nil {
 		return core.Run{}, err
 	}
 	m.run, r.oomKills = r, m.limits.groups.oomKills(r.saved.group(m.slot))
@@ -83,14 +85,11 @@ func (m *workerManager) await(r *run) {
 		r.close()
 		m.limits.groups.kill(r.saved.group(m.slot)) // whoever has its pipe open
 		if e.signal == 0 {
-			m.currentRelay().settle()
+			m.relay.Load().settle()
 		}
 		m.exits <- e
 	})
 }
-
-// currentRelay returns the relay of the slot's newest process; nil if there is none. It may be called from any goroutine.
-func (m *workerManager) currentRelay() *relay { return m.relay.Load() }
 
 // follow takes a relay into the manager's care: its end is noticed.
 func (m *workerManager) follow(p *process) {
@@ -102,21 +101,10 @@ func (m *workerManager) follow(p *process) {
 	})
 }
 
-// relayOutput starts a relay for the slot's pipe, and notes it in the description of the process.
-func (m *workerManager) relayOutput(r *savedProcess) error {
-	p, err := startRelay(m.dir.pipe(m.slot), m.out)
-	if err != nil {
-		return err
-	}
-	r.Relay, r.RelayBorn = p.pid, p.born
-	m.follow(p)
-	return nil
-}
-
 // keepRelay starts another relay if the one of a running process has ended: something has killed it. What the process has
 // written meanwhile waits in the pipe.
 func (m *workerManager) keepRelay() {
-	r := m.currentRelay()
+	r := m.relay.Load()
 	if r != nil && !r.over() || m.run.over() {
 		return
 	}
@@ -129,10 +117,13 @@ func (m *workerManager) keepRelay() {
 
 // startRelay starts a relay, and writes it down. If that fails, keepRelay tries again.
 func (m *workerManager) startRelay(r *savedProcess) {
-	if err := m.relayOutput(r); err != nil {
+	p, err := startRelay(m.dir.pipe(m.slot), m.out)
+	if err != nil {
 		m.log.Warn("the output cannot be relayed", zap.Error(err))
 		return
 	}
+	r.Relay, r.RelayBorn = p.pid, p.born
+	m.follow(p)
 	if err := m.dir.put(m.slot, processFile, r); err != nil {
 		m.log.Warn("the process cannot be written down", zap.Error(err))
 	}
@@ -229,7 +220,7 @@ func (m *workerManager) launch(w *core.Desired, o *cluster.Assignment) ([]byte, 
 	l := &cluster.Launch{
 		Slot: m.slot, Prefix: string(m.subjects), Servers: m.servers, CA: m.authority, Spec: r.Spec, Assignment: *o,
 		Job: r.Job, Parallel: r.Parallel, Rescaled: r.Rescaled, From: r.From,
-		Durability: r.Durability, Runtime: cluster.Runtime, Detection: m.detection(), StopWait: m.cfg.StopWait,
+		Durability: r.Durability, Runtime: cluster.Runtime, Detection: m.Detection(), StopWait: m.cfg.StopWait,
 	}
 	if m.login != nil {
 		l.Login = m.login.user()
@@ -339,8 +330,8 @@ func (m *workerManager) adopt(now time.Time) error {
 	return nil
 }
 
-// updateLimits changes the limits of a process when its tasks have changed. Its Go runtime keeps the one that it began with.
-func (m *workerManager) updateLimits(w *core.Desired) {
+// Limit changes the limits of a process when its tasks have changed. Its Go runtime keeps the one that it began with.
+func (m slotEnv) Limit(w *core.Desired) {
 	r, n := m.run, m.need(w)
 	if n == r.saved.Need {
 		return

@@ -11,7 +11,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
 )
 
@@ -89,11 +88,7 @@ func (m *workerManager) keepSpare(now time.Time) {
 
 // startSpare starts a spare process. Its program is checked as a worker's is.
 func (m *workerManager) startSpare(w *core.Desired, n need, other bool) (*spare, error) {
-	a := w.Record.Artefact
-	if err := artefact.Verify(a, artefact.Of(w.Record), m.cfg.Trust); err != nil {
-		return nil, err
-	}
-	path, err := m.cache.Fetch(m.work, a)
+	path, err := m.fetch(m.work, w.Record)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +97,7 @@ func (m *workerManager) startSpare(w *core.Desired, n need, other bool) (*spare,
 		return nil, fmt.Errorf("hand over the launch: %w", err)
 	}
 	defer func() { _ = launch.Close() }()
-	s := &spare{launch: end, saved: savedProcess{Boot: m.boot, SHA256: a.SHA256, Args: w.Record.Args, Need: n, Other: other}}
+	s := &spare{launch: end, saved: savedProcess{Boot: m.boot, SHA256: w.Record.Artefact.SHA256, Args: w.Record.Args, Need: n, Other: other}}
 	if s.process, err = m.startProcess(&s.saved, n.ofSpare(), path, launch, m.sparePipe(), spareFile); err != nil {
 		_ = end.Close()
 		return nil, err

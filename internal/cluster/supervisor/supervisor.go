@@ -85,7 +85,8 @@ func New(cfg Config) (*Supervisor, error) {
 // open reports whether the cluster has no users.
 func (s *Supervisor) open() bool { return s.user.Key() == "" }
 
-func (s *Supervisor) detection() time.Duration { return time.Duration(s.detects.Load()) }
+// Detection returns after how long without a heartbeat a worker is taken for hung.
+func (s *Supervisor) Detection() time.Duration { return time.Duration(s.detects.Load()) }
 
 // Run supervises until ctx ends. Workers live on, unless Config has them stopped. A Supervisor runs once.
 func (s *Supervisor) Run(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -45,22 +46,12 @@ func harden(pid int, processes uint64, of *owner) error {
 		bounds[unix.RLIMIT_NPROC] = processes
 	}
 	for resource, most := range bounds {
-		err := of.permitted(func() error { return lower(pid, resource, most) })
+		err := of.limit(pid, resource, func(l *unix.Rlimit) { l.Cur, l.Max = min(l.Cur, most), min(l.Max, most) })
 		if err != nil {
 			return fmt.Errorf("limit process %d: resource %d to %d: %w", pid, resource, most, err)
 		}
 	}
 	return nil
-}
-
-// lower lowers a hard limit, and the soft one with it.
-func lower(pid, resource int, most uint64) error {
-	var old unix.Rlimit
-	if err := unix.Prlimit(pid, resource, nil, &old); err != nil {
-		return err
-	}
-	limit := unix.Rlimit{Cur: min(old.Cur, most), Max: min(old.Max, most)}
-	return unix.Prlimit(pid, resource, &limit, nil)
 }
 
 // mostProcesses is half of the processes and threads that the system can have.
@@ -78,34 +69,28 @@ func mostProcesses() uint64 {
 // limitMemory bounds the private memory of a process of a user; 0 is no bound. RLIMIT_AS would count memory that the Go
 // runtime reserves without ever using it.
 func limitMemory(pid int, bytes int64, of *owner) error {
-	if err := of.permitted(func() error { return limitData(pid, bytes) }); err != nil {
+	if err := of.limit(pid, unix.RLIMIT_DATA, func(l *unix.Rlimit) { l.Cur = min(cmp.Or(uint64(bytes), l.Max), l.Max) }); err != nil {
 		return fmt.Errorf("limit the memory of process %d: %w", pid, err)
 	}
 	return nil
 }
 
-// permitted calls f, as the owner if this user lacks the right: root in a container may not limit others.
-func (o *owner) permitted(f func() error) error {
+// limit changes a limit of a process, as the owner if this user lacks the right: root in a container
+// may not limit others.
+func (o *owner) limit(pid, resource int, change func(*unix.Rlimit)) error {
+	f := func() error {
+		var limit unix.Rlimit
+		if err := unix.Prlimit(pid, resource, nil, &limit); err != nil {
+			return err
+		}
+		change(&limit)
+		return unix.Prlimit(pid, resource, &limit, nil)
+	}
 	err := f()
 	if errors.Is(err, unix.EPERM) && o != nil {
 		err = o.as(f)
 	}
 	return err
-}
-
-func limitData(pid int, bytes int64) error {
-	var old unix.Rlimit
-	if err := unix.Prlimit(pid, unix.RLIMIT_DATA, nil, &old); err != nil {
-		return err
-	}
-	limit := unix.Rlimit{Cur: old.Max, Max: old.Max}
-	if bytes > 0 {
-		limit.Cur = min(uint64(bytes), old.Max)
-	}
-	if limit == old {
-		return nil
-	}
-	return unix.Prlimit(pid, unix.RLIMIT_DATA, &limit, nil)
 }
 
 // as calls f on a thread whose real user is the owner. The thread keeps root's rights.
