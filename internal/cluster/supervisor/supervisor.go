@@ -153,9 +153,7 @@ func (s *Supervisor) connect() (err error) {
 		nats.ConnectHandler(again), nats.ReconnectHandler(again),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
 			s.cfg.Log.Warn("NATS is away", zap.Error(err))
-			s.renew()
 		}),
-		nats.ReconnectErrHandler(func(*nats.Conn, error) { s.renew() }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			s.cfg.Log.Warn("NATS", zap.Error(err))
 		}))
@@ -167,14 +165,6 @@ func (s *Supervisor) connect() (err error) {
 
 // registerAgain has the host join once more, soon.
 func (s *Supervisor) registerAgain() { routine.Wake(s.rejoin) }
-
-// renew reads the credentials again, since expired ones may be the reason why there is no connection.
-func (s *Supervisor) renew() {
-	if u, err := s.cfg.Connection.User(); err == nil && u.Key() == s.user.Key() && u.JWT() != s.user.JWT() {
-		s.user.SetJWT(u.JWT())
-		s.cfg.Log.Info("new credentials")
-	}
-}
 
 // supervise begins everything, and waits until all has ended.
 func (s *Supervisor) supervise(ctx context.Context) error {
