@@ -44,10 +44,7 @@ func planOf(b *topology.Builder, l *cluster.Launch) (*topology.Plan, *strategies
 		return nil, nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	plan, err := versionOf(b.Override(l.Parallel).Rescale(l.Rescaled), s, l.Spec.Plan, l.Spec.Versions...)
-	if err != nil {
-		return nil, nil, err
-	}
-	return plan, s, nil
+	return plan, s, err
 }
 
 // versionOf builds a plan for frames that carry a version. It must have the first of the submitted versions; if there are none, as

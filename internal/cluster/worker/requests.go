@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -73,9 +74,7 @@ func (w *worker) onAssignment(m *nats.Msg) {
 		if waits.Revision > o.Revision {
 			return
 		}
-		if o.JWT == "" {
-			o.JWT = waits.JWT
-		}
+		o.JWT = cmp.Or(o.JWT, waits.JWT)
 	}
 	w.inbox.Store(o)
 	w.wakeUp()

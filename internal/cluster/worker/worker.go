@@ -42,19 +42,14 @@ import (
 // Run reads a launch and runs the worker until it is ordered to stop, or cannot go on. It returns the exit status of
 // the process, and the reason for any but ExitDone. See package cluster for the statuses.
 func Run(ctx context.Context, b *topology.Builder, launch io.Reader) (exit int, err error) {
-	return run(ctx, b, launch, os.Stderr)
-}
-
-func run(ctx context.Context, b *topology.Builder, launch io.Reader, out io.Writer) (exit int, err error) {
 	l, err := readLaunch(launch)
 	if err != nil {
 		return exitStatus(err), err
 	}
-	w, err := newWorker(b, l, out)
-	if err != nil {
-		return exitStatus(err), err
+	w, err := newWorker(b, l)
+	if err == nil {
+		err = w.run(ctx)
 	}
-	err = w.run(ctx)
 	return exitStatus(err), err
 }
 
@@ -129,13 +124,13 @@ type worker struct {
 	group    sync.WaitGroup         // of all goroutines
 }
 
-func newWorker(b *topology.Builder, l *cluster.Launch, out io.Writer) (*worker, error) {
+func newWorker(b *topology.Builder, l *cluster.Launch) (*worker, error) {
 	plan, chosen, err := planOf(b, l)
 	if err != nil {
 		return nil, err
 	}
 	w := &worker{
-		launch: l, builder: b, plan: plan, strategy: chosen, started: time.Now(), log: newLogger(out), linger: linger.New(),
+		launch: l, builder: b, plan: plan, strategy: chosen, started: time.Now(), log: newLogger(os.Stderr), linger: linger.New(),
 		conn:         &natscluster.Connection{Servers: l.Servers, Prefix: l.Prefix, CAPEM: l.CA, Login: l.Login},
 		wake:         make(chan struct{}, 1),
 		heartbeatNow: make(chan struct{}, 1),
