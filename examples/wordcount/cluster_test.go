@@ -29,7 +29,7 @@ func TestInCluster(t *testing.T) {
 	out, server := t.TempDir(), natstest.Start(t)
 	t.Setenv("WORDCOUNT_TEST_PROGRAM", "1")
 	command := args("-passes", 2, "-parallel", 3, "-rate", 1_000_000, "-out", out, dir)
-	spec, err := client.SpecOf(t.Context(), os.Args[0], command, nil)
+	spec, err := client.SpecOf(t.Context(), os.Args[0], command, cluster.Launch{})
 	check(t, err)
 
 	conn := natscluster.Connection{Servers: server.URL()}

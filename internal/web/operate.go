@@ -105,7 +105,7 @@ func rebalance(ctx context.Context, c *client.Client, name string, form url.Valu
 	}
 	begun, stop := context.WithCancel(ctx) // the topology's page shows how the change goes on
 	defer stop()
-	if _, err = c.Rescale(begun, name, parallel, stop); begun.Err() != nil && ctx.Err() == nil {
+	if _, err = c.Rescaled(begun, name, parallel, stop, nil); begun.Err() != nil && ctx.Err() == nil {
 		return nil
 	}
 	return err

@@ -20,7 +20,7 @@ func changes(c *Client) map[string]func(context.Context) error {
 	only := func(_ any, err error) error { return err }
 	return map[string]func(context.Context) error{
 		"submit": func(ctx context.Context) error {
-			return only(c.requestSubmit(ctx, Submission{}, &cluster.Spec{Name: "words"}, nil, cluster.Artefact{SHA256: strings.Repeat("ab", 32), Size: 1}))
+			return only(c.requestSubmit(ctx, Submission{Name: "words", spec: &cluster.Spec{Name: "words"}}, cluster.Artefact{SHA256: strings.Repeat("ab", 32), Size: 1}))
 		},
 		"kill":       func(ctx context.Context) error { return only(c.Kill(ctx, "words", 0)) },
 		"activate":   func(ctx context.Context) error { return only(c.Activate(ctx, "words")) },
@@ -30,7 +30,7 @@ func changes(c *Client) map[string]func(context.Context) error {
 		"log-level":  func(ctx context.Context) error { return only(c.SetLogLevel(ctx, "words", "debug", 0)) },
 		"rebalance":  func(ctx context.Context) error { return only(c.Rebalance(ctx, "words", 2)) },
 		"rescale": func(ctx context.Context) error {
-			return only(c.Rescale(ctx, "words", map[string]int{"a": 2}, func() {}))
+			return only(c.Rescaled(ctx, "words", map[string]int{"a": 2}, func() {}, nil))
 		},
 		"remove":   func(ctx context.Context) error { return only(c.RemoveHost(ctx, "a")) },
 		"programs": func(ctx context.Context) error { return only(c.Programs(ctx, cluster.ProgramsRequest{Remove: true})) },

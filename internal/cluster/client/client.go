@@ -142,6 +142,18 @@ func (c *Client) Describe(ctx context.Context, name string) (*cluster.Descriptio
 	return ask[*cluster.Description](ctx, c, cluster.View, cluster.VerbDescribe, cluster.NameRequest{Name: name})
 }
 
+// recordAfter returns the record of a topology after a pause.
+func (c *Client) recordAfter(ctx context.Context, pause time.Duration, name string) (*cluster.Record, error) {
+	if err := retry.Sleep(ctx, pause); err != nil {
+		return nil, err
+	}
+	d, err := c.Describe(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return &d.Record, nil
+}
+
 // Kill ends a topology: its spouts at once, its workers and its log after wait.
 func (c *Client) Kill(ctx context.Context, name string, wait time.Duration) (*cluster.Record, error) {
 	return c.change(ctx, cluster.VerbKill, name, cluster.KillRequest{Name: name, Wait: wait})
@@ -195,17 +207,10 @@ func (c *Client) Rebalance(ctx context.Context, name string, workers int) (*clus
 // rescaleEvery is how often the progress of a Rescale is read.
 const rescaleEvery = 200 * time.Millisecond
 
-// Rescale gives steps other numbers of tasks, and waits until the topology has them. It calls begins when the change has
-// begun. If it fails, the topology goes on as before, and the error is a *cluster.RequestError of CodeConflict.
-func (c *Client) Rescale(ctx context.Context, name string, parallel map[string]int, begins func()) (*cluster.Record, error) {
-	done, err := c.Rescaled(ctx, name, parallel, begins, nil)
-	if err != nil {
-		return nil, err
-	}
-	return done.Record, nil
-}
-
-// Rescaled is Rescale with the handover's result, which is empty if there was none. Doing, which may be nil, is called with each stage.
+// Rescaled gives steps other numbers of tasks, and waits until the topology has them. It calls begins
+// when the change has begun, and doing, which may be nil, with each stage. The handover's result is
+// empty if there was none. If it fails, the topology goes on as before, and the error is a
+// *cluster.RequestError of CodeConflict.
 func (c *Client) Rescaled(ctx context.Context, name string, parallel map[string]int, begins func(), doing func(string)) (*Outcome, error) {
 	q := cluster.RebalanceRequest{Name: name, Parallel: parallel, Nonce: rand.Text()}
 	r, err := c.change(ctx, cluster.VerbRebalance, name, q)
@@ -227,16 +232,13 @@ func (c *Client) Rescaled(ctx context.Context, name string, parallel map[string]
 // quiesced waits for the rescale of a program of an earlier release, which has no handovers.
 func (c *Client) quiesced(ctx context.Context, name string, begun *cluster.Record) (*cluster.Record, error) {
 	for {
-		if retry.Sleep(ctx, rescaleEvery) != nil {
-			return nil, &UnknownError{Check: "askback describe " + name, Err: ctx.Err()}
-		}
-		d, err := c.Describe(ctx, name)
-		if unavailable(err) || errors.Is(err, context.Canceled) {
+		r, err := c.recordAfter(ctx, rescaleEvery, name)
+		if unavailable(err) || err != nil && ctx.Err() != nil {
 			return nil, &UnknownError{Check: "askback describe " + name, Err: err}
 		} else if err != nil {
 			return nil, err
 		}
-		switch r := &d.Record; {
+		switch {
 		case r.Rescale != nil:
 		case r.Instance == begun.Rescale.Instance:
 			return r, nil

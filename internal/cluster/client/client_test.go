@@ -72,31 +72,31 @@ func TestMain(m *testing.M) {
 func TestSpecOf(t *testing.T) {
 	suite.System(t)
 	self := os.Args[0]
-	spec, err := client.SpecOf(t.Context(), self, []string{"chatty"}, nil)
+	spec, err := client.SpecOf(t.Context(), self, []string{"chatty"}, cluster.Launch{})
 	if err != nil || spec.Name != "words" || spec.Plan != 7 || len(spec.Tasks()) != 2 {
 		t.Errorf("%+v, %v", spec, err)
 	}
 	soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := client.SpecOf(soon, self, []string{"hanging"}, nil); !errors.Is(err, client.ErrNoTopology) {
+	if _, err := client.SpecOf(soon, self, []string{"hanging"}, cluster.Launch{}); !errors.Is(err, client.ErrNoTopology) {
 		t.Errorf("it hangs: %v", err)
 	}
 	for name, text := range map[string]string{
 		"other": "no description", "empty": "topology", "failing": "exit status 3: first\nno such file", "endless": "prints more than 16 MiB",
 	} {
-		if _, err := client.SpecOf(t.Context(), self, []string{name}, nil); err == nil || !strings.Contains(err.Error(), text) {
+		if _, err := client.SpecOf(t.Context(), self, []string{name}, cluster.Launch{}); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("%s: want an error with %q: %v", name, text, err)
 		}
 	}
-	_, err = client.SpecOf(t.Context(), self, []string{"complaining"}, nil)
+	_, err = client.SpecOf(t.Context(), self, []string{"complaining"}, cluster.Launch{})
 	if err == nil || !strings.Contains(err.Error(), "the reason\nline 0\n") || !strings.Contains(err.Error(), "bytes are left out") ||
 		!strings.HasSuffix(err.Error(), "\nline 99999") || len(err.Error()) > 20<<10 {
 		t.Errorf("the beginning and the end of all errors, and that some are left out: %v", err)
 	}
-	if _, err := client.SpecOf(t.Context(), "sh", nil, nil); err == nil || !strings.HasSuffix(err.Error(), "/sh: there is no such file") { // here; it is one of PATH
+	if _, err := client.SpecOf(t.Context(), "sh", nil, cluster.Launch{}); err == nil || !strings.HasSuffix(err.Error(), "/sh: there is no such file") { // here; it is one of PATH
 		t.Errorf("sh is taken for a program: %v", err)
 	}
-	if _, err := client.SpecOf(t.Context(), t.TempDir(), nil, nil); err == nil || !strings.HasSuffix(err.Error(), " is no program: build the topology with go build, and name what that makes") {
+	if _, err := client.SpecOf(t.Context(), t.TempDir(), nil, cluster.Launch{}); err == nil || !strings.HasSuffix(err.Error(), " is no program: build the topology with go build, and name what that makes") {
 		t.Errorf("a directory: %v", err)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"time"
 
-	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 )
 
@@ -18,22 +17,21 @@ const (
 )
 
 // resubmit submits a program again that was refused, if the topology has other numbers of tasks than the program's own. It keeps them.
-func (c *Client) resubmit(ctx context.Context, s Submission, own *cluster.Spec, values cluster.Secrets, refusal error) (*cluster.Record, error) {
+func (c *Client) resubmit(ctx context.Context, s Submission, refusal error) (*cluster.Record, error) {
+	own := s.spec
 	d, err := c.Describe(ctx, own.Name)
 	if err != nil || len(d.Record.Rescaled) == 0 && maps.Equal(own.Parallelism(d.Record.Parallel), own.Parallelism(nil)) {
 		return nil, refusal
 	}
-	spec, err := specOf(ctx, s.Path, s.Args, cluster.Launch{Secrets: values, Parallel: d.Record.Parallel, Rescaled: d.Record.Rescaled})
-	if err != nil {
+	if err := s.describe(ctx, cluster.Launch{Parallel: d.Record.Parallel, Rescaled: d.Record.Rescaled}); err != nil {
 		return nil, fmt.Errorf("%s has the numbers of tasks %v: %w", own.Name, d.Record.Spec.Parallelism(nil), err)
 	}
-	spec.Name = own.Name
-	return c.trySubmit(ctx, s, spec, values)
+	return c.trySubmit(ctx, s)
 }
 
 // deployed waits until the topology runs the program of a submission with Resume, and returns its record then.
 // The record still has a Drain if the tasks take longer than startWait.
-func (c *Client) deployed(ctx context.Context, s Submission, r *cluster.Record) (*cluster.Record, error) {
+func (c *Client) deployed(ctx context.Context, s Submission, r *cluster.Record) (_ *cluster.Record, err error) {
 	if r.Drain == nil {
 		return r, nil
 	}
@@ -67,13 +65,10 @@ func (c *Client) deployed(ctx context.Context, s Submission, r *cluster.Record) 
 		case time.Since(switched) > startWait:
 			return r, nil
 		}
-		if retry.Sleep(ctx, deployEvery) != nil {
+		if r, err = c.recordAfter(ctx, deployEvery, name); err != nil && ctx.Err() != nil {
 			return nil, fmt.Errorf("%w; the cluster goes on with the deploy, and \"askback describe %s\" shows its outcome", ctx.Err(), name)
-		}
-		d, err := c.Describe(ctx, name)
-		if err != nil {
+		} else if err != nil {
 			return nil, fmt.Errorf("the outcome of the deploy is unknown, \"askback describe %s\" shows it: %w", name, err)
 		}
-		r = &d.Record
 	}
 }

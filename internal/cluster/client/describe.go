@@ -27,13 +27,8 @@ const maxOutput = 16 << 20
 
 // SpecOf runs a program with the arguments of its workers, and returns its description of its topology: the last line
 // that it prints. If the program fails, the error has all lines that it has written to standard error, as far as they
-// are few.
-func SpecOf(ctx context.Context, path string, args []string, secrets cluster.Secrets) (*cluster.Spec, error) {
-	return specOf(ctx, path, args, cluster.Launch{Secrets: secrets})
-}
-
-// specOf is SpecOf for a launch that has secrets, and may have other numbers of tasks.
-func specOf(ctx context.Context, path string, args []string, launch cluster.Launch) (*cluster.Spec, error) {
+// are few. The launch has the secrets, and may have other numbers of tasks.
+func SpecOf(ctx context.Context, path string, args []string, launch cluster.Launch) (*cluster.Spec, error) {
 	path, err := filepath.Abs(path) // a name without a slash is a file here, and not one of PATH
 	if err != nil {
 		return nil, fmt.Errorf("describe the program: %w", err)
@@ -143,16 +138,11 @@ type complaint struct {
 const keptOfEnd = 8 << 10
 
 func (c *complaint) Write(p []byte) (int, error) {
-	n := len(p)
-	room := min(keptOfEnd-len(c.head), n)
-	c.head, p = append(c.head, p[:room]...), p[room:]
-	if over := len(c.tail) + len(p) - keptOfEnd; over > 0 {
-		c.left += int64(over)
-		fromTail := min(over, len(c.tail))
-		c.tail, p = append(c.tail[:0], c.tail[fromTail:]...), p[over-fromTail:]
-	}
-	c.tail = append(c.tail, p...)
-	return n, nil
+	room := min(keptOfEnd-len(c.head), len(p))
+	c.head, c.tail = append(c.head, p[:room]...), append(c.tail, p[room:]...)
+	over := max(0, len(c.tail)-keptOfEnd)
+	c.tail, c.left = c.tail[over:], c.left+int64(over)
+	return len(p), nil
 }
 
 // String returns the lines.

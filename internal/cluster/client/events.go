@@ -62,6 +62,5 @@ func newEvents(events []cluster.Event, seen map[string]bool, f func(*cluster.Eve
 
 // unavailable reports whether the same request may succeed later.
 func unavailable(err error) bool {
-	var refused *cluster.RequestError
-	return errors.Is(err, cluster.ErrNoNimbus) || errors.Is(err, ErrUnreachable) || errors.As(err, &refused) && refused.Code == cluster.CodeUnavailable
+	return errors.Is(err, cluster.ErrNoNimbus) || errors.Is(err, ErrUnreachable) || cluster.CodeOf(err) == cluster.CodeUnavailable
 }

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"time"
 
-	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/savepoint"
 )
@@ -38,7 +36,7 @@ func (c *Client) Rollback(ctx context.Context, name string, choices savepoint.Ch
 const handoverEvery = 50 * time.Millisecond
 
 // handed waits for the handover that a request has begun. If it has failed, the error is a *cluster.RequestError of CodeConflict.
-func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, doing func(string)) (*Outcome, error) {
+func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, doing func(string)) (_ *Outcome, err error) {
 	name, said := r.Spec.Name, ""
 	for {
 		switch result, h := r.Handed(nonce), r.Handover; {
@@ -63,15 +61,10 @@ func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, do
 			said = stage
 			doing(stage)
 		}
-		if retry.Sleep(ctx, handoverEvery) != nil {
-			return nil, &UnknownError{Check: "askback describe " + name, Err: ctx.Err()}
-		}
-		d, err := c.Describe(ctx, name)
-		if gone, ok := errors.AsType[*cluster.RequestError](err); ok && gone.Code == cluster.CodeNotFound {
+		if r, err = c.recordAfter(ctx, handoverEvery, name); cluster.CodeOf(err) == cluster.CodeNotFound {
 			return nil, cluster.CodeConflict.Errorf("%s was killed meanwhile", name)
 		} else if err != nil {
 			return nil, &UnknownError{Check: "askback describe " + name, Err: err}
 		}
-		r = &d.Record
 	}
 }

@@ -34,17 +34,11 @@ func (c *Client) AwaitEmpty(ctx context.Context, left *cluster.DrainHostReply, p
 }
 
 // AwaitMove waits until the tasks of a record that Rebalance has returned have moved, and returns the record then.
-func (c *Client) AwaitMove(ctx context.Context, r *cluster.Record) (*cluster.Record, error) {
+func (c *Client) AwaitMove(ctx context.Context, r *cluster.Record) (_ *cluster.Record, err error) {
 	for name := r.Spec.Name; r.Move == cluster.MoveRebalance; {
-		var d *cluster.Description
-		err := retry.Sleep(ctx, rescaleEvery)
-		if err == nil {
-			d, err = c.Describe(ctx, name)
-		}
-		if err != nil {
+		if r, err = c.recordAfter(ctx, rescaleEvery, name); err != nil {
 			return nil, fmt.Errorf("wait for the tasks of %s to move: %w", name, err)
 		}
-		r = &d.Record
 	}
 	return r, nil
 }

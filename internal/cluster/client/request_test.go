@@ -214,7 +214,11 @@ func TestRescale(t *testing.T) {
 				now(&after.Record)
 				return after
 			})
-			r, err := c.Rescale(t.Context(), "words", map[string]int{"split": 4}, func() { quiescing++ })
+			done, err := c.Rescaled(t.Context(), "words", map[string]int{"split": 4}, func() { quiescing++ }, nil)
+			var r *cluster.Record
+			if done != nil {
+				r = done.Record
+			}
 			stop()
 			switch {
 			case want == "" && (err != nil || r.Instance != "words-bbbbbbbb"):

@@ -45,13 +45,14 @@ type Submission struct {
 	// Progress is called with the number of uploaded bytes of the program. It may be nil.
 	Progress func(done, all int64)
 
-	move cluster.SubmitRequest // the fields that a Move sets
+	move   cluster.SubmitRequest // the fields that a Move sets
+	spec   *cluster.Spec         // see describe
+	values cluster.Secrets       // likewise
 }
 
 // Submit connects to a cluster and submits a program; see Client.Submit.
 func Submit(ctx context.Context, conn *natscluster.Connection, s Submission) (*cluster.Record, error) {
-	spec, values, err := s.spec(ctx)
-	if err != nil {
+	if err := s.describe(ctx, cluster.Launch{}); err != nil {
 		return nil, err
 	}
 	c, err := Dial(Options{Connection: *conn, Name: "askback submit", Timeout: s.Timeout})
@@ -59,34 +60,33 @@ func Submit(ctx context.Context, conn *natscluster.Connection, s Submission) (*c
 		return nil, err
 	}
 	defer c.Close()
-	return c.submit(ctx, s, spec, values)
+	return c.submit(ctx, s)
 }
 
 // Submit runs the program for its description, uploads it unless the cluster has it, signs it, and requests that it be
 // run. It returns the record that nimbus has written. A refusal is a *cluster.RequestError, of CodeConflict if a topology
 // of that name exists.
 func (c *Client) Submit(ctx context.Context, s Submission) (*cluster.Record, error) {
-	spec, values, err := s.spec(ctx)
-	if err != nil {
+	if err := s.describe(ctx, cluster.Launch{}); err != nil {
 		return nil, err
 	}
-	return c.submit(ctx, s, spec, values)
+	return c.submit(ctx, s)
 }
 
-// spec returns the program's Spec under the name of the submission, and the secrets.
-func (s *Submission) spec(ctx context.Context) (*cluster.Spec, cluster.Secrets, error) {
-	values, err := s.readSecrets()
-	if err != nil {
-		return nil, nil, err
+// describe reads the secrets, once, and runs the program for its Spec, which gets the submission's name.
+func (s *Submission) describe(ctx context.Context, launch cluster.Launch) (err error) {
+	if s.values == nil {
+		if s.values, err = s.readSecrets(); err != nil {
+			return err
+		}
 	}
-	spec, err := SpecOf(ctx, s.Path, s.Args, values)
-	if err != nil {
-		return nil, nil, err
+	launch.Secrets = s.values
+	if s.spec, err = SpecOf(ctx, s.Path, s.Args, launch); err != nil {
+		return err
 	}
-	if s.Name != "" {
-		spec.Name = s.Name
-	}
-	return spec, values, spec.Check()
+	s.Name = cmp.Or(s.Name, s.spec.Name)
+	s.spec.Name = s.Name
+	return s.spec.Check()
 }
 
 // ErrSecret: a secret cannot be submitted. The message names it and the remedy.
@@ -125,23 +125,22 @@ func SecretFile(text string) (name, path string, err error) {
 }
 
 // seal seals the secrets for this submission's topology, program and arguments.
-func (s *Submission) seal(values cluster.Secrets, topology, sha string) (*cluster.Sealed, error) {
-	if len(values) == 0 {
+func (s *Submission) seal(sha string) (*cluster.Sealed, error) {
+	if len(s.values) == 0 {
 		return nil, nil
 	}
 	public, err := secret.ReadPublic(s.SecretsKey)
 	if err != nil {
 		return nil, err
 	}
-	return secret.Seal(public, secret.Use{Topology: topology, SHA256: sha, Args: s.Args}, values)
+	return secret.Seal(public, secret.Use{Topology: s.Name, SHA256: sha, Args: s.Args}, s.values)
 }
 
-func (c *Client) submit(ctx context.Context, s Submission, spec *cluster.Spec, values cluster.Secrets) (record *cluster.Record, err error) {
+func (c *Client) submit(ctx context.Context, s Submission) (record *cluster.Record, err error) {
 	err = c.guarded(ctx, cluster.Operate, cluster.VerbSubmit, func(ctx context.Context) error {
-		record, err = c.submitProgram(ctx, s, spec, values)
-		var refused *cluster.RequestError
-		if s.Resume && errors.As(err, &refused) && refused.Code == cluster.CodeConflict {
-			record, err = c.resubmit(ctx, s, spec, values, err)
+		record, err = c.submitProgram(ctx, s)
+		if s.Resume && cluster.CodeOf(err) == cluster.CodeConflict {
+			record, err = c.resubmit(ctx, s, err)
 		}
 		return err
 	})
@@ -152,26 +151,26 @@ func (c *Client) submit(ctx context.Context, s Submission, spec *cluster.Spec, v
 }
 
 // submitProgram is trySubmit, again if the program was there and was just removed as unused.
-func (c *Client) submitProgram(ctx context.Context, s Submission, spec *cluster.Spec, values cluster.Secrets) (*cluster.Record, error) {
-	record, err := c.trySubmit(ctx, s, spec, values)
-	if refused := (*cluster.RequestError)(nil); errors.As(err, &refused) && refused.Code == cluster.CodeNotFound {
-		return c.trySubmit(ctx, s, spec, values)
+func (c *Client) submitProgram(ctx context.Context, s Submission) (*cluster.Record, error) {
+	record, err := c.trySubmit(ctx, s)
+	if cluster.CodeOf(err) == cluster.CodeNotFound {
+		return c.trySubmit(ctx, s)
 	}
 	return record, err
 }
 
 // trySubmit uploads the program unless the cluster has it, and submits it. A submission that nimbus refuses for its name is not uploaded.
-func (c *Client) trySubmit(ctx context.Context, s Submission, spec *cluster.Spec, values cluster.Secrets) (*cluster.Record, error) {
+func (c *Client) trySubmit(ctx context.Context, s Submission) (*cluster.Record, error) {
 	list, err := c.listed(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(list.Topologies, func(t cluster.Summary) bool { return t.Name == spec.Name }) != s.Resume {
+	if slices.ContainsFunc(list.Topologies, func(t cluster.Summary) bool { return t.Name == s.Name }) != s.Resume {
 		sha, size, err := artefact.Sum(s.Path)
 		if err != nil {
 			return nil, err
 		}
-		record, err := c.requestSubmit(ctx, s, spec, values, cluster.Artefact{SHA256: sha, Size: size})
+		record, err := c.requestSubmit(ctx, s, cluster.Artefact{SHA256: sha, Size: size})
 		if refused := (*cluster.RequestError)(nil); !errors.As(err, &refused) || !strings.Contains(refused.Text, artefact.ErrMissing.Error()) {
 			return record, err
 		} // the name is free by now
@@ -183,7 +182,7 @@ func (c *Client) trySubmit(ctx context.Context, s Submission, spec *cluster.Spec
 		}
 		return nil, err
 	}
-	return c.requestSubmit(ctx, s, spec, values, a)
+	return c.requestSubmit(ctx, s, a)
 }
 
 // listed is List within the timeout of a request.
@@ -192,21 +191,21 @@ func (c *Client) listed(ctx context.Context) (*cluster.ListReply, error) {
 }
 
 // requestSubmit signs a program, and requests that it be run.
-func (c *Client) requestSubmit(ctx context.Context, s Submission, spec *cluster.Spec, values cluster.Secrets, a cluster.Artefact) (*cluster.Record, error) {
-	sealed, err := s.seal(values, spec.Name, a.SHA256)
+func (c *Client) requestSubmit(ctx context.Context, s Submission, a cluster.Artefact) (*cluster.Record, error) {
+	sealed, err := s.seal(a.SHA256)
 	if err != nil {
 		return nil, err
 	}
 	nonce := cmp.Or(s.move.Nonce, rand.Text())
-	if err := artefact.Sign(c.user, artefact.Statement{Name: spec.Name, Args: s.Args, Sealed: sealed, Nonce: nonce}, &a); err != nil {
+	if err := artefact.Sign(c.user, artefact.Statement{Name: s.Name, Args: s.Args, Sealed: sealed, Nonce: nonce}, &a); err != nil {
 		return nil, err
 	}
 	record, err := request[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbSubmit, cluster.SubmitRequest{
-		Spec: *spec, Artefact: a, Args: s.Args, Sealed: sealed, Workers: cmp.Or(s.Workers, 1), Tags: s.Tags, Inactive: s.Inactive, Resume: s.Resume, NoDrain: s.NoDrain, TaskLogSize: s.TaskLogSize, Nonce: nonce,
+		Spec: *s.spec, Artefact: a, Args: s.Args, Sealed: sealed, Workers: cmp.Or(s.Workers, 1), Tags: s.Tags, Inactive: s.Inactive, Resume: s.Resume, NoDrain: s.NoDrain, TaskLogSize: s.TaskLogSize, Nonce: nonce,
 		Upgrade: s.move.Upgrade, Parallel: s.move.Parallel, Rescaled: s.move.Rescaled, From: s.move.From, Choices: s.move.Choices,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("submit %s: %w", spec.Name, unknown(err, "askback describe "+spec.Name))
+		return nil, fmt.Errorf("submit %s: %w", s.Name, unknown(err, "askback describe "+s.Name))
 	}
 	return record, nil
 }

@@ -25,11 +25,9 @@ type Move struct {
 	// the same plan can go on, from the log.
 	Blind error
 
-	s      Submission
-	spec   *cluster.Spec
-	values cluster.Secrets
-	state  *savepoint.Manifest
-	file   savepoint.File // "": it is an upgrade
+	s     Submission
+	state *savepoint.Manifest
+	file  savepoint.File // "": it is an upgrade
 }
 
 // PlanUpgrade runs a program for its description, and compares it with the state of the topology s.Name. Steps keep the numbers
@@ -40,12 +38,12 @@ func (c *Client) PlanUpgrade(ctx context.Context, s Submission, choices savepoin
 		return nil, err
 	}
 	state, blind := c.Steps(ctx, s.Name)
-	if refused, ok := errors.AsType[*cluster.RequestError](blind); blind != nil && (!ok || refused.Code != cluster.CodeConflict) {
+	if blind != nil && cluster.CodeOf(blind) != cluster.CodeConflict {
 		return nil, blind
 	}
-	s.Resume, s.move.Upgrade = true, true
-	m, err := plan(ctx, s, state, choices)
-	if err != nil {
+	s.Resume, s.move.Upgrade, s.move.Choices = true, true, choices
+	m := &Move{s: s, state: state}
+	if err := m.describe(ctx); err != nil {
 		return nil, err
 	}
 	m.Blind = cmp.Or(blind, m.Blind)
@@ -69,7 +67,7 @@ func (m *Move) keep(ctx context.Context, r *cluster.Record) error {
 		return nil
 	}
 	// A Spec lists operators, into which steps are fused. Compared with no state at all, each step is added.
-	own, err := specOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.values, State: &savepoint.Manifest{}})
+	own, err := SpecOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.s.values, State: &savepoint.Manifest{}})
 	if err != nil {
 		return err
 	}
@@ -93,35 +91,24 @@ func PlanStart(ctx context.Context, s Submission, from savepoint.File, choices s
 	if err != nil {
 		return nil, err
 	}
-	m, err := plan(ctx, s, state, choices)
-	if err != nil {
-		return nil, err
-	}
-	m.file = from
-	return m, m.Blind
-}
-
-func plan(ctx context.Context, s Submission, state *savepoint.Manifest, choices savepoint.Choices) (m *Move, err error) {
 	s.move.Choices = choices
-	m = &Move{state: state, s: s}
-	if m.values, err = s.readSecrets(); err != nil {
+	m := &Move{s: s, state: state, file: from}
+	if err := m.describe(ctx); err != nil {
 		return nil, err
 	}
-	return m, m.describe(ctx)
+	return m, m.Blind
 }
 
 func (m *Move) describe(ctx context.Context) error {
 	q := &m.s.move
-	spec, err := specOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.values, Parallel: q.Parallel, Rescaled: q.Rescaled, State: m.state, Choices: q.Choices})
-	if err != nil {
+	if err := m.s.describe(ctx, cluster.Launch{Parallel: q.Parallel, Rescaled: q.Rescaled, State: m.state, Choices: q.Choices}); err != nil {
 		return err
 	}
-	if spec.Savepoint == 0 {
+	if m.s.spec.Savepoint == 0 {
 		m.Blind = &cluster.RequestError{Code: cluster.CodeConflict, Text: m.s.Path + " was built with a release of Askback that has no savepoints, so no state can move to it: build it with this one"}
 	}
-	spec.Name = cmp.Or(m.s.Name, spec.Name)
-	m.spec, m.Changes = spec, spec.Changes
-	return spec.Check()
+	m.Changes = m.s.spec.Changes
+	return nil
 }
 
 // Err returns a *cluster.RequestError of CodeConflict if the program refuses some of the state. Changes has the reasons.
@@ -144,12 +131,12 @@ func (c *Client) Move(ctx context.Context, m *Move, doing func(string)) (_ *Outc
 	if err := m.Err(); err != nil {
 		return nil, err
 	}
-	s, spec := m.s, m.spec
+	s := m.s
 	s.move.Nonce = rand.Text()
 	if m.file != "" {
 		from := *m.state
 		from.ID = rand.Text()
-		store := cluster.StoreName{Name: spec.Name, ID: from.ID}
+		store := cluster.StoreName{Name: s.Name, ID: from.ID}
 		defer func() {
 			if err != nil && !errors.As(err, new(*UnknownError)) {
 				c.drop(ctx, store)
@@ -162,7 +149,7 @@ func (c *Client) Move(ctx context.Context, m *Move, doing func(string)) (_ *Outc
 	}
 	var r *cluster.Record
 	if err := c.guarded(ctx, cluster.Operate, cluster.VerbSubmit, func(ctx context.Context) (err error) {
-		r, err = c.submitProgram(ctx, s, spec, m.values)
+		r, err = c.submitProgram(ctx, s)
 		return err
 	}); err != nil {
 		return nil, err
