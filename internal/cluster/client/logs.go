@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -68,30 +69,32 @@ func (c *Client) Logs(ctx context.Context, q LogsQuery, f func(LogLine) error) e
 			return err
 		}
 	}
-	ended := make(chan struct{})
 	if q.Follow {
 		l.group.Go(func() { l.refresh(ctx) })
 	} else {
-		go func() { l.group.Wait(); close(ended) }() // ends with the group, for which Logs waits
+		go func() { l.group.Wait(); close(l.lines) }() // ends with the group, for which Logs waits
 	}
-	for {
+	var failed []error
+	for delivered := false; ; {
 		select {
-		case one := <-l.lines:
-			if err := l.deliver(one, f); err != nil {
-				return err
-			}
 		case <-ctx.Done():
 			return nil
-		case <-ended:
-			for len(l.lines) > 0 {
-				if err := l.deliver(<-l.lines, f); err != nil {
+		case one, more := <-l.lines:
+			switch {
+			case !more && l.past && !delivered:
+				return errors.Join(append(failed, fmt.Errorf("topology %s has no worker, and no supervisor keeps output of an earlier one", q.Topology))...)
+			case !more:
+				return errors.Join(failed...)
+			case one.err == nil:
+				delivered, one.Several = true, l.many.Load()
+				if err := f(one.LogLine); err != nil {
 					return err
 				}
+			case !q.Follow:
+				failed = append(failed, one.err)
+			case q.OnError != nil:
+				q.OnError(one.err)
 			}
-			if l.past && l.delivered == 0 {
-				l.failed = append(l.failed, fmt.Errorf("topology %s has no worker, and no supervisor keeps output of an earlier one", q.Topology))
-			}
-			return errors.Join(l.failed...)
 		}
 	}
 }
@@ -105,37 +108,15 @@ type logs struct {
 	group sync.WaitGroup
 	mu    sync.Mutex
 	open  map[cluster.WorkerSlot]bool
-	known map[cluster.WorkerSlot]*memory // of workers that are followed
-	many  bool                           // more than one worker is read
+	known map[cluster.WorkerSlot]*memory // of workers that have been read
+	many  atomic.Bool                    // more than one worker is read
 	past  bool                           // slots that may never have had a worker are asked
-
-	// Fields of the goroutine of Logs.
-	delivered int
-	failed    []error
 }
 
 // A line is one line, or why a worker's output cannot be read.
 type line struct {
 	LogLine
 	err error
-}
-
-func (l *logs) deliver(one line, f func(LogLine) error) error {
-	if one.err == nil {
-		l.delivered++
-		l.mu.Lock()
-		one.Several = l.many
-		l.mu.Unlock()
-		return f(one.LogLine)
-	}
-	err := fmt.Errorf("%s/%d: %w", one.Supervisor, one.Slot, one.err)
-	switch {
-	case !l.query.Follow:
-		l.failed = append(l.failed, err)
-	case l.query.OnError != nil:
-		l.query.OnError(err)
-	}
-	return nil
 }
 
 // refresh begins to read workers that have started meanwhile.
@@ -151,24 +132,21 @@ func (l *logs) refresh(ctx context.Context) {
 func (l *logs) begin(ctx context.Context, d *cluster.Description) (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, w := range d.Workers {
-		if w.Slot.Check() != nil || l.query.Task != nil && !slices.Contains(w.Tasks, *l.query.Task) {
-			continue
-		}
-		n++
+	wanted := slices.DeleteFunc(d.Workers, func(w cluster.WorkerStatus) bool {
+		return w.Slot.Check() != nil || l.query.Task != nil && !slices.Contains(w.Tasks, *l.query.Task)
+	})
+	l.many.Store(l.many.Load() || len(wanted) > 1) // before the first line
+	for _, w := range wanted {
 		if slot := w.Slot; !l.open[slot] {
 			l.open[slot] = true
-			known := l.known[slot]
-			if known == nil && l.query.Follow {
-				l.known[slot] = &memory{seed: maphash.MakeSeed()}
+			known, again := l.known[slot]
+			if !again {
+				known = &memory{seed: maphash.MakeSeed()}
+				l.known[slot] = known
 			}
-			own := l.known[slot]
 			l.group.Go(func() {
-				err := l.read(ctx, slot, own, known != nil)
-				if refused := (*cluster.RequestError)(nil); l.past && errors.As(err, &refused) && refused.Code == cluster.CodeNotFound {
-					err = nil
-				}
-				if err != nil {
+				err := l.read(ctx, slot, known, again)
+				if err != nil && !(l.past && cluster.CodeOf(err) == cluster.CodeNotFound) {
 					l.send(ctx, slot, "", err)
 				}
 				l.mu.Lock()
@@ -177,8 +155,7 @@ func (l *logs) begin(ctx context.Context, d *cluster.Description) (n int) {
 			})
 		}
 	}
-	l.many = l.many || n > 1
-	return n
+	return len(wanted)
 }
 
 // beginEverywhere requests the output of ended workers from every supervisor.
@@ -210,13 +187,6 @@ func (l *logs) read(ctx context.Context, slot cluster.WorkerSlot, known *memory,
 		request.Tail = remembered
 	}
 	var held []string // the first lines, until all of them have come
-	release := func() {
-		for _, text := range known.fresh(held) {
-			known.add(text)
-			l.send(ctx, slot, text, nil)
-		}
-		held, again = nil, false
-	}
 	if l.query.Task != nil {
 		request.Task = l.query.Task.String()
 	}
@@ -251,29 +221,30 @@ func (l *logs) read(ctx context.Context, slot cluster.WorkerSlot, known *memory,
 		if err := natscluster.ReplyError(m); err != nil {
 			return err
 		}
-		over := m.Header.Get(cluster.LogsAlive) == "" && len(m.Data) == 0
-		if again && (over || m.Header.Get(cluster.LogsAlive) != "") {
-			release()
-		}
-		switch {
-		case over:
-			return nil
-		case m.Header.Get(cluster.LogsAlive) != "":
+		if alive := m.Header.Get(cluster.LogsAlive) != ""; alive || len(m.Data) == 0 {
+			for _, text := range known.fresh(held) {
+				known.add(text)
+				l.send(ctx, slot, text, nil)
+			}
+			if held, again = nil, false; !alive {
+				return nil
+			}
 			continue
 		}
 		for text := range strings.SplitSeq(strings.TrimSuffix(string(m.Data), "\n"), "\n") {
-			switch {
-			case again:
+			if again {
 				held = append(held, text)
-				continue
-			case known != nil:
+			} else {
 				known.add(text)
+				l.send(ctx, slot, text, nil)
 			}
-			l.send(ctx, slot, text, nil)
 		}
 	}
 }
 
 func (l *logs) send(ctx context.Context, slot cluster.WorkerSlot, text string, err error) {
+	if err != nil {
+		err = fmt.Errorf("%s/%d: %w", slot.Supervisor, slot.Number, err)
+	}
 	_ = routine.Send(ctx, l.lines, line{LogLine{Supervisor: slot.Supervisor, Slot: slot.Number, Line: text}, err})
 }
