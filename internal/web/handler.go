@@ -59,7 +59,7 @@ func New(s Source) *Page { return NewOperable(s, nil, "") }
 func NewOperable(s Source, connect func() (*client.Client, error), key string) *Page {
 	h := &Page{connect: connect, key: key, watched: newWatched(s), mux: http.NewServeMux(), feeds: feeds{connect: connect, all: map[string]*feed{}}}
 	h.states.local, _ = s.(Local)
-	h.states.connect = connect
+	h.states.Dial = connect
 	own := template.FuncMap{"link": h.link, "operable": func() bool { return connect != nil }}
 	maps.Copy(own, funcs)
 	h.pages = template.Must(template.New("").Funcs(own).ParseFS(files, "templates/*.html"))
@@ -115,7 +115,7 @@ func (h *Page) ofTopology(page func(http.ResponseWriter, *http.Request, *moment)
 // Close ends what is read for the pages.
 func (h *Page) Close() {
 	h.feeds.close()
-	h.states.close()
+	h.states.Close()
 }
 
 // link returns the path of a page as a browser asks for it.

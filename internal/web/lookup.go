@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -34,16 +33,14 @@ const (
 
 // states reads the state of topologies as tuples are read: on a connection of its own, with the permissions of the user.
 type states struct {
-	local   Local
-	connect func() (*client.Client, error)
+	local Local
+	client.Lazy
 
-	mu     sync.Mutex
-	client *client.Client
-	of     map[string]inspect.Source
-	closed bool
+	mu sync.Mutex
+	of map[string]inspect.Source
 }
 
-func (s *states) readable() bool { return s.local != nil || s.connect != nil }
+func (s *states) readable() bool { return s.local != nil || s.Dial != nil }
 
 func (s *states) source(name string) (_ inspect.Source, err error) {
 	if s.local != nil {
@@ -52,33 +49,19 @@ func (s *states) source(name string) (_ inspect.Source, err error) {
 	if err := cluster.CheckName("topology", name, cluster.MaxName); err != nil {
 		return nil, &cluster.RequestError{Code: cluster.CodeBadRequest, Text: err.Error()}
 	}
+	c, err := s.Get()
+	if err != nil {
+		return nil, err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed {
-		return nil, errors.New("the page is closed")
-	}
-	if s.client == nil {
-		c, err := s.connect()
-		if err != nil {
-			return nil, err
-		}
-		s.client = c
-	}
 	if s.of[name] == nil {
 		if s.of == nil || len(s.of) >= mostStates {
 			s.of = map[string]inspect.Source{}
 		}
-		s.of[name] = s.client.State(name)
+		s.of[name] = c.State(name)
 	}
 	return s.of[name], nil
-}
-
-func (s *states) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed = true; s.client != nil {
-		s.client.Close()
-	}
 }
 
 // rows returns the first rows of a query, and whether there are more.

@@ -3,6 +3,7 @@ package daemon
 import (
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"go.uber.org/zap"
@@ -25,16 +26,21 @@ func AddConnection(t *settings.Table, c *natscluster.Connection) {
 // errTrust: with credentials the trusted signers must be named.
 var errTrust = errors.New(`--creds without --trust: name the file trust that "askback auth init" has made, which lists the signers whose programs may run`)
 
-// trust reads whose artefacts may run.
-func trust(c *natscluster.Connection, path string) (t artefact.Trust, err error) {
-	if path == "" {
-		if c.Creds != "" {
-			err = errTrust
-		}
-		return t, err
+// resolve reads the settings, and returns the logger and whose artefacts may run.
+func (h *common) resolve(c *natscluster.Connection, logs io.Writer) (log *zap.Logger, t artefact.Trust, err error) {
+	if err := h.table.Resolve(); err != nil {
+		return nil, t, err
 	}
-	t.Accounts, t.Revoked, err = auth.ReadTrust(path)
-	return t, err
+	if log, err = NewLogger(h.level, h.format, logs); err != nil {
+		return nil, t, err
+	}
+	warnOfEnd(log, c)
+	if h.trust != "" {
+		t.Accounts, t.Revoked, err = auth.ReadTrust(h.trust)
+	} else if c.Creds != "" {
+		err = errTrust
+	}
+	return log, t, err
 }
 
 // issuer reads the key that signs workers' permissions; nil in an open cluster.

@@ -15,17 +15,26 @@ import (
 	"github.com/askback/askback/internal/metrics/probe"
 )
 
-// health holds where /readyz and /metrics are answered.
-type health struct{ probe.Address }
+// common holds the settings that nimbus and supervisor have besides their Config.
+type common struct {
+	table         *settings.Table
+	probe.Address // where /readyz and /metrics are answered
+	trust         string
+	level, format string // of the log
+}
 
-func (h *health) addHealth(t *settings.Table) {
+// addReports adds the settings of how the program tells of itself.
+func (h *common) addReports(t *settings.Table) {
 	t.Add(&h.Listen, settings.Setting{Name: "http", Unit: "address, such as 127.0.0.1:8080", About: "where /metrics, /readyz, /livez and /healthz are answered, and by a nimbus without --creds the page for browsers; outside loopback it needs --http-cert and --http-key", Otherwise: "nowhere"})
 	t.Add(&h.Cert, settings.Setting{Name: "http-cert", Unit: "file", About: "the certificate of --http for TLS, in PEM; a renewed one counts at once"})
 	t.Add(&h.Key, settings.Setting{Name: "http-key", Unit: "file", About: "the key of --http-cert, in PEM"})
+	h.level = "info"
+	t.Add(&h.level, settings.Setting{Name: "log-level", Unit: "debug, info, warn or error", About: "how much is logged, to standard error"})
+	t.Add(&h.format, settings.Setting{Name: "log-format", Unit: "json or text", About: "how it is logged", Otherwise: "text on a terminal, else json"})
 }
 
 // serve answers requests while run runs, if there is an address.
-func (h *health) serve(ctx context.Context, answers probe.Handlers, run func(context.Context) error) error {
+func (h *common) serve(ctx context.Context, answers probe.Handlers, run func(context.Context) error) error {
 	if h.Listen != "" {
 		_, close, err := probe.Serve(h.Address, answers)
 		if err != nil {
@@ -54,10 +63,6 @@ func nimbusReady(n *nimbus.Nimbus) http.HandlerFunc {
 		}
 		probe.Answer(w, a.Ready, a)
 	}
-}
-
-func nimbusMetrics(n *nimbus.Nimbus) http.Handler {
-	return metrics.Handler(metrics.Nimbus(clusterOf(n)), nil)
 }
 
 // DevMetrics returns the metrics of a process that is nimbus and supervisor.

@@ -9,21 +9,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"golang.org/x/term"
-
-	"github.com/askback/askback/internal/cluster/settings"
 )
-
-// logging holds what is logged, and how.
-type logging struct{ level, format string }
-
-func (l *logging) add(t *settings.Table) {
-	l.level = "info"
-	t.Add(&l.level, settings.Setting{Name: "log-level", Unit: "debug, info, warn or error", About: "how much is logged, to standard error"})
-	t.Add(&l.format, settings.Setting{Name: "log-format", Unit: "json or text", About: "how it is logged", Otherwise: "text on a terminal, else json"})
-}
-
-// logger returns the logger.
-func (l *logging) logger(to io.Writer) (*zap.Logger, error) { return NewLogger(l.level, l.format, to) }
 
 // NewLogger returns a logger that writes each line at once. The format "" is the settings' default.
 func NewLogger(least, format string, to io.Writer) (*zap.Logger, error) {

@@ -17,17 +17,14 @@ import (
 // A nimbusProgram is nimbus with the settings of its command line.
 type nimbusProgram struct {
 	nimbus.Config
-	logging
-	health
-	trust, issuer, durability string
-	taskLog                   settings.Bytes
-	table                     *settings.Table
+	common
+	issuer string
 }
 
 func newNimbus() *nimbusProgram {
-	n := &nimbusProgram{table: settings.New("nimbus"), durability: string(natslog.Process)}
+	n := &nimbusProgram{common: common{table: settings.New("nimbus")}}
 	n.Detection, n.Lease, n.StopWait, n.LoginFor = cluster.Detection, 2*time.Second, 5*time.Second, 24*time.Hour
-	n.KeepPrograms = 24 * time.Hour
+	n.KeepPrograms, n.Durability = 24*time.Hour, natslog.Process
 	t := n.table
 	AddConnection(t, &n.Connection)
 	t.Add(&n.trust, settings.Setting{Name: "trust", Unit: "file", About: "the signers whose programs may run, from \"askback auth init\"; needed with --creds"})
@@ -39,13 +36,12 @@ func newNimbus() *nimbusProgram {
 	t.Add(&n.LoginFor, settings.Setting{Name: "login-for", About: "how long a worker's permissions hold before it must renew them"})
 	t.Add(&n.KeepPrograms, settings.Setting{Name: "keep-programs", About: "how long a program without a topology stays in the object store"})
 	t.Add(&n.Replicas, settings.Setting{Name: "replicas", About: "the number of NATS servers that keep each record", Otherwise: "3 where there are as many, else 1"})
-	t.Add(&n.durability, settings.Setting{Name: "durability", Unit: "process or power", About: "the promise of the NATS servers' settings: acknowledged writes survive crashes of processes, or (sync_interval: always) a power cut too"})
+	t.Add((*string)(&n.Durability), settings.Setting{Name: "durability", Unit: "process or power", About: "the promise of the NATS servers' settings: acknowledged writes survive crashes of processes, or (sync_interval: always) a power cut too"})
 	t.Add(&n.SyncInterval, settings.Setting{Name: "sync-interval", About: "the sync_interval of the NATS servers: a log keeps what is younger than three of them",
 		Otherwise: "that of the servers' configurations that \"askback auth init\" made with --issuer, else 2m, which is NATS's own"})
-	t.Add(&n.taskLog, settings.Setting{Name: "task-log-size", About: "the room of a topology's log in the servers' store, unless its submission asks for another",
+	t.Add((*settings.Bytes)(&n.TaskLogSize), settings.Setting{Name: "task-log-size", About: "the room of a topology's log in the servers' store, unless its submission asks for another",
 		Otherwise: "a quarter of what is free, from 16MiB to 4GiB"})
-	n.addHealth(t)
-	n.add(t)
+	n.addReports(t)
 	return n
 }
 
@@ -80,16 +76,7 @@ func (n *nimbusProgram) run(ctx context.Context, logs io.Writer) (err error) {
 
 // program makes the program of the settings. An error is one of these.
 func (n *nimbusProgram) program(logs io.Writer) (_ *nimbus.Nimbus, err error) {
-	if err := n.table.Resolve(); err != nil {
-		return nil, err
-	}
-	if n.Log, err = n.logger(logs); err != nil {
-		return nil, err
-	}
-	warnOfEnd(n.Log, &n.Connection)
-	n.TaskLogSize = int64(n.taskLog)
-	n.Durability = natslog.Durability(n.durability)
-	if n.Trust, err = trust(&n.Connection, n.trust); err != nil {
+	if n.Log, n.Trust, err = n.resolve(&n.Connection, logs); err != nil {
 		return nil, err
 	}
 	issuer, err := issuer(&n.Connection, n.issuer)

@@ -3,13 +3,13 @@ package daemon
 import (
 	"context"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
+	"github.com/askback/askback/internal/metrics"
 	"github.com/askback/askback/internal/metrics/probe"
 	"github.com/askback/askback/internal/web"
 )
@@ -17,59 +17,31 @@ import (
 // Answers returns how a nimbus answers over HTTP: its health, its metrics, and the page of an open cluster. A cluster with credentials
 // has no page here, which would show it to whoever is on this host. The caller calls close at the end.
 func Answers(n *nimbus.Nimbus, c natscluster.Connection) (h probe.Handlers, close func()) {
-	h = probe.Handlers{Ready: nimbusReady(n), Metrics: nimbusMetrics(n), Page: guarded}
+	h = probe.Handlers{Ready: nimbusReady(n), Metrics: metrics.Handler(metrics.Nimbus(clusterOf(n)), nil), Page: guarded}
 	if c.Creds != "" {
 		return h, func() {}
 	}
-	p := &page{connection: c}
-	pages := web.NewOperable(p, p.dial, "")
+	p := &page{client.Lazy{Dial: func() (*client.Client, error) {
+		return client.Dial(client.Options{Connection: c, Name: "askback page", Timeout: pageTimeout})
+	}}}
+	pages := web.NewOperable(p, p.Dial, "")
 	h.Page = pages
-	return h, func() { pages.Close(); p.close() }
+	return h, func() { pages.Close(); p.Close() }
 }
 
 var guarded = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 	http.Error(w, "This cluster needs credentials, and a page here would show it to whoever is on this host. Run \"askback ui\" with yours.", http.StatusForbidden)
 })
 
-// A page asks a cluster as any user does. It connects when somebody first looks, and again until that succeeds.
-type page struct {
-	connection natscluster.Connection
-
-	mu     sync.Mutex
-	client *client.Client
-}
+// A page asks a cluster as any user does, when somebody looks.
+type page struct{ client.Lazy }
 
 // pageTimeout is how long a page waits for nimbus.
 const pageTimeout = 3 * time.Second
 
-func (p *page) close() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.client != nil {
-		p.client.Close()
-	}
-}
-
-func (p *page) connected() (*client.Client, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.client != nil {
-		return p.client, nil
-	}
-	c, err := p.dial()
-	if err == nil {
-		p.client = c
-	}
-	return c, err
-}
-
-func (p *page) dial() (*client.Client, error) {
-	return client.Dial(client.Options{Connection: p.connection, Name: "askback page", Timeout: pageTimeout})
-}
-
 // answer sends a request when there is a connection.
 func answer[A any](p *page, ask func(*client.Client) (*A, error)) (*A, error) {
-	c, err := p.connected()
+	c, err := p.Get()
 	if err != nil {
 		return nil, err
 	}

@@ -22,19 +22,14 @@ const unset settings.Bytes = -1
 // A supervisorProgram is supervisor with the settings of its command line.
 type supervisorProgram struct {
 	supervisor.Config
-	logging
-	health
-	trust          string
-	cpu            int
-	memory, maxLog settings.Bytes
+	common
 	workerMemory   settings.Bytes
-	processes      int
-	table          *settings.Table
+	cpu, processes int
 }
 
 func newSupervisor() *supervisorProgram {
-	s := &supervisorProgram{table: settings.New("supervisor"), maxLog: 10 << 20}
-	s.Slots, s.Spares = runtime.NumCPU(), true
+	s := &supervisorProgram{common: common{table: settings.New("supervisor")}}
+	s.Slots, s.Spares, s.MaxLog = runtime.NumCPU(), true, 10<<20
 	s.StopWait, s.LogFiles, s.KeepLogs = 5*time.Second, 4, 24*time.Hour
 	s.workerMemory, s.processes = unset, supervisor.DefaultProcesses
 	t := s.table
@@ -44,7 +39,7 @@ func newSupervisor() *supervisorProgram {
 	t.Add(&s.Dir, settings.Setting{Name: "dir", Unit: "directory", About: "the place of programs, logins, logs and the workers' own directories", Otherwise: "/var/lib/askback as root, else ~/.local/share/askback"})
 	t.Add(&s.Slots, settings.Setting{Name: "slots", About: "how many workers run here at most", Otherwise: "one for each processor"})
 	t.Add(&s.cpu, settings.Setting{Name: "cpu", Unit: "percent of a core", About: "processor time that tasks here may ask for together", Otherwise: "no limit"})
-	t.Add(&s.memory, settings.Setting{Name: "memory", About: "memory that tasks here may ask for together", Otherwise: "no limit"})
+	t.Add((*settings.Bytes)(&s.Memory), settings.Setting{Name: "memory", About: "memory that tasks here may ask for together", Otherwise: "no limit"})
 	t.Add(&s.workerMemory, settings.Setting{Name: "worker-memory", About: "memory of a worker none of whose operators declares a demand; 0 is no limit", Otherwise: "nine tenths of the host's memory, or all of --memory, divided by the slots"})
 	t.Add(&s.processes, settings.Setting{Name: "worker-processes", About: "how many processes and threads a worker may have"})
 	t.Add(&s.Tags, settings.Setting{Name: "tags", About: "the properties of this host, for topologies that require them"})
@@ -55,11 +50,10 @@ func newSupervisor() *supervisorProgram {
 	t.Add(&s.RunAs, settings.Setting{Name: "run-as", Unit: "user", About: "the user that workers run as. A supervisor that is not root can name its own only, and must if it has credentials, which workers can then read", Otherwise: "askback-worker if there is one, else nobody"})
 	t.Add(&s.Cgroup, settings.Setting{Name: "cgroup", Unit: "directory, or none", About: "cgroup v2 directory below which each worker has its own", Otherwise: "the supervisor's own, or as a service of systemd that of askback-workers.service; rlimits where that cannot be used"})
 	t.Add(&s.SecretsKey, settings.Setting{Name: "secrets-key", Unit: "file", About: "the file secrets.seed from \"askback auth init\", which opens the secrets of topologies; without it, those that have any are not started here"})
-	t.Add(&s.maxLog, settings.Setting{Name: "max-log", About: "how long the file with a worker's output becomes before a new one is begun"})
+	t.Add((*settings.Bytes)(&s.MaxLog), settings.Setting{Name: "max-log", About: "how long the file with a worker's output becomes before a new one is begun"})
 	t.Add(&s.LogFiles, settings.Setting{Name: "log-files", About: "how many older files of a worker's output are kept"})
 	t.Add(&s.KeepLogs, settings.Setting{Name: "keep-logs", About: "how long the output of an ended worker is kept"})
-	s.addHealth(t)
-	s.add(t)
+	s.addReports(t)
 	return s
 }
 
@@ -92,25 +86,18 @@ func (s *supervisorProgram) run(ctx context.Context, logs io.Writer) (err error)
 
 // program makes the program of the settings. An error is one of these.
 func (s *supervisorProgram) program(logs io.Writer) (_ *supervisor.Supervisor, err error) {
-	if err := s.table.Resolve(); err != nil {
+	if s.Log, s.Trust, err = s.resolve(&s.Connection, logs); err != nil {
 		return nil, err
 	}
 	if s.Slots < 1 {
 		return nil, fmt.Errorf("%w: slots is %d: want 1 or more; a supervisor without slots runs no worker", settings.ErrValue, s.Slots)
-	}
-	if s.Log, err = s.logger(logs); err != nil {
-		return nil, err
-	}
-	warnOfEnd(s.Log, &s.Connection)
-	if s.Trust, err = trust(&s.Connection, s.trust); err != nil {
-		return nil, err
 	}
 	if s.Dir == "" {
 		if s.Dir, err = dataDir(); err != nil {
 			return nil, err
 		}
 	}
-	s.CPU, s.Memory, s.MaxLog, s.Processes = int64(s.cpu), int64(s.memory), int64(s.maxLog), int64(s.processes)
+	s.CPU, s.Processes = int64(s.cpu), int64(s.processes)
 	switch s.workerMemory {
 	case unset:
 	case 0:
