@@ -57,10 +57,6 @@ func writeTime(s *session, d *cluster.Description, now time.Time) error {
 		_ = s.say("%s has no event time yet: a step with AssignTime gives values their time, and its tasks must have begun", d.Record.Spec.Name)
 		return writeWindows(s, d)
 	}
-	late := map[string]cluster.LostTuples{}
-	for _, l := range d.Lost {
-		late[l.Operator] = l
-	}
 	var rows [][]string
 	for i := range operators {
 		o := &operators[i]
@@ -68,7 +64,7 @@ func writeTime(s *session, d *cluster.Description, now time.Time) error {
 		if o.Behind > 0 {
 			row[2] = span(o.Behind)
 		}
-		if l := late[o.Name]; l.Late > 0 {
+		if l := cluster.LostOf(d.Lost, o.Name); l.Late > 0 {
 			row[3] = fmt.Sprintf("%s, %s", numeral.Grouped(l.Late), lateText(l.Late, l.DroppedLate))
 		}
 		rows = append(rows, row)

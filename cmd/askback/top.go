@@ -191,11 +191,7 @@ func writeTop(w io.Writer, v *view.Top) error {
 	var rows [][]string
 	for i := range v.Operators {
 		o := &v.Operators[i]
-		uses := make([]activity.Use, len(o.Activity))
-		for i, a := range o.Activity {
-			uses[i] = activity.Use{Kind: a.Kind, Of: a.Of, Share: float64(a.Percent) / 100}
-		}
-		notes := []string{activity.Text(uses)}
+		notes := []string{activity.Text(view.Uses(o.Activity))}
 		if len(o.Problems) > 0 {
 			notes = []string{o.Problems[0].Text, notes[0]}
 		}

@@ -1,6 +1,10 @@
 package cluster
 
-import "github.com/askback/askback/internal/status"
+import (
+	"slices"
+
+	"github.com/askback/askback/internal/status"
+)
 
 // LostTuples counts the tuples that an operator could not process and whose loss its program declares, and those that came late.
 type LostTuples struct {
@@ -33,4 +37,12 @@ func SumLost(all []LostTuples) (sum LostTuples) {
 		sum.Add(l)
 	}
 	return sum
+}
+
+// LostOf returns the counts of one operator.
+func LostOf(all []LostTuples, operator string) LostTuples {
+	if i := slices.IndexFunc(all, func(l LostTuples) bool { return l.Operator == operator }); i >= 0 {
+		return all[i]
+	}
+	return LostTuples{Operator: operator}
 }

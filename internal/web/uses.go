@@ -13,10 +13,7 @@ type use struct {
 
 // usesOf returns the bar of activities, of a width, and its text. Work comes first and idleness last.
 func usesOf(all []view.Activity, width float64) (bar []use, text string) {
-	uses, x := make([]activity.Use, 0, len(all)), 0.0
-	for i := range all {
-		uses = append(uses, activity.Use{Kind: all[i].Kind, Of: all[i].Of, Share: float64(all[i].Percent) / 100})
-	}
+	uses, x := view.Uses(all), 0.0
 	add := func(kind activity.Kind) {
 		for i := range uses {
 			if w := width * uses[i].Share; uses[i].Kind == kind && w > 0 {

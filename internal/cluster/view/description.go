@@ -48,7 +48,7 @@ type Worker struct {
 
 // OfDescription returns the view of a description.
 func OfDescription(d *cluster.Description) *Description {
-	v := &Description{TaskLog: ofLog(d.Log), Topology: *ofRecord(&d.Record, d.Lost, true), Workers: []Worker{}, Tasks: []Task{}, Problems: problems(d.Problems), NimbusBuild: Build(d.Build)}
+	v := &Description{TaskLog: ofLog(d.Log), Topology: *ofRecord(&d.Record, d.Lost, true), Workers: []Worker{}, Tasks: []Task{}, Problems: each(d.Problems, ofProblem), NimbusBuild: Build(d.Build)}
 	v.Standbys = Standbys(d)
 	tasks := map[msgid.Alias]Task{}
 	for i := range d.Workers {

@@ -66,23 +66,14 @@ type Recovery struct {
 
 // OfEvents returns the view of the events of a topology; "" is the cluster.
 func OfEvents(topology string, r *cluster.ExplainReply) *Events {
-	v := &Events{Topology: topology, Losses: losses(r.Lost), Failure: ofFailure(r.Failure), Events: []Event{}}
+	v := &Events{Topology: topology, Losses: each(r.Lost, ofLoss), Failure: ofFailure(r.Failure), Events: each(r.Events, OfEvent)}
 	sum := cluster.SumLost(r.Lost)
 	v.DeadTuples, v.DroppedTuples, v.LateTuples, v.DroppedLateTuples = sum.Dead, sum.Dropped, sum.Late, sum.DroppedLate
-	for i := range r.Events {
-		v.Events = append(v.Events, *OfEvent(&r.Events[i]))
-	}
 	return v
 }
 
-func losses(all []cluster.LostTuples) []OperatorLoss {
-	v := make([]OperatorLoss, 0, len(all))
-	for _, l := range all {
-		v = append(v, OperatorLoss{
-			Operator: l.Operator, DeadTuples: l.Dead, DroppedTuples: l.Dropped, LateTuples: l.Late, DroppedLateTuples: l.DroppedLate,
-		})
-	}
-	return v
+func ofLoss(l *cluster.LostTuples) *OperatorLoss {
+	return &OperatorLoss{Operator: l.Operator, DeadTuples: l.Dead, DroppedTuples: l.Dropped, LateTuples: l.Late, DroppedLateTuples: l.DroppedLate}
 }
 
 // OfEvent returns the view of one event.

@@ -65,22 +65,17 @@ func OfResult(h *cluster.HandoverResult) *Handover {
 
 // OfChanges returns the view of a move that is only planned.
 func OfChanges(all savepoint.Changes) *Move {
-	v := &Move{Changes: []Change{}}
-	for _, c := range all {
-		v.Changes = append(v.Changes, Change{Step: c.Step, Action: string(c.Action), Detail: c.Detail})
-	}
-	return v
+	return &Move{Changes: each(all, func(c *savepoint.Change) *Change {
+		return &Change{Step: c.Step, Action: string(c.Action), Detail: c.Detail}
+	})}
 }
 
 // OfSavepoint returns the view of a file of so many bytes.
 func OfSavepoint(file savepoint.File, size int64, m *savepoint.Manifest) *Savepoint {
 	v := &Savepoint{File: string(file), SizeBytes: size, ID: m.ID, Topology: m.Topology, CreatedAt: m.Created.UTC(), Steps: []SavedStep{}}
 	for _, s := range m.Steps {
-		step := SavedStep{Name: s.Name, Role: string(s.Role), Tasks: s.Tasks, Tables: []string{}, Entries: s.Entries, SizeBytes: s.Bytes}
-		for _, t := range s.Tables {
-			step.Tables = append(step.Tables, t.Name)
-		}
-		v.Steps = append(v.Steps, step)
+		tables := each(s.Tables, func(t *savepoint.Table) *string { return &t.Name })
+		v.Steps = append(v.Steps, SavedStep{Name: s.Name, Role: string(s.Role), Tasks: s.Tasks, Tables: tables, Entries: s.Entries, SizeBytes: s.Bytes})
 	}
 	return v
 }

@@ -86,7 +86,7 @@ func OfList(l *cluster.ListReply) *List {
 		t := &l.Topologies[i]
 		s := Summary{
 			Name: t.Name, Instance: t.Instance, Status: t.Status, Reason: t.Reason, SubmittedAt: t.Submitted, Workers: t.Workers, Tasks: t.Tasks,
-			HealthyTasks: t.Healthy, Problems: problems(t.Problems), Losses: losses(t.Lost), Shortage: t.Shortage, Failure: ofFailure(t.Failure),
+			HealthyTasks: t.Healthy, Problems: each(t.Problems, ofProblem), Losses: each(t.Lost, ofLoss), Shortage: t.Shortage, Failure: ofFailure(t.Failure),
 		}
 		sum := cluster.SumLost(t.Lost)
 		s.DeadTuples, s.DroppedTuples, s.LateTuples, s.DroppedLateTuples = sum.Dead, sum.Dropped, sum.Late, sum.DroppedLate

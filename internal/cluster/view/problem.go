@@ -28,12 +28,13 @@ type Failure struct {
 	Cause     string      `json:"cause"`
 }
 
-func problems(all []health.Problem) []Problem {
-	v := make([]Problem, 0, len(all))
+// each returns the views of all. It is never nil: an empty list is not null in JSON.
+func each[T, V any](all []T, view func(*T) *V) []V {
+	views := make([]V, len(all))
 	for i := range all {
-		v = append(v, *ofProblem(&all[i]))
+		views[i] = *view(&all[i])
 	}
-	return v
+	return views
 }
 
 func ofProblem(p *health.Problem) *Problem {

@@ -23,13 +23,8 @@ type StoredProgram struct {
 
 // OfPrograms returns the view of programs.
 func OfPrograms(r *cluster.ProgramsReply) *Programs {
-	v := &Programs{Programs: []StoredProgram{}}
-	for _, p := range r.Programs {
-		s := StoredProgram{SHA256: p.SHA256, SizeBytes: p.Size, UploadedAt: p.Uploaded, UploadedBy: p.By, Topologies: p.Topologies, Removed: p.Removed}
-		if s.Topologies == nil {
-			s.Topologies = []string{}
-		}
-		v.Programs = append(v.Programs, s)
-	}
-	return v
+	return &Programs{each(r.Programs, func(p *cluster.Program) *StoredProgram {
+		users := append([]string{}, p.Topologies...)
+		return &StoredProgram{SHA256: p.SHA256, SizeBytes: p.Size, UploadedAt: p.Uploaded, UploadedBy: p.By, Topologies: users, Removed: p.Removed}
+	})}
 }

@@ -125,11 +125,8 @@ func OfEventTime(d *cluster.Description, now time.Time) *EventTime {
 		its := OperatorTime{
 			Operator: o.Name, EventTimeAt: o.Now.Time(), Ended: o.Now == eventtime.End, BehindSeconds: o.Behind.Seconds(), Text: o.Sentence(now),
 		}
-		for _, l := range d.Lost {
-			if l.Operator == o.Name {
-				its.LateTuples, its.DroppedLateTuples = l.Late, l.DroppedLate
-			}
-		}
+		lost := cluster.LostOf(d.Lost, o.Name)
+		its.LateTuples, its.DroppedLateTuples = lost.Late, lost.DroppedLate
 		its.OpenWindows = OpenWindows(d)[o.Name]
 		v.Operators = append(v.Operators, its)
 		for _, s := range o.Tasks {

@@ -61,7 +61,7 @@ func OfTop(before, now map[string]*cluster.Description, apart time.Duration) *To
 					}
 				}
 			}
-			for _, p := range problems(d.Problems) {
+			for _, p := range each(d.Problems, ofProblem) {
 				if p.Task != nil && p.Task.Operator == o.Name {
 					l.Problems = append(l.Problems, p)
 				}
@@ -131,9 +131,14 @@ func Activities(workers []cluster.WorkerStatus) map[string][]activity.Use {
 }
 
 func ofActivity(uses []activity.Use) []Activity {
-	v := make([]Activity, 0, len(uses))
-	for _, u := range uses {
-		v = append(v, Activity{Kind: u.Kind, Of: u.Of, Seconds: u.Time.Seconds(), Percent: int(math.Round(100 * u.Share))})
-	}
-	return v
+	return each(uses, func(u *activity.Use) *Activity {
+		return &Activity{Kind: u.Kind, Of: u.Of, Seconds: u.Time.Seconds(), Percent: int(math.Round(100 * u.Share))}
+	})
+}
+
+// Uses returns the shares of activities, as they are rounded.
+func Uses(all []Activity) []activity.Use {
+	return each(all, func(a *Activity) *activity.Use {
+		return &activity.Use{Kind: a.Kind, Of: a.Of, Share: float64(a.Percent) / 100}
+	})
 }

@@ -140,10 +140,7 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 		Name: r.Spec.Name, Instance: r.Instance, Status: r.Status, StatusChangedAt: r.Since, Reason: r.Reason, Failure: ofFailure(r.Failure),
 		SubmittedAt: r.Submitted, SubmittedBy: r.By, KillAt: r.KillAt, Plan: PlanID(r.Plan()), Strategy: r.Spec.Strategy, Durability: r.Durability,
 		Program: Program{SHA256: r.Artefact.SHA256, SizeBytes: r.Artefact.Size, Args: r.Args, Secrets: r.Sealed.List()},
-		Workers: r.Workers, Tags: r.Tags, Shortage: r.Shortage, Operators: []Operator{}, Edges: []Edge{}, Placement: []Placement{},
-	}
-	for i := range r.Spec.Operators {
-		v.Operators = append(v.Operators, ofOperator(&r.Spec.Operators[i]))
+		Workers: r.Workers, Tags: r.Tags, Shortage: r.Shortage, Operators: each(r.Spec.Operators, ofOperator), Edges: []Edge{}, Placement: []Placement{},
 	}
 	if known {
 		v.count(lost)
@@ -158,9 +155,7 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 		v.Edges = append(v.Edges, Edge{From: e.From, Stream: e.Stream, To: e.To, Grouping: e.Grouping, Routing: e.Routing, EndsOrder: e.EndsOrder})
 	}
 	v.Warnings = r.Spec.Warnings
-	if last := r.Last; last != nil {
-		v.LastRequest = &Request{Verb: last.Verb, By: last.By, At: last.At}
-	}
+	v.LastRequest = (*Request)(r.Last)
 	for _, p := range r.Placement {
 		v.Placement = append(v.Placement, Placement{Supervisor: p.Supervisor, Slot: p.Slot, Tasks: p.Tasks, Standbys: p.Standbys, Incoming: p.Incoming})
 	}
@@ -198,12 +193,8 @@ func (v *Topology) count(lost []cluster.LostTuples) {
 	all := cluster.SumLost(lost)
 	v.DeadTuples, v.DroppedTuples, v.LateTuples, v.DroppedLateTuples = &all.Dead, &all.Dropped, &all.Late, &all.DroppedLate
 	for i := range v.Operators {
-		o, its := &v.Operators[i], cluster.LostTuples{}
-		for _, l := range lost {
-			if l.Operator == o.Name {
-				its = l
-			}
-		}
+		o := &v.Operators[i]
+		its := cluster.LostOf(lost, o.Name)
 		o.DeadTuples, o.DroppedTuples, o.LateTuples, o.DroppedLateTuples = &its.Dead, &its.Dropped, &its.Late, &its.DroppedLate
 	}
 }
@@ -217,8 +208,8 @@ func (v *Topology) operator(name string) *Operator {
 	return &v.Operators[i]
 }
 
-func ofOperator(o *cluster.Operator) Operator {
-	v := Operator{Name: o.Name, Kind: "bolt", Tasks: o.Parallel, CPUPercent: o.CPU, MemoryBytes: o.Memory}
+func ofOperator(o *cluster.Operator) *Operator {
+	v := &Operator{Name: o.Name, Kind: "bolt", Tasks: o.Parallel, CPUPercent: o.CPU, MemoryBytes: o.Memory}
 	switch {
 	case o.System:
 		v.Kind = "system"

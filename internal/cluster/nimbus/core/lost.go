@@ -1,8 +1,6 @@
 package core
 
 import (
-	"slices"
-
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/status"
 )
@@ -35,7 +33,7 @@ func (t *topology) lostTuples() (all []cluster.LostTuples) {
 		return t.record.LostTuples
 	}
 	for _, o := range t.record.Spec.Operators {
-		sum := t.lostBefore(o.Name)
+		sum := cluster.LostOf(t.record.LostTuples, o.Name) // which its present tasks do not include
 		for alias, l := range t.lost {
 			if alias.Operator == o.Name {
 				sum.Add(cluster.LostBy(l))
@@ -53,21 +51,12 @@ func (t *topology) lostTuples() (all []cluster.LostTuples) {
 	return all
 }
 
-// lostBefore returns the counts of an operator that its present tasks do not include.
-func (t *topology) lostBefore(operator string) cluster.LostTuples {
-	i := slices.IndexFunc(t.record.LostTuples, func(l cluster.LostTuples) bool { return l.Operator == operator })
-	if i < 0 {
-		return cluster.LostTuples{Operator: operator}
-	}
-	return t.record.LostTuples[i]
-}
-
 // lostBeforeRescale returns the counts that the tasks of another instance will not include: those of operators whose
 // tasks begin empty, and older ones.
 func (t *topology) lostBeforeRescale(to *cluster.Spec) (all []cluster.LostTuples) {
 	for _, l := range t.lostTuples() {
 		if o := t.record.Spec.Operator(l.Operator); o != nil && o.Parallel == to.Operator(l.Operator).Parallel {
-			l = t.lostBefore(l.Operator)
+			l = cluster.LostOf(t.record.LostTuples, l.Operator)
 		}
 		if !l.None() {
 			all = append(all, l)
