@@ -52,10 +52,7 @@ one may fail.`,
 				return err
 			}
 			s := &session{json: json, out: cmd.OutOrStdout()}
-			return s.print(summaryJSON(made), func() error {
-				_, err := fmt.Fprint(s.out, made)
-				return err
-			})
+			return s.print(made, func() { _, s.failed = fmt.Fprint(s.out, made) })
 		},
 	}
 	flags := cmd.Flags()
@@ -72,24 +69,6 @@ one may fail.`,
 	flags.StringVar(&o.StoreDir, "store", "", `directory in which servers keep their streams (default: "store" in --installed)`)
 	flags.BoolVar(&json, "json", false, "print JSON")
 	return cmd
-}
-
-// summaryJSON is the list of files made, for programs.
-func summaryJSON(s *auth.Summary) any {
-	type file struct {
-		Path    string `json:"path"`
-		What    string `json:"what"`
-		Offline bool   `json:"offline"`
-	}
-	made := struct {
-		Dir     string `json:"dir"`
-		Servers string `json:"servers"`
-		Files   []file `json:"files"`
-	}{Dir: s.Dir, Servers: s.Servers}
-	for _, f := range s.Files {
-		made.Files = append(made.Files, file{f.Path, f.What, f.Offline})
-	}
-	return made
 }
 
 func authAddCommand() *cobra.Command {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -79,22 +80,49 @@ type session struct {
 	timeout  time.Duration
 	json     bool
 	out, err io.Writer
+	failed   error // the first of say and table
 }
 
 // print prints an answer as JSON, or in words.
-func (s *session) print(answer any, words func() error) error {
+func (s *session) print(answer any, words func()) error {
 	if !s.json {
-		return words()
+		words()
+		return s.failed
 	}
-	e := json.NewEncoder(s.out)
+	e := jsonLines(s.out)
 	e.SetIndent("", "  ")
-	e.SetEscapeHTML(false)
 	return e.Encode(answer)
 }
 
-func (s *session) say(format string, args ...any) error {
+// jsonLines returns an encoder that leaves the > of channels as it is.
+func jsonLines(w io.Writer) *json.Encoder {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	return e
+}
+
+func (s *session) say(format string, args ...any) {
 	_, err := fmt.Fprintln(s.out, printable(fmt.Sprintf(format, args...)))
-	return err
+	s.failed = cmp.Or(s.failed, err)
+}
+
+// mention is say for a text, unless that is empty.
+func (s *session) mention(format, text string) {
+	if text != "" {
+		s.say(format, text)
+	}
+}
+
+func (s *session) table(head []string, rows [][]string) {
+	s.failed = cmp.Or(s.failed, writeTable(s.out, head, rows))
+}
+
+// section prints a table after an empty line, unless it has no rows.
+func (s *session) section(head []string, rows [][]string) {
+	if len(rows) > 0 {
+		s.say("")
+		s.table(head, rows)
+	}
 }
 
 // remedy adds to an error of a client the remedy of its user.

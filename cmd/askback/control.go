@@ -15,6 +15,14 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
+// changed prints the record that a request has led to, unless that has failed.
+func (s *session) changed(r *cluster.Record, err error, words func()) error {
+	if err != nil {
+		return err
+	}
+	return s.print(view.OfRecord(r), words)
+}
+
 func killCommand() *cobra.Command {
 	var wait time.Duration
 	o := &oneTopology{
@@ -35,18 +43,15 @@ can be processed. Killed twice, the earlier moment counts.`,
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
 		r, err := s.Kill(ctx, args[0], wait)
-		if err != nil {
-			return err
-		}
-		return s.print(view.OfRecord(r), func() error {
-			if r.Reason != "" {
-				return s.say("%s: %s", args[0], r.Reason)
+		return s.changed(r, err, func() {
+			switch left := time.Until(r.KillAt); {
+			case r.Reason != "":
+				s.say("%s: %s", args[0], r.Reason)
+			case r.KillAt.IsZero() || left < 100*time.Millisecond:
+				s.say("%s ends now", args[0])
+			default:
+				s.say("%s emits nothing more, and ends in %s; --wait 0s ends it now", args[0], span(left.Round(time.Second)))
 			}
-			left := time.Until(r.KillAt)
-			if r.KillAt.IsZero() || left < 100*time.Millisecond {
-				return s.say("%s ends now", args[0])
-			}
-			return s.say("%s emits nothing more, and ends in %s; --wait 0s ends it now", args[0], span(left.Round(time.Second)))
 		})
 	}
 	return o.command()
@@ -68,10 +73,7 @@ func nameCommand(use string, request func(*client.Client, context.Context, strin
 	o := &oneTopology{use: use + " NAME", short: short, long: long}
 	o.run = func(ctx context.Context, s *session, args []string) error {
 		r, err := request(s.Client, ctx, args[0])
-		if err != nil {
-			return err
-		}
-		return s.print(view.OfRecord(r), func() error { return s.say("%s is %s", args[0], r.Status) })
+		return s.changed(r, err, func() { s.say("%s is %s", args[0], r.Status) })
 	}
 	return o.command()
 }
@@ -91,10 +93,7 @@ task restarts. "askback explain" shows how that went.`,
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
 		r, err := s.Restart(ctx, args[0], task)
-		if err != nil {
-			return err
-		}
-		return s.print(view.OfRecord(r), func() error { return s.say("%v restarts; \"askback explain %s\" shows how", task, args[0]) })
+		return s.changed(r, err, func() { s.say("%v restarts; \"askback explain %s\" shows how", task, args[0]) })
 	}
 	return o.command()
 }
@@ -117,10 +116,7 @@ whose log is full go on then. A SIZE below what the log holds removes nothing: t
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
 		r, err := s.SetTaskLog(ctx, args[0], int64(bytes))
-		if err != nil {
-			return err
-		}
-		return s.print(view.OfRecord(r), func() error { return s.say("the log of %s has room for %s", args[0], size(int64(bytes))) })
+		return s.changed(r, err, func() { s.say("the log of %s has room for %s", args[0], size(int64(bytes))) })
 	}
 	return o.command()
 }
@@ -147,11 +143,8 @@ func levelCommand() *cobra.Command {
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
 		r, err := s.SetLogLevel(ctx, args[0], args[1], length)
-		if err != nil {
-			return err
-		}
-		return s.print(view.OfRecord(r), func() error {
-			return s.say("%s logs at level %s for %s", args[0], r.Level.Name, span(length))
+		return s.changed(r, err, func() {
+			s.say("%s logs at level %s for %s", args[0], r.Level.Name, span(length))
 		})
 	}
 	return o.command()
@@ -174,7 +167,7 @@ takes it off the list. One that lives joins again by itself.`,
 				if err != nil {
 					return err
 				}
-				return s.print(view.OfHost(h), func() error { return s.say("supervisor %s is forgotten", args[0]) })
+				return s.print(view.OfHost(h), func() { s.say("supervisor %s is forgotten", args[0]) })
 			})
 		},
 	}

@@ -45,7 +45,7 @@ use "askback rebalance".`,
 				if err != nil {
 					return err
 				}
-				return s.print((*view.HostDrain)(left), func() error { return s.say("%s", leftText(left)) })
+				return s.print((*view.HostDrain)(left), func() { s.say("%s", leftText(left)) })
 			})
 		},
 	}

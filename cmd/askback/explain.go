@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -45,13 +43,11 @@ Without a name it shows the events of the cluster: supervisors that came and wen
 		if len(args) > 0 {
 			name, of = args[0], args[0]
 		}
-		t := timeline{out: s.out}
+		t := timeline{session: s}
 		if follow {
 			return s.FollowEvents(ctx, name, limit, func(e *cluster.Event) error {
 				if s.json {
-					line := json.NewEncoder(s.out)
-					line.SetEscapeHTML(false)
-					return line.Encode(view.OfEvent(e))
+					return jsonLines(s.out).Encode(view.OfEvent(e))
 				}
 				t.write(e)
 				return nil
@@ -61,17 +57,16 @@ Without a name it shows the events of the cluster: supervisors that came and wen
 		if err != nil {
 			return err
 		}
-		return s.print(view.OfEvents(name, reply), func() error {
+		return s.print(view.OfEvents(name, reply), func() {
 			if len(reply.Events) == 0 {
-				return s.say("no event of %s is known", of)
+				s.say("no event of %s is known", of)
 			}
 			for i := range reply.Events {
 				t.write(&reply.Events[i])
 			}
-			if name == "" {
-				return nil
+			if name != "" && len(reply.Events) > 0 {
+				t.sum(reply)
 			}
-			return t.sum(reply)
 		})
 	}
 	return o.command()
@@ -79,7 +74,7 @@ Without a name it shows the events of the cluster: supervisors that came and wen
 
 // A timeline prints events for people.
 type timeline struct {
-	out io.Writer
+	*session
 	day string
 
 	recoveries                  int
@@ -149,18 +144,16 @@ func (t *timeline) recovery(r *cluster.Recovery) {
 }
 
 // sum ends the timeline with the recoveries, the lost tuples and the failure.
-func (t *timeline) sum(r *cluster.ExplainReply) error {
+func (t *timeline) sum(r *cluster.ExplainReply) {
 	fmt.Fprintln(t.out)
 	if f := r.Failure; f != nil {
 		fmt.Fprintln(t.out, "failed for good:")
 		writeFailure(t.out, "  ", f)
 	}
-	if lost := lostText(r.Lost); lost != "" {
-		fmt.Fprintln(t.out, printable(lost))
-	}
+	t.mention("%s", lostText(r.Lost))
 	if t.recoveries == 0 {
-		_, err := fmt.Fprintln(t.out, "no recovery")
-		return err
+		t.say("no recovery")
+		return
 	}
 	times := "once"
 	if t.recoveries > 1 {
@@ -173,9 +166,8 @@ func (t *timeline) sum(r *cluster.ExplainReply) error {
 			processed = "at least " + numeral.Grouped(t.processed)
 		}
 	}
-	_, err := fmt.Fprintf(t.out, "recovered %s, at most in %s · missed %s, replayed %s, reprocessed %s\n",
+	t.say("recovered %s, at most in %s · missed %s, replayed %s, reprocessed %s",
 		times, ms(t.slowest), numeral.Grouped(t.missed), numeral.Grouped(t.replayed), processed)
-	return err
 }
 
 // reprocessed writes how many tuples a recovery has consumed again.

@@ -28,24 +28,23 @@ Keys are data, so this needs the role operate, as tap does.`,
 			return err
 		}
 		v := view.OfKeys(args[1], tasks)
-		return s.print(v, func() error { return s.printKeys(v) })
+		return s.print(v, func() { s.printKeys(v) })
 	}
 	return o.command()
 }
 
-func (s *session) printKeys(v *view.Keys) error {
+func (s *session) printKeys(v *view.Keys) {
 	switch {
 	case v.Sampled == 0:
-		return s.say("no tuples have come to %s by key yet", v.Operator)
+		s.say("no tuples have come to %s by key yet", v.Operator)
 	case len(v.Keys) == 0:
-		return s.say("no key stands out among %s tuples that were looked at: each has less than 1 %% of its task's", numeral.Grouped(v.Sampled))
+		s.say("no key stands out among %s tuples that were looked at: each has less than 1 %% of its task's", numeral.Grouped(v.Sampled))
+	default:
+		var rows [][]string
+		for _, k := range v.Keys {
+			rows = append(rows, []string{fmt.Sprintf("%.1f %%", k.OperatorPercent), fmt.Sprintf("%.1f %%", k.TaskPercent), k.Task.String(), k.Key})
+		}
+		s.table([]string{"OF ALL", "OF ITS TASK", "TASK", "KEY"}, rows)
+		s.say("estimated from %s tuples", numeral.Grouped(v.Sampled))
 	}
-	var rows [][]string
-	for _, k := range v.Keys {
-		rows = append(rows, []string{fmt.Sprintf("%.1f %%", k.OperatorPercent), fmt.Sprintf("%.1f %%", k.TaskPercent), k.Task.String(), k.Key})
-	}
-	if err := writeTable(s.out, []string{"OF ALL", "OF ITS TASK", "TASK", "KEY"}, rows); err != nil {
-		return err
-	}
-	return s.say("estimated from %s tuples", numeral.Grouped(v.Sampled))
 }

@@ -32,7 +32,7 @@ dropped as the program declares), how many came after their window was closed (l
 				if err != nil {
 					return err
 				}
-				return s.print(view.OfList(list), func() error { return writeList(s, list) })
+				return s.print(view.OfList(list), func() { writeList(s, list) })
 			})
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -41,16 +41,10 @@ dropped as the program declares), how many came after their window was closed (l
 	return cmd
 }
 
-func writeList(s *session, list *cluster.ListReply) error {
+func writeList(s *session, list *cluster.ListReply) {
 	var rows [][]string
 	for _, t := range list.Topologies {
-		var notes []string
-		if t.Reason != "" {
-			notes = append(notes, t.Reason)
-		}
-		if lost := lostText(t.Lost); lost != "" {
-			notes = append(notes, lost)
-		}
+		notes := []string{t.Reason, lostText(t.Lost)}
 		if t.Shortage != "" {
 			notes = append(notes, "short: "+t.Shortage)
 		}
@@ -60,9 +54,7 @@ func writeList(s *session, list *cluster.ListReply) error {
 		if t.Log.Full() {
 			notes = append(notes, logText(t.Log))
 		}
-		if text := problemText(t.Problems); text != "" {
-			notes = append(notes, text)
-		}
+		notes = slices.DeleteFunc(append(notes, problemText(t.Problems)), func(note string) bool { return note == "" })
 		well := fmt.Sprintf("%d of %d", t.Healthy, t.Tasks)
 		if t.Status == cluster.Completed {
 			well = "all done"
@@ -72,8 +64,8 @@ func writeList(s *session, list *cluster.ListReply) error {
 	}
 	if len(rows) == 0 {
 		fmt.Fprintln(s.out, "no topology runs; \"askback submit\" submits one")
-	} else if err := writeTable(s.out, []string{"TOPOLOGY", "STATUS", "WORKERS", "TASKS WELL", "DEAD", "DROPPED", "LATE", "SUBMITTED", ""}, rows); err != nil {
-		return err
+	} else {
+		s.table([]string{"TOPOLOGY", "STATUS", "WORKERS", "TASKS WELL", "DEAD", "DROPPED", "LATE", "SUBMITTED", ""}, rows)
 	}
 	rows = nil
 	for _, h := range list.Hosts {
@@ -87,16 +79,14 @@ func writeList(s *session, list *cluster.ListReply) error {
 	fmt.Fprintln(s.out)
 	if len(rows) == 0 {
 		fmt.Fprintln(s.out, "no supervisor has joined, so nothing can run; start one (see \"supervisor --help\")")
-	} else if err := writeTable(s.out, []string{"SUPERVISOR", "STATE", "SLOTS USED", "MEMORY", "HEARD", "TAGS", ""}, rows); err != nil {
-		return err
+	} else {
+		s.table([]string{"SUPERVISOR", "STATE", "SLOTS USED", "MEMORY", "HEARD", "TAGS", ""}, rows)
 	}
 	fmt.Fprintln(s.out)
 	for _, text := range append(list.Store.Behind, list.Store.Full) {
-		if text != "" {
-			_ = s.say("%s", text)
-		}
+		s.mention("%s", text)
 	}
-	return s.say("nimbus %s leads, epoch %d · %v", list.Leader, list.Epoch, list.Build)
+	s.say("nimbus %s leads, epoch %d · %v", list.Leader, list.Epoch, list.Build)
 }
 
 // otherBuild says that a program contains another Askback than nimbus; "" if it does not, or does not know.
@@ -145,36 +135,30 @@ and shows how far one has come that is under way.`,
 		if err != nil {
 			return err
 		}
-		return s.print(view.OfDescription(d), func() error { return writeDescription(s, d) })
+		return s.print(view.OfDescription(d), func() { writeDescription(s, d) })
 	}
 	return o.command()
 }
 
-func writeDescription(s *session, d *cluster.Description) error {
+func writeDescription(s *session, d *cluster.Description) {
 	r := &d.Record
 	what := fmt.Sprintf("%s is %s since %s", r.Instance, r.Status, r.Since.Local().Format("2006-01-02 15:04:05"))
 	if r.Reason != "" {
 		what += ": " + r.Reason
 	}
-	_ = s.say("%s", what)
-	_ = s.say("%s with strategy %s · durability %s · plan %s · program %.12s (%s)",
+	s.say("%s", what)
+	s.say("%s with strategy %s · durability %s · plan %s · program %.12s (%s)",
 		numeral.Plural(len(r.Spec.Tasks()), "task"), r.Spec.Strategy, r.Durability, view.PlanID(r.Plan()), r.Artefact.SHA256, size(r.Artefact.Size))
-	if text := view.DrainText(r); text != "" {
-		_ = s.say("%s", text)
-	}
+	s.mention("%s", view.DrainText(r))
 	if text := view.HandoverText(r); text != "" {
-		_ = s.say("%s · for %s", text, span(time.Since(r.Handover.Since)))
+		s.say("%s · for %s", text, span(time.Since(r.Handover.Since)))
 	}
 	writeFailure(s.out, "", r.Failure)
-	if lost := lostText(d.Lost); lost != "" {
-		_ = s.say("%s", lost)
-	}
-	if r.Shortage != "" {
-		_ = s.say("short: %s", r.Shortage)
-	}
+	s.mention("%s", lostText(d.Lost))
+	s.mention("short: %s", r.Shortage)
 	view.WriteWarnings(s.out, r)
 	if r.Move != "" {
-		_ = s.say("%s: tasks move when their standbys have caught up", r.Move)
+		s.say("%s: tasks move when their standbys have caught up", r.Move)
 	}
 	for _, p := range d.Problems {
 		label := "problem"
@@ -182,32 +166,29 @@ func writeDescription(s *session, d *cluster.Description) error {
 			label = "warning"
 		}
 		if p.Since.IsZero() { // of an older nimbus
-			_ = s.say("%s: %s", label, p.Text)
+			s.say("%s: %s", label, p.Text)
 			continue
 		}
-		_ = s.say("%s: %s · for %s", label, p.Text, span(time.Since(p.Since)))
+		s.say("%s: %s · for %s", label, p.Text, span(time.Since(p.Since)))
 	}
-	if r.By != "" {
-		_ = s.say("submitted by %s", r.By)
-	}
+	s.mention("submitted by %s", r.By)
 	if r.Last != nil {
-		_ = s.say("last request: %s by %s, %s", r.Last.Verb, r.Last.By, ago(r.Last.At))
+		s.say("last request: %s by %s, %s", r.Last.Verb, r.Last.By, ago(r.Last.At))
 	}
 	if d.Log != (cluster.LogUse{}) {
-		_ = s.say("%s", logText(d.Log))
+		s.say("%s", logText(d.Log))
 	}
 	for _, b := range programBuilds(d) {
 		text := "program built with Askback " + b.String()
 		if b.Differs(d.Build) {
 			text += "; nimbus is " + d.Build.String()
 		}
-		_ = s.say("%s", text)
+		s.say("%s", text)
 	}
-	if err := writeHandovers(s, r); err != nil {
-		return err
-	}
+	writeHandovers(s, r)
 	if r.Status == cluster.Completed {
-		return writeTotals(s, d)
+		writeTotals(s, d)
+		return
 	}
 	var workers, tasks [][]string
 	for _, w := range d.Workers {
@@ -220,29 +201,18 @@ func writeDescription(s *session, d *cluster.Description) error {
 		return x.Compare(y)
 	})
 	fmt.Fprintln(s.out)
-	if err := writeTable(s.out, []string{"WORKER", "STATE", "HEARD", "PID", "TASKS", "MEMORY", "RESTARTS", "LIMITS", ""}, workers); err != nil {
-		return err
-	}
+	s.table([]string{"WORKER", "STATE", "HEARD", "PID", "TASKS", "MEMORY", "RESTARTS", "LIMITS", ""}, workers)
+	writeActivities(s, d)
 	fmt.Fprintln(s.out)
-	if err := writeActivities(s, d); err != nil {
-		return err
+	s.table([]string{"TASK", "WORKER", "STATE", "INCARNATION", "CONSUMED", "EMITTED", "MISSED*", "REPLAYED*", "DEAD", "DROPPED", "LATE", "RETAINED", ""}, tasks)
+	if len(tasks) > 0 {
+		s.say("* by the present process of the worker; the other counts are of all incarnations, each tuple once")
 	}
-	fmt.Fprintln(s.out)
-	err := writeTable(s.out, []string{"TASK", "WORKER", "STATE", "INCARNATION", "CONSUMED", "EMITTED", "MISSED*", "REPLAYED*", "DEAD", "DROPPED", "LATE", "RETAINED", ""}, tasks)
-	if err == nil && len(tasks) > 0 {
-		err = s.say("* by the present process of the worker; the other counts are of all incarnations, each tuple once")
-	}
-	if err != nil {
-		return err
-	}
-	return writeStandbys(s, view.Standbys(d))
+	writeStandbys(s, view.Standbys(d))
 }
 
 // writeStandbys prints the standbys of a topology, if it has or lacks any.
-func writeStandbys(s *session, all []view.Standby) error {
-	if len(all) == 0 {
-		return nil
-	}
+func writeStandbys(s *session, all []view.Standby) {
 	var rows [][]string
 	for _, b := range all {
 		lag := ""
@@ -254,8 +224,7 @@ func writeStandbys(s *session, all []view.Standby) error {
 		}
 		rows = append(rows, []string{b.Task.String(), b.Worker, b.State, lag, size(b.BehindBytes), size(int64(b.StateBytes)), b.Reason})
 	}
-	fmt.Fprintln(s.out)
-	return writeTable(s.out, []string{"STANDBY OF", "WORKER", "STATE", "LAG", "TO READ", "MEMORY", ""}, rows)
+	s.section([]string{"STANDBY OF", "WORKER", "STATE", "LAG", "TO READ", "MEMORY", ""}, rows)
 }
 
 // programBuilds returns with which Askback the program of the workers was built: with several while they get another program.
@@ -269,17 +238,17 @@ func programBuilds(d *cluster.Description) (all []build.Build) {
 }
 
 // writeActivities prints what the tasks of each operator do with their time.
-func writeActivities(s *session, d *cluster.Description) error {
+func writeActivities(s *session, d *cluster.Description) {
 	uses := view.Activities(d.Workers)
 	var rows [][]string
 	for _, o := range d.Record.Spec.Operators {
 		rows = append(rows, []string{o.Name, fmt.Sprint(o.Parallel), activity.Text(uses[o.Name])})
 	}
-	return writeTable(s.out, []string{"OPERATOR", "TASKS", "TIME OF ITS TASKS, IN THE LAST SECONDS"}, rows)
+	s.section([]string{"OPERATOR", "TASKS", "TIME OF ITS TASKS, IN THE LAST SECONDS"}, rows)
 }
 
 // writeTotals prints the counts of a topology that is complete: it has no workers any more.
-func writeTotals(s *session, d *cluster.Description) error {
+func writeTotals(s *session, d *cluster.Description) {
 	var rows [][]string
 	for _, o := range view.OfDescription(d).Topology.Operators {
 		row := []string{o.Name, o.Kind, fmt.Sprint(o.Tasks), "", "", "", "", ""}
@@ -290,8 +259,7 @@ func writeTotals(s *session, d *cluster.Description) error {
 		}
 		rows = append(rows, row)
 	}
-	fmt.Fprintln(s.out)
-	return writeTable(s.out, []string{"OPERATOR", "KIND", "TASKS", "CONSUMED", "EMITTED", "DEAD", "DROPPED", "LATE"}, rows)
+	s.section([]string{"OPERATOR", "KIND", "TASKS", "CONSUMED", "EMITTED", "DEAD", "DROPPED", "LATE"}, rows)
 }
 
 func place(s cluster.WorkerSlot) string { return fmt.Sprintf("%s/%d", s.Supervisor, s.Number) }

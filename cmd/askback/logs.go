@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -46,13 +45,13 @@ lines follow until Ctrl-C, also those of workers that start later, wherever they
 		return s.Logs(ctx, query, func(l client.LogLine) error {
 			switch {
 			case s.json:
-				line := json.NewEncoder(s.out)
-				line.SetEscapeHTML(false)
-				return line.Encode(l)
+				return jsonLines(s.out).Encode(l)
 			case l.Several:
-				return s.say("%s/%d  %s", l.Supervisor, l.Slot, l.Line)
+				s.say("%s/%d  %s", l.Supervisor, l.Slot, l.Line)
+			default:
+				s.say("%s", l.Line)
 			}
-			return s.say("%s", l.Line)
+			return s.failed
 		})
 	}
 	return o.command()

@@ -141,13 +141,13 @@ func (p *profiling) write(s *session, v *view.Profile, data []byte, name, of str
 	if err := os.WriteFile(v.File, data, 0o600); err != nil {
 		return fmt.Errorf("write the profile: %w; --output names another file", err)
 	}
-	return s.print(v, func() error {
-		_ = s.say("%s: %s of %s, %s", v.File, p.query.Kind, of, size(int64(len(data))))
-		_ = s.say("  go tool pprof -top %s", quoted(v.File))
+	return s.print(v, func() {
+		s.say("%s: %s of %s, %s", v.File, p.query.Kind, of, size(int64(len(data))))
+		s.say("  go tool pprof -top %s", quoted(v.File))
 		if v.Slot != nil && p.query.Kind != profile.Heap {
-			_ = s.say("  go tool pprof -top -tagfocus=task=%v %s   only that task", p.task, quoted(v.File))
+			s.say("  go tool pprof -top -tagfocus=task=%v %s   only that task", p.task, quoted(v.File))
 		}
-		return s.say("  go tool pprof -http=127.0.0.1: %s   in a browser", quoted(v.File))
+		s.say("  go tool pprof -http=127.0.0.1: %s   in a browser", quoted(v.File))
 	})
 }
 

@@ -32,7 +32,7 @@ A program that is submitted at the same time stays, or is uploaded once more.`,
 				if err != nil {
 					return err
 				}
-				return s.print(view.OfPrograms(r), func() error { return writePrograms(s, r, dry) })
+				return s.print(view.OfPrograms(r), func() { writePrograms(s, r, dry) })
 			})
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -44,7 +44,7 @@ A program that is submitted at the same time stays, or is uploaded once more.`,
 	return cmd
 }
 
-func writePrograms(s *session, r *cluster.ProgramsReply, dry bool) error {
+func writePrograms(s *session, r *cluster.ProgramsReply, dry bool) {
 	var rows [][]string
 	for _, p := range r.Programs {
 		state := strings.Join(p.Topologies, ", ")
@@ -57,7 +57,8 @@ func writePrograms(s *session, r *cluster.ProgramsReply, dry bool) error {
 		rows = append(rows, []string{fmt.Sprintf("%.12s", p.SHA256), size(p.Size), ago(p.Uploaded), p.By, state})
 	}
 	if len(rows) == 0 {
-		return s.say("no such program is in the object store")
+		s.say("no such program is in the object store")
+	} else {
+		s.table([]string{"PROGRAM", "SIZE", "UPLOADED", "BY", "TOPOLOGIES"}, rows)
 	}
-	return writeTable(s.out, []string{"PROGRAM", "SIZE", "UPLOADED", "BY", "TOPOLOGIES"}, rows)
 }

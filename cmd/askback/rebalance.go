@@ -61,18 +61,19 @@ fails, it goes on as it was.`,
 			return err
 		}
 		view.WriteWarnings(s.err, r)
-		return s.print(view.OfRecord(r), func() error {
+		return s.print(view.OfRecord(r), func() {
 			if r.Shortage != "" {
 				fmt.Fprintln(s.err, printable("short: "+r.Shortage))
 			}
 			if len(numbers) > 0 {
-				return s.say("%s has %s%s; \"askback describe %[1]s\" shows where", args[0], numeral.Plural(len(r.Spec.Tasks()), "task"), after(pause))
+				s.say("%s has %s%s; \"askback describe %[1]s\" shows where", args[0], numeral.Plural(len(r.Spec.Tasks()), "task"), after(pause))
+				return
 			}
 			has := numeral.Plural(working(r), "worker")
 			if working(r) < r.Workers {
 				has += fmt.Sprintf(", not over the %d that it asks for%s", r.Workers, fewer(r))
 			}
-			return s.say("%s is spread over %s; \"askback describe %[1]s\" shows where", args[0], has)
+			s.say("%s is spread over %s; \"askback describe %[1]s\" shows where", args[0], has)
 		})
 	}
 	return o.command()

@@ -65,18 +65,17 @@ func (p *replaying) copy(ctx context.Context, s *session, name string) error {
 	}
 	v := &view.Replay{File: p.file, Task: p.task.String(), Tasks: tasks, SizeBytes: written.Size()}
 	v.Args = append([]string{"--replay", v.Task, "--task-log", p.file}, record.Args...)
-	return s.print(v, func() error { return p.explain(s, v, record) })
+	return s.print(v, func() { p.explain(s, v, record) })
 }
 
-func (p *replaying) explain(s *session, v *view.Replay, record *cluster.Record) error {
-	_ = s.say("%s: the logs of %d tasks, %s; with the program that was submitted:", v.File, v.Tasks, size(v.SizeBytes))
+func (p *replaying) explain(s *session, v *view.Replay, record *cluster.Record) {
+	s.say("%s: the logs of %d tasks, %s; with the program that was submitted:", v.File, v.Tasks, size(v.SizeBytes))
 	var args strings.Builder
 	for _, arg := range v.Args {
 		args.WriteString(" " + quoted(arg))
 	}
-	_ = s.say("  dlv exec PROGRAM --%s", args.String())
+	s.say("  dlv exec PROGRAM --%s", args.String())
 	if record.Sealed != nil {
-		return s.say("  its secrets are not in the log: add --secret-file for each")
+		s.say("  its secrets are not in the log: add --secret-file for each")
 	}
-	return nil
 }

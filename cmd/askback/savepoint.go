@@ -152,7 +152,7 @@ func (p *saving) take(ctx context.Context, s *session, name, dest string, take t
 		if err := one(ctx, savepoint.File(dest)); err != nil {
 			return err
 		}
-		return s.print(v, func() error { return s.say("%s", savedText(name, v)) })
+		return s.print(v, func() { s.say("%s", savedText(name, v)) })
 	}
 	p.schedule.Dir, p.schedule.Name, p.schedule.Take = dest, name, one
 	p.schedule.Report = func(t savepoint.Turn) error { return p.report(s, t, v) }
@@ -177,7 +177,8 @@ func (p *saving) report(s *session, t savepoint.Turn, v *view.Savepoint) error {
 	if s.json {
 		return json.NewEncoder(s.out).Encode(v)
 	}
-	return s.say("%s", savedText(p.schedule.Name, v))
+	s.say("%s", savedText(p.schedule.Name, v))
+	return s.failed
 }
 
 func savedText(name string, v *view.Savepoint) string {
@@ -214,8 +215,8 @@ func checkSavepoint(ctx context.Context, s *session, f savepoint.File) error {
 	if err != nil {
 		return err
 	}
-	return s.print(v, func() error {
-		_ = s.say("%s is whole: the state of %s at %s, %s", f, v.Topology, v.CreatedAt.Local().Format(time.DateTime), size(v.SizeBytes))
+	return s.print(v, func() {
+		s.say("%s is whole: the state of %s at %s, %s", f, v.Topology, v.CreatedAt.Local().Format(time.DateTime), size(v.SizeBytes))
 		var rows [][]string
 		for _, step := range v.Steps {
 			var tables []string
@@ -224,7 +225,6 @@ func checkSavepoint(ctx context.Context, s *session, f savepoint.File) error {
 			}
 			rows = append(rows, []string{step.Name, step.Role, fmt.Sprint(step.Tasks), numeral.Grouped(step.Entries), size(step.SizeBytes), strings.Join(tables, ", ")})
 		}
-		fmt.Fprintln(s.out)
-		return writeTable(s.out, []string{"STEP", "ROLE", "TASKS", "ENTRIES", "SIZE", "STATE"}, rows)
+		s.section([]string{"STEP", "ROLE", "TASKS", "ENTRIES", "SIZE", "STATE"}, rows)
 	})
 }

@@ -102,8 +102,7 @@ func (l *looking) run(cmd *cobra.Command, args []string) error {
 
 func (l *looking) show(ctx context.Context, s *session, from inspect.Source, args []string) (err error) {
 	out := bufio.NewWriter(s.out)
-	lines := json.NewEncoder(out)
-	lines.SetEscapeHTML(false)
+	lines := jsonLines(out)
 	if len(args) == 0 {
 		return errors.Join(l.steps(ctx, from, out, lines), out.Flush())
 	}
@@ -134,9 +133,9 @@ func (l *looking) show(ctx context.Context, s *session, from inspect.Source, arg
 	case n == 0 && q.Key != nil:
 		return fmt.Errorf("step %q %w %.200q", q.Step, errNoKey, *q.Key)
 	case n == 0 && !l.json:
-		return s.say("step %q holds nothing", q.Step)
+		s.say("step %q holds nothing", q.Step)
 	}
-	return nil
+	return s.failed
 }
 
 func (l *looking) steps(ctx context.Context, from inspect.Source, out *bufio.Writer, lines *json.Encoder) error {

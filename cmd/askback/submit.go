@@ -93,14 +93,14 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 					return err
 				}
 				view.WriteWarnings(cmd.ErrOrStderr(), r)
-				return session.print(view.OfRecord(r), func() error {
+				return session.print(view.OfRecord(r), func() {
 					if text := view.DrainText(r); text != "" {
 						fmt.Fprintln(cmd.ErrOrStderr(), text)
 					}
 					if r.Shortage != "" {
 						fmt.Fprintln(cmd.ErrOrStderr(), printable("short: "+r.Shortage))
 					}
-					return session.say("%s is %s with %s in %s; \"askback describe %s\" shows its workers and tasks", r.Instance, r.Status,
+					session.say("%s is %s with %s in %s; \"askback describe %s\" shows its workers and tasks", r.Instance, r.Status,
 						numeral.Plural(len(r.Spec.Tasks()), "task"), numeral.Plural(len(r.Placement), "worker"), r.Spec.Name)
 				})
 			})

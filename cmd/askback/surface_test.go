@@ -44,7 +44,7 @@ var printed = map[string]any{
 	"askback remove-host":  view.Supervisor{},
 	"askback programs":     view.Programs{},
 	"askback version":      view.Version{},
-	"askback auth init":    summaryJSON(&auth.Summary{}),
+	"askback auth init":    auth.Summary{},
 	"askback sim":          sim.Report{},
 	"askback sim cluster":  clustersim.Report{},
 	"askback bench":        report.Report{}, // also the file of --json-file

@@ -39,23 +39,23 @@ fewer values are late, and results come later by as much.`,
 			return err
 		}
 		now := time.Now()
-		return s.print(view.OfEventTime(d, now), func() error { return writeTime(s, d, now) })
+		return s.print(view.OfEventTime(d, now), func() { writeTime(s, d, now) })
 	}
 	return o.command()
 }
 
-func writeTime(s *session, d *cluster.Description, now time.Time) error {
+func writeTime(s *session, d *cluster.Description, now time.Time) {
 	operators := view.Standings(d, now)
 	switch {
 	case d.Record.Status == cluster.Completed:
-		_ = s.say("%s is completed: event time has come to its end", d.Record.Spec.Name)
-		if lost := lostText(d.Lost); lost != "" {
-			_ = s.say("%s", lost)
-		}
-		return writeClocks(s, operators)
+		s.say("%s is completed: event time has come to its end", d.Record.Spec.Name)
+		s.mention("%s", lostText(d.Lost))
+		writeClocks(s, operators)
+		return
 	case operators == nil:
-		_ = s.say("%s has no event time yet: a step with AssignTime gives values their time, and its tasks must have begun", d.Record.Spec.Name)
-		return writeWindows(s, d)
+		s.say("%s has no event time yet: a step with AssignTime gives values their time, and its tasks must have begun", d.Record.Spec.Name)
+		writeWindows(s, d)
+		return
 	}
 	var rows [][]string
 	for i := range operators {
@@ -69,30 +69,23 @@ func writeTime(s *session, d *cluster.Description, now time.Time) error {
 		}
 		rows = append(rows, row)
 	}
-	if err := writeTable(s.out, []string{"OPERATOR", "EVENT TIME", "BEHIND", "LATE", ""}, rows); err != nil {
-		return err
-	}
-	if err := writeWindows(s, d); err != nil {
-		return err
-	}
-	return writeClocks(s, operators)
+	s.table([]string{"OPERATOR", "EVENT TIME", "BEHIND", "LATE", ""}, rows)
+	writeWindows(s, d)
+	writeClocks(s, operators)
 }
 
 // writeWindows writes how many windows are open in the operators that have some.
-func writeWindows(s *session, d *cluster.Description) error {
+func writeWindows(s *session, d *cluster.Description) {
 	var texts []string
 	open := view.OpenWindows(d)
 	for _, operator := range slices.Sorted(maps.Keys(open)) {
 		texts = append(texts, operator+" "+numeral.Grouped(open[operator]))
 	}
-	if len(texts) == 0 {
-		return nil
-	}
-	return s.say("open windows: %s", strings.Join(texts, ", "))
+	s.mention("open windows: %s", strings.Join(texts, ", "))
 }
 
 // writeClocks writes the ledger of late values of each step that assigns event time.
-func writeClocks(s *session, operators []eventtime.Operator) error {
+func writeClocks(s *session, operators []eventtime.Operator) {
 	var clocks [][]string
 	for i := range operators {
 		if a := operators[i].Assigned; a != nil {
@@ -106,11 +99,7 @@ func writeClocks(s *session, operators []eventtime.Operator) error {
 			clocks = append(clocks, row)
 		}
 	}
-	if len(clocks) == 0 {
-		return nil
-	}
-	fmt.Fprintln(s.out)
-	return writeTable(s.out, []string{"ASSIGNED BY", "BOUND", "CAME LATER", "99 % WITHIN", "99.9 % WITHIN", "ALL WITHIN"}, clocks)
+	s.section([]string{"ASSIGNED BY", "BOUND", "CAME LATER", "99 % WITHIN", "99.9 % WITHIN", "ALL WITHIN"}, clocks)
 }
 
 // momentText writes how far event time has come, in UTC; "" where there is no event time.

@@ -119,7 +119,7 @@ func (t *top) once(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return t.print(v, func() error { return writeTop(t.out, v) })
+	return t.print(v, func() { t.failed = writeTop(t.out, v) })
 }
 
 // Sequences of terminals.

@@ -42,8 +42,8 @@ the command ends. "askback dev" has the page already.`,
 					return usage(fmt.Errorf("--http: %w", err))
 				}
 				defer close()
-				if err := s.say("the cluster is shown on http://%s/%s/", at, key); err != nil {
-					return err
+				if s.say("the cluster is shown on http://%s/%s/", at, key); s.failed != nil {
+					return s.failed
 				}
 				<-cmd.Context().Done()
 				return nil

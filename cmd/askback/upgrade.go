@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -128,10 +129,7 @@ func (p *upgrading) run(cmd *cobra.Command, args []string) error {
 
 // planned ends a command that has printed a plan of changes, and does not carry it out.
 func (s *session) planned(m *client.Move) error {
-	if err := s.print(view.OfChanges(m.Changes), func() error { return nil }); err != nil {
-		return err
-	}
-	return m.Err()
+	return cmp.Or(s.print(view.OfChanges(m.Changes), func() {}), m.Err())
 }
 
 // moved prints that another program has the state.
@@ -139,15 +137,15 @@ func (s *session) moved(changes savepoint.Changes, done *client.Outcome) error {
 	v := view.OfChanges(changes)
 	view.WriteWarnings(s.err, done.Record)
 	v.Handover, v.Topology = view.OfResult(&done.HandoverResult), view.OfRecord(done.Record)
-	return s.print(v, func() error {
+	return s.print(v, func() {
 		if changes == nil && done.Detail != "" {
-			_ = s.say("%s", done.Detail)
+			s.say("%s", done.Detail)
 		}
 		back := ""
 		if done.Record.Previous != nil {
 			back = fmt.Sprintf("; \"askback rollback %s\" returns to the one before", v.Topology.Name)
 		}
-		return s.say("%s has program %.12s%s%s", v.Topology.Name, v.Topology.Program.SHA256, after(done.Pause), back)
+		s.say("%s has program %.12s%s%s", v.Topology.Name, v.Topology.Program.SHA256, after(done.Pause), back)
 	})
 }
 
@@ -181,9 +179,9 @@ with the renames of the last upgrade reversed.`,
 }
 
 // writeHandovers prints the programs that a topology has had, its rescales and its savepoints.
-func writeHandovers(s *session, r *cluster.Record) error {
+func writeHandovers(s *session, r *cluster.Record) {
 	if r.Previous != nil {
-		_ = s.say("a rollback returns to program %.12s", r.Previous.Artefact.SHA256)
+		s.say("a rollback returns to program %.12s", r.Previous.Artefact.SHA256)
 	}
 	var rows [][]string
 	for _, h := range r.Handovers {
@@ -196,11 +194,7 @@ func writeHandovers(s *session, r *cluster.Record) error {
 		}
 		rows = append(rows, []string{h.At.Local().Format(time.DateTime), string(h.Kind), fmt.Sprintf("%.12s", h.Program), pause, h.By, note})
 	}
-	if rows == nil {
-		return nil
-	}
-	fmt.Fprintln(s.out)
-	return writeTable(s.out, []string{"WHEN", "WHAT", "PROGRAM", "PAUSE", "BY", ""}, rows)
+	s.section([]string{"WHEN", "WHAT", "PROGRAM", "PAUSE", "BY", ""}, rows)
 }
 
 // doing prints the stage of a handover.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -26,10 +25,7 @@ Format is the version of stored data. A program writes that format, reads it and
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s := &session{json: asJSON, out: cmd.OutOrStdout()}
 			v := view.Version{Build: view.Build(build.Current()), Runtime: cluster.Runtime, Format: stored.Format, Platform: runtime.GOOS + "/" + runtime.GOARCH}
-			return s.print(v, func() error {
-				_, err := fmt.Fprintf(s.out, "askback %s, %s\n", daemon.Version(), v.Platform)
-				return err
-			})
+			return s.print(v, func() { s.say("askback %s, %s", daemon.Version(), v.Platform) })
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")

@@ -21,17 +21,18 @@ var ErrExists = errors.New("exists already")
 
 // A File is one that was made.
 type File struct {
-	Path string // in the directory
-	What string // its purpose, in words
+	Path string `json:"path"` // in the directory
+	What string `json:"what"` // its purpose, in words
 	// Offline marks a file that must be kept where no server can read it.
-	Offline bool
+	Offline bool `json:"offline"`
 }
 
-// A Summary lists the files that were made. Its String is a page to read.
+// A Summary lists the files that were made. Its String is a page to read, and its JSON is
+// what "askback auth init --json" prints.
 type Summary struct {
-	Dir     string
-	Servers string // URLs, separated by commas
-	Files   []File
+	Dir     string `json:"dir"`
+	Servers string `json:"servers"` // URLs, separated by commas
+	Files   []File `json:"files"`
 }
 
 // Names of files.
