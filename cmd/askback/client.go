@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/settings"
+	"github.com/askback/askback/msgid"
 )
 
 // clientFlags are the flags of all commands that send requests to a cluster.
@@ -67,6 +68,13 @@ func (c *clientFlags) connected(cmd *cobra.Command, f func(*session) error) erro
 		err = f(s)
 	}
 	return remedy(err, c.timeout)
+}
+
+// running returns the RunE of a command that does nothing without a session.
+func (c *clientFlags) running(f func(ctx context.Context, s *session, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		return c.connected(cmd, func(s *session) error { return f(cmd.Context(), s, args) })
+	}
 }
 
 // offline returns a session that only prints.
@@ -143,12 +151,12 @@ func remedy(err error, waited time.Duration) error {
 }
 
 // topologyName checks a name from the command line.
-func topologyName(name string) error {
-	if err := cluster.CheckName("topology", name, cluster.MaxName); err != nil {
-		return usage(err)
-	}
-	return nil
-}
+func topologyName(name string) error { return cluster.CheckName("topology", name, cluster.MaxName) }
+
+// oneHost checks the arguments of a command about a supervisor.
+var oneHost = cobra.MatchAll(exactly(1), func(_ *cobra.Command, args []string) error {
+	return cluster.CheckName("supervisor", args[0], msgid.MaxName)
+})
 
 // A oneTopology is a command whose first argument names a topology.
 type oneTopology struct {
@@ -181,7 +189,7 @@ func (o *oneTopology) command() *cobra.Command {
 					return usage(err)
 				}
 			}
-			return o.connected(cmd, func(s *session) error { return o.run(cmd.Context(), s, args) })
+			return o.running(o.run)(cmd, args)
 		},
 		ValidArgsFunction: o.completion,
 	}

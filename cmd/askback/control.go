@@ -156,20 +156,15 @@ func removeCommand() *cobra.Command {
 		Use: "remove-host NAME", Short: "Forget a supervisor that is gone for good", GroupID: groupCluster,
 		Long: `Remove-host makes nimbus forget a supervisor that will not come back. Its workers' tasks have moved before: this only
 takes it off the list. One that lives joins again by itself.`,
-		Args:              exactly(1),
+		Args:              oneHost,
 		ValidArgsFunction: c.hosts,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cluster.CheckName("supervisor", args[0], msgid.MaxName); err != nil {
-				return usage(err)
+		RunE: c.running(func(ctx context.Context, s *session, args []string) error {
+			h, err := s.RemoveHost(ctx, args[0])
+			if err != nil {
+				return err
 			}
-			return c.connected(cmd, func(s *session) error {
-				h, err := s.RemoveHost(cmd.Context(), args[0])
-				if err != nil {
-					return err
-				}
-				return s.print(view.OfHost(h), func() { s.say("supervisor %s is forgotten", args[0]) })
-			})
-		},
+			return s.print(view.OfHost(h), func() { s.say("supervisor %s is forgotten", args[0]) })
+		}),
 	}
 	c.bind(cmd)
 	return cmd

@@ -17,6 +17,7 @@ import (
 
 	"github.com/askback/askback/internal/base/interrupt"
 	"github.com/askback/askback/internal/base/numeral"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/daemon"
@@ -145,24 +146,20 @@ func (d *devCluster) page(n *nimbus.Nimbus, s *supervisor.Supervisor, c natsclus
 func (d *devCluster) parts(ctx context.Context, nimbus, supervisor, ready func(context.Context) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	leading, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var leader, rest sync.WaitGroup
-	run := func(group *sync.WaitGroup, ctx context.Context, part func(context.Context) error) {
-		group.Go(func() {
-			if err := part(ctx); err != nil && ctx.Err() == nil {
-				fail(err)
-			}
-		})
+	run := func(ctx context.Context, part func(context.Context) error) {
+		if err := part(ctx); err != nil && ctx.Err() == nil {
+			fail(err)
+		}
 	}
-	run(&leader, leading, nimbus)
-	run(&rest, ctx, supervisor)
-	run(&rest, ctx, ready)
+	stop := routine.Start(context.WithoutCancel(ctx), func(ctx context.Context) { run(ctx, nimbus) })
+	var rest sync.WaitGroup
+	rest.Go(func() { run(ctx, ready) })
+	run(ctx, supervisor)
 	rest.Wait()
 	if ctx.Err() == nil { // the supervisor has ended by itself
 		fail(errors.New("the supervisor has ended"))
 	}
 	stop()
-	leader.Wait()
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 		return cause
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -10,7 +11,6 @@ import (
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/msgid"
 )
 
 func drainHostCommand() *cobra.Command {
@@ -26,28 +26,23 @@ The supervisor gets no workers until --undo, also after it or nimbus has restart
 use "askback rebalance".`,
 		Example: `  askback drain-host host-2
   askback drain-host host-2 --undo`,
-		Args: exactly(1), ValidArgsFunction: c.hosts,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cluster.CheckName("supervisor", args[0], msgid.MaxName); err != nil {
-				return usage(err)
+		Args: oneHost, ValidArgsFunction: c.hosts,
+		RunE: c.running(func(ctx context.Context, s *session, args []string) error {
+			left, err := s.DrainHost(ctx, cluster.DrainHostRequest{Name: args[0], Undo: undo})
+			if err == nil && !undo && !noWait {
+				said, at := "", time.Time{}
+				left, err = s.AwaitEmpty(ctx, left, func(left *cluster.DrainHostReply) {
+					if text := leftText(left); text != said && time.Since(at) >= time.Second {
+						said, at = text, time.Now()
+						s.doing(text)
+					}
+				})
 			}
-			return c.connected(cmd, func(s *session) error {
-				left, err := s.DrainHost(cmd.Context(), cluster.DrainHostRequest{Name: args[0], Undo: undo})
-				if err == nil && !undo && !noWait {
-					said, at := "", time.Time{}
-					left, err = s.AwaitEmpty(cmd.Context(), left, func(left *cluster.DrainHostReply) {
-						if text := leftText(left); text != said && time.Since(at) >= time.Second {
-							said, at = text, time.Now()
-							s.doing(text)
-						}
-					})
-				}
-				if err != nil {
-					return err
-				}
-				return s.print((*view.HostDrain)(left), func() { s.say("%s", leftText(left)) })
-			})
-		},
+			if err != nil {
+				return err
+			}
+			return s.print((*view.HostDrain)(left), func() { s.say("%s", leftText(left)) })
+		}),
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "let the supervisor have workers again")
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return as soon as the drain has begun")

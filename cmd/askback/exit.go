@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,6 @@ func usage(err error) error { return daemon.Usage(err) }
 
 // exitStatus returns the exit status of an error.
 func exitStatus(err error) int {
-	refused := (*cluster.RequestError)(nil)
 	switch {
 	case err == nil:
 		return 0
@@ -53,19 +53,15 @@ func exitStatus(err error) int {
 		return exitDenied
 	case errors.Is(err, client.ErrUnreachable), errors.Is(err, cluster.ErrNoNimbus):
 		return exitUnreachable
-	case errors.As(err, &refused):
-		switch refused.Code {
-		case cluster.CodeNotFound:
-			return exitNotFound
-		case cluster.CodeConflict:
-			return exitConflict
-		case cluster.CodeUnavailable:
-			return exitUnreachable
-		case cluster.CodeBadRequest:
-			return exitUsage
-		}
 	}
-	return exitError
+	return cmp.Or(exitOfCode[cluster.CodeOf(err)], exitError)
+}
+
+var exitOfCode = map[cluster.ErrCode]int{
+	cluster.CodeNotFound:    exitNotFound,
+	cluster.CodeConflict:    exitConflict,
+	cluster.CodeUnavailable: exitUnreachable,
+	cluster.CodeBadRequest:  exitUsage,
 }
 
 // interrupted returns the words for a command that Ctrl-C has ended. It does not take back a request that was sent.

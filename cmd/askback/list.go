@@ -26,15 +26,13 @@ func listCommand() *cobra.Command {
 		Use: "list", Short: "Show topologies and supervisors", GroupID: groupTopologies, Args: exactly(0),
 		Long: `List shows all topologies, how many of their tasks are well, how many tuples they have lost (given to dead letters, or
 dropped as the program declares), how many came after their window was closed (late), and the supervisors that have joined.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.connected(cmd, func(s *session) error {
-				list, err := s.List(cmd.Context())
-				if err != nil {
-					return err
-				}
-				return s.print(view.OfList(list), func() { writeList(s, list) })
-			})
-		},
+		RunE: c.running(func(ctx context.Context, s *session, _ []string) error {
+			list, err := s.List(ctx)
+			if err != nil {
+				return err
+			}
+			return s.print(view.OfList(list), func() { writeList(s, list) })
+		}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	c.bind(cmd)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -33,24 +34,16 @@ the directories where these shells look for them below /usr/local/share.`,
 // writeManuals writes the files of one program.
 func writeManuals(program *cobra.Command, dir string) error {
 	name := program.Name()
-	for path, write := range map[string]func(*bytes.Buffer) error{
-		"man/man1/" + name + ".1": func(b *bytes.Buffer) error {
-			b.WriteString(manual(program))
-			return nil
-		},
-		"bash-completion/completions/" + name:         func(b *bytes.Buffer) error { return program.GenBashCompletionV2(b, true) },
-		"zsh/site-functions/_" + name:                 func(b *bytes.Buffer) error { return program.GenZshCompletion(b) },
-		"fish/vendor_completions.d/" + name + ".fish": func(b *bytes.Buffer) error { return program.GenFishCompletion(b, true) },
+	var bash, zsh, fish bytes.Buffer
+	err := cmp.Or(program.GenBashCompletionV2(&bash, true), program.GenZshCompletion(&zsh), program.GenFishCompletion(&fish, true))
+	for path, text := range map[string][]byte{
+		"man/man1/" + name + ".1":                     []byte(manual(program)),
+		"bash-completion/completions/" + name:         bash.Bytes(),
+		"zsh/site-functions/_" + name:                 zsh.Bytes(),
+		"fish/vendor_completions.d/" + name + ".fish": fish.Bytes(),
 	} {
-		var b bytes.Buffer
-		err := write(&b)
-		if path = filepath.Join(dir, path); err == nil {
-			err = os.MkdirAll(filepath.Dir(path), 0o755)
-		}
-		if err == nil {
-			err = os.WriteFile(path, b.Bytes(), 0o644)
-		}
-		if err != nil {
+		path = filepath.Join(dir, path)
+		if err := cmp.Or(err, os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, text, 0o644)); err != nil {
 			return fmt.Errorf("manuals of %s: %w", name, err)
 		}
 	}

@@ -11,19 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/msgid"
 )
 
-// replaying is one call of the command replay.
-type replaying struct {
-	task msgid.Alias
-	file string // "": named after the task, in the working directory
-}
-
 func replayCommand() *cobra.Command {
-	p := &replaying{}
+	var task msgid.Alias
+	var path string
 	o := &oneTopology{
 		use: "replay NAME TASK", short: "Execute a task again on this machine, in a debugger",
 		long: `Replay copies the log of a task, and of the tasks that it descends from, to a file, and prints the command line with which your own program
@@ -36,46 +30,43 @@ The replay begins at the oldest snapshot in the log, some minutes ago. It makes 
   dlv exec ./wordcount -- --replay count.1 --task-log wordcount-count.1.log`,
 		more: 1, complete: tasksOf,
 		flags: func(cmd *cobra.Command) {
-			cmd.Flags().StringVarP(&p.file, "output", "o", "", "`file` to write (default: NAME-TASK.log in this directory)")
+			cmd.Flags().StringVarP(&path, "output", "o", "", "`file` to write (default: NAME-TASK.log in this directory)")
 		},
 	}
 	o.check = func(args []string) (err error) {
-		p.task, err = msgid.ParseAlias(args[1])
+		task, err = msgid.ParseAlias(args[1])
 		return err
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
-		p.file = cmp.Or(p.file, args[0]+"-"+args[1]+".log")
-		return p.copy(ctx, s, args[0])
+		return s.copyLog(ctx, args[0], task, cmp.Or(path, args[0]+"-"+args[1]+".log"))
 	}
 	return o.command()
 }
 
-// copy writes the file, and prints what to do with it. A file that could not be written whole is removed.
-func (p *replaying) copy(ctx context.Context, s *session, name string) error {
-	file, err := os.OpenFile(p.file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+// copyLog writes the file, and prints what to do with it. A file that could not be written whole is removed.
+func (s *session) copyLog(ctx context.Context, name string, task msgid.Alias, path string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return fmt.Errorf("write the task log: %w; --output names another file", err)
 	}
 	out := bufio.NewWriter(file)
-	record, tasks, err := s.CopyLog(ctx, name, p.task, out)
+	record, tasks, err := s.CopyLog(ctx, name, task, out)
 	err = errors.Join(err, out.Flush())
 	written, serr := file.Stat()
 	if err = errors.Join(err, serr, file.Close()); err != nil {
-		return errors.Join(err, os.Remove(p.file))
+		return errors.Join(err, os.Remove(path))
 	}
-	v := &view.Replay{File: p.file, Task: p.task.String(), Tasks: tasks, SizeBytes: written.Size()}
-	v.Args = append([]string{"--replay", v.Task, "--task-log", p.file}, record.Args...)
-	return s.print(v, func() { p.explain(s, v, record) })
-}
-
-func (p *replaying) explain(s *session, v *view.Replay, record *cluster.Record) {
-	s.say("%s: the logs of %d tasks, %s; with the program that was submitted:", v.File, v.Tasks, size(v.SizeBytes))
-	var args strings.Builder
-	for _, arg := range v.Args {
-		args.WriteString(" " + quoted(arg))
-	}
-	s.say("  dlv exec PROGRAM --%s", args.String())
-	if record.Sealed != nil {
-		s.say("  its secrets are not in the log: add --secret-file for each")
-	}
+	v := &view.Replay{File: path, Task: task.String(), Tasks: tasks, SizeBytes: written.Size()}
+	v.Args = append([]string{"--replay", v.Task, "--task-log", path}, record.Args...)
+	return s.print(v, func() {
+		s.say("%s: the logs of %d tasks, %s; with the program that was submitted:", v.File, v.Tasks, size(v.SizeBytes))
+		var args strings.Builder
+		for _, arg := range v.Args {
+			args.WriteString(" " + quoted(arg))
+		}
+		s.say("  dlv exec PROGRAM --%s", args.String())
+		if record.Sealed != nil {
+			s.say("  its secrets are not in the log: add --secret-file for each")
+		}
+	})
 }

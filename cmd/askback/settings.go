@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,25 +13,21 @@ import (
 )
 
 func settingsCommand() *cobra.Command {
+	var names []string
+	for _, t := range allTables() {
+		names = append(names, t.Program())
+	}
 	return &cobra.Command{
 		Use: "settings [PROGRAM]", Short: "Print all settings of all programs, with units and defaults", GroupID: groupCluster,
-		Long: `Settings prints, in Markdown, the settings of nimbus, supervisor, and the commands of askback that ask a cluster.`,
-		Args: cobra.MaximumNArgs(1),
-		ValidArgsFunction: func(*cobra.Command, []string, string) (names []string, _ cobra.ShellCompDirective) {
-			for _, t := range allTables() {
-				names = append(names, t.Program())
-			}
-			return names, cobra.ShellCompDirectiveNoFileComp
-		},
+		Long:              `Settings prints, in Markdown, the settings of nimbus, supervisor, and the commands of askback that ask a cluster.`,
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return writeReference(cmd.OutOrStdout())
 			}
-			var names []string
-			for _, t := range allTables() {
-				if names = append(names, t.Program()); t.Program() == args[0] {
-					return t.Reference(cmd.OutOrStdout())
-				}
+			if i := slices.Index(names, args[0]); i >= 0 {
+				return allTables()[i].Reference(cmd.OutOrStdout())
 			}
 			return usage(fmt.Errorf("there is no program %.40q: there are %s", args[0], strings.Join(names, ", ")))
 		},

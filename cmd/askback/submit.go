@@ -21,7 +21,6 @@ import (
 func submitCommand() *cobra.Command {
 	var c clientFlags
 	var s client.Submission
-	var taskLog settings.Bytes
 	var secrets []string
 	var from string
 	var chosen choiceFlags
@@ -66,7 +65,7 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 			if s.Workers < 1 {
 				return usage(fmt.Errorf("--workers %d: want 1 or more", s.Workers))
 			}
-			if err := cluster.CheckTaskLogSize(int64(taskLog)); err != nil {
+			if err := cluster.CheckTaskLogSize(s.TaskLogSize); err != nil {
 				return usage(fmt.Errorf("--task-log-size: %w", err))
 			}
 			if s.NoDrain && !s.Resume {
@@ -79,7 +78,6 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 			if from == "" && (cmd.Flags().Changed("from") || !choices.IsZero()) {
 				return usage(errors.New("--from needs a file, and --drop-state, --rename-state and --write-again need --from"))
 			}
-			s.TaskLogSize = int64(taskLog)
 			s.Path, s.Progress = args[0], moving(cmd.ErrOrStderr(), "uploaded")
 			s.Draining = func() { fmt.Fprintln(cmd.ErrOrStderr(), "draining …") }
 			return c.connected(cmd, func(session *session) (err error) {
@@ -110,18 +108,16 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 	flags.StringVar(&s.Name, "name", "", "its name in the cluster (default: the program's own)")
 	flags.IntVar(&s.Workers, "workers", 1, "how many worker processes to spread its tasks over")
 	flags.StringSliceVar(&s.Tags, "tags", nil, "only on supervisors that have these tags")
-	flags.Var(&taskLog, "task-log-size", "room of its log in the servers' store (default: nimbus's --task-log-size)")
+	flags.Var((*settings.Bytes)(&s.TaskLogSize), "task-log-size", "room of its log in the servers' store (default: nimbus's --task-log-size)")
 	flags.BoolVar(&s.Inactive, "inactive", false, `let its spouts wait for "askback activate"`)
 	bindSecrets(cmd, &secrets, &s)
 	flags.StringVar(&from, "from", "", "begin with the state of this savepoint `file`")
 	chosen.bind(cmd)
 	flags.BoolVar(&s.Resume, "resume", false, "the topology of that name goes on from its log with this program")
 	flags.BoolVar(&s.NoDrain, "no-drain", false, "with --resume: do not drain first; the program must emit the same for the tuples under way")
-	cmd.MarkFlagsMutuallyExclusive("resume", "from")
-	cmd.MarkFlagsMutuallyExclusive("resume", "workers")
-	cmd.MarkFlagsMutuallyExclusive("resume", "tags")
-	cmd.MarkFlagsMutuallyExclusive("resume", "inactive")
-	cmd.MarkFlagsMutuallyExclusive("resume", "task-log-size")
+	for _, other := range []string{"from", "workers", "tags", "inactive", "task-log-size"} {
+		cmd.MarkFlagsMutuallyExclusive("resume", other)
+	}
 	c.bind(cmd)
 	return cmd
 }

@@ -27,28 +27,26 @@ the command ends. "askback dev" has the page already.`,
 		Example: `  askback ui
   askback ui --server tls://n1:4222 --ca ca.pem --creds view.creds --http 127.0.0.1:8080`,
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.connected(cmd, func(s *session) error {
-				if _, err := s.List(cmd.Context()); err != nil {
-					return err
-				}
-				key := rand.Text()
-				page := web.NewOperable(s, func() (*client.Client, error) {
-					return client.Dial(client.Options{Connection: c.Connection, Name: "askback ui", Timeout: c.timeout})
-				}, key)
-				defer page.Close()
-				at, close, err := probe.Serve(probe.Address{Listen: listen}, probe.Handlers{Ready: reachable(s), Metrics: http.NotFoundHandler(), Page: page})
-				if err != nil {
-					return usage(fmt.Errorf("--http: %w", err))
-				}
-				defer close()
-				if s.say("the cluster is shown on http://%s/%s/", at, key); s.failed != nil {
-					return s.failed
-				}
-				<-cmd.Context().Done()
-				return nil
-			})
-		},
+		RunE: c.running(func(ctx context.Context, s *session, _ []string) error {
+			if _, err := s.List(ctx); err != nil {
+				return err
+			}
+			key := rand.Text()
+			page := web.NewOperable(s, func() (*client.Client, error) {
+				return client.Dial(client.Options{Connection: c.Connection, Name: "askback ui", Timeout: c.timeout})
+			}, key)
+			defer page.Close()
+			at, close, err := probe.Serve(probe.Address{Listen: listen}, probe.Handlers{Ready: reachable(s), Metrics: http.NotFoundHandler(), Page: page})
+			if err != nil {
+				return usage(fmt.Errorf("--http: %w", err))
+			}
+			defer close()
+			if s.say("the cluster is shown on http://%s/%s/", at, key); s.failed != nil {
+				return s.failed
+			}
+			<-ctx.Done()
+			return nil
+		}),
 	}
 	cmd.Flags().StringVar(&listen, "http", listen, "address of the page, on loopback; port 0 is a free one")
 	c.bind(cmd)
