@@ -58,6 +58,11 @@ names another. Otherwise, as after "go install" of a version, it requires the ve
 //go:embed skeleton
 var skeleton embed.FS
 
+// templates returns the files of a new module.
+func templates() []*template.Template {
+	return template.Must(template.New("").Delims("«", "»").ParseFS(skeleton, "skeleton/*")).Templates()
+}
+
 // A module is one that is to be written.
 type module struct {
 	dir      string
@@ -162,11 +167,7 @@ func (m *module) readCheckout(ctx context.Context) error {
 			m.Go = words[1]
 		}
 	}
-	packages, err := skeletonImports()
-	if err != nil {
-		return err
-	}
-	list := exec.CommandContext(ctx, "go", append([]string{"list", "-deps", "-f", "{{with .Module}}{{.Path}} {{.Version}}{{end}}", ourModule + "/connect/..."}, packages...)...)
+	list := exec.CommandContext(ctx, "go", append([]string{"list", "-deps", "-f", "{{with .Module}}{{.Path}} {{.Version}}{{end}}", ourModule + "/connect/..."}, skeletonImports()...)...)
 	list.Dir, list.Env = m.Checkout, append(os.Environ(), "GOWORK=off")
 	var complaint bytes.Buffer
 	list.Stderr = &complaint
@@ -188,47 +189,28 @@ func (m *module) readCheckout(ctx context.Context) error {
 var ourPackage = regexp.MustCompile(`"(` + regexp.QuoteMeta(ourModule) + `[^"]*)"`)
 
 // skeletonImports lists our packages that the new module imports.
-func skeletonImports() (packages []string, err error) {
-	err = fs.WalkDir(skeleton, "skeleton", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		text, err := skeleton.ReadFile(path)
-		for _, match := range ourPackage.FindAllStringSubmatch(string(text), -1) {
+func skeletonImports() (packages []string) {
+	for _, page := range templates() {
+		for _, match := range ourPackage.FindAllStringSubmatch(page.Root.String(), -1) {
 			packages = append(packages, match[1])
 		}
-		return err
-	})
-	slices.Sort(packages)
-	return slices.Compact(packages), err
+	}
+	return packages
 }
 
 // write writes the files.
-func (m *module) write() error {
+func (m *module) write() (err error) {
 	files := map[string][]byte{}
-	err := fs.WalkDir(skeleton, "skeleton", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		text, err := skeleton.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		page, err := template.New(path).Delims("«", "»").Parse(string(text))
-		if err != nil {
-			return err
-		}
+	for _, page := range templates() {
 		var b bytes.Buffer
-		err = page.Execute(&b, m)
-		name := strings.TrimSuffix(filepath.Base(path), ".tmpl")
+		if err := page.Execute(&b, m); err != nil {
+			return err
+		}
+		name := strings.TrimSuffix(page.Name(), ".tmpl")
 		if name == "gitignore" { // go:embed leaves out files that begin with a dot
 			name = ".gitignore"
 		}
 		files[name] = b.Bytes()
-		return err
-	})
-	if err != nil {
-		return err
 	}
 	if m.Checkout != "" {
 		if files["go.sum"], err = os.ReadFile(filepath.Join(m.Checkout, "go.sum")); err != nil {
