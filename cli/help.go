@@ -24,15 +24,14 @@ var examples = [][2]string{
 
 // help prints what the program does and which flags it has.
 func (p *Program) help(out io.Writer) error {
-	var b strings.Builder
+	var b, own strings.Builder
 	fmt.Fprintf(&b, "Usage:\n  %s\n  %s\n\n", p.usage("[flags]"), p.submitUsage())
 	if p.About != "" {
 		fmt.Fprintf(&b, "%s\n\n", strings.TrimRight(p.About, "\n"))
 	}
 	b.WriteString(aboutRun)
-	if own := p.own(); count(own) > 0 {
-		fmt.Fprintf(&b, "\nFlags of %s:\n", p.Name)
-		list(&b, own)
+	if list(&own, p.own()); own.Len() > 0 {
+		fmt.Fprintf(&b, "\nFlags of %s:\n%s", p.Name, &own)
 	}
 	b.WriteString("\nFlags of every topology program:\n")
 	l := &line{}
@@ -58,11 +57,6 @@ func (p *Program) submitUsage() string {
 		own = strings.TrimSpace("[flags] " + own)
 	}
 	return fmt.Sprintf("%s submit [flags] [-- %s]", p.Name, own)
-}
-
-func count(f *flag.FlagSet) (n int) {
-	f.VisitAll(func(*flag.Flag) { n++ })
-	return n
 }
 
 // width is where the text about a flag begins, and where it is broken.

@@ -167,13 +167,14 @@ func read(args []string, sets ...*flag.FlagSet) (rest []string, err error) {
 			rest = append(rest, arg)
 			continue
 		}
-		name, value, valued := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
+		dashed, value, valued := strings.Cut(arg, "=")
+		name := strings.TrimPrefix(dashed[1:], "-")
 		set, f := lookup(name, sets)
 		switch {
 		case f == nil && (name == "help" || name == "h"):
 			return nil, flag.ErrHelp
 		case f == nil:
-			return nil, wrong("unknown flag %s: there are %s", dashed(arg), names(sets))
+			return nil, wrong("unknown flag %s: there are %s", dashed, names(sets))
 		case valued:
 		case isBool(f):
 			value = "true"
@@ -190,12 +191,6 @@ func read(args []string, sets ...*flag.FlagSet) (rest []string, err error) {
 		}
 	}
 	return rest, nil
-}
-
-// dashed returns the flag of an argument without its value.
-func dashed(arg string) string {
-	name, _, _ := strings.Cut(arg, "=")
-	return name
 }
 
 func lookup(name string, sets []*flag.FlagSet) (*flag.FlagSet, *flag.Flag) {

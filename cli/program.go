@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -119,8 +120,9 @@ func (p *Program) dispatch(ctx context.Context, args []string, out, complaints i
 	return p.run(ctx, l, out, complaints)
 }
 
-// build returns the topology that the command line describes, and the options of its run without those of flags.
-func (p *Program) build(l *line) (topology.Topology, []askback.Option, error) {
+// build returns the topology that the command line describes, and the options of its run: the
+// program's own, and then those of flags.
+func (p *Program) build(l *line, flags []askback.Option) (topology.Topology, []askback.Option, error) {
 	t, err := p.Build(l.args)
 	if err != nil {
 		return nil, nil, err
@@ -135,7 +137,7 @@ func (p *Program) build(l *line) (topology.Topology, []askback.Option, error) {
 	if p.Options != nil {
 		options = p.Options()
 	}
-	return t, options, nil
+	return t, slices.Concat(options, flags), nil
 }
 
 // work is what the program does in a cluster. It returns only if it cannot.
@@ -143,21 +145,21 @@ func (p *Program) work(l *line) error {
 	if err := l.checkInCluster(); err != nil {
 		return err
 	}
-	t, options, err := p.build(l)
+	t, options, err := p.build(l, l.clusterOptions())
 	if err != nil {
 		return err
 	}
-	askback.RunIfWorker(t, append(options[:len(options):len(options)], l.clusterOptions()...)...)
+	askback.RunIfWorker(t, options...)
 	return nil
 }
 
 // print prints the plan.
 func (p *Program) print(l *line, out io.Writer) error {
-	t, options, err := p.build(l)
+	t, options, err := p.build(l, l.clusterOptions())
 	if err != nil {
 		return err
 	}
-	plan, err := askback.Plan(t, append(options[:len(options):len(options)], l.clusterOptions()...)...)
+	plan, err := askback.Plan(t, options...)
 	switch {
 	case err != nil:
 		return err

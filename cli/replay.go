@@ -19,11 +19,11 @@ type replayResult struct {
 
 // replay executes a task again.
 func (p *Program) replay(ctx context.Context, l *line, out io.Writer) error {
-	t, options, err := p.build(l)
+	t, options, err := p.build(l, l.options())
 	if err != nil {
 		return err
 	}
-	r, err := askback.Replay(ctx, t, l.replay, append(options[:len(options):len(options)], l.options()...)...)
+	r, err := askback.Replay(ctx, t, l.replay, options...)
 	switch {
 	case err != nil:
 		return err

@@ -33,7 +33,7 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	if l.seed == 0 {
 		l.seed = uint64(time.Now().UnixNano())
 	}
-	t, options, err := p.build(l)
+	t, options, err := p.build(l, l.options())
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		defer close()
 		all = append(all, askback.WithHealth(health))
 	}
-	all = append(append(all, options...), l.options()...)
+	all = append(all, options...)
 	stop, err := l.stopOf(ctx, t, all)
 	if err != nil {
 		return err
@@ -73,36 +73,29 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	if interrupted && report != nil {
 		s.eventTime(report)
 	}
+	stuck, _ := errors.AsType[*askback.StuckError](err)
+	tuple := errors.As(err, new(*bolt.TupleError))
 	switch {
 	case drained && err == nil, errors.Is(err, askback.ErrNotDrained):
 		return l.ended(s, t.Name(), report, err)
-	case interrupted && stuckIn(err) != nil:
-		return fmt.Errorf("%w; %w", errInterrupted, stuckIn(err))
+	case interrupted && stuck != nil:
+		return fmt.Errorf("%w; %w", errInterrupted, stuck)
 	case interrupted && stop.keeps:
 		return fmt.Errorf("%w; run the same command again to go on from here", errInterrupted)
 	case interrupted:
 		return errInterrupted
 	case errors.Is(err, bolt.ErrOutputExists): // it has its own remedy, and the program is not at fault
 		return err
-	case errors.As(err, new(*bolt.TupleError)) && report != nil && s.moves && !report.Moved: // so has that of a move
+	case tuple && report != nil && s.moves && !report.Moved: // so has that of a move
 		return err
+	case tuple && l.drain:
+		return fmt.Errorf("%w\nnothing is lost: first mend that step for this tuple, change nothing else, and drain with that program", err)
+	case tuple && stop.keeps:
+		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple", err)
 	case err != nil:
-		if tuple := (*bolt.TupleError)(nil); errors.As(err, &tuple) && l.drain {
-			err = fmt.Errorf("%w\nnothing is lost: first mend that step for this tuple, change nothing else, and drain with that program", err)
-		} else if errors.As(err, &tuple) && stop.keeps {
-			err = fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple", err)
-		}
 		return err
 	}
 	s.summary(t.Name(), report)
-	return nil
-}
-
-// stuckIn returns the error that names the operators which have not returned when the run was interrupted; nil if all have.
-func stuckIn(err error) error {
-	if stuck := (*askback.StuckError)(nil); errors.As(err, &stuck) {
-		return stuck
-	}
 	return nil
 }
 
@@ -312,33 +305,30 @@ func warns(p *askback.Problem) bool { return health.Kind(p.Kind).Warns() }
 func (t told) same(other told) bool { return t.Task == other.Task && t.Kind == other.Kind }
 
 func (s *story) event(e askback.Event) {
-	what := "transport"
 	switch e.Kind {
 	case askback.StoreFailed, askback.StoreBack:
-		what = "log"
+		s.line("log", "%v", e)
 	case askback.StateMoves:
 		s.moves = true
 		s.line("state", "%v", e.Err)
-		return
 	case askback.Saved:
 		s.line("saved", "%v", e.Err)
-		return
 	case askback.NotSaved:
 		if errors.Is(e.Err, lifecycle.ErrUnsaved) {
 			s.unsaved.Store(true)
 		}
 		s.line("NOT SAVED", "%v", e.Err)
-		return
 	case askback.Notice:
-		if what = "hint"; e.Connection == "plan" {
+		what := "hint"
+		if e.Connection == "plan" {
 			what = "warning"
 		}
 		s.line(what, "%s: %v", e.Connection, e.Err)
-		return
 	case askback.UnsavedState, askback.Undrained:
-		what = "hint"
+		s.line("hint", "%v", e)
+	default:
+		s.line("transport", "%v", e)
 	}
-	s.line(what, "%v", e)
 }
 
 // summary prints how the run went, and last the tuples that it lost, and those that came late.
@@ -381,17 +371,22 @@ func losses(r *askback.Report) string {
 		if total == 0 {
 			continue
 		}
-		var where []string
-		for _, o := range r.Operators() {
-			if n := kind.of(o.Counts); n > 0 {
-				where = append(where, fmt.Sprintf("%s %d", o.Operator, n))
-			}
-		}
 		tuples := "tuples"
 		if total == 1 {
 			tuples = "tuple"
 		}
-		all = append(all, fmt.Sprintf("%d %s %s (%s)", total, tuples, kind.text, strings.Join(where, ", ")))
+		all = append(all, fmt.Sprintf("%d %s %s (%s)", total, tuples, kind.text, byOperator(r, kind.of)))
 	}
 	return strings.Join(all, " · ")
+}
+
+// byOperator lists a count of each operator that has any.
+func byOperator(r *askback.Report, count func(askback.Counts) uint64) string {
+	var where []string
+	for _, o := range r.Operators() {
+		if n := count(o.Counts); n > 0 {
+			where = append(where, fmt.Sprintf("%s %d", o.Operator, n))
+		}
+	}
+	return strings.Join(where, ", ")
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/askback/askback"
@@ -70,12 +69,7 @@ func late(r *askback.Report) string {
 	if total.Late == 0 {
 		return ""
 	}
-	var where []string
-	for _, o := range r.Operators() {
-		if o.Late > 0 {
-			where = append(where, fmt.Sprintf("%s %d", o.Operator, o.Late))
-		}
-	}
+	where := byOperator(r, func(c askback.Counts) uint64 { return c.Late })
 	dropped := fmt.Sprintf("%d of them were dropped", total.DroppedLate)
 	switch total.DroppedLate {
 	case 0:
@@ -83,5 +77,5 @@ func late(r *askback.Report) string {
 	case total.Late:
 		dropped = "and were dropped"
 	}
-	return fmt.Sprintf("%d came after their window was closed (%s), %s", total.Late, strings.Join(where, ", "), dropped)
+	return fmt.Sprintf("%d came after their window was closed (%s), %s", total.Late, where, dropped)
 }
