@@ -63,18 +63,9 @@ func (r *run) onStore(err error) {
 
 // onUnsaved reports a field of an operator that no snapshot holds, once for all its tasks and incarnations.
 func (r *run) onUnsaved(operator string, f unsaved.Finding) {
-	r.mu.Lock()
-	key := operator + "\x00" + f.Step + "\x00" + f.Field
-	known := r.unsaved[key]
-	if r.unsaved == nil {
-		r.unsaved = make(map[string]bool)
+	if _, known := r.unsaved.LoadOrStore([3]string{operator, f.Step, f.Field}, true); !known {
+		r.tell(slog.LevelWarn, Event{Kind: UnsavedState, Source: operator, Err: errors.New(f.String())})
 	}
-	r.unsaved[key] = true
-	r.mu.Unlock()
-	if known {
-		return
-	}
-	r.tell(slog.LevelWarn, Event{Kind: UnsavedState, Source: operator, Err: errors.New(f.String())})
 }
 
 func (r *run) onNotice(level slog.Level, source, text string) {

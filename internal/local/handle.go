@@ -24,7 +24,7 @@ func (h *Handle) Progress() (p Progress, runs bool) {
 // State returns that of the run's tasks; nil if there is no run.
 func (h *Handle) State() inspect.Source {
 	if r := h.run.Load(); r != nil {
-		return r.state()
+		return r.source
 	}
 	return nil
 }

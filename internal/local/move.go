@@ -134,18 +134,26 @@ func (r *run) beginEmpty(ctx context.Context) (err error) {
 }
 
 // resume prepares to go on from the log, which voids its parting savepoint.
-func (r *run) resume(ctx context.Context) error {
-	if start := r.log.Life().Start; start != nil {
-		store, err := natsstore.Open(r.nats.Control(), r.storeName(start.Store))
-		if err != nil {
-			return err
-		}
-		r.start = &savepoint.Start{Blocks: store.Written(), Choices: start.Choices, Incarnation: start.Incarnation}
+func (r *run) resume(ctx context.Context) (err error) {
+	if r.start, err = r.startOf(r.log.Life()); err != nil {
+		return err
 	}
 	r.tellLeftOver(r.log.Life().Spent)
 	r.noteStop(ctx, natslog.Stop{Drained: r.stopped.Drained}) // it stays drained until input is read
 	r.tidy(ctx)
 	return nil
+}
+
+// startOf returns what the tasks of a log begin from while they have no snapshot; nil: nothing.
+func (r *run) startOf(life natslog.Life) (*savepoint.Start, error) {
+	if life.Start == nil {
+		return nil, nil
+	}
+	store, err := natsstore.Open(r.nats.Control(), r.storeName(life.Start.Store))
+	if err != nil {
+		return nil, err
+	}
+	return &savepoint.Start{Blocks: store.Written(), Choices: life.Start.Choices, Incarnation: life.Start.Incarnation}, nil
 }
 
 // checkFile checks the file of WithSavepoint, before anything is made.

@@ -70,7 +70,7 @@ func (h *Handle) LocalState(name string) (inspect.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.state(), nil
+	return r.source, nil
 }
 
 // describe returns the run as a topology with one worker, this process.

@@ -15,8 +15,6 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/replay"
-	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/natschan"
@@ -28,7 +26,7 @@ import (
 )
 
 // Replay implements askback.Replay.
-func Replay(ctx context.Context, t topology.Topology, name string, c *Config) (replay.Result, error) {
+func Replay(ctx context.Context, t topology.Topology, name string, c *Config) (_ replay.Result, err error) {
 	if err := c.Check(); err != nil {
 		return replay.Result{}, err
 	}
@@ -42,7 +40,7 @@ func Replay(ctx context.Context, t topology.Topology, name string, c *Config) (r
 	if err != nil {
 		return replay.Result{}, err
 	}
-	p, _, err := Plan(t, c)
+	p, s, err := Plan(t, c)
 	if err != nil {
 		return replay.Result{}, err
 	}
@@ -63,25 +61,23 @@ func Replay(ctx context.Context, t topology.Topology, name string, c *Config) (r
 		cfg.Log, cfg.Continued, cfg.Rules, p.Version = copied.log, true, copied.rules(p), copied.Plan
 		return replay.Run(ctx, cfg)
 	}
-	log, end, err := openRecord(ctx, p, c, lent)
+	r := &run{opt: c, plan: p, strategy: s}
+	defer func() { err = errors.Join(err, r.close()) }()
+	log, err := r.openRecord(ctx)
 	if err != nil {
 		return replay.Result{}, err
 	}
+	lent.Conn = r.nats.Control()
 	if cfg.Since, err = log.Since(ctx); err != nil {
-		return replay.Result{}, errors.Join(err, end())
+		return replay.Result{}, err
 	}
 	life := log.Life()
-	cfg.Continued, cfg.Instance, cfg.Job = life.Instance != "", life.Instance, life.Job
-	if s := life.Start; s != nil {
-		store, err := natsstore.Open(lent.Conn, natsstore.Name{Domain: c.Domain, Prefix: c.Prefix, Topology: p.Name, ID: s.Store})
-		if err != nil {
-			return replay.Result{}, errors.Join(err, end())
-		}
-		cfg.Continued, cfg.Start = false, &savepoint.Start{Blocks: store.Written(), Choices: s.Choices, Incarnation: s.Incarnation}
+	cfg.Continued, cfg.Instance, cfg.Job = life.Instance != "" && life.Start == nil, life.Instance, life.Job
+	if cfg.Start, err = r.startOf(life); err != nil {
+		return replay.Result{}, err
 	}
 	cfg.Log, cfg.Rules, p.Version = log, rules.OfFormat(log.Label().Format), log.Label().Messages
-	r, err := replay.Run(ctx, cfg)
-	return r, errors.Join(err, end())
+	return replay.Run(ctx, cfg)
 }
 
 // A logCopy is the log of a topology of a cluster.
@@ -135,33 +131,25 @@ func (l *logCopy) fits(p *topology.Plan, task msgid.Alias) error {
 	return nil
 }
 
-// openRecord opens the log that a run has left, and lends its connection to the sources.
-func openRecord(ctx context.Context, p *topology.Plan, c *Config, lent *localrun.Run) (log *natslog.Log, end func() error, err error) {
+// openRecord opens the log that an earlier run has left. It does not become r.log, which close may delete.
+func (r *run) openRecord(ctx context.Context) (log *natslog.Log, err error) {
+	c, p := r.opt, r.plan
 	dial := c.dial(p.Name)
-	end = func() error { return nil }
 	if c.Server == "" {
 		if _, err := os.Stat(c.Dir); err != nil { // the server would make it
-			return nil, nil, fmt.Errorf("askback: the log of the run: %w", err)
+			return nil, fmt.Errorf("askback: the log of the run: %w", err)
 		}
-		s, err := embed.Start(embed.Options{Dir: c.Dir, SyncInterval: syncInterval})
-		if err != nil {
-			return nil, nil, err
+		if r.server, err = embed.Start(embed.Options{Dir: c.Dir, SyncInterval: syncInterval}); err != nil {
+			return nil, err
 		}
-		dial.InProcess, end = s.InProcess(), s.Stop
+		dial.InProcess = r.server.InProcess()
 	}
-	transport, err := natschan.Dial(dial)
-	if err != nil {
-		return nil, nil, errors.Join(err, end())
+	if r.nats, err = natschan.Dial(dial); err != nil {
+		return nil, err
 	}
-	lent.Conn = transport.Control()
-	stop := end
-	end = func() error { return errors.Join(transport.Close(), stop()) }
-	log, err = natslog.Open(ctx, transport.Control(), natslog.Options{Domain: c.Domain, Prefix: c.Prefix, Topology: p.Name, Plan: p.Version, PlanOf: planOf(p), Attach: true})
+	log, err = natslog.Open(ctx, r.nats.Control(), natslog.Options{Domain: c.Domain, Prefix: c.Prefix, Topology: p.Name, Plan: p.Version, PlanOf: planOf(p), Attach: true})
 	if errors.Is(err, checkpoint.ErrGone) {
 		err = fmt.Errorf("askback: there is no log of topology %q in %s%s: only a run with a directory, or one that keeps its log on a server, leaves one", p.Name, c.Dir, natscheck.Redact(c.Server))
 	}
-	if err != nil {
-		return nil, nil, errors.Join(err, end())
-	}
-	return log, end, nil
+	return log, err
 }

@@ -38,6 +38,7 @@ import (
 func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	r := &run{opt: c, linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
 	r.news, r.snapshotted = make(chan struct{}, 1), make(chan struct{})
+	r.source = inspect.Live(asked{r})
 	r.orders.Store(new(lifecycle.Orders))
 	err := r.opt.Check()
 	if err != nil {
@@ -101,7 +102,7 @@ type run struct {
 	log       *natslog.Log      // nil: the strategy keeps none
 	linger    *linger.Linger
 	lent      *localrun.Run  // to the sources
-	source    inspect.Source // see state; under mu
+	source    inspect.Source // of the tasks' state
 
 	began   time.Time
 	tasks   []*executor.Executor
@@ -138,7 +139,7 @@ type run struct {
 	events     []cluster.Event // for the page: see note
 	store      error           // why the store of the server in this process takes no writes just now
 	storeSince time.Time       // since when it takes none
-	unsaved    map[string]bool // fields of operators that are reported
+	unsaved    sync.Map        // fields of operators that are reported
 }
 
 // open connects to a server, or starts one, and opens the topology's log.

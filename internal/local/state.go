@@ -7,16 +7,6 @@ import (
 	"github.com/askback/askback/internal/inspect"
 )
 
-// state returns that of the run's tasks.
-func (r *run) state() inspect.Source {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.source == nil {
-		r.source = inspect.Live(asked{r})
-	}
-	return r.source
-}
-
 // asked are the tasks of a run, as a look into their state asks them.
 type asked struct{ *run }
 
