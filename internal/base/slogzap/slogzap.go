@@ -81,17 +81,5 @@ func attrs(fields []zapcore.Field) (all []slog.Attr) {
 
 // level returns the level of slog that a level of zap means. Those above error are more severe than slog.LevelError.
 func level(l zapcore.Level) slog.Level {
-	switch {
-	case l < zapcore.DebugLevel:
-		return slog.LevelDebug - 4
-	case l == zapcore.DebugLevel:
-		return slog.LevelDebug
-	case l == zapcore.InfoLevel:
-		return slog.LevelInfo
-	case l == zapcore.WarnLevel:
-		return slog.LevelWarn
-	case l == zapcore.ErrorLevel:
-		return slog.LevelError
-	}
-	return slog.LevelError + 4
+	return min(max(4*slog.Level(l), slog.LevelDebug-4), slog.LevelError+4) // info is 0 in both
 }
