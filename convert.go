@@ -1,6 +1,7 @@
 package askback
 
 import (
+	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/eventtime"
@@ -9,7 +10,6 @@ import (
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/task"
-	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -54,14 +54,9 @@ func progressOf(of local.Progress) Progress {
 	return p
 }
 
-var states = map[status.State]TaskState{
-	status.Starting: Starting, status.Running: Running, status.Restoring: Restoring, status.Finishing: Finishing,
-	status.Complete: Complete, status.Restarting: Restarting, status.Failed: Failed,
-}
-
 func taskInfo(i *executor.Info) TaskInfo {
 	return TaskInfo{
-		Alias: i.Alias, State: states[i.State], Since: i.Since, Incarnation: i.Incarnation, Restarts: i.Restarts,
+		Alias: i.Alias, State: TaskState(max(0, slices.Index(status.States, i.State))), Since: i.Since, Incarnation: i.Incarnation, Restarts: i.Restarts,
 		Done: i.Done, Total: i.Total, Resumed: i.Resumed, ResumedAt: i.ResumedAt, Counts: counts(i),
 		Retained: i.Retained, OpenWindows: i.OpenWindows, Blocked: i.Blocked, Starved: i.Starved, LogError: i.LogErr, Err: i.Err,
 		Problem: problemOf(i.Problem), eventTime: i.EventTime,
@@ -118,21 +113,7 @@ func givenUp(p *topology.Plan, t *topology.Task, g task.GivenUp) GivenUp {
 	return lost
 }
 
-var connectionKinds = [...]EventKind{
-	natschan.Disconnected: Disconnected, natschan.Reconnected: Reconnected, natschan.SlowConsumer: SlowConsumer,
-	natschan.Denied: Denied, natschan.Foreign: Foreign, natschan.Failed: ConnectionError, natschan.Closed: Closed,
-}
-
-func connectionEvent(e natschan.Event) Event {
-	return Event{Kind: connectionKinds[e.Kind], Connection: e.Conn, Err: e.Err}
-}
-
-var eventKinds = map[local.EventKind]EventKind{
-	local.StoreFailed: StoreFailed, local.StoreBack: StoreBack, local.UnsavedState: UnsavedState, local.Undrained: Undrained,
-	local.Notice: Notice, local.StateMoves: StateMoves, local.Saved: Saved, local.NotSaved: NotSaved,
-}
-
-func eventOf(e local.Event) Event { return Event{eventKinds[e.Kind], e.Source, e.Err} }
+func eventOf(e local.Event) Event { return Event{EventKind(e.Kind), e.Source, e.Err} }
 
 func operatorTimes(plan *topology.Plan, infos []TaskInfo, now time.Time) (all []OperatorTime) {
 	for _, o := range eventTimes(plan, infos, now) {

@@ -154,9 +154,7 @@ func OnRecovery(f func(Recovery)) Option {
 // OnEvent calls f for what happens to the connections to the server, and to the store of the server in this process, and for
 // what is noticed about operators; see EventKind. F must not block.
 func OnEvent(f func(Event)) Option {
-	return func(c *config) {
-		c.run.OnEvent, c.run.OnConnection = converting(f, eventOf), converting(f, connectionEvent)
-	}
+	return func(c *config) { c.run.OnEvent = converting(f, eventOf) }
 }
 
 // OnLost calls f for each tuple that an operator could not process and whose loss its policy declares (DeadLetter or

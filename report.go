@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/local"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -165,11 +166,10 @@ const (
 
 // String returns the state in a word, such as "running".
 func (s TaskState) String() string {
-	names := [...]string{"starting", "running", "restoring", "finishing", "complete", "restarting", "FAILED"}
-	if int(s) >= len(names) {
+	if int(s) >= len(status.States) {
 		return fmt.Sprintf("state(%d)", uint8(s))
 	}
-	return names[s]
+	return string(status.States[s])
 }
 
 // TaskInfo is how a task stands.
@@ -264,18 +264,7 @@ const (
 )
 
 // String returns the kind in words.
-func (k EventKind) String() string {
-	names := [...]string{
-		Disconnected: "disconnected", Reconnected: "reconnected", SlowConsumer: "slow consumer", Denied: "denied",
-		Foreign: "foreign message", ConnectionError: "failed", Closed: "closed",
-		StoreFailed: "failed", StoreBack: "takes writes again", UnsavedState: "unsaved state?", Undrained: "not drained",
-		Notice: "notice", StateMoves: "moves", Saved: "saved", NotSaved: "not saved",
-	}
-	if k < Disconnected || int(k) >= len(names) {
-		return fmt.Sprintf("event(%d)", uint8(k))
-	}
-	return names[k]
-}
+func (k EventKind) String() string { return local.EventKind(k).String() }
 
 // An Event is what happened to a connection to the NATS server, of which a run has two, or to the store of the server in
 // this process; or something that was noticed about an operator.
@@ -287,7 +276,7 @@ type Event struct {
 
 // String returns the event as a line for logs.
 func (e Event) String() string {
-	return local.Event{Kind: local.EventKind(e.Kind.String()), Source: e.Connection, Err: e.Err}.String()
+	return local.Event{Kind: local.EventKind(e.Kind), Source: e.Connection, Err: e.Err}.String()
 }
 
 // An OperatorTime is how far event time has come in an operator: in the slowest of its tasks.

@@ -55,12 +55,11 @@ type Config struct {
 	StopTimeout          time.Duration
 	StuckAfter           time.Duration
 
-	OnProgress   func(Progress)
-	OnRecovery   func(executor.Recovery)
-	OnEvent      func(Event)
-	OnConnection func(natschan.Event)
-	OnLost       func(*topology.Plan, *topology.Task, task.GivenUp)
-	OnLatency    func(time.Duration)
+	OnProgress func(Progress)
+	OnRecovery func(executor.Recovery)
+	OnEvent    func(Event)
+	OnLost     func(*topology.Plan, *topology.Task, task.GivenUp)
+	OnLatency  func(time.Duration)
 }
 
 // The values of Config.Durability and Config.Transport.

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,29 +16,36 @@ import (
 // An Event is something that a run tells its user.
 type Event struct {
 	Kind   EventKind
-	Source string // "store", "log", "state", or the name of an operator
+	Source string // "store", "log", "state", or the name of an operator or a connection
 	Err    error  // may be nil
 }
 
-// An EventKind is the askback.EventKind of the same name, in words.
-type EventKind string
+// An EventKind is the askback.EventKind of the same name and number.
+type EventKind uint8
 
-// The kinds.
+// The kinds that follow those of connections.
 const (
-	StoreFailed  EventKind = "failed"
-	StoreBack    EventKind = "takes writes again"
-	UnsavedState EventKind = "unsaved state?"
-	Undrained    EventKind = "not drained"
-	Notice       EventKind = "notice"
-	StateMoves   EventKind = "moves"
-	Saved        EventKind = "saved"
-	NotSaved     EventKind = "not saved"
+	StoreFailed = EventKind(natschan.Closed) + 1 + iota
+	StoreBack
+	UnsavedState
+	Undrained
+	Notice
+	StateMoves
+	Saved
+	NotSaved
 )
+
+var eventNames = map[EventKind]string{
+	StoreFailed: "failed", StoreBack: "takes writes again", UnsavedState: "unsaved state?", Undrained: "not drained",
+	Notice: "notice", StateMoves: "moves", Saved: "saved", NotSaved: "not saved",
+}
+
+func (k EventKind) String() string { return cmp.Or(eventNames[k], natschan.EventKind(k).String()) }
 
 // String returns the event as a line for logs.
 func (e Event) String() string {
 	if e.Err == nil {
-		return e.Source + ": " + string(e.Kind)
+		return e.Source + ": " + e.Kind.String()
 	}
 	return fmt.Sprintf("%s: %s: %v", e.Source, e.Kind, e.Err)
 }
@@ -92,7 +100,7 @@ func (r *run) onEvent(e natschan.Event) {
 		level = slog.LevelInfo
 	}
 	r.opt.Log.Log(context.Background(), level, "connection "+e.Kind.String(), attrs...)
-	if r.opt.OnConnection != nil {
-		r.opt.OnConnection(e)
+	if r.opt.OnEvent != nil {
+		r.opt.OnEvent(Event{EventKind(e.Kind), e.Conn, e.Err})
 	}
 }

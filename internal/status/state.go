@@ -16,7 +16,7 @@ const (
 	Failed     State = "FAILED"     // too often, or for a reason that a restart cannot cure
 )
 
-// States are all states of a task.
+// States are all states of a task, in the order of askback.TaskState.
 var States = []State{Starting, Running, Restoring, Finishing, Complete, Restarting, Failed}
 
 // Lower returns the state as --json and metrics spell it.
