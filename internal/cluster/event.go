@@ -81,17 +81,10 @@ const (
 
 // Shorten cuts the texts of an event that are too long to be kept.
 func (e *Event) Shorten() {
-	e.Text = shorten(e.Text, maxEventText)
+	e.Text = status.Shorten(e.Text, maxEventText)
 	if r := e.Recovery; r != nil && len(r.Asked) > maxEventAsked {
 		short := *r
-		short.Asked = shorten(r.Asked, maxEventAsked)
+		short.Asked = status.Shorten(r.Asked, maxEventAsked)
 		e.Recovery = &short
 	}
-}
-
-func shorten(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-	return s[:most] + " …"
 }

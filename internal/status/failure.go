@@ -30,7 +30,7 @@ const (
 func FailureOf(alias msgid.Alias, err error) *Failure {
 	f, near := &Failure{Task: alias}, ""
 	if e := (*bolt.TupleError)(nil); errors.As(err, &e) {
-		f.Step, f.Tuple, err = e.Step, shorten(e.Tuple, maxTuple), e.Err
+		f.Step, f.Tuple, err = e.Step, Shorten(e.Tuple, maxTuple), e.Err
 		if e.ID != (msgid.ID{}) {
 			f.MessageID = e.ID.String()
 		}
@@ -40,7 +40,7 @@ func FailureOf(alias msgid.Alias, err error) *Failure {
 	}
 	f.Cause = near + OneLine(err)
 	if p := (*bolt.PanicError)(nil); errors.As(err, &p) {
-		f.Cause = shorten(fmt.Sprintf("%spanic: %v\n%s", near, p.Value, p.Stack), maxCause)
+		f.Cause = Shorten(fmt.Sprintf("%spanic: %v\n%s", near, p.Value, p.Stack), maxCause)
 	}
 	return f
 }
@@ -54,11 +54,12 @@ func OneLine(err error) string {
 // Shorten bounds the text of the task's problem, for a heartbeat. Its other texts are made short.
 func (t *Task) Shorten() {
 	if t.Problem != nil {
-		t.Problem.Text = shorten(t.Problem.Text, maxCause)
+		t.Problem.Text = Shorten(t.Problem.Text, maxCause)
 	}
 }
 
-func shorten(text string, most int) string {
+// Shorten cuts a text of more than so many bytes, and marks that.
+func Shorten(text string, most int) string {
 	if len(text) <= most {
 		return text
 	}

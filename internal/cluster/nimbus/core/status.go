@@ -107,12 +107,7 @@ func taskFailure(now *status.Task) string {
 	return "task " + now.Alias.String() + ": " + now.Error
 }
 
-func shorten(reason string) string {
-	if len(reason) > maxReason {
-		return strings.ToValidUTF8(reason[:maxReason], "") + " …"
-	}
-	return reason
-}
+func shorten(reason string) string { return status.Shorten(reason, maxReason) }
 
 // complete reports whether all tasks of a topology have come to their end, and nothing is left to do but to answer
 // peers.
