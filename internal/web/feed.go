@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/cluster/view"
 )
 
 // Bounds of what a feed keeps, and for how long.
@@ -40,10 +41,10 @@ type feed struct {
 	mu    sync.Mutex
 	lines []feedLine // the newest last
 	bytes int
-	next  uint64 // number of the next line
-	over  bool   // the next line begins anew
-	err   error  // why it reads no more
-	state any    // of a feed without lines: what it has read last
+	next  uint64     // number of the next line
+	over  bool       // the next line begins anew
+	err   error      // why it reads no more
+	keys  *view.Keys // of a feed without lines: what it has read last
 }
 
 type feedLine struct {
@@ -131,25 +132,18 @@ func (f *feed) newest(pass func(text string) bool) (lines []feedLine, kept int, 
 	return lines, len(f.lines), f.err
 }
 
-// set keeps what was read instead of what was read before.
-func (f *feed) set(state any) {
+// set notes that it reads again, and which keys if it is a feed of these.
+func (f *feed) set(keys *view.Keys) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.state, f.err = state, nil
+	f.keys, f.err = keys, nil
 }
 
 // last returns what was read last, or why nothing is.
-func (f *feed) last() (state any, err error) {
+func (f *feed) last() (*view.Keys, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.state, f.err
-}
-
-// began notes that it reads again.
-func (f *feed) began() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.err = nil
+	return f.keys, f.err
 }
 
 // end notes that it reads no more, and why.

@@ -12,24 +12,27 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// A tone is how a task stands, at a glance. It is the name of a style.
-type tone string
+// A tone is how a task stands, at a glance.
+type tone int
 
 // The tones, from the worst to the best.
 const (
-	bad  tone = "bad"  // it has failed, or a problem keeps it from its work
-	back tone = "back" // it is being restored
-	held tone = "held" // it waits until a target takes tuples
-	lost tone = "lost" // its worker has sent no heartbeat
-	work tone = "work"
-	done tone = "done"
+	bad  tone = iota // it has failed, or a problem keeps it from its work
+	back             // it is being restored
+	held             // it waits until a target takes tuples
+	lost             // its worker has sent no heartbeat
+	work
+	done
 )
 
-// tones are all of them, with their words.
-var tones = []struct {
-	Tone tone
-	Text string
-}{{bad, "has a problem"}, {back, "is being restored"}, {held, "waits for a target"}, {lost, "unknown"}, {work, "works"}, {done, "complete"}}
+// tones has the style and the words of each.
+var tones = [...]struct{ style, text string }{
+	bad: {"bad", "has a problem"}, back: {"back", "is being restored"}, held: {"held", "waits for a target"},
+	lost: {"lost", "unknown"}, work: {"work", "works"}, done: {"done", "complete"},
+}
+
+// String returns the name of its style.
+func (t tone) String() string { return tones[t].style }
 
 func toneOf(t *view.Task) tone {
 	switch state := t.State; {
@@ -47,23 +50,11 @@ func toneOf(t *view.Task) tone {
 	return work
 }
 
-// rank returns the place of a tone in tones.
-func rank(t tone) int {
-	for i := range tones {
-		if tones[i].Tone == t {
-			return i
-		}
-	}
-	return len(tones)
-}
-
 // worst returns the first of the tones that a task has.
 func worst(tasks []*view.Task) tone {
 	its := done
 	for _, t := range tasks {
-		if now := toneOf(t); rank(now) < rank(its) {
-			its = now
-		}
+		its = min(its, toneOf(t))
 	}
 	return its
 }
@@ -214,12 +205,7 @@ func nodeOf(m *moment, o *view.Operator) graphNode {
 	if n.Uses, doing = usesOf(o.Activity, pipStep*pipsInRow-(pipStep-pipSize)); len(n.Uses) > 0 {
 		n.Height += useHeight
 	}
-	words := []string{o.Name, numeral.Plural(o.Tasks, "task")}
-	for _, t := range tones {
-		if t.Tone == n.Tone {
-			words = append(words, t.Text)
-		}
-	}
+	words := []string{o.Name, numeral.Plural(o.Tasks, "task"), tones[n.Tone].text}
 	if r := m.rateOf(o.Name); r.known {
 		n.Rate = rateText(r.work(o.Kind == spout))
 		words = append(words, n.Rate)
@@ -246,16 +232,14 @@ func pipsOf(tasks []*view.Task) (pips []pip) {
 		return pips
 	}
 	x, whole := 0.0, pipStep*pipsInRow-(pipStep-pipSize)
-	for _, of := range tones {
-		n := 0
-		for _, t := range tasks {
-			if toneOf(t) == of.Tone {
-				n++
-			}
-		}
+	var counts [len(tones)]int
+	for _, t := range tasks {
+		counts[toneOf(t)]++
+	}
+	for of, n := range counts {
 		if n > 0 {
 			width := whole * float64(n) / float64(len(tasks))
-			pips = append(pips, pip{x, 0, width, of.Tone, numeral.Plural(n, "task") + ": " + of.Text})
+			pips = append(pips, pip{x, 0, width, tone(of), numeral.Plural(n, "task") + ": " + tones[of].text})
 			x += width
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"html/template"
 	"maps"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -186,19 +187,14 @@ func (h *Page) show(w http.ResponseWriter, status int, name string, page any) {
 
 // statusOf returns the HTTP status that an error of the cluster has.
 func statusOf(err error) int {
-	refused := (*cluster.RequestError)(nil)
 	switch {
 	case errors.Is(err, client.ErrDenied):
 		return http.StatusForbidden
 	case errors.As(err, new(*inspect.KeyError)), errors.As(err, new(*inspect.NoStepError)):
 		return http.StatusBadRequest
-	case !errors.As(err, &refused):
-	case refused.Code == cluster.CodeNotFound:
-		return http.StatusNotFound
-	case refused.Code == cluster.CodeBadRequest:
-		return http.StatusBadRequest
-	case refused.Code == cluster.CodeConflict:
-		return http.StatusConflict
+	}
+	if status, _ := strconv.Atoi(string(cluster.CodeOf(err))); status/100 == 4 { // the codes are those of HTTP
+		return status
 	}
 	return http.StatusServiceUnavailable
 }

@@ -35,10 +35,9 @@ func (h *Page) keys(name, operator string) *hotKeys {
 	if err != nil {
 		return &hotKeys{Error: err.Error()}
 	}
-	state, err := f.last()
+	keys, err := f.last()
 	if err != nil {
 		return &hotKeys{Error: err.Error()}
 	}
-	keys, _ := state.(*view.Keys)
 	return &hotKeys{Keys: keys}
 }

@@ -18,45 +18,41 @@ import (
 // An operation is a change that a user may ask for: a command of askback of the same name, which sends the same request.
 type operation struct {
 	About string
-	do    func(ctx context.Context, c *client.Client, name string, form url.Values) error
+	do    func(ctx context.Context, c *client.Client, name string, form url.Values) (*cluster.Record, error)
 }
 
 // operations are all of them, by the verb of their request.
 var operations = map[string]operation{
 	cluster.VerbKill: {
 		"Its spouts stop at once. After the wait, in which tuples under way are processed, its workers end and its log is deleted: it cannot go on from there.",
-		func(ctx context.Context, c *client.Client, name string, form url.Values) error {
+		func(ctx context.Context, c *client.Client, name string, form url.Values) (*cluster.Record, error) {
 			wait, err := strconv.ParseUint(form.Get("wait"), 10, 24)
 			if err != nil {
-				return invalid("%.40q is no time to wait: want whole seconds, 0 or more", form.Get("wait"))
+				return nil, cluster.CodeBadRequest.Errorf("%.40q is no time to wait: want whole seconds, 0 or more", form.Get("wait"))
 			}
-			_, err = c.Kill(ctx, name, time.Duration(wait)*time.Second)
-			return err
+			return c.Kill(ctx, name, time.Duration(wait)*time.Second)
 		},
 	},
 	cluster.VerbActivate: {
 		"Its spouts emit again. If it has failed, its failed tasks are restored from their logs, and try again.",
-		func(ctx context.Context, c *client.Client, name string, _ url.Values) error {
-			_, err := c.Activate(ctx, name)
-			return err
+		func(ctx context.Context, c *client.Client, name string, _ url.Values) (*cluster.Record, error) {
+			return c.Activate(ctx, name)
 		},
 	},
 	cluster.VerbDeactivate: {
 		"Its spouts emit nothing until it is activated again. Its tasks live on, and finish the tuples under way.",
-		func(ctx context.Context, c *client.Client, name string, _ url.Values) error {
-			_, err := c.Deactivate(ctx, name)
-			return err
+		func(ctx context.Context, c *client.Client, name string, _ url.Values) (*cluster.Record, error) {
+			return c.Deactivate(ctx, name)
 		},
 	},
 	cluster.VerbRestart: {
 		"The task ends as by a crash. It is restored from its log, and asks its sources for the tuples that it missed. No other task restarts.",
-		func(ctx context.Context, c *client.Client, name string, form url.Values) error {
+		func(ctx context.Context, c *client.Client, name string, form url.Values) (*cluster.Record, error) {
 			task, err := msgid.ParseAlias(form.Get("task"))
 			if err != nil {
-				return invalid("%v", err)
+				return nil, cluster.CodeBadRequest.Errorf("%v", err)
 			}
-			_, err = c.Restart(ctx, name, task)
-			return err
+			return c.Restart(ctx, name, task)
 		},
 	},
 	cluster.VerbRebalance: {
@@ -66,10 +62,10 @@ var operations = map[string]operation{
 }
 
 // rebalance asks for other numbers of tasks, if the form has some, or else for a number of workers.
-func rebalance(ctx context.Context, c *client.Client, name string, form url.Values) error {
+func rebalance(ctx context.Context, c *client.Client, name string, form url.Values) (*cluster.Record, error) {
 	d, err := c.Describe(ctx, name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	number := func(field string, now int) (int, error) {
 		text := form.Get(field)
@@ -78,45 +74,40 @@ func rebalance(ctx context.Context, c *client.Client, name string, form url.Valu
 		}
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
-			return 0, invalid("%s: %.40q is no number: want 1 or more", field, text)
+			return 0, cluster.CodeBadRequest.Errorf("%s: %.40q is no number: want 1 or more", field, text)
 		}
 		return n, nil
 	}
 	workers, err := number("workers", d.Record.Workers)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	parallel := map[string]int{}
 	for _, o := range d.Record.Spec.Operators {
 		n, err := number(tasksOf+o.Name, o.Parallel)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if n != o.Parallel {
 			parallel[o.Name] = n
 		}
 	}
 	if len(parallel) == 0 {
-		_, err = c.Rebalance(ctx, name, workers)
-		return err
+		return c.Rebalance(ctx, name, workers)
 	}
 	if workers != d.Record.Workers {
-		return invalid("ask for other workers and for other tasks one after the other")
+		return nil, cluster.CodeBadRequest.Errorf("ask for other workers and for other tasks one after the other")
 	}
 	begun, stop := context.WithCancel(ctx) // the topology's page shows how the change goes on
 	defer stop()
 	if _, err = c.Rescaled(begun, name, parallel, stop, nil); begun.Err() != nil && ctx.Err() == nil {
-		return nil
+		return nil, nil
 	}
-	return err
+	return nil, err
 }
 
 // tasksOf begins the name of a field for the number of an operator's tasks.
 const tasksOf = "tasks of "
-
-func invalid(format string, args ...any) error {
-	return &cluster.RequestError{Code: cluster.CodeBadRequest, Text: fmt.Sprintf(format, args...)}
-}
 
 // An operationPage asks whether an operation is meant.
 type operationPage struct {
@@ -200,7 +191,8 @@ func (h *Page) perform(ctx context.Context, verb, name string, form url.Values) 
 		return err
 	}
 	defer c.Close()
-	return op.do(ctx, c, name, form)
+	_, err = op.do(ctx, c, name, form)
+	return err
 }
 
 // A limiter lets a number of operations pass within a time.

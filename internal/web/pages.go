@@ -211,15 +211,12 @@ const mostTasks = 200
 
 func (h *Page) operator(w http.ResponseWriter, r *http.Request, m *moment) error {
 	name := r.PathValue("operator")
-	if !slices.ContainsFunc(m.Topology.Operators, func(o view.Operator) bool { return o.Name == name }) {
+	o := m.Topology.Operator(name)
+	if o == nil {
 		return &cluster.RequestError{Code: cluster.CodeNotFound, Text: fmt.Sprintf("topology %s has no operator %.80q", m.Topology.Name, name)}
 	}
 	p := operatorPage{head: head{Title: name, Trail: []link{{"/", "Topologies"}, {pathOf(m.Topology.Name), m.Topology.Name}}}, moment: m, All: len(m.tasks[name])}
-	for i := range m.Topology.Operators {
-		if o := &m.Topology.Operators[i]; o.Name == name {
-			p.Row = m.row(o)
-		}
-	}
+	p.Row = m.row(o)
 	times := map[msgid.Alias]*view.TaskTime{}
 	for i := range m.time.Tasks {
 		times[m.time.Tasks[i].Task] = &m.time.Tasks[i]
@@ -245,7 +242,7 @@ func (h *Page) operator(w http.ResponseWriter, r *http.Request, m *moment) error
 		p.Keys = h.keys(m.Topology.Name, name)
 	}
 	if r.URL.Query().Get("tasks") != "all" && len(p.Rows) > mostTasks { // those with problems first
-		slices.SortStableFunc(p.Rows, func(a, b taskRow) int { return cmp.Compare(rank(a.Tone), rank(b.Tone)) })
+		slices.SortStableFunc(p.Rows, func(a, b taskRow) int { return cmp.Compare(a.Tone, b.Tone) })
 		p.Rows = p.Rows[:mostTasks]
 	}
 	h.show(w, http.StatusOK, "operator.html", &p)

@@ -49,7 +49,7 @@ func (h *Page) logs(w http.ResponseWriter, r *http.Request, m *moment) error {
 	if p.Task != "" {
 		alias, err := msgid.ParseAlias(p.Task)
 		if err != nil {
-			return invalid("%v", err)
+			return cluster.CodeBadRequest.Errorf("%v", err)
 		}
 		task = &alias
 	}
@@ -148,17 +148,14 @@ func membersOf(text []byte) (all []member, err error) {
 		}
 		value := string(raw)
 		if raw[0] == '"' {
-			err = json.Unmarshal(raw, &value)
+			_ = json.Unmarshal(raw, &value) // the decoder has checked it
 		}
 		all = append(all, member{fmt.Sprint(name), value})
-		if err != nil {
-			return nil, err
-		}
 	}
 	return all, nil
 }
 
-var errNoObject = invalid("no object of JSON")
+var errNoObject = cluster.CodeBadRequest.Errorf("no object of JSON")
 
 // A tapPage is a sample of the tuples that one operator sends to another.
 type tapPage struct {
@@ -190,7 +187,7 @@ func (h *Page) tap(w http.ResponseWriter, r *http.Request, m *moment) error {
 	}
 	route, err := client.ParseRoute(p.Edge)
 	if err != nil {
-		return invalid("%v", err)
+		return cluster.CodeBadRequest.Errorf("%v", err)
 	}
 	if query.Get("sample") == "" {
 		every := m.sampleOf(strings.FieldsFunc(p.Edge, func(r rune) bool { return strings.ContainsRune(":.>", r) })[0])
@@ -198,10 +195,10 @@ func (h *Page) tap(w http.ResponseWriter, r *http.Request, m *moment) error {
 		return nil
 	}
 	if p.Every, err = strconv.ParseUint(query.Get("sample"), 10, 64); err != nil || p.Every == 0 {
-		return invalid("sample %.40q: want a number n, for one tuple in n", query.Get("sample"))
+		return cluster.CodeBadRequest.Errorf("sample %.40q: want a number n, for one tuple in n", query.Get("sample"))
 	}
 	f, err := h.feeds.look(fmt.Sprintf("tap %s %v %d", name, route, p.Every), func(ctx context.Context, c *client.Client, f *feed) error {
-		q := client.TapQuery{Topology: name, Route: route, Every: p.Every, OnListening: func(cluster.Instance) { f.began() }}
+		q := client.TapQuery{Topology: name, Route: route, Every: p.Every, OnListening: func(cluster.Instance) { f.set(nil) }}
 		q.OnPartial = func(err error) { f.add("", err.Error()) }
 		_, err := c.Tap(ctx, q, func(line []byte) error {
 			f.add("", string(line))

@@ -1,6 +1,8 @@
 package web
 
 import (
+	"slices"
+
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/status/activity"
 )
@@ -14,7 +16,8 @@ type use struct {
 // usesOf returns the bar of activities, of a width, and its text. Work comes first and idleness last.
 func usesOf(all []view.Activity, width float64) (bar []use, text string) {
 	uses, x := view.Uses(all), 0.0
-	add := func(kind activity.Kind) {
+	others := slices.DeleteFunc(slices.Clone(activity.Kinds), func(k activity.Kind) bool { return k == activity.Idle })
+	for _, kind := range append(others, activity.Idle) {
 		for i := range uses {
 			if w := width * uses[i].Share; uses[i].Kind == kind && w > 0 {
 				bar = append(bar, use{kind, x, min(w, width-x)}) // rounded, they may be more than the whole
@@ -22,11 +25,5 @@ func usesOf(all []view.Activity, width float64) (bar []use, text string) {
 			}
 		}
 	}
-	for _, kind := range activity.Kinds {
-		if kind != activity.Idle {
-			add(kind)
-		}
-	}
-	add(activity.Idle)
 	return bar, activity.Text(uses)
 }

@@ -223,10 +223,7 @@ func ratesOf(earlier []counts, now *counts) map[msgid.Alias]rate {
 			continue
 		}
 		since := func(now, was uint64) float64 { // a task that is being restored counts less for a moment
-			if now < was {
-				return 0
-			}
-			return float64(now-was) / seconds
+			return float64(now-min(now, was)) / seconds
 		}
 		rates[task] = rate{true, since(c.consumed, was.consumed), since(c.emitted, was.emitted)}
 	}

@@ -69,7 +69,7 @@ func OfDescription(d *cluster.Description) *Description {
 		}
 	}
 	for operator, uses := range Activities(d.Workers) {
-		if o := v.Topology.operator(operator); o != nil {
+		if o := v.Topology.Operator(operator); o != nil {
 			o.Activity = ofActivity(uses)
 		}
 	}

@@ -147,7 +147,7 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 	}
 	for i := range r.Totals {
 		sum := &r.Totals[i]
-		if o := v.operator(sum.Operator); o != nil {
+		if o := v.Operator(sum.Operator); o != nil {
 			o.ConsumedTuples, o.EmittedTuples, o.Marks = &sum.Consumed, &sum.Emitted, sum.Marks
 		}
 	}
@@ -199,8 +199,8 @@ func (v *Topology) count(lost []cluster.LostTuples) {
 	}
 }
 
-// operator returns the operator of that name, or nil.
-func (v *Topology) operator(name string) *Operator {
+// Operator returns the operator of that name, or nil.
+func (v *Topology) Operator(name string) *Operator {
 	i := slices.IndexFunc(v.Operators, func(o Operator) bool { return o.Name == name })
 	if i < 0 {
 		return nil
