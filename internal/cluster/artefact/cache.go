@@ -1,6 +1,7 @@
 package artefact
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 )
@@ -63,9 +65,7 @@ func (c *Cache) Fetch(ctx context.Context, a cluster.Artefact) (string, error) {
 			break
 		}
 		c.mu.Unlock()
-		select {
-		case <-other:
-		case <-ctx.Done():
+		if !routine.Await(ctx, other) {
 			return "", fmt.Errorf("fetch %s: %w", short(a.SHA256), ctx.Err())
 		}
 	}
@@ -120,15 +120,11 @@ func (c *Cache) download(ctx context.Context, path string, a cluster.Artefact) (
 	if err := Get(ctx, c.nc, c.p, a, f); err != nil {
 		return err
 	}
-	for _, step := range []func() error{
-		f.Sync,
-		func() error { return f.Chmod(executable) },
-		f.Close,
-		func() error { return os.Rename(f.Name(), path) },
-	} {
-		if err := step(); err != nil {
-			return fmt.Errorf("fetch %s: %w", short(a.SHA256), err)
-		}
+	if err = cmp.Or(f.Sync(), f.Chmod(executable), f.Close()); err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		return fmt.Errorf("fetch %s: %w", short(a.SHA256), err)
 	}
 	return nil
 }

@@ -26,9 +26,6 @@ const lagTimeout = 5 * time.Second
 // It asks for one chunk after another. The object store's own Get makes a consumer, which needs a right that would also
 // let its holder have the server deliver chunks to any subject.
 func Get(ctx context.Context, nc *nats.Conn, p natscluster.Subjects, a cluster.Artefact, w io.Writer) error {
-	if err := check(a); err != nil {
-		return err
-	}
 	object, err := Find(ctx, nc, p, a)
 	if err != nil {
 		return err

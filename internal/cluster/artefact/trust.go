@@ -84,11 +84,8 @@ func signed(a cluster.Artefact, s Statement) error {
 	refuse := func(why string) error {
 		return fmt.Errorf("%w: %s as topology %s: %s; submit it again with credentials of its user", ErrSignature, short(a.SHA256), s.Name, why)
 	}
-	if !nkeys.IsValidPublicUserKey(a.Signer) {
-		return refuse("the signer is no user's key")
-	}
 	key, err := nkeys.FromPublicKey(a.Signer)
-	if err != nil {
+	if err != nil || !nkeys.IsValidPublicUserKey(a.Signer) {
 		return refuse("the signer is no user's key")
 	}
 	if err := key.Verify(s.message(a.SHA256), a.Signature); err != nil {
