@@ -67,29 +67,17 @@ func (l *logService) handle(m micro.Request) {
 	if !natscluster.ValidReply(m.Reply()) || natscluster.FromStream(&nats.Msg{Header: nats.Header(m.Headers())}) {
 		return // the request names a reply subject at which its sender may not publish
 	}
-	refuse := func(code cluster.ErrCode, text string) { _ = m.Error(string(code), text, nil) }
-	var ask cluster.LogsRequest
-	if err := json.Unmarshal(m.Data(), &ask); err != nil {
-		refuse(cluster.CodeBadRequest, "the request is not JSON as it should be")
-		return
+	if err := l.begin(m); err != nil {
+		_ = natscluster.Reply(l.nc, m.Reply(), nil, err) // the client reports that no answer comes
 	}
-	out, err := l.find(&ask)
-	if err != nil {
-		refuse(err.Code, err.Text)
-		return
-	}
-	if !routine.Offer(l.readers, struct{}{}) {
-		refuse(cluster.CodeUnavailable, fmt.Sprintf("supervisor %s is read by %d already: try again", l.cfg.Name, mostReaders))
-		return
-	}
-	l.work.Go(func() {
-		defer func() { <-l.readers }()
-		l.answer(out, &ask, m.Reply())
-	})
 }
 
-// find returns the output that is asked for.
-func (l *logService) find(ask *cluster.LogsRequest) (*output, *cluster.RequestError) {
+// begin begins an answer, or returns the refusal.
+func (l *logService) begin(m micro.Request) error {
+	var ask cluster.LogsRequest
+	if err := json.Unmarshal(m.Data(), &ask); err != nil {
+		return cluster.CodeBadRequest.Errorf("the request is not JSON as it should be")
+	}
 	slot := cluster.WorkerSlot{Instance: ask.Instance, Supervisor: l.cfg.Name, Number: ask.Slot}
 	err := slot.Check()
 	if err == nil && ask.Task != "" {
@@ -101,14 +89,20 @@ func (l *logService) find(ask *cluster.LogsRequest) (*output, *cluster.RequestEr
 		err = fmt.Errorf("tail %d: want 0 or more", ask.Tail)
 	}
 	if err != nil {
-		return nil, &cluster.RequestError{Code: cluster.CodeBadRequest, Text: oneLine(err)}
+		return cluster.CodeBadRequest.Errorf("%s", oneLine(err))
 	}
 	out := &output{l.dir.output(slot), l.cfg.MaxLog, l.cfg.LogFiles}
 	if _, err := os.Stat(out.path); err != nil {
-		return nil, &cluster.RequestError{Code: cluster.CodeNotFound,
-			Text: fmt.Sprintf("worker %s has written nothing here, or more than %v ago", slot, l.cfg.KeepLogs)}
+		return cluster.CodeNotFound.Errorf("worker %s has written nothing here, or more than %v ago", slot, l.cfg.KeepLogs)
 	}
-	return out, nil
+	if !routine.Offer(l.readers, struct{}{}) {
+		return cluster.CodeUnavailable.Errorf("supervisor %s is read by %d already: try again", l.cfg.Name, mostReaders)
+	}
+	l.work.Go(func() {
+		defer func() { <-l.readers }()
+		l.answer(out, &ask, m.Reply())
+	})
+	return nil
 }
 
 // answer sends the newest lines, and then those that are written.
