@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"crypto/rand"
-	"encoding/base32"
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +28,12 @@ func CheckName(what, name string, most int) error {
 	return nil
 }
 
+// AsName makes a name of at most so many bytes of a text, with a dash for each other letter.
+func AsName(text string, most int) string {
+	name := regexp.MustCompile(`[^A-Za-z0-9_-]`).ReplaceAllString(text, "-")
+	return name[:min(len(name), most)]
+}
+
 // An Instance is one submission of a topology: its name, a dash, and eight random letters and digits.
 type Instance string
 
@@ -35,9 +41,7 @@ const suffixLen = 8
 
 // NewInstance returns a new instance of a topology.
 func NewInstance(name string) Instance {
-	var b [5]byte
-	_, _ = rand.Read(b[:]) // it never fails
-	return Instance(name + "-" + strings.ToLower(base32.StdEncoding.EncodeToString(b[:])))
+	return Instance(name + "-" + strings.ToLower(rand.Text()[:suffixLen]))
 }
 
 // Name returns the topology's name, or "" if i is no instance.

@@ -73,9 +73,7 @@ func (c *Config) check() error {
 		{"LoginFor", &c.LoginFor, 24 * time.Hour, time.Second},
 		{"KeepPrograms", &c.KeepPrograms, 24 * time.Hour, time.Second},
 	} {
-		if *d.value == 0 {
-			*d.value = d.def
-		}
+		*d.value = cmp.Or(*d.value, d.def)
 		if *d.value < d.least {
 			return fmt.Errorf("%w: %s is %v: want at least %v", ErrConfig, d.name, *d.value, d.least)
 		}
@@ -105,15 +103,7 @@ func (c *Config) grace() time.Duration {
 // ownName returns a name made of the host's and the process id.
 func ownName() string {
 	host, _ := os.Hostname()
-	name := []byte(strings.SplitN(host, ".", 2)[0])
-	for i, c := range name {
-		if !msgid.ValidName(string(c)) {
-			name[i] = '-'
-		}
-	}
+	host, _, _ = strings.Cut(host, ".")
 	pid := fmt.Sprintf("-%d", os.Getpid())
-	if len(name) == 0 {
-		name = []byte("nimbus")
-	}
-	return string(name[:min(len(name), msgid.MaxName-len(pid))]) + pid
+	return cluster.AsName(cmp.Or(host, "nimbus"), msgid.MaxName-len(pid)) + pid
 }

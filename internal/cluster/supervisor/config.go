@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -85,7 +84,8 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: %w", ErrConfig, fmt.Errorf(format, args...))
 	}
 	if c.Name == "" {
-		c.Name = hostName()
+		host, _ := os.Hostname()
+		c.Name = cluster.AsName(cmp.Or(host, "supervisor"), msgid.MaxName)
 	}
 	if err := cluster.CheckName("supervisor", c.Name, msgid.MaxName); err != nil {
 		return bad("Name: %w", err)
@@ -141,19 +141,4 @@ func DefaultWorkerMemory(together int64, slots int) int64 {
 		return -1
 	}
 	return max(together/int64(max(slots, 1)), 256<<20) &^ (1<<20 - 1)
-}
-
-// hostName makes the host's name one of a supervisor.
-func hostName() string {
-	name, err := os.Hostname()
-	if err != nil || name == "" {
-		return "supervisor"
-	}
-	name = strings.Map(func(r rune) rune {
-		if msgid.ValidName(string(r)) {
-			return r
-		}
-		return '-'
-	}, name)
-	return name[:min(len(name), msgid.MaxName)]
 }
