@@ -43,7 +43,7 @@ func (n *Nimbus) Health(ctx context.Context) Health {
 		h.NATS = nc
 		return h
 	}
-	leader, revision, err := natscluster.OpenReader(nc, n.subjects).Leader(ctx)
+	leader, revision, err := n.leader(ctx)
 	h := Health{Leader: leader, NATS: nc}
 	switch b := n.barred.Load(); {
 	case err != nil:
@@ -62,11 +62,11 @@ type barred struct {
 	lease  uint64 // revision
 }
 
-func (n *Nimbus) noteBarred(ctx context.Context, nc *nats.Conn, reason string) {
+// leader returns the nimbus that holds the lease, and the lease's revision.
+func (n *Nimbus) leader(ctx context.Context) (string, uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	_, revision, _ := natscluster.OpenReader(nc, n.subjects).Leader(ctx) // Health names an error of its own
-	n.barred.Store(&barred{reason, revision})
+	return natscluster.OpenReader(n.nc.Load(), n.subjects).Leader(ctx)
 }
 
 // health asks the loop, which owns the state.

@@ -15,20 +15,6 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// subscribeHeartbeats subscribes to all heartbeats. The returned function unsubscribes.
-func (t *term) subscribeHeartbeats() (stop func(), err error) {
-	hosts, err := t.nc.Subscribe(t.subjects.HostHeartbeat("*"), t.onHostHeartbeat)
-	if err != nil {
-		return nil, err
-	}
-	workers, err := t.nc.Subscribe(t.subjects.WorkerHeartbeats("*"), t.onWorkerHeartbeat)
-	if err != nil {
-		_ = hosts.Unsubscribe()
-		return nil, err
-	}
-	return func() { _, _ = hosts.Unsubscribe(), workers.Unsubscribe() }, nil
-}
-
 // onHostHeartbeat enqueues a supervisor's heartbeat. It drops one whose subject is another supervisor's.
 func (t *term) onHostHeartbeat(m *nats.Msg) {
 	at, b := time.Now(), &cluster.HostHeartbeat{}

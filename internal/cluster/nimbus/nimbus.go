@@ -82,7 +82,8 @@ func (n *Nimbus) Run(ctx context.Context) error {
 			endRefusal = n.refuse(nc, reason)
 			endLast()
 			said.log(n.log, "cannot lead, will try again: "+reason, err)
-			n.noteBarred(ctx, nc, reason)
+			_, revision, _ := n.leader(ctx) // Health names an error of its own
+			n.barred.Store(&barred{reason, revision})
 			_ = retry.Sleep(ctx, refusePause)
 			continue
 		}
@@ -162,15 +163,6 @@ func (n *Nimbus) onError(_ *nats.Conn, sub *nats.Subscription, err error) {
 	n.log.Warn("NATS", zap.String("subject", on), zap.Error(err))
 }
 
-// standBy logs which other nimbus leads, so that one that only waits does not seem to hang.
-func (n *Nimbus) standBy(ctx context.Context, nc *nats.Conn) {
-	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
-	defer cancel()
-	if leader, _, err := natscluster.OpenReader(nc, n.subjects).Leader(ctx); err == nil && leader != "" && leader != n.cfg.Name {
-		n.log.Info("standing by: another nimbus leads, and this one takes over when that ends", zap.String("leader", leader))
-	}
-}
-
 // checkStamp refuses a bucket that a later release has stamped while this nimbus stood by. A bucket
 // that does not answer soon passes: the takeover must not wait, and newer records are refused too.
 func (n *Nimbus) checkStamp(ctx context.Context, js jetstream.JetStream) error {
@@ -188,7 +180,9 @@ func (n *Nimbus) lead(ctx context.Context, nc *nats.Conn, js jetstream.JetStream
 	if err := n.setUp(ctx, nc); err != nil {
 		return err
 	}
-	n.standBy(ctx, nc)
+	if leader, _, _ := n.leader(ctx); leader != "" && leader != n.cfg.Name { // lest one that only waits seem to hang
+		n.log.Info("standing by: another nimbus leads, and this one takes over when that ends", zap.String("leader", leader))
+	}
 	won, err := natscluster.Campaign(ctx, nc, n.subjects, n.cfg.Name, n.cfg.Lease)
 	if err != nil {
 		return err

@@ -101,20 +101,12 @@ func inLoop[A any](ctx context.Context, t *term, f func() A) (a A, err error) {
 func (t *term) programs(ctx context.Context, who sender, q *cluster.ProgramsRequest, r reply) error {
 	return t.answerLater(ctx, r, programsTimeout, func(ctx context.Context) (any, error) {
 		list, err := t.listPrograms(ctx, q)
-		if n := countRemoved(list); n > 0 {
+		removed := slices.DeleteFunc(slices.Clone(list), func(p cluster.Program) bool { return !p.Removed })
+		if n := len(removed); n > 0 {
 			t.publish(cluster.Event{At: time.Now().UTC(), Kind: cluster.ProgramsRemoved, By: who.name(), Text: fmt.Sprintf("%d unused programs were removed", n)})
 		}
 		return &cluster.ProgramsReply{Programs: list}, err
 	})
-}
-
-func countRemoved(list []cluster.Program) (n int) {
-	for _, p := range list {
-		if p.Removed {
-			n++
-		}
-	}
-	return n
 }
 
 func (t *term) listPrograms(ctx context.Context, q *cluster.ProgramsRequest) (list []cluster.Program, err error) {

@@ -109,11 +109,16 @@ func (t *term) run(ctx context.Context, over <-chan struct{}, why func() error) 
 	}
 	t.log.Info("leading", zap.Uint64("epoch", t.bucket.Epoch()))
 	t.publish(cluster.Event{At: time.Now().UTC(), Kind: cluster.LeaderChanged, Text: fmt.Sprintf("nimbus %s leads, epoch %d", t.cfg.Name, t.bucket.Epoch())})
-	stopHearing, err := t.subscribeHeartbeats()
-	if err != nil {
-		return err
+	for subject, hear := range map[string]nats.MsgHandler{
+		t.subjects.HostHeartbeat("*"):    t.onHostHeartbeat,
+		t.subjects.WorkerHeartbeats("*"): t.onWorkerHeartbeat,
+	} {
+		sub, err := t.nc.Subscribe(subject, hear)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = sub.Unsubscribe() }()
 	}
-	defer stopHearing()
 	stopServing, err := t.serve()
 	if err != nil {
 		return err
