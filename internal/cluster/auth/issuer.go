@@ -125,17 +125,18 @@ func (i *Issuer) IssueWorker(key string, slot cluster.WorkerSlot, tasks []msgid.
 	claims.Expires = time.Now().Add(ttl).Unix()
 	claims.Tags.Add("role:worker")
 	claims.Limits.Subs = workerOwnSubscriptions + workerTaskSubscriptions*int64(len(tasks))
-	claims.Permissions = WorkerPermissions(i.p, key, slot, namesOf(tasks), from, savepoints...)
-	token, err := encode(claims, by.pair)
-	if err == nil && len(token) > maxToken {
-		claims.Permissions = WorkerPermissions(i.p, key, slot, operatorsOf(tasks), from, savepoints...)
-		token, err = encode(claims, by.pair)
+	pair := sure(by.pair()) // newSigner has checked the seed
+	defer pair.Wipe()
+	for _, names := range [][]string{namesOf(tasks), operatorsOf(tasks)} {
+		claims.Permissions = WorkerPermissions(i.p, key, slot, names, from, savepoints...)
+		if token, err := claims.Encode(pair); err != nil {
+			return "", fmt.Errorf("%w: %w", ErrIssue, err)
+		} else if len(token) <= maxToken {
+			return token, nil
+		}
 	}
-	if err == nil && len(token) > maxToken {
-		return "", fmt.Errorf("%w: the permissions of a worker with tasks of %d operators are longer than the %d bytes that a server takes: use more workers",
-			ErrIssue, len(operatorsOf(tasks)), maxToken)
-	}
-	return token, err
+	return "", fmt.Errorf("%w: the permissions of a worker with tasks of %d operators are longer than the %d bytes that a server takes: use more workers",
+		ErrIssue, len(operatorsOf(tasks)), maxToken)
 }
 
 // maxToken is the longest JWT of a worker in bytes. Its connection sends it with some more in one control line.
@@ -163,16 +164,3 @@ func (i *Issuer) String() string { return fmt.Sprintf("issuer of %d accounts", l
 
 // GoString is String.
 func (i *Issuer) GoString() string { return i.String() }
-
-func encode(claims *jwt.UserClaims, signer func() (nkeys.KeyPair, error)) (string, error) {
-	pair, err := signer()
-	if err != nil {
-		return "", fmt.Errorf("%w: %w", ErrIssue, err)
-	}
-	defer pair.Wipe()
-	token, err := claims.Encode(pair)
-	if err != nil {
-		return "", fmt.Errorf("%w: %w", ErrIssue, err)
-	}
-	return token, nil
-}
