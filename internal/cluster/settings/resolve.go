@@ -38,32 +38,13 @@ func (t *Table) Resolve() error {
 	if t.file == "" {
 		return nil
 	}
-	values, err := t.read()
-	if err != nil {
-		return err
-	}
-	for _, v := range values {
-		if set[v.setting.Name] {
-			continue
-		}
-		if err := t.set(v.setting, v.text); err != nil {
-			return fmt.Errorf("%w: %s:%d: %s: %.80q: want %s", ErrValue, t.file, v.line, v.setting.Name, v.text, v.setting.Unit)
-		}
-	}
-	return nil
+	return t.read(set)
 }
 
 func (t *Table) set(s *Setting, text string) error { return t.flags.Lookup(s.Name).Value.Set(text) }
 
-// A value is the file's value of a setting.
-type value struct {
-	setting *Setting
-	text    string
-	line    int
-}
-
-// read reads the file. Even what a flag overrides must be right in it.
-func (t *Table) read() (values []value, err error) {
+// read sets what is not set yet by the file. Even what a flag overrides must be right in it.
+func (t *Table) read(set map[string]bool) error {
 	info, err := os.Stat(t.file)
 	if err == nil && info.Size() > maxFile {
 		err = fmt.Errorf("%s has %d bytes, a file of settings at most %d", t.file, info.Size(), maxFile)
@@ -73,37 +54,39 @@ func (t *Table) read() (values []value, err error) {
 		text, err = os.ReadFile(t.file)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrFile, err)
+		return fmt.Errorf("%w: %w", ErrFile, err)
 	}
 	var document yaml.Node
 	if err := yaml.Unmarshal(text, &document); err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrFile, t.file, err)
+		return fmt.Errorf("%w: %s: %w", ErrFile, t.file, err)
 	}
 	if len(document.Content) == 0 { // only comments
-		return nil, nil
+		return nil
 	}
 	root := document.Content[0]
 	if root.Kind != yaml.MappingNode {
-		return nil, fmt.Errorf("%w: %s:%d: want lines of the form \"setting: value\"", ErrFile, t.file, root.Line)
+		return fmt.Errorf("%w: %s:%d: want lines of the form \"setting: value\"", ErrFile, t.file, root.Line)
 	}
 	seen := map[string]bool{}
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		key, node := root.Content[i], root.Content[i+1]
 		s := t.named(key.Value)
 		if s == nil {
-			return nil, t.unknown(key)
+			return t.unknown(key)
 		}
 		if seen[s.Name] {
-			return nil, fmt.Errorf("%w: %s:%d: %s is there twice", ErrFile, t.file, key.Line, s.Name)
+			return fmt.Errorf("%w: %s:%d: %s is there twice", ErrFile, t.file, key.Line, s.Name)
 		}
 		seen[s.Name] = true
 		text, ok := scalar(node)
 		if !ok {
-			return nil, fmt.Errorf("%w: %s:%d: %s: want %s", ErrValue, t.file, node.Line, s.Name, s.Unit)
+			return fmt.Errorf("%w: %s:%d: %s: want %s", ErrValue, t.file, node.Line, s.Name, s.Unit)
 		}
-		values = append(values, value{s, text, node.Line})
+		if !set[s.Name] && t.set(s, text) != nil {
+			return fmt.Errorf("%w: %s:%d: %s: %.80q: want %s", ErrValue, t.file, node.Line, s.Name, text, s.Unit)
+		}
 	}
-	return values, nil
+	return nil
 }
 
 func (t *Table) named(name string) *Setting {
