@@ -257,14 +257,9 @@ func (j *job) ranOn(p part, h *host) (mine, all int) {
 
 // common returns how many elements two ascending lists have in common.
 func common(a, b []int) (n int) {
-	for len(a) > 0 && len(b) > 0 {
-		switch {
-		case a[0] < b[0]:
-			a = a[1:]
-		case b[0] < a[0]:
-			b = b[1:]
-		default:
-			a, b, n = a[1:], b[1:], n+1
+	for _, t := range a {
+		if _, found := slices.BinarySearch(b, t); found {
+			n++
 		}
 	}
 	return n
