@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -195,21 +196,17 @@ func (t *tap) take(m *nats.Msg) {
 }
 
 // encodeTuple writes a tuple as a line of JSON, its fields in their order.
-func encodeTuple(tp tuple.Tuple) ([]byte, error) {
+func encodeTuple(tp tuple.Tuple) (_ []byte, err error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	put := func(v any) error {
-		err := e.Encode(v)
-		if n := b.Len(); err == nil {
-			b.Truncate(n - 1) // the line feed
+	put := func(before string, v any) {
+		b.WriteString(before)
+		if err = cmp.Or(err, e.Encode(v)); err == nil {
+			b.Truncate(b.Len() - 1) // the line feed
 		}
-		return err
 	}
-	b.WriteString(`{"id":`)
-	if err := put(tp.ID().String()); err != nil {
-		return nil, err
-	}
+	put(`{"id":`, tp.ID().String())
 	b.WriteString(`,"fields":{`)
 	names := tp.Fields().Names()
 	for i := range tp.Len() {
@@ -224,10 +221,9 @@ func encodeTuple(tp tuple.Tuple) ([]byte, error) {
 		if err := tp.Err(); err != nil { // a msgpack extension without a form in JSON
 			v = nil
 		}
-		if err := errors.Join(put(name), b.WriteByte(':'), put(v)); err != nil {
-			return nil, err
-		}
+		put("", name)
+		put(":", v)
 	}
 	b.WriteString("}}\n")
-	return b.Bytes(), nil
+	return b.Bytes(), err
 }
