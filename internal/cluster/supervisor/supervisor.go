@@ -205,10 +205,10 @@ func (s *Supervisor) adopt(life context.Context) error {
 
 // launch starts a worker manager.
 func (s *Supervisor) launch(life context.Context, m *workerManager) {
+	m.publishStatus() // first: workers reads that of each manager
 	s.mu.Lock()
 	s.managers[m.slot] = m
 	s.mu.Unlock()
-	m.publishStatus()
 	s.work.Go(func() {
 		m.manage(life)
 		_ = routine.Send(life, s.done, m)
