@@ -68,8 +68,10 @@ func TestLife(t *testing.T) {
 	t.Log("an order is followed by the same process")
 	r.Status, r.Placement[0].Tasks = cluster.Inactive, append(r.Placement[0].Tasks, msgid.Alias{Operator: "count", Index: 1})
 	revision = s.put(r)
-	now := s.testimony(slot, func(t *testimony) bool { return len(t.Orders) > 0 })
-	if o := now.Orders[0]; o.Revision != revision || o.Active || len(o.Tasks) != 3 || now.PID != was.PID {
+	// The assignment of the launch comes again as an order if the first heartbeat is late.
+	other := func(a cluster.Assignment) bool { return a.Revision != launched.Launch.Assignment.Revision }
+	now := s.testimony(slot, func(t *testimony) bool { return slices.ContainsFunc(t.Orders, other) })
+	if o := now.Orders[slices.IndexFunc(now.Orders, other)]; o.Revision != revision || o.Active || len(o.Tasks) != 3 || now.PID != was.PID {
 		t.Errorf("the order is %+v, process %d was %d", o, now.PID, was.PID)
 	}
 

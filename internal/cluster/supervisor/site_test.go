@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -20,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/natschan/embed"
@@ -49,6 +52,29 @@ type site struct {
 	answer     func(verb string, data []byte) any
 }
 
+// stocked returns the store of a server on which a cluster is set up, with this program. A site
+// begins with a copy, which costs much less than an upload.
+var stocked = sync.OnceValues(func() (fs.FS, cluster.Artefact) {
+	ctx, dir := context.Background(), must.Get(os.MkdirTemp("", "supervisor-"))
+	defer func() { _ = os.RemoveAll(dir) }()
+	server := must.Get(embed.Start(embed.Options{Dir: dir, Listen: "127.0.0.1:0"}))
+	nc, p := must.Get(nats.Connect(server.URL())), natscluster.Subjects(natscluster.DefaultPrefix)
+	errSetup := natscluster.Setup(ctx, nc, p, 1)
+	program, errPut := artefact.Put(ctx, nc, &natscluster.User{}, p, must.Get(os.Executable()), nil)
+	nc.Close()
+	store := fstest.MapFS{}
+	read := func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			store[path] = &fstest.MapFile{Data: must.Get(os.ReadFile(filepath.Join(dir, path)))}
+		}
+		return err
+	}
+	if err := errors.Join(errSetup, errPut, server.Stop(), fs.WalkDir(os.DirFS(dir), ".", read)); err != nil {
+		panic(err)
+	}
+	return store, program
+})
+
 // newSite starts one. Its tests mostly wait, so they do so side by side.
 func newSite(t *testing.T) *site {
 	suite.Uses(t, "processes and cgroups")
@@ -62,22 +88,15 @@ func newSite(t *testing.T) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.clear)
+	store, program := stocked()
+	must.Do(t, os.CopyFS(s.store, store))
+	s.program = program
 	s.serve(natstest.FreeAddress(t)) // no other site gets it when the server is stopped
 	t.Cleanup(func() { _ = s.server.Stop() })
 	if s.nc, err = s.connection().Connect("test", &natscluster.User{}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.nc.Close)
-	if err := natscluster.Setup(t.Context(), s.nc, s.p, 1); err != nil {
-		t.Fatal(err)
-	}
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if s.program, err = artefact.Put(t.Context(), s.nc, &natscluster.User{}, s.p, self, nil); err != nil {
-		t.Fatal(err)
-	}
 	if s.leader, err = natscluster.Campaign(t.Context(), s.nc, s.p, "nimbus", time.Minute); err != nil { // nothing campaigns again if a stall ends the lease
 		t.Fatal(err)
 	}
