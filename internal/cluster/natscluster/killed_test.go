@@ -211,7 +211,7 @@ func TestMemberKilled(t *testing.T) {
 		put(t, l, record("x", -want))
 		victim := 0
 		for ctx := limit(t); ; {
-			s, err := js.Stream(ctx, "KV_"+prefix.Bucket())
+			s, err := bucketStream(t, js)
 			if err == nil && s.CachedInfo().Cluster.Leader != "" {
 				victim = int(s.CachedInfo().Cluster.Leader[1] - '0')
 				break

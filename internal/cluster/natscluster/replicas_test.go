@@ -1,6 +1,7 @@
 package natscluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -165,11 +166,19 @@ func TestReplicas(t *testing.T) {
 	}
 }
 
+// bucketStream is one try to read the bucket's stream. It is short: a request is never answered if
+// it comes while servers elect a leader.
+func bucketStream(t *testing.T, js jetstream.JetStream) (jetstream.Stream, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	return js.Stream(ctx, "KV_"+prefix.Bucket())
+}
+
 // settled waits until all replicas of the bucket have everything: two of three must, before one may go.
 func settled(t *testing.T, js jetstream.JetStream) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		s, err := js.Stream(limit(t), "KV_"+prefix.Bucket())
+		s, err := bucketStream(t, js)
 		if err == nil && len(s.CachedInfo().Cluster.Replicas) == 2 {
 			current := 0
 			for _, r := range s.CachedInfo().Cluster.Replicas {
