@@ -43,9 +43,10 @@ func build(t *testing.T) string {
 // patience bounds each wait.
 const patience = 3 * time.Minute
 
+// await asks rarely: most questions start a process.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(patience); !holds(); time.Sleep(250 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("not within %v: %s", patience, what)
 		}
