@@ -10,8 +10,8 @@ import (
 )
 
 // Runtime is the version of the messages in this package. Nimbus, supervisors and workers refuse each other if theirs
-// differ.
-const Runtime = "1"
+// differ. Only the linker may change it, as a test of that refusal does.
+var Runtime = "1"
 
 // RoleVariable is the environment variable by which a topology program takes another role than that of a local run:
 // "worker", or "describe", which prints its Spec as JSON.

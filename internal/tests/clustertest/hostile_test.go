@@ -1,7 +1,6 @@
 package clustertest
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -128,21 +127,9 @@ func (f *fixture) foreign() {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	wire := filepath.Join(root, "internal", "cluster", "assignment.go")
-	source, err := os.ReadFile(wire)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	changed := bytes.Replace(source, []byte(`const Runtime = "1"`), []byte(`const Runtime = "77"`), 1)
-	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{wire: filepath.Join(f.dir, "wire.go")}})
-	if err != nil || bytes.Equal(source, changed) {
-		f.t.Fatalf("the version is not where it was: %v", err)
-	}
-	if err := errors.Join(os.WriteFile(filepath.Join(f.dir, "wire.go"), changed, 0o600), os.WriteFile(filepath.Join(f.dir, "overlay"), overlay, 0o600)); err != nil {
-		f.t.Fatal(err)
-	}
+	const version = " -X github.com/askback/askback/internal/cluster.Runtime=77"
 	program := filepath.Join(f.dir, "foreign")
-	build := exec.Command("go", "build", stripped, "-overlay", filepath.Join(f.dir, "overlay"), "-o", program, "./internal/tests/clustertest/counter")
+	build := exec.Command("go", "build", stripped+version, "-o", program, "./internal/tests/clustertest/counter")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		f.t.Fatalf("%v: %s", err, out)
