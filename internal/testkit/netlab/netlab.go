@@ -23,6 +23,10 @@ import (
 
 // A Lab is a network of hosts. Its methods are for the test's goroutine.
 type Lab struct {
+	// Sessions has Start give each process a session, as a daemon has. Linux divides processors
+	// among sessions first, so otherwise all share one part with the test and whatever started it.
+	Sessions bool
+
 	t     testing.TB
 	id    string // part of the names of namespaces and links
 	hub   string // the namespace of the bridge
@@ -177,7 +181,7 @@ func (h *Host) Start(name string, argv ...string) *Process {
 	p := &Process{Name: name, Log: path, host: h, ended: make(chan struct{})}
 	p.cmd = h.command(context.Background(), argv)
 	p.cmd.Stdout, p.cmd.Stderr = out, out
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: h.lab.Sessions, Setpgid: !h.lab.Sessions}
 	if err := p.cmd.Start(); err != nil {
 		h.lab.t.Fatalf("start %s on %s: %v", name, h.Name, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,9 +18,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/testkit/janitor"
 	"github.com/askback/askback/internal/testkit/netlab"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -67,6 +70,7 @@ func programs(t testing.TB) string {
 }
 
 func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "3") // clusters mostly wait; the command line is parsed later
 	code := m.Run()
 	if built.remove != nil {
 		if err := built.remove(); err != nil {
@@ -86,11 +90,12 @@ type fixture struct {
 	dir      string // keys, stores, results
 	servers  string // URLs
 	open     bool   // without credentials, on one host
+	operator session
 
 	natsHosts, nimbusHosts, hosts []*netlab.Host
 	nats, nimbus, supervisors     []*netlab.Process
 
-	nimbusArgs, supervisorArgs []string // besides the usual
+	natsEnv, nimbusArgs, supervisorArgs []string // besides the usual
 
 	// extra is added to the time limits of commands and conditions, where they wait for work on large state.
 	extra time.Duration
@@ -101,6 +106,10 @@ func prepare(t testing.TB) *fixture {
 	t.Helper()
 	// The directory comes first, since it must outlive the processes of the lab.
 	f := &fixture{t: t, dir: janitor.Dir(t, "askback-cluster-"), lab: netlab.New(t), programs: programs(t)}
+	if _, test := t.(*testing.T); test { // others run beside it
+		// A server that mostly waits spends much of its time on waking its second thread.
+		f.lab.Sessions, f.natsEnv = true, nightly.Pick([]string{"GOMAXPROCS=1"}, nil)
+	}
 	f.op = f.lab.Host("op")
 	return f
 }
@@ -112,6 +121,7 @@ func develop(t testing.TB, slots int) *fixture {
 	f.servers, f.open = "nats://127.0.0.1:4222", true
 	f.nats = []*netlab.Process{f.op.Start("dev", f.program("askback"), "dev", "--slots", strconv.Itoa(slots),
 		"--dir", filepath.Join(f.dir, "dev"), "--listen", "127.0.0.1:4222")}
+	f.operator = f.connect("operate")
 	f.awaitSupervisors(1)
 	return f
 }
@@ -149,6 +159,7 @@ func (f *fixture) start(store string) *fixture {
 	for n := range f.supervisors {
 		f.startSupervisor(n)
 	}
+	f.operator = f.connect("operate")
 	f.awaitSupervisors(3)
 	return f
 }
@@ -157,10 +168,9 @@ func (f *fixture) start(store string) *fixture {
 func (f *fixture) awaitSupervisors(n int) {
 	f.t.Helper()
 	f.await(fmt.Sprintf("%d supervisors are up", n), func() bool {
-		var l view.List
-		out, err := f.askback("operate", "list", "--json")
-		return err == nil && json.Unmarshal(out, &l) == nil && len(l.Supervisors) == n &&
-			!slices.ContainsFunc(l.Supervisors, func(h view.Supervisor) bool { return h.State != "up" })
+		l, err := request[cluster.ListReply](f.operator, time.Second, cluster.VerbList, struct{}{})
+		return err == nil && len(view.OfList(l).Supervisors) == n &&
+			!slices.ContainsFunc(view.OfList(l).Supervisors, func(h view.Supervisor) bool { return h.State != "up" })
 	})
 }
 
@@ -187,6 +197,7 @@ func parts(t *testing.T, begin func(testing.TB) *fixture, all []part) {
 			p.test(&of)
 		})
 		if !passed || late {
+			f.operator.Close()
 			f.lab.KillAll()
 			f = nil
 		}
@@ -207,8 +218,8 @@ func (f *fixture) connection(who string) []string {
 }
 
 func (f *fixture) startNATS(n int) {
-	f.nats[n] = f.natsHosts[n].Start("nats", f.program("askback"), "server", "--config", f.key(fmt.Sprintf("server-%d.conf", n+1)),
-		"--http", "127.0.0.1:8080")
+	f.nats[n] = f.natsHosts[n].Start("nats", slices.Concat([]string{"env"}, f.natsEnv, []string{f.program("askback"), "server",
+		"--config", f.key(fmt.Sprintf("server-%d.conf", n+1)), "--http", "127.0.0.1:8080"})...)
 }
 
 // awaitNATS waits until a NATS server reports that its copies of all streams are current.
@@ -282,21 +293,6 @@ func unanswered(err error) bool {
 	return errors.As(err, &exit) && exit.ExitCode() == 5
 }
 
-func (f *fixture) list() view.List {
-	f.t.Helper()
-	return operate[view.List](f, "list")
-}
-
-func (f *fixture) describe(name string) view.Description {
-	f.t.Helper()
-	return operate[view.Description](f, "describe", name)
-}
-
-func (f *fixture) explain(name string) []view.Event {
-	f.t.Helper()
-	return operate[view.Events](f, "explain", name).Events
-}
-
 // eventually waits until something holds. The limit is one for a quiet machine with two cores; others get three times as long.
 func (f *fixture) eventually(limit time.Duration, what string, holds func() bool) {
 	f.t.Helper()
@@ -315,7 +311,7 @@ func (f *fixture) await(what string, holds func() bool) {
 	}
 }
 
-// within reports whether something holds within a time. It asks rarely: most questions start a process.
+// within reports whether something holds within a time. It asks rarely: most news come with heartbeats.
 func within(limit time.Duration, holds func() bool) bool {
 	for deadline := time.Now().Add(limit); !holds(); time.Sleep(200 * time.Millisecond) {
 		if time.Now().After(deadline) {

@@ -66,7 +66,7 @@ func (f *fixture) submit(name string) *run {
 
 // Rates of word counts, in lines a second.
 var (
-	busy = nightly.Pick(40_000, 150_000)
+	busy = nightly.Pick(10_000, 150_000)
 	calm = 5000 // where the tuples are not the point
 )
 

@@ -294,17 +294,25 @@ func (f *fixture) silenced(name string, begin, end func(*netlab.Host)) {
 // that. It is not parallel, since it would starve the other tests too.
 func TestStarved(t *testing.T) {
 	suite.System(t)
-	f := start(t)
+	f := prepare(t)
+	f.lab.Sessions, f.natsEnv = false, nil // the daemons compete with the hogs thread by thread
+	f.start("")
 	began := time.Now()
 	r := f.submitTo("starved", 3, 25_000)
-	var hogs []func()
+	// The hogs begin together and end together: among them, each start and each wait takes long.
+	var hogs []*netlab.Process
 	for n := range 25 * runtime.NumCPU() {
-		p := f.op.Start(fmt.Sprintf("hog%d", n), "sh", "-c", "while :; do :; done")
-		hogs = append(hogs, p.Kill)
+		hogs = append(hogs, f.op.Start(fmt.Sprintf("hog%d", n), "sh", "-c", "kill -STOP $$; while :; do :; done"))
+	}
+	for _, p := range hogs {
+		f.await(p.Name+" is ready", func() bool { return stopped(p.PID()) })
+	}
+	for _, p := range hogs {
+		p.Signal(syscall.SIGCONT)
 	}
 	time.Sleep(nightly.Pick(4*cluster.MostDetection, time.Minute))
-	for _, kill := range hogs {
-		kill()
+	for _, p := range hogs {
+		p.Signal(syscall.SIGKILL)
 	}
 	for _, e := range operate[view.Events](f, "explain").Events {
 		if e.Kind == cluster.HostLost && e.At.After(began) {

@@ -18,9 +18,10 @@ func TestFullLog(t *testing.T) {
 	t.Parallel()
 	f := develop(t, 4)
 	r := f.newRun("small")
+	r.text = wordy
 	// It needs no pace: its state alone is larger than the log, so it cannot end before there is room.
 	operate[view.Topology](f, "submit", f.program("wordcount"), "--name", r.name, "--task-log-size", "1MiB", "--",
-		"-out", r.out, whole.pattern())
+		"-out", r.out, wordy.pattern())
 	full := func(name string) bool {
 		log := f.describe(name).TaskLog
 		return log != nil && log.Full
@@ -29,7 +30,7 @@ func TestFullLog(t *testing.T) {
 	f.eventually(30*time.Second, "list names it", func() bool { l := f.list(); return l.Topologies[0].TaskLog.Full && l.StoreFull == "" })
 	other := f.newRun("other")
 	operate[view.Topology](f, "submit", f.program("wordcount"), "--name", "other", "--task-log-size", "1MiB", "--",
-		"-out", other.out, whole.pattern())
+		"-out", other.out, wordy.pattern())
 	f.eventually(60*time.Second, "the other log is full", func() bool { return full("other") })
 	operate[view.Topology](f, "kill", "other", "--wait", "1s")
 	f.eventually(30*time.Second, "it is gone", func() bool { return len(f.list().Topologies) == 1 })
@@ -43,7 +44,7 @@ func TestFullLog(t *testing.T) {
 func TestDiskFull(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	disk := disktest.Mount(t, 2<<30)
+	disk := disktest.Mount(t, nightly.Pick[int64](512<<20, 2<<30))
 	f := prepare(t).start(disk.Dir)
 	r := f.submitTo("starved", 2, busy)
 	operate[view.Topology](f, "task-log", r.name, "64MiB")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -38,6 +39,11 @@ func TestGuide(t *testing.T) {
 	}
 	dir := janitor.Dir(t, "askback-guide-")
 	janitor.After(t, reap, dir)
+	// The page's "go build" links no program that is there and up to date.
+	must.Do(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
+	for _, name := range []string{"askback", "nimbus", "supervisor", "wordcount"} {
+		must.Do(t, os.Link(filepath.Join(programs(t), name), filepath.Join(dir, "bin", name)))
+	}
 
 	script := strings.ReplaceAll(shellBlocks(string(page), guideSection), guideDir, dir)
 	var ports []string
@@ -74,7 +80,7 @@ func bash(t *testing.T, dir, script string) string {
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-c", script)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, out, out
 	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" "+stripped)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL} // a group, with what it starts
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL} // a group, with what it starts
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	err = cmd.Run()
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // its background processes

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go/micro"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/cluster/natscluster"
 )
 
 // misnamed: names that would be subjects or paths are refused, by the command line and by nimbus.
@@ -27,7 +29,7 @@ func (f *fixture) misnamed() {
 			}
 		}
 	}
-	before := f.list()
+	before, admin := f.list(), f.connect("admin")
 	program := cluster.Artefact{SHA256: strings.Repeat("0", 64), Size: 1}
 	for _, name := range names {
 		spec := cluster.Spec{Name: name, Operators: []cluster.Operator{{Name: "a", Parallel: 1}}}
@@ -44,15 +46,15 @@ func (f *fixture) misnamed() {
 			"view.explain":       cluster.ExplainRequest{Name: cmp.Or(name, "."), Limit: -1},
 			"admin.remove":       cluster.NameRequest{Name: name},
 		} {
-			f.refusedBy("askback.api."+subject, question)
+			f.refusedBy(admin, "askback.api."+subject, question)
 		}
-		f.refusedBy("askback.api.operate.submit", cluster.SubmitRequest{Spec: evil, Artefact: program, Workers: 1})
-		f.refusedBy("askback.api.operate.submit", cluster.SubmitRequest{Spec: cluster.Spec{Name: "fine", Operators: []cluster.Operator{{Name: "a", Parallel: 1}}},
+		f.refusedBy(admin, "askback.api.operate.submit", cluster.SubmitRequest{Spec: evil, Artefact: program, Workers: 1})
+		f.refusedBy(admin, "askback.api.operate.submit", cluster.SubmitRequest{Spec: cluster.Spec{Name: "fine", Operators: []cluster.Operator{{Name: "a", Parallel: 1}}},
 			Artefact: cluster.Artefact{SHA256: name, Size: 1}, Workers: 1})
 	}
 	for _, junk := range []string{"", "{", `{"name":` + strings.Repeat("[", 50_000), `{"name":1}`, "\x00\xff"} {
 		for _, subject := range []string{"operate.submit", "operate.kill", "view.describe", "operate.restart"} {
-			f.refusedBy("askback.api."+subject, json.RawMessage(junk))
+			f.refusedBy(admin, "askback.api."+subject, json.RawMessage(junk))
 		}
 	}
 	if after := f.list(); after.Epoch != before.Epoch || len(after.Topologies) != len(before.Topologies) {
@@ -60,28 +62,20 @@ func (f *fixture) misnamed() {
 	}
 }
 
-// publicKey returns the public key of a user, with which the subjects of its requests end.
-func (f *fixture) publicKey(who string) string {
-	f.t.Helper()
-	c := natscluster.Connection{Creds: f.key(who + ".creds")}
-	u, err := c.User()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return u.Key()
-}
-
 // refusedBy sends nimbus an invalid request, and checks that the answer refuses it.
-func (f *fixture) refusedBy(subject string, question any) {
+func (f *fixture) refusedBy(s session, subject string, question any) {
 	f.t.Helper()
 	text, raw := question.(json.RawMessage)
 	if !raw {
 		text, _ = json.Marshal(question)
 	}
-	answer := f.toolWithInput("admin", string(text), "ask", subject+"."+f.publicKey("admin"))
-	code, rest, _ := strings.Cut(answer, "\n")
+	m, err := s.Request(subject+"."+s.user.Key(), text, 5*time.Second)
+	if err != nil {
+		f.t.Fatalf("%s %.80s: %v", subject, text, err)
+	}
+	code, rest := m.Header.Get(micro.ErrorCodeHeader), m.Header.Get(micro.ErrorHeader)+string(m.Data)
 	if code != "400" && code != "404" {
-		f.t.Errorf("%s %.80s is answered with %.300q", subject, text, answer)
+		f.t.Errorf("%s %.80s is answered with %q, %.300q", subject, text, code, rest)
 	}
 	if len(rest) > 2000 {
 		f.t.Errorf("%s %.80s is answered with %d bytes", subject, text, len(rest))

@@ -23,6 +23,12 @@ func arguments(pid int) []string {
 	return all
 }
 
+// stopped reports whether a signal has stopped a process.
+func stopped(pid int) bool {
+	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
+	return bytes.Contains(text, []byte(") T "))
+}
+
 // pidsOf returns the processes on a host that have an argument.
 func pidsOf(h *netlab.Host, argument string) (pids []int) {
 	for _, pid := range h.PIDs() {

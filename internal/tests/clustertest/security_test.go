@@ -81,19 +81,9 @@ func (f *fixture) hostile(name, mode string, workers int, args ...string) (out s
 // tool runs a tool of the hostile program on the operator's host, as a user, and returns what it prints.
 func (f *fixture) tool(as string, args ...string) string {
 	f.t.Helper()
-	return f.toolWithInput(as, "", args...)
-}
-
-// toolWithInput is tool with text on the standard input.
-func (f *fixture) toolWithInput(as, input string, args ...string) string {
-	f.t.Helper()
-	path := filepath.Join(f.dir, "input")
-	if err := os.WriteFile(path, []byte(input), 0o600); err != nil {
-		f.t.Fatal(err)
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	out, err := f.op.Run(ctx, slices.Concat([]string{"sh", "-c", `i=$1; shift; exec "$@" < "$i"`, "sh", path, f.program("hostile"),
+	out, err := f.op.Run(ctx, slices.Concat([]string{f.program("hostile"),
 		"-server", f.servers, "-creds", f.key(as + ".creds"), "-ca", f.key("ca.pem")}, args)...)
 	if err != nil {
 		f.t.Fatalf("%q as %s: %v", args, as, err)

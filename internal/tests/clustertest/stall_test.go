@@ -19,10 +19,15 @@ import (
 // streamLeader returns the number of the NATS server that leads a stream.
 func (f *fixture) streamLeader(stream string) (server int) {
 	f.t.Helper()
-	answer := f.toolWithInput("nimbus", "", "ask", "$JS.API.STREAM.INFO."+stream)
-	m := regexp.MustCompile(`"leader":"server-(\d)"`).FindStringSubmatch(answer)
+	s := f.connect("nimbus")
+	defer s.Close()
+	answer, err := s.Request("$JS.API.STREAM.INFO."+stream, nil, 5*time.Second)
+	if err != nil {
+		f.t.Fatalf("stream %s: %v", stream, err)
+	}
+	m := regexp.MustCompile(`"leader":"server-(\d)"`).FindSubmatch(answer.Data)
 	if m == nil {
-		f.t.Fatalf("no server leads stream %s: %s", stream, answer)
+		f.t.Fatalf("no server leads stream %s: %s", stream, answer.Data)
 	}
 	return int(m[1][0] - '1')
 }

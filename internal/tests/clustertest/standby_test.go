@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
 )
@@ -24,9 +25,10 @@ var keys = flag.Uint64("keys", 400_000, "accounts of TestStandbys, a multiple of
 // that on two idle cores. If that hangs, nimbus gives it up after a minute.
 const perKey = 500 * time.Microsecond
 
-// Standbys take large state over, and the output is exact. The test is not parallel, since it keeps two cores busy.
+// Standbys take large state over, and the output is exact.
 func TestStandbys(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	var all []part
 	for _, state := range []string{"memory", "disk"} {
 		all = append(all,
@@ -47,6 +49,7 @@ func TestStandbys(t *testing.T) {
 type ledger struct {
 	*run
 	onDisk bool
+	keys   uint64
 }
 
 var accounts = msgid.Alias{Operator: "accounts"}
@@ -54,10 +57,15 @@ var accounts = msgid.Alias{Operator: "accounts"}
 // ledger submits one for one worker, and returns when all accounts are stored in files.
 func (f *fixture) ledger(name, state, standby string) *ledger {
 	f.t.Helper()
-	l := &ledger{run: f.newRun(name + "-" + state), onDisk: state == "disk"}
+	l := &ledger{run: f.newRun(name + "-" + state), onDisk: state == "disk", keys: *keys}
+	budget := 0 // in MiB
+	if l.onDisk {
+		// State on disk is in files at any size. Either way a task has twice what it caches, or more.
+		l.keys, budget = nightly.Pick(*keys*3/10, *keys), nightly.Pick(16, 32)
+	}
 	l.gate = f.shared(l.name + ".gate")
-	operate[view.Topology](f, "submit", f.program("ledger"), "--name", l.name, "--workers", "1", "--task-log-size", fmt.Sprintf("%dMiB", 512+*keys/2500), "--",
-		"-out", l.out, "-gate", l.gate, "-keys", strconv.FormatUint(*keys, 10), "-standby", standby, fmt.Sprint("-disk=", l.onDisk))
+	operate[view.Topology](f, "submit", f.program("ledger"), "--name", l.name, "--workers", "1", "--task-log-size", fmt.Sprintf("%dMiB", 512+l.keys/2500), "--",
+		"-out", l.out, "-gate", l.gate, "-keys", strconv.FormatUint(l.keys, 10), "-standby", standby, fmt.Sprint("-disk=", budget))
 	l.until("all accounts are stored in files", func(d view.Description) bool {
 		stored, consumed := 0, uint64(0)
 		for _, t := range d.Tasks {
@@ -65,7 +73,7 @@ func (f *fixture) ledger(name, state, standby string) *ledger {
 				stored, consumed = stored+1, consumed+t.Consumed
 			}
 		}
-		return stored == 2 && consumed >= *keys
+		return stored == 2 && consumed >= l.keys
 	})
 	return l
 }
@@ -127,18 +135,18 @@ func (l *ledger) stateDirs(host string) []string {
 // exact ends the input, and compares the output with that of a loop.
 func (l *ledger) exact() {
 	l.f.t.Helper()
-	values := *keys + 100*uint64(l.finish()-1)
+	values := l.keys + 100*uint64(l.finish()-1)
 	l.until("the job is complete", func(d view.Description) bool { return d.Topology.Status == cluster.Completed })
-	sums, sum := make([]uint64, *keys), uint64(0) // the rule is linear, so the sum of twelve words follows it too
+	sums, sum := make([]uint64, l.keys), uint64(0) // the rule is linear, so the sum of twelve words follows it too
 	for i := range values {
-		a := &sums[i*7919%*keys]
+		a := &sums[i*7919%l.keys]
 		*a = (*a + 12*i + 66) * 0x9e3779b97f4a7c15
 	}
 	for _, a := range sums {
 		sum += a
 	}
 	got, err := os.ReadFile(filepath.Join(l.out, "sum"))
-	if want := fmt.Sprintln(*keys, sum); err != nil || string(got) != want {
+	if want := fmt.Sprintln(l.keys, sum); err != nil || string(got) != want {
 		l.f.t.Errorf("the output is %q, %v; want %q", got, err, want)
 	}
 	l.f.end(l.name)
@@ -170,7 +178,7 @@ func (l *ledger) warned() {
 		for _, t := range d.Tasks {
 			stored = max(stored, t.StateStoredBytes)
 		}
-		return stored > int64(*keys)*50
+		return stored > int64(l.keys)*50
 	})
 	operate[view.Topology](l.f, "task-log", l.name, fmt.Sprintf("%dKiB", stored*5/2>>10))
 	l.until("the task warns, with the remedy", func(d view.Description) bool {

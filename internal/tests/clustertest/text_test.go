@@ -26,7 +26,9 @@ type text struct {
 var (
 	whole = &text{glob: "**/*.go"}  // 3 million lines
 	small = &text{glob: "net/*.go"} // 40,000 lines
-	usual = nightly.Pick(small, whole)
+
+	usual = nightly.Pick(&text{glob: "net/[a-d]*.go"}, whole)      // 10,000 lines
+	wordy = nightly.Pick(&text{glob: "cmd/vendor/**/*.go"}, whole) // 1.5 MB of different words
 )
 
 // goSource returns the directory of Go's own source.

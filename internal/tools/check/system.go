@@ -37,7 +37,7 @@ const atOnce = 2
 const longest = "internal/tests/clustertest"
 
 // greedy are its tests that take the whole machine, and so run last, each alone.
-var greedy = []string{"TestStandbys", "TestStarved"}
+var greedy = []string{"TestStarved"}
 
 func (r *testRun) run(ctx context.Context) error {
 	tests, err := findTests(".")

@@ -25,6 +25,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/tools/words"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
@@ -95,6 +96,7 @@ func (r *reader) Open(ctx bolt.Context) error {
 func (r *reader) Next(ctx context.Context, out func(files.Line)) error {
 	now := time.Now()
 	if now.Before(r.due) && !r.hurry {
+		reading.TaskOf(ctx).Rest(r.due.Sub(now), true)
 		return spout.ErrIdle
 	}
 	lines := 0.0

@@ -23,7 +23,6 @@ import (
 //
 //	publish SUBJECT           prints "denied" or "done"
 //	listen SUBJECT            prints "denied" or "done"
-//	ask SUBJECT               asks what is on standard input, prints the answer's error code, its text and its body
 //	replace SHA FILE          replaces an artefact in the object store
 //	certificate HOST:PORT     prints the serial number of a server's certificate
 //	search PATH …             prints which files that can be read hold a line of standard input
@@ -50,26 +49,11 @@ func tool() error {
 		fmt.Println(s.publish(args[1], "{}").Result)
 	case "listen":
 		fmt.Println(s.listen(args[1]).Result)
-	case "ask":
-		return ask(s, args[1])
 	case "replace":
 		return replace(ctx, s, args[1], args[2])
 	default:
 		return fmt.Errorf("there is no tool %s", args[0])
 	}
-	return nil
-}
-
-func ask(s *sneak, subject string) error {
-	question, err := io.ReadAll(os.Stdin)
-	if err != nil {
-		return err
-	}
-	m, err := s.Request(subject, question, 5*time.Second)
-	if err != nil {
-		return err
-	}
-	fmt.Printf("%s\n%s\n%s\n", m.Header.Get("Nats-Service-Error-Code"), m.Header.Get("Nats-Service-Error"), m.Data)
 	return nil
 }
 

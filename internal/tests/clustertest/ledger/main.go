@@ -1,6 +1,6 @@
 // Ledger is a job with large keyed state, for a cluster's tests: accounts of about 100 bytes.
 //
-//	ledger -out DIR -gate DIR -keys N [-standby step|all] [-disk]
+//	ledger -out DIR -gate DIR -keys N [-standby step|all] [-disk MIB]
 //
 // Its source emits 0, 1, 2 … in passes. The first has N values and comes at full speed; each later
 // one has 100, ten times a second. That is slow enough for a busy machine, though each value misses the
@@ -23,6 +23,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/files"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state/disk"
 	"github.com/askback/askback/stream"
@@ -32,7 +33,7 @@ var (
 	out     = flag.String("out", "", "directory in which the file sum appears")
 	gate    = flag.String("gate", "", "directory of the links that end the input")
 	keys    = flag.Uint64("keys", 1000, "accounts; a multiple of 1000")
-	onDisk  = flag.Bool("disk", false, "keep the accounts on disk")
+	onDisk  = flag.Int64("disk", 0, "keep the accounts on disk, with so many MiB of memory")
 	standby = flag.String("standby", "", `"step" for the accounts, or "all"`)
 )
 
@@ -60,8 +61,8 @@ func main() {
 	}).Parallel(1)
 	text := stream.Map(all, "text", func(e stream.Entry[int, total]) string { return fmt.Sprint(e.Value.Accounts, e.Value.Sum) })
 	stream.To(text.Global(), "result", files.Sink[string](filepath.Join(*out, "sum"), files.Single()))
-	if *onDisk {
-		accounts.OnDisk(disk.New(32 << 20))
+	if *onDisk > 0 {
+		accounts.OnDisk(disk.New(*onDisk << 20))
 	}
 	switch *standby {
 	case "step":
@@ -79,19 +80,20 @@ type source struct{}
 func (source) New() stream.Reader[uint64] { return &reader{} }
 
 type reader struct {
-	next  uint64
-	due   time.Time
-	hurry bool
+	next uint64
+	due  time.Time
 }
 
-func (r *reader) Next(_ context.Context, out func(uint64)) error {
+func (r *reader) Next(ctx context.Context, out func(uint64)) error {
 	const batch = 100
 	if r.next >= *keys {
-		if time.Now().Before(r.due) && !r.hurry {
+		done := 1 + (r.next-*keys)/batch
+		// A restored source hurries through the passes that have a link, and no further.
+		if _, err := os.Readlink(link(done)); err != nil && time.Now().Before(r.due) {
+			reading.TaskOf(ctx).Rest(time.Until(r.due), true)
 			return spout.ErrIdle
 		}
 		r.due = time.Now().Add(100 * time.Millisecond)
-		done := 1 + (r.next-*keys)/batch
 		if target, _ := os.Readlink(link(done - 1)); target == "last" {
 			return io.EOF
 		}
@@ -114,6 +116,3 @@ func (r *reader) Seek(position []byte) error {
 	r.next = binary.BigEndian.Uint64(position)
 	return nil
 }
-
-// Hurry implements spout.Pacer.
-func (r *reader) Hurry(on bool) { r.hurry = on }
