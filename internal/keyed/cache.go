@@ -12,7 +12,6 @@ type cache struct {
 	m *Map
 
 	pins
-	watches []*cacheWatch
 
 	head    mapHead
 	readers []valueKind // beside head.kinds
@@ -36,9 +35,7 @@ func (h *cache) empty() {
 			h.free(k)
 		}
 	}
-	for len(h.watches) > 0 {
-		h.watches[0].Close()
-	}
+	h.m.closeWatches()
 	h.charge(-h.bytes)
 	m := h.m
 	*h = cache{d: h.d, m: m, head: h.head, misses: h.misses, readers: h.readers, chunks: make([]*chunk, 1), ordering: ordering{floor: m.nextSeq}}
@@ -91,7 +88,7 @@ func (h *cache) touch(at place, c *cell) {
 }
 
 // noted reports whether all who must know of a change of the cell do so already.
-func (h *cache) noted(c *cell) bool { return c.has(h.d.changed) && len(h.watches) == 0 }
+func (h *cache) noted(c *cell) bool { return c.has(h.d.changed) && len(h.m.watches) == 0 }
 
 // change marks an entry changed, or makes one.
 func (h *cache) change(s slot) {
@@ -99,8 +96,8 @@ func (h *cache) change(s slot) {
 	if s.has(isLive) {
 		h.d.thaw(s)
 		h.makeLatest(s)
-		for _, w := range h.watches {
-			w.outdate(s.number())
+		if len(m.watches) > 0 {
+			m.outdate(s.number())
 		}
 	} else {
 		s.of.numbers[s.i] = m.nextSeq
@@ -130,11 +127,9 @@ func (h *cache) delete(q probe) bool {
 		return false
 	}
 	d, m, number := h.d, h.m, s.number()
-	if len(h.watches) > 0 {
+	if len(h.m.watches) > 0 {
 		h.pinWritten(s.cell) // their functions may read any map
-		for _, w := range h.watches {
-			w.withdraw(s.asRow())
-		}
+		m.withdraw(s.asRow())
 	}
 	if d.thaw(s); s.has(inLog | inEngine) {
 		d.key, d.row = h.appendKey(d.key[:0], q.head, q.text), binary.AppendUvarint(d.row[:0], number)

@@ -58,18 +58,10 @@ func (b *largeBase) filled() bool { return len(b.file) >= b.l.log.FileSize() }
 
 // copy goes on with a map. It finds its place by the number, since entries move between its calls.
 func (b *largeBase) copy(w *pieceWriter, budget int) (complete bool) {
-	m := w.m
-	for k, i := m.atOrAfter(b.next); k < len(m.order); k, i = k+1, 0 {
-		id := m.order[k]
-		p := m.pages[id]
-		for i = p.live.next(i); i < pageSize; i = p.live.next(i + 1) {
-			if p.seqs[i] >= w.nextSeq {
-				return true
-			}
-			budget -= 1 + w.add(opInsert, p.seqs[i], m.cell(place(id)*pageSize+i))/bytesPerEntry
-			if b.next = p.seqs[i] + 1; budget <= 0 || b.filled() {
-				return false
-			}
+	for seq, c := range w.m.between(b.next, w.nextSeq) {
+		budget -= 1 + w.add(opInsert, seq, c)/bytesPerEntry
+		if b.next = seq + 1; budget <= 0 || b.filled() {
+			return false
 		}
 	}
 	return true

@@ -56,13 +56,11 @@ func (m *Map) reveal(kind string, yield func(*section) error) (err error) {
 		}
 		m.value.name = kind
 	}
-	for _, id := range m.order {
-		p := m.pages[id]
-		for i := p.live.next(0); i < pageSize && err == nil; i = p.live.next(i + 1) {
-			c := m.cell(place(id)*pageSize + i)
-			turnTo((*opaqueValue)(c.value()).kind)
-			w.nextSeq = p.seqs[i] + 1
-			w.add(opInsert, p.seqs[i], c)
+	for seq, c := range m.between(0, m.nextSeq) {
+		turnTo((*opaqueValue)(c.value()).kind)
+		w.nextSeq = seq + 1
+		if w.add(opInsert, seq, c); err != nil {
+			return err
 		}
 	}
 	turnTo(kind)

@@ -1,6 +1,7 @@
 package keyed
 
 import (
+	"iter"
 	"math"
 	"sort"
 	"unsafe"
@@ -39,7 +40,7 @@ type Map struct {
 	wasDirty  bool   // dirty at the last Begin
 
 	snapshot progress
-	watches  []*watch // nil if there is none; else nil in the place of one that is closed
+	watches  []*Watch
 }
 
 // A cell is an entry without its value, which follows it in memory. It is small, for a search is as slow as the memory it touches: all
@@ -203,8 +204,8 @@ func (m *Map) touch(at place, c *cell) {
 		m.snapshot.left--
 		m.encodeEntry(c, p.seqs[i], true)
 	}
-	if m.watches != nil {
-		m.outdate(p, i)
+	if len(m.watches) > 0 {
+		m.outdate(p.seqs[i])
 	}
 	p.changed.set(i)
 	c.mark = m.epoch
@@ -258,8 +259,8 @@ func (m *Map) Delete(q probe) bool {
 	if c == nil {
 		return false
 	}
-	if m.touch(at, c); m.watches != nil {
-		m.withdraw(at, c)
+	if m.touch(at, c); len(m.watches) > 0 {
+		m.withdraw(c.row(m.pages[at/pageSize].seqs[at%pageSize]))
 	}
 	if !m.index.omitted {
 		m.index.remove(q.hash, at)
@@ -310,14 +311,17 @@ func (m *Map) NextNumber() uint64 { return m.nextSeq }
 // Skip raises NextNumber.
 func (m *Map) Skip(to uint64) { m.nextSeq = max(m.nextSeq, to) }
 
+// cellOf is numbered for a map that may be on disk.
+func (m *Map) cellOf(n uint64) *cell {
+	if m.disk != nil {
+		return m.disk.numbered(n).cell
+	}
+	return m.numbered(n)
+}
+
 // ByNumber returns the value of the entry of a number, or nil, and sets the key at k.
 func (m *Map) ByNumber(n uint64, k unsafe.Pointer) unsafe.Pointer {
-	var c *cell
-	if m.disk != nil {
-		c = m.disk.numbered(n).cell
-	} else {
-		c = m.numbered(n)
-	}
+	c := m.cellOf(n)
 	if c == nil {
 		return nil
 	}
@@ -335,6 +339,33 @@ func (m *Map) FromNumber(n uint64, k unsafe.Pointer) (uint64, unsafe.Pointer) {
 	return n, c.value()
 }
 
+// between yields the entries from one number up to another, which is left out. The loop must not
+// change the map.
+func (m *Map) between(from, end uint64) iter.Seq2[uint64, *cell] {
+	return func(yield func(uint64, *cell) bool) {
+		if m.disk != nil {
+			for s := m.disk.first(from, end); s.cell != nil; s = m.disk.first(from, end) {
+				if from = s.number() + 1; !yield(from-1, s.cell) {
+					break
+				}
+			}
+			return
+		}
+		for k, i := m.atOrAfter(from); k < len(m.order); k, i = k+1, 0 {
+			id := m.order[k]
+			p := m.pages[id]
+			if p.lives == 0 { // it waits for the next snapshot, as thousands in a row may
+				continue
+			}
+			for i = p.live.next(i); i < pageSize; i = p.live.next(i + 1) {
+				if p.seqs[i] >= end || !yield(p.seqs[i], m.cell(place(id)*pageSize+i)) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // first returns the first entry whose number is n or more, or nil.
 func (m *Map) first(n uint64) (uint64, *cell) {
 	if m.disk != nil {
@@ -346,14 +377,8 @@ func (m *Map) first(n uint64) (uint64, *cell) {
 	if c := m.numbered(n); c != nil || n >= m.nextSeq || m.len == 0 {
 		return n, c
 	}
-	for page, slot := m.atOrAfter(n); page < len(m.order); page, slot = page+1, 0 {
-		id := m.order[page]
-		if m.pages[id].lives == 0 { // it waits for the next snapshot, as thousands in a row may
-			continue
-		}
-		if slot = m.pages[id].live.next(slot); slot < pageSize {
-			return m.pages[id].seqs[slot], m.cell(place(id)*pageSize + slot)
-		}
+	for n, c := range m.between(n, m.nextSeq) {
+		return n, c
 	}
 	return 0, nil
 }

@@ -20,7 +20,6 @@ type page struct {
 	changed bitmap   // touched since the last Begin
 	frozen  bitmap   // was changed at the last Begin; changed again if that snapshot is aborted
 	pending bitmap   // belongs to the snapshot being encoded, and is not encoded yet
-	stale   []bitmap // for each watch that has come here: changed since it was yielded
 	seqs    []uint64 // the entries' numbers in the order of insertion, dead ones too: always ascending
 	lives   int      // how many are live
 	graves  bool     // some dead entry may have been needed when last looked at

@@ -68,6 +68,7 @@ func (s *Store) applySection(sec *section) error {
 
 // reset makes the map an empty one.
 func (m *Map) reset(epoch uint32) {
+	m.closeWatches()
 	*m = Map{
 		name: m.name, kind: m.kind, value: m.value, memory: m.memory, stride: m.memory.entry.Size(), moves: m.moves + 1, left: m.left + 1, epoch: epoch,
 		index: newIndex(0), pages: make([]*page, 1), rows: make([]unsafe.Pointer, 1), // numbers begin at 1

@@ -120,7 +120,6 @@ func (m *Map) join(k int) (moved int) {
 	size := m.pages[m.order[k]].used() + m.pages[m.order[k+1]].used()
 	p := m.pages[id]
 	m.rows[id], p.seqs = m.memory.make(size), make([]uint64, 0, size)
-	p.stale = make([]bitmap, len(m.watches))
 	for _, from := range m.order[k : k+2] {
 		old := m.pages[from]
 		for i, seq := range old.seqs {
@@ -146,11 +145,6 @@ func (m *Map) join(k int) (moved int) {
 			}
 			if old.frozen.has(at) {
 				p.frozen.set(to)
-			}
-			for lane := range old.stale {
-				if old.stale[lane].has(at) {
-					p.stale[lane].set(to)
-				}
 			}
 			p.seqs = append(p.seqs, seq)
 		}

@@ -13,7 +13,7 @@ import (
 
 // A replica is the naive copy of a map that a watch keeps.
 type replica struct {
-	watch  keyed.Watch
+	watch  *keyed.Watch
 	values map[string]int64
 	order  map[string]uint64
 	next   uint64

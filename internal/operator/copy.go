@@ -41,7 +41,7 @@ const (
 // A copying is a table with rows during a Copy.
 type copying struct {
 	*outlet
-	watch         keyed.Watch
+	watch         *keyed.Watch
 	gone          []byte // the entries that were deleted since they were written: each key after its length, and its identity
 	taken, graves int    // how many bytes of that are written, and how many entries are not
 	entries, work int    // written so far

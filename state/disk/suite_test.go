@@ -130,7 +130,7 @@ type user struct {
 	store   *state.Store
 	texts   *state.Map[string, item]
 	ids     *state.Map[int32, int64]
-	watches [2]keyed.Watch // of texts
+	watches [2]*keyed.Watch // of texts
 	seen    []string
 }
 
@@ -264,7 +264,7 @@ func (u *user) watch() {
 }
 
 func (u *user) clear() {
-	for _, w := range slices.DeleteFunc(u.watches[:], func(w keyed.Watch) bool { return w == nil }) {
+	for _, w := range slices.DeleteFunc(u.watches[:], func(w *keyed.Watch) bool { return w == nil }) {
 		w.Close()
 	}
 	clear(u.watches[:])
