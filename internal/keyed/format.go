@@ -60,18 +60,8 @@ type section struct {
 	name, key, value string
 	count            uint64
 	nextSeq          uint64
-	records          []byte // nil in one that is being written
-	raw              []byte // the whole section, in one that was read
-}
-
-// appendHead appends all but the records, whose length in bytes it is given.
-func (s *section) appendHead(dst []byte, size int) []byte {
-	for _, text := range []string{s.name, s.key, s.value} {
-		dst = append(binary.AppendUvarint(dst, uint64(len(text))), text...)
-	}
-	dst = binary.AppendUvarint(dst, s.count)
-	dst = binary.AppendUvarint(dst, s.nextSeq)
-	return binary.AppendUvarint(dst, uint64(size))
+	records          []byte
+	raw              []byte // the whole section
 }
 
 // parse checks a snapshot's frame and returns what it consists of. The records share data.
@@ -155,34 +145,6 @@ func varint(src []byte) (n int64, width int) {
 	return int64(x>>1) ^ -int64(x&1), 9
 }
 
-// A spool gathers records in chunks: one growing slice would be copied again and again, tens of megabytes at
-// a time.
-type spool struct {
-	full  [][]byte
-	chunk []byte
-	size  int // bytes in full
-	count uint64
-}
-
-const spoolChunk = 64 << 10
-
-// begin returns the chunk to append a record to.
-func (s *spool) begin() []byte {
-	if s.chunk == nil { // the first one grows on demand: most snapshots are small
-		s.chunk = make([]byte, 0, min(256+2*s.size, spoolChunk))
-	}
-	return append(s.chunk, 0) // room for the length of a short record
-}
-
-// end takes the chunk with the record appended, and puts the record's length before it.
-func (s *spool) end(chunk []byte) {
-	s.chunk = endRecord(chunk, len(s.chunk))
-	s.count++
-	if len(s.chunk) > spoolChunk*7/8 {
-		s.flush()
-	}
-}
-
 // endRecord puts the length before the last record, for which one byte was left at a place.
 func endRecord(records []byte, at int) []byte {
 	n := len(records) - at - 1
@@ -196,12 +158,4 @@ func endRecord(records []byte, at int) []byte {
 	copy(records[at+w:], records[at+1:at+1+n])
 	copy(records[at:], width[:w])
 	return records
-}
-
-func (s *spool) flush() {
-	if len(s.chunk) > 0 {
-		s.full = append(s.full, s.chunk)
-		s.size += len(s.chunk)
-		s.chunk = nil
-	}
 }

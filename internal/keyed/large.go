@@ -67,7 +67,8 @@ func (l *large) Freeze(anew bool) changelog.Base {
 	l.sweeping, l.outdated = l.encoding, l.outdated && !anew
 	for _, t := range l.encoding {
 		t.freeze(anew, l.s.epoch)
-		t.snapshot.pieces = &pieceWriter{m: t, size: l.log.PieceSize(), entries: t.len, nextSeq: t.nextSeq, inserted: &l.book(t.name).inserted, put: l.log.Append}
+		w := &t.snapshot.pieceWriter
+		w.size, w.inserted, w.put = l.log.PieceSize(), &l.book(t.name).inserted, l.log.Append
 	}
 	return nil
 }
@@ -75,7 +76,7 @@ func (l *large) Freeze(anew bool) changelog.Base {
 func (l *large) Encode(budget int) (bool, error) {
 	for ; len(l.encoding) > 0; l.encoding = l.encoding[1:] {
 		t := l.encoding[0]
-		used, complete, err := t.encodePieces(budget)
+		used, complete, err := t.encode(budget)
 		if err != nil {
 			return false, fmt.Errorf("encode map %q: %w", t.name, err)
 		}
@@ -83,7 +84,7 @@ func (l *large) Encode(budget int) (bool, error) {
 			return false, nil
 		}
 		if s := &t.snapshot; s.full || t.wasDirty || t.frozenSeq != t.storedSeq {
-			s.pieces.flush(lastOfSnapshot)
+			s.flush(lastOfSnapshot)
 		}
 		t.snapshot = progress{}
 		t.commit() // if it is not stored, the next one is anew
@@ -95,35 +96,6 @@ func (l *large) Encode(budget int) (bool, error) {
 		}
 	}
 	return true, nil
-}
-
-// encodePieces is encode for a snapshot that goes to a changelog. It counts a large value as several entries.
-func (m *Map) encodePieces(budget int) (used int, complete bool, err error) {
-	s, w := &m.snapshot, m.snapshot.pieces
-	for ; (s.left > 0 || len(w.early.heap) > 0) && w.err == nil && used < budget; used++ {
-		if s.left == 0 {
-			used += w.addEarly() / bytesPerEntry
-			continue
-		}
-		id := m.order[s.page]
-		p := m.pages[id]
-		i := p.pending.next(s.slot)
-		if s.slot = i; i == pageSize {
-			s.page, s.slot = s.page+1, 0
-			continue
-		}
-		seq := p.seqs[i]
-		if len(w.early.heap) > 0 && w.early.heap[0].seq < seq {
-			used += w.addEarly() / bytesPerEntry
-			continue
-		}
-		p.pending.clear(i)
-		s.left--
-		if op := m.opOf(seq, p.live.has(i)); op != 0 {
-			used += w.add(op, seq, m.cell(place(id)*pageSize+i)) / bytesPerEntry
-		}
-	}
-	return used, s.left == 0 && len(w.early.heap) == 0, w.err
 }
 
 // Rebase begins a base when a restore would read half as much again as the state has; twice as much

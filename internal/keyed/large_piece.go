@@ -1,8 +1,17 @@
 package keyed
 
-import "encoding/binary"
+import (
+	"encoding/binary"
 
-// A pieceWriter cuts the records of one map into pieces.
+	"github.com/askback/askback/internal/stored"
+)
+
+// spoolChunk is the size of the chunks in which records wait: one growing slice would be copied
+// again and again, tens of megabytes at a time.
+const spoolChunk = 64 << 10
+
+// A pieceWriter cuts the records of one map into pieces. Without put it gathers them in chunks
+// instead, as they come, for one section of a snapshot.
 type pieceWriter struct {
 	m        *Map
 	size     int // at which a piece is complete
@@ -12,12 +21,13 @@ type pieceWriter struct {
 	put      func(parts ...[]byte)
 
 	head, records  []byte
+	chunks         [][]byte // before records
 	count, lastSeq uint64
 	early          early
 	err            error
 }
 
-// add adds the record of an entry, and returns its length.
+// add adds the record of an entry, and returns by how much that has made a piece longer.
 func (w *pieceWriter) add(op byte, seq uint64, c *cell) int {
 	if w.err != nil {
 		return 0
@@ -29,9 +39,10 @@ func (w *pieceWriter) add(op byte, seq uint64, c *cell) int {
 	return w.end(op, b)
 }
 
-// addOutOfTurn takes an entry that is about to change. A new one waits, encoded, for its turn.
+// addOutOfTurn takes an entry that is about to change. For a piece, a new one waits, encoded, for
+// its turn.
 func (w *pieceWriter) addOutOfTurn(op byte, seq uint64, c *cell) {
-	if op != opInsert || w.err != nil {
+	if op != opInsert || w.err != nil || w.put == nil {
 		w.add(op, seq, c)
 		return
 	}
@@ -55,7 +66,13 @@ func (w *pieceWriter) begin(op byte, seq uint64) []byte {
 func (w *pieceWriter) end(op byte, records []byte) (n int) {
 	at := len(w.records)
 	w.records = endRecord(records, at)
-	if w.count, n = w.count+1, len(w.records)-at; op == opInsert {
+	if w.count++; w.put == nil {
+		if len(w.records) > spoolChunk*7/8 {
+			w.chunks, w.records = append(w.chunks, w.records), make([]byte, 0, spoolChunk)
+		}
+		return 0
+	}
+	if n = len(w.records) - at; op == opInsert {
 		w.inserted.add(n)
 	}
 	if len(w.records) >= w.size {
@@ -65,11 +82,19 @@ func (w *pieceWriter) end(op byte, records []byte) (n int) {
 }
 
 func (w *pieceWriter) flush(end pieceEnd) {
-	m := w.m
-	sec := section{name: m.name, key: m.kind.name, value: m.value.name, count: w.count, nextSeq: w.nextSeq}
-	w.head = sec.appendHead(binary.AppendUvarint(append(w.head[:0], end), uint64(w.entries)), len(w.records))
+	w.head = w.appendHead(binary.AppendUvarint(append(w.head[:0], end), uint64(w.entries)), len(w.records))
 	w.put(w.head, w.records)
 	w.records, w.count, w.lastSeq = w.records[:0], 0, 0
+}
+
+// appendHead appends all of a section but the records, whose length in bytes it is given.
+func (w *pieceWriter) appendHead(dst []byte, size int) []byte {
+	for _, text := range []string{w.m.name, w.m.kind.name, w.m.value.name} {
+		dst = stored.AppendText(dst, text)
+	}
+	dst = binary.AppendUvarint(dst, w.count)
+	dst = binary.AppendUvarint(dst, w.nextSeq)
+	return binary.AppendUvarint(dst, uint64(size))
 }
 
 // An early holds new entries that were encoded before their turn. Package container/heap would allocate for each.

@@ -202,7 +202,7 @@ func (m *Map) touch(at place, c *cell) {
 	if p.pending.has(i) {
 		p.pending.clear(i)
 		m.snapshot.left--
-		m.encodeEntry(c, p.seqs[i], true)
+		m.snapshot.addOutOfTurn(m.opOf(p.seqs[i], true), p.seqs[i], c)
 	}
 	if len(m.watches) > 0 {
 		m.outdate(p.seqs[i])

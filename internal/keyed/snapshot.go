@@ -58,7 +58,7 @@ func (s *Store) Begin(full bool) {
 	if full {
 		s.join.base = 0
 		for _, k := range s.kept {
-			s.join.add(k.raw)
+			s.join.parts = append(s.join.parts, k.raw)
 		}
 		s.join.sections = uint64(len(s.kept))
 	}
@@ -154,32 +154,33 @@ func (s *Store) WantFull() bool {
 // gather collects what the maps have encoded.
 func (s *Store) gather() {
 	for _, t := range s.frozen {
-		sec, records := t.section()
-		if sec.count == 0 && !s.join.full && t.frozenSeq == t.storedSeq { // else entries came and went, and their numbers stay taken
+		w := t.snapshot.pieceWriter
+		t.snapshot = progress{}
+		if w.count == 0 && !s.join.full && t.frozenSeq == t.storedSeq { // else entries came and went, and their numbers stay taken
 			continue
 		}
-		s.join.add(sec.appendHead(nil, records.size))
-		for _, chunk := range records.full {
-			s.join.add(chunk)
+		if len(w.records) > 0 {
+			w.chunks = append(w.chunks, w.records)
 		}
+		s.join.parts = append(append(s.join.parts, w.appendHead(nil, sizeOf(w.chunks))), w.chunks...)
 		s.join.sections++
 	}
 	s.join.parts = slices.Insert(s.join.parts, 0, s.join.header.append(nil))
-	s.join.size += len(s.join.parts[0])
 }
 
 // A joiner makes one slice of many, a part at a time.
 type joiner struct {
 	header
 	parts [][]byte
-	size  int
 	out   strings.Builder // it alone grows without clearing its memory, which for a million entries would pause the task for up to 30 ms
 	sum   uint32
 }
 
-func (j *joiner) add(part []byte) {
-	j.parts = append(j.parts, part)
-	j.size += len(part)
+func sizeOf(parts [][]byte) (size int) {
+	for _, part := range parts {
+		size += len(part)
+	}
+	return size
 }
 
 // bytesPerEntry is how many bytes are copied in about the time that it takes to encode an entry.
@@ -187,7 +188,7 @@ const bytesPerEntry = 128
 
 func (j *joiner) step(budget int) (used int, complete bool) {
 	if j.out.Cap() == 0 {
-		j.out.Grow(j.size + crc32.Size)
+		j.out.Grow(sizeOf(j.parts) + crc32.Size)
 	}
 	for i, part := range j.parts {
 		if used >= budget {
@@ -206,17 +207,13 @@ func (j *joiner) step(budget int) (used int, complete bool) {
 
 // A progress is a map's part of the snapshot in progress.
 type progress struct {
-	spool
-	active  bool
-	full    bool
-	left    int    // entries still to encode
-	page    int    // the page that encode is at, by its place in the order
-	slot    place  // the slot that encode is at
-	swept   int    // the page that sweep is at
-	lastSeq uint64 // the number after that of the last entry encoded
-	err     error
-
-	pieces *pieceWriter // takes the place of the spool if the snapshot goes to a changelog
+	pieceWriter
+	active bool
+	full   bool
+	left   int   // entries still to encode
+	page   int   // the page that encode is at, by its place in the order
+	slot   place // the slot that encode is at
+	swept  int   // the page that sweep is at
 }
 
 // idle reports whether entries may be moved: no snapshot points at their places.
@@ -225,7 +222,7 @@ func (s *progress) idle() bool { return !s.active }
 // freeze looks at every page, but at no entry.
 func (m *Map) freeze(full bool, epoch uint32) {
 	m.epoch = epoch
-	m.snapshot = progress{active: true, full: full}
+	m.snapshot = progress{pieceWriter: pieceWriter{m: m, entries: m.len, nextSeq: m.nextSeq}, active: true, full: full}
 	m.dirty, m.wasDirty = false, m.dirty
 	m.frozenSeq = m.nextSeq
 	for _, id := range m.order {
@@ -233,39 +230,34 @@ func (m *Map) freeze(full bool, epoch uint32) {
 	}
 }
 
-// encode encodes pending entries in their order, as many as the budget allows.
+// encode encodes pending entries in their order, as many as the budget allows. For a changelog it
+// counts a large value as several entries.
 func (m *Map) encode(budget int) (used int, complete bool, err error) {
 	s := &m.snapshot
-	for s.left > 0 && s.err == nil && used < budget {
-		used++
+	for ; (s.left > 0 || len(s.early.heap) > 0) && s.err == nil && used < budget; used++ {
+		if s.left == 0 {
+			used += s.addEarly() / bytesPerEntry
+			continue
+		}
 		id := m.order[s.page]
 		p := m.pages[id]
 		i := p.pending.next(s.slot)
-		if i == pageSize {
+		if s.slot = i; i == pageSize {
 			s.page, s.slot = s.page+1, 0
 			continue
 		}
+		seq := p.seqs[i]
+		if len(s.early.heap) > 0 && s.early.heap[0].seq < seq {
+			used += s.addEarly() / bytesPerEntry
+			continue
+		}
 		p.pending.clear(i)
-		s.slot = i + 1
 		s.left--
-		m.encodeEntry(m.cell(place(id)*pageSize+i), p.seqs[i], p.live.has(i))
-	}
-	return used, s.left == 0, s.err
-}
-
-func (m *Map) encodeEntry(c *cell, seq uint64, live bool) {
-	s, op := &m.snapshot, m.opOf(seq, live)
-	switch {
-	case s.err != nil || op == 0:
-	case s.pieces != nil:
-		s.pieces.addOutOfTurn(op, seq, c)
-	default:
-		b := binary.AppendVarint(append(s.begin(), op), int64(seq-s.lastSeq))
-		s.lastSeq = seq + 1
-		if b, s.err = m.appendEntry(b, op, c); s.err == nil {
-			s.end(b)
+		if op := m.opOf(seq, p.live.has(i)); op != 0 {
+			used += s.add(op, seq, m.cell(place(id)*pageSize+i)) / bytesPerEntry
 		}
 	}
+	return used, s.left == 0 && len(s.early.heap) == 0, s.err
 }
 
 // opOf returns the kind of record that a pending entry needs; 0: none.
@@ -311,18 +303,6 @@ func (m *Map) WriteValue(dst []byte, v unsafe.Pointer) (out []byte, err error) {
 		return nil, fmt.Errorf("%w: %v: %w", ErrEncode, m.memory.value, err)
 	}
 	return out, nil
-}
-
-// section hands over what was encoded.
-func (m *Map) section() (*section, *spool) {
-	s := &m.snapshot
-	s.active = false
-	s.flush()
-	records := s.spool
-	s.spool = spool{}
-	return &section{
-		name: m.name, key: m.kind.name, value: m.value.name, count: records.count, nextSeq: m.frozenSeq,
-	}, &records
 }
 
 // sweep tidies the pages one after another. Dead entries that a snapshot needed until now go here.
