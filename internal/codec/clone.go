@@ -39,16 +39,8 @@ func isMutable(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Slice, reflect.Map, reflect.Pointer, reflect.Interface:
 		return true
-	case reflect.Array:
-		return isMutable(t.Elem())
-	case reflect.Struct:
-		for f := range t.Fields() {
-			if isMutable(f.Type) {
-				return !isTime(t) && t.PkgPath() != "unique"
-			}
-		}
 	}
-	return false
+	return !isTime(t) && t.PkgPath() != "unique" && slices.ContainsFunc(partsOfType(t), isMutable)
 }
 
 // cloneByForm writes and reads a value. One that this fails for stays as it is, and fails its snapshot.

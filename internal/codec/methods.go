@@ -5,6 +5,7 @@ import (
 	"encoding"
 	"fmt"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"google.golang.org/protobuf/proto"
@@ -78,13 +79,13 @@ func callsOf(t reflect.Type, f form) calls {
 	at := func(p unsafe.Pointer) any { return reflect.NewAt(t, p).Interface() }
 	if f == textForm {
 		return calls{
-			writer: "MarshalText of " + t.String(), want: "text form of " + t.String(), text: true, keeps: mayKeep(t, map[reflect.Type]bool{}),
+			writer: "MarshalText of " + t.String(), want: "text form of " + t.String(), text: true, keeps: mayKeep(t),
 			write: func(p unsafe.Pointer) ([]byte, error) { return at(p).(encoding.TextMarshaler).MarshalText() },
 			read:  func(b []byte, p unsafe.Pointer) error { return at(p).(encoding.TextUnmarshaler).UnmarshalText(b) },
 		}
 	}
 	return calls{
-		writer: "MarshalBinary of " + t.String(), want: "binary form of " + t.String(), keeps: mayKeep(t, map[reflect.Type]bool{}),
+		writer: "MarshalBinary of " + t.String(), want: "binary form of " + t.String(), keeps: mayKeep(t),
 		write: func(p unsafe.Pointer) ([]byte, error) { return at(p).(encoding.BinaryMarshaler).MarshalBinary() },
 		read:  func(b []byte, p unsafe.Pointer) error { return at(p).(encoding.BinaryUnmarshaler).UnmarshalBinary(b) },
 	}
@@ -124,26 +125,12 @@ func messageOf(t reflect.Type) *coder {
 }
 
 // mayKeep reports whether a value of a type can refer to the bytes that it was read from.
-func mayKeep(t reflect.Type, seen map[reflect.Type]bool) bool {
-	if seen[t] {
-		return false
-	}
-	seen[t] = true
-	switch t.Kind() {
-	case reflect.Interface, reflect.UnsafePointer, reflect.Func:
-		return true
-	case reflect.Slice, reflect.Pointer:
-		return t.Elem().Kind() == reflect.Uint8 || mayKeep(t.Elem(), seen)
-	case reflect.Array, reflect.Map:
-		return mayKeep(t.Elem(), seen)
-	case reflect.Struct:
-		for f := range t.Fields() {
-			if mayKeep(f.Type, seen) {
-				return true
-			}
-		}
-	}
-	return false
+func mayKeep(t reflect.Type) bool {
+	return slices.ContainsFunc(Reachable(t), func(part reflect.Type) bool {
+		k := part.Kind()
+		return k == reflect.Interface || k == reflect.UnsafePointer || k == reflect.Func ||
+			(k == reflect.Slice || k == reflect.Pointer) && part.Elem().Kind() == reflect.Uint8
+	})
 }
 
 func (c calls) coder() *coder { return &coder{write: c.marshal, read: c.unmarshal} }

@@ -134,3 +134,31 @@ func shortKey(src []byte) string {
 	}
 	return wire.Kind(src)
 }
+
+// partsOfType returns the types of the fields, keys or elements of a type.
+func partsOfType(t reflect.Type) (parts []reflect.Type) {
+	switch t.Kind() {
+	case reflect.Array, reflect.Slice, reflect.Pointer:
+		return []reflect.Type{t.Elem()}
+	case reflect.Map:
+		return []reflect.Type{t.Key(), t.Elem()}
+	case reflect.Struct:
+		for f := range t.Fields() {
+			parts = append(parts, f.Type)
+		}
+	}
+	return parts
+}
+
+// Reachable returns a type and all that it consists of or refers to, each once.
+func Reachable(t reflect.Type) []reflect.Type {
+	all := []reflect.Type{t}
+	for i := 0; i < len(all); i++ {
+		for _, part := range partsOfType(all[i]) {
+			if !slices.Contains(all, part) {
+				all = append(all, part)
+			}
+		}
+	}
+	return all
+}

@@ -163,14 +163,8 @@ func holdsAddress(t reflect.Type) bool {
 	case isTime(t) || hasForm(t):
 	case kind == reflect.Pointer:
 		return !isTime(t.Elem()) && !hasForm(t.Elem())
-	case kind == reflect.Array:
-		return holdsAddress(t.Elem())
-	case kind == reflect.Struct:
-		for f := range t.Fields() {
-			if holdsAddress(f.Type) {
-				return true
-			}
-		}
+	case kind == reflect.Array || kind == reflect.Struct:
+		return slices.ContainsFunc(partsOfType(t), holdsAddress)
 	}
 	return false
 }

@@ -72,7 +72,7 @@ func (s shaper) element(t reflect.Type) *shape.Shape {
 // ownKind returns the kind of a type that is not kept by its parts; else "".
 func (s shaper) ownKind(t reflect.Type) shape.Kind {
 	switch {
-	case s.flat && !marshalsItself(t):
+	case s.flat && !Marshals(t):
 		return ""
 	case isDynamic(t):
 		return shape.Any
@@ -86,7 +86,8 @@ func (s shaper) ownKind(t reflect.Type) shape.Kind {
 	return ""
 }
 
-func marshalsItself(t reflect.Type) bool {
+// Marshals reports whether a type has a method that writes it, so that it is not stored flat.
+func Marshals(t reflect.Type) bool {
 	switch reflect.New(t).Interface().(type) {
 	case encoding.BinaryMarshaler, encoding.TextMarshaler, msgpack.Marshaler, msgpack.CustomEncoder:
 		return true

@@ -22,13 +22,12 @@ import (
 
 // formerKind returns the kind that a type had in these formats. A type that had none has its latest one.
 func formerKind(t reflect.Type, latest valueKind) valueKind {
-	var name strings.Builder
-	fields, flat := flatten(t, 0, nil, &name)
+	fields, name, flat := flatten(t, 0, nil, nil)
 	kind, binary := formerBinaryKind(t)
 	switch {
 	case binary:
 	case flat:
-		kind = plainKind(t, name.String(), fields)
+		kind = plainKind(t, name, fields)
 	case msgpackTakes(t, nil):
 		kind = msgpackKind(t)
 	default:
@@ -75,7 +74,7 @@ func tupleKind(t reflect.Type) (valueKind, bool) {
 // msgpackKind stores values by msgpack, which has no zones. It reads their times in UTC, as the tuples of these formats
 // brought them. That holds for the keys of maps too, so that a replay finds the keys which the first run found.
 func msgpackKind(t reflect.Type) valueKind {
-	times := holdsTime(t, nil)
+	times := slices.Contains(codec.Reachable(t), timeType)
 	whole, _ := codec.WholeFor(t)
 	return valueKind{
 		name: msgpackName, foreign: true,
@@ -127,7 +126,7 @@ func checkIntegers(whole *codec.Whole, t reflect.Type, src []byte) error {
 
 // msgpackTakes reports whether formats 1 and 2 had a form for a type.
 func msgpackTakes(t reflect.Type, above []reflect.Type) bool {
-	if marshals(t) && t.Kind() != reflect.Interface {
+	if codec.Marshals(t) {
 		return true
 	}
 	if slices.Contains(above, t) {

@@ -3,7 +3,6 @@ package keyed
 import (
 	"encoding/binary"
 	"reflect"
-	"slices"
 	"unsafe"
 )
 
@@ -47,22 +46,4 @@ func (l *list) read(src []byte, p unsafe.Pointer) (rest []byte, err error) {
 		}
 	}
 	return src, nil
-}
-
-// endless reports whether a type contains itself, or another such type, through slices.
-func endless(t reflect.Type, above []reflect.Type) bool {
-	if slices.Contains(above, t) {
-		return true
-	}
-	switch above = append(above, t); t.Kind() {
-	case reflect.Slice, reflect.Array:
-		return endless(t.Elem(), above)
-	case reflect.Struct:
-		for i := range t.NumField() {
-			if endless(t.Field(i).Type, above) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -72,7 +72,7 @@ func (m *matcher) fail(path, reason string, args ...any) {
 func (m *matcher) match(t reflect.Type, at uintptr, path string) {
 	switch {
 	case m.err != nil:
-	case marshals(t) && codec.Declares(t, "MarshalBinary", "MarshalText", "MarshalMsgpack", "EncodeMsgpack"):
+	case codec.Marshals(t) && codec.Declares(t, "MarshalBinary", "MarshalText", "MarshalMsgpack", "EncodeMsgpack"):
 		m.fail(path, "is %v now, which has a form of its own", t)
 	case m.take("{"):
 		m.matchStruct(t, at, path)

@@ -2,33 +2,10 @@ package keyed
 
 import (
 	"reflect"
-	"slices"
 	"time"
 )
 
 var timeType = reflect.TypeFor[time.Time]()
-
-// holdsTime reports whether values of a type may hold a time.Time that msgpack reads.
-func holdsTime(t reflect.Type, within []reflect.Type) bool {
-	if slices.Contains(within, t) {
-		return false
-	}
-	within = append(within, t)
-	switch t.Kind() {
-	case reflect.Struct:
-		for i := range t.NumField() {
-			if f := t.Field(i); f.IsExported() && holdsTime(f.Type, within) {
-				return true
-			}
-		}
-		return t == timeType
-	case reflect.Map:
-		return holdsTime(t.Key(), within) || holdsTime(t.Elem(), within)
-	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return holdsTime(t.Elem(), within)
-	}
-	return false // formats 1 and 2 stored no interface
-}
 
 // toUTC puts the times within a value into UTC, also those in the keys of its maps. Msgpack reads them in the
 // zone of the machine, so they would have another text after a restore than before.

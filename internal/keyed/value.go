@@ -7,11 +7,10 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"unsafe"
-
-	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/stored"
@@ -39,14 +38,13 @@ type valueKind struct {
 // of numbers, texts, bytes, truth values and slices of these only; else by the codec of tuples.
 func valueKindOf(t reflect.Type) (valueKind, error) {
 	whole, err := codec.WholeFor(t)
-	var name strings.Builder
-	fields, flat := flatten(t, 0, nil, &name)
+	fields, name, flat := flatten(t, 0, nil, nil)
 	var kind valueKind
 	switch {
 	case codec.OwnBinary(t):
 		kind = binaryKind(t)
 	case flat && (err != nil || !whole.HasForms()):
-		kind = plainKind(t, name.String(), fields)
+		kind = plainKind(t, name, fields)
 	case err != nil:
 		return valueKind{}, err
 	default:
@@ -117,54 +115,35 @@ type field struct {
 // maxFields bounds what is stored field by field; larger arrays are left to the codec.
 const maxFields = 256
 
-// flatten appends the fields of a type, and writes its name. It reports whether the type has only such fields.
-func flatten(t reflect.Type, at uintptr, fields []field, name *strings.Builder) ([]field, bool) {
-	if marshals(t) || len(fields) >= maxFields {
-		return nil, false
-	}
-	if one := nameOfOne(t); one != "" {
-		name.WriteString(one)
-		return append(fields, field{offset: at, kind: t.Kind()}), true
-	}
-	switch t.Kind() {
-	case reflect.Slice:
-		if endless(t, nil) {
-			return nil, false
-		}
-		name.WriteString("[]")
-		each, ok := flatten(t.Elem(), 0, nil, name)
-		return append(fields, field{offset: at, kind: reflect.Slice, list: &list{t, each}}), ok && len(each) > 0
-	case reflect.Array:
-		if t.Len() > maxFields {
-			return nil, false
-		}
-		name.WriteString("[" + strconv.Itoa(t.Len()) + "]")
-		var elem strings.Builder
-		ok := true
-		for i := 0; i < t.Len() && ok; i++ {
-			elem.Reset()
-			fields, ok = flatten(t.Elem(), at+uintptr(i)*t.Elem().Size(), fields, &elem)
-		}
-		name.WriteString(elem.String())
-		return fields, ok
-	case reflect.Struct:
-		name.WriteString("{")
-		ok := true
-		for i := 0; i < t.NumField() && ok; i++ {
-			f := t.Field(i)
-			if _, tagged := f.Tag.Lookup("msgpack"); tagged {
-				return nil, false
+// flatten appends the fields of a type, which is within the slices above, and returns its name. It
+// reports whether the type has only such fields.
+func flatten(t reflect.Type, at uintptr, fields []field, above []reflect.Type) (_ []field, name string, ok bool) {
+	switch one := nameOfOne(t); {
+	case codec.Marshals(t) || len(fields) >= maxFields || slices.Contains(above, t):
+	case one != "":
+		return append(fields, field{offset: at, kind: t.Kind()}), one, true
+	case t.Kind() == reflect.Slice:
+		each, name, ok := flatten(t.Elem(), 0, nil, append(above, t))
+		return append(fields, field{offset: at, kind: reflect.Slice, list: &list{t, each}}), "[]" + name, ok && len(each) > 0
+	case t.Kind() == reflect.Array && t.Len() <= maxFields:
+		for i := range uintptr(t.Len()) {
+			if fields, name, ok = flatten(t.Elem(), at+i*t.Elem().Size(), fields, above); !ok {
+				return nil, "", false
 			}
-			if i > 0 {
-				name.WriteString(" ")
-			}
-			name.WriteString(f.Name + ":")
-			fields, ok = flatten(f.Type, at+f.Offset, fields, name)
 		}
-		name.WriteString("}")
-		return fields, ok
+		return fields, "[" + strconv.Itoa(t.Len()) + "]" + name, true
+	case t.Kind() == reflect.Struct:
+		var names []string
+		for f := range t.Fields() {
+			_, tagged := f.Tag.Lookup("msgpack")
+			if fields, name, ok = flatten(f.Type, at+f.Offset, fields, above); !ok || tagged {
+				return nil, "", false
+			}
+			names = append(names, f.Name+":"+name)
+		}
+		return fields, "{" + strings.Join(names, " ") + "}", true
 	}
-	return nil, false
+	return nil, "", false
 }
 
 // nameOfOne returns the name of a type that is stored as one field, or "". The width of numbers may change.
@@ -179,32 +158,14 @@ func nameOfOne(t reflect.Type) string {
 	case reflect.Float32, reflect.Float64, reflect.Bool, reflect.String:
 		return t.Kind().String()
 	case reflect.Slice:
-		if t.Elem().Kind() == reflect.Uint8 && !marshals(t.Elem()) {
+		if t.Elem().Kind() == reflect.Uint8 && !codec.Marshals(t.Elem()) {
 			return "bytes"
 		}
 	}
 	return ""
 }
 
-var (
-	marshalerTypes = []reflect.Type{
-		reflect.TypeFor[encoding.BinaryMarshaler](),
-		reflect.TypeFor[encoding.TextMarshaler](),
-		reflect.TypeFor[msgpack.Marshaler](),
-		reflect.TypeFor[msgpack.CustomEncoder](),
-	}
-	errValue = errors.New("bad value")
-)
-
-// marshals reports whether a type has a form of its own.
-func marshals(t reflect.Type) bool {
-	for _, m := range marshalerTypes {
-		if t.Implements(m) || reflect.PointerTo(t).Implements(m) {
-			return true
-		}
-	}
-	return false
-}
+var errValue = errors.New("bad value")
 
 func plainKind(t reflect.Type, name string, fields []field) valueKind {
 	fields = joinBytes(fields)
