@@ -267,7 +267,7 @@ func (f field) read(src []byte, p unsafe.Pointer) ([]byte, error) {
 		if width <= 0 {
 			return nil, errValue
 		}
-		if !setInt(f.kind, p, n) {
+		if !setInt(f.kind, p, uint64(n)) {
 			return nil, &tuple.FieldError{Want: f.kind.String(), Got: strconv.FormatInt(n, 10)}
 		}
 		return src[width:], nil
@@ -281,7 +281,7 @@ func (f field) read(src []byte, p unsafe.Pointer) ([]byte, error) {
 		if width <= 0 {
 			return nil, errValue
 		}
-		if !setUint(f.kind, p, n) {
+		if !setInt(f.kind, p, n) {
 			return nil, &tuple.FieldError{Want: f.kind.String(), Got: strconv.FormatUint(n, 10)}
 		}
 		return src[width:], nil
@@ -329,39 +329,28 @@ func (f field) read(src []byte, p unsafe.Pointer) ([]byte, error) {
 	}
 }
 
-func setInt(kind reflect.Kind, p unsafe.Pointer, n int64) bool {
+// setInt sets an integer, of which n is the two's complement, and reports whether it fits.
+func setInt(kind reflect.Kind, p unsafe.Pointer, n uint64) bool {
 	switch kind {
-	case reflect.Int64:
-		*(*int64)(p) = n
-		return true
+	case reflect.Int64, reflect.Uint64:
+		return setAs[uint64](p, n)
 	case reflect.Int:
-		*(*int)(p) = int(n)
-		return int64(int(n)) == n
+		return setAs[int](p, n)
 	case reflect.Int32:
-		*(*int32)(p) = int32(n)
-		return int64(int32(n)) == n
+		return setAs[int32](p, n)
 	case reflect.Int16:
-		*(*int16)(p) = int16(n)
-		return int64(int16(n)) == n
-	default:
-		*(*int8)(p) = int8(n)
-		return int64(int8(n)) == n
+		return setAs[int16](p, n)
+	case reflect.Int8:
+		return setAs[int8](p, n)
+	case reflect.Uint:
+		return setAs[uint](p, n)
+	case reflect.Uint32:
+		return setAs[uint32](p, n)
 	}
+	return setAs[uint16](p, n)
 }
 
-func setUint(kind reflect.Kind, p unsafe.Pointer, n uint64) bool {
-	switch kind {
-	case reflect.Uint64:
-		*(*uint64)(p) = n
-		return true
-	case reflect.Uint:
-		*(*uint)(p) = uint(n)
-		return uint64(uint(n)) == n
-	case reflect.Uint32:
-		*(*uint32)(p) = uint32(n)
-		return uint64(uint32(n)) == n
-	default:
-		*(*uint16)(p) = uint16(n)
-		return uint64(uint16(n)) == n
-	}
+func setAs[T int | int8 | int16 | int32 | uint | uint16 | uint32 | uint64](p unsafe.Pointer, n uint64) bool {
+	*(*T)(p) = T(n)
+	return uint64(T(n)) == n
 }
