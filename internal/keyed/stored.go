@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"reflect"
 	"strconv"
-	"strings"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/codec/shape"
 	"github.com/askback/askback/tuple"
 )
 
@@ -46,17 +46,17 @@ func pathAt(t reflect.Type, at uintptr) string {
 // matchStored returns where the fields of values that were stored under another name are in t: the types have the same
 // fields, or t has gained some, in any order. The names come from a snapshot, so nothing about them is certain.
 func matchStored(name string, t reflect.Type) ([]field, error) {
-	m := matcher{rest: name, whole: t}
+	m := matcher{Scanner: shape.Scanner{Rest: name}, whole: t}
 	m.match(t, 0, "")
-	if m.err == nil && m.rest != "" {
-		m.fail("", "there is more than that: %q", m.rest)
+	if m.err == nil && m.Rest != "" {
+		m.fail("", "there is more than that: %q", m.Rest)
 	}
 	return m.fields, m.err
 }
 
 // A matcher walks over the name of a kind, as flatten writes it, and over a type.
 type matcher struct {
-	rest   string // of the name
+	shape.Scanner
 	whole  reflect.Type
 	fields []field // in the order in which they are stored
 	err    error
@@ -74,14 +74,14 @@ func (m *matcher) match(t reflect.Type, at uintptr, path string) {
 	case m.err != nil:
 	case codec.Marshals(t) && codec.Declares(t, "MarshalBinary", "MarshalText", "MarshalMsgpack", "EncodeMsgpack"):
 		m.fail(path, "is %v now, which has a form of its own", t)
-	case m.take("{"):
+	case m.Take("{"):
 		m.matchStruct(t, at, path)
-	case m.take("[]"):
+	case m.Take("[]"):
 		m.matchList(t, at, path)
-	case m.take("["):
+	case m.Take("["):
 		m.matchArray(t, at, path)
 	default:
-		stored := m.word(" }")
+		stored := m.Word(" }")
 		if one := nameOfOne(t); one != stored {
 			m.fail(path, "is stored as %.40q and is %v now", stored, t)
 			return
@@ -98,14 +98,14 @@ func (m *matcher) matchStruct(t reflect.Type, at uintptr, path string) {
 		return
 	}
 	found := make(map[int]bool)
-	for n := 0; m.err == nil && !m.take("}"); n++ {
-		if n > 0 && !m.take(" ") {
-			m.fail(path, "is stored as nothing known: %.40q", m.rest)
+	for n := 0; m.err == nil && !m.Take("}"); n++ {
+		if n > 0 && !m.Take(" ") {
+			m.fail(path, "is stored as nothing known: %.40q", m.Rest)
 			return
 		}
-		name := m.word(":")
+		name := m.Word(":")
 		i := m.find(t, name, found)
-		if i < 0 || !m.take(":") {
+		if i < 0 || !m.Take(":") {
 			m.fail(path+"."+name, "is stored and %v has no such field, so it would be lost", t)
 			return
 		}
@@ -131,15 +131,15 @@ func (m *matcher) find(t reflect.Type, name string, found map[int]bool) int {
 }
 
 func (m *matcher) matchArray(t reflect.Type, at uintptr, path string) {
-	length := m.word("]")
+	length := m.Word("]")
 	if t.Kind() != reflect.Array || t.Len() > maxFields || strconv.Itoa(t.Len()) != length {
 		m.fail(path, "is stored as an array of %.20s and is %v now", length, t)
 		return
 	}
-	m.take("]")
-	elem := m.rest
+	m.Take("]")
+	elem := m.Rest
 	for i := 0; i < t.Len() && m.err == nil; i++ {
-		m.rest = elem
+		m.Rest = elem
 		m.match(t.Elem(), at+uintptr(i)*t.Elem().Size(), path+"["+strconv.Itoa(i)+"]")
 	}
 }
@@ -155,21 +155,4 @@ func (m *matcher) matchList(t reflect.Type, at uintptr, path string) {
 		m.fail(path, "is stored as a slice of elements without a field")
 	}
 	m.fields = append(outer, field{offset: at, kind: reflect.Slice, list: &list{t, m.fields}})
-}
-
-// take goes past a prefix, if the name goes on with it.
-func (m *matcher) take(prefix string) (ok bool) {
-	m.rest, ok = strings.CutPrefix(m.rest, prefix)
-	return ok
-}
-
-// word goes to the first of some letters, or to the end, and returns what comes before it.
-func (m *matcher) word(end string) string {
-	i := strings.IndexAny(m.rest, end)
-	if i < 0 {
-		i = len(m.rest)
-	}
-	word := m.rest[:i]
-	m.rest = m.rest[i:]
-	return word
 }

@@ -146,14 +146,14 @@ func (f Form) String() string { return string(f.Encoding) + " " + f.Shape.String
 // Parse reads the text of a form, and reports whether it is one.
 func Parse(text string) (Form, bool) {
 	encoding, rest, _ := strings.Cut(text, " ")
-	p := parser{rest: rest}
+	p := parser{Scanner: Scanner{rest}}
 	f := Form{Encoding(encoding), p.shape(0)}
-	return f, !p.bad && p.rest == "" && (f.Encoding == Flat || f.Encoding == Codec || f.Encoding == Own && f.Shape.Kind == Binary)
+	return f, !p.bad && p.Rest == "" && (f.Encoding == Flat || f.Encoding == Codec || f.Encoding == Own && f.Shape.Kind == Binary)
 }
 
 type parser struct {
-	rest string
-	bad  bool
+	Scanner
+	bad bool
 }
 
 // maxDepth keeps a text from a file from exhausting the stack.
@@ -164,33 +164,33 @@ func (p *parser) shape(depth int) *Shape {
 	switch depth++; {
 	case p.bad || depth > maxDepth:
 		p.bad = true
-	case p.take("*"):
+	case p.Take("*"):
 		s.Kind, s.Elem = Pointer, p.shape(depth)
-	case p.take("[]"):
+	case p.Take("[]"):
 		s.Kind, s.Elem = List, p.shape(depth)
-	case p.take("["):
-		n, err := strconv.ParseUint(p.word("]"), 10, 31)
-		p.need(err == nil && p.take("]"))
+	case p.Take("["):
+		n, err := strconv.ParseUint(p.Word("]"), 10, 31)
+		p.need(err == nil && p.Take("]"))
 		s.Kind, s.Len, s.Elem = Array, int(n), p.shape(depth)
-	case p.take("map["):
+	case p.Take("map["):
 		s.Kind, s.Key = Map, p.shape(depth)
-		p.need(p.take("]"))
+		p.need(p.Take("]"))
 		s.Elem = p.shape(depth)
-	case p.take("{"):
-		for s.Kind = Struct; !p.bad && !p.take("}"); {
-			p.need(len(s.Fields) == 0 || p.take(" "))
-			f := Field{Ours: p.take("~")}
-			if quoted, err := strconv.QuotedPrefix(p.rest); err == nil && quoted[0] == '"' && p.take(quoted) {
+	case p.Take("{"):
+		for s.Kind = Struct; !p.bad && !p.Take("}"); {
+			p.need(len(s.Fields) == 0 || p.Take(" "))
+			f := Field{Ours: p.Take("~")}
+			if quoted, err := strconv.QuotedPrefix(p.Rest); err == nil && quoted[0] == '"' && p.Take(quoted) {
 				f.Name, _ = strconv.Unquote(quoted)
 			} else {
-				f.Name = p.word(":")
+				f.Name = p.Word(":")
 			}
-			p.need(p.take(":"))
+			p.need(p.Take(":"))
 			f.Shape = p.shape(depth)
 			s.Fields = append(s.Fields, f)
 		}
 	default:
-		s.Kind = Kind(p.word(" ]}"))
+		s.Kind = Kind(p.Word(" ]}"))
 		p.need(numbers[s.Kind].bits > 0 || s.Kind.opaque() || s.Kind == Bool || s.Kind == String || s.Kind == Bytes || s.Kind == Other)
 	}
 	return s
@@ -198,17 +198,21 @@ func (p *parser) shape(depth int) *Shape {
 
 func (p *parser) need(ok bool) { p.bad = p.bad || !ok }
 
-func (p *parser) take(prefix string) (ok bool) {
-	p.rest, ok = strings.CutPrefix(p.rest, prefix)
+// A Scanner goes over the text of a shape, or one like it.
+type Scanner struct{ Rest string }
+
+// Take goes past a prefix, if the text goes on with it.
+func (p *Scanner) Take(prefix string) (ok bool) {
+	p.Rest, ok = strings.CutPrefix(p.Rest, prefix)
 	return ok
 }
 
-// word goes to the first of some letters, or to the end, and returns what comes before it.
-func (p *parser) word(end string) (word string) {
-	i := strings.IndexAny(p.rest, end)
+// Word goes to the first of some letters, or to the end, and returns what comes before it.
+func (p *Scanner) Word(end string) (word string) {
+	i := strings.IndexAny(p.Rest, end)
 	if i < 0 {
-		i = len(p.rest)
+		i = len(p.Rest)
 	}
-	word, p.rest = p.rest[:i], p.rest[i:]
+	word, p.Rest = p.Rest[:i], p.Rest[i:]
 	return word
 }
