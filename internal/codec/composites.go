@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"fmt"
 	"reflect"
 	"strconv"
 	"unsafe"
@@ -147,22 +148,29 @@ func pointerTo(t reflect.Type, elem *coder) *coder {
 
 // A member is a field of a struct.
 type member struct {
-	name   string
-	head   []byte // the name as a msgpack string
-	offset uintptr
-	typ    reflect.Type
+	name    string
+	head    []byte   // the name as a msgpack string
+	aliases []string // in state it is also read under these, so that it can be renamed
+	offset  uintptr
+	typ     reflect.Type
 	*coder
 }
 
 // at returns where the field is in the struct at p.
 func (m *member) at(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(p, m.offset) }
 
-// structOf returns the coder of a struct as a map. The members are in the order of their heads.
-func structOf(members []member) *coder {
+// structOf returns the coder of a struct as a map, in the order of the members. It passes over a
+// field that it does not know, unless strict is the struct's type.
+func structOf(members []member, strict reflect.Type) *coder {
 	index := make(map[string]int, len(members))
 	nests := 0
 	for i, m := range members {
 		index[m.name] = i
+		for _, alias := range m.aliases {
+			if _, taken := index[alias]; !taken {
+				index[alias] = i
+			}
+		}
 		nests = max(nests, m.nests)
 	}
 	return &coder{
@@ -185,6 +193,8 @@ func structOf(members []member) *coder {
 				if next >= len(members) || !ok || string(name) != members[next].name {
 					if i, known := index[string(name)]; ok && known {
 						next = i
+					} else if strict != nil {
+						return nil, &tuple.FieldError{Want: "the fields of " + strict.String(), Got: fmt.Sprintf("unknown field %.80q", name)}
 					} else {
 						rest = after(value)
 						continue

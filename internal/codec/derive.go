@@ -206,23 +206,28 @@ func (d *deriver) structure(t reflect.Type, path string) *coder {
 		return sequenceOf(members)
 	}
 	slices.SortFunc(members, func(a, b member) int { return bytes.Compare(a.head, b.head) })
-	return structOf(members)
+	return structOf(members, nil)
 }
 
 // members returns the fields of a struct by which it is carried, in their order. all is true if these are all it has.
 func (d *deriver) members(t reflect.Type, path string) (members []member, all bool) {
 	all = d.collect(t, path, 0, &members)
-	seen := make(map[string]bool, len(members))
-	for _, m := range members {
-		if seen[m.name] {
-			d.problem(path, "rename one with a tag, `askback:\"other\"`", "has two fields of the name %s", m.name)
-		}
-		seen[m.name] = true
-	}
+	d.checkNames(members, path, "rename one with a tag, `askback:\"other\"`")
 	if len(members) > tuple.MaxFields {
 		d.problem(path, "group them in nested structs or slices", "has %d fields, and at most %d are allowed", len(members), tuple.MaxFields)
 	}
 	return members, all
+}
+
+// checkNames notes a problem for each field that has the name of one before it.
+func (d *deriver) checkNames(members []member, path, remedy string) {
+	seen := make(map[string]bool, len(members))
+	for _, m := range members {
+		if seen[m.name] {
+			d.problem(path, remedy, "has two fields of the name %s", m.name)
+		}
+		seen[m.name] = true
+	}
 }
 
 // collect appends the fields of a struct that is at an offset in another.

@@ -1,63 +1,23 @@
 package codec
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
-	"unsafe"
 
 	"github.com/askback/askback/internal/codec/wire"
-	"github.com/askback/askback/tuple"
 )
-
-// A stored field is one that is kept. It is also read under its aliases, so that it can be renamed.
-type stored struct {
-	member
-	aliases []string
-}
 
 // structure returns the coder of a struct as a map by the names of its fields.
 func (k *keeper) structure(t reflect.Type, path string) *coder {
 	fields := k.fields(t, path)
-	members, index := make([]member, len(fields)), make(map[string]int, len(fields))
-	for i, f := range fields {
-		if _, twice := index[f.name]; twice {
-			k.problem(path, "rename one", "has two fields of the name %s", f.name)
-		}
-		members[i], index[f.name] = f.member, i
-	}
-	for i, f := range fields {
-		for _, alias := range f.aliases {
-			if _, taken := index[alias]; !taken {
-				index[alias] = i
-			}
-		}
-	}
-	c := structOf(members)
-	c.read = func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
-		count, rest, err := entries(src)
-		for i := 0; i < count && err == nil; i++ {
-			name, value, ok := entryName(rest)
-			at := i // unless the type has changed
-			if ok && (at >= len(members) || string(name) != members[at].name) {
-				at, ok = index[string(name)]
-			}
-			if !ok {
-				return nil, &tuple.FieldError{Want: "the fields of " + t.String(), Got: fmt.Sprintf("unknown field %.80q", name)}
-			}
-			if rest, err = members[at].read(value, members[at].at(p)); err != nil {
-				return nil, within(err, "."+members[at].name)
-			}
-		}
-		return rest, err
-	}
-	return c
+	k.checkNames(fields, path, "rename one")
+	return structOf(fields, t)
 }
 
 // fields returns the fields of a struct that are kept. Those of an embedded struct count as its own, unless one of them
 // has the name of another field.
-func (k *keeper) fields(t reflect.Type, path string) (fields []stored) {
+func (k *keeper) fields(t reflect.Type, path string) (fields []member) {
 	taken := map[string]bool{}
 	for f := range t.Fields() {
 		name, _ := k.names(f)
@@ -67,7 +27,7 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []stored) {
 		at, problems := path+"."+f.Name, len(k.problems)
 		name, aliases := k.names(f)
 		optional := f.Tag.Get("askback") == "-"
-		var own []stored
+		var own []member
 		switch {
 		case name == "-" || f.Name == "_" || f.Type == reflect.TypeFor[Sent]():
 			continue
@@ -78,7 +38,7 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []stored) {
 			k.static = static || optional // an any that is left out may hold anything, such as a client
 			if own = k.inline(f, at, taken); own == nil && len(k.problems) == problems {
 				head := append(wire.AppendStr(nil, len(name)), name...)
-				own = []stored{{member{name: name, head: head, typ: f.Type, coder: k.keep(f.Type, at)}, aliases}}
+				own = []member{{name: name, head: head, typ: f.Type, coder: k.keep(f.Type, at), aliases: aliases}}
 			}
 			k.static = static
 		}
@@ -95,12 +55,12 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []stored) {
 }
 
 // inline returns the fields of an embedded struct; nil if it is a field like any other.
-func (k *keeper) inline(f reflect.StructField, path string, taken map[string]bool) []stored {
+func (k *keeper) inline(f reflect.StructField, path string, taken map[string]bool) []member {
 	if !f.Anonymous || f.Type.Kind() != reflect.Struct || isTime(f.Type) || hasForm(f.Type) || k.msgpack && hasMsgpack(f.Type) {
 		return nil
 	}
 	fields := k.fields(f.Type, path)
-	if slices.ContainsFunc(fields, func(s stored) bool { return taken[s.name] }) {
+	if slices.ContainsFunc(fields, func(s member) bool { return taken[s.name] }) {
 		return nil
 	}
 	return fields
