@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -58,26 +59,34 @@ func arrayOf(n int, size uintptr, elem *coder) *coder {
 	want := "array of " + strconv.Itoa(n)
 	return &coder{
 		whole: elem.whole, nests: 1 + elem.nests,
-		write: func(dst []byte, p unsafe.Pointer) (_ []byte, err error) {
-			dst = wire.AppendArray(dst, n)
-			for i := 0; i < n && err == nil; i++ {
-				dst, err = elem.write(dst, unsafe.Add(p, uintptr(i)*size))
-			}
-			return dst, err
+		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
+			return elem.writeEach(wire.AppendArray(dst, n), p, n, size)
 		},
 		read: func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 			count, rest, err := elements(src, want)
-			if err == nil && count != n {
-				err = &tuple.FieldError{Want: want, Got: "array of " + strconv.Itoa(count)}
+			if err != nil || count != n {
+				return nil, cmp.Or(err, &tuple.FieldError{Want: want, Got: "array of " + strconv.Itoa(count)})
 			}
-			for i := 0; i < n && err == nil; i++ {
-				if rest, err = elem.read(rest, unsafe.Add(p, uintptr(i)*size)); err != nil {
-					return nil, within(err, "["+strconv.Itoa(i)+"]")
-				}
-			}
-			return rest, err
+			return elem.readEach(rest, p, n, size)
 		},
 	}
+}
+
+// writeEach appends the n values of a size that lie side by side at p, and readEach reads them.
+func (c *coder) writeEach(dst []byte, p unsafe.Pointer, n int, size uintptr) (_ []byte, err error) {
+	for i := 0; i < n && err == nil; i++ {
+		dst, err = c.write(dst, unsafe.Add(p, uintptr(i)*size))
+	}
+	return dst, err
+}
+
+func (c *coder) readEach(src []byte, p unsafe.Pointer, n int, size uintptr) (_ []byte, err *tuple.FieldError) {
+	for i := range n {
+		if src, err = c.read(src, unsafe.Add(p, uintptr(i)*size)); err != nil {
+			return nil, within(err, "["+strconv.Itoa(i)+"]")
+		}
+	}
+	return src, nil
 }
 
 // A slice is the memory of a slice of any type.
@@ -96,11 +105,7 @@ func sliceOf(t reflect.Type, elem *coder) *coder {
 			if s.data == nil {
 				return append(dst, wire.Nil), nil
 			}
-			dst = wire.AppendArray(dst, s.len)
-			for i := 0; i < s.len && err == nil; i++ {
-				dst, err = elem.write(dst, unsafe.Add(s.data, uintptr(i)*size))
-			}
-			return dst, err
+			return elem.writeEach(wire.AppendArray(dst, s.len), s.data, s.len, size)
 		},
 		read: func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 			if len(src) > 0 && src[0] == wire.Nil {
@@ -113,12 +118,7 @@ func sliceOf(t reflect.Type, elem *coder) *coder {
 			}
 			data := reflect.MakeSlice(t, n, n).UnsafePointer()
 			*(*slice)(p) = slice{data, n, n}
-			for i := range n {
-				if rest, err = elem.read(rest, unsafe.Add(data, uintptr(i)*size)); err != nil {
-					return nil, within(err, "["+strconv.Itoa(i)+"]")
-				}
-			}
-			return rest, nil
+			return elem.readEach(rest, data, n, size)
 		},
 	}
 }
@@ -214,21 +214,8 @@ func structOf(members []member, strict reflect.Type) *coder {
 // repeated returns the coder of an array that is part of a key: its elements one after another.
 func repeated(n int, size uintptr, elem *coder) *coder {
 	return &coder{
-		write: func(dst []byte, p unsafe.Pointer) (_ []byte, err error) {
-			for i := 0; i < n && err == nil; i++ {
-				dst, err = elem.write(dst, unsafe.Add(p, uintptr(i)*size))
-			}
-			return dst, err
-		},
-		read: func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
-			for i := range n {
-				var err *tuple.FieldError
-				if src, err = elem.read(src, unsafe.Add(p, uintptr(i)*size)); err != nil {
-					return nil, within(err, "["+strconv.Itoa(i)+"]")
-				}
-			}
-			return src, nil
-		},
+		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return elem.writeEach(dst, p, n, size) },
+		read:  func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) { return elem.readEach(src, p, n, size) },
 	}
 }
 
