@@ -23,23 +23,29 @@ type Form struct {
 	words  int  // see wordsOf
 }
 
-// forms holds the form, or the error, of each type that For was called for: as many as the program has types.
-var forms sync.Map // reflect.Type → func() (*Form, error)
+// forms holds each form, or its error, that was asked for: a few for each of the program's types.
+var forms sync.Map // formKey → func() (F, error)
+
+type formKey struct {
+	typ                 reflect.Type
+	key, exact, offsets bool
+}
 
 // For returns a type's flat form, in which formats 1 and 2 sent values; see Exact for the present one. It derives it at
 // the first call. The error is a *TypeError that lists all problems.
-func For(t reflect.Type) (*Form, error) { return formIn(&forms, t, deriver{}) }
+func For(t reflect.Type) (*Form, error) { return cached(t, deriver{}, derive) }
 
-func formIn(forms *sync.Map, t reflect.Type, d deriver) (*Form, error) {
-	f, ok := forms.Load(t)
+func cached[F any](t reflect.Type, d deriver, derive func(reflect.Type, deriver) (F, error)) (F, error) {
+	key := formKey{t, d.key, d.exact, d.offsets}
+	f, ok := forms.Load(key)
 	if !ok {
-		f, _ = forms.LoadOrStore(t, sync.OnceValues(func() (*Form, error) { return derive(t, d) }))
+		d.coders = map[reflect.Type]*coder{}
+		f, _ = forms.LoadOrStore(key, sync.OnceValues(func() (F, error) { return derive(t, d) }))
 	}
-	return f.(func() (*Form, error))()
+	return f.(func() (F, error))()
 }
 
 func derive(t reflect.Type, d deriver) (*Form, error) {
-	d.coders = map[reflect.Type]*coder{}
 	c := &Form{typ: t, whole: true}
 	var fields []member
 	if t.Kind() == reflect.Struct && !isTime(t) && formOf(t) == noForm {

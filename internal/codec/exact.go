@@ -2,7 +2,6 @@ package codec
 
 import (
 	"reflect"
-	"sync"
 	"time"
 	"unsafe"
 
@@ -10,15 +9,13 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-var exactForms, offsetForms sync.Map // as forms
-
 // Exact returns the form in which a value comes back as it was. Its readers also read the bytes of For and WithOffsets.
-func Exact(t reflect.Type) (*Form, error) { return formIn(&exactForms, t, deriver{exact: true}) }
+func Exact(t reflect.Type) (*Form, error) { return cached(t, deriver{exact: true}, derive) }
 
 // WithOffsets returns the form in which format 2 sent values to a database. It is For, except that a time with an
 // offset is an array of its timestamp and the seconds, and that a []byte which is empty and not nil is binary.
 func WithOffsets(t reflect.Type) (*Form, error) {
-	if c, err := formIn(&offsetForms, t, deriver{offsets: true}); err == nil { // else it nests too deep for the arrays
+	if c, err := cached(t, deriver{offsets: true}, derive); err == nil { // else it nests too deep for the arrays
 		return c, nil
 	}
 	return For(t)

@@ -7,7 +7,6 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"sync"
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec/wire"
@@ -30,21 +29,11 @@ type KeyForm struct {
 	calls bool // see MayFail
 }
 
-// keys holds the form of keys, or the error, of each type that KeyFor was called for.
-var keys sync.Map // reflect.Type → func() (*KeyForm, error)
-
 // KeyFor returns the form of keys of a type: []byte, a string, a boolean, a number, a time, a type with a form of its own or
 // a pointer to one, or an array or a struct of these. The error is a *TypeError that lists all its problems.
-func KeyFor(t reflect.Type) (*KeyForm, error) {
-	f, ok := keys.Load(t)
-	if !ok {
-		f, _ = keys.LoadOrStore(t, sync.OnceValues(func() (*KeyForm, error) { return deriveKey(t) }))
-	}
-	return f.(func() (*KeyForm, error))()
-}
+func KeyFor(t reflect.Type) (*KeyForm, error) { return cached(t, deriver{key: true}, deriveKey) }
 
-func deriveKey(t reflect.Type) (*KeyForm, error) {
-	d := deriver{key: true, coders: map[reflect.Type]*coder{}}
+func deriveKey(t reflect.Type, d deriver) (*KeyForm, error) {
 	k := &KeyForm{coder: d.derive(t, pathOf(t)), typ: t}
 	for part := range d.coders {
 		k.calls = k.calls || !isTime(part) && formOf(part) != noForm

@@ -35,9 +35,7 @@ func Register(t reflect.Type, r Registered) error {
 	if before, _ := registry.LoadOrStore(t, &r); before.(*Registered).Of != r.Of {
 		return errors.New("the type has another codec already: register it once, such as in init")
 	}
-	for _, cache := range []*sync.Map{&forms, &exactForms, &offsetForms, &keys} {
-		cache.Clear() // they hold refusals, too
-	}
+	forms.Clear() // it holds refusals, too
 	return nil
 }
 
