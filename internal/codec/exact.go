@@ -23,16 +23,15 @@ func WithOffsets(t reflect.Type) (*Form, error) {
 
 // scalar returns the coder of a kind in the form that is being derived.
 func (d *deriver) scalar(k kind) *coder {
-	c := scalar(k)
 	switch {
 	case d.exact && k == kindTime:
-		c.kind, c.write, c.read = kindZoned, writeZoned, readZoned
+		k = kindZoned
 	case d.offsets && k == kindTime:
-		c.kind, c.nests, c.write, c.read = other, 1, writeOffset, readZoned
+		return &coder{whole: true, nests: 1, write: writeOffset, read: readZoned}
 	case (d.exact || d.offsets) && k == kindBytes:
-		c.kind, c.text, c.write, c.read = kindExactBytes, false, writeExactBytes, readExactBytes
+		k = kindExactBytes
 	}
-	return c
+	return scalar(k)
 }
 
 func writeExactBytes(dst []byte, p unsafe.Pointer) ([]byte, error) {

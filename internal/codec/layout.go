@@ -13,7 +13,7 @@ import (
 func (c *Form) Layout() string {
 	fields := make([]string, len(c.steps))
 	for i, s := range c.steps {
-		fields[i] = c.names[i] + ":" + s.kind.layout()
+		fields[i] = c.names[i] + ":" + scalars[s.kind].layout
 	}
 	return strings.Join(fields, " ")
 }
@@ -25,7 +25,7 @@ func (k *KeyForm) Layout() string { return keyLayout(k.typ) }
 func keyLayout(t reflect.Type) string {
 	switch form := formOf(t); {
 	case isTime(t):
-		return kindTime.layout()
+		return scalars[kindTime].layout
 	case form == wrappedForm:
 		return keyLayout(t.Field(0).Type)
 	case form != noForm:
@@ -33,7 +33,7 @@ func keyLayout(t reflect.Type) string {
 	case t.Kind() == reflect.Pointer:
 		return keyLayout(t.Elem())
 	case t.Kind() == reflect.Slice: // no other slice is a key
-		return kindBytes.layout()
+		return scalars[kindBytes].layout
 	case t.Kind() == reflect.Array && isByte(t.Elem()):
 		return "binary" + strconv.Itoa(t.Len())
 	case t.Kind() == reflect.Array:
@@ -46,24 +46,5 @@ func keyLayout(t reflect.Type) string {
 		}
 		return "{" + strings.Join(fields, " ") + "}"
 	}
-	return scalarKind(t).layout()
-}
-
-// layout is the same for kinds that write the same value alike.
-func (k kind) layout() string {
-	switch k {
-	case kindBytes, kindExactBytes, kindString:
-		return "text"
-	case kindInt64, kindInt32, kindInt16, kindInt8, kindUint64, kindUint32, kindUint16, kindUint8:
-		return "integer"
-	case kindFloat64:
-		return "float64"
-	case kindFloat32:
-		return "float32"
-	case kindBool:
-		return "bool"
-	case kindTime, kindZoned:
-		return "time"
-	}
-	return "other"
+	return scalars[scalarKind(t)].layout
 }

@@ -10,40 +10,35 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
+// scalars describes the kinds. The layout is the same for those that write the same value alike. It
+// is hashed into the versions of plans: never change one.
+var scalars = [...]struct {
+	layout string
+	write  func([]byte, unsafe.Pointer) ([]byte, error)
+	read   func([]byte, unsafe.Pointer) ([]byte, *tuple.FieldError)
+}{
+	other:          {layout: "other"},
+	kindBytes:      {"text", writeBytes, readBytes},
+	kindString:     {"text", writeString, readString},
+	kindInt64:      {"integer", writeInt64, readInt64},
+	kindInt32:      {"integer", writeInt[int32], readInt[int32]},
+	kindInt16:      {"integer", writeInt[int16], readInt[int16]},
+	kindInt8:       {"integer", writeInt[int8], readInt[int8]},
+	kindUint64:     {"integer", writeUint64, readUint64},
+	kindUint32:     {"integer", writeUint[uint32], readUint[uint32]},
+	kindUint16:     {"integer", writeUint[uint16], readUint[uint16]},
+	kindUint8:      {"integer", writeUint[uint8], readUint[uint8]},
+	kindFloat64:    {"float64", writeFloat64, readFloat64},
+	kindFloat32:    {"float32", writeFloat32, readFloat32},
+	kindBool:       {"bool", writeBool, readBool},
+	kindTime:       {"time", writeTime, readTime},
+	kindExactBytes: {"text", writeExactBytes, readExactBytes},
+	kindZoned:      {"time", writeZoned, readZoned},
+}
+
 // scalar returns the coder of a kind.
 func scalar(k kind) *coder {
-	c := &coder{kind: k, whole: true, text: k == kindBytes || k == kindString}
-	switch k {
-	case kindBytes:
-		c.write, c.read = writeBytes, readBytes
-	case kindString:
-		c.write, c.read = writeString, readString
-	case kindInt64:
-		c.write, c.read = writeInt64, readInt64
-	case kindInt32:
-		c.write, c.read = writeInt[int32], readInt[int32]
-	case kindInt16:
-		c.write, c.read = writeInt[int16], readInt[int16]
-	case kindInt8:
-		c.write, c.read = writeInt[int8], readInt[int8]
-	case kindUint64:
-		c.write, c.read = writeUint64, readUint64
-	case kindUint32:
-		c.write, c.read = writeUint[uint32], readUint[uint32]
-	case kindUint16:
-		c.write, c.read = writeUint[uint16], readUint[uint16]
-	case kindUint8:
-		c.write, c.read = writeUint[uint8], readUint[uint8]
-	case kindFloat64:
-		c.write, c.read = writeFloat64, readFloat64
-	case kindFloat32:
-		c.write, c.read = writeFloat32, readFloat32
-	case kindBool:
-		c.write, c.read = writeBool, readBool
-	case kindTime:
-		c.write, c.read = writeTime, readTime
-	}
-	return c
+	return &coder{kind: k, whole: true, text: k == kindBytes || k == kindString, write: scalars[k].write, read: scalars[k].read}
 }
 
 // view returns b so that appending to it copies it, and nil if it is empty.
