@@ -12,7 +12,6 @@ type Tuples struct {
 	Fields *tuple.Fields
 	Reader *FormReader
 	form   *Form
-	row    *tuple.Row
 	last   []byte
 }
 
@@ -23,22 +22,14 @@ func (c *Form) Tuples() (*Tuples, error) {
 		return nil, err
 	}
 	t := &Tuples{Fields: fields, form: c}
-	t.row = tuple.NewRow(fields, t)
 	t.Reader, err = c.Bind(fields)
 	return t, err
 }
 
 // Encode returns the tuple of the value at v. It is valid until the next call.
-func (t *Tuples) Encode(v unsafe.Pointer) ([]byte, error) {
-	t.form.Append(t.row.Begin(), v)
-	err := t.row.Emit()
+func (t *Tuples) Encode(v unsafe.Pointer) (_ []byte, err error) {
+	t.last, err = t.form.Write(t.last[:0], v)
 	return t.last, err
-}
-
-// Take implements the sink of a tuple.Row.
-func (t *Tuples) Take(r *tuple.Row) error {
-	t.last = append(t.last[:0], r.Encoded()...)
-	return nil
 }
 
 // Decode reads a tuple into the value at v. Byte slices in it are views of b.

@@ -63,11 +63,7 @@ func (t *Type) takeDead(f *tuple.Fields, to Push, under rules.Rules) (func(tuple
 	head, v := As[deadHead](d), Field(d, t.Field(2).Offset)
 	return func(t tuple.Tuple) error {
 		*head = deadHead{t.String(id), t.String(reason)}
-		letter, err := tuple.Parse(letters.Fields, t.Bytes(value))
-		if err != nil {
-			return err
-		}
-		if err := letters.Reader.Decode(letter, pointer(v)); err != nil {
+		if err := letters.Decode(t.Bytes(value), pointer(v)); err != nil {
 			return err
 		}
 		to.At(d)
