@@ -143,14 +143,6 @@ func goValue(v []byte) (x any, rest []byte, err error) {
 	}
 	self, rest := v[:head+size], v[head+size:]
 	switch c := v[0]; {
-	case c == wire.Nil:
-		return nil, rest, nil
-	case c == wire.True, c == wire.False:
-		return c == wire.True, rest, nil
-	case c == wire.Float64:
-		return math.Float64frombits(binary.BigEndian.Uint64(v[1:])), rest, nil
-	case c == wire.Float32:
-		return float64(math.Float32frombits(binary.BigEndian.Uint32(v[1:]))), rest, nil
 	case wire.IsArray(c):
 		list := make([]any, count)
 		for i := range list {
@@ -176,20 +168,14 @@ func goValue(v []byte) (x any, rest []byte, err error) {
 		}
 		return m, rest, nil
 	}
-	if n, negative, ok := wire.Integer(self); ok {
-		if n <= math.MaxInt64 || negative {
-			return int64(n), rest, nil
-		}
-		return n, rest, nil
-	}
 	if b, ok := wire.Content(self); ok {
 		if wire.IsBinary(v[0]) {
 			return bytes.Clone(b), rest, nil
 		}
 		return string(b), rest, nil
 	}
-	if when, ok := wire.Timestamp(self); ok {
-		return when, rest, nil
+	if x, ok := wire.Scalar(self); ok {
+		return x, rest, nil
 	}
 	return nil, nil, errors.New("an extension that is no timestamp")
 }

@@ -1,10 +1,8 @@
 package tuple
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 	"fmt"
-	"math"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -241,27 +239,20 @@ func isQuoted(v []byte) bool {
 
 // scalarText renders a value that is neither text nor nested.
 func scalarText(v []byte) string {
-	switch c := v[0]; c {
-	case wire.Nil:
+	x, ok := wire.Scalar(v)
+	if !ok {
+		return fmt.Sprintf("extension of %d bytes", len(v))
+	}
+	switch x := x.(type) {
+	case nil:
 		return "nil"
-	case wire.False, wire.True:
-		return strconv.FormatBool(c == wire.True)
-	case wire.Float64:
-		return strconv.FormatFloat(math.Float64frombits(binary.BigEndian.Uint64(v[1:])), 'g', -1, 64)
-	case wire.Float32:
-		return strconv.FormatFloat(float64(math.Float32frombits(binary.BigEndian.Uint32(v[1:]))), 'g', -1, 32)
-	}
-	if n, negative, ok := wire.Integer(v); ok {
-		if negative {
-			return strconv.FormatInt(int64(n), 10)
-		}
-		return strconv.FormatUint(n, 10)
-	}
-	if when, ok := wire.Timestamp(v); ok {
+	case float64:
+		return strconv.FormatFloat(x, 'g', -1, 8*(len(v)-1))
+	case time.Time:
 		if _, zone, ok := wire.Zoned(v); ok {
-			when = when.In(time.FixedZone("", wire.Offset(zone)))
+			x = x.In(time.FixedZone("", wire.Offset(zone)))
 		}
-		return when.Format(time.RFC3339Nano)
+		return x.Format(time.RFC3339Nano)
 	}
-	return fmt.Sprintf("extension of %d bytes", len(v))
+	return fmt.Sprint(x)
 }

@@ -39,6 +39,8 @@ func show(s *Shape, v any) string {
 			return text
 		}
 		return showRaw(v)
+	case time.Time:
+		return marshal(v.Format(time.RFC3339Nano))
 	case float64:
 		if math.IsNaN(v) || math.IsInf(v, 0) {
 			return marshal(fmt.Sprint(v))
@@ -111,32 +113,18 @@ func showAny(v []byte, depth int) (text string, rest []byte) {
 }
 
 func showScalar(v []byte) string {
-	if n, negative, ok := wire.Integer(v); negative {
-		return marshal(int64(n))
-	} else if ok {
-		return marshal(n)
-	}
-	if x, ok := wire.Number(v); ok {
-		return show(&Shape{Kind: "float64"}, x)
-	}
 	if text, ok := wire.Content(v); ok {
 		return marshal(string(text))
-	}
-	if v[0] == wire.True || v[0] == wire.False {
-		return marshal(v[0] == wire.True)
 	}
 	return showRaw(v)
 }
 
 func showRaw(v raw) string {
-	if v[0] == wire.Nil {
-		return "null"
-	}
 	if b, ok := wire.Content(v); ok {
 		return showBytes(b)
 	}
-	if at, ok := wire.Timestamp(wire.Plain(v)); ok {
-		return marshal(at.UTC().Format(time.RFC3339Nano))
+	if x, ok := wire.Scalar(wire.Plain(v)); ok {
+		return show(new(Shape), x)
 	}
 	return marshal("0x" + hex.EncodeToString(v))
 }

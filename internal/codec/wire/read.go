@@ -67,6 +67,24 @@ func Number(v []byte) (x float64, ok bool) {
 	return float64(n), ok
 }
 
+// Scalar returns the value that v begins with if that is nil, a bool, an int64, a uint64 above that
+// range, a float64, or a time.Time, which is in UTC.
+func Scalar(v []byte) (x any, ok bool) {
+	switch n, negative, ok := Integer(v); {
+	case ok && (negative || n <= math.MaxInt64):
+		return int64(n), true
+	case ok:
+		return n, true
+	case v[0] == Nil:
+		return nil, true
+	case v[0] == True || v[0] == False:
+		return v[0] == True, true
+	case v[0] == Float32 || v[0] == Float64:
+		return Number(v)
+	}
+	return Timestamp(v)
+}
+
 // Timestamp returns the time that v is, in UTC: a timestamp in any of msgpack's three forms, or a time with a zone.
 func Timestamp(v []byte) (time.Time, bool) {
 	if v[0] == Ext8 {
