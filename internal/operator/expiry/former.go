@@ -14,8 +14,8 @@ type Former struct {
 	operator.Clock
 	after   int64
 	written *state.Map[string, int64] // event time at the last write of a key
-	due     timeline.Heap             // the keys, at a time when they may expire or earlier
-	ready   bool                      // those of a restored task are in the heap
+	due     *timeline.Queue           // the keys, at a time when they may expire or earlier
+	ready   bool                      // those of a restored task are in the queue
 	forget  func(key string)
 }
 
@@ -27,7 +27,8 @@ func OpenFormer(ctx state.Opener, name string, after time.Duration, forget func(
 		return nil, err
 	}
 	written, err := state.Open[string, int64](own, "written")
-	e.written = written
+	e.written, e.due = written, new(timeline.Index).Queue(name) // these formats store no index
+	timeline.Follow(e.due, written)
 	return e, err
 }
 
@@ -45,18 +46,16 @@ func (e *Former) Write(key []byte) {
 func (e *Former) Remove(key string) {
 	e.find()
 	e.written.Delete(key)
-	if len(e.due) > 2*e.written.Len()+64 { // most are of keys that were deleted
-		e.ready, e.due = false, e.due[:0]
-	}
 }
 
-// find puts the keys into the heap, in a restored task or after many have been deleted.
+// find puts the keys into the queue, in a restored task.
 func (e *Former) find() {
 	if e.ready {
 		return
 	}
 	e.ready = true
 	e.Clock.Read()
+	e.due.Load()
 	for number, _, at := e.written.From(0); at != nil; number, _, at = e.written.From(number + 1) {
 		e.due.Add(*at+e.after, number)
 	}
@@ -69,19 +68,17 @@ func (e *Former) Advance(now int64) {
 		return
 	}
 	e.Clock.Set(now)
-	for len(e.due) > 0 && e.due[0].At <= now {
-		d := e.due[0]
-		number, key, at := e.written.From(d.Number)
-		switch {
-		case at == nil || number != d.Number: // it was deleted
-			e.due.Remove()
+	for d, ok := e.due.First(); ok && d.At <= now; d, ok = e.due.First() {
+		switch key, at := e.written.ByNumber(d.Number); {
+		case at == nil: // it was deleted
+			e.due.Delete(d)
 		case *at == timeline.Min: // it was written before there was event time, which begins now
 			e.written.Put(key, now)
-			e.due.Replace(now+e.after, number)
+			e.due.Postpone(d, now+e.after)
 		case *at+e.after > d.At: // written since: keys expire in the order of their last writes, also after a restore
-			e.due.Replace(*at+e.after, number)
+			e.due.Postpone(d, *at+e.after)
 		default:
-			e.due.Remove()
+			e.due.Delete(d)
 			e.forget(key)
 			e.written.Delete(key)
 		}

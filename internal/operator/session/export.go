@@ -45,7 +45,7 @@ func (s *sessions) textFor(key []byte, id int64) []byte {
 
 func (s *sessions) put(key []byte, acc operator.Ref, notes []int64) {
 	id, is := notes[0], session{notes[1], notes[2]}
-	text, d := s.textFor(key, id), timeline.Due{At: is.Last + s.gap, Number: s.open.NextNumber()}
+	text, d := s.textFor(key, id), timeline.Item{At: is.Last + s.gap, Number: s.open.NextNumber()}
 	o := s.at(text)
 	was, again := *o, s.open.NextNumber() == d.Number
 	*o = is

@@ -44,7 +44,7 @@ func (s *sessions) merge(newest, at int64) *session {
 		s.Merge(s.moved, o.value())
 		s.States.Set(o.value(), s.moved)
 		if end := o.Last + s.gap; s.Revisions != nil {
-			s.Revisions.Move(earlier, timeline.Due{At: end, Number: s.open.Number(s.held)})
+			s.Revisions.Move(earlier, timeline.Item{At: end, Number: s.open.Number(s.held)})
 			return s.at(s.held)
 		}
 		return o

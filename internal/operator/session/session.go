@@ -94,7 +94,7 @@ func (s *sessions) Find() {
 	}
 	for number, key, o := s.from(0); o != nil; number, key, o = s.from(number + 1) {
 		s.due.Add(o.Last+s.gap, number)
-		s.Revisions.Found(timeline.Due{At: o.Last + s.gap, Number: number})
+		s.Revisions.Found(timeline.Item{At: o.Last + s.gap, Number: number})
 		if key[0] == older {
 			s.insert([]byte(textOf(key)), span{o.Start, idOf(key), o.Last})
 		}
@@ -133,7 +133,7 @@ func (s *sessions) Begin(at int64, v operator.Ref) operator.Ref {
 		s.States.Set(s.moved, o.value())
 		s.States.Set(s.add(before).value(), s.moved)
 		if s.Revisions != nil {
-			s.Revisions.Move(s.open.Number(s.buf), timeline.Due{At: before.Last + s.gap, Number: s.open.Number(s.held)})
+			s.Revisions.Move(s.open.Number(s.buf), timeline.Item{At: before.Last + s.gap, Number: s.open.Number(s.held)})
 		}
 		o, s.held = s.at(s.buf), s.buf
 		*o = session{at, at}
@@ -165,12 +165,12 @@ func (s *sessions) numbered(n uint64) (key string, o *session) {
 func (s *sessions) More(operator.Ref) operator.Ref {
 	number := s.open.Number(s.held)
 	o := s.at(s.held)
-	s.Revisions.Revise(timeline.Due{At: o.Last + s.gap, Number: number}, s.buf[1:], o.Start, o.value())
+	s.Revisions.Revise(timeline.Item{At: o.Last + s.gap, Number: number}, s.buf[1:], o.Start, o.value())
 	return nil
 }
 
 // Revised returns what a revision is made of.
-func (s *sessions) Revised(d timeline.Due) (key string, start, end int64, acc operator.Ref) {
+func (s *sessions) Revised(d timeline.Item) (key string, start, end int64, acc operator.Ref) {
 	key, o := s.numbered(d.Number)
 	if o == nil {
 		return "", 0, 0, nil

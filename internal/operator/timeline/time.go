@@ -1,7 +1,7 @@
 // Package timeline has event time as a number, and the indexes that steps keep over it.
 //
 // What grows with a step's entries is in its Index, which can be part of keyed state: a Queue of what
-// is due next, and a Set for searches and ranges within a key. Heap, Tree and Ranks are in plain memory.
+// is due next, and a Set for searches and ranges within a key. Tree and Ranks are in plain memory.
 package timeline
 
 import (

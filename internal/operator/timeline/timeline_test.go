@@ -15,52 +15,53 @@ func TestTimeline(t *testing.T) {
 		"reversed": func(i int) int64 { return int64(4 * (n - i)) },
 		"shuffled": func(int) int64 { return r.Int64N(4 * n) },
 	} {
-		var line Tree[int64]
+		var line Tree
 		var times []int64
-		values := map[int64]int64{}
+		values := map[int64]uint64{}
 		check := func() {
 			at := r.Int64N(4*n+20) - 10
 			i, _ := slices.BinarySearch(times, at+1)
-			if p := line.UpTo(at); (p != nil) != (i > 0) || p != nil && *p != (Point[int64]{times[i-1], values[times[i-1]]}) {
+			if p, ok := line.UpTo(at); ok != (i > 0) || ok && p != (Item{At: times[i-1], Value: values[times[i-1]]}) {
 				t.Fatalf("%s, seed %d: up to %d: %v", order, seed, at, p)
 			}
-			var want []int64
+			var got, want []uint64
 			for ; i < len(times) && times[i] <= at+150; i++ {
 				want = append(want, values[times[i]])
 			}
-			if got := line.AppendRange(nil, at+1, at+150); !slices.Equal(got, want) {
+			line.Each(at+1, at+150, func(it Item) bool { got = append(got, it.Value); return true })
+			if !slices.Equal(got, want) {
 				t.Fatalf("%s, seed %d: from %d on: %v, want %v", order, seed, at+1, got, want)
 			}
-			if line.Empty() != (len(times) == 0) || len(times) > 0 && line.Least() != times[0] {
+			if first, _ := line.First(); line.Empty() != (len(times) == 0) || len(times) > 0 && first.At != times[0] {
 				t.Fatalf("%s, seed %d: its least time is wrong", order, seed)
 			}
 		}
 		for i := range n {
 			at := next(i)
 			if place, there := slices.BinarySearch(times, at); !there {
-				times, values[at] = slices.Insert(times, place, at), int64(i)
-				line.Put(at, int64(i))
+				times, values[at] = slices.Insert(times, place, at), uint64(i)
+				line.Put(Item{At: at, Value: uint64(i)})
 			}
 			check()
 		}
-		if depth, widest := shapeOf(&line); depth != 3 || widest > maxPoints {
+		if depth, widest := shapeOf(&line.x, line.Set); depth != 3 || widest > maxWidth {
 			t.Errorf("%s: %d levels, and a node of %d", order, depth, widest) // these bound what put and delete move
 		}
 		for len(times) > 0 {
 			i := r.IntN(len(times)) * r.IntN(2)
-			line.Delete(times[i])
+			line.Delete(Item{At: times[i]})
 			times = slices.Delete(times, i, i+1)
 			check()
 		}
 	}
 }
 
-func shapeOf(t *Tree[int64]) (depth, widest int) {
-	for _, p := range t.parts {
-		d, w := shapeOf(p.Value)
+func shapeOf(x *Index, s Set) (depth, widest int) {
+	for i := 0; s.Height > 0 && i < len(s.Items); i++ {
+		d, w := shapeOf(x, x.read(s.Items[i].Value))
 		depth, widest = max(depth, d), max(widest, w)
 	}
-	return depth + 1, max(widest, len(t.parts), len(t.points))
+	return depth + 1, max(widest, len(s.Items))
 }
 
 func TestRanks(t *testing.T) {

@@ -54,7 +54,7 @@ func (u *Revisions) Notes(number uint64) int64 {
 }
 
 // SetNotes imports the result of Notes, for an accumulator that is due then.
-func (u *Revisions) SetNotes(d timeline.Due, of int64) {
+func (u *Revisions) SetNotes(d timeline.Item, of int64) {
 	if u == nil {
 		return
 	}
@@ -114,11 +114,11 @@ func (s *slicing) tables() []operator.Table {
 	}
 }
 
-func (m *slicesMove) all() []*slice { return m.open.AppendRange(nil, math.MinInt64, math.MaxInt64) }
+func (m *slicesMove) all() []*slice { return m.appendOpen(nil, math.MinInt64, math.MaxInt64) }
 
 func (m *slicesMove) split(r operator.Row, notes []int64) ([]byte, operator.Ref) {
 	slot, head := slotOf(r.Text)
-	notes[0], notes[1] = m.starts[slot], m.Revisions.Notes(r.Number)
+	notes[0], notes[1] = m.bySlot[slot].start, m.Revisions.Notes(r.Number)
 	return r.Key()[head:], operator.Ref(r.Value)
 }
 
@@ -154,7 +154,7 @@ func (m *slicesMove) put(key []byte, acc operator.Ref, notes []int64) {
 		m.sizes[m.last]++
 	}
 	if m.Revisions != nil {
-		m.Revisions.SetNotes(timeline.Due{At: m.grid.end(m.last.index), Number: m.values.Number(text)}, notes[1])
+		m.Revisions.SetNotes(timeline.Item{At: m.grid.end(m.last.index), Number: m.values.Number(text)}, notes[1])
 	}
 }
 
@@ -175,7 +175,7 @@ func (m *slicesMove) remove(key []byte, notes []int64) {
 func (m *slicesMove) exportEarliest(yield func([]byte, operator.Ref, ...int64)) {
 	for _, o := range m.all() {
 		if m.slicing.earliest != nil {
-			yield(nil, nil, m.starts[o.slot], o.earliest)
+			yield(nil, nil, o.start, o.earliest)
 		}
 	}
 }
@@ -189,7 +189,7 @@ func (m *slicesMove) putEarliest(_ []byte, _ operator.Ref, notes []int64) {
 func (m *slicesMove) done() {
 	for _, o := range m.all() {
 		o.earliest = math.MinInt64
-		if at, ok := m.earliest[m.starts[o.slot]]; ok && m.slicing.earliest != nil {
+		if at, ok := m.earliest[o.start]; ok && m.slicing.earliest != nil {
 			o.earliest = at
 			m.slicing.earliest.Put(o.index, at)
 		}

@@ -128,7 +128,7 @@ func (r *rolling) close(k, start, end int64) {
 	s := r.s
 	first, before := k*s.per, r.last
 	r.last = first + s.width - 1
-	r.fresh = s.open.AppendRange(r.fresh[:0], max(first, before+1), r.last)
+	r.fresh = s.appendOpen(r.fresh[:0], max(first, before+1), r.last)
 	switch {
 	case r.keys.Len() > r.most:
 		r.closeBare(first, before, start, end)
@@ -254,7 +254,7 @@ func (r *rolling) wake() {
 
 // between returns the open slices from one to another. They are valid until its next call.
 func (r *rolling) between(from, to int64) []*slice {
-	r.some = r.s.open.AppendRange(r.some[:0], from, to)
+	r.some = r.s.appendOpen(r.some[:0], from, to)
 	return r.some
 }
 

@@ -26,7 +26,7 @@ type Revisions struct {
 }
 
 // Found takes note of an accumulator of a restored task.
-func (u *Revisions) Found(d timeline.Due) {
+func (u *Revisions) Found(d timeline.Item) {
 	if u == nil {
 		return
 	}
@@ -36,7 +36,7 @@ func (u *Revisions) Found(d timeline.Due) {
 }
 
 // changed takes note of a value that was added to an accumulator.
-func (u *Revisions) changed(d timeline.Due) {
+func (u *Revisions) changed(d timeline.Item) {
 	if n := u.notes.Entry(d.Number); !n.Changed {
 		n.Changed = true
 		u.due.Add(d.At, d.Number)
@@ -44,7 +44,7 @@ func (u *Revisions) changed(d timeline.Due) {
 }
 
 // Revise is changed for a session. If Leave has just withdrawn its revision, the next follows at once.
-func (u *Revisions) Revise(d timeline.Due, key []byte, start int64, acc operator.Ref) {
+func (u *Revisions) Revise(d timeline.Item, key []byte, start int64, acc operator.Ref) {
 	if u.begins {
 		u.begins = false
 		u.tell(d.Number, string(key), start, d.At, acc)
@@ -54,7 +54,7 @@ func (u *Revisions) Revise(d timeline.Due, key []byte, start int64, acc operator
 }
 
 // Move takes note that the session of a number has another one now, and still ends when d is due.
-func (u *Revisions) Move(from uint64, d timeline.Due) {
+func (u *Revisions) Move(from uint64, d timeline.Item) {
 	n, _ := u.notes.Get(from)
 	u.notes.Delete(from)
 	u.notes.Put(d.Number, n)
@@ -85,7 +85,7 @@ func (u *Revisions) advance(now int64) {
 // tellUntil emits the revisions of the changed windows that end by a time.
 func (u *Revisions) tellUntil(until int64) {
 	for d, ok := u.due.First(); ok && d.At <= until; d, ok = u.due.First() {
-		key, start, end, acc := u.f.kind.Revised(timeline.Due{At: d.At, Number: d.Number})
+		key, start, end, acc := u.f.kind.Revised(d)
 		n, _ := u.notes.Get(d.Number)
 		switch {
 		case acc == nil || !n.Changed:

@@ -33,11 +33,10 @@ type slicing struct {
 	earliest *state.Map[int64, int64]  // of the open slices where CloseIdle may close them; else nil
 	entries  *timeline.Queue           // ranges of the numbers of values, by the index of their slice: in the order in which their keys came
 
-	open   timeline.Tree[*slice] // by their index
-	starts []int64               // when they begin, by their slots
-	free   timeline.Heap         // the slots below unused that no slice has, as numbers
-	unused uint64                // the slot after the highest that was ever taken
-	first  int64                 // the first window that is not closed
+	open   timeline.Tree // the index of each as its time, and its slot as its value
+	bySlot []*slice      // up to the highest slot that was ever taken
+	free   timeline.Tree // those of these slots that no slice has, as numbers
+	first  int64         // the first window that is not closed
 
 	from, to int64  // the times of the last value's slice
 	last     *slice // that
@@ -55,6 +54,7 @@ type slicing struct {
 type slice struct {
 	index    int64
 	slot     uint64
+	start    int64 // when it begins
 	earliest int64 // the time of its earliest value, so that CloseIdle can tell a slice that only a wrong clock has opened; or less, if that is not kept
 }
 
@@ -158,8 +158,8 @@ func (s *slicing) enter(at int64) bool {
 
 // use makes a slice that of the next value, and opens it if need be.
 func (s *slicing) use(index int64) {
-	if found := s.open.UpTo(index); found != nil && found.At == index {
-		s.last = found.Value
+	if found, ok := s.open.UpTo(index); ok && found.At == index {
+		s.last = s.bySlot[found.Value]
 	} else {
 		s.last = &slice{index: index, slot: s.takeSlot(), earliest: math.MinInt64}
 		if s.earliest != nil {
@@ -174,22 +174,29 @@ func (s *slicing) use(index int64) {
 
 // add adds a slice to the open ones.
 func (s *slicing) add(o *slice) {
-	s.open.Put(o.index, o)
-	for uint64(len(s.starts)) <= o.slot {
-		s.starts = append(s.starts, 0)
+	s.open.Put(timeline.Item{At: o.index, Value: o.slot})
+	for uint64(len(s.bySlot)) <= o.slot {
+		s.bySlot = append(s.bySlot, nil)
 	}
-	s.starts[o.slot] = s.startOf(o.index)
+	s.bySlot[o.slot], o.start = o, s.startOf(o.index)
+}
+
+// appendOpen appends the open slices from one index to another, both included.
+func (s *slicing) appendOpen(to []*slice, first, last int64) []*slice {
+	s.open.Each(first, last, func(it timeline.Item) bool {
+		to = append(to, s.bySlot[it.Value])
+		return true
+	})
+	return to
 }
 
 // takeSlot returns the least slot that is free.
 func (s *slicing) takeSlot() uint64 {
-	if len(s.free) == 0 {
-		s.unused++
-		return s.unused - 1
+	if slot, ok := s.free.First(); ok {
+		s.free.Delete(slot)
+		return slot.Number
 	}
-	slot := s.free[0].Number
-	s.free.Remove()
-	return slot
+	return uint64(len(s.bySlot))
 }
 
 // beginEach is Begin where results are told before they are final: a value is added to each window that holds it.
@@ -208,7 +215,7 @@ func (s *slicing) beginEach(at int64, v operator.Ref) operator.Ref {
 
 // More goes on to the next window that holds the value.
 func (s *slicing) More(v operator.Ref) operator.Ref {
-	s.Revisions.changed(timeline.Due{At: s.grid.end(s.window), Number: s.number})
+	s.Revisions.changed(timeline.Item{At: s.grid.end(s.window), Number: s.number})
 	if s.window++; s.window > s.until {
 		return nil
 	}
@@ -230,7 +237,7 @@ func (s *slicing) inWindow(v operator.Ref) operator.Ref {
 }
 
 // Revised returns what a revision is made of.
-func (s *slicing) Revised(d timeline.Due) (key string, start, end int64, acc operator.Ref) {
+func (s *slicing) Revised(d timeline.Item) (key string, start, end int64, acc operator.Ref) {
 	key, acc = s.values.ByNumber(d.Number)
 	if acc == nil {
 		return "", 0, 0, nil
@@ -246,10 +253,9 @@ func (s *slicing) Find() {
 	}
 	s.ready = true
 	s.Read()
-	if s.first = s.grid.first(s.Now); s.unused > 0 { // they were imported
+	if s.first = s.grid.first(s.Now); len(s.bySlot) > 0 { // they were imported
 		return
 	}
-	bySlot := make(map[uint64]*slice)
 	for index, slot := range s.slots.All() {
 		o := &slice{index: index, slot: slot, earliest: math.MinInt64}
 		if s.earliest != nil {
@@ -257,13 +263,11 @@ func (s *slicing) Find() {
 				o.earliest = at
 			}
 		}
-		bySlot[slot] = o
 		s.add(o)
-		s.unused = max(s.unused, slot+1)
 	}
-	for slot := range s.unused {
-		if bySlot[slot] == nil {
-			s.free.Add(0, slot)
+	for slot, o := range s.bySlot {
+		if o == nil {
+			s.free.Put(timeline.Item{Number: uint64(slot)})
 		}
 	}
 	if s.entries.Load() {
@@ -271,8 +275,8 @@ func (s *slicing) Find() {
 	}
 	for number, key, acc := s.values.From(0); acc != nil; number, key, acc = s.values.From(number + 1) {
 		slot, _ := slotOf(key)
-		s.entries.Extend(bySlot[slot].index, number)
-		s.Revisions.Found(timeline.Due{At: s.grid.end(bySlot[slot].index), Number: number})
+		s.entries.Extend(s.bySlot[slot].index, number)
+		s.Revisions.Found(timeline.Item{At: s.grid.end(s.bySlot[slot].index), Number: number})
 	}
 }
 
@@ -283,8 +287,8 @@ func (s *slicing) Advance(now int64) {
 		return
 	}
 	s.Set(now)
-	for !s.open.Empty() {
-		k := max(s.first, timeline.FloorDiv(s.open.Least()-s.width+s.per, s.per)) // windows without a value are passed over
+	for least, ok := s.open.First(); ok; least, ok = s.open.First() {
+		k := max(s.first, timeline.FloorDiv(least.At-s.width+s.per, s.per)) // windows without a value are passed over
 		start, end := s.grid.start(k), s.grid.end(k)
 		if end > now {
 			break
@@ -293,8 +297,8 @@ func (s *slicing) Advance(now int64) {
 			s.rolling.close(k, start, end)
 		}
 		s.first = k + 1
-		for !s.open.Empty() && s.open.Least() < s.first*s.per {
-			s.close(s.open.UpTo(s.open.Least()).Value, start, end)
+		for it, ok := s.open.First(); ok && it.At < s.first*s.per; it, ok = s.open.First() {
+			s.close(s.bySlot[it.Value], start, end)
 		}
 		s.from, s.to = 0, 0
 	}
@@ -305,8 +309,8 @@ func (s *slicing) Advance(now int64) {
 func (s *slicing) End(limit int64) int64 {
 	s.Find()
 	limit = max(timeline.Min, min(limit, timeline.Max))
-	for last := s.open.UpTo(s.indexOf(limit)); last != nil; last = s.open.UpTo(last.At - 1) {
-		if last.Value.earliest <= limit {
+	for last, ok := s.open.UpTo(s.indexOf(limit)); ok; last, ok = s.open.UpTo(last.At - 1) {
+		if s.bySlot[last.Value].earliest <= limit {
 			return s.grid.end(timeline.FloorDiv(last.At, s.per))
 		}
 	}
@@ -357,8 +361,8 @@ func (s *slicing) drop(o *slice) {
 	if s.earliest != nil {
 		s.earliest.Delete(o.index)
 	}
-	s.open.Delete(o.index)
-	s.free.Add(0, o.slot)
+	s.open.Delete(timeline.Item{At: o.index})
+	s.free.Put(timeline.Item{Number: o.slot})
 	for it, ok := s.entries.Find(o.index); ok; it, ok = s.entries.Find(o.index) {
 		s.entries.Delete(it)
 	}

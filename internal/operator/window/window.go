@@ -50,7 +50,7 @@ type Kind interface {
 	Count() int            // how many are open; see operator.Instance.OpenWindows
 
 	// Revised returns the key, the window and the accumulator of an entry, for reading; nil if it is closed.
-	Revised(d timeline.Due) (key string, start, end int64, acc operator.Ref)
+	Revised(d timeline.Item) (key string, start, end int64, acc operator.Ref)
 }
 
 // An adder finds the accumulators for a value.
