@@ -10,9 +10,9 @@ import (
 
 // An Enriched is a stream that is to be joined to a table whose rows change in time.
 type Enriched[K, L, R any] struct {
-	sides   sides[K, L, R]
+	sides   sides
 	valid   time.Duration
-	deletes func(R) bool // nil: no version deletes its row
+	deletes func(operator.Ref) bool // nil: no version deletes its row
 }
 
 // Enrich joins each left value to the row of its key that was valid when the value happened. The right stream is a table: each of its values
@@ -30,13 +30,13 @@ type Enriched[K, L, R any] struct {
 // A task keeps the versions that a left value may still meet: of each key the last one for good, unless Expire sets a limit or
 // DeleteWhen deletes the row.
 func Enrich[K, L, R any](left Keyed[K, L], table Keyed[K, R]) Enriched[K, L, R] {
-	return Enriched[K, L, R]{sides: sides[K, L, R]{left: left, right: table}, valid: join.Forever}
+	return Enriched[K, L, R]{sides: sides{left: left.g, right: table.g}, valid: join.Forever}
 }
 
 // Expire ends the validity of a version after a time, although no other follows. A task then keeps no key for good.
 func (e Enriched[K, L, R]) Expire(after time.Duration) Enriched[K, L, R] {
 	if after < time.Millisecond || after > farthest {
-		e.sides.left.g.t.reject("", "Expire(%v): take 1ms to ten years, or leave it out", after)
+		e.sides.left.t.reject("", "Expire(%v): take 1ms to ten years, or leave it out", after)
 	}
 	e.valid = after
 	return e
@@ -48,17 +48,14 @@ func (e Enriched[K, L, R]) Expire(after time.Duration) Enriched[K, L, R] {
 // A late version of a key without a row is left out of the table if its task has forgotten a later deletion, which may
 // have been that of its row. It is on LateRight all the same.
 func (e Enriched[K, L, R]) DeleteWhen(is func(version R) bool) Enriched[K, L, R] {
-	if is == nil {
-		declared(e.sides.left.g.t, "of DeleteWhen").reject("", "DeleteWhen: its function is nil: give one")
-	}
-	e.deletes = is
+	e.deletes = predicate(e.sides.left.t, "DeleteWhen", is)
 	return e
 }
 
 // Keyless declares which keys stand for none, as NULL does in SQL. The table has no row of such a key, so Left emits
 // a value with it alone. Without Keyless the zero value is a key like any other.
 func (e Enriched[K, L, R]) Keyless(is func(key K) bool) Enriched[K, L, R] {
-	e.sides = e.sides.withKeyless(is)
+	e.sides.keyless = predicate(e.sides.left.t, "Keyless", is)
 	return e
 }
 
@@ -75,7 +72,7 @@ func (e Enriched[K, L, R]) Inner(name string) Stream[Pair[L, R]] { return e.join
 func (e Enriched[K, L, R]) Left(name string) Stream[Pair[L, R]] { return e.join(name, true) }
 
 func (e Enriched[K, L, R]) join(name string, outer bool) Stream[Pair[L, R]] {
-	n, joined := e.sides.add(name)
+	n, joined := addPairs[L, R](e.sides, name)
 	n.state.Kind = meaning.Enrich
 	if e.valid != join.Forever {
 		n.state.Size, n.semantics = e.valid, "versions expire after "+e.valid.String()

@@ -57,7 +57,7 @@ type Pair[L, R any] struct {
 
 // A Joined is two streams that are to be joined within an interval.
 type Joined[K, L, R any] struct {
-	sides  sides[K, L, R]
+	sides  sides
 	within Interval
 }
 
@@ -90,7 +90,7 @@ func Join[K, L, R any](left Keyed[K, L], right Keyed[K, R], within Interval) Joi
 	case !within.made:
 		t.reject("", "Join: its interval is the zero Interval, which has no bounds: make it with Between or SameWindow")
 	}
-	return Joined[K, L, R]{sides[K, L, R]{left: left, right: right}, within}
+	return Joined[K, L, R]{sides{left: left.g, right: right.g}, within}
 }
 
 // DropLate drops the late values of both streams. The report counts them.
@@ -106,7 +106,7 @@ func (j Joined[K, L, R]) DropLate() Joined[K, L, R] {
 // A value with such a key is joined to none, not even to others without a key, and is not kept. An outer join of its
 // side emits it at once. Without Keyless the zero value is a key like any other.
 func (j Joined[K, L, R]) Keyless(is func(key K) bool) Joined[K, L, R] {
-	j.sides = j.sides.withKeyless(is)
+	j.sides.keyless = predicate(j.sides.left.t, "Keyless", is)
 	return j
 }
 
@@ -142,25 +142,26 @@ func lateSide(t *Topology, from []edge, method string, side int) []edge {
 }
 
 // The sides of a join are its two streams, with the functions that tell the time of their values.
-type sides[K, L, R any] struct {
-	left    Keyed[K, L]
-	right   Keyed[K, R]
-	drop    bool
-	idle    bool         // CloseIdle
-	keyless func(K) bool // nil: each value has a key
+type sides struct {
+	left, right grouped
+	drop        bool
+	idle        bool                        // CloseIdle
+	keyless     func(key operator.Ref) bool // nil: each value has a key
 }
 
-func (s sides[K, L, R]) withKeyless(is func(K) bool) sides[K, L, R] {
+// predicate returns the function that a method was given as one of an address.
+//
+//go:noinline
+func predicate[T any](t *Topology, method string, is func(T) bool) func(operator.Ref) bool {
 	if is == nil {
-		declared(s.left.g.t, "of Keyless").reject("", "Keyless: its function is nil: give one")
+		declared(t, "of "+method).reject("", "%s: its function is nil: give one", method)
 	}
-	s.keyless = is
-	return s
+	return func(v operator.Ref) bool { return is(*operator.As[T](v)) }
 }
 
-// add adds the step that joins them.
-func (s sides[K, L, R]) add(name string) (n *node, joined Stream[Pair[L, R]]) {
-	n = addJoin(name, &s.left.g, &s.right.g, operator.TypeOf[L](), operator.TypeOf[R](), s.drop)
+// addPairs adds the step that joins two sides.
+func addPairs[L, R any](s sides, name string) (n *node, joined Stream[Pair[L, R]]) {
+	n = addJoin(name, &s.left, &s.right, operator.TypeOf[L](), operator.TypeOf[R](), s.drop)
 	n.rejectSide(0, "left", join.Storable[L]())
 	n.rejectSide(1, "right", join.Storable[R]())
 	n.closeIdle = s.idle
@@ -212,7 +213,7 @@ func (n *node) rejectSide(i int, side string, err error) {
 
 // join adds the step. With left or right, values of that side come without partner, too.
 func (j Joined[K, L, R]) join(name string, left, right bool) Stream[Pair[L, R]] {
-	n, joined := j.sides.add(name)
+	n, joined := addPairs[L, R](j.sides, name)
 	// These decide which values a snapshot holds, and whether it marks those with a partner.
 	n.state = meaning.Step{Kind: meaning.Join, Size: j.within.size, Lower: j.within.lower, Upper: j.within.upper, Left: left, Right: right}
 	n.semantics = j.within.semantics(left, right)
@@ -241,26 +242,22 @@ func (i Interval) semantics(left, right bool) string {
 }
 
 // emitPairs returns the function that emits pairs. A missing value is nil.
-func emitPairs[L, R any](x site) func(l *L, r *R, at int64) {
+func emitPairs[L, R any](x site) join.Emitter {
 	next, p := operator.ByAddress[Pair[L, R]](x.Output(0)), new(Pair[L, R])
-	return func(l *L, r *R, at int64) {
+	return func(l, r operator.Ref, at int64) {
 		*p = Pair[L, R]{HasLeft: l != nil, HasRight: r != nil, At: time.Unix(0, at).UTC()}
 		if l != nil {
-			p.Left = *l
+			p.Left = *operator.As[L](l)
 		}
 		if r != nil {
-			p.Right = *r
+			p.Right = *operator.As[R](r)
 		}
 		next(p)
 	}
 }
 
 // sideOfJoin describes one side of a join in a task.
-func sideOfJoin[T, K any](x site, number int, keyless func(K) bool, outer bool) join.Input[T] {
+func sideOfJoin[T any](x site, number int, keyless func(operator.Ref) bool, outer bool) join.Input {
 	late := x.node.late[number]
-	in := join.Input[T]{Key: x.node.ports[number].key, Time: late.when.(func(T) time.Time), Late: operator.ByAddress[T](x.push(late)), Outer: outer}
-	if keyless != nil {
-		in.Keyless = func(key operator.Ref) bool { return keyless(*operator.As[K](key)) }
-	}
-	return in
+	return join.InputOf[T](join.Input{Key: x.node.ports[number].key, Keyless: keyless, Time: readTime[T](late.when), Late: x.push(late).At, Outer: outer})
 }

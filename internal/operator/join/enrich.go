@@ -13,15 +13,11 @@ import (
 const Forever = time.Duration(math.MaxInt64)
 
 // Enrich makes the step of an Enrich. A version counts for the time valid. Deletes may be nil.
-func Enrich[L, R any](x operator.Host, left Input[L], versions Input[R], valid time.Duration, deletes func(R) bool, emit func(l *L, r *R, at int64)) *operator.Part {
-	var deleted func(operator.Ref) bool
-	if deletes != nil {
-		deleted = func(v operator.Ref) bool { return deletes(*operator.As[R](v)) }
-	}
-	return newTable(x, inputOf(left), inputOf(versions), valid, deleted, emitterOf(emit)).part()
+func Enrich(x operator.Host, left, versions Input, valid time.Duration, deletes func(operator.Ref) bool, emit Emitter) *operator.Part {
+	return newTable(x, left, versions, valid, deletes, emit).part()
 }
 
-func newTable(x operator.Host, left, versions input, valid time.Duration, deletes func(operator.Ref) bool, emit emitter) *table {
+func newTable(x operator.Host, left, versions Input, valid time.Duration, deletes func(operator.Ref) bool, emit Emitter) *table {
 	j := &joining{x: x, runs: x.Index()}
 	t := &table{joining: j, left: newSide(j, 0, left, 0), right: newSide(j, 1, versions, timeline.Step), valid: int64(valid), deletes: deletes, emit: emit}
 	t.waiting, t.restore = t.left.due, t.find
@@ -46,19 +42,15 @@ type table struct {
 	valid   int64 // how long a version counts
 	deletes func(operator.Ref) bool
 	waiting *timeline.Queue // the marks of the left values
-	emit    emitter
+	emit    Emitter
 }
 
 // value takes a left value, which waits.
 func (t *table) value(v operator.Ref) {
-	if t.x.Failed() {
-		return
-	}
-	at, ok := t.left.when(v)
+	at, ok := t.left.arrive(v)
 	if !ok {
 		return
 	}
-	t.begin()
 	if at < t.Now {
 		t.left.reject(v)
 		return
@@ -68,14 +60,10 @@ func (t *table) value(v operator.Ref) {
 
 // version takes a version of a row.
 func (t *table) version(v operator.Ref) {
-	if t.x.Failed() {
-		return
-	}
-	at, ok := t.right.when(v)
+	at, ok := t.right.arrive(v)
 	if !ok {
 		return
 	}
-	t.begin()
 	key := t.right.keyer.Text(v)
 	if (t.right.Keyless == nil || !t.right.Keyless(t.right.keyer.Key)) && (at >= t.Now || !t.forgot(key, at)) {
 		t.place(key, t.right.put(at, v, false), v)

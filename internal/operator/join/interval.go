@@ -17,8 +17,8 @@ type Bounds struct {
 }
 
 // Interval makes the step of a Join. A missing value of a pair is nil.
-func Interval[L, R any](x operator.Host, left Input[L], right Input[R], b Bounds, emit func(l *L, r *R, at int64)) *operator.Part {
-	return partOf(newIntervals(x, inputOf(left), inputOf(right), b, emitterOf(emit)))
+func Interval(x operator.Host, left, right Input, b Bounds, emit Emitter) *operator.Part {
+	return partOf(newIntervals(x, left, right, b, emit))
 }
 
 func partOf(l, r *interval) *operator.Part {
@@ -41,7 +41,7 @@ func partOf(l, r *interval) *operator.Part {
 	}
 }
 
-func newIntervals(x operator.Host, left, right input, b Bounds, emit emitter) (*interval, *interval) {
+func newIntervals(x operator.Host, left, right Input, b Bounds, emit Emitter) (*interval, *interval) {
 	j, lower, upper, size := &joining{x: x, runs: x.Index()}, int64(b.Lower), int64(b.Upper), int64(b.Size)
 	l := &interval{side: newSide(j, 0, left, cmp.Or(size, timeline.Step)), lower: lower, upper: upper, size: size, closeIdle: b.CloseIdle, emit: emit}
 	r := &interval{side: newSide(j, 1, right, l.length), lower: -upper, upper: -lower, size: size, closeIdle: b.CloseIdle,
@@ -67,7 +67,7 @@ type interval struct {
 	lower, upper int64
 	size         int64 // of windows; 0: the bounds count
 	closeIdle    bool
-	emit         emitter
+	emit         Emitter
 }
 
 // reach returns the first and the last time that a partner of a value may have. Both go up with the value's time.
@@ -81,14 +81,10 @@ func (i *interval) reach(at int64) (first, last int64) {
 
 // take joins a value to those that came before it, and keeps it for those that may come.
 func (i *interval) take(v operator.Ref) {
-	if i.x.Failed() {
-		return
-	}
-	at, ok := i.when(v)
+	at, ok := i.arrive(v)
 	if !ok {
 		return
 	}
-	i.begin()
 	first, last := i.reach(at)
 	if at < i.Now && (i.size == 0 || last < i.Now) {
 		i.reject(v)

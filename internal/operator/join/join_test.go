@@ -30,13 +30,14 @@ type joinTask struct {
 }
 
 // A maker makes the join of a task, and sets its held.
-type maker func(task *joinTask, in Input[Trade]) *operator.Part
+type maker func(task *joinTask, in Input) *operator.Part
 
 func newJoinTask(t testing.TB, join maker) *joinTask {
 	task := &joinTask{}
 	op := operator.Operator{Steps: []operator.Step{{Name: "join", Make: func(x operator.Host) *operator.Part {
 		task.Host = x
-		p := join(task, Input[Trade]{Key: operator.KeyBy(func(v Trade) int64 { return v.ID }), Time: func(v Trade) time.Time { return v.At }, Late: func(*Trade) {}})
+		when := func(v operator.Ref) time.Time { return operator.As[Trade](v).At }
+		p := join(task, InputOf[Trade](Input{Key: operator.KeyBy(func(v Trade) int64 { return v.ID }), Time: when, Late: func(operator.Ref) {}}))
 		task.left, task.right = operator.ByAddress[Trade](p.Ports[0]), operator.ByAddress[Trade](p.Ports[1])
 		return p
 	}}}}
@@ -46,7 +47,7 @@ func newJoinTask(t testing.TB, join maker) *joinTask {
 
 func (task *joinTask) advance(to time.Time) { task.Advance(to.UnixNano()) }
 
-func (task *joinTask) emit(_, _ *Trade, _ int64) { task.pairs++ }
+func (task *joinTask) emit(_, _ operator.Ref, _ int64) { task.pairs++ }
 
 func items(q *timeline.Queue) (n int) {
 	q.Each(math.MinInt64, timeline.End, func(timeline.Item) bool { n++; return true })
@@ -54,8 +55,8 @@ func items(q *timeline.Queue) (n int) {
 }
 
 func joinTrades(within Bounds) maker {
-	return func(task *joinTask, in Input[Trade]) *operator.Part {
-		l, r := newIntervals(task.Host, inputOf(in), inputOf(in), within, emitterOf(task.emit))
+	return func(task *joinTask, in Input) *operator.Part {
+		l, r := newIntervals(task.Host, in, in, within, task.emit)
 		task.held = func() (int, int, int) {
 			return l.values.Len() + r.values.Len(), l.runs.Keys(), items(l.due) + items(r.due)
 		}
@@ -64,9 +65,9 @@ func joinTrades(within Bounds) maker {
 }
 
 func enrichBy(valid time.Duration, deletes func(operator.Ref) bool) maker {
-	return func(task *joinTask, in Input[Trade]) *operator.Part {
+	return func(task *joinTask, in Input) *operator.Part {
 		in.Outer = true
-		t := newTable(task.Host, inputOf(in), inputOf(in), valid, deletes, emitterOf(task.emit))
+		t := newTable(task.Host, in, in, valid, deletes, task.emit)
 		task.held = func() (int, int, int) {
 			return t.left.values.Len() + t.right.values.Len(), t.runs.Keys(), items(t.waiting) + items(t.right.due)
 		}

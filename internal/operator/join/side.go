@@ -1,9 +1,10 @@
 // Package join executes Join (interval.go) and Enrich (enrich.go). Both keep the values of two sides
 // in keyed state, and drop them by an agenda as event time goes on. They know values by their
-// addresses: only the functions that make the steps are compiled for each type (ADR 0048).
+// addresses: only InputOf and Storable are compiled for each type (ADR 0048).
 package join
 
 import (
+	"fmt"
 	"math"
 	"reflect"
 	"time"
@@ -18,40 +19,24 @@ import (
 )
 
 // An Input describes one side of a join in one task.
-type Input[T any] struct {
+type Input struct {
 	Key     *operator.Keying
 	Keyless func(key operator.Ref) bool // nil: each value has a key
-	Time    func(T) time.Time
-	Late    func(*T)
+	Time    func(operator.Ref) time.Time
+	Late    func(operator.Ref)
 	Outer   bool // values without a partner are emitted
-}
 
-// An input is an Input to the code that is not compiled for its type.
-type input struct {
-	Key       *operator.Keying
-	Keyless   func(key operator.Ref) bool
-	Time      func(operator.Ref) time.Time
-	Late      func(operator.Ref)
-	Outer     bool
 	typ, held *operator.Type // T and held[T]
 }
 
-func inputOf[T any](in Input[T]) input {
-	timeOf := in.Time
-	return input{
-		Key: in.Key, Keyless: in.Keyless, Late: operator.InPlace(in.Late).At, Outer: in.Outer,
-		Time: func(v operator.Ref) time.Time { return timeOf(*operator.As[T](v)) },
-		typ:  operator.TypeOf[T](), held: operator.TypeOf[held[T]](),
-	}
+// InputOf completes an input whose values are of type T.
+func InputOf[T any](in Input) Input {
+	in.typ, in.held = operator.TypeOf[T](), operator.TypeOf[held[T]]()
+	return in
 }
 
-// An emitter emits a pair, of which a missing value is nil.
-type emitter func(a, b operator.Ref, at int64)
-
-// emitterOf returns the very same function, as operator.Untyped does.
-func emitterOf[L, R any](emit func(*L, *R, int64)) emitter {
-	return *operator.As[emitter](operator.RefTo(&emit))
-}
+// An Emitter emits a pair, of which a missing value is nil.
+type Emitter func(a, b operator.Ref, at int64)
 
 // Storable returns why a join cannot keep values of type T; nil if it can.
 func Storable[T any]() error {
@@ -76,7 +61,7 @@ type run = [2]timeline.Set
 // A side is one side of a join: the values that are kept.
 type side struct {
 	*joining
-	input
+	Input
 	number int // 0 is the left one
 	name   string
 	keyer  *operator.Keyer
@@ -90,9 +75,9 @@ type side struct {
 }
 
 // newSide makes a side whose agenda has days of a length.
-func newSide(j *joining, number int, in input, length int64) *side {
+func newSide(j *joining, number int, in Input, length int64) *side {
 	name := []string{"left", "right"}[number]
-	return &side{joining: j, input: in, number: number, name: name, keyer: in.Key.Keyer(), detach: in.typ.Detach(),
+	return &side{joining: j, Input: in, number: number, name: name, keyer: in.Key.Keyer(), detach: in.typ.Detach(),
 		metAt: in.held.Field(2).Offset, found: in.held.Make(), agenda: agenda{length, j.runs.Queue(name)}}
 }
 
@@ -163,20 +148,20 @@ func (s *side) reject(v operator.Ref) {
 	s.Late(v)
 }
 
-// when returns a value's time. One that has none which can be compared fails the call.
-func (s *side) when(v operator.Ref) (at int64, ok bool) {
+// arrive begins the call for a value, and returns its time; false if the call has failed. A value
+// that has no time which can be compared fails it.
+func (s *side) arrive(v operator.Ref) (at int64, ok bool) {
+	if s.x.Failed() {
+		return 0, false
+	}
 	t := s.Time(v)
 	if at, ok = timeline.Nanos(t); !ok {
-		s.x.FailValue(errEventTime{t}, s.typ, v)
+		s.x.FailValue(fmt.Errorf("its event time is %s, and not between the years 1750 and 2200: "+
+			"correct it, or leave such values out before (Filter)", t.Format(time.RFC3339Nano)), s.typ, v)
+		return 0, false
 	}
-	return at, ok
-}
-
-// An errEventTime occurs when a value's time is out of range.
-type errEventTime struct{ at time.Time }
-
-func (e errEventTime) Error() string {
-	return "its event time is " + e.at.Format(time.RFC3339Nano) + ", and not between the years 1750 and 2200: correct it, or leave such values out before (Filter)"
+	s.begin()
+	return at, true
 }
 
 // get looks a value up. The result is valid until the next call.
