@@ -9,7 +9,6 @@
 //	combine    Combine: partial results before they travel
 //	order      values that wait for event time; Sort and Deduplicate
 //	process    Process: the order of its values, timers and expiring keys
-//	timer      the timers of one name
 //	expiry     which keys have expired
 //	lookup     Lookup: outside calls, many at a time
 //	timeline   event time as a number, and the indexes over it

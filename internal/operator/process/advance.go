@@ -41,8 +41,8 @@ func (p *Task) pass(mark int64) {
 func (p *Task) advanceByName(to int64) {
 	p.once = to == timeline.End
 	for _, t := range p.timers {
-		for at, ok := t.Next(); ok && at <= to && !p.x.Failed(); at, ok = t.Next() {
-			p.fire(t, at)
+		for d, ok := t.due.First(); ok && d.At <= to && !p.x.Failed(); d, ok = t.due.First() {
+			p.fire(t, d.At)
 		}
 	}
 	p.once = false
@@ -71,8 +71,8 @@ func (p *Task) run(to int64) {
 // nextTimer returns the timers that have the earliest one, and its time; nil if none is set.
 func (p *Task) nextTimer() (first *Timers, due int64) {
 	for _, t := range p.timers {
-		if at, ok := t.Next(); ok && (first == nil || at < due) {
-			first, due = t, at
+		if d, ok := t.due.First(); ok && (first == nil || d.At < due) {
+			first, due = t, d.At
 		}
 	}
 	return first, due
@@ -81,8 +81,10 @@ func (p *Task) nextTimer() (first *Timers, due int64) {
 // fire fires the first timer of a name, unless it has been deleted or set anew. Such an entry must have no effect, since
 // a restored task may not have it.
 func (p *Task) fire(t *Timers, at int64) {
-	key, ok := t.Pop()
-	if !ok {
+	first, _ := t.due.First()
+	t.due.Delete(first)
+	key, set := t.Times.ByNumber(first.Number)
+	if set == nil {
 		return
 	}
 	if p.kept != nil && !p.once {
@@ -171,7 +173,11 @@ func (p *Task) end(limit int64) int64 {
 		}
 	}
 	for _, t := range p.timers {
-		end = max(end, t.Last(limit, p.reach))
+		for _, at := range t.Times.All() {
+			if at-p.reach <= limit {
+				end = max(end, at)
+			}
+		}
 	}
 	for _, l := range p.lifetimes {
 		end = max(end, l.Last(limit))

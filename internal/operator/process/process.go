@@ -123,7 +123,7 @@ func (p *Task) load() {
 		_, p.ended = p.kept.Get("ended")
 	}
 	for _, t := range p.timers {
-		t.Find(p.ended)
+		t.find()
 	}
 }
 

@@ -9,15 +9,18 @@ import (
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/expiry"
 	"github.com/askback/askback/internal/operator/timeline"
-	"github.com/askback/askback/internal/operator/timer"
+	"github.com/askback/askback/state"
 )
 
 // Timers are the timers of one name, to code that is not compiled for the type of their keys.
+// Each key has one at most. Those of one time fire in the order in which they were set, also in a
+// restored task.
 type Timers struct {
-	timer.Set
 	keys
-	p    *Task
-	fire func(at time.Time) error
+	Times *state.Map[string, int64] // by the texts of the keys
+	due   *timeline.Queue           // by the numbers of Times; items of timers that were set anew or deleted are passed over
+	p     *Task
+	fire  func(at time.Time) error
 
 	followed bool // what a timer emits has its key
 }
@@ -32,16 +35,18 @@ func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire 
 	if t.keys, err = openKeys(name, typ, key); err != nil {
 		return nil, err
 	}
-	if err = t.Open(p.x, p.own, name); err != nil {
+	if t.Times, err = state.Open[string, int64](p.own, name); err != nil {
 		return nil, err
 	}
+	t.due = p.x.Index().Queue(name)
+	timeline.Follow(t.due, t.Times)
 	if p.keyedBy(&t.keys) {
 		t.followed = p.x.Followed()
 	} else {
 		p.x.OneKey()
 	}
 	p.timers = append(p.timers, t)
-	table := t.Table(name)
+	table := operator.Scheduled(name, t.Times, t.due, func(at *int64) int64 { return *at })
 	table.Timers = true
 	p.export(&t.keys, table)
 	return t, nil
@@ -55,13 +60,20 @@ func (t *Timers) SetTo(at time.Time) {
 		p.x.Fail(bolt.Permanent(errTimer(at)))
 		return
 	}
-	if !t.Put(t.written(&p.watch), ns) || p.once && p.Call.Kind == expiry.AtTimer {
+	key := t.written(&p.watch)
+	if was, ok := t.Times.Peek(key); ok {
+		if was == ns {
+			return
+		}
+		t.Times.Delete(operator.View(key))
+	}
+	if *t.Times.At(key) = ns; p.once && p.Call.Kind == expiry.AtTimer {
 		return
 	}
 	if p.CloseIdle && p.kept != nil {
 		p.noteTimer(ns)
 	}
-	t.Schedule(ns)
+	t.due.Add(ns, t.Times.NextNumber()-1)
 }
 
 // ring deletes the timer of a key, and calls the processor.
@@ -78,6 +90,19 @@ func (t *Timers) ring(text string, at int64) error {
 	}
 	t.Times.Delete(text)
 	return t.fire(time.Unix(0, at).UTC())
+}
+
+// find schedules the timers of a restored task, unless its index has them. If time has ended, none
+// will fire.
+func (t *Timers) find() {
+	switch whole := t.due.Load(); {
+	case t.p.ended:
+		t.due.Clear()
+	case !whole:
+		for number, _, at := t.Times.From(0); at != nil; number, _, at = t.Times.From(number + 1) {
+			t.due.Add(*at, number)
+		}
+	}
 }
 
 // errTimer is the error of a timer that is set to no proper event time.

@@ -50,7 +50,7 @@ var house = []string{
 
 	// What executes steps. It lies below topology and stream, so it cannot see the graph.
 	"internal/operator/timeline", "internal/operator", "internal/operator/watermark",
-	"internal/operator/combine", "internal/operator/expiry", "internal/operator/timer",
+	"internal/operator/combine", "internal/operator/expiry",
 	"internal/operator/order", "internal/operator/fold", "internal/operator/window",
 	"internal/operator/session", "internal/operator/join", "internal/operator/process",
 	"internal/operator/lookup",
