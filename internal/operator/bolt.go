@@ -57,14 +57,13 @@ func (x *Instance) Prepare(ctx bolt.Context) error {
 		}
 	}
 	for _, p := range x.steps {
-		own := stepContext{ctx, p.Name}
 		if p.Prepare != nil {
-			if err := x.prepare(p, own); err != nil {
+			if err := x.prepare(p); err != nil {
 				return x.named(p, err)
 			}
 		}
 		if w, ok := p.Writer.(bolt.Preparer); ok {
-			if err := w.Prepare(userContext{own, p}); err != nil {
+			if err := w.Prepare(Host{x, p}.ForUser()); err != nil {
 				return x.named(p, err)
 			}
 		}
@@ -166,28 +165,25 @@ func (x *Instance) Meaning() *meaning.Operator { return x.op.Meaning() }
 // of files, stay the same under any fusion.
 type stepContext struct {
 	bolt.Context
-	step string
+	step *step
+	// A processor or writer has it. The maps that this opens in the store by itself are told from
+	// those of the step; see rawTables.
+	user bool
 }
 
 func (c stepContext) Task() bolt.Task {
 	t := c.Context.Task()
-	t.Alias = msgid.Alias{Operator: c.step, Index: t.Alias.Index}
+	t.Alias = msgid.Alias{Operator: c.step.Name, Index: t.Alias.Index}
 	return t
 }
 
 // State returns the step's own part of the task's keyed state, so names of maps need be unique within the step only.
-func (c stepContext) State() *state.Store { return c.Context.State().Within(c.step) }
-
-// A userContext is the context of a processor or writer. The maps that it opens in the store by
-// itself are told from those of the step; see rawTables.
-type userContext struct {
-	bolt.Context
-	step *step
-}
-
-func (c userContext) State() *state.Store {
+func (c stepContext) State() *state.Store {
+	if !c.user {
+		return c.Context.State().Within(c.step.Name)
+	}
 	if c.step.raw == nil {
-		c.step.raw = (*state.Store)((*keyed.Store)(c.Context.State()).ForUser())
+		c.step.raw = (*state.Store)((*keyed.Store)(c.Context.State()).Within(c.step.Name).ForUser())
 	}
 	return c.step.raw
 }

@@ -49,7 +49,7 @@ func (x *Instance) Rehearse(ctx bolt.Context) []savepoint.Declared {
 	x.task, x.rules = ctx, rules.Latest
 	errs := make([]error, len(x.steps))
 	for i, s := range x.steps {
-		errs[i] = x.rehearse(s, stepContext{ctx, s.Name})
+		errs[i] = x.rehearse(s)
 	}
 	all, err := x.Declare()
 	if err != nil {
@@ -62,7 +62,7 @@ func (x *Instance) Rehearse(ctx bolt.Context) []savepoint.Declared {
 	return all
 }
 
-func (x *Instance) rehearse(s *step, ctx bolt.Context) (err error) {
+func (x *Instance) rehearse(s *step) (err error) {
 	if s.Prepare == nil || s.role() != "" {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (x *Instance) rehearse(s *step, ctx bolt.Context) (err error) {
 			err = fmt.Errorf("panic: %v", r)
 		}
 	}()
-	return x.prepare(s, ctx)
+	return x.prepare(s)
 }
 
 func (s *step) fit(t *Table, stored shape.Form, drops func(path string) bool) *shape.Fit {

@@ -188,4 +188,4 @@ func (h Host) Origin() *Origin {
 func (h Host) Exports(tables ...Table) { h.step.tables = append(h.step.tables, tables...) }
 
 // ForUser returns the context of Prepare as user code gets it.
-func (h Host) ForUser(ctx bolt.Context) bolt.Context { return userContext{ctx, h.step} }
+func (h Host) ForUser() bolt.Context { return stepContext{Context: h.x.task, step: h.step, user: true} }

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/operator/timeline"
 )
@@ -24,8 +23,8 @@ func (h Host) Few() int {
 }
 
 // prepare opens the state of a step, and its index.
-func (x *Instance) prepare(s *step, own bolt.Context) error {
-	if err := s.Prepare(own); err != nil || s.index == nil || !x.rules.StoresIndexes() {
+func (x *Instance) prepare(s *step) error {
+	if err := s.Prepare(stepContext{Context: x.task, step: s}); err != nil || s.index == nil || !x.rules.StoresIndexes() {
 		return err
 	}
 	return s.index.Open(x.task.State(), s.Name, Host{x, s}.Few())

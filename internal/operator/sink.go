@@ -58,13 +58,8 @@ func (x *Instance) stuckTable(s *step, why string) Table {
 }
 
 // Adopt implements gather.Adopter.
-func (c userContext) Adopt(step string, h gather.Heir) gather.Move {
-	c.step.heir = true
-	return gather.Adopt(c.Context, step, h)
-}
-
-// Adopt implements gather.Adopter.
 func (c stepContext) Adopt(step string, h gather.Heir) gather.Move {
+	c.step.heir = c.step.heir || c.user
 	return gather.Adopt(c.Context, step, h)
 }
 
@@ -110,9 +105,6 @@ func (MutedBolt) Snapshot() ([]byte, error) { return []byte(Muted), nil }
 
 // Restore implements bolt.Snapshotter.
 func (MutedBolt) Restore([]byte) error { return nil }
-
-// Warn implements gather.Warner.
-func (c userContext) Warn(step, text string) { gather.Warn(c.Context, step, text) }
 
 // Warn implements gather.Warner.
 func (c stepContext) Warn(step, text string) { gather.Warn(c.Context, step, text) }

@@ -148,7 +148,7 @@ func (r *reader) Unwrap(position []byte) (source any, own []byte) {
 // Open implements spout.Opener.
 func (r *reader) Open(ctx bolt.Context) error {
 	if o, ok := r.Reader.(spout.Opener); ok {
-		if err := o.Open(stepContext{ctx, r.steps[0].Name}); err != nil {
+		if err := o.Open(stepContext{Context: ctx, step: r.steps[0]}); err != nil {
 			return err
 		}
 	}

@@ -70,7 +70,7 @@ func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operat
 	p := &Task{Spec: s, x: x, Time: expiry.Time{Now: timeline.Min, Mark: timeline.Min, Call: expiry.Call{At: timeline.Min}, Clock: x.Now}}
 	prepare := func(ctx bolt.Context) error {
 		p.own = ctx
-		if err := open(x.ForUser(ctx)); err != nil {
+		if err := open(x.ForUser()); err != nil {
 			return err
 		}
 		return p.open()
