@@ -22,7 +22,7 @@ type cache struct {
 	misses  uint64
 
 	ordering
-	wanted keyList // see want
+	wanted KeyList // see want
 }
 
 // complete reports whether all entries are cached, so that a miss needs no read.

@@ -76,15 +76,20 @@ func (h *cache) decode(s slot, row []byte) {
 	h.weigh(s.cell)
 }
 
-// A keyList holds copies of keys.
-type keyList struct {
+// A KeyList holds copies of keys, in memory that is used again.
+type KeyList struct {
+	All  [][]byte
 	text []byte // if it moves, the keys before keep the old array
-	keys [][]byte
 }
 
+// Add adds a copy of a key.
+func (l *KeyList) Add(key []byte) { l.add(append(l.text, key...)) }
+
 // add takes l.text with a key appended.
-func (l *keyList) add(text []byte) { l.text, l.keys = text, append(l.keys, text[len(l.text):]) }
-func (l *keyList) reset()          { l.text, l.keys = l.text[:0], l.keys[:0] }
+func (l *KeyList) add(text []byte) { l.text, l.All = text, append(l.All, text[len(l.text):]) }
+
+// Reset empties the list.
+func (l *KeyList) Reset() { l.text, l.All = l.text[:0], l.All[:0] }
 
 // want names a key for the next fetch.
 func (h *cache) want(q probe) {
@@ -93,10 +98,10 @@ func (h *cache) want(q probe) {
 	}
 }
 
-// fetch reads the wanted keys. It leaves out those that would only evict the first ones.
+// fetch reads the wanted.All. It leaves out those that would only evict the first ones.
 func (h *cache) fetch() {
-	keys, d := h.wanted.keys, h.d
-	if h.wanted.reset(); len(keys) == 0 || h.complete() || !d.writable() {
+	keys, d := h.wanted.All, h.d
+	if h.wanted.Reset(); len(keys) == 0 || h.complete() || !d.writable() {
 		return
 	}
 	slices.SortFunc(keys, bytes.Compare)

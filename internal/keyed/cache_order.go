@@ -18,7 +18,7 @@ type ordering struct {
 
 	ahead   numberRange // of which the next two have all entries, and maybe deleted ones
 	numbers []uint64
-	keys    keyList
+	keys    KeyList
 
 	// gaps are the longest ranges that are known to have no entry. Without them each From(0) on a
 	// queue would pass all the tombstones again.
@@ -125,7 +125,7 @@ func (h *cache) first(n, end uint64) slot {
 		if n = h.numbers[i]; n >= end {
 			break
 		}
-		if s := h.find(h.probeBare(h.keys.keys[i])); s.cell != nil && s.number() == n {
+		if s := h.find(h.probeBare(h.keys.All[i])); s.cell != nil && s.number() == n {
 			return s
 		}
 		n++
@@ -168,11 +168,11 @@ func (h *cache) readAhead(n, end uint64) {
 		}
 	}
 	h.ahead, h.numbers = numberRange{}, h.numbers[:0]
-	if h.keys.reset(); d.writable() {
+	if h.keys.Reset(); d.writable() {
 		d.key = appendRowOf(d.key[:0], h.head.id, numberRows, to)
 		d.engine.Scan(d.numberRow(h.head.id, n), d.key, func(row, key []byte) bool {
 			h.numbers = append(h.numbers, binary.BigEndian.Uint64(row[len(row)-8:]))
-			h.keys.add(append(h.keys.text, key...))
+			h.keys.Add(key)
 			return len(h.numbers) < count && len(h.keys.text) < aheadBytes
 		})
 	}
@@ -181,7 +181,7 @@ func (h *cache) readAhead(n, end uint64) {
 		to = h.numbers[len(h.numbers)-1] + 1
 	}
 	if h.ahead = (numberRange{n, to}); count > 1 && !h.complete() {
-		for _, key := range h.keys.keys {
+		for _, key := range h.keys.All {
 			h.want(h.probeBare(key))
 		}
 		h.fetch()

@@ -85,6 +85,13 @@ func (r *Raw) Import(key []byte, number uint64) (unsafe.Pointer, error) {
 	return r.Entry(q), nil
 }
 
+// Find yields the row of a key, if the map can have one.
+func (r *Raw) Find(key []byte, yield func(Row)) {
+	if q, err := r.parse(key); err == nil {
+		yield(r.rowOf(q))
+	}
+}
+
 // Remove deletes a key.
 func (r *Raw) Remove(key []byte) {
 	if q, err := r.parse(key); err == nil { // else it has no such entry

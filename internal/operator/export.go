@@ -116,7 +116,7 @@ func (o *outlet) put(key []byte, v Ref, notes ...int64) {
 		e.Scope, e.Hash = OfTask, savepoint.TaskHash(o.task, o.tasks)
 	}
 	if o.values != nil && o.err == nil && !e.Gone {
-		e.Value, o.err = o.values.write(e.Value, pointer(v))
+		e.Value, o.err = o.values.empty.WriteValue(e.Value, pointer(v))
 	}
 	if o.err == nil {
 		o.yield(e)

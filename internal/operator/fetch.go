@@ -3,6 +3,7 @@ package operator
 import (
 	"slices"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/tuple"
 )
 
@@ -17,7 +18,7 @@ func (x *Instance) Fetch(payload []byte, from tuple.Origin) {
 		return
 	}
 	f.read(payload, from)
-	f.fetch(f.keys.all, 1)
+	f.fetch(f.keys.All, 1)
 }
 
 // fetch fetches what some keys will need from the tables that have at least so many entries.
@@ -27,11 +28,11 @@ func (f *fetcher) fetch(keys [][]byte, least int) {
 		if t.Rows.Len() < least || t.Strays != nil && *t.Strays {
 			continue
 		}
-		f.texts.reset()
+		f.texts.Reset()
 		for _, key := range keys {
 			t.Near(key, f.addText)
 		}
-		t.Rows.Fetch(f.texts.all)
+		t.Rows.Fetch(f.texts.All)
 	}
 }
 
@@ -41,7 +42,7 @@ const uncached = 1 << 17
 // preloader returns Fetch for the batches of an input and maps in memory; nil if there is nothing to fetch.
 func (x *Instance) preloader(in *Input) func(*Batch) {
 	f := &fetcher{tables: x.tablesOf(in, false)}
-	if f.addText = f.texts.add; len(f.tables) == 0 {
+	if f.addText = f.texts.Add; len(f.tables) == 0 {
 		return nil
 	}
 	keyer := in.Key.Keyer()
@@ -75,7 +76,7 @@ type fetcher struct {
 	tables      []Table // of the steps that read the input
 	take        func(tuple.Tuple) error
 	cursor      tuple.Cursor
-	keys, texts copies
+	keys, texts keyed.KeyList
 	addText     func([]byte)
 	misses      uint64 // of the tables, before the last frame
 	begun       bool
@@ -95,11 +96,11 @@ func (x *Instance) newFetcher(payload []byte, from tuple.Origin) *fetcher {
 	in := &x.op.Inputs[i]
 	f.tables = x.tablesOf(in, true)
 	keyer := in.Key.Keyer()
-	take, err := in.Type.take(from.Fields, Push{At: func(v Ref) { f.keys.add(keyer.Text(v)) }}, x.rules, in.Exact)
+	take, err := in.Type.take(from.Fields, Push{At: func(v Ref) { f.keys.Add(keyer.Text(v)) }}, x.rules, in.Exact)
 	if err != nil || len(f.tables) == 0 {
 		return nil
 	}
-	f.take, f.addText, x.fetchers[from.Fields] = take, f.texts.add, f
+	f.take, f.addText, x.fetchers[from.Fields] = take, f.texts.Add, f
 	return f
 }
 
@@ -117,7 +118,7 @@ func (f *fetcher) missing() bool {
 // meanwhile, so no panic is one of the disk.
 func (f *fetcher) read(payload []byte, from tuple.Origin) {
 	defer func() { _ = recover() }()
-	f.keys.reset()
+	f.keys.Reset()
 	for f.cursor.Reset(payload, from); f.next(); {
 		_ = f.take(f.cursor.Tuple())
 	}
@@ -137,16 +138,3 @@ func (f *fetcher) next() bool {
 
 // sameText is the Near of a map by the very keys of the values.
 func sameText(key []byte, yield func([]byte)) { yield(key) }
-
-// copies are texts in memory that is used again.
-type copies struct {
-	bytes []byte
-	all   [][]byte
-}
-
-func (c *copies) reset() { c.bytes, c.all = c.bytes[:0], c.all[:0] }
-
-func (c *copies) add(text []byte) {
-	c.bytes = append(c.bytes, text...) // if it moves, the texts before keep the old array
-	c.all = append(c.all, c.bytes[len(c.bytes)-len(text):])
-}

@@ -1,8 +1,6 @@
 package operator
 
 import (
-	"unsafe"
-
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/codec/shape"
 	"github.com/askback/askback/internal/keyed"
@@ -33,15 +31,4 @@ func (t *Table) form() (*valueForm, error) {
 	}
 	form := shape.Form{Encoding: encoding, Shape: codec.Shapes(encoding, t.Type)(t.Type)}
 	return &valueForm{form.String(), m.Rows()}, nil
-}
-
-func (f *valueForm) write(dst []byte, v unsafe.Pointer) ([]byte, error) {
-	return f.empty.WriteValue(dst, v)
-}
-
-func (f *valueForm) read(form string, src []byte, v unsafe.Pointer) error {
-	if form == f.form {
-		form = f.empty.ValueKind()
-	}
-	return f.empty.ReadValue(form, src, v)
 }

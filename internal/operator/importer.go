@@ -50,7 +50,10 @@ func (t *importer) readerOf(text string, choices *savepoint.Choices) (func([]byt
 			return fit.Read, nil
 		}
 	}
-	return func(src []byte, v unsafe.Pointer) error { return t.form.read(text, src, v) }, nil
+	if text == t.form.form {
+		text = t.form.empty.ValueKind()
+	}
+	return func(src []byte, v unsafe.Pointer) error { return t.form.empty.ReadValue(text, src, v) }, nil
 }
 
 // An Absorber takes the values that were combined for a step, when the program combines no more.

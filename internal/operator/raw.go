@@ -2,7 +2,6 @@ package operator
 
 import (
 	"fmt"
-	"strconv"
 
 	"github.com/askback/askback/internal/keyed"
 )
@@ -34,15 +33,7 @@ func (x *Instance) rawTables(s *step) (all []Table) {
 				notes[0] = int64(r.Number)
 				return m.KeyOf(r), Ref(r.Value)
 			},
-			Find: func(key []byte, yield func(Row)) {
-				if keys == "string" {
-					yield(m.ByText(key))
-				} else if n, err := strconv.ParseInt(View(key), 10, 64); err == nil {
-					yield(m.ByID(uint64(n)))
-				} else if n, err := strconv.ParseUint(View(key), 10, 64); err == nil {
-					yield(m.ByID(n))
-				}
-			},
+			Find: m.Find,
 			Import: func(key []byte, v Ref, notes []int64) {
 				clearOnce()
 				if at, err := m.Import(key, uint64(notes[0])); err != nil {
