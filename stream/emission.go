@@ -32,17 +32,7 @@ func (n *node) endless() bool {
 
 // feedsSink reports whether a path leads from an output to a sink.
 func (t *Topology) feedsSink(o *output) bool {
-	for _, last := range t.nodes {
-		if last.kind != sink {
-			continue
-		}
-		for _, n := range append(last.ancestors(), last) {
-			for e := range n.edges {
-				if e.from == o {
-					return true
-				}
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.nodes, func(last *node) bool {
+		return last.kind == sink && slices.ContainsFunc(append(last.ancestors(), last), o.leadsTo)
+	})
 }

@@ -66,7 +66,7 @@ func timeOf(t *Topology, name string, p port) any {
 // as such a source. The values of a Process have event time if one of its inputs has.
 func untimed(p port) string {
 	timed := func(n *node) bool { return n.assigns || n.state.Kind == meaning.Process && n.hasEventTime() }
-	return sourceWithout(p, timed, (*node).clockedWindows, map[*node]bool{})
+	return sourceWithout(p, timed, (*node).clockedWindows)
 }
 
 // retimes reports whether a step that assigns event time reads values that have one. Release 0.1 took the values of a Process with
@@ -74,7 +74,7 @@ func untimed(p port) string {
 // which it refused.
 func (c *compiler) retimes(n *node) bool {
 	mixed := func(p port) bool {
-		return sourceWithout(p, func(n *node) bool { return n.assigns }, (*node).clockedWindows, map[*node]bool{}) != ""
+		return sourceWithout(p, func(n *node) bool { return n.assigns }, (*node).clockedWindows) != ""
 	}
 	needs := func(n *node) bool {
 		kind := n.state.Kind
@@ -85,45 +85,22 @@ func (c *compiler) retimes(n *node) bool {
 
 // sourceWithout returns a source from which values reach a port, and meet no step on their way, the source included, that has a property; "" if there
 // is none. Other steps may count as sources.
-func sourceWithout(p port, has, counts func(*node) bool, seen map[*node]bool) string {
-	for _, e := range p.edges {
-		from := e.from.node
-		if seen[from] || has(from) {
-			continue
-		}
-		seen[from] = true
-		if from.kind == source || counts(from) {
+func sourceWithout(p port, has, counts func(*node) bool) string {
+	for _, from := range upstream([]port{p}, func(n *node) bool { return has(n) || counts(n) }) {
+		if (from.kind == source || counts(from)) && !has(from) {
 			return from.name
-		}
-		for _, p := range from.ports {
-			if name := sourceWithout(p, has, counts, seen); name != "" {
-				return name
-			}
 		}
 	}
 	return ""
 }
 
 // hasEventTime reports whether watermarks reach the step: some input has an AssignTime before it.
-func (n *node) hasEventTime() bool { return n.reached(map[*node]bool{}) }
+func (n *node) hasEventTime() bool {
+	return slices.ContainsFunc(upstream(n.ports, (*node).clockedWindows), func(from *node) bool { return from.assigns })
+}
 
 // emitsEventTime reports whether the step's outputs have watermarks.
 func (n *node) emitsEventTime() bool { return n.assigns || !n.clockedWindows() && n.hasEventTime() }
-
-func (n *node) reached(seen map[*node]bool) bool {
-	for e := range n.edges {
-		from := e.from.node
-		if from.assigns {
-			return true
-		}
-		if !seen[from] && !from.clockedWindows() {
-			if seen[from] = true; from.reached(seen) {
-				return true
-			}
-		}
-	}
-	return false
-}
 
 // clockedWindows reports whether the step has windows of processing time. Their results have no event time.
 func (n *node) clockedWindows() bool { return n.clocked && len(n.late) > 0 }

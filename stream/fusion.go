@@ -125,14 +125,12 @@ func (c *compiler) fused(n *node, parallel int) *chain {
 		return nil
 	}
 	var with *chain
-	for _, p := range n.ports {
-		for _, e := range p.edges {
-			o := c.of[e.from.node]
-			if o == nil || e.grouping != forward || e.from.dead || e.from.node.isolated || e.from.node.panics || with != nil && o != with {
-				return nil
-			}
-			with = o
+	for e := range n.edges {
+		o := c.of[e.from.node]
+		if o == nil || e.grouping != forward || e.from.dead || e.from.node.isolated || e.from.node.panics || with != nil && o != with {
+			return nil
 		}
+		with = o
 	}
 	switch {
 	case with == nil || with.parallel != parallel:

@@ -152,11 +152,9 @@ func (n *node) needs(there bool) {
 
 // checkPorts rejects the step if it reads steps of another topology.
 func (n *node) checkPorts() {
-	for _, p := range n.ports {
-		for _, e := range p.edges {
-			if from := e.from.node; from.t != n.t {
-				n.t.reject(n.name, "reads step %q of topology %q: a topology cannot read another one's steps", from.name, from.t.name)
-			}
+	for e := range n.edges {
+		if from := e.from.node; from.t != n.t {
+			n.t.reject(n.name, "reads step %q of topology %q: a topology cannot read another one's steps", from.name, from.t.name)
 		}
 	}
 }
@@ -173,12 +171,11 @@ func (n *node) policy() topology.ErrorPolicy {
 func (n *node) hasPolicy() bool { return n.policy() != topology.Fail || n.retry != topology.Retry{} }
 
 // reads reports whether a step reads an output.
-func (t *Topology) reads(o *output) bool {
-	return slices.ContainsFunc(t.nodes, func(n *node) bool {
-		return slices.ContainsFunc(n.ports, func(p port) bool {
-			return slices.ContainsFunc(p.edges, func(e edge) bool { return e.from == o })
-		})
-	})
+func (t *Topology) reads(o *output) bool { return slices.ContainsFunc(t.nodes, o.leadsTo) }
+
+// leadsTo reports whether an edge leads from the output to a step.
+func (o *output) leadsTo(n *node) bool {
+	return slices.ContainsFunc(slices.Collect(n.edges), func(e edge) bool { return e.from == o })
 }
 
 // edges yields the edges into all ports of a step.
@@ -193,18 +190,22 @@ func (n *node) edges(yield func(edge) bool) {
 }
 
 // ancestors returns the steps before a step, each after those that it reads.
-func (n *node) ancestors() (all []*node) {
+func (n *node) ancestors() []*node { return upstream(n.ports, func(*node) bool { return false }) }
+
+// upstream is ancestors for some ports. It does not look beyond a step at which it stops.
+func upstream(ports []port, stops func(*node) bool) (all []*node) {
 	seen := map[*node]bool{}
 	var visit func(n *node)
 	visit = func(n *node) {
 		for e := range n.edges {
 			if from := e.from.node; !seen[from] {
-				seen[from] = true
-				visit(from)
+				if seen[from] = true; !stops(from) {
+					visit(from)
+				}
 				all = append(all, from)
 			}
 		}
 	}
-	visit(n)
+	visit(&node{ports: ports})
 	return all
 }

@@ -13,10 +13,10 @@ import (
 // graphs, so none of its plans changes.
 func (c *compiler) planGuard(n *node) {
 	leadsTo := func(to *node) bool {
-		return to.assigns && (to == n || to.getsUntimed(func(from *node) bool { return from == n }))
+		return to.assigns && (to == n || to.untimedFrom(func(from *node) bool { return from == n }) != "")
 	}
 	guarded := n.kind == step && len(n.policies) > 0 && n.retry == topology.Retry{} && !n.panics && !n.isolated && (!n.keeps || n.assigns) &&
-		n.getsUntimed(func(from *node) bool { return from.partitioned() && !from.isolated }) && slices.ContainsFunc(c.t.nodes, leadsTo)
+		n.untimedFrom(func(from *node) bool { return from.partitioned() && !from.isolated }) != "" && slices.ContainsFunc(c.t.nodes, leadsTo)
 	if guarded == n.guarded {
 		return // tasks of an earlier Build may be reading the step
 	}
@@ -31,12 +31,13 @@ func (c *compiler) planGuard(n *node) {
 	}
 }
 
-// getsUntimed reports whether values of one of some steps reach the step with no AssignTime between.
-func (n *node) getsUntimed(of func(*node) bool) bool {
+// untimedFrom returns the name of one of some steps whose values reach the step with no AssignTime
+// between; "" if there is none. The step has a port.
+func (n *node) untimedFrom(of func(*node) bool) string {
 	excused := func(from *node) bool {
 		return from.assigns || from.clockedWindows() || from.kind == source && !of(from)
 	}
-	return len(n.ports) > 0 && sourceWithout(n.ports[0], excused, of, map[*node]bool{}) != ""
+	return sourceWithout(n.ports[0], excused, of)
 }
 
 // part makes the step's part of one task, with its guard.

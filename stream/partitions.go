@@ -64,10 +64,7 @@ var errUnknownTimes = errors.New("keys expire by the times of the values, which 
 // a channel. It would follow the partition that is furthest ahead, and the others would be late.
 func (c *compiler) checkPartitions(n *node) {
 	mixed := func(from *node) bool { return from.partitioned() && !from.isolated && c.of[from] != c.of[n] }
-	excused := func(from *node) bool {
-		return from.assigns || from.clockedWindows() || from.kind == source && !mixed(from)
-	}
-	if name := sourceWithout(n.ports[0], excused, mixed, map[*node]bool{}); name != "" {
+	if name := n.untimedFrom(mixed); name != "" {
 		c.reject(n.name, "AssignTime keeps a watermark for each partition of source %q only if it is fused with it: call it right behind the source, "+
 			"before any Merge, grouping, other Parallel, or step with state, Retry or IncludePanics. If one watermark is to hold for all partitions, call Isolate on the source", name)
 	}

@@ -79,7 +79,7 @@ func (t *Timers[K]) Get(key K) (at time.Time, ok bool) {
 func (c *Context) checkTimers(name string) error {
 	// Watermarks also pass through windows of processing time, but then each input must bring them.
 	without := func(p port) bool {
-		return sourceWithout(p, (*node).emitsEventTime, func(*node) bool { return false }, map[*node]bool{}) != ""
+		return sourceWithout(p, (*node).emitsEventTime, func(*node) bool { return false }) != ""
 	}
 	if c.run.InTime || !slices.ContainsFunc(c.x.node.ports, without) {
 		return nil
