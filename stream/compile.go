@@ -28,9 +28,6 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 	if t.maxDrift > 0 {
 		b.MaxDrift(t.maxDrift)
 	}
-	for _, err := range t.problems {
-		b.Reject(err)
-	}
 	for _, n := range t.nodes {
 		c.connect(n)
 		c.checkKept(n)
@@ -44,7 +41,7 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 		c.checkDisks(o)
 		c.nameStreams(o)
 	}
-	for _, err := range c.problems {
+	for _, err := range slices.Concat(t.problems, c.problems) {
 		b.Reject(err)
 	}
 	if len(t.problems)+len(c.problems) > 0 {
@@ -81,10 +78,7 @@ func (c *compiler) warn(n *node, format string, args ...any) {
 
 // checkRescaled rejects numbers of tasks that Parallel would reject, and names that no step has.
 func (c *compiler) checkRescaled() {
-	var steps []string
-	for _, n := range c.t.nodes {
-		steps = append(steps, n.name)
-	}
+	steps := namesOf(c.t.nodes)
 	for _, name := range slices.Sorted(maps.Keys(c.rescaled)) {
 		if tasks := c.rescaled[name]; !slices.Contains(steps, name) {
 			c.reject("", "there is no step %.80q whose number of tasks could be another: the steps are %s", name, strings.Join(steps, ", "))
@@ -117,12 +111,8 @@ func (c *compiler) connect(n *node) {
 			c.reject(n.name, "its key cannot be a key: %v", p.key.Err)
 		}
 	}
-	ticker := true
-	if n.mustTick {
-		_, ticker = n.writer().(bolt.Ticker)
-	}
 	switch {
-	case !ticker:
+	case n.mustTick && !writesAs[bolt.Ticker](n):
 		c.reject(n.name, "Tick(%v): its writers have no method Tick (bolt.Ticker): give them one, or do not call Tick", n.tick)
 	case n.tick < time.Millisecond && (n.mustTick || n.tick != 0):
 		c.reject(n.name, "Tick(%v): take at least 1ms", n.tick)
@@ -270,10 +260,6 @@ func (o *chain) declare(b *topology.Builder, op *operator.Operator) {
 	}
 	n.Semantics(strings.Join(semantics, "; "))
 	if len(o.nodes) > 1 {
-		names := make([]string, len(o.nodes))
-		for i, node := range o.nodes {
-			names[i] = node.name
-		}
-		n.Note("fused: " + strings.Join(names, ", "))
+		n.Note("fused: " + strings.Join(namesOf(o.nodes), ", "))
 	}
 }

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"time"
@@ -21,23 +22,16 @@ func timedEdges(t *Topology, from []edge, of any, has bool) []edge {
 		declared(t, "of TimeBy").reject("", "TimeBy: its function is nil: give one")
 		return from
 	}
-	to := slices.Clone(from)
-	for i := range to {
-		to[i].when = of
-	}
-	return to
+	return edited(from, func(e *edge) { e.when = of })
 }
 
 // commonTime returns the function that tells when the values of a port happened, a func(T) time.Time; nil if it is unknown, with the step that does
 // not know, or "" if several streams were merged that have different ones.
 func commonTime(p port) (at any, unknown string) {
 	for i, e := range p.edges {
-		own := e.when
-		if own == nil {
-			own = e.from.when
-		}
+		own := p.timeBy(e)
 		switch {
-		case own == nil || reflect.TypeOf(own).In(0) != p.typ.Type:
+		case own == nil:
 			return nil, e.from.node.name
 		case i > 0 && !operator.Same(own, at):
 			return nil, ""
@@ -45,6 +39,14 @@ func commonTime(p port) (at any, unknown string) {
 		at = own
 	}
 	return at, ""
+}
+
+// timeBy is commonTime for one of the port's edges.
+func (p port) timeBy(e edge) any {
+	if when := cmp.Or(e.when, e.from.when); when != nil && reflect.TypeOf(when).In(0) == p.typ.Type {
+		return when
+	}
+	return nil
 }
 
 // timeOf returns the function that tells when the values of a port happened. It rejects the step of a name if that is unknown.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
@@ -69,6 +70,13 @@ type channelIn struct {
 }
 
 func (o *chain) name() string { return o.nodes[0].name }
+
+func namesOf(nodes []*node) (names []string) {
+	for _, n := range nodes {
+		names = append(names, n.name)
+	}
+	return names
+}
 
 func (in *channelIn) streamName() string {
 	if in.stream.from.dead {
@@ -137,7 +145,7 @@ func (c *compiler) fused(n *node, parallel int) *chain {
 		return nil
 	case n.keeps && (with.nodes[0].kind == source && (!n.small || n.tick > 0) || with.nodes[0].hasPolicy()):
 		return nil
-	case n.kind == sink && (n.identified() || !n.commits() && with.remembers()):
+	case n.kind == sink && (writesAs[Identifier](n) || !writesAs[bolt.Committer](n) && with.remembers()):
 		return nil
 	case n.sinkKey != nil && parallel > 1 && !n.exact: // that of PostgreSQL keeps the plans of release 0.2
 		return nil
@@ -178,7 +186,7 @@ func (c *compiler) channel(from, to *chain, e edge, port portOf) {
 	}
 	for _, in := range to.inputs {
 		if in.stream == out {
-			if port.node.identified() {
+			if writesAs[Identifier](port.node) {
 				c.reject(port.node.name, "reads step %q twice, and its writers identify values by message ids (stream.Identifier): read it once", e.from.node.name)
 			}
 			in.readers = append(in.readers, port) // by a merge a step may read a stream twice

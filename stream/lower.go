@@ -79,7 +79,7 @@ func stateless(port operator.Push) *operator.Part {
 
 // meaning describes the operator for the plan's version.
 func (o *chain) meaning() *meaning.Operator {
-	m := &meaning.Operator{Identifies: o.nodes[0].identified(), Warnings: o.warnings}
+	m := &meaning.Operator{Identifies: writesAs[Identifier](o.nodes[0]), Warnings: o.warnings}
 	for _, n := range o.nodes {
 		if s := n.meaning(); s.Kind != "" {
 			m.Steps = append(m.Steps, s)
@@ -100,10 +100,8 @@ func (o *chain) meaning() *meaning.Operator {
 func (n *node) meaning() meaning.Step {
 	s := n.state
 	s.Name, s.Clocked = n.name, n.clocked
-	if n.writer != nil {
-		if _, saves := n.writer().(bolt.Snapshotter); saves {
-			s.Kind = meaning.Sink
-		}
+	if writesAs[bolt.Snapshotter](n) {
+		s.Kind = meaning.Sink
 	}
 	for _, p := range n.ports {
 		if p.key != nil {

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"reflect"
 	"time"
 
 	"github.com/askback/askback/internal/operator"
@@ -55,12 +54,9 @@ func (o *chain) interleaves() bool {
 func timesByOutput(p port) map[*output]any {
 	times := make(map[*output]any)
 	for _, e := range p.edges {
-		when := e.when
-		if when == nil {
-			when = e.from.when
-		}
+		when := p.timeBy(e)
 		other, twice := times[e.from]
-		if when == nil || reflect.TypeOf(when).In(0) != p.typ.Type || twice && !operator.Same(when, other) {
+		if when == nil || twice && !operator.Same(when, other) {
 			return nil
 		}
 		times[e.from] = when

@@ -132,7 +132,7 @@ func (x site) process(readers []timeReader) process.Spec {
 		p := process.Port{Type: in.typ, Key: in.key}
 		for _, e := range in.edges {
 			lane := process.Edge{Timed: !n.clocked && e.from.node.emitsEventTime()}
-			if when, _ := commonTime(port{edges: []edge{e}, typ: in.typ}); lane.Timed && when != nil {
+			if when := in.timeBy(e); lane.Timed && when != nil {
 				lane.When = readers[i](when)
 			}
 			p.Edges = append(p.Edges, lane)

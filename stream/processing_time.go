@@ -23,11 +23,7 @@ func (s Stream[T]) ByProcessingTime() Stream[T] { return Stream[T]{s.t, clockedE
 //go:noinline
 func clockedEdges(t *Topology, from []edge) []edge {
 	declared(t, "of ByProcessingTime")
-	to := slices.Clone(from)
-	for i := range to {
-		to[i].clocked = true
-	}
-	return to
+	return edited(from, func(e *edge) { e.clocked = true })
 }
 
 // clocked reports whether a step that has the port goes by processing time.

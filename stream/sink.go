@@ -3,7 +3,6 @@ package stream
 import (
 	"time"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/topology"
@@ -67,22 +66,13 @@ func sinkKey[T any](s KeyedSink[T]) operator.NewHash {
 	}
 }
 
-// identified reports whether a sink's writers need message ids.
-func (n *node) identified() bool {
+// writesAs reports whether a step is a sink whose writers have an optional interface.
+func writesAs[I any](n *node) bool {
 	if n.writer == nil {
 		return false
 	}
-	_, is := n.writer().(Identifier)
+	_, is := n.writer().(I)
 	return is
-}
-
-// commits reports whether a sink's effects become visible with the snapshots that cover them.
-func (n *node) commits() bool {
-	if n.writer == nil {
-		return false
-	}
-	_, does := n.writer().(bolt.Committer)
-	return does
 }
 
 // A SinkStep is a sink being declared. Each method returns it, so that calls chain.

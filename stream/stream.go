@@ -83,9 +83,14 @@ func (s Stream[T]) Global() Stream[T] { return Stream[T]{s.t, regrouped(s.from, 
 //
 //go:noinline
 func regrouped(from []edge, g grouping) []edge {
+	return edited(from, func(e *edge) { e.grouping, e.key = g, nil })
+}
+
+// edited returns changed copies of edges: other steps may read the stream as it was.
+func edited(from []edge, change func(*edge)) []edge {
 	to := slices.Clone(from)
 	for i := range to {
-		to[i].grouping, to[i].key = g, nil
+		change(&to[i])
 	}
 	return to
 }

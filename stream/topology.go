@@ -95,11 +95,7 @@ func (t *Topology) reject(step, format string, args ...any) {
 func (t *Topology) Operators() [][]string {
 	var all [][]string
 	for _, o := range operatorsOf(t, nil).chains {
-		names := make([]string, len(o.nodes))
-		for i, n := range o.nodes {
-			names[i] = n.name
-		}
-		all = append(all, names)
+		all = append(all, namesOf(o.nodes))
 	}
 	return all
 }
