@@ -38,30 +38,37 @@ import (
 //
 // One goroutine calls all methods of a processor. An error fails the topology unless the step declares another policy.
 func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Stream[Out] {
+	all := make([]input, len(inputs))
+	for i := range inputs {
+		all[i] = inputs[i].input
+	}
+	return streamOf[Out](addProcess(name, operator.TypeOf[Out](), all, new != nil, func(to operator.Push) (out, p any) {
+		return operator.ByValue[Out](to), new()
+	}))
+}
+
+// addProcess adds the step of a Process. Start makes the function that emits and the processor of a
+// task. Has tells that the function for the latter is not nil.
+func addProcess(name string, typ *operator.Type, inputs []input, has bool, start func(operator.Push) (out, p any)) *output {
 	var t *Topology
 	for _, in := range inputs {
-		if t == nil {
-			t = in.t
-		}
+		t = cmp.Or(t, in.t)
 	}
 	if t == nil {
 		panic("stream: Process " + name + " reads no stream: give it an input, such as On")
 	}
 	n := t.add(name, step)
 	n.keeps, n.timed, n.state.Kind = true, true, meaning.Process
-	out := n.output(operator.TypeOf[Out]())
-	s := streamOf[Out](out)
-	var takes []Input[P, Out] // for each port
-	var readers []timeReader
-	var ticks []func(P, *Context, time.Time, func(Out)) error
-	var ends []func(P, *Context, func(Out)) error
+	out := n.output(typ)
+
+	var takes, ticks, ends []input // one of takes for each port
 	for _, in := range inputs {
 		switch {
 		case in.none:
 			t.reject(name, "the method of an input is nil: give one")
 		case in.take != nil:
 			n.ports = append(n.ports, in.port)
-			takes, readers = append(takes, in), append(readers, in.timeBy)
+			takes = append(takes, in)
 		case in.tick != nil && in.every < time.Millisecond:
 			t.reject(name, "OnTick(%v): take at least 1ms", in.every)
 		case in.tick != nil:
@@ -69,9 +76,9 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 				t.reject(name, "ticks at two intervals, %v and %v: take one", n.tick, in.every)
 			}
 			n.tick = in.every
-			ticks = append(ticks, in.tick)
+			ticks = append(ticks, in)
 		case in.end != nil:
-			ends = append(ends, in.end)
+			ends = append(ends, in)
 		default:
 			t.reject(name, "an input is the zero Input: make it with On, OnKeyed, OnTick or OnEnd")
 		}
@@ -84,44 +91,43 @@ func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Str
 	if slices.ContainsFunc(n.ports, port.clocked) {
 		n.goByClock(cmp.Or(n.tick, glance))
 	}
-	if new == nil {
+	if !has {
 		t.reject(name, "the function that makes its processors is nil")
-		return s
 	}
 	n.make = func(x site) *operator.Part {
-		next, p := operator.ByValue[Out](x.push(out)), new()
-		c := &Context{x: x, out: next}
-		run, part := process.New(x.Host, x.process(readers), func(ctx bolt.Context) error {
+		next, p := start(x.push(out))
+		c := &Context{x: x, out: next, processor: p, tags: map[*tagging]any{}}
+		run, part := process.New(x.Host, x.process(takes), func(ctx bolt.Context) error {
 			c.Context = ctx
-			if o, ok := any(p).(openedProcessor); ok {
+			if o, ok := p.(openedProcessor); ok {
 				return o.Open(c)
 			}
 			return nil
 		})
 		c.run, part.Writer, part.User = run, closing(p), p
 		part.Tick = func(now time.Time) {
-			for _, tick := range ticks {
-				run.Besides(func() error { return tick(p, c, now, next) })
+			for _, in := range ticks {
+				run.Besides(func() error { return in.tick(c, now) })
 			}
 			run.FireLeft()
 		}
 		if len(ends) > 0 {
 			part.Finish = func() {
-				for _, end := range ends {
-					run.Besides(func() error { return end(p, c, next) })
+				for _, in := range ends {
+					run.Besides(func() error { return in.end(c) })
 				}
 			}
 		}
 		for i, in := range takes {
-			part.Ports = append(part.Ports, run.Port(i, in.take(c, p, next)))
+			part.Ports = append(part.Ports, run.Port(i, in.take(c)))
 		}
 		return part
 	}
-	return s
+	return out
 }
 
-// process describes a Process in a task. Readers has one for each port.
-func (x site) process(readers []timeReader) process.Spec {
+// process describes a Process in a task. Takes has one for each port.
+func (x site) process(takes []input) process.Spec {
 	n, nodes := x.node, x.chain.nodes
 	s := process.Spec{Trust: trustOf(n), Clocked: n.clocked, InTime: n.clocked || n.hasEventTime(), CloseIdle: n.closeIdle, HasPolicy: n.hasPolicy(),
 		Interleaves: x.chain.interleaves(), Partitions: n.behindPartitions(), Overtaken: n.overtaken, First: nodes[slices.IndexFunc(nodes, func(n *node) bool { return n.keeps })] == n}
@@ -133,7 +139,7 @@ func (x site) process(readers []timeReader) process.Spec {
 		for _, e := range in.edges {
 			lane := process.Edge{Timed: !n.clocked && e.from.node.emitsEventTime()}
 			if when := in.timeBy(e); lane.Timed && when != nil {
-				lane.When = readers[i](when)
+				lane.When = takes[i].timeBy(when)
 			}
 			p.Edges = append(p.Edges, lane)
 		}
@@ -159,15 +165,24 @@ type onlyClose struct{ io.Closer }
 
 // An Input joins one input of a Process to a method of its processor: values of a stream (On, OnKeyed), an interval
 // (OnTick) or the end of all streams (OnEnd).
-type Input[P, Out any] struct {
+type Input[P, Out any] struct{ input input }
+
+// An input is an Input to code that is not compiled for its types.
+type input struct {
 	t      *Topology
 	port   port
 	none   bool // the method is nil
-	take   func(c *Context, p P, next func(Out)) func(v operator.Ref) error
+	take   func(*Context) func(v operator.Ref) error
 	timeBy timeReader
 	every  time.Duration
-	tick   func(P, *Context, time.Time, func(Out)) error
-	end    func(P, *Context, func(Out)) error
+	tick   func(*Context, time.Time) error
+	end    func(*Context) error
+}
+
+// processorOf returns the processor of a task, which may be a nil interface.
+func processorOf[P any](c *Context) P {
+	p, _ := c.processor.(P)
+	return p
 }
 
 // On calls f for each value of a stream. The tasks of the step share the values, as Broadcast, Global and Rebalance choose.
@@ -185,8 +200,8 @@ func OnKeyed[P, K, T, Out any](in Keyed[K, T], f func(p P, c *Context, v T, out 
 
 //go:noinline
 func inputOf[P, T, Out any](t *Topology, in port, f func(P, *Context, T, func(Out)) error) Input[P, Out] {
-	take := func(c *Context, p P, next func(Out)) func(operator.Ref) error {
-		detach := in.typ.Detach()
+	take := func(c *Context) func(operator.Ref) error {
+		p, next, detach := processorOf[P](c), c.out.(func(Out)), in.typ.Detach()
 		return func(v operator.Ref) error {
 			if detach != nil && c.run.Copies {
 				detach(v)
@@ -194,28 +209,31 @@ func inputOf[P, T, Out any](t *Topology, in port, f func(P, *Context, T, func(Ou
 			return f(p, c, *operator.As[T](v), next)
 		}
 	}
-	return Input[P, Out]{t: t, port: in, none: f == nil, take: take, timeBy: readTime[T]}
+	return Input[P, Out]{input{t: t, port: in, none: f == nil, take: take, timeBy: readTime[T]}}
 }
 
 // OnTick calls f on an interval of at least a millisecond. The time is recorded: a restored task is ticked at the same
 // place with the same time.
 func OnTick[P, Out any](every time.Duration, f func(p P, c *Context, now time.Time, out func(Out)) error) Input[P, Out] {
-	return Input[P, Out]{every: every, tick: f, none: f == nil}
+	tick := func(c *Context, now time.Time) error { return f(processorOf[P](c), c, now, c.out.(func(Out))) }
+	return Input[P, Out]{input{every: every, tick: tick, none: f == nil}}
 }
 
 // OnEnd calls f once when all streams that the step reads have ended.
 func OnEnd[P, Out any](f func(p P, c *Context, out func(Out)) error) Input[P, Out] {
-	return Input[P, Out]{end: f, none: f == nil}
+	end := func(c *Context) error { return f(processorOf[P](c), c, c.out.(func(Out))) }
+	return Input[P, Out]{input{end: end, none: f == nil}}
 }
 
 // A Context gives a processor the identity of its task, and time and chance that a replay repeats: the methods of
 // bolt.Context. It belongs to the task's goroutine.
 type Context struct {
 	bolt.Context
-	x    site
-	run  *process.Task
-	tags map[*tagging]any // a func(T) each; nil if no step reads the side output
-	out  any              // the func(Out) that takes the processor's output
+	x         site
+	run       *process.Task
+	tags      map[*tagging]any // a func(T) each
+	out       any              // the func(Out) that takes the processor's output
+	processor any
 }
 
 // EventTime returns how far event time has come in the step, in UTC. That is its watermark, not the time of the value

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/askback/askback/internal/operator"
@@ -22,40 +23,24 @@ func NewTag[T any](name string) Tag[T] {
 
 // Emit emits a value on the side. It fails the call if no step reads the side output.
 func (t Tag[T]) Emit(c *Context, v T) {
-	to, ok := c.tags[t.tagging]
+	next, ok := c.tags[t.tagging].(func(T))
 	if !ok {
-		to = t.side(c)
+		next = operator.ByValue[T](c.side(t.tagging))
+		c.tags[t.tagging] = next
 	}
-	if next, ok := to.(func(T)); ok {
-		next(v)
-		return
-	}
-	t.unread(c, v)
+	next(v)
 }
 
-// unread fails the call for a value that no step reads.
-func (t Tag[T]) unread(c *Context, v T) {
-	c.x.FailValue(errUnread{t.tagging.name, c.x.node.name}, t.tagging.typ, operator.RefTo(&v))
-}
-
-// side makes the receiver of the side output's values, when the processor first emits one.
-func (t Tag[T]) side(c *Context) any {
-	if c.tags == nil {
-		c.tags = make(map[*tagging]any)
-	}
-	c.tags[t.tagging] = nil
+// side makes the receiver of a side output's values, when the processor first emits one. If no step
+// reads them, it fails the call.
+func (c *Context) side(tag *tagging) operator.Push {
 	for i, o := range c.x.node.outputs {
-		if o.tag == t.tagging && c.x.IsRead(i) {
-			c.tags[t.tagging] = operator.ByValue[T](c.x.Output(i))
+		if o.tag == tag && c.x.IsRead(i) {
+			return c.x.Output(i)
 		}
 	}
-	return c.tags[t.tagging]
-}
-
-type errUnread struct{ tag, step string }
-
-func (e errUnread) Error() string {
-	return "no step reads the side output " + e.tag + " of step " + e.step + ": read it with stream.Side, or do not emit on it"
+	err := fmt.Errorf("no step reads the side output %s of step %s: read it with stream.Side, or do not emit on it", tag.name, c.x.node.name)
+	return operator.Push{At: func(v operator.Ref) { c.x.FailValue(err, tag.typ, v) }}
 }
 
 // Side returns the stream of the values that a Process emits on the side under a tag.
