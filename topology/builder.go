@@ -71,13 +71,13 @@ func (b *Builder) Name() string { return b.name }
 
 // Spout adds a spout. It needs at least one stream.
 func (b *Builder) Spout(name string, source spout.Source) *Node {
-	return b.add(&Node{name: name, isSpout: true, source: source, parallel: 1})
+	return b.add(&Node{op: Operator{Name: name, Spout: source, Parallel: 1}, isSpout: true})
 }
 
 // Bolt adds a bolt. It needs at least one input. The factory is called once for each task in each incarnation, from several
 // goroutines, and must return a new bolt each time, since tasks share no state.
 func (b *Builder) Bolt(name string, factory func() bolt.Bolt) *Node {
-	return b.add(&Node{name: name, factory: factory, parallel: 1})
+	return b.add(&Node{op: Operator{Name: name, Bolt: factory, Parallel: 1}})
 }
 
 func (b *Builder) add(n *Node) *Node {
@@ -91,27 +91,16 @@ func (b *Builder) add(n *Node) *Node {
 // A from names the stream to read: "op" is op's default stream, "op:name" a named one. The operator may be
 // declared later. A bolt may read several streams, but the same stream only once.
 type Node struct {
-	name    string
+	op      Operator // with the settings that a plan takes as they are
 	isSpout bool
-	source  spout.Source
-	factory func() bolt.Bolt
 
-	parallel    int
-	streams     []stream
-	inputs      []input
-	tick        *time.Duration // nil if not asked for
-	idleAfter   *time.Duration // nil if not asked for
-	aligned     bool
-	closeIdle   bool
-	pessimism   Pessimism
-	retry       Retry
-	policies    []ErrorPolicy // as declared; more than one is an error of Build
-	panics      bool
-	restart     RestartPolicy
-	keeping     keeping
-	cpu, memory int64
-	note        string
-	semantics   string
+	streams  []stream
+	inputs   []input
+	ticks    bool          // Tick was called, if only with 0
+	idles    bool          // and IdleAfter
+	policies []ErrorPolicy // as declared; more than one is an error of Build
+	restart  RestartPolicy
+	keeping  keeping
 }
 
 // stream is a stream as declared, input a subscription as declared: neither is checked yet.
@@ -132,7 +121,7 @@ type (
 
 // Parallel sets how many tasks the operator has, 1 to MaxParallel. The default is 1.
 func (n *Node) Parallel(tasks int) *Node {
-	n.parallel = tasks
+	n.op.Parallel = tasks
 	return n
 }
 
@@ -191,13 +180,13 @@ func (n *Node) Custom(from, name string, pick PickFunc) *Node {
 // Semantics declares the settings that give the operator's state its meaning, such as the size of its windows. The text is printed with
 // the plan and is part of its version, so a program with other settings is refused where it would misread a log.
 func (n *Node) Semantics(settings string) *Node {
-	n.semantics = settings
+	n.op.Semantics = settings
 	return n
 }
 
 // Note adds a remark that the printed plan shows with the operator.
 func (n *Node) Note(remark string) *Node {
-	n.note = remark
+	n.op.Note = remark
 	return n
 }
 
@@ -208,41 +197,41 @@ func (n *Node) read(in input) *Node {
 
 // Tick sets the interval of the bolt's Tick, at least a millisecond. It must implement bolt.Ticker.
 func (n *Node) Tick(every time.Duration) *Node {
-	n.tick = &every
+	n.op.Tick, n.ticks = every, true
 	return n
 }
 
 // AlignedTick is Tick on the multiples of the interval since 1970, by the clock of the machine: with time.Minute, at each full minute.
 func (n *Node) AlignedTick(every time.Duration) *Node {
-	n.aligned = true
+	n.op.Aligned = true
 	return n.Tick(every)
 }
 
 // IdleAfter declares that event time goes on without a spout that has had no tuple for that long, at least a millisecond. Tuples that
 // it emits later may then come late. Without this event time waits for every source.
 func (n *Node) IdleAfter(d time.Duration) *Node {
-	n.idleAfter = &d
+	n.op.IdleAfter, n.idles = d, true
 	return n
 }
 
 // CloseIdle has the bolt's HandleIdle called when all sources before it are idle, which they must declare (IdleAfter). It must implement
 // bolt.IdleHandler.
 func (n *Node) CloseIdle() *Node {
-	n.closeIdle = true
+	n.op.CloseIdle = true
 	return n
 }
 
 // Nondeterministic declares that the bolt may emit other tuples on the same input, for example since it reads from an
 // outside system or has a clock of its own. Its outputs are then logged before they are sent. The default is Optimistic.
 func (n *Node) Nondeterministic(mode Pessimism) *Node {
-	n.pessimism = mode
+	n.op.Pessimism = mode
 	return n
 }
 
 // Retry tries a tuple again after a failed Execute, at most that many times, backoff apart, before the operator's error
 // policy decides. The default is not to try again.
 func (n *Node) Retry(times int, backoff time.Duration) *Node {
-	n.retry = Retry{Times: times, Backoff: backoff}
+	n.op.Retry = Retry{Times: times, Backoff: backoff}
 	return n
 }
 
@@ -264,7 +253,7 @@ func (n *Node) Drop() *Node {
 // since the panic may have left its state half changed, and tries the tuple once more; if Execute panics again, the task
 // is restarted and gives the tuple up. The default is that a second panic at a tuple fails the topology.
 func (n *Node) IncludePanics() *Node {
-	n.panics = true
+	n.op.Panics = true
 	return n
 }
 
@@ -277,13 +266,13 @@ func (n *Node) Restart(p RestartPolicy) *Node {
 // CPU declares how much of a core each of the tasks needs, in percent: 50 is half a core, 200 two. A cluster places
 // tasks by it. The default is 0, which declares no need.
 func (n *Node) CPU(percent int64) *Node {
-	n.cpu = percent
+	n.op.CPU = percent
 	return n
 }
 
 // Memory declares how many bytes each of the tasks needs. A cluster places tasks by it. The default is 0, which
 // declares no need.
 func (n *Node) Memory(bytes int64) *Node {
-	n.memory = bytes
+	n.op.Memory = bytes
 	return n
 }

@@ -33,7 +33,7 @@ func (b *Builder) BuildWith(x *Extension, s bolt.Strategy) (*Plan, error) {
 	c := compiler{restart: b.restart, keeping: b.keeping, plan: &Plan{Name: b.name, Strategy: s, MaxDrift: b.maxDrift, MaxLinger: b.maxLinger}, byName: make(map[string]*Operator), errs: slices.Clone(b.problems)}
 	c.topology(b)
 	for _, n := range b.nodes {
-		c.operator(b.overridden(n))
+		c.operator(n, b.override)
 	}
 	c.overrides(b)
 	c.steps()
@@ -92,37 +92,28 @@ func (c *compiler) topology(b *Builder) {
 }
 
 // operator makes one operator and its streams.
-func (c *compiler) operator(n *Node) {
-	o := &Operator{
-		Name:      n.name,
-		Parallel:  n.parallel,
-		Spout:     n.source,
-		Bolt:      n.factory,
-		Pessimism: n.pessimism,
-		Retry:     n.retry,
-		Panics:    n.panics,
-		Restart:   n.restart.over(c.restart),
-		CPU:       n.cpu,
-		Memory:    n.memory,
-		Note:      n.note,
-		Semantics: n.semantics,
+func (c *compiler) operator(n *Node, override map[string]int) {
+	o := new(n.op)
+	if tasks, other := override[o.Name]; other {
+		o.Parallel = tasks
 	}
+	o.Restart = n.restart.over(c.restart)
 	o.Disk, o.Standby = n.keeping.over(c.keeping)
 	c.plan.Operators = append(c.plan.Operators, o)
-	at := Error{Operator: n.name}
+	at := Error{Operator: o.Name}
 	switch {
-	case !msgid.ValidName(n.name):
-		c.fail(Error{}, "operator %.80q %s", n.name, nameRule)
-	case system(n.name):
+	case !msgid.ValidName(o.Name):
+		c.fail(Error{}, "operator %.80q %s", o.Name, nameRule)
+	case system(o.Name):
 		c.fail(at, systemRule)
-	case c.byName[n.name] != nil:
+	case c.byName[o.Name] != nil:
 		c.fail(at, "is declared twice: give each operator a name of its own")
 	}
-	if c.byName[n.name] == nil {
-		c.byName[n.name] = o
+	if c.byName[o.Name] == nil {
+		c.byName[o.Name] = o
 	}
-	if n.parallel < 1 || n.parallel > MaxParallel {
-		c.fail(at, "Parallel(%d): take 1 to %d", n.parallel, MaxParallel)
+	if o.Parallel < 1 || o.Parallel > MaxParallel {
+		c.fail(at, "Parallel(%d): take 1 to %d", o.Parallel, MaxParallel)
 	}
 	own := n.restart
 	if own.valid() && c.restart.valid() {
@@ -132,26 +123,19 @@ func (c *compiler) operator(n *Node) {
 		c.fail(at, restartRule, own.Attempts, own.Backoff, own.MaxBackoff)
 	}
 	c.checkKeeping(at, n.keeping)
-	if n.cpu < 0 {
-		c.fail(at, "CPU(%d): take percent of a core, or 0 for no need", n.cpu)
+	if o.CPU < 0 {
+		c.fail(at, "CPU(%d): take percent of a core, or 0 for no need", o.CPU)
 	}
-	if n.memory < 0 {
-		c.fail(at, "Memory(%d): take bytes, or 0 for no need", n.memory)
+	if o.Memory < 0 {
+		c.fail(at, "Memory(%d): take bytes, or 0 for no need", o.Memory)
 	}
 	if n.isSpout {
 		c.spout(at, n)
 	} else {
 		c.bolt(at, n)
 	}
-	if n.tick != nil {
-		o.Tick = *n.tick
-	}
-	o.Aligned, o.CloseIdle = n.aligned, n.closeIdle
-	if n.idleAfter != nil {
-		o.IdleAfter = *n.idleAfter
-		if !n.isSpout || o.IdleAfter < time.Millisecond {
-			c.fail(at, "IdleAfter(%v): it is for a spout, and at least 1ms", o.IdleAfter)
-		}
+	if n.idles && (!n.isSpout || o.IdleAfter < time.Millisecond) {
+		c.fail(at, "IdleAfter(%v): it is for a spout, and at least 1ms", o.IdleAfter)
 	}
 	if len(n.policies) > 0 {
 		o.OnError = n.policies[0]
@@ -221,14 +205,14 @@ func (c *compiler) steps() {
 }
 
 func (c *compiler) spout(at Error, n *Node) {
-	if f, ok := n.source.(spout.Func); n.source == nil || ok && f == nil {
+	if f, ok := n.op.Spout.(spout.Func); n.op.Spout == nil || ok && f == nil {
 		c.fail(at, "the spout's source is nil: give one, such as spout.Func")
 	}
-	c.compose(at, n.source)
+	c.compose(at, n.op.Spout)
 	if len(n.streams) == 0 {
 		c.fail(at, "the spout has no stream to emit on: declare one with Fields or Stream")
 	}
-	if v, ok := n.source.(bolt.Verifier); ok && c.plan.Strategy.Name != "" {
+	if v, ok := n.op.Spout.(bolt.Verifier); ok && c.plan.Strategy.Name != "" {
 		if err := v.Verify(c.plan.Strategy); err != nil {
 			c.fail(at, "%v", err)
 		}
@@ -240,13 +224,13 @@ func (c *compiler) spout(at Error, n *Node) {
 		set    bool
 		method string
 	}{
-		{n.tick != nil, "Tick"},
-		{n.closeIdle, "CloseIdle"},
-		{n.pessimism != Optimistic, "Nondeterministic"},
-		{n.retry != Retry{}, "Retry"},
+		{n.ticks, "Tick"},
+		{n.op.CloseIdle, "CloseIdle"},
+		{n.op.Pessimism != Optimistic, "Nondeterministic"},
+		{n.op.Retry != Retry{}, "Retry"},
 		{slices.Contains(n.policies, DeadLetter), "DeadLetter"},
 		{slices.Contains(n.policies, Drop), "Drop"},
-		{n.panics, "IncludePanics"},
+		{n.op.Panics, "IncludePanics"},
 	} {
 		if only.set {
 			c.fail(at, "%s is for bolts only: remove it from the spout", only.method)
@@ -255,7 +239,7 @@ func (c *compiler) spout(at Error, n *Node) {
 }
 
 func (c *compiler) bolt(at Error, n *Node) {
-	if n.factory == nil {
+	if n.op.Bolt == nil {
 		c.fail(at, "the bolt's factory is nil: give a function that returns a new bolt")
 	} else {
 		c.sample(at, n)
@@ -263,20 +247,20 @@ func (c *compiler) bolt(at Error, n *Node) {
 	if len(n.policies) > 1 {
 		c.fail(at, "declares more than one error policy: call DeadLetter or Drop, once")
 	}
-	if n.panics && c.plan.Strategy.Reemits {
+	if n.op.Panics && c.plan.Strategy.Reemits {
 		c.fail(at, "IncludePanics: under strategy %s a tuple comes again with another message id, so a second panic at it is not recognized: take another strategy", c.plan.Strategy.Name)
 	}
-	if n.panics && len(n.policies) == 0 {
+	if n.op.Panics && len(n.policies) == 0 {
 		c.fail(at, "IncludePanics extends an error policy, and the operator declares none: call DeadLetter or Drop as well")
 	}
-	if n.tick != nil && *n.tick < time.Millisecond {
-		c.fail(at, "Tick(%v): take at least 1ms", *n.tick)
+	if n.ticks && n.op.Tick < time.Millisecond {
+		c.fail(at, "Tick(%v): take at least 1ms", n.op.Tick)
 	}
-	if n.pessimism > PerTuple {
-		c.fail(at, "Nondeterministic(%d): take Optimistic, PerFrame or PerTuple", n.pessimism)
+	if n.op.Pessimism > PerTuple {
+		c.fail(at, "Nondeterministic(%d): take Optimistic, PerFrame or PerTuple", n.op.Pessimism)
 	}
-	if n.retry.Times < 0 || n.retry.Backoff < 0 {
-		c.fail(at, "Retry(%d, %v): neither may be negative", n.retry.Times, n.retry.Backoff)
+	if n.op.Retry.Times < 0 || n.op.Retry.Backoff < 0 {
+		c.fail(at, "Retry(%d, %v): neither may be negative", n.op.Retry.Times, n.op.Retry.Backoff)
 	}
 	if len(n.inputs) == 0 {
 		c.fail(at, "the bolt has no input: subscribe it to a stream, such as with Shuffle")
@@ -286,7 +270,7 @@ func (c *compiler) bolt(at Error, n *Node) {
 // sample makes one bolt of an operator and checks that it has the methods for its declarations.
 func (c *compiler) sample(at Error, n *Node) {
 	var b bolt.Bolt
-	panicked := guard(func() { b = n.factory() })
+	panicked := guard(func() { b = n.op.Bolt() })
 	switch {
 	case panicked != nil:
 		c.fail(at, "the bolt's factory panicked: %v", panicked)
@@ -300,12 +284,12 @@ func (c *compiler) sample(at Error, n *Node) {
 	}
 	c.compose(at, b)
 	_, composed := b.(bolt.Composition)
-	if _, ticks := b.(bolt.Ticker); n.tick != nil && !ticks && composed {
-		c.fail(at, "Tick(%v), but none of its steps has a method Tick(context.Context, time.Time, bolt.Emitter) error: add it, or drop Tick", *n.tick)
-	} else if n.tick != nil && !ticks {
-		c.fail(at, "Tick(%v), but %T has no method Tick(context.Context, time.Time, bolt.Emitter) error: add it, or drop Tick", *n.tick, b)
+	if _, ticks := b.(bolt.Ticker); n.ticks && !ticks && composed {
+		c.fail(at, "Tick(%v), but none of its steps has a method Tick(context.Context, time.Time, bolt.Emitter) error: add it, or drop Tick", n.op.Tick)
+	} else if n.ticks && !ticks {
+		c.fail(at, "Tick(%v), but %T has no method Tick(context.Context, time.Time, bolt.Emitter) error: add it, or drop Tick", n.op.Tick, b)
 	}
-	if _, idle := b.(bolt.IdleHandler); n.closeIdle && !idle {
+	if _, idle := b.(bolt.IdleHandler); n.op.CloseIdle && !idle {
 		c.fail(at, "CloseIdle, but %T has no method HandleIdle(context.Context, bolt.Emitter) error: add it, or drop CloseIdle", b)
 	}
 	if c.plan.Strategy.Name != "" {

@@ -11,14 +11,10 @@ func (b *Builder) Override(parallel map[string]int) *Builder {
 	if len(parallel) == 0 {
 		return b
 	}
-	all := maps.Clone(parallel)
-	for name, tasks := range b.override {
-		if _, again := all[name]; !again {
-			all[name] = tasks
-		}
-	}
 	other := *b
-	other.override = all
+	other.override = map[string]int{}
+	maps.Copy(other.override, b.override)
+	maps.Copy(other.override, parallel)
 	return &other
 }
 
@@ -35,9 +31,9 @@ func (b *Builder) Rescale(parallel map[string]int) *Builder {
 	maps.Copy(all, b.override)
 	maps.Copy(all, parallel)
 	for _, n := range added {
-		if tasks, other := all[n.name]; other {
-			own[n.name] = tasks
-			delete(all, n.name)
+		if tasks, other := all[n.op.Name]; other {
+			own[n.op.Name] = tasks
+			delete(all, n.op.Name)
 		}
 	}
 	other := s.declare(all)
@@ -61,21 +57,10 @@ type steps struct {
 	nodes, problems int            // how many it has added
 }
 
-// overridden returns a node with its overridden number of tasks.
-func (b *Builder) overridden(n *Node) *Node {
-	tasks, other := b.override[n.name]
-	if !other {
-		return n
-	}
-	changed := *n
-	changed.parallel = tasks
-	return &changed
-}
-
 // overrides fails for names that no operator has.
 func (c *compiler) overrides(b *Builder) {
 	for _, name := range slices.Sorted(maps.Keys(b.override)) {
-		if !slices.ContainsFunc(b.nodes, func(n *Node) bool { return n.name == name }) {
+		if c.byName[name] == nil {
 			c.fail(Error{}, "there is no operator %.80q whose number of tasks could be another: %s", name, c.known())
 		}
 	}

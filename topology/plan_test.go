@@ -288,7 +288,7 @@ func TestVersion(t *testing.T) {
 	}
 	other := map[string]*Builder{
 		"topology":     {name: "u", nodes: base().nodes},
-		"operator":     variant(func(_, _, y *Node) { y.name = "z" }),
+		"operator":     variant(func(_, _, y *Node) { y.op.Name = "z" }),
 		"order":        variant(func(in, _, y *Node) { *in, *y = *y, *in }),
 		"parallel":     variant(func(_, x, _ *Node) { x.Parallel(2) }),
 		"field name":   variant(func(_, x, _ *Node) { x.streams[0].fields = []string{"g"} }),
