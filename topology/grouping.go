@@ -35,11 +35,14 @@ const (
 var groupings = [...]string{"shuffle", "group by", "partial key", "all", "global", "direct", "custom", "local or shuffle", "by key"}
 
 // String returns the grouping in words, such as "group by".
-func (g Grouping) String() string {
-	if int(g) < len(groupings) {
-		return groupings[g]
+func (g Grouping) String() string { return inWords("grouping", int(g), groupings[:]...) }
+
+// inWords returns the words for a constant; for one that has none, its kind and its number.
+func inWords(kind string, n int, words ...string) string {
+	if n < len(words) {
+		return words[n]
 	}
-	return "grouping " + strconv.Itoa(int(g))
+	return kind + " " + strconv.Itoa(n)
 }
 
 // A PickFunc is a custom grouping: it returns the index of the target task, 0 to targets-1. It is called on the

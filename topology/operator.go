@@ -1,7 +1,6 @@
 package topology
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -86,15 +85,7 @@ const (
 
 // String returns "fail", "dead letter" or "drop".
 func (p ErrorPolicy) String() string {
-	switch p {
-	case Fail:
-		return "fail"
-	case DeadLetter:
-		return "dead letter"
-	case Drop:
-		return "drop"
-	}
-	return "error policy " + strconv.Itoa(int(p))
+	return inWords("error policy", int(p), "fail", "dead letter", "drop")
 }
 
 // A Pessimism is the part of an operator's work that must be durable before its frames may be released.
@@ -111,13 +102,5 @@ const (
 
 // String returns "optimistic", "pessimistic per frame" or "pessimistic per tuple".
 func (p Pessimism) String() string {
-	switch p {
-	case Optimistic:
-		return "optimistic"
-	case PerFrame:
-		return "pessimistic per frame"
-	case PerTuple:
-		return "pessimistic per tuple"
-	}
-	return "pessimism " + strconv.Itoa(int(p))
+	return inWords("pessimism", int(p), "optimistic", "pessimistic per frame", "pessimistic per tuple")
 }

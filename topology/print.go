@@ -78,49 +78,30 @@ func (o *Operator) kind() string {
 
 // notes lists the unusual settings of the operator.
 func (o *Operator) notes() (notes []string) {
-	if o.Pessimism != Optimistic {
-		notes = append(notes, o.Pessimism.String())
-	}
-	if o.Tick > 0 {
-		notes = append(notes, "tick every "+o.Tick.String())
-	}
-	if o.Retry.Times > 0 {
-		retry := "retry " + count(o.Retry.Times, "time")
-		if o.Retry.Backoff > 0 {
-			retry += ", " + o.Retry.Backoff.Round(time.Microsecond).String() + " apart"
+	note := func(applies bool, text string) {
+		if applies {
+			notes = append(notes, text)
 		}
-		notes = append(notes, retry)
 	}
-	switch o.OnError {
-	case DeadLetter:
-		notes = append(notes, "dead letters")
-	case Drop:
-		notes = append(notes, "drops failed tuples")
+	retry := "retry " + count(o.Retry.Times, "time")
+	if o.Retry.Backoff > 0 {
+		retry += ", " + o.Retry.Backoff.Round(time.Microsecond).String() + " apart"
 	}
-	if o.Panics {
-		notes = append(notes, "panics included")
-	}
-	if r := o.Restart; r != (RestartPolicy{}) {
-		notes = append(notes, r.String())
-	}
-	if o.Note != "" {
-		notes = append(notes, o.Note)
-	}
-	if o.Semantics != "" {
-		notes = append(notes, o.Semantics)
-	}
+	note(o.Pessimism != Optimistic, o.Pessimism.String())
+	note(o.Tick > 0, "tick every "+o.Tick.String())
+	note(o.Retry.Times > 0, retry)
+	note(o.OnError == DeadLetter, "dead letters")
+	note(o.OnError == Drop, "drops failed tuples")
+	note(o.Panics, "panics included")
+	note(o.Restart != RestartPolicy{}, o.Restart.String())
+	note(o.Note != "", o.Note)
+	note(o.Semantics != "", o.Semantics)
 	if o.Disk != nil {
 		notes = append(notes, "on disk, cache "+size(o.Disk.Memory()))
 	}
-	if o.Standby {
-		notes = append(notes, "standby")
-	}
-	if o.CPU > 0 {
-		notes = append(notes, fmt.Sprintf("cpu %d %%", o.CPU))
-	}
-	if o.Memory > 0 {
-		notes = append(notes, "memory "+size(o.Memory))
-	}
+	note(o.Standby, "standby")
+	note(o.CPU > 0, fmt.Sprintf("cpu %d %%", o.CPU))
+	note(o.Memory > 0, "memory "+size(o.Memory))
 	return notes
 }
 

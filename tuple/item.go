@@ -23,22 +23,13 @@ const (
 
 // String returns the item's name.
 func (i Item) String() string {
-	switch i {
-	case None:
-		return "none"
-	case Data:
-		return "tuple"
-	case End:
-		return "end mark"
-	case Watermark:
-		return "watermark"
-	case Root:
-		return "root"
-	case Sample:
-		return "sample"
+	if int(i) < len(itemNames) {
+		return itemNames[i]
 	}
 	return "unknown item"
 }
+
+var itemNames = [...]string{None: "none", Data: "tuple", End: "end mark", Watermark: "watermark", Root: "root", Sample: "sample"}
 
 // Errors of reading. Each occurs when bytes are not items that a Row, AppendEnd or AppendWatermark could have
 // written: they come from something else, or were damaged.
