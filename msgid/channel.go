@@ -25,24 +25,12 @@ func (c Channel) String() string {
 
 // ParseChannel reads the text form of a channel.
 func ParseChannel(s string) (Channel, error) {
-	bad := func() (Channel, error) {
-		return Channel{}, fmt.Errorf("msgid: %.200q is not a virtual channel: want source>target, such as split.1>count.3 or split.1:errors>count.3", s)
-	}
-	from, to, ok := strings.Cut(s, ">")
-	if !ok {
-		return bad()
-	}
+	from, to, _ := strings.Cut(s, ">")
 	from, stream, named := strings.Cut(from, ":")
-	if named && !ValidName(stream) {
-		return bad()
-	}
-	source, err := ParseAlias(from)
-	if err != nil {
-		return bad()
-	}
-	target, err := ParseAlias(to)
-	if err != nil {
-		return bad()
+	source, errSource := ParseAlias(from)
+	target, errTarget := ParseAlias(to)
+	if errSource != nil || errTarget != nil || named && !ValidName(stream) {
+		return Channel{}, fmt.Errorf("msgid: %.200q is not a virtual channel: want source>target, such as split.1>count.3 or split.1:errors>count.3", s)
 	}
 	return Channel{Source: source, Stream: stream, Target: target}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 )
@@ -163,20 +164,7 @@ func (r Ranges) Intersect(o Ranges) (out Ranges) {
 }
 
 // Clip returns the part of r inside x.
-func (r Ranges) Clip(x Range) Ranges {
-	i := r.search(x.First)
-	j := i
-	for j < len(r) && r[j].First <= x.Last {
-		j++
-	}
-	if i == j || x.Last < x.First {
-		return nil
-	}
-	out := slices.Clone(r[i:j])
-	out[0].First = max(out[0].First, x.First)
-	out[j-i-1].Last = min(out[j-i-1].Last, x.Last)
-	return out
-}
+func (r Ranges) Clip(x Range) Ranges { return r[r.search(x.First):].Intersect(Ranges{x}) }
 
 // Equal reports whether r and o have the same members.
 func (r Ranges) Equal(o Ranges) bool { return slices.Equal(r, o) }
@@ -269,15 +257,7 @@ func (r Ranges) search(s Seq) int {
 	} else if n == 1 || r[n-2].Last < s {
 		return n - 1
 	}
-	i, j := 0, len(r)
-	for i < j {
-		if h := (i + j) / 2; r[h].Last < s {
-			i = h + 1
-		} else {
-			j = h
-		}
-	}
-	return i
+	return sort.Search(len(r), func(i int) bool { return r[i].Last >= s })
 }
 
 // push appends x, which begins no earlier than the last range does.
