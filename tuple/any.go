@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"time"
 
@@ -39,22 +40,12 @@ func (r *Row) Any(v any) *Row {
 		return r.Int(int64(v))
 	case int64:
 		return r.Int(v)
-	case int32:
-		return r.Int(int64(v))
-	case int16:
-		return r.Int(int64(v))
-	case int8:
-		return r.Int(int64(v))
-	case uint:
-		return r.Uint(uint64(v))
+	case int32, int16, int8, time.Duration:
+		return r.Int(reflect.ValueOf(v).Int())
 	case uint64:
 		return r.Uint(v)
-	case uint32:
-		return r.Uint(uint64(v))
-	case uint16:
-		return r.Uint(uint64(v))
-	case uint8:
-		return r.Uint(uint64(v))
+	case uint, uint32, uint16, uint8:
+		return r.Uint(reflect.ValueOf(v).Uint())
 	case float64:
 		return r.Float(v)
 	case float32:
@@ -63,8 +54,6 @@ func (r *Row) Any(v any) *Row {
 		return r.Bool(v)
 	case time.Time:
 		return r.Time(v)
-	case time.Duration:
-		return r.Int(int64(v))
 	}
 	if r.begin() {
 		start := len(r.buf)

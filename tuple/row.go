@@ -71,11 +71,7 @@ const (
 // NewRow returns a row for tuples with these fields, emitted to s.
 func NewRow(f *Fields, s Sink) *Row {
 	r := &Row{fields: f, sink: s, ahead: -1, at: make([]uint32, f.Len()), buf: make([]byte, 0, 128)}
-	if n := f.Len(); n < 16 {
-		r.buf = append(r.buf, wire.FixArray|byte(n))
-	} else {
-		r.buf = binary.BigEndian.AppendUint16(append(r.buf, wire.Array16), uint16(n))
-	}
+	r.buf = wire.AppendArray(r.buf, f.Len())
 	r.head = len(r.buf)
 	return r
 }

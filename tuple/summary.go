@@ -166,13 +166,7 @@ func appendParts(dst, v []byte, limit int) (out []byte, note string) {
 	dst = append(dst, open...)
 	rest := v[head:]
 	for i := range int(count) {
-		separator := ", "
-		switch {
-		case i == 0:
-			separator = ""
-		case i%per == 1:
-			separator = ": "
-		}
+		separator := separatorAt(i, per)
 		room := end - len(dst) - len(separator) - len(", ")
 		if room < 5 {
 			if i > 0 {
@@ -216,19 +210,21 @@ func appendWhole(dst, v []byte, limit int) (out, rest []byte, ok bool) {
 	}
 	dst, rest = append(dst, open), v[head:]
 	for i := range int(count) {
-		switch {
-		case i == 0:
-		case i%per == 1:
-			dst = append(dst, ": "...)
-		default:
-			dst = append(dst, ", "...)
-		}
+		dst = append(dst, separatorAt(i, per)...)
 		if dst, rest, ok = appendWhole(dst, rest, limit-(len(dst)-start)); !ok {
 			return dst, nil, false
 		}
 	}
 	dst = append(dst, closing)
 	return dst, rest, len(dst)-start <= limit
+}
+
+// separatorAt returns what stands before the i-th value of an array (per is 1) or a map (2).
+func separatorAt(i, per int) string {
+	if i == 0 {
+		return ""
+	}
+	return [...]string{", ", ": "}[i%per]
 }
 
 // isQuoted reports whether a value is text, to be shown between quotes.

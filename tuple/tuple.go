@@ -42,10 +42,7 @@ func New(f *Fields, values ...any) (Tuple, error) {
 	if err := NewRow(f, &keep).Begin().Values(values...).Emit(); err != nil {
 		return Tuple{}, err
 	}
-	c := new(Cursor)
-	c.Reset(keep, Origin{First: 1, Fields: f})
-	_, err := c.Next()
-	return c.Tuple(), err
+	return Parse(f, keep)
 }
 
 // Len returns the number of fields.
