@@ -448,18 +448,15 @@ func (c *chain) Snapshot() ([]byte, error) {
 // Restore implements Snapshotter. A step without a part in the snapshot begins anew; a part with state must belong to a
 // step of the chain.
 func (c *chain) Restore(data []byte) error {
-	for len(data) > 0 {
-		name, rest, ok := stored.CutText(data)
-		seq, width := binary.Uvarint(rest)
-		if !ok || width <= 0 || len(rest) == width || rest[width] > 1 {
-			return Permanent(errors.New("bolt: the snapshot is not that of a chain"))
-		}
-		kept := rest[width] == 1
+	for r := (stored.Reader{B: data}); len(r.B) > 0; {
+		name, seq, flag := r.Text(), r.Uvarint(), r.Byte()
+		kept := flag == 1
 		var own []byte
-		if data = rest[width+1:]; kept {
-			if own, data, ok = stored.CutText(data); !ok {
-				return Permanent(errors.New("bolt: the snapshot is not that of a chain"))
-			}
+		if kept {
+			own = r.Bytes(r.Uvarint())
+		}
+		if r.Bad || flag > 1 {
+			return Permanent(errors.New("bolt: the snapshot is not that of a chain"))
 		}
 		i := slices.IndexFunc(c.parts, func(p *part) bool { return p.name == string(name) })
 		if i < 0 {

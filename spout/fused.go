@@ -186,16 +186,16 @@ func (x *fused) Seek(to []byte) error {
 	}
 	rest, ok := bytes.CutPrefix(to, form)
 	r := position.Reader{B: rest}
-	seq, counts := r.Uvarint(), r.Uvarint()
-	if !ok || r.Bad || counts > uint64(len(r.B)) {
+	seq, counts := r.Uvarint(), r.Text()
+	if !ok || r.Bad {
 		return fmt.Errorf("%w: it is not that of a source with bolts: %.40x", ErrPosition, to)
 	}
-	if err := x.bolts.(bolt.Snapshotter).Restore(r.B[:counts]); err != nil {
+	if err := x.bolts.(bolt.Snapshotter).Restore(counts); err != nil {
 		return err
 	}
 	x.in.goTo(msgid.Seq(seq))
 	x.err = nil
-	return x.from.Seek(r.B[counts:])
+	return x.from.Seek(r.B)
 }
 
 // Progress implements Progresser; a source that does not know its progress has none.
@@ -219,11 +219,10 @@ func (x *fused) Close() error {
 func (x *fused) Unwrap(at []byte) (source any, own []byte) {
 	r := position.Reader{B: at[min(len(form), len(at)):]}
 	r.Uvarint()
-	counts := r.Uvarint()
-	if r.Bad || counts > uint64(len(r.B)) {
+	if r.Text(); r.Bad {
 		return nil, nil
 	}
-	return x.from, r.B[counts:]
+	return x.from, r.B
 }
 
 // Source returns the spout that the rows come from. Only its position moves to another plan.

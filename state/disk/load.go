@@ -2,7 +2,6 @@ package disk
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"os"
 	"path"
@@ -11,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/stored"
 )
 
 // plainName matches the names of pebble's files, and none that leads out of a directory.
@@ -95,20 +95,15 @@ func (w localWriter) Write(p []byte) (int, error) {
 
 // unpack makes the files that are no tables.
 func (e *engine) unpack(data []byte) error {
-	for len(data) > 0 {
-		var parts [2][]byte
-		for i := range parts {
-			n, width := binary.Uvarint(data)
-			if width <= 0 || n > uint64(len(data)-width) {
-				return fmt.Errorf("%w: a file in a base of state on disk is cut short", changelog.ErrDamaged)
-			}
-			parts[i], data = data[width:][:n], data[width:][n:]
+	for r := (stored.Reader{B: data}); len(r.B) > 0; {
+		name, content := string(r.Text()), r.Text()
+		if r.Bad {
+			return fmt.Errorf("%w: a file in a base of state on disk is cut short", changelog.ErrDamaged)
 		}
-		name := string(parts[0])
 		if !plainName.MatchString(name) || isTable(name) {
 			return errName(name)
 		}
-		if err := e.fs.put(path.Join(liveDir, name), parts[1]); err != nil {
+		if err := e.fs.put(path.Join(liveDir, name), content); err != nil {
 			return err
 		}
 	}
