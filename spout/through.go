@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/tuple"
 )
 
@@ -38,14 +39,8 @@ func Through(source Source) *Fused {
 type Fused struct {
 	source Source
 	fields []string
-	steps  []step
+	steps  []string
 	bolts  *bolt.Chained // the steps; nil if there is none
-}
-
-// A step is one bolt as declared.
-type step struct {
-	name    string
-	factory func() bolt.Bolt
 }
 
 // Fields names the fields of the rows that the source, or the last bolt so far, emits to the next bolt.
@@ -68,7 +63,7 @@ type Link struct {
 // Then adds the bolt that comes next.
 func (l *Link) Then(name string, factory func() bolt.Bolt) *Fused {
 	f := l.of
-	f.steps = append(slices.Clip(f.steps), step{name, factory})
+	f.steps = append(slices.Clip(f.steps), name)
 	if l.bolts == nil {
 		f.bolts = bolt.Chain(name, factory)
 	} else {
@@ -88,7 +83,7 @@ func (f *Fused) New() Spout {
 	}
 	fields, _ := tuple.NewFields(f.fields...) // or it were a problem
 	x.from, x.bolts = f.source.New(), f.bolts.New()
-	x.steps = x.bolts.(bolt.Composition).Steps()
+	x.steps = f.steps
 	x.in.init(x, fields)
 	return x
 }
@@ -98,10 +93,7 @@ func (f *Fused) Steps() (names []string) {
 	if inner, ok := f.source.(bolt.Composition); ok {
 		names = inner.Steps()
 	}
-	for _, s := range f.steps {
-		names = append(names, s.name)
-	}
-	return names
+	return append(names, f.steps...)
 }
 
 // Problems implements bolt.Composition. It makes the bolts of one task and closes them.
@@ -123,18 +115,13 @@ func (f *Fused) Problems() (problems []error) {
 		problems = append(problems, fmt.Errorf("the source given to Through hands on tuples by .Fields(%q): %w", f.fields, err))
 	}
 	b := f.bolts.New()
-	if c, ok := b.(io.Closer); ok {
-		defer c.Close()
-	}
+	defer b.(io.Closer).Close()
 	problems = append(problems, b.(bolt.Composition).Problems()...)
-	for _, s := range f.steps {
-		if s.factory == nil {
-			continue
+	b.(contract.Chain[bolt.Bolt]).Parts(func(name string, step bolt.Bolt) {
+		if has := keeps(step); has != "" {
+			problems = append(problems, notInSpout(name, "has "+has))
 		}
-		if has := keeps(s.factory()); has != "" {
-			problems = append(problems, notInSpout(s.name, "has "+has))
-		}
-	}
+	})
 	return problems
 }
 
@@ -150,9 +137,6 @@ func keeps(b bolt.Bolt) (method string) {
 		method = "Tick"
 	case bolt.Finisher:
 		method = "Finish"
-	}
-	if c, ok := b.(io.Closer); ok {
-		c.Close()
 	}
 	return method
 }
