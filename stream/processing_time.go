@@ -44,12 +44,12 @@ const glance = time.Second
 
 // clockedBy returns the interval at which the clock is looked at for windows: at least where one begins or ends.
 func (w *windowed) clockedBy() time.Duration {
-	every := hundredth(w.windows.size)
+	every := hundredth(w.windows.shape.Size)
 	switch of := w.windows; {
-	case of.zone != nil: // the clocks of today's zones are changed by quarters of an hour
-		every = time.Duration(timeline.GCD(timeline.GCD(int64(15*time.Minute), int64(of.zoneOffset().Abs())), int64(of.offset.Abs())))
+	case of.shape.Zone != nil: // the clocks of today's zones are changed by quarters of an hour
+		every = time.Duration(timeline.GCD(timeline.GCD(int64(15*time.Minute), int64(of.zoneOffset().Abs())), int64(of.shape.Offset.Abs())))
 	case !of.sessions():
-		every = time.Duration(timeline.GCD(timeline.GCD(int64(of.size), int64(of.every)), int64(of.offset)))
+		every = time.Duration(timeline.GCD(timeline.GCD(int64(of.shape.Size), int64(of.shape.Every)), int64(of.shape.Offset)))
 	}
 	if w.early > 0 {
 		every = time.Duration(timeline.GCD(int64(every), int64(w.early)))

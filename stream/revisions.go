@@ -92,8 +92,8 @@ func Revisions[K, V any](of Stream[Result[K, V]]) Stream[Revision[K, V]] {
 
 // addRevisions adds the output for revisions to the step. Revisions gives it its type.
 func (w *windowed) addRevisions(n *node) {
-	if w.windows.every > 0 && w.windows.size/w.windows.every > maxRevised {
-		n.t.reject(n.name, "Lateness and Early keep each window by itself, and a value would be in %d: take at most %d", w.windows.size/w.windows.every, maxRevised)
+	if w.windows.shape.Every > 0 && w.windows.shape.Size/w.windows.shape.Every > maxRevised {
+		n.t.reject(n.name, "Lateness and Early keep each window by itself, and a value would be in %d: take at most %d", w.windows.shape.Size/w.windows.shape.Every, maxRevised)
 	}
 	n.revisions = n.output(nil)
 	n.revisions.tag = &tagging{name: "revisions"}

@@ -146,7 +146,7 @@ func (s *windowStep) findTime(name string) any {
 
 // add adds the step.
 func (s *windowStep) add(name string) *output {
-	s.spec.Shape, s.spec.Lateness, s.spec.Early, s.spec.Key = s.windows.shape(), s.lateness, s.early, s.g.route
+	s.spec.Shape, s.spec.Lateness, s.spec.Early, s.spec.Key = s.windows.shape, s.lateness, s.early, s.g.route
 	if s.g.combine {
 		s.combine(name)
 	}
@@ -185,7 +185,7 @@ func (s *windowStep) complete(n *node) {
 	if s.spec.Result == nil && s.emitted == s.spec.States.Type {
 		s.spec.Result = s.spec.States.Set
 	}
-	switch merges := s.windows.size != s.windows.every || s.revises(); {
+	switch merges := s.windows.shape.Size != s.windows.shape.Every || s.revises(); {
 	case s.problem != "":
 		n.t.reject(n.name, "%s", s.problem)
 	case s.spec.Take == nil:
@@ -199,11 +199,11 @@ func (s *windowStep) complete(n *node) {
 
 // state returns the settings by which the windows of a snapshot are read.
 func (w *windowed) state() meaning.Step {
-	s := meaning.Step{Kind: meaning.Windows, Size: w.windows.size, Every: w.windows.every, Lateness: w.lateness, Early: w.early, Offset: w.windows.offset}
+	s := meaning.Step{Kind: meaning.Windows, Size: w.windows.shape.Size, Every: w.windows.shape.Every, Lateness: w.lateness, Early: w.early, Offset: w.windows.shape.Offset}
 	switch {
-	case w.windows.zone != nil:
-		s.Kind, s.Size, s.Every = w.windows.unit, 0, 0
-		s.Weekday, s.Zone, s.ZoneOffset = w.windows.weekday, w.windows.zone.String(), w.windows.zoneOffset()
+	case w.windows.shape.Zone != nil:
+		s.Kind, s.Size, s.Every = w.windows.shape.Unit, 0, 0
+		s.Weekday, s.Zone, s.ZoneOffset = w.windows.shape.Weekday, w.windows.shape.Zone.String(), w.windows.zoneOffset()
 	case w.windows.all():
 		s.Kind, s.Size, s.Every = meaning.AllTime, 0, 0
 	case w.windows.sessions():
@@ -218,16 +218,16 @@ func (w *windowed) semantics() (text string) {
 	case of.all():
 		text = "one window of all time"
 	case of.sessions():
-		text = fmt.Sprintf("sessions with a gap of %v", of.size)
-	case of.zone != nil:
+		text = fmt.Sprintf("sessions with a gap of %v", of.shape.Size)
+	case of.shape.Zone != nil:
 		text = of.calendarText()
-	case of.size == of.every:
-		text = fmt.Sprintf("windows of %v", of.size)
+	case of.shape.Size == of.shape.Every:
+		text = fmt.Sprintf("windows of %v", of.shape.Size)
 	default:
-		text = fmt.Sprintf("windows of %v every %v", of.size, of.every)
+		text = fmt.Sprintf("windows of %v every %v", of.shape.Size, of.shape.Every)
 	}
-	if w.windows.offset != 0 {
-		text += fmt.Sprintf(", offset %v", w.windows.offset)
+	if w.windows.shape.Offset != 0 {
+		text += fmt.Sprintf(", offset %v", w.windows.shape.Offset)
 	}
 	if w.lateness > 0 {
 		text += fmt.Sprintf(", lateness %v", w.lateness)

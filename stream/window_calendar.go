@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/operator/window"
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
@@ -29,7 +30,7 @@ func Days(loc *time.Location) Windows { return calendarWindows(meaning.Days, day
 // Weeks are windows of seven Days, from the weekday first on.
 func Weeks(first time.Weekday, loc *time.Location) Windows {
 	w := calendarWindows(meaning.Weeks, weekSeconds, loc)
-	if w.weekday = first; first < time.Sunday || first > time.Saturday {
+	if w.shape.Weekday = first; first < time.Sunday || first > time.Saturday {
 		w.err = fmt.Sprintf("Weeks(%d, …): take a weekday from time.Sunday (0) to time.Saturday (6)", first)
 	}
 	return w
@@ -39,7 +40,7 @@ func Weeks(first time.Weekday, loc *time.Location) Windows {
 func Months(loc *time.Location) Windows { return calendarWindows(meaning.Months, monthSeconds, loc) }
 
 func calendarWindows(unit meaning.Kind, seconds time.Duration, loc *time.Location) Windows {
-	w := Windows{size: seconds * time.Second, every: seconds * time.Second, unit: unit, zone: loc}
+	w := Windows{shape: window.Shape{Size: seconds * time.Second, Every: seconds * time.Second, Unit: unit, Zone: loc}}
 	const remedy = `take time.UTC, or a zone by its name, as time.LoadLocation("Europe/Paris") returns it`
 	switch {
 	case loc == nil:
@@ -55,19 +56,21 @@ func calendarWindows(unit meaning.Kind, seconds time.Duration, loc *time.Locatio
 }
 
 // maker returns the name of the function that has made calendar windows.
-func (w Windows) maker() string { return strings.ToUpper(string(w.unit[:1])) + string(w.unit[1:]) }
+func (w Windows) maker() string {
+	return strings.ToUpper(string(w.shape.Unit[:1])) + string(w.shape.Unit[1:])
+}
 
 // zoneOffset returns how far the zone was ahead of UTC when 2020 began. That tells fixed zones of one name apart,
 // and no new rule for a zone changes it.
 func (w Windows) zoneOffset() time.Duration {
-	_, seconds := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).In(w.zone).Zone()
+	_, seconds := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).In(w.shape.Zone).Zone()
 	return time.Duration(max(-2*daySeconds, min(seconds, 2*daySeconds))) * time.Second
 }
 
 // calendarOffset is Offset for calendar windows.
 func (w Windows) calendarOffset(d time.Duration) Windows {
-	shortest := min(w.size, 28*24*time.Hour)
-	if w.offset = d; d.Abs() >= shortest || d%time.Second != 0 {
+	shortest := min(w.shape.Size, 28*24*time.Hour)
+	if w.shape.Offset = d; d.Abs() >= shortest || d%time.Second != 0 {
 		w.err = fmt.Sprintf("Offset(%v) of %s: take whole seconds, less than %v before or after midnight", d, w.maker(), shortest)
 	}
 	return w
@@ -75,11 +78,11 @@ func (w Windows) calendarOffset(d time.Duration) Windows {
 
 // calendarText describes calendar windows for the printed plan.
 func (w Windows) calendarText() string {
-	text := string(w.unit)
-	if w.unit == meaning.Weeks {
-		text += " from " + w.weekday.String()
+	text := string(w.shape.Unit)
+	if w.shape.Unit == meaning.Weeks {
+		text += " from " + w.shape.Weekday.String()
 	}
-	name := w.zone.String()
+	name := w.shape.Zone.String()
 	if offset := w.zoneOffset(); !strings.Contains(name, "/") && (name != "UTC" || offset != 0) {
 		name = strings.TrimSpace(fmt.Sprintf("%s (%v from UTC)", name, offset))
 	}

@@ -6,27 +6,19 @@ import (
 
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/operator/window"
-	"github.com/askback/askback/internal/stored/meaning"
 )
 
 // Windows tell how event time is divided. Tumbling, Hopping, Days, Weeks, Months, Sessions and AllTime make them.
 type Windows struct {
-	size   time.Duration // of a session: the gap; of calendar windows: the usual one
-	every  time.Duration // from the start of a window to that of the next one; 0 for sessions
-	offset time.Duration // 0 or more and less than every, except for calendar windows
-
-	zone    *time.Location // nil unless they are calendar windows
-	unit    meaning.Kind   // of these: Days, Weeks or Months
-	weekday time.Weekday   // the first of a week
-
-	err string
+	shape window.Shape
+	err   string
 }
 
 // maxOverlap is how many windows may hold a value: each has a result for its key.
 const maxOverlap = 100_000
 
 func windowsOf(name string, size, every time.Duration) Windows {
-	w := Windows{size: size, every: every}
+	w := Windows{shape: window.Shape{Size: size, Every: every}}
 	if size < time.Millisecond || size > timeline.MaxSpan {
 		w.err = fmt.Sprintf("%s(%v): take 1ms to %v", name, size, timeline.MaxSpan)
 	}
@@ -57,7 +49,7 @@ func Hopping(size, every time.Duration) Windows {
 func Sessions(gap time.Duration) Windows { return windowsOf("Sessions", gap, 0) }
 
 // AllTime is one window that ends with the input. Nothing is late for it, and it needs no event time. Start and End of its results are zero.
-func AllTime() Windows { return Windows{size: timeline.End, every: timeline.End} }
+func AllTime() Windows { return Windows{shape: window.Shape{Size: timeline.End, Every: timeline.End}} }
 
 // Offset returns windows that begin and end d later, or earlier if d is negative. Tumbling(time.Hour) with an offset of
 // 15 minutes goes from a quarter past each hour to the next. A second call replaces the first.
@@ -71,20 +63,16 @@ func (w Windows) Offset(d time.Duration) Windows {
 		w.err = fmt.Sprintf("Offset(%v): a session begins with its first value: leave Offset out", d)
 	case w.all():
 		w.err = fmt.Sprintf("Offset(%v): AllTime is one window without a beginning: leave Offset out", d)
-	case w.zone != nil:
+	case w.shape.Zone != nil:
 		return w.calendarOffset(d)
 	default:
-		if w.offset = d % w.every; w.offset < 0 {
-			w.offset += w.every
+		if w.shape.Offset = d % w.shape.Every; w.shape.Offset < 0 {
+			w.shape.Offset += w.shape.Every
 		}
 	}
 	return w
 }
 
-func (w Windows) sessions() bool { return w.every == 0 }
+func (w Windows) sessions() bool { return w.shape.Every == 0 }
 
-func (w Windows) all() bool { return w.size == timeline.End }
-
-func (w Windows) shape() window.Shape {
-	return window.Shape{Size: w.size, Every: w.every, Offset: w.offset, Zone: w.zone, Unit: w.unit, Weekday: w.weekday}
-}
+func (w Windows) all() bool { return w.shape.Size == timeline.End }
