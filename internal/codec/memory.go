@@ -149,7 +149,7 @@ func (s *step) append(r *tuple.Row, p unsafe.Pointer) {
 }
 
 // read reads the values of a tuple into the fields of the struct at p.
-func (r *reader) read(t tuple.Tuple, p unsafe.Pointer) error {
+func (r *FormReader) read(t tuple.Tuple, p unsafe.Pointer) error {
 	src := t.Encoded()
 	if t.Len() < r.width {
 		return r.missing(t.Len())

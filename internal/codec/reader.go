@@ -15,7 +15,8 @@ var ErrFields = errors.New("codec: no field in common")
 
 // A FormReader reads the tuples of one stream as values of one type. It does not change, and any goroutine may use it.
 type FormReader struct {
-	reader
+	steps []step // in the order of the tuple's fields
+	width int    // how many fields of the tuple are read or skipped
 	typ   reflect.Type
 	clear bool // a value is zeroed before it is read
 
@@ -24,12 +25,6 @@ type FormReader struct {
 	bytes bool // see Form.IsBytes
 	words int  // see wordsOf
 	size  uintptr
-}
-
-// A reader is what is the same for all types.
-type reader struct {
-	steps []step // in the order of the tuple's fields
-	width int    // how many fields of the tuple are read or skipped
 }
 
 // Bind returns a reader of tuples with these fields. A field of the type that the stream lacks is read as its zero value, and a
@@ -80,7 +75,7 @@ func (r *FormReader) Decode(t tuple.Tuple, v unsafe.Pointer) error {
 	return r.read(t, v)
 }
 
-func (r *reader) missing(n int) error {
+func (r *FormReader) missing(n int) error {
 	s := r.steps[len(r.steps)-1]
 	return &tuple.FieldError{Field: *s.name, Want: fmt.Sprintf("a tuple of %d fields or more", r.width), Got: fmt.Sprintf("one of %d", n)}
 }
