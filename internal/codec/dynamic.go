@@ -94,7 +94,7 @@ func dynamicCoder() *coder {
 		write: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return appendDynamic(dst, *(*any)(p), 0) },
 		read: func(src []byte, p unsafe.Pointer) (rest []byte, err *tuple.FieldError) {
 			if len(src) == 0 {
-				return nil, missing(wantDynamic)
+				return nil, wrong(wantDynamic, src)
 			}
 			*(*any)(p), rest, err = readDynamic(src, 0)
 			return rest, err

@@ -8,7 +8,7 @@ import (
 // text returns the content of the string or binary value that src begins with, and what follows it.
 func text(src []byte, want string) (content, rest []byte, err *tuple.FieldError) {
 	if len(src) == 0 {
-		return nil, nil, missing(want)
+		return nil, nil, wrong(want, src)
 	}
 	content, ok := wire.Content(src)
 	if !ok {
@@ -28,10 +28,7 @@ func after(src []byte) []byte {
 
 // elements returns how many elements the array that src begins with has, and where they begin.
 func elements(src []byte, want string) (n int, rest []byte, err *tuple.FieldError) {
-	if len(src) == 0 {
-		return 0, nil, missing(want)
-	}
-	if !wire.IsArray(src[0]) {
+	if len(src) == 0 || !wire.IsArray(src[0]) {
 		return 0, nil, wrong(want, src)
 	}
 	head, _, count := wire.Measure(src)
@@ -40,10 +37,7 @@ func elements(src []byte, want string) (n int, rest []byte, err *tuple.FieldErro
 
 // entries returns how many entries the map that src begins with has, and where they begin.
 func entries(src []byte) (n int, rest []byte, err *tuple.FieldError) {
-	if len(src) == 0 {
-		return 0, nil, missing("map")
-	}
-	if !wire.IsMap(src[0]) {
+	if len(src) == 0 || !wire.IsMap(src[0]) {
 		return 0, nil, wrong("map", src)
 	}
 	head, _, count := wire.Measure(src)
@@ -60,11 +54,10 @@ func entryName(src []byte) (name, value []byte, ok bool) {
 }
 
 func wrong(want string, src []byte) *tuple.FieldError {
+	if len(src) == 0 {
+		return &tuple.FieldError{Want: want, Got: "the end of the bytes"}
+	}
 	return &tuple.FieldError{Want: want, Got: wire.Kind(src)}
-}
-
-func missing(want string) *tuple.FieldError {
-	return &tuple.FieldError{Want: want, Got: "the end of the bytes"}
 }
 
 // within puts an error in a part of a value.

@@ -85,7 +85,7 @@ func writeInt64(dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 func readInt64(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 	if len(src) == 0 {
-		return nil, missing("integer")
+		return nil, wrong("integer", src)
 	}
 	n, negative, ok := wire.Integer(src)
 	if !ok || !negative && n > math.MaxInt64 {
@@ -116,7 +116,7 @@ func writeUint64(dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 func readUint64(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 	if len(src) == 0 {
-		return nil, missing("integer")
+		return nil, wrong("integer", src)
 	}
 	n, negative, ok := wire.Integer(src)
 	if !ok || negative {
@@ -147,7 +147,7 @@ func writeFloat64(dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 func readFloat64(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 	if len(src) == 0 {
-		return nil, missing("number")
+		return nil, wrong("number", src)
 	}
 	x, ok := wire.Number(src)
 	if !ok {
@@ -176,10 +176,7 @@ func writeBool(dst []byte, p unsafe.Pointer) ([]byte, error) {
 }
 
 func readBool(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
-	if len(src) == 0 {
-		return nil, missing("boolean")
-	}
-	if src[0] != wire.True && src[0] != wire.False {
+	if len(src) == 0 || src[0] != wire.True && src[0] != wire.False {
 		return nil, wrong("boolean", src)
 	}
 	*(*bool)(p) = src[0] == wire.True
@@ -192,7 +189,7 @@ func writeTime(dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 func readTime(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) {
 	if len(src) == 0 {
-		return nil, missing("timestamp")
+		return nil, wrong("timestamp", src)
 	}
 	when, ok := wire.Timestamp(src)
 	if !ok {
