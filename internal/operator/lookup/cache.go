@@ -11,30 +11,24 @@ type cache struct {
 	size int
 	keep time.Duration
 
-	entries map[string]*entry
+	entries map[string]*Call
 	used    list.List // of the entries with an answer, the one used last in front
-}
-
-type entry struct {
-	call  *Call
-	came  time.Time
-	place *list.Element // in used; nil while the call is under way
 }
 
 // find returns the call of a key; nil if there is none, or its answer is too old.
 func (c *cache) find(key []byte, now func() time.Time) *Call {
-	e := c.entries[string(key)]
+	call := c.entries[string(key)]
 	switch {
-	case e == nil:
+	case call == nil:
 		return nil
-	case e.place == nil:
-	case now().Sub(e.came) >= c.keep:
-		c.remove(e)
+	case call.place == nil:
+	case now().Sub(call.came) >= c.keep:
+		c.remove(call)
 		return nil
 	default:
-		c.used.MoveToFront(e.place)
+		c.used.MoveToFront(call.place)
 	}
-	return e.call
+	return call
 }
 
 // expect adds a call that begins.
@@ -43,28 +37,27 @@ func (c *cache) expect(call *Call) {
 		return
 	}
 	if c.entries == nil {
-		c.entries = make(map[string]*entry)
+		c.entries = make(map[string]*Call)
 	}
-	c.entries[call.key] = &entry{call: call}
+	c.entries[call.key] = call
 }
 
 // settle keeps a call that has an answer, and forgets one that has failed.
 func (c *cache) settle(call *Call, now func() time.Time) {
-	e := c.entries[call.key]
-	if e == nil || e.call != call {
+	if c.entries[call.key] != call {
 		return
 	}
 	if call.err != nil {
 		delete(c.entries, call.key)
 		return
 	}
-	e.came, e.place = now(), c.used.PushFront(e)
+	call.came, call.place = now(), c.used.PushFront(call)
 	if c.used.Len() > c.size {
-		c.remove(c.used.Back().Value.(*entry))
+		c.remove(c.used.Back().Value.(*Call))
 	}
 }
 
-func (c *cache) remove(e *entry) {
-	c.used.Remove(e.place)
-	delete(c.entries, e.call.key)
+func (c *cache) remove(call *Call) {
+	c.used.Remove(call.place)
+	delete(c.entries, call.key)
 }

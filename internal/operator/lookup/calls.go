@@ -63,6 +63,9 @@ type Call struct {
 
 	failures, outages, panics int
 
+	came  time.Time     // the answer, if it is cached
+	place *list.Element // in cache.used; nil while the call is under way
+
 	away   atomic.Pointer[Outage]
 	done   atomic.Bool
 	answer any
