@@ -58,16 +58,13 @@ func (c *Collector) Rows() [][]any {
 	})
 	var rows [][]any
 	for _, task := range tasks {
-		for t, err := range c.tasks[task].all() {
-			if err != nil {
-				break // never: Execute and Restore let only whole tuples in
-			}
+		_ = c.tasks[task].each(func(t tuple.Tuple) { // Execute and Restore let only whole tuples in
 			row := make([]any, t.Len())
 			for i := range row {
 				row[i] = t.Any(i)
 			}
 			rows = append(rows, row)
-		}
+		})
 	}
 	return rows
 }
@@ -79,23 +76,16 @@ type collected struct {
 	n       int
 }
 
-func (rows *collected) all() func(yield func(tuple.Tuple, error) bool) {
-	return func(yield func(tuple.Tuple, error) bool) {
-		var cursor tuple.Cursor
-		cursor.Reset(rows.encoded, tuple.Origin{First: 1})
-		for {
-			item, err := cursor.Next()
-			if err == nil && item == tuple.None {
-				return
-			}
-			if err == nil && item != tuple.Data {
-				err = tuple.ErrMalformed
-			}
-			if !yield(cursor.Tuple(), err) || err != nil {
-				return
-			}
+// each yields the tuples, up to the first bytes that are none.
+func (rows *collected) each(yield func(tuple.Tuple)) error {
+	var cursor tuple.Cursor
+	for cursor.Reset(rows.encoded, tuple.Origin{First: 1}); cursor.Offset() < len(rows.encoded); {
+		if item, err := cursor.Next(); item != tuple.Data {
+			return cmp.Or(err, tuple.ErrMalformed)
 		}
+		yield(cursor.Tuple())
 	}
+	return nil
 }
 
 // collecting is the bolt of one task.
@@ -134,11 +124,8 @@ func (b *collecting) Snapshot() ([]byte, error) {
 // Restore replaces the rows by those of a snapshot.
 func (b *collecting) Restore(data []byte) error {
 	restored := collected{encoded: slices.Clone(data)}
-	for _, err := range restored.all() {
-		if err != nil {
-			return fmt.Errorf("bolt: restore collected rows: %w", err)
-		}
-		restored.n++
+	if err := restored.each(func(tuple.Tuple) { restored.n++ }); err != nil {
+		return fmt.Errorf("bolt: restore collected rows: %w", err)
 	}
 	b.to.mu.Lock()
 	defer b.to.mu.Unlock()
