@@ -185,7 +185,10 @@ func (m *Map) insert(q probe) unsafe.Pointer {
 			return c.value()
 		}
 	}
-	at, c := m.add(q, m.nextSeq)
+	at, c := m.append(q, m.nextSeq)
+	if !m.index.omitted {
+		m.index.insert(slotOf(q.hash, at))
+	}
 	m.pages[at/pageSize].changed.set(at % pageSize)
 	c.mark = m.epoch
 	m.dirty = true
@@ -212,16 +215,7 @@ func (m *Map) touch(at place, c *cell) {
 	m.dirty = true
 }
 
-// add puts a new entry at the end.
-func (m *Map) add(q probe, seq uint64) (place, *cell) {
-	at, c := m.append(q, seq)
-	if !m.index.omitted {
-		m.index.insert(slotOf(q.hash, at))
-	}
-	return at, c
-}
-
-// append is add without the index.
+// append puts a new entry at the end. The index does not have it yet.
 func (m *Map) append(q probe, seq uint64) (place, *cell) {
 	if uint64(len(q.text)) > math.MaxUint32 {
 		panic("state: map " + m.name + ": a key has more than 4 GiB: take a shorter one, such as a hash")
