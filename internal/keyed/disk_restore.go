@@ -9,7 +9,7 @@ import (
 	"github.com/askback/askback/internal/stored"
 )
 
-// Load implements changelog.Loader. It begins afresh after a fault, too.
+// Load implements changelog.Backend. It begins afresh after a fault, too.
 func (d *diskStore) Load(base []changelog.File, from changelog.Source) error {
 	d.empty()
 	if d.err = nil; len(base) == 0 {
@@ -25,7 +25,7 @@ func (d *diskStore) Load(base []changelog.File, from changelog.Source) error {
 	return d.Apply(slices.Clone(heads))
 }
 
-// Apply implements changelog.Loader.
+// Apply implements changelog.Backend.
 func (d *diskStore) Apply(piece []byte) error {
 	for r := (stored.Reader{B: piece}); len(r.B) > 0 && d.err == nil; {
 		if op, key, row := r.Byte(), r.Text(), r.Text(); r.Bad {
@@ -39,7 +39,7 @@ func (d *diskStore) Apply(piece []byte) error {
 	return d.Err()
 }
 
-// Loaded implements changelog.Loader.
+// Loaded implements changelog.Backend.
 func (d *diskStore) Loaded() error {
 	d.commit()
 	for _, h := range d.caches {
@@ -53,7 +53,7 @@ func (d *diskStore) Loaded() error {
 	return d.Err()
 }
 
-// Adopt implements changelog.Loader.
+// Adopt implements changelog.Backend.
 func (d *diskStore) Adopt(from changelog.Backend) (bool, error) {
 	warm, ok := from.(*diskStore)
 	if !ok || warm.Err() != nil {

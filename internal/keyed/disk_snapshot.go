@@ -19,7 +19,7 @@ type journal struct {
 	records, snapshots int      // since the last base began
 }
 
-// Freeze implements changelog.Recorder.
+// Freeze implements changelog.Backend.
 func (d *diskStore) Freeze(anew bool) changelog.Base {
 	if anew {
 		d.beginAnew()
@@ -71,7 +71,7 @@ func (d *diskStore) appendHeads(piece []byte) []byte {
 	return piece
 }
 
-// Encode implements changelog.Recorder.
+// Encode implements changelog.Backend.
 func (d *diskStore) Encode(budget int) (done bool, err error) {
 	budget = max(1, budget)
 	for ; len(d.todo) > 0; d.todo = d.todo[1:] {
@@ -170,7 +170,7 @@ const (
 	quietSnapshots  = 256
 )
 
-// Rebase implements changelog.Recorder.
+// Rebase implements changelog.Backend.
 func (d *diskStore) Rebase(base, pieces int64) changelog.Base {
 	cached := 0
 	for _, h := range d.caches {

@@ -1,17 +1,13 @@
 package changelog
 
-// A Backend has the keyed state of one task. All calls are on the goroutine of its store.
+// A Backend has the keyed state of one task, writes it to its Log, and restores it. All calls are
+// on the goroutine of its store.
 type Backend interface {
-	Recorder
-	Loader
 	// Err returns the error after which the state must not be used; nil: there is none. It is cheap.
 	Err() error
 	// Close frees all but the local files that a later Load may use.
 	Close()
-}
 
-// A Recorder writes the state to its Log.
-type Recorder interface {
 	// Freeze begins a snapshot, and gives up one that is under way if anew is set. When Encode is
 	// done, the pieces given to Log.Append hold all changes before Freeze, and none after it.
 	//
@@ -27,6 +23,18 @@ type Recorder interface {
 	// The base must have all changes that were appended before the call. It may have any of the
 	// later ones.
 	Rebase(base, pieces int64) Base
+
+	// Load replaces the state by a base, which may have no file. What is loaded does not count as changed.
+	Load(base []File, from Source) error
+	// Apply applies a piece, and does not keep it. The base may have its changes already, or later ones.
+	Apply(piece []byte) error
+	// Loaded follows the last piece of a snapshot. The state is exact, and may be used. If it is
+	// not used, more pieces may follow.
+	Loaded() error
+	// Adopt replaces the state by that which another backend of the same kind has loaded, in a time
+	// that does not grow with it. The other one is empty then. It reports false, and changes
+	// nothing, if the maps do not agree.
+	Adopt(from Backend) (bool, error)
 }
 
 // A Base is one that is being written.
@@ -48,18 +56,3 @@ const (
 	Waiting                  // for another goroutine, which will wake the task
 	Complete                 // all files were put
 )
-
-// A Loader restores the state. What it loads does not count as changed.
-type Loader interface {
-	// Load replaces the state by a base, which may have no file.
-	Load(base []File, from Source) error
-	// Apply applies a piece, and does not keep it. The base may have its changes already, or later ones.
-	Apply(piece []byte) error
-	// Loaded follows the last piece of a snapshot. The state is exact, and may be used. If it is
-	// not used, more pieces may follow.
-	Loaded() error
-	// Adopt replaces the state by that which another backend of the same kind has loaded, in a time
-	// that does not grow with it. The other one is empty then. It reports false, and changes
-	// nothing, if the maps do not agree.
-	Adopt(from Backend) (bool, error)
-}
