@@ -13,19 +13,20 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// stuck returns why the state of a writer or a bolt cannot go to another plan; "" if it can. Heir
-// reports that a sink with a position outside has called Adopt in its Prepare.
-func stuck(writer any, heir bool) string {
-	_, carries := writer.(savepoint.Carrier)
-	_, commits := writer.(bolt.Committer)
-	_, safe := writer.(bolt.RenameSafe)
-	_, typed := writer.(Identifier)
-	_, rows := writer.(bolt.Identifier)
-	_, saves := writer.(bolt.Snapshotter)
+// stuck returns why the state of a writer or a bolt cannot go to another plan; "" if it can.
+func (s *step) stuck() string {
+	_, carries := s.User.(savepoint.Carrier)
+	_, commits := s.User.(bolt.Committer)
+	_, safe := s.User.(bolt.RenameSafe)
+	_, typed := s.User.(Identifier)
+	_, rows := s.User.(bolt.Identifier)
+	_, saves := s.User.(bolt.Snapshotter)
 	switch {
+	case s.muted != nil && s.muted.saves:
+		return "it has run with --no-output"
 	case carries:
 		return ""
-	case heir && (saves || typed || rows):
+	case s.heir && (saves || typed || rows):
 		return "it wraps a sink that keeps a position outside"
 	case typed || rows:
 		return "it recognizes values by their message ids, which begin again in another plan"
@@ -33,13 +34,6 @@ func stuck(writer any, heir bool) string {
 		return "it is a bolt.Committer and not bolt.RenameSafe, and the topology gets another name"
 	}
 	return ""
-}
-
-func (s *step) stuck() string {
-	if s.muted != nil && s.muted.saves {
-		return "it has run with --no-output"
-	}
-	return stuck(s.User, s.heir)
 }
 
 // describeSink adds what only a sink has.
