@@ -15,6 +15,7 @@ type audit struct {
 	in       *instance
 	kept     int // bytes of frames that the machine was given, and has not freed
 	outputs  []account
+	ran      bool // it has run its operator
 	counters recovery.Counters
 }
 
@@ -38,6 +39,7 @@ func newAudit(m recovery.Machine, in *instance) *audit {
 func (m *audit) Step(ev recovery.Event, do *recovery.Actions) {
 	switch ev.Kind {
 	case recovery.Sealed:
+		m.in.w.reach(importEmits, !m.ran && m.in.reads != nil && m.Machine.Status().Replaying)
 		l := &m.outputs[ev.Output]
 		l.sealed = append(l.sealed, sealed{ev.Frame.First, ev.Frame.Last(), l.bytes})
 		l.bytes += ev.Frame.Len()
@@ -78,7 +80,7 @@ func (m *audit) book(a *recovery.Action, full bool) {
 			w.violate("I9", "%v sends %v#%d, which is %d bytes ahead of its target: the window is %d", who, m.in.task.Out[a.Output].ID, a.Frame.First, ahead, window)
 		}
 	case recovery.Deliver, recovery.Poll, recovery.RunTimer:
-		if full {
+		if m.ran = true; full {
 			w.violate("I9", "%v runs its operator, though it keeps %d bytes, or is a window ahead of a target", who, m.kept)
 		}
 		if a.Kind == recovery.Deliver {

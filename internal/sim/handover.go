@@ -81,6 +81,23 @@ type variant struct {
 // moves counts the handovers of a run.
 type moves struct{ saved, moved, fallen, refused, broken int }
 
+// A rare case is one that a run has failed in once, and that few schedules reach.
+type rare string
+
+const (
+	importEmits rare = "a source emits what Combine held when it imports that, before it has asked for its recorded reads"
+	idleSkips   rare = "an idle partition skips a record, and is idle still in the next incarnation"
+	listedAgain rare = "a probation makes the first listing, and the earlier plan makes it again"
+	listedLater rare = "the same, after the earlier plan has been stopped several times"
+)
+
+// reach notes that the run has met a case, if it has.
+func (w *World) reach(c rare, met bool) {
+	if met && !slices.Contains(w.result.reached, c) {
+		w.result.reached = append(w.result.reached, c)
+	}
+}
+
 // beginHandover begins one now and then, and a few more when the faults have ended.
 func (w *World) beginHandover() {
 	if !w.has(Move) || w.parts == nil || !w.parts.exact() || w.has(forgets) || w.underWay() || w.from != nil || w.deploy.quietMoves == 3 {
@@ -279,7 +296,7 @@ func (w *World) dropHandover() {
 	w.event("back", msgid.Alias{}, 0, "the earlier plan goes on")
 	w.enter(*h.before)
 	for _, p := range h.unread { // no output has come of "the latest" that the probation chose
-		p.opened = false
+		p.opened, p.tried = false, p.tried || p.opened
 	}
 	w.parts.variant = h.was
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/askback/askback/internal/testkit/nightly"
@@ -47,17 +48,72 @@ func TestHandoverBugs(t *testing.T) {
 	}
 }
 
-// TestRareHandovers runs scenarios that have failed once, as one in thousands. Their schedules
-// change with the simulator, so only a long sweep is sure to meet these cases again.
+// TestRareHandovers reaches cases that have failed once, as one schedule in thousands. A seed alone
+// would lose its case with the next change of the simulator, so each run is steered towards it.
 func TestRareHandovers(t *testing.T) {
-	for seed, what := range map[uint64]string{
-		1352:  "a source emits what Combine held when it imports that, before it has asked for its recorded reads",
-		9079:  "an idle partition skips a record, and is idle still in the next incarnation",
-		12365: "a probation makes the first listing, and the earlier plan makes it again",
-		18495: "the same, after the earlier plan has been stopped several times",
+	for _, c := range []struct {
+		name   string
+		want   rare
+		shape  string
+		faults Faults
+		steer  func(*World) // before each step
+		first  uint64       // a seed that reaches it; later ones are tried if schedules change
+	}{
+		{"import", importEmits, "partition_counts", Move, crashAfterImport, 17},
+		{"idle", idleSkips, "partition_combine", Move | Crash, skipWhileIdle, 293},
+		{"listing", listedAgain, "partitions", Move | Outage, listOnProbation(2), 22},
+		{"later listing", listedLater, "partitions", Move | Outage, listOnProbation(3), 22},
 	} {
-		if r := must(Run(MovingOf(seed))); r.over() {
-			t.Errorf("%s: %v", what, r)
+		t.Run(c.name, func(t *testing.T) {
+			for seed := c.first; seed < c.first+2000; seed++ {
+				s := MovingOf(seed)
+				s.Shape, s.Form, s.Faults = c.shape, Fused, c.faults
+				w := must(newWorld(s))
+				reached := func() bool { return slices.Contains(w.result.reached, c.want) }
+				for w.faulty = true; w.step < 8000 && !reached() && !w.result.over(); w.once() {
+					c.steer(w)
+				}
+				if reached() || w.result.over() {
+					if t.Logf("seed %d", seed); w.run().over() {
+						t.Errorf("%s: %v", c.want, w.result)
+					}
+					return
+				}
+			}
+			t.Errorf("in no run %s", c.want)
+		})
+	}
+}
+
+// crashAfterImport withholds the first snapshot of a source that has begun from a savepoint, and
+// crashes it when its log has reads.
+func crashAfterImport(w *World) {
+	for _, in := range w.alive {
+		if w.from != nil && in.reads != nil && in.inc == w.above+1 {
+			if in.box.snapshot = nil; len(in.answers) > 0 {
+				w.crash(in)
+			}
+		}
+	}
+}
+
+// skipWhileIdle gives the first partition a record to skip, between two long pauses.
+func skipWhileIdle(w *World) {
+	if p := w.parts.partitions[0]; w.step == 0 {
+		p.entries, p.endsAt = []entry{{}, {kind: skippedEntry, arrives: 150}, {arrives: 2000}}, 2000
+	}
+}
+
+// listOnProbation lets only probations list the input, from some plan on, until one has read it.
+// They all fail.
+func listOnProbation(plan int) func(*World) {
+	return func(w *World) {
+		k := w.parts
+		if k.downUntil = w.now + 1; w.onProbation() {
+			w.deploy.handover.fails = true
+		}
+		if w.onProbation() && k.plans >= plan || slices.ContainsFunc(k.partitions, func(p *partition) bool { return p.tried }) {
+			k.downUntil = 0
 		}
 	}
 }

@@ -34,6 +34,7 @@ type partition struct {
 	starts    []int        // that first listings have given
 	read      int          // how far any incarnation has read it
 	opened    bool         // any incarnation has, but for those of a plan that was given up
+	tried     bool         // such a plan has
 	released  int          // how far; see connect.Releaser
 	gone      bool         // it is listed no more
 	rested    map[int]bool // offsets at which a reader has had nothing for IdleAfter
@@ -209,6 +210,9 @@ func (x *topicInput) begin(p *partition, first bool) {
 	if w := x.w; !x.in.zombie && !w.has(forgets) && (!first || p.opened) {
 		w.violate("I1", "%v begins %s at its latest record again, after %v", x.in.task.Alias, p.name, p.starts)
 	}
+	again := p.tried && !x.in.zombie && !x.w.onProbation()
+	x.w.reach(listedAgain, again)
+	x.w.reach(listedLater, again && x.plans > 2)
 	p.starts = append(p.starts, p.arrived(x.now()))
 }
 
@@ -267,18 +271,27 @@ func (x *topicInput) check() {
 		return
 	}
 	for _, p := range x.partitions {
-		from, holds := x.next[p]
+		next, holds := x.next[p]
+		from := next
 		for from > 0 && p.entries[from-1].kind == skippedEntry { // a restored position may lie behind some, which end no rest
 			from--
 		}
-		to := p.nextValue(from)
-		for at := from; at <= to; at++ {
-			holds = holds && !p.rested[at]
+		if holds && p.passedBy(mark, from) {
+			x.w.violate("I12", "the watermark of %v rises to %d, and %s is active at offset %d, time %d", x.in.task.Alias, mark, p.name, from, p.newest(from))
 		}
-		if newest := p.newest(from); holds && to < len(p.entries) && int64(mark)+int64(itemLate) > newest {
-			x.w.violate("I12", "the watermark of %v rises to %d, and %s is active at offset %d, time %d", x.in.task.Alias, mark, p.name, from, newest)
+		x.w.reach(idleSkips, from < next && p.passedBy(mark, next))
+	}
+}
+
+// passedBy reports whether a watermark has passed a partition that is active at an offset.
+func (p *partition) passedBy(mark eventtime.Moment, from int) bool {
+	to := p.nextValue(from)
+	for at := from; at <= to; at++ {
+		if p.rested[at] {
+			return false
 		}
 	}
+	return to < len(p.entries) && int64(mark)+int64(itemLate) > p.newest(from)
 }
 
 type partitionReader struct {

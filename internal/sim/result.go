@@ -22,6 +22,7 @@ type Result struct {
 	Consumed uint64    `json:"consumed"` // tuples by the last incarnations
 
 	deploys deploys
+	reached []rare
 }
 
 // Counts are the events of a run that add up over many.
