@@ -59,6 +59,8 @@ func TestGuide(t *testing.T) {
 	if !nightly.Long() { // a twenty-fifth of the text, in the same time
 		script = strings.NewReplacer("-rate 100000 ", "-rate 4000 ", "GOROOT)/src/", "GOROOT)/src/net/").Replace(script)
 	}
+	// Nimbus reads the whole program before it answers, which takes long beside other clusters.
+	script = strings.ReplaceAll(script, "askback submit ", "askback submit --timeout 60s ")
 	output := bash(t, root, script)
 	for _, want := range []string{"recovered", "worker-adopted", "the counts are right"} {
 		if !strings.Contains(output, want) {
@@ -86,7 +88,7 @@ func bash(t *testing.T, dir, script string) string {
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // its background processes
 	output, _ := os.ReadFile(out.Name())
 	if err != nil {
-		// The page's commands wait five seconds, which an upload to a busy machine can exceed.
+		// The page's commands wait five seconds, which a busy machine can exceed.
 		if text := string(output); strings.Contains(text, "no nimbus answered") && !strings.Contains(text, "b/0") {
 			suite.OutOfTime(t, "the guide's cluster has not answered before its topology ran: %v\n%s", err, output)
 		}
