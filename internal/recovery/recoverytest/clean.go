@@ -17,8 +17,8 @@ func (s suite) clean(t *testing.T) {
 	early := 0 // how often all were clean before the world had settled
 	for seed := range uint64(600) {
 		w := s.worldOf(t, recovery.Config{RetryEvery: 50}, "a>b", "c>b", "b>d")
-		w.Operator("b", Operator{Timers: true})
-		s.start(w)
+		w.task("b").op.Timers = true
+		w.greet()
 		w.Emit("a", 2)
 		r := rand.New(rand.NewPCG(seed, 0))
 		for range 400 {
@@ -29,7 +29,9 @@ func (s suite) clean(t *testing.T) {
 			}
 		}
 		if !w.clean() {
-			w.unstick()
+			for _, x := range w.tasks {
+				x.unstick()
+			}
 			w.Settle()
 			w.rest()
 			if !w.clean() {
@@ -46,7 +48,7 @@ func (s suite) clean(t *testing.T) {
 		var consumed [][]string
 		for _, x := range w.tasks {
 			consumed = append(consumed, slices.Clone(x.live.state.seen))
-			w.Crash(x.alias.Operator)
+			x.crash()
 		}
 		w.Start()
 		w.rest()
@@ -59,7 +61,7 @@ func (s suite) clean(t *testing.T) {
 		}
 	}
 	w := s.world(t, "a>b")
-	s.start(w)
+	w.greet()
 	w.Emit("a", 1)
 	w.End("a")
 	w.Settle()
@@ -86,12 +88,6 @@ func (w *World) rest() {
 	}
 }
 
-func (w *World) unstick() {
-	for _, x := range w.tasks {
-		w.Unstick(x.alias.Operator)
-	}
-}
-
 // stir does one thing at random: messages arrive or are lost, a write is done, time passes, a task rests or crashes.
 func (w *World) stir(r *rand.Rand) {
 	x, l := w.tasks[r.IntN(len(w.tasks))], w.links[r.IntN(len(w.links))]
@@ -102,16 +98,16 @@ func (w *World) stir(r *rand.Rand) {
 		l.data.flight = nil
 	case n == 2 && len(x.log) > 0: // else it cannot be restored until it has stored a snapshot again
 		x.stuck = r.IntN(2) == 0
-		w.Crash(x.alias.Operator)
-		w.Restart(x.alias.Operator)
+		x.crash()
+		x.restart()
 	case n == 3:
-		w.LoseLog(x.alias.Operator)
+		x.loseLog()
 	case n == 4:
-		w.Stick(x.alias.Operator)
+		x.stuck = true
 	case n == 5 && len(x.in) > 0:
-		w.Timer(x.alias.Operator)
+		x.timer()
 	case n < 20:
-		w.Unstick(x.alias.Operator)
+		x.unstick()
 	case n < 70:
 		w.Deliver(l.data.name)
 	case n < 120:

@@ -1,6 +1,7 @@
 package recoverytest
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/askback/askback/channel"
@@ -35,7 +37,7 @@ type Stories struct {
 // above it, and is compared to the letter. After a deliberate change run the test with -update and read the difference:
 // commit only what you can explain.
 func (s Stories) Run(t *testing.T) {
-	storytest.Compare(t, func(t *testing.T, text string) string { return s.play(t, text) })
+	storytest.Run(t, func(t *testing.T) storytest.Site { return s.site(t) })
 }
 
 // ShowBugs demands that a story differs for each bug of a strategy that is planted: a rule that can be broken without a
@@ -93,41 +95,24 @@ func ShowRules(t *testing.T, doc string, patterns ...string) {
 
 func read(file string) string { return string(must.Get(os.ReadFile(file))) }
 
-// check fails the test if the actions of a story's tasks differ from its text, or an expectation in it fails.
-func (s Stories) check(t testing.TB, text string) {
-	t.Helper()
-	if got := s.play(t, text); got != text {
-		t.Errorf("the actions of the tasks have changed; they are:\n%s", got)
-	}
+// same reports whether a story's expectations hold, and the actions of its tasks are those of its text.
+func (s Stories) same(text string) (same bool) {
+	var story sync.WaitGroup // a failure ends its goroutine
+	story.Go(func() { same = storytest.Play(quiet{}, s.site(quiet{}), text) == text })
+	story.Wait()
+	return same
 }
 
-// same reports whether check does not fail, in a goroutine of its own, since a failed test ends its goroutine.
-func (s Stories) same(text string) bool {
-	q := quiet{failed: new(bool)}
-	done := make(chan bool)
-	go func() {
-		defer func() { done <- !*q.failed }()
-		s.check(q, text)
-	}()
-	return <-done
-}
+// A quiet test ends at its first failure, without a report. Its other methods are not called.
+type quiet struct{ testing.TB }
 
-// A quiet test fails without a report.
-type quiet struct {
-	testing.TB // nil: methods that are not below are not called
-	failed     *bool
-}
+func (quiet) Failed() bool          { return false }
+func (quiet) Errorf(string, ...any) { runtime.Goexit() }
+func (quiet) Fatalf(string, ...any) { runtime.Goexit() }
 
-func (q quiet) Helper()               { /* no line is reported */ }
-func (q quiet) Failed() bool          { return *q.failed }
-func (q quiet) Logf(string, ...any)   {}
-func (q quiet) Errorf(string, ...any) { *q.failed = true }
-func (q quiet) Fatalf(string, ...any) { *q.failed = true; runtime.Goexit() }
-
-// play runs the commands of a script, and returns its text with the actions of the tasks.
-func (s Stories) play(t testing.TB, text string) string {
-	x := script{Stories: s, t: t, operators: map[string]Operator{}}
-	return x.run(text)
+// site returns where one story is played.
+func (s Stories) site(t testing.TB) storytest.Site {
+	return (&script{Stories: s, t: t, operators: map[string]Operator{}}).perform
 }
 
 // A script is the run of one story.
@@ -141,117 +126,88 @@ type script struct {
 	line      string
 }
 
-func (s *script) run(text string) string {
-	var out strings.Builder
-	defer func() {
-		if s.t.Failed() {
-			s.t.Logf("%s\n%s%s", s.line, &out, strings.Join(s.actions, "\n"))
-		}
-	}()
-	for n, line := range strings.Split(strings.TrimRight(text, "\n"), "\n") {
-		if strings.HasPrefix(line, "\t") {
-			continue
-		}
-		s.actions, s.line = nil, fmt.Sprintf("line %d: %s", n+1, line)
-		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" {
-			s.perform(words[0], words[1:])
-		}
-		fmt.Fprintln(&out, line)
-		for _, action := range s.actions {
-			fmt.Fprintf(&out, "\t%s\n", action)
-		}
-	}
-	return out.String()
+// taskVerbs are the commands whose arguments are tasks.
+var taskVerbs = map[string]func(*task){
+	"end": (*task).end, "crash": (*task).crash, "restart": (*task).restart, "pause": (*task).pause, "resume": (*task).resume,
+	"unstick": (*task).unstick, "timer": (*task).timer, "lose-log": (*task).loseLog,
+	"stick":  func(t *task) { t.stuck = true },
+	"upload": func(t *task) { t.writer(func(x *instance) bool { return x.uploading != nil }).uploaded() },
+	"drain":  func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: 1}) },
+	"pass":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Passed}) },
 }
 
-func (s *script) perform(verb string, args []string) {
-	arg := func(k int) string {
-		if k < len(args) {
-			return args[k]
-		}
-		return ""
-	}
+// perform performs a command, and returns the actions of the tasks.
+func (s *script) perform(verb string, args []string) []string {
+	s.actions, s.line = nil, verb+" "+strings.Join(args, " ")
+	var arg [2]string // those that are left out are empty
+	copy(arg[:], args)
 	w := s.w
 	switch verb {
 	case "set":
 		for _, word := range args {
 			name, value, _ := strings.Cut(word, "=")
-			f := reflect.ValueOf(&s.settings).Elem().FieldByName(name)
-			if !f.IsValid() {
-				s.t.Fatalf("%s: recovery.Config has no field %q", s.line, name)
-			}
+			f := s.field(&s.settings, name)
 			f.Set(reflect.ValueOf(s.number(value)).Convert(f.Type()))
 		}
 	case "operator":
-		s.operators[arg(0)] = s.operator(args[1:])
+		s.operators[arg[0]] = s.operator(args[1:])
 	case "tasks":
 		s.start(args)
 	case "freezing":
 		w.Freezes = true
 	case "emit":
 		for _, frame := range args[1:] {
-			first, last, several := strings.Cut(frame, "..")
-			if !several {
-				last = first
-			}
-			w.Emit(arg(0), s.number(last)-s.number(first)+1)
+			first, last, _ := strings.Cut(frame, "..")
+			w.Emit(arg[0], s.number(cmp.Or(last, first))-s.number(first)+1)
 		}
-	case "end":
-		w.End(arg(0))
 	case "deliver":
 		w.Deliver(args...)
 	case "drop":
-		w.Drop(arg(0), arg(1))
+		w.Drop(arg[0], arg[1])
 	case "duplicate":
-		w.Duplicate(arg(0), arg(1))
+		w.Duplicate(arg[0], arg[1])
 	case "delay":
-		w.Delay(arg(0), arg(1))
+		w.Delay(arg[0], arg[1])
 	case "arrive":
-		w.Arrive(arg(0))
-	case "crash", "restart", "pause", "resume", "stick", "unstick", "timer", "upload", "drain", "pass":
-		for _, task := range args {
-			map[string]func(string){
-				"crash": w.Crash, "restart": w.Restart, "pause": w.Pause, "resume": w.Resume,
-				"stick": w.Stick, "unstick": w.Unstick, "timer": w.Timer,
-				"upload": func(task string) { w.writer(task, func(x *instance) bool { return x.uploading != nil }).uploaded() },
-				"drain":  func(task string) { w.running(task).tell(recovery.Event{Kind: recovery.Drain, Value: 1}) },
-				"pass":   func(task string) { w.running(task).tell(recovery.Event{Kind: recovery.Passed}) },
-			}[verb](task)
-		}
+		w.Arrive(arg[0])
 	case "pace":
-		x := w.running(arg(0))
-		x.pace = recovery.Pace{Append: recovery.Tick(s.number(arg(1))), Pressed: slices.Contains(args, "pressed"), Costly: slices.Contains(args, "costly")}
+		x := w.task(arg[0]).running()
+		x.pace = recovery.Pace{Append: recovery.Tick(s.number(arg[1])), Pressed: slices.Contains(args, "pressed"), Costly: slices.Contains(args, "costly")}
 		x.tick()
 	case "append":
-		w.writer(arg(0), func(x *instance) bool { return x.appending != nil }).appended(arg(1) != "unanswered")
+		w.task(arg[0]).writer(func(x *instance) bool { return x.appending != nil }).appended(arg[1] != "unanswered")
 	case "forget":
-		w.Forget(arg(0), s.number(arg(1)))
-	case "lose-log":
-		w.LoseLog(arg(0))
+		w.task(arg[0]).forget(s.number(arg[1]))
 	case "trial":
-		w.settings.Trial = uint64(s.number(arg(0)))
+		w.settings.Trial = uint64(s.number(arg[0]))
 	case "change":
-		w.task(arg(0)).without = args[1:]
+		w.task(arg[0]).without = args[1:]
 	case "written":
-		w.running(arg(0)).tell(recovery.Event{Kind: recovery.Written, Value: uint64(s.number(arg(1)))})
+		w.task(arg[0]).running().tell(recovery.Event{Kind: recovery.Written, Value: uint64(s.number(arg[1]))})
 	case "answer":
-		x := w.running(arg(0))
-		x.answered = msgid.Seq(s.number(arg(1)))
+		x := w.task(arg[0]).running()
+		x.answered = msgid.Seq(s.number(arg[1]))
 		x.work()
 	case "poison":
-		w.task(arg(0)).op.Poison = arg(1)
+		w.task(arg[0]).op.Poison = arg[1]
 	case "tick":
-		w.Tick(recovery.Tick(s.number(arg(0))))
+		w.Tick(recovery.Tick(s.number(arg[0])))
 	case "settle":
 		w.Settle()
 		s.actions = slices.DeleteFunc(s.actions, func(action string) bool { // there are many, all alike
 			return strings.Contains(action, " MARK ") || strings.Contains(action, " ACK ")
 		})
 	case "expect":
-		s.expect(arg(0), arg(1), args[2:])
+		s.expect(arg[0], arg[1], args[2:])
 	default:
-		s.t.Fatalf("%s: no such command", s.line)
+		if taskVerbs[verb] == nil {
+			s.t.Fatalf("%s: no such command", s.line)
+		}
+		for _, name := range args {
+			taskVerbs[verb](w.task(name))
+		}
 	}
+	return s.actions
 }
 
 // start makes the world and starts its tasks. They greet each other without a trace.
@@ -259,16 +215,14 @@ func (s *script) start(channels []string) {
 	s.w = NewOn(s.t, s.Factory, s.Base, s.settings, channels...)
 	s.w.stories = s.Stories
 	for name, op := range s.operators {
-		s.w.Operator(name, op)
+		s.w.task(name).op = op
 	}
-	s.w.Start()
-	if s.w.Deliver(); s.Base != nil {
-		s.w.Settle() // until an epoch runs
-	}
+	s.w.greet()
 	s.w.Trace = func(action string) { s.actions = append(s.actions, action) }
 }
 
 func (s *script) operator(words []string) (op Operator) {
+	traits := map[string]*bool{"timers": &op.Timers, "time": &op.Time, "rand": &op.Rand, "reads": &op.Reads, "secret": &op.Secret}
 	for _, word := range words {
 		switch word, value, _ := strings.Cut(word, "="); word {
 		case "backlog":
@@ -277,18 +231,11 @@ func (s *script) operator(words []string) (op Operator) {
 			op.Pessimism = recovery.PerFrame
 		case "per-tuple":
 			op.Pessimism = recovery.PerTuple
-		case "timers":
-			op.Timers = true
-		case "time":
-			op.Time = true
-		case "rand":
-			op.Rand = true
-		case "reads":
-			op.Reads = true
-		case "secret":
-			op.Secret = true
 		default:
-			s.t.Fatalf("%s: no operator does %q", s.line, word)
+			if traits[word] == nil {
+				s.t.Fatalf("%s: no operator does %q", s.line, word)
+			}
+			*traits[word] = true
 		}
 	}
 	return op
@@ -302,6 +249,15 @@ func (s *script) number(text string) int {
 	return n
 }
 
+// field returns a field of the struct that a pointer refers to.
+func (s *script) field(of any, name string) reflect.Value {
+	f := reflect.ValueOf(of).Elem().FieldByName(name)
+	if !f.IsValid() {
+		s.t.Fatalf("%s: %T has no field %q", s.line, of, name)
+	}
+	return f
+}
+
 // expect compares the state of a task's operator, or numbers of its machine.
 func (s *script) expect(task, what string, want []string) {
 	var got []string
@@ -309,21 +265,17 @@ func (s *script) expect(task, what string, want []string) {
 	case "consumed":
 		got = s.w.Consumed(task)
 	case "given-up":
-		got = s.w.running(task).state.givenUp
+		got = s.w.task(task).running().state.givenUp
 	case "failed", "done", "not-done":
-		if what == "failed" && s.w.Err(task) == nil || what != "failed" && s.w.Done(task) != (what == "done") {
+		if what == "failed" && !s.w.task(task).failed() || what != "failed" && s.w.Done(task) != (what == "done") {
 			s.t.Errorf("%s: it is not so", s.line)
 		}
 	case "status", "counters", "recovery":
 		status := s.w.Status(task)
-		of := map[string]any{"status": *status, "counters": status.Counters, "recovery": status.Recovery}[what]
+		of := map[string]any{"status": status, "counters": &status.Counters, "recovery": &status.Recovery}[what]
 		for _, word := range want {
 			name, _, _ := strings.Cut(word, "=")
-			f := reflect.ValueOf(of).FieldByName(name)
-			if !f.IsValid() {
-				s.t.Fatalf("%s: %s has no field %q", s.line, what, name)
-			}
-			got = append(got, fmt.Sprintf("%s=%v", name, f))
+			got = append(got, fmt.Sprintf("%s=%v", name, s.field(of, name)))
 		}
 	default:
 		s.t.Fatalf("%s: no property of a task is called %q", s.line, what)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/backtrack"
+	"github.com/askback/askback/internal/testkit/storytest"
 )
 
 // commands is a story without the actions of its tasks. Its expectations hold.
@@ -36,8 +37,7 @@ expect c consumed a1 a2 a3 a5
 // is missing, or is not in the text. A story whose run equals its text does not.
 func TestStoriesThatFail(t *testing.T) {
 	s := Stories{Factory: backtrack.New}
-	text := s.play(t, commands)
-	s.check(t, text)
+	text := storytest.Play(t, s.site(t), commands)
 	if !s.same(text) {
 		t.Fatalf("a story that is as it is written fails:\n%s", text)
 	}

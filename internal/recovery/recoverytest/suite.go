@@ -3,6 +3,7 @@ package recoverytest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/askback/askback/internal/recovery"
@@ -65,15 +66,6 @@ func (s suite) worldOf(t *testing.T, settings recovery.Config, channels ...strin
 	return w
 }
 
-// start starts every task that is down, and waits until they know each other.
-func (s suite) start(w *World) {
-	w.Start()
-	w.Deliver()
-	if s.Base != nil {
-		w.Settle()
-	}
-}
-
 // names returns a1 … an.
 func names(spout string, n int) (list []string) {
 	for k := range n {
@@ -85,12 +77,8 @@ func names(spout string, n int) (list []string) {
 // from returns the tuples of a spout that a task consumed, without the parts that the tasks between have added.
 func from(w *World, task, spout string) (list []string) {
 	for _, text := range w.Consumed(task) {
-		n := len(spout)
-		for n < len(text) && '0' <= text[n] && text[n] <= '9' {
-			n++
-		}
-		if n > len(spout) && text[:len(spout)] == spout {
-			list = append(list, text[:n])
+		if name, _, _ := strings.Cut(text, ":"); strings.HasPrefix(name, spout) {
+			list = append(list, name)
 		}
 	}
 	return list
@@ -127,9 +115,14 @@ func (s suite) promised(t *testing.T, w *World, task, spout string, n int) {
 	}
 }
 
-// ended demands that every task has reported Done, and that the two ends of each channel agree.
-func (s suite) ended(t *testing.T, w *World) {
+// finish ends the input of the spouts that are left, and lets the world settle. It demands that
+// every task has reported Done, and that the two ends of each channel agree.
+func (s suite) finish(t *testing.T, w *World, spouts ...string) {
 	t.Helper()
+	for _, spout := range spouts {
+		w.End(spout)
+	}
+	w.Settle()
 	for _, x := range w.tasks {
 		if name := x.alias.Operator; !w.Done(name) {
 			t.Errorf("%s is not done", name)
@@ -145,13 +138,10 @@ func (s suite) ended(t *testing.T, w *World) {
 	}
 }
 
-// emit lets every spout emit n tuples in frames of one to three, and end.
-func emit(w *World, n int, spouts ...string) {
-	for _, spout := range spouts {
-		for left, size := n, 1; left > 0; size = size%3 + 1 {
-			w.Emit(spout, min(size, left))
-			left -= size
-		}
+// emit lets a spout emit n tuples in frames of one to three.
+func emit(w *World, n int, spout string) {
+	for size := 1; n > 0; n, size = n-size, size%3+1 {
+		w.Emit(spout, min(size, n))
 	}
 }
 
@@ -159,12 +149,10 @@ func (s suite) chain(t *testing.T) {
 	w := s.world(t, "a>b", "b>c", "c>d")
 	w.Start()
 	emit(w, 20, "a")
-	w.End("a")
-	w.Settle()
+	s.finish(t, w, "a")
 	for _, task := range []string{"b", "c", "d"} {
 		whole(t, w, task, "a", 20)
 	}
-	s.ended(t, w)
 }
 
 func (s suite) join(t *testing.T) {
@@ -178,11 +166,9 @@ func (s suite) join(t *testing.T) {
 	if w.Status("c").Finished {
 		t.Error("c has finished though one of its inputs has not ended")
 	}
-	w.End("a")
-	w.Settle()
+	s.finish(t, w, "a")
 	whole(t, w, "d", "a", 10)
 	whole(t, w, "d", "b", 10)
-	s.ended(t, w)
 }
 
 func (s suite) fork(t *testing.T) {
@@ -190,14 +176,12 @@ func (s suite) fork(t *testing.T) {
 	w.Start()
 	emit(w, 10, "a")
 	w.Deliver("a>c")
-	w.End("a")
-	w.Settle()
+	s.finish(t, w, "a")
 	whole(t, w, "b", "a", 10)
 	whole(t, w, "c", "a", 10)
 	if n := len(w.Consumed("d")); n != 20 {
 		t.Errorf("d consumed %d tuples, want each of 10 on two ways", n)
 	}
-	s.ended(t, w)
 }
 
 func (s suite) twoStreams(t *testing.T) {
@@ -205,66 +189,59 @@ func (s suite) twoStreams(t *testing.T) {
 	w.Start()
 	emit(w, 10, "a")
 	w.Deliver("a:x>b")
-	w.End("a")
-	w.Settle()
+	s.finish(t, w, "a")
 	if n := len(w.Consumed("b")); n != 20 {
 		t.Errorf("b consumed %d tuples, want each of 10 on two streams", n)
 	}
-	s.ended(t, w)
 }
 
 func (s suite) noInput(t *testing.T) {
 	w := s.world(t, "a>b", "b>c")
 	w.Start()
-	w.End("a")
-	w.Settle()
-	s.ended(t, w)
+	s.finish(t, w, "a")
 }
 
 // duplicates: whatever comes twice is consumed once.
 func (s suite) duplicates(t *testing.T) {
 	w := s.world(t, "a>b", "b>c")
-	s.start(w)
+	w.greet()
 	twice := uint64(0)
 	for range 5 {
 		w.Emit("a", 2)
-		twice += w.tuples("a>b")
+		n, _ := w.inFlight("a>b")
+		twice += n
 		w.Duplicate("a>b", "")
 		w.Deliver("a>b")
 		w.Duplicate("b>c", "")
 		w.Deliver()
 	}
-	w.End("a")
-	w.Settle()
+	s.finish(t, w, "a")
 	whole(t, w, "b", "a", 10)
 	whole(t, w, "c", "a", 10)
 	if got := w.Status("b").Counters.Duplicates; twice == 0 || got < twice {
 		t.Errorf("b counts %d duplicates, of %d tuples that came twice", got, twice)
 	}
-	s.ended(t, w)
 }
 
 // overstated: of a frame that straddles the position, and counts more tuples than it holds, nothing is taken: the next one is consumed
 // as if that one had been lost on the way.
 func (s suite) overstated(t *testing.T) {
 	w := s.world(t, "a>b")
-	s.start(w)
+	w.greet()
 	for range 3 {
 		w.Emit("a", 2)
 		w.Overstate("a>b", "")
 		w.Deliver()
 	}
-	w.End("a")
-	w.Settle()
+	s.finish(t, w, "a")
 	whole(t, w, "b", "a", 6)
-	s.ended(t, w)
 }
 
 // loss: each frame in its turn is lost, and the last one too.
 func (s suite) loss(t *testing.T) {
 	for k := 1; k <= 7; k++ {
 		w := s.world(t, "a>b", "b>c")
-		s.start(w)
+		w.greet()
 		for range 7 {
 			w.Emit("a", 1)
 		}
@@ -280,13 +257,11 @@ func (s suite) loss(t *testing.T) {
 			}
 		}
 		w.Drop("a>b", fmt.Sprint(k))
-		w.End("a")
-		w.Settle()
+		s.finish(t, w, "a")
 		s.promised(t, w, "c", "a", 7)
 		if got := w.Status("b").Counters; s.AtMostOnce && got.Lost == 0 {
 			t.Errorf("#%d was lost, and the counters show no loss: %+v", k, got)
 		}
-		s.ended(t, w)
 	}
 }
 
@@ -295,13 +270,13 @@ func (s suite) loss(t *testing.T) {
 func (s suite) credit(t *testing.T) {
 	const window = 500
 	w := s.worldOf(t, recovery.Config{Window: window}, "a>b", "b>c")
-	s.start(w)
-	w.Stick("c")
+	w.greet()
+	w.task("c").stuck = true
 	for range 100 {
 		w.Emit("a", 1)
 	}
 	w.Deliver("a>b")
-	if n := w.InFlight("b>c"); n == 0 || n > window+100 {
+	if _, n := w.inFlight("b>c"); n == 0 || n > window+100 {
 		t.Errorf("%d bytes are in flight with a window of %d and frames of some 60", n, window)
 	}
 	w.Deliver()
@@ -314,11 +289,9 @@ func (s suite) credit(t *testing.T) {
 	if got := w.Consumed("c"); len(got) > 0 {
 		t.Fatalf("c consumed %v", got)
 	}
-	w.Unstick("c")
-	w.End("a")
-	w.Settle()
+	w.task("c").unstick()
+	s.finish(t, w, "a")
 	whole(t, w, "c", "a", 100)
-	s.ended(t, w)
 }
 
 // lateStart: a target that starts later than its source misses no tuple.
@@ -333,20 +306,19 @@ func (s suite) lateStart(t *testing.T) {
 	w.Deliver()
 	w.Tick(500)
 	w.Start()
-	w.Settle()
+	s.finish(t, w)
 	whole(t, w, "c", "a", 10)
-	s.ended(t, w)
 }
 
 // staleSource: a message of a source's lost incarnation that comes after one of the new is not consumed.
 func (s suite) staleSource(t *testing.T) {
 	w := s.world(t, "a>b", "b>c")
-	s.start(w)
+	w.greet()
 	w.Emit("a", 2)
-	late := w.tuples("a>b")
+	late, _ := w.inFlight("a>b")
 	w.Delay("a>b", "")
 	w.Crash("a")
-	s.start(w)
+	w.greet()
 	rejected := w.Status("b").Counters.Rejected
 	w.Arrive("a>b")
 	w.Deliver("a>b")
@@ -354,10 +326,8 @@ func (s suite) staleSource(t *testing.T) {
 		t.Errorf("b counts %d rejected tuples, want %d", got-rejected, late)
 	}
 	w.Emit("a", 2)
-	w.End("a")
-	w.Settle()
+	s.finish(t, w, "a")
 	s.promised(t, w, "c", "a", 4)
-	s.ended(t, w)
 }
 
 // signalsLost: the first few signals each way are lost, at the start and at the end.
@@ -372,16 +342,15 @@ func (s suite) signalsLost(t *testing.T) {
 	}
 	emit(w, 5, "a")
 	w.Deliver("b>a", "a>b")
-	w.link("a>b").signals.flight = nil
+	w.lane("b>a").flight = nil
 	w.Deliver("c>b", "b>c")
-	w.link("b>c").signals.flight = nil
+	w.lane("c>b").flight = nil
 	w.Tick(100)
 	w.End("a")
 	w.Deliver("a>b", "b>c")
-	w.link("a>b").signals.flight, w.link("b>c").signals.flight = nil, nil
-	w.Settle()
+	w.lane("b>a").flight, w.lane("c>b").flight = nil, nil
+	s.finish(t, w)
 	whole(t, w, "c", "a", 5)
-	s.ended(t, w)
 }
 
 // restart restarts each task, and each pair, at each step of a run, and demands the guarantees.
@@ -390,7 +359,7 @@ func (s suite) restart(t *testing.T) {
 		for at := range 6 {
 			t.Run(fmt.Sprint(crashed, at), func(t *testing.T) {
 				w := s.world(t, "a>c", "b>c", "c>d")
-				s.start(w)
+				w.greet()
 				for step := range 6 {
 					w.Emit("a", 2)
 					w.Emit("b", 1)
@@ -411,30 +380,26 @@ func (s suite) restart(t *testing.T) {
 						w.Settle() // the later steps begin from snapshots
 					}
 				}
-				w.End("a")
-				w.End("b")
-				w.Settle()
-				for _, spout := range []string{"a", "b"} {
-					s.promised(t, w, "c", spout, map[string]int{"a": 12, "b": 6}[spout])
-					s.promised(t, w, "d", spout, map[string]int{"a": 12, "b": 6}[spout])
-				}
-				if s.ExactlyOnce {
-					sameOrder(t, w)
-				}
-				s.ended(t, w)
+				s.finish(t, w, "a", "b")
+				s.joined(t, w, 12, 6)
 			})
 		}
 	}
 }
 
-// sameOrder demands that d consumed the tuples that follow from the order of c's input, though c may have been restored.
-func sameOrder(t *testing.T, w *World) {
+// joined demands the guarantees for so many tuples of a and of b, at c and at d. Exactly once, d must
+// have consumed the tuples that follow from the order of c's input, though c may have been restored.
+func (s suite) joined(t *testing.T, w *World, a, b int) {
 	t.Helper()
+	for _, task := range []string{"c", "d"} {
+		s.promised(t, w, task, "a", a)
+		s.promised(t, w, task, "b", b)
+	}
 	var want []string
 	for k, text := range w.Consumed("c") {
 		want = append(want, fmt.Sprintf("%s:%d", text, k+1))
 	}
-	if got := w.Consumed("d"); !slices.Equal(got, want) {
+	if got := w.Consumed("d"); s.ExactlyOnce && !slices.Equal(got, want) {
 		t.Errorf("d consumed %v\nbut the input of c leads to %v", got, want)
 	}
 }
@@ -444,7 +409,7 @@ func (s suite) restartBetweenWrites(t *testing.T) {
 	for writes := range 6 {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
 			w := s.world(t, "a>c", "b>c", "c>d")
-			s.start(w)
+			w.greet()
 			for step := range 6 {
 				w.Emit("a", 1)
 				w.Emit("b", 1)
@@ -458,15 +423,8 @@ func (s suite) restartBetweenWrites(t *testing.T) {
 			w.Crash("c")
 			w.Restart("c")
 			w.Settle()
-			w.End("a")
-			w.End("b")
-			w.Settle()
-			s.promised(t, w, "d", "a", 6)
-			s.promised(t, w, "d", "b", 6)
-			if s.ExactlyOnce {
-				sameOrder(t, w)
-			}
-			s.ended(t, w)
+			s.finish(t, w, "a", "b")
+			s.joined(t, w, 6, 6)
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package recoverytest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -86,7 +87,6 @@ type instance struct {
 	frozen      *snapshot // of a strategy with a coordinator: it waits for Upload
 	uploading   *snapshot
 	answered    msgid.Seq // see command answer
-	waits       bool      // a spout on trial has no recorded read left
 	done        bool
 	err         error
 }
@@ -128,9 +128,8 @@ func (t *task) start() {
 		cfg.Outputs = append(cfg.Outputs, recovery.Port{Number: l.number, ID: l.id, Backlog: t.w.task(l.id.Target.Operator).op.Backlog})
 	}
 	var err error
-	if x.machine, err = t.w.factory(cfg, h); err != nil {
-		t.w.t.Fatalf("start %s: %v", t.alias.Operator, err)
-	}
+	x.machine, err = t.w.factory(cfg, h)
+	t.w.require(err == nil, "start %s: %v", t.alias.Operator, err)
 	s := x.machine.Status()
 	for o, l := range t.out {
 		x.open = append(x.open, transport.NewBuilder(plan, l.number, x.incarnation, s.Outputs[o].Seq+1, s.Outputs[o].Sum, 16<<10))
@@ -163,11 +162,15 @@ func (x *instance) tick() {
 	x.tell(recovery.Event{Kind: recovery.Ticked, Now: x.t.w.now - x.began + 1, Pace: x.pace})
 }
 
-// wake returns the moment in the world's time at which the instance needs a tick; false if it needs none.
-func (x *instance) wake() (recovery.Tick, bool) {
-	wake := x.machine.Status().Wake
-	return x.began + max(wake, 1) - 1, wake != 0
+// wake returns the moment in the world's time at which the instance needs a tick.
+func (x *instance) wake() recovery.Tick {
+	if wake := x.machine.Status().Wake; wake != 0 {
+		return x.began + wake - 1
+	}
+	return never
 }
+
+const never recovery.Tick = 1 << 62
 
 // position describes the positions of an instance.
 func (x *instance) position() (text string) {
@@ -197,9 +200,7 @@ func (x *instance) receive(l *link, m message) {
 		return
 	}
 	f, err := channel.Decode(slices.Clone(m.raw))
-	if err != nil {
-		x.t.w.t.Fatalf("%s received %v", x.t.alias, err)
-	}
+	x.t.w.require(err == nil, "%s received %v", x.t.alias, err)
 	x.step(recovery.Event{Kind: recovery.FrameReceived, Input: l.in, Frame: f, Replay: m.kind == channel.Replay})
 }
 
@@ -235,11 +236,9 @@ func (x *instance) perform(a recovery.Action) {
 	case recovery.Poll, recovery.RunTimer, recovery.Finish:
 		x.todo = a
 	case recovery.Publish:
-		t.w.trace(t, "sends %s%s", t.out[a.Output].data.name, frameText(&a.Frame))
-		x.send(t.out[a.Output], channel.Data, a.Frame.Raw)
+		t.send("sends", channel.Data, &a)
 	case recovery.Resend:
-		t.w.trace(t, "resends %s%s", t.out[a.Output].data.name, frameText(&a.Frame))
-		x.send(t.out[a.Output], channel.Replay, a.Frame.Raw)
+		t.send("resends", channel.Replay, &a)
 	case recovery.Signal:
 		x.signal(&a)
 	case recovery.Free:
@@ -279,8 +278,7 @@ func (x *instance) fail(err error) {
 		return
 	}
 	x.t.live, x.t.last = nil, x
-	var back *recovery.RollbackError
-	if errors.As(err, &back) {
+	if _, back := errors.AsType[*recovery.RollbackError](err); back {
 		x.t.start()
 	}
 }
@@ -303,15 +301,14 @@ func (x *instance) signal(a *recovery.Action) {
 	if x.t.w.stories.Signal != nil {
 		text = x.t.w.stories.Signal(&a.Signal, l.id)
 	}
-	if text == "" {
-		text = a.Signal.Describe(l.id)
-	}
-	x.t.w.trace(x.t, "%s", text)
+	x.t.w.trace(x.t, "%s", cmp.Or(text, a.Signal.Describe(l.id)))
 	way.flight = append(way.flight, message{kind: kind, raw: a.Signal.AppendBinary(nil)})
 }
 
-func (x *instance) send(l *link, kind channel.Kind, raw []byte) {
-	l.data.flight = append(l.data.flight, message{kind: kind, raw: slices.Clone(raw)})
+func (t *task) send(verb string, kind channel.Kind, a *recovery.Action) {
+	way := &t.out[a.Output].data
+	t.w.trace(t, "%s %s%s", verb, way.name, frameText(&a.Frame))
+	way.flight = append(way.flight, message{kind: kind, raw: slices.Clone(a.Frame.Raw)})
 }
 
 // freeze takes a snapshot: full at first and when it must be, then an increment, every fourth full again. In a world with a
@@ -359,12 +356,7 @@ func (x *instance) upload(tentative bool) {
 
 // commit makes visible the output of a sink, in a world with a coordinator.
 func (x *instance) commit() {
-	coordinator := x.t.w.base.Coordinator
-	sink := x.t.alias.Operator != coordinator && len(x.t.in) > 0
-	for _, l := range x.t.out {
-		sink = sink && l.target.alias.Operator == coordinator
-	}
-	if sink {
+	if len(x.t.in) > 0 && len(x.t.out) == 1 { // a sink: its only output leads to the coordinator
 		x.t.w.trace(x.t, "commits its output up to %s", strings.TrimPrefix(x.closed, " at "))
 	}
 }
@@ -388,8 +380,7 @@ func (x *instance) workOnce() bool {
 	case recovery.Deliver:
 		x.consume(&a)
 	case recovery.Poll:
-		if x.poll(); x.waits {
-			x.waits = false
+		if !x.poll() {
 			return false
 		}
 	case recovery.RunTimer:
@@ -412,45 +403,50 @@ func (x *instance) idle() bool {
 	return len(x.t.in) == 0 && !x.machine.Status().Finished && (x.state.polls < len(x.t.feed) || x.t.closed)
 }
 
-func (x *instance) poll() {
-	if x.state.polls == len(x.t.feed) {
+// poll reports false if a spout on trial must wait, since it has no recorded read left.
+func (x *instance) poll() (polled bool) {
+	switch {
+	case x.state.polls == len(x.t.feed):
 		x.end()
-		return
-	}
-	if x.t.op.Reads {
-		x.read()
-	} else {
-		for _, text := range x.t.feed[x.state.polls] {
-			x.emit(text)
-		}
-		x.state.polls++
+		return true
+	case x.t.op.Reads:
+		polled = x.read()
+	default:
+		x.emitUpTo(x.state.polls + 1)
+		polled = true
 	}
 	x.sealAll()
 	x.step(recovery.Event{Kind: recovery.Consumed})
+	return polled
 }
 
 // read emits all input that has come, the newest frame first, so the output depends on when it is
 // polled. It records up to which frame it has read, or repeats that.
-func (x *instance) read() {
+func (x *instance) read() bool {
 	var do recovery.Actions
 	x.machine.Step(recovery.Event{Kind: recovery.ReadAsked}, &do)
 	to := len(x.t.feed)
 	done := recovery.Event{Kind: recovery.ReadMade, Reason: strconv.Itoa(to)}
 	if len(do.List) > 0 {
-		if x.waits = do.List[0].Read == ""; x.waits {
-			return
+		if do.List[0].Read == "" {
+			return false
 		}
 		to, _ = strconv.Atoi(do.List[0].Read) // as it was written above
 		done = recovery.Event{Kind: recovery.ReadRepeated}
 		x.t.w.trace(x.t, "repeats its read %d", to)
 	}
+	x.emitUpTo(to)
+	x.step(done)
+	return true
+}
+
+func (x *instance) emitUpTo(to int) {
 	for _, texts := range slices.Backward(x.t.feed[x.state.polls:to]) {
 		for _, text := range texts {
 			x.emit(text)
 		}
 	}
 	x.state.polls = to
-	x.step(done)
 }
 
 func (x *instance) end() {
@@ -556,20 +552,21 @@ func (x *instance) sealAll() {
 	}
 }
 
-var errFenced = errors.New("fenced: a newer incarnation has begun")
+// store appends a record to the log, unless the instance has failed or is fenced now (R1).
+func (x *instance) store(r record) bool {
+	switch {
+	case x.err != nil:
+	case x.incarnation < x.t.incarnation:
+		x.fail(errors.New("fenced: a newer incarnation has begun"))
+	default:
+		x.t.log = append(x.t.log, r)
+	}
+	return x.err == nil
+}
 
 // appended makes the pending record of determinants durable, and reports Appended unless the answer is lost.
 func (x *instance) appended(answered bool) {
-	data := x.appending
-	if data == nil || x.err != nil {
-		return
-	}
-	if x.incarnation < x.t.incarnation { // R1
-		x.fail(errFenced)
-		return
-	}
-	x.t.log = append(x.t.log, record{determinants: data})
-	if answered {
+	if x.appending != nil && x.store(record{determinants: x.appending}) && answered {
 		x.appending = nil
 		x.tell(recovery.Event{Kind: recovery.Appended})
 	}
@@ -578,15 +575,10 @@ func (x *instance) appended(answered bool) {
 // uploaded makes the pending snapshot durable, and reports it.
 func (x *instance) uploaded() {
 	s := x.uploading
-	if s == nil || x.err != nil {
-		return
-	}
-	if x.incarnation < x.t.incarnation { // R1
-		x.fail(errFenced)
+	if s == nil || !x.store(record{snap: s}) {
 		return
 	}
 	x.uploading = nil
-	x.t.log = append(x.t.log, record{snap: s})
 	if x.t.w.base != nil && !s.tentative {
 		x.commit()
 	}

@@ -1,169 +1,104 @@
 package recoverytest
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/askback/askback/internal/recovery"
 )
 
-// Operator sets the operator of a bolt. Call it before Start.
-func (w *World) Operator(task string, op Operator) {
-	w.t.Helper()
-	w.task(task).op = op
-}
-
 // Emit adds tuples to a spout's input, as one frame: a4, a5 … of spout "a" that has had three.
 func (w *World) Emit(spout string, tuples int) {
-	w.t.Helper()
 	t := w.task(spout)
-	if len(t.in) > 0 || t.closed {
-		w.t.Fatalf("%s has no input of its own, or it has ended", spout)
-	}
-	n := 0
-	for _, frame := range t.feed {
-		n += len(frame)
-	}
-	var frame []string
-	for k := range tuples {
-		frame = append(frame, fmt.Sprintf("%s%d", spout, n+k+1))
-	}
-	t.feed = append(t.feed, frame)
+	w.require(len(t.in) == 0 && !t.closed, "%s has no input of its own, or it has ended", spout)
+	had := len(slices.Concat(t.feed...))
+	t.feed = append(t.feed, names(spout, had+tuples)[had:])
 	if t.live != nil {
 		t.live.work()
 	}
 }
 
 // End ends the input of a spout.
-func (w *World) End(spout string) {
-	w.t.Helper()
-	t := w.task(spout)
-	t.closed = true
-	if t.live != nil {
+func (w *World) End(spout string) { w.task(spout).end() }
+
+// Crash ends a task's instance. Its pending writes are lost; messages that it sent are on their way.
+func (w *World) Crash(task string) { w.task(task).crash() }
+
+// Restart starts a task that is down from its log.
+func (w *World) Restart(task string) { w.task(task).restart() }
+
+// Consumed returns the tuples that are in the state of a task's operator, in the order of consumption.
+func (w *World) Consumed(task string) []string { return w.task(task).running().state.seen }
+
+// Status returns the status of a task's machine.
+func (w *World) Status(task string) *recovery.Status { return w.task(task).running().machine.Status() }
+
+// Done reports whether a task is done.
+func (w *World) Done(task string) bool { return w.task(task).running().done }
+
+// running returns the instance of a task that must be up.
+func (t *task) running() *instance {
+	t.w.require(t.live != nil, "task %s is down", t.alias.Operator)
+	return t.live
+}
+
+// failed reports whether the task is down since its last instance has failed.
+func (t *task) failed() bool { return t.live == nil && t.last != nil && t.last.err != nil }
+
+func (t *task) end() {
+	if t.closed = true; t.live != nil {
 		t.live.work()
 	}
 }
 
-// Timer reports that a task's timer is due.
-func (w *World) Timer(task string) {
-	w.t.Helper()
-	x := w.running(task)
-	x.step(recovery.Event{Kind: recovery.TimerDue, Value: uint64(w.now)})
-	x.t.live.work()
+// timer reports that the task's timer is due.
+func (t *task) timer() {
+	t.running().tell(recovery.Event{Kind: recovery.TimerDue, Value: uint64(t.w.now)})
 }
 
-// Stick keeps a task from running its operator, and Unstick lets it again.
-func (w *World) Stick(task string) {
-	w.t.Helper()
-	w.task(task).stuck = true
+// unstick lets the task run its operator again.
+func (t *task) unstick() {
+	t.stuck = false
+	t.running().work()
 }
 
-// Unstick is the end of Stick.
-func (w *World) Unstick(task string) {
-	w.t.Helper()
-	w.task(task).stuck = false
-	w.running(task).work()
-}
-
-// writer returns the instance of a task, living or paused, that has a write pending.
-func (w *World) writer(task string, pending func(*instance) bool) *instance {
-	w.t.Helper()
-	t := w.task(task)
-	for _, x := range []*instance{t.paused, t.live} {
-		if x != nil && x.err == nil && pending(x) {
-			return x
-		}
+// writer returns the instance, paused or else living, that has a write pending.
+func (t *task) writer(pending func(*instance) bool) *instance {
+	if x := t.paused; x != nil && x.err == nil && pending(x) {
+		return x
 	}
-	w.t.Fatalf("%s has no pending write", task)
-	return nil
+	t.w.require(pending(t.running()), "%s has no pending write", t.alias.Operator)
+	return t.live
 }
 
-// Crash ends a task's instance. Its pending writes are lost; messages that it sent are on their way.
-func (w *World) Crash(task string) {
-	w.t.Helper()
-	x := w.running(task)
-	x.t.live, x.t.last = nil, x
-	x.appending, x.uploading = nil, nil
+func (t *task) crash() { t.live, t.last = nil, t.running() }
+
+// pause takes the instance aside without ending it: it receives no event, and does not know that it was replaced.
+func (t *task) pause() {
+	t.paused = t.running()
+	t.crash()
 }
 
-// Pause takes a task's instance aside without ending it: it receives no event, and does not know that it was replaced.
-func (w *World) Pause(task string) {
-	w.t.Helper()
-	x := w.running(task)
-	x.t.live, x.t.last, x.t.paused = nil, x, x
+// resume lets a paused instance continue with its old state, beside the one that was started since.
+func (t *task) resume() {
+	t.w.require(t.paused != nil, "no instance of %s is paused", t.alias.Operator)
+	t.paused.work()
 }
 
-// Resume lets a paused instance continue with its old state, beside the one that was started since.
-func (w *World) Resume(task string) {
-	w.t.Helper()
-	if x := w.task(task).paused; x == nil {
-		w.t.Fatalf("no instance of %s is paused", task)
-	} else {
-		x.work()
-	}
+func (t *task) restart() {
+	t.w.require(t.live == nil, "task %s is up", t.alias.Operator)
+	t.start()
 }
 
-// Restart starts a task that is down from its log.
-func (w *World) Restart(task string) {
-	w.t.Helper()
-	if t := w.task(task); t.live != nil {
-		w.t.Fatalf("task %s is up", task)
-	} else {
-		t.start()
-	}
+// forget takes the newest n records out of the log: an older copy was put in its place.
+func (t *task) forget(n int) {
+	t.w.require(n <= len(t.log), "the log of %s has %d records", t.alias.Operator, len(t.log))
+	t.log = t.log[:len(t.log)-n]
 }
 
-// Forget takes the newest n records out of a task's log: an older copy was put in its place.
-func (w *World) Forget(task string, n int) {
-	w.t.Helper()
-	t := w.task(task)
-	if n > len(t.log) {
-		w.t.Fatalf("the log of %s has %d records", task, len(t.log))
-	}
-	t.log = slices.Delete(t.log, len(t.log)-n, len(t.log))
-}
-
-// LoseLog empties a running task's log and reports LogLost to it.
-func (w *World) LoseLog(task string) {
-	w.t.Helper()
-	x := w.running(task)
-	x.t.log = nil
+// loseLog empties a running task's log and reports LogLost to it.
+func (t *task) loseLog() {
+	x := t.running()
+	t.log = nil
 	x.appending, x.frozen, x.uploading = nil, nil, nil
 	x.tell(recovery.Event{Kind: recovery.LogLost})
-}
-
-// Consumed returns the tuples that are in the state of a task's operator, in the order of consumption.
-func (w *World) Consumed(task string) []string {
-	w.t.Helper()
-	return w.running(task).state.seen
-}
-
-// Status returns the status of a task's machine.
-func (w *World) Status(task string) *recovery.Status {
-	w.t.Helper()
-	return w.running(task).machine.Status()
-}
-
-// Done reports whether a task is done.
-func (w *World) Done(task string) bool {
-	w.t.Helper()
-	return w.running(task).done
-}
-
-// Err returns why a task's last instance failed, or nil.
-func (w *World) Err(task string) error {
-	w.t.Helper()
-	if t := w.task(task); t.live == nil && t.last != nil {
-		return t.last.err
-	}
-	return nil
-}
-
-// InFlight returns the bytes that are in flight from a channel's source to its target.
-func (w *World) InFlight(channel string) (n int) {
-	w.t.Helper()
-	for _, m := range w.lane(channel).flight {
-		n += len(m.raw)
-	}
-	return n
 }

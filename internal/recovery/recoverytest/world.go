@@ -2,6 +2,7 @@ package recoverytest
 
 import (
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -29,6 +30,8 @@ type World struct {
 	settings recovery.Config
 	tasks    []*task
 	links    []*link
+	named    map[string]*task
+	lanes    map[string]*lane
 	now      recovery.Tick
 	chance   uint64 // the random numbers of operators: 1, 2, 3 …, never the same again
 }
@@ -70,80 +73,51 @@ func New(t testing.TB, factory recovery.Factory, settings recovery.Config, chann
 // NewOn is New for a strategy that rolls back all tasks together, by the decisions of a coordinator. The world has
 // one, with a channel from every task. A task that is rolled back starts again at once.
 func NewOn(t testing.TB, factory recovery.Factory, base *recovery.Base, settings recovery.Config, channels ...string) *World {
-	w := &World{t: t, factory: factory, base: base, settings: settings}
-	if base != nil {
-		channels = append(slices.Clone(channels), toCoordinator(base.Coordinator, channels)...)
+	w := &World{t: t, factory: factory, base: base, settings: settings, named: map[string]*task{}, lanes: map[string]*lane{}}
+	for _, name := range channels {
+		w.connect(name)
 	}
-	for n, name := range channels {
-		from, target, ok := strings.Cut(name, ">")
-		source, stream, _ := strings.Cut(from, ":")
-		if !ok || w.link(name) != nil {
-			t.Fatalf("channel %q: want each once, such as a>b or a:x>b", name)
+	if base != nil {
+		for _, x := range w.tasks {
+			w.connect(x.alias.Operator + ">" + base.Coordinator)
 		}
-		l := &link{number: uint32(n), source: w.makeTask(source), target: w.makeTask(target)}
-		l.id = msgid.Channel{Source: l.source.alias, Stream: stream, Target: l.target.alias}
-		l.out, l.in = recovery.Output(len(l.source.out)), recovery.Input(len(l.target.in))
-		l.data = lane{name: name, to: l.target}
-		l.signals = lane{name: target + ">" + from, to: l.source}
-		l.source.out, l.target.in = append(l.source.out, l), append(l.target.in, l)
-		w.links = append(w.links, l)
 	}
 	return w
 }
 
-// toCoordinator returns a channel from every task that others name.
-func toCoordinator(coordinator string, others []string) (channels []string) {
-	for _, name := range others {
-		from, target, _ := strings.Cut(name, ">")
-		source, _, _ := strings.Cut(from, ":")
-		for _, task := range []string{source, target} {
-			if c := task + ">" + coordinator; !slices.Contains(channels, c) {
-				channels = append(channels, c)
-			}
-		}
-	}
-	return channels
+// connect adds a channel, and its tasks if they are new.
+func (w *World) connect(name string) {
+	from, target, ok := strings.Cut(name, ">")
+	source, stream, _ := strings.Cut(from, ":")
+	w.require(ok && w.lanes[name] == nil, "channel %q: want each once, such as a>b or a:x>b", name)
+	l := &link{number: uint32(len(w.links)), source: w.makeTask(source), target: w.makeTask(target)}
+	l.id = msgid.Channel{Source: l.source.alias, Stream: stream, Target: l.target.alias}
+	l.out, l.in = recovery.Output(len(l.source.out)), recovery.Input(len(l.target.in))
+	l.data = lane{name: name, to: l.target}
+	l.signals = lane{name: target + ">" + from, to: l.source}
+	l.source.out, l.target.in = append(l.source.out, l), append(l.target.in, l)
+	w.lanes[name], w.lanes[l.signals.name] = &l.data, &l.signals
+	w.links = append(w.links, l)
 }
 
 func (w *World) makeTask(name string) *task {
-	for _, t := range w.tasks {
-		if t.alias.Operator == name {
-			return t
-		}
+	if w.named[name] == nil {
+		w.named[name] = &task{w: w, alias: msgid.Alias{Operator: name}}
+		w.tasks = append(w.tasks, w.named[name])
 	}
-	t := &task{w: w, alias: msgid.Alias{Operator: name}}
-	w.tasks = append(w.tasks, t)
-	return t
+	return w.named[name]
 }
 
-func (w *World) link(name string) *link {
-	for _, l := range w.links {
-		if l.data.name == name {
-			return l
-		}
+// require ends the test unless a condition holds. The stack shows the step that it had come to.
+func (w *World) require(holds bool, format string, args ...any) {
+	if !holds {
+		w.t.Fatalf("%s\n%s", fmt.Sprintf(format, args...), debug.Stack())
 	}
-	return nil
 }
 
 func (w *World) task(name string) *task {
-	w.t.Helper()
-	for _, t := range w.tasks {
-		if t.alias.Operator == name {
-			return t
-		}
-	}
-	w.t.Fatalf("there is no task %q", name)
-	return nil
-}
-
-// running returns the instance of a task that must be up.
-func (w *World) running(name string) *instance {
-	w.t.Helper()
-	t := w.task(name)
-	if t.live == nil {
-		w.t.Fatalf("task %s is down", name)
-	}
-	return t.live
+	w.require(w.named[name] != nil, "there is no task %q", name)
+	return w.named[name]
 }
 
 // Start starts every task that is down.
@@ -155,10 +129,17 @@ func (w *World) Start() {
 	}
 }
 
+// greet starts every task that is down, and waits until they know each other.
+func (w *World) greet() {
+	w.Start()
+	if w.Deliver(); w.base != nil {
+		w.Settle() // until an epoch runs
+	}
+}
+
 // Deliver delivers the messages in flight on the named lanes, once. Without names it delivers all messages in flight, and
 // the tasks' answers, until none is left.
 func (w *World) Deliver(lanes ...string) {
-	w.t.Helper()
 	for _, name := range lanes {
 		w.lane(name)
 	}
@@ -167,12 +148,10 @@ func (w *World) Deliver(lanes ...string) {
 		for _, t := range w.tasks {
 			found = w.deliverTo(t, lanes) || found
 		}
-		switch {
-		case !found || len(lanes) > 0:
+		if !found || len(lanes) > 0 {
 			return
-		case round == 1000:
-			w.t.Fatalf("answers to answers have no end:\n%s", w)
 		}
+		w.require(round < 1000, "answers to answers have no end:\n%s", w)
 	}
 }
 
@@ -200,33 +179,17 @@ func (w *World) deliverTo(t *task, lanes []string) (found bool) {
 }
 
 func (w *World) lane(name string) *lane {
-	w.t.Helper()
-	for _, l := range w.links {
-		for _, way := range []*lane{&l.data, &l.signals} {
-			if way.name == name {
-				return way
-			}
-		}
-	}
-	w.t.Fatalf("there is no way %q", name)
-	return nil
+	w.require(w.lanes[name] != nil, "there is no way %q", name)
+	return w.lanes[name]
 }
 
 // take removes the messages of a lane that the selector names: "" all, "3" the frames that hold tuple 3, "mark" the signals
 // of that kind. At least one message must match.
 func (w *World) take(name, what string) (taken []message) {
-	w.t.Helper()
 	way := w.lane(name)
-	way.flight = slices.DeleteFunc(way.flight, func(m message) bool {
-		if m.is(what) {
-			taken = append(taken, m)
-			return true
-		}
-		return false
-	})
-	if len(taken) == 0 {
-		w.t.Fatalf("no %q is in flight on %s", what, name)
-	}
+	taken = slices.DeleteFunc(slices.Clone(way.flight), func(m message) bool { return !m.is(what) })
+	way.flight = slices.DeleteFunc(way.flight, func(m message) bool { return m.is(what) })
+	w.require(len(taken) > 0, "no %q is in flight on %s", what, name)
 	return taken
 }
 
@@ -243,33 +206,28 @@ func (m message) is(what string) bool {
 	return err == nil && notNumber == nil && f.First <= n && n <= f.Last()
 }
 
-// tuples returns how many tuples and end marks are in flight on a lane.
-func (w *World) tuples(lane string) (n uint64) {
-	w.t.Helper()
+// inFlight returns how many tuples and end marks are in flight on a lane, and the bytes of all messages.
+func (w *World) inFlight(lane string) (tuples uint64, bytes int) {
 	for _, m := range w.lane(lane).flight {
+		bytes += len(m.raw)
 		if f, err := channel.Decode(m.raw); err == nil {
-			n += uint64(f.Count)
+			tuples += uint64(f.Count)
 		}
 	}
-	return n
+	return tuples, bytes
 }
 
 // flies reports whether a tuple is in flight on a lane.
 func (w *World) flies(lane string, seq int) bool {
-	w.t.Helper()
 	return slices.ContainsFunc(w.lane(lane).flight, func(m message) bool { return m.is(fmt.Sprint(seq)) })
 }
 
 // Drop loses messages in flight on a lane: the selector "" stands for all, "3" the frames that hold tuple 3, "ack" the
 // signals of that kind. At least one message must match.
-func (w *World) Drop(lane, what string) {
-	w.t.Helper()
-	w.take(lane, what)
-}
+func (w *World) Drop(lane, what string) { w.take(lane, what) }
 
 // Duplicate makes messages in flight, chosen as for Drop, come twice.
 func (w *World) Duplicate(lane, what string) {
-	w.t.Helper()
 	for _, m := range w.take(lane, what) {
 		w.lane(lane).flight = append(w.lane(lane).flight, m, m)
 	}
@@ -277,7 +235,6 @@ func (w *World) Duplicate(lane, what string) {
 
 // Overstate makes frames in flight, chosen as for Drop, come again with a header that counts one tuple more than they hold.
 func (w *World) Overstate(lane, what string) {
-	w.t.Helper()
 	for _, m := range w.take(lane, what) {
 		f, err := channel.Decode(slices.Clone(m.raw))
 		must.Do(w.t, err)
@@ -289,14 +246,12 @@ func (w *World) Overstate(lane, what string) {
 
 // Delay takes messages in flight, chosen as for Drop, aside; Arrive puts them back, behind all others.
 func (w *World) Delay(lane, what string) {
-	w.t.Helper()
 	taken := w.take(lane, what)
 	w.lane(lane).delayed = append(w.lane(lane).delayed, taken...)
 }
 
 // Arrive puts the delayed messages of a lane back into flight.
 func (w *World) Arrive(lane string) {
-	w.t.Helper()
 	way := w.lane(lane)
 	way.flight, way.delayed = append(way.flight, way.delayed...), nil
 }
@@ -306,10 +261,8 @@ func (w *World) Tick(d recovery.Tick) {
 	for end := w.now + d; w.now < end; {
 		w.now = min(end, w.nextWake())
 		for _, t := range w.tasks {
-			if x := t.live; x != nil {
-				if wake, wants := x.wake(); wants && wake <= w.now || w.now == end {
-					x.tick()
-				}
+			if x := t.live; x != nil && (x.wake() <= w.now || w.now == end) {
+				x.tick()
 			}
 		}
 	}
@@ -317,12 +270,10 @@ func (w *World) Tick(d recovery.Tick) {
 
 // nextWake returns the next moment, from now on, at which a task has to be woken.
 func (w *World) nextWake() recovery.Tick {
-	next := recovery.Tick(1 << 62)
+	next := never
 	for _, t := range w.tasks {
 		if t.live != nil {
-			if wake, wants := t.live.wake(); wants {
-				next = min(next, max(wake, w.now+1))
-			}
+			next = min(next, max(t.live.wake(), w.now+1))
 		}
 	}
 	return next
@@ -331,7 +282,6 @@ func (w *World) nextWake() recovery.Tick {
 // Settle delivers every message, makes every write durable and lets time pass until no frame is on its way or retained, and
 // every task is done if all spouts have ended.
 func (w *World) Settle() {
-	w.t.Helper()
 	for range 1000 {
 		w.Deliver()
 		if w.write() {
@@ -341,12 +291,12 @@ func (w *World) Settle() {
 			return
 		}
 		next := w.nextWake()
-		if next == 1<<62 {
+		if next == never {
 			break
 		}
 		w.Tick(next - w.now)
 	}
-	w.t.Fatalf("does not settle:\n%s", w)
+	w.require(false, "does not settle:\n%s", w)
 }
 
 // write makes every pending write durable, and reports whether there was one.
@@ -362,10 +312,7 @@ func (w *World) write() (found bool) {
 }
 
 func (w *World) settled() bool {
-	ended := true
-	for _, t := range w.tasks {
-		ended = ended && (len(t.in) > 0 || t.closed)
-	}
+	ended := !slices.ContainsFunc(w.tasks, func(t *task) bool { return len(t.in) == 0 && !t.closed })
 	for _, t := range w.tasks {
 		x := t.live
 		if x == nil {

@@ -23,16 +23,10 @@ type Site func(verb string, args []string) []string
 // with -update and read the difference: commit only what you can explain.
 func Run(t *testing.T, begin func(t *testing.T) Site) {
 	t.Helper()
-	Compare(t, func(t *testing.T, text string) string { return play(begin(t), text) })
-}
-
-// Compare is Run for a caller that plays a whole story, and returns it with what happens in it.
-func Compare(t *testing.T, play func(t *testing.T, text string) string) {
-	t.Helper()
 	for _, file := range Files(t) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			text := string(must.Get(os.ReadFile(file)))
-			if got := play(t, text); *update {
+			if got := Play(t, begin(t), text); *update {
 				must.Do(t, os.WriteFile(file, []byte(got), 0o644))
 			} else if got != text {
 				t.Errorf("%s: %s", file, difference(got, text))
@@ -51,9 +45,14 @@ func Files(t *testing.T) []string {
 	return files
 }
 
-// play returns a story with what happens in it.
-func play(perform Site, text string) string {
+// Play returns a story with what happens in it. If the site fails the test, it logs how far it came.
+func Play(t testing.TB, perform Site, text string) string {
 	var out strings.Builder
+	defer func() {
+		if t.Failed() {
+			t.Logf("the story so far:\n%s", &out)
+		}
+	}()
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "\t") {
 			continue
