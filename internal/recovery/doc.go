@@ -11,6 +11,9 @@
 //   - An event is something that happened to the task: a frame was received, a frame was sealed, a record is durable.
 //   - An action is something that the task must do now, in the order given.
 //
+// Machines are built on a Core, which keeps the positions and the frames of each port. Those whose
+// sources retain frames for the snapshots of their targets are built on a Backup.
+//
 // # The caller's duties
 //
 // The caller is the task core (package task). It must

@@ -163,14 +163,6 @@ type Status struct {
 	Recovery   Recovery
 }
 
-// NewStatus returns the status with which the machine of an incarnation begins.
-func NewStatus(c *Config) Status {
-	return Status{
-		Inputs: make([]Position, len(c.Inputs)), Outputs: make([]Position, len(c.Outputs)),
-		Recovery: Recovery{Restored: c.Incarnation > 1},
-	}
-}
-
 // Counters count this incarnation's tuples (and marks in the stream), unless a field is documented otherwise.
 type Counters struct {
 	Consumed   uint64 `json:"consumed"`

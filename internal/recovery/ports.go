@@ -27,14 +27,6 @@ func (p *Port) Load(bytes uint64, after, last msgid.Seq, window int) uint64 {
 	return max(bytes, (min(items, backlog)*uint64(window)+backlog-1)/backlog)
 }
 
-// Accept queues a frame of an input for the operator.
-func (c *Config) Accept(in Input, ready *Queue, f channel.Frame) {
-	ready.Push(f)
-	if c.Accepted != nil {
-		c.Accepted(in, f)
-	}
-}
-
 // InputsEnded reports whether all inputs of a task have ended. A task without inputs is a spout, and ends by itself.
 func InputsEnded[T any](inputs []T, ended func(*T) bool) bool {
 	return len(inputs) > 0 && All(inputs, ended)

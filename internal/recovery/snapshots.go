@@ -97,20 +97,6 @@ func (s *Snapshots) Draining() bool { return s.draining }
 // drainPause is the least pause between two snapshots of a drain: more input may be on its way.
 const drainPause Tick = 10
 
-// DrainAt returns the moment from which a drain makes a snapshot of a task with these inputs due; 0: it makes none due. Ready reports whether an
-// input has tuples for the operator.
-func DrainAt[T any](s *Snapshots, inputs []T, ready func(*T) bool) Tick {
-	if !s.draining || !s.dirty || !All(inputs, func(in *T) bool { return !ready(in) }) {
-		return 0
-	}
-	return s.After(max(drainPause, Crowd(len(inputs))/4))
-}
-
-// Covers reports whether a durable snapshot covers all that an operator has done, and it is not about to finish.
-func (s *Snapshots) Covers(stage Stage, inputsEnded bool) bool {
-	return !s.dirty && s.phase == NoSnapshot && stage.Rests(inputsEnded)
-}
-
 // Skip ends an interval without a snapshot, since there is no change to store.
 func (s *Snapshots) Skip(now Tick) { s.lastAt = now }
 

@@ -21,7 +21,7 @@ type place struct {
 // next returns the tuples after sent, up to most: a whole frame as it is, or a piece of one.
 func (m *Machine) next(out *output, most msgid.Seq) (channel.Frame, error) {
 	first := out.sent + 1
-	f := &out.retained.At(out.retained.Find(first)).Frame
+	f := &out.Retained.At(out.Retained.Find(first)).Frame
 	last := min(f.Last(), most)
 	if first == f.First && last == f.Last() {
 		return *f, nil
@@ -40,7 +40,7 @@ func (m *Machine) next(out *output, most msgid.Seq) (channel.Frame, error) {
 	part := channel.Frame{Header: f.Header, Raw: append(m.buffer(len(items)), items...)}
 	part.First, part.Count = first, uint32(last-first)+1
 	part.Before, part.After = from.sum, out.cut.sum
-	part.Incarnation = m.cfg.Incarnation
+	part.Incarnation = m.Incarnation
 	part.WriteHeader()
 	out.lent = append(out.lent, piece{last, part.Raw})
 	return part, nil
@@ -78,7 +78,7 @@ func (m *Machine) buffer(n int) (b []byte) {
 // an event from outside ends their flight.
 func (m *Machine) takeBack(out *output) {
 	n := 0
-	for n < len(out.lent) && (out.lent[n].last <= out.acked || out.lent[n].last > out.sent) {
+	for n < len(out.lent) && (out.lent[n].last <= out.Consumed || out.lent[n].last > out.sent) {
 		if len(m.spare) < maxSpare {
 			m.spare = append(m.spare, out.lent[n].raw)
 		}

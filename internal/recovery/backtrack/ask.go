@@ -15,19 +15,19 @@ import (
 
 // askForHoles asks for the tuples that are proven lost and were not asked for yet, all of them in one ASK (T2, T3).
 func (m *machine) askForHoles(in *input) {
-	if in.accepted >= in.proven || m.stage == recovery.StageFailed {
+	if in.Accepted >= in.Proven || m.Stage == recovery.StageFailed {
 		return
 	}
-	fresh := in.holes().Minus(in.asked)
+	fresh := in.Holes().Minus(in.asked)
 	if fresh.Empty() || in.overflowed {
 		return
 	}
 	n := fresh.Count()
-	m.status.Counters.Missed += n
-	if rec := &m.status.Recovery; rec.Open() {
+	m.Account.Counters.Missed += n
+	if rec := &m.Account.Recovery; rec.Open() {
 		rec.Missed += n
 		for _, r := range fresh {
-			rec.Asked.Add(in.port.ID, r)
+			rec.Asked.Add(in.Port.ID, r)
 		}
 	}
 	in.asked = in.asked.Union(fresh)
@@ -39,25 +39,25 @@ func (m *machine) ask(in *input, what msgid.Ranges) {
 	if len(what) > channel.MaxRanges {
 		what = what[:channel.MaxRanges] // the rest when these are filled, or at the next repetition
 	}
-	in.askDelay = max(in.askDelay, m.cfg.RetryEvery)
-	in.askAt = m.now + in.askDelay
+	in.askDelay = max(in.askDelay, m.RetryEvery)
+	in.askAt = m.Now + in.askDelay
 	m.dueAt(in.askAt)
-	in.askDelay = recovery.Backoff(in.askDelay, 0, m.cfg.RetryMax)
-	m.status.Counters.Asks++
-	m.signalSource(in, channel.Signal{Kind: channel.Ask, Seq: in.stable, Ranges: what})
+	in.askDelay = recovery.Backoff(in.askDelay, 0, m.RetryMax)
+	m.Account.Counters.Asks++
+	m.signalSource(in, channel.Signal{Kind: channel.Ask, Seq: in.Stable, Ranges: what})
 }
 
 // askAgain repeats an ASK that had no effect, for the tuples that are still missing (T2).
 func (m *machine) askAgain(in *input) {
-	if len(in.asked) == 0 || m.now < in.askAt {
+	if len(in.asked) == 0 || m.Now < in.askAt {
 		return
 	}
 	if in.askDelay == 0 { // a frame came since: wait once more
-		in.askDelay = m.cfg.RetryEvery
-		in.askAt = m.now + in.askDelay
+		in.askDelay = m.RetryEvery
+		in.askAt = m.Now + in.askDelay
 		return
 	}
-	if still := in.holes().Intersect(in.asked); !still.Empty() {
+	if still := in.Holes().Intersect(in.asked); !still.Empty() {
 		m.ask(in, still)
 	} else {
 		in.asked = nil
@@ -66,11 +66,11 @@ func (m *machine) askAgain(in *input) {
 
 // forgetMissed drops the pending ASKs: the source has died, and its successor sends those tuples in order.
 func (m *machine) forgetMissed(in *input, vain msgid.Ranges) {
-	m.status.Counters.Missed -= vain.Count()
-	if rec := &m.status.Recovery; rec.Open() {
+	m.Account.Counters.Missed -= vain.Count()
+	if rec := &m.Account.Recovery; rec.Open() {
 		var set msgid.Set
-		for _, r := range vain.Intersect(rec.Asked.Of(in.port.ID)) {
-			set.Add(in.port.ID, r)
+		for _, r := range vain.Intersect(rec.Asked.Of(in.Port.ID)) {
+			set.Add(in.Port.ID, r)
 		}
 		rec.Asked = rec.Asked.Minus(set)
 		rec.Missed -= set.Count()
@@ -82,11 +82,11 @@ func (m *machine) onAsk(out *output, sig *channel.Signal) {
 	if !m.admitTarget(out, sig, sig.Seq) {
 		return
 	}
-	if !out.open {
+	if !out.Open {
 		return // once the target has reported its position, the rest goes out in order
 	}
 	for _, r := range sig.Ranges {
-		r.First, r.Last = max(r.First, out.stable+1), min(r.Last, out.released)
+		r.First, r.Last = max(r.First, out.Stable+1), min(r.Last, out.Released)
 		if r.First <= r.Last {
 			out.wanted.Add(r)
 		}
@@ -99,19 +99,19 @@ func (m *machine) onAsk(out *output, sig *channel.Signal) {
 func (m *machine) resend(out *output) {
 	for len(out.wanted) > 0 {
 		want := out.wanted[0]
-		k := out.retained.Find(want.First)
+		k := out.Retained.Find(want.First)
 		if k >= out.sent {
-			if k == out.retained.Len() || want.First > out.sure {
+			if k == out.Retained.Len() || want.First > out.sure {
 				return // not regenerated yet
 			}
 			want.Last = min(want.Last, out.sure) // see releaseSure
 		}
-		r := out.retained.At(k)
+		r := out.Retained.At(k)
 		if want.First < r.Frame.First { // below the retained frames: overtaken by an ACK
 			out.wanted.Remove(seqRange(want.First, r.Frame.First-1))
 			continue
 		}
-		if r.Offset >= out.credit+uint64(m.cfg.Window) {
+		if r.Offset >= out.Credit+uint64(m.Window) {
 			return
 		}
 		f := r.Frame
@@ -124,7 +124,7 @@ func (m *machine) resend(out *output) {
 			}
 			f = cut
 		}
-		m.status.Counters.Resent += uint64(f.Count)
-		m.do.Add(recovery.Action{Kind: recovery.Resend, Output: out.index, Frame: f})
+		m.Account.Counters.Resent += uint64(f.Count)
+		m.Do.Add(recovery.Action{Kind: recovery.Resend, Output: out.Index, Frame: f})
 	}
 }

@@ -36,16 +36,16 @@ func TestAheadIsBounded(t *testing.T) {
 		receive(f, false)
 	}
 	in := &d.in[0]
-	if bound := c.HardBound + 4*c.Window; in.queued() > bound || in.ahead.Len() == 0 {
-		t.Fatalf("%d bytes in %d frames are held, want some, and at most %d", in.queued(), in.ahead.Len(), bound)
+	if bound := c.HardBound + 4*c.Window; in.Queued() > bound || in.Ahead.Len() == 0 {
+		t.Fatalf("%d bytes in %d frames are held, want some, and at most %d", in.Queued(), in.Ahead.Len(), bound)
 	}
-	if got := d.Status().Counters; got.Overflow != uint64(99-in.ahead.Len()) || got.Asks != 1 {
-		t.Errorf("%d frames of 99 are held, counted are %+v", in.ahead.Len(), got)
+	if got := d.Status().Counters; got.Overflow != uint64(99-in.Ahead.Len()) || got.Asks != 1 {
+		t.Errorf("%d frames of 99 are held, counted are %+v", in.Ahead.Len(), got)
 	}
 	now := recovery.Tick(0)
-	for round := 0; in.consumed < 100; round++ {
+	for round := 0; in.Consumed < 100; round++ {
 		if round == 100 {
-			t.Fatalf("consumed %d of 100", in.consumed)
+			t.Fatalf("consumed %d of 100", in.Consumed)
 		}
 		var wanted []channel.Frame
 		answer := func(actions []recovery.Action) {
@@ -62,13 +62,13 @@ func TestAheadIsBounded(t *testing.T) {
 		for _, f := range wanted {
 			answer(d.step(recovery.Event{Kind: recovery.FrameReceived, Frame: f, Replay: true}))
 		}
-		for in.ready.Len() > 0 {
+		for in.Ready.Len() > 0 {
 			d.step(recovery.Event{Kind: recovery.Ready})
 			answer(d.step(recovery.Event{Kind: recovery.Consumed}))
 		}
 	}
-	if in.ahead.Len() != 0 || in.queued() != 0 {
-		t.Errorf("%d frames, %d bytes are left", in.ahead.Len(), in.queued())
+	if in.Ahead.Len() != 0 || in.Queued() != 0 {
+		t.Errorf("%d frames, %d bytes are left", in.Ahead.Len(), in.Queued())
 	}
 }
 
@@ -207,11 +207,11 @@ func TestTrim(t *testing.T) {
 			Sum: channel.Checksum(0, bytes.Repeat([]byte{0x91, 0x01}, int(n+1)))}})
 	}
 	out := &d.out[0]
-	if d.stage == recovery.StageFailed || out.stable != 999 {
-		t.Fatalf("stage %d, stable #%d", d.stage, out.stable)
+	if d.Stage == recovery.StageFailed || out.Stable != 999 {
+		t.Fatalf("stage %d, stable #%d", d.Stage, out.Stable)
 	}
-	if out.retained.Len() != 1 || d.retainedBytes != out.retained.At(0).Frame.Len() {
-		t.Errorf("%d frames, %d bytes are retained for one tuple", out.retained.Len(), d.retainedBytes)
+	if out.Retained.Len() != 1 || d.RetainedBytes != out.Retained.At(0).Frame.Len() {
+		t.Errorf("%d frames, %d bytes are retained for one tuple", out.Retained.Len(), d.RetainedBytes)
 	}
 }
 

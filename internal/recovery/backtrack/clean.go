@@ -13,20 +13,12 @@ import (
 // Positions of inputs need no look: what was received and not consumed, or asked for, is not stable at its source, which is
 // not clean then. Before a target has answered, it may have more than this task has regenerated.
 func (m *machine) clean() bool {
-	if m.replaying() || m.trial.on() || m.short() || !m.snap.Covers(m.stage, m.inputsEnded()) {
-		return false
-	}
-	for o := range m.out {
-		if out := &m.out[o]; !out.open || out.stable < out.emitted || out.released > out.emitted {
-			return false
-		}
-	}
-	return true
+	return !m.replaying() && !m.trial.on() && !m.short() && m.Covered() // C6
 }
 
 // onWritten takes note of tuples that an earlier incarnation has consumed, though no log knows of them (C7). Their source then owes them.
 func (m *machine) onWritten(in *input, to msgid.Seq) {
-	if to > max(in.consumed, in.written) {
+	if to > max(in.Consumed, in.written) {
 		in.written, m.ahead = to, true
 		m.ack(in)
 		m.watchDebt()
@@ -35,5 +27,5 @@ func (m *machine) onWritten(in *input, to msgid.Seq) {
 
 // short reports whether a sink has yet to get tuples again that it has written outside. They are no part of a trial's proof.
 func (m *machine) short() bool {
-	return m.ahead && !m.trial.on() && slices.ContainsFunc(m.in, func(in input) bool { return in.consumed < in.written && !in.ended })
+	return m.ahead && !m.trial.on() && slices.ContainsFunc(m.in, func(in input) bool { return in.Consumed < in.written && !in.Ended })
 }

@@ -96,7 +96,7 @@ type driver struct {
 func drive(m *machine) *driver {
 	d := &driver{machine: m}
 	for o, s := range m.Status().Outputs {
-		d.builder = append(d.builder, transport.NewBuilder(1, m.out[o].port.Number, m.cfg.Incarnation, s.Seq+1, s.Sum, 1<<10))
+		d.builder = append(d.builder, transport.NewBuilder(1, m.out[o].Port.Number, m.Incarnation, s.Seq+1, s.Sum, 1<<10))
 	}
 	d.step(recovery.Event{Kind: recovery.Started})
 	return d
@@ -136,7 +136,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 			case "seal":
 				d.seal(port, n)
 			case "ack":
-				stable := msgid.Seq(rapid.Uint64Range(0, uint64(d.out[port].emitted)).Draw(t, "stable"))
+				stable := msgid.Seq(rapid.Uint64Range(0, uint64(d.out[port].Emitted)).Draw(t, "stable"))
 				d.step(recovery.Event{Kind: recovery.SignalReceived, Output: recovery.Output(port), Signal: channel.Signal{
 					Kind: channel.Ack, Incarnation: 1, For: 1, Seq: stable, Have: stable, Consumed: stable,
 					Sum: channel.Checksum(0, bytes.Repeat([]byte{0x91, 0x01}, int(stable)))}})
@@ -158,14 +158,14 @@ func TestSnapshotRoundTrip(t *testing.T) {
 		}
 		for o := range r.out {
 			old, out := &d.out[o], &r.out[o]
-			if out.stable != old.stable || out.stableInc != old.stableInc {
-				t.Fatalf("stable %d of %d, was %d of %d", out.stable, out.stableInc, old.stable, old.stableInc)
+			if out.Stable != old.Stable || out.StableInc != old.StableInc {
+				t.Fatalf("stable %d of %d, was %d of %d", out.Stable, out.StableInc, old.Stable, old.StableInc)
 			}
-			if out.retained.Len() != old.retained.Len() {
-				t.Fatalf("output %d retains %d frames, did %d", o, out.retained.Len(), old.retained.Len())
+			if out.Retained.Len() != old.Retained.Len() {
+				t.Fatalf("output %d retains %d frames, did %d", o, out.Retained.Len(), old.Retained.Len())
 			}
-			for k := range out.retained.Len() {
-				was, is := &old.retained.At(k).Frame, &out.retained.At(k).Frame
+			for k := range out.Retained.Len() {
+				was, is := &old.Retained.At(k).Frame, &out.Retained.At(k).Frame
 				if is.First != was.First || !bytes.Equal(is.Payload(), was.Payload()) || is.Incarnation != 2 {
 					t.Fatalf("frame %d is restored as %+v", k, is.Header)
 				}

@@ -87,7 +87,7 @@ func (l *determinantLog) add(e entry) {
 // or with the fresh one, which is recorded now.
 func (m *machine) onDeterminant(fresh entry) {
 	value := fresh.value
-	if m.cfg.Pessimism == recovery.Optimistic { // else the effects are recorded, not the determinants
+	if m.Pessimism == recovery.Optimistic { // else the effects are recorded, not the determinants
 		if recorded, ok := m.determinants.next(fresh); ok {
 			value = recorded
 		} else if m.determinants.lacks(fresh) {
@@ -103,7 +103,7 @@ func (m *machine) onDeterminant(fresh entry) {
 			m.determinants.add(fresh)
 		}
 	}
-	m.do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: value})
+	m.Do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: value})
 }
 
 // next takes the next recorded outcome of the kind of a fresh one out of the run that is being repeated.
@@ -197,23 +197,23 @@ func (m *machine) repeat() {
 			return
 		}
 		in := &m.in[e.input]
-		if in.ready.Len() == 0 {
+		if in.Ready.Len() == 0 {
 			return // starved: the frame that it waits for has been asked for
 		}
 		f := in.pop(min(e.value, m.batch()))
 		if uint64(f.Count) > e.value {
-			m.failReplay(fmt.Sprintf("a frame of %v could not be cut", in.port.ID))
+			m.failReplay(fmt.Sprintf("a frame of %v could not be cut", in.Port.ID))
 			return
 		}
 		e.value -= uint64(f.Count)
 		m.deliver(in, f)
-		m.status.Recovery.Reprocessed += uint64(f.Count)
+		m.Account.Recovery.Reprocessed += uint64(f.Count)
 	case timer:
 		at := e.value
 		e.kind, e.value = turn, 0
 		m.run(recovery.Action{Kind: recovery.RunTimer, Value: at})
 	default: // requested by a run that no entry has begun
-		if m.inputsEnded() {
+		if m.InputsEnded() {
 			m.finish()
 			return
 		}
@@ -231,7 +231,7 @@ func (m *machine) endRun() {
 		return
 	}
 	m.checkCaughtUp()
-	if !m.cfg.Timers { // else one may have been due for long, and comes first
+	if !m.Timers { // else one may have been due for long, and comes first
 		m.onReady()
 	}
 }
@@ -241,7 +241,7 @@ func (m *machine) starved() recovery.Input {
 	if !m.determinants.turns || !m.replaying() {
 		return recovery.NoInput
 	}
-	if e := m.determinants.replay[0]; e.kind == turn && e.value > 0 && m.in[e.input].ready.Len() == 0 {
+	if e := m.determinants.replay[0]; e.kind == turn && e.value > 0 && m.in[e.input].Ready.Len() == 0 {
 		return e.input
 	}
 	return recovery.NoInput
@@ -249,7 +249,7 @@ func (m *machine) starved() recovery.Input {
 
 // onTimerDue runs a timer, unless the task repeats the record, which holds when timers run.
 func (m *machine) onTimerDue(at uint64) {
-	if m.stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput || m.replaying() || m.inputsEnded() || m.halted() || m.trial.on() {
+	if m.Stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput || m.replaying() || m.InputsEnded() || m.halted() || m.trial.on() {
 		return
 	}
 	if m.determinants.turns {
@@ -265,7 +265,7 @@ func (m *machine) gated() bool {
 		return false
 	}
 	for o := range m.out {
-		if out := &m.out[o]; out.sent < out.retained.Len() && out.retained.At(out.retained.Len()-1).Gate > m.determinants.durable {
+		if out := &m.out[o]; out.sent < out.Retained.Len() && out.Retained.At(out.Retained.Len()-1).Gate > m.determinants.durable {
 			return true
 		}
 	}
@@ -276,10 +276,10 @@ func (m *machine) gated() bool {
 // entry, or a pessimistic task waits for the record of its last tuple.
 func (m *machine) unlogged(blocked recovery.Output) bool {
 	if blocked == recovery.NoOutput {
-		return m.cfg.Pessimism == recovery.PerTuple && m.gated()
+		return m.Pessimism == recovery.PerTuple && m.gated()
 	}
 	out := &m.out[blocked]
-	return out.sent < out.retained.Len() && out.retained.At(out.sent).Gate > m.determinants.durable
+	return out.sent < out.Retained.Len() && out.Retained.At(out.sent).Gate > m.determinants.durable
 }
 
 // appendDeterminants appends the pending entries if a frame waits for them: at once when the task is idle, about once a
@@ -287,20 +287,20 @@ func (m *machine) unlogged(blocked recovery.Output) bool {
 // task has seen anything that follows from them, and the next snapshot covers and holds them.
 func (m *machine) appendDeterminants(idle bool) {
 	l := &m.determinants
-	if l.inFlight || len(l.pending) == 0 || m.cfg.Pessimism != recovery.Optimistic || m.snap.Lost() {
+	if l.inFlight || len(l.pending) == 0 || m.Pessimism != recovery.Optimistic || m.Snap.Lost() {
 		return // after a loss of the log, entries before the pending ones are missing: only a snapshot replaces them
 	}
-	if m.trial.on() || !l.many() && (m.now < m.appendAt(idle) || !m.gated()) {
+	if m.trial.on() || !l.many() && (m.Now < m.appendAt(idle) || !m.gated()) {
 		return
 	}
 	n := fitting(l.pending)
 	rest := len(l.pending) - n
 	if rest == 0 {
-		l.appendedAt, l.sealed = m.now, 0 // else the rest follows as soon as this is durable
+		l.appendedAt, l.sealed = m.Now, 0 // else the rest follows as soon as this is durable
 	}
 	l.inFlight, l.inFlightTo = true, l.last-uint64(rest)
-	m.status.Counters.Appends++
-	m.do.Add(recovery.Action{Kind: recovery.Append, Data: encodeDeterminants(l.inFlightTo, l.pending[:n])})
+	m.Account.Counters.Appends++
+	m.Do.Add(recovery.Action{Kind: recovery.Append, Data: encodeDeterminants(l.inFlightTo, l.pending[:n])})
 	l.drop(n)
 }
 

@@ -6,51 +6,21 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// An input is the target's end of a channel.
-//
-//	     consumed        accepted             proven
-//	#1 … ───┤  ready frames  ├── hole ── ahead ──┤ …
-//
-// Invariant: stable <= consumed <= accepted. Frames between consumed and accepted wait in ready, without a hole;
-// frames above accepted wait in ahead, above a hole.
+// An input is the target's end of a channel. Replayed frames do not raise Proven.
 type input struct {
-	index  recovery.Input
-	port   recovery.Port
-	source msgid.Incarnation // the highest incarnation of the source seen
-
-	consumed msgid.Seq // handed to the operator
-	sum      uint32    // running checksum at consumed
-	ended    bool      // the end mark was consumed
-
-	accepted    msgid.Seq
+	recovery.Inlet
 	acceptedSum uint32
-	ready       recovery.Queue
-	readyBytes  int
-	ahead       recovery.Ahead
 
-	// proven: every tuple up to here has either arrived or is lost. Data and marks come in order, so each proves that its
-	// predecessors were sent; replayed frames prove nothing.
-	proven msgid.Seq
-
-	asked    msgid.Ranges // holes asked for and not yet filled
-	askAt    recovery.Tick
-	askDelay recovery.Tick
-
-	answered   bool // the source has answered this incarnation's hello
-	helloAt    recovery.Tick
+	asked      msgid.Ranges // holes asked for and not yet filled
+	askAt      recovery.Tick
+	askDelay   recovery.Tick
 	helloDelay recovery.Tick
-	goal       msgid.Seq // the source's released position when it answered
 
-	stable       msgid.Seq // covered by a durable snapshot
-	capturing    msgid.Seq // covered by the current snapshot
-	capturingSum uint32
-	capturingEnd bool
-	recorded     msgid.Seq // recorded turns go up to here: the credit that a replaying task grants
-	written      msgid.Seq // the operator has written up to here outside; see short
-	unacked      int       // bytes consumed since the last ACK
-	urged        bool      // its source has urged since the last snapshot began
-	urgedTo      msgid.Seq // for a snapshot up to here, which is not consumed yet; 0: none
-	overflowed   bool      // a frame was dropped since the last ASK
+	recorded   msgid.Seq // recorded turns go up to here: the credit that a replaying task grants
+	written    msgid.Seq // the operator has written up to here outside; see short
+	urged      bool      // its source has urged since the last snapshot began
+	urgedTo    msgid.Seq // for a snapshot up to here, which is not consumed yet; 0: none
+	overflowed bool      // a frame was dropped since the last ASK
 
 	limited bool // on trial: its source can repeat the channel only up to limit
 	limit   msgid.Seq
@@ -59,37 +29,37 @@ type input struct {
 // hello reports to the source where this incarnation was restored (R3). It is repeated much sooner than an ASK: the answer is
 // only a mark, and the first one may be lost between NATS servers that do not know the subscription yet.
 func (m *machine) hello(in *input) {
-	in.helloDelay = max(in.helloDelay, m.cfg.RetryEvery/16)
-	in.helloAt = m.now + in.helloDelay
-	m.dueAt(in.helloAt)
-	in.helloDelay = recovery.Backoff(in.helloDelay, 0, m.cfg.RetryMax)
-	m.signalSource(in, channel.Signal{Kind: channel.Hello, Seq: in.stable, Have: in.accepted, Sum: in.acceptedSum})
+	in.helloDelay = max(in.helloDelay, m.RetryEvery/16)
+	in.HelloAt = m.Now + in.helloDelay
+	m.dueAt(in.HelloAt)
+	in.helloDelay = recovery.Backoff(in.helloDelay, 0, m.RetryMax)
+	m.signalSource(in, channel.Signal{Kind: channel.Hello, Seq: in.Stable, Have: in.Accepted, Sum: in.acceptedSum})
 }
 
 // onFrame takes a frame that was received, on the data or on the replay subject.
 func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
-	if f.Incarnation < in.source && m.cfg.Bug != noFence { // T4: a paused old incarnation may still send
-		m.status.Counters.Rejected += uint64(f.Count)
+	if f.Incarnation < in.Source && m.Bug != noFence { // T4: a paused old incarnation may still send
+		m.Account.Counters.Rejected += uint64(f.Count)
 		return
 	}
 	if !m.trial.takes(in, &f) { // it is asked for, if its source is of this trial
 		return
 	}
-	in.source = f.Incarnation
+	in.Source = f.Incarnation
 	if replay {
-		m.status.CountReplayed(uint64(f.Count))
+		m.Account.CountReplayed(uint64(f.Count))
 	} else {
-		in.proven = max(in.proven, f.Last())
+		in.Proven = max(in.Proven, f.Last())
 	}
 	switch {
-	case f.Last() <= in.accepted: // T1
-		m.status.CountDuplicates(uint64(f.Count))
-		if m.cfg.Bug == duplicateAccepted {
-			in.ready.Push(f)
+	case f.Last() <= in.Accepted: // T1
+		m.Account.CountDuplicates(uint64(f.Count))
+		if m.Bug == duplicateAccepted {
+			in.Ready.Push(f)
 		}
-	case f.First > in.accepted+1: // T2
+	case f.First > in.Accepted+1: // T2
 		m.keepAhead(in, f)
-	case in.queued()+min(f.Len(), m.cfg.MostQueued()) > 2*m.cfg.MostQueued():
+	case in.Queued()+min(f.Len(), m.MostQueued()) > 2*m.MostQueued():
 		// Frames that fill a hole are taken up to twice the bound of those above it. A frame of any length must fit in the end.
 		// This may be a paused incarnation that receives the frames for which its successor gives credit.
 		m.overflow(in)
@@ -98,38 +68,37 @@ func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
 		m.acceptAhead(in)
 	}
 	m.askForHoles(in)
-	if len(in.asked) > 0 && in.asked[0].First <= in.accepted {
-		in.asked = in.asked.Minus(msgid.Ranges{seqRange(1, in.accepted)})
+	if len(in.asked) > 0 && in.asked[0].First <= in.Accepted {
+		in.asked = in.asked.Minus(msgid.Ranges{seqRange(1, in.Accepted)})
 	}
 }
 
 // accept puts a frame that continues the channel into the ready queue. Its history must be the one consumed (T5).
 func (m *machine) accept(in *input, f channel.Frame) {
-	if f.First <= in.accepted && !m.status.Trim(&f, in.accepted) { // T1: it straddles
+	if f.First <= in.Accepted && !m.Account.Trim(&f, in.Accepted) { // T1: it straddles
 		return
 	}
-	if f.Before != in.acceptedSum && m.cfg.Bug != checksumIgnored { // T5
-		m.stage.Fail(m.do, &recovery.DivergedError{
-			ID:   msgid.ID{Channel: in.port.ID, Seq: f.First},
+	if f.Before != in.acceptedSum && m.Bug != checksumIgnored { // T5
+		m.Fail(&recovery.DivergedError{
+			ID:   msgid.ID{Channel: in.Port.ID, Seq: f.First},
 			Want: in.acceptedSum, Got: f.Before,
 		})
 		return
 	}
-	in.accepted, in.acceptedSum = f.Last(), f.After
+	in.acceptedSum = f.After
 	in.askDelay = 0
-	in.readyBytes += f.Len()
-	m.cfg.Accept(in.index, &in.ready, f)
+	m.Accept(&in.Inlet, f)
 }
 
 // acceptAhead accepts the frames that waited above a hole that is filled now.
 func (m *machine) acceptAhead(in *input) {
-	for m.stage != recovery.StageFailed {
-		f, ok := in.ahead.Take(in.accepted)
+	for m.Stage != recovery.StageFailed {
+		f, ok := in.Ahead.Take(in.Accepted)
 		if !ok {
 			return
 		}
-		if f.Last() <= in.accepted {
-			m.status.CountDuplicates(uint64(f.Count))
+		if f.Last() <= in.Accepted {
+			m.Account.CountDuplicates(uint64(f.Count))
 			continue
 		}
 		m.accept(in, f)
@@ -138,33 +107,30 @@ func (m *machine) acceptAhead(in *input) {
 
 // overflow: a frame was dropped, since the queue is full. It is asked for again later, like one that was lost on the way.
 func (m *machine) overflow(in *input) {
-	m.status.Counters.Overflow++
+	m.Account.Counters.Overflow++
 	in.overflowed = true
-	m.dueAt(m.now + 1)
+	m.dueAt(m.Now + 1)
 }
 
 // keepAhead keeps a frame above a hole.
 func (m *machine) keepAhead(in *input, f channel.Frame) {
 	switch {
-	case in.ahead.Has(&f):
-		m.status.CountDuplicates(uint64(f.Count))
-	case in.queued()+f.Len() > m.cfg.MostQueued():
+	case in.Ahead.Has(&f):
+		m.Account.CountDuplicates(uint64(f.Count))
+	case in.Queued()+f.Len() > m.MostQueued():
 		m.overflow(in)
 	default:
-		in.ahead.Add(f)
+		in.Ahead.Add(f)
 	}
 }
-
-// holes returns the tuples that are missing between accepted and proven.
-func (in *input) holes() msgid.Ranges { return in.ahead.Holes(in.accepted, in.proven) }
 
 // wake returns the next moment at which tickInput has work; 0: never.
 func (in *input) wake(now recovery.Tick) (at recovery.Tick) {
 	if len(in.asked) > 0 {
 		at = in.askAt
 	}
-	if !in.answered {
-		at = recovery.Sooner(at, in.helloAt)
+	if !in.Answered {
+		at = recovery.Sooner(at, in.HelloAt)
 	}
 	if in.overflowed {
 		at = now + 1
@@ -174,10 +140,10 @@ func (in *input) wake(now recovery.Tick) (at recovery.Tick) {
 
 // tickInput repeats a hello without answer, and an ASK without effect, with growing delay (T2).
 func (m *machine) tickInput(in *input) {
-	if !in.answered && m.now >= in.helloAt {
+	if !in.Answered && m.Now >= in.HelloAt {
 		m.hello(in)
 	}
-	if in.overflowed && in.readyBytes < m.cfg.HardBound { // frames above a hole make no room before it is filled
+	if in.overflowed && in.ReadyBytes < m.HardBound { // frames above a hole make no room before it is filled
 		in.overflowed = false
 		m.askForHoles(in)
 	}
@@ -188,25 +154,25 @@ func (m *machine) tickInput(in *input) {
 // not arrived by now are lost (T3). With a greeting, a new incarnation of the source reports how far it has regenerated,
 // and asks for this task's position.
 func (m *machine) onMark(in *input, sig *channel.Signal) {
-	if sig.Incarnation < in.source && m.cfg.Bug != noFence { // T4
-		m.status.Counters.Rejected++
+	if sig.Incarnation < in.Source && m.Bug != noFence { // T4
+		m.Account.Counters.Rejected++
 		return
 	}
-	in.source = sig.Incarnation
+	in.Source = sig.Incarnation
 	if sig.Flags&channel.Greet != 0 {
 		// The source will publish all tuples above this task's position in order: earlier ASKs are void.
-		m.forgetMissed(in, in.holes().Intersect(in.asked))
+		m.forgetMissed(in, in.Holes().Intersect(in.asked))
 		in.asked, in.askDelay = nil, 0
-		in.proven = in.accepted
-		if !in.answered {
-			in.answered, in.goal = true, in.accepted
+		in.Proven = in.Accepted
+		if !in.Answered {
+			in.Answered, in.Goal = true, in.Accepted
 		}
 		m.checkCaughtUp()
 		m.ack(in)
 		return
 	}
-	if sig.For == m.cfg.Incarnation && !in.answered {
-		in.answered, in.goal = true, sig.Seq
+	if sig.For == m.Incarnation && !in.Answered {
+		in.Answered, in.Goal = true, sig.Seq
 	}
 	if sig.Flags&channel.Ended != 0 {
 		in.limited, in.limit = true, sig.Seq
@@ -217,7 +183,7 @@ func (m *machine) onMark(in *input, sig *channel.Signal) {
 			m.pressedUntil = m.reportEnds()
 		}
 	}
-	in.proven = max(in.proven, sig.Seq)
+	in.Proven = max(in.Proven, sig.Seq)
 	m.askForHoles(in)
 	m.checkCaughtUp()
 	if sig.For == 0 && !urges { // the ACK of the next snapshot answers an urge
@@ -225,20 +191,11 @@ func (m *machine) onMark(in *input, sig *channel.Signal) {
 	}
 }
 
-// onRefuse: this task's log is older than the position that the task has reported to its source as stable (S4).
-func (m *machine) onRefuse(in *input, sig *channel.Signal) {
-	if sig.Incarnation < in.source || sig.For != m.cfg.Incarnation {
-		m.status.Counters.Rejected++
-		return
-	}
-	m.stage.Fail(m.do, &recovery.WentBackError{Channel: in.port.ID, Restored: sig.Have, Stable: sig.Seq})
-}
-
 // ack reports to the source the positions that are stable, received without a hole, and consumed. While recorded turns are
 // repeated the task grants credit up to the end of the record: it consumed that much before, so it cannot be flooded, and
 // a source must not wait for credit on one channel while this task waits for another.
 func (m *machine) ack(in *input) {
-	in.unacked = 0
+	in.Unacked = 0
 	var flags channel.SignalFlags
 	if m.debt.reported && !(m.trial.on() && m.determinants.turns) { // on trial the credit says exactly what the record needs
 		flags = channel.ReplayDebt
@@ -246,13 +203,13 @@ func (m *machine) ack(in *input) {
 	if m.thrifty() {
 		flags |= channel.Full
 	}
-	consumed := max(in.consumed, in.recorded)
+	consumed := max(in.Consumed, in.recorded)
 	if !m.trial.on() {
 		consumed = max(consumed, in.written)
 	}
 	m.signalSource(in, channel.Signal{
-		Kind: channel.Ack, Flags: flags, For: in.source,
-		Seq: in.stable, Have: in.accepted, Sum: in.acceptedSum, Consumed: consumed, Wave: m.snap.wave,
+		Kind: channel.Ack, Flags: flags, For: in.Source,
+		Seq: in.Stable, Have: in.Accepted, Sum: in.acceptedSum, Consumed: consumed, Wave: m.snap.wave,
 	})
 }
 
@@ -262,23 +219,19 @@ func (m *machine) ackAll() {
 	}
 }
 
-// queued returns the bytes received and not consumed.
-func (in *input) queued() int { return in.readyBytes + in.ahead.Bytes() }
-
 // pop takes the next frame; of a frame with more tuples than most, the first ones.
 func (in *input) pop(most uint64) channel.Frame {
-	f := *in.ready.Front()
+	f := *in.Ready.Front()
 	if uint64(f.Count) > most {
 		// Both cuts succeed, or the frame's items do not add up; then it is delivered whole, and the task
 		// reports the damage.
 		first, err1 := f.Cut(f.First, f.First+msgid.Seq(most)-1)
 		rest, err2 := f.Cut(f.First+msgid.Seq(most), f.Last())
 		if err1 == nil && err2 == nil {
-			*in.ready.Front() = rest
-			in.readyBytes -= f.Len() - rest.Len()
+			*in.Ready.Front() = rest
+			in.ReadyBytes -= f.Len() - rest.Len()
 			return first
 		}
 	}
-	in.readyBytes -= f.Len()
-	return in.ready.Pop()
+	return in.Pop()
 }

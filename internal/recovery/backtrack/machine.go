@@ -12,10 +12,8 @@ import (
 
 // A machine is the backtrack protocol of one task.
 type machine struct {
-	cfg  recovery.Config
-	now  recovery.Tick
+	recovery.Backup
 	pace recovery.Pace
-	do   *recovery.Actions // where the running step puts its actions
 
 	in           []input
 	out          []output
@@ -24,55 +22,36 @@ type machine struct {
 	snap         snapshots
 	trial        trial
 
-	stage         recovery.Stage
-	turns         recovery.Turns
-	served        *input // the operator's last frame came from it
-	debt          debt
-	ahead         bool          // the operator has been ahead of an input; see short
-	retainedBytes int           // of all frames kept for resending
-	urgeAt        recovery.Tick // no output is urged for it before
-	sparesUntil   recovery.Tick // see spares
-	pressedUntil  recovery.Tick // a source has reported that it is; see pressed
-	due           recovery.Tick // no channel has work of its own before; 0: none has any
-	status        recovery.Status
-	current       bool // status is that after the last step
+	served       *input // the operator's last frame came from it
+	debt         debt
+	ahead        bool          // the operator has been ahead of an input; see short
+	urgeAt       recovery.Tick // no output is urged for it before
+	sparesUntil  recovery.Tick // see spares
+	pressedUntil recovery.Tick // a source has reported that it is; see pressed
+	due          recovery.Tick // no channel has work of its own before; 0: none has any
+	current      bool          // Account is that after the last step
 }
 
 // New makes the machine of a task that has the given history. It is a recovery.Factory, and its
 // machines are recovery.Recorders.
 func New(cfg recovery.Config, history recovery.History) (recovery.Machine, error) {
-	m := &machine{cfg: cfg.Defaulted(), trial: trial{number: cfg.Trial}}
-	m.turns.Held, m.turns.Lagging = cfg.Held, cfg.Lagging
-	m.cfg.Incarnation = history.Incarnation
-	m.in = make([]input, len(cfg.Inputs))
-	for i := range m.in {
-		m.in[i].index, m.in[i].port = recovery.Input(i), cfg.Inputs[i]
-	}
-	m.out = make([]output, len(cfg.Outputs))
-	for o := range m.out {
-		m.out[o].index, m.out[o].port = recovery.Output(o), cfg.Outputs[o]
-	}
-	m.determinants.turns = m.cfg.Pessimism == recovery.Optimistic && (len(m.in) > 1 || m.cfg.Timers) && cfg.Bug != noDeterminants
+	m := &machine{trial: trial{number: cfg.Trial}}
+	m.in, m.out = recovery.Init[input, output](&m.Core, cfg, history.Incarnation)
+	m.determinants.turns = m.Pessimism == recovery.Optimistic && (len(m.in) > 1 || m.Timers) && cfg.Bug != noDeterminants
 	if err := m.restore(history); err != nil {
 		return nil, fmt.Errorf("backtrack: restore %v: %w", cfg.Self, err)
 	}
 	m.recountAll()
-	m.status = recovery.NewStatus(&m.cfg)
-	for i := range m.in {
-		m.status.Inputs[i] = recovery.Position{Seq: m.in[i].consumed, Sum: m.in[i].sum}
-	}
-	for o := range m.out {
-		m.status.Outputs[o] = recovery.Position{Seq: m.out[o].emitted, Sum: m.out[o].sum}
-	}
+	m.Summary(recovery.NoOutput) // from now on positions enter the account as they change
 	return m, nil
 }
 
 // Step implements recovery.Machine.
 func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
-	if m.stage == recovery.StageFailed {
+	if m.Stage == recovery.StageFailed {
 		return
 	}
-	m.do, m.current = do, false
+	m.Do, m.current = do, false
 	switch ev.Kind {
 	case recovery.Started:
 		m.onStarted()
@@ -86,11 +65,11 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Ready:
 		m.onReady()
 	case recovery.Sealed:
-		if m.cfg.Spout {
+		if m.Spout {
 			m.checkReads()
 		}
 		m.onSealed(&m.out[ev.Output], ev.Frame)
-		if m.cfg.Spout { // a quiescent one is not polled again
+		if m.Spout { // a quiescent one is not polled again
 			m.checkCaughtUp()
 		}
 	case recovery.ReadAsked:
@@ -102,7 +81,7 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.DeterminantRequested:
 		m.onDeterminant(entry{kind: kindOf(ev.Determinant), input: ev.Input, value: ev.Value, reason: ev.Reason})
 	case recovery.EndOfInput:
-		m.in[ev.Input].ended = true
+		m.in[ev.Input].Ended = true
 	case recovery.Consumed:
 		m.onConsumed()
 	case recovery.TimerDue:
@@ -122,15 +101,15 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Passed:
 		m.onPassed()
 	case recovery.Anchor:
-		m.snap.Anchor()
+		m.Snap.Anchor()
 		m.considerSnapshot()
 	case recovery.Drain:
-		m.snap.Drain(ev.Value != 0)
+		m.Snap.Drain(ev.Value != 0)
 		m.considerSnapshot()
 	case recovery.Written:
 		m.onWritten(&m.in[ev.Input], msgid.Seq(ev.Value))
 	}
-	m.do = nil
+	m.Do = nil
 }
 
 // onStarted opens every channel from both ends: a target reports where it was restored (R3), a source asks its target for
@@ -142,11 +121,11 @@ func (m *machine) onStarted() {
 	for o := range m.out {
 		m.greet(&m.out[o])
 	}
-	m.checkDone()
+	m.CheckDone()
 }
 
 func (m *machine) onTick(now recovery.Tick) {
-	m.now = now
+	m.Now = now
 	if m.due != 0 && now >= m.due {
 		m.tickChannels()
 	}
@@ -161,7 +140,7 @@ func (m *machine) tickChannels() {
 	m.due = 0
 	for i := range m.in {
 		m.tickInput(&m.in[i])
-		m.dueAt(m.in[i].wake(m.now))
+		m.dueAt(m.in[i].wake(m.Now))
 	}
 	for o := range m.out {
 		m.tickOutput(&m.out[o])
@@ -178,10 +157,10 @@ func (m *machine) dueAt(at recovery.Tick) { m.due = recovery.Sooner(m.due, at) }
 // onSignal hands each signal to the side that it concerns: marks and refusals come from sources, the rest from targets.
 func (m *machine) onSignal(ev *recovery.Event) {
 	sig := &ev.Signal
-	if sig.For > m.cfg.Incarnation && m.cfg.Bug != noFence {
+	if sig.For > m.Incarnation && m.Bug != noFence {
 		// The answer is for a successor: this task was believed dead. The log would report that at the next append; until
 		// then the task would mistake its successor's work for its own.
-		m.stage.Fail(m.do, &checkpoint.FencedError{Alias: m.cfg.Self, Mine: m.cfg.Incarnation, By: sig.For})
+		m.Fail(&checkpoint.FencedError{Alias: m.Self, Mine: m.Incarnation, By: sig.For})
 		return
 	}
 	if !m.trial.hears(sig) {
@@ -191,7 +170,7 @@ func (m *machine) onSignal(ev *recovery.Event) {
 	case channel.Mark:
 		m.onMark(&m.in[ev.Input], sig)
 	case channel.Refuse:
-		m.onRefuse(&m.in[ev.Input], sig)
+		m.OnRefuse(&m.in[ev.Input].Inlet, sig)
 	case channel.Hello:
 		m.onHello(&m.out[ev.Output], sig)
 	case channel.Ack:
@@ -209,22 +188,22 @@ func (m *machine) onSignal(ev *recovery.Event) {
 // onReady lets the task run its operator, if there is input for it and room for its output.
 func (m *machine) onReady() {
 	switch {
-	case m.stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput:
+	case m.Stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput:
 	case m.trial.on() && !m.needed():
-	case m.snap.Adrift() && !m.trial.on(): // a trial stores nothing, and shows nothing new
-	case m.cfg.Pessimism == recovery.PerTuple && m.gated():
+	case m.Snap.Adrift() && !m.trial.on(): // a trial stores nothing, and shows nothing new
+	case m.Pessimism == recovery.PerTuple && m.gated():
 		// One tuple, one record: the next waits until the effects of this one are durable.
-	case m.cfg.Spout:
+	case m.Spout:
 		if !m.halted() {
 			m.determinants.polled = true
 			m.run(recovery.Action{Kind: recovery.Poll})
 		}
 	case m.replaying() && m.determinants.turns:
 		m.repeat()
-	case m.inputsEnded():
+	case m.InputsEnded():
 		m.finish()
 	default:
-		if in := recovery.Next(&m.turns, m.in, func(in *input) bool { return in.ready.Len() > 0 && m.deliverable(in) > 0 }); in != nil {
+		if in := recovery.Next(&m.Turns, m.in, func(in *input) bool { return in.Ready.Len() > 0 && m.deliverable(in) > 0 }); in != nil {
 			m.deliver(in, in.pop(m.deliverable(in)))
 		}
 	}
@@ -234,15 +213,15 @@ func (m *machine) onReady() {
 // none includes a tuple for which the operator would wait: the output before it would wait too (L1).
 func (m *machine) deliverable(in *input) uint64 {
 	most := min(m.batch(), m.left(in))
-	if f := in.ready.Front(); m.cfg.Runnable != nil {
-		most = min(most, m.cfg.Runnable(in.index, f.First, f.Last()))
+	if f := in.Ready.Front(); m.Runnable != nil {
+		most = min(most, m.Runnable(in.Index, f.First, f.Last()))
 	}
 	return most
 }
 
 // batch returns the largest number of tuples to deliver at once.
 func (m *machine) batch() uint64 {
-	if m.cfg.Pessimism == recovery.PerTuple {
+	if m.Pessimism == recovery.PerTuple {
 		return 1
 	}
 	return 1 << 62
@@ -250,16 +229,15 @@ func (m *machine) batch() uint64 {
 
 // deliver hands a frame to the operator, and records that it was this input's turn (D1).
 func (m *machine) deliver(in *input, f channel.Frame) {
-	in.consumed, in.sum = f.Last(), f.After
-	m.status.Inputs[in.index] = recovery.Position{Seq: in.consumed, Sum: in.sum}
-	in.unacked += int(in.port.Load(uint64(f.Len()), f.First-1, f.Last(), m.cfg.Window))
+	delivery := m.Consume(&in.Inlet, f)
+	m.Account.Inputs[in.Index] = recovery.Position{Seq: in.Consumed, Sum: in.Sum}
 	m.snap.urge.reach(in)
 	m.served = in
-	m.status.Counters.Consumed += uint64(f.Count)
 	if m.determinants.turns && !m.replaying() {
-		m.determinants.turn(in.index, uint64(f.Count))
+		m.determinants.turn(in.Index, uint64(f.Count))
 	}
-	m.run(recovery.Action{Kind: recovery.Deliver, Input: in.index, Frame: f, GivenUp: m.determinants.givenUp(in.index, f)})
+	delivery.GivenUp = m.determinants.givenUp(in.Index, f)
+	m.run(delivery)
 }
 
 // finish lets the operator finish. It may need determinants like any other run, but no entry begins it in the log: it comes
@@ -269,16 +247,16 @@ func (m *machine) finish() { m.run(recovery.Action{Kind: recovery.Finish}) }
 // run lets the operator run. A pessimistic task numbers each run, since a run's outputs wait for the record of its
 // effects.
 func (m *machine) run(a recovery.Action) {
-	m.stage.Run(m.do, a)
-	m.snap.Change()
-	if m.cfg.Pessimism != recovery.Optimistic {
+	m.Stage.Run(m.Do, a)
+	m.Snap.Change()
+	if m.Pessimism != recovery.Optimistic {
 		m.determinants.last++
 	}
 }
 
 func (m *machine) onConsumed() {
-	m.stage.Consumed()
-	if in := m.served; in != nil && in.unacked >= m.cfg.Window/3 {
+	m.Stage.Consumed()
+	if in := m.served; in != nil && in.Unacked >= m.Window/3 {
 		m.ack(in)
 	}
 	m.debt.reportAt = 0 // it gets input
@@ -289,8 +267,8 @@ func (m *machine) onConsumed() {
 
 // onEnded: the operator will emit no more. The task's last snapshot is taken at once, so that its sources may end.
 func (m *machine) onEnded() {
-	m.stage.Finish()
-	m.snap.Change()
+	m.Stage.Finish()
+	m.Snap.Change()
 	if m.replaying() {
 		m.failReplay(fewerDeterminants)
 		return
@@ -307,56 +285,33 @@ func (m *machine) onIdle() {
 	m.considerSnapshot()
 }
 
-func (m *machine) inputsEnded() bool {
-	return recovery.InputsEnded(m.in, func(in *input) bool { return in.ended })
-}
-
-// checkDone: the task is done once all its outputs are safe with its targets, and its own end is durable.
-func (m *machine) checkDone() {
-	recovery.CheckDone(&m.stage, m.do, m.snap.Final(), m.out, func(out *output) bool { return out.stable >= out.emitted })
-}
-
-// checkCaughtUp closes the account of a recovery: the task has consumed, in the recorded turns and then freely, all that
-// its sources had released when they answered its hello.
+// checkCaughtUp closes the account of a recovery, but not within the recorded turns or on trial.
 func (m *machine) checkCaughtUp() {
-	if !m.status.Recovery.Open() || m.replaying() || m.trial.on() {
-		return
+	if !m.replaying() && !m.trial.on() {
+		m.CheckCaughtUp()
 	}
-	for i := range m.in {
-		if in := &m.in[i]; !in.answered || in.consumed < in.goal {
-			return
-		}
-	}
-	if m.cfg.Spout {
-		for o := range m.out {
-			if out := &m.out[o]; !out.open || out.emitted < out.released {
-				return
-			}
-		}
-	}
-	m.status.Recovery.CaughtUp = true
 }
 
 // failReplay stops the task: its operator is not deterministic.
 func (m *machine) failReplay(what string) {
-	m.stage.Fail(m.do, &recovery.ReplayError{Alias: m.cfg.Self, What: what})
+	m.Fail(&recovery.ReplayError{Alias: m.Self, What: what})
 }
 
 // signalSource sends a signal to the source of a channel.
 func (m *machine) signalSource(in *input, sig channel.Signal) {
 	m.trial.stamp(&sig)
-	m.do.Add(m.cfg.ToSource(in.index, sig))
+	m.Do.Add(m.ToSource(in.Index, sig))
 }
 
 // signalTarget sends a signal to the target of a channel.
 func (m *machine) signalTarget(out *output, sig channel.Signal) {
 	m.trial.stamp(&sig)
-	m.do.Add(m.cfg.ToTarget(out.index, sig))
+	m.Do.Add(m.ToTarget(out.Index, sig))
 }
 
 // Status implements recovery.Machine. It looks at every channel, and callers ask for it several times between two steps.
 func (m *machine) Status() *recovery.Status {
-	s := &m.status
+	s := &m.Account
 	if m.current {
 		return s
 	}
@@ -364,21 +319,21 @@ func (m *machine) Status() *recovery.Status {
 	s.Replaying = m.replaying()
 	s.Blocked = m.blocked()
 	s.ReplayDebt = m.inDebt()
-	s.Behind = m.status.Recovery.Open() && slices.ContainsFunc(m.out, func(out output) bool { return out.open && out.emitted < out.released })
+	s.Behind = m.Account.Recovery.Open() && slices.ContainsFunc(m.out, func(out output) bool { return out.Open && out.Emitted < out.Released })
 	s.Starved = m.starved()
 	s.Unlogged = m.unlogged(s.Blocked)
-	s.Finished = m.stage.Finished()
+	s.Finished = m.Stage.Finished()
 	s.Clean = m.clean()
 	s.Unproven = m.unproven()
-	s.Retained = m.retainedBytes
+	s.Retained = m.RetainedBytes
 	s.Wake = m.wake()
 	s.Queued, s.Waiting = 0, 0
 	for i := range m.in {
 		in := &m.in[i]
 		if len(in.asked) > 0 {
-			s.Waiting += in.holes().Intersect(in.asked).Count()
+			s.Waiting += in.Holes().Intersect(in.asked).Count()
 		}
-		s.Queued += in.queued()
+		s.Queued += in.Queued()
 	}
 	return s
 }
@@ -389,9 +344,9 @@ func (m *machine) wake() recovery.Tick {
 	switch {
 	case m.determinants.inFlight || m.trial.on():
 	case m.determinants.many():
-		at = recovery.Sooner(at, m.now+1)
+		at = recovery.Sooner(at, m.Now+1)
 	case m.gated():
-		at = recovery.Sooner(at, max(m.now+1, m.appendAt(false)))
+		at = recovery.Sooner(at, max(m.Now+1, m.appendAt(false)))
 	}
 	return at
 }

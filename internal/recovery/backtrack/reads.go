@@ -27,9 +27,9 @@ func (m *machine) onReadAsked() {
 	l := &m.determinants
 	l.reads = true
 	if k := l.nextRead(); k >= 0 {
-		m.do.Add(recovery.Action{Kind: recovery.ReturnRead, Read: l.replay[k].reason})
+		m.Do.Add(recovery.Action{Kind: recovery.ReturnRead, Read: l.replay[k].reason})
 	} else if m.trial.on() {
-		m.do.Add(recovery.Action{Kind: recovery.ReturnRead})
+		m.Do.Add(recovery.Action{Kind: recovery.ReturnRead})
 	}
 }
 
@@ -42,7 +42,7 @@ func (m *machine) onReadRepeated() {
 }
 
 func (m *machine) onReadMade(read string) {
-	if m.cfg.Pessimism == recovery.Optimistic && m.cfg.Bug != noReads {
+	if m.Pessimism == recovery.Optimistic && m.Bug != noReads {
 		m.determinants.add(entry{kind: readKind, reason: read})
 	}
 }

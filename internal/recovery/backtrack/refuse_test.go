@@ -40,8 +40,8 @@ func TestRefusesForgottenIncarnations(t *testing.T) {
 		refused := slices.ContainsFunc(did, func(a recovery.Action) bool {
 			return a.Kind == recovery.Signal && a.Signal.Kind == channel.Refuse && a.Signal.For == 3 && a.Signal.Seq == 4 && a.Signal.Have == 3
 		})
-		if refused != c.refused || d.out[0].stable < 4 {
-			t.Errorf("%s: refused %v, stable %d: %+v", c.name, refused, d.out[0].stable, did)
+		if refused != c.refused || d.out[0].Stable < 4 {
+			t.Errorf("%s: refused %v, stable %d: %+v", c.name, refused, d.out[0].Stable, did)
 		}
 	}
 }

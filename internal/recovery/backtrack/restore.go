@@ -16,7 +16,7 @@ import (
 func (m *machine) restore(h recovery.History) error {
 	frames := make([][]channel.Frame, len(m.out))
 	for k, part := range h.Chain {
-		if err := m.apply(part, frames, k == 0); err != nil {
+		if err := m.apply(part, frames); err != nil {
 			return fmt.Errorf("snapshot %d of %d: %w", k+1, len(h.Chain), err)
 		}
 	}
@@ -24,12 +24,10 @@ func (m *machine) restore(h recovery.History) error {
 		return err
 	}
 	m.placeStrays()
-	m.snap.Restore(len(h.Chain) > 0, m.stage.Finished())
+	m.Snap.Restore(len(h.Chain) > 0, m.Stage.Finished())
 	for i := range m.in {
 		in := &m.in[i]
-		in.accepted, in.acceptedSum = in.consumed, in.sum
-		in.proven, in.stable, in.capturing = in.consumed, in.consumed, in.consumed
-		in.recorded = in.consumed
+		in.acceptedSum, in.recorded = in.Sum, in.Consumed
 	}
 	for _, e := range m.determinants.replay {
 		if e.kind == turn {
@@ -38,11 +36,11 @@ func (m *machine) restore(h recovery.History) error {
 	}
 	for o := range m.out {
 		out := &m.out[o]
-		out.released, out.consumed, out.saved, out.begun = out.stable, out.stable, out.emitted, out.stable
-		if err := out.retained.Restore(frames[o], out.port, m.cfg.Incarnation, out.stable, max(out.stable, out.emitted)); err != nil {
+		out.Released = out.Stable
+		if err := out.Retained.Restore(frames[o], out.Port, m.Incarnation, out.Stable, max(out.Stable, out.Emitted)); err != nil {
 			return fmt.Errorf("%w: %w", errSnapshot, err)
 		}
-		m.retainedBytes += int(out.retained.Bytes())
+		m.RetainedBytes += int(out.Retained.Bytes())
 	}
 	return nil
 }

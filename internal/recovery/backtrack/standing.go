@@ -30,13 +30,13 @@ func (n *standings) add(s standing, by int) {
 }
 
 func (m *machine) standingOf(out *output) standing {
-	unstable := out.stable < out.emitted
+	unstable := out.Stable < out.Emitted
 	return standing{
-		owed:      out.open && (out.consumed > out.emitted || out.targetInDebt && out.consumed == out.emitted || m.trial.on() && out.have != 0),
-		full:      m.cfg.Bug != noCredit && m.load(out) >= uint64(m.cfg.Window),
+		owed:      out.Open && (out.Consumed > out.Emitted || out.targetInDebt && out.Consumed == out.Emitted || m.trial.on() && out.have != 0),
+		full:      m.Bug != noCredit && m.load(out) >= uint64(m.Window),
 		unstable:  unstable,
-		unheard:   unstable && !out.fresh,
-		uncovered: out.stable < out.captured,
+		unheard:   unstable && !out.Fresh,
+		uncovered: out.Stable < out.Captured,
 	}
 }
 
@@ -61,10 +61,10 @@ func (m *machine) Check() error {
 	retained := uint64(0)
 	for o := range m.out {
 		all.add(m.standingOf(&m.out[o]), 1)
-		retained += m.out[o].retained.Bytes()
+		retained += m.out[o].Retained.Bytes()
 	}
-	if all != m.standings || int(retained) != m.retainedBytes {
-		return fmt.Errorf("backtrack: %v counts %+v and %d bytes retained, and has %+v and %d", m.cfg.Self, m.standings, m.retainedBytes, all, retained)
+	if all != m.standings || int(retained) != m.RetainedBytes {
+		return fmt.Errorf("backtrack: %v counts %+v and %d bytes retained, and has %+v and %d", m.Self, m.standings, m.RetainedBytes, all, retained)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (m *machine) inTurns(record []entry) []entry {
 	of, running := make([]account, len(m.in)), recovery.NoInput
 	rewind := func() {
 		for i := range of {
-			of[i].end = uint64(m.in[i].consumed)
+			of[i].end = uint64(m.in[i].Consumed)
 			slices.SortStableFunc(of[i].strays, func(a, b entry) int { return cmp.Compare(a.value, b.value) })
 		}
 	}

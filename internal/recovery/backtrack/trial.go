@@ -37,7 +37,7 @@ func (t *trial) hears(sig *channel.Signal) bool {
 
 // takes reports whether a frame counts (P2): its source has spoken in this trial.
 func (t *trial) takes(in *input, f *channel.Frame) bool {
-	return !t.on() || in.answered && f.Incarnation <= in.source
+	return !t.on() || in.Answered && f.Incarnation <= in.Source
 }
 
 // needed reports whether a proof needs another run of the operator (P3).
@@ -46,21 +46,21 @@ func (m *machine) needed() bool { return m.inDebt() && !m.recordEnds() }
 // recordEnds reports whether the operator has repeated all runs whose output can have been released: its next one would have to be
 // recorded first.
 func (m *machine) recordEnds() bool {
-	return m.cfg.Pessimism != recovery.Optimistic || m.determinants.reads && !m.replaying() ||
-		m.determinants.turns && !m.replaying() && !m.inputsEnded()
+	return m.Pessimism != recovery.Optimistic || m.determinants.reads && !m.replaying() ||
+		m.determinants.turns && !m.replaying() && !m.InputsEnded()
 }
 
 // exhausted reports whether the operator can repeat no more.
 func (m *machine) exhausted() bool {
-	dry := len(m.in) == 1 && !m.determinants.turns && m.in[0].dry() && !m.inputsEnded()
-	return m.stage.Finished() || m.recordEnds() || dry
+	dry := len(m.in) == 1 && !m.determinants.turns && m.in[0].dry() && !m.InputsEnded()
+	return m.Stage.Finished() || m.recordEnds() || dry
 }
 
 // dry reports whether an input has been consumed as far as its source can repeat it.
-func (in *input) dry() bool { return in.limited && in.consumed >= in.limit }
+func (in *input) dry() bool { return in.limited && in.Consumed >= in.limit }
 
 // emitted returns how far the operator has emitted, open frames included.
-func (m *machine) emitted(out *output) msgid.Seq { return m.cfg.Emitted(int(out.index)) }
+func (m *machine) emitted(out *output) msgid.Seq { return m.Emitted(int(out.Index)) }
 
 // noteFresh notes how far the outputs follow from the record, when the operator goes beyond it. A call that fails takes its output
 // back, so that may be less than at the request before.
@@ -84,7 +84,7 @@ func (m *machine) gateOf(out *output, f *channel.Frame) uint64 {
 // releaseSure releases the front of a gated frame, as far as it follows from the record. The earlier incarnation cut its frames elsewhere and
 // may have released that much, so a proof may need it; and the gate stays shut until the trial is over.
 func (m *machine) releaseSure(out *output, r *recovery.Retained) {
-	if out.sure < r.Frame.First || out.sure <= out.released || r.Offset >= out.credit+uint64(m.cfg.Window) {
+	if out.sure < r.Frame.First || out.sure <= out.Released || r.Offset >= out.Credit+uint64(m.Window) {
 		return
 	}
 	if f, err := r.Frame.Cut(r.Frame.First, out.sure); err == nil {
@@ -95,19 +95,19 @@ func (m *machine) releaseSure(out *output, r *recovery.Retained) {
 // tryProof is the work of an idle task on trial. A program that emits less than the log holds shows no other checksum, so here each task finds out, or
 // tells its targets, that no more will come (P4).
 func (m *machine) tryProof() {
-	if m.stage == recovery.StageRunning {
+	if m.Stage == recovery.StageRunning {
 		return
 	}
 	for i := range m.in {
-		if in := &m.in[i]; in.unacked > 0 {
+		if in := &m.in[i]; in.Unacked > 0 {
 			m.ack(in) // its source goes on only when all is consumed, and more is needed
 		}
 	}
 	exhausted := m.exhausted()
 	if in := m.starved(); in != recovery.NoInput && m.in[in].dry() {
-		m.stage.Fail(m.do, &recovery.ReplayError{
-			Alias: m.cfg.Self, Source: m.in[in].port.ID.Source.Operator,
-			What: fmt.Sprintf("%v had fewer tuples than are recorded", m.in[in].port.ID),
+		m.Fail(&recovery.ReplayError{
+			Alias: m.Self, Source: m.in[in].Port.ID.Source.Operator,
+			What: fmt.Sprintf("%v had fewer tuples than are recorded", m.in[in].Port.ID),
 		})
 		return
 	} else if exhausted && m.replaying() {
@@ -121,13 +121,13 @@ func (m *machine) tryProof() {
 			limit = m.emitted(out)
 		}
 		if exhausted && out.have > m.emitted(out) {
-			m.diverge(out, out.emitted, out.sum)
+			m.diverge(out, out.Emitted, out.Sum)
 			return
 		}
-		wanted := out.targetInDebt || out.consumed > limit
-		if (exhausted || m.trial.fresh) && wanted && out.open && !out.told && out.released >= limit {
+		wanted := out.targetInDebt || out.Consumed > limit
+		if (exhausted || m.trial.fresh) && wanted && out.Open && !out.told && out.Released >= limit {
 			out.told = true
-			m.signalTarget(out, channel.Signal{Kind: channel.Mark, Flags: channel.Ended, Seq: out.released, For: out.target})
+			m.signalTarget(out, channel.Signal{Kind: channel.Mark, Flags: channel.Ended, Seq: out.Released, For: out.Target})
 		}
 	}
 }
@@ -137,22 +137,15 @@ const leastRunaway = 256 << 20
 
 // checkRunaway stops an operator that emits on and on, and never what a proof waits for. The right one retains about what it did before.
 func (m *machine) checkRunaway() {
-	if m.retainedBytes > max(4*m.cfg.HardBound, leastRunaway) {
-		m.failReplay(fmt.Sprintf("it emitted %d MiB and did not come to where it had been", m.retainedBytes>>20))
+	if m.RetainedBytes > max(4*m.HardBound, leastRunaway) {
+		m.failReplay(fmt.Sprintf("it emitted %d MiB and did not come to where it had been", m.RetainedBytes>>20))
 	}
 }
 
 // unproven reports whether a task on trial has yet to repeat its record, or what a target holds of it.
 func (m *machine) unproven() bool {
-	if !m.trial.on() {
-		return false
-	}
-	for o := range m.out {
-		if out := &m.out[o]; !out.verified || out.have != 0 {
-			return true
-		}
-	}
-	return m.replaying() || m.stage == recovery.StageFailed
+	proven := func(out *output) bool { return out.verified && out.have == 0 }
+	return m.trial.on() && (!recovery.All(m.out, proven) || m.replaying() || m.Stage == recovery.StageFailed)
 }
 
 // onPassed ends the trial. Peers may have learnt of that sooner, and were not heard since, so every channel is brought up to date.
@@ -164,7 +157,7 @@ func (m *machine) onPassed() {
 	m.ackAll()
 	for o := range m.out {
 		out := &m.out[o]
-		if out.sure = 0; out.open {
+		if out.sure = 0; out.Open {
 			m.mark(out, channel.Signal{})
 		}
 	}

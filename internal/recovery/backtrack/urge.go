@@ -27,21 +27,21 @@ func (m *machine) onUrge(in *input, upTo msgid.Seq) {
 	u := &m.snap.urge
 	switch {
 	case upTo == 0:
-	case upTo <= in.stable:
+	case upTo <= in.Stable:
 		m.ack(in)
 		return
-	case upTo <= in.capturing && m.snap.Phase() > recovery.SnapshotFreezing: // the current one will do
+	case upTo <= in.Capturing && m.Snap.Phase() > recovery.SnapshotFreezing: // the current one will do
 		m.snap.urged = true
 		return
 	}
 	if u.inputs == 0 {
-		u.since = m.now
+		u.since = m.Now
 	}
 	if !in.urged {
-		in.urged, u.latest = true, m.now
+		in.urged, u.latest = true, m.Now
 		u.inputs++
 	}
-	if in.urgedTo == 0 && upTo > in.consumed {
+	if in.urgedTo == 0 && upTo > in.Consumed {
 		in.urgedTo = upTo
 		u.behind++
 	}
@@ -49,7 +49,7 @@ func (m *machine) onUrge(in *input, upTo msgid.Seq) {
 
 // reach notes that an input was consumed further.
 func (u *urge) reach(in *input) {
-	if in.urgedTo != 0 && in.consumed >= in.urgedTo {
+	if in.urgedTo != 0 && in.Consumed >= in.urgedTo {
 		in.urgedTo = 0
 		u.behind--
 	}
@@ -61,7 +61,7 @@ func (m *machine) urgedAt() recovery.Tick {
 	u, wait := &m.snap.urge, recovery.Tick(0)
 	switch {
 	case u.behind > 0 && m.thrifty():
-		return max(m.soonest(), u.since+m.cfg.SnapshotEvery/2)
+		return max(m.soonest(), u.since+m.SnapshotEvery/2)
 	case u.behind > 0:
 		wait = m.urgeEvery()
 	case u.inputs < len(m.in):
@@ -91,36 +91,36 @@ func (m *machine) forwardUrge() {
 }
 
 func (m *machine) forwardTo(out *output) {
-	if out.open && out.stable < out.captured {
-		m.urgeTarget(out, out.captured)
+	if out.Open && out.Stable < out.Captured {
+		m.urgeTarget(out, out.Captured)
 	}
 }
 
 // urgeTargets asks the targets for a snapshot when much is retained (S1), unless they have had no time to answer or have just taken one.
 func (m *machine) urgeTargets() {
-	if m.retainedBytes < m.cfg.SoftBound {
+	if m.RetainedBytes < m.SoftBound {
 		return
 	}
-	if m.now >= m.urgeAt {
-		m.urgeAt = m.now + m.urgeEvery()
+	if m.Now >= m.urgeAt {
+		m.urgeAt = m.Now + m.urgeEvery()
 		for o := range m.out {
 			out := &m.out[o]
 			switch {
-			case !out.open || out.retained.Len() == 0 || m.now < m.nextUrge(out):
+			case !out.Open || out.Retained.Len() == 0 || m.Now < m.nextUrge(out):
 			case m.freezesFirst():
-				m.snap.urge, m.urgeAt = urge{inputs: 1, since: m.now}, m.now+1
-			case m.spares() && m.snap.Phase() > recovery.SnapshotFreezing && m.snap.forwarded:
+				m.snap.urge, m.urgeAt = urge{inputs: 1, since: m.Now}, m.Now+1
+			case m.spares() && m.Snap.Phase() > recovery.SnapshotFreezing && m.snap.forwarded:
 				m.forwardTo(out) // targets that are urged out of step urge theirs so, and each snapshot then serves only a few
-			case m.spares() && len(m.in) == 0 && m.now < m.soonest(): // it will freeze first
+			case m.spares() && len(m.in) == 0 && m.Now < m.soonest(): // it will freeze first
 			default:
 				m.urgeTarget(out, 0)
 			}
-			if out.urgeAt > m.now {
+			if out.urgeAt > m.Now {
 				m.urgeAt = min(m.urgeAt, out.urgeAt)
 			}
 		}
 		if m.spares() { // half of the hard bound may be reached at any moment
-			m.urgeAt = min(m.urgeAt, m.now+1+m.urgeEvery()/10)
+			m.urgeAt = min(m.urgeAt, m.Now+1+m.urgeEvery()/10)
 		}
 	}
 	if m.atHardBound() { // no frame will be sealed, so the time brings the next urge
@@ -131,12 +131,11 @@ func (m *machine) urgeTargets() {
 // freezesFirst reports whether a spout can urge itself, so that the snapshots of its targets cover its own. One that it froze after theirs
 // would wait for their next ones, and in a deep graph end with the frames in it.
 func (m *machine) freezesFirst() bool {
-	s := &m.snap
-	return len(m.in) == 0 && m.cfg.Pessimism == recovery.Optimistic && s.Phase() == recovery.NoSnapshot && s.Dirty() && m.now >= m.soonest()
+	return len(m.in) == 0 && m.Pessimism == recovery.Optimistic && m.Snap.Phase() == recovery.NoSnapshot && m.Snap.Dirty() && m.Now >= m.soonest()
 }
 
 func (m *machine) urgeTarget(out *output, upTo msgid.Seq) {
-	out.urgeAt = m.now + m.urgeEvery()
+	out.urgeAt = m.Now + m.urgeEvery()
 	sig := channel.Signal{Flags: channel.Urge, Have: upTo}
 	if m.pressed() {
 		sig.Flags |= channel.Full
@@ -145,6 +144,6 @@ func (m *machine) urgeTarget(out *output, upTo msgid.Seq) {
 }
 
 // urgeEvery is the pause between a target's snapshot and the next urge, and between two urges.
-func (m *machine) urgeEvery() recovery.Tick { return max(1, m.cfg.SnapshotEvery/10) }
+func (m *machine) urgeEvery() recovery.Tick { return max(1, m.SnapshotEvery/10) }
 
-func (m *machine) atHardBound() bool { return m.retainedBytes >= m.cfg.HardBound }
+func (m *machine) atHardBound() bool { return m.RetainedBytes >= m.HardBound }

@@ -14,9 +14,7 @@ import (
 // Each notice follows from its state, and is repeated until each task has answered, so it may be lost, and a duplicate is
 // harmless.
 type Coordinator struct {
-	cfg recovery.Config
-	now recovery.Tick
-	do  *recovery.Actions
+	recovery.Core
 
 	decision // durable, but for the epoch while it is opening
 	phase    phase
@@ -32,7 +30,6 @@ type Coordinator struct {
 	beginAt  recovery.Tick
 	draining bool // checkpoints begin only when a task wants one (B8)
 	done     bool
-	status   recovery.Status
 }
 
 type phase uint8
@@ -57,43 +54,43 @@ type member struct {
 }
 
 func newCoordinator(cfg recovery.Config, h recovery.History) (*Coordinator, error) {
-	m := &Coordinator{cfg: cfg, members: make([]member, len(cfg.Inputs))}
+	m := &Coordinator{members: make([]member, len(cfg.Inputs))}
+	recovery.Init[recovery.Inlet, recovery.Outlet](&m.Core, cfg, h.Incarnation)
 	if n := len(h.Chain); n > 0 {
 		var err error
 		if m.decision, err = decodeDecision(h.Chain[n-1]); err != nil {
 			return nil, err
 		}
 	}
-	m.status = recovery.NewStatus(&m.cfg)
 	return m, nil
 }
 
 // Step implements recovery.Machine.
 func (m *Coordinator) Step(ev recovery.Event, do *recovery.Actions) {
-	m.do = do
+	m.Do = do
 	switch ev.Kind {
 	case recovery.Started:
 		m.onStarted()
 	case recovery.Ticked:
-		m.now = ev.Now
+		m.Now = ev.Now
 		m.onTick()
 	case recovery.SignalReceived:
 		if ev.Signal.Kind == channel.Mark {
 			m.onReport(int(ev.Input), &ev.Signal)
 		}
 	case recovery.Frozen:
-		m.do.Add(recovery.Action{Kind: recovery.Upload})
+		m.Do.Add(recovery.Action{Kind: recovery.Upload})
 	case recovery.Uploaded:
 		m.onUploaded()
 	case recovery.Drain:
 		m.draining = ev.Value != 0
 	case recovery.LogLost:
 		// The log does not hold its decisions any more. Its next incarnation continues from those that are there.
-		m.do.Add(recovery.Action{Kind: recovery.Fail, Err: &recovery.RollbackError{
-			Alias: m.cfg.Self, To: m.committed.String(),
+		m.Do.Add(recovery.Action{Kind: recovery.Fail, Err: &recovery.RollbackError{
+			Alias: m.Self, To: m.committed.String(),
 		}})
 	}
-	m.do = nil
+	m.Do = nil
 }
 
 // onStarted: the pending checkpoint is lost, and so are the reports of the tasks that have it. So the coordinator opens an
@@ -124,7 +121,7 @@ func (m *Coordinator) decide() {
 	if m.phase == running {
 		m.captured.committed, m.captured.final = m.begun, m.over()
 	}
-	m.do.Add(recovery.Action{Kind: recovery.Freeze, Full: true})
+	m.Do.Add(recovery.Action{Kind: recovery.Freeze, Full: true})
 }
 
 // Capture implements recovery.Machine.
@@ -136,7 +133,7 @@ func (m *Coordinator) onUploaded() {
 	}
 	m.deciding = false
 	m.decision = m.captured
-	m.status.Counters.Snapshots++
+	m.Account.Counters.Snapshots++
 	switch {
 	case m.phase == opening:
 		m.phase = gathering
@@ -145,16 +142,16 @@ func (m *Coordinator) onUploaded() {
 	case m.crashed != 0 && !m.final:
 		m.open(m.crashed)
 	default:
-		m.beginAt = m.now + m.cfg.SnapshotEvery
+		m.beginAt = m.Now + m.SnapshotEvery
 		m.announce()
 	}
 }
 
 func (m *Coordinator) onTick() {
-	if m.phase == running && !m.final && !m.deciding && !m.pending() && !m.draining && m.now >= m.beginAt {
+	if m.phase == running && !m.final && !m.deciding && !m.pending() && !m.draining && m.Now >= m.beginAt {
 		m.begin()
 	}
-	if m.phase != opening && m.now >= m.notifyAt {
+	if m.phase != opening && m.Now >= m.notifyAt {
 		m.notifyAll()
 	}
 }
@@ -172,7 +169,7 @@ func (m *Coordinator) begin() {
 func (m *Coordinator) finish() {
 	if !m.done && m.answered() {
 		m.done = true
-		m.do.Add(recovery.Action{Kind: recovery.Done})
+		m.Do.Add(recovery.Action{Kind: recovery.Done})
 	}
 }
 
@@ -184,7 +181,7 @@ func (m *Coordinator) onReport(i int, sig *channel.Signal) {
 	x := &m.members[i]
 	w := wave(sig.Wave)
 	if sig.Incarnation < x.incarnation {
-		m.status.Counters.Rejected++
+		m.Account.Counters.Rejected++
 		return
 	}
 	x.at = recovery.Position{Seq: sig.Seq, Sum: sig.Sum}
@@ -222,7 +219,7 @@ func (m *Coordinator) onFresh(i int, inc msgid.Incarnation, from wave, asked uin
 	switch {
 	case m.deciding && m.phase == running:
 		if again { // the committed checkpoint is being decided on: the task will report again
-			m.crashed = 1 + m.cfg.Inputs[i].Number
+			m.crashed = 1 + m.Inputs[i].Number
 		}
 		return
 	case from > m.committed: // it has read a newer decision than this coordinator, which has been superseded
@@ -234,12 +231,12 @@ func (m *Coordinator) onFresh(i int, inc msgid.Incarnation, from wave, asked uin
 	case m.phase == running && !again: // the notice that the epoch runs was lost
 		m.notify(i)
 		return
-	case m.phase == running && m.cfg.Bug == LonelyRollback && from == m.committed:
+	case m.phase == running && m.Bug == LonelyRollback && from == m.committed:
 		x.incarnation, x.stored = inc, 0
 		m.notify(i)
 		return
 	case m.phase == running:
-		m.open(1 + m.cfg.Inputs[i].Number)
+		m.open(1 + m.Inputs[i].Number)
 	}
 	x.incarnation, x.fresh = inc, from == m.committed && (inc > x.told || asked == m.epoch)
 	if !x.fresh && m.phase == gathering {
@@ -254,8 +251,8 @@ func (m *Coordinator) gathered() {
 		return
 	}
 	m.phase = running
-	m.beginAt = m.now + m.cfg.SnapshotEvery
-	m.status.Recovery.CaughtUp = m.status.Recovery.Restored
+	m.beginAt = m.Now + m.SnapshotEvery
+	m.Account.Recovery.CaughtUp = m.Account.Recovery.Restored
 	m.announce()
 }
 
@@ -272,8 +269,8 @@ func (m *Coordinator) notifyAll() {
 			m.notify(i)
 		}
 	}
-	m.delay = recovery.Backoff(m.delay, m.cfg.RetryEvery, m.cfg.RetryMax)
-	m.notifyAt = m.now + m.delay
+	m.delay = recovery.Backoff(m.delay, m.RetryEvery, m.RetryMax)
+	m.notifyAt = m.Now + m.delay
 }
 
 // notify sends one task the state of the epoch: HELLO while it gathers, ACK when it runs. Wave is the newest barrier, Seq
@@ -281,10 +278,7 @@ func (m *Coordinator) notifyAll() {
 // belongs to the epoch, though it is still fresh.
 func (m *Coordinator) notify(i int) {
 	x := &m.members[i]
-	sig := channel.Signal{
-		Kind: channel.Ack, Plan: m.cfg.Plan, Channel: m.cfg.Inputs[i].Number, Incarnation: m.cfg.Incarnation,
-		For: x.incarnation, Wave: uint64(m.begun), Seq: msgid.Seq(m.committed),
-	}
+	sig := channel.Signal{Kind: channel.Ack, For: x.incarnation, Wave: uint64(m.begun), Seq: msgid.Seq(m.committed)}
 	if m.phase == gathering {
 		sig.Kind, sig.Have = channel.Hello, msgid.Seq(m.culprit)
 	} else {
@@ -296,7 +290,7 @@ func (m *Coordinator) notify(i int) {
 	if m.final {
 		sig.Flags |= channel.Ended
 	}
-	m.do.Add(recovery.Action{Kind: recovery.Signal, Input: recovery.Input(i), Signal: sig})
+	m.Do.Add(m.ToSource(recovery.Input(i), sig))
 }
 
 // acknowledged reports whether a task has answered the notice of this state.
@@ -316,7 +310,7 @@ func (m *Coordinator) answered() bool {
 			missing++
 		}
 	}
-	return missing == 0 || missing == 1 && m.pending() && m.cfg.Bug == MissingReport
+	return missing == 0 || missing == 1 && m.pending() && m.Bug == MissingReport
 }
 
 // finished reports whether all operators have: the next checkpoint is the last.
@@ -331,22 +325,19 @@ func (m *Coordinator) over() bool {
 
 // Status implements recovery.Machine.
 func (m *Coordinator) Status() *recovery.Status {
-	s := &m.status
+	s := &m.Account
 	s.Blocked, s.Starved, s.Finished, s.Wake = recovery.NoOutput, recovery.NoInput, m.final, 0
-	sooner := func(t recovery.Tick) {
-		s.Wake = recovery.Sooner(s.Wake, max(t, m.now+1))
-	}
 	for i := range m.members {
 		s.Inputs[i] = m.members[i].at
 		if m.phase != opening && !m.acknowledged(i) {
-			sooner(m.notifyAt)
+			m.WakeAt(m.notifyAt)
 		}
 	}
 	s.Clean = m.phase == running && !m.pending() && !m.deciding
 	if s.Clean && !m.final && !m.draining {
-		sooner(max(m.beginAt, m.notifyAt))
+		m.WakeAt(max(m.beginAt, m.notifyAt))
 		if m.answered() {
-			s.Wake = max(m.beginAt, m.now+1)
+			s.Wake = max(m.beginAt, m.Now+1)
 		}
 	}
 	return s

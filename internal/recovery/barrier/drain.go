@@ -22,15 +22,15 @@ func (m *Task) wantsCheckpoint() bool {
 }
 
 func (m *Task) askForCheckpoint() {
-	if m.wantsCheckpoint() && m.now >= m.drain.askAt {
+	if m.wantsCheckpoint() && m.Now >= m.drain.askAt {
 		m.report()
 	}
 }
 
 // clean reports whether the committed checkpoint covers all that the operator has done. It then covers what the targets have made of that too.
 func (m *Task) clean() bool {
-	inEpoch := m.joined || m.stage == recovery.StageDone
-	return inEpoch && !m.drain.ran && !m.drain.uncommitted && m.snapshot == recovery.NoSnapshot && m.stage.Rests(m.inputsEnded())
+	inEpoch := m.joined || m.Stage == recovery.StageDone
+	return inEpoch && !m.drain.ran && !m.drain.uncommitted && m.snapshot == recovery.NoSnapshot && m.Stage.Rests(m.InputsEnded())
 }
 
 // due reports whether a checkpoint is to begin before its time.

@@ -11,8 +11,6 @@ const Operator = "_barrier"
 
 // New makes the machine of a task, or of the coordinator. It is a recovery.Factory.
 func New(cfg recovery.Config, h recovery.History) (m recovery.Machine, err error) {
-	cfg = cfg.Defaulted()
-	cfg.Incarnation = h.Incarnation
 	if cfg.Self.Operator == Operator {
 		m, err = newCoordinator(cfg, h)
 	} else {

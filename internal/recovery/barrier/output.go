@@ -1,8 +1,6 @@
 package barrier
 
 import (
-	"slices"
-
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
@@ -10,25 +8,15 @@ import (
 
 // An output is the source's end of a channel.
 //
-//	     consumed        sent            emitted
+//	     consumed      released          emitted
 //	#1 … ───┤  in flight  ├── unsent ──────┤
 //	        └────────── retained ──────────┘
 //
 // It retains the frames that the target has not consumed, to resend them if they are lost. Tuples that the target has
 // consumed, and then loses with its state, come again from the checkpoint that all go back to.
 type output struct {
-	index  recovery.Output
-	port   recovery.Port
-	target msgid.Incarnation // that has sent a signal in this epoch; 0: none yet, and no frame is sent
-
-	emitted  msgid.Seq
-	sum      uint32
-	sent     msgid.Seq
-	consumed msgid.Seq
-	frames   []channel.Frame // retained
-	next     int             // of frames: the first unsent
-	flying   int             // bytes sent and not consumed
-	waiting  int             // bytes unsent
+	recovery.Outlet     // it is open when its Target has sent a signal in this epoch
+	next            int // of the retained frames: the first unsent
 
 	barrier wave      // the newest one emitted
 	stand   msgid.Seq // the last item before it
@@ -40,22 +28,22 @@ type output struct {
 
 // settled reports whether the target has all frames and has confirmed the newest barrier.
 func (out *output) settled() bool {
-	return out.target != 0 && out.consumed >= out.sent && out.known >= out.barrier
+	return out.Open && out.Consumed >= out.Released && out.known >= out.barrier
 }
 
 // mark reports to the target how far the channel was sent, and the position of the newest barrier.
 func (m *Task) mark(out *output, answer msgid.Incarnation) {
-	out.delay = recovery.Backoff(out.delay, m.cfg.MarkEvery, m.cfg.MarkMax)
-	out.markAt = m.now + out.delay
+	out.delay = recovery.Backoff(out.delay, m.MarkEvery, m.MarkMax)
+	out.markAt = m.Now + out.delay
 	m.signalTarget(out, channel.Signal{
-		Kind: channel.Mark, For: answer, Seq: out.sent, Have: out.stand, Wave: uint64(out.barrier),
+		Kind: channel.Mark, For: answer, Seq: out.Released, Have: out.stand, Wave: uint64(out.barrier),
 	})
 }
 
 // forward sends the marks of a barrier that has gone through the task. It is the end of every step, since a snapshot
 // may be captured between steps.
 func (m *Task) forward() {
-	if !m.forwarding || m.stage == recovery.StageFailed {
+	if !m.forwarding || m.Stage == recovery.StageFailed {
 		return
 	}
 	m.forwarding = false
@@ -68,7 +56,7 @@ func (m *Task) forward() {
 }
 
 func (m *Task) tickOutput(out *output) {
-	if out != m.control && !out.settled() && m.now >= out.markAt {
+	if out != m.control && !out.settled() && m.Now >= out.markAt {
 		m.mark(out, 0)
 	}
 }
@@ -77,49 +65,44 @@ func (m *Task) tickOutput(out *output) {
 // is the end mark, and the report holds that the task has ended.
 func (m *Task) onSealed(out *output, f channel.Frame) {
 	m.dirty = true
-	m.status.Counters.Emitted += uint64(f.Count)
-	out.emitted, out.sum = f.Last(), f.After
+	m.Emit(&out.Outlet, f)
 	if out == m.control {
-		m.do.Add(recovery.Action{Kind: recovery.Free, Output: out.index, Frame: f})
+		m.Do.Add(recovery.Action{Kind: recovery.Free, Output: out.Index, Frame: f})
 		return
 	}
 	if n := out.barrier.number(); n > 0 {
 		f.Flags = channel.Flags(n) // B3
 		f.WriteHeader()
 	}
-	out.frames = append(out.frames, f)
-	out.waiting += f.Len()
+	m.Retain(&out.Outlet, f, 0)
 	m.pump(out)
 }
 
 // pump sends frames as far as credit allows.
 func (m *Task) pump(out *output) {
-	for out.target != 0 && out.next < len(out.frames) && out.flying < m.cfg.Window {
-		f := out.frames[out.next]
-		out.next++
-		out.waiting -= f.Len()
-		out.flying += f.Len()
-		out.sent = f.Last()
+	for r := &out.Retained; out.Open && out.next < r.Len() && r.At(out.next).Offset < r.At(0).Offset+uint64(m.Window); out.next++ {
+		f := r.At(out.next).Frame
+		out.Released = f.Last()
 		out.delay = 0
-		out.markAt = m.now + m.cfg.MarkEvery
-		m.do.Add(recovery.Action{Kind: recovery.Publish, Output: out.index, Frame: f})
+		out.markAt = m.Now + m.MarkEvery
+		m.Do.Add(recovery.Action{Kind: recovery.Publish, Output: out.Index, Frame: f})
 	}
 }
 
 // onPosition: the target greets this task in this epoch, or reports its position.
 func (m *Task) onPosition(out *output, sig *channel.Signal) {
-	if sig.Incarnation < out.target {
-		m.status.Counters.Rejected++
+	if sig.Incarnation < out.Target {
+		m.Account.Counters.Rejected++
 		return
 	}
 	if sig.Kind == channel.Hello {
-		if out.target == 0 && sig.Consumed != out.consumed {
-			m.stage.Fail(m.do, &recovery.WentBackError{Channel: out.port.ID, Restored: sig.Consumed, Stable: out.consumed})
+		if !out.Open && sig.Consumed != out.Consumed {
+			m.Fail(&recovery.WentBackError{Channel: out.Port.ID, Restored: sig.Consumed, Stable: out.Consumed})
 			return
 		}
 		m.mark(out, sig.Incarnation)
 	}
-	out.target = sig.Incarnation
+	out.Target, out.Open = sig.Incarnation, true
 	out.known = max(out.known, wave(sig.Wave))
 	m.trim(out, sig.Consumed)
 	m.pump(out)
@@ -127,33 +110,27 @@ func (m *Task) onPosition(out *output, sig *channel.Signal) {
 
 // trim frees the frames that the target has consumed.
 func (m *Task) trim(out *output, consumed msgid.Seq) {
-	if consumed <= out.consumed {
-		return
+	if consumed > out.Consumed {
+		out.Consumed = consumed
+		out.next -= m.Free(&out.Outlet, min(consumed, out.Released))
 	}
-	out.consumed = consumed
-	n := 0
-	for ; n < out.next && out.frames[n].Last() <= consumed; n++ {
-		out.flying -= out.frames[n].Len()
-		m.do.Add(recovery.Action{Kind: recovery.Free, Output: out.index, Frame: out.frames[n]})
-	}
-	out.frames, out.next = slices.Delete(out.frames, 0, n), out.next-n
 }
 
 // onAsk resends the frames that the target has not received.
 func (m *Task) onAsk(out *output, sig *channel.Signal) {
-	if sig.Incarnation != out.target {
-		m.status.Counters.Rejected++
+	if sig.Incarnation != out.Target {
+		m.Account.Counters.Rejected++
 		return
 	}
 	ranges := sig.Ranges
 	for k := range out.next {
-		f := out.frames[k]
+		f := out.Retained.At(k).Frame
 		for len(ranges) > 0 && ranges[0].Last < f.First {
 			ranges = ranges[1:]
 		}
 		if len(ranges) > 0 && ranges[0].First <= f.Last() {
-			m.status.Counters.Resent += uint64(f.Count)
-			m.do.Add(recovery.Action{Kind: recovery.Resend, Output: out.index, Frame: f})
+			m.Account.Counters.Resent += uint64(f.Count)
+			m.Do.Add(recovery.Action{Kind: recovery.Resend, Output: out.Index, Frame: f})
 		}
 	}
 }
@@ -161,8 +138,8 @@ func (m *Task) onAsk(out *output, sig *channel.Signal) {
 // blocked returns the output that keeps the task from consuming: one without credit, or, at the hard bound, the one
 // that retains most; NoOutput if there is none.
 func (m *Task) blocked() recovery.Output {
-	return recovery.Blocked(m.out, m.cfg.Window, m.cfg.HardBound, func(out *output) (ahead, retained uint64) {
-		n := uint64(out.flying + out.waiting)
-		return out.port.Load(n, out.consumed, out.emitted, m.cfg.Window), n
+	return recovery.Blocked(m.out, m.Window, m.HardBound, func(out *output) (ahead, retained uint64) {
+		n := out.Retained.Bytes()
+		return out.Port.Load(n, out.Consumed, out.Emitted, m.Window), n
 	})
 }

@@ -10,37 +10,31 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// captured holds the positions that a snapshot covers.
+// captured is the machine's part of the newest snapshot.
 type captured struct {
-	wave    wave
-	ended   bool
-	inputs  []inputPosition
-	outputs []recovery.Position
-}
-
-type inputPosition struct {
-	recovery.Position
-	ended bool
+	wave      wave
+	ended     bool
+	positions []byte // of all channels, encoded
 }
 
 // considerSnapshot takes a snapshot when a barrier goes through the task: at once in a task without inputs (B1), and in any
 // other when it is next on all of them (B2).
 func (m *Task) considerSnapshot() {
-	running := m.stage == recovery.StageRunning || m.stage == recovery.StageFailed
+	running := m.Stage == recovery.StageRunning || m.Stage == recovery.StageFailed
 	if !m.joined || running || m.snapshot != recovery.NoSnapshot {
 		return
 	}
 	due := len(m.in) == 0 && m.begun > m.passed
 	for i := range m.in {
 		due = m.aligned(&m.in[i])
-		if due == (m.cfg.Bug == NoAlignment) {
+		if due == (m.Bug == NoAlignment) {
 			break
 		}
 	}
 	if due {
 		m.snapshot = recovery.SnapshotFreezing
 		// The newest snapshot may have to be passed over for the one before, so each stands alone.
-		m.do.Add(recovery.Action{Kind: recovery.Freeze, Full: true})
+		m.Do.Add(recovery.Action{Kind: recovery.Freeze, Full: true})
 	}
 }
 
@@ -48,7 +42,7 @@ func (m *Task) considerSnapshot() {
 func (m *Task) onFrozen() {
 	m.freeze()
 	m.snapshot = recovery.SnapshotUploading
-	m.do.Add(recovery.Action{Kind: recovery.Upload, Tentative: m.cfg.Bug != EarlyCommit})
+	m.Do.Add(recovery.Action{Kind: recovery.Upload, Tentative: m.Bug != EarlyCommit})
 }
 
 // freeze lets the barrier through: all that was emitted so far is before it, and the frames to come are behind it.
@@ -58,15 +52,15 @@ func (m *Task) freeze() {
 	m.uncommitted, m.dirty = m.uncommitted || m.dirty, false
 	m.drain.uncommitted, m.drain.ran = m.drain.uncommitted || m.drain.ran, false
 	c := &m.captured
-	c.wave, c.ended = m.passed, m.stage.Finished()
+	*c = captured{m.passed, m.Stage.Finished(), c.positions[:0]}
 	for i := range m.in {
 		in := &m.in[i]
-		c.inputs[i] = inputPosition{recovery.Position{Seq: in.consumed, Sum: in.sum}, in.ended}
+		c.positions = recovery.AppendBool(appendPosition(c.positions, in.Port.Number, in.Consumed, in.Sum), in.Ended)
 	}
 	for o := range m.out {
 		out := &m.out[o]
-		c.outputs[o] = recovery.Position{Seq: out.emitted, Sum: out.sum}
-		out.barrier, out.stand = m.passed, out.emitted
+		c.positions = appendPosition(c.positions, out.Port.Number, out.Emitted, out.Sum)
+		out.barrier, out.stand = m.passed, out.Emitted
 	}
 }
 
@@ -76,7 +70,7 @@ func (m *Task) onUploaded() {
 	}
 	m.snapshot = recovery.NoSnapshot
 	m.stored = m.captured.wave
-	m.status.Counters.Snapshots++
+	m.Account.Counters.Snapshots++
 	m.report()
 	m.considerSnapshot()
 }
@@ -99,14 +93,7 @@ func (m *Task) Capture(dst []byte, _ bool) []byte {
 	dst = append(dst, snapshotVersion, ofTask)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(c.wave))
 	dst = recovery.AppendBool(dst, c.ended)
-	for i, at := range c.inputs {
-		dst = appendPosition(dst, m.in[i].port.Number, at.Position)
-		dst = recovery.AppendBool(dst, at.ended)
-	}
-	for o, at := range c.outputs {
-		dst = appendPosition(dst, m.out[o].port.Number, at)
-	}
-	return dst
+	return append(dst, c.positions...)
 }
 
 // restore brings a task to the positions of a snapshot.
@@ -118,21 +105,21 @@ func (m *Task) restore(snapshot []byte) error {
 	m.base = wave(d.LittleEndian(8))
 	m.stored, m.committed = m.base, m.base
 	if m.captured.ended = d.Bool(); m.captured.ended {
-		m.stage.Finish()
+		m.Stage.Finish()
 	}
 	for i := range m.in {
 		in := &m.in[i]
-		p := position(d, in.port.Number)
-		in.consumed, in.sum, in.accepted, in.proven = p.Seq, p.Sum, p.Seq, p.Seq
-		in.ended = d.Bool()
+		p := position(d, in.Port.Number)
+		in.Consumed, in.Sum, in.Accepted, in.Proven = p.Seq, p.Sum, p.Seq, p.Seq
+		in.Ended = d.Bool()
 	}
 	for o := range m.out {
 		out := &m.out[o]
-		p := position(d, out.port.Number)
-		out.emitted, out.sum, out.sent, out.consumed = p.Seq, p.Sum, p.Seq, p.Seq
+		p := position(d, out.Port.Number)
+		out.Emitted, out.Sum, out.Released, out.Consumed = p.Seq, p.Sum, p.Seq, p.Seq
 	}
 	if !d.Done() {
-		return fmt.Errorf("%w: its channels are not those of %v", errSnapshot, m.cfg.Self)
+		return fmt.Errorf("%w: its channels are not those of %v", errSnapshot, m.Self)
 	}
 	return nil
 }
@@ -172,10 +159,10 @@ func decodeDecision(snapshot []byte) (x decision, err error) {
 	return x, nil
 }
 
-func appendPosition(dst []byte, number uint32, p recovery.Position) []byte {
+func appendPosition(dst []byte, number uint32, seq msgid.Seq, sum uint32) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, number)
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(p.Seq))
-	return binary.LittleEndian.AppendUint32(dst, p.Sum)
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(seq))
+	return binary.LittleEndian.AppendUint32(dst, sum)
 }
 
 // begins reads the beginning of a snapshot, and reports whether this build reads it, and it is of that role.

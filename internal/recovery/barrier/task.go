@@ -13,15 +13,10 @@ import (
 // A new incarnation is fresh: restored, and in no epoch. It joins at most one, when the coordinator allows it; a task
 // leaves an epoch only by a rollback, with its next incarnation.
 type Task struct {
-	cfg recovery.Config
-	now recovery.Tick
-	do  *recovery.Actions // where the running step puts its actions
-
+	recovery.Core
 	in      []input
 	out     []output
 	control *output // the one that leads to the coordinator
-	turns   recovery.Turns
-	stage   recovery.Stage
 
 	base        wave // the checkpoint that it was restored from
 	joined      bool
@@ -43,44 +38,33 @@ type Task struct {
 
 	reportAt recovery.Tick
 	delay    recovery.Tick
-	status   recovery.Status
 }
 
 func newTask(cfg recovery.Config, h recovery.History) (*Task, error) {
-	m := &Task{cfg: cfg}
-	m.turns.Held, m.turns.Lagging = cfg.Held, cfg.Lagging
-	m.in = make([]input, len(cfg.Inputs))
-	for i := range m.in {
-		m.in[i].index, m.in[i].port = recovery.Input(i), cfg.Inputs[i]
-	}
-	m.out = make([]output, len(cfg.Outputs))
+	m := new(Task)
+	m.in, m.out = recovery.Init[input, output](&m.Core, cfg, h.Incarnation)
 	for o := range m.out {
-		out := &m.out[o]
-		out.index, out.port = recovery.Output(o), cfg.Outputs[o]
-		if out.port.ID.Target.Operator == Operator {
+		if out := &m.out[o]; out.Port.ID.Target.Operator == Operator {
 			m.control = out
 		}
 	}
 	if m.control == nil {
 		return nil, fmt.Errorf("it has no channel to %q: the topology must be built with the strategy's extension", Operator)
 	}
-	m.captured.inputs = make([]inputPosition, len(m.in))
-	m.captured.outputs = make([]recovery.Position, len(m.out))
 	if n := len(h.Chain); n > 0 {
 		if err := m.restore(h.Chain[n-1]); err != nil {
 			return nil, err
 		}
 	}
-	m.status = recovery.NewStatus(&m.cfg)
 	return m, nil
 }
 
 // Step implements recovery.Machine.
 func (m *Task) Step(ev recovery.Event, do *recovery.Actions) {
-	if m.stage == recovery.StageFailed {
+	if m.Stage == recovery.StageFailed {
 		return
 	}
-	m.do = do
+	m.Do = do
 	switch ev.Kind {
 	case recovery.Started:
 		m.onTick(0)
@@ -96,14 +80,14 @@ func (m *Task) Step(ev recovery.Event, do *recovery.Actions) {
 		m.onSealed(&m.out[ev.Output], ev.Frame)
 	case recovery.DeterminantRequested:
 		// There is no replay that would have to repeat it.
-		m.do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: ev.Value})
+		m.Do.Add(recovery.Action{Kind: recovery.ReturnDeterminant, Value: ev.Value})
 	case recovery.EndOfInput:
-		m.in[ev.Input].ended = true
+		m.in[ev.Input].Ended = true
 	case recovery.Consumed:
 		m.onConsumed()
 	case recovery.TimerDue:
-		if m.waiting() && !m.inputsEnded() && m.blocked() == recovery.NoOutput {
-			m.stage.Run(m.do, recovery.Action{Kind: recovery.RunTimer, Value: ev.Value})
+		if m.waiting() && !m.InputsEnded() && m.blocked() == recovery.NoOutput {
+			m.Stage.Run(m.Do, recovery.Action{Kind: recovery.RunTimer, Value: ev.Value})
 		}
 	case recovery.Ended:
 		m.onEnded()
@@ -117,16 +101,16 @@ func (m *Task) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Idle:
 		m.askForCheckpoint()
 	case recovery.LogLost:
-		m.rollback(m.committed, 1+m.control.port.Number)
+		m.rollback(m.committed, 1+m.control.Port.Number)
 	}
 	m.forward()
-	m.do = nil
+	m.Do = nil
 }
 
 func (m *Task) onTick(now recovery.Tick) {
-	m.now = now
+	m.Now = now
 	if !m.joined {
-		if m.stage != recovery.StageDone && now >= m.reportAt {
+		if m.Stage != recovery.StageDone && now >= m.reportAt {
 			m.report()
 		}
 		return
@@ -143,7 +127,7 @@ func (m *Task) onTick(now recovery.Tick) {
 // onSignal: signals on the channel to the coordinator are its notices; all others must be of this task's epoch (E3).
 func (m *Task) onSignal(ev *recovery.Event) {
 	sig := &ev.Signal
-	if !recovery.FromSource(sig.Kind) && ev.Output == m.control.index {
+	if !recovery.FromSource(sig.Kind) && ev.Output == m.control.Index {
 		m.onNotice(sig)
 		return
 	}
@@ -151,7 +135,7 @@ func (m *Task) onSignal(ev *recovery.Event) {
 	case !m.joined, epoch > m.passed.epoch():
 		return // too early: it is repeated
 	case epoch < m.passed.epoch():
-		m.status.Counters.Rejected++
+		m.Account.Counters.Rejected++
 		return
 	}
 	switch sig.Kind {
@@ -166,22 +150,22 @@ func (m *Task) onSignal(ev *recovery.Event) {
 
 // onNotice: the coordinator gathers tasks for an epoch (HELLO), or reports the state of its epoch (ACK).
 func (m *Task) onNotice(sig *channel.Signal) {
-	if sig.Incarnation < m.coordinator || sig.For > m.cfg.Incarnation {
-		m.status.Counters.Rejected++
+	if sig.Incarnation < m.coordinator || sig.For > m.Incarnation {
+		m.Account.Counters.Rejected++
 		return
 	}
 	m.coordinator = sig.Incarnation
 	w, base, final := wave(sig.Wave), wave(sig.Seq), sig.Flags&channel.Ended != 0
 	switch {
-	case m.stage == recovery.StageDone:
+	case m.Stage == recovery.StageDone:
 		m.report()
 	case m.joined && w.epoch() > m.passed.epoch(), !m.joined && base > m.base: // E1
 		m.rollback(base, uint32(sig.Have))
 	case m.joined && w.epoch() < m.passed.epoch(), !m.joined && base < m.base:
-		m.status.Counters.Rejected++ // a coordinator that was superseded
+		m.Account.Counters.Rejected++ // a coordinator that was superseded
 	case !m.joined && w.epoch() < m.asked:
-		m.status.Counters.Rejected++ // an epoch that is over
-	case !m.joined && !final && (sig.Kind == channel.Hello || sig.For != m.cfg.Incarnation):
+		m.Account.Counters.Rejected++ // an epoch that is over
+	case !m.joined && !final && (sig.Kind == channel.Hello || sig.For != m.Incarnation):
 		m.asked = w.epoch()
 		m.report()
 	default:
@@ -204,12 +188,12 @@ func (m *Task) join(epoch uint32) {
 	m.begun, m.passed, m.stored, m.committed = w, w, w, w
 	for i := range m.in {
 		in := &m.in[i]
-		in.barrier, in.stand = w, in.consumed
+		in.barrier, in.stand = w, in.Consumed
 		m.hello(in)
 	}
 	for o := range m.out {
 		out := &m.out[o]
-		out.barrier, out.stand, out.known = w, out.emitted, w
+		out.barrier, out.stand, out.known = w, out.Emitted, w
 		if out != m.control {
 			m.mark(out, 0)
 		}
@@ -223,35 +207,35 @@ func (m *Task) onCommitted(w wave, final bool) {
 	if m.joined && w == m.stored && w > m.committed {
 		m.committed, m.uncommitted = w, false
 		m.drain.uncommitted = false
-		m.do.Add(recovery.Action{Kind: recovery.Commit})
+		m.Do.Add(recovery.Action{Kind: recovery.Commit})
 		for o := range m.out {
-			m.trim(&m.out[o], m.captured.outputs[o].Seq)
+			m.trim(&m.out[o], m.out[o].stand)
 			m.pump(&m.out[o])
 		}
 	}
-	recovery.CheckDone(&m.stage, m.do, final && w == m.stored, nil, func(*output) bool { return true })
+	recovery.CheckDone(&m.Stage, m.Do, final && w == m.stored, nil, func(*output) bool { return true })
 }
 
 // report sends the coordinator the state of this task: its newest durable snapshot, or, with Greet, the one that this fresh
 // task was restored from. Urge means that it only waits for a last checkpoint, Ended that the snapshot is one, Starving
 // that its drain waits for one.
 func (m *Task) report() {
-	sig := channel.Signal{Kind: channel.Mark, Wave: uint64(m.stored), Seq: m.control.emitted, Sum: m.control.sum}
+	sig := channel.Signal{Kind: channel.Mark, Wave: uint64(m.stored), Seq: m.control.Emitted, Sum: m.control.Sum}
 	switch {
-	case !m.joined && m.stage != recovery.StageDone:
+	case !m.joined && m.Stage != recovery.StageDone:
 		sig.Flags |= channel.Greet
 		sig.Have = msgid.Seq(m.asked)
-		m.delay = recovery.Backoff(m.delay, m.cfg.RetryEvery/2, m.cfg.RetryMax)
-		m.reportAt = m.now + m.delay
+		m.delay = recovery.Backoff(m.delay, m.RetryEvery/2, m.RetryMax)
+		m.reportAt = m.Now + m.delay
 	case m.stored == m.committed:
 		sig.Flags |= channel.Committed
 	}
-	if m.stage.Finished() {
+	if m.Stage.Finished() {
 		sig.Flags |= channel.Urge
 	}
 	if m.wantsCheckpoint() {
 		sig.Flags |= channel.Starving
-		m.drain.askAt = m.now + m.cfg.RetryEvery
+		m.drain.askAt = m.Now + m.RetryEvery
 	}
 	if m.captured.ended && m.snapshot <= recovery.SnapshotFreezing { // else it is another snapshot than the stored one
 		sig.Flags |= channel.Ended
@@ -260,46 +244,41 @@ func (m *Task) report() {
 }
 
 func (m *Task) rollback(to wave, culprit uint32) {
-	if m.cfg.Bug == LonelyRollback && m.joined {
+	if m.Bug == LonelyRollback && m.joined {
 		return
 	}
-	m.stage.Fail(m.do, &recovery.RollbackError{Alias: m.cfg.Self, To: to.String(), Stale: !m.joined, Channel: culprit})
+	m.Fail(&recovery.RollbackError{Alias: m.Self, To: to.String(), Stale: !m.joined, Channel: culprit})
 }
 
 // waiting reports whether the operator may run. It may not after the task was asked to freeze its state.
 func (m *Task) waiting() bool {
-	return m.joined && m.stage == recovery.StageWaiting && m.snapshot != recovery.SnapshotFreezing
+	return m.joined && m.Stage == recovery.StageWaiting && m.snapshot != recovery.SnapshotFreezing
 }
 
 // onReady lets the task run its operator, if there is input for it and room for its output.
 func (m *Task) onReady() {
 	switch {
 	case !m.waiting() || m.blocked() != recovery.NoOutput:
-	case m.cfg.Spout:
-		m.stage.Run(m.do, recovery.Action{Kind: recovery.Poll})
-	case m.inputsEnded():
-		m.stage.Run(m.do, recovery.Action{Kind: recovery.Finish})
+	case m.Spout:
+		m.Stage.Run(m.Do, recovery.Action{Kind: recovery.Poll})
+	case m.InputsEnded():
+		m.Stage.Run(m.Do, recovery.Action{Kind: recovery.Finish})
 	default:
-		in := recovery.Next(&m.turns, m.in, func(in *input) bool {
-			return in.ready.Len() > 0 && (!m.aligned(in) || m.cfg.Bug == NoAlignment)
+		in := recovery.Next(&m.Turns, m.in, func(in *input) bool {
+			return in.Ready.Len() > 0 && (!m.aligned(in) || m.Bug == NoAlignment)
 		})
-		if in == nil {
-			return
+		if in != nil {
+			m.dirty = true
+			m.Stage.Run(m.Do, m.Consume(&in.Inlet, in.Pop()))
 		}
-		f := in.pop()
-		in.consumed, in.sum = f.Last(), f.After
-		in.unacked += int(in.port.Load(uint64(f.Len()), f.First-1, f.Last(), m.cfg.Window))
-		m.dirty = true
-		m.status.Counters.Consumed += uint64(f.Count)
-		m.stage.Run(m.do, recovery.Action{Kind: recovery.Deliver, Input: in.index, Frame: f})
 	}
 }
 
 func (m *Task) onConsumed() {
-	m.stage.Consumed()
+	m.Stage.Consumed()
 	m.drain.ran = true
 	for i := range m.in {
-		if in := &m.in[i]; in.unacked >= m.cfg.Window/3 {
+		if in := &m.in[i]; in.Unacked >= m.Window/3 {
 			m.ack(in)
 		}
 	}
@@ -307,7 +286,7 @@ func (m *Task) onConsumed() {
 }
 
 func (m *Task) onEnded() {
-	m.stage.Finish()
+	m.Stage.Finish()
 	m.dirty, m.drain.ran = true, true
 	for i := range m.in {
 		m.ack(&m.in[i])
@@ -316,60 +295,49 @@ func (m *Task) onEnded() {
 	m.considerSnapshot()
 }
 
-func (m *Task) inputsEnded() bool {
-	return recovery.InputsEnded(m.in, func(in *input) bool { return in.ended })
-}
-
 // caughtUp records that a restored task is back: it is in an epoch, and its sources are too.
 func (m *Task) caughtUp() {
-	if recovery.All(m.in, func(in *input) bool { return in.source != 0 }) {
-		m.status.Recovery.CaughtUp = m.status.Recovery.Restored
+	if recovery.All(m.in, func(in *input) bool { return in.Source != 0 }) {
+		m.Account.Recovery.CaughtUp = m.Account.Recovery.Restored
 	}
 }
 
 // signalTarget sends a signal to the target of a channel. On the one to the coordinator there are no data with which a mark
 // could be in order.
 func (m *Task) signalTarget(out *output, sig channel.Signal) {
-	a := m.cfg.ToTarget(out.index, sig)
+	a := m.ToTarget(out.Index, sig)
 	a.InBand = a.InBand && out != m.control
-	m.do.Add(a)
+	m.Do.Add(a)
 }
 
 // Status implements recovery.Machine.
 func (m *Task) Status() *recovery.Status {
-	s := &m.status
-	s.Blocked, s.Starved, s.Finished, s.Wake, s.Retained, s.Queued = m.blocked(), recovery.NoInput, m.stage.Finished(), 0, 0, 0
-	s.Tentative = m.dirty || m.uncommitted
-	if !m.joined && m.stage != recovery.StageDone {
-		s.Wake = max(m.reportAt, m.now+1)
-	}
-	sooner := func(t recovery.Tick) {
-		if m.joined {
-			s.Wake = recovery.Sooner(s.Wake, max(t, m.now+1))
+	s := m.Summary(m.blocked())
+	s.Tentative, s.Clean = m.dirty || m.uncommitted, m.clean()
+	if !m.joined { // it has taken no frame, and its channels rest
+		if m.Stage != recovery.StageDone {
+			m.WakeAt(m.reportAt)
 		}
+		return s
 	}
 	for i := range m.in {
 		in := &m.in[i]
-		s.Inputs[i] = recovery.Position{Seq: in.consumed, Sum: in.sum}
-		s.Queued += in.queued()
-		if in.source == 0 {
-			sooner(in.helloAt)
+		s.Queued += in.Queued()
+		if in.Source == 0 {
+			m.WakeAt(in.HelloAt)
 		}
-		if in.accepted < in.proven {
-			sooner(in.askAt)
+		if in.Accepted < in.Proven {
+			m.WakeAt(in.askAt)
 		}
 	}
 	for o := range m.out {
 		out := &m.out[o]
-		s.Outputs[o] = recovery.Position{Seq: out.emitted, Sum: out.sum}
-		s.Retained += out.waiting + out.flying
 		if out != m.control && !out.settled() {
-			sooner(out.markAt)
+			m.WakeAt(out.markAt)
 		}
 	}
 	if m.wantsCheckpoint() {
-		sooner(m.drain.askAt)
+		m.WakeAt(m.drain.askAt)
 	}
-	s.Clean = m.clean()
 	return s
 }
