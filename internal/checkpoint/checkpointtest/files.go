@@ -102,14 +102,6 @@ func wantFiles(t testing.TB, log checkpoint.Log, want ...changelog.File) {
 	}
 }
 
-// A durable log loses nothing in a power cut.
-type durable struct{ *Flaky }
-
-func (d durable) Settled(ctx context.Context, alias msgid.Alias) (checkpoint.Pos, error) {
-	e, err := d.Log.Last(ctx, alias)
-	return e.Pos, err
-}
-
 func fileSizes(t *testing.T, s Subject) {
 	openKeeper(t, s.Log, msgid.Alias{Operator: "count", Index: 33}, small).store(1)
 	k := openKeeper(t, s.Log, count3, small)
@@ -172,26 +164,14 @@ func fileLocalFaults(t *testing.T, s Subject) {
 	}
 }
 
-// A halting log gives no answer after the first entry of each reading.
-type halting struct{ checkpoint.Log }
-
-func (h halting) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.Pos, yield func(checkpoint.Entry) error) error {
-	return h.Log.Read(ctx, alias, from, to, func(e checkpoint.Entry) error {
-		if err := yield(e); err != nil {
-			return err
-		}
-		return checkpoint.ErrUnknown
-	})
-}
-
 func fetchFaults(t *testing.T, s Subject) {
 	log := &Flaky{Log: s.Log}
 	k := openKeeper(t, log, count3, small)
 	f := k.store(2000)
-	log.Log, log.Deaf = halting{s.Log}, 2
+	log.halts, log.Deaf = true, 2
 	must.Do(t, k.fetch(f))
 
-	log.Log = s.Log
+	log.halts = false
 	r, closed := io.Pipe()
 	r.CloseWithError(checkpoint.ErrUnknown) // no reason to try again
 	if err := k.h.Fetch(limited(t), f, closed); err != checkpoint.ErrUnknown {
@@ -245,7 +225,7 @@ func filesRemoved(t *testing.T, s Subject) {
 
 // No incarnation lives until a snapshot that it knows is synced.
 func filesAfterRestarts(t *testing.T, s Subject) {
-	log := lagging{durable{&Flaky{Log: s.Log}}}
+	log := lagging{&Flaky{Log: s.Log, safe: checkpoint.End}}
 	kept := openKeeper(t, log, count3, small)
 	first := kept.store(1)
 	kept.commit(true, first)
@@ -260,7 +240,7 @@ func filesAfterRestarts(t *testing.T, s Subject) {
 	}
 }
 
-type lagging struct{ durable }
+type lagging struct{ *Flaky }
 
 func (lagging) Synced(context.Context, msgid.Alias, checkpoint.Pos) (bool, error) { return false, nil }
 
@@ -274,8 +254,7 @@ func orphans(t *testing.T, s Subject) {
 
 	flaky, opt := &Flaky{Log: s.Log}, small
 	opt.Accept = func([]byte) bool { return false }
-	log := &struct{ checkpoint.Log }{flaky}
-	k = openKeeper(t, log, count3, opt)
+	k = openKeeper(t, flaky, count3, opt)
 	own := k.store(1)
 	fill := func() {
 		flaky.Fates = []Fate{Full}
@@ -284,7 +263,7 @@ func orphans(t *testing.T, s Subject) {
 	}
 	fill()
 	wantFiles(t, s, a, b, orphan, own) // a power cut may let the first incarnation go on
-	log.Log = durable{flaky}
+	flaky.safe = checkpoint.End
 	fill()
 	wantFiles(t, s, a, b, own)
 }

@@ -1,6 +1,7 @@
 package checkpointtest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -32,7 +33,10 @@ type Flaky struct {
 	// Deaf is how many of the next readings get no answer.
 	Deaf int
 
-	late func()
+	safe  checkpoint.Pos // Settled finds the entries up to here
+	lags  bool           // and only those are Synced; else purging does not wait
+	halts bool           // a reading gets no answer after its first entry
+	late  func()
 }
 
 // Append implements checkpoint.Log.
@@ -66,10 +70,14 @@ func (f *Flaky) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint
 		return fmt.Errorf("flaky: %w", checkpoint.ErrUnknown)
 	}
 	return f.Log.Read(ctx, alias, from, to, func(e checkpoint.Entry) error {
-		if e, ok := f.damage(e); ok {
-			return yield(e)
+		e, ok := f.damage(e)
+		switch {
+		case !ok:
+			return nil
+		case f.halts:
+			return cmp.Or(yield(e), checkpoint.ErrUnknown)
 		}
-		return nil
+		return yield(e)
 	})
 }
 
@@ -88,11 +96,19 @@ func (f *Flaky) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.P
 	return f.Log.Purge(ctx, alias, below)
 }
 
-// Synced implements checkpoint.Log: purging does not wait.
-func (f *Flaky) Synced(context.Context, msgid.Alias, checkpoint.Pos) (bool, error) { return true, nil }
+// Synced implements checkpoint.Log.
+func (f *Flaky) Synced(_ context.Context, _ msgid.Alias, at checkpoint.Pos) (bool, error) {
+	return !f.lags || at <= f.safe, nil
+}
 
-// Settled implements checkpoint.Log: there is nothing to sweep.
-func (f *Flaky) Settled(context.Context, msgid.Alias) (checkpoint.Pos, error) { return 0, nil }
+// Settled implements checkpoint.Log.
+func (f *Flaky) Settled(ctx context.Context, alias msgid.Alias) (newest checkpoint.Pos, err error) {
+	err = f.Log.Read(ctx, alias, 0, f.safe, func(e checkpoint.Entry) error {
+		newest = e.Pos
+		return nil
+	})
+	return newest, err
+}
 
 // arrive lets a late append arrive.
 func (f *Flaky) arrive() {

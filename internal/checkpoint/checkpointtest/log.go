@@ -34,28 +34,35 @@ type Factory func(t testing.TB) Subject
 
 // Run runs the suite.
 func Run(t *testing.T, make Factory) {
-	for _, c := range []struct {
-		name string
-		test func(*testing.T, Subject)
-	}{
-		{"compare and set", compareAndSet},
-		{"order", order},
-		{"stop", stop},
-		{"aliases are apart", aliases},
-		{"range", ranges},
-		{"last", last},
-		{"purge", purge},
-		{"large entries", large},
-		{"many entries", many},
-		{"purge while reading", purgeWhileReading},
-		{"concurrent aliases", concurrent},
-		{"rivals for one alias", rivals},
-		{"cancelled context", cancelled},
-		{"vanished", vanished},
-	} {
-		t.Run(c.name, func(t *testing.T) { c.test(t, make(t)) })
+	run := func(t *testing.T, cases []testCase) {
+		for _, c := range cases {
+			t.Run(c.name, func(t *testing.T) { c.test(t, make(t)) })
+		}
 	}
-	t.Run("writer", func(t *testing.T) { runWriter(t, make) })
+	run(t, logCases)
+	t.Run("writer", func(t *testing.T) { run(t, writerCases) })
+}
+
+type testCase struct {
+	name string
+	test func(*testing.T, Subject)
+}
+
+var logCases = []testCase{
+	{"compare and set", compareAndSet},
+	{"order", order},
+	{"stop", stop},
+	{"aliases are apart", aliases},
+	{"range", ranges},
+	{"last", last},
+	{"purge", purge},
+	{"large entries", large},
+	{"many entries", many},
+	{"purge while reading", purgeWhileReading},
+	{"concurrent aliases", concurrent},
+	{"rivals for one alias", rivals},
+	{"cancelled context", cancelled},
+	{"vanished", vanished},
 }
 
 var count3 = msgid.Alias{Operator: "count", Index: 3}
@@ -63,18 +70,10 @@ var count3 = msgid.Alias{Operator: "count", Index: 3}
 func compareAndSet(t *testing.T, s Subject) {
 	ctx := limited(t)
 	first := mustAppend(t, s, count3, 0, "a")
-	if first == 0 {
-		t.Fatal("the first position is 0")
-	}
 	for _, expect := range []checkpoint.Pos{0, first + 1, first + 1000} {
-		if pos, err := s.Append(ctx, count3, expect, []byte("x")); !errors.Is(err, checkpoint.ErrConflict) {
-			t.Fatalf("append expecting %d after %d = %d, %v; want ErrConflict", expect, first, pos, err)
-		}
+		wantError(t, errorOf(s.Append(ctx, count3, expect, []byte("x"))), checkpoint.ErrConflict)
 	}
-	second := mustAppend(t, s, count3, first, "b")
-	if second <= first {
-		t.Fatalf("positions %d, %d do not grow", first, second)
-	}
+	mustAppend(t, s, count3, first, "b")
 	wantError(t, errorOf(s.Append(ctx, count3, first, []byte("x"))), checkpoint.ErrConflict)
 	want(t, s, count3, 0, "a", "b")
 }
@@ -130,11 +129,7 @@ func ranges(t *testing.T, s Subject) {
 			for _, e := range entries(t, s, count3, from, to) {
 				got += string(e.Data)
 			}
-			want := ""
-			if i <= k {
-				want = "0123456789"[i : k+1]
-			}
-			if got != want {
+			if want := "0123456789"[i:max(i, k+1)]; got != want {
 				t.Fatalf("entries %d to %d: %q, want %q", i, k, got, want)
 			}
 		}
@@ -162,9 +157,7 @@ func purge(t *testing.T, s Subject) {
 		}
 	}
 	want(t, s, count3, 0, "2", "3", "4")
-	if next := mustAppend(t, s, count3, pos, "5"); next <= pos {
-		t.Fatalf("position %d after a purge, %d before", next, pos)
-	}
+	mustAppend(t, s, count3, pos, "5")
 	want(t, s, count3, at[3], "3", "4", "5")
 }
 
@@ -174,9 +167,7 @@ func large(t *testing.T, s Subject) {
 	all := append(slices.Repeat([]string{string(big)}, 4), "") // the largest, and the smallest
 	pos := appendAll(t, s, all...)[4]
 	want(t, s, count3, 0, all...)
-	if _, err := s.Append(limited(t), count3, pos, append(big, 'x')); !errors.Is(err, checkpoint.ErrTooLarge) {
-		t.Fatalf("append of %d bytes: %v, want ErrTooLarge", len(big)+1, err)
-	}
+	wantError(t, errorOf(s.Append(limited(t), count3, pos, append(big, 'x'))), checkpoint.ErrTooLarge)
 }
 
 func many(t *testing.T, s Subject) {
@@ -200,12 +191,9 @@ func purgeWhileReading(t *testing.T, s Subject) {
 	at := appendAll(t, s, slices.Repeat([]string{body}, 30)...)
 	var seen []checkpoint.Pos
 	err := s.Read(limited(t), count3, 0, checkpoint.End, func(e checkpoint.Entry) error {
-		if len(seen) == 3 {
-			if err := s.Purge(limited(t), count3, at[20]); err != nil {
-				return err
-			}
+		if seen = append(seen, e.Pos); len(seen) == 4 {
+			return s.Purge(limited(t), count3, at[20])
 		}
-		seen = append(seen, e.Pos)
 		return nil
 	})
 	must.Do(t, err)
@@ -303,12 +291,12 @@ func vanished(t *testing.T, s Subject) {
 	want(t, s, count3, 0, "c")
 }
 
-// mustAppend appends, and fails the test otherwise.
+// mustAppend appends, and demands that the position grows.
 func mustAppend(t testing.TB, l checkpoint.Log, alias msgid.Alias, expect checkpoint.Pos, data string) checkpoint.Pos {
 	t.Helper()
 	pos, err := l.Append(limited(t), alias, expect, []byte(data))
-	if err != nil {
-		t.Fatalf("append to %s expecting %d: %v", alias, expect, err)
+	if err != nil || pos <= expect {
+		t.Fatalf("append to %s expecting %d: position %d, %v", alias, expect, pos, err)
 	}
 	return pos
 }

@@ -84,10 +84,8 @@ func logVanished(t *testing.T, s Subject) {
 	wantRefusal(t, s.Log)
 	mustUpload(t, w, true, "c", "4")
 	mustRecord(t, w, "5")
-	_, h := mustOpen(t, s.Log)
-	wantHistory(t, h, []string{"c"}, []string{"3", "4", "5"})
-	if h.Incarnation != 2 {
-		t.Fatalf("incarnation %d, want 2", h.Incarnation)
+	if w = restored(t, s.Log, []string{"c"}, []string{"3", "4", "5"}); w.Incarnation() != 2 {
+		t.Fatalf("incarnation %d, want 2", w.Incarnation())
 	}
 }
 
@@ -102,8 +100,7 @@ func nothingLost(t *testing.T, s Subject) {
 		must.Do(t, w.Rebegin(limited(t)))
 	}
 	lose()
-	w, h := mustOpen(t, s.Log)
-	wantHistory(t, h, nil, nil)
+	w = restored(t, s.Log, nil, nil)
 	mustRecord(t, w, "1")
 	for range 2 {
 		lose()
@@ -131,8 +128,7 @@ func strays(t *testing.T, s Subject) {
 		wantHistory(t, h, []string{"b"}, []string{"4", "5"})
 	}
 	mustRecord(t, w, "6")
-	_, h := mustOpen(t, s.Log)
-	wantHistory(t, h, []string{"b"}, []string{"4", "5", "6"})
+	restored(t, s.Log, []string{"b"}, []string{"4", "5", "6"})
 }
 
 // hiddenBreak: the log has lost its newest entries, a snapshot among them, and then the record with which the task began again
@@ -150,13 +146,12 @@ func hiddenBreak(t *testing.T, s Subject) {
 	mustRecord(t, w, "2")
 	for _, byteAt := range []int{0, 5, 20, 1 << 30} {
 		f := &Flaky{Log: s.Log, Damage: map[checkpoint.Pos]int{begun: byteAt}}
-		if h, err := f.peek(t); !errors.Is(err, checkpoint.ErrDamaged) {
+		if _, h, err := checkpoint.Open(limited(t), readOnly{f}, count3, small); !errors.Is(err, checkpoint.ErrDamaged) {
 			t.Errorf("byte %d of the break is damaged: a restart gives %+v, %v, want ErrDamaged", byteAt, h, err)
 		}
 	}
 	mustUpload(t, w, true, "b")
-	_, h := mustOpen(t, &Flaky{Log: s.Log, Damage: map[checkpoint.Pos]int{begun: 0}})
-	wantHistory(t, h, []string{"b"}, []string{"2"})
+	restored(t, &Flaky{Log: s.Log, Damage: map[checkpoint.Pos]int{begun: 0}}, []string{"b"}, []string{"2"})
 }
 
 // otherPast: the log loses the begin record of the newest incarnation, and the one before, which was only paused, records one more input.
@@ -166,14 +161,12 @@ func otherPast(t *testing.T, s Subject) {
 	paused, _ := mustOpen(t, s.Log)
 	mustRecord(t, paused, "1")
 	old := entries(t, s.Log, count3, 0, checkpoint.End)
-	w, h := mustOpen(t, s.Log)
-	wantHistory(t, h, nil, []string{"1"})
+	w := restored(t, s.Log, nil, []string{"1"})
 	goBack(t, s, old)
 	mustRecord(t, paused, "2 of another past")
 	must.Do(t, w.Rebegin(limited(t)))
 	mustRecord(t, w, "2")
 	wantRefusal(t, s.Log)
 	mustUpload(t, w, true, "a")
-	_, h = mustOpen(t, s.Log)
-	wantHistory(t, h, []string{"a"}, []string{"2"})
+	restored(t, s.Log, []string{"a"}, []string{"2"})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,32 +14,25 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-func runWriter(t *testing.T, make Factory) {
-	for _, c := range []struct {
-		name string
-		test func(*testing.T, Subject)
-	}{
-		{"first start and restart", restart}, {"the name of a run", runNames},
-		{"history", history},
-		{"lost answers", lostAnswers},
-		{"gives up", givesUp},
-		{"full log", fullLog},
-		{"zombie", zombie},
-		{"zombie with a purged last record", zombiePurged},
-		{"begin against a rival", beginAgainstRival},
-		{"torn snapshot", torn},
-		{"damage", damage},
-		{"purge", purgeRule}, {"purge after restarts", purgeAfterRestarts},
-		{"sizes", sizes},
-		{"log vanished", logVanished}, {"log vanished twice", logVanishedTwice}, {"nothing lost", nothingLost}, {"strays", strays}, {"hidden break", hiddenBreak}, {"another past", otherPast},
-		{"abandoned", abandoned},
-		{"files", fileSizes}, {"files and lost answers", fileLostAnswers}, {"local faults", fileLocalFaults}, {"fetch", fetchFaults},
-		{"file of a zombie", fileOfZombie}, {"a file in a log that vanishes", fileVanished},
-		{"files are removed", filesRemoved}, {"files after restarts", filesAfterRestarts}, {"orphans", orphans},
-		{"follower", follower}, {"begin against a busy writer", beginAgainstBusy},
-	} {
-		t.Run(c.name, func(t *testing.T) { c.test(t, make(t)) })
-	}
+var writerCases = []testCase{
+	{"first start and restart", restart}, {"the name of a run", runNames},
+	{"history", history},
+	{"lost answers", lostAnswers},
+	{"gives up", givesUp},
+	{"full log", fullLog},
+	{"zombie", zombie},
+	{"zombie with a purged last record", zombiePurged},
+	{"begin against a rival", beginAgainstRival},
+	{"torn snapshot", torn},
+	{"damage", damage},
+	{"purge", purgeRule}, {"purge after restarts", purgeAfterRestarts},
+	{"sizes", sizes},
+	{"log vanished", logVanished}, {"log vanished twice", logVanishedTwice}, {"nothing lost", nothingLost}, {"strays", strays}, {"hidden break", hiddenBreak}, {"another past", otherPast},
+	{"abandoned", abandoned},
+	{"files", fileSizes}, {"files and lost answers", fileLostAnswers}, {"local faults", fileLocalFaults}, {"fetch", fetchFaults},
+	{"file of a zombie", fileOfZombie}, {"a file in a log that vanishes", fileVanished},
+	{"files are removed", filesRemoved}, {"files after restarts", filesAfterRestarts}, {"orphans", orphans},
+	{"follower", follower}, {"begin against a busy writer", beginAgainstBusy},
 }
 
 // impatient gives up after some tries.
@@ -87,35 +81,37 @@ func mustUpload(t testing.TB, w *checkpoint.Writer, full bool, data string, dete
 // mustFinish does so with an upload that is begun.
 func mustFinish(t testing.TB, w *checkpoint.Writer, u *checkpoint.Upload, determinants ...string) {
 	t.Helper()
-	for {
-		done, err := u.Step(limited(t))
-		if err != nil {
-			t.Fatalf("snapshot: %v", err)
-		}
-		if done {
-			mustRecord(t, w, determinants...)
-			return
-		}
+	for !mustStep(t, u) {
 		if len(determinants) > 0 {
 			mustRecord(t, w, determinants[0])
 			determinants = determinants[1:]
 		}
 	}
+	mustRecord(t, w, determinants...)
+}
+
+// mustStep uploads one record, and reports whether it was the last.
+func mustStep(t testing.TB, u *checkpoint.Upload) bool {
+	t.Helper()
+	done, err := u.Step(limited(t))
+	must.Do(t, err)
+	return done
 }
 
 func wantHistory(t testing.TB, h *checkpoint.History, chain, determinants []string) {
 	t.Helper()
-	if got := fmt.Sprintf("%.30q", h.Chain); got != fmt.Sprintf("%.30q", chain) {
-		t.Fatalf("chain %s, want %.30q", got, chain)
+	same := func(got []byte, want string) bool { return string(got) == want }
+	if !slices.EqualFunc(h.Chain, chain, same) || !slices.EqualFunc(h.Determinants, determinants, same) {
+		t.Fatalf("chain %.30q and determinants %q, want %.30q and %q", h.Chain, h.Determinants, chain, determinants)
 	}
-	for i := range chain {
-		if string(h.Chain[i]) != chain[i] {
-			t.Fatalf("snapshot %d differs", i)
-		}
-	}
-	if got := fmt.Sprintf("%q", h.Determinants); got != fmt.Sprintf("%q", determinants) {
-		t.Fatalf("determinants %s, want %q", got, determinants)
-	}
+}
+
+// restored begins a new incarnation, which must have a history.
+func restored(t testing.TB, log checkpoint.Log, chain, determinants []string) *checkpoint.Writer {
+	t.Helper()
+	w, h := mustOpen(t, log)
+	wantHistory(t, h, chain, determinants)
+	return w
 }
 
 func long(s string) string { return string(bytes.Repeat([]byte(s), 500)) }
@@ -170,59 +166,46 @@ func history(t *testing.T, s Subject) {
 	mustRecord(t, w, "1")
 	mustUpload(t, w, true, long("a"), "2", "3")
 	mustRecord(t, w, "4")
-	_, h := mustOpen(t, s.Log)
 	// The first commit has none before it: all determinants are kept, for only their reader knows where the snapshot was
 	// captured.
-	wantHistory(t, h, []string{long("a")}, []string{"1", "2", "3", "4"})
+	restored(t, s.Log, []string{long("a")}, []string{"1", "2", "3", "4"})
 
 	w, _ = mustOpen(t, s.Log)
 	mustRecord(t, w, "5")
 	mustUpload(t, w, false, "b", "6")
-	_, h = mustOpen(t, s.Log)
-	wantHistory(t, h, []string{long("a"), "b"}, []string{"4", "5", "6"})
+	restored(t, s.Log, []string{long("a"), "b"}, []string{"4", "5", "6"})
 
 	w, _ = mustOpen(t, s.Log)
 	mustUpload(t, w, false, long("c"), "7")
 	mustRecord(t, w, "8")
-	_, h = mustOpen(t, s.Log)
-	wantHistory(t, h, []string{long("a"), "b", long("c")}, []string{"7", "8"})
+	restored(t, s.Log, []string{long("a"), "b", long("c")}, []string{"7", "8"})
 
 	w, _ = mustOpen(t, s.Log)
 	mustUpload(t, w, true, "")
-	_, h = mustOpen(t, s.Log)
-	wantHistory(t, h, []string{""}, []string{"8"})
+	restored(t, s.Log, []string{""}, []string{"8"})
 }
 
 // lostAnswers tries every succession of three fates on determinants and snapshots: each record ends up in the history
 // once, and in its place.
 func lostAnswers(t *testing.T, s Subject) {
-	fates := []Fate{Fine, Lost, Dropped, Late}
-	i := 0
-	for _, a := range fates {
-		for _, b := range fates {
-			for _, c := range fates {
-				i++
-				alias := count3
-				alias.Index = i
-				f := &Flaky{Log: s.Log, Fates: []Fate{a, b, c}}
-				w, _, err := checkpoint.Open(limited(t), f, alias, small)
-				if err != nil {
-					t.Fatalf("fates %v: %v", []Fate{a, b, c}, err)
-				}
-				f.Fates = []Fate{a, b, c}
-				mustRecord(t, w, "1", "2", "2")
-				f.Fates = []Fate{a, b, c}
-				mustUpload(t, w, true, long("f"), "3")
-				f.Fates = []Fate{a, b, c}
-				mustUpload(t, w, false, "i", "4")
-				mustRecord(t, w, "5")
-				_, h, err := checkpoint.Open(limited(t), f, alias, small)
-				if err != nil || h.Damaged != 0 {
-					t.Fatalf("fates %v: %+v, %v", []Fate{a, b, c}, h, err)
-				}
-				wantHistory(t, h, []string{long("f"), "i"}, []string{"4", "5"})
-			}
+	all := []Fate{Fine, Lost, Dropped, Late}
+	for i := range 4 * 4 * 4 {
+		alias, fates := msgid.Alias{Operator: "count", Index: i}, []Fate{all[i/16], all[i/4%4], all[i%4]}
+		t.Logf("fates %v", fates)
+		f := &Flaky{Log: s.Log, Fates: fates}
+		w, _ := mustOpenAs(t, f, alias, small)
+		f.Fates = fates
+		mustRecord(t, w, "1", "2", "2")
+		f.Fates = fates
+		mustUpload(t, w, true, long("f"), "3")
+		f.Fates = fates
+		mustUpload(t, w, false, "i", "4")
+		mustRecord(t, w, "5")
+		_, h := mustOpenAs(t, f, alias, small)
+		if h.Damaged != 0 {
+			t.Fatalf("%+v", h)
 		}
+		wantHistory(t, h, []string{long("f"), "i"}, []string{"4", "5"})
 	}
 }
 
@@ -245,14 +228,10 @@ func givesUp(t *testing.T, s Subject) {
 		// Each record of a snapshot is tried in vain, a determinant record finds out about it or not, and it is repeated.
 		for _, between := range []bool{false, true} {
 			u := w.Begin([][]byte{[]byte(long("f"))}, true)
-			for done := false; !done; {
+			for done := false; !done; done = mustStep(t, u) {
 				fail(func() error { _, err := u.Step(limited(t)); return err })
 				if between {
 					mustRecord(t, w, "x")
-				}
-				var err error
-				if done, err = u.Step(limited(t)); err != nil {
-					t.Fatalf("fate %v: step again: %v", fate, err)
 				}
 			}
 			mustUpload(t, w, false, "i")
@@ -300,8 +279,7 @@ func fullLog(t *testing.T, s Subject) {
 		}
 	}
 	mustRecord(t, w, "2")
-	_, h := mustOpen(t, f)
-	wantHistory(t, h, []string{long("a")}, []string{"2"})
+	restored(t, f, []string{long("a")}, []string{"2"})
 }
 
 // zombie: an incarnation that was paused while a new one began cannot append, wherever it was paused.
@@ -309,9 +287,8 @@ func zombie(t *testing.T, s Subject) {
 	old, _ := mustOpen(t, s.Log)
 	mustRecord(t, old, "1")
 	up := old.Begin([][]byte{[]byte(long("z"))}, true)
-	must.Do(t, errorOf(up.Step(limited(t))))
-	w, h := mustOpen(t, s.Log)
-	wantHistory(t, h, nil, []string{"1"})
+	mustStep(t, up)
+	w := restored(t, s.Log, nil, []string{"1"})
 	for i := range 3 {
 		err := old.Append(limited(t), []byte("z"))
 		var fenced *checkpoint.FencedError
@@ -322,8 +299,7 @@ func zombie(t *testing.T, s Subject) {
 		mustRecord(t, w, fmt.Sprint(2+i))
 	}
 	wantError(t, old.Rebegin(limited(t)), checkpoint.ErrFenced)
-	_, h = mustOpen(t, s.Log)
-	wantHistory(t, h, nil, []string{"1", "2", "3", "4"})
+	restored(t, s.Log, nil, []string{"1", "2", "3", "4"})
 }
 
 // zombiePurged: the zombie finds none of its entries, but a higher incarnation, and is fenced.
@@ -370,17 +346,15 @@ func torn(t *testing.T, s Subject) {
 		}
 		mustRecord(t, w, "2")
 	}
-	_, h := mustOpen(t, s.Log)
-	wantHistory(t, h, []string{"a"}, []string{"1", "2", "2", "2"})
+	restored(t, s.Log, []string{"a"}, []string{"1", "2", "2", "2"})
 
 	w, _ = mustOpen(t, s.Log)
 	u = w.Begin([][]byte{[]byte(long("b"))}, true)
-	must.Do(t, errorOf(u.Step(limited(t))))
+	mustStep(t, u)
 	other := w.Begin([][]byte{[]byte("c")}, false)
 	wantError(t, errorOf(u.Step(limited(t))), checkpoint.ErrAbandoned)
 	mustFinish(t, w, other)
-	_, h = mustOpen(t, s.Log)
-	wantHistory(t, h, []string{"a", "c"}, []string{"2", "2", "2"})
+	restored(t, s.Log, []string{"a", "c"}, []string{"2", "2", "2"})
 
 	fresh, _ := mustOpenAs(t, s.Log, msgid.Alias{Operator: "fresh"}, small)
 	wantError(t, errorOf(fresh.Begin(nil, false).Step(limited(t))), checkpoint.ErrNeedsFull)
@@ -394,13 +368,7 @@ func damage(t *testing.T, s Subject) {
 	mark := func(name string) { at[name] = w.Last() }
 	upload := func(name string, full bool, determinants ...string) {
 		u := w.Begin([][]byte{[]byte(long(name))}, full)
-		for i := 0; ; i++ {
-			done, err := u.Step(limited(t))
-			must.Do(t, err)
-			if done {
-				mark(name + " commit")
-				return
-			}
+		for i := 0; !mustStep(t, u); i++ {
 			mark(fmt.Sprintf("%s chunk %d", name, i))
 			if len(determinants) > 0 {
 				mustRecord(t, w, determinants[0])
@@ -408,6 +376,7 @@ func damage(t *testing.T, s Subject) {
 				determinants = determinants[1:]
 			}
 		}
+		mark(name + " commit")
 	}
 	record := func(o string) { mustRecord(t, w, o); mark("determinants " + o) }
 	upload("F", true)
@@ -436,8 +405,8 @@ func damage(t *testing.T, s Subject) {
 			case name[0] == 'G':
 				chain, determinants = []string{long("F"), long("I")}, []string{"1", "2", "3", "4", "5", "6"}
 			}
-			h, err := f.peek(t)
-			if all, allErr := f.peekAll(t); fmt.Sprint(allErr) != fmt.Sprint(err) ||
+			_, h, err := checkpoint.Open(limited(t), readOnly{f}, count3, small)
+			if _, all, allErr := checkpoint.Open(limited(t), Headless{readOnly{f}}, count3, small); fmt.Sprint(allErr) != fmt.Sprint(err) ||
 				err == nil && fmt.Sprintf("%q%q", all.Chain, all.Determinants) != fmt.Sprintf("%q%q", h.Chain, h.Determinants) {
 				t.Fatalf("%s, byte %d: the newest part gives %v, %v; the whole log %v, %v", name, byteAt, h, err, all, allErr)
 			}
@@ -458,18 +427,7 @@ func damage(t *testing.T, s Subject) {
 	}
 }
 
-// peek opens without leaving a trace: the begin record is kept from the log.
-func (f *Flaky) peek(t testing.TB) (*checkpoint.History, error) {
-	_, h, err := checkpoint.Open(limited(t), readOnly{f}, count3, small)
-	return h, err
-}
-
-// peekAll does so by reading the whole log: the last entry cannot be read at first.
-func (f *Flaky) peekAll(t testing.TB) (*checkpoint.History, error) {
-	_, h, err := checkpoint.Open(limited(t), Headless{readOnly{f}}, count3, small)
-	return h, err
-}
-
+// A readOnly log is opened without a trace: the begin record is kept from it.
 type readOnly struct{ *Flaky }
 
 func (r readOnly) Append(context.Context, msgid.Alias, checkpoint.Pos, []byte) (checkpoint.Pos, error) {
@@ -478,8 +436,7 @@ func (r readOnly) Append(context.Context, msgid.Alias, checkpoint.Pos, []byte) (
 
 // purgeRule: two full snapshots stay, with the entries that the older one needs, and no earlier one.
 func purgeRule(t *testing.T, s Subject) {
-	synced := checkpoint.Pos(0)
-	l := &syncing{Flaky: &Flaky{Log: s.Log}, synced: &synced}
+	l := &Flaky{Log: s.Log, lags: true}
 	w, _ := mustOpen(t, l)
 	var commits []checkpoint.Pos
 	full := func(name string) {
@@ -496,21 +453,21 @@ func purgeRule(t *testing.T, s Subject) {
 	}
 	begin := w.Last()
 	full("a")
-	synced = 1 << 40
+	l.safe = 1 << 40
 	first(begin)
 	full("b")
 	first(begin) // a is the older of two: it needs all entries from the beginning
-	synced = 0
+	l.safe = 0
 	full("c")
 	full("c")
 	first(begin)
-	synced = commits[1] - 1
+	l.safe = commits[1] - 1
 	first(begin) // a is safe, b is not yet
-	synced = commits[1]
+	l.safe = commits[1]
 	first(commits[0] + 1)
 	mustUpload(t, w, false, "i")
 	increment := w.Last()
-	synced = 1 << 40
+	l.safe = 1 << 40
 	first(commits[1] + 1)
 	full("d")
 	first(commits[2] + 1)
@@ -518,40 +475,20 @@ func purgeRule(t *testing.T, s Subject) {
 	first(increment + 1) // d follows the increment's commit
 
 	// A new incarnation knows as much, and the older snapshot serves when the newer one is damaged.
-	w, h := mustOpen(t, l)
-	wantHistory(t, h, []string{long("e")}, []string{"e", "e"})
-	synced = 0
+	w = restored(t, l, []string{long("e")}, []string{"e", "e"})
+	l.safe = 0
 	full("f")
 	first(increment + 1) // e is not safe, and entries before it may be needed
-	synced = 1 << 40
+	l.safe = 1 << 40
 	first(commits[4] + 1)
 	l.Damage = map[checkpoint.Pos]int{commits[6] - 1: 60}
-	_, h = mustOpen(t, l)
-	wantHistory(t, h, []string{long("e")}, []string{"e", "e", "f", "f"})
-}
-
-type syncing struct {
-	*Flaky
-	synced *checkpoint.Pos
-}
-
-func (s *syncing) Synced(_ context.Context, _ msgid.Alias, at checkpoint.Pos) (bool, error) {
-	return at <= *s.synced, nil
-}
-
-func (s *syncing) Settled(ctx context.Context, alias msgid.Alias) (newest checkpoint.Pos, err error) {
-	err = s.Log.Read(ctx, alias, 0, *s.synced, func(e checkpoint.Entry) error {
-		newest = e.Pos
-		return nil
-	})
-	return newest, err
+	restored(t, l, []string{long("e")}, []string{"e", "e", "f", "f"})
 }
 
 // purgeAfterRestarts: a task that restarts more often than the log syncs leaves a log that does not grow with its restarts, and
 // that always has two safe snapshots.
 func purgeAfterRestarts(t *testing.T, s Subject) {
-	synced := checkpoint.Pos(0)
-	l := &syncing{Flaky: &Flaky{Log: s.Log}, synced: &synced}
+	l := &Flaky{Log: s.Log, lags: true}
 	var begins []checkpoint.Pos // of each incarnation's first entry
 	for n := range 20 {
 		w, _ := mustOpen(t, l)
@@ -559,7 +496,7 @@ func purgeAfterRestarts(t *testing.T, s Subject) {
 		mustRecord(t, w, "a")
 		mustUpload(t, w, true, long("s"), "s")
 		if n >= 4 {
-			synced = begins[n-4] // four incarnations are not safe
+			l.safe = begins[n-4] // four incarnations are not safe
 		}
 		must.Do(t, w.Purge(limited(t)))
 		all := entries(t, s, count3, 0, checkpoint.End)
@@ -568,7 +505,7 @@ func purgeAfterRestarts(t *testing.T, s Subject) {
 			t.Fatalf("after %d restarts the log has %d entries, want %d at most", n, kept, most)
 		}
 		if n >= 7 && oldest > begins[n-6]+1 {
-			t.Fatalf("after %d restarts the log begins at %d: of the safe snapshots, which end at %d, two must stay", n, oldest, synced)
+			t.Fatalf("after %d restarts the log begins at %d: of the safe snapshots, which end at %d, two must stay", n, oldest, l.safe)
 		}
 	}
 }
@@ -580,17 +517,12 @@ func sizes(t *testing.T, s Subject) {
 		data := []byte(long("0123456789")[:size])
 		u := w.Begin([][]byte{nil, data[:size/3], {}, data[size/3 : size/3+1], data[size/3+1:], nil}, true)
 		mustFinish(t, w, u)
-		var h *checkpoint.History
-		w, h = mustOpen(t, s.Log)
-		wantHistory(t, h, []string{string(data)}, nil)
+		w = restored(t, s.Log, []string{string(data)}, nil)
 	}
 	most := s.MaxEntry()
 	w, _ = mustOpenAs(t, s.Log, count3, checkpoint.Options{MaxRecord: 2 * most}) // more than the log takes
 	mustUpload(t, w, true, strings.Repeat("s", most+1))
-	huge := make([]byte, most)
-	if err := w.Append(limited(t), huge); !errors.Is(err, checkpoint.ErrTooLarge) {
-		t.Fatalf("append of %d bytes: %v, want ErrTooLarge", len(huge), err)
-	}
+	wantError(t, w.Append(limited(t), make([]byte, most)), checkpoint.ErrTooLarge)
 	mustRecord(t, w, "1")
 }
 
@@ -606,6 +538,5 @@ func abandoned(t *testing.T, s Subject) {
 	wantError(t, errorOf(u.Step(limited(t))), checkpoint.ErrUnknown)
 	wantError(t, errorOf(w.Begin([][]byte{[]byte("i")}, false).Step(limited(t))), checkpoint.ErrNeedsFull)
 	mustUpload(t, w, true, "b", "3")
-	_, h := mustOpen(t, f)
-	wantHistory(t, h, []string{"b"}, []string{"1", "2", "3"})
+	restored(t, f, []string{"b"}, []string{"1", "2", "3"})
 }
