@@ -27,17 +27,9 @@ func (l *Log) Regress(n int) int {
 }
 
 func (l *Log) cut(n int) int {
-	end := l.floor()
-	if keep := l.last - min(l.last, checkpoint.Pos(max(n, 0))); keep > end {
-		end = keep
-	}
-	for alias, entries := range l.entries {
-		kept := len(entries)
-		for kept > 0 && entries[kept-1].Pos > end {
-			kept--
-			l.bytes -= len(entries[kept].Data)
-		}
-		l.entries[alias] = append([]checkpoint.Entry(nil), entries[:kept]...)
+	end := max(l.floor(), l.last-min(l.last, checkpoint.Pos(max(n, 0))))
+	for alias := range l.entries {
+		l.remove(alias, func(e checkpoint.Entry) bool { return e.Pos > end })
 	}
 	lost := int(l.last - end)
 	l.epoch++
@@ -89,13 +81,9 @@ func (l *Log) Lose(pos checkpoint.Pos) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for alias, entries := range l.entries {
-		for i, e := range entries {
-			if e.Pos == pos {
-				l.bytes -= len(e.Data)
-				l.epoch++
-				l.entries[alias] = append(append([]checkpoint.Entry(nil), entries[:i]...), entries[i+1:]...)
-				return true
-			}
+		if l.remove(alias, func(e checkpoint.Entry) bool { return e.Pos == pos }); len(l.entries[alias]) < len(entries) {
+			l.epoch++
+			return true
 		}
 	}
 	return false

@@ -89,15 +89,12 @@ func New(opt Options) *Log {
 
 // Append implements checkpoint.Log.
 func (l *Log) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.Pos, data []byte) (checkpoint.Pos, error) {
-	if err := ctx.Err(); err != nil {
-		return 0, err
-	}
 	if len(data) > l.opt.MaxEntry {
 		return 0, fmt.Errorf("log in memory: append: %w: %d bytes, at most %d", checkpoint.ErrTooLarge, len(data), l.opt.MaxEntry)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fault, err := l.enter(Op{Append, alias, len(data)})
+	fault, err := l.enter(ctx, Op{Append, alias, len(data)})
 	data = append([]byte(nil), data...)
 	switch {
 	case fault == Late:
@@ -143,11 +140,8 @@ func (l *Log) stray(alias msgid.Alias) {
 
 // Read implements checkpoint.Log.
 func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.Pos, yield func(checkpoint.Entry) error) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
 	l.mu.Lock()
-	_, err := l.enter(Op{Read, alias, 0})
+	_, err := l.enter(ctx, Op{Read, alias, 0})
 	entries := l.entries[alias] // its elements never change: Purge and Corrupt make new ones
 	l.mu.Unlock()
 	if err != nil {
@@ -172,12 +166,9 @@ func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.P
 
 // Last implements checkpoint.Log.
 func (l *Log) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, error) {
-	if err := ctx.Err(); err != nil {
-		return checkpoint.Entry{}, err
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, err := l.enter(Op{Last, alias, 0}); err != nil {
+	if _, err := l.enter(ctx, Op{Last, alias, 0}); err != nil {
 		return checkpoint.Entry{}, err
 	}
 	return l.lastOf(alias), nil
@@ -185,34 +176,35 @@ func (l *Log) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, er
 
 // Purge implements checkpoint.Log.
 func (l *Log) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.Pos) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fault, err := l.enter(Op{Purge, alias, 0})
+	fault, err := l.enter(ctx, Op{Purge, alias, 0})
 	if err != nil && fault != Lost {
 		return err
 	}
-	kept := l.entries[alias]
-	for len(kept) > 0 && kept[0].Pos < below {
-		l.bytes -= len(kept[0].Data)
-		kept = kept[1:]
+	l.remove(alias, func(e checkpoint.Entry) bool { return e.Pos < below })
+	return err
+}
+
+// remove removes entries of an alias. It makes a new list, since readers may hold the old one.
+func (l *Log) remove(alias msgid.Alias, which func(checkpoint.Entry) bool) {
+	var kept []checkpoint.Entry
+	for _, e := range l.entries[alias] {
+		if which(e) {
+			l.bytes -= len(e.Data)
+		} else {
+			kept = append(kept, e)
+		}
 	}
-	l.entries[alias] = append([]checkpoint.Entry(nil), kept...)
-	if len(kept) == 0 {
+	if l.entries[alias] = kept; kept == nil {
 		delete(l.entries, alias)
 	}
-	return err
 }
 
 // Files implements checkpoint.Log.
 func (l *Log) Files(ctx context.Context, task msgid.Alias) ([]changelog.ID, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
 	l.mu.Lock()
-	_, err := l.enter(Op{Files, task, 0})
+	_, err := l.enter(ctx, Op{Files, task, 0})
 	l.mu.Unlock()
 	if err != nil {
 		return nil, err
@@ -273,7 +265,10 @@ func (l *Log) Reopen(ctx context.Context) error {
 }
 
 // enter lets late appends arrive, and decides the fault of op. The caller of op gets its error.
-func (l *Log) enter(op Op) (Fault, error) {
+func (l *Log) enter(ctx context.Context, op Op) (Fault, error) {
+	if err := ctx.Err(); err != nil {
+		return None, err
+	}
 	if l.gone {
 		l.late = nil
 		return None, fmt.Errorf("log in memory: %w", checkpoint.ErrGone)
