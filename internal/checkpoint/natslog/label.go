@@ -65,12 +65,11 @@ func (l *Log) Label() Label {
 
 // Relabel stores another label. Its format may rise, and its layout change, only while the topology is drained.
 func (l *Log) Relabel(ctx context.Context, to Label) error {
-	err := l.updateMetadata(ctx, func(info *jetstream.StreamInfo) map[string]string {
-		m := to.into(info.Config.Metadata)
+	err := l.updateMetadata(ctx, func(m map[string]string, last uint64) {
+		to.into(m)
 		if was := l.Label(); to.Format > was.Format || to.Layout != was.Layout {
-			m[beforeKey] = fmt.Sprintf("%d %d %x %x", info.State.LastSeq, was.Format, was.Plan, was.Layout)
+			m[beforeKey] = fmt.Sprintf("%d %d %x %x", last, was.Format, was.Plan, was.Layout)
 		}
-		return m
 	})
 	if err != nil {
 		return err
@@ -81,14 +80,15 @@ func (l *Log) Relabel(ctx context.Context, to Label) error {
 	return nil
 }
 
-// updateMetadata replaces the stream's metadata by what edit makes of the stream as it is now.
-func (l *Log) updateMetadata(ctx context.Context, edit func(*jetstream.StreamInfo) map[string]string) error {
+// updateMetadata edits the stream's metadata as they are now. Last is the position of its newest entry.
+func (l *Log) updateMetadata(ctx context.Context, edit func(m map[string]string, last uint64)) error {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	s, err := l.js.Stream(ctx, l.name)
 	if err == nil {
 		c := s.CachedInfo().Config
-		c.Metadata = edit(s.CachedInfo())
+		c.Metadata = maps.Collect(maps.All(c.Metadata)) // never nil
+		edit(c.Metadata, s.CachedInfo().State.LastSeq)
 		_, err = l.js.UpdateStream(ctx, c)
 	}
 	if err != nil {
@@ -160,10 +160,8 @@ func (l *Log) Since(ctx context.Context) (checkpoint.Pos, error) {
 	return checkpoint.Pos(min(from, s.CachedInfo().State.LastSeq)), nil
 }
 
-// into returns metadata with the label in place of theirs.
-func (label Label) into(metadata map[string]string) map[string]string {
-	m := map[string]string{}
-	maps.Copy(m, metadata)
+// into replaces the label in metadata.
+func (label Label) into(m map[string]string) {
 	if stored.FormatOf(m[stored.Key]) != label.Format || m[layoutKey] != hex(label.Layout) {
 		delete(m, beforeKey)
 	}
@@ -173,7 +171,6 @@ func (label Label) into(metadata map[string]string) map[string]string {
 		m[messagesKey] = hex(label.Messages)
 	}
 	maps.DeleteFunc(m, func(_, value string) bool { return value == "" })
-	return m
 }
 
 // hex returns a version as metadata and errors have it; "" for none.

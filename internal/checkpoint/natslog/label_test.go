@@ -2,6 +2,7 @@ package natslog
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -13,7 +14,7 @@ import (
 func TestLabelGoesBackWithTheLog(t *testing.T) {
 	old := Label{Format: 1, Plan: 0xa, Messages: 0xa}
 	upgraded := Label{Format: stored.Format, Plan: 0xb, Messages: 0xa, Layout: 3, Program: "p"}
-	metadata := upgraded.into(map[string]string{"other": "kept"})
+	metadata := upgraded.with(map[string]string{"other": "kept"})
 	metadata[beforeKey] = "100 1 a 0"
 	for last, want := range map[uint64]Label{99: old, 100: upgraded} {
 		got, wentBack := labelOf(&jetstream.StreamInfo{Config: jetstream.StreamConfig{Metadata: metadata}, State: jetstream.StreamState{LastSeq: last}})
@@ -21,7 +22,7 @@ func TestLabelGoesBackWithTheLog(t *testing.T) {
 			t.Errorf("with %d entries: %+v, %v", last, got, wentBack)
 		}
 	}
-	if m := old.into(metadata); len(m) != 3 || m["other"] != "kept" || m[planKey] != "000000000000000a" || m[stored.Key] != "1" {
+	if m := old.with(metadata); len(m) != 3 || m["other"] != "kept" || m[planKey] != "000000000000000a" || m[stored.Key] != "1" {
 		t.Errorf("the metadata that release 0.1 reads: %v", m)
 	}
 }
@@ -29,10 +30,17 @@ func TestLabelGoesBackWithTheLog(t *testing.T) {
 // Likewise the earlier layout, whose frames the log then holds again.
 func TestLayoutGoesBackWithTheLog(t *testing.T) {
 	old := Label{Format: stored.Format, Plan: 0xa, Messages: 0xa, Layout: 2}
-	metadata := Label{Format: stored.Format, Plan: 0xa, Messages: 0xa, Layout: 3}.into(nil)
+	metadata := Label{Format: stored.Format, Plan: 0xa, Messages: 0xa, Layout: 3}.with(nil)
 	metadata[beforeKey] = fmt.Sprint("100 ", stored.Format, " a 2")
 	got, wentBack := labelOf(&jetstream.StreamInfo{Config: jetstream.StreamConfig{Metadata: metadata}, State: jetstream.StreamState{LastSeq: 99}})
-	if got.Messages = old.Messages; got != old || !wentBack || old.into(metadata)[beforeKey] != "" {
-		t.Errorf("%+v, %v, and then %v", got, wentBack, old.into(metadata))
+	if got.Messages = old.Messages; got != old || !wentBack || old.with(metadata)[beforeKey] != "" {
+		t.Errorf("%+v, %v, and then %v", got, wentBack, old.with(metadata))
 	}
+}
+
+// with returns a copy of metadata that has the label.
+func (label Label) with(metadata map[string]string) map[string]string {
+	m := maps.Collect(maps.All(metadata))
+	label.into(m)
+	return m
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/savepoint"
@@ -77,7 +75,7 @@ func (l *Log) Note(ctx context.Context, edit func(*Life)) error {
 	if edit(&life); life.text() == was {
 		return nil
 	}
-	err := l.updateMetadata(ctx, func(info *jetstream.StreamInfo) map[string]string { return life.into(info.Config.Metadata) })
+	err := l.updateMetadata(ctx, func(m map[string]string, _ uint64) { life.into(m) })
 	if err == nil {
 		l.stream.Lock()
 		defer l.stream.Unlock()
@@ -125,11 +123,11 @@ func (l *Log) Successor(ctx context.Context, life Life) (*Log, error) {
 
 // Succeed makes a Successor the topology's log.
 func (l *Log) Succeed(ctx context.Context) error {
-	return l.updateMetadata(ctx, func(info *jetstream.StreamInfo) map[string]string {
-		m := l.Life().into(l.Label().into(info.Config.Metadata))
+	return l.updateMetadata(ctx, func(m map[string]string, _ uint64) {
+		l.Label().into(m)
+		l.Life().into(m)
 		delete(m, beforeKey)
 		delete(m, restedKey)
-		return m
 	})
 }
 
@@ -183,14 +181,11 @@ func (life Life) text() string {
 	return string(text)
 }
 
-// into returns metadata with the life in place of theirs.
-func (life Life) into(metadata map[string]string) map[string]string {
-	m := map[string]string{}
-	maps.Copy(m, metadata)
+// into replaces the life in metadata.
+func (life Life) into(m map[string]string) {
 	if m[lifeKey] = life.text(); m[lifeKey] == "{}" {
 		delete(m, lifeKey)
 	}
-	return m
 }
 
 // Local returns the options that attach to each log of a local run on a server.

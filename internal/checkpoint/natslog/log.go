@@ -41,6 +41,15 @@ var _ checkpoint.Log = (*Log)(nil)
 // Open returns the log of a topology. It makes the stream if it does not exist (but see Options.Attach), and otherwise
 // checks that the stream can serve as a log: see ConfigError.
 func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Log, error) {
+	l, err := attach(nc, opt)
+	if err != nil {
+		return nil, err
+	}
+	return l, l.open(ctx, true)
+}
+
+// attach returns a log whose stream need not exist.
+func attach(nc *nats.Conn, opt Options) (*Log, error) {
 	if err := opt.check(); err != nil {
 		return nil, err
 	}
@@ -48,8 +57,7 @@ func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the task log: %w", err)
 	}
-	l := newLog(nc, js, opt)
-	return l, l.open(ctx, true)
+	return newLog(nc, js, opt), nil
 }
 
 func newLog(nc *nats.Conn, js jetstream.JetStream, opt Options) *Log {

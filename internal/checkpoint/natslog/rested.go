@@ -3,9 +3,6 @@ package natslog
 import (
 	"context"
 	"encoding/json"
-	"maps"
-
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/msgid"
 )
@@ -20,12 +17,7 @@ func (l *Log) Rested(task msgid.Alias) msgid.Incarnation { return l.rested[task.
 // NoteRested notes incarnations, by the alias of their task, that do nothing after their last snapshot.
 func (l *Log) NoteRested(ctx context.Context, rested map[string]msgid.Incarnation) error {
 	text, _ := json.Marshal(rested)
-	return l.updateMetadata(ctx, func(info *jetstream.StreamInfo) map[string]string {
-		m := map[string]string{}
-		maps.Copy(m, info.Config.Metadata)
-		m[restedKey] = string(text)
-		return m
-	})
+	return l.updateMetadata(ctx, func(m map[string]string, _ uint64) { m[restedKey] = string(text) })
 }
 
 // restedOf reads the note. One that cannot be read is none.

@@ -1,6 +1,7 @@
 package natslog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,13 +105,10 @@ func (l *Log) Replicas() int {
 
 // config is the stream as natslog makes it.
 func (l *Log) config() jetstream.StreamConfig {
-	maxBytes := l.opt.MaxBytes
-	if maxBytes <= 0 {
-		maxBytes = -1
-	}
 	metadata := stored.Metadata()
 	maps.Copy(metadata, l.opt.Metadata)
-	metadata = l.Life().into(l.Label().into(metadata))
+	l.Label().into(metadata)
+	l.Life().into(metadata)
 	if l.opt.SyncInterval > 0 {
 		metadata[syncKey] = l.opt.SyncInterval.String()
 	}
@@ -123,7 +121,7 @@ func (l *Log) config() jetstream.StreamConfig {
 		Retention:   jetstream.LimitsPolicy,
 		// A full log must reject appends. The default would drop its oldest entries.
 		Discard:           jetstream.DiscardNew,
-		MaxBytes:          maxBytes,
+		MaxBytes:          cmp.Or(max(l.opt.MaxBytes, 0), -1),
 		MaxMsgs:           -1,
 		MaxMsgsPerSubject: -1,
 		MaxMsgSize:        -1,
@@ -140,10 +138,11 @@ func (l *Log) subjects() string { return l.opt.Prefix + "." + l.opt.Topology + "
 
 // Exists reports whether the topology has a log.
 func Exists(ctx context.Context, nc *nats.Conn, prefix, topology string) (bool, error) {
-	l, cancel, ctx, err := attach(ctx, nc, "", prefix, topology)
+	l, err := attach(nc, Options{Prefix: prefix, Topology: topology})
 	if err != nil {
 		return false, err
 	}
+	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	_, err = l.js.Stream(ctx, l.name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
@@ -162,10 +161,11 @@ func Delete(ctx context.Context, nc *nats.Conn, prefix, topology string) error {
 
 // DeleteIn is Delete in a JetStream domain.
 func DeleteIn(ctx context.Context, nc *nats.Conn, domain, prefix, topology string) error {
-	l, cancel, ctx, err := attach(ctx, nc, domain, prefix, topology)
+	l, err := attach(nc, Options{Domain: domain, Prefix: prefix, Topology: topology})
 	if err != nil {
 		return err
 	}
+	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	// The server removes the files of a deleted stream in the background. While it does, it cannot remove those of the next stream of
 	// that name, and the one after that would begin with their entries. So there are none in them.
@@ -185,21 +185,6 @@ func DeleteIn(ctx context.Context, nc *nats.Conn, domain, prefix, topology strin
 		return fmt.Errorf("delete stream %s: %w", l.name, l.failure(err))
 	}
 	return nil
-}
-
-// attach returns a log whose stream need not exist.
-func attach(ctx context.Context, nc *nats.Conn, domain, prefix, topology string) (*Log, context.CancelFunc, context.Context, error) {
-	opt := Options{Domain: domain, Prefix: prefix, Topology: topology}
-	if err := opt.check(); err != nil {
-		return nil, nil, nil, err
-	}
-	js, err := jetStream(nc, domain)
-	if err != nil {
-		return nil, nil, nil, fmt.Errorf("task log: %w", err)
-	}
-	l := &Log{nc: nc, js: js, opt: opt, name: StreamName(opt.Prefix, topology)}
-	ctx, cancel := l.limit(ctx)
-	return l, cancel, ctx, nil
 }
 
 // apiFailure turns an error of the jetstream package into one of package checkpoint.
