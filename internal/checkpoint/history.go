@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -134,6 +135,14 @@ func (l *line) accept(r record) bool {
 
 func newScan(alias msgid.Alias, opt *Options, partial bool) *scan {
 	return &scan{alias: alias, seed: seedOf(alias), opt: opt, partial: partial, first: 1}
+}
+
+// read adds the entries from one position to another.
+func (s *scan) read(ctx context.Context, log Log, from, to Pos) error {
+	return log.Read(ctx, s.alias, from, to, func(e Entry) error {
+		s.add(e)
+		return nil
+	})
 }
 
 // add adds the next entry.
@@ -301,25 +310,12 @@ func (s *scan) list(snapshot []byte, full bool) changelog.Needs {
 
 // join returns the snapshot that c commits.
 func (u upload) join(c commit) (data []byte, ok bool) {
-	if uint64(c.chunks) != uint64(len(u.data)) {
-		return nil, false
-	}
-	var size, sum = uint64(0), uint32(0)
-	for _, d := range u.data {
-		size += uint64(len(d))
-		sum = crc32.Update(sum, castagnoli, d)
-	}
-	if size != c.size || sum != c.sum {
-		return nil, false
-	}
 	if len(u.data) == 1 {
-		return u.data[0], true
+		data = u.data[0]
+	} else {
+		data = bytes.Join(u.data, nil)
 	}
-	data = make([]byte, 0, size)
-	for _, d := range u.data {
-		data = append(data, d...)
-	}
-	return data, true
+	return data, uint64(c.chunks) == uint64(len(u.data)) && c.size == uint64(len(data)) && c.sum == crc32.Checksum(data, castagnoli)
 }
 
 // holds reports whether a task would be restored with all that it had recorded up to the known record; up to none, if that is
@@ -387,11 +383,8 @@ func (s *scan) history() (*History, error) {
 	case after+1 < s.first:
 		return bad(near, "determinant records between %d and %d are missing, and no later snapshot covers them", after+1, s.first-1)
 	}
-	h.Determinants = slices.Clip(s.determinants)
-	if skip := after + 1 - s.first; skip < uint64(len(h.Determinants)) {
-		h.Determinants = h.Determinants[skip:]
-	} else {
-		h.Determinants = nil
+	if skip := after + 1 - s.first; skip < uint64(len(s.determinants)) {
+		h.Determinants = slices.Clip(s.determinants[skip:])
 	}
 	return h, nil
 }

@@ -153,10 +153,7 @@ func (w *Writer) loadAll(ctx context.Context, known recordID) (*scan, error) {
 	err := w.patiently(ctx, func() error {
 		s = newScan(w.alias, &w.opt, false)
 		s.known = known
-		return w.log.Read(ctx, w.alias, 0, End, func(e Entry) error {
-			s.add(e)
-			return nil
-		})
+		return s.read(ctx, w.log, 0, End)
 	})
 	return s, err
 }
@@ -215,10 +212,7 @@ func (w *Writer) loadPart(ctx context.Context, from, to Pos) (*scan, error) {
 	var s *scan
 	err := w.patiently(ctx, func() error {
 		s = newScan(w.alias, &w.opt, true)
-		return w.log.Read(ctx, w.alias, from, to, func(e Entry) error {
-			s.add(e)
-			return nil
-		})
+		return s.read(ctx, w.log, from, to)
 	})
 	if err == nil && (s.damaged > 0 || s.refused != nil || s.newest() == nil) {
 		err = errMore

@@ -157,11 +157,7 @@ func (w *Writer) sweep(ctx context.Context) error {
 	}
 	s := newScan(w.alias, &w.opt, true)
 	s.listed = map[changelog.ID]bool{}
-	err = w.log.Read(ctx, w.alias, 0, to, func(e Entry) error {
-		s.add(e)
-		return nil
-	})
-	if err != nil {
+	if err := s.read(ctx, w.log, 0, to); err != nil {
 		return fmt.Errorf("purge task log of %s: %w", w.alias, err)
 	}
 	w.files.used = w.files.used || s.files

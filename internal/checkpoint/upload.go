@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -111,7 +112,12 @@ func (u *Upload) chunk(ctx context.Context) error {
 func (u *Upload) commit(ctx context.Context) error {
 	w := u.w
 	if w.landed.upload != u.id {
-		if err := u.appendCommit(ctx); err != nil {
+		c := commit{upload: u.id, chunks: u.chunks, sum: u.sum, size: u.size, after: u.after, first: u.first, full: u.full}
+		if !u.full {
+			c.prev = w.chain
+		}
+		u.tried = true
+		if _, err := w.put(ctx, kindCommit, u.keep, c.append(nil)); err != nil {
 			return err
 		}
 	}
@@ -120,23 +126,9 @@ func (u *Upload) commit(ctx context.Context) error {
 	if u.full {
 		w.fulls = append(w.fulls, full{commit: at.pos, keep: u.keep, number: w.commits, needs: u.needs})
 	}
-	if u.first == 0 {
-		u.first = at.pos
-	}
-	w.chain = link{id: at.id, pos: at.pos, first: u.first}
+	w.chain = link{id: at.id, pos: at.pos, first: cmp.Or(u.first, at.pos)}
 	w.keep = u.keep
 	w.after, w.next = at.count, at.pos+1
 	w.upload, u.done, u.parts = nil, true, nil
 	return nil
-}
-
-func (u *Upload) appendCommit(ctx context.Context) error {
-	w := u.w
-	c := commit{upload: u.id, chunks: u.chunks, sum: u.sum, size: u.size, after: u.after, first: u.first, full: u.full}
-	if !u.full {
-		c.prev = w.chain
-	}
-	u.tried = true
-	_, err := w.put(ctx, kindCommit, u.keep, c.append(nil))
-	return err
 }
