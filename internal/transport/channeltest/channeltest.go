@@ -103,16 +103,11 @@ func badAddress(s *suite) {
 	t := s.dial("askback", "wc")
 	m := s.join(t, count3)
 	for _, a := range []msgid.Alias{{}, {Operator: "*"}, {Operator: ">"}, {Operator: "a.b"}, {Operator: "a b"}, {Operator: "a", Index: -1}, {Operator: "ä"}, {Operator: "a\r\nPUB x 0"}} {
-		if err := m.Send(channel.Data, a, nil); !errors.Is(err, channel.ErrAddress) {
-			s.Errorf("send to %q: %v, want ErrAddress", a, err)
-		}
-		if e, err := t.Join(a, func(channel.Message) {}); !errors.Is(err, channel.ErrAddress) {
-			s.Errorf("join as %q: %v, %v, want ErrAddress", a, e, err)
-		}
+		s.refused(m.Send(channel.Data, a, nil), channel.ErrAddress, "send to %q", a)
+		_, err := t.Join(a, func(channel.Message) {})
+		s.refused(err, channel.ErrAddress, "join as %q", a)
 	}
-	if err := m.Send(channel.Kinds, split0, nil); !errors.Is(err, channel.ErrAddress) {
-		s.Errorf("send of unknown kind: %v, want ErrAddress", err)
-	}
+	s.refused(m.Send(channel.Kinds, split0, nil), channel.ErrAddress, "send of unknown kind")
 }
 
 // Each sender's Data arrives in the order in which it was sent, with none missing or doubled.
@@ -145,10 +140,7 @@ func ownPayload(s *suite) {
 	copy(payload, "changed!")
 	s.wait(one, 1)
 	copy(one.messages()[0].Payload, "mine")
-	s.wait(two, 1)
-	if got := two.messages()[0].Payload; string(got) != "original" {
-		s.Errorf("payload is %q after sender and another receiver wrote to theirs", got)
-	}
+	s.expect(two, "original")
 }
 
 // Topologies and prefixes do not receive each other's messages, also if one's name begins with the other's.
@@ -168,14 +160,7 @@ func isolation(s *suite) {
 	}
 	s.settle()
 	for i, m := range members {
-		for _, msg := range m.messages() {
-			if want := fmt.Sprint(worlds[i]); string(msg.Payload) != want {
-				s.Errorf("%s received %s", want, msg.Payload)
-			}
-		}
-		if n := len(m.messages()); n != channel.Kinds {
-			s.Errorf("%v: %d messages, want %d", worlds[i], n, channel.Kinds)
-		}
+		s.expect(m, slices.Repeat([]string{fmt.Sprint(worlds[i])}, channel.Kinds)...)
 	}
 }
 
@@ -186,9 +171,7 @@ func badNames(s *suite) {
 	}
 	for _, w := range [][2]string{{"askback", ""}, {"askback", "*"}, {"askback", "a.b"}, {"askback", ">"}, {"askback", "a b"}, {"a..b", "wc"}, {".", "wc"}, {"*", "wc"}, {"a.>", "wc"}, {"a b", "wc"}} {
 		t, err := s.network.Dial(w[0], w[1])
-		if !errors.Is(err, channel.ErrAddress) {
-			s.Errorf("dial %q: %v, want ErrAddress", w, err)
-		}
+		s.refused(err, channel.ErrAddress, "dial %q", w)
 		if err == nil {
 			t.Close()
 		}
@@ -208,9 +191,7 @@ func sizes(s *suite) {
 		for _, n := range lengths {
 			s.send(from, kind, count3, pattern(n))
 		}
-		if err := from.Send(kind, count3, make([]byte, most+1)); !errors.Is(err, channel.ErrTooLarge) {
-			s.Errorf("%s of %d bytes: %v, want ErrTooLarge", kind, most+1, err)
-		}
+		s.refused(from.Send(kind, count3, make([]byte, most+1)), channel.ErrTooLarge, "%s of %d bytes", kind, most+1)
 		s.send(from, kind, count3, []byte("after"))
 	}
 	s.wait(to, channel.Kinds*(len(lengths)+1))
@@ -238,23 +219,18 @@ func garbage(s *suite) {
 	seed := rand.Uint64()
 	s.Logf("seed %d", seed)
 	chance := rand.New(rand.NewPCG(seed, 0))
-	sent := [][]byte{nil, []byte("\r\n"), []byte("PUB x 0\r\n\r\n"), []byte("+OK\r\n-ERR 'x'\r\n"), []byte("NATS/1.0\r\na: b\r\n\r\n"), {0}, {0xff, 0xc1}}
+	sent := []string{"", "\r\n", "PUB x 0\r\n\r\n", "+OK\r\n-ERR 'x'\r\n", "NATS/1.0\r\na: b\r\n\r\n", "\x00", "\xff\xc1"}
 	for range 200 {
 		b := make([]byte, chance.IntN(3000))
 		for i := range b {
 			b[i] = byte(chance.Uint32())
 		}
-		sent = append(sent, b)
+		sent = append(sent, string(b))
 	}
 	for _, b := range sent {
-		s.send(from, channel.Data, count3, b)
+		s.send(from, channel.Data, count3, []byte(b))
 	}
-	s.wait(to, len(sent))
-	for i, m := range to.messages() {
-		if !bytes.Equal(m.Payload, sent[i]) {
-			s.Fatalf("message %d: got %x, sent %x", i, m.Payload, sent[i])
-		}
-	}
+	s.expect(to, sent...)
 }
 
 // A paused incarnation and its successor share an alias: both receive, in one transport or two, and either may leave.
@@ -273,11 +249,9 @@ func sameAlias(s *suite) {
 	s.wait(newer, 2)
 	s.wait(third, 2)
 	s.settle()
-	for m, want := range map[*member]string{older: "12", newer: "23", third: "23"} {
-		if got := m.text(); got != want {
-			s.Errorf("received %q, want %q", got, want)
-		}
-	}
+	s.expect(older, "1", "2")
+	s.expect(newer, "2", "3")
+	s.expect(third, "2", "3")
 }
 
 // A message to an alias without an endpoint is lost without an error, and is not kept for a later one.
@@ -288,10 +262,7 @@ func nobody(s *suite) {
 	s.settle()
 	to := s.join(t, count3)
 	s.send(from, channel.Data, count3, []byte("later"))
-	s.wait(to, 1)
-	if got := to.text(); got != "later" {
-		s.Errorf("received %q, want %q", got, "later")
-	}
+	s.expect(to, "later")
 }
 
 // A message that is sent after Join has returned arrives, from any transport.
@@ -321,19 +292,12 @@ func leave(s *suite) {
 		s.send(from, channel.Data, count3, []byte("x"))
 	}
 	s.settle()
-	if now := len(to.messages()); now != n {
-		s.Errorf("%d messages when Leave returned, %d later", n, now)
-	}
-	if err := to.Send(channel.Data, split0, nil); !errors.Is(err, channel.ErrClosed) {
-		s.Errorf("send after leave: %v, want ErrClosed", err)
-	}
+	s.wait(to, n)
+	s.refused(to.Send(channel.Data, split0, nil), channel.ErrClosed, "send after leave")
 	must.Do(s, to.Leave())
 	again := s.join(t, count3)
 	s.send(from, channel.Data, count3, []byte("y"))
-	s.wait(again, 1)
-	if got := again.text(); got != "y" {
-		s.Errorf("the endpoint that joined again received %q, want %q", got, "y")
-	}
+	s.expect(again, "y")
 }
 
 // A closed transport refuses, and its endpoints have left.
@@ -344,15 +308,10 @@ func closing(s *suite) {
 	must.Do(s, t.Close())
 	s.send(o, channel.Data, count3, []byte("x"))
 	s.settle()
-	if n := len(m.messages()); n != 0 {
-		s.Errorf("%d messages after Close", n)
-	}
-	if err := m.Send(channel.Data, split0, nil); !errors.Is(err, channel.ErrClosed) {
-		s.Errorf("send after close: %v, want ErrClosed", err)
-	}
-	if _, err := t.Join(split1, func(channel.Message) {}); !errors.Is(err, channel.ErrClosed) {
-		s.Errorf("join after close: %v, want ErrClosed", err)
-	}
+	s.expect(m)
+	s.refused(m.Send(channel.Data, split0, nil), channel.ErrClosed, "send after close")
+	_, err := t.Join(split1, func(channel.Message) {})
+	s.refused(err, channel.ErrClosed, "join after close")
 	must.Do(s, m.Leave())
 }
 
@@ -436,11 +395,7 @@ func (s *suite) dial(prefix, topology string) channel.Transport {
 	s.Helper()
 	t, err := s.network.Dial(prefix, topology)
 	must.Do(s, err)
-	s.Cleanup(func() {
-		if err := t.Close(); err != nil {
-			s.Errorf("close: %v", err)
-		}
-	})
+	s.Cleanup(func() { must.Do(s, t.Close()) })
 	return t
 }
 
@@ -456,6 +411,25 @@ func (s *suite) join(t channel.Transport, self msgid.Alias) *member {
 func (s *suite) send(from *member, kind channel.Kind, to msgid.Alias, payload []byte) {
 	if err := from.Send(kind, to, payload); err != nil {
 		s.Errorf("send: %v", err)
+	}
+}
+
+// refused demands that a call has failed with an error.
+func (s *suite) refused(err, want error, call string, args ...any) {
+	s.Helper()
+	if !errors.Is(err, want) {
+		s.Errorf("%s: %v, want %v", fmt.Sprintf(call, args...), err, want)
+	}
+}
+
+// expect waits for messages, and demands that they are all that the member has received, in this order.
+func (s *suite) expect(m *member, payloads ...string) {
+	s.Helper()
+	s.wait(m, len(payloads))
+	for i, want := range payloads {
+		if got := m.messages()[i].Payload; string(got) != want {
+			s.Fatalf("message %d of %s is %q, want %q", i, m.self, got, want)
+		}
 	}
 }
 
@@ -507,14 +481,6 @@ func (m *member) messages() []channel.Message {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.received[:len(m.received):len(m.received)]
-}
-
-func (m *member) text() string {
-	var b []byte
-	for _, msg := range m.messages() {
-		b = append(b, msg.Payload...)
-	}
-	return string(b)
 }
 
 func pattern(n int) []byte {
