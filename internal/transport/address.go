@@ -14,3 +14,16 @@ func CheckAddress(a msgid.Alias) error {
 	}
 	return nil
 }
+
+// CheckMessage returns why an endpoint, which has left or not, cannot send a message.
+func CheckMessage(left bool, kind channel.Kind, payload []byte, most int) error {
+	switch {
+	case left:
+		return channel.ErrClosed
+	case len(payload) > most:
+		return fmt.Errorf("%w: %d bytes, at most %d", channel.ErrTooLarge, len(payload), most)
+	case kind >= channel.Kinds:
+		return fmt.Errorf("%w: %s", channel.ErrAddress, kind)
+	}
+	return nil
+}

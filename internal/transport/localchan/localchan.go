@@ -86,7 +86,7 @@ type endpoint struct {
 // Send implements channel.Endpoint.
 func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error {
 	targets := (*e.t.members.Load())[to]
-	if err := e.check(kind, payload); err != nil {
+	if err := transport.CheckMessage(e.left.Load(), kind, payload, e.t.maxPayload); err != nil {
 		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, err)
 	}
 	if len(targets) == 0 { // lost, if anybody could ever have that alias
@@ -95,18 +95,6 @@ func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 	e.t.meter.Sent(kind, len(payload))
 	for _, target := range targets {
 		target.take(channel.Message{Kind: kind, From: e.self, Payload: transport.Copy(payload)})
-	}
-	return nil
-}
-
-func (e *endpoint) check(kind channel.Kind, payload []byte) error {
-	switch {
-	case e.left.Load():
-		return channel.ErrClosed
-	case len(payload) > e.t.maxPayload:
-		return fmt.Errorf("%w: %d bytes, at most %d", channel.ErrTooLarge, len(payload), e.t.maxPayload)
-	case kind >= channel.Kinds:
-		return fmt.Errorf("%w: %s", channel.ErrAddress, kind)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package memchan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -23,15 +24,7 @@ func (e *Endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 	t := e.t
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch {
-	case e.left:
-		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, channel.ErrClosed)
-	case len(payload) > t.cfg.MaxPayload:
-		return fmt.Errorf("send %s %s>%s: %w: %d bytes, at most %d", kind, e.self, to, channel.ErrTooLarge, len(payload), t.cfg.MaxPayload)
-	case kind >= channel.Kinds:
-		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, channel.ErrAddress)
-	}
-	if err := transport.CheckAddress(to); err != nil {
+	if err := cmp.Or(transport.CheckMessage(e.left, kind, payload, t.cfg.MaxPayload), transport.CheckAddress(to)); err != nil {
 		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, err)
 	}
 	from := pair{e.self, to}
@@ -65,12 +58,9 @@ func (e *Endpoint) Leave() error {
 	}
 	e.left = true
 	t.endpoints[e.self] = slices.DeleteFunc(t.endpoints[e.self], func(o *Endpoint) bool { return o == e })
-	t.pending = slices.DeleteFunc(t.pending, func(p parcel) bool {
-		if p.ep == e {
-			t.stats.Lost++
-		}
-		return p.ep == e
-	})
+	had := len(t.pending)
+	t.pending = slices.DeleteFunc(t.pending, func(p parcel) bool { return p.ep == e })
+	t.stats.Lost += uint64(had - len(t.pending))
 	return nil
 }
 

@@ -29,7 +29,7 @@ type Claim struct {
 	mu   sync.Mutex
 	self Claimant
 	rank string
-	lost *ClaimedError
+	lost error // a *ClaimedError
 }
 
 // A Claimant is the process that has claimed a topology, or asks for it.
@@ -110,8 +110,7 @@ func (c *Claim) ask(subject, topology string) error {
 		case denied != nil: // without the subscription, too, other runs would not find this one
 			err = denied
 		case err == nil:
-			c.compare(m.Data, topology)
-			if lost := c.loss(); lost != nil {
+			if lost := c.compare(m.Data, topology); lost != nil {
 				return lost
 			}
 			wait = claimMore
@@ -137,16 +136,6 @@ func (c *Claim) hold() error {
 	return nil
 }
 
-// loss returns the error of a claimant that another one precedes; nil if none does.
-func (c *Claim) loss() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.lost != nil {
-		return c.lost
-	}
-	return nil
-}
-
 // message returns the claim as others receive it.
 func (c *Claim) message() []byte {
 	c.mu.Lock()
@@ -160,21 +149,19 @@ func (c *Claim) message() []byte {
 
 // answer answers another claimant.
 func (c *Claim) answer(m *nats.Msg, topology string) {
-	c.compare(m.Data, topology)
-	_ = m.Respond(c.message()) // one that gets no answer asks for the reason
+	_ = c.compare(m.Data, topology) // ask finds the loss
+	_ = m.Respond(c.message())      // one that gets no answer asks for the reason
 }
 
-// compare gives up this claim if another one precedes it.
-func (c *Claim) compare(data []byte, topology string) {
-	var other claimMessage
-	if json.Unmarshal(data, &other) != nil {
-		return
-	}
+// compare gives up this claim if another one precedes it, and returns the error of a claim that is lost.
+func (c *Claim) compare(data []byte, topology string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.rank != "" && c.lost == nil && (other.Held || other.ID < c.rank) {
+	var other claimMessage
+	if json.Unmarshal(data, &other) == nil && c.rank != "" && c.lost == nil && (other.Held || other.ID < c.rank) {
 		c.lost = &ClaimedError{Topology: topology, By: other.Claimant}
 	}
+	return c.lost
 }
 
 // Close ends the claim.

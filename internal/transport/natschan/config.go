@@ -1,6 +1,7 @@
 package natschan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -47,17 +48,11 @@ type Config struct {
 
 // normalize applies the defaults and validates.
 func (c *Config) normalize() error {
-	if c.URL == "" {
-		c.URL = nats.DefaultURL
-	}
-	if c.Prefix == "" {
-		c.Prefix = "askback"
-	}
+	c.URL = cmp.Or(c.URL, nats.DefaultURL)
+	c.Prefix = cmp.Or(c.Prefix, "askback")
+	c.Name = cmp.Or(c.Name, "askback "+c.Topology)
 	if c.MaxMessage <= 0 || c.MaxMessage > sizes.MaxMessage {
 		c.MaxMessage = sizes.MaxMessage
-	}
-	if c.Name == "" {
-		c.Name = "askback " + c.Topology
 	}
 	if !msgid.ValidName(c.Topology) {
 		return fmt.Errorf("%w: topology %.80q: want 1 to %d of A-Z a-z 0-9 _ -", channel.ErrAddress, c.Topology, msgid.MaxName)

@@ -41,14 +41,12 @@ type address struct {
 
 // Send implements channel.Endpoint.
 func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error {
-	if e.left.Load() {
-		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, channel.ErrClosed)
+	if err := transport.CheckMessage(e.left.Load(), kind, payload, e.t.longest); err != nil {
+		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, err)
 	}
 	subject, err := e.subject(kind, to)
 	switch {
 	case err != nil || e.muted.Load():
-	case len(payload) > e.t.longest:
-		err = fmt.Errorf("%w: %d bytes, at most %d", channel.ErrTooLarge, len(payload), e.t.longest)
 	case len(payload) > e.t.link(kind).longest() || pieces.Is(payload):
 		err = e.sendLong(kind, to, subject, payload)
 	default:
@@ -87,9 +85,6 @@ func (e *endpoint) subject(kind channel.Kind, to msgid.Alias) (string, error) {
 	e.mu.RUnlock()
 	if ok {
 		return subject, nil
-	}
-	if kind >= channel.Kinds {
-		return "", fmt.Errorf("%w: %s", channel.ErrAddress, kind)
 	}
 	if err := transport.CheckAddress(to); err != nil {
 		return "", err
@@ -195,16 +190,10 @@ func (in *inlet) sender(subject string) (msgid.Alias, bool) {
 	if from, ok := in.senders[subject]; ok {
 		return from, true
 	}
-	s, ok := strings.CutPrefix(subject, in.prefix+in.kind.String()+".")
-	if !ok {
-		return msgid.Alias{}, false
-	}
-	s, ok = strings.CutSuffix(s, "."+in.to)
-	if !ok {
-		return msgid.Alias{}, false
-	}
+	s, begins := strings.CutPrefix(subject, in.prefix+in.kind.String()+".")
+	s, ends := strings.CutSuffix(s, "."+in.to)
 	from, err := msgid.ParseAlias(s)
-	if err != nil {
+	if !begins || !ends || err != nil {
 		return msgid.Alias{}, false
 	}
 	if len(in.senders) < maxCache {

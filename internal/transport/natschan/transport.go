@@ -270,10 +270,7 @@ func (t *Transport) Stats() Stats {
 func (t *Transport) Close() error {
 	t.mu.Lock()
 	t.closed = true
-	var left []*endpoint
-	for e := range t.endpoints {
-		left = append(left, e)
-	}
+	left := slices.Collect(maps.Keys(t.endpoints))
 	t.mu.Unlock()
 	for _, e := range left {
 		_ = e.Leave()
