@@ -155,27 +155,9 @@ func (f File) Free() error {
 
 // Copy checks the blocks of a savepoint and puts them, until it is complete. Put may keep none.
 func Copy(ctx context.Context, from Blocks, put func(context.Context, []byte) error) (*Manifest, error) {
-	var r Reader
-	if err := r.Read(ctx, copying{from, put}); err != nil {
+	r := Reader{onBlock: put}
+	if err := r.Read(ctx, from); err != nil {
 		return nil, err
 	}
 	return &r.Manifest, nil
-}
-
-type copying struct {
-	from Blocks
-	put  func(context.Context, []byte) error
-}
-
-func (c copying) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		for block, err := range c.from.Read(ctx, steps) {
-			if err == nil {
-				err = c.put(ctx, block)
-			}
-			if !yield(block, err) {
-				return
-			}
-		}
-	}
 }

@@ -25,6 +25,7 @@ type Reader struct {
 
 	Manifest Manifest // of the tasks that have ended
 
+	onBlock   func(context.Context, []byte) error // sees each block of Read first; may be nil
 	tasks     map[uint64]*taskIn
 	id        string
 	of, ended int
@@ -54,6 +55,9 @@ func (r *Reader) Begun() bool { return r.of > 0 && r.heads == r.of }
 // Read adds blocks until the savepoint is complete.
 func (r *Reader) Read(ctx context.Context, from Blocks) error {
 	for raw, err := range from.Read(ctx, r.Steps) {
+		if err == nil && r.onBlock != nil {
+			err = r.onBlock(ctx, raw)
+		}
 		if err == nil {
 			err = r.Add(raw)
 		}

@@ -16,14 +16,10 @@ type written struct{ *Store }
 
 func (w written) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		var now counts
-		if err := w.insist(ctx, func(ctx context.Context) (err error) { now, err = w.count(ctx); return err }); err != nil {
+		left, err := w.Holds(ctx, steps)
+		if err != nil {
 			yield(nil, fmt.Errorf("read stream %s: %w", w.name.Stream(), err))
 			return
-		}
-		var left uint64
-		for _, c := range w.cursors(steps) {
-			left += now.of[c.subject]
 		}
 		if left == 0 {
 			return
