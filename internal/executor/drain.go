@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -81,8 +82,9 @@ func (e *Executor) Moving() (why string, own bool) {
 	return fmt.Sprintf("task %v is %v, with %d bytes to process and %d that its targets have yet to make durable", i.Alias, i.State, i.Queued, i.Retained), false
 }
 
-// publishQuiesced notes whether the task stands still. The caller holds mu.
-func (e *Executor) publishQuiesced(in *incarnation) {
+// publishOrders notes what the task has done of its orders: whether it stands still, which trial
+// it has proven, and how it stands on probation. The caller holds mu.
+func (e *Executor) publishOrders(in *incarnation, proven uint64) {
 	i := &e.info
 	number, positions := i.Quiesced, i.QuiescePositions
 	i.Quiesced, e.rests = 0, 0
@@ -94,7 +96,11 @@ func (e *Executor) publishQuiesced(in *incarnation) {
 			e.rests = i.Incarnation
 		}
 	}
-	if i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions) {
+	on, eager := in.core.Probation()
+	proven = cmp.Or(proven, i.Proven) // a proof outlives the incarnation
+	news := i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions) ||
+		proven != i.Proven || on && (!i.Probation || eager != i.Eager)
+	if i.Proven, i.Probation, i.Eager = proven, on, eager; news {
 		e.opt.OnChange()
 		e.opt.OnReport()
 	}

@@ -26,25 +26,23 @@ var errOutdated = errors.New("a newer checkpoint was committed while the task wa
 
 // permanent reports whether a restart cannot cure an error.
 func permanent(err error) bool {
-	var tuple *bolt.TupleError
-	var panicked *bolt.PanicError
-	if bolt.IsPermanent(err) || errors.As(err, &tuple) && !errors.As(err, &panicked) {
-		return true
-	}
-	var diverged *recovery.DivergedError
-	var replay *recovery.ReplayError
-	var back *recovery.WentBackError
-	return errors.As(err, &diverged) || errors.As(err, &replay) || errors.As(err, &back) ||
+	return bolt.IsPermanent(err) || is[*bolt.TupleError](err) && !is[*bolt.PanicError](err) ||
+		is[*recovery.DivergedError](err) || is[*recovery.ReplayError](err) || is[*recovery.WentBackError](err) ||
 		errors.Is(err, checkpoint.ErrFenced) || errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, task.ErrSnapshot) ||
 		errors.Is(err, stored.ErrNewer) || errors.Is(err, state.ErrKind)
+}
+
+// is reports whether err is, or wraps, an error of a type.
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
 }
 
 // poisoned reports whether an incarnation has ended with a panic at a tuple which the operator's policy includes. That is no
 // failure of the task: it gets further once the tuple is given up.
 func (e *Executor) poisoned(err error) bool {
 	var at *bolt.TupleError
-	var panicked *bolt.PanicError
-	return e.opt.Config.Task.Operator.Panics && errors.As(err, &at) && errors.As(err, &panicked) && at.ID != (msgid.ID{})
+	return e.opt.Config.Task.Operator.Panics && errors.As(err, &at) && is[*bolt.PanicError](err) && at.ID != (msgid.ID{})
 }
 
 // isOutage reports whether an error is no failure of the task: an outside system that it needs is not available. An outage

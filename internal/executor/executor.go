@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,19 +75,14 @@ type Options struct {
 }
 
 func (opt *Options) applyDefaults() {
-	if opt.StuckAfter == 0 {
-		opt.StuckAfter = 10 * time.Second
-	}
+	opt.StuckAfter = cmp.Or(opt.StuckAfter, 10*time.Second)
 	if opt.OnChange == nil {
 		opt.OnChange = func() {}
 	}
 	if opt.OnReport == nil {
 		opt.OnReport = func() {}
 	}
-	if opt.Config.Log == nil {
-		opt.Config.Log = zap.NewNop()
-	}
-	opt.Config.Log = opt.Config.Log.With(zap.Stringer("task", opt.Config.Task.Alias))
+	opt.Config.Log = cmp.Or(opt.Config.Log, zap.NewNop()).With(zap.Stringer("task", opt.Config.Task.Alias))
 }
 
 // An Executor keeps one task running: it starts the next incarnation when one ends. Its methods may be called from any
@@ -205,8 +201,7 @@ func (e *Executor) run(ctx context.Context) error {
 			if failures > 1 && !final {
 				err = fmt.Errorf("failed %d times in a row, last: %w", failures, err)
 			}
-			var named *bolt.TupleError
-			if !errors.As(err, &named) { // that has the task's name already
+			if !is[*bolt.TupleError](err) { // that has the task's name already
 				err = fmt.Errorf("task %v: %w", e.opt.Config.Task.Alias, err)
 			}
 			e.set(func(i *Info) { i.fail(status.Failed, err) })
@@ -302,7 +297,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	if stale(err) {
 		err = e.excuse(ctx, history, err)
 	}
-	caughtUp = e.caughtUp(in)
+	e.set(func(*Info) { caughtUp = e.further(in) })
 	return caughtUp, e.ended(in, err)
 }
 
@@ -400,15 +395,8 @@ func (e *Executor) ended(in *incarnation, err error) error {
 	return err
 }
 
-// caughtUp reports whether an incarnation got further than the last one. One that only repeats earlier work and then fails
-// as before, such as in Finish, has not.
-func (e *Executor) caughtUp(in *incarnation) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.further(in)
-}
-
-// further is caughtUp for a caller that holds mu.
+// further reports whether an incarnation got further than the last one. One that only repeats
+// earlier work and then fails as before, such as in Finish, has not. The caller holds mu.
 func (e *Executor) further(in *incarnation) bool {
 	rec := in.core.Status().Recovery
 	if !rec.Restored {

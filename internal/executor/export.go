@@ -91,10 +91,7 @@ func (in *incarnation) export(ctx context.Context, x *Export, queue *blockQueue)
 	if err != nil {
 		return err
 	}
-	defer func() { // without waiting for a task that is in a long call
-		in.inbox.mu.Lock()
-		in.inbox.put(letter{visit: &visit{f: func(*task.Core) error { out.Close(); return nil }, done: make(chan error, 1)}})
-	}()
+	defer in.inbox.post(func(*task.Core) error { out.Close(); return nil }) // without waiting for a task that is in a long call
 	if err := in.exportAhead(ctx, x, out, queue); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/task"
 )
 
 // An inbox is the one way to a task's goroutine, for messages from the transport and for answers of its log. It is
@@ -18,11 +19,10 @@ type inbox struct {
 	notify  chan struct{} // holds a token while in may be non-empty
 }
 
-// A letter is a message, an answer of the log, or a visit.
+// A letter is a message, or a call: an answer of the log, or a visit.
 type letter struct {
 	message channel.Message
-	answer  *answer
-	visit   *visit
+	call    func(*task.Core) error // its error ends the incarnation
 }
 
 const (
@@ -45,10 +45,10 @@ func (b *inbox) deliver(m channel.Message) {
 	b.put(letter{message: m})
 }
 
-// post takes an answer of the log.
-func (b *inbox) post(a *answer) {
+// post has a function called on the task's goroutine.
+func (b *inbox) post(call func(*task.Core) error) {
 	b.mu.Lock()
-	b.put(letter{answer: a})
+	b.put(letter{call: call})
 }
 
 // put appends a letter and unlocks the inbox.

@@ -193,19 +193,11 @@ func (in *incarnation) sleeps() {
 
 // open passes one letter to the core.
 func (in *incarnation) open(l *letter) error {
-	if l.visit != nil {
-		l.visit.run(in.core)
-		return in.core.Err()
-	}
-	a := l.answer
-	if a == nil {
+	if l.call == nil {
 		in.core.Receive(l.message)
-		return in.core.Err()
+	} else if err := l.call(in.core); err != nil {
+		return err
 	}
-	if a.err != nil {
-		return a.err
-	}
-	in.core.Answered(a.Answer)
 	return in.core.Err()
 }
 
@@ -215,15 +207,19 @@ func (in *incarnation) Send(kind channel.Kind, to msgid.Alias, payload []byte) {
 }
 
 // Append implements task.Env.
-func (in *incarnation) Append(era int, data []byte) { in.log.records <- record{era, data} }
+func (in *incarnation) Append(era int, data []byte) {
+	in.log.writes <- func(w *task.LogWriter) { w.Append(era, data) }
+}
 
 // Store implements task.Env.
 func (in *incarnation) Store(era int, parts [][]byte, full bool) {
-	in.log.snapshots <- snapshot{era, parts, full}
+	in.log.writes <- func(w *task.LogWriter) { w.Store(era, parts, full) }
 }
 
 // StoreFile implements task.FileEnv.
-func (in *incarnation) StoreFile(era int, up changelog.Upload) { in.log.files <- file{era, up} }
+func (in *incarnation) StoreFile(era int, up changelog.Upload) {
+	in.log.writes <- func(w *task.LogWriter) { w.StoreFile(era, up) }
+}
 
 // positions returns the consumed positions of the task, or, of a spout, the emitted ones.
 func (in *incarnation) positions() []recovery.Position {

@@ -90,7 +90,7 @@ func (e *Executor) appended(took time.Duration) {
 // publish copies the state, on the task's goroutine.
 func (e *Executor) publish(in *incarnation) {
 	in.published = time.Now()
-	e.publishProven(in)
+	proven := in.core.Proven()
 	st := in.core.Status()
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -128,8 +128,7 @@ func (e *Executor) publish(in *incarnation) {
 	default:
 		e.setState(status.Running)
 	}
-	e.publishQuiesced(in)
-	e.publishProbation(in)
+	e.publishOrders(in, proven)
 	e.report(in, &st.Recovery)
 	e.keepStandby(in)
 	e.large.Store(i.StateStoredBytes > 0)

@@ -29,12 +29,12 @@ func TestInboxBound(t *testing.T) {
 		t.Fatalf("%d lost below the bound", b.lost())
 	}
 	b.deliver(big)
-	b.post(&answer{})
+	b.post((*task.Core).Err)
 	if b.lost() != 1 {
 		t.Fatalf("%d lost beyond the bound, want 1", b.lost())
 	}
 	taken := b.take(nil)
-	if n := len(taken); n != inboxBytes>>20+1 || taken[n-1].answer == nil {
+	if n := len(taken); n != inboxBytes>>20+1 || taken[n-1].call == nil {
 		t.Fatalf("%d letters", n)
 	}
 	b.deliver(big)

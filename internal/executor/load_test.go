@@ -64,7 +64,7 @@ func TestDoze(t *testing.T) {
 	}
 	for name, urgent := range map[string]letter{
 		"ASK": signal(channel.Ask), "hello": signal(channel.Hello), "replay": frame(channel.Replay, 100),
-		"much input": frame(channel.Data, dozeBytes), "answer": {answer: new(answer)},
+		"much input": frame(channel.Data, dozeBytes), "answer": {call: (*task.Core).Err},
 	} {
 		b := newInbox()
 		b.doze()
@@ -72,8 +72,8 @@ func TestDoze(t *testing.T) {
 		if b.deliver(signal(channel.Ack).message); len(b.notify) > 0 {
 			t.Fatal("a frame and an ACK wake the task")
 		}
-		if urgent.answer != nil {
-			b.post(urgent.answer)
+		if urgent.call != nil {
+			b.post(urgent.call)
 		} else {
 			b.deliver(urgent.message)
 		}

@@ -7,52 +7,26 @@ import (
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/task"
 )
 
 // A logger appends to the task log on a goroutine of its own, so that the task never waits for it.
 type logger struct {
-	writer    *task.LogWriter
-	log       *checkpoint.Writer // that of writer
-	inbox     *inbox             // for its answers
-	records   chan record
-	snapshots chan snapshot
-	files     chan file
-	refusal   *refusal                 // why the log takes nothing
-	end       func(error)              // ends the incarnation's calls when the log has failed for good
-	appended  func(took time.Duration) // is called for each record of determinants that is durable
+	writer   *task.LogWriter
+	log      *checkpoint.Writer         // that of writer
+	inbox    *inbox                     // for its answers
+	writes   chan func(*task.LogWriter) // each hands a record, a snapshot or a file to writer
+	refusal  *refusal                   // why the log takes nothing
+	end      func(error)                // ends the incarnation's calls when the log has failed for good
+	appended func(took time.Duration)   // is called for each record of determinants that is durable
 }
 
-// A record of determinants and a snapshot belong to an era; see task.LogWriter.
-type record struct {
-	era  int
-	data []byte
-}
-
-type snapshot struct {
-	era   int
-	parts [][]byte
-	full  bool
-}
-
-type file struct {
-	era int
-	changelog.Upload
-}
-
-// An answer reports the outcome of a write to the task's goroutine, or the loss of the log.
-type answer struct {
-	task.Answer
-	err error // the log has failed for good
-}
-
-// The logger's channels have room for one each: a core gives no more before it has an answer. After a loss of the log it does, and
-// may wait until the logger has dropped the old one.
+// There is room for one write of each kind: a core gives no more before it has an answer. After a
+// loss of the log it does, and may wait until the logger has dropped the old ones.
 func newLogger(w *checkpoint.Writer, inbox *inbox, refusal *refusal, end func(error), appended func(time.Duration)) *logger {
 	return &logger{
 		writer: task.NewLogWriter(w), log: w, inbox: inbox, refusal: refusal, end: end, appended: appended,
-		records: make(chan record, 1), snapshots: make(chan snapshot, 1), files: make(chan file, 1),
+		writes: make(chan func(*task.LogWriter), 3),
 	}
 }
 
@@ -78,12 +52,8 @@ func (l *logger) run(ctx context.Context) {
 					tidy.Reset(tidyAfter)
 				}
 				continue
-			case r := <-l.records:
-				w.Append(r.era, r.data)
-			case s := <-l.snapshots:
-				w.Store(s.era, s.parts, s.full)
-			case f := <-l.files:
-				w.StoreFile(f.era, f.Upload)
+			case write := <-l.writes:
+				write(w)
 			case <-ctx.Done():
 				return
 			}
@@ -102,26 +72,13 @@ func (l *logger) run(ctx context.Context) {
 			return
 		case err != nil:
 			l.end(err) // a blocked operator must not keep a superseded incarnation running
-			l.inbox.post(&answer{err: err})
+			l.inbox.post(func(*task.Core) error { return err })
 			return
 		case a.Kind != task.NoAnswer:
-			l.inbox.post(&answer{Answer: a})
-		}
-	}
-}
-
-// take passes on what waits: a record goes between the chunks of a snapshot, and both between those of a file.
-func (l *logger) take() {
-	for {
-		select {
-		case r := <-l.records:
-			l.writer.Append(r.era, r.data)
-		case s := <-l.snapshots:
-			l.writer.Store(s.era, s.parts, s.full)
-		case f := <-l.files:
-			l.writer.StoreFile(f.era, f.Upload)
-		default:
-			return
+			l.inbox.post(func(c *task.Core) error {
+				c.Answered(a)
+				return nil
+			})
 		}
 	}
 }
@@ -134,7 +91,10 @@ func (l *logger) retry(ctx context.Context) (a task.Answer, err error) {
 		Again:  func(err error) bool { return errors.Is(err, checkpoint.ErrFull) },
 		Failed: l.refusal.set,
 	}, func() error {
-		l.take()
+		// A record goes between the chunks of a snapshot, and both between those of a file.
+		for len(l.writes) > 0 {
+			(<-l.writes)(l.writer)
+		}
 		a, err = l.writer.Step(ctx)
 		return err
 	})

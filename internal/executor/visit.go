@@ -60,8 +60,7 @@ func (in *incarnation) visit(ctx context.Context, f func(*task.Core) error) erro
 }
 
 func (in *incarnation) await(ctx context.Context, v *visit) (err error) {
-	in.inbox.mu.Lock()
-	in.inbox.put(letter{visit: v})
+	in.inbox.post(func(c *task.Core) error { v.run(c); return nil })
 	in.core.Yield()
 	select {
 	case err := <-v.done:
@@ -84,15 +83,4 @@ func (e *Executor) Describe(ctx context.Context) (m *savepoint.Manifest, err err
 		return err
 	})
 	return m, err
-}
-
-// publishProbation notes how a task on probation stands. The caller holds mu.
-func (e *Executor) publishProbation(in *incarnation) {
-	i := &e.info
-	on, eager := in.core.Probation()
-	changed := on != i.Probation || eager != i.Eager
-	if i.Probation, i.Eager = on, eager; changed && on {
-		e.opt.OnChange()
-		e.opt.OnReport()
-	}
 }

@@ -3,9 +3,11 @@ package inject
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/spout"
@@ -128,9 +130,7 @@ func (c *Chaos) Loop(ctx context.Context, run Run) {
 			return
 		}
 		for !c.kill(run) {
-			select {
-			case <-time.After(time.Millisecond):
-			case <-ctx.Done():
+			if retry.Sleep(ctx, time.Millisecond) != nil {
 				return
 			}
 		}
@@ -168,23 +168,14 @@ func (c *Chaos) kill(run Run) bool {
 	if !ready {
 		return false
 	}
+	system := func(t *topology.Task) bool { return t.Operator.System } // a strategy is not to lose by having tasks of its own
 	var victims []*topology.Task
 	if c.faults.Pairs {
-		var channels []*topology.Channel
-		for _, ch := range plan.Channels {
-			if !ch.Target.Operator.System && !ch.Source.Operator.System {
-				channels = append(channels, ch)
-			}
-		}
+		channels := slices.DeleteFunc(slices.Clone(plan.Channels), func(ch *topology.Channel) bool { return system(ch.Source) || system(ch.Target) })
 		ch := channels[c.rand.IntN(len(channels))]
 		victims = append(victims, ch.Source, ch.Target)
 	} else {
-		var tasks []*topology.Task // the user's: a strategy is not to lose by having tasks of its own
-		for _, t := range plan.Tasks {
-			if !t.Operator.System {
-				tasks = append(tasks, t)
-			}
-		}
+		tasks := slices.DeleteFunc(slices.Clone(plan.Tasks), system)
 		victims = append(victims, tasks[c.rand.IntN(len(tasks))])
 	}
 	n := 0
