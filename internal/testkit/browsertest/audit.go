@@ -1,15 +1,12 @@
 package browsertest
 
 import (
-	"archive/tar"
-	"bytes"
-	"compress/gzip"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 )
 
@@ -24,37 +21,13 @@ var fetchAxe = sync.OnceValues(func() (script string, err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	cmd := exec.Command("npm", "pack", axe, "--silent", "--prefer-offline", "--fetch-retries=0", "--fetch-timeout=20000")
 	cmd.Dir = dir
-	if err := cmd.Run(); err != nil {
-		return "", err
-	}
-	found, err := filepath.Glob(filepath.Join(dir, "*.tgz"))
-	if err != nil || len(found) != 1 {
-		return "", errors.Join(err, errors.New("npm pack has made no archive"))
-	}
-	packed, err := os.ReadFile(found[0])
+	archive, err := cmd.Output()
 	if err != nil {
 		return "", err
 	}
-	return unpack(packed, "package/axe.min.js")
+	text, err := exec.Command("tar", "-xzOf", filepath.Join(dir, strings.TrimSpace(string(archive))), "package/axe.min.js").Output()
+	return string(text), err
 })
-
-// unpack returns a file of a compressed archive.
-func unpack(packed []byte, name string) (string, error) {
-	z, err := gzip.NewReader(bytes.NewReader(packed))
-	if err != nil {
-		return "", err
-	}
-	for r := tar.NewReader(z); ; {
-		h, err := r.Next()
-		if err != nil {
-			return "", err
-		}
-		if h.Name == name {
-			text, err := io.ReadAll(r)
-			return string(text), err
-		}
-	}
-}
 
 // Audit fails the test for each violation of the WCAG and of good practice that axe finds on the page, in light and in dark. Where npm cannot
 // fetch axe it does nothing but say so.

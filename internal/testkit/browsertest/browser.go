@@ -8,6 +8,7 @@ package browsertest
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -97,38 +98,29 @@ func (b *Browser) try(session, method string, params, result any) error {
 	if params == nil {
 		text = []byte("{}")
 	}
-	command, err := json.Marshal(message{ID: b.last, Session: session, Method: method, Params: text})
-	if err == nil {
-		_, err = b.to.Write(append(command, 0))
-	}
-	if err == nil {
-		err = b.from.SetReadDeadline(time.Now().Add(timeout))
-	}
-	for err == nil {
-		var line []byte
-		if line, err = b.read.ReadBytes(0); err != nil {
-			break
+	check := func(err error) {
+		if b.t.Helper(); err != nil {
+			b.t.Fatalf("%s: %v", method, err)
 		}
-		var m message
-		if err = json.Unmarshal(line[:len(line)-1], &m); err != nil {
-			break
-		}
-		switch {
-		case m.Method == "Log.entryAdded", m.Method == "Runtime.exceptionThrown":
+	}
+	_, err = b.to.Write(append(must.Get(json.Marshal(message{ID: b.last, Session: session, Method: method, Params: text})), 0))
+	check(cmp.Or(err, b.from.SetReadDeadline(time.Now().Add(timeout))))
+	var m message
+	for m.ID != b.last {
+		line, err := b.read.ReadBytes(0)
+		check(err)
+		m = message{}
+		check(json.Unmarshal(line[:len(line)-1], &m))
+		if m.Method == "Log.entryAdded" || m.Method == "Runtime.exceptionThrown" {
 			b.complaints[m.Session] = append(b.complaints[m.Session], string(m.Params))
-		case m.ID != b.last:
-		case m.Error != nil:
-			return fmt.Errorf("%s: %s", method, m.Error.Message)
-		default:
-			if result != nil {
-				err = json.Unmarshal(m.Result, result)
-			}
-			if err == nil {
-				return nil
-			}
 		}
 	}
-	b.t.Fatalf("%s: %v", method, err)
+	if m.Error != nil {
+		return fmt.Errorf("%s: %s", method, m.Error.Message)
+	}
+	if result != nil {
+		check(json.Unmarshal(m.Result, result))
+	}
 	return nil
 }
 
@@ -141,15 +133,10 @@ type Tab struct {
 // Open opens a page in a tab of its own.
 func (b *Browser) Open(url string) *Tab {
 	b.t.Helper()
-	var target struct {
-		ID string `json:"targetId"`
-	}
-	b.call("", "Target.createTarget", map[string]any{"url": "about:blank"}, &target)
-	var attached struct {
-		Session string `json:"sessionId"`
-	}
-	b.call("", "Target.attachToTarget", map[string]any{"targetId": target.ID, "flatten": true}, &attached)
-	tab := &Tab{b, attached.Session}
+	var made struct{ TargetID, SessionID string }
+	b.call("", "Target.createTarget", map[string]any{"url": "about:blank"}, &made)
+	b.call("", "Target.attachToTarget", map[string]any{"targetId": made.TargetID, "flatten": true}, &made)
+	tab := &Tab{b, made.SessionID}
 	for _, domain := range []string{"Page", "Runtime", "Log"} {
 		tab.call(domain+".enable", nil, nil)
 	}
