@@ -81,7 +81,7 @@ func (g *gate) Restart(context.Context) error {
 }
 
 func (g *gate) Freeze() error { return g.set(func() { g.frozen = true }) }
-func (g *gate) Thaw() error   { return g.set(func() { g.frozen = false }) }
+func (g *gate) Thaw()         { _ = g.set(func() { g.frozen = false }) }
 
 func (g *gate) listen(network, address string) (net.Listener, error) {
 	l, err := net.Listen(network, address)

@@ -75,7 +75,7 @@ type server interface {
 	Kill()
 	Restart(context.Context) error
 	Freeze() error
-	Thaw() error
+	Thaw()
 }
 
 // patience bounds each wait for the broker.
@@ -101,7 +101,7 @@ func (b *Broker) Restart() {
 func (b *Broker) Freeze() { b.t.Helper(); must.Do(b.t, b.server.Freeze()) }
 
 // Thaw lets a frozen broker go on.
-func (b *Broker) Thaw() { b.t.Helper(); must.Do(b.t, b.server.Thaw()) }
+func (b *Broker) Thaw() { b.server.Thaw() }
 
 // Client returns a client that may do everything, until the test ends.
 func (b *Broker) Client(options ...kgo.Opt) *kgo.Client {

@@ -70,23 +70,21 @@ func obtain(t testing.TB, settings map[string]string) (p *process, err error) {
 	defer cancel()
 	if len(settings) > 0 || !shared.allowed {
 		if p, err = launch(ctx, settings); err == nil {
-			t.Cleanup(func() {
-				if err := p.end(); err != nil {
-					t.Error(err)
-				}
-			})
+			t.Cleanup(func() { must.Do(t, p.end()) })
 		}
 		return p, err
 	}
 	shared.Lock()
 	defer shared.Unlock()
-	switch {
-	case shared.process == nil:
+	if shared.process == nil {
 		shared.process, err = launch(ctx, nil)
-	case shared.Pid() == 0:
+		return shared.process, err
+	}
+	select {
+	case <-shared.Ended():
 		err = shared.Restart(ctx)
 	default:
-		err = shared.Thaw()
+		shared.Thaw()
 	}
 	return shared.process, err
 }

@@ -3,14 +3,13 @@ package natstest
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/askback/askback/internal/testkit/must"
-	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A member is one server: of a cluster, if it has routes. It is also the JSON that a process of Start receives.
@@ -27,9 +26,7 @@ type member struct {
 func (m *member) options() *server.Options {
 	o := &server.Options{
 		ServerName: m.Name, Host: "127.0.0.1", Port: m.Port, JetStream: true, StoreDir: m.Dir, NoLog: true, NoSigs: true,
-	}
-	if m.Limit != 0 {
-		o.JetStreamMaxStore = m.Limit
+		JetStreamMaxStore: m.Limit,
 	}
 	if m.Route != 0 {
 		o.Tags = []string{m.Name}
@@ -135,15 +132,11 @@ func (c *Cluster) URLs(first int) string {
 }
 
 // Leader waits for a server that leads a stream, and returns its number.
-func (c *Cluster) Leader(stream string) int {
+func (c *Cluster) Leader(stream string) (i int) {
 	c.t.Helper()
-	for deadline := time.Now().Add(startTimeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		for i, s := range c.Servers {
-			if s.JetStreamIsStreamLeader("$G", stream) {
-				return i
-			}
-		}
-	}
-	suite.OutOfTime(c.t, "no server leads stream %s", stream)
-	return 0
+	await(c.t, "no server leads stream "+stream, func() bool {
+		i = slices.IndexFunc(c.Servers[:], func(s *server.Server) bool { return s.JetStreamIsStreamLeader("$G", stream) })
+		return i >= 0
+	})
+	return i
 }

@@ -5,12 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/askback/askback/internal/testkit/must"
-	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // HubAndLeaf starts a server with the JetStream domain "hub" and a leaf node of it, and returns their URLs. If own is
@@ -30,13 +28,9 @@ func HubAndLeaf(t testing.TB, own bool, more string) (hub, leaf string) {
 		more += fmt.Sprintf("\njetstream { store_dir: %q, domain: leaf }", t.TempDir())
 	}
 	l := start("leafnodes { remotes: [{url: %q}] }\n%s", "nats://"+at, more)
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(5 * time.Millisecond) {
-		reaches := func(subject string) bool { return l.GlobalAccount().SubscriptionInterest("$JS.hub.API." + subject) }
-		if reaches("INFO") && reaches("STREAM.INFO.x") && reaches("DIRECT.GET.x") && reaches("$KV.x") {
-			return h.ClientURL(), l.ClientURL()
-		}
-		if time.Now().After(deadline) {
-			suite.OutOfTime(t, "the leaf node does not reach its hub after %v", startTimeout)
-		}
-	}
+	reaches := func(subject string) bool { return l.GlobalAccount().SubscriptionInterest("$JS.hub.API." + subject) }
+	await(t, "the leaf node does not reach its hub", func() bool {
+		return reaches("INFO") && reaches("STREAM.INFO.x") && reaches("DIRECT.GET.x") && reaches("$KV.x")
+	})
+	return h.ClientURL(), l.ClientURL()
 }

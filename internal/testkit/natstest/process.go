@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/proc"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -29,15 +30,10 @@ func Main(beside ...func(*server.Server)) {
 		return
 	}
 	var m member
-	err := json.Unmarshal([]byte(text), &m)
-	var s *server.Server
-	if err == nil {
-		s, err = server.NewServer(m.options())
+	if err := json.Unmarshal([]byte(text), &m); err != nil {
+		panic(err)
 	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	s := must.Get(server.NewServer(m.options()))
 	s.Start()
 	if !s.ReadyForConnections(startTimeout) {
 		os.Exit(1)
@@ -52,10 +48,9 @@ func Main(beside ...func(*server.Server)) {
 
 // A Server is a NATS server with JetStream in a process of its own, on one port and one store for all its lives.
 type Server struct {
-	t      testing.TB
-	member *member
-	cmd    *exec.Cmd
-	stdin  io.Closer
+	t       testing.TB
+	member  *member
+	process *proc.Process
 }
 
 // Start starts a server. It ends with the test.
@@ -85,17 +80,12 @@ func startProcess(t testing.TB, m *member) *Server {
 // Again starts the server that was killed.
 func (s *Server) Again() {
 	s.t.Helper()
-	text, err := json.Marshal(s.member)
-	must.Do(s.t, err)
-	s.cmd = exec.Command(os.Args[0])
-	s.cmd.Env = append(os.Environ(), variable+"="+string(text))
-	s.cmd.Stderr = os.Stderr
-	in, err := s.cmd.StdinPipe()
-	must.Do(s.t, err)
-	out, err := s.cmd.StdoutPipe()
-	must.Do(s.t, err)
-	s.stdin = in
-	must.Do(s.t, s.cmd.Start())
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), variable+"="+string(must.Get(json.Marshal(s.member))))
+	cmd.Stderr = os.Stderr
+	must.Get(cmd.StdinPipe()) // it is closed when this process ends
+	out := must.Get(cmd.StdoutPipe())
+	s.process = must.Get(proc.Start(cmd, ""))
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "ready\n" {
 		s.Kill()
 		s.t.Fatalf("the server printed %q: %v", line, err)
@@ -103,11 +93,7 @@ func (s *Server) Again() {
 }
 
 // Kill ends the server as kill -9 does. It may be repeated.
-func (s *Server) Kill() {
-	_ = s.cmd.Process.Kill()
-	_ = s.cmd.Wait() // its only error is that it was killed
-	_ = s.stdin.Close()
-}
+func (s *Server) Kill() { s.process.Kill() }
 
 // URL returns where clients find it.
 func (s *Server) URL() string { return s.member.url() }

@@ -49,6 +49,39 @@ func Ready(t testing.TB, servers ...*server.Server) {
 	}
 }
 
+// await polls until the servers are as a test needs them. The text says what is wrong until then.
+func await(t testing.TB, wrong string, ready func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(startTimeout); !ready(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			suite.OutOfTime(t, "%s after %v", wrong, startTimeout)
+		}
+	}
+}
+
+// listen serves each connection to a port of 127.0.0.1 on a goroutine, and returns the port. The
+// cleanup of the test closes the connections, and waits for serve.
+func listen(t testing.TB, serve func(net.Conn)) int {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must.Do(t, err)
+	var all sync.WaitGroup
+	t.Cleanup(func() {
+		_ = l.Close()
+		all.Wait()
+	})
+	all.Go(func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			defer c.Close()
+			all.Go(func() {
+				defer c.Close()
+				serve(c)
+			})
+		}
+	})
+	return l.Addr().(*net.TCPAddr).Port
+}
+
 // given are the ports that FreePort has tried in this process.
 var given sync.Map
 

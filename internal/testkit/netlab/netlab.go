@@ -3,7 +3,6 @@ package netlab
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/askback/askback/internal/testkit/janitor"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/proc"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -155,6 +155,7 @@ func (h *Host) traffic(verb string, args ...string) {
 func (h *Host) command(ctx context.Context, argv []string) *exec.Cmd {
 	c := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", h.space}, argv...)...)
 	c.Env = append(os.Environ(), "TMPDIR="+h.lab.dir)
+	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	return c
 }
 
@@ -163,7 +164,6 @@ func (h *Host) Run(ctx context.Context, argv ...string) ([]byte, error) {
 	var out, errs bytes.Buffer
 	c := h.command(ctx, argv)
 	c.Stdout, c.Stderr = &out, &errs
-	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := c.Run(); err != nil {
 		return out.Bytes(), fmt.Errorf("%s on %s: %w: %s", filepath.Base(argv[0]), h.Name, err, bytes.TrimSpace(errs.Bytes()))
 	}
@@ -178,17 +178,13 @@ func (h *Host) Start(name string, argv ...string) *Process {
 	out, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	must.Do(h.lab.t, err)
 	defer func() { _ = out.Close() }()
-	p := &Process{Name: name, Log: path, host: h, ended: make(chan struct{})}
-	p.cmd = h.command(context.Background(), argv)
-	p.cmd.Stdout, p.cmd.Stderr = out, out
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: h.lab.Sessions, Setpgid: !h.lab.Sessions}
-	if err := p.cmd.Start(); err != nil {
+	cmd := h.command(context.Background(), argv)
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: h.lab.Sessions, Setpgid: !h.lab.Sessions}
+	p := &Process{Name: name, Log: path}
+	if p.Process, err = proc.Start(cmd, ""); err != nil {
 		h.lab.t.Fatalf("start %s on %s: %v", name, h.Name, err)
 	}
-	go func() {
-		_ = p.cmd.Wait()
-		close(p.ended)
-	}()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.processes = append(h.processes, p)
@@ -217,21 +213,14 @@ func (h *Host) Signal(sig syscall.Signal) {
 }
 
 func (h *Host) killAll() {
-	for range 50 { // a killed process may have forked meanwhile
-		pids := h.PIDs()
-		for _, pid := range pids {
-			_ = syscall.Kill(pid, syscall.SIGKILL)
-		}
-		if len(pids) == 0 {
-			break
-		}
+	for try := 0; try < 50 && len(h.PIDs()) > 0; try++ { // a killed process may have forked meanwhile
+		h.Signal(syscall.SIGKILL)
 		time.Sleep(20 * time.Millisecond)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, p := range h.processes {
-		_ = p.cmd.Process.Kill() // it may not have entered the namespace yet
-		<-p.ended
+		p.Kill() // it may not have entered the namespace yet
 		if h.lab.t.Failed() {
 			h.lab.t.Logf("%s on %s:\n%s", p.Name, h.Name, p.Tail(4000))
 		}
@@ -241,33 +230,10 @@ func (h *Host) killAll() {
 
 // A Process is a process that Start has started.
 type Process struct {
+	*proc.Process
 	Name string
 	Log  string // the file of its output
-
-	host  *Host
-	cmd   *exec.Cmd
-	ended chan struct{}
 }
-
-// PID returns the process id.
-func (p *Process) PID() int { return p.cmd.Process.Pid }
-
-// Signal sends a signal to the process alone.
-func (p *Process) Signal(sig syscall.Signal) {
-	p.host.lab.t.Helper()
-	if err := p.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		p.host.lab.t.Fatalf("signal %s on %s: %v", p.Name, p.host.Name, err)
-	}
-}
-
-// Kill is kill -9 of the process alone; it returns when it is dead.
-func (p *Process) Kill() {
-	p.Signal(syscall.SIGKILL)
-	<-p.ended
-}
-
-// Ended is closed when the process has ended.
-func (p *Process) Ended() <-chan struct{} { return p.ended }
 
 // Tail returns the last bytes of the process's output.
 func (p *Process) Tail(most int64) string {

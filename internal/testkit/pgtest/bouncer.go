@@ -2,17 +2,18 @@ package pgtest
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/askback/askback/internal/testkit/janitor"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/proc"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -45,22 +46,16 @@ server_round_robin = 1
 	cmd := exec.Command(bin, ini)
 	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = dir, &said, &syscall.SysProcAttr{Credential: s.as}
 	janitor.After(s.t, `[ ! -e "$1" ] || kill -KILL "$(cat "$1")"`, pid)
-	must.Do(s.t, cmd.Start())
-	end := func() {
-		_ = cmd.Process.Kill() // it fails only if the process has ended
-		_ = os.Remove(pid)
-		_ = cmd.Wait()
+	p, err := proc.Start(cmd, pid)
+	must.Do(s.t, err)
+	s.t.Cleanup(p.Kill)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if p.Await(ctx, 10*time.Millisecond, func() bool {
+		conn, err := net.Dial("unix", filepath.Join(dir, fmt.Sprint(".s.PGSQL.", port)))
+		return err == nil && conn.Close() == nil
+	}) != nil {
+		suite.OutOfTime(s.t, "pgbouncer does not start:\n%s", &said)
 	}
-	s.t.Cleanup(end)
-	must.Do(s.t, os.WriteFile(pid, []byte(strconv.Itoa(cmd.Process.Pid)), 0o600))
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if conn, err := net.Dial("unix", filepath.Join(dir, fmt.Sprint(".s.PGSQL.", port))); err == nil {
-			must.Do(s.t, conn.Close())
-			return dsn(dir)
-		}
-		if time.Now().After(deadline) {
-			end()
-			suite.OutOfTime(s.t, "pgbouncer does not start:\n%s", said.Bytes())
-		}
-	}
+	return dsn(dir)
 }

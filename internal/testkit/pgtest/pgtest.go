@@ -14,8 +14,8 @@ package pgtest
 
 import (
 	"bytes"
+	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"os/user"
@@ -29,18 +29,17 @@ import (
 
 	"github.com/askback/askback/internal/testkit/janitor"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/proc"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A Server is a PostgreSQL that a test has started.
 type Server struct {
-	t      testing.TB
-	bin    string
-	dir    string
-	as     *syscall.Credential // nil: our own user
-	said   bytes.Buffer
-	cmd    *exec.Cmd
-	exited chan struct{}
+	t        testing.TB
+	bin      string
+	dir      string
+	as       *syscall.Credential // nil: our own user
+	postgres *proc.Process
 }
 
 // Start makes a cluster and runs it until the test ends.
@@ -53,10 +52,7 @@ func Start(t testing.TB) *Server {
 func (s *Server) Copy() *Server {
 	s.t.Helper()
 	return start(s.t, func(to *Server) {
-		backup := to.command("pg_basebackup", "-d", s.DSN(), "-D", to.data(), "--checkpoint=fast", "--no-sync", "--no-manifest")
-		if out, err := backup.CombinedOutput(); err != nil {
-			s.t.Fatalf("pgtest: pg_basebackup: %v\n%s", err, out)
-		}
+		to.run(nil, s.bin+"/pg_basebackup", "-d", s.DSN(), "-D", to.data(), "--checkpoint=fast", "--no-sync", "--no-manifest")
 	})
 }
 
@@ -86,13 +82,7 @@ const stop = `[ ! -e "$1" ] || kill -QUIT "$(cat "$1")"`
 // empty holds the files of an empty cluster. To write them takes a tenth of the time of initdb.
 var empty struct {
 	sync.Mutex
-	files []file // directories before their content
-}
-
-type file struct {
-	name string
-	dir  bool
-	data []byte
+	archive []byte
 }
 
 // initdb makes an empty cluster. Only the first call of a process runs the program of that name.
@@ -100,35 +90,25 @@ func (s *Server) initdb() {
 	s.t.Helper()
 	empty.Lock()
 	defer empty.Unlock()
-	for _, f := range empty.files {
-		path := filepath.Join(s.data(), f.name)
-		if f.dir {
-			must.Do(s.t, os.Mkdir(path, 0o700))
-		} else {
-			must.Do(s.t, os.WriteFile(path, f.data, 0o600))
-		}
-		s.Own(path)
-	}
-	if empty.files != nil {
+	if empty.archive != nil {
+		s.run(empty.archive, "tar", "-xpf", "-")
 		return
 	}
-	init := s.command("initdb", "-D", s.data(), "-U", "askback", "-A", "trust", "-E", "UTF8", "--wal-segsize=1", "--no-sync", "--no-instructions")
-	if out, err := init.CombinedOutput(); err != nil {
-		s.t.Fatalf("pgtest: initdb: %v\n%s", err, out)
+	s.run(nil, s.bin+"/initdb", "-D", s.data(), "-U", "askback", "-A", "trust", "-E", "UTF8", "--wal-segsize=1", "--no-sync", "--no-instructions")
+	empty.archive = s.run(nil, "tar", "-cf", "-", "data")
+}
+
+// run runs a program as the server's user in its directory, and returns what it prints.
+func (s *Server) run(input []byte, program string, args ...string) []byte {
+	s.t.Helper()
+	var said bytes.Buffer
+	cmd := s.command(program, args...)
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &said
+	out, err := cmd.Output()
+	if err != nil {
+		s.t.Fatalf("pgtest: %s: %v\n%s", program, err, &said)
 	}
-	var files []file
-	must.Do(s.t, fs.WalkDir(os.DirFS(s.data()), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		f := file{name: name, dir: d.IsDir()}
-		if !f.dir {
-			f.data, err = os.ReadFile(filepath.Join(s.data(), name))
-		}
-		files = append(files, f)
-		return err
-	}))
-	empty.files = files
+	return out
 }
 
 // DSN returns its connection string.
@@ -145,68 +125,38 @@ func dsn(host string) string {
 const port = 5432
 
 // Kill kills the server, as kill -9 does. Its sessions notice and end by themselves. Killing a dead one is allowed.
-func (s *Server) Kill() { s.end(syscall.SIGKILL) }
+func (s *Server) Kill() { s.postgres.End(syscall.SIGKILL) }
 
 // Stop ends the server at once, and returns when its sessions have ended too.
-func (s *Server) Stop() { s.end(syscall.SIGQUIT) }
-
-func (s *Server) end(by syscall.Signal) {
-	if s.cmd != nil {
-		_ = s.cmd.Process.Signal(by) // it fails only if the process has ended
-		_ = os.Remove(s.pidFile())
-		<-s.exited
-		s.cmd = nil
-	}
-}
+func (s *Server) Stop() { s.postgres.End(syscall.SIGQUIT) }
 
 // Again starts the server after Kill, and returns when it takes statements.
 func (s *Server) Again() {
 	s.t.Helper()
-	s.run()
-	for deadline := time.Now().Add(time.Minute); !s.ready(); {
-		ended := s.ended(10 * time.Millisecond)
-		if time.Now().After(deadline) {
-			s.Kill()
-			suite.OutOfTime(s.t, "postgres does not start:\n%s", s.said.Bytes())
-		}
-		if ended { // sessions of the killed server keep a new one from starting for a moment
-			s.run()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	var said bytes.Buffer
+	for ctx.Err() == nil { // sessions of the killed server keep a new one from starting for a moment
+		said.Reset()
+		// A killed process loses nothing of what the kernel has; only power cuts ask for fsync.
+		cmd := s.command(s.bin+"/postgres", "-D", s.data(), "-k", s.dir, "-p", strconv.Itoa(port),
+			"-c", "listen_addresses=", "-c", "fsync=off", "-c", "max_connections=50", "-c", "shared_buffers=16MB",
+			"-c", "dynamic_shared_memory_type=mmap") // in its directory: a killed server leaves them behind
+		cmd.Stderr, cmd.WaitDelay = &said, time.Second // its sessions may hold stderr for a moment longer
+		p, err := proc.Start(cmd, s.pidFile())
+		must.Do(s.t, err)
+		if s.postgres = p; p.Await(ctx, 10*time.Millisecond, s.ready) == nil {
+			return
 		}
 	}
+	suite.OutOfTime(s.t, "postgres does not start:\n%s", &said)
 }
 
 // ready reads the server's status as pg_ctl does. Its socket is there earlier, and refuses clients.
 func (s *Server) ready() bool {
 	text, _ := os.ReadFile(filepath.Join(s.data(), "postmaster.pid"))
 	lines := strings.Split(string(text), "\n")
-	return len(lines) > 7 && lines[0] == strconv.Itoa(s.cmd.Process.Pid) && strings.TrimSpace(lines[7]) == "ready"
-}
-
-func (s *Server) run() {
-	s.said.Reset()
-	// A killed process loses nothing of what the kernel has; only power cuts ask for fsync.
-	s.cmd = s.command("postgres", "-D", s.data(), "-k", s.dir, "-p", strconv.Itoa(port),
-		"-c", "listen_addresses=", "-c", "fsync=off", "-c", "max_connections=50", "-c", "shared_buffers=16MB",
-		"-c", "dynamic_shared_memory_type=mmap") // in its directory: a killed server leaves them behind
-	s.cmd.Stderr = &s.said
-	must.Do(s.t, s.cmd.Start())
-	exited := make(chan struct{})
-	go func(cmd *exec.Cmd) {
-		_ = cmd.Wait() // it was killed, or has printed the reason on stderr
-		close(exited)
-	}(s.cmd)
-	s.exited = exited
-	must.Do(s.t, os.WriteFile(s.pidFile(), []byte(strconv.Itoa(s.cmd.Process.Pid)), 0o600))
-}
-
-// ended waits for the process to end, for a while.
-func (s *Server) ended(wait time.Duration) bool {
-	select {
-	case <-s.exited:
-		return true
-	case <-time.After(wait):
-		return false
-	}
+	return len(lines) > 7 && lines[0] == strconv.Itoa(s.postgres.PID()) && strings.TrimSpace(lines[7]) == "ready"
 }
 
 func (s *Server) data() string { return filepath.Join(s.dir, "data") }
@@ -214,8 +164,8 @@ func (s *Server) data() string { return filepath.Join(s.dir, "data") }
 func (s *Server) pidFile() string { return filepath.Join(s.dir, "pid") }
 
 func (s *Server) command(name string, args ...string) *exec.Cmd {
-	cmd := exec.Command(filepath.Join(s.bin, name), args...)
-	cmd.Dir, cmd.WaitDelay = s.dir, time.Second // its sessions may hold stderr for a moment longer
+	cmd := exec.Command(name, args...)
+	cmd.Dir = s.dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.as}
 	return cmd
 }

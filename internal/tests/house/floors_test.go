@@ -37,7 +37,7 @@ var house = []string{
 	"tuple", "internal/codec", "internal/keyed", "state",
 
 	// Servers, browsers and probes, mostly for tests.
-	"internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look",
+	"internal/testkit/proc", "internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look",
 	"internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest",
 	"internal/testkit/disktest", "internal/transport/natscheck",
 	"internal/testkit/kafkatest/broker", "internal/testkit/kafkatest",

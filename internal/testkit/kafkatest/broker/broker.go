@@ -19,8 +19,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
+
+	"github.com/askback/askback/internal/testkit/proc"
 )
 
 // Version is that of pom.xml.
@@ -41,12 +42,10 @@ type Options struct {
 
 // A Process is a broker. Its methods are for one goroutine at a time.
 type Process struct {
-	dir    string
-	args   []string
-	addrs  map[string]string // by listener
-	cmd    *exec.Cmd         // nil while it is dead
-	exited chan struct{}
-	served bool // it has been started before
+	*proc.Process // the newest; the file "pid" in its directory has its id
+	dir           string
+	args          []string
+	addrs         map[string]string // by listener
 }
 
 // Start runs a broker in an empty directory, and returns when it serves. The context bounds the start only.
@@ -140,69 +139,34 @@ func (p *Process) Addr() string { return p.addrs["PLAINTEXT"] }
 // Listener returns host:port of one of Options.Listeners.
 func (p *Process) Listener(name string) string { return p.addrs[name] }
 
-// Pid returns the id of the process; 0 after Kill. The file "pid" in its directory has it too.
-func (p *Process) Pid() int {
-	if p.cmd == nil {
-		return 0
-	}
-	return p.cmd.Process.Pid
-}
-
-// Log returns the end of what the broker has logged since it was last started.
-func (p *Process) Log() []byte {
-	said, _ := os.ReadFile(filepath.Join(p.dir, "log"))
-	return tail(said)
-}
-
-// Kill ends the broker as kill -9 does. Killing a dead one is allowed.
-func (p *Process) Kill() {
-	if p.cmd != nil {
-		_ = os.Remove(filepath.Join(p.dir, "pid"))
-		_ = p.cmd.Process.Kill() // it fails only if the process has ended
-		<-p.exited
-		p.cmd = nil
-	}
-}
-
 // Restart kills the broker if it runs, starts it with its data and ports, and returns when it serves.
 func (p *Process) Restart(ctx context.Context) error {
-	p.Kill()
+	starts := 1
+	if p.Process != nil {
+		p.Kill()
+		starts++ // the controller first runs alone
+	}
 	log, err := os.Create(filepath.Join(p.dir, "log"))
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	cmd, exited := exec.Command("java", p.args...), make(chan struct{})
+	cmd := exec.Command("java", p.args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, log, log
-	if _, err = cmd.StdinPipe(); err == nil { // it is closed when this process ends
-		err = cmd.Start()
+	if _, err := cmd.StdinPipe(); err != nil { // it is closed when this process ends
+		return err
+	}
+	next, err := proc.Start(cmd, filepath.Join(p.dir, "pid"))
+	if err == nil {
+		err = next.Await(ctx, 100*time.Millisecond, func() bool {
+			said, _ := os.ReadFile(log.Name())
+			return bytes.Count(said, []byte("Kafka Server started")) == starts
+		})
 	}
 	if err != nil {
-		return fmt.Errorf("start Kafka: %w", err)
+		said, _ := os.ReadFile(log.Name())
+		return fmt.Errorf("start Kafka: %w\n%s", err, tail(said))
 	}
-	p.cmd, p.exited = cmd, exited
-	go func() {
-		_ = cmd.Wait() // it was killed, or has logged the reason
-		close(exited)
-	}()
-	starts := 1
-	if p.served {
-		starts++ // the controller first runs alone
-	}
-	err = os.WriteFile(filepath.Join(p.dir, "pid"), []byte(strconv.Itoa(p.Pid())), 0o600)
-	for err == nil {
-		select {
-		case <-exited:
-			err = fmt.Errorf("it has ended: %v", cmd.ProcessState)
-		case <-ctx.Done():
-			err = ctx.Err()
-		case <-time.After(100 * time.Millisecond):
-			if said, _ := os.ReadFile(log.Name()); bytes.Count(said, []byte("Kafka Server started")) == starts {
-				p.served = true
-				return nil
-			}
-		}
-	}
-	p.Kill()
-	return fmt.Errorf("start Kafka: %w\n%s", err, p.Log())
+	p.Process = next
+	return nil
 }
