@@ -207,20 +207,10 @@ func (r *Report) Summaries() (all []*Summary) {
 		if slices.ContainsFunc(all, func(s *Summary) bool { return s.Key() == run.Key() }) {
 			continue
 		}
-		var runs, bad []*Run
-		for _, other := range r.Runs {
-			switch {
-			case other.Key() != run.Key():
-			case other.Throughput > 0:
-				runs = append(runs, other)
-			default:
-				bad = append(bad, other)
-			}
-		}
-		s := &Summary{Runs: len(runs), Errs: len(bad)}
-		if len(runs) == 0 {
-			s.Run = bad[0]
-		} else {
+		same := slices.DeleteFunc(slices.Clone(r.Runs), func(other *Run) bool { return other.Key() != run.Key() })
+		runs := slices.DeleteFunc(same, func(r *Run) bool { return !(r.Throughput > 0) })
+		s := &Summary{Run: run, Runs: len(runs), Errs: len(same) - len(runs)}
+		if len(runs) > 0 {
 			s.Run, s.Low, s.High = middle(runs)
 		}
 		all = append(all, s)
@@ -230,43 +220,24 @@ func (r *Report) Summaries() (all []*Summary) {
 
 // middle returns a run with the median of each figure.
 func middle(runs []*Run) (run *Run, low, high float64) {
-	by := slices.Clone(runs)
-	slices.SortFunc(by, func(a, b *Run) int { return cmp.Compare(a.Throughput, b.Throughput) })
-	m := *by[len(by)/2]
-	low, high = by[0].Throughput, by[len(by)-1].Throughput
-	m.Throughput = median(runs, func(r *Run) *float64 { return &r.Throughput })
-	m.CPU = median(runs, func(r *Run) *float64 { return &r.CPU })
+	slices.SortFunc(runs, func(a, b *Run) int { return cmp.Compare(a.Throughput, b.Throughput) })
+	m := *runs[len(runs)/2]
+	low, high = runs[0].Throughput, runs[len(runs)-1].Throughput
+	m.CPU = *medians(runs, func(r *Run) []*float64 { return []*float64{&r.CPU} })[0]
 	if m.Latency != nil {
-		l := *m.Latency
-		of := func(f func(*Latency) *float64) float64 {
-			return median(runs, func(r *Run) *float64 {
-				if r.Latency == nil {
-					return nil
-				}
-				return f(r.Latency)
-			})
-		}
-		l.P50, l.P99 = of(func(l *Latency) *float64 { return &l.P50 }), of(func(l *Latency) *float64 { return &l.P99 })
-		l.P999, l.Max = of(func(l *Latency) *float64 { return &l.P999 }), of(func(l *Latency) *float64 { return &l.Max })
-		m.Latency = &l
+		timed := slices.DeleteFunc(slices.Clone(runs), func(r *Run) bool { return r.Latency == nil })
+		v := medians(timed, func(r *Run) []*float64 {
+			return []*float64{&r.Latency.P50, &r.Latency.P99, &r.Latency.P999, &r.Latency.Max}
+		})
+		m.Latency = &Latency{P50: *v[0], P99: *v[1], P999: *v[2], Max: *v[3], Queued: m.Latency.Queued}
 	}
 	if m.Recovery != nil {
 		rec := *m.Recovery
-		of := func(f func(*Recovery) *float64) *float64 {
-			v := median(runs, func(r *Run) *float64 {
-				if r.Recovery == nil || f(r.Recovery) == nil {
-					return &never // that is later than all
-				}
-				return f(r.Recovery)
-			})
-			if v == never {
-				return nil
-			}
-			return &v
-		}
-		rec.Detected, rec.Resumed = of(func(r *Recovery) *float64 { return r.Detected }), of(func(r *Recovery) *float64 { return r.Resumed })
-		rec.Regained, rec.Cleared = of(func(r *Recovery) *float64 { return r.Regained }), of(func(r *Recovery) *float64 { return r.Cleared })
-		rec.Worst = *of(func(r *Recovery) *float64 { return &r.Worst })
+		v := medians(runs, func(r *Run) []*float64 {
+			of := cmp.Or(r.Recovery, &Recovery{Worst: never})
+			return []*float64{of.Detected, of.Resumed, of.Regained, of.Cleared, &of.Worst}
+		})
+		rec.Detected, rec.Resumed, rec.Regained, rec.Cleared, rec.Worst = v[0], v[1], v[2], v[3], *cmp.Or(v[4], &rec.Worst)
 		m.Recovery = &rec
 	}
 	if m.Outcome != nil { // what went wrong in any run went wrong
@@ -284,16 +255,17 @@ func middle(runs []*Run) (run *Run, low, high float64) {
 // never is when something came that did not come.
 var never = 1e300
 
-// median returns the upper median of a figure over the runs that have it, 0 if none has.
-func median(runs []*Run, of func(*Run) *float64) float64 {
-	var all []float64
-	for _, r := range runs {
-		if v := of(r); v != nil {
-			all = append(all, *v)
+// medians returns the upper median of each of the figures of runs. A nil figure is never.
+func medians(runs []*Run, figures func(*Run) []*float64) []*float64 {
+	all := make([]*float64, len(figures(runs[0])))
+	for i := range all {
+		var values []float64
+		for _, r := range runs {
+			values = append(values, *cmp.Or(figures(r)[i], &never))
+		}
+		if v := rig.Percentile(values, 50); v != never {
+			all[i] = &v
 		}
 	}
-	if len(all) == 0 {
-		return 0
-	}
-	return rig.Percentile(all, 50)
+	return all
 }

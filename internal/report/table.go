@@ -122,18 +122,20 @@ func (r *Report) notes() (lines []string) {
 	return lines
 }
 
-// cost compares backtrack with a plain loop on one core: COST is how many cores it takes to beat that.
-func (r *Report) cost() string {
-	var ours, loop *Summary
+// summary returns the medians of a strategy; they are zero if it has no run.
+func (r *Report) summary(key string) *Run {
 	for _, s := range r.Summaries() {
-		switch s.Key() {
-		case "backtrack":
-			ours = s
-		case "sequential loop":
-			loop = s
+		if s.Key() == key {
+			return s.Run
 		}
 	}
-	if ours == nil || loop == nil || ours.Throughput == 0 || loop.Throughput == 0 {
+	return new(Run)
+}
+
+// cost compares backtrack with a plain loop on one core: COST is how many cores it takes to beat that.
+func (r *Report) cost() string {
+	ours, loop := r.summary("backtrack"), r.summary("sequential loop")
+	if ours.Throughput == 0 || loop.Throughput == 0 {
 		return ""
 	}
 	verdict := "more than"
@@ -214,17 +216,13 @@ func (c Claim) String() string {
 
 // Claims holds a report against what the project claims of it.
 func (r *Report) Claims() (claims []Claim) {
-	by := map[string]*Summary{}
-	for _, s := range r.Summaries() {
-		by[s.Key()] = s
-	}
-	b := by["backtrack"]
-	if b == nil || b.Throughput == 0 {
+	b := r.summary("backtrack")
+	if b.Throughput == 0 {
 		return nil
 	}
 	if r.Settings.Rate == 0 && (r.Settings.Workload == "wordcount" || r.Settings.Workload == "relay") {
 		ratio := func(other string, must, goal float64) {
-			if o := by[other]; o != nil && o.Throughput > 0 {
+			if o := r.summary(other); o.Throughput > 0 {
 				claims = append(claims, Claim{What: "backtrack ÷ " + other + ", throughput", Value: b.Throughput / o.Throughput, Must: must, Goal: goal})
 			}
 		}
@@ -252,7 +250,7 @@ func (r *Report) Claims() (claims []Claim) {
 		}
 	}
 	kind, _, _ := strings.Cut(r.Settings.Fault, "@")
-	if o := by["barrier"]; kind == "task" && o != nil && o.Recovery != nil && o.Recovery.Regained != nil && b.Recovery != nil && b.Recovery.Regained != nil {
+	if o := r.summary("barrier"); kind == "task" && o.Recovery != nil && o.Recovery.Regained != nil && b.Recovery != nil && b.Recovery.Regained != nil {
 		// Less than the 10 ms between two samples cannot be measured.
 		claims = append(claims, Claim{What: "barrier ÷ backtrack, time until output is back at its rate", Value: *o.Recovery.Regained / max(10, *b.Recovery.Regained), Must: 5, Goal: 20})
 	}
