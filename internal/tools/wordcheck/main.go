@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -221,7 +222,7 @@ func run(ctx context.Context, count Topology, s *settings) error {
 	if err != nil {
 		return err
 	}
-	counts := result.Load().counts()
+	counts := maps.Collect(result.Load().n.All())
 	o := summarize(s, report, counts)
 	o.Files, o.Bytes = files, bytes
 	if s.out != "" {
@@ -238,11 +239,9 @@ func run(ctx context.Context, count Topology, s *settings) error {
 	}
 	ui.result(o, counts)
 	if s.json {
-		line, err := json.Marshal(o)
-		if err != nil {
+		if err := json.NewEncoder(os.Stdout).Encode(o); err != nil {
 			return err
 		}
-		fmt.Println(string(line))
 	}
 	if o.wrong() {
 		return errWrong
@@ -290,15 +289,8 @@ func input(s *settings) (lines, error) {
 // ordinal returns "1st", "2nd", "3rd", "4th" …
 func ordinal(n int) string {
 	suffix := "th"
-	if n%100 < 11 || n%100 > 13 {
-		switch n % 10 {
-		case 1:
-			suffix = "st"
-		case 2:
-			suffix = "nd"
-		case 3:
-			suffix = "rd"
-		}
+	if n%10 <= 3 && n%100/10 != 1 {
+		suffix = []string{"th", "st", "nd", "rd"}[n%10]
 	}
 	return fmt.Sprintf("%d%s", n, suffix)
 }

@@ -2,6 +2,7 @@ package wordcheck
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -70,25 +71,12 @@ func (o *Outcome) compare(got, want map[string]int64) {
 
 func (o *Outcome) wrong() bool { return o.Lost != nil && (*o.Lost != 0 || *o.Duplicated != 0) }
 
-// counts returns the result as a map. The topology has ended.
-func (r *result) counts() map[string]int64 {
-	counts := make(map[string]int64, r.n.Len())
-	maps.Insert(counts, r.n.All())
-	return counts
-}
-
-type frequency struct {
-	word string
-	n    int64
-}
-
-func mostFrequent(counts map[string]int64, k int) []frequency {
-	all := make([]frequency, 0, len(counts))
+func mostFrequent(counts map[string]int64, k int) (top []Total) {
 	for w, n := range counts {
-		all = append(all, frequency{w, n})
+		top = append(top, Total{Key: []byte(w), Value: n})
 	}
-	slices.SortFunc(all, func(a, b frequency) int { return cmp.Or(cmp.Compare(b.n, a.n), cmp.Compare(a.word, b.word)) })
-	return all[:min(k, len(all))]
+	slices.SortFunc(top, func(a, b Total) int { return cmp.Or(cmp.Compare(b.Value, a.Value), bytes.Compare(a.Key, b.Key)) })
+	return top[:min(k, len(top))]
 }
 
 // tryOut returns why writeCounts could not make a file, so that a wrong path is found before all is counted. It leaves nothing behind.
@@ -112,16 +100,12 @@ func createBeside(path string) (*os.File, error) {
 }
 
 // writeCounts writes word<TAB>count, sorted by bytes. The file appears whole or not at all.
-func writeCounts(path string, counts map[string]int64) (err error) {
+func writeCounts(path string, counts map[string]int64) error {
 	f, err := createBeside(path)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(f.Name()) // the error that counts is the one at hand
-		}
-	}()
+	defer os.Remove(f.Name()) // unless it has been renamed
 	w := bufio.NewWriterSize(f, 1<<20)
 	for _, word := range slices.Sorted(maps.Keys(counts)) {
 		fmt.Fprintf(w, "%s\t%d\n", word, counts[word]) // the writer keeps its first error for Flush

@@ -58,34 +58,23 @@ func countFile(counts map[string]int64, path string, n int64) (err error) {
 // countWords adds n to counts for each word that r has. It keeps a piece of the input and one word in memory.
 func countWords(counts map[string]int64, r io.Reader, n int64) error {
 	piece := make([]byte, 64<<10)
+	r = io.MultiReader(r, strings.NewReader(" ")) // which ends the last word
 	var word []byte
 	for {
 		got, err := r.Read(piece)
-		for rest := piece[:got]; len(rest) > 0; {
-			end := 0
-			for end < len(rest) && isWord[rest[end]] {
-				end++
-			}
-			word = append(word, rest[:end]...)
-			if end < len(rest) && len(word) > 0 {
+		for _, c := range piece[:got] {
+			if isWord[c] {
+				word = append(word, c)
+			} else if len(word) > 0 {
 				counts[string(word)] += n
 				word = word[:0]
 			}
-			for end < len(rest) && !isWord[rest[end]] {
-				end++
-			}
-			rest = rest[end:]
-		}
-		if err == nil {
-			continue
-		}
-		if len(word) > 0 {
-			counts[string(word)] += n
 		}
 		if err == io.EOF {
 			return nil
+		} else if err != nil {
+			return err
 		}
-		return err
 	}
 }
 
@@ -111,9 +100,7 @@ func inputFiles(paths []string) (map[string]bool, error) {
 		for _, f := range found {
 			// A directory that a path names is followed even if it is a link.
 			if real, err := filepath.EvalSymlinks(f); err == nil {
-				if info, err := os.Stat(real); err == nil && info.IsDir() {
-					f = real
-				}
+				f = real
 			}
 			err := filepath.WalkDir(f, func(p string, d fs.DirEntry, err error) error {
 				if err != nil {

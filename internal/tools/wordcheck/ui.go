@@ -146,7 +146,7 @@ func (u *ui) result(o *Outcome, counts map[string]int64) {
 		if i%5 == 0 && i > 0 {
 			top.WriteString("\n          ")
 		}
-		fmt.Fprintf(&top, "%-14s %9s   ", short(w.word), numeral.Grouped(w.n))
+		fmt.Fprintf(&top, "%-14s %9s   ", short(string(w.Key)), numeral.Grouped(w.Value))
 	}
 	u.line("top 20", "%s", strings.TrimRight(top.String(), " "))
 	if o.Resumed {
