@@ -147,7 +147,7 @@ func TestVerdict(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMeter(&Spec{Rate: 1}, 2, 1, c.restores)
-			m.start(time.Now(), time.Now())
+			m.due, m.stop = time.Now(), time.Now()
 			m.sources[0].n.Store(500)
 			m.sources[1].n.Store(500)
 			a := m.sinks[0]

@@ -60,10 +60,8 @@ func keyJob(s *Spec, restores bool) (j *job, table keyTable, results []map[int64
 	j.sink = "sum"
 	j.check = func(*Resume) (verdict, error) {
 		want := map[int64]int64{}
-		for k := range j.sources {
-			for i := range j.sources[k].n.Load() {
-				want[table.of(i*int64(len(j.sources))+int64(k))]++
-			}
+		for n := range j.numbers {
+			want[table.of(n)]++
 		}
 		return compare(merged(results), want), nil
 	}

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -74,9 +75,7 @@ type measurement struct {
 func (m *measurement) send(msg message) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err := m.out.Encode(msg); err != nil && m.err == nil {
-		m.err = err
-	}
+	m.err = cmp.Or(m.err, m.out.Encode(msg))
 }
 
 // since returns a moment as messages have it: in µs since the measurement began.
@@ -93,7 +92,7 @@ func (m *measurement) run(ctx context.Context, st strategy.Strategy) error {
 	if soonest := time.Now().Add(time.Second); s.Resume != nil && s.Rate == 0 && stop.Before(soonest) {
 		stop = soonest // a restored source must not end before the place where it was killed
 	}
-	m.start(due, stop)
+	m.due, m.stop = due, stop
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -104,22 +103,14 @@ func (m *measurement) run(ctx context.Context, st strategy.Strategy) error {
 	if s.Transport != "" {
 		options = append(options, askback.WithTransport(s.Transport))
 	}
-	started := make(chan struct{})
+	var group sync.WaitGroup
+	watched, over := context.WithCancel(ctx)
 	options = append(options, inject.Option[askback.Option](func(f *inject.Faults) {
 		f.Started = append(f.Started, func(r inject.Run) {
 			m.control = r
-			close(started)
+			group.Go(func() { m.watch(watched, stop, cancel) })
 		})
 	}))
-	var group sync.WaitGroup
-	watched, over := context.WithCancel(ctx)
-	group.Go(func() {
-		select {
-		case <-started:
-			m.watch(watched, stop, cancel)
-		case <-watched.Done():
-		}
-	})
 	report, err := askback.Run(ctx, m.topology, options...)
 	over()
 	m.thaw()
@@ -250,13 +241,10 @@ func (m *measurement) onEvent(e askback.Event) {
 // results returns how many results have arrived.
 func (m *measurement) results() (n int64) {
 	if m.filters {
-		for i := range m.sources {
-			n += m.sources[i].n.Load()
-		}
 		if m.worth != nil {
-			return m.worth(n)
+			return m.worth(m.calls())
 		}
-		return n
+		return m.calls()
 	}
 	for _, a := range m.sinks {
 		n += int64(a.shown.Load())

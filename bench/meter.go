@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,11 +72,37 @@ func newHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(1, int64(10*time.Minute/time.Microsecond), 3)
 }
 
-// start sets when number 0 is due, and when the run is over.
-func (m *meter) start(due, stop time.Time) { m.due, m.stop = due, stop }
-
 // total is how many numbers a paced run has.
 func (m *meter) total() int64 { return int64(m.stop.Sub(m.due).Seconds() * m.rate) }
+
+// calls returns how many numbers the sources have emitted.
+func (m *meter) calls() (n int64) {
+	for j := range m.sources {
+		n += m.sources[j].n.Load()
+	}
+	return n
+}
+
+// numbers yields them.
+func (m *meter) numbers(yield func(int64) bool) {
+	for j := range m.sources {
+		for i := range m.sources[j].n.Load() {
+			if !yield(i*int64(len(m.sources)) + int64(j)) {
+				return
+			}
+		}
+	}
+}
+
+// arrived adds up the counts and the prints of the sinks.
+func (m *meter) arrived() (count int64, print uint64, err error) {
+	for i, a := range m.sinks {
+		if count, print = count+int64(a.count), print+a.print; !a.done && err == nil {
+			err = fmt.Errorf("sink %d did not finish", i)
+		}
+	}
+	return count, print, err
+}
 
 // sampled reports whether the latency of a number is measured: one of each block, in turn from each source.
 func (m *meter) sampled(n int64) bool { return n&m.blockMask == n/blockSize&63&m.blockMask }
@@ -256,22 +282,17 @@ func (a *arrivals) finish() {
 
 // snapshot and restore are the state of the task.
 func (a *arrivals) snapshot() []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(nil, a.count), a.print)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, a.count), a.print)
 }
 
 func (a *arrivals) restore(data []byte) error {
-	count, n := binary.Uvarint(data)
-	if n <= 0 {
+	if len(data) != 16 {
 		return errors.New("bench: damaged snapshot of a sink")
 	}
-	print, k := binary.Uvarint(data[n:])
-	if k <= 0 {
-		return errors.New("bench: damaged snapshot of a sink")
-	}
-	a.count, a.print = count, print
-	if a.m.resumed && a.distinct < count { // by the process before
-		a.distinct = count
-		a.show(count)
+	a.count, a.print = binary.BigEndian.Uint64(data), binary.BigEndian.Uint64(data[8:])
+	if a.m.resumed && a.distinct < a.count { // by the process before
+		a.distinct = a.count
+		a.show(a.count)
 	}
 	return nil
 }
@@ -302,30 +323,9 @@ func (s *seenSet) add(n int64) bool {
 	return true
 }
 
-// merge adds another set.
-func (s *seenSet) merge(o *seenSet) {
-	for b, block := range o.blocks {
-		if b == len(s.blocks) {
-			s.blocks = append(s.blocks, new([1 << 13]uint64))
-		}
-		for w := range block {
-			s.blocks[b][w] |= block[w]
-		}
-	}
-}
-
 func (s *seenSet) has(n int64) bool {
 	b := n / perBlock
 	return b < int64(len(s.blocks)) && s.blocks[b][n%perBlock/64]>>(n&63)&1 == 1
-}
-
-func (s *seenSet) len() (n int64) {
-	for _, block := range s.blocks {
-		for _, w := range block {
-			n += int64(bits.OnesCount64(w))
-		}
-	}
-	return n
 }
 
 // A verdict compares a run's results with those of a plain sequential program.
@@ -335,40 +335,34 @@ type verdict struct {
 
 // checkNumbers compares what arrived with what was emitted.
 func (m *meter) checkNumbers(prior *Resume) (v verdict, err error) {
-	var all seenSet
-	var count, print, wantPrint uint64
-	for i, a := range m.sinks {
-		if !a.done {
-			return v, fmt.Errorf("sink %d did not finish", i)
-		}
-		count, print = count+a.count, print+a.print
-		all.merge(&a.seen)
+	count, print, err := m.arrived()
+	if err != nil {
+		return v, err
 	}
-	never := int64(0)
-	for j := range m.sources {
-		for n := int64(j); n < m.sources[j].n.Load()*int64(len(m.sources))+int64(j); n += int64(len(m.sources)) {
-			v.Expected++
-			wantPrint += mix(uint64(n))
-			if !all.has(n) {
-				never++
-			}
+	var never int64
+	var wantPrint uint64
+	for n := range m.numbers {
+		v.Expected++
+		wantPrint += mix(uint64(n))
+		if !slices.ContainsFunc(m.sinks, func(a *arrivals) bool { return a.seen.has(n) }) {
+			never++
 		}
 	}
 	if !m.restores { // results that arrived count, even if a task has lost its state
-		arrived, distinct := int64(count), all.len()
+		arrived, distinct := count, v.Expected-never
 		if prior != nil {
 			arrived, distinct = arrived+prior.Arrived, distinct+prior.Distinct
 		}
 		v.Lost, v.Duplicated = v.Expected-distinct, arrived-distinct
 		return v, nil
 	}
-	if int64(count) == v.Expected && print == wantPrint {
+	if count == v.Expected && print == wantPrint {
 		return v, nil
 	}
 	if m.resumed {
 		never = 0 // the process before has seen the rest
 	}
-	missing := v.Expected - int64(count)
+	missing := v.Expected - count
 	v.Lost = max(never, missing, 0)
 	v.Duplicated = v.Lost - missing
 	if v.Lost == 0 && v.Duplicated == 0 {

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/spout"
@@ -55,20 +54,17 @@ func (k *counter) Write(_ context.Context, n int64) error {
 
 // checkSum compares the number and the sum of what arrived with what was emitted. Losses and duplicates of the same run are
 // set off against each other.
-func (m *meter) checkSum(prior *Resume) (v verdict, err error) {
-	var count, sum, want uint64
-	for i, a := range m.sinks {
-		if !a.done {
-			return v, fmt.Errorf("sink %d did not finish", i)
-		}
-		count, sum = count+a.count, sum+a.print
+func (m *meter) checkSum(prior *Resume) (v verdict, _ error) {
+	arrived, sum, err := m.arrived()
+	if err != nil {
+		return v, err
 	}
+	var want uint64
 	for j := range m.sources { // it emitted j, j+s, j+2s and so on, of s sources
 		calls := uint64(m.sources[j].n.Load())
 		v.Expected += int64(calls)
 		want += calls*uint64(j) + uint64(len(m.sources))*(calls*(calls-1)/2)
 	}
-	arrived := int64(count)
 	if prior != nil && !m.restores {
 		arrived += prior.Arrived
 	}

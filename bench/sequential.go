@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -43,11 +44,7 @@ func measureLoop(ctx context.Context, s *Spec, w *Workload, out io.Writer) error
 	}
 	input := rig.Resident()
 	var failed error
-	send := func(m message) {
-		if err := json.NewEncoder(out).Encode(m); err != nil && failed == nil {
-			failed = err
-		}
-	}
+	send := func(m message) { failed = cmp.Or(failed, json.NewEncoder(out).Encode(m)) }
 	began := time.Now()
 	zero := began.Add(s.Warmup)
 	send(message{Begin: &begin{Due: began, Input: input}})

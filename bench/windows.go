@@ -77,14 +77,9 @@ func (c counting) count(byUser stream.Keyed[int64, visit]) stream.Stream[tally] 
 
 // checkTallies compares the sum of all counts with the visits that were emitted. Losses and duplicates are set off against each other.
 func (m *meter) checkTallies(overlap int64) (v verdict) {
-	var counted int64
-	for _, a := range m.sinks {
-		counted += int64(a.print)
-	}
-	for j := range m.sources {
-		v.Expected += overlap * m.sources[j].n.Load()
-	}
-	v.Lost, v.Duplicated = max(0, v.Expected-counted), max(0, counted-v.Expected)
+	_, counted, _ := m.arrived()
+	v.Expected = overlap * m.calls()
+	v.Lost, v.Duplicated = max(0, v.Expected-int64(counted)), max(0, int64(counted)-v.Expected)
 	return v
 }
 

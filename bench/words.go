@@ -85,10 +85,8 @@ func wordJob(s *Spec, restores bool, sources int) (*wordCounter, *Text, error) {
 	j.job = &job{meter: newMeter(s, sources, s.Parallel, restores), sink: "count", topology: topology.New("wordcount")}
 	j.check = func(*Resume) (verdict, error) {
 		times := make([]int64, text.Len()) // how often each line was emitted
-		for k := range j.sources {
-			for i := range j.sources[k].n.Load() {
-				times[(i*int64(sources)+int64(k))%int64(len(times))]++
-			}
+		for n := range j.numbers {
+			times[n%int64(len(times))]++
 		}
 		return compare(merged(j.results), text.count(times)), nil
 	}
@@ -111,22 +109,15 @@ func (j *wordCounter) probe(n int64, out spout.Emitter) error {
 
 // count counts the words of lines that were read so many times.
 func (t *Text) count(times []int64) map[string]int64 {
-	counts := map[string]*int64{}
+	counts := map[string]int64{}
 	for i, k := range times {
-		for w := range words.Of(t.Line(i)) {
-			n := counts[string(w)]
-			if n == nil {
-				n = new(int64)
-				counts[string(w)] = n
+		if k > 0 {
+			for w := range words.Of(t.Line(i)) {
+				counts[string(w)] += k
 			}
-			*n += k
 		}
 	}
-	all := make(map[string]int64, len(counts))
-	for w, n := range counts {
-		all[w] = *n
-	}
-	return all
+	return counts
 }
 
 // probe is a line that no text has: it begins with a zero byte.

@@ -59,10 +59,12 @@ func (g *Generator) Event(place int64) *Event {
 }
 
 // Events returns the events from one place to before another, to be kept.
-func (g *Generator) Events(from, to int64) []Event {
+func (g *Generator) Events(from, to int64) []Event { return clones(from, to, g.Event) }
+
+func clones(from, to int64, event func(place int64) *Event) []Event {
 	events := make([]Event, 0, max(0, to-from))
 	for place := from; place < to; place++ {
-		events = append(events, g.Event(place).Clone())
+		events = append(events, event(place).Clone())
 	}
 	return events
 }

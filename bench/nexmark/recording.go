@@ -71,13 +71,7 @@ func (p *Player) Event(place int64) *Event {
 }
 
 // Events returns the events from one place to before another, to be kept.
-func (p *Player) Events(from, to int64) []Event {
-	events := make([]Event, 0, max(0, to-from))
-	for place := from; place < to; place++ {
-		events = append(events, p.Event(place).Clone())
-	}
-	return events
-}
+func (p *Player) Events(from, to int64) []Event { return clones(from, to, p.Event) }
 
 // Time returns the event time at a place, in milliseconds since 1970.
 func (r *Recording) Time(place int64) int64 {
@@ -93,62 +87,28 @@ func (r *Recording) PlaceAt(ms int64) int64 {
 // WriteTo writes the recording for a program in another language: big-endian integers of 64 bits, and texts as their length in 32 bits and their
 // bytes. First come the number of events, the base and the delay in nanoseconds; then each event, as 0, 1 or 2 in a byte and the fields of the person, auction or bid, in their order.
 func (r *Recording) WriteTo(w io.Writer) (written int64, err error) {
-	out := &writer{w: bufio.NewWriter(w)}
-	out.numbers(int64(len(r.events)), r.config.Base, int64(r.config.Delay))
+	out := bufio.NewWriter(w)
+	put := func(fields ...any) {
+		b := out.AvailableBuffer()
+		for _, f := range fields {
+			if text, ok := f.([]byte); ok {
+				b = binary.BigEndian.AppendUint32(b, uint32(len(text)))
+			}
+			b, _ = binary.Append(b, binary.BigEndian, f) // it takes numbers and bytes
+		}
+		n, _ := out.Write(b)
+		written += int64(n)
+	}
+	put(int64(len(r.events)), r.config.Base, int64(r.config.Delay))
 	for _, e := range r.events {
-		switch {
-		case e.Person != nil:
-			p := e.Person
-			out.kind(0)
-			out.numbers(p.ID)
-			out.texts(p.Name, p.Email, p.CreditCard, p.City, p.State)
-			out.numbers(p.Time)
-			out.texts(p.Extra)
-		case e.Auction != nil:
-			a := e.Auction
-			out.kind(1)
-			out.numbers(a.ID)
-			out.texts(a.Item, a.Description)
-			out.numbers(a.InitialBid, a.Reserve, a.Time, a.Expires, a.Seller, a.Category)
-			out.texts(a.Extra)
+		switch p, a, b := e.Person, e.Auction, e.Bid; {
+		case p != nil:
+			put(byte(0), p.ID, p.Name, p.Email, p.CreditCard, p.City, p.State, p.Time, p.Extra)
+		case a != nil:
+			put(byte(1), a.ID, a.Item, a.Description, a.InitialBid, a.Reserve, a.Time, a.Expires, a.Seller, a.Category, a.Extra)
 		default:
-			b := e.Bid
-			out.kind(2)
-			out.numbers(b.Auction, b.Bidder, b.Price)
-			out.texts(b.Channel, b.URL)
-			out.numbers(b.Time)
-			out.texts(b.Extra)
+			put(byte(2), b.Auction, b.Bidder, b.Price, b.Channel, b.URL, b.Time, b.Extra)
 		}
 	}
-	return out.n, out.w.Flush() // which returns the first error
-}
-
-type writer struct {
-	w   *bufio.Writer
-	n   int64
-	buf []byte
-}
-
-func (w *writer) put() {
-	n, _ := w.w.Write(w.buf)
-	w.n, w.buf = w.n+int64(n), w.buf[:0]
-}
-
-func (w *writer) kind(k byte) {
-	w.buf = append(w.buf, k)
-	w.put()
-}
-
-func (w *writer) numbers(all ...int64) {
-	for _, n := range all {
-		w.buf = binary.BigEndian.AppendUint64(w.buf, uint64(n))
-	}
-	w.put()
-}
-
-func (w *writer) texts(all ...[]byte) {
-	for _, t := range all {
-		w.buf = append(binary.BigEndian.AppendUint32(w.buf, uint32(len(t))), t...)
-	}
-	w.put()
+	return written, out.Flush() // which returns the first error
 }
