@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/askback/askback/internal/testkit/must"
@@ -48,6 +49,7 @@ func unpack(t *testing.T, archive []byte) string {
 
 func unpackTo(t *testing.T, archive []byte, dir string) {
 	r := tar.NewReader(must.Get(gzip.NewReader(bytes.NewReader(archive))))
+	var content []byte
 	for {
 		h, err := r.Next()
 		if err == io.EOF {
@@ -58,7 +60,9 @@ func unpackTo(t *testing.T, archive []byte, dir string) {
 		case tar.TypeDir:
 			must.Do(t, os.MkdirAll(path, mode))
 		case tar.TypeReg:
-			must.Do(t, os.WriteFile(path, must.Get(io.ReadAll(r)), mode))
+			content = slices.Grow(content[:0], int(h.Size))[:h.Size]
+			must.Get(io.ReadFull(r, content))
+			must.Do(t, os.WriteFile(path, content, mode))
 		}
 	}
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/compat/deploy"
-	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -38,14 +37,15 @@ type job struct {
 	bin string
 }
 
-func newJob(t *testing.T, bin string) *job {
-	for _, version := range []string{"1", "2"} {
-		output(t, "../..", "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -X main.version="+version, fmt.Sprint("-tags=format", stored.Format),
-			"-o", filepath.Join(bin, "job-"+version), "./internal/compat/deploy/job")
-	}
-	j := &job{newSite(t), bin}
+func newJob(t *testing.T) *job {
+	j := &job{newSite(t), buildPresent(t)}
 	must.Do(t, os.Mkdir(j.path("out"), 0o755))
 	return j
+}
+
+// args returns the job's own arguments. Tuples are on their way at either rate, and hold piles them up.
+func (j *job) args() []string {
+	return []string{"--out", j.path("out"), "--rate", nightly.Pick("5000", "30000")}
 }
 
 // made waits until the job makes a file anew.
@@ -101,7 +101,7 @@ func (p *process) lacks(text string) error {
 }
 
 func (j *job) run(version int, flags ...string) *process {
-	args := append([]string{fmt.Sprint("job-", version), "--out", j.path("out"), "--dir", j.path("store")}, flags...)
+	args := slices.Concat([]string{fmt.Sprint("job-", version), "--dir", j.path("store")}, j.args(), flags)
 	p := &process{Cmd: j.command(j.Context(), j.bin, "", args)}
 	p.Stdout, p.Stderr = p, p
 	must.Do(j, p.Start())
@@ -132,7 +132,7 @@ func (j *job) beginDrain(p *process) (release func()) {
 func TestDeployLocally(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	j := newJob(t, t.TempDir())
+	j := newJob(t)
 	for n := range 2*rounds() + 1 {
 		version := 1 + n%2
 		p := j.run(version)
@@ -155,7 +155,7 @@ func TestDeployLocally(t *testing.T) {
 func TestDeployWithoutDrain(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	j := newJob(t, t.TempDir())
+	j := newJob(t)
 	j.ends(j.run(1, "--drain"), 1, "no log")
 
 	p := j.run(1, "--drain-timeout", "50ms")
@@ -183,11 +183,11 @@ func TestDeployWithoutDrain(t *testing.T) {
 func TestDeployOnCluster(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	j := newJob(t, buildPresent(t))
+	j := newJob(t)
 	j.makeSecretsKey(j.bin)
 	j.startOpen(j.bin)
 	submit := func(version int, flags ...string) error {
-		return j.try(j.bin, nil, "submit", slices.Concat([]string{filepath.Join(j.bin, fmt.Sprint("job-", version))}, flags, []string{"--", "--out", j.path("out")})...)
+		return j.try(j.bin, nil, "submit", slices.Concat([]string{filepath.Join(j.bin, fmt.Sprint("job-", version))}, flags, []string{"--"}, j.args())...)
 	}
 	must.Do(t, submit(1, "--workers", "2", "--task-log-size", "128MiB"))
 	j.made("reached-1")

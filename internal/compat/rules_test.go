@@ -16,13 +16,6 @@ import (
 // markedFiles is how many files with a byte order mark the program of package marks reads. A last one is in UTF-16.
 const markedFiles = 1500
 
-// buildMarks builds that program in a source tree.
-func buildMarks(t *testing.T, tree string) string {
-	program := filepath.Join(t.TempDir(), "marks")
-	output(t, tree, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", program, "./internal/compat/marks")
-	return program
-}
-
 // A desk is the working directory of that program.
 type desk struct {
 	*testing.T
@@ -94,10 +87,7 @@ func (d desk) switches(before, after string) {
 func TestRulesChangeAtADrain(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	needCommit(t, release01)
-	tree := unpack(t, output(t, "../..", "git", "archive", "--format=tar.gz", release01))
-	must.Do(t, os.CopyFS(filepath.Join(tree, "internal/compat/marks"), os.DirFS("marks")))
-	old, present := buildMarks(t, tree), buildMarks(t, "../..")
+	old, present := filepath.Join(buildRelease(t, release01), "marks"), filepath.Join(buildPresent(t), "marks")
 
 	d := newDesk(t)
 	d.crash(old, present)
@@ -111,7 +101,7 @@ func TestRulesChangeAtADrain(t *testing.T) {
 func TestChangedCommandIsToldTheWayOut(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	program := buildMarks(t, "../..")
+	program := filepath.Join(buildPresent(t), "marks")
 
 	d := newDesk(t)
 	d.crash(program, program)

@@ -103,16 +103,10 @@ func TestSurfaceOfRelease02(t *testing.T) {
 	}
 }
 
-func TestUpgradeRelease02(t *testing.T) {
+// This tree takes over a job that was killed just after it began from a savepoint.
+func TestUpgradeRelease02Locally(t *testing.T) {
 	suite.System(t)
-	old, _ := buildCommit(t, release02)
-	present := buildPresent(t)
-	t.Run("local", func(t *testing.T) { upgradeLocal(t, old, present) })
-	t.Run("cluster", func(t *testing.T) { upgradeCluster(t, old, present) })
-}
-
-// upgradeLocal takes over a job that was killed just after it began from a savepoint.
-func upgradeLocal(t *testing.T, old, present string) {
+	old, present := buildRelease(t, release02), buildPresent(t)
 	const name = "routes-backtrack"
 	program := filepath.Join(old, "program")
 	ends := func(want string, args ...string) {
@@ -135,8 +129,11 @@ func upgradeLocal(t *testing.T, old, present string) {
 	ends("newer format", name)
 }
 
-// upgradeCluster replaces the processes around a program with state on disk and standbys, and at last the program.
-func upgradeCluster(t *testing.T, old, present string) {
+// The processes around a program with state on disk and standbys are replaced, and at last the program.
+func TestUpgradeRelease02OnCluster(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	old, present := buildRelease(t, release02), buildPresent(t)
 	s := newSite(t)
 	s.makeSecretsKey(old)
 	s.startOpen(old)

@@ -149,7 +149,8 @@ func (s *site) replace(bin, name string) {
 // await fails the test unless a condition comes to hold. Its error says what is missing.
 func (s *site) await(condition func() error) {
 	s.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(patience); ; {
+		began := time.Now()
 		err := condition()
 		if err == nil {
 			return
@@ -162,6 +163,8 @@ func (s *site) await(condition func() error) {
 		if time.Now().After(deadline) {
 			s.Fatalf("after %v: %v", patience, err)
 		}
+		// A condition that starts a process must leave the machine to what it waits for.
+		time.Sleep(min(50*time.Millisecond+8*time.Since(began), time.Second))
 	}
 }
 

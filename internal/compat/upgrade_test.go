@@ -23,8 +23,7 @@ const release01 = "1dc1913"
 func TestUpgrade(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	old, _ := buildCommit(t, release01)
-	present := buildPresent(t)
+	old, present := buildRelease(t, release01), buildPresent(t)
 	s := newSite(t)
 	s.startSecured(old)
 
@@ -92,8 +91,7 @@ func TestUpgrade(t *testing.T) {
 func TestUpgradeAndRescale(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	old, _ := buildCommit(t, release01)
-	present := buildPresent(t)
+	old, present := buildRelease(t, release01), buildPresent(t)
 	s := newSite(t)
 	s.makeSecretsKey(old)
 	s.startOpen(old)

@@ -10,12 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/askback/askback/internal/compat/scenario"
-	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -67,38 +65,6 @@ func TestWriteFixtures(t *testing.T) {
 	if id := output(t, ".", "git", "rev-parse", *commit+"^{commit}"); !bytes.Contains(known, id) {
 		must.Do(t, os.WriteFile(note, append(known, id...), 0o644))
 	}
-}
-
-// buildCommit builds the programs of a commit, and today's scenarios against it. It returns their
-// directory, and the format that they write.
-func buildCommit(t *testing.T, commit string) (bin string, format int) {
-	needCommit(t, commit)
-	tree := unpack(t, output(t, "../..", "git", "archive", "--format=tar.gz", commit))
-	scenarios := filepath.Join(tree, "internal/compat/scenario")
-	must.Do(t, os.RemoveAll(scenarios))
-	must.Do(t, os.CopyFS(scenarios, os.DirFS("scenario")))
-	format = 1 // release 0.1 has no package stored
-	if source, err := os.ReadFile(filepath.Join(tree, "internal/stored/stored.go")); err == nil {
-		format = must.Get(strconv.Atoi(string(regexp.MustCompile(`const Format = (\d+)`).FindSubmatch(source)[1])))
-	}
-	return buildTree(t, tree, format), format
-}
-
-func needCommit(t *testing.T, commit string) {
-	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
-		suite.Lacks(t, "this checkout lacks commit "+commit+": use a git clone, or run git fetch --unshallow")
-	}
-}
-
-// buildPresent builds the programs of this tree.
-func buildPresent(t *testing.T) (bin string) { return buildTree(t, "../..", stored.Format) }
-
-// buildTree builds the programs of a source tree. With -trimpath, Go's cache serves any directory.
-func buildTree(t *testing.T, tree string, format int) (bin string) {
-	bin = t.TempDir()
-	output(t, tree, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", fmt.Sprint("-tags=format", format),
-		"-o", bin, "./cmd/...", "./internal/compat/scenario/program")
-	return bin
 }
 
 // runHalf returns what a scenario leaves when it is killed.
