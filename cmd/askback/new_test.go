@@ -10,37 +10,45 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A new module builds, passes its test, and is a topology program.
 func TestNew(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "word-stream")
 	out, _, err := compared(t.Context(), "new", dir)
 	if err != nil || !strings.Contains(out, "go run . --kill 3") {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	work := "off"
 	goes := func(args ...string) string {
 		t.Helper()
 		c := exec.CommandContext(t.Context(), "go", args...)
 		c.Dir = dir
-		c.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=readonly", "GOPROXY=off", "GOWORK=off") // no download
+		c.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=readonly", "GOPROXY=off", "GOWORK="+work) // no download
 		out, err := c.CombinedOutput()
 		if err != nil {
 			t.Fatalf("go %s: %v\n%s", strings.Join(args, " "), err, out)
 		}
 		return string(out)
 	}
-	if got := goes("run", ".", "--plan"); !strings.Contains(got, "word-stream") || !strings.Contains(got, "count") {
-		t.Errorf("the plan is\n%s", got)
-	}
 	// The comment at the source names these packages.
 	connectors := "package main\n\nimport (\n\t_ \"github.com/askback/askback/connect/files\"\n\t_ \"github.com/askback/askback/connect/jetstream\"\n\t_ \"github.com/askback/askback/connect/postgres\"\n)\n"
 	if err := os.WriteFile(filepath.Join(dir, "connectors.go"), []byte(connectors), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	goes("build", "-o", os.DevNull, ".")
+	goes("list", "-deps", "-test", "./...") // go.mod and go.sum suffice
+	if !nightly.Long() {
+		// Under -trimpath, Go's cache has our packages only as those of a main module.
+		work = filepath.Join(t.TempDir(), "go.work")
+		goes("work", "init", dir, must.Get(filepath.Abs("../..")))
+	}
+	if got := goes("run", ".", "--plan"); !strings.Contains(got, "word-stream") || !strings.Contains(got, "count") {
+		t.Errorf("the plan is\n%s", got)
+	}
 	mod := read(t, filepath.Join(dir, "go.mod"))
 	for _, tool := range []string{"honnef.co", "benchstat", "golang.org/x/perf", "rapid", "goleak", "cobra"} {
 		if strings.Contains(mod, tool) {

@@ -13,6 +13,7 @@ import (
 // and its commands have the patience that a busy machine needs.
 func TestLife(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	dir := janitor.Dir(t, "askback-shop-")
 	const preamble = `exec 2>&1
 umask 022

@@ -15,6 +15,7 @@ import (
 
 	"github.com/askback/askback/internal/testkit/janitor"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -41,6 +42,19 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
+// inWorkspace has the reader's module built in a workspace with the checkout, once its own go.mod is
+// seen to suffice. Under -trimpath, Go's cache has our packages only as those of a main module.
+const inWorkspace = `checkout=$PWD work=%q
+go() (
+	if [ "$PWD" != "$checkout" ]; then
+		env go list -deps >/dev/null
+		export GOWORK=$work
+		[ -e "$work" ] || env go work init "$PWD" "$checkout"
+	fi
+	exec go "$@"
+)
+`
+
 // typeIn types a page into a shell, after the preamble and with the test's own replacements, and returns
 // all output. The Go block becomes main.go, and each text block is the whole output of the shell block
 // before it, but for the noise.
@@ -57,6 +71,9 @@ func typeIn(t *testing.T, dir, page, preamble string, own *strings.Replacer, noi
 			fmt.Fprintf(&script, "cat > main.go <<'END'\n%sEND\n", own.Replace(b.text))
 		}
 		script.WriteString("echo " + next)
+	}
+	if !nightly.Long() {
+		preamble += fmt.Sprintf(inWorkspace, filepath.Join(t.TempDir(), "go.work"))
 	}
 	output := shell(t, dir, preamble+script.String())
 
