@@ -24,6 +24,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/metrics/metricstest"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
@@ -33,6 +34,9 @@ import (
 )
 
 const deployed = "../../deploy"
+
+// trickle is the rate of the topologies here. Their workers must leave the machine to the daemons.
+const trickle = 100
 
 // faulty are topologies that the test binary is, too, by its argument. Each has a fault.
 var faulty = map[string]func() topology.Topology{
@@ -58,7 +62,7 @@ var faulty = map[string]func() topology.Topology{
 	},
 	"late": func() topology.Topology {
 		st := stream.New("late")
-		hits := stream.AssignTime(stream.From(st, "hits", stream.Generate(0, hitAt).Rate(500)), "clock", time.Time.UTC, time.Second)
+		hits := stream.AssignTime(stream.From(st, "hits", stream.Generate(0, hitAt).Rate(trickle)), "clock", time.Time.UTC, time.Second)
 		stream.Window(stream.KeyBy(hits, time.Time.Minute), stream.Tumbling(time.Second)).DropLate().Count("hourly")
 		return st
 	},
@@ -81,7 +85,7 @@ func hitAt(i int64) time.Time {
 
 // some is a spout that knows its end and does not reach it.
 func some(b *topology.Builder) *topology.Node {
-	return b.Spout("all", spout.Generate(1<<30, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(500)).Fields("n")
+	return b.Spout("all", spout.Generate(1<<30, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(trickle)).Fields("n")
 }
 
 // heavy is a bolt with a snapshot that fits twice into a log of 4 MiB, and nearly fills it. A much
@@ -147,8 +151,10 @@ func observe(t *testing.T, daemons ...scraped) *prometheus {
 	}
 	config := readYAML(t, "prometheus.yml")
 	global := config["global"].(object)
-	global["scrape_interval"] = scaled(t, global["scrape_interval"])
 	global["evaluation_interval"] = scaled(t, "1m") // its default
+	// Rules see one scrape for each evaluation. A scrape must end within its interval, and a busy
+	// machine misses most at the deployed one.
+	global["scrape_interval"] = global["evaluation_interval"]
 	var targets []string
 	for _, d := range daemons {
 		targets = append(targets, strings.TrimSuffix(strings.TrimPrefix(d.url, "http://"), "/metrics"))
@@ -212,7 +218,7 @@ func (p *prometheus) ask(query string) []sample {
 // until waits for a condition.
 func (p *prometheus) until(what string, holds func() bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); !holds(); time.Sleep(200 * time.Millisecond) {
+	for deadline := time.Now().Add(3 * time.Minute); !holds(); time.Sleep(minute / 2) {
 		if time.Now().After(deadline) {
 			p.t.Fatalf("waited in vain until %s; alerts were %v", what, p.fired())
 		}
@@ -241,14 +247,11 @@ func (p *prometheus) fire(names ...string) {
 
 // Each alert fires by a fault in real processes, and not before. Then each query of the dashboard returns something.
 func TestAlertsFire(t *testing.T) {
-	suite.System(t)
+	suite.System(t) // not parallel: an alert needs seconds on end in which nimbus keeps its lease
 	if _, err := exec.LookPath("prometheus"); err != nil {
 		suite.Lacks(t, "there is no prometheus to try the alerts with: install the Debian package prometheus")
 	}
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := script(t)
 	store := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: natstest.FreePort(t), JetStream: true, StoreDir: t.TempDir(), JetStreamMaxStore: 400 << 20, NoLog: true, NoSigs: true})
 	at, u := []string{"--server", store.ClientURL()}, user{t, []string{"--server", store.ClientURL()}}
 	three := natstest.ServeThree(t) // another cluster, whose NATS servers are lost one by one
@@ -263,11 +266,11 @@ func TestAlertsFire(t *testing.T) {
 	submit := func(name, log string, more ...string) {
 		user{t, nil}.do(slices.Concat([]string{"submit", program, "--name", name, "--task-log-size", log}, at, more)...)
 	}
-	submit("numbers", "16MiB", "--workers", "2")
+	submit("numbers", "16MiB", "--workers", "2", "--", "trickle")
 	u.described(4)
 	p := observe(t, nimbus, other, lasting, lost)
 	p.until("it has scraped all for some time", func() bool {
-		// A busy machine misses scrapes, which have a fraction of a second here. Alerts rightly
+		// A busy machine misses scrapes, which have a second here. Alerts rightly
 		// fire then, so the time in which all is well begins anew.
 		if len(p.ask("min_over_time(up[3s]) == 0 or min_over_time(askback_ready[3s]) == 0")) > 0 {
 			p.began = time.Now()
@@ -313,17 +316,9 @@ func TestAlertsFire(t *testing.T) {
 		fill(t, foreign) // each time, since tasks that trim their logs make room
 		return slices.Contains(p.fired(), "AskbackStoreFull")
 	})
-	for _, change := range []string{"", "another program"} { // one that the cluster has, and one that it has not
-		text, err := os.ReadFile(program)
-		late := filepath.Join(openDir(t), "late")
-		if err == nil {
-			err = os.WriteFile(late, append(text, change...), 0o755)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, late := range []string{program, must.Get(os.Executable())} { // one that the cluster has, and one that it has not
 		if _, err := u.try("submit", late, "--name", "refused"); err == nil || !strings.Contains(err.Error(), "the store of the NATS servers") {
-			t.Errorf("submit %q to a full store: %v", change, err)
+			t.Errorf("submit %q to a full store: %v", late, err)
 		}
 	}
 	store.Shutdown()

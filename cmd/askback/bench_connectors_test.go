@@ -13,14 +13,13 @@ import (
 // Every job, those of the peers too, has the results of the sequential loop.
 func TestBenchConnectors(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("-short: it starts Kafka, Flink and Kafka Streams")
 	}
 	if _, err := exec.LookPath("mvn"); err != nil {
 		suite.Lacks(t, "Kafka and the peers need Java 17 and Maven: install the Debian package maven")
 	}
-	// Results are checked here, not speed: a short run spends much of its time compiling and verifying.
-	t.Setenv("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote")
 	out, progress, err := compared(t.Context(), strings.Fields(
 		"bench connectors --json --repeat 1 --duration 1s --lines 130000 --records 130000 --rate 1000 --wide 20")...)
 	if t.Log(progress); err != nil {

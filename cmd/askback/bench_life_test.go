@@ -12,6 +12,7 @@ import (
 // The job keeps its counts through both changes, and each measure has a figure.
 func TestBenchLife(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	out, progress, err := compared(t.Context(), strings.Fields("bench life --json --keys 5000 --rate 2000 --rounds 1 --workers 1 --lookups 50 --warmup 100ms --peers none")...)
 	if t.Log(progress, out); err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 // The job keeps its values through kills, and the figures of several runs make one chart.
 func TestBenchState(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	file, svg := filepath.Join(t.TempDir(), "state.json"), filepath.Join(t.TempDir(), "state.svg")
 	measure := func(flags string) (string, error) {
 		out, progress, err := compared(t.Context(), append(strings.Fields("bench state "+flags), "--json-file", file, "--svg", svg)...)

@@ -30,6 +30,9 @@ func TestMain(m *testing.M) {
 		return
 	}
 	if askback.InCluster() {
+		if len(os.Args) > 2 && os.Args[1] == interpret {
+			os.Args = os.Args[2:]
+		}
 		program := cli.Program{Name: "numbers", Args: "[bad]", Build: func(args []string) (topology.Topology, error) {
 			if len(args) > 0 && faulty[args[0]] != nil {
 				return faulty[args[0]](), nil
@@ -43,7 +46,7 @@ func TestMain(m *testing.M) {
 			if len(args) == 3 && args[0] == "relayed" {
 				return relayed(args[1], args[2]), nil
 			}
-			b := numbers(slices.Contains(args, "bad"))
+			b := numbers(args...)
 			if slices.Contains(args, "secret") { // the topology depends on it: it must be the same here and in workers
 				password, err := askback.Secret("password")
 				if err != nil {
@@ -56,6 +59,8 @@ func TestMain(m *testing.M) {
 		program.Main()
 		return
 	}
+	// Results are checked here, not speed: a short run of Java spends much of its time compiling and verifying.
+	_ = os.Setenv("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote")
 	os.Exit(m.Run())
 }
 

@@ -114,9 +114,8 @@ func (o *commits) Commit(_ context.Context, records []string, position string) e
 // record is committed once, and the lag is the same wherever it is shown.
 func TestConnectorsOnACluster(t *testing.T) {
 	suite.System(t)
-	program, err := os.Executable()
-	must.Do(t, err)
-	dir := openDir(t)
+	t.Parallel()
+	program, dir := script(t), openDir(t)
 	must.Do(t, os.Chmod(dir, 0o777))
 	offer := func(n int64) {
 		f, err := os.OpenFile(filepath.Join(dir, "offered"), os.O_CREATE|os.O_WRONLY, 0o644)

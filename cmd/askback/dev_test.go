@@ -39,9 +39,13 @@ import (
 var listen func(n int64)
 
 // numbers is the topology that the test binary is. With the argument bad, operator even fails at number 2000.
-func numbers(bad bool) *topology.Builder {
+func numbers(args ...string) *topology.Builder {
+	bad, rate := slices.Contains(args, "bad"), 2000.0
+	if slices.Contains(args, "trickle") {
+		rate = trickle
+	}
 	b := topology.New("numbers")
-	b.Spout("all", spout.Generate(0, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(2000)).Fields("n")
+	b.Spout("all", spout.Generate(0, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() }).Rate(rate)).Fields("n")
 	b.Bolt("even", bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
 		if listen != nil {
 			listen(t.Int(0))
@@ -130,10 +134,7 @@ func (u user) described(tasks int) (d view.Description) {
 // With fewer slots than workers asked for, submit names the number of workers that the topology has.
 func TestSubmitShort(t *testing.T) {
 	suite.System(t)
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := script(t)
 	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--slots", "1", "--dir", openDir(t))
 	u := user{t, []string{"--server", address(t, out)}}
 	if got := u.do("submit", program, "--workers", "2"); !strings.Contains(got, "4 tasks in 1 worker;") {
@@ -208,10 +209,7 @@ func TestDev(t *testing.T) {
 func TestResume(t *testing.T) {
 	suite.System(t)
 	ignore, dir := goleak.IgnoreCurrent(), openDir(t)
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := script(t)
 	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--dir", dir)
 	u := user{t, []string{"--server", address(t, out)}}
 	user{t, []string{"--", "bad"}}.do(append([]string{"submit", program, "--workers", "2"}, u.args...)...)

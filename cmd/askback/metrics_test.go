@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -68,10 +67,7 @@ func (s scraped) until(what string, as func(metricstest.Scrape) bool) metricstes
 // worker is killed. Nimbus has those of the topology, and none of tasks.
 func TestMetrics(t *testing.T) {
 	suite.System(t)
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := script(t)
 	out, _ := begin(t, "NATS with JetStream", "server", "--listen", "127.0.0.1:0")
 	server := []string{"--server", address(t, out)}
 	u := user{t, server}

@@ -56,11 +56,9 @@ type viewer struct {
 // on the pages equal those of --json.
 func TestEveryPage(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	browser, gate := browsertest.Start(t), filepath.Join(openDir(t), "gate")
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := script(t)
 	// The long detection keeps a busy machine from losing workers. The supervisor notices the exit of a process without it.
 	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
 	_, home, _ := strings.Cut(out.String(), "in a browser: ")

@@ -51,7 +51,7 @@ func replayBoth(t *testing.T, u user) (count map[int64]int, first, last int64) {
 			}
 			numbersOf = nil
 			listen = func(n int64) { numbersOf = append(numbersOf, n) }
-			r, err := askback.Replay(t.Context(), numbers(false), task, askback.WithTaskLog(file))
+			r, err := askback.Replay(t.Context(), numbers(), task, askback.WithTaskLog(file))
 			listen = nil
 			if err == nil && (r.To-r.From != uint64(len(numbersOf)) || r.Recorded > r.To) {
 				t.Errorf("%+v: %s consumed %d numbers", r, task, len(numbersOf))

@@ -17,6 +17,7 @@ import (
 // Two builds with -trimpath from two directories are the same, byte for byte.
 func TestReproducible(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("it builds the program twice")
 	}
@@ -55,11 +56,11 @@ func copySource(t *testing.T, from, to string) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && strings.HasPrefix(d.Name(), ".") && at != ".":
+		case d.IsDir() && (strings.HasPrefix(d.Name(), ".") && at != "." || d.Name() == "testdata"):
 			return filepath.SkipDir
 		case d.IsDir():
 			return os.MkdirAll(filepath.Join(to, at), 0o755)
-		case !d.Type().IsRegular():
+		case !d.Type().IsRegular() || strings.HasSuffix(path, "_test.go"):
 			return nil
 		}
 		text, err := os.ReadFile(path)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -67,9 +66,10 @@ func TestStateOfAFile(t *testing.T) {
 // A topology that is stopped at a savepoint holds what the file has.
 func TestStateOfACluster(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
 	u, file := user{t, []string{"--server", address(t, out)}}, filepath.Join(t.TempDir(), "savepoint")
-	user{t, nil}.do(slices.Concat([]string{"submit", must.Get(os.Executable()), "--name", "visits", "--workers", "2"}, u.args, []string{"--", "visits", file + "-gate"})...)
+	user{t, nil}.do(slices.Concat([]string{"submit", script(t), "--name", "visits", "--workers", "2"}, u.args, []string{"--", "visits", file + "-gate"})...)
 	window := regexp.MustCompile(`(?m)^window +windows +/cart +\S+Z to \S+Z +\d+$`)
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		if out, err := u.try("state", "visits", "count", "/cart"); window.MatchString(out) {

@@ -59,7 +59,8 @@ func tallied(dir, version string) topology.Topology {
 // A topology is saved, rescaled, upgraded, rolled back, and moved by a file. Each record is committed once, with its number.
 func TestStateMoves(t *testing.T) {
 	suite.System(t)
-	program, dir, files := must.Get(os.Executable()), openDir(t), t.TempDir()
+	t.Parallel()
+	program, dir, files := script(t), openDir(t), t.TempDir()
 	must.Do(t, os.Chmod(dir, 0o777))
 	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
 	u := user{t, []string{"--server", address(t, out)}}
