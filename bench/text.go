@@ -49,15 +49,15 @@ func GoSource(limit int64) (*Text, error) {
 	}
 	t := &Text{ends: []uint32{0}}
 	err = filepath.WalkDir(filepath.Join(strings.TrimSpace(string(out)), "src"), func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || limit > 0 && t.Bytes >= limit {
+		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") {
 			return err
+		}
+		if limit > 0 && t.Bytes >= limit {
+			return fs.SkipAll
 		}
 		data, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
 		t.add(data)
-		return nil
+		return err
 	})
 	return t, err
 }

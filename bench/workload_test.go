@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -57,6 +58,9 @@ func TestWorkloads(t *testing.T) {
 				t.Parallel()
 				s := short(w.Name, "backtrack")
 				s.Rate = rate
+				if rate == 0 { // it takes all processors for as long as it lasts
+					s.Duration = nightly.Pick(100*time.Millisecond, s.Duration)
+				}
 				var st *steady
 				var last *Sample
 				var e end
