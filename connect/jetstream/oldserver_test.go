@@ -42,7 +42,7 @@ func oldProgram(t *testing.T) string {
 	staged := must.Get(os.MkdirTemp(dir, "build"))
 	defer func() { _ = os.RemoveAll(staged) }()
 	install := exec.CommandContext(t.Context(), "go", "install", "github.com/nats-io/nats-server/v2@"+oldVersion)
-	install.Env = append(os.Environ(), "GOBIN="+staged, "GOFLAGS=")
+	install.Env = append(os.Environ(), "GOBIN="+staged) // with our GOFLAGS, the standard library is in the cache
 	if output, err := install.CombinedOutput(); err != nil {
 		suite.Lacks(t, fmt.Sprintf("nats-server %s: name one in OLD_NATS, or let go install reach a module proxy (%v: %s)", oldVersion, err, output))
 	}
