@@ -130,7 +130,7 @@ func consumerFor(info *jetstream.StreamInfo) jetstream.ConsumerConfig {
 func (l *streamLeader) makeConsumer(ctx context.Context, config jetstream.ConsumerConfig) (*jetstream.ConsumerInfo, error) {
 	ctx, cancel := forQuestion(ctx)
 	defer cancel()
-	made, err := l.js.CreateConsumer(ctx, l.stream, config)
+	made, err := l.js.CreateConsumer(ctx, l.Name, config)
 	if errors.Is(err, jetstream.ErrMaximumConsumersLimit) {
 		return nil, fmt.Errorf("%w: each task needs a consumer: raise max_consumers of the stream or the account", err)
 	}
@@ -142,12 +142,12 @@ func (l *streamLeader) makeConsumer(ctx context.Context, config jetstream.Consum
 
 // removeConsumer is a courtesy: the server forgets an unused consumer by itself, a little later.
 func (l *streamLeader) removeConsumer(name string) {
-	if !l.nc.IsConnected() {
+	if !l.Conn.IsConnected() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 	defer cancel()
-	_ = l.js.DeleteConsumer(ctx, l.stream, name)
+	_ = l.js.DeleteConsumer(ctx, l.Name, name)
 }
 
 // close ends the subscription and removes the consumer.
@@ -166,7 +166,7 @@ func (c *consumer) pull(ctx context.Context) error {
 		request["expires"], request["idle_heartbeat"] = endExpires, 0
 	}
 	data, _ := json.Marshal(request)
-	if err := c.nc.PublishRequest(c.leader.prefix+"CONSUMER.MSG.NEXT."+c.stream+"."+c.name, c.sub.Subject, data); err != nil {
+	if err := c.nc.PublishRequest(c.leader.Subject("CONSUMER.MSG.NEXT")+"."+c.name, c.sub.Subject, data); err != nil {
 		return err
 	}
 	silence := time.NewTimer(unheard)

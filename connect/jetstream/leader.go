@@ -3,13 +3,14 @@ package jetstream
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/transport/jsapi"
 )
 
 // askTimeout limits one question of a reader. It is short, since a question is lost when a server or a leader goes.
@@ -27,21 +28,15 @@ func forQuestion(ctx context.Context) (context.Context, context.CancelFunc) {
 // a replica that is behind, its count of pending messages is updated late, and a direct get, which the client library
 // prefers, may be answered by any replica or by a mirror.
 type streamLeader struct {
-	nc     *nats.Conn
-	js     jetstream.JetStream
-	prefix string // of the subjects of JetStream's API
-	stream string
-	peeks  bool // the user may not get messages; see peek
+	jsapi.Stream
+	js    jetstream.JetStream
+	peeks bool // the user may not get messages; see peek
 }
 
-func newStreamLeader(in *input) (*streamLeader, error) {
-	l := &streamLeader{nc: in.nc, prefix: jetstream.DefaultAPIPrefix, stream: in.stream}
-	if in.domain != "" {
-		l.prefix = "$JS." + in.domain + ".API."
-	}
-	var err error
-	l.js, err = jetstream.NewWithAPIPrefix(in.nc, l.prefix)
-	return l, err
+func newStreamLeader(nc *nats.Conn, domain, stream string) *streamLeader {
+	l := &streamLeader{js: jsapi.Client(nc, domain)}
+	l.Stream = jsapi.Stream{Conn: nc, Domain: domain, Name: stream, Request: l.request}
+	return l
 }
 
 var errLeaderless = errors.New("the stream has no leader")
@@ -60,7 +55,7 @@ func (l *streamLeader) infoWithHoles(ctx context.Context) (*jetstream.StreamInfo
 
 func (l *streamLeader) describe(ctx context.Context, request any) (*jetstream.StreamInfo, error) {
 	var info jetstream.StreamInfo
-	if err := l.ask(ctx, "STREAM.INFO.", request, &info); err != nil {
+	if err := l.Ask(ctx, "STREAM.INFO", request, &info); err != nil {
 		return nil, err
 	}
 	if info.Cluster != nil && info.Cluster.Leader == "" { // then every replica answers, with what it has
@@ -115,8 +110,7 @@ func (l *streamLeader) get(ctx context.Context, from uint64, filter string) (sta
 	if l.peeks {
 		return l.peek(ctx, from, cmp.Or(filter, ">"))
 	}
-	const verb = "STREAM.MSG.GET."
-	denied := func() bool { return denies(l.nc.LastError(), l.prefix+verb+l.stream) }
+	denied := func() bool { return denies(l.Conn.LastError(), l.Subject("STREAM.MSG.GET")) }
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer time.AfterFunc(askTimeout/4, func() {
@@ -124,51 +118,31 @@ func (l *streamLeader) get(ctx context.Context, from uint64, filter string) (sta
 			cancel()
 		}
 	}).Stop()
-	var answer struct {
-		Message struct {
-			Seq  uint64
-			Time time.Time
-		}
+	m, err := l.Get(asking, jsapi.Query{Seq: from, NextFor: filter})
+	if err == nil || m.Seq != 0 { // whatever its headers are
+		return stamp{m.Seq, nanosOf(m.Time)}, nil
 	}
-	err := l.ask(asking, verb, map[string]any{"seq": from, "next_by_subj": filter}, &answer)
-	if errors.Is(err, jetstream.ErrMsgNotFound) {
-		return stamp{}, nil
-	}
-	if l.peeks = err != nil && denied(); l.peeks {
+	if l.peeks = denied(); l.peeks {
 		return l.get(ctx, from, filter)
 	}
-	return stamp{answer.Message.Seq, nanosOf(answer.Message.Time)}, err
+	return stamp{}, err
 }
 
 // purge removes the messages of a filter before a sequence number.
 func (l *streamLeader) purge(ctx context.Context, filter string, before uint64) error {
-	return l.ask(ctx, "STREAM.PURGE.", jetstream.StreamPurgeRequest{Subject: filter, Sequence: before}, &struct{}{})
+	return l.Ask(ctx, "STREAM.PURGE", jetstream.StreamPurgeRequest{Subject: filter, Sequence: before}, &struct{}{})
 }
 
-// ask sends a request about the stream. An error without an answer names the subject, since a user who may not publish
+// request sends a question. An error without an answer names the subject, since a user who may not publish
 // to it gets none.
-func (l *streamLeader) ask(ctx context.Context, verb string, request, answer any) error {
+func (l *streamLeader) request(ctx context.Context, question *nats.Msg) (*nats.Msg, error) {
 	ctx, cancel := forQuestion(ctx)
 	defer cancel()
-	data, err := json.Marshal(request)
+	reply, err := l.Conn.RequestMsgWithContext(ctx, question)
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("ask %s: %w", question.Subject, err)
 	}
-	subject := l.prefix + verb + l.stream
-	m, err := l.nc.RequestWithContext(ctx, subject, data)
-	if err != nil {
-		return fmt.Errorf("ask %s: %w", subject, err)
-	}
-	var refusal struct{ Error *jetstream.APIError }
-	switch err := json.Unmarshal(m.Data, &refusal); {
-	case err != nil:
-		return fmt.Errorf("ask %s: %w", subject, err)
-	case refusal.Error == nil:
-		return json.Unmarshal(m.Data, answer)
-	case refusal.Error.ErrorCode == jetstream.JSErrCodeStreamNotFound:
-		return jetstream.ErrStreamNotFound
-	}
-	return refusal.Error
+	return reply, nil
 }
 
 // orAll returns filters that select what these do, where none means all.

@@ -40,12 +40,12 @@ func (l *streamLeader) peek(ctx context.Context, from uint64, filter string) (st
 func (l *streamLeader) firstOf(ctx context.Context, consumer string) (stamp, error) {
 	ctx, cancel := forQuestion(ctx)
 	defer cancel()
-	sub, err := l.nc.SubscribeSync(l.nc.NewInbox())
+	sub, err := l.Conn.SubscribeSync(l.Conn.NewInbox())
 	if err != nil {
 		return stamp{}, err
 	}
 	defer func() { _ = sub.Unsubscribe() }()
-	if err := l.nc.PublishRequest(l.prefix+"CONSUMER.MSG.NEXT."+l.stream+"."+consumer, sub.Subject, []byte(`{"batch":1,"no_wait":true}`)); err != nil {
+	if err := l.Conn.PublishRequest(l.Subject("CONSUMER.MSG.NEXT")+"."+consumer, sub.Subject, []byte(`{"batch":1,"no_wait":true}`)); err != nil {
 		return stamp{}, err
 	}
 	m, err := sub.NextMsgWithContext(ctx)

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
@@ -102,16 +103,16 @@ type endedTask struct {
 
 func newRun() *run { return &run{resendAfter: 2 * time.Second, ended: map[taskName]endedTask{}} }
 
-func (r *run) publisher(of *streamLeader) (js jetstream.JetStream, err error) {
+func (r *run) publisher(of *streamLeader) jetstream.JetStream {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.js == nil {
 		// The sinks bound what is in flight themselves; the client forgets a message some time after a sink has given
 		// it up.
-		r.js, err = jetstream.NewWithAPIPrefix(of.nc, of.prefix,
+		r.js = jsapi.Client(of.Conn, of.Domain,
 			jetstream.WithPublishAsyncMaxPending(1<<30), jetstream.WithPublishAsyncTimeout(2*r.resendAfter))
 	}
-	return r.js, err
+	return r.js
 }
 
 // firstEnd returns where the stream ended when it was first asked.
@@ -148,7 +149,7 @@ func (s *publisher) Verify(of bolt.Strategy) error { return errors.Join(s.unfit,
 func (s *publisher) Identify(id msgid.ID) { s.id = id }
 
 // Prepare checks that the stream is there and fit.
-func (s *publisher) Prepare(ctx bolt.Context) (err error) {
+func (s *publisher) Prepare(ctx bolt.Context) error {
 	if err := cmp.Or(s.unfit, s.normalize()); err != nil {
 		return bolt.Permanent(err)
 	}
@@ -160,12 +161,8 @@ func (s *publisher) Prepare(ctx bolt.Context) (err error) {
 		s.AtLeastOnce = true
 	}
 	s.ledger = s.run.inherit(s.task)
-	if s.leader, err = newStreamLeader(&input{nc: s.Conn, domain: s.Domain, stream: s.Stream}); err == nil {
-		s.js, err = s.run.publisher(s.leader)
-	}
-	if err != nil {
-		return fmt.Errorf("jetstream: stream %s: %w", s.Stream, err)
-	}
+	s.leader = newStreamLeader(s.Conn, s.Domain, s.Stream)
+	s.js = s.run.publisher(s.leader)
 	switch err := s.patiently(context.Background(), s.check); {
 	case err == nil:
 		if s.forgets && !s.AtLeastOnce && !s.RiskDuplicates {
@@ -184,7 +181,7 @@ func (s *publisher) Prepare(ctx bolt.Context) (err error) {
 	case s.Domain != "" && errors.Is(err, nats.ErrNoResponders):
 		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w: no server of domain %s can be reached; is that its name?", s.Stream, err, s.Domain))
 	default:
-		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w", s.Stream, natscheck.Explain(s.forbidden(err, s.leader.prefix+"STREAM.INFO."+s.Stream))))
+		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w", s.Stream, natscheck.Explain(s.forbidden(err, s.leader.Subject("STREAM.INFO")))))
 	}
 }
 

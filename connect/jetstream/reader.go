@@ -79,6 +79,7 @@ func startReader(in *input, sp span, next, passed uint64, wake func()) *reader {
 	r := &reader{
 		input: in, span: sp, next: next, passed: passed, bytes: pullBytes, unbound: sp.rolls && next == sp.start,
 		batches: make(chan batch, 1), wake: wake, stop: stop, done: make(chan struct{}), answered: time.Now(),
+		leader: newStreamLeader(in.nc, in.domain, in.stream),
 	}
 	go r.run(ctx)
 	return r
@@ -202,11 +203,6 @@ func (r *reader) examine(ctx context.Context) (info *jetstream.StreamInfo, err e
 	if !r.nc.IsConnected() && !r.nc.IsClosed() {
 		return nil, errAway
 	}
-	if r.leader == nil {
-		if r.leader, err = newStreamLeader(r.input); err != nil {
-			return nil, err
-		}
-	}
 	if info, err = r.leader.info(ctx); err != nil {
 		return nil, err
 	}
@@ -251,7 +247,7 @@ func (r *reader) hand(ctx context.Context, b batch) error {
 
 // look finds out how far the stream is by now. Without an answer the lag stays as it was.
 func (r *reader) look(ctx context.Context) {
-	if r.leader == nil || !r.nc.IsConnected() {
+	if !r.nc.IsConnected() {
 		return
 	}
 	if info, err := r.leader.info(ctx); err == nil {

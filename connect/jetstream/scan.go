@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/msgid"
 )
 
@@ -42,34 +43,23 @@ var errDenied = errors.New("reading is not permitted")
 // getSubject is where a stream's leader answers for single messages. A consumer would be faster.
 // But a replica that lags may serve it, a work queue allows no second one, and under interest
 // retention it decides what is kept.
-func (s *publisher) getSubject() string { return s.leader.prefix + "STREAM.MSG.GET." + s.Stream }
+func (s *publisher) getSubject() string { return s.leader.Subject("STREAM.MSG.GET") }
 
 // next returns the first message on a subject from a sequence number on; one with number 0 if there is none.
 func (s *publisher) next(ctx context.Context, subject string, from uint64) (sighting, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	var answer struct {
-		Message struct {
-			Seq  uint64
-			Time time.Time
-			Hdrs []byte
-		}
-	}
 	before := s.Conn.LastError()
-	err := s.leader.ask(ctx, "STREAM.MSG.GET.", map[string]any{"seq": from, "next_by_subj": subject}, &answer)
-	if errors.Is(err, jetstream.ErrMsgNotFound) {
+	m, err := s.leader.Get(ctx, jsapi.Query{Seq: from, NextFor: subject})
+	switch last := s.Conn.LastError(); {
+	case m.Seq != 0: // headers that cannot be read are not the sink's
+		return sighting{m.Seq, instantOf(m.Time), m.Header}, nil
+	case err == nil:
 		return sighting{}, nil
-	} else if err != nil {
-		if last := s.Conn.LastError(); last != before && denies(last, s.getSubject()) {
-			return sighting{}, errDenied
-		}
-		return sighting{}, fmt.Errorf("read message %d back: %w", from, err)
+	case last != before && denies(last, s.getSubject()):
+		return sighting{}, errDenied
 	}
-	m := sighting{seq: answer.Message.Seq, at: instantOf(answer.Message.Time)}
-	if len(answer.Message.Hdrs) > 0 {
-		m.header, _ = nats.DecodeHeadersMsg(answer.Message.Hdrs) // what cannot be read is not the sink's
-	}
-	return m, nil
+	return sighting{}, fmt.Errorf("read message %d back: %w", from, err)
 }
 
 // denies reports whether an error of a connection refuses a subject. A request to it only goes unanswered.

@@ -31,10 +31,7 @@ type span struct {
 
 // decide asks the stream where the reading begins and ends.
 func (in *input) decide(ctx context.Context) (span, error) {
-	leader, err := newStreamLeader(in)
-	if err != nil {
-		return span{}, err
-	}
+	leader := newStreamLeader(in.nc, in.domain, in.stream)
 	info, err := leader.info(ctx)
 	if err != nil {
 		return span{}, err
@@ -144,12 +141,12 @@ func (s *span) recognize(ctx context.Context, leader *streamLeader, info *jetstr
 	switch {
 	case created != s.created && kept.seq == 0 && !s.resembles(info, known), created != s.created && kept.seq != 0 && kept != s.witness:
 		return fmt.Errorf("%w: stream %s was made on %v, and the one that was read before on %v; %s",
-			ErrChanged, leader.stream, info.Created, time.Unix(0, s.created).UTC(), remedy)
+			ErrChanged, leader.Name, info.Created, time.Unix(0, s.created).UTC(), remedy)
 	case kept.seq != 0 && kept != s.witness:
-		return fmt.Errorf("%w: message %d of stream %s is another than before: its store went back; %s", ErrChanged, kept.seq, leader.stream, remedy)
+		return fmt.Errorf("%w: message %d of stream %s is another than before: its store went back; %s", ErrChanged, kept.seq, leader.Name, remedy)
 	case state.LastSeq < known:
 		err := fmt.Errorf("%w: stream %s ends with message %d, and had %d before: its store went back; %s",
-			ErrChanged, leader.stream, state.LastSeq, known, remedy)
+			ErrChanged, leader.Name, state.LastSeq, known, remedy)
 		if replicated(info) {
 			return doubt{err, staleFor}
 		}

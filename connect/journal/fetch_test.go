@@ -32,7 +32,7 @@ func TestRequests(t *testing.T) {
 	if len(many) != 6 || len(two) != 2 {
 		t.Fatalf("%d and %d requests, want 6 up to the hole, and 2", len(many), len(two))
 	}
-	show := func(m request) string { return fmt.Sprint(m.seq, m.data, m.delivery()) }
+	show := func(m request) string { return fmt.Sprint(m.Seq, m.Data, m.delivery()) }
 	if a, b := show(many[1]), show(two[1]); a != b {
 		t.Errorf("%s, and from the leader %s", a, b)
 	}

@@ -74,10 +74,10 @@ func (j *Journal) store(w http.ResponseWriter, r *http.Request, put func(*nats.M
 	room.shrink(0) // first, for who hears of the outcome may send the next request at once
 	switch {
 	case err != nil:
-	case got.duplicate:
-		answer(w, `{"lines":%d,"seq":%d,"duplicate":true}`+"\n", lines, got.seq)
+	case got.Duplicate:
+		answer(w, `{"lines":%d,"seq":%d,"duplicate":true}`+"\n", lines, got.Sequence)
 	default:
-		answer(w, `{"lines":%d,"seq":%d}`+"\n", lines, got.seq)
+		answer(w, `{"lines":%d,"seq":%d}`+"\n", lines, got.Sequence)
 	}
 	return err
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/sizes"
@@ -139,6 +141,9 @@ const doubtFor = 3 * time.Second
 func (in *input) judge(r *receiver, err error) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		err = fmt.Errorf("the stream is not there: %w", errGone)
+	}
 	gone := errors.Is(err, errGone)
 	if gone {
 		if time.Since(in.missed) > 2*doubtFor { // outages are tried again more often
@@ -173,7 +178,7 @@ func (in *input) Release(ctx context.Context, positions map[string]position) err
 	if err != nil || info.State.FirstSeq >= at.Seq {
 		return err
 	}
-	if m, err := r.get(ctx, at.Seq); err != nil || m.time.UnixNano() != at.Time {
+	if m, err := r.get(ctx, at.Seq); err != nil || m.Time.UnixNano() != at.Time {
 		return cmp.Or(err, errChanged)
 	}
 	window := info.Config.Duplicates
@@ -184,7 +189,7 @@ func (in *input) Release(ctx context.Context, positions map[string]position) err
 	}
 	young, err := r.firstSince(ctx, info.TimeStamp.Add(-window), info.State.FirstSeq, needed)
 	if err == nil && young > info.State.FirstSeq {
-		err = r.purge(ctx, young)
+		err = r.api().Ask(ctx, "STREAM.PURGE", jetstream.StreamPurgeRequest{Sequence: young}, &struct{}{})
 	}
 	if err == nil && young < at.Seq {
 		return errYoung
@@ -228,7 +233,7 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, p
 	for len(r.fetched) > 0 && records > 0 && size > 0 {
 		m := &r.fetched[0]
 		if m.passed(r.at) {
-			r.at = position{Seq: m.seq, Time: m.time.UnixNano(), Source: r.at.Source, Removed: r.at.Removed}
+			r.at = position{Seq: m.Seq, Time: m.Time.UnixNano(), Source: r.at.Source, Removed: r.at.Removed}
 			into.Skip(r.at)
 			r.fetched[0], r.fetched = request{}, r.fetched[1:]
 			continue
@@ -236,13 +241,13 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, p
 		if err := r.from.join(ctx, m); err != nil {
 			return r.judge(r.from, err)
 		}
-		line, rest, more := bytes.Cut(m.data, []byte{'\n'})
-		number, next := r.at.Values+1, position{Seq: m.seq, Time: m.time.UnixNano(), Source: r.at.Source, Removed: r.at.Removed}
+		line, rest, more := bytes.Cut(m.Data, []byte{'\n'})
+		number, next := r.at.Values+1, position{Seq: m.Seq, Time: m.Time.UnixNano(), Source: r.at.Source, Removed: r.at.Removed}
 		if more {
 			next.Values = number
 		}
 		if m.prefix == "" {
-			m.prefix = fmt.Sprintf("journal %s, request %d, value ", r.from.opt.Stream, m.seq)
+			m.prefix = fmt.Sprintf("journal %s, request %d, value ", r.from.opt.Stream, m.Seq)
 		}
 		where := connect.Place{Prefix: m.prefix, Number: int64(number)}
 		r.Reserve(1)
@@ -257,7 +262,7 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, p
 		default:
 			into.Reject(where.String(), line, err, next)
 		}
-		if r.at, m.data, records, size = next, rest, records-1, size-len(line); !more {
+		if r.at, m.Data, records, size = next, rest, records-1, size-len(line); !more {
 			r.fetched[0], r.fetched = request{}, r.fetched[1:]
 		}
 	}
@@ -279,7 +284,7 @@ func (r *reader) fetch(ctx context.Context) error {
 	}
 	switch m := &fetched[0]; {
 	case r.at.Time == 0:
-	case m.time.UnixNano() != r.at.Time:
+	case m.Time.UnixNano() != r.at.Time:
 		return fmt.Errorf("%w: request %d is not the one that was read", errChanged, first)
 	case r.at.Values == 0:
 		fetched = fetched[1:]
@@ -288,7 +293,7 @@ func (r *reader) fetch(ctx context.Context) error {
 			return err
 		}
 		for range r.at.Values {
-			_, m.data, _ = bytes.Cut(m.data, []byte{'\n'})
+			_, m.Data, _ = bytes.Cut(m.Data, []byte{'\n'})
 		}
 	}
 	r.fetched, r.checked = fetched, true
@@ -301,9 +306,9 @@ func (r *reader) Wait(ctx context.Context) error { return r.from.stored.reach(ct
 // delivery returns what is stored of the request beside its values.
 func (m *request) delivery() Delivery {
 	if m.described.Header == nil {
-		path, _ := url.QueryUnescape(m.header.Get(pathHeader)) // compose has escaped both
-		header, _ := url.ParseQuery(m.header.Get(headersHeader))
-		m.described = Delivery{Path: path, Header: http.Header(header), Time: m.time.UTC()}
+		path, _ := url.QueryUnescape(m.Header.Get(pathHeader)) // compose has escaped both
+		header, _ := url.ParseQuery(m.Header.Get(headersHeader))
+		m.described = Delivery{Path: path, Header: http.Header(header), Time: m.Time.UTC()}
 	}
 	return m.described
 }

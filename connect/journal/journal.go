@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
@@ -137,19 +137,12 @@ func open(ctx context.Context, nc *nats.Conn, opt Options, maxAge time.Duration,
 	if err := opt.check(nc.MaxPayload()); err != nil {
 		return nil, err
 	}
-	js, err := jetstream.New(nc)
-	if opt.Domain != "" {
-		js, err = jetstream.NewWithDomain(nc, opt.Domain)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("journal: open: %w", err)
-	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, opt.Timeout)
 		defer cancel()
 	}
-	stream, err := openStream(ctx, js, &opt, &given, maxAge)
+	stream, err := openStream(ctx, jsapi.Client(nc, opt.Domain), &opt, &given, maxAge)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/transport/jsapi"
 )
 
 // A webhook stores a request that fits into no message in parts, and then a list of their sequence
@@ -26,7 +26,7 @@ const (
 
 func kindSubject(stream, kind string) string { return "journal." + stream + "." + kind }
 
-func (m *request) kind() string { return m.header.Get(kindHeader) }
+func (m *request) kind() string { return m.Header.Get(kindHeader) }
 
 // widen sets the limits of a journal whose requests may have parts.
 func (j *Journal) widen(given *Options, stream *jetstream.StreamConfig, maxRecord int) {
@@ -89,7 +89,7 @@ func (r *receiver) put(m *nats.Msg) (ack, error) {
 		if err != nil {
 			return ack{}, err
 		}
-		list = append(list, a.seq)
+		list = append(list, a.Sequence)
 	}
 	m.Subject = kindSubject(r.opt.Stream, listKind)
 	m.Header.Set(kindHeader, listKind)
@@ -99,8 +99,8 @@ func (r *receiver) put(m *nats.Msg) (ack, error) {
 
 // parts returns the sequence numbers in a list.
 func (m *request) parts() (list []uint64, err error) {
-	if json.Unmarshal(m.data, &list) != nil || len(list) == 0 {
-		return nil, fmt.Errorf("%w: request %d lists no parts", errChanged, m.seq)
+	if json.Unmarshal(m.Data, &list) != nil || len(list) == 0 {
+		return nil, fmt.Errorf("%w: request %d lists no parts", errChanged, m.Seq)
 	}
 	return list, nil
 }
@@ -130,12 +130,12 @@ func (r *receiver) join(ctx context.Context, m *request) error {
 		if err != nil {
 			return err
 		}
-		if parts[i] = got[0].data; got[0].kind() != partKind {
-			return fmt.Errorf("%w: message %d is no part of request %d", errChanged, seq, m.seq)
+		if parts[i] = got[0].Data; got[0].kind() != partKind {
+			return fmt.Errorf("%w: message %d is no part of request %d", errChanged, seq, m.Seq)
 		}
 	}
-	m.data = slices.Concat(parts...)
-	m.header.Del(kindHeader)
+	m.Data = slices.Concat(parts...)
+	m.Header.Del(kindHeader)
 	return nil
 }
 
@@ -143,16 +143,14 @@ func (r *receiver) join(ctx context.Context, m *request) error {
 func (r *receiver) needed(ctx context.Context, at position) (uint64, error) {
 	first := r.unlisted.least(at.Seq) // before the lists are looked at: a request leaves it when it has one
 	for seq := uint64(at.At()) + 1; ; {
-		m, err := r.find(ctx, seq, kindSubject(r.opt.Stream, listKind))
-		if errors.Is(err, jetstream.ErrMsgNotFound) {
-			return first, nil
-		} else if err != nil {
-			return 0, err
+		m, err := r.api().Get(ctx, jsapi.Query{Seq: seq, NextFor: kindSubject(r.opt.Stream, listKind)})
+		if err != nil || m.Seq == 0 {
+			return first, err
 		}
-		list, err := m.parts()
+		list, err := (&request{Message: m}).parts()
 		if err != nil {
 			return 0, err
 		}
-		first, seq = min(first, list[0]), m.seq+1
+		first, seq = min(first, list[0]), m.Seq+1
 	}
 }

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -10,13 +9,13 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/transport/jsapi"
 )
 
 // An ack is JetStream's answer to a message that is durable.
-type ack struct {
-	seq       uint64
-	duplicate bool
-}
+type ack = jetstream.PubAck
 
 // A writer publishes messages, many at a time and each in the order of its sender, and learns the outcome of each by
 // its reply. It bounds the messages on their way.
@@ -172,11 +171,11 @@ func (w *writer) finish(wrote write, a ack, err error) {
 		w.stats.failed.Add(1)
 	default:
 		if w.onStore != nil {
-			w.onStore(a.seq)
+			w.onStore(a.Sequence)
 		}
 		w.stats.written.Add(1)
 		w.stats.bytes.Add(uint64(wrote.bytes))
-		if a.duplicate {
+		if a.Duplicate {
 			w.stats.duplicates.Add(1)
 		}
 	}
@@ -197,7 +196,7 @@ func (w *writer) onAnswer(m *nats.Msg) {
 }
 
 // JetStream's error codes that mean that there is no room, with the remedies.
-var full = map[int]string{
+var full = map[jetstream.ErrorCode]string{
 	10002: "raise the account's limits", 10023: "raise the server's limits (max_file_store)",
 	10047: "raise the server's limits (max_file_store)",
 	10077: "raise MaxBytes, or lower MaxAge; if the disk is full, free space and restart the server",
@@ -214,38 +213,25 @@ func (w *writer) understand(m *nats.Msg) (ack, error) {
 	if m.Header.Get("Status") == "503" {
 		return ack{}, fmt.Errorf("%w: no server answers for stream %s: is it gone, or JetStream not running?", ErrUnknown, w.stream)
 	}
-	var answer struct {
-		Error *struct {
-			Code        int    `json:"err_code"`
-			Description string `json:"description"`
-		} `json:"error"`
-		Stream    string `json:"stream"`
-		Domain    string `json:"domain"`
-		Seq       uint64 `json:"seq"`
-		Duplicate bool   `json:"duplicate"`
+	var a ack
+	err := jsapi.Decode(m, &a)
+	switch e, refused := errors.AsType[*jetstream.APIError](err); {
+	case refused && full[e.ErrorCode] != "":
+		return a, fmt.Errorf("%w: %s; %s", ErrFull, e.Description, full[e.ErrorCode])
+	case refused && e.ErrorCode == codeTooLarge:
+		return a, fmt.Errorf("%w for the max_msg_size of stream %s: send less at a time", errTooLarge, w.stream)
+	case refused && e.ErrorCode == codeTooMany:
+		return a, fmt.Errorf("%w: JetStream: %s", ErrBusy, e.Description)
+	case refused:
+		return a, fmt.Errorf("%w: JetStream error %d: %s", ErrUnknown, e.ErrorCode, e.Description)
+	case err != nil:
+		return a, fmt.Errorf("%w: %w", ErrUnknown, err)
+	case a.Stream != w.stream || a.Sequence == 0:
+		return a, fmt.Errorf("%w: stream %q took the message, want %q: another stream has these subjects too", ErrUnknown, a.Stream, w.stream)
+	case w.domain != "" && a.Domain != w.domain:
+		return a, fmt.Errorf("%w: a stream %s in domain %q took the message too: give each journal its own name", ErrUnknown, w.stream, a.Domain)
 	}
-	if err := json.Unmarshal(m.Data, &answer); err != nil {
-		return ack{}, fmt.Errorf("%w: unreadable answer: %w", ErrUnknown, err)
-	}
-	if e := answer.Error; e != nil {
-		if remedy, ok := full[e.Code]; ok {
-			return ack{}, fmt.Errorf("%w: %s; %s", ErrFull, e.Description, remedy)
-		}
-		if e.Code == codeTooLarge {
-			return ack{}, fmt.Errorf("%w for the max_msg_size of stream %s: send less at a time", errTooLarge, w.stream)
-		}
-		if e.Code == codeTooMany {
-			return ack{}, fmt.Errorf("%w: JetStream: %s", ErrBusy, e.Description)
-		}
-		return ack{}, fmt.Errorf("%w: JetStream error %d: %s", ErrUnknown, e.Code, e.Description)
-	}
-	if answer.Stream != w.stream || answer.Seq == 0 {
-		return ack{}, fmt.Errorf("%w: stream %q took the message, want %q: another stream has these subjects too", ErrUnknown, answer.Stream, w.stream)
-	}
-	if w.domain != "" && answer.Domain != w.domain {
-		return ack{}, fmt.Errorf("%w: a stream %s in domain %q took the message too: give each journal its own name", ErrUnknown, w.stream, answer.Domain)
-	}
-	return ack{answer.Seq, answer.Duplicate}, nil
+	return a, nil
 }
 
 // expire gives up messages that are not answered in time. It is the writer's goroutine.

@@ -9,24 +9,12 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/internal/transport/natscheck"
 )
 
-// jetStream returns the client of a domain; "" is that of the connection's server.
-func jetStream(nc *nats.Conn, domain string) (jetstream.JetStream, error) {
-	if domain == "" {
-		return jetstream.New(nc)
-	}
-	return jetstream.NewWithDomain(nc, domain)
-}
-
-// api returns the subject of a request about the stream, such as "$JS.hub.API.STREAM.PURGE.askback-wordcount".
-func (l *Log) api(request string) string {
-	if l.opt.Domain == "" {
-		return "$JS.API." + request + "." + l.name
-	}
-	return "$JS." + l.opt.Domain + ".API." + request + "." + l.name
-}
+// api returns the way to the stream.
+func (l *Log) api() jsapi.Stream { return jsapi.Stream{Conn: l.nc, Domain: l.opt.Domain, Name: l.name} }
 
 // failure is apiFailure, with the two reasons for silence that it cannot know: the domain, and the user's permissions.
 func (l *Log) failure(err error) error {

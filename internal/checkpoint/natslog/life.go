@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/msgid"
 )
 
@@ -106,7 +107,7 @@ func (l *Log) Stopped(ctx context.Context) (Stop, error) {
 
 // end returns the position of the instance's last entry.
 func (l *Log) end(ctx context.Context) (checkpoint.Pos, error) {
-	e, err := l.fromLeader(ctx, getRequest{LastFor: l.root(l.instance) + anyTask})
+	e, err := l.fromLeader(ctx, jsapi.Query{LastFor: l.root(l.instance) + anyTask})
 	if err != nil {
 		return 0, l.readError(err)
 	}
@@ -190,10 +191,7 @@ func (life Life) into(m map[string]string) {
 
 // Local returns the options that attach to each log of a local run on a server.
 func Local(ctx context.Context, nc *nats.Conn) (all []Options, err error) {
-	js, err := jetStream(nc, "")
-	if err != nil {
-		return nil, err
-	}
+	js := jsapi.Client(nc, "")
 	list := js.ListStreams(ctx)
 	for s := range list.Info() {
 		parts := strings.Split(strings.Join(s.Config.Subjects, " "), ".")

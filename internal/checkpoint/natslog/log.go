@@ -2,7 +2,6 @@ package natslog
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
@@ -53,11 +53,7 @@ func attach(nc *nats.Conn, opt Options) (*Log, error) {
 	if err := opt.check(); err != nil {
 		return nil, err
 	}
-	js, err := jetStream(nc, opt.Domain)
-	if err != nil {
-		return nil, fmt.Errorf("open the task log: %w", err)
-	}
-	return newLog(nc, js, opt), nil
+	return newLog(nc, jsapi.Client(nc, opt.Domain), opt), nil
 }
 
 func newLog(nc *nats.Conn, js jetstream.JetStream, opt Options) *Log {
@@ -99,25 +95,18 @@ func (l *Log) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.P
 	if expect == checkpoint.End {
 		m.Header = nil
 	}
+	var ack jetstream.PubAck
 	reply, err := l.request(ctx, &m)
-	if err != nil {
-		return fail(l.noAnswer(ctx, err))
-	}
-	var ack struct {
-		Error  *apiError `json:"error"`
-		Stream string    `json:"stream"`
-		Seq    uint64    `json:"seq"`
-	}
-	if err := json.Unmarshal(reply.Data, &ack); err != nil {
-		return fail(fmt.Errorf("%w: unreadable answer: %w", checkpoint.ErrUnknown, err))
+	if err == nil {
+		err = jsapi.Decode(reply, &ack)
 	}
 	switch {
-	case ack.Error != nil:
-		return fail(ack.Error.classify())
+	case err != nil:
+		return fail(l.requestError(ctx, err))
 	case ack.Stream != l.name:
 		return fail(fmt.Errorf("stream %q listens to the log's subject %s; delete it", ack.Stream, m.Subject))
 	}
-	pos := checkpoint.Pos(ack.Seq)
+	pos := checkpoint.Pos(ack.Sequence)
 	l.sync.note(seen, pos)
 	return pos, nil
 }
@@ -133,19 +122,8 @@ func (l *Log) Purge(ctx context.Context, alias msgid.Alias, below checkpoint.Pos
 func (l *Log) purge(ctx context.Context, request map[string]any) error {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
-	body, _ := json.Marshal(request)
-	reply, err := l.nc.RequestWithContext(ctx, l.api("STREAM.PURGE"), body)
-	if err != nil {
-		return fmt.Errorf("purge task log %s: %w", l.name, l.noAnswer(ctx, err))
-	}
-	var resp struct {
-		Error *apiError `json:"error"`
-	}
-	if err := json.Unmarshal(reply.Data, &resp); err != nil {
-		return fmt.Errorf("purge task log %s: %w: unreadable answer: %w", l.name, checkpoint.ErrUnknown, err)
-	}
-	if resp.Error != nil {
-		return fmt.Errorf("purge task log %s: %w", l.name, resp.Error.classify())
+	if err := l.api().Ask(ctx, "STREAM.PURGE", request, &struct{}{}); err != nil {
+		return fmt.Errorf("purge task log %s: %w", l.name, l.requestError(ctx, err))
 	}
 	return nil
 }
@@ -178,9 +156,17 @@ func (l *Log) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return limited, cancel
 }
 
-// noAnswer returns the error of a request without an answer.
-func (l *Log) noAnswer(ctx context.Context, err error) error {
-	if errors.Is(err, nats.ErrMaxPayload) {
+// requestError turns the error of a request into one of package checkpoint.
+func (l *Log) requestError(ctx context.Context, err error) error {
+	if e, refused := errors.AsType[*jetstream.APIError](err); refused {
+		return (*apiError)(e).classify()
+	}
+	switch e, refused := errors.AsType[*jsapi.StatusError](err); {
+	case refused && !strings.HasPrefix(e.Status, "5"):
+		return err
+	case refused, errors.Is(err, jsapi.ErrUnreadable):
+		return unanswered(err)
+	case errors.Is(err, nats.ErrMaxPayload):
 		return fmt.Errorf("%w: %w", checkpoint.ErrTooLarge, err)
 	}
 	l.sync.doubt()
@@ -200,25 +186,15 @@ func (l *Log) isGone(ctx context.Context) bool {
 	return errors.Is(err, jetstream.ErrStreamNotFound)
 }
 
-// closed reports whether the connection will never answer again.
-func closed(err error) bool {
-	return errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, nats.ErrConnectionDraining) || errors.Is(err, nats.ErrInvalidConnection)
-}
-
 // An apiError is JetStream's.
-type apiError struct {
-	Code        int    `json:"code"`
-	ErrCode     int    `json:"err_code"`
-	Description string `json:"description"`
-}
+type apiError jetstream.APIError
 
 func (e *apiError) Error() string {
-	return fmt.Sprintf("JetStream error %d: %s", e.ErrCode, e.Description)
+	return fmt.Sprintf("JetStream error %d: %s", e.ErrorCode, e.Description)
 }
 
 // JetStream's error codes with a meaning for a log.
 const (
-	codeMessageNotFound     = 10037
 	codeStreamNotFound      = 10059
 	codeWrongLastSequence   = 10071
 	codeWrongLastSequenceIn = 10164 // another append to the subject is being made
@@ -227,7 +203,7 @@ const (
 
 // classify turns e into an error of package checkpoint.
 func (e *apiError) classify() error {
-	switch remedy, kind := natscheck.Lack(e.ErrCode); kind {
+	switch remedy, kind := natscheck.Lack(int(e.ErrorCode)); kind {
 	case natscheck.ErrNoRoom:
 		if strings.Contains(e.Description, "maximum bytes") {
 			remedy = `give it more room: on a cluster with "askback task-log NAME SIZE", else by the stream's max_bytes`
@@ -236,7 +212,7 @@ func (e *apiError) classify() error {
 	case natscheck.ErrNoJetStream, natscheck.ErrNoStore: // a running server may get it
 		return fmt.Errorf("%w: %w: %s (%w)", checkpoint.ErrUnknown, kind, remedy, e)
 	}
-	switch e.ErrCode {
+	switch e.ErrorCode {
 	case codeWrongLastSequence, codeWrongLastSequenceIn:
 		return fmt.Errorf("%w: %w", checkpoint.ErrConflict, e)
 	case codeStreamNotFound:

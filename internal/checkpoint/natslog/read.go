@@ -2,16 +2,14 @@ package natslog
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/msgid"
 )
 
@@ -52,8 +50,8 @@ func (l *Log) read(ctx context.Context, subject string, next, to uint64, least, 
 	}
 	for fruitless := 0; direct && next <= to; size = min(max(4*size, least), most) {
 		before := next
-		count := int(min(to-next, l.batchCount()-1)) + 1
-		more, err := l.readBatch(ctx, getRequest{Seq: next, NextFor: subject, Batch: count, MaxBytes: size}, take)
+		count := int(min(to-next, batchCount-1)) + 1
+		more, err := l.readBatch(ctx, jsapi.Query{Seq: next, NextFor: subject, Batch: count, MaxBytes: size}, take)
 		if errors.Is(err, errMirror) {
 			if fruitless++; fruitless < 3 {
 				continue
@@ -75,7 +73,7 @@ func (l *Log) read(ctx context.Context, subject string, next, to uint64, least, 
 		}
 	}
 	for next <= to && (!sure || replicas > 1) {
-		e, err := l.reading(ctx, getRequest{Seq: next, NextFor: subject})
+		e, err := l.reading(ctx, jsapi.Query{Seq: next, NextFor: subject})
 		if err != nil {
 			return l.readError(err)
 		}
@@ -99,7 +97,7 @@ func (l *Log) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, er
 	}
 	if err == nil && e.Pos == 0 {
 		var last entry
-		last, err = l.reading(ctx, getRequest{LastFor: l.subject(alias)})
+		last, err = l.reading(ctx, jsapi.Query{LastFor: l.subject(alias)})
 		e = last.Entry
 	}
 	if err != nil {
@@ -113,17 +111,8 @@ var errMirror = errors.New("a mirror has answered")
 
 func (l *Log) readError(err error) error { return fmt.Errorf("read task log %s: %w", l.name, err) }
 
-// getRequest asks for messages by JetStream's (direct) get.
-type getRequest struct {
-	Seq      uint64 `json:"seq,omitempty"`
-	NextFor  string `json:"next_by_subj,omitempty"`
-	LastFor  string `json:"last_by_subj,omitempty"`
-	Batch    int    `json:"batch,omitempty"`
-	MaxBytes int    `json:"max_bytes,omitempty"`
-}
-
 // The first batch is small, since most readings are: a settled append, one snapshot. The last size stays well below the
-// bounds of the client's subscription (64 MiB), which would drop messages beyond them.
+// server's max_pending; see filesAtOnce.
 const (
 	firstBatch = 512 << 10
 	lastBatch  = 16 << 20
@@ -134,89 +123,43 @@ const (
 // server closes when more than its max_pending (64 MiB) waits for it.
 const filesAtOnce = 4
 
-// batchCount returns how many entries a batch has at most: fewer than the queue of a subscription holds.
-func (l *Log) batchCount() uint64 { return uint64(min(16<<10, max(1, l.nc.Opts.SubChanLen/2))) }
+// batchCount is how many entries a batch has at most.
+const batchCount = 16 << 10
 
 // readBatch asks for a batch of entries, and reports whether there may be more. It also ends, with more, when an
 // entry of the batch was dropped on the way.
-func (l *Log) readBatch(ctx context.Context, ask getRequest, take func(checkpoint.Entry) error) (more bool, err error) {
+func (l *Log) readBatch(ctx context.Context, ask jsapi.Query, take func(checkpoint.Entry) error) (more bool, err error) {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
-	inbox := l.nc.NewInbox()
-	sub, err := l.nc.SubscribeSync(inbox)
-	if err != nil {
-		return false, l.readError(unanswered(err))
-	}
-	defer func() { _ = sub.Unsubscribe() }()
-	req, _ := json.Marshal(ask)
-	if err := l.nc.PublishRequest(l.api("DIRECT.GET"), inbox, req); err != nil {
-		return false, l.readError(unanswered(err))
-	}
-	for last := uint64(0); ; {
-		m, err := sub.NextMsgWithContext(ctx)
-		if err != nil {
+	for m, err := range l.api().Batch(ctx, ask, 0) {
+		switch {
+		case err == jsapi.ErrMore:
+			return true, nil
+		case err != nil:
 			return false, l.readError(l.unheard(ctx, err))
-		}
-		before, _ := strconv.ParseUint(m.Header.Get("Nats-Last-Sequence"), 10, 64)
-		switch m.Header.Get("Status") {
-		case "":
-		case "204": // the batch ends
-			pending := m.Header.Get("Nats-Num-Pending")
-			return pending != "0" || before != last, nil
-		case "404": // no such entry
-			return false, nil
-		default:
-			return false, l.readError(refused(m))
-		}
-		if m.Header.Get("Nats-Stream") != l.name {
+		case m.Stream != l.name:
 			return false, errMirror
 		}
-		seq, err := strconv.ParseUint(m.Header.Get("Nats-Sequence"), 10, 64)
-		if err != nil || seq < ask.Seq {
-			return false, l.readError(fmt.Errorf("%w: unreadable answer", checkpoint.ErrUnknown))
-		}
-		if before != last {
-			return true, nil // one between was dropped
-		}
-		if err := take(checkpoint.Entry{Pos: checkpoint.Pos(seq), Data: m.Data}); err != nil {
+		if err := take(checkpoint.Entry{Pos: checkpoint.Pos(m.Seq), Data: m.Data}); err != nil {
 			return false, err
 		}
-		last = seq
 	}
+	return false, nil
 }
 
 // lastDirect asks any server for the last entry of a subject. Its Pos is 0 if there is none, or a mirror has answered.
 func (l *Log) lastDirect(ctx context.Context, subject string) (checkpoint.Entry, error) {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
-	m, err := l.nc.RequestWithContext(ctx, l.api("DIRECT.GET")+"."+subject, nil)
-	if err != nil {
+	var m jsapi.Message
+	reply, err := l.nc.RequestWithContext(ctx, l.api().Subject("DIRECT.GET")+"."+subject, nil)
+	if err == nil {
+		m, err = jsapi.Direct(reply)
+	}
+	if m.Stream != l.name {
 		return checkpoint.Entry{}, l.unheard(ctx, err)
 	}
-	switch m.Header.Get("Status") {
-	case "":
-	case "404":
-		return checkpoint.Entry{}, nil
-	default:
-		return checkpoint.Entry{}, refused(m)
-	}
-	if m.Header.Get("Nats-Stream") != l.name {
-		return checkpoint.Entry{}, nil
-	}
-	seq, err := strconv.ParseUint(m.Header.Get("Nats-Sequence"), 10, 64)
-	if err != nil {
-		return checkpoint.Entry{}, fmt.Errorf("%w: unreadable answer: %w", checkpoint.ErrUnknown, err)
-	}
-	return checkpoint.Entry{Pos: checkpoint.Pos(seq), Data: m.Data}, nil
-}
-
-// refused makes an error of a direct get's status.
-func refused(m *nats.Msg) error {
-	status, why := m.Header.Get("Status"), m.Header.Get("Description")
-	if strings.HasPrefix(status, "5") {
-		return fmt.Errorf("%w: status %s %s", checkpoint.ErrUnknown, status, why)
-	}
-	return fmt.Errorf("status %s %s", status, why)
+	return checkpoint.Entry{Pos: checkpoint.Pos(m.Seq), Data: m.Data}, nil
 }
 
 // An entry is one of the log, as the stream has it.
@@ -227,59 +170,39 @@ type entry struct {
 }
 
 // fromLeader asks the stream's leader for one entry. Its Pos is 0 if there is none.
-func (l *Log) fromLeader(ctx context.Context, req getRequest) (entry, error) {
+func (l *Log) fromLeader(ctx context.Context, req jsapi.Query) (entry, error) {
 	return l.get(ctx, req, l.request)
 }
 
 // reading is fromLeader as a part of a reading. With one replica it waits as long as for a batch: no other server would
 // answer a second request sooner.
-func (l *Log) reading(ctx context.Context, req getRequest) (entry, error) {
+func (l *Log) reading(ctx context.Context, req jsapi.Query) (entry, error) {
 	if _, replicas := l.stream.get(); replicas > 1 {
 		return l.fromLeader(ctx, req)
 	}
 	return l.get(ctx, req, l.nc.RequestMsgWithContext)
 }
 
-func (l *Log) get(ctx context.Context, req getRequest, request func(context.Context, *nats.Msg) (*nats.Msg, error)) (entry, error) {
+func (l *Log) get(ctx context.Context, req jsapi.Query, request func(context.Context, *nats.Msg) (*nats.Msg, error)) (entry, error) {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
-	body, _ := json.Marshal(req)
-	m, err := request(ctx, &nats.Msg{Subject: l.api("STREAM.MSG.GET"), Data: body})
-	if err != nil {
-		return entry{}, l.unheard(ctx, err)
-	}
-	var resp struct {
-		Error   *apiError `json:"error"`
-		Message struct {
-			Subject string    `json:"subject"`
-			Seq     uint64    `json:"seq"`
-			Data    []byte    `json:"data"`
-			Time    time.Time `json:"time"`
-		} `json:"message"`
-	}
-	if err := json.Unmarshal(m.Data, &resp); err != nil {
-		return entry{}, fmt.Errorf("%w: unreadable answer: %w", checkpoint.ErrUnknown, err)
-	}
-	switch is := &resp.Message; {
-	case resp.Error == nil:
-		return entry{checkpoint.Entry{Pos: checkpoint.Pos(is.Seq), Data: is.Data}, is.Subject, is.Time}, nil
-	case resp.Error.ErrCode == codeMessageNotFound:
-		return entry{}, nil
-	}
-	return entry{}, resp.Error.classify()
+	api := l.api()
+	api.Request = request
+	m, err := api.Get(ctx, req)
+	return entry{checkpoint.Entry{Pos: checkpoint.Pos(m.Seq), Data: m.Data}, m.Subject, m.Time}, l.unheard(ctx, err)
 }
 
-// unheard returns the error of a question without an answer.
+// unheard is requestError for a question, which changes nothing; nil stays nil.
 func (l *Log) unheard(ctx context.Context, err error) error {
-	if closed(err) {
+	if err == nil || jsapi.Closed(err) {
 		return err
 	}
-	return l.noAnswer(ctx, err)
+	return l.requestError(ctx, err)
 }
 
 // unanswered is unheard before the first question is sent.
 func unanswered(err error) error {
-	if closed(err) {
+	if jsapi.Closed(err) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", checkpoint.ErrUnknown, err)

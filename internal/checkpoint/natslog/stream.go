@@ -189,14 +189,8 @@ func DeleteIn(ctx context.Context, nc *nats.Conn, domain, prefix, topology strin
 
 // apiFailure turns an error of the jetstream package into one of package checkpoint.
 func apiFailure(err error) error {
-	var api jetstream.JetStreamError
-	if errors.As(err, &api) && api.APIError() != nil {
-		e := api.APIError()
-		return (&apiError{Code: e.Code, ErrCode: int(e.ErrorCode), Description: e.Description}).classify()
-	}
-	var e *jetstream.APIError
-	if errors.As(err, &e) {
-		return (&apiError{Code: e.Code, ErrCode: int(e.ErrorCode), Description: e.Description}).classify()
+	if e, refused := errors.AsType[*jetstream.APIError](err); refused {
+		return (*apiError)(e).classify()
 	}
 	return unanswered(natscheck.Explain(err))
 }

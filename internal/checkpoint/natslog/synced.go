@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/msgid"
 )
 
@@ -22,7 +23,7 @@ func (l *Log) Synced(ctx context.Context, alias msgid.Alias, at checkpoint.Pos) 
 	if l.sync.young(at) {
 		return false, nil
 	}
-	e, err := l.fromLeader(ctx, getRequest{Seq: uint64(at)})
+	e, err := l.fromLeader(ctx, jsapi.Query{Seq: uint64(at)})
 	if err != nil {
 		return false, l.readError(err)
 	}
@@ -40,7 +41,7 @@ func (l *Log) Settled(ctx context.Context, alias msgid.Alias) (checkpoint.Pos, e
 		return last.Pos, err
 	}
 	next := func(from checkpoint.Pos) (entry, error) {
-		e, err := l.fromLeader(ctx, getRequest{Seq: uint64(from), NextFor: l.subject(alias)})
+		e, err := l.fromLeader(ctx, jsapi.Query{Seq: uint64(from), NextFor: l.subject(alias)})
 		if err != nil {
 			err = l.readError(err)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/lease"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/msgid"
 )
 
@@ -85,7 +86,7 @@ func (l *Leadership) keep() {
 		}
 		cancel()
 		l.noteUntil()
-		if closed(err) {
+		if jsapi.Closed(err) {
 			l.end(err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/lease"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/msgid"
 )
 
@@ -76,7 +77,7 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 			c.Wake()
 		}
 		switch {
-		case closed(err), errors.Is(err, ErrNotSetUp), errors.Is(err, cluster.ErrFull):
+		case jsapi.Closed(err), errors.Is(err, ErrNotSetUp), errors.Is(err, cluster.ErrFull):
 			return nil, fmt.Errorf("campaign: %w", err)
 		case max(pace.silent(), since(unwritten)) > max(silentFor, 4*ttl) && errors.Is(err, cluster.ErrUnknown):
 			return nil, fmt.Errorf("campaign: %w: %w", ErrNoLeader, err)

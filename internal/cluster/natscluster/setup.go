@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/internal/transport/natscheck"
 )
 
@@ -219,5 +220,5 @@ func transient(err error) bool {
 	if errors.As(err, &e) && e.APIError() != nil {
 		return e.APIError().Code == 503
 	}
-	return !closed(err) && !OtherFormat(err) && !errors.As(err, new(*natscheck.ConfigError))
+	return !jsapi.Closed(err) && !OtherFormat(err) && !errors.As(err, new(*natscheck.ConfigError))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/follow"
+	"github.com/askback/askback/internal/transport/jsapi"
 )
 
 // A watch is one run of Watch. Package follow decides.
@@ -38,7 +39,7 @@ func (b *Bucket) Watch(ctx context.Context, f func(cluster.Change), caughtUp fun
 	}
 	defer func() { _ = sub.Unsubscribe() }()
 	for told := false; ctx.Err() == nil; {
-		if err := w.step(ctx); closed(err) || OtherFormat(err) {
+		if err := w.step(ctx); jsapi.Closed(err) || OtherFormat(err) {
 			return err
 		}
 		if !told && w.CaughtUp() {

@@ -1,21 +1,22 @@
 package natsstore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/transport/jsapi"
 )
 
-// Bounds of what a reader holds: all its batches together, and the blocks of one, which are fewer than a subscription queues.
+// Bounds of what a reader holds: all its batches together, and the blocks of one.
 const (
 	heldBytes   = 2 << 20
 	batchBlocks = 256
@@ -134,7 +135,7 @@ func (s *Store) fetch(ctx context.Context, c *cursor, bytes int) error {
 	if len(c.held) > 0 {
 		return nil
 	}
-	if err == nil { // a replica that lags, unless the blocks are lost
+	if err == nil || err == jsapi.ErrMore { // a replica that lags, unless the blocks are lost
 		if _, err = s.count(ctx); err == nil {
 			err = errors.New("no replica has the next block")
 		}
@@ -143,34 +144,15 @@ func (s *Store) fetch(ctx context.Context, c *cursor, bytes int) error {
 }
 
 func (s *Store) batch(ctx context.Context, c *cursor, bytes int) error {
-	sub, err := s.nc.SubscribeSync(s.nc.NewInbox())
-	if err != nil {
-		return err
-	}
-	defer func() { _ = sub.Unsubscribe() }()
-	want := min(c.count-c.fetched, batchBlocks)
-	ask, _ := json.Marshal(map[string]any{"seq": c.last + 1, "next_by_subj": c.subject, "batch": want, "max_bytes": bytes})
-	if err := s.nc.PublishRequest(s.api("DIRECT.GET"), sub.Subject, ask); err != nil {
-		return err
-	}
-	for last := uint64(0); uint64(len(c.held)) < want; last = c.last {
-		m, err := sub.NextMsgWithContext(ctx)
-		if err != nil {
-			return err
+	ask := jsapi.Query{Seq: c.last + 1, NextFor: c.subject, Batch: int(min(c.count-c.fetched, batchBlocks)), MaxBytes: bytes}
+	for m, err := range s.api().Batch(ctx, ask, 0) {
+		if m.Stream != s.name.Stream() {
+			return cmp.Or(err, errors.New("a mirror has answered"))
 		}
-		switch status := m.Header.Get("Status"); status {
-		case "":
-		case "204", "404": // the batch ends, or is empty
-			return nil
-		default:
-			return fmt.Errorf("status %s %s", status, m.Header.Get("Description"))
+		c.held, c.last, c.fetched = append(c.held, held{m.Seq, m.Data}), m.Seq, c.fetched+1
+		if len(c.held) == ask.Batch {
+			break
 		}
-		seq, _ := strconv.ParseUint(m.Header.Get("Nats-Sequence"), 10, 64)
-		before, _ := strconv.ParseUint(m.Header.Get("Nats-Last-Sequence"), 10, 64)
-		if m.Header.Get("Nats-Stream") != s.name.Stream() || seq <= c.last || before != last {
-			return errors.New("a block was lost on its way, or a mirror has answered")
-		}
-		c.held, c.last, c.fetched = append(c.held, held{seq, m.Data}), seq, c.fetched+1
 	}
 	return nil
 }
@@ -228,7 +210,7 @@ func (s *Store) recount(ctx context.Context) error {
 func (s *Store) count(ctx context.Context) (counts, error) {
 	var info jetstream.StreamInfo
 	ask, _ := json.Marshal(map[string]string{"subjects_filter": s.name.Subjects()})
-	if err := s.request(ctx, s.api("STREAM.INFO"), ask, &info); err != nil {
+	if err := s.request(ctx, s.api().Subject("STREAM.INFO"), ask, &info); err != nil {
 		return counts{}, err
 	}
 	if err := s.checkFormat(&info); err != nil {

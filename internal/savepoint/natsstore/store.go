@@ -2,7 +2,6 @@ package natsstore
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/internal/transport/natscheck"
 )
 
@@ -48,10 +48,7 @@ func Open(nc *nats.Conn, name Name) (*Store, error) {
 	if err := name.check(); err != nil {
 		return nil, err
 	}
-	js, err := name.jetStream(nc)
-	if err != nil {
-		return nil, fmt.Errorf("open stream %s: %w", name.Stream(), err)
-	}
+	js := jsapi.Client(nc, name.Domain)
 	return &Store{nc: nc, js: js, name: name, asking: make(chan struct{}, 1)}, nil
 }
 
@@ -123,7 +120,7 @@ func (s *Store) insist(ctx context.Context, try func(context.Context) error) err
 func (s *Store) gone(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, firstPatience)
 	defer cancel()
-	return errors.Is(s.request(ctx, s.api("STREAM.INFO"), nil, new(struct{})), final{ErrGone})
+	return errors.Is(s.request(ctx, s.api().Subject("STREAM.INFO"), nil, new(struct{})), final{ErrGone})
 }
 
 // request sends a request that JetStream answers with JSON.
@@ -132,13 +129,10 @@ func (s *Store) request(ctx context.Context, subject string, body []byte, answer
 	if err != nil {
 		return err
 	}
-	var refusal struct{ Error *jetstream.APIError }
-	if err := json.Unmarshal(m.Data, &refusal); err != nil {
-		return fmt.Errorf("unreadable answer: %w", err)
-	}
-	e := refusal.Error
-	if e == nil {
-		return json.Unmarshal(m.Data, answer)
+	err = jsapi.Decode(m, answer)
+	e, refused := errors.AsType[*jetstream.APIError](err)
+	if !refused {
+		return err
 	}
 	switch remedy, kind := natscheck.Lack(int(e.ErrorCode)); {
 	case e.ErrorCode == jetstream.JSErrCodeStreamNotFound:
@@ -154,12 +148,9 @@ func (s *Store) request(ctx context.Context, subject string, body []byte, answer
 	return final{e}
 }
 
-// api returns the subject of a request about the stream.
-func (s *Store) api(request string) string {
-	if s.name.Domain == "" {
-		return "$JS.API." + request + "." + s.name.Stream()
-	}
-	return "$JS." + s.name.Domain + ".API." + request + "." + s.name.Stream()
+// api returns the way to the stream.
+func (s *Store) api() jsapi.Stream {
+	return jsapi.Stream{Conn: s.nc, Domain: s.name.Domain, Name: s.name.Stream()}
 }
 
 func (s *Store) checkFormat(info *jetstream.StreamInfo) error {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
@@ -73,13 +74,6 @@ func (n Name) check() error {
 		}
 	}
 	return nil
-}
-
-func (n Name) jetStream(nc *nats.Conn) (jetstream.JetStream, error) {
-	if n.Domain == "" {
-		return jetstream.New(nc)
-	}
-	return jetstream.NewWithDomain(nc, n.Domain)
 }
 
 // Options of Create.
@@ -154,10 +148,7 @@ type Info struct {
 
 // List returns the stores with the domain and prefix of like, and with its topology unless that is "", oldest first.
 func List(ctx context.Context, nc *nats.Conn, like Name) ([]Info, error) {
-	js, err := like.jetStream(nc)
-	if err != nil {
-		return nil, fmt.Errorf("list savepoints: %w", err)
-	}
+	js := jsapi.Client(nc, like.Domain)
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
 	like.Topology, like.ID = cmp.Or(like.Topology, "*"), "*"

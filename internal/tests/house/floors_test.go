@@ -39,7 +39,7 @@ var house = []string{
 	// Servers, browsers and probes, mostly for tests.
 	"internal/testkit/proc", "internal/testkit/natstest", "internal/testkit/browsertest", "internal/web/look",
 	"internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest",
-	"internal/testkit/disktest", "internal/transport/natscheck",
+	"internal/testkit/disktest", "internal/transport/natscheck", "internal/transport/jsapi",
 	"internal/testkit/kafkatest/broker", "internal/testkit/kafkatest",
 
 	// The engine of state on disk, above what its tests need.
@@ -117,7 +117,7 @@ var natsUsers = []string{
 	"connect/journal", "bench", "internal/cluster/natscluster", "internal/cluster/artefact",
 	"internal/cluster/secret", "internal/cluster/auth", "internal/cluster/nimbus",
 	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client",
-	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck",
+	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck", "internal/transport/jsapi",
 	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election",
 	"internal/metrics", "internal/connector/localrun", "internal/bench", "internal/savepoint/natsstore",
 }
