@@ -3,12 +3,12 @@ package connect
 import (
 	"context"
 	"errors"
-	"io"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/stream"
 )
 
@@ -130,9 +130,4 @@ func (c *conn[T, R]) Commit(ctx context.Context, position string) error {
 	return c.out.Commit(ctx, c.batch, position)
 }
 
-func (c *conn[T, R]) Close() error {
-	if out, ok := c.out.(io.Closer); ok {
-		return out.Close()
-	}
-	return nil
-}
+func (c *conn[T, R]) Close() error { return guard.Close(c.out) }

@@ -2,10 +2,10 @@ package connecttest
 
 import (
 	"fmt"
-	"io"
 	"math/bits"
 
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/task/guard"
 )
 
 // sourceName returns the name of the source's step after so many renames.
@@ -19,9 +19,7 @@ func sourceName(renames int) string {
 // divisible reports whether the source's input can go to another number of tasks.
 func (s Source[T]) divisible(c *trial) bool {
 	r := s.Open(c.t, c.Address).New()
-	if closer, ok := r.(io.Closer); ok {
-		defer closer.Close()
-	}
+	defer guard.Close(r)
 	_, is := r.(savepoint.Carrier)
 	return is
 }

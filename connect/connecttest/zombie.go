@@ -2,13 +2,13 @@ package connecttest
 
 import (
 	"context"
-	"io"
 	"runtime/pprof"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
@@ -157,8 +157,6 @@ func (w *writer[T]) must(to int, finish bool) {
 }
 
 func (w *writer[T]) close() {
-	if c, ok := w.w.(io.Closer); ok {
-		_ = c.Close() // a task that is killed ignores it too
-	}
+	_ = guard.Close(w.w) // a task that is killed ignores it too
 	w.w = nil
 }

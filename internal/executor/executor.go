@@ -24,6 +24,7 @@ import (
 	"github.com/askback/askback/internal/status/hotkeys"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/internal/task/linger"
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/internal/transport"
@@ -264,7 +265,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end, over: calls.Done()}
 	in.gauge.linger, in.gauge.most = e.opt.Linger, cfg.Plan.MaxLinger
 	cfg.Wake, cfg.Load = in.inbox.wake, in.gauge.load
-	err = task.Guard(cfg.Task.Alias, func() (err error) {
+	err = guard.Call(cfg.Task.Alias, func() (err error) {
 		in.core, err = task.NewCore(calls, cfg, history, in)
 		if err == nil && e.position != nil {
 			err = in.core.Operator().(spout.Spout).Seek(e.position)
@@ -286,7 +287,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	}
 	e.begun(in, history, cfg.Rules)
 	if err = in.start(ctx, e.opt.Transport, writer); err == nil {
-		err = task.Guard(cfg.Task.Alias, func() error { return in.run(calls) })
+		err = guard.Call(cfg.Task.Alias, func() error { return in.run(calls) })
 		if panicked, ok := err.(*bolt.PanicError); ok {
 			err = in.core.Panicked(panicked)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/status/activity"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -244,6 +245,6 @@ func (in *incarnation) again(until []recovery.Position) (n uint64) {
 // closeOperator closes the operator, to release its outside resources. The operator may have panicked, and may again.
 func (in *incarnation) closeOperator() {
 	if in.core != nil {
-		_ = task.Guard(in.task.Alias, in.core.Close)
+		_ = guard.Call(in.task.Alias, in.core.Close)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/guard"
 )
 
 // ErrNotRunning occurs when a task has no incarnation just now, or the one that was meant has ended.
@@ -22,7 +23,7 @@ type visit struct {
 
 func (v *visit) run(c *task.Core) {
 	if v.taken.CompareAndSwap(false, true) {
-		v.done <- task.Guard(c.Alias(), func() error { return v.f(c) })
+		v.done <- guard.Call(c.Alias(), func() error { return v.f(c) })
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -118,7 +119,7 @@ func (l *loop) position() (text string) {
 	if p == nil || l.op.spout == nil {
 		return ""
 	}
-	_ = Guard(l.cfg.Task.Alias, func() error { // the operator may have panicked, and may again
+	_ = guard.Call(l.cfg.Task.Alias, func() error { // the operator may have panicked, and may again
 		if done, total := p.Progress(); total > 0 {
 			text = fmt.Sprintf("%d of %d", done, total)
 		} else if done > 0 {

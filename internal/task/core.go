@@ -4,6 +4,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 )
 
@@ -281,7 +282,7 @@ func (c *Core) Between(f func()) {
 // Close closes the operator if it is an io.Closer, to release its outside resources, and then its state on disk.
 func (c *Core) Close() error {
 	if c.snapshots.files != nil && !c.closed {
-		_ = Guard(c.cfg.Task.Alias, func() error { c.Lost(); return nil })
+		_ = guard.Call(c.cfg.Task.Alias, func() error { c.Lost(); return nil })
 		c.closed = true
 		defer c.snapshots.closeFiles()
 	}

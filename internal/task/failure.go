@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"slices"
 
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -81,16 +81,6 @@ func (c *consumer) tupleError(t tuple.Tuple, err error) *bolt.TupleError {
 	return e
 }
 
-// Guard calls f, and returns a panic of it as a *bolt.PanicError.
-func Guard(alias msgid.Alias, f func() error) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = &bolt.PanicError{Alias: alias, Value: v, Stack: debug.Stack()}
-		}
-	}()
-	return f()
-}
-
 // Panicked names the tuple in the error of a panic, if Execute was running, and the step of a fused operator.
 func (c *Core) Panicked(p *bolt.PanicError) error {
 	if fault := c.stateFault(); fault != nil {
@@ -98,7 +88,7 @@ func (c *Core) Panicked(p *bolt.PanicError) error {
 	}
 	step, text := "", ""
 	if x := c.op.composed; x != nil {
-		_ = Guard(c.cfg.Task.Alias, func() error { // the operator has panicked, and may again
+		_ = guard.Call(c.cfg.Task.Alias, func() error { // the operator has panicked, and may again
 			step, text = x.Culprit()
 			return nil
 		})

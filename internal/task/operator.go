@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -141,7 +142,7 @@ func (r *resolved) prepare(ctx bolt.Context) error {
 // discard closes a bolt that has not run. It may panic, since it may count on Prepare.
 func (r *resolved) discard() {
 	if r.bolt != nil && r.closer != nil {
-		_ = Guard(msgid.Alias{}, r.closer.Close)
+		_ = guard.Call(msgid.Alias{}, r.closer.Close)
 	}
 }
 

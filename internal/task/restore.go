@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 )
 
@@ -32,7 +33,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 		if fault := c.stateFault(); fault != nil {
 			_, err = recover(), fault
 		}
-		_ = Guard(cfg.Task.Alias, c.Close) // the operator may have panicked, and may again
+		_ = guard.Call(cfg.Task.Alias, c.Close) // the operator may have panicked, and may again
 	}()
 	if err := c.restore(history); err != nil {
 		if len(history.Chain)+len(history.Determinants) == 0 { // it only begins: there is nothing to restore

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/task/guard"
 )
 
 // A Standby follows the log of a task, and has the keyed state of its newest snapshot. It runs no
@@ -41,7 +42,7 @@ func (s *Standby) Follow(ctx context.Context) error {
 	if s.current = s.current && !changed && err == nil; s.current || err != nil {
 		return err
 	}
-	err = Guard(s.cfg.Task.Alias, func() error { return s.restore(ctx, h) })
+	err = guard.Call(s.cfg.Task.Alias, func() error { return s.restore(ctx, h) })
 	if _, panicked := err.(*bolt.PanicError); panicked || s.files != nil && s.files.Err() != nil {
 		s.Close()
 	}

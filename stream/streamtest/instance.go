@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -58,10 +59,10 @@ func (h *Harness) begin(s *slot) bool {
 		return false
 	}
 	in := &instance{h: h, slot: s, began: h.ms}
-	err := task.Guard(in.slot.task.Alias, func() error { return in.restore() })
+	err := guard.Call(in.slot.task.Alias, func() error { return in.restore() })
 	if err != nil {
 		if in.core != nil {
-			_ = task.Guard(in.slot.task.Alias, in.core.Close)
+			_ = guard.Call(in.slot.task.Alias, in.core.Close)
 		}
 		if in.cancel != nil {
 			in.cancel()
@@ -235,7 +236,7 @@ func (in *instance) do(f func()) {
 	if in.dead {
 		return
 	}
-	err := task.Guard(in.slot.task.Alias, func() error {
+	err := guard.Call(in.slot.task.Alias, func() error {
 		f()
 		return in.core.Err()
 	})
@@ -283,7 +284,7 @@ func (h *Harness) bury(s *slot) {
 	_ = in.endpoint.Leave() // it cannot fail
 	in.cancel()
 	in.writer.Close()
-	_ = task.Guard(in.slot.task.Alias, in.core.Close)
+	_ = guard.Call(in.slot.task.Alias, in.core.Close)
 }
 
 // describe returns the reason for which the task waits.

@@ -22,13 +22,13 @@ const longestHold = time.Second
 // a slow outside gets larger transactions and not a longer queue. Without wake it has no goroutine,
 // and wait commits.
 type committer struct {
-	of    *Writer // of which it reads only what Claim has left
-	ctx   context.Context
-	stop  context.CancelFunc
-	wake  func()
-	ended chan struct{} // closed when run has returned
-	more  chan struct{} // has a token when records have come, or a snapshot waits
-	less  chan struct{} // has one when a commit has begun or ended
+	of      *Writer // of which it reads only what Claim has left
+	ctx     context.Context
+	stop    context.CancelFunc
+	wake    func()
+	running sync.WaitGroup
+	more    chan struct{} // has a token when records have come, or a snapshot waits
+	less    chan struct{} // has one when a commit has begun or ended
 
 	written Position // only commit uses it
 
@@ -54,8 +54,7 @@ func newCommitter(ctx context.Context, w *Writer, wake func()) *committer {
 	c := &committer{of: w, wake: wake, written: Position{w.At.IDs.Clone(), maps.Clone(w.At.Sums)}, outside: w.At.IDs,
 		more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
 	if c.ctx, c.stop = context.WithCancel(ctx); wake != nil {
-		c.ended = make(chan struct{})
-		go c.run()
+		c.running.Go(c.run)
 	}
 	return c
 }
@@ -128,7 +127,6 @@ func (c *committer) wait(all bool) error {
 }
 
 func (c *committer) run() {
-	defer close(c.ended)
 	var last time.Time
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()

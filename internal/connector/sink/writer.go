@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 )
 
@@ -136,7 +136,7 @@ func (w *Writer) call(ctx context.Context, what string, f func(context.Context) 
 	}
 	within, cancel := context.WithTimeout(ctx, w.opt.Timeout)
 	defer cancel()
-	switch err := w.guarded(within, f); {
+	switch err := guard.Call(w.lasting.Alias, func() error { return f(within) }); {
 	case err == nil:
 		return nil
 	case within.Err() != nil && !bolt.IsPermanent(err):
@@ -144,15 +144,6 @@ func (w *Writer) call(ctx context.Context, what string, f func(context.Context) 
 	default:
 		return fmt.Errorf("%s: %w", what, err)
 	}
-}
-
-func (w *Writer) guarded(ctx context.Context, f func(context.Context) error) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = &bolt.PanicError{Alias: w.lasting.Alias, Value: v, Stack: debug.Stack()}
-		}
-	}()
-	return f(ctx)
 }
 
 func (w *Writer) send(ctx context.Context, to Conn, position string) error {
@@ -260,17 +251,11 @@ func (w *Writer) Finish(ctx context.Context, _ bolt.Emitter) error {
 	return w.commit.wait(true)
 }
 
-// abandonAfter is how long Close waits for a commit that ignores its context.
-const abandonAfter = 5 * time.Second
-
 // Close implements io.Closer. Records that are not committed are dropped: a restored task gets them again.
 func (w *Writer) Close() error {
 	if w.commit != nil {
 		if w.commit.stop(); w.commit.wake != nil {
-			select {
-			case <-w.commit.ended:
-			case <-time.After(abandonAfter):
-			}
+			guard.Join(&w.commit.running)
 		}
 	}
 	if w.conn == nil {

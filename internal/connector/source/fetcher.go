@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/task/guard"
 )
 
 // A fetcher reads one partition ahead of its task. It has two batches, and waits while the task has both.
@@ -132,7 +133,7 @@ func (f *fetcher) run(ctx context.Context) {
 			outage.Reset()
 		case waits:
 			f.gather(ctx)
-			f.failed = guarded(f.of.self.Alias, func() error { return waiter.Wait(ctx) })
+			f.failed = guard.Call(f.of.self.Alias, func() error { return waiter.Wait(ctx) })
 		default:
 			_ = polls.Wait(ctx)
 		}
@@ -162,7 +163,7 @@ func (f *fetcher) fetch(ctx context.Context, b *Batch) error {
 	if timed {
 		f.alarm.Reset(silence)
 	}
-	err := guarded(f.of.self.Alias, func() error { return f.read(ctx, b) })
+	err := guard.Call(f.of.self.Alias, func() error { return f.read(ctx, b) })
 	if timed {
 		f.alarm.Stop()
 	}
@@ -215,6 +216,6 @@ func (f *fetcher) read(ctx context.Context, b *Batch) error {
 }
 
 func (f *fetcher) close() {
-	_ = guarded(f.of.self.Alias, func() error { return closed(f.reader) }) // it has only read
+	_ = guard.Call(f.of.self.Alias, func() error { return guard.Close(f.reader) }) // it has only read
 	f.reader = nil
 }

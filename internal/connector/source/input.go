@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/task/guard"
 )
 
 // A Source is a connect.Source without its types.
@@ -26,7 +27,7 @@ func (s Source) Verify(under bolt.Strategy) error {
 	if err != nil {
 		return err
 	}
-	return closed(in.Of)
+	return guard.Close(in.Of)
 }
 
 // An Input is a connect.Input. Here and below, a position of type any is a *P.

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/task/guard"
 )
 
 const (
@@ -83,7 +84,7 @@ func (l *lister) run(ctx context.Context) {
 		}
 		pause, cancel := context.WithTimeout(ctx, listEvery)
 		if retry.Sleep(ctx, least) == nil && pause.Err() == nil {
-			if err := guarded(l.of.self.Alias, func() error { return waiter.Wait(pause) }); err != nil && pause.Err() == nil {
+			if err := guard.Call(l.of.self.Alias, func() error { return waiter.Wait(pause) }); err != nil && pause.Err() == nil {
 				l.post(Known{}, Listing{}, err)
 			}
 		}
@@ -100,7 +101,7 @@ func (l *lister) list(ctx context.Context) {
 	within, cancel := context.WithTimeout(ctx, listWithin)
 	defer cancel()
 	var listing Listing
-	err := guarded(l.of.self.Alias, func() (err error) {
+	err := guard.Call(l.of.self.Alias, func() (err error) {
 		listing, err = l.of.input.List(within, known)
 		return err
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/spout"
 )
 
@@ -281,7 +282,7 @@ func (r *reader) Close() error {
 	} else {
 		r.others.Go(r.reports.close)
 		r.others.Go(r.releases.close)
-		join(&r.others)
+		guard.Join(&r.others)
 	}
-	return closed(r.input.Of)
+	return guard.Close(r.input.Of)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 )
 
@@ -98,7 +99,7 @@ func (t *teller) try(ctx context.Context, within time.Duration) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	err := guarded(t.task, func() error { return t.tell(ctx, positions()) })
+	err := guard.Call(t.task, func() error { return t.tell(ctx, positions()) })
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil && !t.fails && t.warn != nil && !errors.Is(ctx.Err(), context.Canceled) {
