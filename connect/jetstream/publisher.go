@@ -352,7 +352,7 @@ func (s *publisher) WrittenIDs(ctx context.Context) (msgid.Set, error) {
 	return s.ledger.Stored.Set, nil
 }
 
-// UnsureOfWritten is for gather.Unsure. Messages of release 0.1 with IDs of their own do not name their tuples.
+// UnsureOfWritten implements gather.Doubter. Messages of release 0.1 with IDs of their own do not name their tuples.
 func (s *publisher) UnsureOfWritten() bool {
 	return !s.AtLeastOnce && s.ledger != nil && (s.ledger.Doubt != nil || s.unmarked != nil && s.unmarked.ends != nil && s.unmarked.ends.Empty())
 }

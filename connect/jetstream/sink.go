@@ -98,7 +98,7 @@ type writerMethods interface {
 	stream.Identifier
 	bolt.Finisher
 	gather.Eager
-	UnsureOfWritten() bool
+	gather.Doubter
 }
 
 // A writer is the typed shell of a publisher; see sink.Methods.

@@ -62,6 +62,7 @@ var (
 	_ contract.Composed               = (*Instance)(nil)
 	_ eventtime.Assigner              = (*Instance)(nil)
 	_ eventtime.Inputs                = (*Instance)(nil)
+	_ gather.Doubter                  = (*Instance)(nil)
 	_ gather.Sink                     = snapshotting{}
 	_ gather.Hosting                  = snapshotting{}
 	_ gather.Eager                    = snapshotting{}

@@ -106,7 +106,7 @@ func (c stepContext) Warn(step, text string) { gather.Warn(c.Context, step, text
 // Warn is gather.Warn for the step.
 func (h Host) Warn(text string) { gather.Warn(h.x.task, h.step.Name, text) }
 
-// UnsureOfWritten is for gather.Unsure.
+// UnsureOfWritten implements gather.Doubter.
 func (x *Instance) UnsureOfWritten() bool {
 	_, tells := x.ids.(gather.Eager)
 	return x.ids != nil && (!tells || gather.Unsure(x.ids))

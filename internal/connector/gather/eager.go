@@ -22,11 +22,13 @@ func WrittenIDs(ctx context.Context, operator any) (msgid.Set, error) {
 	return msgid.Set{}, nil
 }
 
-// Unsure reports whether an operator may have written tuples that WrittenIDs does not name, and counts on their ids to
-// write them once. It tells so by a method UnsureOfWritten.
+// A Doubter may have written tuples that WrittenIDs does not name, and count on their ids to write them once.
+type Doubter interface{ UnsureOfWritten() bool }
+
+// Unsure asks an operator that is a Doubter.
 func Unsure(operator any) bool {
-	u, ok := operator.(interface{ UnsureOfWritten() bool })
-	return ok && u.UnsureOfWritten()
+	d, ok := operator.(Doubter)
+	return ok && d.UnsureOfWritten()
 }
 
 type consumedKey struct{}
