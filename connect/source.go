@@ -122,13 +122,14 @@ type Partition[P Position] struct {
 
 // A Source is a connector's source, for stream.From. A connector with options may embed it.
 type Source[T any] struct {
+	_    [0]*T         // without it, a Source would convert to one of any other type
 	core source.Source // without T: see source.InPlace
 }
 
 // NewSource returns the source whose tasks each get an Input from open. Open checks the settings and
 // does no I/O. It is also called when the topology is built, with a task that has only a strategy.
 func NewSource[T any, P Position](open func(task bolt.Task) (Input[T, P], error)) *Source[T] {
-	s := &Source[T]{source.Source{Positions: reflect.TypeOf((*P)(nil)).Elem()}}
+	s := &Source[T]{core: source.Source{Positions: reflect.TypeOf((*P)(nil)).Elem()}}
 	if open != nil {
 		s.core.Open = func(task bolt.Task) (*source.Input, error) {
 			in, err := open(task)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http/httptest"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -257,4 +258,11 @@ func TestIdleSourceReleasesAllThatItHasRead(t *testing.T) {
 	source := connect.NewSource(func(bolt.Task) (connect.Input[tick, connect.Offset], error) { return in, nil })
 	j := start(t, copying(source, new(ledger[tick]).sink(connect.SinkOptions{})))
 	j.until("all is released", func(*askback.Progress, int) bool { return in.released.Load() == 3 })
+}
+
+// Its decoder would write values of one type into the memory of another.
+func TestSourceConvertsToNoOtherType(t *testing.T) {
+	if reflect.TypeFor[*connect.Source[int]]().ConvertibleTo(reflect.TypeFor[*connect.Source[string]]()) {
+		t.Error("a program can convert a Source[int] to a Source[string]")
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
@@ -49,7 +50,7 @@ type followOptions struct {
 // gone, it fails the topology with ErrChanged. docs/connect/follow.md has the guarantee and the limits.
 func Follow[T any](f format.Format[T], patterns ...string) *FollowSource[T] {
 	set, untyped := newFollow(source.FormatOf(f), patterns)
-	return &FollowSource[T]{(*connect.Source[T])(untyped), set}
+	return &FollowSource[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}
 }
 
 func newFollow(f source.Format, patterns []string) (*followOptions, *connect.Source[source.InPlace]) {

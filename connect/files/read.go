@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unsafe"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
@@ -45,7 +46,7 @@ type readOptions struct {
 // shorter or replaced, fails the topology with ErrChanged. docs/connect/files.md has the limits.
 func Read[T any](f format.Format[T], patterns ...string) *ReadSource[T] {
 	set, untyped := newRead(source.FormatOf(f), patterns)
-	return &ReadSource[T]{(*connect.Source[T])(untyped), set}
+	return &ReadSource[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}
 }
 
 func newRead(f source.Format, patterns []string) (*readOptions, *connect.Source[source.InPlace]) {

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+	"unsafe"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
@@ -68,10 +69,10 @@ func storedAt[P connect.Position](t *testing.T, open func(bolt.Task) (connect.In
 	if again := string(must.Get(json.Marshal(at))); again != stored {
 		t.Errorf("the position\n%s is stored again as\n%s", stored, again)
 	}
-	return (*connect.Source[string])(connect.NewSource(func(task bolt.Task) (connect.Input[source.InPlace, P], error) {
+	return (*connect.Source[string])(unsafe.Pointer(connect.NewSource(func(task bolt.Task) (connect.Input[source.InPlace, P], error) {
 		in, err := open(task)
 		return storedInput[P]{in, connect.Partition[P]{Name: name, Start: at}}, err
-	}))
+	})))
 }
 
 func TestStoredFormOfRead(t *testing.T) {

@@ -66,7 +66,7 @@ type Delivery struct {
 // DeadLetters[[]byte]. The source has one task. The manual is docs/connect/webhook.md.
 func Webhook[T any](addr string, f format.Format[T]) *WebhookSource[T] {
 	set, untyped := newWebhook(addr, source.FormatOf(f), reflect.TypeFor[T]())
-	return &WebhookSource[T]{(*connect.Source[T])(untyped), set}
+	return &WebhookSource[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}
 }
 
 func newWebhook(addr string, f source.Format, values reflect.Type) (*webhook, *connect.Source[source.InPlace]) {

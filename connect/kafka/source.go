@@ -118,7 +118,7 @@ type decodeFunc func(ctx context.Context, r *rawRecord, v unsafe.Pointer) error
 // newTopics returns the source of the values that with makes, which must be of type T.
 func newTopics[T any](config Config, f source.Format, topics []string, with func(source.Decoder, partitionID) (decodeFunc, error)) *Topics[T] {
 	s := &settings{config: config, format: f, with: with}
-	return &Topics[T]{(*connect.Source[T])(s.source(topics)), s}
+	return &Topics[T]{(*connect.Source[T])(unsafe.Pointer(s.source(topics))), s}
 }
 
 func (s *settings) source(topics []string) *connect.Source[source.InPlace] {

@@ -8,8 +8,8 @@ import (
 )
 
 // InPlace is the type of values of a connector that is compiled only once. Its reader embeds Slots,
-// has a Decoder write each value there, and adds InPlace{} for it. Its constructor converts the
-// *connect.Source[InPlace] to a *connect.Source[T], where T must be that of its Format.
+// has a Decoder write each value there, and adds InPlace{} for it. Its constructor casts the
+// *connect.Source[InPlace] to a *connect.Source[T], of the same layout. T must be that of its Format.
 type InPlace struct{}
 
 // Slots are the memory for the values of the batch that is being read.
