@@ -39,6 +39,9 @@ func (c *counter) Next(_ context.Context, out func(int)) error {
 func publishUpTo(t *testing.T, c SinkConfig, dir, prefix string, limit numbers, ownIDs bool) error {
 	top, read := stream.New("copy"), make(chan struct{})
 	drain := sync.OnceFunc(func() { close(read) })
+	if limit == 0 {
+		drain()
+	}
 	stream.To(stream.Map(stream.From(top, "in", limit), "name", func(n int) string {
 		if n == int(limit)-1 {
 			drain()
@@ -98,6 +101,21 @@ func TestRemedyForAReplayThatDiffers(t *testing.T) {
 				t.Errorf("the stream has %s, want %s", got, want)
 			}
 		})
+	}
+}
+
+func TestRemedyWithoutAValue(t *testing.T) {
+	nc, js := embedded(t)
+	c, dir, older := newStream(t, nc, js, nil), t.TempDir(), t.TempDir()
+	again := c
+	again.AtLeastOnce = true
+	check(t, publishUpTo(t, c, dir, "a", 2, false))
+	check(t, os.CopyFS(older, os.DirFS(dir)))
+	check(t, publishUpTo(t, c, dir, "a", 4, false))
+	check(t, publishUpTo(t, again, older, "b", 0, false))
+	check(t, publishUpTo(t, c, older, "b", 5, false))
+	if got, want := strings.Join(messages(t, js, c), " "), "a0 a1 a2 a3 b2 b3 b4"; got != want {
+		t.Errorf("the stream has %s, want %s", got, want)
 	}
 }
 

@@ -154,7 +154,9 @@ func (s *publisher) Prepare(ctx bolt.Context) error {
 		return bolt.Permanent(err)
 	}
 	s.task, s.recent = ctx.Task(), sink.Recent{}
-	s.Attach(ctx, "jetstream", s)
+	if s.Attach(ctx, "jetstream", s); s.AtLeastOnce {
+		s.Void()
+	}
 	// Where an id may come again with another tuple, to skip by it would lose that tuple. InFlight stays
 	// as it is: verify has made sure of snapshots, and these wait for all acknowledgements.
 	if under := s.task.Strategy; under.Name != "" && !under.KeepsIDs() {

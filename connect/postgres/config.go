@@ -45,7 +45,7 @@ type Config struct {
 	Location *time.Location
 	// WriteAgain has a restored task skip nothing, so rows since its last snapshot may be written twice.
 	// It is for one run, after the sink has failed because it gets other values than it has committed.
-	// When each task has written, drain that run and unset it. With Hold it has no effect.
+	// Then drain that run and unset it. With Hold it has no effect.
 	WriteAgain bool
 }
 

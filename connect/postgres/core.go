@@ -89,6 +89,15 @@ func (s *core) retry(ctx context.Context, f func(context.Context) error) error {
 	return nil
 }
 
+// moveTo moves the position, together with what also does.
+func (s *core) moveTo(ctx context.Context, next string, also func(transaction) error) error {
+	err := s.retry(ctx, func(ctx context.Context) error { return s.db.advance(ctx, s.position, next, also) })
+	if err == nil {
+		s.position = next
+	}
+	return err
+}
+
 func (s *core) describe(ctx context.Context) (err error) {
 	s.types, err = s.db.describe(ctx, &s.Config)
 	return err

@@ -25,6 +25,7 @@ type direct struct {
 func (s *direct) Prepare(ctx bolt.Context) error {
 	s.Attach(ctx, "postgres", s)
 	if s.WriteAgain {
+		s.Void()
 		gather.Warn(ctx, s.Name, "with Config.WriteAgain each restart may write rows twice, and rows that the database has lost go unnoticed: drain the job, and unset it")
 	}
 	return s.prepare(&s.Runtime, s)
@@ -39,13 +40,13 @@ func (s *direct) Identify(id msgid.ID) { s.id = id }
 func (s *direct) claimed() (err error) {
 	var at sink.Position
 	ids, sums, proved := strings.Cut(s.position, "|")
-	if at.IDs, err = msgid.ParseSet(ids); err == nil && proved && ids != "" {
+	if at.IDs, err = msgid.ParseSet(ids); err == nil && sums != "" && ids != "" {
 		err = at.Sums.UnmarshalJSON([]byte(sums))
 	}
 	switch {
 	case err != nil:
 		return bolt.Permanent(fmt.Errorf("postgres: table %s holds no position of %v: %w", s.Positions, s.db.task.Alias, err))
-	case s.db.refused != nil, s.WriteAgain: // another run's, or void: the first commit replaces it
+	case s.db.refused != nil, s.WriteAgain, proved && sums == "": // another run's, or void: the first commit replaces it
 		return nil
 	}
 	return s.Resume(at, "WriteAgain")
@@ -112,6 +113,10 @@ func (s *direct) Finish(ctx context.Context, _ bolt.Emitter) error { return s.wh
 // Checkpoint writes what is gathered: rows that a snapshot covers do not come again.
 func (s *direct) Checkpoint() ([]byte, error) {
 	err := s.whole(s.flush(context.Background()))
+	if err == nil && s.WriteAgain && s.At.IDs.Empty() && markOf(s.position) != "" && s.proves() {
+		// No commit has replaced the position. Its ids stay, so that a fresh run is still refused.
+		err = s.moveTo(context.Background(), markOf(s.position)+"|", func(transaction) error { return nil })
+	}
 	s.Cover()
 	return []byte(s.At.IDs.String()), err
 }

@@ -185,9 +185,9 @@ func (s *held) advance(ctx context.Context, to int64, by string, also func(trans
 	if s.holder != "" {
 		next += "|" + by + " " + s.holder
 	}
-	err := s.retry(ctx, func(ctx context.Context) error { return s.db.advance(ctx, s.position, next, also) })
+	err := s.moveTo(ctx, next, also)
 	if err == nil {
-		s.position, s.moved, s.movedBy = next, to, by
+		s.moved, s.movedBy = to, by
 	}
 	return err
 }

@@ -19,7 +19,7 @@ import (
 // A task that has moved writes its run. Each write compares the whole text, so no task of another start
 // can write. The first task that takes over also seals all other rows of the sink, which stops each
 // task of the earlier job at once. POSITION and PROOF are message ids and their sink.Sums, or with
-// Config.Hold the number of a batch and its writers.
+// Config.Hold the number of a batch and its writers. An empty PROOF makes the ids void.
 const sealed = "@sealed "
 
 // markOf returns such a text without its proof.

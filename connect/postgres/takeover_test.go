@@ -29,6 +29,9 @@ func writeUpTo[T any](t *testing.T, c Config, limit int64, row func(number) T, o
 	source, top, read := &gate{end: -1}, stream.New("heir"), make(chan struct{})
 	source.open.Store(limit)
 	drain := sync.OnceFunc(func() { close(read) })
+	if limit == 0 {
+		drain()
+	}
 	stream.To(stream.Map(stream.From(top, "in", source), "make", func(v number) T {
 		if v.N == limit-1 {
 			drain()
@@ -105,6 +108,25 @@ func TestOtherRowsUnderTheSameIDs(t *testing.T) {
 	c.WriteAgain = false
 	check(t, writeUpTo(t, c, 50, negated, askback.WithDir(older)))
 	w.is(t, c, "SELECT concat_ws(' ', count(*), count(DISTINCT n)) FROM %s WHERE n < 0", "40 40")
+}
+
+func TestWriteAgainWithoutAValue(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	w, dir, older := newWorld(t), t.TempDir(), t.TempDir()
+	c := w.typed(t, "n bigint", false)
+	same, negated := func(v number) number { return v }, func(v number) number { return number{-v.N} }
+	check(t, writeUpTo(t, c, 10, same, askback.WithDir(dir)))
+	check(t, os.CopyFS(older, os.DirFS(dir)))
+	check(t, writeUpTo(t, c, 20, same, askback.WithDir(dir)))
+	c.WriteAgain = true
+	check(t, writeUpTo(t, c, 0, negated, askback.WithDir(older)))
+	c.WriteAgain = false
+	if err := writeUpTo(t, c, 5, negated); !errors.Is(err, bolt.ErrOutputExists) {
+		t.Errorf("a fresh run: %v", err)
+	}
+	check(t, writeUpTo(t, c, 30, negated, askback.WithDir(older)))
+	w.is(t, c, "SELECT concat_ws(' ', count(*), count(DISTINCT n)) FROM %s WHERE n < 0", "20 20")
 }
 
 func TestHeldTableHasTheTypesOfTheTarget(t *testing.T) {

@@ -94,6 +94,7 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 		Here:      x.here,
 		Expect:    x.sink.expect,
 		Probation: x.phase.mayRollBack,
+		Void:      func() { x.sink.void = !x.cfg.ReadOnly },
 		Warn:      func(text string) { x.cfg.Log.Warn(text, zap.String("step", step)) },
 	}
 	if x.cfg.OnAgain != nil {

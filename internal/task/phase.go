@@ -64,6 +64,9 @@ func (c *Core) heed() {
 			ev.Value = 1
 		}
 		c.handle(ev)
+		if draining && c.sink.void && c.snapshots.count == 0 {
+			c.handle(recovery.Event{Kind: recovery.Voided})
+		}
 		c.sink.askWritten()
 	}
 }

@@ -19,6 +19,7 @@ type sink struct {
 	skips      skips
 	heirs      []gather.Heir // until they have taken over
 	adopted    []string      // their steps
+	void       bool          // see gather.Move.Void
 }
 
 // inspect has the sinks check their output.

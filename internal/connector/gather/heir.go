@@ -24,6 +24,9 @@ type Move struct {
 
 	Probation func() bool
 	Warn      func(text string)
+	// Void declares that the sink ignores its stored position. Only a snapshot tells that to the
+	// next run, so a drain takes one even if the task has got no tuple. It is nil like Here.
+	Void func()
 
 	// Here returns the Check after the tuple that is being executed; outside a frame, the zero one.
 	// It is nil, like Expect, if the context is no Adopter.

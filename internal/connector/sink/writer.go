@@ -89,7 +89,9 @@ func (w *Writer) Verify(s bolt.Strategy) error {
 func (w *Writer) Prepare(ctx bolt.Context) error {
 	w.opt.Interval, w.opt.Timeout = cmp.Or(w.opt.Interval, 10*time.Millisecond), cmp.Or(w.opt.Timeout, time.Minute)
 	w.opt.MaxRecords = cmp.Or(w.opt.MaxRecords, 1<<16)
-	w.Attach(ctx, "connect", w)
+	if w.Attach(ctx, "connect", w); w.opt.AtLeastOnce {
+		w.Void()
+	}
 	w.run, w.retired = w.task.Run, map[int]Conn{}
 	return w.reopen()
 }

@@ -103,6 +103,11 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Anchor:
 		m.Snap.Anchor()
 		m.considerSnapshot()
+	case recovery.Voided:
+		if !m.stage.Finished() { // no snapshot follows the last one
+			m.snap.Change()
+			m.considerSnapshot()
+		}
 	case recovery.Drain:
 		m.Snap.Drain(ev.Value != 0)
 		m.considerSnapshot()
