@@ -67,7 +67,7 @@ func (r *follower) Read(ctx context.Context, into *connect.Batch[source.InPlace,
 			into.Skip(r.position())
 			return err
 		case err != nil && err == r.failed && r.home.packed && isDamage(ctx, err):
-			return final(damagedAt(r.where(r.line+1), err))
+			return final(damagedAt(r.where(r.line+1), err, "or leave it out with Exclude"))
 		case err != nil:
 			return final(outage(err))
 		case !again:

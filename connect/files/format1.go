@@ -1,8 +1,10 @@
 package files
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"strconv"
 
 	"github.com/askback/askback/internal/connector/source/position"
@@ -80,4 +82,16 @@ func (r *reader) seek1(p *position.Reader) error {
 		r.above, err = r.file.lineFeeds(at.offset)
 	}
 	return err
+}
+
+// lineFeeds counts the line feeds before an offset, which a position of format 0 does not hold.
+func (o *openedFile) lineFeeds(offset int64) (n int64, err error) {
+	text, _, err := o.text(formByName, 0)
+	for b := (textBuffer{src: io.LimitReader(text, offset), chunk: readBytes}); err == nil && !b.dry; b.from = b.to {
+		if err := b.fill(); err != nil {
+			return 0, o.blame(err, n+1)
+		}
+		n += int64(bytes.Count(b.rest(), []byte{'\n'}))
+	}
+	return n, err
 }

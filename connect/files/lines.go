@@ -3,32 +3,71 @@ package files
 import (
 	"bytes"
 	"io"
+	"sync"
 )
 
 const readBytes = 256 << 10 // one read
 
-// lines looks at a stream of bytes line by line, in one buffer that it keeps from stream to stream.
-type lines struct {
+// A textBuffer holds a part of a text. It keeps its memory from one text to the next.
+type textBuffer struct {
 	src      io.Reader
-	buf      []byte
-	from, to int   // buf[from:to] is read and not yet taken; the user takes by advancing from
-	base     int64 // where buf[0] lies in the stream
-	ended    bool  // src has nothing more
-	err      error // of src; it counts when all that came before it is taken
-	end      byte  // of a line
-	keepCR   bool
+	buf      []byte // nil while it rests
+	from, to int    // buf[from:to] is read and not taken; the user takes by advancing from
+	base     int64  // where buf[0] lies in the text
+	dry      bool   // src has nothing more for now
+	failed   error  // of src; it counts when all that came before it is taken
+	chunk    int    // the size of a new buffer
+	window   int    // a size that a growing buffer does not pass over
 }
 
-// reset begins a stream at an offset.
-func (l *lines) reset(src io.Reader, offset int64, end byte) {
-	if l.buf == nil {
-		l.buf = make([]byte, readBytes)
+var readBuffers = sync.Pool{New: func() any { return new([readBytes]byte) }}
+
+// offset returns where the text begins that is not taken.
+func (b *textBuffer) offset() int64 { return b.base + int64(b.from) }
+
+func (b *textBuffer) rest() []byte { return b.buf[b.from:b.to] }
+
+// attach goes on with src, which begins at an offset of the text.
+func (b *textBuffer) attach(src io.Reader, offset int64) {
+	b.src, b.base, b.from, b.to, b.dry, b.failed = src, offset, 0, 0, false, nil
+}
+
+// fill reads until the buffer is full or the text is dry. A full buffer is doubled first, so that
+// a long record is searched only a few times.
+func (b *textBuffer) fill() error {
+	if b.failed != nil {
+		return b.failed
 	}
-	l.src, l.base, l.from, l.to, l.ended, l.err, l.end = src, offset, 0, 0, false, nil, end
+	if b.buf == nil && b.chunk < readBytes {
+		b.buf = make([]byte, b.chunk)
+	} else if b.buf == nil {
+		b.buf = readBuffers.Get().(*[readBytes]byte)[:]
+	}
+	b.base, b.from, b.to = b.offset(), 0, copy(b.buf, b.rest())
+	if b.to == len(b.buf) {
+		size := 2 * len(b.buf)
+		if len(b.buf) < b.window && size+aroundRecord >= b.window {
+			size = b.window
+		}
+		b.buf = append(make([]byte, 0, size), b.buf...)[:size]
+	}
+	for b.to < len(b.buf) && !b.dry && b.failed == nil {
+		n, err := b.src.Read(b.buf[b.to:])
+		if b.to += n; err == io.EOF {
+			b.dry = true
+		} else {
+			b.failed = err
+		}
+	}
+	return nil
 }
 
-// offset is where the next line begins.
-func (l *lines) offset() int64 { return l.base + int64(l.from) }
+// lines looks at a text line by line.
+type lines struct {
+	textBuffer
+	end    byte // of a line
+	keepCR bool
+}
 
 // view looks at the next line without taking it. If it has at most max bytes, it is whole, and size is its length
 // with its end; size is 0 at the end of the stream. If it is longer, view returns its first max bytes.
@@ -62,7 +101,7 @@ func (l *lines) viewSlowly(max int) (line []byte, size int, whole bool, err erro
 			line, size = l.chomp(w[:seen+i]), seen+i+1
 		case len(w) == max+2:
 			return w[:max], max, false, nil
-		case l.ended:
+		case l.dry:
 			line, size = l.chomp(w), len(w)
 		default:
 			seen = len(w)
@@ -92,42 +131,11 @@ func (l *lines) skip() error {
 			l.from += i + 1
 			return nil
 		}
-		if l.from = l.to; l.ended {
+		if l.from = l.to; l.dry {
 			return nil
 		}
 		if err := l.fill(); err != nil {
 			return err
 		}
 	}
-}
-
-// fill reads more behind what is not yet taken.
-func (l *lines) fill() error {
-	if l.err != nil {
-		return l.err
-	}
-	if l.from > 0 {
-		l.to = copy(l.buf, l.buf[l.from:l.to])
-		l.base += int64(l.from)
-		l.from = 0
-	}
-	if l.to == len(l.buf) { // a line fills it; view's max bounds how far this goes
-		l.buf = append(l.buf, make([]byte, len(l.buf))...)
-	}
-	for range 100 {
-		n, err := l.src.Read(l.buf[l.to:])
-		l.to += n
-		switch {
-		case err == io.EOF:
-			l.ended = true
-			return nil
-		case n > 0:
-			l.err = err
-			return nil
-		case err != nil:
-			l.err = err
-			return err
-		}
-	}
-	return io.ErrNoProgress
 }

@@ -22,7 +22,6 @@ type longRecord struct {
 
 // bound sets the limits of a new scanner by its task.
 func (s *scanner[F]) bound(ctx context.Context, followed bool) {
-	s.window = maxSplit
 	limit := sizes.LimitOf(ctx)
 	if limit == 0 {
 		return

@@ -1,7 +1,7 @@
 package files
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -171,10 +171,7 @@ func (in *readInput) Open(ctx context.Context, name string, at recordEnd[listedF
 		return nil, io.EOF
 	}
 	if f.size == 0 {
-		if err := f.checkEmpty(); err != nil {
-			return nil, final(err)
-		}
-		return nil, io.EOF
+		return nil, cmp.Or(final(f.checkEmpty()), io.EOF)
 	}
 	s, err := newScanner[listedFile](in.records, name)
 	if err != nil {
@@ -205,7 +202,7 @@ type fileReader struct {
 }
 
 // seek reads the header, and goes to a position.
-func (r *fileReader) seek(at recordEnd[listedFile]) error {
+func (r *fileReader) seek(at recordEnd[listedFile]) (err error) {
 	if f := at.File; f.Read > 0 {
 		if err := r.file.resume(extent{f.Read, f.Sum, f.Modified}); err != nil {
 			return err
@@ -218,13 +215,8 @@ func (r *fileReader) seek(at recordEnd[listedFile]) error {
 	if err := r.textFrom(form, 0); err != nil {
 		return err
 	}
-	if !r.binary && bytes.IndexByte(r.rest(), '\n') < 0 {
-		found, err := false, error(nil)
-		if !r.dry {
-			_, found, err = r.file.measure(form, 0, 1<<62)
-		}
-		if err == nil && !found {
-			form = formCR
+	if !r.binary {
+		if form, err = r.file.formOf(&r.textBuffer); err == nil && form == formCR {
 			err = r.textFrom(form, 0)
 		}
 		if err != nil {
@@ -252,7 +244,7 @@ func (r *fileReader) textFrom(f form, offset int64) error {
 		text = returnsAsFeeds{text}
 	}
 	r.attach(text, offset)
-	return r.fill()
+	return nil
 }
 
 func (r *fileReader) Read(ctx context.Context, into *connect.Batch[source.InPlace, recordEnd[listedFile]]) error {
@@ -287,17 +279,17 @@ func (r *fileReader) blame(err error) error {
 	case r.file.failed != nil:
 		err = r.file.failed
 	default:
-		err = damagedAt(r.where(r.line+1), err)
+		err = damagedAt(r.where(r.line+1), err, "or leave it out with Exclude")
 	}
 	return final(err)
 }
 
-func damagedAt(where string, err error) error {
+func damagedAt(where string, err error, otherwise string) error {
 	remedy := "start afresh with a sound copy"
 	if archive := new(plaintext.ArchiveError); errors.As(err, &archive) {
 		remedy = "start afresh with it unpacked"
 	}
-	return fmt.Errorf("%w: %s: %v: %s, or leave it out with Exclude", ErrContent, where, err, remedy)
+	return fmt.Errorf("%w: %s: %v: %s, %s", ErrContent, where, err, remedy, otherwise)
 }
 
 func (r *fileReader) Close() error {

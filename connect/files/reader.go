@@ -81,7 +81,7 @@ func (r *reader) Open(ctx bolt.Context) error {
 	}
 	r.adopt(list)
 	r.number = r.index
-	r.lines.keepCR = r.keepCR
+	r.lines.keepCR, r.lines.chunk = r.keepCR, readBytes
 	if r.task.Run != 0 { // it has no snapshot
 		r.input.attend(r.index)
 	}
@@ -253,13 +253,11 @@ func (r *reader) beginFile(f inputFile) error {
 	if err := r.open(spot{form: formLF}); err != nil {
 		return err
 	}
-	has, err := r.file.hasLineFeed(&r.lines)
+	form, err := r.file.formOf(&r.lines.textBuffer)
 	if err != nil {
 		return errors.Join(err, r.closeFile())
 	}
-	if !has {
-		r.form, r.lines.end = formCR, formCR.end()
-	}
+	r.form, r.lines.end = form, form.end()
 	if bytes.HasPrefix(r.lines.buf[:r.lines.to], []byte(plaintext.Mark)) {
 		r.lines.from = len(plaintext.Mark)
 	}
@@ -358,8 +356,8 @@ func (r *reader) open(at spot) error {
 		f.Close()
 		return err
 	}
-	r.file, r.form, r.above = f, at.form, at.above
-	r.lines.reset(text, at.offset, at.form.end())
+	r.file, r.form, r.above, r.lines.end = f, at.form, at.above, at.form.end()
+	r.lines.attach(text, at.offset)
 	return nil
 }
 

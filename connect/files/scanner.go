@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
@@ -73,20 +72,13 @@ type scanner[F any] struct {
 	head      []byte             // what it has taken its header from, for further decoders; nil if that is not kept
 	headIsAll bool
 
-	chunk int   // the size of a new buffer
-	skip  int64 // records that end up to this offset are passed over
+	skip int64 // records that end up to this offset are passed over
 
-	src      io.Reader
-	buf      []byte // nil while it rests
-	from, to int    // buf[from:to] is read and not taken
-	base     int64  // where buf[0] lies in the text
-	line     int64  // see recordEnd
-	dry      bool   // src has nothing more for now
-	growing  bool   // and may have later: a record without its end is not taken
-	failed   error  // of src; it counts when all that came before it is taken
+	textBuffer       // its window is how much the splitter is shown of a record
+	line       int64 // see recordEnd
+	growing    bool  // a dry text may have more later: a record without its end is not taken
 
 	limit  sizes.Limit  // for the decoders
-	window int          // how much the splitter is shown of a record
 	passer sizes.Passer // the splitter; nil: a record beyond the window is the fault of its file
 	long   *longRecord  // nil unless one is being passed
 	warned int64        // of the record on this line
@@ -103,14 +95,12 @@ type span struct {
 	err         error
 }
 
-var readBuffers = sync.Pool{New: func() any { return new([readBytes]byte) }}
-
 func newScanner[F any](f recordFormat, path string) (*scanner[F], error) {
 	d, err := f.format.NewDecoder()
 	if err != nil {
 		return nil, err
 	}
-	s := &scanner[F]{recordFormat: f, path: path, chunk: readBytes, binary: f.format.Binary(d), decoders: []source.Decoder{d}}
+	s := &scanner[F]{recordFormat: f, path: path, textBuffer: textBuffer{chunk: readBytes, window: maxSplit}, binary: f.format.Binary(d), decoders: []source.Decoder{d}}
 	s.splitter, _ = d.Of.(format.FileDecoder)
 	if s.prefix = path + ":"; s.binary {
 		s.prefix = path + ", record "
@@ -118,18 +108,8 @@ func newScanner[F any](f recordFormat, path string) (*scanner[F], error) {
 	return s, nil
 }
 
-// offset returns where the text begins that is not taken.
-func (s *scanner[F]) offset() int64 { return s.base + int64(s.from) }
-
-func (s *scanner[F]) rest() []byte { return s.buf[s.from:s.to] }
-
 // atEnd reports that the buffer holds all that the text will ever have.
 func (s *scanner[F]) atEnd() bool { return s.dry && !s.growing }
-
-// attach goes on with src, which begins at an offset of the text.
-func (s *scanner[F]) attach(src io.Reader, offset int64) {
-	s.src, s.base, s.from, s.to, s.dry, s.failed = src, offset, 0, 0, false, nil
-}
 
 // release gives up the memory. What was not taken must be attached again.
 func (s *scanner[F]) release() {
@@ -138,36 +118,6 @@ func (s *scanner[F]) release() {
 		readBuffers.Put((*[readBytes]byte)(s.buf))
 	}
 	s.buf, s.spans = nil, nil
-}
-
-// fill reads until the buffer is full or the text is dry. A full buffer is doubled first, so that
-// a long record is searched only a few times.
-func (s *scanner[F]) fill() error {
-	if s.failed != nil {
-		return s.failed
-	}
-	if s.buf == nil && s.chunk < readBytes {
-		s.buf = make([]byte, s.chunk)
-	} else if s.buf == nil {
-		s.buf = readBuffers.Get().(*[readBytes]byte)[:]
-	}
-	s.base, s.from, s.to = s.offset(), 0, copy(s.buf, s.rest())
-	if s.to == len(s.buf) {
-		size := 2 * len(s.buf)
-		if len(s.buf) < s.window && size+aroundRecord >= s.window {
-			size = s.window
-		}
-		s.buf = append(make([]byte, 0, size), s.buf...)[:size]
-	}
-	for s.to < len(s.buf) && !s.dry && s.failed == nil {
-		n, err := s.src.Read(s.buf[s.to:])
-		if s.to += n; err == io.EOF {
-			s.dry = true
-		} else {
-			s.failed = err
-		}
-	}
-	return nil
 }
 
 // take passes over n bytes that are no record, or one that is dealt with.

@@ -582,8 +582,7 @@ func BenchmarkFiles(b *testing.B) {
 		for b.Loop() {
 			f, err := os.Open(path)
 			must.Do(b, err)
-			var l lines
-			l.reset(f, 0, '\n')
+			l := lines{textBuffer: textBuffer{src: f, chunk: readBytes}, end: '\n'}
 			for {
 				_, size, _, _ := l.view(defaultMaxLine)
 				if size == 0 {

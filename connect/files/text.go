@@ -3,7 +3,6 @@ package files
 import (
 	"bytes"
 	"compress/gzip"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -62,29 +61,24 @@ func (o *openedFile) blame(err error, line int64) error {
 	if o.failed != nil {
 		return o.failed
 	}
-	place, remedy := o.path, "start afresh with a sound copy"
+	place := o.path
 	if line > 0 {
 		place = fmt.Sprintf("%s:%d", o.path, line)
 	}
-	if archive := new(plaintext.ArchiveError); errors.As(err, &archive) {
-		remedy = "start afresh with it unpacked"
-	}
-	return fmt.Errorf("%w: %s: %v: %s, leave it out with Exclude, or ask for its bytes with Raw", ErrContent, place, err, remedy)
+	return damagedAt(place, err, "leave it out with Exclude, or ask for its bytes with Raw")
 }
 
-// hasLineFeed reports whether the text has one. It looks at the beginning that l holds, and only then at the rest. A text that is
-// damaged counts as far as it can be read, so the answer follows from the content.
-func (o *openedFile) hasLineFeed(l *lines) (bool, error) {
-	for seen := 0; l.to < readBytes || seen < l.to; {
-		if bytes.IndexByte(l.buf[seen:l.to], '\n') >= 0 {
-			return true, nil
-		}
-		if seen = l.to; l.ended || l.to < readBytes && l.fill() != nil {
-			return false, o.failed
-		}
+// formOf tells formLF from formCR, for a text that is just attached to b. It looks at the beginning, and only then at
+// the rest. A text that is damaged counts as far as it can be read, so the answer follows from the content.
+func (o *openedFile) formOf(b *textBuffer) (form, error) {
+	found := b.fill() == nil && bytes.IndexByte(b.rest(), '\n') >= 0
+	if !found && !b.dry {
+		_, found, _ = o.measure(formLF, 0, 1<<62) // its error is o.failed
 	}
-	_, found, err := o.measure(formLF, int64(l.to), 1<<62)
-	return found, err
+	if found {
+		return formLF, nil
+	}
+	return formCR, o.failed
 }
 
 // measure returns how far it is from an offset to the end of a line, and whether there is one. It stops after about far bytes.
