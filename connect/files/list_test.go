@@ -1,6 +1,7 @@
 package files
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -372,7 +373,9 @@ func TestSketch(t *testing.T) {
 	for _, i := range chance.Perm(n)[:sketchFinds] {
 		now[i].size++
 	}
-	set, ok := readSketch(manifest[len(manifest)-sketchBytes:]).against(now)
+	var s sketch
+	must.Get(binary.Decode(manifest[len(manifest)-sketchBytes:], binary.BigEndian, &s))
+	set, ok := s.against(now)
 	if !ok || len(set) != n || slices.ContainsFunc(files, func(f inputFile) bool { return !set[entryOf(f)] }) {
 		t.Errorf("found %d files, %v", len(set), ok)
 	}

@@ -46,7 +46,8 @@ func (l *fileList) encode(newest int64) []byte {
 				s.toggle(entryOf(f))
 			}
 			b[0] |= flagSketch
-			return s.append(binary.BigEndian.AppendUint64(b[:head], uint64(newest)))
+			b, _ = binary.Append(binary.BigEndian.AppendUint64(b[:head], uint64(newest)), binary.BigEndian, s) // its size is fixed
+			return b
 		}
 	}
 	return b
@@ -63,22 +64,22 @@ func (s selection) decode(manifest []byte) (*fileList, error) {
 	byName := flags&flagByName != 0
 	var files []inputFile
 	if flags&flagSketch != 0 {
-		newest := int64(p.BigEndian(8))
-		if len(p.B) != sketchBytes {
+		newest, of := int64(p.BigEndian(8)), new(sketch)
+		n, err := binary.Decode(p.B, binary.BigEndian, of)
+		if err != nil || n != len(p.B) {
 			return nil, bad
 		}
-		var err error
-		if files, err = s.reconcile(readSketch(p.B), count, sample, newest, byName); err != nil {
+		if files, err = s.reconcile(of, count, sample, newest, byName); err != nil {
 			return nil, err
 		}
 		p.B = nil
 	}
 	for before := ""; len(p.B) > 0; {
-		common, rest := p.Uvarint(), p.Uvarint()
-		if p.Bad || common > uint64(len(before)) || rest > uint64(len(p.B)) {
+		common, rest := p.Uvarint(), p.Text()
+		if p.Bad || common > uint64(len(before)) {
 			return nil, bad
 		}
-		before, p.B = before[:common]+string(p.B[:rest]), p.B[rest:]
+		before = before[:common] + string(rest)
 		files = append(files, inputFile{path: before, size: int64(p.Uvarint()), mark: uint32(p.Uvarint())})
 	}
 	l := newList(files, sample, byName)
@@ -132,8 +133,8 @@ func named(entries map[entry]bool, found []foundFile) (files []inputFile) {
 		paths[tuple.Hash([]byte(f.path))] = f.path
 	}
 	for e := range entries {
-		if path, ok := paths[e.name]; ok {
-			files = append(files, inputFile{path: path, size: int64(e.size), mark: e.mark})
+		if path, ok := paths[e.Name]; ok {
+			files = append(files, inputFile{path: path, size: int64(e.Size), mark: e.Mark})
 		}
 	}
 	slices.SortFunc(files, func(a, b inputFile) int { return strings.Compare(a.path, b.path) })

@@ -24,19 +24,20 @@ const (
 
 // An entry is a file with the hash of its path for a name.
 type entry struct {
-	name, size uint64
-	mark       uint32
+	Name, Size uint64
+	Mark       uint32
 }
 
+// A cell is stored by package binary, field by field.
 type cell struct {
 	entry
-	check uint32
+	Check uint32
 }
 
 func entryOf(f inputFile) entry { return entry{tuple.Hash([]byte(f.path)), uint64(f.size), f.mark} }
 
 func (e entry) append(b []byte) []byte {
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, e.name), e.size), e.mark)
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, e.Name), e.Size), e.Mark)
 }
 
 // hash has the entry's columns in its low bytes, and its check in the high ones.
@@ -47,7 +48,7 @@ func (s *sketch) toggle(e entry) {
 	h := e.hash()
 	for row := range s {
 		c := &s[row][byte(h>>(8*row))]
-		*c = cell{entry{c.name ^ e.name, c.size ^ e.size, c.mark ^ e.mark}, c.check ^ uint32(h>>32)}
+		*c = cell{entry{c.Name ^ e.Name, c.Size ^ e.Size, c.Mark ^ e.Mark}, c.Check ^ uint32(h>>32)}
 	}
 }
 
@@ -64,7 +65,7 @@ func (s sketch) against(files []foundFile) (set map[entry]bool, ok bool) {
 		for row := range s {
 			for column := range s[row] {
 				c := s[row][column]
-				if h := c.hash(); c == (cell{}) || c.check != uint32(h>>32) || int(byte(h>>(8*row))) != column {
+				if h := c.hash(); c == (cell{}) || c.Check != uint32(h>>32) || int(byte(h>>(8*row))) != column {
 					continue
 				}
 				s.toggle(c.entry)
@@ -80,25 +81,4 @@ func (s sketch) against(files []foundFile) (set map[entry]bool, ok bool) {
 		}
 	}
 	return set, s == sketch{}
-}
-
-func (s *sketch) append(b []byte) []byte {
-	for row := range s {
-		for _, c := range s[row] {
-			b = binary.BigEndian.AppendUint32(c.append(b), c.check)
-		}
-	}
-	return b
-}
-
-// readSketch reads sketchBytes bytes.
-func readSketch(b []byte) *sketch {
-	s, order := new(sketch), binary.BigEndian
-	for row := range s {
-		for column := range s[row] {
-			s[row][column] = cell{entry{order.Uint64(b), order.Uint64(b[8:]), order.Uint32(b[16:])}, order.Uint32(b[20:])}
-			b = b[cellBytes:]
-		}
-	}
-	return s
 }
