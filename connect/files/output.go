@@ -167,16 +167,14 @@ func (o *output) Precommit() error {
 	if o.broken != nil {
 		return o.broken
 	}
-	if o.single && o.ended && !o.complete() {
-		o.beginPart()
-	}
-	if err := o.flush(); err != nil {
-		return err
-	}
 	if o.single && o.ended && !o.complete() && o.file == nil && len(o.state.Segments) == 0 {
+		o.beginPart()
 		if err := o.create(); err != nil { // no output at all is an empty file
 			return err
 		}
+	}
+	if err := o.flush(); err != nil {
+		return err
 	}
 	segments := o.segments()
 	if o.file != nil {
@@ -262,12 +260,8 @@ func (o *output) Recover(data []byte) error {
 		return nil
 	}
 	for _, seg := range state.Segments {
-		info, err := os.Stat(filepath.Join(o.dir, seg.Name))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return outage(fmt.Errorf("restore sink: %w", err))
-		}
-		if err != nil || info.Size() < seg.Size {
-			return o.lost(seg)
+		if there, err := o.holds(seg.Name, seg.Size); !there {
+			return cmp.Or(err, o.lost(seg))
 		}
 	}
 	if len(state.Segments) > 0 && len(o.header) > 0 {
@@ -327,17 +321,9 @@ func (o *output) Abort(context.Context) error {
 	if err := o.checkOwner(); err != nil {
 		return err
 	}
-	var entries []os.DirEntry
-	err := o.try("list", func() (err error) {
-		entries, err = os.ReadDir(o.dir)
-		return err
-	})
+	entries, err := o.list()
 	if err != nil {
 		return err
-	}
-	keep := make(map[string]bool)
-	for _, f := range slices.Concat(o.state.Segments, o.state.Closed) {
-		keep[f.Name] = true
 	}
 	for _, e := range entries {
 		if part, ok := o.names.parseFinal(e.Name()); ok && part >= o.state.Part {
@@ -347,16 +333,38 @@ func (o *output) Abort(context.Context) error {
 			return bolt.Permanent(fmt.Errorf("%w: %s, and the next to be written is part %d: take it away, or choose another path",
 				bolt.ErrOutputExists, filepath.Join(o.dir, e.Name()), o.state.Part))
 		}
-		// A file of a higher incarnation is in use: then this one is the paused predecessor.
-		_, incarnation, ok := o.names.parseStaged(e.Name())
-		if !ok || keep[e.Name()] || slices.Contains(o.state.Spared, e.Name()) || incarnation > o.names.incarnation {
-			continue
-		}
-		if err := o.remove("remove leftover", e.Name()); err != nil {
-			return err
-		}
+	}
+	if err := o.sweep(entries, o.Task().Alias.Index); err != nil {
+		return err
 	}
 	return o.checkReceipt()
+}
+
+func (o *output) list() (entries []os.DirEntry, err error) {
+	err = o.try("list", func() (err error) { entries, err = os.ReadDir(o.dir); return err })
+	return entries, err
+}
+
+// sweep removes the staged files of some cells that neither the snapshot nor the savepoint covers.
+func (o *output) sweep(entries []os.DirEntry, cells ...int) error {
+	covered := slices.Concat(o.state.Segments, o.state.Closed)
+	for _, cell := range cells {
+		names := o.namesFor(cell)
+		for _, e := range entries {
+			// A file of a higher incarnation is in use: then this one is the paused predecessor.
+			_, by, staged := names.parseStaged(e.Name())
+			if staged && by <= names.incarnation && !among(covered, e.Name()) && !slices.Contains(o.state.Spared, e.Name()) {
+				if err := o.remove("remove leftover", e.Name()); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func among(files []stagedFile, name string) bool {
+	return slices.ContainsFunc(files, func(f stagedFile) bool { return f.Name == name })
 }
 
 // publish gives the first of some closed parts its name. Once that has happened it does nothing; a paused predecessor may
@@ -386,7 +394,7 @@ func (o *output) publish(parts []stagedFile) error {
 			slog.Warn("files: the file was already published during this job, and the sink now replaces it: "+
 				"its log has gone back, or another job writes to this path and needs one of its own", "path", final)
 		}
-		if err = o.writeReceipt(part); err == nil {
+		if err = o.writeNote(o.names.note(receiptNote), part.Name); err == nil {
 			err = o.try("rename", func() error { return os.Rename(staged, final) })
 		}
 	}
@@ -396,7 +404,7 @@ func (o *output) publish(parts []stagedFile) error {
 	if info, err := os.Stat(final); err == nil && info.Size() == part.Size {
 		return nil
 	}
-	if taken, err := o.published(parts); taken || err != nil {
+	if name, _, err := o.receipt(); among(parts, name) || err != nil { // it was published, and taken away
 		return err
 	}
 	return o.lost(part)

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -30,11 +29,6 @@ const (
 
 func attrOf(note string) string { return "user.askback." + note }
 func fileOf(note string) string { return note + ".tmp" }
-
-// writeReceipt makes a part the last that was published.
-func (o *output) writeReceipt(part stagedFile) error {
-	return o.writeNote(o.names.note(receiptNote), part.Name)
-}
 
 // writeNote sets a note. The attribute becomes durable with the directory.
 func (o *output) writeNote(note, text string) error {
@@ -81,17 +75,11 @@ func (o *output) dropNote(note string) error {
 	return o.remove("remove receipt", fileOf(note))
 }
 
-// published reports whether the first of some closed parts was published. They are in their order.
-func (o *output) published(parts []stagedFile) (bool, error) {
-	name, _, err := o.receipt()
-	return slices.ContainsFunc(parts, func(f stagedFile) bool { return f.Name == name }), err
-}
-
 // rival returns the receipt, unless it is of the closed parts or says nothing about them.
 func (o *output) rival() (sink.Receipt, error) {
 	name, _, err := o.receipt()
 	part, _, ok := o.names.parseStaged(name)
-	if !ok || name == o.state.Inherited || slices.ContainsFunc(o.state.Closed, func(f stagedFile) bool { return f.Name == name }) {
+	if !ok || name == o.state.Inherited || among(o.state.Closed, name) {
 		return sink.Receipt{}, err
 	}
 	return sink.Receipt{Number: int64(part), Writer: name}, err

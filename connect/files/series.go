@@ -158,7 +158,7 @@ type inventory struct {
 
 // survey looks at the task's cells and series, and may judge them. It never passes over a missing segment in silence.
 func (o *output) survey(judge bool) (s inventory, err error) {
-	if err := o.try("list", func() (err error) { s.entries, err = os.ReadDir(o.dir); return err }); err != nil {
+	if s.entries, err = o.list(); err != nil {
 		return s, err
 	}
 	s.receipts, s.next = map[int]string{}, map[int]int{}
@@ -235,20 +235,5 @@ func (o *output) Seize(context.Context) (map[int]string, error) {
 			o.state.Others[series] = next
 		}
 	}
-	return marks, o.sweep(s.entries, cells[1:])
-}
-
-// sweep removes what the tasks of retired cells have staged, and the savepoint does not cover.
-func (o *output) sweep(entries []os.DirEntry, retired []int) error {
-	for _, e := range entries {
-		cell, _ := o.cellOf(e.Name())
-		_, by, staged := o.namesFor(max(cell, 0)).parseStaged(e.Name())
-		kept := slices.ContainsFunc(o.state.Segments, func(f stagedFile) bool { return f.Name == e.Name() })
-		if staged && !kept && !slices.Contains(o.state.Spared, e.Name()) && by <= o.names.incarnation && slices.Contains(retired, cell) {
-			if err := o.remove("remove leftover", e.Name()); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return marks, o.sweep(s.entries, cells[1:]...)
 }
