@@ -2,6 +2,7 @@ package files
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"math"
 	"reflect"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/internal/codec"
@@ -20,10 +22,12 @@ type formatter[V any] func(dst []byte, v V) ([]byte, error)
 
 // formatterOf returns the formatter of values of type T that the options ask for.
 func formatterOf[T any](o *options) (formatter[T], error) {
-	f, err := givenFormatter[T](o)
-	switch {
-	case f != nil || err != nil:
-		return f, err
+	switch f, fits := o.format.(func([]byte, T) []byte); {
+	case fits:
+		return func(dst []byte, v T) ([]byte, error) { return f(dst, v), nil }, nil
+	case o.format != nil:
+		return nil, fmt.Errorf("Format was given a %T, and the values of this sink are of type %v: give it a func([]byte, %[2]v) []byte",
+			o.format, reflect.TypeFor[T]())
 	case o.json:
 		return jsonOf[T]()
 	}
@@ -31,36 +35,17 @@ func formatterOf[T any](o *options) (formatter[T], error) {
 }
 
 // tupleFormatter returns the formatter of tuples that the options ask for. Its error may also be that of the tuple.
-func tupleFormatter(o *options) (formatter[tuple.Tuple], error) {
-	f, err := givenFormatter[tuple.Tuple](o)
-	switch {
-	case err != nil:
-		return nil, err
-	case f == nil && o.json:
+func tupleFormatter(o *options) (_ formatter[tuple.Tuple], err error) {
+	f := tabbedTuple
+	if o.format != nil {
+		f, err = formatterOf[tuple.Tuple](o)
+	} else if o.json {
 		f = jsonTuple
-	case f == nil:
-		f = tabbedTuple
 	}
 	return func(dst []byte, t tuple.Tuple) ([]byte, error) {
 		dst, err := f(dst, t)
-		if err == nil {
-			err = t.Err()
-		}
-		return dst, err
-	}, nil
-}
-
-// givenFormatter returns the formatter that the option Format has set, nil if it was not given.
-func givenFormatter[V any](o *options) (formatter[V], error) {
-	switch f := o.format.(type) {
-	case nil:
-		return nil, nil
-	case func([]byte, V) []byte:
-		return func(dst []byte, v V) ([]byte, error) { return f(dst, v), nil }, nil
-	default:
-		return nil, fmt.Errorf("Format was given a %T, and the values of this sink are of type %v: give it a func([]byte, %v) []byte",
-			f, reflect.TypeFor[V](), reflect.TypeFor[V]())
-	}
+		return dst, cmp.Or(err, t.Err())
+	}, err
 }
 
 // tabbedTuple appends the values of a tuple with tabs between them.
@@ -178,6 +163,7 @@ func columnsOf(v reflect.Value, field string) ([]column, error) {
 	}
 	var columns []column
 	for f, at := range v.Fields() {
+		path := strings.TrimPrefix(field+"."+f.Name, ".")
 		switch {
 		case f.Anonymous && hidesFields(v.Type()) && hasText(f.Type):
 			at = reflect.NewAt(f.Type, at.Addr().UnsafePointer()).Elem() // its type need not be exported
@@ -186,9 +172,9 @@ func columnsOf(v reflect.Value, field string) ([]column, error) {
 		case !f.IsExported():
 			continue
 		case f.Type.Kind() == reflect.Struct && columnOf(at) == nil && !hidesFields(f.Type):
-			return nil, fmt.Errorf("field %s of type %v has no text form", join(field, f.Name), f.Type)
+			return nil, fmt.Errorf("field %s of type %v has no text form", path, f.Type)
 		}
-		more, err := columnsOf(at, join(field, f.Name))
+		more, err := columnsOf(at, path)
 		if err != nil {
 			return nil, err
 		}
@@ -198,13 +184,6 @@ func columnsOf(v reflect.Value, field string) ([]column, error) {
 		return nil, errors.New("it has no exported field")
 	}
 	return columns, nil
-}
-
-func join(path, name string) string {
-	if path == "" {
-		return name
-	}
-	return path + "." + name
 }
 
 // hidesFields reports whether the text form of a struct is that of an embedded field, such as a time, and so lacks its other fields.

@@ -46,9 +46,6 @@ func (in *input) expand(byName bool) (*fileList, error) {
 	if err != nil {
 		return nil, final(err)
 	}
-	if in.listed == nil {
-		in.listed = make(map[bool]*fileList)
-	}
 	in.listed[byName] = list
 	return list, nil
 }
@@ -73,9 +70,6 @@ func (in *input) restore(manifest []byte) (*fileList, error) {
 func (in *input) attend(index int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.present == nil {
-		in.present = make(map[int]bool)
-	}
 	in.present[index] = true
 }
 

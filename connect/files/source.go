@@ -69,6 +69,7 @@ func newSource[R any](patterns []string, task func(*input) R) *Source[R] {
 		input: input{
 			selection:   selection{patterns: slices.Clone(patterns)},
 			lineOptions: lineOptions{maxLine: defaultMaxLine, maxPiece: defaultMaxLine, batch: batchBytes},
+			listed:      map[bool]*fileList{}, present: map[int]bool{},
 		},
 		task: task,
 	}
