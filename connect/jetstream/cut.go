@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored"
@@ -33,11 +35,7 @@ func (s *publisher) Save(left *sink.Saved) (*string, error) {
 	}
 	s.begin(false)
 	c := cut{Stream: s.Stream, Signatures: []uint64{s.signature}}
-	err := s.patiently(ctx, func() error {
-		info, err := s.describe(ctx)
-		if err != nil {
-			return err
-		}
+	err := s.patiently(ctx, func(ctx context.Context, info *jetstream.StreamInfo) (err error) {
 		if s.left && info.State.LastSeq > s.ledger.Seen { // a job may have begun from an earlier savepoint
 			s.ledger.stale = true
 			if err := s.readBack(ctx, info); err != nil {
@@ -61,17 +59,14 @@ func (s *publisher) Save(left *sink.Saved) (*string, error) {
 
 // storedAt returns when a message was stored; 0 if it cannot be read.
 func (s *publisher) storedAt(ctx context.Context, seq uint64) (at instant, err error) {
-	if seq == 0 {
+	if seq == 0 || s.denied {
 		return 0, nil
 	}
-	err = s.permitted(func() error {
-		m, err := s.next(ctx, ">", seq)
-		if m.seq == seq {
-			at = m.at
-		}
-		return err
-	})
-	return at, err
+	m, err := s.next(ctx, ">", seq)
+	if m.seq == seq {
+		at = m.at
+	}
+	return at, s.unlessDenied(err)
 }
 
 func (s *publisher) unread(err error) error {
@@ -116,7 +111,10 @@ func (s *publisher) Survey(ctx context.Context) error {
 	}
 	var facts string
 	var less bool
-	if err := s.patiently(ctx, func() (err error) { facts, less, err = s.differs(ctx); return err }); err != nil {
+	if err := s.patiently(ctx, func(ctx context.Context, info *jetstream.StreamInfo) (err error) {
+		facts, less, err = s.differs(ctx, info)
+		return err
+	}); err != nil {
 		return s.unread(err)
 	}
 	if facts == "" {
@@ -126,11 +124,7 @@ func (s *publisher) Survey(ctx context.Context) error {
 }
 
 // differs returns how the stream is not as the savepoint has left it; "" if it is.
-func (s *publisher) differs(ctx context.Context) (facts string, less bool, err error) {
-	info, err := s.describe(ctx)
-	if err != nil {
-		return "", false, err
-	}
+func (s *publisher) differs(ctx context.Context, info *jetstream.StreamInfo) (facts string, less bool, err error) {
 	c, state := &s.cut, &info.State
 	at, err := s.storedAt(ctx, c.Seq)
 	switch {
@@ -145,14 +139,12 @@ func (s *publisher) differs(ctx context.Context) (facts string, less bool, err e
 	own, more, holes := s.ownOrigin(), sighting{}, false
 	reading, enough := context.WithCancel(ctx)
 	defer enough()
-	err = s.permitted(func() error {
-		return s.forward(reading, ">", c.Seq, state.LastSeq, func(found []sighting, _ uint64, missing msgid.Ranges) {
-			holes = holes || !missing.Empty()
-			if i := slices.IndexFunc(found, func(m sighting) bool { return s.rivals(own, m) }); i >= 0 && more.seq == 0 {
-				more = found[i]
-				enough()
-			}
-		})
+	err = s.forward(reading, ">", c.Seq, state.LastSeq, func(found []sighting, _ uint64, missing msgid.Ranges) {
+		holes = holes || !missing.Empty()
+		if i := slices.IndexFunc(found, func(m sighting) bool { return s.rivals(own, m) }); i >= 0 && more.seq == 0 {
+			more = found[i]
+			enough()
+		}
 	})
 	switch {
 	case more.seq != 0:

@@ -228,11 +228,14 @@ func (s *publisher) resend(ctx context.Context) error {
 	return nil
 }
 
-// patiently calls f until it succeeds, there is no hope, or Timeout has passed without progress.
-func (s *publisher) patiently(ctx context.Context, f func() error) error {
+// patiently calls f with the stream's present state, until that succeeds, there is no hope, or Timeout has passed without progress.
+func (s *publisher) patiently(ctx context.Context, f func(context.Context, *jetstream.StreamInfo) error) error {
 	s.heard = time.Now()
 	for pauses := newPauses(); ; {
-		err := f()
+		info, err := s.describe(ctx)
+		if err == nil {
+			err = f(ctx, info)
+		}
 		if err == nil || hopeless(err) || time.Since(s.heard) > s.Timeout || pauses.Wait(ctx) != nil {
 			return err
 		}

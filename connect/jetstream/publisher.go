@@ -187,14 +187,10 @@ func (s *publisher) Prepare(ctx bolt.Context) error {
 	}
 }
 
-// check asks the server about the stream.
-func (s *publisher) check() error {
-	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+// check notes what a task must know of the stream when it begins, and refuses a subject that is not the stream's.
+func (s *publisher) check(ctx context.Context, info *jetstream.StreamInfo) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	info, err := s.describe(ctx)
-	if err != nil {
-		return err
-	}
 	s.run.firstEnd(info)
 	s.forgets = info.Config.Retention != jetstream.LimitsPolicy
 	s.async = info.Config.PersistMode != jetstream.DefaultPersistMode
@@ -341,17 +337,19 @@ func (s *publisher) WrittenIDs(ctx context.Context) (msgid.Set, error) {
 		if err := s.settle(ctx, 0); err != nil {
 			return msgid.Set{}, err
 		}
-		if err := s.patiently(ctx, func() error { return s.look(ctx) }); err != nil {
+		if err := s.patiently(ctx, s.readBack); err != nil {
 			return msgid.Set{}, bolt.Outage(fmt.Errorf("jetstream: read stream %s back: %w", s.Stream, natscheck.Explain(err)))
 		}
 	}
-	if consumed := gather.Consumed(ctx); s.unmarked != nil && !rules.Rules(s.task.Rules).MarksMessages() && (s.task.Parallel > 1 || len(consumed) > 1) {
-		if err := s.patiently(ctx, func() error { return s.findEnds(ctx, consumed) }); err != nil {
+	if s.unmarked == nil || rules.Rules(s.task.Rules).MarksMessages() || s.task.Parallel <= 1 && len(gather.Consumed(ctx)) <= 1 {
+		return s.ledger.Stored.Set, nil
+	}
+	if s.unmarked.ends == nil {
+		if err := s.patiently(ctx, s.findEnds); err != nil {
 			return msgid.Set{}, bolt.Outage(fmt.Errorf("jetstream: read stream %s back: %w", s.Stream, natscheck.Explain(err)))
 		}
-		return s.ledger.Stored.Set.Union(*s.unmarked.ends), nil
 	}
-	return s.ledger.Stored.Set, nil
+	return s.ledger.Stored.Union(*s.unmarked.ends), nil
 }
 
 // UnsureOfWritten implements gather.Doubter. Messages of release 0.1 with IDs of their own do not name their tuples.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -85,7 +86,7 @@ func (s *publisher) admit(ctx context.Context, m *outgoing) (send bool, err erro
 			return false, err
 		}
 		if due() {
-			if err := s.patiently(ctx, func() error { return s.lookFor(ctx, m) }); err != nil {
+			if err := s.patiently(ctx, func(ctx context.Context, info *jetstream.StreamInfo) error { return s.lookFor(ctx, info, m) }); err != nil {
 				return false, s.failure(ctx, m, err)
 			}
 		}
@@ -118,11 +119,7 @@ func (s *publisher) vouch(m *outgoing) error {
 }
 
 // lookFor reads back what must be known before a message is sent.
-func (s *publisher) lookFor(ctx context.Context, m *outgoing) error {
-	info, err := s.describe(ctx)
-	if err != nil {
-		return err
-	}
+func (s *publisher) lookFor(ctx context.Context, info *jetstream.StreamInfo, m *outgoing) error {
 	if s.unmarked.lacks(m.id.Channel) {
 		if err := s.findUnmarked(ctx, info, m); err != nil {
 			return err
@@ -135,7 +132,7 @@ func (s *publisher) lookFor(ctx context.Context, m *outgoing) error {
 		err := s.forward(ctx, m.Subject, l.Seen, info.State.LastSeq, func(found []sighting, _ uint64, _ msgid.Ranges) {
 			l.stale = s.note(found) > 0 || l.stale
 		})
-		if s.denied = errors.Is(err, errDenied); !s.denied && (err != nil || !l.stale) {
+		if !s.denied && (err != nil || !l.stale) {
 			return err
 		}
 	}
@@ -181,12 +178,10 @@ func (s *publisher) readBack(ctx context.Context, info *jetstream.StreamInfo) er
 		l.Sure = max(l.Sure, end.at)
 	}
 	silent, hidden := !l.Shared && !l.stale && !s.remembers(max(l.Sure, s.adopted)), false
-	err := s.permitted(func() error {
-		return s.forward(ctx, ">", l.Seen, state.LastSeq, func(found []sighting, last uint64, holes msgid.Ranges) {
-			l.Shared = s.note(found) < len(found) || l.Shared
-			hidden = l.read(last, holes, false) || hidden
-			lossy = lossy || !holes.Empty()
-		})
+	err := s.forward(ctx, ">", l.Seen, state.LastSeq, func(found []sighting, last uint64, holes msgid.Ranges) {
+		l.Shared = s.note(found) < len(found) || l.Shared
+		hidden = l.read(last, holes, false) || hidden
+		lossy = lossy || !holes.Empty()
 	})
 	if err != nil {
 		return err
@@ -203,12 +198,9 @@ func (s *publisher) readBack(ctx context.Context, info *jetstream.StreamInfo) er
 	return nil
 }
 
-// permitted calls f, unless reading is known not to be permitted. That is no error.
-func (s *publisher) permitted(f func() error) error {
-	if s.denied {
-		return nil
-	}
-	err := f()
+// unlessDenied returns an error of reading, but only notes that it is not permitted. From then on
+// the stream looks empty.
+func (s *publisher) unlessDenied(err error) error {
 	if s.denied = errors.Is(err, errDenied); s.denied {
 		return nil
 	}
@@ -222,21 +214,19 @@ func (s *publisher) reread(ctx context.Context) error {
 	if d == nil || !d.Denied {
 		return nil
 	}
-	return s.permitted(func() error {
-		for _, r := range append(msgid.Ranges(nil), d.Holes...) {
-			err := s.forward(ctx, ">", uint64(r.First-1), uint64(r.Last), func(found []sighting, _ uint64, _ msgid.Ranges) {
-				s.note(found)
-				for _, m := range found {
-					l.explain(msgid.Range{First: msgid.Seq(m.seq), Last: msgid.Seq(m.seq)})
-				}
-			})
-			if err != nil {
-				return err
+	for _, r := range slices.Clone(d.Holes) {
+		err := s.forward(ctx, ">", uint64(r.First-1), uint64(r.Last), func(found []sighting, _ uint64, _ msgid.Ranges) {
+			s.note(found)
+			for _, m := range found {
+				l.explain(msgid.Range{First: msgid.Seq(m.seq), Last: msgid.Seq(m.seq)})
 			}
+		})
+		if err != nil {
+			return err
 		}
-		d.Denied = false
-		return nil
-	})
+	}
+	d.Denied = s.denied
+	return nil
 }
 
 // note enters the task's own messages in the ledger, and returns how many they are.
@@ -295,7 +285,7 @@ const clockSlack = instant(time.Minute)
 // place finds where the run began, for a task that was restarted before its first snapshot. Going
 // back from the end, the first of these tells: a message of its own, one of an earlier run, one that
 // is older than the run.
-func (s *publisher) place(ctx context.Context, info *jetstream.StreamInfo) error {
+func (s *publisher) place(ctx context.Context, info *jetstream.StreamInfo) (err error) {
 	l := s.ledger
 	if s.unmarked != nil { // findUnmarked does the search
 		l.Placed, l.Seen, l.Sure = true, info.State.LastSeq, instantOf(info.TimeStamp)
@@ -308,13 +298,10 @@ func (s *publisher) place(ctx context.Context, info *jetstream.StreamInfo) error
 	var start sighting
 	if instantOf(info.State.LastTime) < began-clockSlack && !info.State.LastTime.IsZero() {
 		start.seq = info.State.LastSeq
-	} else if err := s.permitted(func() (err error) {
-		start, err = s.backward(ctx, &info.State, func(m sighting) bool {
-			mark, _ := markOf(m.header)
-			id, made := s.tupleOf(m.header)
-			return m.at < began-clockSlack || mark.signature == s.signature || made && id.Channel.Target == s.task.Alias
-		})
-		return err
+	} else if start, err = s.backward(ctx, &info.State, func(m sighting) bool {
+		mark, _ := markOf(m.header)
+		id, made := s.tupleOf(m.header)
+		return m.at < began-clockSlack || mark.signature == s.signature || made && id.Channel.Target == s.task.Alias
 	}); err != nil {
 		return err
 	}
@@ -356,32 +343,29 @@ func hashOfID(h nats.Header) uint64 { return tuple.Hash([]byte(h.Get(jetstream.M
 func (s *publisher) findUnmarked(ctx context.Context, info *jetstream.StreamInfo, first *outgoing) error {
 	channel, last := first.id.Channel, info.State.LastSeq
 	numbered := !first.given && first.id.Seq > 1
-	var anchor sighting
 	var holes msgid.Ranges
-	err := s.permitted(func() (err error) {
-		anchor, err = s.backward(ctx, &info.State, func(m sighting) bool {
-			if id, made := s.tupleOf(m.header); numbered {
-				return made && id.Channel == channel && id.Seq < first.id.Seq
-			}
-			return hashOfID(m.header) == hashOfID(first.Header)
-		})
-		if err != nil {
-			return err
+	anchor, err := s.backward(ctx, &info.State, func(m sighting) bool {
+		if id, made := s.tupleOf(m.header); numbered {
+			return made && id.Channel == channel && id.Seq < first.id.Seq
 		}
-		return s.forward(ctx, ">", anchor.seq-min(anchor.seq, 1), last, func(found []sighting, _ uint64, missing msgid.Ranges) {
-			holes = holes.Union(missing)
-			s.compare(found)
-			for _, m := range found {
-				if mark, _ := markOf(m.header); mark.summed && mark.signature != s.signature {
-					continue // from before a run with AtLeastOnce, whose snapshot may be empty too: its id is void
-				}
-				if id, made := s.tupleOf(m.header); made && id.Channel == channel && numbered {
-					s.ledger.found(id)
-				} else if anchor.seq != 0 && !numbered {
-					s.unmarked.ids[hashOfID(m.header)] = true
-				}
+		return hashOfID(m.header) == hashOfID(first.Header)
+	})
+	if err != nil {
+		return err
+	}
+	err = s.forward(ctx, ">", anchor.seq-min(anchor.seq, 1), last, func(found []sighting, _ uint64, missing msgid.Ranges) {
+		holes = holes.Union(missing)
+		s.compare(found)
+		for _, m := range found {
+			if mark, _ := markOf(m.header); mark.summed && mark.signature != s.signature {
+				continue // from before a run with AtLeastOnce, whose snapshot may be empty too: its id is void
 			}
-		})
+			if id, made := s.tupleOf(m.header); made && id.Channel == channel && numbered {
+				s.ledger.found(id)
+			} else if anchor.seq != 0 && !numbered {
+				s.unmarked.ids[hashOfID(m.header)] = true
+			}
+		}
 	})
 	if err != nil {
 		return err
@@ -397,31 +381,21 @@ func (s *publisher) findUnmarked(ctx context.Context, info *jetstream.StreamInfo
 // endSlack is how long before a task's last message those of its other channels are looked for at least.
 const endSlack = instant(10 * time.Second)
 
-// findEnds searches for the last message of each channel, once. The drain of an upgrade must reach these, since values take
+// findEnds searches for the last message of each channel. The drain of an upgrade must reach these, since values take
 // other channels afterwards. It goes back until it has them all, or is among messages that the task has consumed.
-func (s *publisher) findEnds(ctx context.Context, consumed map[msgid.Channel]msgid.Seq) error {
-	if s.unmarked.ends != nil {
-		return nil
-	}
-	info, err := s.describe(ctx)
-	if err != nil {
-		return err
-	}
-	last := map[msgid.Channel]sighting{}
+func (s *publisher) findEnds(ctx context.Context, info *jetstream.StreamInfo) error {
+	consumed, last := gather.Consumed(ctx), map[msgid.Channel]sighting{}
 	var newest instant
-	err = s.permitted(func() error {
-		_, err := s.backward(ctx, &info.State, func(m sighting) bool {
-			id, made := s.tupleOf(m.header)
-			upTo, own := consumed[id.Channel]
-			if _, marked := markOf(m.header); !made || !own || marked {
-				return false
-			}
-			if newest = max(newest, m.at); m.seq > last[id.Channel].seq {
-				last[id.Channel] = m
-			}
-			return len(last) == len(consumed) || id.Seq <= upTo && m.at < newest-endSlack
-		})
-		return err
+	_, err := s.backward(ctx, &info.State, func(m sighting) bool {
+		id, made := s.tupleOf(m.header)
+		upTo, own := consumed[id.Channel]
+		if _, marked := markOf(m.header); !made || !own || marked {
+			return false
+		}
+		if newest = max(newest, m.at); m.seq > last[id.Channel].seq {
+			last[id.Channel] = m
+		}
+		return len(last) == len(consumed) || id.Seq <= upTo && m.at < newest-endSlack
 	})
 	if err != nil {
 		return err

@@ -145,9 +145,8 @@ func (s *publisher) yieldsTo(m sighting) bool {
 // published since Survey, and the task would repeat that.
 func (s *publisher) comeFirst(ctx context.Context, m *outgoing) error {
 	var found []sighting
-	if err := s.patiently(ctx, func() error {
-		info, err := s.describe(ctx)
-		if err == nil && info.State.LastSeq > s.cut.Seq {
+	if err := s.patiently(ctx, func(ctx context.Context, info *jetstream.StreamInfo) (err error) {
+		if info.State.LastSeq > s.cut.Seq {
 			found, err = s.sample(ctx, []gap{{s.cut.Seq, info.State.LastSeq}}, m.Subject)
 		}
 		return err
@@ -171,29 +170,26 @@ func (s *publisher) sample(ctx context.Context, gaps []gap, subject string) (fou
 		total += g.to - g.after
 	}
 	n := min(total, maxSamples, s.blockLength/stripeLength)
-	if n == 0 {
+	if n == 0 || s.denied {
 		return nil, nil
 	}
-	err = s.permitted(func() error {
-		found = make([]sighting, n+maxFollowed)
-		errs := make([]error, n+1)
-		var wg sync.WaitGroup
-		offset := rand.Uint64N(total)
-		for i := range n {
-			_, seq := locate(gaps, (offset+i*total/n)%total)
-			wg.Go(func() { found[i], errs[i] = s.next(ctx, ">", seq) })
-		}
-		if n < total {
-			g, _ := locate(gaps, offset)
-			errs[n] = s.follow(ctx, subject, g.after, found[n:])
-		}
-		wg.Wait()
-		if slices.Contains(errs, errDenied) {
-			return errDenied
-		}
-		return cmp.Or(errs...)
-	})
-	return found, err
+	found = make([]sighting, n+maxFollowed)
+	errs := make([]error, n+1)
+	var wg sync.WaitGroup
+	offset := rand.Uint64N(total)
+	for i := range n {
+		_, seq := locate(gaps, (offset+i*total/n)%total)
+		wg.Go(func() { found[i], errs[i] = s.next(ctx, ">", seq) })
+	}
+	if n < total {
+		g, _ := locate(gaps, offset)
+		errs[n] = s.follow(ctx, subject, g.after, found[n:])
+	}
+	wg.Wait()
+	if slices.Contains(errs, errDenied) {
+		return found, s.unlessDenied(errDenied)
+	}
+	return found, cmp.Or(errs...)
 }
 
 // locate returns the i-th sequence number in some gaps, and its gap.

@@ -94,18 +94,19 @@ func (s *publisher) block(ctx context.Context, subject string, from, to uint64) 
 
 // forward reads the messages on a subject after one sequence number up to another. It yields them
 // block by block, each with the last number of the block and those in it that it has not found.
+// It stops without an error where reading is denied.
 func (s *publisher) forward(ctx context.Context, subject string, after, to uint64, yield func(found []sighting, last uint64, holes msgid.Ranges)) error {
-	for after < to {
+	for after < to && !s.denied {
 		first, err := s.next(ctx, subject, after+1)
 		if err != nil {
-			return err
+			return s.unlessDenied(err)
 		}
 		var found []sighting
 		last := to
 		if first.seq > after && first.seq <= to {
 			last = min(first.seq+s.blockLength-1, to)
 			if found, err = s.block(ctx, subject, first.seq, last); err != nil {
-				return err
+				return s.unlessDenied(err)
 			}
 		}
 		holes := between(after, last)
