@@ -6,7 +6,6 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
-	"github.com/askback/askback/tuple"
 )
 
 const leftForm = "jetstream "
@@ -53,12 +52,8 @@ func (t *task) Enter(left [][]byte, _ bool) error {
 // emittedEarlier reports whether an earlier task has emitted a message of this one. If that has emitted
 // some of its lines, the task goes behind them.
 func (t *task) emittedEarlier(m *message) bool {
-	key := m.seq
-	if t.bySubject {
-		key = tuple.Hash([]byte(m.subject))
-	}
 	t.earlier = t.earlier.From(m.seq)
-	done, within := t.earlier.Of(key, m.seq)
+	done, within := t.earlier.Of(t.key(m), m.seq)
 	if within != nil {
 		t.offset = max(t.offset, int(min(within.Offset, uint64(len(m.data)))))
 	}

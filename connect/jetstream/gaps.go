@@ -3,7 +3,6 @@ package jetstream
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -49,19 +48,7 @@ func (r *reader) filterable(info *jetstream.StreamInfo) bool {
 // overlapping reports whether two of the filters select the same subject.
 func overlapping(filters []string) bool {
 	for i, filter := range filters {
-		a := strings.Split(filter, ".")
-		if slices.ContainsFunc(filters[:i], func(other string) bool {
-			b := strings.Split(other, ".")
-			for j := range min(len(a), len(b)) {
-				if a[j] == ">" || b[j] == ">" {
-					return true
-				}
-				if a[j] != b[j] && a[j] != "*" && b[j] != "*" {
-					return false
-				}
-			}
-			return len(a) == len(b)
-		}) {
+		if slices.ContainsFunc(filters[:i], func(other string) bool { return meets(filter, other, true) }) {
 			return true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
@@ -200,7 +201,7 @@ func (in *input) check() error {
 		return errors.New("jetstream: From and Since are both given: choose one")
 	}
 	for _, filter := range in.subjects {
-		if !validFilter(filter) {
+		if !natscheck.ValidFilter(filter) {
 			return fmt.Errorf("jetstream: subject %.80q: want tokens between dots, * for one, > for the rest", filter)
 		}
 	}
@@ -212,29 +213,17 @@ func (in *input) check() error {
 	return nil
 }
 
-func validFilter(filter string) bool {
-	tokens := strings.Split(filter, ".")
-	for i, token := range tokens {
-		switch {
-		case token == "" || strings.ContainsAny(token, " \t\r\n"):
-			return false
-		case token == ">" && i < len(tokens)-1:
-			return false
-		}
-	}
-	return true
-}
-
 // selects reports whether one of the source's subjects selects a subject.
 func (in *input) selects(subject string) bool {
-	return len(in.subjects) == 0 || slices.ContainsFunc(in.subjects, func(filter string) bool { return filterSelects(filter, subject) })
+	return len(in.subjects) == 0 || slices.ContainsFunc(in.subjects, func(filter string) bool { return meets(filter, subject, false) })
 }
 
-func filterSelects(filter, subject string) bool {
-	for filter != ">" {
+// meets reports whether a filter selects a subject. With wild that is a filter too, and any of its subjects will do.
+func meets(filter, subject string, wild bool) bool {
+	for filter != ">" && !(wild && subject == ">") {
 		want, filterRest, filterMore := strings.Cut(filter, ".")
 		got, subjectRest, subjectMore := strings.Cut(subject, ".")
-		if want != "*" && want != got || filterMore != subjectMore {
+		if want != "*" && want != got && !(wild && got == "*") || filterMore != subjectMore {
 			return false
 		}
 		if !filterMore {
@@ -245,14 +234,11 @@ func filterSelects(filter, subject string) bool {
 	return true
 }
 
-// mine reports whether a message belongs to one of several tasks. A restored task must decide alike, so the hash is
+// key returns the number whose remainder decides the task of a message. A restored task must decide alike, so the hash is
 // tuple's, which is the same for ever.
-func (in *input) mine(m *message, index, parallel int) bool {
-	if parallel == 1 {
-		return true
-	}
+func (in *input) key(m *message) uint64 {
 	if in.bySubject {
-		return tuple.Hash([]byte(m.subject))%uint64(parallel) == uint64(index)
+		return tuple.Hash([]byte(m.subject))
 	}
-	return m.seq%uint64(parallel) == uint64(index)
+	return m.seq
 }

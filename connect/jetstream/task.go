@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
@@ -98,17 +99,14 @@ func (t *task) scan() bool {
 		}
 		m := &t.batch.messages[0]
 		t.next, t.passed = m.seq, m.passed
-		due := t.mine(m, t.index, t.parallel) && (len(t.earlier) == 0 || !t.emittedEarlier(m))
+		due := (t.parallel == 1 || t.key(m)%uint64(t.parallel) == uint64(t.index)) && (len(t.earlier) == 0 || !t.emittedEarlier(m))
 		switch rest := m.data[t.offset:]; {
-		case !due:
+		case !due, t.lines && len(rest) == 0:
 			t.pass(m)
 			t.room -= 16
 		case !t.lines:
 			t.text, t.present, t.found = m.data, true, true
 			return true
-		case len(rest) == 0:
-			t.pass(m)
-			t.room -= 16
 		default:
 			t.text, t.after = rest, len(m.data)
 			if i := bytes.IndexByte(rest, '\n'); i >= 0 {
@@ -227,12 +225,7 @@ func (t *task) Close() error {
 	return nil
 }
 
-var (
-	_ spout.Opener     = (*task)(nil)
-	_ spout.Progresser = (*task)(nil)
-	_ spout.Releaser   = (*task)(nil)
-	_ io.Closer        = (*task)(nil)
-)
+var _ source.Methods = (*task)(nil)
 
 // messageReader is a task's reader of typed messages.
 type messageReader struct {

@@ -3,10 +3,13 @@ package journal
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // Bounds of the client library's buffer for a subject while the writer has no room.
@@ -56,13 +59,10 @@ func (j *Journal) checkSubject(subject string) error {
 	if len(subject) > maxSubject {
 		return fmt.Errorf("journal: subject %.80q: want at most %d bytes", subject, maxSubject)
 	}
-	tokens := strings.Split(subject, ".")
-	for i, token := range tokens {
-		if token == "" || strings.ContainsAny(token, " \t\r\n") || token == ">" && i < len(tokens)-1 {
-			return fmt.Errorf("journal: subject %.80q: want tokens between dots, * for one, > for the rest", subject)
-		}
+	if !natscheck.ValidFilter(subject) {
+		return fmt.Errorf("journal: subject %.80q: want tokens between dots, * for one, > for the rest", subject)
 	}
-	if tokens[0] == ">" || tokens[0] == "*" || strings.HasPrefix(tokens[0], "$") || tokens[0] == "_INBOX" || tokens[0] == "journal" {
+	if first, _, _ := strings.Cut(subject, "."); first[0] == '$' || slices.Contains([]string{">", "*", "_INBOX", "journal"}, first) {
 		return fmt.Errorf("journal: subject %.80q: its first token must be a name, and not that of NATS's or the journal's own subjects", subject)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
@@ -76,3 +77,9 @@ func ReadCredentials(file string) (token, seed string, err error) {
 
 // ValidDomain reports whether a JetStream domain can have that name, which is one token of a subject.
 func ValidDomain(name string) bool { return name != "" && !strings.ContainsAny(name, " \t\r\n\f.*>") }
+
+// ValidFilter reports whether a subject has tokens between dots, and ">" only as the last one.
+func ValidFilter(subject string) bool {
+	tokens := strings.Split(subject, ".")
+	return !strings.ContainsAny(subject, " \t\r\n") && !slices.Contains(tokens, "") && !slices.Contains(tokens[:len(tokens)-1], ">")
+}
