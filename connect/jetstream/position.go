@@ -100,36 +100,23 @@ func (t *task) parse(data []byte, tasks int) (span, cursor, error) {
 	bad := func(format string, args ...any) (span, cursor, error) {
 		return span{}, cursor{}, fmt.Errorf("%w: %s", spout.ErrPosition, fmt.Sprintf(format, args...))
 	}
-	if len(data) < 17 || data[0] != firstForm && data[0] != positionForm {
+	r := position.Reader{B: data}
+	form, print, created := r.Byte(), r.BigEndian(8), r.BigEndian(8)
+	if r.Bad || form != firstForm && form != positionForm {
 		return bad("%.40x", data)
 	}
-	print, created := binary.BigEndian.Uint64(data[1:]), binary.BigEndian.Uint64(data[9:])
-	var (
-		of                                   = span{created: int64(created)}
-		at                                   cursor
-		parallel, offset, flags, since, when uint64
-	)
-	numbers := []*uint64{ // in the order of Position
-		&parallel, &of.start, &of.end, &at.next, &offset,
-		&flags, &since, &of.witness.seq, &when, &of.base, &of.holes, &at.passed,
+	parallel := r.Uvarint() // from here on in the order of Position
+	of := span{created: int64(created), start: r.Uvarint(), end: r.Uvarint()}
+	at, offset, flags := cursor{next: r.Uvarint()}, r.Uvarint(), uint64(0)
+	if form != firstForm {
+		flags, of.since, of.witness = r.Uvarint(), int64(r.Uvarint()), stamp{r.Uvarint(), int64(r.Uvarint())}
+		of.base, of.holes, at.passed = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	}
-	if data[0] == firstForm {
-		numbers = numbers[:5]
-	}
-	rest := data[17:]
-	for _, number := range numbers {
-		n, size := binary.Uvarint(rest)
-		if size <= 0 {
-			return bad("%.80x", data)
-		}
-		*number, rest = n, rest[size:]
-	}
-	r := position.Reader{B: rest}
 	if flags&flagEarlier != 0 {
 		at.earlier = position.ReadPassed(&r)
 	}
 	switch {
-	case r.Bad || len(r.B) > 0 || of.start == 0 || at.next < of.start || of.end == math.MaxUint64 || offset > math.MaxInt32 || offset > 0 && !t.lines,
+	case !r.Done() || of.start == 0 || at.next < of.start || of.end == math.MaxUint64 || offset > math.MaxInt32 || offset > 0 && !t.lines,
 		flags > flagCounted|flagLoose|flagEarlier || at.passed > of.holes:
 		return bad("%.80x", data)
 	case print != t.print():
@@ -137,8 +124,8 @@ func (t *task) parse(data []byte, tasks int) (span, cursor, error) {
 	case parallel != uint64(tasks):
 		return bad("it was made by one of %d tasks, and there are %d now", parallel, tasks)
 	}
-	of.since, of.witness.time, of.counted = int64(since), int64(when), flags&flagCounted != 0
+	of.counted = flags&flagCounted != 0
 	at.offset = int(offset)
-	at.loose = flags&flagLoose != 0 || data[0] == firstForm && offset > 0 && len(t.subjects) > 0
+	at.loose = flags&flagLoose != 0 || form == firstForm && offset > 0 && len(t.subjects) > 0
 	return of, at, nil
 }
