@@ -47,6 +47,9 @@ func (j *Journal) post(w http.ResponseWriter, r *http.Request) {
 // store reads the body, writes the message that compose makes of it, and answers when that is
 // durable. It has not answered if it returns an error.
 func (j *Journal) store(w http.ResponseWriter, r *http.Request, put func(*nats.Msg) (ack, error), compose func(body []byte, room *claim) (m *nats.Msg, lines int, err error)) error {
+	if r.ContentLength > int64(j.opt.MaxBody) {
+		return j.tooLarge()
+	}
 	// Room is taken before the body is read, so that bodies cannot fill the memory.
 	size, room := int64(j.opt.MaxBody), &claim{of: j.writer}
 	if r.ContentLength >= 0 && !gzipped(r) {
@@ -113,9 +116,6 @@ func (j *Journal) admit(w http.ResponseWriter, r *http.Request) (subject, key st
 	key = r.Header.Get("Idempotency-Key")
 	if !validKey(key) {
 		return "", "", &requestError{http.StatusBadRequest, fmt.Sprintf("Idempotency-Key: want at most %d visible characters", maxKey)}
-	}
-	if r.ContentLength > int64(j.opt.MaxBody) {
-		return "", "", j.tooLarge()
 	}
 	return subject, key, nil
 }

@@ -83,8 +83,7 @@ func (j *Journal) onMessage(m *nats.Msg) {
 		}
 	}
 	size := int64(len(m.Data))
-	if err := j.writer.reserveSoon(size); err != nil {
-		j.stats.failed.Add(1)
+	if err := j.writer.reserve(size, true); err != nil {
 		reply(err)
 		return
 	}

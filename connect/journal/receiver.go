@@ -183,9 +183,6 @@ func (r *receiver) post(w http.ResponseWriter, req *http.Request) {
 	}()
 	j := r.opened
 	err := checkForm(w, req)
-	if err == nil && req.ContentLength > int64(j.opt.MaxBody) {
-		err = j.tooLarge()
-	}
 	if err == nil {
 		err = j.store(w, req, r.put, func(body []byte, room *claim) (*nats.Msg, int, error) { return r.compose(req, body, room) })
 	}

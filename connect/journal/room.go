@@ -12,8 +12,7 @@ type claim struct {
 // grow takes room for n bytes in all.
 func (c *claim) grow(n int64) error {
 	more := max(n-c.bytes, 0)
-	if err := c.of.reserve(more); err != nil {
-		c.of.stats.failed.Add(1)
+	if err := c.of.reserve(more, false); err != nil {
 		return err
 	}
 	c.bytes += more

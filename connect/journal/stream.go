@@ -55,17 +55,10 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options
 	if err := checkOptions(s.CachedInfo(), opt); err != nil {
 		return nil, err
 	}
-	changed := false
-	if given.Window > 0 && c.Duplicates != opt.Window {
-		c.Duplicates, changed = opt.Window, true
-	}
-	if opt.MaxBytes > 0 && c.MaxBytes != opt.MaxBytes {
-		c.MaxBytes, changed = opt.MaxBytes, true
-	}
-	if opt.MaxAge > 0 && c.MaxAge != opt.MaxAge {
-		c.MaxAge, changed = opt.MaxAge, true
-	}
-	if changed {
+	was := c
+	c.Duplicates = cmp.Or(max(given.Window, 0), c.Duplicates)
+	c.MaxBytes, c.MaxAge = cmp.Or(opt.MaxBytes, c.MaxBytes), cmp.Or(opt.MaxAge, c.MaxAge)
+	if c.Duplicates != was.Duplicates || c.MaxBytes != was.MaxBytes || c.MaxAge != was.MaxAge {
 		if _, err := js.UpdateStream(ctx, c); err != nil {
 			return nil, fmt.Errorf("journal: set the limits of stream %s: %w", opt.Stream, err)
 		}

@@ -1,8 +1,10 @@
 package journal
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"sync"
@@ -11,6 +13,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/transport/jsapi"
 )
 
@@ -37,8 +41,7 @@ type writer struct {
 	number  uint64 // of the last write
 	closed  bool
 
-	stop chan struct{} // ends expire
-	done chan struct{} // expire has ended
+	stop func() // ends expire
 }
 
 // errTooLarge occurs for a message that will never be written, so its sender need not try again.
@@ -59,44 +62,34 @@ type write struct {
 func newWriter(nc *nats.Conn, opt *Options, stats *stats) (*writer, error) {
 	w := &writer{
 		nc: nc, stream: opt.Stream, domain: opt.Domain, limit: opt.MaxPending, timeout: opt.Timeout, stats: stats, inbox: nc.NewInbox(),
-		waiting: make(map[uint64]write), stop: make(chan struct{}), done: make(chan struct{}),
+		waiting: make(map[uint64]write),
 	}
 	w.room.L = &w.mu
 	var err error
 	if w.answers, err = nc.Subscribe(w.inbox+".*", w.onAnswer); err != nil {
 		return nil, err
 	}
-	go w.expire()
+	w.stop = routine.Start(context.Background(), w.expire)
 	return w, nil
 }
 
-// reserve takes room for n bytes that are about to come, or reports that there is none. A message larger than the limit
-// goes alone.
-func (w *writer) reserve(n int64) error {
+// reserve takes room for n bytes that are about to come. If there is none, it waits or counts a
+// failure. A message larger than the limit goes alone.
+func (w *writer) reserve(n int64, wait bool) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch {
-	case w.closed:
-		return ErrClosed
-	case w.pending > 0 && w.pending+n > w.limit:
-		return ErrBusy
+	for ; !w.closed; w.room.Wait() {
+		if w.pending == 0 || w.pending+n <= w.limit {
+			w.pending += n
+			return nil
+		}
+		if !wait {
+			w.stats.failed.Add(1)
+			return ErrBusy
+		}
 	}
-	w.pending += n
-	return nil
-}
-
-// reserveSoon waits for room.
-func (w *writer) reserveSoon(n int64) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for !w.closed && w.pending > 0 && w.pending+n > w.limit {
-		w.room.Wait()
-	}
-	if w.closed {
-		return ErrClosed
-	}
-	w.pending += n
-	return nil
+	w.stats.failed.Add(1)
+	return ErrClosed
 }
 
 // release gives back reserved room.
@@ -136,9 +129,7 @@ func (w *writer) write(m *nats.Msg, size int64, report func(ack, error)) {
 		if errors.Is(err, nats.ErrMaxPayload) {
 			kind = errTooLarge
 		}
-		if wrote, ok := w.answered(number); ok {
-			w.finish(wrote, ack{}, fmt.Errorf("%w: %w", kind, err))
-		}
+		w.settle(number, ack{}, fmt.Errorf("%w: %w", kind, err))
 	}
 }
 
@@ -153,13 +144,15 @@ func (w *writer) put(m *nats.Msg) (got ack, err error) {
 	return got, err
 }
 
-// answered takes a write out of those that wait.
-func (w *writer) answered(number uint64) (write, bool) {
+// settle finishes a write, unless that is done.
+func (w *writer) settle(number uint64, a ack, err error) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	wrote, ok := w.waiting[number]
+	wrote, waits := w.waiting[number]
 	delete(w.waiting, number)
-	return wrote, ok
+	w.mu.Unlock()
+	if waits {
+		w.finish(wrote, a, err)
+	}
 }
 
 // finish reports the outcome of a write.
@@ -185,14 +178,9 @@ func (w *writer) finish(wrote write, a ack, err error) {
 
 // onAnswer is called by the client's goroutine for each answer.
 func (w *writer) onAnswer(m *nats.Msg) {
-	number, err := strconv.ParseUint(strings.TrimPrefix(m.Subject, w.inbox+"."), 36, 64)
-	if err != nil {
-		return
-	}
-	if wrote, ok := w.answered(number); ok {
-		a, err := w.understand(m)
-		w.finish(wrote, a, err)
-	}
+	number, _ := strconv.ParseUint(strings.TrimPrefix(m.Subject, w.inbox+"."), 36, 64) // no write has 0
+	a, err := w.understand(m)
+	w.settle(number, a, err)
 }
 
 // JetStream's error codes that mean that there is no room, with the remedies.
@@ -235,33 +223,16 @@ func (w *writer) understand(m *nats.Msg) (ack, error) {
 }
 
 // expire gives up messages that are not answered in time. It is the writer's goroutine.
-func (w *writer) expire() {
-	defer close(w.done)
-	tick := time.NewTicker(max(w.timeout/10, time.Millisecond))
-	defer tick.Stop()
-	for {
-		select {
-		case <-w.stop:
-			return
-		case now := <-tick.C:
-			w.giveUp(func(wrote write) bool { return wrote.due.Before(now) }, fmt.Errorf("%w within %v", ErrUnknown, w.timeout))
+func (w *writer) expire(ctx context.Context) {
+	for retry.Sleep(ctx, max(w.timeout/10, time.Millisecond)) == nil {
+		w.mu.Lock()
+		waiting, now := maps.Clone(w.waiting), time.Now()
+		w.mu.Unlock()
+		for number, wrote := range waiting {
+			if wrote.due.Before(now) {
+				w.settle(number, ack{}, fmt.Errorf("%w within %v", ErrUnknown, w.timeout))
+			}
 		}
-	}
-}
-
-// giveUp finishes the writes chosen with an error.
-func (w *writer) giveUp(which func(write) bool, err error) {
-	var late []write
-	w.mu.Lock()
-	for number, wrote := range w.waiting {
-		if which(wrote) {
-			late = append(late, wrote)
-			delete(w.waiting, number)
-		}
-	}
-	w.mu.Unlock()
-	for _, wrote := range late {
-		w.finish(wrote, ack{}, err)
 	}
 }
 
@@ -274,8 +245,7 @@ func (w *writer) close() error {
 		w.room.Wait()
 	}
 	w.mu.Unlock()
-	close(w.stop)
-	<-w.done
+	w.stop()
 	if err := w.answers.Unsubscribe(); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
 		return err
 	}
