@@ -126,42 +126,32 @@ func (c *Config) update() string {
 			set = append(set, quote(col.Name)+" = EXCLUDED."+quote(col.Name))
 		}
 	}
-	key := " ON CONFLICT (" + strings.Join(c.key(), ", ") + ") DO "
+	key := " ON CONFLICT (" + quote(c.Key...) + ") DO "
 	if len(set) == 0 {
 		return key + "NOTHING"
 	}
 	return key + "UPDATE SET " + strings.Join(set, ", ")
 }
 
-// names returns the names of the columns, quoted.
-func (c *Config) names() []string {
-	quoted := make([]string, len(c.Columns))
-	for i, col := range c.Columns {
-		quoted[i] = quote(col.Name)
+// names returns the names of the columns.
+func (c *Config) names() (names []string) {
+	for _, col := range c.Columns {
+		names = append(names, col.Name)
 	}
-	return quoted
-}
-
-// key returns the names of the columns of the key, quoted.
-func (c *Config) key() []string {
-	quoted := make([]string, len(c.Key))
-	for i, name := range c.Key {
-		quoted[i] = quote(name)
-	}
-	return quoted
+	return names
 }
 
 // table quotes a table's name, whose parts are separated by dots.
-func table(name string) string {
-	parts := strings.Split(name, ".")
-	for i := range parts {
-		parts[i] = quote(parts[i])
-	}
-	return strings.Join(parts, ".")
-}
+func table(name string) string { return strings.ReplaceAll(quote(name), ".", `"."`) }
 
-// quote makes any name an identifier.
-func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+// quote makes any names a list of identifiers.
+func quote(names ...string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+	}
+	return strings.Join(quoted, ", ")
+}
 
 // verify refuses settings that cannot work, and a strategy under which rows would be lost or doubled.
 func (c Config) verify(s bolt.Strategy) error {
@@ -183,5 +173,5 @@ func (c Config) verify(s bolt.Strategy) error {
 // must not be written.
 func (c *Config) probe() string {
 	nulls := strings.TrimSuffix(strings.Repeat("NULL, ", len(c.Columns)), ", ")
-	return "EXPLAIN INSERT INTO " + table(c.Table) + " (" + strings.Join(c.names(), ", ") + ") VALUES (" + nulls + ")" + c.update()
+	return "EXPLAIN INSERT INTO " + table(c.Table) + " (" + quote(c.names()...) + ") VALUES (" + nulls + ")" + c.update()
 }

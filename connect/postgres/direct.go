@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,11 +124,8 @@ func (s *direct) Checkpoint() ([]byte, error) {
 
 // flush writes what is gathered, in one transaction with the position after it.
 func (s *direct) flush(ctx context.Context) error {
-	switch {
-	case s.db.refused != nil:
-		return s.db.refused
-	case s.broken != nil || len(s.ids) == 0:
-		return s.broken
+	if err := cmp.Or(s.db.refused, s.broken); err != nil || len(s.ids) == 0 {
+		return err
 	}
 	at := s.After(s.ids, s.sums)
 	next, together := s.textOf(at), &s.rows

@@ -418,7 +418,7 @@ func (w *world) until(t *testing.T, query string) {
 // has expects the rows of a table, in the order of their first column.
 func (w *world) has(t *testing.T, c Config, want string) {
 	t.Helper()
-	rows, err := w.db.Query(fmt.Sprintf("SELECT %s FROM %s ORDER BY 1", strings.Join(c.names(), ", "), table(c.Table)))
+	rows, err := w.db.Query(fmt.Sprintf("SELECT %s FROM %s ORDER BY 1", quote(c.names()...), table(c.Table)))
 	check(t, err)
 	defer rows.Close()
 	var got []string

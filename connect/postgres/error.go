@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -58,10 +59,8 @@ func (c *Config) in(task bolt.Task, err error) error {
 		return err
 	case errors.Is(err, bolt.ErrOutputExists), errors.Is(err, ErrLost):
 		return bolt.Permanent(err)
-	case missing(err):
-		return bolt.Permanent(fmt.Errorf("%w: create it, or correct the Config", err))
-	case unfit(err):
-		return bolt.Permanent(fmt.Errorf("%w: change the table, or correct the Config", err))
+	case remedyFor(err) != "":
+		return bolt.Permanent(fmt.Errorf("%w: %s, or correct the Config", err, remedyFor(err)))
 	case again(err), sqlState(err) != "": // an administrator can mend it meanwhile
 		return bolt.Outage(err)
 	}
@@ -110,21 +109,15 @@ func again(err error) bool {
 	return code == "55P03" || code == "25P03" || code == "25006" // lock not available; idle for too long; read-only
 }
 
-// missing reports whether the database lacks what the Config names: the table, a column, the key's index, the database. What a
+// remedyFor returns what to do if the database lacks what the Config names, or cannot write it; else "". What a
 // trigger lacks is not of the Config.
-func missing(err error) bool {
-	switch sqlState(err) {
-	case "42P01", "42703", "42P10", "3D000", "3F000":
-		return details(err).Where == ""
+func remedyFor(err error) string {
+	switch code := sqlState(err); {
+	case details(err).Where != "":
+	case slices.Contains([]string{"42P01", "42703", "42P10", "3D000", "3F000"}, code): // the table, a column, the key's index, the database
+		return "create it"
+	case slices.Contains([]string{"42701", "428C9", "42809", "0A000"}, code): // a column twice, a generated one, something that is no table
+		return "change the table"
 	}
-	return false
-}
-
-// unfit reports whether the Config names what cannot be written: a column twice, a generated one, something that is no table.
-func unfit(err error) bool {
-	switch sqlState(err) {
-	case "42701", "428C9", "42809", "0A000":
-		return details(err).Where == ""
-	}
-	return false
+	return ""
 }

@@ -120,7 +120,7 @@ func (s *held) compareColumns(ctx context.Context) error {
 func (s *held) claimed() (err error) {
 	position, writers, _ := strings.Cut(s.position, "|")
 	s.movedBy, s.holder, _ = strings.Cut(writers, " ")
-	if s.moved, err = parseBatch(position); err != nil {
+	if s.moved, err = strconv.ParseInt(cmp.Or(position, "0"), 10, 64); err != nil {
 		return bolt.Permanent(fmt.Errorf("postgres: table %s is at %q for %v: it was written without Config.Hold, which must not change in a run",
 			s.Positions, position, s.db.task.Alias))
 	}
@@ -237,17 +237,15 @@ func (s *held) flush(ctx context.Context) error {
 	if s.broken != nil || len(s.ids) == 0 {
 		return s.broken
 	}
-	together := func(tx transaction) error {
-		_, err := s.hold(tx, s.all())
+	part := func(tx transaction, part span) error {
+		_, err := s.hold(tx, part)
 		return err
 	}
+	together := func(tx transaction) error { return part(tx, s.all()) }
 	if s.grouped {
 		together = s.holdTried
 	}
-	err := s.write(ctx, &s.db, s.position, s.position, together, func(tx transaction, part span) error {
-		_, err := s.hold(tx, part)
-		return err
-	})
+	err := s.write(ctx, &s.db, s.position, s.position, together, part)
 	if err != nil {
 		return s.in(s.db.task, err)
 	}
@@ -323,7 +321,7 @@ func (s *held) move(tx transaction) error {
 // of several rows with the same key. Where the key's index or a trigger finds more keys equal than the columns do, it writes
 // row by row.
 func (s *held) copy(tx transaction, where string, values []any) error {
-	columns, place := strings.Join(s.names(), ", "), heldBy[2]+", "+heldNumber
+	columns, place := quote(s.names()...), heldBy[2]+", "+heldNumber
 	statement := func(distinct, where, order string) string {
 		return "INSERT INTO " + table(s.Table) + " (" + columns + ") SELECT " + distinct + columns + " FROM " + s.table + where + " ORDER BY " + order + s.update()
 	}
@@ -331,7 +329,7 @@ func (s *held) copy(tx transaction, where string, values []any) error {
 	if len(s.Key) == 0 || len(s.Key) == len(s.Columns) {
 		err = suspect(tx.exec(statement("", where, place), values...))
 	} else {
-		key := strings.Join(s.key(), ", ")
+		key := quote(s.Key...)
 		key += fmt.Sprintf(", CASE WHEN num_nulls(%s) > 0 THEN ARRAY[%s] END", key, place) // NULL equals no other key
 		err = tx.attempt(true, func() error {
 			return suspect(tx.exec(statement("DISTINCT ON ("+key+") ", where, fmt.Sprintf("%s, %s DESC, %s DESC", key, heldBy[2], heldNumber)), values...))
@@ -363,12 +361,4 @@ func batch(n int64) string {
 		return ""
 	}
 	return strconv.FormatInt(n, 10)
-}
-
-// parseBatch reads such a position.
-func parseBatch(position string) (int64, error) {
-	if position == "" {
-		return 0, nil
-	}
-	return strconv.ParseInt(position, 10, 64)
 }

@@ -126,7 +126,7 @@ func (r *rows) othersPass(ctx context.Context, d *database) (pass bool, err erro
 	for _, row := range [][]any{make([]any, len(c.Columns)), r.last, nil} {
 		statement := c.insert(1)
 		if row == nil {
-			statement = fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %[1]s LIMIT 1%[3]s", table(c.Table), strings.Join(c.names(), ", "), c.update())
+			statement = fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %[1]s LIMIT 1%[3]s", table(c.Table), quote(c.names()...), c.update())
 		}
 		var answer error
 		pass, answer, err = d.sound(ctx, statement, row)
@@ -158,11 +158,7 @@ func (d *database) sound(ctx context.Context, statement string, row []any) (wrot
 
 // list returns the names of the columns as the literal of an array.
 func (c *Config) list() string {
-	names := make([]string, len(c.Columns))
-	for i, col := range c.Columns {
-		names[i] = col.Name
-	}
 	var b strings.Builder
-	_ = columnType{array: true}.appendArray(&b, reflect.ValueOf(names)) // strings have no errors
+	_ = columnType{array: true}.appendArray(&b, reflect.ValueOf(c.names())) // strings have no errors
 	return b.String()
 }

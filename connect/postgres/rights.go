@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/askback/askback/bolt"
 )
@@ -59,7 +58,7 @@ func needs(err error, rights string) error {
 
 // probeHeld has the server check the rights to hold rows and to move them.
 func (s *core) probeHeld(ctx context.Context) error {
-	columns := strings.Join(slices.Concat(heldBy, []string{heldNumber}, s.names()), ", ")
+	columns := quote(slices.Concat(heldBy, []string{heldNumber}, s.names())...)
 	if err := s.db.exec(ctx, fmt.Sprintf("EXPLAIN INSERT INTO %s (%s) SELECT %[2]s FROM %[1]s", table(s.Held), columns)); err != nil {
 		return err
 	}

@@ -228,27 +228,16 @@ func (r *rows) rehearse(ctx context.Context, d *database, position string) error
 // insert returns a statement that writes n rows: to the columns in shared the same values in each, which are
 // its first parameters, and to those in each their own.
 func insert(table string, shared, each []string, n int) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "INSERT INTO %s (%s) VALUES ", table, strings.Join(slices.Concat(shared, each), ", "))
-	next := len(shared)
-	for i := range n {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString("(")
-		for k := range shared {
-			fmt.Fprintf(&b, "$%d, ", k+1)
-		}
-		for k := range each {
-			if k > 0 {
-				b.WriteString(", ")
+	rows, row := make([]string, n), make([]string, len(shared)+len(each))
+	for i := range rows {
+		for k := range row {
+			if i == 0 || k >= len(shared) {
+				row[k] = "$" + strconv.Itoa(1+k+i*len(each))
 			}
-			next++
-			fmt.Fprintf(&b, "$%d", next)
 		}
-		b.WriteString(")")
+		rows[i] = "(" + strings.Join(row, ", ") + ")"
 	}
-	return b.String()
+	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s", table, quote(slices.Concat(shared, each)...), strings.Join(rows, ", "))
 }
 
 // maxSummary bounds a row in an error, and maxValue one value of it, in bytes.

@@ -125,22 +125,13 @@ func (f *values) derive(c *Config) error {
 	if err != nil {
 		return refuse("%w", err)
 	}
+	var chosen []typedColumn
 	if len(c.Columns) == 0 {
-		c.Columns = nil // tasks must not share its array
-		for _, col := range found {
-			c.Columns = append(c.Columns, Column{Name: col.name, Field: col.field})
-			f.columns = append(f.columns, col.place)
-			if err := lost(col.place.Type()); err != nil {
-				return refuse("field %s: %w", col.field, err)
-			}
-		}
-		if len(found) == 0 {
+		if chosen = found; len(found) == 0 {
 			return refuse("it has no exported field")
 		}
-		return nil
 	}
-	c.Columns = slices.Clone(c.Columns)
-	for i, want := range c.Columns {
+	for _, want := range c.Columns {
 		at := slices.IndexFunc(found, func(col typedColumn) bool {
 			return want.Field != "" && col.field == want.Field || want.Field == "" && col.name == want.Name
 		})
@@ -150,11 +141,15 @@ func (f *values) derive(c *Config) error {
 		case at < 0:
 			return refuse("column %q is that of no exported field: name its field in Config.Columns, or in a tag `db:%q`", want.Name, want.Name)
 		}
-		if err := lost(found[at].place.Type()); err != nil {
-			return refuse("field %s: %w", found[at].field, err)
+		chosen = append(chosen, typedColumn{want.Name, found[at].field, found[at].place})
+	}
+	c.Columns = nil // tasks must not share its array
+	for _, col := range chosen {
+		if err := lost(col.place.Type()); err != nil {
+			return refuse("field %s: %w", col.field, err)
 		}
-		c.Columns[i].Field = found[at].field
-		f.columns = append(f.columns, found[at].place)
+		c.Columns = append(c.Columns, Column{Name: col.name, Field: col.field})
+		f.columns = append(f.columns, col.place)
 	}
 	return nil
 }
