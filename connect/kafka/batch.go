@@ -189,19 +189,10 @@ func (r *rawRecord) cloneHeaders(s *slab) []Header {
 type slab []byte
 
 func (s *slab) clone(b []byte) []byte {
-	const size = 512
-	switch {
-	case b == nil:
+	if b == nil {
 		return nil
-	case len(b) == 0 || len(b) > size/4:
-		return append([]byte{}, b...)
 	}
-	if len(*s) < len(b) {
-		*s = make([]byte, size)
-	}
-	n := copy(*s, b)
-	b, *s = (*s)[:n:n], (*s)[n:]
-	return b
+	return keepBytes((*[]byte)(s), b, 512)
 }
 
 // aborts follows the aborted transactions of a response through its batches.

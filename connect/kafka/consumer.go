@@ -42,7 +42,6 @@ type consumer struct {
 	feeds    map[partitionID]*feed
 	buffered int // bytes in all feeds
 	blocked  map[partitionID]blockage
-	warned   time.Time // of a failed report
 }
 
 const (

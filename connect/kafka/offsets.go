@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -112,19 +110,8 @@ func (c *consumer) groupOffsets(ctx context.Context) (map[partitionID]int64, err
 // A reporter is the input of a source with ReportTo.
 type reporter struct{ *consumer }
 
-// Report implements connect.Reporter. Its failure stops nothing, so it is logged, once a minute.
-func (r reporter) Report(ctx context.Context, positions map[string]position) error {
-	err := r.commitOffsets(ctx, positions)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if err != nil && ctx.Err() == nil && time.Since(r.warned) > time.Minute {
-		r.warned = time.Now()
-		slog.Warn("the source reads on, but the group's offsets are out of date", "error", err)
-	}
-	return err
-}
-
-func (c *consumer) commitOffsets(ctx context.Context, positions map[string]position) error {
+// Report implements connect.Reporter.
+func (c reporter) Report(ctx context.Context, positions map[string]position) error {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group = c.reportTo
 	index := map[string]int{}

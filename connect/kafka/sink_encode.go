@@ -104,15 +104,15 @@ func (o *output[T]) Encode(ctx context.Context, v T) (r outgoing, err error) {
 	}
 
 	if keyed {
-		r.key = keepBytes(&o.bytes, o.key)
+		r.key = keepBytes(&o.bytes, o.key, chunkBytes)
 	}
 	if !deletes {
-		r.value = keepBytes(&o.bytes, o.scratch)
+		r.value = keepBytes(&o.bytes, o.scratch, chunkBytes)
 	}
 	r.headers = cutChunk(&o.headers, len(headers), 512)
 	for i, h := range headers {
 		if r.headers[i].Key = h.Key; h.Value != nil {
-			r.headers[i].Value = keepBytes(&o.bytes, h.Value)
+			r.headers[i].Value = keepBytes(&o.bytes, h.Value, chunkBytes)
 		}
 	}
 	return r, nil
@@ -121,12 +121,14 @@ func (o *output[T]) Encode(ctx context.Context, v T) (r outgoing, err error) {
 // lastTimestamp is near the end of what the client can write: it counts nanoseconds.
 var lastTimestamp = time.Date(2262, 1, 1, 0, 0, 0, -1, time.UTC)
 
+const chunkBytes = 32 << 10
+
 // keepBytes returns a copy that is not nil.
-func keepBytes(chunk *[]byte, s []byte) []byte {
+func keepBytes(chunk *[]byte, s []byte, size int) []byte {
 	if len(s) == 0 {
 		return []byte{}
 	}
-	kept := cutChunk(chunk, len(s), 32<<10)
+	kept := cutChunk(chunk, len(s), size)
 	copy(kept, s)
 	return kept
 }
