@@ -56,7 +56,12 @@ func (c Config) explain(doing string, err error) error {
 
 func (c Config) classify(err error) (class func(error) error, remedy string) {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
-		return classifyCode(code)
+		if known, ok := codes[code]; ok {
+			return known.class, known.remedy
+		} else if code.Retriable {
+			return bolt.Outage, ""
+		}
+		return func(err error) error { return err }, ""
 	}
 	if e, ok := errors.AsType[*handshakeError](err); ok {
 		return bolt.Outage, handshakeRemedy(e.err)
@@ -92,35 +97,22 @@ func is[E error](err error) bool {
 	return ok
 }
 
-func classifyCode(code *kerr.Error) (class func(error) error, remedy string) {
-	switch code {
-	case kerr.SaslAuthenticationFailed:
-		return bolt.Outage, "check the user and the password or token of Config.SASL"
-	case kerr.UnsupportedSaslMechanism:
-		return bolt.Permanent, "set Config.SASL to one of the broker's sasl.enabled.mechanisms"
-	case kerr.IllegalSaslState:
-		return bolt.Permanent, "the broker's listener takes no SASL: leave Config.SASL out, or name the port of one that does"
-	case kerr.TopicAuthorizationFailed:
-		return bolt.Outage, "grant the user an ACL on the topic: Read and DescribeConfigs for a source, Write for a sink"
-	case kerr.GroupAuthorizationFailed:
-		return bolt.Outage, "grant the user the ACL Read on the group"
-	case kerr.TransactionalIDAuthorizationFailed:
-		return bolt.Outage, "grant the user the ACL Write on the transactional id"
-	case kerr.ClusterAuthorizationFailed:
-		return bolt.Outage, "grant the user the ACL on the cluster"
-	case kerr.UnknownTopicOrPartition:
-		return bolt.Outage, "create the topic, or correct its name"
-	case kerr.InvalidTopicException:
-		return bolt.Permanent, "correct the topic's name"
-	case kerr.UnsupportedVersion:
-		return bolt.Permanent, "upgrade the brokers"
-	case kerr.UnknownServerError:
-		return bolt.Outage, "see the broker's log"
-	}
-	if code.Retriable {
-		return bolt.Outage, ""
-	}
-	return func(err error) error { return err }, ""
+// codes are the brokers' errors that have a remedy.
+var codes = map[*kerr.Error]struct {
+	class  func(error) error
+	remedy string
+}{
+	kerr.SaslAuthenticationFailed:           {bolt.Outage, "check the user and the password or token of Config.SASL"},
+	kerr.UnsupportedSaslMechanism:           {bolt.Permanent, "set Config.SASL to one of the broker's sasl.enabled.mechanisms"},
+	kerr.IllegalSaslState:                   {bolt.Permanent, "the broker's listener takes no SASL: leave Config.SASL out, or name the port of one that does"},
+	kerr.TopicAuthorizationFailed:           {bolt.Outage, "grant the user an ACL on the topic: Read and DescribeConfigs for a source, Write for a sink"},
+	kerr.GroupAuthorizationFailed:           {bolt.Outage, "grant the user the ACL Read on the group"},
+	kerr.TransactionalIDAuthorizationFailed: {bolt.Outage, "grant the user the ACL Write on the transactional id"},
+	kerr.ClusterAuthorizationFailed:         {bolt.Outage, "grant the user the ACL on the cluster"},
+	kerr.UnknownTopicOrPartition:            {bolt.Outage, "create the topic, or correct its name"},
+	kerr.InvalidTopicException:              {bolt.Permanent, "correct the topic's name"},
+	kerr.UnsupportedVersion:                 {bolt.Permanent, "upgrade the brokers"},
+	kerr.UnknownServerError:                 {bolt.Outage, "see the broker's log"},
 }
 
 func handshakeRemedy(err error) string {

@@ -89,7 +89,7 @@ func (c *consumer) subscribe(id partitionID, l leader, at position) *feed {
 	defer c.mu.Unlock()
 	from := c.fetchers[l.broker]
 	if from == nil {
-		from = &fetcher{consumer: c, broker: l.broker, wake: make(chan struct{}, 1)}
+		from = &fetcher{consumer: c, broker: l.broker, asked: map[feedKey]ask{}, wake: make(chan struct{}, 1)}
 		c.fetchers[l.broker] = from
 		c.fetching.Go(from.run)
 	}
@@ -253,9 +253,6 @@ func (b *fetcher) distribute(resp *kmsg.FetchResponse, asks []ask, spare int) {
 			return feedKey{id: id, partition: partition}
 		}
 		return feedKey{name: name, partition: partition}
-	}
-	if b.asked == nil {
-		b.asked = map[feedKey]ask{}
 	}
 	for _, a := range asks {
 		b.asked[key(a.id.topic, a.topic, a.id.number)] = a

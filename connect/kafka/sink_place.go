@@ -60,9 +60,6 @@ func (w *txnWriter) factsOf(ctx context.Context, topic string) (topicFacts, erro
 	if known && len(t.Partitions) != was.partitions {
 		w.client.ForceMetadataRefresh() // if a commit comes first, it is an outage, and the task restarts
 	}
-	if w.facts == nil {
-		w.facts = map[string]topicFacts{}
-	}
 	w.facts[topic] = topicFacts{len(t.Partitions), strings.Contains(configs["cleanup.policy"], "compact"), time.Now()}
 	return w.facts[topic], nil
 }

@@ -69,7 +69,7 @@ func (w *txnWriter) Claim(ctx context.Context) (position string, err error) {
 	if w.client, err = w.config.client(w.options()...); err != nil {
 		return "", bolt.Permanent(fmt.Errorf("kafka: %w", err))
 	}
-	w.checked = map[string]bool{}
+	w.checked, w.facts = map[string]bool{}, map[string]topicFacts{}
 	replicas := 1
 	if w.topic != "" {
 		if replicas, err = w.checkTopic(ctx, w.topic); err != nil {
@@ -313,11 +313,7 @@ func (w *txnWriter) explainWrite(doing string, err error) error {
 // retryBriefly repeats f for some seconds while the brokers ask for that, as they do for a topic
 // or a coordinator that is new.
 func retryBriefly(ctx context.Context, f func() error) error {
-	for began, pause := time.Now(), 10*time.Millisecond; ; pause += pause / 2 {
-		if err := f(); !kerr.IsRetriable(err) || time.Since(began) > 3*time.Second || retry.Sleep(ctx, pause) != nil {
-			return err
-		}
-	}
+	return retry.Do(ctx, retry.Policy{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond, For: 3 * time.Second, Again: kerr.IsRetriable}, f)
 }
 
 // codeOf returns the error of a response with the broker's own words, if there are any.
