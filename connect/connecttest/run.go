@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/status/health"
@@ -217,9 +218,7 @@ func (r *local) lists(s spout.Spout, task int) bool {
 
 // owes reports whether a drain waits for a task of the source to repeat what a killed recorder has passed on.
 func (r *local) owes(task int, emitted uint64) bool {
-	select {
-	case <-r.drain:
-	default:
+	if !routine.Ready(r.drain) {
 		return false
 	}
 	r.mu.Lock()
@@ -248,11 +247,7 @@ func (r *local) stop() {
 }
 
 func (r *local) status() (s status) {
-	select {
-	case <-r.ended:
-		s.Ended = true
-	default:
-	}
+	s.Ended = routine.Ready(r.ended)
 	r.guard.Lock()
 	tasks, err := r.tasks, r.err
 	s.GivenUp, s.Holds = r.givenUp, r.holds

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/connector/source"
 )
 
@@ -265,13 +266,9 @@ func (r *follower) Wait(ctx context.Context) error {
 	if r.rotated {
 		pause = min(pollRotated, r.of.grace)
 	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-r.g.wake:
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	within, cancel := context.WithTimeout(ctx, pause)
+	defer cancel()
+	routine.Await(within, r.g.wake) // the end of the pause is no error
 	return ctx.Err()
 }
 

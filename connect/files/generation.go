@@ -91,13 +91,6 @@ func splitPartition(name string) (key string, part int) {
 	return name[:i], part
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // A claim is a generation during one survey.
 type claim struct {
 	of                  *generation

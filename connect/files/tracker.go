@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 )
 
 const (
@@ -173,7 +174,7 @@ func (t *tracker) settle(v verdict, survey uint64) {
 			}
 			g.home, g.judged = h, survey
 			if h.live != was.live || h.text != was.text || f != nil && (was.logFile == nil || f.fileStat != was.fileStat || f.base != was.base) {
-				signal(g.wake)
+				routine.Wake(g.wake)
 			}
 		}
 		g.mu.Unlock()

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/fsnotify/fsnotify"
+
+	"github.com/askback/askback/internal/base/routine"
 )
 
 // A watcher wakes readers and the listing at events of the file system. It only makes them quicker:
@@ -24,7 +26,7 @@ type watcher struct {
 // relist asks for a listing with a survey.
 func (w *watcher) relist() {
 	w.stirred.Store(true)
-	signal(w.news)
+	routine.Wake(w.news)
 }
 
 // watch watches the directories of a survey. It reports whether events tell of all changes in them
@@ -66,7 +68,7 @@ func (w *watcher) watch(s *survey, claims []*claim) (complete bool) {
 	for dir := range s.dirs {
 		complete = complete && watched[dir] && !w.stirred.Load() && sendsEvents(dir)
 		if added[dir] = watched[dir] || w.events.Add(dir) == nil; added[dir] && !w.added[dir] {
-			signal(w.news) // something may have happened since the survey
+			routine.Wake(w.news) // something may have happened since the survey
 		}
 	}
 	w.added = added
@@ -81,9 +83,9 @@ func (w *watcher) run() {
 				return
 			}
 			w.stirred.Store(true)
-			signal((*w.readers.Load())[filepath.Clean(e.Name)])
+			routine.Wake((*w.readers.Load())[filepath.Clean(e.Name)])
 			if e.Op&^(fsnotify.Write|fsnotify.Chmod) != 0 {
-				signal(w.news)
+				routine.Wake(w.news)
 			}
 		case <-w.events.Errors: // such as an overflow of the queue
 			w.relist()
@@ -93,12 +95,8 @@ func (w *watcher) run() {
 
 // Wait implements connect.Waiter.
 func (w *watcher) Wait(ctx context.Context) error {
-	select {
-	case <-w.news:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	routine.Await(ctx, w.news)
+	return ctx.Err()
 }
 
 func (w *watcher) stopWatching() error {

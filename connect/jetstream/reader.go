@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/spout"
 )
 
@@ -60,8 +61,7 @@ type reader struct {
 	unbound bool
 
 	leader   *streamLeader
-	stop     context.CancelFunc
-	done     chan struct{}
+	close    func()                // ends the reader and waits for it
 	answered time.Time             // when the reading was last known to work
 	away     atomic.Pointer[error] // why nothing has come for a while; see awayAfter
 	newest   atomic.Uint64         // the last sequence number of the stream, when it was looked at
@@ -75,20 +75,13 @@ func startReader(in *input, sp span, next, passed uint64, wake func()) *reader {
 	if wake == nil {
 		wake = func() {}
 	}
-	ctx, stop := context.WithCancel(context.Background())
 	r := &reader{
 		input: in, span: sp, next: next, passed: passed, bytes: pullBytes, unbound: sp.rolls && next == sp.start,
-		batches: make(chan batch, 1), wake: wake, stop: stop, done: make(chan struct{}), answered: time.Now(),
+		batches: make(chan batch, 1), wake: wake, answered: time.Now(),
 		leader: newStreamLeader(in.nc, in.domain, in.stream),
 	}
-	go r.run(ctx)
+	r.close = routine.Start(context.Background(), r.run)
 	return r
-}
-
-// close ends the reader and waits for it.
-func (r *reader) close() {
-	r.stop()
-	<-r.done
 }
 
 // errEnded ends a reader that has handed over the last message.
@@ -104,7 +97,6 @@ type doubt struct {
 func (d doubt) Unwrap() error { return d.error }
 
 func (r *reader) run(ctx context.Context) {
-	defer close(r.done)
 	var doubted time.Time // since when
 	for pauses := newPauses(); ctx.Err() == nil; _ = pauses.Wait(ctx) {
 		before := r.next

@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/stored"
@@ -79,17 +80,14 @@ func (r *receiver) listen(ctx context.Context) error {
 	if r.temporary() {
 		r.notice(slog.LevelWarn, "the journal is temporary: without --dir (WithDir) a crash loses requests that were acknowledged")
 	}
-	serving, stop := context.WithCancel(context.Background())
 	failed := make(chan error, 1)
-	var server sync.WaitGroup
-	server.Go(func() {
+	r.failed, r.stop = failed, routine.Start(context.Background(), func(serving context.Context) {
 		// A request that the shutdown cuts off was not acknowledged, which is no failure.
 		if err := s.Serve(serving); serving.Err() == nil {
 			_ = s.http.Close()
 			failed <- err
 		}
 	})
-	r.failed, r.stop = failed, func() { stop(); server.Wait() }
 	return nil
 }
 
@@ -311,9 +309,7 @@ func (g *gauge) reach(ctx context.Context, least uint64) error {
 		}
 		risen := g.risen
 		g.mu.Unlock()
-		select {
-		case <-risen:
-		case <-ctx.Done():
+		if !routine.Await(ctx, risen) {
 			return context.Cause(ctx)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/askback/askback/internal/base/routine"
 )
 
 // A feed carries the records of one partition from one leader to its reader. Any error ends it.
@@ -45,24 +47,17 @@ const (
 	caughtUp                 // there are none
 )
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func (f *feed) fail(err error) {
 	if f.err == nil {
 		f.err = err
-		signal(f.news)
+		routine.Wake(f.news)
 	}
 }
 
 func (f *feed) setProgress(p progress) {
 	if f.progress != p {
 		f.progress = p
-		signal(f.news)
+		routine.Wake(f.news)
 	}
 }
 
@@ -95,7 +90,7 @@ func (c *consumer) subscribe(id partitionID, l leader, at position) *feed {
 	}
 	f := &feed{id: id, topic: at.Topic, leader: l, from: from, news: make(chan struct{}, 1), next: at.Offset, end: at.End, growth: 1}
 	c.feeds[id], from.mine, from.stirred = f, append(from.mine, f), time.Now()
-	signal(from.wake)
+	routine.Wake(from.wake)
 	return f
 }
 
@@ -120,7 +115,7 @@ func (c *consumer) release(f *feed, bytes int) {
 	}
 	c.buffered -= bytes
 	if f.buffered -= bytes; f.buffered <= half {
-		signal(f.from.wake)
+		routine.Wake(f.from.wake)
 	}
 }
 
@@ -154,10 +149,7 @@ func (b *fetcher) run() {
 	for b.ctx.Err() == nil {
 		var req *kmsg.FetchRequest
 		if req, asks = b.request(asks[:0]); req == nil {
-			select {
-			case <-b.wake:
-			case <-b.ctx.Done():
-			}
+			routine.Await(b.ctx, b.wake) // the loop looks at ctx
 			continue
 		}
 		wait, alarmed := time.Duration(req.MaxWaitMillis)*time.Millisecond, make(chan struct{})
@@ -306,7 +298,7 @@ func (b *fetcher) deliver(f *feed, p *kmsg.FetchResponseTopicPartition, now time
 	}
 	if len(got.runs) > 0 {
 		f.runs, f.buffered, b.buffered = append(f.runs, got.runs...), f.buffered+got.size, b.buffered+got.size
-		if signal(f.news); f.buffered > b.share()/2 {
+		if routine.Wake(f.news); f.buffered > b.share()/2 {
 			b.stirred = now
 		}
 	}

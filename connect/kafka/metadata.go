@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 )
 
 // A metadata is what the cluster has said of the source's topics. It does not change.
@@ -33,12 +34,10 @@ const metadataGap = 100 * time.Millisecond
 
 // describe returns metadata that were asked for after a time.
 func (c *consumer) describe(ctx context.Context, after time.Time) (*metadata, error) {
-	select {
-	case c.asking <- struct{}{}:
-		defer func() { <-c.asking }()
-	case <-ctx.Done():
+	if routine.Send(ctx, c.asking, struct{}{}) != nil {
 		return nil, ctx.Err()
 	}
+	defer func() { <-c.asking }()
 	if m := c.metadata; m != nil {
 		if m.asked.After(after) {
 			return m, m.err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/source"
 )
@@ -71,12 +72,8 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, p
 
 // Wait implements connect.Waiter.
 func (r *reader) Wait(ctx context.Context) error {
-	select {
-	case <-r.feed.news:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	routine.Await(ctx, r.feed.news)
+	return ctx.Err()
 }
 
 // emit adds records of the runs, as many as the batch has room for.

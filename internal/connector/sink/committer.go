@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 )
@@ -59,13 +60,6 @@ func newCommitter(ctx context.Context, w *Writer, wake func()) *committer {
 	return c
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func (c *committer) add(p piece) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -73,7 +67,7 @@ func (c *committer) add(p piece) {
 	c.records, c.pieces = c.records+p.records, append(c.pieces, p)
 	c.bytes += p.bytes
 	if c.added += uint64(p.records); len(c.pieces) == 1 || c.full() {
-		signal(c.more)
+		routine.Wake(c.more)
 	}
 }
 
@@ -87,7 +81,7 @@ func (c *committer) hurry() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.urgent = c.added
-	signal(c.more)
+	routine.Wake(c.more)
 	return c.added
 }
 
@@ -118,9 +112,7 @@ func (c *committer) wait(all bool) error {
 			c.commit()
 			continue
 		}
-		select {
-		case <-c.less:
-		case <-c.ctx.Done():
+		if !routine.Await(c.ctx, c.less) {
 			return context.Cause(c.ctx)
 		}
 	}
@@ -162,7 +154,7 @@ func (c *committer) run() {
 func (c *committer) commit() {
 	w := c.of
 	n := c.take()
-	signal(c.less)
+	routine.Wake(c.less)
 	position := ""
 	if !w.opt.AtLeastOnce {
 		position = w.position(c.written)
@@ -174,7 +166,7 @@ func (c *committer) commit() {
 		c.committed, c.outside = c.committed+uint64(n), c.written.IDs.Clone()
 	}
 	c.mu.Unlock()
-	if signal(c.less); c.wake != nil && (awaited || err != nil) {
+	if routine.Wake(c.less); c.wake != nil && (awaited || err != nil) {
 		c.wake()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
 )
@@ -28,8 +29,7 @@ type teller struct {
 	newest func() map[string]Position // nil: all is told
 	fails  bool                       // the last try has, and that is logged
 	more   chan struct{}              // nil until the goroutine runs
-	stop   context.CancelFunc
-	done   sync.WaitGroup
+	stop   func()
 }
 
 // Stored implements reading.Reporter.
@@ -62,29 +62,18 @@ func (r *reader) pass(t *teller, at []byte) {
 			t.try(context.Background(), tellWithin)
 			return
 		}
-		ctx, stop := context.WithCancel(context.Background())
-		t.more, t.stop = make(chan struct{}, 1), stop
-		t.done.Go(func() { t.run(ctx) })
+		t.more = make(chan struct{}, 1)
+		t.stop = routine.Start(context.Background(), t.run)
 	}
-	select {
-	case t.more <- struct{}{}:
-	default:
-	}
+	routine.Wake(t.more)
 }
 
 func (t *teller) run(ctx context.Context) {
-	for {
-		select {
-		case <-t.more:
-		case <-ctx.Done():
-			return
+	for ctx.Err() == nil && routine.Await(ctx, t.more) {
+		if !t.try(ctx, tellWithin) {
+			routine.Wake(t.more)
 		}
-		for told := false; !told; {
-			told = t.try(ctx, tellWithin)
-			if retry.Sleep(ctx, tellEvery) != nil {
-				return
-			}
-		}
+		_ = retry.Sleep(ctx, tellEvery) // the loop looks at ctx
 	}
 }
 
@@ -115,7 +104,6 @@ func (t *teller) try(ctx context.Context, within time.Duration) bool {
 func (t *teller) close() {
 	if t.stop != nil {
 		t.stop()
-		t.done.Wait()
 		t.try(context.Background(), tellLast)
 	}
 }
