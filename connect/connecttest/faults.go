@@ -3,6 +3,7 @@ package connecttest
 import (
 	"maps"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -38,7 +39,7 @@ func outage(c *trial) {
 	}
 	up()
 	switch {
-	case s.Ended && !c.sink && c.got.count() == c.appended():
+	case s.Ended && !c.sink && c.got.now().n == c.appended():
 		c.failf("the source has read all records while the outside was down: Down must cut it off")
 	case s.Ended:
 		c.failf("the run has ended without an error while the outside was down: the connector takes a failure for success, or for the end of its input")
@@ -92,14 +93,19 @@ func badLogin(c *trial) {
 		c.failf("connecttest: the secret of BadLogin is searched for in all texts, so it needs at least 8 bytes")
 	}
 	c.failing = true
-	r := c.start(settings{Address: address, Policy: true})
+	log, err := os.CreateTemp(c.t.TempDir(), "log")
+	c.must(err)
+	defer log.Close()
+	r := c.start(settings{Address: address, Policy: true, log: log})
 	r.allow(all)
-	s := c.await(r, "an error or a problem about the credentials", func(s status) bool { return loud(s) || c.got.count() > 0 })
+	s := c.await(r, "an error or a problem about the credentials", func(s status) bool { return loud(s) || c.got.now().n > 0 })
 	r.stop()
 	if !loud(s) {
 		c.failf("the credentials are refused, and the connector has reported neither an error nor a problem")
 	}
-	for line := range strings.Lines(strings.Join([]string{s.Err, s.Problem, s.LastError, r.status().Err, r.log.String()}, "\n")) {
+	logged, err := os.ReadFile(log.Name())
+	c.must(err)
+	for line := range strings.Lines(strings.Join([]string{s.Err, s.Problem, s.LastError, r.status().Err, string(logged)}, "\n")) {
 		if strings.Contains(line, secret) || strings.Contains(line, url.QueryEscape(secret)) {
 			c.failf("the secret is in an error or in the log: %s", line)
 		}
@@ -124,7 +130,7 @@ func damaged(c *trial, how string) {
 	c.failing = true
 	r = c.start(settings{})
 	r.allow(all)
-	s := c.await(r, "an error or a problem about the damage", func(s status) bool { return loud(s) || c.live && c.got.count() == c.appended() })
+	s := c.await(r, "an error or a problem about the damage", func(s status) bool { return loud(s) || c.live && c.got.now().n == c.appended() })
 	if r.stop(); loud(s) {
 		c.t.Log("the connector reports: ", s.Err, s.Problem)
 		return

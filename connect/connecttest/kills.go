@@ -37,7 +37,7 @@ func (c *trial) several(tasks int) int {
 	if _, single := c.skip["tasks"]; single || tasks == 1 {
 		return 1
 	}
-	c.got.allowSpread()
+	c.got.spread.Store(true)
 	c.ordered = false
 	return tasks
 }

@@ -10,7 +10,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -67,9 +67,8 @@ type child struct {
 	in    *json.Encoder
 	ended chan struct{}
 
-	mu     sync.Mutex
-	last   status
-	killed bool
+	last   atomic.Pointer[status] // only listen stores it
+	killed atomic.Bool
 }
 
 // spawn starts the test binary with only the subtest of the case.
@@ -109,35 +108,27 @@ func (p *child) listen(out io.Reader, got *received) {
 		case r.Status == nil:
 			got.record(r.Channel, r.Seq, r.Text)
 		default:
-			p.mu.Lock()
-			p.last = *r.Status
-			p.mu.Unlock()
+			p.last.Store(r.Status)
 		}
 		if err != nil {
 			break
 		}
 	}
 	_ = p.cmd.Wait() // ProcessState has the result
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.last.Ended = true; !p.killed {
-		p.last.Err = cmp.Or(p.last.Err, fmt.Sprintf("the child process has ended by itself (%v). It must reach the same subtest as its parent, and Open must "+
+	last := p.status()
+	if last.Ended = true; !p.killed.Load() {
+		last.Err = cmp.Or(last.Err, fmt.Sprintf("the child process has ended by itself (%v). It must reach the same subtest as its parent, and Open must "+
 			"need nothing but the address. It has printed:\n%s", p.cmd.ProcessState, printed.String()))
 	}
+	p.last.Store(&last)
 }
 
 func (p *child) allow(records int) { _ = p.in.Encode(records) } // listen reports a child that has ended
 
-func (p *child) status() status {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.last
-}
+func (p *child) status() status { return *cmp.Or(p.last.Load(), new(status)) }
 
 func (p *child) stop() {
-	p.mu.Lock()
-	p.killed = true
-	p.mu.Unlock()
+	p.killed.Store(true)
 	_ = p.cmd.Process.Kill() // it may have ended
 	<-p.ended
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
@@ -66,18 +67,16 @@ func (r *records) compare(output []string, want int, ordered, repeats bool) stri
 }
 
 // A recorder is the sink behind a source. It passes on each value with its message id.
-type recorder struct{ *probe }
-
-func (r recorder) New() stream.Writer[string] { return &recording{recorder: r} }
-
-type recording struct {
-	recorder
+type recorder struct {
+	*probe
 	id msgid.ID
 }
 
-func (r *recording) Identify(id msgid.ID) { r.id = id }
+func (r recorder) New() stream.Writer[string] { return &r }
 
-func (r *recording) Write(_ context.Context, text string) error {
+func (r *recorder) Identify(id msgid.ID) { r.id = id }
+
+func (r *recorder) Write(_ context.Context, text string) error {
 	r.record(r.id.Channel.String(), r.id.Seq, text)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,30 +85,34 @@ func (r *recording) Write(_ context.Context, text string) error {
 }
 
 // WrittenIDs implements gather.Eager: what a killed recorder has passed on stays passed on, so a drain must not end before it.
-func (r *recording) WrittenIDs(context.Context) (msgid.Set, error) {
+func (r *recorder) WrittenIDs(context.Context) (msgid.Set, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.written.Clone(), nil
 }
 
 // Only a writer with snapshots is asked for its WrittenIDs.
-func (*recording) Snapshot() ([]byte, error) { return nil, nil }
-func (*recording) Restore([]byte) error      { return nil }
+func (*recorder) Snapshot() ([]byte, error) { return nil, nil }
+func (*recorder) Restore([]byte) error      { return nil }
 
 // received is what the recorders of all runs of a case have got. It judges each value as it comes,
 // so that a source which has gone wrong fails its case at once, and not when a wait runs out.
 type received struct {
 	records *records
+	spread  atomic.Bool // several tasks may share a partition
+	mayDie  atomic.Bool
 
-	mu     sync.Mutex
-	byID   map[valueID]string
-	seen   []bool
-	n      int             // of these
-	last   map[valueID]int // by channel and partition: the number in it of the last record, plus 1
-	spread bool            // several tasks may share a partition
-	dead   []string
-	mayDie bool
-	wrong  string // the first fault
+	mu   sync.Mutex
+	byID map[valueID]string
+	seen []bool
+	last map[valueID]int // by channel and partition: the number in it of the last record, plus 1
+	tally
+}
+
+type tally struct {
+	n     int      // records that were seen
+	dead  []string // it only grows
+	wrong string   // the first fault
 }
 
 type valueID struct {
@@ -138,7 +141,7 @@ func (g *received) judge(id valueID, text string) (wrong string) {
 	}
 	g.byID[id] = text
 	if strings.HasPrefix(text, deadLetter) {
-		if g.dead = append(g.dead, text); !g.mayDie {
+		if g.dead = append(g.dead, text); !g.mayDie.Load() {
 			return "the source has made a " + text + ", and the input has no bad record: return a fault of the outside from Read, as a bolt.Outage"
 		}
 		return ""
@@ -150,36 +153,12 @@ func (g *received) judge(id valueID, text string) (wrong string) {
 		return fmt.Sprintf("the source has emitted %.100q, which is none of the records: it has cut one, or has gone on in input that was replaced", text)
 	case g.seen[n]:
 		return fmt.Sprintf("the source has emitted %q twice: it must go on exactly at its position, and fail if that is not there any more", text)
-	case i < next || i > next && !g.spread:
+	case i < next || i > next && !g.spread.Load():
 		return fmt.Sprintf("the source has emitted %q where record %d of that partition was due: it must keep the order, and fail if records are gone", text, next)
 	}
 	g.seen[n], g.last[place] = true, i+1
 	g.n++
 	return ""
-}
-
-func (g *received) allowDead() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.mayDie = true
-}
-
-func (g *received) allowSpread() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.spread = true
-}
-
-func (g *received) count() int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.n
-}
-
-func (g *received) fault() string {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.wrong
 }
 
 func (g *received) which() []bool {
@@ -188,8 +167,8 @@ func (g *received) which() []bool {
 	return slices.Clone(g.seen)
 }
 
-func (g *received) deadLetters() []string {
+func (g *received) now() tally {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return slices.Clone(g.dead)
+	return g.tally
 }

@@ -55,8 +55,8 @@ func (s Source[T]) rescale(c *trial) {
 }
 
 // Leave and Enter make the recorder a savepoint.Carrier: it keeps no ids, and the suite calls beginIDs.
-func (*recording) Leave() ([]byte, error)     { return nil, nil }
-func (*recording) Enter([][]byte, bool) error { return nil }
+func (*recorder) Leave() ([]byte, error)     { return nil, nil }
+func (*recorder) Enter([][]byte, bool) error { return nil }
 
 // beginIDs notes that the state has moved to another plan, whose message ids begin again.
 func (g *received) beginIDs() {
@@ -64,5 +64,5 @@ func (g *received) beginIDs() {
 	defer g.mu.Unlock()
 	clear(g.byID)
 	clear(g.last)
-	g.spread = true
+	g.spread.Store(true)
 }

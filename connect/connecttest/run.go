@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -38,6 +38,7 @@ type settings struct {
 	Rename, Renamed bool // the sink gets its second name now; has it
 	Reversed        bool // the rest of the records comes last to first; see history.go
 
+	log                io.Writer // nil: it is discarded
 	Name, Address, Dir string
 	Seed               uint64
 	Seen               []bool // the records that earlier runs have brought to the output
@@ -135,7 +136,6 @@ type local struct {
 	drain   chan struct{}
 	drained bool // valid when it has ended
 	ended   chan struct{}
-	log     transcript
 	job     askback.Job
 
 	guard   sync.Mutex
@@ -166,7 +166,7 @@ func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *rec
 	go func() {
 		defer close(r.ended)
 		report, err := askback.Run(ctx, top, append(options, askback.WithJob(&r.job), askback.WithDir(set.Dir), askback.WithSnapshotEvery(every), askback.WithStopTimeout(patience/2),
-			askback.WithLogger(slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))),
+			askback.WithLogger(slog.New(slog.NewTextHandler(cmp.Or(set.log, io.Discard), &slog.HandlerOptions{Level: slog.LevelDebug}))),
 			askback.OnLost(r.lost), inject.Option[askback.Option](func(f *inject.Faults) { f.Started = append(f.Started, r.started) }))...)
 		var stuck *askback.StuckError
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) && !errors.As(err, &stuck) {
@@ -291,22 +291,4 @@ func (r *local) aliases(connector bool) (list []msgid.Alias) {
 		}
 	}
 	return list
-}
-
-// A transcript gathers text from several goroutines.
-type transcript struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (t *transcript) Write(p []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.text.Write(p)
-}
-
-func (t *transcript) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.text.String()
 }

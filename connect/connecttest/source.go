@@ -55,7 +55,7 @@ func (s Source[T]) declare(t *testing.T, top *stream.Topology, set settings, p *
 			return fmt.Sprintf("%s%.200q at %.200q: %.500q", deadLetter, d.Value, d.ID, d.Reason)
 		}))
 	}
-	stream.To(texts.Global(), "recorder", recorder{p}).Parallel(1)
+	stream.To(texts.Global(), "recorder", recorder{probe: p}).Parallel(1)
 }
 
 // live appends to a source that has caught up, and to one that is being restored.
@@ -97,18 +97,18 @@ func badRecords(c *trial) {
 	r := c.start(settings{})
 	r.allow(all)
 	c.failing = true
-	c.await(r, "the run to fail at a record that cannot be decoded", func(status) bool { return c.got.count() == c.appended() })
+	c.await(r, "the run to fail at a record that cannot be decoded", func(status) bool { return c.got.now().n == c.appended() })
 	if r.stop(); r.status().Err == "" {
 		c.failf("the source has passed over a record that it cannot decode, and no policy allows that: give the record to Batch.Reject")
 	}
 
 	c.failing = false
 	fill()
-	c.got.allowDead()
+	c.got.mayDie.Store(true)
 	r = c.start(settings{Policy: true})
 	c.killRounds(r, false)
 	c.finish(r)
-	dead := c.got.deadLetters()
+	dead := c.got.now().dead
 	if places := slices.Compact(slices.Sorted(slices.Values(dead))); len(dead) != bad || len(places) != bad {
 		c.failf("%d bad records have become %d dead letters, of which %d differ; each must be one, with a place of its own:\n%s",
 			bad, len(dead), len(places), strings.Join(dead[:min(len(dead), 2*bad)], "\n"))

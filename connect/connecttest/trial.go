@@ -183,7 +183,7 @@ func (c *trial) start(set settings) (r *local) {
 func (c *trial) await(r run, what string, holds func(status) bool) status {
 	for deadline := time.Now().Add(c.wait); ; time.Sleep(poll) {
 		late, s := time.Now().After(deadline), r.status()
-		switch wrong := c.got.fault(); {
+		switch wrong := c.got.now().wrong; {
 		case wrong != "":
 			c.fail(wrong)
 		case s.GivenUp != "":
@@ -274,7 +274,7 @@ func (c *trial) end(r run) {
 
 // arrive waits until a live source has emitted all that was appended.
 func (c *trial) arrive(r run) {
-	if c.await(r, "all records to arrive", func(status) bool { return c.got.count() >= c.appended() }).Ended {
+	if c.await(r, "all records to arrive", func(status) bool { return c.got.now().n >= c.appended() }).Ended {
 		c.failf("the source has ended, and it is declared Live")
 	}
 }
@@ -301,7 +301,7 @@ func (c *trial) check() {
 		if wrong := c.records.compare(c.Read(), c.appended(), c.ordered, c.repeats); wrong != "" {
 			c.fail(wrong)
 		}
-	} else if got := c.got.count(); got != c.appended() {
+	} else if got := c.got.now().n; got != c.appended() {
 		c.failf("the source has ended without an error after %d of %d records: it must read all partitions to their end, and fail if records are gone", got, c.appended())
 	}
 }
