@@ -1,6 +1,7 @@
 package format
 
 import (
+	"context"
 	"time"
 
 	"github.com/askback/askback/format/internal/csv"
@@ -41,19 +42,54 @@ func CSV[T any](options ...CSVOption) Format[T] {
 type csvFormat[T any] struct{ options csv.Options }
 
 func (f *csvFormat[T]) NewDecoder() (Decoder[T], error) {
-	d, err := csv.NewDecoder[T](f.options)
+	d := new(csvDecoder[T])
+	core, err := csv.NewDecoder(f.options, &d.value)
 	if err != nil {
 		return nil, err
 	}
+	d.splitter, d.core = core, core
 	return d, nil
 }
 
 func (f *csvFormat[T]) NewEncoder() (Encoder[T], error) {
-	e, err := csv.NewEncoder[T](f.options)
+	e := new(csvEncoder[T])
+	core, err := csv.NewEncoder(f.options, &e.value)
 	if err != nil {
 		return nil, err
 	}
+	e.FileEncoder, e.core = core, core
 	return e, nil
+}
+
+type csvDecoder[T any] struct {
+	splitter
+	core  *csv.Decoder
+	value T // the places of the fields are in it
+}
+
+func (d *csvDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
+	var zero T
+	d.value = zero
+	if err := d.core.Read(ctx, record); err != nil {
+		return err
+	}
+	*v = d.value
+	err := d.core.CheckBreaks(record)
+	if err != nil {
+		*v = zero
+	}
+	return err
+}
+
+type csvEncoder[T any] struct {
+	FileEncoder
+	core  *csv.Encoder
+	value T // likewise
+}
+
+func (e *csvEncoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
+	e.value = *v
+	return e.core.AppendRow(ctx, dst)
 }
 
 // A CSVOption changes how CSV reads or writes. Of two that contradict each other the later counts.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -22,21 +23,8 @@ var (
 	errNotUTF8 = errors.New("is not UTF-8: save the file as UTF-8, or give format.Windows1252() if that is its encoding")
 )
 
-// A Decoder decodes the rows of one file or partition, on one goroutine.
-type Decoder[T any] struct {
-	splitter // the core; to embed that would compile all its methods for each type
-	core     *decoder
-	value    T // the places of the fields are in it
-}
-
-type splitter interface {
-	Header(text []byte, atEnd bool) (int, error)
-	Split(text []byte, atEnd bool) (int, []byte, error)
-	sizes.Passer
-}
-
-// decoder is the part of a Decoder that does not depend on its type.
-type decoder struct {
+// A Decoder decodes the rows of one file or partition into one struct, on one goroutine.
+type Decoder struct {
 	Options
 	*table // nil until there is a header
 	fields []*field
@@ -52,16 +40,9 @@ type decoder struct {
 	limit      sizes.Limit
 }
 
-// NewDecoder returns a decoder, or why the type or the options cannot work.
-func NewDecoder[T any](o Options) (d *Decoder[T], err error) {
-	d = new(Decoder[T])
-	d.core, err = newDecoder(o, &d.value)
-	d.splitter = d.core
-	return d, err
-}
-
-func newDecoder(o Options, value any) (*decoder, error) {
-	d := &decoder{Options: o}
+// NewDecoder returns a decoder into the struct at an address, or why its type or the options cannot work.
+func NewDecoder(o Options, value any) (*Decoder, error) {
+	d := &Decoder{Options: o}
 	d.clock.Options = &d.Options
 	err := o.check()
 	if err != nil {
@@ -81,23 +62,8 @@ func newDecoder(o Options, value any) (*decoder, error) {
 	return d, nil
 }
 
-// Decode implements format.Decoder.
-func (d *Decoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
-	var zero T
-	d.value = zero
-	if err := d.core.read(ctx, record); err != nil {
-		return err
-	}
-	*v = d.value
-	err := d.core.checkBreaks(record) // it overwrites d.value
-	if err != nil {
-		*v = zero
-	}
-	return err
-}
-
-// read is decode, with the checks of the whole record.
-func (d *decoder) read(ctx context.Context, record []byte) error {
+// Read is decode, with the checks of the whole record.
+func (d *Decoder) Read(ctx context.Context, record []byte) error {
 	if d.table == nil {
 		return bolt.Permanent(errors.New("format.CSV: a record that is not in a file has no header: name its columns with format.Columns"))
 	}
@@ -118,7 +84,7 @@ func (d *decoder) read(ctx context.Context, record []byte) error {
 }
 
 // decode sets the fields to the cells of a record.
-func (d *decoder) decode(record []byte) error {
+func (d *Decoder) decode(record []byte) error {
 	valid := utf8.Valid(record)
 	if !valid && d.Windows1252 {
 		d.utf8 = fromWindows1252(d.utf8[:0], record)
@@ -169,7 +135,7 @@ func (d *decoder) decode(record []byte) error {
 }
 
 // isData reports whether a row is a record, or would be with an option. It sets the fields.
-func (d *decoder) isData(line []byte) bool {
+func (d *Decoder) isData(line []byte) bool {
 	for _, f := range d.fields {
 		f.place.SetZero() // UnmarshalText may write to what the last value refers to
 	}
@@ -179,7 +145,7 @@ func (d *decoder) isData(line []byte) bool {
 }
 
 // column names a column for a message.
-func (d *decoder) column(i int) string {
+func (d *Decoder) column(i int) string {
 	if i < len(d.table.names) && d.table.names[i] != "" {
 		return "column " + show([]byte(d.table.names[i]))
 	}
@@ -187,7 +153,7 @@ func (d *decoder) column(i int) string {
 }
 
 // rowHint explains the error of a row that a spreadsheet has above or below its data.
-func (d *decoder) rowHint() string {
+func (d *Decoder) rowHint() string {
 	cells := d.row.cells
 	first := slices.IndexFunc(cells, func(c cell) bool { return len(c.text) > 0 })
 	switch {
@@ -207,7 +173,7 @@ func isTotal(text []byte) bool {
 
 // checkTotals refuses a row of a file that has only numbers behind such a label. Quotes that the
 // header lacks make it a record: an Encoder writes those.
-func (d *decoder) checkTotals() error {
+func (d *Decoder) checkTotals() error {
 	cells := d.row.cells
 	first := slices.IndexFunc(cells, func(c cell) bool { return len(c.text) > 0 })
 	if first < 0 || !isTotal(cells[first].text) || d.KeepTotals || d.Columns != nil || cells[first].quoted && !d.quoted {
@@ -232,7 +198,7 @@ func (d *decoder) checkTotals() error {
 
 // checkWidth refuses a row with more or fewer cells than there are columns, but for empty ones at
 // its end.
-func (d *decoder) checkWidth() error {
+func (d *Decoder) checkWidth() error {
 	cells, width := d.row.cells, len(d.columns)
 	counts := func() string {
 		counts := fmt.Sprintf("the row has %d cells", len(cells))
@@ -268,10 +234,10 @@ func (d *decoder) checkWidth() error {
 	return nil
 }
 
-// checkBreaks refuses a cell whose lines are rows of the table: two stray quotes in one column are
+// CheckBreaks refuses a cell whose lines are rows of the table: two stray quotes in one column are
 // well formed, and would swallow the rows between them. A program that quotes every cell leaves
-// none.
-func (d *decoder) checkBreaks(record []byte) error {
+// none. It follows Read, and overwrites the struct.
+func (d *Decoder) CheckBreaks(record []byte) error {
 	i := slices.IndexFunc(d.row.cells, func(c cell) bool { return c.breaks })
 	if i < 0 || d.row.allQuoted() {
 		return nil
@@ -301,7 +267,7 @@ func (d *decoder) checkBreaks(record []byte) error {
 }
 
 // set sets a field. Its error goes on a sentence that begins with the cell's text.
-func (d *decoder) set(f *field, text []byte, quoted bool) error {
+func (d *Decoder) set(f *field, text []byte, quoted bool) error {
 	if f.kind.typed() {
 		text = trim(text)
 	}
@@ -358,19 +324,7 @@ func isNull(text []byte) bool {
 
 // isWord reports whether text is one of some words, in any case.
 func isWord(text []byte, words ...string) bool {
-next:
-	for _, word := range words {
-		if len(word) != len(text) {
-			continue
-		}
-		for i, c := range text {
-			if lower(c) != word[i] {
-				continue next
-			}
-		}
-		return true
-	}
-	return false
+	return slices.ContainsFunc(words, func(word string) bool { return len(word) == len(text) && strings.EqualFold(word, string(text)) })
 }
 
 func fromWindows1252(dst, text []byte) []byte {

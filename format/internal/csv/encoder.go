@@ -18,28 +18,16 @@ import (
 
 // An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the
 // same values; what it would not is an error here.
-type Encoder[T any] struct {
-	core  *encoder
-	value T // the places of the fields are in it
-}
-
-// encoder is the part of an Encoder that does not depend on its type.
-type encoder struct {
+type Encoder struct {
 	Options
 	*table
 	text   []byte // of a cell
 	number number
 }
 
-// NewEncoder returns an encoder, or why the type or the options cannot work.
-func NewEncoder[T any](o Options) (e *Encoder[T], err error) {
-	e = new(Encoder[T])
-	e.core, err = newEncoder(o, &e.value)
-	return e, err
-}
-
-func newEncoder(o Options, value any) (*encoder, error) {
-	e := &encoder{Options: o}
+// NewEncoder returns an encoder of the struct at an address, or why its type or the options cannot work.
+func NewEncoder(o Options, value any) (*Encoder, error) {
+	e := &Encoder{Options: o}
 	if err := o.check(); err != nil {
 		return nil, err
 	}
@@ -60,22 +48,16 @@ func newEncoder(o Options, value any) (*encoder, error) {
 	return e, nil
 }
 
-// Append implements format.Encoder.
-func (e *Encoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
-	e.value = *v
-	return e.core.appendRow(ctx, dst)
-}
-
 // AppendHeader implements format.FileEncoder.
-func (e *Encoder[T]) AppendHeader(dst []byte) []byte {
-	if e.core.Columns != nil {
+func (e *Encoder) AppendHeader(dst []byte) []byte {
+	if e.Columns != nil {
 		return dst
 	}
-	return e.AppendRecord(dst, e.core.line)
+	return e.AppendRecord(dst, e.line)
 }
 
 // AppendRecord implements format.FileEncoder.
-func (e *Encoder[T]) AppendRecord(dst, record []byte) []byte {
+func (e *Encoder) AppendRecord(dst, record []byte) []byte {
 	return append(append(dst, record...), '\n')
 }
 
@@ -89,9 +71,9 @@ func appendNames(dst []byte, names []string, sep byte) []byte {
 	return dst
 }
 
-// appendRow appends the value. A row that a decoder would doubt has all its cells in quotes: one
+// AppendRow appends the value. A row that a decoder would doubt has all its cells in quotes: one
 // that looks like a header, like several rows, or like an empty one.
-func (e *encoder) appendRow(ctx context.Context, dst []byte) ([]byte, error) {
+func (e *Encoder) AppendRow(ctx context.Context, dst []byte) ([]byte, error) {
 	row, doubtful, err := e.appendCells(dst, false)
 	if err == nil && (doubtful || len(row)-len(dst) < len(e.columns)) {
 		row, _, err = e.appendCells(row[:len(dst)], true)
@@ -113,7 +95,7 @@ func (e *encoder) appendRow(ctx context.Context, dst []byte) ([]byte, error) {
 	return row, nil
 }
 
-func (e *encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful bool, err error) {
+func (e *Encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful bool, err error) {
 	for i, f := range e.columns {
 		if i > 0 {
 			dst = append(dst, e.sep)
@@ -145,7 +127,7 @@ func (e *encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 }
 
 // appendValue appends the text of a cell to dst, which is empty.
-func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, error) {
+func (e *Encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, error) {
 	switch f.kind {
 	case kindString:
 		return guard(append(dst, v.String()...)), nil
@@ -177,7 +159,7 @@ func (e *encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, er
 }
 
 // appendFloat appends the shortest form that reads back as x.
-func (e *encoder) appendFloat(dst []byte, x float64, bits int) ([]byte, error) {
+func (e *Encoder) appendFloat(dst []byte, x float64, bits int) ([]byte, error) {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return dst, fmt.Errorf("%v is no number that CSV has: make the field a pointer, and nil", x)
 	}
@@ -196,7 +178,7 @@ func (e *encoder) appendFloat(dst []byte, x float64, bits int) ([]byte, error) {
 	return dst, nil
 }
 
-func (e *encoder) appendTime(dst []byte, t time.Time) ([]byte, error) {
+func (e *Encoder) appendTime(dst []byte, t time.Time) ([]byte, error) {
 	if e.Zone != nil {
 		t = t.In(e.Zone)
 	}

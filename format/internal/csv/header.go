@@ -61,7 +61,7 @@ func (c *candidate) beats(other *candidate) bool {
 
 // Header implements format.FileDecoder. The header is the first row that names all required
 // columns.
-func (d *decoder) Header(text []byte, atEnd bool) (int, error) {
+func (d *Decoder) Header(text []byte, atEnd bool) (int, error) {
 	if d.Columns != nil {
 		return 0, nil
 	}
@@ -117,7 +117,7 @@ func sepLine(line []byte) (rune, bool) {
 
 // candidate returns the first row of text by the separator that finds most columns; nil asks for
 // more.
-func (d *decoder) candidate(text []byte, seps string, atEnd bool) (best *candidate, err error) {
+func (d *Decoder) candidate(text []byte, seps string, atEnd bool) (best *candidate, err error) {
 	r := &d.row
 	for _, sep := range []byte(seps) {
 		found := r.scan(text, sep, maxColumns, atEnd)
@@ -140,7 +140,7 @@ func (d *decoder) candidate(text []byte, seps string, atEnd bool) (best *candida
 }
 
 // names returns the cells of a row as names of columns.
-func (d *decoder) names(r *row) []string {
+func (d *Decoder) names(r *row) []string {
 	names := make([]string, len(r.cells))
 	for i := range r.cells {
 		name := r.cells[i].value(&d.buf)
@@ -162,7 +162,7 @@ func named(names []string) int {
 }
 
 // adopt makes a row the header.
-func (d *decoder) adopt(c *candidate, above [][]byte) error {
+func (d *Decoder) adopt(c *candidate, above [][]byte) error {
 	if !d.Windows1252 && !utf8.Valid(c.line) {
 		return fmt.Errorf("the header %s %w", show(c.line), errNotUTF8)
 	}
@@ -190,7 +190,7 @@ func (d *decoder) adopt(c *candidate, above [][]byte) error {
 }
 
 // noHeader returns the error of a file in which c comes nearest to a header.
-func (d *decoder) noHeader(c *candidate) error {
+func (d *Decoder) noHeader(c *candidate) error {
 	missing := c.missing
 	if len(missing) == 0 { // all are optional
 		for _, f := range d.fields {
@@ -214,7 +214,7 @@ func (d *decoder) noHeader(c *candidate) error {
 }
 
 // Split implements format.FileDecoder.
-func (d *decoder) Split(text []byte, atEnd bool) (size int, record []byte, err error) {
+func (d *Decoder) Split(text []byte, atEnd bool) (size int, record []byte, err error) {
 	if len(text) == 0 {
 		return 0, nil, nil
 	}
@@ -262,7 +262,7 @@ func (t *table) oneText() bool { return len(t.columns) == 1 && !t.typed }
 // isHeader reports whether the row that was just scanned is the header again. Another header is an
 // error of the file, and not of the row: were it dropped, the rows below would go into the wrong
 // fields.
-func (d *decoder) isHeader(record []byte) (bool, error) {
+func (d *Decoder) isHeader(record []byte) (bool, error) {
 	if d.oneText() {
 		return false, nil
 	}

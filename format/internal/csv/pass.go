@@ -7,10 +7,10 @@ import (
 )
 
 // SplitLong implements sizes.Passer.
-func (d *decoder) SplitLong(endless bool) { d.splitsLong, d.endless = true, endless }
+func (d *Decoder) SplitLong(endless bool) { d.splitsLong, d.endless = true, endless }
 
 // Pass implements sizes.Passer.
-func (d *decoder) Pass([]byte) sizes.Pass {
+func (d *Decoder) Pass([]byte) sizes.Pass {
 	return (&passage{sep: d.sep, width: len(d.columns), endless: d.endless}).pass
 }
 
