@@ -209,19 +209,19 @@ func jsonAbsent(text []byte, into any) error {
 }
 
 type jsonWriter struct {
-	out      jsonOutput
+	out      bytes.Buffer
 	standard *json.Encoder
 	fast     *fast.Encoder // nil for a type that is left to encoding/json
 }
 
 func (e *jsonWriter) append(dst []byte, v any) ([]byte, error) {
-	e.out = dst
+	e.out = *bytes.NewBuffer(dst)
 	var err error
 	if e.fast == nil || !e.quickly(v) {
 		err = e.standard.Encode(v)
 	}
-	out := e.out
-	e.out = nil
+	out := e.out.Bytes()
+	e.out = bytes.Buffer{}
 	if err != nil {
 		return dst, fmt.Errorf("write as JSON: %s%w", jsonUnwritable(reflect.ValueOf(v)), err)
 	}
@@ -232,11 +232,4 @@ func (e *jsonWriter) append(dst []byte, v any) ([]byte, error) {
 func (e *jsonWriter) quickly(v any) (ok bool) {
 	defer func() { _ = recover() }()
 	return e.fast.Encode(v) == nil
-}
-
-type jsonOutput []byte
-
-func (o *jsonOutput) Write(p []byte) (int, error) {
-	*o = append(*o, p...)
-	return len(p), nil
 }

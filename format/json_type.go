@@ -3,7 +3,6 @@ package format
 import (
 	"encoding"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -31,32 +30,29 @@ func (w jsonWay) method(t reflect.Type) string {
 	return ""
 }
 
-// walk calls visit once for t and for each type that encoding/json reaches from it, with the field
-// that leads there. It ends at the first error.
-func (w jsonWay) walk(t reflect.Type, visit func(t reflect.Type, field string) error) error {
-	seen := map[reflect.Type]bool{}
-	var down func(t reflect.Type, field string) error
-	down = func(t reflect.Type, field string) error {
-		if seen[t] {
-			return nil
-		}
-		seen[t] = true
-		if err := visit(t, field); err != nil || w.method(t) != "" {
-			return err
-		}
-		switch t.Kind() {
-		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-			return down(t.Elem(), field)
-		case reflect.Struct:
-			for _, f := range jsonFields(t) {
-				if err := down(f.Type, strings.TrimPrefix(field+"."+f.Name, ".")); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
+// A jsonPart is a type, and the field that leads to it.
+type jsonPart struct {
+	t     reflect.Type
+	field string
+}
+
+// parts appends t and each type that encoding/json reaches from it, once.
+func (w jsonWay) parts(all []jsonPart, t reflect.Type, field string) []jsonPart {
+	if slices.ContainsFunc(all, func(p jsonPart) bool { return p.t == t }) {
+		return all
 	}
-	return down(t, "")
+	if all = append(all, jsonPart{t, field}); w.method(t) != "" {
+		return all
+	}
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		all = w.parts(all, t.Elem(), field)
+	case reflect.Struct:
+		for _, f := range jsonFields(t) {
+			all = w.parts(all, f.Type, strings.TrimPrefix(field+"."+f.Name, "."))
+		}
+	}
+	return all
 }
 
 // jsonFields returns the fields of a struct that encoding/json looks at.
@@ -84,8 +80,8 @@ func jsonObject(t reflect.Type) bool {
 
 // jsonFits returns why encoding/json would fail at each value of a type, or lose a part in silence.
 func jsonFits(t reflect.Type, w jsonWay) error {
-	return w.walk(t, func(t reflect.Type, field string) error {
-		what := "it"
+	for _, p := range w.parts(nil, t, "") {
+		t, field, what := p.t, p.field, "it"
 		if field != "" {
 			what = fmt.Sprintf("%v, in field %s,", t, field)
 		}
@@ -94,7 +90,7 @@ func jsonFits(t reflect.Type, w jsonWay) error {
 				return fmt.Errorf("%s has the method %s of an embedded field, which leaves out its other fields: "+
 					"name that field instead of embedding it", what, m)
 			}
-			return nil
+			continue
 		}
 		none := false
 		switch t.Kind() {
@@ -121,8 +117,8 @@ func jsonFits(t reflect.Type, w jsonWay) error {
 		case none:
 			return fmt.Errorf("%v has no JSON form", t)
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func jsonPlainKey(t reflect.Type) bool {
@@ -132,15 +128,8 @@ func jsonPlainKey(t reflect.Type) bool {
 // jsonAgreed reports whether a type is made only of what FuzzJSON compares between the fast library
 // and encoding/json. That library follows a later Go in some corners, and has methods of its own.
 func jsonAgreed(t reflect.Type, w jsonWay) bool {
-	return w.walk(t, func(t reflect.Type, _ string) error {
-		if !w.agreed(t) {
-			return errJSONCorner
-		}
-		return nil
-	}) == nil
+	return !slices.ContainsFunc(w.parts(nil, t, ""), func(p jsonPart) bool { return !w.agreed(p.t) })
 }
-
-var errJSONCorner = errors.New("left to encoding/json")
 
 func (w jsonWay) agreed(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
@@ -177,14 +166,10 @@ func (w jsonWay) agreed(t reflect.Type) bool {
 
 // jsonKeepsAddress reports whether a type is written the same where it has no address, as in a map.
 func jsonKeepsAddress(t reflect.Type) bool {
-	return jsonWriting.walk(t, func(t reflect.Type, _ string) error {
-		for _, m := range []reflect.Type{jsonWriting.json, jsonWriting.text} {
-			if reflect.PointerTo(t).Implements(m) && !t.Implements(m) {
-				return errJSONCorner
-			}
-		}
-		return nil
-	}) == nil
+	return !slices.ContainsFunc(jsonWriting.parts(nil, t, ""), func(p jsonPart) bool {
+		byAddress := func(m reflect.Type) bool { return reflect.PointerTo(p.t).Implements(m) && !p.t.Implements(m) }
+		return byAddress(jsonWriting.json) || byAddress(jsonWriting.text)
+	})
 }
 
 var jsonPlainName = regexp.MustCompile(`^[A-Za-z0-9_@$][A-Za-z0-9_@$.:/ -]*$`)
