@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -70,7 +71,12 @@ func Sink[T any](config Config, f format.Format[T], topic string) *Producer[T] {
 // also passes on that the record has none. WithKey gives keys a format, and can leave any record without.
 func (p *Producer[T]) Key(key func(T) string) *Producer[T] {
 	if p.key = nil; key != nil {
-		p.key = func(under rules.Rules) (keyEncoder[T], error) { return textKey[T]{key, under.KeepsNullKeys()}, nil }
+		p.key = func(under rules.Rules) (keyEncoder[T], error) {
+			return func(_ context.Context, dst []byte, v *T, _ bool) ([]byte, bool, error) {
+				text := key(*v)
+				return append(dst, text...), text != "" || !under.KeepsNullKeys() || !passesNull(key, v), nil
+			}, nil
+		}
 	}
 	return p
 }

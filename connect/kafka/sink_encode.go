@@ -74,7 +74,7 @@ func (o *output[T]) Encode(ctx context.Context, v T) (r outgoing, err error) {
 	o.value = v
 	keyed := false
 	if o.keys != nil {
-		if o.key, keyed, err = o.keys.append(ctx, o.key[:0], &o.value); err != nil {
+		if o.key, keyed, err = o.keys(ctx, o.key[:0], &o.value, false); err != nil {
 			return r, fmt.Errorf("kafka: the record's key: %w", err)
 		}
 	}

@@ -23,9 +23,17 @@ func WithKey[K, T any](sink *Producer[T], f format.Format[K], key func(T) K) *Pr
 			return nil, errors.New("its format or its function is nil: give both to WithKey")
 		}
 		e, err := f.NewEncoder()
-		k := &formattedKey[K, T]{of: key, encoder: e}
-		k.offline, _ = e.(format.KeyEncoder[K])
-		return k, err
+		offline, _ := e.(format.KeyEncoder[K])
+		k := new(K) // here, so that it is not allocated for each record
+		return func(ctx context.Context, dst []byte, v *T, route bool) (_ []byte, keyed bool, err error) {
+			*k = key(*v)
+			if keyed = !isNil(reflect.ValueOf(k).Elem()); keyed && !route {
+				dst, err = e.Append(ctx, dst, k)
+			} else if keyed && offline != nil {
+				dst, err = offline.AppendKey(dst, k)
+			}
+			return dst, keyed, err
+		}, err
 	}
 	return sink
 }
@@ -45,40 +53,27 @@ func (p *Producer[T]) NewKey() func(dst []byte, v T) []byte {
 	value := new(T)
 	return sink.SteadyKey(func(dst []byte, v T) []byte {
 		*value = v
-		if out, keyed := keys.route(append(dst, 0), value); keyed { // a byte more, since the empty key is one
+		// A byte more, since the empty key is one. After an error any task will refuse the value.
+		if out, keyed, err := keys(context.Background(), append(dst, 0), value, true); keyed && err == nil {
 			return out
 		}
 		return dst
 	})
 }
 
-// A keyEncoder appends the keys of values, and reports whether there is one.
-type keyEncoder[T any] interface {
-	append(ctx context.Context, dst []byte, v *T) (out []byte, keyed bool, err error)
-	// route appends the same bytes for the same key, without I/O.
-	route(dst []byte, v *T) (out []byte, keyed bool)
-}
+// A keyEncoder appends the key of a value, and reports whether there is one. To route the value, it
+// appends any bytes that are the same for the same key, without I/O.
+type keyEncoder[T any] func(ctx context.Context, dst []byte, v *T, route bool) (out []byte, keyed bool, err error)
 
-// A textKey is that of Producer.Key.
-type textKey[T any] struct {
-	of    func(T) string
-	nulls bool
-}
-
-func (k textKey[T]) append(_ context.Context, dst []byte, v *T) ([]byte, bool, error) {
-	out, keyed := k.route(dst, v)
-	return out, keyed, nil
-}
-
-func (k textKey[T]) route(dst []byte, v *T) ([]byte, bool) {
-	key := k.of(*v)
-	return append(dst, key...), key != "" || !k.nulls || !k.passesNull(v)
+func isNil(v reflect.Value) bool {
+	k := v.Kind()
+	return (k == reflect.Pointer || k == reflect.Slice || k == reflect.Map || k == reflect.Interface) && v.IsNil()
 }
 
 // passesNull reports whether v is a Record without a key, whose key the function returns. A string
 // cannot be null, so we show the function the same record with a key. To take each empty string for
 // null would scatter the values of a key that is empty, and a compacted topic would refuse them.
-func (k textKey[T]) passesNull(v *T) (passes bool) {
+func passesNull[T any](of func(T) string, v *T) (passes bool) {
 	r, is := any(v).(interface{ keyField() *[]byte })
 	if !is {
 		return false
@@ -90,43 +85,9 @@ func (k textKey[T]) passesNull(v *T) (passes bool) {
 	}
 	defer func() { *key = nil }()
 	*key = someKey
-	return k.of(*v) == string(someKey)
+	return of(*v) == string(someKey)
 }
 
 var someKey = []byte("k")[:1:1]
 
 func (r *Record[T]) keyField() *[]byte { return &r.Key }
-
-// A formattedKey is that of WithKey.
-type formattedKey[K, T any] struct {
-	of      func(T) K
-	encoder format.Encoder[K]
-	offline format.KeyEncoder[K] // may be nil
-	key     K                    // here, so that it is not allocated for each record
-}
-
-// take computes the key of a value, and reports whether there is one.
-func (k *formattedKey[K, T]) take(v *T) bool {
-	k.key = k.of(*v)
-	switch key := reflect.ValueOf(&k.key).Elem(); key.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
-		return !key.IsNil()
-	}
-	return true
-}
-
-func (k *formattedKey[K, T]) append(ctx context.Context, dst []byte, v *T) ([]byte, bool, error) {
-	if !k.take(v) {
-		return dst, false, nil
-	}
-	out, err := k.encoder.Append(ctx, dst, &k.key)
-	return out, true, err
-}
-
-func (k *formattedKey[K, T]) route(dst []byte, v *T) ([]byte, bool) {
-	if keyed := k.take(v); !keyed || k.offline == nil {
-		return dst, keyed
-	}
-	out, err := k.offline.AppendKey(dst, &k.key)
-	return out, err == nil // else any task will refuse the value
-}
