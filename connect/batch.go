@@ -1,6 +1,10 @@
 package connect
 
-import "github.com/askback/askback/internal/connector/source"
+import (
+	"strconv"
+
+	"github.com/askback/askback/internal/connector/source"
+)
 
 // A Batch takes the records of one Read. Each comes with the position behind it.
 type Batch[T any, P Position] struct {
@@ -26,12 +30,12 @@ func (b *Batch[T, P]) Add(v T, next P) {
 // the value fails later, as for want of a valid time. Reading the record again must give the same
 // place. Raw is copied if the program declares a policy.
 func (b *Batch[T, P]) AddRecord(where Place, raw []byte, v T, next P) {
-	b.core.From(source.Place(where), raw)
+	b.core.From(where.Prefix, where.Number, raw)
 	b.Add(v, next)
 }
 
 // A program compiles AddRecord itself, and can inline there only what this package has inlined.
-var _ = func(b *source.Batch) { b.From(source.Place{}, nil) }
+var _ = func(b *source.Batch) { b.From("", 0, nil) }
 
 // Reject adds a record that cannot be decoded. It fails the topology when its turn comes, unless the
 // source declares Drop or DeadLetters. Where names the place, such as "orders.csv:17". Reading the
@@ -54,4 +58,4 @@ type Place struct {
 }
 
 // String returns the prefix and the number.
-func (p Place) String() string { return source.Place(p).String() }
+func (p Place) String() string { return p.Prefix + strconv.FormatInt(p.Number, 10) }

@@ -73,7 +73,7 @@ func (g *generated) Next(ctx context.Context, out Emitter) error {
 		return errors.New("spout: Next before Open")
 	}
 	if g.yield == nil {
-		g.yield = position.Yield(ctx)
+		g.yield = reading.TaskOf(ctx).Yield()
 	}
 	due, yield := g.due(), g.yield
 	for made := range int64(64) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
@@ -20,7 +19,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	cfg.applyDefaults()
 	c := assemble(cfg)
 	c.env, c.snapshots.keyedState = env, newKeyedState(&cfg)
-	c.ctx = reading.WithTask(position.WithYield(ctx, &c.source.yielding), &c.source)
+	c.ctx = reading.WithTask(ctx, &c.source)
 	if !cfg.Rules.OwnSizeLimits() {
 		c.ctx = sizes.WithLimit(c.ctx, sizes.Limit(sizes.Setting(ctx)))
 	}

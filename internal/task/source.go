@@ -277,3 +277,6 @@ func (d *source) GiveUp(raw []byte, cause error, dead bool) {
 
 // RecordFields are those of a record that a source has given up.
 var RecordFields, _ = tuple.NewFields("record")
+
+// Yield implements reading.Task.
+func (d *source) Yield() *atomic.Bool { return &d.yielding }

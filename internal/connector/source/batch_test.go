@@ -38,7 +38,7 @@ func TestJoinedBatchesKeepTheirRecords(t *testing.T) {
 			if i%3 == 0 {
 				b.Reject("", nil, io.EOF)
 			} else {
-				b.From(Place{"a:", int64(i)}, fmt.Append(nil, i*i))
+				b.From("a:", int64(i), fmt.Append(nil, i*i))
 			}
 			b.got = append(b.got, i)
 			b.add(i)

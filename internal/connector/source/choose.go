@@ -80,7 +80,7 @@ func (r *reader) turn(p *partition) error {
 	case b.taken < b.Len:
 		r.steps.Blame.Begin(nil)
 		exceeded := b.exceeded()
-		n, err := r.emit(p, b.Len, r.yield)
+		n, err := r.emit(p, b.Len, r.task.Yield())
 		if err != nil {
 			return err
 		}
@@ -121,12 +121,10 @@ func (r *reader) takeNews() error {
 		r.all = slices.DeleteFunc(r.all, func(p *partition) bool { return n.forgotten[p] })
 	}
 	for _, p := range n.found {
-		if p.id = r.nextID; p.after != nil && p.after.ended {
+		if p.after != nil && p.after.ended {
 			p.after = nil
 		}
-		r.add(p)
-		r.admit(p)
-		if err := r.recordFound(p); err != nil {
+		if err := r.found(p); err != nil {
 			return err
 		}
 	}

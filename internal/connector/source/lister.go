@@ -24,9 +24,8 @@ const (
 // that the lag is true when it matters.
 type lister struct {
 	of      *reader
-	last    news        // without partitions; only the lister uses it
-	pending *news       // under the table's mu
-	some    atomic.Bool // pending is not nil
+	last    news                 // without partitions; only the lister uses it
+	pending atomic.Pointer[news] // it changes under the table's mu
 	dueAt   time.Duration
 }
 
@@ -53,15 +52,12 @@ func (l *lister) news() *news {
 		l.dueAt = r.task.Now() + listInline
 		l.list(r.ctx)
 	}
-	if !l.some.Load() {
+	if l.pending.Load() == nil {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n := l.pending
-	l.pending = nil
-	l.some.Store(false)
-	return n
+	return l.pending.Swap(nil)
 }
 
 func (l *lister) run(ctx context.Context) {
@@ -135,7 +131,7 @@ func (l *lister) post(known Known, listing Listing, err error) {
 	r := l.of
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	was, lag, n := l.last, r.lag.Load(), cmp.Or(l.pending, new(news))
+	was, lag, n := l.last, r.lag.Load(), cmp.Or(l.pending.Load(), &news{forgotten: map[*partition]bool{}})
 	if err == nil {
 		err = l.merge(n, known, listing)
 	}
@@ -145,11 +141,10 @@ func (l *lister) post(known Known, listing Listing, err error) {
 	n.listed, n.final, n.atOnce, n.err = l.last.listed, l.last.final, l.last.atOnce, err
 	same := was.listed == n.listed && was.final == n.final && was.atOnce == n.atOnce && was.err == nil && err == nil
 	if !same || len(n.found)+len(n.forgotten) > 0 {
-		l.pending = n
-		l.some.Store(true)
+		l.pending.Store(n)
 	}
 	sized := err == nil && !r.sized.Swap(true)
-	if r.wake != nil && (l.pending != nil || sized || r.lag.Load() != lag) {
+	if r.wake != nil && (l.pending.Load() != nil || sized || r.lag.Load() != lag) {
 		r.wake()
 	}
 }
@@ -171,9 +166,6 @@ func (l *lister) merge(n *news, known Known, listing Listing) error {
 	r.blind.Store(records && !ends)
 	for name := range known.Ended {
 		if p := r.byName[name]; p != nil && !listed[name] {
-			if n.forgotten == nil {
-				n.forgotten = map[*partition]bool{}
-			}
 			n.forgotten[p] = true
 			delete(r.byName, name)
 		}

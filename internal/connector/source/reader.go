@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/spout"
@@ -29,7 +28,6 @@ type reader struct {
 	task   reading.Task
 	steps  reading.Steps
 	settle func() // see reading.Steps; nil: there is no event time
-	yield  *atomic.Bool
 	wake   func()
 	ctx    context.Context // of the goroutines
 	stop   context.CancelFunc
@@ -122,7 +120,7 @@ func (r *reader) next(ctx context.Context) error {
 }
 
 func (r *reader) start(ctx context.Context) {
-	r.task, r.steps, r.yield = reading.TaskOf(ctx), reading.StepsOf(ctx), position.Yield(ctx)
+	r.task, r.steps = reading.TaskOf(ctx), reading.StepsOf(ctx)
 	r.wake = r.task.Waker()
 	r.ctx, r.stop = context.WithCancel(ctx)
 	if r.steps.Assign != nil {

@@ -37,7 +37,11 @@ func (r *reader) made(read []byte) {
 	r.task.Record(string(read))
 }
 
-func (r *reader) recordFound(p *partition) error {
+// found gives a new partition its id and its place, and records that.
+func (r *reader) found(p *partition) error {
+	p.id = r.nextID
+	r.add(p)
+	r.admit(p)
 	read, err := p.append(r.record(readFound))
 	if err != nil {
 		return bolt.Permanent(err)
@@ -76,7 +80,8 @@ func (r *reader) recordEnded(p *partition) error {
 
 // goIdle takes a partition out of the account of event time.
 func (r *reader) goIdle(p *partition) {
-	if r.setIdle(p); r.settle != nil {
+	p.idle = true
+	if r.clocks.Remove(&p.clock); r.settle != nil {
 		r.settle()
 	}
 }

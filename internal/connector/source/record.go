@@ -4,25 +4,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 )
 
-// A Place is a connect.Place.
-type Place struct {
-	Prefix string
-	Number int64
-}
-
-// String returns the prefix and the number.
-func (p Place) String() string { return p.Prefix + strconv.FormatInt(p.Number, 10) }
-
 // From notes the place and the bytes of the record that is added next.
-func (b *Batch) From(where Place, raw []byte) {
+func (b *Batch) From(prefix string, number int64, raw []byte) {
 	o := &b.origins
 	if o.keep {
 		o.raw = append(o.raw, raw...)
 	}
-	o.all = append(o.all, origin{where, b.Len, len(o.raw)})
+	o.all = append(o.all, origin{prefix, number, b.Len, len(o.raw)})
 }
 
 // origins are the records that the values of a batch were decoded from.
@@ -33,9 +23,10 @@ type origins struct {
 }
 
 type origin struct {
-	Place
-	index int // in values
-	end   int // in raw
+	prefix string // and number: a connect.Place
+	number int64
+	index  int // in values
+	end    int // in raw
 }
 
 // emptied returns no origins, in the same memory unless that is far more than a batch has room for.
@@ -49,7 +40,7 @@ func (o *origins) emptied(records, bytes int) origins {
 // join follows Batch.join, for a batch of so many values.
 func (o *origins) join(next *origins, values, taken int) {
 	for _, x := range next.all {
-		o.all = append(o.all, origin{x.Place, x.index + values, x.end + len(o.raw)})
+		o.all = append(o.all, origin{x.prefix, x.number, x.index + values, x.end + len(o.raw)})
 	}
 	o.raw = append(o.raw, next.raw...)
 	first, start, _ := o.find(taken)
@@ -73,7 +64,7 @@ func (o *origins) find(index int) (i, start int, found bool) {
 func (b *Batch) record() (where string, raw []byte) {
 	o := &b.origins
 	if i, start, ok := o.find(b.taken); ok {
-		return o.all[i].String(), o.raw[start:o.all[i].end]
+		return fmt.Sprint(o.all[i].prefix, o.all[i].number), o.raw[start:o.all[i].end]
 	}
 	raw, _ = json.Marshal(b.values.Index(b.taken).Addr().Interface()) // without them, the place still tells which record it is
 	return fmt.Sprintf("partition %s, before offset %d", b.of.name, b.offset(b.taken)), raw

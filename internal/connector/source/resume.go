@@ -23,10 +23,8 @@ func (r *reader) resumable() (all []*partition) {
 // source, or take event time past their records.
 func (r *reader) resume() error {
 	for _, was := range r.resumable() {
-		p := &partition{id: r.nextID, name: was.name, group: was.group, base: was.at.Offset, at: was.at, clock: eventtime.NewClock(was.name)}
-		r.add(p)
-		r.admit(p)
-		if err := r.recordFound(p); err != nil {
+		p := &partition{name: was.name, group: was.group, base: was.at.Offset, at: was.at, clock: eventtime.NewClock(was.name)}
+		if err := r.found(p); err != nil {
 			return err
 		}
 	}

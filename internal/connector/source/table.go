@@ -81,11 +81,6 @@ func (t *table) activate(p *partition) {
 	}
 }
 
-func (t *table) setIdle(p *partition) {
-	p.idle = true
-	t.clocks.Remove(&p.clock)
-}
-
 // move sets the position of a partition.
 func (t *table) move(p *partition, to Position) {
 	t.done += to.Offset - p.at.Offset

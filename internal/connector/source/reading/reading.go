@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/internal/eventtime"
@@ -26,6 +27,9 @@ type Task interface {
 	Vacant()
 	// Pace returns the pause between two appends, for which records would wait anyway. Any goroutine may call it.
 	Pace() time.Duration
+	// Yield returns a flag that the task sets when it wants Next to return. It is for a source that
+	// calls the user's code many times in one Next.
+	Yield() *atomic.Bool
 	// Away sets the outage that the source waits out, also while it emits; nil ends it.
 	// The source repeats it each second.
 	Away(reason error)
@@ -146,6 +150,7 @@ type alone struct{ began time.Time }
 
 func (alone) Waker() func()              { return nil }
 func (alone) Rest(time.Duration, bool)   {}
+func (alone) Yield() *atomic.Bool        { return new(atomic.Bool) }
 func (alone) Vacant()                    {}
 func (alone) Pace() time.Duration        { return 0 }
 func (alone) Away(error)                 {}
