@@ -65,7 +65,7 @@ func decode(src io.Reader, binary bool) (io.Reader, error) {
 		case "zstd":
 			src, err = zstd.NewReader(b, zstd.WithDecoderConcurrency(1)) // so it starts no goroutine
 		case "bzip2":
-			src = trusted{bzip2.NewReader(b)}
+			src = bzip2.NewReader(b)
 		default:
 			return nil, &ArchiveError{kind}
 		}
@@ -88,7 +88,9 @@ func (l *layer) Read(p []byte) (n int, _ error) {
 	if l.err == nil {
 		n, l.err = l.Reader.Read(p)
 		if l.err != nil && l.err != io.EOF && l.kind != "" {
-			l.err = damaged(l.kind, l.err)
+			if l.err = damaged(l.kind, l.err); l.kind == "bzip2" {
+				n = 0 // that package completes a block that is cut short with zero bits
+			}
 		}
 	}
 	return n, l.err
@@ -102,15 +104,4 @@ func damaged(kind string, err error) error {
 		return &ArchiveError{"zstd with a window above 512 MiB"}
 	}
 	return fmt.Errorf("decode %s: %w", kind, err)
-}
-
-// trusted drops bytes that come with an error: package bzip2 completes a block that is cut short with zero bits.
-type trusted struct{ io.Reader }
-
-func (t trusted) Read(p []byte) (int, error) {
-	n, err := t.Reader.Read(p)
-	if err != nil && err != io.EOF {
-		n = 0
-	}
-	return n, err
 }
