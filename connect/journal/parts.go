@@ -49,29 +49,17 @@ func (j *Journal) widen(given *Options, stream *jetstream.StreamConfig, maxRecor
 }
 
 // unlisted holds a number for each request whose parts are being written. None of them lies before it.
-type unlisted struct {
-	mu     sync.Mutex
-	floors []uint64
-}
+type unlisted struct{ floors sync.Map } // its keys are of type *uint64
 
 func (u *unlisted) add(floor uint64) (remove func()) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.floors = append(u.floors, floor)
-	return func() {
-		u.mu.Lock()
-		defer u.mu.Unlock()
-		i := slices.Index(u.floors, floor)
-		u.floors = slices.Delete(u.floors, i, i+1)
-	}
+	u.floors.Store(&floor, nil)
+	return func() { u.floors.Delete(&floor) }
 }
 
 // least returns the least of them and seq.
 func (u *unlisted) least(seq uint64) uint64 {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for _, floor := range u.floors {
-		seq = min(seq, floor)
+	for floor := range u.floors.Range {
+		seq = min(seq, *floor.(*uint64))
 	}
 	return seq
 }

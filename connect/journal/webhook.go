@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"errors"
@@ -143,11 +144,7 @@ func (s *WebhookSource[T]) Journal(o Options) *WebhookSource[T] { s.set.journal 
 func (s *WebhookSource[T]) Conn(nc *nats.Conn) *WebhookSource[T] { s.set.conn = nc; return s }
 
 func (w *webhook) open(task bolt.Task) (connect.Input[source.InPlace, position], error) {
-	err := w.check(task)
-	if err == nil {
-		err = checkFormat(w.format)
-	}
-	if err != nil {
+	if err := cmp.Or(w.check(task), checkFormat(w.format)); err != nil {
 		return nil, bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", w.server.Addr, err))
 	}
 	return &input{set: w, task: task}, nil
@@ -188,9 +185,7 @@ func (w *webhook) check(task bolt.Task) error {
 		return errNoServer
 	}
 	o := w.journal
-	if o.Stream == "" {
-		o.Stream = "webhook"
-	}
+	o.Stream = cmp.Or(o.Stream, "webhook")
 	return o.check(math.MaxInt32)
 }
 
