@@ -46,13 +46,6 @@ func (l *streamLeader) info(ctx context.Context) (*jetstream.StreamInfo, error) 
 	return l.describe(ctx, struct{}{})
 }
 
-// infoWithHoles is info with State.Deleted.
-func (l *streamLeader) infoWithHoles(ctx context.Context) (*jetstream.StreamInfo, error) {
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
-	defer cancel()
-	return l.describe(ctx, map[string]bool{"deleted_details": true})
-}
-
 func (l *streamLeader) describe(ctx context.Context, request any) (*jetstream.StreamInfo, error) {
 	var info jetstream.StreamInfo
 	if err := l.Ask(ctx, "STREAM.INFO", request, &info); err != nil {
@@ -126,11 +119,6 @@ func (l *streamLeader) get(ctx context.Context, from uint64, filter string) (sta
 		return l.get(ctx, from, filter)
 	}
 	return stamp{}, err
-}
-
-// purge removes the messages of a filter before a sequence number.
-func (l *streamLeader) purge(ctx context.Context, filter string, before uint64) error {
-	return l.Ask(ctx, "STREAM.PURGE", jetstream.StreamPurgeRequest{Subject: filter, Sequence: before}, &struct{}{})
 }
 
 // request sends a question. An error without an answer names the subject, since a user who may not publish

@@ -265,7 +265,7 @@ func (r *reader) purge(ctx context.Context) {
 		return
 	}
 	for _, filter := range orAll(r.subjects) {
-		if err := r.leader.purge(ctx, filter, needed); err != nil {
+		if err := r.leader.Ask(ctx, "STREAM.PURGE", jetstream.StreamPurgeRequest{Subject: filter, Sequence: needed}, &struct{}{}); err != nil {
 			return
 		}
 	}

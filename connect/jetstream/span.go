@@ -111,7 +111,9 @@ func (s *span) count(ctx context.Context, leader *streamLeader, info *jetstream.
 	case from == state.FirstSeq && to == state.LastSeq:
 		holes = state.NumDeleted
 	case state.NumDeleted <= listedHoles:
-		if info, err = leader.infoWithHoles(ctx); err != nil {
+		ctx, cancel := context.WithTimeout(ctx, openTimeout)
+		defer cancel()
+		if info, err = leader.describe(ctx, map[string]bool{"deleted_details": true}); err != nil {
 			return err
 		}
 		holes = len(slices.DeleteFunc(info.State.Deleted, func(seq uint64) bool { return seq < from || seq > to }))
