@@ -10,6 +10,7 @@ import (
 	"math"
 	"net"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -43,12 +44,9 @@ func (d *database) describe(ctx context.Context, c *Config) ([]columnType, error
 	if err := d.exec(ctx, c.probe()); err != nil {
 		return nil, err
 	}
-	types, library := make([]columnType, len(c.Columns)), pgtype.NewMap()
 	var name string
-	t := columnType{location: c.Location, library: library}
-	for i := range types {
-		types[i] = t
-	}
+	t := columnType{location: c.Location, library: pgtype.NewMap()}
+	types := slices.Repeat([]columnType{t}, len(c.Columns))
 	err := d.each(ctx, d.conn, typesQuery, []any{table(c.Table)}, []any{&name, &t.oid, &t.textual, &t.array, &t.notNull}, func() {
 		if i := c.column(name); i >= 0 {
 			types[i] = t
@@ -179,9 +177,7 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 	case isBytes(v) && v.Kind() == reflect.Slice:
 		return string(v.Bytes()), nil
 	case list && c.array:
-		var b strings.Builder
-		err := c.appendArray(&b, v)
-		return b.String(), err
+		return c.literal(v)
 	case v.Type().ConvertibleTo(timeType):
 		return c.time(v.Convert(timeType).Interface().(time.Time))
 	}
@@ -247,36 +243,25 @@ func (c columnType) byLibrary(v any) (text any, ok bool) {
 
 var arrayEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
-// appendArray appends the literal of an array. A list in the list is a further dimension, unless it is an element's form.
-func (c columnType) appendArray(b *strings.Builder, list reflect.Value) error {
-	element := c
+// literal returns that of an array. A list in the list is a further dimension, unless it is an element's form.
+func (c columnType) literal(list reflect.Value) (_ string, err error) {
+	element, parts := c, make([]string, list.Len())
 	element.array = false
-	b.WriteByte('{')
-	for i := range list.Len() {
-		if i > 0 {
-			b.WriteByte(',')
-		}
+	for i := 0; i < len(parts) && err == nil; i++ {
 		v := list.Index(i)
 		if v.Kind() == reflect.Interface && !element.json() {
 			v = v.Elem()
 		}
+		var x any
 		if (v.Kind() == reflect.Slice || v.Kind() == reflect.Array) && !isBytes(v) && !hasForm(v) && !element.json() {
-			if err := c.appendArray(b, v); err != nil {
-				return err
-			}
-			continue
-		}
-		switch x, err := element.value(v); {
-		case err != nil:
-			return err
-		case x == nil:
-			b.WriteString("NULL")
-		default:
-			b.WriteString(`"` + arrayEscapes.Replace(fmt.Sprint(x)) + `"`)
+			parts[i], err = c.literal(v)
+		} else if x, err = element.value(v); x == nil {
+			parts[i] = "NULL"
+		} else {
+			parts[i] = `"` + arrayEscapes.Replace(fmt.Sprint(x)) + `"`
 		}
 	}
-	b.WriteByte('}')
-	return nil
+	return "{" + strings.Join(parts, ",") + "}", err
 }
 
 // methodsOf returns a value with all its methods: a pointer to it, if there can be one.

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -182,10 +183,7 @@ func (d *database) claimMoved(ctx context.Context) (position string, err error) 
 		d.doing("claimed")
 		return strings.TrimPrefix(position, d.owner), err
 	}
-	if err = d.look(ctx, d.conn, "", ""); err == nil {
-		err = errAgain{sql.ErrNoRows}
-	}
-	return "", err
+	return "", cmp.Or[error](d.look(ctx, d.conn, "", ""), errAgain{sql.ErrNoRows})
 }
 
 // foreign returns the error of a position that is not of this task's plan, or nil.

@@ -36,49 +36,40 @@ func (s *core) Survey(ctx context.Context) error {
 				return err
 			}
 		}
-		found, err := s.read(ctx, s.db.conn, "")
-		if err != nil {
-			return err
-		}
-		return s.judge(found)
+		_, err := s.survey(ctx, s.db.conn, "", true)
+		return err
 	})
 }
 
-// cells are the sink's rows of positions, by index.
-type cells struct {
-	positions    map[int]string
-	incarnations map[int]int64
-}
-
-func (s *core) read(ctx context.Context, q querier, lock string) (cells, error) {
-	found := cells{map[int]string{}, map[int]int64{}}
+// survey returns the sink's positions by cell, and may judge those of the task.
+func (s *core) survey(ctx context.Context, q querier, lock string, judge bool) (map[int]string, error) {
+	found, incarnations := map[int]string{}, map[int]int64{}
 	var task, position string
 	var incarnation int64
 	err := s.db.each(ctx, q, "SELECT task, incarnation, position FROM "+s.db.positions+" WHERE topology = $1 AND split_part(task, '.', 1) = $2 ORDER BY task"+lock,
 		[]any{s.db.task.Topology, s.rt.Name}, []any{&task, &incarnation, &position}, func() {
 			if a, err := msgid.ParseAlias(task); err == nil {
-				found.positions[a.Index], found.incarnations[a.Index] = position, incarnation
+				found[a.Index], incarnations[a.Index] = position, incarnation
 			}
 		})
-	return found, err
-}
-
-func (s *core) judge(found cells) error {
-	for _, cell := range s.rt.Cells(s.rt.Marks, found.positions) {
-		position, by := found.positions[cell], found.incarnations[cell]
+	if err != nil || !judge {
+		return found, err
+	}
+	for _, cell := range s.rt.Cells(s.rt.Marks, found) {
+		position, by := found[cell], incarnations[cell]
 		if strings.HasPrefix(position, s.db.owner) {
 			if by > int64(s.db.task.Incarnation) {
-				return s.db.fenced(by)
+				return nil, s.db.fenced(by)
 			}
 			continue
 		}
 		f := sink.Finding{Cell: cell, Where: "table " + s.Positions, Mark: markOf(strings.TrimPrefix(position, sealed)),
 			Incarnation: msgid.Incarnation(min(by, math.MaxInt32))}
 		if err := s.rt.Judge(f); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return found, nil
 }
 
 // Seize implements sink.Output.
@@ -98,15 +89,12 @@ func (s *core) seize(ctx context.Context, marks map[int]string) error {
 		return err
 	}
 	defer func() { _ = tx.tx.Rollback() }() // after a commit there is nothing to roll back
-	found, err := s.read(ctx, tx.tx, " FOR UPDATE")
-	if err == nil && !s.rt.Pending.Again {
-		err = s.judge(found)
-	}
+	found, err := s.survey(ctx, tx.tx, " FOR UPDATE", !s.rt.Pending.Again)
 	if err != nil {
 		return err
 	}
-	for _, cell := range s.rt.Cells(s.rt.Marks, found.positions) {
-		was, task := found.positions[cell], s.rt.TaskOf(cell).Alias
+	for _, cell := range s.rt.Cells(s.rt.Marks, found) {
+		was, task := found[cell], s.rt.TaskOf(cell).Alias
 		if marks[cell] = d.owner; strings.HasPrefix(was, d.owner) {
 			continue
 		}
@@ -124,7 +112,7 @@ func (s *core) seize(ctx context.Context, marks map[int]string) error {
 		}
 	}
 	for _, cell := range slices.Sorted(maps.Keys(s.rt.Marks)) {
-		if was, there := found.positions[cell]; there && !s.rt.Has(cell) && markOf(was) == s.rt.Marks[cell] {
+		if was, there := found[cell]; there && !s.rt.Has(cell) && markOf(was) == s.rt.Marks[cell] {
 			err := tx.exec("UPDATE "+d.positions+" SET position = $3 WHERE topology = $1 AND task = $2", d.task.Topology, s.rt.TaskOf(cell).Alias.String(), sealed+was)
 			if err != nil {
 				return err

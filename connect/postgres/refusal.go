@@ -158,7 +158,6 @@ func (d *database) sound(ctx context.Context, statement string, row []any) (wrot
 
 // list returns the names of the columns as the literal of an array.
 func (c *Config) list() string {
-	var b strings.Builder
-	_ = columnType{array: true}.appendArray(&b, reflect.ValueOf(c.names())) // strings have no errors
-	return b.String()
+	text, _ := columnType{array: true}.literal(reflect.ValueOf(c.names())) // strings have no errors
+	return text
 }
