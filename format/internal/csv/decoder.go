@@ -42,24 +42,8 @@ type Decoder struct {
 
 // NewDecoder returns a decoder into the struct at an address, or why its type or the options cannot work.
 func NewDecoder(o Options, value any) (*Decoder, error) {
-	d := &Decoder{Options: o}
-	d.clock.Options = &d.Options
-	err := o.check()
-	if err != nil {
-		return nil, err
-	}
-	if d.fields, err = fieldsOf(reflect.ValueOf(value).Elem(), unmarshaler); err != nil {
-		return nil, err
-	}
-	if o.Columns != nil {
-		columns, err := given(d.fields, o.Columns)
-		if err != nil {
-			return nil, err
-		}
-		d.table = newTable(o.separator(), o.Columns, columns)
-		d.line = appendNames(nil, o.Columns, d.sep)
-	}
-	return d, nil
+	fields, t, err := o.layout(value, unmarshaler)
+	return &Decoder{Options: o, table: t, fields: fields, clock: clock{Options: &o}}, err
 }
 
 // Read is decode, with the checks of the whole record.

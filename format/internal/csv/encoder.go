@@ -27,25 +27,11 @@ type Encoder struct {
 
 // NewEncoder returns an encoder of the struct at an address, or why its type or the options cannot work.
 func NewEncoder(o Options, value any) (*Encoder, error) {
-	e := &Encoder{Options: o}
-	if err := o.check(); err != nil {
-		return nil, err
+	fields, t, err := o.layout(value, marshaler)
+	if err == nil && t == nil {
+		t = newTable(o.separator(), namesOf(fields), fields)
 	}
-	columns, err := fieldsOf(reflect.ValueOf(value).Elem(), marshaler)
-	if err != nil {
-		return nil, err
-	}
-	names := o.Columns
-	if names == nil {
-		for _, f := range columns {
-			names = append(names, f.name)
-		}
-	} else if columns, err = given(columns, names); err != nil {
-		return nil, err
-	}
-	e.table = newTable(o.separator(), names, columns)
-	e.line = appendNames(nil, names, e.sep)
-	return e, nil
+	return &Encoder{Options: o, table: t}, err
 }
 
 // AppendHeader implements format.FileEncoder.

@@ -261,6 +261,13 @@ func given(fields []*field, names []string) ([]*field, error) {
 	return columns, nil
 }
 
+func namesOf(fields []*field) (names []string) {
+	for _, f := range fields {
+		names = append(names, f.name)
+	}
+	return names
+}
+
 // list returns names for a message.
 func list(names []string) string {
 	const most = 40

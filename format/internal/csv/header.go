@@ -2,8 +2,10 @@ package csv
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"unicode/utf8"
 )
@@ -27,7 +29,7 @@ type table struct {
 }
 
 func newTable(sep byte, names []string, columns []*field) *table {
-	t := &table{sep: sep, names: names, columns: columns, cells: len(names)}
+	t := &table{sep: sep, names: names, columns: columns, cells: len(names), line: appendNames(nil, names, sep)}
 	var probe *field
 	for _, f := range columns {
 		if f == nil {
@@ -40,6 +42,20 @@ func newTable(sep byte, names []string, columns []*field) *table {
 	}
 	t.probe = probe.key
 	return t
+}
+
+// layout returns the fields of the struct at an address, and the table that format.Columns makes of
+// them; nil without that option. For needed, see fieldsOf.
+func (o *Options) layout(value any, needed reflect.Type) ([]*field, *table, error) {
+	fields, err := fieldsOf(reflect.ValueOf(value).Elem(), needed)
+	if err = cmp.Or(o.check(), err); err != nil || o.Columns == nil {
+		return fields, nil, err
+	}
+	columns, err := given(fields, o.Columns)
+	if err != nil {
+		return nil, nil, err
+	}
+	return fields, newTable(o.separator(), o.Columns, columns), nil
 }
 
 // A candidate is a row that may be the header, as one separator divides it.
@@ -193,9 +209,7 @@ func (d *Decoder) adopt(c *candidate, above [][]byte) error {
 func (d *Decoder) noHeader(c *candidate) error {
 	missing := c.missing
 	if len(missing) == 0 { // all are optional
-		for _, f := range d.fields {
-			missing = append(missing, f.name)
-		}
+		missing = namesOf(d.fields)
 	}
 	switch {
 	case bytes.IndexByte(c.line, 0) >= 0:

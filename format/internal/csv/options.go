@@ -10,6 +10,7 @@
 package csv
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -63,12 +64,7 @@ const separators = ",;\t|:^~!#$%&*/\\"
 func canSeparate(c rune) bool { return strings.ContainsRune(separators, c) }
 
 // separator returns the separator of records without a header.
-func (o *Options) separator() byte {
-	if o.Separator == 0 {
-		return ','
-	}
-	return byte(o.Separator)
-}
+func (o *Options) separator() byte { return byte(cmp.Or(o.Separator, ',')) }
 
 // An unclear is the error of a value that is well formed, and needs an option.
 type unclear struct{ error }

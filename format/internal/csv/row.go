@@ -2,6 +2,7 @@ package csv
 
 import (
 	"bytes"
+	"slices"
 	"unicode"
 	"unicode/utf8"
 )
@@ -155,12 +156,7 @@ func (r *row) blank() (blank, quotes bool) {
 
 // allQuoted reports whether each cell with text has quotes.
 func (r *row) allQuoted() bool {
-	for i := range r.cells {
-		if c := &r.cells[i]; !c.quoted && len(c.text) > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(r.cells, func(c cell) bool { return !c.quoted && len(c.text) > 0 })
 }
 
 // value returns the cell's text with single quotes, in *buf if it has to change.
