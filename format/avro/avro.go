@@ -112,10 +112,9 @@ func (c *coder) resolve(ctx context.Context, id uint32) (*avro.Schema, error) {
 
 var skipUnknown = []avro.Opt{avro.SkipUnknown()}
 
-func (c *coder) Decode(ctx context.Context, record []byte, v any) error {
-	err := framing.CheckSize(ctx, len(record))
+func (c *coder) Decode(ctx context.Context, record []byte, v any) (err error) {
 	s, body := c.own.Schema, record
-	if err == nil && c.registry != nil {
+	if c.registry != nil {
 		s, body, err = c.writers.Of(ctx, record)
 	}
 	if err != nil {
@@ -132,22 +131,14 @@ func (c *coder) Decode(ctx context.Context, record []byte, v any) error {
 }
 
 func (c *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
-	out := dst
 	if c.registry != nil {
 		id, err := c.id.Get(ctx, 0)
 		if err != nil {
 			return dst, err
 		}
-		out = registry.AppendID(out, id)
+		dst = registry.AppendID(dst, id)
 	}
-	out, err := c.AppendKey(out, v)
-	if err == nil {
-		err = framing.CheckSize(ctx, len(out)-len(dst))
-	}
-	if err != nil {
-		return dst, err
-	}
-	return out, nil
+	return c.AppendKey(dst, v)
 }
 
 func (c *coder) AppendKey(dst []byte, v any) ([]byte, error) {

@@ -88,9 +88,6 @@ func (f *coder) Check(writing bool) error {
 }
 
 func (f *coder) Decode(ctx context.Context, record []byte, v any) error {
-	if err := framing.CheckSize(ctx, len(record)); err != nil {
-		return err
-	}
 	body := record
 	if f.registry != nil {
 		schema, rest, err := f.outlines.Of(ctx, record)
@@ -140,20 +137,16 @@ func (f *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
 	if !f.get(v).ProtoReflect().IsValid() {
 		return dst, errors.New("the message is nil")
 	}
-	out := dst
 	if f.registry != nil {
 		prefix, err := f.prefix.Get(ctx, 0)
 		if err != nil {
 			return dst, err
 		}
-		out = append(out, prefix...)
+		dst = append(dst, prefix...)
 	}
-	out, err := f.AppendKey(out, v)
+	out, err := f.AppendKey(dst, v)
 	if err != nil {
 		return dst, fmt.Errorf("write as Protobuf: %s", wording(err))
-	}
-	if err := framing.CheckSize(ctx, len(out)-len(dst)); err != nil {
-		return dst, err
 	}
 	return out, nil
 }

@@ -1,6 +1,7 @@
 package framing
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/askback/askback/format"
@@ -40,11 +41,18 @@ func (f *typed[T]) NewEncoder() (format.Encoder[T], error) {
 }
 
 func (f *typed[T]) Decode(ctx context.Context, record []byte, v *T) error {
+	if err := checkSize(ctx, len(record)); err != nil {
+		return err
+	}
 	return f.c.Decode(ctx, record, v)
 }
 
 func (f *typed[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
-	return f.c.Append(ctx, dst, v)
+	out, err := f.c.Append(ctx, dst, v)
+	if err = cmp.Or(err, checkSize(ctx, len(out)-len(dst))); err != nil {
+		return dst, err
+	}
+	return out, nil
 }
 
 // AppendKey implements format.KeyEncoder.

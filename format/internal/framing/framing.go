@@ -15,8 +15,8 @@ import (
 // ownLimit bounds a record where no sizes.Limit does, and with it what a decoder allocates for one.
 const ownLimit = 16 << 20
 
-// CheckSize refuses a record that is too large.
-func CheckSize(ctx context.Context, n int) error {
+// checkSize refuses a record that is too large.
+func checkSize(ctx context.Context, n int) error {
 	if n <= ownLimit {
 		return nil
 	}
