@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/msgid"
 )
 
@@ -19,24 +18,12 @@ type fileNames struct {
 	incarnation  msgid.Incarnation
 }
 
-func namesOf(base string, task bolt.Task, single bool) fileNames {
-	n := fileNames{single: single, finalPrefix: base, incarnation: task.Incarnation}
-	n.stagedPrefix = base + "." + task.Alias.String() + "."
-	if task.Parallel > 1 {
-		n.finalPrefix = base + "." + task.Alias.String()
-	}
-	if !single {
-		n.finalPrefix += "."
-	}
-	return n
-}
-
 // final returns the name of a part, "words.00000001".
 func (n fileNames) final(part int) string {
 	if n.single {
 		return n.finalPrefix
 	}
-	return fmt.Sprintf("%s%08d", n.finalPrefix, part)
+	return fmt.Sprintf("%s.%08d", n.finalPrefix, part)
 }
 
 // span names the parts from one to another.
@@ -49,7 +36,7 @@ func (n fileNames) span(first, last int) string {
 
 // parseFinal reads the number of a part. A single file has none: it may be replaced.
 func (n fileNames) parseFinal(name string) (part int, ok bool) {
-	digits, ok := strings.CutPrefix(name, n.finalPrefix)
+	digits, ok := strings.CutPrefix(name, n.finalPrefix+".")
 	if !ok || n.single {
 		return 0, false
 	}

@@ -31,9 +31,9 @@ type openedFile struct {
 
 // An extent is the beginning of a file, as far as it was read.
 type extent struct {
-	size     int64
-	sum      uint32
-	modified int64 // the file's time when it was opened, in Unix ns; 0 for a small file
+	Read     int64  `json:"read,omitempty"` // its size
+	Sum      uint32 `json:"sum,omitempty"`
+	Modified int64  `json:"time,omitempty"` // the file's time when it was opened, in Unix ns; 0 for a small file
 }
 
 const (
@@ -101,7 +101,7 @@ const putBack = "put it back, leave it out with Exclude, or start the topology a
 
 func (o *openedFile) begin() (err error) {
 	if o.size > readBytes {
-		if o.read.modified, err = o.modified(); err != nil {
+		if o.read.Modified, err = o.modified(); err != nil {
 			return err
 		}
 		if o.ends, err = markOf(o.f, o.size, endsBytes, o.buf); err != nil {
@@ -111,7 +111,7 @@ func (o *openedFile) begin() (err error) {
 	if _, err := o.f.ReadAt(o.head, 0); err != nil {
 		return err
 	}
-	o.read.size, o.read.sum = int64(len(o.head)), crc32.Checksum(o.head, castagnoli)
+	o.read.Read, o.read.Sum = int64(len(o.head)), crc32.Checksum(o.head, castagnoli)
 	return o.has(o, o.mark, o.sample)
 }
 
@@ -129,19 +129,22 @@ func (o *openedFile) has(f io.ReaderAt, mark uint32, sample int64) error {
 
 // resume takes over what a predecessor has read.
 func (o *openedFile) resume(read extent) error {
-	if read.size <= rereadBytes || read.modified != o.read.modified {
+	if read.Read == 0 { // nothing, or a position of format 1 does not say
+		return nil
+	}
+	if read.Read <= rereadBytes || read.Modified != o.read.Modified {
 		if err := o.holds(o, read); err != nil {
 			return o.fail(err)
 		}
 	}
-	o.read.size, o.read.sum = read.size, read.sum
+	o.read.Read, o.read.Sum = read.Read, read.Sum
 	return nil
 }
 
 // holds checks that the file begins with an extent.
 func (o *openedFile) holds(f io.ReaderAt, read extent) error {
-	sum, err := checksum(0, f, 0, read.size, o.buf)
-	if err == nil && sum != read.sum {
+	sum, err := checksum(0, f, 0, read.Read, o.buf)
+	if err == nil && sum != read.Sum {
 		return errOther
 	}
 	return err
@@ -153,7 +156,7 @@ func (o *openedFile) finish() error {
 		return nil
 	}
 	modified, err := o.modified()
-	if err != nil || modified == o.read.modified {
+	if err != nil || modified == o.read.Modified {
 		return err
 	}
 	if err := o.has(o.f, o.mark, o.sample); err != nil {
@@ -219,8 +222,8 @@ func (c *cursor) Read(p []byte) (int, error) {
 	if err != nil {
 		return 0, o.fail(err)
 	}
-	if known := o.read.size - c.at; 0 <= known && known < int64(len(p)) {
-		o.read.size, o.read.sum = c.at+int64(len(p)), crc32.Update(o.read.sum, castagnoli, p[known:])
+	if known := o.read.Read - c.at; 0 <= known && known < int64(len(p)) {
+		o.read.Read, o.read.Sum = c.at+int64(len(p)), crc32.Update(o.read.Sum, castagnoli, p[known:])
 	}
 	c.at += int64(len(p))
 	return len(p), nil

@@ -21,7 +21,7 @@ type spot struct {
 }
 
 func (at spot) append(dst []byte) []byte {
-	for _, n := range [...]int64{int64(at.number), at.offset, at.above, int64(at.form), at.read.size, int64(at.read.sum), at.read.modified} {
+	for _, n := range [...]int64{int64(at.number), at.offset, at.above, int64(at.form), at.read.Read, int64(at.read.Sum), at.read.Modified} {
 		dst = binary.AppendUvarint(dst, uint64(n))
 	}
 	return dst

@@ -101,14 +101,12 @@ func (s selection) checkFor(task bolt.Task) error {
 	return s.check()
 }
 
-// A listedFile is the evidence in a position of Read: the fields of inputFile, and of an extent.
+// A listedFile is the evidence in a position of Read: the fields of inputFile, and an extent.
 type listedFile struct {
-	Size     int64  `json:"size"`
-	Mark     uint32 `json:"mark"`
-	Sample   int64  `json:"of"`
-	Read     int64  `json:"read,omitempty"`
-	Sum      uint32 `json:"sum,omitempty"`
-	Modified int64  `json:"time,omitempty"`
+	Size   int64  `json:"size"`
+	Mark   uint32 `json:"mark"`
+	Sample int64  `json:"of"`
+	extent
 }
 
 // A readInput is a task's part of a ReadSource. The name of a partition is the path of its file.
@@ -203,10 +201,8 @@ type fileReader struct {
 
 // seek reads the header, and goes to a position.
 func (r *fileReader) seek(at recordEnd[listedFile]) (err error) {
-	if f := at.File; f.Read > 0 {
-		if err := r.file.resume(extent{f.Read, f.Sum, f.Modified}); err != nil {
-			return err
-		}
+	if err := r.file.resume(at.File.extent); err != nil {
+		return err
 	}
 	form := formLF
 	if r.binary {
@@ -259,9 +255,9 @@ func (r *fileReader) Read(ctx context.Context, into *connect.Batch[source.InPlac
 }
 
 func (r *fileReader) evidence() *listedFile {
-	if read := r.file.read; read.size != r.seen.Read {
+	if read := r.file.read; read.Read != r.seen.Read {
 		seen := *r.seen
-		seen.Read, seen.Sum, seen.Modified = read.size, read.sum, read.modified
+		seen.extent = read
 		r.seen = &seen
 		if text := r.base + int64(r.to); !plaintext.Verbatim(r.file.head) && r.disk.at > 0 {
 			r.of.lengths.Store(r.path, int64(float64(text)/float64(r.disk.at)*float64(r.file.size)))

@@ -345,11 +345,8 @@ func (r *reader) open(at spot) error {
 	if err != nil {
 		return err
 	}
-	if at.read.size > 0 { // a position of format 1 does not say what was read
-		err = f.resume(at.read)
-	}
 	var text io.Reader
-	if err == nil {
+	if err = f.resume(at.read); err == nil {
 		text, r.disk, err = f.text(at.form, at.offset)
 	}
 	if err != nil {

@@ -52,10 +52,13 @@ func seriesOf(index, tasks int) int {
 // namesFor returns the names of a series. The lone one shares its staged names and notes with cell 0.
 func (o *output) namesFor(series int) fileNames {
 	task := o.TaskOf(max(series, 0))
-	if task.Parallel = 2; series == lone {
-		task.Parallel = 1
+	base := filepath.Base(o.path)
+	own := base + "." + task.Alias.String()
+	n := fileNames{single: o.single, finalPrefix: own, stagedPrefix: own + ".", incarnation: task.Incarnation}
+	if series == lone {
+		n.finalPrefix = base
 	}
-	return namesOf(filepath.Base(o.path), task, o.single)
+	return n
 }
 
 // Save implements sink.Output.
