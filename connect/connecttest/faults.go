@@ -18,7 +18,7 @@ var outsideCases = []testCase{{"outage", outage}, {"crash", crash}, {"bad_login"
 // outage declares a policy for errors, so that a connector which blames a record loses it.
 func outage(c *trial) {
 	c.connect()
-	c.need(c.Down != nil && c.Up != nil, "Down and Up")
+	c.need(c.Down != nil && c.Up != nil, "the Outside has no Down and Up")
 	c.fill()
 	r := c.start(settings{Policy: true, Lazy: !c.sink})
 	c.advance(r)
@@ -58,7 +58,7 @@ func (c *trial) linger(r run) {
 func crash(c *trial) {
 	c.connect()
 	if c.Crash == nil {
-		c.need(c.Down != nil && c.Up != nil, "Crash, nor Down and Up")
+		c.need(c.Down != nil && c.Up != nil, "the Outside has no Crash, nor Down and Up")
 		c.Crash = func() { c.Down(); c.Up() }
 	}
 	more := func() { // what a live source has not fetched before the crash
@@ -86,7 +86,7 @@ func loud(s status) bool { return s.Err != "" || s.Kind == health.Outage || s.Ki
 
 func badLogin(c *trial) {
 	c.connect()
-	c.need(c.BadLogin != nil, "BadLogin")
+	c.need(c.BadLogin != nil, "the Outside has no BadLogin")
 	c.fill()
 	address, secret := c.BadLogin()
 	if len(secret) < 8 {
@@ -114,7 +114,7 @@ func badLogin(c *trial) {
 
 func damage(c *trial) {
 	c.connect()
-	c.need(len(c.Damage) > 0, "Damage")
+	c.need(len(c.Damage) > 0, "the Outside has no Damage")
 	for _, name := range slices.Sorted(maps.Keys(c.Damage)) {
 		c.sub(name, func(c *trial) { damaged(c, name) })
 	}

@@ -12,9 +12,7 @@ var moveCases = []testCase{{"moves", moves}, {"second_start", secondStart}, {"ol
 // beginMoves starts a first run, and takes a savepoint of it in mid-stream.
 func (c *trial) beginMoves(tasks int) (r *local, savepoint string) {
 	c.connect()
-	if !c.carried(c.t, c.Address) {
-		c.t.Skip("the sink is not one of package connect, so its state goes to the task of the same index, or nowhere")
-	}
+	c.need(c.carried(c.t, c.Address), "the sink is not one of package connect, so its state goes to the task of the same index, or nowhere")
 	r = c.start(settings{Tasks: c.several(tasks), Moves: true})
 	c.advance(r)
 	return r, c.save(r)
@@ -82,9 +80,7 @@ func moves(c *trial) {
 }
 
 func secondStart(c *trial) {
-	if c.repeats {
-		c.t.Skip("the sink is AtLeastOnce")
-	}
+	c.need(!c.repeats, "the sink is AtLeastOnce")
 	r, savepoint := c.beginMoves(2)
 	original := c.dir
 	c.end(r)
@@ -102,9 +98,7 @@ func secondStart(c *trial) {
 
 // oldSavepoint has the job go on after its savepoint, and also after a start from that was refused.
 func oldSavepoint(c *trial) {
-	if c.repeats {
-		c.t.Skip("the sink is AtLeastOnce")
-	}
+	c.need(!c.repeats, "the sink is AtLeastOnce")
 	r, savepoint := c.beginMoves(2)
 	original := c.dir
 	c.grow(r)

@@ -60,9 +60,7 @@ func (s Source[T]) declare(t *testing.T, top *stream.Topology, set settings, p *
 
 // live appends to a source that has caught up, and to one that is being restored.
 func live(c *trial) {
-	if !c.live {
-		c.t.Skip("the source is not Live")
-	}
+	c.need(c.live, "the source is not Live")
 	c.connect()
 	for p := range Partitions {
 		c.append(p, 1)
@@ -86,7 +84,7 @@ func badRecords(c *trial) {
 	const bad = 2 * Partitions
 	fill := func() {
 		c.connect()
-		c.need(c.AppendBad != nil, "AppendBad")
+		c.need(c.AppendBad != nil, "the Outside has no AppendBad")
 		for i := range bad {
 			c.append(i%Partitions, 1+c.rand.IntN(c.each/3))
 			c.AppendBad(i % Partitions)

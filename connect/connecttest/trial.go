@@ -117,10 +117,10 @@ func (c *trial) must(err error) {
 	}
 }
 
-// need skips the case unless the Outside has a hook.
-func (c *trial) need(has bool, hook string) {
-	if !has {
-		c.t.Skipf("the Outside has no %s", hook)
+// need skips the case, with the reason, unless a condition holds.
+func (c *trial) need(holds bool, otherwise string) {
+	if !holds {
+		c.t.Skip(otherwise)
 	}
 }
 

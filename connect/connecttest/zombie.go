@@ -18,9 +18,7 @@ import (
 // up for dead. The suite calls the writers itself, since in a run the log would fence the old one at
 // some moment, mostly before it does harm. A zombie's snapshots are never durable, so it commits none.
 func (s Sink[T]) zombie(c *trial) {
-	if s.AtLeastOnce {
-		c.t.Skip("the sink is AtLeastOnce")
-	}
+	c.need(!s.AtLeastOnce, "the sink is AtLeastOnce")
 	c.sub("paused", func(c *trial) { s.haunt(c, false) })
 	c.sub("late", func(c *trial) { s.haunt(c, true) })
 }
