@@ -3,13 +3,12 @@ package source
 import (
 	"context"
 	"errors"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/task/guard"
-	"github.com/askback/askback/msgid"
 )
 
 const (
@@ -22,13 +21,10 @@ const (
 type teller struct {
 	tell func(context.Context, map[string]Position) error // nil: there is nobody to tell
 	what string                                           // for the log
-	task msgid.Alias
-	warn func(what string, cause error) // nil until the source is called
 
-	mu     sync.Mutex
-	newest func() map[string]Position // nil: all is told
-	fails  bool                       // the last try has, and that is logged
-	more   chan struct{}              // nil until the goroutine runs
+	newest atomic.Pointer[func(context.Context) bool] // tells them, and reports success; nil: all is told
+	fails  bool                                       // the last try has, and that is logged
+	more   chan struct{}                              // nil until the goroutine runs
 	stop   func()
 }
 
@@ -42,22 +38,22 @@ func (r *reader) pass(t *teller, at []byte) {
 	if t.tell == nil {
 		return
 	}
-	t.mu.Lock()
-	if r.task != nil {
-		t.warn = r.task.Warn
-	}
-	t.newest = func() map[string]Position {
+	task := r.task // nil until the source is called
+	t.newest.Store(new(func(ctx context.Context) bool {
 		then := table{positions: r.positions}
 		_ = then.decode(at, r.self.Parallel) // it is this reader's own
 		positions := make(map[string]Position, len(then.all))
 		for _, p := range then.all {
 			positions[p.name] = p.at
 		}
-		return positions
-	}
-	t.mu.Unlock()
+		err := guard.Call(r.self.Alias, func() error { return t.tell(ctx, positions) })
+		if err != nil && !t.fails && task != nil && !errors.Is(ctx.Err(), context.Canceled) {
+			task.Warn(t.what, err)
+		}
+		t.fails = err != nil
+		return err == nil
+	}))
 	if t.more == nil {
-		t.task = r.self.Alias
 		if r.task != nil && r.wake == nil { // a repeatable run
 			t.try(context.Background(), tellWithin)
 			return
@@ -79,25 +75,13 @@ func (t *teller) run(ctx context.Context) {
 
 // try tells the newest positions, and reports whether that is done.
 func (t *teller) try(ctx context.Context, within time.Duration) bool {
-	t.mu.Lock()
-	positions := t.newest
-	t.newest = nil
-	t.mu.Unlock()
-	if positions == nil {
-		return true
-	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	err := guard.Call(t.task, func() error { return t.tell(ctx, positions()) })
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if err != nil && !t.fails && t.warn != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		t.warn(t.what, err)
+	if tell := t.newest.Swap(nil); tell != nil && !(*tell)(ctx) {
+		t.newest.CompareAndSwap(nil, tell)
+		return false
 	}
-	if t.fails = err != nil; t.fails && t.newest == nil {
-		t.newest = positions
-	}
-	return err == nil
+	return true
 }
 
 // close tells the last positions, which no later snapshot would bring.
