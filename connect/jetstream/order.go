@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/msgid"
 )
 
 // NewKey implements stream.KeyedSink: the key of a value is its subject.
@@ -63,6 +64,8 @@ func (s *publisher) noteStored(m *outgoing, seq uint64, already bool) {
 	case s.warned || s.keepsOrder():
 	case already && seq < s.highest[m.id.Channel]:
 		s.warnOfOrder(m)
+	case s.highest == nil:
+		s.highest = map[msgid.Channel]uint64{m.id.Channel: seq}
 	default:
 		s.highest[m.id.Channel] = seq
 	}

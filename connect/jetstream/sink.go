@@ -8,7 +8,6 @@ import (
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/sink"
-	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/tuple"
 )
@@ -67,7 +66,7 @@ func (s *typedSink[T]) New() stream.Writer[T] {
 
 // newPublisher is told whether there is a function that makes messages.
 func newPublisher(c SinkConfig, r *run, made bool) *publisher {
-	p := &publisher{SinkConfig: c, run: r, highest: map[msgid.Channel]uint64{}}
+	p := &publisher{SinkConfig: c, run: r}
 	if !made {
 		p.unfit = errMessage
 	}
