@@ -104,8 +104,8 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 		m.Snap.Anchor()
 		m.considerSnapshot()
 	case recovery.Voided:
-		if !m.stage.Finished() { // no snapshot follows the last one
-			m.snap.Change()
+		if !m.Stage.Finished() { // no snapshot follows the last one
+			m.Snap.Change()
 			m.considerSnapshot()
 		}
 	case recovery.Drain:
