@@ -208,7 +208,7 @@ func otherValues(t *testing.T, wrap func(stream.Sink[tick]) stream.Sink[tick]) {
 
 	b.add("b", 3)
 	b.broken["a"] = bolt.Outage(errors.New("later"))
-	if _, err := askback.Run(t.Context(), top, askback.WithDir(earlier)); err == nil || !strings.Contains(err.Error(), "gets other ones in their place") {
+	if _, err := askback.Run(t.Context(), top, askback.WithDir(earlier)); !errors.Is(err, bolt.ErrOutputExists) || !strings.Contains(err.Error(), "gets other ones in their place") {
 		t.Fatal(err)
 	}
 	clear(b.broken)

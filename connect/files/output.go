@@ -217,7 +217,7 @@ func (o *output) Commit() error {
 	if len(o.state.Closed) == 0 {
 		return nil
 	}
-	if err := o.checkOwner(); err != nil {
+	if err := o.own(); err != nil {
 		return err
 	}
 	for i := range o.state.Closed {
@@ -255,8 +255,7 @@ func (o *output) Recover(data []byte) error {
 			return bolt.Permanent(fmt.Errorf("restore sink %s: the snapshot names %.100q, which is no staged file of it", o.path, name))
 		}
 	}
-	if o.Pending != nil { // Survey looks at its segments
-		o.state = state
+	if o.state = state; o.Pending != nil { // Survey looks at its segments
 		return nil
 	}
 	for _, seg := range state.Segments {
@@ -269,7 +268,11 @@ func (o *output) Recover(data []byte) error {
 			return err
 		}
 	}
-	o.state, o.garbage, o.restored = state, state.Garbage, true
+	o.garbage, o.restored = state.Garbage, true
+	if o.Clean() {
+		_, err := o.checkOutput()
+		return err
+	}
 	return nil
 }
 
@@ -318,26 +321,17 @@ func (o *output) closeFile() error {
 
 // Abort implements sink.Stager.
 func (o *output) Abort(context.Context) error {
-	if err := o.checkOwner(); err != nil {
-		return err
-	}
-	entries, err := o.list()
+	entries, err := o.checkOutput()
 	if err != nil {
 		return err
 	}
-	for _, e := range entries {
-		if part, ok := o.names.parseFinal(e.Name()); ok && part >= o.state.Part {
-			if err := o.dropReceipt(); err != nil { // or to take the part away would not help
-				return err
-			}
-			return bolt.Permanent(fmt.Errorf("%w: %s, and the next to be written is part %d: take it away, or choose another path",
-				bolt.ErrOutputExists, filepath.Join(o.dir, e.Name()), o.state.Part))
-		}
-	}
-	if err := o.sweep(entries, o.Task().Alias.Index); err != nil {
+	if err := o.own(); err != nil {
 		return err
 	}
-	return o.checkReceipt()
+	if err := o.sweep(entries, o.Task().Alias.Index); err != nil || !o.fresh() {
+		return err
+	}
+	return o.dropNote(o.names.note(receiptNote))
 }
 
 func (o *output) list() (entries []os.DirEntry, err error) {
@@ -413,7 +407,12 @@ func (o *output) publish(parts []stagedFile) error {
 // complete reports whether a single file has been closed: nothing may follow.
 func (o *output) complete() bool { return o.single && o.state.Part > 1 }
 
+// lost is the error for a staged file that is gone. The receipt tells whether a job that was ahead of
+// this log has published its part.
 func (o *output) lost(f stagedFile) error {
+	if last, _ := o.rival(); last.Number >= int64(f.Part) {
+		return o.Older(fmt.Sprintf("directory %s has published %s", o.dir, o.names.span(f.Part, int(last.Number))))
+	}
 	return bolt.Permanent(fmt.Errorf("%w: %s with %d bytes for %s: it was deleted, or the path differs from that of the run that goes on, or another run writes there; on a cluster the directory must be shared by all hosts that may run the task",
 		ErrLost, filepath.Join(o.dir, f.Name), f.Size, o.names.final(f.Part)))
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -67,9 +68,6 @@ func (o *output) readNote(note string) (text, removal string, err error) {
 	return text, fmt.Sprintf("rm %q", path), nil
 }
 
-// dropReceipt removes the receipt.
-func (o *output) dropReceipt() error { return o.dropNote(o.names.note(receiptNote)) }
-
 func (o *output) dropNote(note string) error {
 	removeAttr(o.dir, attrOf(note))
 	return o.remove("remove receipt", fileOf(note))
@@ -85,19 +83,42 @@ func (o *output) rival() (sink.Receipt, error) {
 	return sink.Receipt{Number: int64(part), Writer: name}, err
 }
 
-// checkReceipt refuses to write parts again that were published and taken away: the log has gone back in time, and the
-// consumer would get their lines twice. A run that begins has nothing to do with the receipt of an earlier one.
-func (o *output) checkReceipt() error {
-	if !o.restored && !o.Moved() {
-		return o.dropReceipt()
+// fresh reports whether the run begins anew, and so has nothing to do with the notes of an earlier one.
+func (o *output) fresh() bool { return !o.restored && !o.Moved() }
+
+// checkOutput lists the directory, and refuses to write parts that were published, even if they are
+// gone: their consumer would get the lines twice. It changes nothing, so the next start is refused too.
+func (o *output) checkOutput() ([]os.DirEntry, error) {
+	if _, err := o.checkOwner(); err != nil {
+		return nil, err
+	}
+	entries, err := o.list()
+	if err != nil {
+		return nil, err
+	}
+	var parts []int
+	for _, e := range entries {
+		if part, ok := o.names.parseFinal(e.Name()); ok && part >= o.state.Part {
+			parts = append(parts, part)
+		}
 	}
 	name, removal, err := o.receipt()
-	if part, _, ok := o.names.parseStaged(name); ok && !o.single && part >= o.state.Part && name != o.state.Inherited {
-		return bolt.Permanent(fmt.Errorf("%w: %s was published and taken away, and the next to be written is part %d: the log is older than the output: "+
-			"start the topology afresh, or have those lines written again after %s",
-			bolt.ErrOutputExists, filepath.Join(o.dir, o.names.final(part)), o.state.Part, removal))
+	last, _, ok := o.names.parseStaged(name)
+	found := o.names.final(last) + " was published and taken away"
+	if len(parts) > 0 {
+		found = o.names.span(slices.Min(parts), slices.Max(parts))
+	} else if !ok || o.fresh() || o.single || last < o.state.Part || name == o.state.Inherited {
+		return entries, err
 	}
-	return err
+	facts := fmt.Sprintf("%s, and the next to be written is part %d", filepath.Join(o.dir, found), o.state.Part)
+	switch {
+	case o.fresh():
+		return nil, bolt.Permanent(fmt.Errorf("%w: %s: take the parts of all tasks away, choose another path, "+
+			"or go on with the log that has written them", bolt.ErrOutputExists, facts))
+	case o.Clean():
+		return nil, o.Older(facts)
+	}
+	return nil, fmt.Errorf("%w. Without a savepoint, take away the task's parts from that one on, and run %s", o.Older(facts), removal)
 }
 
 // cell returns the notes of a cell.
@@ -120,20 +141,23 @@ func (o *output) owner() string {
 	return fmt.Sprintf("%016x", o.Run)
 }
 
-// checkOwner refuses to go on where another start has taken over. A run that begins afresh has nothing to
-// do with the owners before it.
-func (o *output) checkOwner() error {
-	note := o.names.note(ownerNote)
-	owner, _, err := o.readNote(note)
-	if err != nil || owner == o.owner() {
+// own is checkOwner, and then makes the note the task's.
+func (o *output) own() error {
+	switch owner, err := o.checkOwner(); {
+	case err != nil || owner == o.owner():
 		return err
-	}
-	run, _ := strconv.ParseUint(owner, 16, 64)
-	switch fresh := o.Task().Run; {
 	case owner == "": // the directory was copied without its attributes
-		return o.writeNote(note, o.owner())
-	case !o.Moved() && !o.restored && !stored.RunBegan(run).After(stored.RunBegan(fresh)):
-		return o.dropNote(note)
+		return o.writeNote(o.names.note(ownerNote), o.owner())
 	}
-	return o.Replaced("directory " + o.dir)
+	return o.dropNote(o.names.note(ownerNote))
+}
+
+// checkOwner reads the note of ownership, and refuses to go on where another start has taken over.
+func (o *output) checkOwner() (owner string, err error) {
+	owner, _, err = o.readNote(o.names.note(ownerNote))
+	run, _ := strconv.ParseUint(owner, 16, 64)
+	if owner == "" || owner == o.owner() || o.fresh() && !stored.RunBegan(run).After(stored.RunBegan(o.Task().Run)) {
+		return owner, err
+	}
+	return owner, o.Replaced("directory " + o.dir)
 }

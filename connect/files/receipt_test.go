@@ -108,8 +108,14 @@ func TestReceiptProvesNoMore(t *testing.T) {
 		part(s)
 		must.Do(t, s.Commit())
 
-		// A part that is in the way of an older log may be taken away, as the error says.
-		for _, want := range []error{bolt.ErrOutputExists, nil} {
+		// No refusal removes the receipt, so a consumer cannot open the way. The user can, as the error says.
+		if err := sinkOf(t, path, 0, 1, kind).Finish(t.Context(), nil); !errors.Is(err, bolt.ErrOutputExists) {
+			t.Errorf("a fresh run: %v", err)
+		}
+		for _, want := range []error{bolt.ErrOutputExists, bolt.ErrOutputExists, nil} {
+			if want == nil {
+				must.Do(t, s.dropNote(s.names.note(receiptNote)))
+			}
 			back, err := restored(empty)
 			must.Do(t, err)
 			if err := back.Finish(context.Background(), nil); !errors.Is(err, want) {

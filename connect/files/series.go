@@ -69,7 +69,7 @@ func (o *output) Save(left *sink.Saved) (*string, error) {
 	if err := cmp.Or(o.broken, o.Begin(context.Background())); err != nil { // a task without a snapshot may have the notes of an earlier run
 		return nil, err
 	}
-	if err := o.checkOwner(); err != nil {
+	if err := o.own(); err != nil {
 		return nil, err
 	}
 	b := savedParts{Next: map[int]int{o.series(): o.state.Part}, Segments: o.segments(), Header: o.header}

@@ -1,6 +1,7 @@
 package files_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -61,7 +62,7 @@ type plan struct {
 	sink         stream.Sink[moved]
 	tasks, limit int
 	end          int // it goes on to here after its savepoint, and publishes all
-	from         string
+	from, log    string
 	last, muted  bool
 }
 
@@ -92,7 +93,7 @@ func (p plan) run(t *testing.T, options ...askback.Option) (savepoint string, er
 	if p.muted {
 		options = append(options, askback.WithoutOutput())
 	} else {
-		options = append(options, askback.WithDir(t.TempDir()))
+		options = append(options, askback.WithDir(cmp.Or(p.log, t.TempDir())))
 	}
 	_, err = askback.Run(ctx, top, append(options, askback.WithJob(&job))...)
 	stop()

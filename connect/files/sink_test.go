@@ -149,13 +149,13 @@ func TestFileRefuses(t *testing.T) {
 	s := sinkOf(t, filepath.Join(dir, "out"), 0, 1)
 	back, err := s.Snapshot()
 	must.Do(t, errors.Join(err, s.Execute(context.Background(), fileTuple(t, 1), nil), commit(s)))
-	for _, snapshot := range [][]byte{nil, back} {
+	for remedy, snapshot := range map[string][]byte{"take the parts of all tasks away": nil, "the log is older": back} {
 		s = sinkOf(t, filepath.Join(dir, "out"), 0, 1)
 		if snapshot != nil {
 			must.Do(t, s.Restore(snapshot))
 		}
 		err = s.Execute(context.Background(), fileTuple(t, 1), nil)
-		if !errors.Is(err, bolt.ErrOutputExists) || !strings.Contains(err.Error(), "out.00000001, and the next to be written is part 1: take it away") {
+		if !errors.Is(err, bolt.ErrOutputExists) || !strings.Contains(err.Error(), "out.00000001, and the next to be written is part 1: "+remedy) {
 			t.Errorf("error %v, want %v and its name", err, bolt.ErrOutputExists)
 		}
 	}

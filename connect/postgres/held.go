@@ -139,14 +139,17 @@ func (s *held) definition() string {
 
 // Recover goes on after a snapshot. Commit follows.
 func (s *held) Recover(data []byte) error {
-	if err := s.reclaim(); err != nil {
-		return err
-	}
 	var b batches
 	if err := json.Unmarshal(data, &b); err != nil || b.After < 0 || b.Last < b.After || b.Rows < 0 {
 		return bolt.Permanent(fmt.Errorf("postgres: restore %v: the snapshot %.100q is of no sink with Config.Hold: it must not change in a run", s.db.task.Alias, data))
 	}
 	s.closed = b
+	if s.Clean() && s.moved > b.Last { // before the claim, which would fence the job with the newer log
+		return s.elsewhere()
+	}
+	if err := s.reclaim(); err != nil {
+		return err
+	}
 	return s.compare()
 }
 
@@ -198,8 +201,7 @@ func (s *held) elsewhere() error {
 		return bolt.Permanent(fmt.Errorf("%w: table %s has %d batches of %v, and the snapshot counts on %d: was it put back to an older state?",
 			ErrLost, s.Positions, s.moved, s.db.task.Alias, s.closed.After))
 	}
-	return bolt.Permanent(fmt.Errorf("%w: table %s has %d batches of %v, and its log only %d: delete the topology's positions, and its rows, or choose another name",
-		bolt.ErrOutputExists, s.Positions, s.moved, s.db.task.Alias, s.closed.Last))
+	return s.Older(fmt.Sprintf("table %s has %d batches of %v, and its log only %d", s.Positions, s.moved, s.db.task.Alias, s.closed.Last))
 }
 
 // take names a value without an id by its number, for errors. The task stands for the channel.

@@ -94,6 +94,8 @@ type Orders struct {
 	// Probation is set while the earlier plan may yet go on, so the task does nothing that would rule
 	// that out. It ends for good.
 	Probation bool
+	// Clean is added by a driver that knows that nothing has run since a drain: see gather.Move.
+	Clean bool
 	// Doubt is added by the driver, which knows who wrote the log.
 	Doubt Doubt
 }

@@ -47,7 +47,7 @@ const (
 	ReadAsked                                 // a spout with partitions asks for its next recorded read; no answer: it may go on as it likes
 	ReadRepeated                              // it has done that again
 	ReadMade                                  // Reason: it has made a choice that a replay could not make again
-	Voided                                    // in a drain: a sink ignores its stored position, which is news for a snapshot
+	Voided                                    // a sink ignores or has replaced its stored position, which is news for a snapshot
 )
 
 // An Event is something that happened to a task. It is a plain struct, not an interface, so that reporting one

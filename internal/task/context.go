@@ -91,9 +91,11 @@ func (x *taskContext) Adopted(step string) bool { return slices.Contains(x.sink.
 func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 	x.sink.heirs, x.sink.adopted = append(x.sink.heirs, h), append(x.sink.adopted, step)
 	m := gather.Move{
+		Clean:     x.phase.orders().Clean,
 		Here:      x.here,
 		Expect:    x.sink.expect,
 		Probation: x.phase.mayRollBack,
+		Changed:   func() { x.sink.changed = !x.cfg.ReadOnly },
 		Void:      func() { x.sink.void = !x.cfg.ReadOnly },
 		Warn:      func(text string) { x.cfg.Log.Warn(text, zap.String("step", step)) },
 	}

@@ -187,6 +187,9 @@ func (c *Core) Work() (busy bool) {
 		if c.sink.takeOver(); c.err != nil {
 			return false
 		}
+		if c.sink.changed {
+			c.handle(recovery.Event{Kind: recovery.Voided})
+		}
 	}
 	busy = c.snapshots.encodeSome()
 	if c.sink.background != nil || c.sink.skips.used {

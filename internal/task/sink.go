@@ -20,6 +20,7 @@ type sink struct {
 	heirs      []gather.Heir // until they have taken over
 	adopted    []string      // their steps
 	void       bool          // see gather.Move.Void
+	changed    bool          // see gather.Move.Changed
 }
 
 // inspect has the sinks check their output.

@@ -22,11 +22,17 @@ type Move struct {
 	Again       bool              // the user's word: the sink goes on, whatever its output has
 	Dropped     bool              // the savepoint has the sink, and the user has given its state up
 
+	// Clean is set if nothing has run since a drain. The task's snapshot is then the log's newest, and
+	// no predecessor is alive, so Restore may refuse an output that is ahead. That keeps the log drained.
+	Clean bool
+
 	Probation func() bool
 	Warn      func(text string)
 	// Void declares that the sink ignores its stored position. Only a snapshot tells that to the
 	// next run, so a drain takes one even if the task has got no tuple. It is nil like Here.
 	Void func()
+	// Changed, in TakeOver, has a snapshot follow even if no tuple does. It is nil like Here.
+	Changed func()
 
 	// Here returns the Check after the tuple that is being executed; outside a frame, the zero one.
 	// It is nil, like Expect, if the context is no Adopter.

@@ -106,8 +106,8 @@ func (w *Writer) resume(position string) error {
 		case w.Moved(), p.Moved && (later >= 0 || !w.counted.Empty()):
 			return w.Replaced(fmt.Sprintf("the position of %v, of a run begun at %s,", w.lasting.Alias, began))
 		case later > 0, later == 0 && !w.counted.Empty():
-			return bolt.Permanent(fmt.Errorf("another run of topology %q, begun at %s, has taken over the output of %v: go on with the log of that run",
-				w.lasting.Topology, began, w.lasting.Alias))
+			return bolt.Permanent(fmt.Errorf("%w: another run of topology %q, begun at %s, has taken over the output of %v: go on with the log of that run",
+				bolt.ErrOutputExists, w.lasting.Topology, began, w.lasting.Alias))
 		case !w.opt.TakeOver && w.counted.Empty():
 			return bolt.Permanent(fmt.Errorf("%w: an earlier run of topology %q, begun at %s, has written it, and this one would write its values again. "+
 				"Go on with the log of that run (--dir), give this topology another name, or declare the sink TakeOver", bolt.ErrOutputExists, w.lasting.Topology, began))

@@ -101,6 +101,9 @@ func (r *Runtime) Moved() bool { return r.moved }
 // First reports whether the task is the first incarnation after a savepoint.
 func (r *Runtime) First() bool { return r.move.Begins && r.task.Incarnation == r.move.Incarnation+1 }
 
+// Clean is gather.Move.Clean.
+func (r *Runtime) Clean() bool { return r.move.Clean }
+
 // OnProbation reports whether the earlier job may yet go on.
 func (r *Runtime) OnProbation() bool { return r.move.Probation() }
 
@@ -140,6 +143,10 @@ func (r *Runtime) TakeOver(ctx context.Context) error {
 	if err == nil {
 		delete(marks, r.task.Alias.Index)
 		r.Pending, r.Marks = nil, marks
+		// A pending task accepts whatever its own run has published, so a log must not rest on its snapshot.
+		if _, stages := r.out.(Stager); stages && r.move.Changed != nil {
+			r.move.Changed()
+		}
 	}
 	return err
 }

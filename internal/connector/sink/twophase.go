@@ -15,7 +15,7 @@ type Stager interface {
 	// Precommit precedes Checkpoint. It makes all records durable, and may close their transaction.
 	Precommit() error
 	// Abort removes what earlier incarnations have staged and the snapshot does not name. It fails
-	// if the output has published more than the snapshot knows of.
+	// if the output has published more than the snapshot knows of, and has changed nothing then.
 	Abort(ctx context.Context) error
 }
 
@@ -79,4 +79,15 @@ func (t *TwoPhase) Match(where string, own, found Receipt) error {
 	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s has transaction %d of task %v from another job, which has gone on from a copy of this log. "+
 		"Go on with the log of that job, or start from a savepoint with --write-again %[1]s",
 		t.task.Alias.Operator, bolt.ErrOutputExists, where, found.Number, t.task.Alias))
+}
+
+// Older is the error of a task whose output has published more than its log knows of.
+func (t *TwoPhase) Older(facts string) error {
+	how := "start from a savepoint with"
+	if t.Clean() {
+		how = "give"
+	}
+	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s: the log is older than the output, or another job writes there. "+
+		"Go on with the newest log, or keep the output and %s --write-again %[1]s, which writes the later values again",
+		t.task.Alias.Operator, bolt.ErrOutputExists, facts, how))
 }
