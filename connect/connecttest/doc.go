@@ -42,6 +42,7 @@
 //	log_went_back    an older copy of the log is resumed, and reads in another order: the right output or an error
 //	changed_program  the same after a crash, on the same log
 //	two_jobs         the same for two jobs that run side by side, from copies of one log
+//	older_log        a sink that publishes with snapshots refuses an older log, until --write-again
 //	goroutines       none that the cases have started is left
 //
 // # The child process

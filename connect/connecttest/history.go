@@ -7,7 +7,7 @@ import (
 )
 
 // historyCases give a sink other values under message ids that its output has already.
-var historyCases = []testCase{{"log_went_back", logWentBack}, {"changed_program", changedProgram}, {"two_jobs", twoJobs}}
+var historyCases = []testCase{{"log_went_back", logWentBack}, {"changed_program", changedProgram}, {"two_jobs", twoJobs}, {"older_log", olderLog}}
 
 // fork drains a first run in mid-stream, and returns a copy of its log.
 func (c *trial) fork() (dir string) {
@@ -30,6 +30,24 @@ func logWentBack(c *trial) {
 	c.end(r)
 	c.dir = older
 	c.resumeReversed()
+}
+
+// olderLog is for sinks that publish with snapshots. A refusal must harm neither log, and its remedy must work.
+func olderLog(c *trial) {
+	older := c.fork()
+	newer, r := c.dir, c.start(settings{Moves: true})
+	c.need(r.status().Holds, "the sink writes at once, and skips what it has written")
+	c.grow(r)
+	c.end(r)
+	c.dir = older
+	for range 2 {
+		c.refused("a log that is older than the output", func() *local { return c.start(settings{Moves: true}) })
+	}
+	c.dir = newer
+	c.finish(c.start(settings{Moves: true}))
+	c.dir, c.repeats = older, true
+	defer func() { c.repeats = false }()
+	c.finish(c.start(settings{Moves: true, Again: true}))
 }
 
 func changedProgram(c *trial) {

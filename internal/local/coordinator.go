@@ -29,7 +29,7 @@ type coordinator struct {
 func (r *run) firstState() lifecycle.State {
 	s := r.life
 	s.Stopped, s.Unsettled = r.drains() && r.draining(), r.start != nil
-	s.Hold, s.Clean, s.Outdated = r.found != r.own, r.stopped.Drained, r.found.Format < r.own.Format
+	s.Hold, s.Clean, s.Outdated = r.found != r.own || r.intact, r.stopped.Drained, r.found.Format < r.own.Format
 	// A program may differ in ways that no digest shows, so each one that resumes is on trial. The
 	// tasks of a run meet no others, so any number will do.
 	if r.resumes && r.strategy.Strategy == strategy.Backtrack {
@@ -189,7 +189,7 @@ func (r *run) enter(s lifecycle.State) {
 	r.life = s
 	r.revision++
 	o := s.Orders(r.revision)
-	o.Doubt = r.doubt()
+	o.Doubt, o.Clean = r.doubt(), r.intact
 	r.orders.Store(&o)
 	for _, t := range r.tasks {
 		t.Poke()

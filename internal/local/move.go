@@ -54,7 +54,7 @@ func (r *run) choose(ctx context.Context) error {
 	moves := r.log.OtherPlan() != nil || !choices.IsZero()
 	switch {
 	case moves && (was == nil || !r.drains()):
-		return r.cannotMove()
+		return r.cannotMove(choices)
 	case was != nil:
 		// With such a sink the same plan stays on its log, where a restore checks the types.
 		stuck := slices.ContainsFunc(was.Steps, func(s savepoint.Step) bool { return s.Stuck != "" })
@@ -65,6 +65,7 @@ func (r *run) choose(ctx context.Context) error {
 			return r.beginMove(ctx, life, r.stopped.Parting, blocks, was, choices, changes, "the earlier program")
 		}
 	}
+	r.intact = was != nil && r.drains()
 	return r.resume(ctx)
 }
 
@@ -86,7 +87,7 @@ func (r *run) parting(ctx context.Context) (*savepoint.Manifest, savepoint.Block
 }
 
 // cannotMove returns the error of a run that needs a parting savepoint, and finds none.
-func (r *run) cannotMove() error {
+func (r *run) cannotMove(choices savepoint.Choices) error {
 	const anew = ", or begin anew in another directory or under another name"
 	why := "the last run was not drained, or by a release without savepoints: run the earlier program, built with this release, with --drain (askback.WithDrain), and then this one" + anew
 	switch {
@@ -96,6 +97,9 @@ func (r *run) cannotMove() error {
 		why = "the input has ended, and the steps have given out their state: begin anew in another directory or under another name"
 	case r.stopped.Failed != "":
 		why = fmt.Sprintf("the last stop has left no savepoint (%s): remove the cause, run the earlier program with --drain (askback.WithDrain), and then this one%s", r.stopped.Failed, anew)
+	}
+	if len(choices.Again) > 0 && r.drains() && !r.stopped.Complete {
+		why += "; if a sink refuses that drain, " + againElsewhere
 	}
 	if other := r.log.OtherPlan(); other != nil {
 		other.Remedy = why
@@ -133,14 +137,17 @@ func (r *run) beginEmpty(ctx context.Context) (err error) {
 	return nil
 }
 
-// resume prepares to go on from the log, which voids its parting savepoint.
+// resume prepares to go on from the log, which voids its parting savepoint. That is kept, and no
+// input is read, until all tasks have begun: a sink may find that the log is older than its output.
 func (r *run) resume(ctx context.Context) (err error) {
 	if r.start, err = r.startOf(r.log.Life()); err != nil {
 		return err
 	}
 	r.tellLeftOver(r.log.Life().Spent)
 	r.noteStop(ctx, natslog.Stop{Drained: r.stopped.Drained}) // it stays drained until input is read
-	r.tidy(ctx)
+	if !r.intact {
+		r.tidy(ctx)
+	}
 	return nil
 }
 

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/lifecycle"
@@ -69,6 +71,23 @@ func (r *run) rest(ctx context.Context, stop natslog.Stop) {
 		r.tidy(ctx)
 	}
 }
+
+// fail is rest for a run that has ended with an error. If a task has refused to begin, the log stays
+// drained. Otherwise --write-again cannot be applied to it, which a sink that names the flag cannot know.
+func (r *run) fail(ctx context.Context, err error) error {
+	switch {
+	case !r.keeps() || !r.failed.Load() || errors.Is(err, checkpoint.ErrFenced):
+	case r.intact && r.stuck == nil:
+		if unnoted := r.log.NoteStop(ctx, r.stopped); unnoted != nil {
+			return fmt.Errorf("%w\ncannot note that the log is still drained: %v", err, unnoted)
+		}
+	case r.life.Phase != lifecycle.Starting && strings.Contains(err.Error(), WriteAgain):
+		return fmt.Errorf("%w\nthis log is not drained, so %s", err, againElsewhere)
+	}
+	return err
+}
+
+const againElsewhere = "give " + WriteAgain + " together with --from SAVEPOINT and a new --dir (with --server, another name for the topology)"
 
 // noteStop takes back some of the note of the last stop. If that fails, the position in the note tells that it is void.
 func (r *run) noteStop(ctx context.Context, stop natslog.Stop) {

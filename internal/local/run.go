@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/base/slogzap"
+	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/connector/localrun"
@@ -122,6 +123,7 @@ type run struct {
 	// See move.go and parting.go.
 	file        *savepoint.Manifest // of WithSavepoint
 	stopped     natslog.Stop        // how the last run has ended
+	intact      bool                // the log is resumed, and stopped.Parting still has its state
 	start       *savepoint.Start    // of tasks without a snapshot; nil: they begin empty
 	changes     savepoint.Changes   // what becomes of the state that moves
 	snapshotted chan struct{}       // closed when no task needs start any more
@@ -202,6 +204,10 @@ func (r *run) open(ctx context.Context) (err error) {
 		if store := r.server.Check(); store != nil { // a better reason than the server's answer
 			return fmt.Errorf("askback: %w; make room there or remove the cause, and start again (%w)", store, err)
 		}
+	}
+	if errors.Is(err, checkpoint.ErrUnknown) && ctx.Err() == nil {
+		return fmt.Errorf("%w; nothing is lost: start again, and if this repeats, check the load and the disk of the log's host, "+
+			"and with --server the connection and its permissions", err)
 	}
 	return err
 }
@@ -291,8 +297,9 @@ func (r *run) run(ctx context.Context) error {
 	}
 	if err == nil {
 		r.rest(context.WithoutCancel(ctx), stopped)
+		return nil
 	}
-	return err
+	return r.fail(context.WithoutCancel(ctx), err)
 }
 
 var errComplete = errors.New("askback: complete")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
@@ -68,6 +69,25 @@ func TestDomain(t *testing.T) {
 	if _, err := onServer(t, askback.WithServer(leaf), askback.WithDomain("hbu")); !errors.Is(err, askback.ErrServer) || !strings.Contains(err.Error(), `domain "hbu"`) {
 		t.Errorf("a domain that is not there: %v", err)
 	}
+}
+
+// The server drops the requests that read the log, so they time out as under load.
+func TestLogWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
+	deaf := &server.Permissions{Publish: &server.SubjectPermission{Deny: []string{"$JS.API.STREAM.MSG.GET.>", "$JS.API.DIRECT.GET.>"}}}
+	s := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(),
+		Users: []*server.User{{Username: "deaf", Password: "p", Permissions: deaf}, {Username: "all", Password: "p"}}})
+	natstest.Ready(t, s)
+	as := func(user string) askback.Option {
+		return askback.WithServer(strings.Replace(s.ClientURL(), "//", "//"+user+":p@", 1))
+	}
+	out := new(sums)
+	version{tasks: 1, upTo: 100, out: out}.must(t, as("all"), askback.WithKeep())
+	next := version{tasks: 1, upTo: 200, out: out}
+	_, err := next.run(t.Context(), as("deaf"), askback.WithKeep())
+	says(t, err, "no answer from the task log", "nothing is lost: start again")
+	next.must(t, as("all"), askback.WithKeep())
+	out.check(t, 0, 0, 200)
 }
 
 // A guarded server has TLS with an authority of its own, and takes the users of one account.

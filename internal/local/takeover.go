@@ -46,7 +46,7 @@ func (r *run) follow(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.found == r.own || !r.drains() { // input is read at once
+	if r.found == r.own && !r.intact || !r.drains() { // input is read at once
 		r.noteStop(ctx, natslog.Stop{})
 	}
 	if r.found == r.own || r.drains() {
@@ -60,6 +60,10 @@ func (r *run) follow(ctx context.Context) error {
 // takeOver gives the log this program's label, for Release, PutOff or Upgrade. It is drained, under
 // the rules that it was written by.
 func (r *run) takeOver(ctx context.Context, d lifecycle.Decision) error {
+	if r.intact {
+		r.intact = false
+		r.tidy(ctx)
+	}
 	if !r.takenOver {
 		r.warnUndrained()
 		r.takenOver = true
