@@ -48,7 +48,7 @@ var ErrUnsaved = errors.New("the drain has left no savepoint")
 
 // Unchecked is what a user is told when another program goes on from a log that was not drained.
 const Unchecked = "this program emits what the log holds of the earlier one; if it differs for later tuples, " +
-	"a sink that writes at once keeps what the earlier one wrote for the last of them"
+	"a sink that has already written those fails the job, or keeps the earlier output if it stores no checksums"
 
 // unsure is the reason of PutOff.
 func unsure(sink string) string {
