@@ -52,6 +52,11 @@ var raced = []string{
 	"./state/disk", "./connect/...", "./internal/cluster/...", "./examples/...",
 }
 
+// bulky are tests of size limits among them. The race detector makes each byte ten times as dear,
+// and smaller tests start the same goroutines, so it runs these only at night.
+const bulky = "^Test(DropCoversLargeRecords|FollowOutlastsStrayQuote|LongRecords|ReadAllocatesNothingForARecord|" +
+	"PushOf22MB|Pack|LargeRestore|UnfinishedConnectionsMemory)$"
+
 const ourPackages = "github.com/askback/askback/..."
 
 // The race detector and the fuzzer each need a build of their own. Neither reads debug information.
@@ -60,7 +65,8 @@ var (
 	raceFlags = []string{"-race", "-gcflags=all=-dwarf=false"}
 	// fuzzFlags guide the fuzzer by the coverage of our packages. "go test -fuzz" would compile the
 	// libraries again too, and compare the counters of a whole NATS server after each input.
-	fuzzFlags = []string{"-gcflags=" + ourPackages + "=-dwarf=false -d=libfuzzer"}
+	// Optimizing would take longer than the fuzzing does.
+	fuzzFlags = []string{"-gcflags=" + ourPackages + "=-dwarf=false -d=libfuzzer -N -l"}
 )
 
 func steps(quick bool) []step {
@@ -75,15 +81,30 @@ func steps(quick bool) []step {
 		{name: "mod", args: []string{"go", "mod", "verify"}},
 		{name: "build", args: []string{"go", "build", "./..."}},
 		{name: "vet", args: []string{"go", "vet", "./..."}},
-		{name: "staticcheck", args: tool("staticcheck", "./...")},
+		{name: "staticcheck", args: tool("staticcheck", "./..."), env: []string{"GOGC=400"}},
 		{name: "notice", args: []string{"go", "run", "./internal/tools/notices", "-check"}},
 		{name: "vuln", slow: true, needs: vulnerabilities, args: tool("govulncheck", "-db", database(), "./...")},
 		test,
 		{name: "system", slow: true, do: system.run},
+		{name: "instrument", slow: true, needs: compiler, do: instrument},
 		{name: "race", slow: true, needs: compiler, env: full,
-			args: slices.Concat([]string{"go", "test", "-short", "-vet=off"}, raceFlags, raced)},
+			args: slices.Concat([]string{"go", "test", "-short", "-vet=off", "-skip", bulky}, raceFlags, raced)},
 		{name: "fuzz", slow: true, do: fuzz},
 	}
+}
+
+// instrument only compiles what the steps race and fuzz run, so CI can do it while other tests wait.
+func instrument(ctx context.Context) error {
+	tests, err := findTests(".")
+	if err != nil {
+		return err
+	}
+	compile := []string{"go", "list", "-export", "-test", "-f", `{{""}}`}
+	race, fuzz := step{args: slices.Concat(compile, raceFlags, raced)}, step{args: slices.Concat(compile, fuzzFlags)}
+	for dir := range tests.fuzz {
+		fuzz.args = append(fuzz.args, "./"+dir)
+	}
+	return errors.Join(race.run(ctx), fuzz.run(ctx))
 }
 
 // tool returns the command that runs a tool of the module in tools.
