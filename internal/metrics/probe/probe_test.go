@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"math/big"
 	"net"
 	"net/http"
@@ -18,20 +17,19 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/metrics/probe"
-	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // Outside loopback there must be TLS, and a renewed certificate counts at once.
 func TestTLS(t *testing.T) {
 	dir := t.TempDir()
-	a := probe.Address{Listen: fmt.Sprintf("0.0.0.0:%d", natstest.FreePort(t)), Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}
+	a := probe.Address{Listen: "0.0.0.0:0", Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}
 	for _, bad := range []probe.Address{{Listen: a.Listen}, {Listen: a.Listen, Cert: a.Cert}, {Listen: "127.0.0.1:0", Key: a.Key}, a} {
 		if _, _, err := probe.Serve(bad, probe.Handlers{}); !errors.Is(err, probe.ErrAddress) {
 			t.Errorf("%+v: %v", bad, err)
 		}
 	}
 	first := certificate(t, a)
-	_, stop, err := probe.Serve(a, probe.Handlers{
+	at, stop, err := probe.Serve(a, probe.Handlers{
 		Ready:   http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { probe.Answer(w, true, "ready") }),
 		Metrics: http.NotFoundHandler(),
 	})
@@ -44,7 +42,7 @@ func TestTLS(t *testing.T) {
 		roots.AppendCertsFromPEM(trusted)
 		transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
 		defer transport.CloseIdleConnections()
-		_, port, _ := net.SplitHostPort(a.Listen)
+		_, port, _ := net.SplitHostPort(at)
 		r, err := (&http.Client{Transport: transport}).Get("https://127.0.0.1:" + port + "/readyz")
 		if err == nil {
 			_ = r.Body.Close()

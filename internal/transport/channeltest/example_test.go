@@ -6,20 +6,15 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/transport/channeltest"
 	"github.com/askback/askback/internal/transport/natschan"
-	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // A transport's package has a test such as this one.
 func ExampleRun() {
-	_ = func(t *testing.T) {
+	_ = func(t *testing.T, startServer func(*testing.T) (url string)) {
 		channeltest.Run(t, func(t *testing.T) channeltest.Network {
-			server, err := embed.Start(embed.Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { server.Stop() })
+			url := startServer(t)
 			return channeltest.Network{Dial: func(prefix, topology string) (channel.Transport, error) {
-				return natschan.Dial(natschan.Config{InProcess: server.InProcess(), Prefix: prefix, Topology: topology})
+				return natschan.Dial(natschan.Config{URL: url, Prefix: prefix, Topology: topology})
 			}}
 		})
 	}
