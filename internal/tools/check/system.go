@@ -31,12 +31,15 @@ type testRun struct {
 }
 
 // atOnce is how many packages run side by side. With more, two cores starve the clusters.
-const atOnce = 2
+const atOnce = 3
 
-// longest is the package that takes longest, and so begins first.
+// longest is the package that takes longest.
 const longest = "internal/tests/clustertest"
 
-// greedy are its tests that take the whole machine, and so run last, each alone.
+// early are the packages that begin first, lest one of them run alone at the end.
+var early = []string{longest, "cmd/askback", "internal/compat", "internal/tests/manual", "bench/peers", "internal/tests/life"}
+
+// greedy are the tests of longest that take the whole machine, and so run last, each alone.
 var greedy = []string{"TestStarved"}
 
 func (r *testRun) run(ctx context.Context) error {
@@ -51,8 +54,8 @@ func (r *testRun) run(ctx context.Context) error {
 		}
 	}
 	weight := func(dir string) int {
-		if dir == longest {
-			return math.MaxInt
+		if n := slices.Index(early, dir); n >= 0 {
+			return math.MaxInt - n
 		}
 		return len(tests.system[dir])
 	}
