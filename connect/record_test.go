@@ -76,6 +76,7 @@ func sameTexts(t testing.TB, got []string, want ...string) {
 }
 
 func TestPoliciesBeforeEventTime(t *testing.T) {
+	t.Parallel()
 	type texts = stream.Stream[string]
 	type seconds = stream.Stream[second]
 	assign := func(in seconds) seconds { return stream.AssignTime(in, "time", second.time, 0) }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -63,7 +64,7 @@ func TestFileKilledAnywhere(t *testing.T) {
 					if !one.hasPaused {
 						return
 					}
-					if !two.hasPaused || testing.Short() {
+					if !two.hasPaused || testing.Short() || !nightly.Full() {
 						break
 					}
 				}
@@ -95,7 +96,7 @@ func TestFilePausedAnywhere(t *testing.T) {
 					if two == nil {
 						return
 					}
-					if !two.hasPaused || testing.Short() {
+					if !two.hasPaused || testing.Short() || !nightly.Full() {
 						break
 					}
 				}

@@ -99,6 +99,7 @@ func TestNoProblem(t *testing.T) {
 
 // An operator that does not return from Prepare, or from Commit.
 func TestProblemBeforeAndAfter(t *testing.T) {
+	t.Parallel()
 	for _, method := range []string{"Prepare", "Commit"} {
 		hold := make(chan struct{})
 		release := sync.OnceFunc(func() { close(hold) })
@@ -138,6 +139,7 @@ func (b *holding) Restore([]byte) error                                     { re
 
 // An outage, failures in a row, and a log that takes nothing are problems until they are over.
 func TestProblemOfTheOutside(t *testing.T) {
+	t.Parallel()
 	for kind, err := range map[health.Kind]error{
 		health.Outage:   bolt.Outage(errors.New("the table is locked")),
 		health.Restarts: errors.New("the table is locked"),

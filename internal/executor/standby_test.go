@@ -56,6 +56,7 @@ func remembering(n int64, gate *atomic.Int64, middle remembers) (*topology.Build
 }
 
 func TestStateInFilesSurvivesKills(t *testing.T) {
+	t.Parallel()
 	const rounds, each = 6, 1000
 	for name, standby := range map[string]bool{"cold": false, "standby": true} {
 		t.Run(name, func(t *testing.T) {

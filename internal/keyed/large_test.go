@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/state"
 )
 
@@ -92,7 +93,7 @@ func listing[K state.Key, V comparable](m *state.Map[K, V]) string {
 // must give what the maps were when the last stored snapshot was frozen.
 func TestLargeRestoresWhatWasFrozen(t *testing.T) {
 	var bases, warm, reloads int
-	for seed := range uint64(40) {
+	for seed := range nightly.Seeds[uint64](40, 40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r, sh := rand.New(rand.NewPCG(seed, 0)), new(shelf)
 			keys, burst, fileSize := 200, 8, 512

@@ -24,6 +24,9 @@ func TestBackends(t *testing.T) {
 		"memory": nil, "no cache": withCache(1), "small cache": withCache(96 << 10), "large cache": withCache(4 << 20),
 	} {
 		for seed := range *seeds {
+			if testing.Short() && seed > 0 { // seed 0 makes its bases in the background
+				break
+			}
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
 				r := &trial{job: newJob(t, d), Rand: rand.New(rand.NewPCG(uint64(seed), 0)), keys: []int{400, 20, 3000, 150}[seed%4]}
 				r.fileSize = 1 << (8 + seed%5)

@@ -75,6 +75,7 @@ func open(t testing.TB, nc *nats.Conn, opt natslog.Options) *natslog.Log {
 }
 
 func TestConformance(t *testing.T) {
+	t.Parallel()
 	s := serve(t)
 	checkpointtest.Run(t, func(t testing.TB) checkpointtest.Subject {
 		nc := connect(t, s)
@@ -92,6 +93,7 @@ func TestConformance(t *testing.T) {
 
 // TestConformanceByLeader runs the suite where entries cannot be read directly.
 func TestConformanceByLeader(t *testing.T) {
+	t.Parallel()
 	s := serve(t)
 	checkpointtest.Run(t, func(t testing.TB) checkpointtest.Subject {
 		nc := connect(t, s)

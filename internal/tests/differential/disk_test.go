@@ -10,6 +10,7 @@ import (
 
 // So they do on disk, with a cache that keeps only the entries that a step may have pointers to.
 func TestPipelinesOnDisk(t *testing.T) {
+	t.Parallel()
 	d, reads := disk.New(keyed.LeastMemory), uint64(0)
 	s := (*keyed.Disk)(d).Settings()
 	open := s.Open

@@ -59,6 +59,7 @@ func (s totals) Write(_ context.Context, e stream.Entry[int, int]) error {
 
 // One job goes through runs that keep its state in different ways.
 func TestStateMovesBetweenMemoryAndDisk(t *testing.T) {
+	t.Parallel()
 	const each = 3000
 	keyOf := func(n int) int { return n * n % 2003 }
 	tiny := disk.New(keyed.LeastMemory)

@@ -106,6 +106,7 @@ func (c calendarCase) beginnings(zone *time.Location, from, to time.Time) (all [
 
 // Each value is in the window that the clocks of the zone tell, also where these skip midnight or a day, or go back across midnight.
 func TestCalendarWindowsFollowTheClocks(t *testing.T) {
+	t.Parallel()
 	for i, c := range []struct{ zone, date string }{
 		{"America/Sao_Paulo", "2018-11-04"}, {"America/Sao_Paulo", "2018-02-18"}, {"America/Havana", "2026-03-08"}, {"America/Havana", "2026-11-01"},
 		{"Asia/Beirut", "2026-03-29"}, {"America/St_Johns", "2009-11-01"}, {"America/St_Johns", "2009-03-08"}, {"Pacific/Apia", "2011-12-30"},

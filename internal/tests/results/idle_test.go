@@ -420,6 +420,7 @@ func withRules(h *streamtest.Harness, timed stream.Stream[event]) (*streamtest.I
 
 // Rules hold back no timer and no later window: while events come, when their source is idle, and when it has ended.
 func TestUntimedInputHoldsNothingBack(t *testing.T) {
+	t.Parallel()
 	idleKills(t, func(t testing.TB, h *streamtest.Harness) {
 		h.Topology().MaxDrift(time.Second)
 		in, timed := idleInput(h, "in", 1)

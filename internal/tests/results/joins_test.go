@@ -47,6 +47,7 @@ func (s joinSides) out(pairs stream.Stream[stream.Pair[joinRow, joinRow]]) *stre
 
 // An order without a payment comes out of a left join when both sources have long been idle. Only its own payment is late then.
 func TestLeftJoinEmitsWhenBothSidesAreIdle(t *testing.T) {
+	t.Parallel()
 	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
 		s := newJoinSides(h, 0)
 		out := s.out(stream.Join(s.l, s.r, stream.Between(0, time.Hour)).DropLate().CloseIdle().Left("paid"))

@@ -291,6 +291,7 @@ func TestLookupStopsWithItsCallsInFlight(t *testing.T) {
 
 // The values of another input go on all the while.
 func TestLookupReportsAnOutage(t *testing.T) {
+	t.Parallel()
 	top, health, drain := stream.New("outage"), new(askback.Health), make(chan struct{})
 	var reported atomic.Bool
 	others := stream.From(top, "others", stream.Generate(0, func(int64) int { return -1 }).Rate(100))

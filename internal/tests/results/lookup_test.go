@@ -64,6 +64,7 @@ func TestALookupWhoseAnswersChange(t *testing.T) {
 }
 
 func TestNoStepSeesTwoAnswersForOneValue(t *testing.T) {
+	t.Parallel()
 	steps := map[string]func(stream.Stream[int]) stream.Stream[quote]{
 		"TryMap": func(in stream.Stream[int]) stream.Stream[quote] {
 			return stream.TryMap(in, "ask", quoting()).Nondeterministic()

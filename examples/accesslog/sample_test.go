@@ -1,0 +1,9 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/askback/askback/internal/testkit/suite"
+)
+
+func TestMain(m *testing.M) { suite.Simulations(m) }
