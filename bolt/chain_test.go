@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
 )
@@ -604,4 +605,23 @@ func TestChainCulprit(t *testing.T) {
 	}()
 	step, text := b.(interface{ Culprit() (string, string) }).Culprit()
 	want(t, step+" "+text, `broken {line: "to"}`)
+}
+
+// warns is a step that has a warning, and warned a task that keeps the warnings of its steps.
+type (
+	warns  struct{ bolt.Bolt }
+	warned struct {
+		bolt.Context
+		texts []string
+	}
+)
+
+func (warns) Prepare(ctx bolt.Context) error { gather.Warn(ctx, "out", "at risk"); return nil }
+
+func (w *warned) Warn(step, text string) { w.texts = append(w.texts, step+": "+text) }
+
+func TestChainPassesWarningsOn(t *testing.T) {
+	task := &warned{Context: bolttest.NewContext("words", 0, 1)}
+	prepared(t, bolt.Chain("split", split).Fields("word").Then("out", one(warns{split()})), task)
+	want(t, task.texts, "[out: at risk]")
 }

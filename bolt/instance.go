@@ -418,6 +418,9 @@ func (x stepContext) Adopt(step string, h gather.Heir) gather.Move {
 	return gather.Adopt(x.Context, step, h)
 }
 
+// Warn implements gather.Warner.
+func (x stepContext) Warn(step, text string) { gather.Warn(x.Context, step, text) }
+
 // A chain's snapshot is, for each step in order: its name after its length, the number of the tuples that it has handed to the next
 // step, and 0, or 1 followed by its own snapshot after its length. All numbers are varints.
 
