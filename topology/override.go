@@ -39,7 +39,7 @@ func (b *Builder) Rescale(parallel map[string]int) *Builder {
 	other := s.declare(all)
 	other.OnRescale(s.declare)
 	other.steps.parallel, other.override, other.restart, other.maxDrift = all, own, b.restart, b.maxDrift
-	other.maxLinger = b.maxLinger
+	other.maxLinger, other.keeping.standby = b.maxLinger, b.keeping.standby
 	other.nodes, other.problems = append(other.nodes, added...), append(other.problems, b.problems[s.problems:]...)
 	return other
 }
