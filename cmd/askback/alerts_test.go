@@ -310,6 +310,9 @@ func TestAlertsFire(t *testing.T) {
 	three.Stop(1)
 	p.fire("AskbackDown", "AskbackSupervisorSilent", "AskbackStoreBehind", "AskbackTopologyFailed", "AskbackTopologyShort", "AskbackTopologyProblem",
 		"AskbackTaskLogFull", "AskbackTaskRestarts", "AskbackTuplesLost", "AskbackLateTuplesDropped", "AskbackStandbyBehind")
+	for name := range faulty { // they would make room again and again, and nimbus must find none
+		u.do("kill", name, "--wait", "0s")
+	}
 	nc, foreign := natstest.MakeStream(t, store.ClientURL(), "foreign")
 	defer nc.Close()
 	p.until("AskbackStoreFull fires", func() bool {
