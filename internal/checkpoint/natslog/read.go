@@ -50,7 +50,7 @@ func (l *Log) read(ctx context.Context, subject string, next, to uint64, least, 
 	}
 	for fruitless := 0; direct && next <= to; size = min(max(4*size, least), most) {
 		before := next
-		count := int(min(to-next, batchCount-1)) + 1
+		count := int(min(to-next, l.batchCount()-1)) + 1
 		more, err := l.readBatch(ctx, jsapi.Query{Seq: next, NextFor: subject, Batch: count, MaxBytes: size}, take)
 		if errors.Is(err, errMirror) {
 			if fruitless++; fruitless < 3 {
@@ -123,8 +123,9 @@ const (
 // server closes when more than its max_pending (64 MiB) waits for it.
 const filesAtOnce = 4
 
-// batchCount is how many entries a batch has at most.
-const batchCount = 16 << 10
+// batchCount returns how many entries a batch has at most. Each reading allocates a queue for them,
+// and a connection that many tasks share asks for short ones.
+func (l *Log) batchCount() uint64 { return uint64(min(16<<10, max(1, l.nc.Opts.SubChanLen/2))) }
 
 // readBatch asks for a batch of entries, and reports whether there may be more. It also ends, with more, when an
 // entry of the batch was dropped on the way.
