@@ -1,12 +1,15 @@
 package supervisor
 
 import (
+	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
 	"reflect"
 	"testing"
 	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
@@ -87,5 +90,22 @@ func TestDirOfSlots(t *testing.T) {
 	}
 	if d.joined("me") || d.setJoined("me") != nil || !d.joined("me") || d.joined("you") {
 		t.Error("it is not remembered who has joined")
+	}
+}
+
+// A heartbeat reads the status of each slot in the map, so a slot has one before it gets there.
+func TestStatusBeforeSlotIsSeen(t *testing.T) {
+	s := &Supervisor{cfg: Config{Log: zap.NewNop()}, dir: dir(t.TempDir()), managers: map[cluster.WorkerSlot]*workerManager{}}
+	m := s.newManager(cluster.WorkerSlot{Instance: "words-aaaaaaaa", Supervisor: "me"})
+	life, leave := context.WithCancel(t.Context())
+	defer s.work.Wait()
+	defer leave()
+	s.mu.Lock() // it keeps the slot out of the map
+	defer s.mu.Unlock()
+	s.work.Go(func() { s.launch(life, m) })
+	for deadline := time.Now().Add(time.Minute); m.status.Load() == nil; time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the slot gets its status only after heartbeats can see it")
+		}
 	}
 }
