@@ -53,6 +53,7 @@ func TestSurface(t *testing.T) {
 	l.Covers(".")
 	l.Covers("../status")
 	l.Words(".")
+	l.Add("word %q", Runtime)
 	for _, step := range []HandoverStep{
 		lifecycle.Preparing, lifecycle.Writing, lifecycle.Loading, lifecycle.Draining, lifecycle.Cutting, lifecycle.Storing, lifecycle.Starting,
 	} {
