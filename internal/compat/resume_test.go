@@ -35,10 +35,12 @@ func fixturePath(format int, name string) string {
 	return filepath.Join("testdata", fmt.Sprint("format", format), name+".tar.gz")
 }
 
-// sampled reports whether this run resumes a fixture. A sample has the oldest and the newest format.
+// sampled reports whether this run resumes a fixture. A sample has the oldest and the newest
+// format, without large state.
 func sampled(path string) bool {
 	dir := filepath.Base(filepath.Dir(path))
-	return nightly.Full() || dir == "format1" || dir == fmt.Sprint("format", stored.Format)
+	small := !strings.HasPrefix(filepath.Base(path), "large")
+	return nightly.Full() || small && (dir == "format1" || dir == fmt.Sprint("format", stored.Format))
 }
 
 // fixtureNames returns the names of the fixtures that a format must have.

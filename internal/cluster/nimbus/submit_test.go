@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/nightly"
 )
 
 // Row 41: of two users that submit the same name at once, one wins, and the other receives the reason. A request that
@@ -85,7 +86,7 @@ func TestKillRacesSubmit(t *testing.T) {
 	s.nimbus("n-1", leaseOf(5*time.Second)) // a term that ends refuses what is under way
 	s.host("a")
 	s.untilHosts(1)
-	for round := range 10 {
+	for round := range nightly.Seeds(10, 10) {
 		var group sync.WaitGroup
 		var submitted cluster.Record
 		var errSubmit, errKill, errBalance error
