@@ -204,7 +204,7 @@ func TestConnectRejectedStrategies(t *testing.T) {
 func TestConnectErrorMessages(t *testing.T) {
 	for _, page := range []string{"files", "jetstream", "postgres"} {
 		source := read(t, root+"/bolt/bolt.go")
-		for _, file := range glob(t, root, "connect", page, "*.go") {
+		for _, file := range append(glob(t, root, "connect", page, "*.go"), glob(t, root, "internal/connector/sink", "*.go")...) {
 			if !strings.HasSuffix(file, "_test.go") {
 				source += read(t, file)
 			}
