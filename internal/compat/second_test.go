@@ -132,7 +132,6 @@ func TestUpgradeRelease02Locally(t *testing.T) {
 // The processes around a program with state on disk and standbys are replaced, and at last the program.
 func TestUpgradeRelease02OnCluster(t *testing.T) {
 	suite.System(t)
-	t.Parallel()
 	old, present := buildRelease(t, release02), buildPresent(t)
 	s := newSite(t)
 	s.makeSecretsKey(old)

@@ -23,10 +23,6 @@ import (
 
 // A Lab is a network of hosts. Its methods are for the test's goroutine.
 type Lab struct {
-	// Sessions has Start give each process a session, as a daemon has. Linux divides processors
-	// among sessions first, so otherwise all share one part with the test and whatever started it.
-	Sessions bool
-
 	t     testing.TB
 	id    string // part of the names of namespaces and links
 	hub   string // the namespace of the bridge
@@ -180,7 +176,7 @@ func (h *Host) Start(name string, argv ...string) *Process {
 	defer func() { _ = out.Close() }()
 	cmd := h.command(context.Background(), argv)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: h.lab.Sessions, Setpgid: !h.lab.Sessions}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	p := &Process{Name: name, Log: path}
 	if p.Process, err = proc.Start(cmd, ""); err != nil {
 		h.lab.t.Fatalf("start %s on %s: %v", name, h.Name, err)

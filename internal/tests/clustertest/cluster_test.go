@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -70,7 +69,6 @@ func programs(t testing.TB) string {
 }
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "3") // clusters mostly wait; the command line is parsed later
 	code := m.Run()
 	if built.remove != nil {
 		if err := built.remove(); err != nil {
@@ -108,7 +106,7 @@ func prepare(t testing.TB) *fixture {
 	f := &fixture{t: t, dir: janitor.Dir(t, "askback-cluster-"), lab: netlab.New(t), programs: programs(t)}
 	if _, test := t.(*testing.T); test { // others run beside it
 		// A server that mostly waits spends much of its time on waking its second thread.
-		f.lab.Sessions, f.natsEnv = true, nightly.Pick([]string{"GOMAXPROCS=1"}, nil)
+		f.natsEnv = nightly.Pick([]string{"GOMAXPROCS=1"}, nil)
 	}
 	f.op = f.lab.Host("op")
 	return f

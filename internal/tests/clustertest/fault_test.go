@@ -295,7 +295,7 @@ func (f *fixture) silenced(name string, begin, end func(*netlab.Host)) {
 func TestStarved(t *testing.T) {
 	suite.System(t)
 	f := prepare(t)
-	f.lab.Sessions, f.natsEnv = false, nil // the daemons compete with the hogs thread by thread
+	f.natsEnv = nil // the daemons compete with the hogs thread by thread
 	f.start("")
 	began := time.Now()
 	r := f.submitTo("starved", 3, 25_000)

@@ -49,8 +49,6 @@ func guard(args []string) error {
 	signal.Notify(stop, os.Interrupt, syscall.SIGTERM)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	// Linux divides the CPU among sessions first, so a package with many processes starves no other.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -74,8 +72,8 @@ func guard(args []string) error {
 			}
 			select {
 			case <-ended:
-			case <-stop: // the tests get the time to clean up
-				_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGINT)
+			case <-stop: // the tests get the time to clean up, if the signal has reached them too
+				_ = cmd.Process.Signal(os.Interrupt)
 				overdue = time.After(grace)
 			case <-overdue:
 				killing = true

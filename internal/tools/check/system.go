@@ -31,7 +31,7 @@ type testRun struct {
 }
 
 // atOnce is how many packages run side by side. With more, two cores starve the clusters.
-const atOnce = 3
+const atOnce = 2
 
 // longest is the package that takes longest.
 const longest = "internal/tests/clustertest"
@@ -40,7 +40,7 @@ const longest = "internal/tests/clustertest"
 var early = []string{longest, "cmd/askback", "internal/compat", "internal/tests/manual", "bench/peers", "internal/tests/life"}
 
 // greedy are the tests of longest that take the whole machine, and so run last, each alone.
-var greedy = []string{"TestStarved"}
+var greedy = []string{"TestStandbys", "TestStarved"}
 
 func (r *testRun) run(ctx context.Context) error {
 	tests, err := findTests(".")
