@@ -119,7 +119,6 @@ func TestRunRefuses(t *testing.T) {
 
 // Programs find classes of errors by errors.Is.
 func TestErrorClasses(t *testing.T) {
-	t.Parallel()
 	b, _ := squares("squares", 10)
 	if _, err := askback.Run(t.Context(), b, askback.WithServer("nats://127.0.0.1:1")); !errors.Is(err, askback.ErrConnect) {
 		t.Error(err)
