@@ -17,7 +17,7 @@ import (
 // its checksum. If they differ at its start it passes over the stream, and makes it anew without its metadata: a job whose state
 // has moved would find an empty log.
 func mendChecksums(dir string) error {
-	streams := filepath.Join(dir, server.JetStreamStoreDir, server.DEFAULT_GLOBAL_ACCOUNT, "streams")
+	streams := streamsOf(dir)
 	all, _ := os.ReadDir(streams) // what cannot be read is left to the server
 	for _, stream := range all {
 		name := stream.Name()

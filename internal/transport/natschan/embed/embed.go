@@ -159,8 +159,8 @@ func (s *Server) URL() string {
 // Dir returns where the store is.
 func (s *Server) Dir() string { return s.dir }
 
-// Stop ends the server and waits until it has written and closed its store. Clients lose their connection.
-// Stopping twice is allowed.
+// Stop ends the server and waits until it has written and closed its store, which may then be copied.
+// Clients lose their connection. Stopping twice is allowed.
 func (s *Server) Stop() error {
 	s.stop.Do(func() {
 		if s.endKeeper != nil {
@@ -168,6 +168,7 @@ func (s *Server) Stop() error {
 			s.keeper.Wait()
 		}
 		s.end()
+		finishRemovals(s.dir)
 		s.err = s.lock.Close()
 		if s.temp {
 			s.err = errors.Join(s.err, os.RemoveAll(s.dir))
