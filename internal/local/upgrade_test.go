@@ -496,12 +496,12 @@ func markedSums(mark func(int64) marked, n int64, made *[2]atomic.Int64, out str
 func TestProgramGoesOnAfterAnotherDiverged(t *testing.T) {
 	dir, out := t.TempDir(), filepath.Join(t.TempDir(), "out")
 	var made [2]atomic.Int64
-	run := func(mark func(int64) marked, n int64) error {
+	run := func(mark func(int64) marked, n int64, every time.Duration) error {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		// Without an end, one source halts a little further on, so that the snapshots of its targets get ahead of its own.
 		var halted atomic.Bool
-		halt, reports := made[1].Load()+3000, 0
+		halt, atHalt := made[1].Load()+3000, map[int]uint64{}
 		halting := func(i int64) marked {
 			if n == 0 && i%2 == 1 && i > halt {
 				halted.Store(true)
@@ -509,13 +509,17 @@ func TestProgramGoesOnAfterAnotherDiverged(t *testing.T) {
 			}
 			return mark(i)
 		}
-		_, err := askback.Run(ctx, markedSums(halting, n, &made, out), askback.WithDir(dir), askback.WithSnapshotEvery(20*time.Millisecond),
-			askback.OnProgress(func(askback.Progress) {
-				if halted.Load() {
-					reports++
-				}
-				if reports >= 3 {
-					cancel()
+		_, err := askback.Run(ctx, markedSums(halting, n, &made, out), askback.WithDir(dir), askback.WithSnapshotEvery(every),
+			askback.OnProgress(func(p askback.Progress) {
+				for i, task := range p.Tasks {
+					if !halted.Load() || task.Alias.Operator != "sum" {
+						continue
+					}
+					if had, ok := atHalt[i]; !ok {
+						atHalt[i] = task.Counts.Snapshots
+					} else if task.Counts.Snapshots >= had+2 { // the first may have begun before
+						cancel()
+					}
 				}
 			}))
 		if errors.Is(err, context.Canceled) {
@@ -524,13 +528,15 @@ func TestProgramGoesOnAfterAnotherDiverged(t *testing.T) {
 		return err
 	}
 	right := func(i int64) marked { return marked{N: i} }
+	const often = 20 * time.Millisecond
+	every := often
 	var diverged []int64
 	for next := int64(1); len(diverged) < 4; next++ {
-		if err := run(right, 0); err != nil {
+		if err := run(right, 0, every); err != nil {
 			t.Fatalf("no going on after the programs %v have diverged: %v", diverged, err)
 		}
 		// One source emits what it did before, and other tuples from there on. The other diverges, and takes its time.
-		t.Log("program", next)
+		t.Log("program", next, "after", made[0].Load(), "and", made[1].Load(), "numbers; diverged:", diverged)
 		before, from := right, made[0].Load()
 		dawdle := sync.OnceFunc(func() { time.Sleep(100 * time.Millisecond) })
 		changed := func(i int64) marked {
@@ -541,17 +547,18 @@ func TestProgramGoesOnAfterAnotherDiverged(t *testing.T) {
 			}
 			return marked{i, next}
 		}
-		switch err := run(changed, 0); {
+		switch err := run(changed, 0, often); {
 		case errors.Is(err, askback.ErrNondeterministic):
 			diverged = append(diverged, next)
 		case err != nil || next > 100:
 			t.Fatalf("program %d: %v", next, err)
 		default: // no snapshot was ahead of its source's, so there was nothing to contradict
 			right = changed
+			every = min(4*every, 16*often) // a slow source takes one after each frame
 		}
 	}
 	n := max(made[0].Load(), made[1].Load()) + 1000
-	if err := run(right, n); err != nil {
+	if err := run(right, n, every); err != nil {
 		t.Fatalf("no end after the programs %v have diverged: %v", diverged, err)
 	}
 
