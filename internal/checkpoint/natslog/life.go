@@ -87,6 +87,7 @@ func (l *Log) Note(ctx context.Context, edit func(*Life)) error {
 
 // NoteStop notes a stop for the log as it stands. Its tasks must have ended.
 func (l *Log) NoteStop(ctx context.Context, stop Stop) (err error) {
+	l.probe(ctx) // a question would overtake the last append of a cancelled task, which would then void the note
 	if stop.At, err = l.end(ctx); err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func (l *Log) replicate(ctx context.Context, c *jetstream.StreamConfig) error {
 	return nil
 }
 
-// probeTimeout is how long a listener that is no stream delays the making of a log.
+// probeTimeout is how long a listener that is no stream delays a probe.
 const probeTimeout = 2 * time.Second
 
 // checkAlone refuses to make a log whose subjects a stream in another domain has. The server refuses that only within a
@@ -57,14 +57,24 @@ func (l *Log) checkAlone(ctx context.Context) error {
 	if !l.opt.Probe || l.opt.Domain == "" && l.nc.ConnectedDomain() == "" {
 		return nil
 	}
+	stream := l.probe(ctx)
+	if stream == "" {
+		return nil
+	}
+	return fmt.Errorf("the task log is not made: stream %s, in this or another JetStream domain, has its subjects %s; "+
+		"name the domain of that stream to go on from it, or take another prefix or name", stream, l.subjects())
+}
+
+// probe returns the stream that has the log's subjects, or "" if none answers. Nothing is stored. The
+// stream answers in turn, so with one replica it has dealt with all earlier appends of this connection.
+func (l *Log) probe(ctx context.Context) (stream string) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	// No stream has this name, so any that listens refuses the message.
 	probe := &nats.Msg{Subject: l.opt.Prefix + "." + l.opt.Topology + ".log.probe", Header: nats.Header{jetstream.ExpectedStreamHeader: {"."}}}
 	var refusal struct{ Stream string }
 	if m, err := l.nc.RequestMsgWithContext(ctx, probe); err != nil || json.Unmarshal(m.Data, &refusal) != nil || refusal.Stream == "" {
-		return nil
+		return ""
 	}
-	return fmt.Errorf("the task log is not made: stream %s, in this or another JetStream domain, has its subjects %s; "+
-		"name the domain of that stream to go on from it, or take another prefix or name", refusal.Stream, l.subjects())
+	return refusal.Stream
 }
