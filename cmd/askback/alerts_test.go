@@ -252,7 +252,7 @@ func TestAlertsFire(t *testing.T) {
 		suite.Lacks(t, "there is no prometheus to try the alerts with: install the Debian package prometheus")
 	}
 	program := script(t)
-	store := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: natstest.FreePort(t), JetStream: true, StoreDir: t.TempDir(), JetStreamMaxStore: 400 << 20, NoLog: true, NoSigs: true})
+	store := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: natstest.FreePort(t), JetStream: true, StoreDir: t.TempDir(), JetStreamMaxStore: storeSize, NoLog: true, NoSigs: true})
 	at, u := []string{"--server", store.ClientURL()}, user{t, []string{"--server", store.ClientURL()}}
 	three := natstest.ServeThree(t) // another cluster, whose NATS servers are lost one by one
 	nimbus := serve(t, daemon.NimbusCommand(), at...)
@@ -263,7 +263,9 @@ func TestAlertsFire(t *testing.T) {
 	lasting, lost := host("host-1", "8"), host("host-2", "1")
 	nimbus.until("it leads two supervisors", func(s metricstest.Scrape) bool { return s[`askback_cluster_supervisors{state="up"}`] == 2 })
 	other.until("it leads", func(s metricstest.Scrape) bool { return s["askback_nimbus_leader"] == 1 })
+	var submitted []string
 	submit := func(name, log string, more ...string) {
+		submitted = append(submitted, name)
 		user{t, nil}.do(slices.Concat([]string{"submit", program, "--name", name, "--task-log-size", log}, at, more)...)
 	}
 	submit("numbers", "16MiB", "--workers", "2", "--", "trickle")
@@ -310,15 +312,17 @@ func TestAlertsFire(t *testing.T) {
 	three.Stop(1)
 	p.fire("AskbackDown", "AskbackSupervisorSilent", "AskbackStoreBehind", "AskbackTopologyFailed", "AskbackTopologyShort", "AskbackTopologyProblem",
 		"AskbackTaskLogFull", "AskbackTaskRestarts", "AskbackTuplesLost", "AskbackLateTuplesDropped", "AskbackStandbyBehind")
-	for name := range faulty { // they would make room again and again, and nimbus must find none
+	for _, name := range submitted {
 		u.do("kill", name, "--wait", "0s")
 	}
 	nc, foreign := natstest.MakeStream(t, store.ClientURL(), "foreign")
 	defer nc.Close()
-	p.until("AskbackStoreFull fires", func() bool {
-		fill(t, foreign) // each time, since tasks that trim their logs make room
-		return slices.Contains(p.fired(), "AskbackStoreFull")
+	p.until("nimbus has deleted the task logs", func() bool {
+		_, err := foreign.StreamNameBySubject(t.Context(), "askback.*.log.>")
+		return errors.Is(err, jetstream.ErrStreamNotFound)
 	})
+	fill(t, foreign)
+	p.fire("AskbackStoreFull")
 	for _, late := range []string{program, must.Get(os.Executable())} { // one that the cluster has, and one that it has not
 		if _, err := u.try("submit", late, "--name", "refused"); err == nil || !strings.Contains(err.Error(), "the store of the NATS servers") {
 			t.Errorf("submit %q to a full store: %v", late, err)
@@ -359,20 +363,17 @@ func panels(t *testing.T) (queries []string) {
 	return queries
 }
 
-// fill fills the store of a NATS server through its stream "foreign".
+const storeSize = 400 << 20
+
+// fill makes the stream "foreign" alone larger than the store, so nothing that others remove makes room. A server takes
+// messages until it is beyond its limit, so that works if the other streams hold less than one message.
 func fill(t *testing.T, js jetstream.JetStream) {
 	t.Helper()
-	var err error
-	for size := 900 << 10; size > 0; size /= 2 { // to the last byte
-		for n := 0; err == nil; n++ {
-			if n > 1<<10 {
-				t.Fatal("the store does not become full")
-			}
-			_, err = js.Publish(t.Context(), "foreign", make([]byte, size))
+	const messages = 512
+	data := make([]byte, storeSize/messages)
+	for n := range messages {
+		if _, err := js.Publish(t.Context(), "foreign", data); err != nil {
+			t.Fatalf("message %d of the %d that fill the store: %v", n+1, messages, err)
 		}
-		if e := (*jetstream.APIError)(nil); !errors.As(err, &e) {
-			t.Fatal(err)
-		}
-		err = nil
 	}
 }
