@@ -5,12 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
@@ -65,13 +65,13 @@ func (f *fixture) loseSnapshots(r *run, n uint64, also func()) {
 	f.t.Helper()
 	store, kept := filepath.Join(f.dir, "store"), filepath.Join(f.dir, "kept")
 	for _, s := range f.nats {
-		s.Signal(syscall.SIGSTOP)
+		must.Do(f.t, s.Freeze())
 	}
 	if err := os.CopyFS(kept, os.DirFS(store)); err != nil {
 		f.t.Fatal(err)
 	}
 	for _, s := range f.nats {
-		s.Signal(syscall.SIGCONT)
+		s.Thaw()
 	}
 	r.snapshots(n)
 	also()
