@@ -31,8 +31,10 @@ func (n *standings) add(s standing, by int) {
 
 func (m *machine) standingOf(out *output) standing {
 	unstable := out.Stable < out.Emitted
+	// A restored target may ask for tuples that only its predecessor had. No task is clean without them (C6).
+	waits := out.targetInDebt || !m.trial.on() && len(out.wanted) > 0 && out.Released > out.Emitted
 	return standing{
-		owed:      out.Open && (out.Consumed > out.Emitted || out.targetInDebt && out.Consumed == out.Emitted || m.trial.on() && out.have != 0),
+		owed:      out.Open && (out.Consumed > out.Emitted || waits && out.Consumed == out.Emitted || m.trial.on() && out.have != 0),
 		full:      m.Bug != noCredit && m.load(out) >= uint64(m.Window),
 		unstable:  unstable,
 		unheard:   unstable && !out.Fresh,
