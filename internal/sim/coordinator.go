@@ -37,7 +37,8 @@ type report struct {
 
 // A host is the process in which incarnations of one task run one program.
 type host struct {
-	rollout  *rollout // that has started it; nil: none
+	panics   task.Panics // under another program an id may name another tuple
+	rollout  *rollout    // that has started it; nil: none
 	orders   *lifecycle.Orders
 	revision uint64
 	proven   uint64

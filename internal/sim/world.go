@@ -72,8 +72,7 @@ type slot struct {
 	restartAt uint64
 	opening   bool
 	last      msgid.Incarnation
-	position  []byte // of a spout without a log
-	panics    task.Panics
+	position  []byte  // of a spout without a log
 	program   program // that its next incarnation runs
 	host      *host   // in which it does
 	saved     bool    // its log has a snapshot
@@ -283,7 +282,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		Plan: w.plan, Task: s.task, Strategy: w.witnessed(in, w.machine), Settings: set.machine(), FrameSize: set.FrameSize, SmallState: w.smallState(),
 		Now: w.clock, Instance: w.name, Job: w.plan.Name, Start: w.from,
 		LargeState: set.LargeState, FileSize: set.FileSize,
-		Rand: w.luck.Uint64, Panics: &s.panics,
+		Rand: w.luck.Uint64, Panics: &in.host.panics,
 		Recycle: func(raw []byte) { clear(raw) }, // whatever still refers to a consumed frame goes wrong
 		Load:    func(int) task.Load { return set.load(recovery.Tick(w.now), s.task) },
 		OnLost: func(d task.GivenUp) {
@@ -422,7 +421,7 @@ func (w *World) ended(in *instance, err error) {
 		w.result.Crashes++
 		w.kill(in, err.Error())
 	case errors.As(err, &panicked) && panicked.Value == errPoison:
-		if w.slots[in.task.Number].panics.Ended(in.task.Operator, err) {
+		if in.host.panics.Ended(in.task.Operator, err) {
 			w.violate("I1", "%v panics at a tuple that its policy includes: %v", in.task.Alias, err)
 		}
 		w.kill(in, panicked.Value.(error).Error())
