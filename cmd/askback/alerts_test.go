@@ -324,7 +324,7 @@ func TestAlertsFire(t *testing.T) {
 	fill(t, foreign)
 	p.fire("AskbackStoreFull")
 	for _, late := range []string{program, must.Get(os.Executable())} { // one that the cluster has, and one that it has not
-		if _, err := u.try("submit", late, "--name", "refused"); err == nil || !strings.Contains(err.Error(), "the store of the NATS servers") {
+		if _, err := u.try("submit", late, "--name", "refused", "--timeout", "5s"); err == nil || !strings.Contains(err.Error(), "the store of the NATS servers is full") {
 			t.Errorf("submit %q to a full store: %v", late, err)
 		}
 	}

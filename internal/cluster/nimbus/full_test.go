@@ -222,6 +222,12 @@ func TestFullStore(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "FOREIGN") {
 			t.Errorf("deactivate on a full store: %v", err)
 		}
+		ctx, cancel = context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err = natscluster.Request[cluster.Record](ctx, s.nc, s.p.API(cluster.Operate, cluster.VerbSubmit), s.request("late", "late"))
+		if err == nil || !strings.Contains(err.Error(), "is full") || len(s.logs()) != 1 {
+			t.Errorf("submit to a full store: %v; the logs are %v", err, s.logs())
+		}
 		if _, err := ask[cluster.Record](s, cluster.Operate, cluster.VerbKill, cluster.KillRequest{Name: "words"}); err != nil {
 			t.Fatalf("kill: %v", err)
 		}

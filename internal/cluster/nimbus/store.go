@@ -84,7 +84,7 @@ func describeFull(all []*jetstream.StreamInfo) string {
 		": kill a topology, remove what is not needed, or raise the servers' max_file_store"
 }
 
-// fullStore describes a full store that keeps this nimbus from leading.
+// fullStore describes a full store.
 func (n *Nimbus) fullStore(ctx context.Context, js jetstream.JetStream) string {
 	all, err := allStreams(ctx, js)
 	if err != nil {

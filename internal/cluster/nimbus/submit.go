@@ -51,6 +51,9 @@ func (t *term) prepare(ctx context.Context, s *core.Submission) error {
 	if s.Request.Resume {
 		return nil
 	}
+	if t.full() { // the record would be refused, and each try would leave a log behind
+		return unavailable(errors.New(t.fullStore(ctx, t.js)))
+	}
 	if err := t.makeLog(ctx, s.Instance, t.cfg.Durability, s.Request.TaskLogSize); err != nil {
 		return unavailable(fmt.Errorf("no task log can be made for %s: %w", s.Instance.Name(), err))
 	}
