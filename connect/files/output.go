@@ -331,6 +331,11 @@ func (o *output) Abort(context.Context) error {
 	if err := o.sweep(entries, o.Task().Alias.Index); err != nil || !o.fresh() {
 		return err
 	}
+	// No refusal: a new job whose first incarnation has failed finds the same.
+	if last, _ := o.rival(); last.Number > 0 && o.names.incarnation > 1 {
+		slog.Warn("files: the task has no snapshot and writes its output from the beginning, though output was published at this path: "+
+			"unless an earlier job did that, the log has gone back and lines are repeated", "published", filepath.Join(o.dir, o.names.final(int(last.Number))))
+	}
 	return o.dropNote(o.names.note(receiptNote))
 }
 

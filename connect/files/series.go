@@ -179,6 +179,8 @@ func (o *output) survey(judge bool) (s inventory, err error) {
 		owner, receipt, err := o.cell(cell)
 		if s.receipts[cell] = receipt; err == nil && judge && owner != o.owner() {
 			o.judge(&found, &s, cell, owner, receipt)
+		} else if err == nil && judge {
+			err = o.checkSeized(cell, receipt)
 		}
 		return cellMark(owner, receipt) == "" && s.next[cell] == 0, err
 	})
@@ -201,6 +203,16 @@ func (o *output) survey(judge bool) (s inventory, err error) {
 	return s, err
 }
 
+// checkSeized refuses a cell in which the pending task's own run has published. That follows a
+// snapshot that is not pending, so the log has gone back. A single file is replaced by a whole one.
+func (o *output) checkSeized(cell int, receipt string) error {
+	part, by, published := o.namesFor(cell).parseStaged(receipt)
+	if _, saved := cutMark(o.Marks[cell]); !published || receipt == saved || by <= o.Floor || o.Pending.Again || o.single {
+		return nil
+	}
+	return o.Older(fmt.Sprintf("directory %s has published %s", o.dir, o.names.final(part)))
+}
+
 func (o *output) next(series int) int {
 	if series == o.series() {
 		return o.state.Part
@@ -216,6 +228,12 @@ func (o *output) Seize(context.Context) (map[int]string, error) {
 	}
 	cells, marks := s.cells, map[int]string{}
 	for _, cell := range cells {
+		if _, known := o.Marks[cell]; !known && !o.Pending.New && !o.Pending.Again && s.receipts[cell] != "" {
+			s.receipts[cell] = "" // an earlier run's, which checkSeized would take for this one's
+			if err := o.dropNote(o.namesFor(cell).note(receiptNote)); err != nil {
+				return nil, err
+			}
+		}
 		marks[cell] = cellMark(o.owner(), s.receipts[cell])
 		if err := o.writeNote(o.namesFor(cell).note(ownerNote), o.owner()); err != nil {
 			return nil, err

@@ -143,7 +143,7 @@ func (r *Runtime) TakeOver(ctx context.Context) error {
 	if err == nil {
 		delete(marks, r.task.Alias.Index)
 		r.Pending, r.Marks = nil, marks
-		// A pending task accepts whatever its own run has published, so a log must not rest on its snapshot.
+		// A pending task knows nothing of what its own run publishes, so a log must not rest on its snapshot.
 		if _, stages := r.out.(Stager); stages && r.move.Changed != nil {
 			r.move.Changed()
 		}
