@@ -128,8 +128,9 @@ func checkOut(t *testing.T, commit string) (tree string, format int) {
 	return tree, must.Get(strconv.Atoi(string(regexp.MustCompile(`const Format = (\d+)`).FindSubmatch(source)[1])))
 }
 
-// formatTag leaves out the scenarios that an earlier format cannot have.
-func formatTag(format int) string { return fmt.Sprint("-tags=format", format) }
+// formatTag leaves out the scenarios that an earlier format cannot have. Pebble is built as
+// CI builds it, so that it comes from the cache.
+func formatTag(format int) string { return fmt.Sprint("-tags=pebblegozstd,format", format) }
 
 // goBuild builds in a source tree. With -trimpath, Go's cache serves any directory.
 func goBuild(t *testing.T, tree, to string, args ...string) {

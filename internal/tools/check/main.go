@@ -79,7 +79,8 @@ func steps(quick bool) []step {
 	return []step{
 		{name: "fmt", args: []string{"gofmt", "-l", "."}, silent: "these files are not formatted; run gofmt -w on them"},
 		{name: "mod", args: []string{"go", "mod", "verify"}},
-		{name: "build", args: []string{"go", "build", "./..."}},
+		{name: "build", args: compile("./...")},
+		{name: "compile", slow: true, args: compile("-test", "./...")},
 		{name: "vet", args: []string{"go", "vet", "./..."}},
 		{name: "staticcheck", args: tool("staticcheck", "./..."), env: []string{"GOGC=400"}},
 		{name: "notice", args: []string{"go", "run", "./internal/tools/notices", "-check"}},
@@ -88,9 +89,14 @@ func steps(quick bool) []step {
 		{name: "system", slow: true, do: system.run},
 		{name: "instrument", slow: true, needs: compiler, do: instrument},
 		{name: "race", slow: true, needs: compiler, env: full,
-			args: slices.Concat([]string{"go", "test", "-short", "-vet=off", "-skip", bulky}, raceFlags, raced)},
+			args: slices.Concat([]string{"go", "test", "-p=3", "-short", "-vet=off", "-skip", bulky}, raceFlags, raced)},
 		{name: "fuzz", slow: true, do: fuzz},
 	}
+}
+
+// compile returns a command that compiles packages and links nothing.
+func compile(args ...string) []string {
+	return append([]string{"go", "list", "-export", "-f", `{{""}}`}, args...)
 }
 
 // instrument only compiles what the steps race and fuzz run, so CI can do it while other tests wait.
@@ -99,8 +105,8 @@ func instrument(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	compile := []string{"go", "list", "-export", "-test", "-f", `{{""}}`}
-	race, fuzz := step{args: slices.Concat(compile, raceFlags, raced)}, step{args: slices.Concat(compile, fuzzFlags)}
+	race := step{args: slices.Concat(compile("-test"), raceFlags, raced)}
+	fuzz := step{args: slices.Concat(compile("-test"), fuzzFlags)}
 	for dir := range tests.fuzz {
 		fuzz.args = append(fuzz.args, "./"+dir)
 	}

@@ -39,6 +39,9 @@ const longest = "internal/tests/clustertest"
 // early are the packages that begin first, lest one of them run alone at the end.
 var early = []string{longest, "cmd/askback", "internal/compat", "internal/tests/manual", "bench/peers", "internal/tests/life"}
 
+// patient are the packages whose tests hardly do anything but wait. They do not count for atOnce.
+var patient = []string{"internal/cluster/natscluster", "internal/cluster/nimbus", "internal/savepoint/natsstore"}
+
 // greedy are the tests of longest that take the whole machine, and so run last, each alone.
 var greedy = []string{"TestStandbys", "TestStarved"}
 
@@ -66,7 +69,11 @@ func (r *testRun) run(ctx context.Context) error {
 	for n, dir := range dirs {
 		slots <- struct{}{}
 		group.Go(func() {
-			defer func() { <-slots }()
+			if r.packages == nil && slices.Contains(patient, dir) {
+				<-slots
+			} else {
+				defer func() { <-slots }()
+			}
 			errs[n] = r.runPackage(ctx, dir, tests.system[dir], false)
 		})
 	}
