@@ -32,6 +32,7 @@ func (s slowBolt) Execute(context.Context, tuple.Tuple, bolt.Emitter) error {
 
 // The spouts pause until a killed bolt is back, however long it takes, so that all kills happen.
 func TestKillsOfASlowBolt(t *testing.T) {
+	t.Parallel()
 	b, starts := topology.New("late"), new(atomic.Int64)
 	b.Spout("numbers", spout.Generate(1000, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
 	b.Bolt("slow", func() bolt.Bolt { return slowBolt{starts} }).Global("numbers")
@@ -62,6 +63,7 @@ func (c counter) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) err
 // Sources of unknown size get as many kills as were asked for. A run that resumes is not kept from the input
 // that its tasks need to catch up.
 func TestKillsOfSourcesOfUnknownSize(t *testing.T) {
+	t.Parallel()
 	var seen atomic.Int64
 	run := func(ctx context.Context, then error, options ...askback.Option) (*askback.Report, *bolt.Collector, error) {
 		b, got := topology.New("unknown"), bolt.NewCollector()

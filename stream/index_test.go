@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/state/disk"
@@ -194,7 +196,7 @@ func (j *indexedJob) play(t *testing.T, seed uint64, between func()) {
 // Results and their order depend neither on where an index is nor on restores.
 func TestIndexChangesNoResult(t *testing.T) {
 	seed := rand.Uint64()
-	for kind := range indexedSteps {
+	for _, kind := range nightly.Cases(slices.Sorted(maps.Keys(indexedSteps))...) {
 		want := indexedJob{kind: kind, span: time.Second}
 		want.play(t, seed, func() {})
 		for name, j := range map[string]*indexedJob{

@@ -42,7 +42,7 @@ var fileModes = []fileMode{
 // output of an undisturbed run, no staged file left, and never anything visible that is not final.
 func TestFileKilledAnywhere(t *testing.T) {
 	inMemory(t)
-	for _, mode := range fileModes {
+	for _, mode := range nightly.Cases(fileModes...) {
 		t.Run(mode.name, func(t *testing.T) {
 			for first := 1; ; first++ {
 				for second := 1; ; second++ {
@@ -77,7 +77,7 @@ func TestFileKilledAnywhere(t *testing.T) {
 // step of that until it learns that it is fenced.
 func TestFilePausedAnywhere(t *testing.T) {
 	inMemory(t)
-	for _, mode := range fileModes {
+	for _, mode := range nightly.Cases(fileModes...) {
 		t.Run(mode.name, func(t *testing.T) {
 			for first := 1; ; first++ {
 				for second := 1; ; second++ {
@@ -109,7 +109,7 @@ func TestFilePausedAnywhere(t *testing.T) {
 // and half of a write is done by then. Each failure is an outage, and at the end nothing is lost or doubled.
 func TestDiskFull(t *testing.T) {
 	inMemory(t)
-	for _, mode := range fileModes {
+	for _, mode := range nightly.Cases(fileModes...) {
 		t.Run(mode.name, func(t *testing.T) {
 			for first := 1; ; first++ {
 				steps := 0

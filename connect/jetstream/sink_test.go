@@ -15,7 +15,6 @@ import (
 	natsd "github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
@@ -27,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) {
 	natstest.Main()
-	goleak.VerifyTestMain(m)
+	natstest.Run(m)
 }
 
 // The server's answer to a message may come after the sink has first looked for it, or before.

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
@@ -23,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -30,7 +30,7 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { natstest.Run(m) }
 
 // A house runs the tasks of a topology on a network and a log in memory.
 type house struct {

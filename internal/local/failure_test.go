@@ -21,6 +21,7 @@ import (
 // Programs with a bug end with an error that names it, acknowledge nothing for the tuple, and go on to the right result
 // from the log when they are repaired.
 func TestRepaired(t *testing.T) {
+	t.Parallel()
 	const n, bad = 3000, 1000
 	release := make(chan struct{})
 	t.Cleanup(func() { close(release) })
@@ -147,6 +148,7 @@ func (c *counting) Next(ctx context.Context, out spout.Emitter) error {
 
 // The default policy outlives an outage of a second that an operator reports as an error like any other.
 func TestDefaultRestartPolicy(t *testing.T) {
+	t.Parallel()
 	const n = 1000
 	var prepare, next away
 	sink := bolt.NewCollector()
@@ -229,6 +231,7 @@ func (s awaySpout) Next(ctx context.Context, out spout.Emitter) error {
 // A source that waits for the outside shows that as its task's problem until it is over, and the task is not restarted. So does one
 // that is fused with a step.
 func TestAway(t *testing.T) {
+	t.Parallel()
 	numbers := spout.Generate(100, func(i int64, out spout.Emitter) error { return out.Emit(i) })
 	pass := bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error { return out.Emit(t.Int(0)) })
 	for name, fused := range map[string]bool{"alone": false, "fused": true} {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
@@ -23,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/spout"
@@ -31,7 +31,7 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { natstest.Run(m) }
 
 // squares is a topology whose sink gathers the squares of the numbers below n.
 func squares(name string, n int64) (*topology.Builder, *bolt.Collector) {
@@ -119,6 +119,7 @@ func TestRunRefuses(t *testing.T) {
 
 // Programs find classes of errors by errors.Is.
 func TestErrorClasses(t *testing.T) {
+	t.Parallel()
 	b, _ := squares("squares", 10)
 	if _, err := askback.Run(t.Context(), b, askback.WithServer("nats://127.0.0.1:1")); !errors.Is(err, askback.ErrConnect) {
 		t.Error(err)

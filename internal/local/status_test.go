@@ -349,6 +349,7 @@ func (a *adding) Number(_ *stream.Context, n int64, out func(int64)) error {
 // State in a plain field of an operator, of a step of a chain and of a typed processor is noticed, once, and named; state that a
 // snapshot holds, and a field that is tagged, are not.
 func TestUnsavedState(t *testing.T) {
+	t.Parallel()
 	const n = 3000
 	rows := topology.New("rows")
 	rows.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Emit(i) }).Rate(5000)).Fields("n")

@@ -202,6 +202,7 @@ func TestAckerResume(t *testing.T) {
 // A tuple at which a bolt panics comes again with another id, as long as the restart policy allows. Then the topology fails with the tuple and the
 // cause, also if the bolt panics at every tuple.
 func TestAckerPanicIsBounded(t *testing.T) {
+	t.Parallel()
 	for name, fatal := range map[string]func(int64) bool{
 		"at one tuple":      func(n int64) bool { return n == 500 },
 		"at some of them":   func(n int64) bool { return n%400 == 100 },
@@ -437,6 +438,7 @@ func (p *page) Release(position []byte) {
 
 // Input may be removed as soon as it is released: no task that is killed needs it again, and each number counts once.
 func TestRelease(t *testing.T) {
+	t.Parallel()
 	for _, under := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 		t.Run(under.String(), func(t *testing.T) {
 			input, sum := &shredder{}, bolt.NewCollector()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/msgid"
 )
 
@@ -390,7 +391,7 @@ func damage(t *testing.T, s Subject) {
 	last := at["determinants 6"]
 
 	for name, pos := range at {
-		for _, byteAt := range []int{0, 1, 5, 20, 45, 1 << 30} {
+		for _, byteAt := range nightly.Cases(0, 1, 5, 20, 45, 1<<30) {
 			f := &Flaky{Log: s.Log, Damage: map[checkpoint.Pos]int{pos: byteAt}}
 			if byteAt > 1000 && pos == last {
 				continue // no trace of it is left

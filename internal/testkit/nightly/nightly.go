@@ -52,6 +52,14 @@ func Seeds[N int | uint64](full, long N) N {
 	return Pick(full, long)
 }
 
+// Cases returns the cases of a table that a test runs: all, or for a sample the first and the last.
+func Cases[T any](all ...T) []T {
+	if Full() || len(all) < 2 {
+		return all
+	}
+	return []T{all[0], all[len(all)-1]}
+}
+
 // Search skips, in a sample, a test that searches seeds for a planted bug. Such a test checks the
 // other tests, not the product, and has no verdict with fewer seeds.
 func Search(t *testing.T) {

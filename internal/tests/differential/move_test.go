@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/state/disk"
@@ -71,6 +72,9 @@ func TestStateMovesBetweenMemoryAndDisk(t *testing.T) {
 	}{
 		{nil, 2, "log"}, {tiny, 2, "handover"}, {disk.New(32 << 20), 2, "log"}, {tiny, 3, "handover"}, {nil, 3, "handover"},
 		{tiny, 1, "savepoint"}, {nil, 2, "savepoint"}, {tiny, 2, "handover"},
+	}
+	if !nightly.Full() {
+		runs = runs[:3] // each move takes a probation
 	}
 	dir, saved, got := t.TempDir(), "", totals{}
 	for i, r := range runs {
