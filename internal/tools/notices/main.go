@@ -68,7 +68,7 @@ type module struct {
 // linked returns the modules whose packages our packages import, themselves or by others; those of tests and tools are left out.
 func linked(packages string) (modules []module, err error) {
 	var complaints bytes.Buffer
-	cmd := exec.Command("go", "list", "-deps", "-json=Module", packages)
+	cmd := exec.Command("go", "list", "-tags=", "-deps", "-json=Module", packages) // as users build, whatever GOFLAGS says
 	cmd.Stderr = &complaints
 	out, err := cmd.Output()
 	if err != nil {
