@@ -224,10 +224,14 @@ type Prepared struct {
 func (m *Manager) Prepared(now time.Time, p Prepared) {
 	m.preparing = false
 	if p.Login != nil && p.Err == nil {
-		m.login = p.Login
-		if m.run != nil && m.desired != nil {
-			m.run.loginRevision, m.run.assignment = m.desired.Revision, nil
+		if r := m.run; r != nil && m.desired != nil {
+			// Nimbus may be ahead of this supervisor's record, whose assignment has gone out without this login.
+			if r.assignment != nil && m.login != nil && !slices.Equal(m.login.Tasks, p.Login.Tasks) {
+				r.loginRevision = r.assignment.Revision + 1
+			}
+			r.loginRevision, r.assignment = max(r.loginRevision, m.desired.Revision), nil
 		}
+		m.login = p.Login
 		if m.desired != nil && !m.login.Covers(m.desired.Tasks(), now) {
 			m.retry = now.Add(loginAgain)
 		}
