@@ -46,8 +46,6 @@ func (c *Core) CheckRescale(now time.Time, q *cluster.RebalanceRequest) (slot cl
 		return slot, nil, r, nil
 	case r.Rescale != nil:
 		err = cluster.CodeConflict.Errorf("%s is coming to a standstill for other numbers of tasks already", q.Name)
-	case r.Drain != nil:
-		err = cluster.CodeUnavailable.Errorf("%s is being drained for another program: try again in a moment", q.Name)
 	case q.Workers != 0:
 		err = cluster.CodeBadRequest.Errorf("--workers and --parallel: ask for one after the other")
 	case r.Status != cluster.Active && r.Status != cluster.Inactive:
@@ -56,6 +54,8 @@ func (c *Core) CheckRescale(now time.Time, q *cluster.RebalanceRequest) (slot cl
 		err = cluster.CodeConflict.Errorf("topology %s runs with strategy %s: only with backtrack can numbers of tasks change", q.Name, r.Spec.Strategy)
 	case t.unplaced() > 0 && r.Shortage != "":
 		err = cluster.CodeConflict.Errorf("the numbers of tasks of %s cannot change before all of its tasks run: %s", q.Name, r.Shortage)
+	case r.Drain != nil:
+		err = cluster.CodeUnavailable.Errorf("%s is being drained for another program: try again in a moment", q.Name)
 	case r.From != nil && r.Status == cluster.Inactive:
 		err = cluster.CodeConflict.Errorf("the tasks of %s have yet to write snapshots after its last change, and an inactive topology may write none: activate it first", q.Name)
 	case r.From != nil || !c.ready(now):
