@@ -92,7 +92,9 @@ func (w *World) drained(stopped bool) {
 func (w *World) judgeStandstill() {
 	reports := w.coordinator.reports
 	for i, r := range reports {
-		if r.at == nil || r.by == w.slots[i].current && !w.sameStanding(standingOf(r.by), r.at) {
+		// After the last checkpoint, the inputs of barrier's coordinator are only what it has heard of the tasks.
+		over := func() bool { return r.by.task.Operator.System && r.by.core.Status().Finished }
+		if r.at == nil || r.by == w.slots[i].current && !over() && !w.sameStanding(standingOf(r.by), r.at) {
 			w.violate("I2", "the topology counts as drained, and %v moves", w.slots[i].task.Alias)
 			return
 		}
