@@ -234,7 +234,8 @@ func (o *oracle) rightlyLost(r *cluster.Record, alias msgid.Alias, host string, 
 		return
 	}
 	h := w.host(host)
-	unhurt := w.now > h.troubled+2*detection
+	// Without its supervisor's signs of life, one long gap of a starved worker looks like its death.
+	unhurt := w.now > max(h.troubled, min(h.node.starved.until, h.unsupervised))+2*detection
 	lives := slices.ContainsFunc(h.workers, func(wk *worker) bool {
 		return wk.slot.Instance == r.Instance && wk.slot.Number == slot && w.now > wk.since+2*detection
 	})
