@@ -9,7 +9,6 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/transport/bundlechan"
 	"github.com/askback/askback/msgid"
-	"github.com/askback/askback/topology"
 )
 
 // WithBundles returns the scenario with workers that bundle their messages, if its strategy is the
@@ -72,13 +71,14 @@ func (b *bundling) tell(worker int) {
 }
 
 // assign returns the worker of a new incarnation: the one that chance has drawn, or the task's last.
-// Some must stay, since each move ends bundling for a while.
-func (b *bundling) assign(t *topology.Task, drawn int) int {
+// Some must stay, since each move ends bundling for a while. So must one that has stalled until it
+// was superseded: a placement follows the newest incarnation.
+func (b *bundling) assign(in *instance, drawn int) int {
 	if b == nil {
 		return drawn
 	}
-	w := b.w
-	if w.slots[t.Number].last <= w.above+1 || w.places.IntN(3) == 0 {
+	w, t := b.w, in.task
+	if last := w.slots[t.Number].last; last <= w.above+1 || in.inc < last || w.places.IntN(3) == 0 {
 		return w.place[t.Number]
 	}
 	w.place[t.Number] = drawn

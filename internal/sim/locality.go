@@ -13,9 +13,9 @@ import (
 const workers = 3
 
 // move places a new incarnation somewhere, and sets which tasks are in the same place, for a number of tuples that varies.
-func (w *World) move(t *topology.Task, cfg *task.Config) {
-	here := w.bundling.assign(t, w.places.IntN(workers))
-	w.place[t.Number] = here
+func (w *World) move(in *instance, cfg *task.Config) {
+	here := w.bundling.assign(in, w.places.IntN(workers))
+	w.place[in.task.Number] = here
 	cfg.Local = func(a msgid.Alias) bool { return w.place[w.plan.Task(a).Number] == here }
 	cfg.LocalFor = 1 + uint64(w.places.IntN([]int{1, 4, 40}[w.places.IntN(3)]))
 }

@@ -295,7 +295,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		cfg.Standby = b.Standby
 		warm, _ = b.Warm()
 	}
-	w.move(s.task, &cfg)
+	w.move(in, &cfg)
 	cfg.Orders = func() *lifecycle.Orders { return in.host.orders }
 	if w.scenario.Bug == LostForgotten {
 		forgetLost(history)
