@@ -52,7 +52,6 @@ func longTopology(from stream.Source[int64], value func(int64) longValue, out *s
 
 // Values far above max_payload, and above all bounds of a channel, survive kills and a savepoint.
 func TestLongValues(t *testing.T) {
-	t.Parallel()
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	text := strings.Repeat("0123456789", 7<<20)[:nightly.Pick(3<<20, 64<<20)]

@@ -227,7 +227,6 @@ func TestEventTime(t *testing.T) {
 
 // A source that reads fast waits for a slow one where their values meet. Without MaxDrift it reads to its end at once.
 func TestMaxDrift(t *testing.T) {
-	t.Parallel()
 	type reading struct {
 		Fast bool
 		Time time.Time

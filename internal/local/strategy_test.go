@@ -438,7 +438,6 @@ func (p *page) Release(position []byte) {
 
 // Input may be removed as soon as it is released: no task that is killed needs it again, and each number counts once.
 func TestRelease(t *testing.T) {
-	t.Parallel()
 	for _, under := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
 		t.Run(under.String(), func(t *testing.T) {
 			input, sum := &shredder{}, bolt.NewCollector()

@@ -494,7 +494,6 @@ func markedSums(mark func(int64) marked, n int64, made *[2]atomic.Int64, out str
 // A run is cancelled without a drain, and a changed program diverges from its log. The one before goes on each time, and
 // the output has no trace of the other.
 func TestProgramGoesOnAfterAnotherDiverged(t *testing.T) {
-	t.Parallel()
 	dir, out := t.TempDir(), filepath.Join(t.TempDir(), "out")
 	var made [2]atomic.Int64
 	run := func(mark func(int64) marked, n int64, every time.Duration) error {
