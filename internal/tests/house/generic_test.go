@@ -17,7 +17,8 @@ func TestFewInstantiations(t *testing.T) {
 	instantiated := regexp.MustCompile(`(?m)^ *[0-9a-f]+ T .*\[`)
 	for program, most := range map[string]int{"./examples/first": 900, "./examples/orders": 1700} {
 		all := list(t, program)
-		symbols := must.Get(exec.CommandContext(t.Context(), "go", "tool", "nm", all[len(all)-1].export).Output())
+		// "go tool nm" would ignore GOFLAGS, and so build the standard library once more.
+		symbols := must.Get(exec.CommandContext(t.Context(), "go", "run", "cmd/nm", all[len(all)-1].export).Output())
 		if n := len(instantiated.FindAll(symbols, -1)); n == 0 || n > most {
 			t.Errorf("%s compiles %d generic functions, want 1 to %d: give the new ones an untyped core (ADR 0048)", program, n, most)
 		}

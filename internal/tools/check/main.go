@@ -87,30 +87,16 @@ func steps(quick bool) []step {
 		{name: "vuln", slow: true, needs: vulnerabilities, args: tool("govulncheck", "-db", database(), "./...")},
 		test,
 		{name: "system", slow: true, do: system.run},
-		{name: "instrument", slow: true, needs: compiler, do: instrument},
+		{name: "instrument", slow: true, needs: compiler, args: slices.Concat(compile("-test"), raceFlags, raced)},
 		{name: "race", slow: true, needs: compiler, env: full,
 			args: slices.Concat([]string{"go", "test", "-p=3", "-short", "-vet=off", "-skip", bulky}, raceFlags, raced)},
 		{name: "fuzz", slow: true, do: fuzz},
 	}
 }
 
-// compile returns a command that compiles packages and links nothing.
+// compile returns a command that compiles packages and links nothing. CI does that while tests wait.
 func compile(args ...string) []string {
 	return append([]string{"go", "list", "-export", "-f", `{{""}}`}, args...)
-}
-
-// instrument only compiles what the steps race and fuzz run, so CI can do it while other tests wait.
-func instrument(ctx context.Context) error {
-	tests, err := findTests(".")
-	if err != nil {
-		return err
-	}
-	race := step{args: slices.Concat(compile("-test"), raceFlags, raced)}
-	fuzz := step{args: slices.Concat(compile("-test"), fuzzFlags)}
-	for dir := range tests.fuzz {
-		fuzz.args = append(fuzz.args, "./"+dir)
-	}
-	return errors.Join(race.run(ctx), fuzz.run(ctx))
 }
 
 // tool returns the command that runs a tool of the module in tools.
