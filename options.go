@@ -229,6 +229,26 @@ func WithRenameState(was, is string) Option { return choice(local.RenameState, w
 // again. See WithDropState.
 func WithWriteAgain(sink string) Option { return choice(local.WriteAgain, sink) }
 
+// WithRestore goes on from the job's restore point instead of its log, with any plan. It is the way
+// out when the input or the program that a replay needs is gone. Sinks write again what they have
+// written since, and sources pass over the input that is gone; events of kind Notice tell of both
+// before any output is written. It has its effect once: see WithDropState.
+func WithRestore() Option {
+	return func(c *config) { c.run.Choices = append(c.run.Choices, local.Restore) }
+}
+
+// WithRestoreDryRun reports the events of WithRestore, and has Run return without a change to the job.
+func WithRestoreDryRun() Option { return func(c *config) { c.run.DryRun = true } }
+
+// WithRestorePointEvery sets how often a job that keeps its log takes a restore point; 0: it keeps
+// none. The default is a minute, or longer so that they take half a percent of a busy job's time.
+func WithRestorePointEvery(interval time.Duration) Option {
+	if interval == 0 {
+		interval = -1
+	}
+	return func(c *config) { c.run.PointEvery = interval }
+}
+
 func choice(flag, value string) Option {
 	return func(c *config) { c.run.Choices = append(c.run.Choices, flag+" "+value) }
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/stored"
 )
@@ -62,6 +63,10 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	close(ended)
 	<-told
 	s.wipe()
+	if err == nil && local.Configured(all).DryRun {
+		s.line("dry run", "nothing has changed; --restore does the above")
+		return nil
+	}
 	interrupted := err != nil && ctx.Err() != nil && errors.Is(err, context.Canceled)
 	drained := err == nil && report.Drained
 	if err == nil && !drained && p.Done != nil {

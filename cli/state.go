@@ -15,6 +15,8 @@ import (
 type stateFlags struct {
 	from, saveDir string
 	noOutput      bool
+	dryRun        bool
+	points        askback.Option
 	saveEvery     time.Duration
 	saveKeep      int
 	parallel      map[string]int
@@ -34,6 +36,22 @@ func (s *stateFlags) declare(f *flag.FlagSet) {
 	f.Func("rename-state", "give the state of a step to the one with its new name, `OLD=NEW`; repeatable, and counts once", func(names string) error {
 		was, is, _ := strings.Cut(names, "=")
 		return s.choose(askback.WithRenameState(was, is), nil, []string{names}, nil)
+	})
+	f.BoolFunc("restore", "go on from the restore point, not from the log: output since then comes again, and input that is gone is lost; counts once", func(text string) error {
+		on, err := strconv.ParseBool(text)
+		if on {
+			s.choices = append(s.choices, askback.WithRestore())
+		}
+		return err
+	})
+	f.BoolVar(&s.dryRun, "restore-dry-run", false, "print what --restore would lose and repeat, and change nothing")
+	f.Func("restore-point-every", "the `interval` of restore points; 0: keep none (default: a minute, and longer with large state)", func(text string) error {
+		every, err := time.ParseDuration(text)
+		if err != nil || every < 0 {
+			return errors.New("want an interval such as 10m, or 0")
+		}
+		s.points = askback.WithRestorePointEvery(every)
+		return nil
 	})
 	f.Func("write-again", "let a `SINK` go on although its output is not as the savepoint has left it; repeatable, and counts once", func(name string) error {
 		return s.choose(askback.WithWriteAgain(name), nil, nil, []string{name})
@@ -78,6 +96,12 @@ func (s *stateFlags) check(given map[string]bool) error {
 func (s *stateFlags) options() (all []askback.Option) {
 	if s.from != "" {
 		all = append(all, askback.WithSavepoint(s.from))
+	}
+	if s.dryRun {
+		all = append(all, askback.WithRestoreDryRun())
+	}
+	if s.points != nil {
+		all = append(all, s.points)
 	}
 	if s.noOutput {
 		all = append(all, askback.WithoutOutput())

@@ -95,6 +95,9 @@ func (l *looking) run(cmd *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
+		if job.Stale != "" {
+			fmt.Fprintln(cmd.ErrOrStderr(), printable(job.Stale))
+		}
 		return errors.Join(l.show(ctx, l.offline(cmd), job.State(), args), job.Close())
 	}
 	return l.connected(cmd, func(s *session) error { return l.show(ctx, s, s.State(args[0]), args[1:]) })

@@ -6,6 +6,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 var (
@@ -28,7 +30,7 @@ type MissingError struct {
 // Error names the stream, the messages and the remedy.
 func (e *MissingError) Error() string {
 	return fmt.Sprintf("jetstream: stream %s no longer holds all of messages %d to %d, which must be read: they have expired, or were purged or deleted; "+
-		"to go on without them give the source AllowGaps, or begin the topology anew without its log; "+
+		"to do without them "+reading.Restore+", or give the source AllowGaps if they were never read; "+
 		"to keep messages longer raise its limits (max_age, max_bytes, max_msgs)", e.Stream, e.From, e.To)
 }
 

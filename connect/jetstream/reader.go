@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/spout"
 )
 
@@ -102,7 +103,7 @@ func (r *reader) run(ctx context.Context) {
 		before := r.next
 		err := r.read(ctx)
 		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			err = doubt{fmt.Errorf("%w: stream %s is gone: %w; restore it, or make it and begin the topology anew without its log",
+			err = doubt{fmt.Errorf("%w: stream %s is gone: %w; bring it back, or make it and "+reading.Restore,
 				ErrChanged, r.stream, err), awayAfter}
 		}
 		var d doubt

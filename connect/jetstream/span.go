@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A span is the part of a stream that is read, and what is known of that stream. It is part of each position.
@@ -138,7 +140,7 @@ func (s *span) recognize(ctx context.Context, leader *streamLeader, info *jetstr
 	if next > s.start {
 		known = max(known, next-1)
 	}
-	const remedy = "begin the topology anew without its log"
+	const remedy = reading.Restore
 	state, created := info.State, nanosOf(info.Created)
 	switch {
 	case created != s.created && kept.seq == 0 && !s.resembles(info, known), created != s.created && kept.seq != 0 && kept != s.witness:

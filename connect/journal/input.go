@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // partition is the name of a webhook's only partition. It is stored.
@@ -157,7 +158,7 @@ func (in *input) judge(r *receiver, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, errChanged), gone && time.Since(in.missing) >= doubtFor:
-		return bolt.Permanent(fmt.Errorf("journal %s: %w; restore the stream, or begin the topology anew without its log", r.opt.Stream, err))
+		return bolt.Permanent(fmt.Errorf("journal %s: %w; restore the stream, or "+reading.Restore, r.opt.Stream, err))
 	}
 	return r.away(err)
 }

@@ -27,6 +27,8 @@ type cursor struct {
 
 	failures int       // since a leader last answered
 	failedAt time.Time // metadata from before are of no use
+
+	onLoss func(what string) // of one that only probes: see Gone
 }
 
 // A blockage is an open transaction that a partition waits for.
@@ -239,6 +241,11 @@ func (c *cursor) recreated(ctx context.Context, m *metadata) error {
 
 // lost fails the topology, or under AcceptLoss goes on from another position.
 func (c *cursor) lost(to position, what string) error {
+	if c.onLoss != nil {
+		c.onLoss(what)
+		c.at = to
+		return nil
+	}
 	if !c.acceptLoss {
 		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on at offset %d, declare AcceptLoss", what, to.Offset))
 	}

@@ -28,6 +28,8 @@ const URL = "http://job"
 type Job struct {
 	Client  *http.Client     // of a job that runs
 	Parting savepoint.Blocks // of one that is stopped
+	// Stale is a warning for the user if Parting is only the restore point, as after a kill.
+	Stale string
 
 	close func() error
 }
@@ -75,13 +77,13 @@ func stopped(ctx context.Context, dir string) (*Job, error) {
 		return nil, errors.Join(err, server.Stop())
 	}
 	job := &Job{close: func() error { return errors.Join(t.Close(), server.Stop()) }}
-	if job.Parting, err = parting(ctx, t); err != nil {
+	if job.Parting, err = job.parting(ctx, t); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), job.Close())
 	}
 	return job, nil
 }
 
-func parting(ctx context.Context, t *natschan.Transport) (savepoint.Blocks, error) {
+func (j *Job) parting(ctx context.Context, t *natschan.Transport) (savepoint.Blocks, error) {
 	logs, err := natslog.Local(ctx, t.Control())
 	switch {
 	case err != nil:
@@ -101,6 +103,10 @@ func parting(ctx context.Context, t *natschan.Transport) (savepoint.Blocks, erro
 		return nil, err
 	case stop.Complete:
 		return nil, fmt.Errorf("topology %q is complete: its input has ended, and its steps have given out their state", name)
+	case stop.Parting == "" && log.Life().Point != nil:
+		p := log.Life().Point
+		stop.Parting = p.ID
+		j.Stale = fmt.Sprintf("topology %q has left no savepoint at its end, so this is %v; for its last state run its program with --drain", name, p)
 	case stop.Failed != "":
 		return nil, fmt.Errorf("the last stop of topology %q has left no savepoint (%s): remove the cause, and run its program with --drain", name, stop.Failed)
 	case stop.Parting == "":

@@ -14,6 +14,7 @@ const (
 	DropState   = "--drop-state"
 	RenameState = "--rename-state"
 	WriteAgain  = "--write-again"
+	Restore     = "--restore"
 )
 
 func parseChoices(all []string) (savepoint.Choices, error) {
@@ -22,7 +23,9 @@ func parseChoices(all []string) (savepoint.Choices, error) {
 		flag, value, _ := strings.Cut(text, " ")
 		of[flag] = append(of[flag], value)
 	}
-	return savepoint.ParseChoices(of[DropState], of[RenameState], of[WriteAgain])
+	c, err := savepoint.ParseChoices(of[DropState], of[RenameState], of[WriteAgain])
+	c.Restore = of[Restore] != nil
+	return c, err
 }
 
 // unspent returns the choices that have yet to have their effect.
@@ -40,7 +43,7 @@ func (r *run) leftOver(spent []string) string {
 	fresh := without(r.opt.Choices, spent)
 	for _, text := range slices.Compact(slices.Sorted(slices.Values(r.opt.Choices))) {
 		if !slices.Contains(fresh, text) {
-			times := 1 + len(spent) - len(slices.DeleteFunc(slices.Clone(spent), func(s string) bool { return s == text }))
+			times := 1 + timesIn(spent, text)
 			all = append(all, fmt.Sprintf("%s was for an earlier start, and is passed over (to apply it again, give it %d times)", text, times))
 		}
 	}
@@ -62,4 +65,8 @@ func without(all, some []string) []string {
 		}
 	}
 	return all
+}
+
+func timesIn(all []string, text string) int {
+	return len(all) - len(slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == text }))
 }

@@ -43,6 +43,8 @@ type Config struct {
 	Choices    []string // see DropState
 	NoOutput   bool
 	Schedule   *savepoint.Schedule
+	PointEvery time.Duration // below 0: no restore points
+	DryRun     bool          // of a restore
 
 	Window, RetainSoft, RetainHard int
 	FrameSize, MaxPayload          int
@@ -112,6 +114,9 @@ func (c *Config) Check() error {
 		wrong("a run without output (--no-output, WithoutOutput) keeps no log, since the next run would take its output for written: leave out --dir and --keep, " +
 			`and begin --from a savepoint, which "askback savepoint --dir" writes`)
 	}
+	if c.DryRun && (!c.Keeps() || c.Strategy == strategy.None) {
+		wrong("--restore-dry-run (WithRestoreDryRun) needs the log of a run: give it the strategy and the --dir, or the --server and --keep, that the run had")
+	}
 	for i := range c.Choices { // together they may be of several starts
 		if _, err := parseChoices(c.Choices[i : i+1]); err != nil {
 			wrong("%w", err)
@@ -145,6 +150,7 @@ func (c *Config) Check() error {
 	}{
 		{"WithSnapshotEvery", c.SnapshotEvery}, {"WithRetryEvery: first", c.RetryEvery}, {"WithRetryEvery: longest", c.RetryMax},
 		{"WithMessageTimeout", c.MessageTimeout}, {"WithStopTimeout", c.StopTimeout}, {"WithStuckAfter", c.StuckAfter}, {"WithDrain", c.DrainLimit},
+		{"WithRestorePointEvery", max(0, c.PointEvery)},
 	} {
 		if o.value != 0 && o.value < time.Millisecond {
 			wrong("%s: %v: want 1ms or more", o.option, o.value)

@@ -28,7 +28,7 @@ type coordinator struct {
 // firstState reads the state from the log. For a move, choose has set the phase.
 func (r *run) firstState() lifecycle.State {
 	s := r.life
-	s.Stopped, s.Unsettled = r.drains() && r.draining(), r.start != nil
+	s.Stopped, s.Unsettled = r.drains() && r.draining() || r.opt.DryRun, r.start != nil
 	s.Hold, s.Clean, s.Outdated = r.found != r.own || r.intact, r.stopped.Drained, r.found.Format < r.own.Format
 	// A program may differ in ways that no digest shows, so each one that resumes is on trial. The
 	// tasks of a run meet no others, so any number will do.
@@ -77,7 +77,7 @@ func (r *run) work(ctx context.Context) error {
 		}
 	})()
 	defer stop(errEnding)
-	for {
+	for looks := r.pointLooks(); ; {
 		if err := r.drive(ctx); err != nil || r.all(complete) {
 			return err
 		}
@@ -85,6 +85,8 @@ func (r *run) work(ctx context.Context) error {
 		case <-r.news:
 		case q := <-r.requests:
 			r.serve(meanwhile, q)
+		case <-looks:
+			r.tendPoint(meanwhile)
 		case <-meanwhile.Done():
 			return context.Cause(ctx)
 		}
@@ -132,7 +134,7 @@ func (r *run) drive(ctx context.Context) error {
 func (r *run) wake() { routine.Wake(r.news) }
 
 func (r *run) view() *lifecycle.View {
-	v := &lifecycle.View{Streamed: true}
+	v := &lifecycle.View{Inactive: r.opt.DryRun, Streamed: true}
 	for _, t := range r.tasks {
 		i := t.Info()
 		i.QuiescePositions = i.Stands(r.orders.Load().Quiesce)
@@ -147,6 +149,9 @@ func (r *run) view() *lifecycle.View {
 		}
 		v.Unwritten, v.Uncut, v.Unstored = lacks(&e.ahead), lacks(&e.taken), lacks(&e.stored)
 		v.Patience = lifecycle.PatienceFor(r.opt.SnapshotEvery.Milliseconds())
+		if r.points.taking {
+			v.Patience = lifecycle.PointPatience
+		}
 		// A complete topology has no state to cut, and its end must not wait for the reader.
 		if p := r.life.Phase; p != lifecycle.Cutting && p != lifecycle.Storing && r.all(complete) {
 			v.Obstacle = errEnding.Error()

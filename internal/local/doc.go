@@ -7,7 +7,8 @@
 //  2. It chooses what to go on from: the log as it is, or a savepoint, which is a file or what the
 //     last drain has left (move.go). The log may be another program's (takeover.go).
 //  3. It starts an executor for each task, and drives package lifecycle (coordinator.go), which
-//     decides on probation, trial, savepoints and the drain.
+//     decides on probation, trial, savepoints and the drain. It keeps a restore point (point.go),
+//     from which a later run goes on if the user says so (restore.go).
 //  4. After a drain it leaves a savepoint beside the log, and notes how it has stopped (parting.go).
 //
 // The coordinator dies with its tasks. So the label of the log stores only what the next process

@@ -33,6 +33,8 @@ func (r *run) choose(ctx context.Context) error {
 		return err
 	}
 	switch begun := len(logged) > 0 || life.Instance != ""; {
+	case !begun && r.opt.DryRun:
+		return r.restore(ctx)
 	case !begun && r.file != nil:
 		return r.moveFromFile(ctx)
 	case !begun:
@@ -50,6 +52,12 @@ func (r *run) choose(ctx context.Context) error {
 	was, blocks, err := r.parting(ctx)
 	if err != nil {
 		return err
+	}
+	if was != nil && r.keepsPoints() {
+		r.keepParting(ctx, r.stopped, was.Created)
+	}
+	if choices.Restore || r.opt.DryRun {
+		return r.restore(ctx)
 	}
 	moves := r.log.OtherPlan() != nil || !choices.IsZero()
 	switch {
@@ -101,6 +109,7 @@ func (r *run) cannotMove(choices savepoint.Choices) error {
 	if len(choices.Again) > 0 && r.drains() && !r.stopped.Complete {
 		why += "; if a sink refuses that drain, " + againElsewhere
 	}
+	why += r.wayOut()
 	if other := r.log.OtherPlan(); other != nil {
 		other.Remedy = why
 		return other
@@ -143,6 +152,7 @@ func (r *run) resume(ctx context.Context) (err error) {
 	if r.start, err = r.startOf(r.log.Life()); err != nil {
 		return err
 	}
+	r.keepParting(ctx, natslog.Stop{}, time.Time{}) // restore points may be turned off
 	r.tellLeftOver(r.log.Life().Spent)
 	r.noteStop(ctx, natslog.Stop{Drained: r.stopped.Drained}) // it stays drained until input is read
 	if !r.intact {
@@ -211,6 +221,9 @@ func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, bl
 	life.Instance = r.plan.Name[:min(len(r.plan.Name), msgid.MaxName-1-len(id))] + "-" + id
 	life.Job, life.Spent, life.Stop = cmp.Or(was.Job, was.Topology), r.spend(life.Spent), natslog.Stop{}
 	life.Start = &natslog.Start{Store: store, Choices: choices, Incarnation: was.Incarnation}
+	if life.Point = nil; r.keepsPoints() {
+		life.Point = &savepoint.Point{ID: store, At: was.Created, Began: choices}
+	}
 	next, err := r.log.Successor(ctx, life)
 	if err != nil {
 		return err
@@ -226,6 +239,9 @@ func newID() string { return strings.ToLower(rand.Text()[:12]) }
 
 // commit passes the point of no return of a move.
 func (r *run) commit(ctx context.Context) error {
+	if r.opt.DryRun {
+		return errDryRun
+	}
 	// The store is on the disk before the label that needs it, and that before any output.
 	_, err := r.sync()
 	if err = cmp.Or(context.Cause(ctx), err); err != nil {

@@ -331,7 +331,7 @@ func crash(t *testing.T, moment, dir string) {
 			at("parting")
 		}
 	}
-	_, err = next.run(t.Context(), askback.WithDir(dir), askback.WithDrain(drain, 0), askback.OnEvent(func(e askback.Event) {
+	_, err = next.run(t.Context(), askback.WithDir(dir), askback.WithDrain(drain, 0), askback.WithRestorePointEvery(0), askback.OnEvent(func(e askback.Event) {
 		if e.Kind == askback.StateMoves {
 			at("announced")
 		}

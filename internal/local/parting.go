@@ -67,7 +67,7 @@ func (r *run) rest(ctx context.Context, stop natslog.Stop) {
 	if err := r.log.NoteStop(ctx, stop); err != nil && !stop.Complete {
 		r.tellUnsaved(fmt.Errorf("%w; the stop is clean; before a program with another plan run this one with --drain", err))
 	}
-	if stop.Failed != "" || r.start != nil {
+	if r.keepParting(ctx, stop, r.ended) || stop.Failed != "" || r.start != nil {
 		r.tidy(ctx)
 	}
 }
@@ -106,8 +106,10 @@ func (r *run) settle(ctx context.Context) {
 	for pause := (retry.Backoff{Min: attempts.Min, Max: attempts.Max}); pause.Wait(ctx) == nil; {
 		epoch := r.log.Epoch()
 		if synced, _ := r.sync(); synced || retry.Sleep(ctx, r.log.SyncLag()) == nil && r.log.Epoch() == epoch {
+			r.points.noting.Lock()
 			r.forgetStart(ctx)
 			r.tidy(ctx)
+			r.points.noting.Unlock()
 			return
 		}
 	}
@@ -149,7 +151,9 @@ func (r *run) makeStore(ctx context.Context) (string, *natsstore.Store, error) {
 func (r *run) tidy(ctx context.Context) {
 	life := r.log.Life()
 	unused := slices.DeleteFunc(life.Stores, func(id string) bool { return id == life.Stop.Parting || life.Start != nil && id == life.Start.Store })
-	if len(unused) == 0 {
+	if life.Point != nil {
+		unused = without(unused, []string{life.Point.ID})
+	} else if len(unused) == 0 {
 		return // each other instance has had a store
 	}
 	var err error

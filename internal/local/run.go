@@ -58,7 +58,7 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	for _, warning := range r.plan.Warnings() {
 		r.onNotice(slog.LevelWarn, "plan", warning)
 	}
-	err = r.run(ctx)
+	err = r.outcome(r.run(ctx))
 	report := r.report()
 	return report, errors.Join(err, r.close())
 }
@@ -114,6 +114,7 @@ type run struct {
 	room room // see large.go
 
 	coordinator
+	points points
 
 	// See takeover.go.
 	found, own natslog.Label // the log's at the start, and this program's
@@ -322,6 +323,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		OnRecovery: r.onRecovery,
 	}
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
+	o.Config.OnGone = func(text string) { r.onNotice(slog.LevelWarn, "input", text) }
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }
 	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }
 	if r.opt.OnLost != nil {

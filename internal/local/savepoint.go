@@ -159,6 +159,8 @@ func (r *run) export(ctx context.Context, x executor.Export) error {
 // notSaved returns the error of a savepoint that has run out of time, or come too late.
 func (r *run) notSaved(d lifecycle.Decision) error {
 	switch {
+	case r.points.taking:
+		return Classify(errors.New(d.Why), errPutOff)
 	case d.After == 0:
 		return errEnding
 	case r.life.Phase == lifecycle.Preparing:

@@ -70,7 +70,7 @@ func (x *Instance) enter(s *step) {
 	if s.left == nil {
 		return
 	}
-	if err := s.carrier().Enter(s.left, slices.Contains(x.choices.Again, s.Name)); err != nil {
+	if err := s.carrier().Enter(s.left, x.choices.WritesAgain(s.Name)); err != nil {
 		x.setErr(x.named(s, err))
 	}
 	s.left = nil

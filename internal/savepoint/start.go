@@ -40,6 +40,8 @@ type Choices struct {
 	Rename map[string]string `json:"rename,omitempty"`
 	// Again names sinks that go on although their output is not as the savepoint left it.
 	Again []string `json:"again,omitempty"`
+	// Restore lets all sinks do so, and has sources pass over the input that is gone.
+	Restore bool `json:"restore,omitempty"`
 }
 
 // Memory is a Store in memory. The zero value is an empty one.

@@ -31,6 +31,8 @@ type Config struct {
 	Start *savepoint.Start
 	// OnAgain is told what comes of it when a sink goes on by the user's word. Default: Log has it as a warning.
 	OnAgain func(text string)
+	// OnGone is told which input a source passes over. A Start with Choices.Restore needs it.
+	OnGone func(text string)
 	// OnWarning is told what a step runs with, but hardly as its author means it to. Default: Log has it.
 	OnWarning func(step, text string)
 

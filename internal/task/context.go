@@ -104,7 +104,7 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 	}
 	if from := x.cfg.Start; from != nil && x.snapshots.chain == 0 {
 		m.Begins, m.Incarnation = true, from.Incarnation
-		m.Again, m.Dropped = slices.Contains(from.Choices.Again, step), slices.Contains(from.Choices.Drop, step)
+		m.Again, m.Dropped = from.Choices.WritesAgain(step), slices.Contains(from.Choices.Drop, step)
 	}
 	return m
 }

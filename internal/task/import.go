@@ -75,6 +75,9 @@ func (d *savepoints) importStart() error {
 			}
 		}
 	}
+	if err == nil && from.Choices.Restore && d.op.spout != nil {
+		err = op.PassGone(d.ctx, d.cfg.OnGone)
+	}
 	if bolt.IsOutage(err) {
 		return err
 	}

@@ -29,6 +29,8 @@ type Life struct {
 	From string `json:"from,omitempty"`
 	// Start is there until each task has a snapshot that a power cut leaves.
 	Start *Start `json:"start,omitempty"`
+	// Point is the restore point; nil: there is none.
+	Point *savepoint.Point `json:"point,omitempty"`
 	// Spent has the user's choices that have had their effect, each as often as it has.
 	Spent []string `json:"spent,omitempty"`
 	// Stores has the ID of each store that may exist. It is noted before the store is made.

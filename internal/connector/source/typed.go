@@ -21,6 +21,7 @@ type Methods interface {
 	spout.Progresser
 	spout.Releaser
 	savepoint.Carrier
+	reading.Passer
 	io.Closer
 }
 

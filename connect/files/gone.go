@@ -1,0 +1,58 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/task/guard"
+)
+
+// Gone implements source.Prober. Any other fault of a file shows when it is read.
+func (in *readInput) Gone(ctx context.Context, known source.Known) (map[string]source.Loss, error) {
+	all := map[string]source.Loss{}
+	for name, p := range known.Positions {
+		if known.Ended[name] {
+			continue
+		}
+		at := *p.Value.(*recordEnd[listedFile])
+		if r, err := in.Open(ctx, name, at); errors.Is(err, ErrChanged) {
+			all[name] = lostFile(name, int64(at.Line))
+		} else if err == nil {
+			_ = guard.Close(r) // it has only read
+		}
+	}
+	return all, ctx.Err()
+}
+
+// Gone implements source.Prober.
+func (t *tracker) Gone(ctx context.Context, known source.Known) (map[string]source.Loss, error) {
+	read := map[string]*generation{}
+	for name, p := range known.Positions { // all before the survey, so that none claims another's file
+		at := *p.Value.(*followedEnd)
+		if g := t.generation(name, at, known.Ended[name]); g != nil && !known.Ended[name] && !t.leavesOut(g, at.File) {
+			read[name] = g
+		}
+	}
+	all := map[string]source.Loss{}
+	for name, g := range read {
+		file, h, judged := g.state()
+		var err error
+		if judged == 0 {
+			h, err = t.locate(ctx, g)
+		}
+		if err == nil && h.logFile == nil {
+			err = t.unmounted(file)
+			all[name] = lostFile(g.found(), int64(known.Positions[name].Value.(*followedEnd).Line))
+		}
+		if err != nil {
+			return nil, outage(err)
+		}
+	}
+	return all, nil
+}
+
+func lostFile(path string, line int64) source.Loss {
+	return source.Loss{What: fmt.Sprintf("all after line %d of the file that was %s", line, path)}
+}

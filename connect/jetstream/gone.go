@@ -1,0 +1,72 @@
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/askback/askback/bolt"
+)
+
+// PassGone implements reading.Passer. After a loss the task has a new span, as if it began now at
+// its position: the holes that a stream has then are no error.
+func (t *task) PassGone(ctx context.Context) (lost []string, err error) {
+	if t.ended() {
+		return nil, nil
+	}
+	defer func() {
+		if err != nil && !final(err) {
+			err = bolt.Outage(err)
+		}
+	}()
+	leader := newStreamLeader(t.nc, t.domain, t.stream)
+	info, err := leader.info(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s, at, last := t.span, t.cursor, info.State.LastSeq
+	if err = s.recognize(ctx, leader, info, at.next); errors.Is(err, ErrChanged) {
+		var unread uint64 // whatever its number, a message that is newer than the witness is
+		if unread, err = firstSince(ctx, leader, info, time.Unix(0, s.witness.time+1)); err == nil {
+			s.witness, err = leader.last(ctx, info.State)
+		}
+		if s.created = nanosOf(info.Created); unread <= at.next {
+			at = cursor{next: unread}
+		}
+		s.end = min(s.end, last)
+		lost = append(lost, fmt.Sprintf("stream %s was made anew or went back: what it had from message %d on may be gone, and it goes on at %d", t.stream, t.next, at.next))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if t.ends {
+		last = min(last, s.end)
+	}
+	known := s.holes - t.passed
+	if first := info.State.FirstSeq; first > at.next {
+		what := fmt.Sprintf("messages %d to %d of stream %s", at.next, min(first-1, last), t.stream)
+		if s.rolls = rolls(info); s.rolls {
+			what += ", and those that expire until it reads"
+		}
+		lost, at, known = append(lost, what), cursor{next: first, earlier: at.earlier}, 0
+	}
+	if err := s.count(ctx, leader, info, at.next, last); err != nil {
+		return nil, err
+	}
+	if s.holes > known {
+		lost = append(lost, fmt.Sprintf("%d of the messages %d to %d of stream %s", s.holes-known, at.next, last, t.stream))
+	}
+	if lost == nil {
+		return nil, nil
+	}
+	within, err := leader.at(ctx, at.next)
+	if err != nil {
+		return nil, err
+	}
+	if s.start, at.passed = at.next, 0; within.seq == 0 {
+		at.offset, at.loose = 0, false
+	}
+	t.span, t.cursor = s, at
+	return lost, nil
+}

@@ -1,0 +1,37 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/askback/askback/internal/connector/source"
+)
+
+// Gone implements source.Prober.
+func (c *consumer) Gone(ctx context.Context, known source.Known) (map[string]source.Loss, error) {
+	all := map[string]source.Loss{}
+	for name, at := range known.Positions {
+		id, ok := parsePartition(name)
+		if !ok || known.Ended[name] || !c.wants(id.topic) {
+			continue
+		}
+		what, probe := "", cursor{consumer: c, id: id, at: *at.Value.(*position)}
+		probe.onLoss = func(text string) { what += text + "; " }
+		err := probe.attach(ctx)
+		if probe.Close(); err == nil {
+			err = probe.outOfRange(ctx)
+		}
+		switch {
+		case err == errGone:
+			all[name] = source.Loss{What: fmt.Sprintf("partition %s: %sit ends", name, what)}
+		case err != nil && !errors.Is(err, kerr.OffsetOutOfRange): // outOfRange returns that if it finds no loss
+			return nil, c.explainTopic(id.topic, err, true)
+		case what != "":
+			all[name] = source.Loss{What: fmt.Sprintf("partition %s: %sit goes on at offset %d", name, what, probe.at.Offset), Next: probe.at}
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,59 @@
+package source
+
+import (
+	"context"
+	"reflect"
+	"slices"
+
+	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/task/guard"
+)
+
+// A Prober is an input that can tell what is gone behind the positions of a restore point.
+type Prober interface {
+	// Gone returns the losses of the partitions that have not ended, by name.
+	Gone(ctx context.Context, known Known) (map[string]Loss, error)
+}
+
+// A Loss is input that a partition no longer has.
+type Loss struct {
+	What string
+	Next any // the P at which it goes on; nil: it ends
+}
+
+// PassGone implements reading.Passer. It asks an input of its own, which may remember the positions.
+func (r *reader) PassGone(ctx context.Context) (lost []string, err error) {
+	if _, can := r.input.Of.(Prober); !can {
+		return nil, reading.ErrCannotTell
+	}
+	in, err := r.open(r.self)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = guard.Close(in.Of) }() // it has only read
+	gone, err := in.Of.(Prober).Gone(ctx, (&lister{of: r}).known())
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range r.all {
+		loss, is := gone[p.name]
+		if !is || p.ended {
+			continue
+		}
+		if lost = append(lost, loss.What); loss.Next != nil {
+			r.move(p, positionOf(reflect.ValueOf(loss.Next)))
+			p.base = min(p.base, p.at.Offset)
+			continue
+		}
+		if before := p.after; before != nil { // its successors wait for that one instead
+			for _, next := range p.successors {
+				next.after = before
+			}
+			before.successors = append(slices.DeleteFunc(before.successors, func(q *partition) bool { return q == p }), p.successors...)
+			p.after, p.successors = nil, nil
+		}
+		r.end(p)
+		r.final = r.final && r.left > 0 // no snapshot may look as if the task had ended
+	}
+	return lost, nil
+}

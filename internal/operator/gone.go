@@ -1,0 +1,30 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/internal/connector/source/reading"
+)
+
+// PassGone follows the Import of a restore. The operator's source passes over the input that is
+// gone, and tells what that is.
+func (x *Instance) PassGone(ctx context.Context, tell func(text string)) error {
+	s := x.steps[0]
+	var lost []string
+	err := reading.ErrCannotTell
+	if p, ok := s.carrier().(reading.Passer); ok {
+		lost, err = p.PassGone(ctx)
+	}
+	switch {
+	case errors.Is(err, reading.ErrCannotTell):
+		tell(fmt.Sprintf("source %q %v", s.Name, err))
+	case err != nil:
+		return fmt.Errorf("source %q looks for input that is gone: %w", s.Name, err)
+	}
+	for _, what := range lost {
+		tell(fmt.Sprintf("source %q LOSES input: %s", s.Name, what))
+	}
+	return nil
+}

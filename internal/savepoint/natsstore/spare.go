@@ -1,0 +1,65 @@
+package natsstore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/transport/natscheck"
+)
+
+// leastSpare is the room of the smallest store of CreateSpare, in bytes.
+const leastSpare = 8 << 20
+
+// CreateSpare is Create beside the task log of a local run, which reserves no room. The store gets
+// what the state in that log may take, up to Options.MaxBytes, and only if as much stays free.
+func CreateSpare(ctx context.Context, nc *nats.Conn, name Name, o Options) (*Store, error) {
+	s, err := Open(nc, name)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, longest)
+	defer cancel()
+	log, err := s.js.Stream(ctx, natslog.StreamName(name.prefix(), name.Topology))
+	if err != nil {
+		return nil, fmt.Errorf("measure the task log: %w", natscheck.Explain(err))
+	}
+	used := int64(log.CachedInfo().State.Bytes)
+	room := 4*used + leastSpare // entries are larger than in a snapshot, and some are revised
+	if o.MaxBytes > 0 {
+		room = min(room, o.MaxBytes)
+	}
+	// Only a reservation shows a server's room, and it does not count what streams without one hold.
+	if account, err := s.js.AccountInfo(ctx); err == nil {
+		used = max(used, int64(account.Store)-int64(account.ReservedStore))
+	}
+	o.MaxBytes = used + 2*room
+	if s, err = Create(ctx, nc, name, o); err != nil {
+		return nil, err
+	}
+	return s, s.Shrink(ctx, room)
+}
+
+// Shrink gives back the room that a store reserves beyond its blocks and so many more bytes.
+func (s *Store) Shrink(ctx context.Context, more int64) error {
+	ctx, cancel := context.WithTimeout(ctx, longest)
+	defer cancel()
+	stream, err := s.js.Stream(ctx, s.name.Stream())
+	if err == nil {
+		info := stream.CachedInfo()
+		if c := info.Cluster; c != nil && c.Leader == "" && info.Config.Replicas > 1 {
+			// The answer may be that of a replica that lags, and a lower limit removes blocks.
+			return fmt.Errorf("shrink stream %s: it has no leader", s.name.Stream())
+		}
+		if room := int64(info.State.Bytes) + more + 1; room < info.Config.MaxBytes {
+			info.Config.MaxBytes = room
+			_, err = s.js.UpdateStream(ctx, info.Config)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("shrink stream %s: %w", s.name.Stream(), natscheck.Explain(err))
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package savepoint
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// A Point is a job's restore point: a complete savepoint in a store beside its log.
+type Point struct {
+	ID string    `json:"id"` // of its store
+	At time.Time `json:"at"`
+	// Cost is how long it took to write, and Work the lifecycle.Work of the tasks; 0: unknown.
+	Cost time.Duration `json:"cost,omitempty"`
+	Work uint64        `json:"work,string,omitempty"`
+	// Began are the choices with which the job's plan has begun from it, if an earlier plan wrote it.
+	Began Choices `json:"began,omitzero"`
+}
+
+func (p *Point) String() string {
+	return "the restore point of " + p.At.UTC().Format(time.DateTime+" MST")
+}
+
+// Repeats is what a user is told of each restore. Sinks with positions add what they find.
+const Repeats = "the input since then is read again, and each sink writes its results again"
+
+// With adds to the user's choices the drops and renames of Began: state that was given up must not
+// come back. The user's word on a step comes first.
+func (p *Point) With(own Choices) Choices {
+	all := own
+	all.Drop, all.Rename = slices.Clone(own.Drop), map[string]string{}
+	maps.Copy(all.Rename, own.Rename)
+	for _, name := range p.Began.Drop {
+		if own.Was(name) == name {
+			all.Drop = append(all.Drop, name)
+		}
+	}
+	for was, is := range p.Began.Rename {
+		if own.Was(was) == was && own.Was(is) == is {
+			all.Rename[was] = is
+		}
+	}
+	return all
+}
+
+// WritesAgain reports whether a sink goes on whatever its output has.
+func (c *Choices) WritesAgain(sink string) bool { return c.Restore || slices.Contains(c.Again, sink) }
