@@ -52,9 +52,10 @@ const (
 	Greet SignalFlags = 1 << iota
 	// Urge, on a mark: the source, or one of its own, retains much; take a snapshot soon, which covers the channel up to Have if it can.
 	Urge
-	// Ended, on a mark: Seq is the last that there will ever be.
+	// Ended, on a mark: Seq is the last that there will ever be. On an ACK: the target is parked.
 	Ended
-	// Starving, on a mark to the coordinator of checkpoints: a drain waits for the next one.
+	// Starving, on a mark to the coordinator of checkpoints: a drain waits for the next one. On an ACK: it
+	// waits for the item after Have.
 	Starving
 	// Full, on a mark: the source, or one before it, is at full load. On an ACK: snapshots
 	// of the target are costly, so the source should fill its retention before it urges.

@@ -24,6 +24,7 @@ func (c *compiler) lower(o *chain) *operator.Operator {
 			Stream:   operator.Stream{Name: in.streamName(), Key: in.stream.key, Exact: in.exact()},
 			Operator: in.from.name(), Tasks: in.from.parallel, Type: in.stream.from.typ, Targets: o.targets(in.readers),
 			Untimed: o.untimed(in), Forward: in.route.Forward,
+			Step: in.stream.from.node.name, Output: in.stream.from.label(), Combined: in.stream.from.node.combines,
 		})
 	}
 	return op
@@ -40,7 +41,7 @@ func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 		s.Ports = append(s.Ports, operator.Port{Type: p.typ, Merged: len(p.edges) > 1})
 	}
 	for _, out := range n.outputs {
-		lowered := operator.Output{Type: out.typ, Calls: o.targets(o.calls[out])}
+		lowered := operator.Output{Name: out.label(), Type: out.typ, Calls: o.targets(o.calls[out])}
 		lowered.Key, lowered.Keyed, lowered.OneKey = out.resultKey(), n.keeps && c.heritage[out].keyed, n.mixesKeys()
 		for _, stream := range o.streams {
 			if stream.from == out {
@@ -50,6 +51,19 @@ func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 		s.Outputs = append(s.Outputs, lowered)
 	}
 	return s
+}
+
+// label tells an output from the others of its step. Savepoints store it.
+func (o *output) label() string {
+	switch {
+	case o.dead || o.records:
+		return "dead letters"
+	case o.tag != nil:
+		return o.tag.name
+	case o != o.node.outputs[0]:
+		return o.typ.String()
+	}
+	return ""
 }
 
 func (o *chain) targets(ports []portOf) (all []operator.Target) {

@@ -27,6 +27,7 @@ func (r restart) Unwrap() error { return ErrKilled }
 func (e *Executor) Poke() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.park()
 	if in := e.current; in != nil {
 		in.core.Yield()
 		in.inbox.wake()

@@ -113,6 +113,8 @@ type Executor struct {
 	streak    streak
 	warning   warning
 
+	parking parking
+
 	standby atomic.Pointer[Standby]
 	large   atomic.Bool // its state is stored in files
 
@@ -136,6 +138,7 @@ func New(opt Options) *Executor {
 	e.info = Info{Task: status.Task{Alias: opt.Config.Task.Alias, State: status.Starting}, Since: time.Now()}
 	e.activity.Begin(e.info.Since, activity.Restoring, "")
 	e.standby.Store(opt.Standby)
+	e.parking.news = make(chan struct{}, 1)
 	if opt.Lost != nil {
 		e.lost = opt.Lost.here()
 	}
@@ -183,7 +186,7 @@ func (e *Executor) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if errors.Is(err, ErrKilled) || errors.Is(err, errOutdated) || rolledBack(err) {
+		if errors.Is(err, ErrKilled) || errors.Is(err, errOutdated) || rolledBack(err) || e.parking.again(err) {
 			e.set(func(i *Info) { i.State = status.Restarting; i.Restarts++ })
 			continue
 		}
@@ -214,7 +217,7 @@ func (e *Executor) run(ctx context.Context) error {
 			e.opt.OnFailure(err)
 		}
 		e.set(func(i *Info) { i.fail(status.Restarting, err); i.Restarts++ })
-		if pauses.Wait(ctx) != nil {
+		if e.backOff(ctx, &pauses); ctx.Err() != nil {
 			return nil
 		}
 	}
@@ -318,7 +321,7 @@ func (e *Executor) open(ctx context.Context, standby *task.Standby) (cfg task.Co
 	e.mu.Lock()
 	cfg.Rules, cfg.Rested = e.rules, e.rested
 	e.mu.Unlock()
-	cfg.Panics = &e.panics
+	cfg.Panics, cfg.Failed = &e.panics, e.parking.failed
 	info := e.Info()
 	opt := e.opt.LogOption
 	opt.AtLeast = max(opt.AtLeast, info.Incarnation+1) // a log that went back has lost some
@@ -376,6 +379,7 @@ func (e *Executor) ended(in *incarnation, err error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.current, e.begunAt = nil, time.Time{}
+	e.parking.was = in != nil && in.core.Parked()
 	if e.unbegun = in == nil; e.unbegun {
 		return err
 	}

@@ -42,6 +42,7 @@ func (in *incarnation) waits(i *Info, hardBound int) (s stall) {
 		}
 	case i.Starved != "":
 		s.kind, s.channel, s.peer = health.Order, i.Starved, in.task.In[st.Starved].Source.Alias
+	case in.core.Parked():
 	case in.core.Awaits():
 		s.kind, s.text = health.Call, "waits for the answer to a call of its Lookup: look at the service, or lower the Timeout"
 	case st.Queued > 0:

@@ -29,6 +29,7 @@ const (
 
 	Retry  // drop the savepoint and the next tasks, and prepare others
 	GiveUp // drop them, and tell the user Why
+	Park   // more operators are Parked: start their failed tasks again
 )
 
 // A Decision is the result of a step.

@@ -49,11 +49,12 @@ type mark struct {
 	phase    Phase
 	attempt  int
 	progress uint64
+	parked   Operators
 }
 
 // Step decides what happens next.
 func (m *Machine) Step(now Millis, s State, v *View) Decision {
-	at := mark{s.Phase, s.Attempt, v.Progress}
+	at := mark{s.Phase, s.Attempt, v.Progress, s.Parked}
 	if s.Phase == Draining { // tasks that never stand still write ahead for ever
 		at.progress = 0
 	}
@@ -67,6 +68,9 @@ func (m *Machine) Step(now Millis, s State, v *View) Decision {
 	switch due := m.atSince + limit; {
 	case d.Do != Wait || limit == 0:
 	case now >= due:
+		if around, more := s.park(v, behind); more && s.Phase == Draining {
+			return around
+		}
 		d = s.Abandon(d.Why, false)
 		d.After = limit
 	case d.Wake == 0 || due < d.Wake:
@@ -100,6 +104,9 @@ func (s State) Abandon(why string, transient bool) Decision {
 }
 
 func (m *Machine) decide(now Millis, s State, v *View) Decision {
+	if d, more := s.park(v, inTrouble); more {
+		return d
+	}
 	proven := func(t *status.Task) bool { return t.Proven == s.Trial }
 	switch {
 	case s.Phase != Running && v.Obstacle != "":
@@ -135,13 +142,20 @@ func (m *Machine) decide(now Millis, s State, v *View) Decision {
 }
 
 func (m *Machine) onRunning(s State, v *View) Decision {
+	if s.Flush && !s.Hold && s.Parked == "" { // the savepoint stays meanwhile, and with it the reason
+		d, drained := m.drain(s, v)
+		if drained {
+			d.Next.Flush, d.Next.Look = false, 0
+		}
+		return d
+	}
 	// All must have reported under these Orders: who lags could start a task on probation, which
 	// needs the savepoint.
-	if s.Unsettled && (v.all(func(t *status.Task) bool { return t.HasSnapshot }) || m.Bug == StartForgotten) {
+	if s.Unsettled && !s.Flush && (v.all(func(t *status.Task) bool { return t.HasSnapshot }) || m.Bug == StartForgotten) {
 		s.Unsettled = false
 		return s.by(Settle)
 	}
-	if !s.Hold {
+	if !s.Hold || s.Parked != "" {
 		return s.wait("")
 	}
 	if d, drained := m.drain(s, v); !drained && (!v.Undrainable || v.Missing != "") {
@@ -223,7 +237,9 @@ func (m *Machine) probation(now Millis, s State, r Reports, inactive bool) Decis
 	if due := m.begunSince + quietProbation; !eager && now < due {
 		return Decision{Next: s, Why: "no sink has had work yet", Wake: due}
 	}
-	s.Unsettled = true
+	if s.Unsettled = true; s.Goal == ToMove {
+		s.Flush, s.Parked, s.Hold = s.Parked != "", "", false
+	}
 	return Decision{Do: Commit, Next: s.ended(), After: now - m.begunSince}
 }
 

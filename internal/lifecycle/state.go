@@ -46,6 +46,12 @@ type State struct {
 	Outdated bool
 	// Unsettled is set while some task may need the savepoint that it has begun from.
 	Unsettled bool
+
+	// Parked are the operators that a savepoint does not wait for: it holds their input instead. They
+	// stay parked while the topology is Stopped.
+	Parked Operators
+	// Flush is set from a start with tuples in flight until those are processed. No input is read.
+	Flush bool
 }
 
 // Begin returns the first State on the way to a goal. A Hold and a Trial go on meanwhile.
@@ -70,6 +76,9 @@ func (s State) Switched(trial uint64) State {
 // ended returns the State without its Goal.
 func (s State) ended() State {
 	s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter = 0, Running, 0, 0, false
+	if !s.Stopped {
+		s.Parked = ""
+	}
 	return s
 }
 
@@ -77,11 +86,11 @@ func (s State) ended() State {
 func (s State) Busy() bool { return s.Phase != Running || s.Hold }
 
 // Idle reports whether there is nothing to decide until a user asks for something.
-func (s State) Idle() bool { return !s.Busy() && s.Trial == 0 && !s.Unsettled }
+func (s State) Idle() bool { return !s.Busy() && s.Trial == 0 && !s.Unsettled && !s.Flush }
 
 // Pauses reports whether sources read no new input and timers do not fire.
 func (s State) Pauses() bool {
-	return s.Stopped || s.Hold || s.Phase == Draining || s.Phase == Cutting || s.Phase == Storing && s.StopAfter
+	return s.Stopped || s.Hold || s.Parked != "" || s.Flush || s.Phase == Draining || s.Phase == Cutting || s.Phase == Storing && s.StopAfter
 }
 
 // Orders are what the coordinator wants of all tasks. With the zero value they just run.
@@ -94,6 +103,9 @@ type Orders struct {
 	// Probation is set while the earlier plan may yet go on, so the task does nothing that would rule
 	// that out. It ends for good.
 	Probation bool
+	// Parked and Flush are those of the State.
+	Parked Operators
+	Flush  bool
 	// Clean is added by a driver that knows that nothing has run since a drain: see gather.Move.
 	Clean bool
 	// Doubt is added by the driver, which knows who wrote the log.
@@ -110,7 +122,7 @@ type Doubt struct {
 
 // Orders returns those of a State that is stored under a revision above 0.
 func (s State) Orders(revision uint64) Orders {
-	o := Orders{Trial: s.Trial, Probation: s.Phase == Starting}
+	o := Orders{Trial: s.Trial, Probation: s.Phase == Starting, Parked: s.Parked, Flush: s.Flush}
 	if s.Pauses() {
 		o.Quiesce = revision
 	}

@@ -24,6 +24,10 @@ type View struct {
 	Patience Millis
 	// Streamed: the savepoint goes to a reader who sets the pace, so writing has no time limit.
 	Streamed bool
+	// Parks: a savepoint may go around operators in trouble. Suspects are those that the driver blames
+	// itself, such as all of a process that keeps ending.
+	Parks    bool
+	Suspects []string
 	// Inactive: no input will come, so a probation need not wait for any.
 	Inactive bool
 	// Undrainable: the tasks cannot stand still after a restore, so a Hold ends once all have begun.

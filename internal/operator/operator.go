@@ -58,6 +58,7 @@ type Port struct {
 
 // An Output is one output of a step.
 type Output struct {
+	Name    string // "": the main one
 	Type    *Type
 	Calls   []Target // the fused steps that read it
 	Streams []Stream // to other operators
@@ -87,6 +88,10 @@ type Input struct {
 	Targets  []Target
 	Untimed  bool // see eventtime.Inputs
 	Forward  bool // each of those tasks has one target
+
+	// Where its values come from; see savepoint.Link.
+	Step, Output string
+	Combined     bool
 }
 
 // input returns the index of the input that reads an operator's stream; -1 if there is none.

@@ -28,9 +28,11 @@ func (x *Instance) HandleWatermark(ctx context.Context, at time.Time, out bolt.E
 //
 // At eventtime.Over the steps that go by event time come to their end, and those that go by the end of the input do not.
 // Such a step does not pass it on, or its results would be late for the steps behind it.
-func (x *Instance) advance(at time.Time) {
+func (x *Instance) advance(at time.Time) { x.advanceSteps(x.steps, at) }
+
+func (x *Instance) advanceSteps(steps []*step, at time.Time) {
 	ended, over := at.Equal(bolt.EndOfTime), at.UnixNano() == int64(eventtime.Over)
-	for _, p := range x.steps {
+	for _, p := range steps {
 		switch {
 		case p.Advance == nil || x.err != nil:
 		case ended || over && !p.Clocked && !p.AllTime:

@@ -42,3 +42,6 @@ func (q *Queue) Drop() {
 	*q.Back() = channel.Frame{}
 	q.frames = q.frames[:len(q.frames)-1]
 }
+
+// All returns the frames, until the queue changes.
+func (q *Queue) All() []channel.Frame { return q.frames[q.head:] }

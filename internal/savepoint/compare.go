@@ -178,7 +178,7 @@ func (c *comparison) checkChoices() {
 		switch step, part, _ := strings.Cut(name, "."); {
 		case c.was.Step(step) == nil:
 			c.note(step, Refused, "--drop-state %s: the state has no step %q: correct the flag, or leave it out", name, step)
-		case name != step && !c.used[name] && !c.used[step+"."] && !slices.Contains(c.Drop, step):
+		case name != step && name != step+FlightSuffix && !c.used[name] && !c.used[step+"."] && !slices.Contains(c.Drop, step):
 			c.note(step, Refused, "--drop-state %s: nothing of the name %q would be lost: correct the flag, or leave it out", name, part)
 		}
 	}

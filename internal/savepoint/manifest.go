@@ -18,6 +18,8 @@ type Manifest struct {
 	// Incarnation is the highest of its tasks.
 	Incarnation msgid.Incarnation `json:"incarnation,omitempty"`
 	Steps       []Step            `json:"steps"` // by name, also those without state
+	// Flights are known only when the savepoint is complete.
+	Flights []Flight `json:"flights,omitempty"`
 }
 
 // A Step describes the state of one step. An operator of package topology is one step.
@@ -92,6 +94,7 @@ func (m *Manifest) Add(other *Manifest) {
 	if other.Created.After(m.Created) {
 		m.Created = other.Created
 	}
+	m.addFlights(other.Flights)
 	for _, s := range other.Steps {
 		i, known := m.find(s.Name)
 		if !known {

@@ -24,6 +24,7 @@ type Reader struct {
 	OnEntry func(*Entry) error
 
 	Manifest Manifest // of the tasks that have ended
+	Task     string   // the alias of the one that has written the entry of OnEntry
 
 	onBlock   func(context.Context, []byte) error // sees each block of Read first; may be nil
 	tasks     map[uint64]*taskIn
@@ -98,7 +99,7 @@ func (r *Reader) Add(raw []byte) error {
 	case b.number > l.blocks || t.ended || t.name == "" && b.step != "":
 		return damaged("block %d of step %.80q, task %.80q, is out of its order", b.number, b.step, t.name)
 	}
-	l.blocks++
+	l.blocks, r.Task = l.blocks+1, t.name
 	rest := append(l.pending, b.bytes...)
 	for l.pending = rest; ; {
 		record, after, whole := stored.CutText(rest)
@@ -141,7 +142,7 @@ func (r *Reader) note(number uint64, t *taskIn, text []byte) error {
 	if t.ended || json.Unmarshal(text, &e) != nil {
 		return damaged("the end of task %.80q cannot be read", t.name)
 	}
-	for _, s := range e.Steps {
+	for _, s := range append(slices.Clip(e.Steps), Step{Name: FlightLane}) {
 		var l laneIn
 		if got := t.lanes[s.Name]; got != nil {
 			l = *got

@@ -102,7 +102,7 @@ func (w *Writer) flush(l *laneOut, least int) {
 	rest := l.pending
 	for len(rest) >= least {
 		n := min(len(rest), w.MaxBlock)
-		b := block{task: uint64(w.Number), writer: w.Writer, number: l.blocks, step: l.step, bytes: rest[:n]}
+		b := block{task: uint64(w.Number), writer: w.Writer, number: l.blocks, step: l.step, bytes: rest[:n], flights: w.lanes[FlightLane] != nil}
 		l.blocks, rest = l.blocks+1, rest[n:]
 		w.Put(b.encode())
 	}
@@ -125,6 +125,9 @@ func (w *Writer) End(m *Manifest) {
 		if s, l := &e.Steps[i], w.lanes[e.Steps[i].Name]; l != nil {
 			e.Blocks[s.Name], s.Entries, s.Bytes = l.blocks, l.entries, l.bytes
 		}
+	}
+	if l := w.lanes[FlightLane]; l != nil {
+		e.Blocks[FlightLane] = l.blocks
 	}
 	w.note(e)
 }

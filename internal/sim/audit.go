@@ -15,6 +15,8 @@ type audit struct {
 	in       *instance
 	kept     int // bytes of frames that the machine was given, and has not freed
 	outputs  []account
+	draining bool
+	hangs    bool // in a call; its log and its frames go on until it dies
 	ran      bool // it has run its operator
 	counters recovery.Counters
 }
@@ -24,6 +26,7 @@ type account struct {
 	sealed   []sealed // by this incarnation, above consumed but for the last one below it
 	bytes    int      // of all of them
 	consumed msgid.Seq
+	parked   bool // its target has said so, and may be still
 }
 
 type sealed struct {
@@ -38,6 +41,16 @@ func newAudit(m recovery.Machine, in *instance) *audit {
 // Step implements recovery.Machine.
 func (m *audit) Step(ev recovery.Event, do *recovery.Actions) {
 	switch ev.Kind {
+	case recovery.Consumed:
+		if m.hangs {
+			return
+		}
+	case recovery.Ticked:
+		if m.hangs && m.in.w.sometimes(8) {
+			panic(errPanic)
+		}
+	case recovery.Drain:
+		m.draining = ev.Value != 0
 	case recovery.Sealed:
 		m.in.w.reach(importEmits, !m.ran && m.in.reads != nil && m.Machine.Status().Replaying)
 		l := &m.outputs[ev.Output]
@@ -48,11 +61,14 @@ func (m *audit) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.SignalReceived:
 		if !recovery.FromSource(ev.Signal.Kind) {
 			m.outputs[ev.Output].consume(max(ev.Signal.Consumed, ev.Signal.Seq))
+			if ev.Signal.Kind == channel.Ack && ev.Signal.Flags&channel.Ended != 0 {
+				m.outputs[ev.Output].parked = true
+			}
 		}
 	}
 	full := false
 	if ev.Kind == recovery.Ready || ev.Kind == recovery.TimerDue {
-		full = m.full() && !m.Machine.Status().ReplayDebt
+		full = m.full() && !slices.ContainsFunc(m.outputs, m.absorbs) && !m.Machine.Status().ReplayDebt
 	}
 	n := len(do.List)
 	m.Machine.Step(ev, do)
@@ -76,7 +92,7 @@ func (m *audit) book(a *recovery.Action, full bool) {
 		if a.Kind == recovery.Resend {
 			m.counters.Resent += uint64(a.Frame.Count)
 		}
-		if ahead, window := m.outputs[a.Output].ahead(a.Frame.First), w.scenario.Settings.Window; ahead >= window {
+		if ahead, window := m.outputs[a.Output].ahead(a.Frame.First), w.scenario.Settings.Window; ahead >= window && !m.absorbs(m.outputs[a.Output]) {
 			w.violate("I9", "%v sends %v#%d, which is %d bytes ahead of its target: the window is %d", who, m.in.task.Out[a.Output].ID, a.Frame.First, ahead, window)
 		}
 	case recovery.Deliver, recovery.Poll, recovery.RunTimer:
@@ -86,6 +102,7 @@ func (m *audit) book(a *recovery.Action, full bool) {
 		if a.Kind == recovery.Deliver {
 			m.counters.Consumed += uint64(a.Frame.Count)
 			ch := m.in.task.In[a.Input]
+			m.hangs = w.meetTrouble(m.in, ch, &a.Frame)
 			w.delivered[ch.Number] = max(w.delivered[ch.Number], a.Frame.Last())
 		}
 	case recovery.Append:
@@ -101,6 +118,9 @@ func (m *audit) book(a *recovery.Action, full bool) {
 		}
 	}
 }
+
+// absorbs reports whether an output may go beyond its bounds (K3).
+func (m *audit) absorbs(l account) bool { return l.parked && m.draining }
 
 // full reports whether the machine may not run its operator.
 func (m *audit) full() bool {

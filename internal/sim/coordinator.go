@@ -122,11 +122,14 @@ func (w *World) order(s *slot) {
 	c := &w.coordinator
 	o := c.state.Orders(c.revision)
 	if w.onProbation() { // these are the next plan's tasks
-		if o = (lifecycle.State{Phase: lifecycle.Starting}).Orders(c.revision); w.deploy.handover.older {
+		if o = (lifecycle.State{Phase: lifecycle.Starting, Flush: w.deploy.handover.flush && w.scenario.Bug != NoFlush}).Orders(c.revision); w.deploy.handover.older {
 			o.Quiesce = task.Hold
 		}
 	}
 	if bug := w.scenario.Bug; bug == NoTrial && o.Trial != 0 || bug == NoProbation && o.Probation {
+		o = lifecycle.Orders{}
+	}
+	if w.scenario.Bug == NoFlush && o.Flush {
 		o = lifecycle.Orders{}
 	}
 	s.host.orders, s.host.revision = &o, c.revision
@@ -169,6 +172,7 @@ func (w *World) view() *lifecycle.View {
 	}
 	if h := w.deploy.handover; h != nil {
 		h.view(v)
+		v.Parks, v.Suspects = w.troubled(), w.suspects()
 	}
 	return v
 }
@@ -191,6 +195,8 @@ func (w *World) perform(do lifecycle.Action) {
 		w.savedState(h)
 	case lifecycle.Commit:
 		w.commitHandover(h)
+	case lifecycle.Park:
+		w.result.deploys.parked++
 	case lifecycle.Settle:
 		w.from = nil
 	case lifecycle.Retry:

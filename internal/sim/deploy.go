@@ -20,7 +20,8 @@ const forgets = Cut | destructive
 // With the fault Drain all tasks quiesce until they stand still, and are stopped. A changed program then goes on: each task must be
 // restored exactly where it stood, so the topology switches at one input, as a sequential program would. For the fault Change see rollout.
 type deploy struct {
-	program    program   // that the log belongs to
+	program program // that the log belongs to
+	trouble
 	rollout    *rollout  // the last one
 	handover   *handover // under way
 	quietMoves int       // handovers begun after the faults had ended
@@ -37,6 +38,7 @@ type deploy struct {
 type deploys struct {
 	drained, passed, rejected int
 	decided, crashed          int // by the coordinator, and of it
+	parked, flown             int // operators, and tuples that have moved in flight
 	moves
 	longest uint64 // ms that a drain took after the faults had ended
 }
@@ -101,7 +103,8 @@ func (w *World) judgeStandstill() {
 	}
 	for _, ch := range w.plan.Channels {
 		out, in := reports[ch.Source.Number].at.outputs[ch.Out], reports[ch.Target.Number].at.inputs[ch.In]
-		if out.Seq != in.Seq && !ch.Target.Operator.System {
+		waits := in.Seq < out.Seq && w.coordinator.state.Parked.Has(ch.Target.Operator.Name)
+		if out.Seq != in.Seq && !waits && !ch.Target.Operator.System {
 			w.violate("I2", "all stand still, and of %v #%d is emitted, #%d consumed", ch.ID, out.Seq, in.Seq)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 const (
 	NoProbation  Bug = "no_probation"  // the next plan writes output at once
 	AgainUnasked Bug = "again_unasked" // sinks go on from any savepoint
+	NoFlush      Bug = "no_flush"      // input is read while tuples of the savepoint are in flight
 )
 
 // HandoverBugs lists them, with those of the machine.
@@ -48,14 +49,16 @@ type handover struct {
 	obstacle  string
 	transient bool
 
-	before  *stage // that may go on; nil before the probation
-	was     variant
-	fails   bool // the next program does
-	older   bool // it begins from an older savepoint
-	stale   bool // the sinks have passed its savepoint
-	refused bool // a task has; see refusesStart
-	begun   []bool
-	unread  []*partition // that the earlier plan has not opened
+	before   *stage // that may go on; nil before the probation
+	was      variant
+	fails    bool // the next program does
+	flush    bool // tuples are in flight in its savepoint
+	older    bool // it begins from an older savepoint
+	stale    bool // the sinks have passed its savepoint
+	refused  bool // a task has; see refusesStart
+	inFlight int
+	begun    []bool
+	unread   []*partition // that the earlier plan has not opened
 }
 
 // An exporter is a task that writes its part of a savepoint.
@@ -100,7 +103,7 @@ func (w *World) reach(c rare, met bool) {
 
 // beginHandover begins one now and then, and a few more when the faults have ended.
 func (w *World) beginHandover() {
-	if !w.has(Move) || w.parts == nil || !w.parts.exact() || w.has(forgets) || w.underWay() || w.from != nil || w.deploy.quietMoves == 3 {
+	if !w.has(Move) || w.parts == nil || !w.parts.exact() || w.has(forgets) || w.underWay() || (w.from != nil || w.deploy.quietMoves >= 3) && w.deploy.failing == nil {
 		return
 	}
 	if w.faulty && !w.chance(150) || !w.faulty && !w.chance(5) {
@@ -110,6 +113,7 @@ func (w *World) beginHandover() {
 		w.deploy.quietMoves++
 	}
 	w.deploy.handover = w.newHandover()
+	w.drawSuspects()
 	w.event("handover", msgid.Alias{}, 0, "")
 	s := w.coordinator.state.Begin([]lifecycle.Goal{lifecycle.ToSave, lifecycle.ToMove}[w.rand.IntN(5)/3])
 	s.StopAfter = s.Goal == lifecycle.ToSave && !w.chance(4)
@@ -207,7 +211,7 @@ func (w *World) savedState(h *handover) {
 	if kept := w.deploy.kept; len(kept) > 1 && !w.chance(3) {
 		from = kept[w.rand.IntN(len(kept)-1)]
 	}
-	w.request(lifecycle.State{Phase: lifecycle.Starting})
+	w.request(lifecycle.State{Phase: lifecycle.Starting, Flush: w.coordinator.state.Parked != ""})
 	w.beginProbation(h, from)
 }
 
@@ -221,6 +225,8 @@ func (w *World) beginProbation(h *handover, from *saved) {
 		w.violate("I8", "the savepoint cannot be read: %v", err)
 		return
 	}
+	h.flush = len(r.Manifest.Flights) > 0
+	h.inFlight = int(r.Manifest.InFlight())
 	start := &savepoint.Start{Blocks: from.blocks, Incarnation: r.Manifest.Incarnation}
 	h.was, k.variant = k.variant, variant{keeper: []string{"b", "b2"}[w.rand.IntN(2)], extra: w.chance(3)}
 	if from.extra && !k.extra {
@@ -238,6 +244,10 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	plan, err := k.program().Builder().BuildWith(w.strategy.Extension, w.strategy.Described())
 	if err == nil {
 		err = task.Compare(plan, &r.Manifest, start.Choices).Err()
+	}
+	if err != nil && h.flush && strings.Contains(err.Error(), "rescale when the job runs") {
+		k.variant, h.obstacle = h.was, "the next plan has other numbers of tasks"
+		return
 	}
 	if err != nil {
 		w.violate("I8", "the next plan is refused: %v", err)
@@ -276,6 +286,8 @@ func (w *World) commitHandover(h *handover) {
 		w.violate("I13", "the state has moved to a plan that cannot begin")
 	}
 	w.result.deploys.moved++
+	w.result.deploys.flown += h.inFlight
+	w.repair()
 	w.deploy.handover = nil
 }
 
@@ -289,6 +301,9 @@ func (w *World) dropHandover() {
 		if x.out != nil {
 			x.out.Close()
 		}
+	}
+	if w.troubled() && w.chance(3) {
+		w.repair()
 	}
 	if h.before == nil {
 		return

@@ -61,7 +61,8 @@ type Settings struct {
 	Memory bool `json:"memory,omitempty"` // tasks in one place exchange frames in memory; see package workerchan
 	// Bundles is how many times as fast as the world's the clock of package bundlechan runs, whose
 	// periods are as long as a whole run. 0: workers bundle nothing.
-	Bundles int `json:"bundles,omitempty"`
+	Bundles int  `json:"bundles,omitempty"`
+	Trouble bool // see TroubledOf
 
 	// See recovery.Config: bytes, and milliseconds.
 	Window         int `json:"window"`

@@ -17,7 +17,7 @@ const (
 	Manifest = 3
 	// Backtrack, Ack and Barrier are those of the machines' parts of a snapshot. A snapshot does not
 	// name its strategy, so a new version of any of them must be above all three.
-	Backtrack = 2
+	Backtrack = 3
 	Ack       = 1
 	Barrier   = 1
 	// Determinants is that of a record of determinants.
@@ -44,5 +44,5 @@ const (
 	Lineage = 1
 
 	// Savepoint is that of the blocks of a savepoint, and of the tables of its steps.
-	Savepoint = 1
+	Savepoint = 2
 )

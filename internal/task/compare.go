@@ -23,7 +23,8 @@ func Compare(plan *topology.Plan, was *savepoint.Manifest, choices savepoint.Cho
 			Topology: was.Topology, Job: was.Job, Alias: op.Tasks[0].Alias, Parallel: op.Parallel, Strategy: plan.Strategy, Rules: int(rules.Latest),
 		}})...)
 	}
-	return savepoint.Compare(was, steps, choices)
+	_, flights := routesOf(plan, was, choices)
+	return append(savepoint.Compare(was, steps, choices), flights...)
 }
 
 // declare returns the steps of an operator: rehearsed with ctx if it can be, and else or without ctx their outline. Like the

@@ -40,6 +40,8 @@ type Config struct {
 	Rules rules.Rules
 	// Rested is an incarnation of the task that a drain has ended, and that reported Core.Rests; 0: none is known.
 	Rested msgid.Incarnation
+	// Failed is the tuple at which the last incarnation has failed; zero: none is known.
+	Failed msgid.ID
 
 	// FrameSize is the length, in bytes, at which a frame is full. Default 16 KiB.
 	FrameSize int

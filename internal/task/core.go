@@ -42,6 +42,9 @@ type Core struct {
 func (c *Core) Start() {
 	c.handle(recovery.Event{Kind: recovery.Started})
 	c.sink.oweUnchecked()
+	if c.toPark() { // before its first tuple
+		c.heed()
+	}
 }
 
 // Receive takes a message that came for the task. A damaged, foreign or forged one is counted and dropped.

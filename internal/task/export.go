@@ -105,6 +105,9 @@ func (e *Export) Rest() error {
 	if err := e.copy.Rest(); err != nil {
 		return err
 	}
+	if m.Flights, err = e.of.exportFlights(e.out.Add); err != nil {
+		return err
+	}
 	e.out.End(m)
 	return nil
 }

@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/task/inflight"
+	"github.com/askback/askback/msgid"
 )
 
 var errEnough = errors.New("the operator takes no more entries")
@@ -23,7 +26,8 @@ func (d *savepoints) importStart() error {
 	}
 	from := d.cfg.Start
 	in := savepoint.NewIntake(steps, from.Choices)
-	r := savepoint.Reader{Steps: in.Steps()}
+	r := savepoint.Reader{Steps: append(in.Steps(), savepoint.FlightLane)}
+	land := &landing{savepoints: d, cargo: inflight.Cargo{}}
 	// Each task refuses what Compare would of its own steps, and state that no step of the plan claims.
 	var heads savepoint.Manifest
 	var unread, refused error
@@ -40,7 +44,14 @@ func (d *savepoints) importStart() error {
 	held := map[string]int{}
 	err = op.Import(ctx, func(yield func(savepoint.Entry) bool) {
 		r.OnEntry = func(e *savepoint.Entry) error {
-			if refused != nil || !in.Take(e) {
+			switch was := e.Step; {
+			case was == savepoint.FlightLane:
+				return land.cargo.Add(e)
+			case refused != nil || !in.Take(e):
+				return nil
+			case inflight.IsClock(e.Table, e.Scope):
+				by, _ := msgid.ParseAlias(r.Task)
+				land.clocks = append(land.clocks, heldClock{e.Clone(), was, by.Index})
 				return nil
 			}
 			if e.Gone {
@@ -54,7 +65,10 @@ func (d *savepoints) importStart() error {
 			return nil
 		}
 		if unread = r.Read(d.ctx, from.Blocks); unread == nil { // the ends may list more than the heads
-			refused = savepoint.Compare(&r.Manifest, steps, from.Choices).Err()
+			refused = errors.Join(savepoint.Compare(&r.Manifest, steps, from.Choices).Err(), land.plan(&r.Manifest))
+		}
+		if unread == nil && refused == nil && !slices.ContainsFunc(land.clocks, func(c heldClock) bool { return !yield(c.Entry) }) {
+			refused = land.send(false) // before all that the import emits
 		}
 		if err := cmp.Or(unread, refused); err != nil {
 			breakOff(err)
@@ -68,7 +82,7 @@ func (d *savepoints) importStart() error {
 			return bolt.Outage(err)
 		}
 	case err == nil:
-		err = d.outputs.err
+		err = cmp.Or(land.send(true), d.outputs.err)
 		for _, s := range steps {
 			if was := r.Manifest.Step(from.Choices.Was(s.Name)); was != nil && !s.Unseen && err == nil {
 				err = d.inherit(was, s.Name, held[s.Name])

@@ -99,7 +99,7 @@ func (c *consumer) runnable(in recovery.Input, first, last msgid.Seq) uint64 {
 
 // begin begins calls as far as there is room. It reports whether it has begun any.
 func (l *lookahead) begin() (some bool) {
-	if l.phase.trial != 0 && l.work.Kind == 0 { // a trial does no more than its proofs need
+	if (l.phase.trial != 0 || l.phase.parked) && l.work.Kind == 0 { // a trial does no more than its proofs need
 		return false
 	}
 	most := l.most

@@ -202,3 +202,17 @@ func (r *resolved) outline(op *topology.Operator) (all []savepoint.Declared) {
 	}
 	return all
 }
+
+// unwrapped returns the typed steps of an operator, also within the wrappers of a spout; nil if it has none.
+func (r *resolved) unwrapped() *operator.Instance {
+	for inner := r.made; ; {
+		if x, ok := inner.(contract.Typed[*operator.Instance]); ok {
+			return x.Typed()
+		}
+		w, ok := inner.(position.Wrapper)
+		if !ok {
+			return nil
+		}
+		inner, _ = w.Unwrap(nil)
+	}
+}

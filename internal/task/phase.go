@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
+	"github.com/askback/askback/topology"
 )
 
 // Hold is a number for Orders.Quiesce that keeps spouts and timers from running and begins no drain: snapshots keep their interval.
@@ -16,6 +17,7 @@ type phase struct {
 	orders   func() *lifecycle.Orders
 	trial    uint64 // see Core.Proven; 0: none, or it is over
 	draining bool   // as the machine knows it; see Core.heed
+	parked   bool   // likewise
 
 	// On probation the earlier program may yet go on. A spout releases no input, and an operator
 	// with effects outside is not run. The others work, so that a fault in them shows.
@@ -57,10 +59,14 @@ func (p *phase) onProbation() bool {
 // heed tells the machine when a drain begins or ends.
 func (c *Core) heed() {
 	number := c.phase.quiesce()
-	if draining := number != 0 && number != Hold; draining != c.phase.draining {
-		c.phase.draining = draining
+	draining := number != 0 && number != Hold
+	if parked := draining && c.toPark(); draining != c.phase.draining || parked != c.phase.parked {
+		c.phase.draining, c.phase.parked = draining, parked
 		ev := recovery.Event{Kind: recovery.Drain}
-		if draining {
+		if parked {
+			ev.Value = recovery.Parked
+			defer c.approachFailure()
+		} else if draining {
 			ev.Value = 1
 		}
 		c.handle(ev)
@@ -71,11 +77,32 @@ func (c *Core) heed() {
 	}
 }
 
+// toPark reports whether the orders park the task. In a flush that keeps a spout from all new input.
+func (c *Core) toPark() bool {
+	o := c.phase.orders()
+	return o.Flush && c.op.spout != nil || o.Parked != "" && o.Parked.Has(c.cfg.Task.Operator.Name)
+}
+
+// Parked reports whether the task is; see lifecycle.State.Parked.
+func (c *Core) Parked() bool { return c.phase.parked }
+
+// approachFailure has a parked task consume all before Config.Failed, so that a user sees the state
+// which that tuple has met. A task with effects outside would only repeat them.
+func (c *Core) approachFailure() {
+	t, id := c.cfg.Task, c.cfg.Failed
+	for i, ch := range t.In {
+		if ch.ID == id.Channel && t.Operator.Pessimism == topology.Optimistic && (c.op.committer != nil || !c.op.hasEffects(t)) {
+			c.handle(recovery.Event{Kind: recovery.Written, Input: recovery.Input(i), Value: uint64(id.Seq - 1)})
+		}
+	}
+}
+
 // Quiesced reports whether the task stands still as Orders.Quiesce asks, and for which number: it has no work, and none of
 // its messages is on its way. A task that has finished stands still too, once its end is durable.
 func (c *Core) Quiesced() (number uint64, is bool) {
 	number = c.phase.quiesce()
-	return number, number != 0 && (c.phase.draining || number == Hold) && c.work.Kind == 0 && !c.Lingers() && c.snapshots.capture == nil && c.err == nil && c.machine.Status().Clean
+	return number, number != 0 && (c.phase.draining || number == Hold) && c.phase.parked == (c.phase.draining && c.toPark()) &&
+		c.work.Kind == 0 && !c.Lingers() && c.snapshots.capture == nil && c.err == nil && c.machine.Status().Clean
 }
 
 // Rests reports whether a quiesced task, which may have effects outside before its snapshots, has a snapshot that accounts

@@ -111,7 +111,7 @@ func (m *machine) resend(out *output) {
 			out.wanted.Remove(seqRange(want.First, r.Frame.First-1))
 			continue
 		}
-		if r.Offset >= out.Credit+uint64(m.Window) {
+		if r.Offset >= out.Credit+uint64(m.Window) && !m.absorbs(out) {
 			return
 		}
 		f := r.Frame

@@ -13,7 +13,13 @@ import (
 // Positions of inputs need no look: what was received and not consumed, or asked for, is not stable at its source, which is
 // not clean then. Before a target has answered, it may have more than this task has regenerated.
 func (m *machine) clean() bool {
-	return !m.replaying() && !m.trial.on() && !m.short() && m.Covered() // C6
+	if m.repeating() || m.trial.on() || m.short() || !m.parked && m.holdsInput() {
+		return false
+	}
+	if m.parked || m.standings.absorbing > 0 {
+		return m.cleanAround()
+	}
+	return m.Covered() // C6
 }
 
 // onWritten takes note of tuples that an earlier incarnation has consumed, though no log knows of them (C7). Their source then owes them.

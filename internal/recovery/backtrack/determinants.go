@@ -200,7 +200,7 @@ func (m *machine) repeat() {
 		if in.Ready.Len() == 0 {
 			return // starved: the frame that it waits for has been asked for
 		}
-		f := in.pop(min(e.value, m.batch()))
+		f := in.pop(min(e.value, m.harmless(in), m.batch()))
 		if uint64(f.Count) > e.value {
 			m.failReplay(fmt.Sprintf("a frame of %v could not be cut", in.Port.ID))
 			return
@@ -238,7 +238,7 @@ func (m *machine) endRun() {
 
 // starved returns the input that the record waits for, or NoInput.
 func (m *machine) starved() recovery.Input {
-	if !m.determinants.turns || !m.replaying() {
+	if !m.determinants.turns || !m.repeating() {
 		return recovery.NoInput
 	}
 	if e := m.determinants.replay[0]; e.kind == turn && e.value > 0 && m.in[e.input].Ready.Len() == 0 {
@@ -249,7 +249,7 @@ func (m *machine) starved() recovery.Input {
 
 // onTimerDue runs a timer, unless the task repeats the record, which holds when timers run.
 func (m *machine) onTimerDue(at uint64) {
-	if m.Stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput || m.replaying() || m.InputsEnded() || m.halted() || m.trial.on() {
+	if m.Stage != recovery.StageWaiting || m.blocked() != recovery.NoOutput || m.replaying() || m.InputsEnded() || m.halted() || m.trial.on() || m.parked {
 		return
 	}
 	if m.determinants.turns {

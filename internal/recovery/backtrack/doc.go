@@ -16,6 +16,7 @@
 //	restore.go       the start from a snapshot and the determinants after it
 //	strays.go        tuples that were given up only in a replay
 //	clean.go         when a task is drained
+//	park.go          how a drain goes around a task in trouble
 //	trial.go         the start of a program that may have changed
 //	replay.go        a replay for a debugger
 //	standing.go      counts of the outputs that hold up the task

@@ -22,6 +22,8 @@ type input struct {
 	urgedTo    msgid.Seq // for a snapshot up to here, which is not consumed yet; 0: none
 	overflowed bool      // a frame was dropped since the last ASK
 
+	toldHave, toldNeed msgid.Seq // see parkFlags
+
 	limited bool // on trial: its source can repeat the channel only up to limit
 	limit   msgid.Seq
 }
@@ -200,7 +202,7 @@ func (m *machine) ack(in *input) {
 	if m.debt.reported && !(m.trial.on() && m.determinants.turns) { // on trial the credit says exactly what the record needs
 		flags = channel.ReplayDebt
 	}
-	if m.thrifty() {
+	if flags |= m.parkFlags(in); m.thrifty() {
 		flags |= channel.Full
 	}
 	consumed := max(in.Consumed, in.recorded)

@@ -24,6 +24,7 @@ type machine struct {
 
 	served       *input // the operator's last frame came from it
 	debt         debt
+	parked       bool          // see park.go
 	ahead        bool          // the operator has been ahead of an input; see short
 	urgeAt       recovery.Tick // no output is urged for it before
 	sparesUntil  recovery.Tick // see spares
@@ -109,8 +110,7 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 			m.considerSnapshot()
 		}
 	case recovery.Drain:
-		m.Snap.Drain(ev.Value != 0)
-		m.considerSnapshot()
+		m.onDrain(ev.Value)
 	case recovery.Written:
 		m.onWritten(&m.in[ev.Input], msgid.Seq(ev.Value))
 	}
@@ -198,6 +198,8 @@ func (m *machine) onReady() {
 	case m.Snap.Adrift() && !m.trial.on(): // a trial stores nothing, and shows nothing new
 	case m.Pessimism == recovery.PerTuple && m.gated():
 		// One tuple, one record: the next waits until the effects of this one are durable.
+	case m.parked:
+		m.runParked()
 	case m.Spout:
 		if !m.halted() {
 			m.determinants.polled = true
@@ -283,6 +285,7 @@ func (m *machine) onEnded() {
 }
 
 func (m *machine) onIdle() {
+	m.tellSources()
 	if m.trial.on() {
 		m.tryProof()
 	}

@@ -33,6 +33,8 @@ type output struct {
 	wave       uint64
 	standing   standing
 
+	parking
+
 	sure msgid.Seq // on trial, after a fresh determinant: up to here the output follows from the record
 	told bool      // on trial: the target was told since its last ACK that no more can be repeated
 }
@@ -75,7 +77,7 @@ func (m *machine) pump(out *output) {
 			break
 		}
 		if r.Frame.Last() > out.Released {
-			if r.Offset >= out.Credit+uint64(m.Window) && m.Bug != noCredit {
+			if r.Offset >= out.Credit+uint64(m.Window) && !m.absorbs(out) && m.Bug != noCredit {
 				break
 			}
 			m.release(out, r.Frame)
@@ -126,7 +128,7 @@ func (m *machine) admitTarget(out *output, sig *channel.Signal, restored msgid.S
 	}
 	if sig.Incarnation > out.Target { // R5: only this channel's flow control begins anew
 		out.Target = sig.Incarnation
-		out.wanted = nil
+		out.wanted, out.parking = nil, parking{}
 		out.SetConsumed(restored)
 	}
 	return true
@@ -213,7 +215,7 @@ func (m *machine) onAck(out *output, sig *channel.Signal) {
 		out.wave, out.Fresh = sig.Wave, true
 	}
 	out.targetInDebt, out.told = sig.Flags&channel.ReplayDebt != 0, false
-	if sig.Flags&channel.Full != 0 {
+	if out.noteParking(sig); sig.Flags&channel.Full != 0 {
 		m.sparesUntil = m.reportEnds()
 	}
 	if out.Open && (out.markAt != 0 || out.targetInDebt) && sig.Have >= out.Released { // S3: no frame is missing; a mark can only make up for a lost ACK
@@ -292,13 +294,13 @@ type debt struct {
 // places than the first time, and other frames are retained, so windows and bounds that sufficed then may not now: this
 // task could wait for the credit of one target, which waits for the turn of another, which waits for this task. The output
 // beyond the bounds is bounded by the output before the failure.
-func (m *machine) inDebt() bool { return m.standings.owed > 0 || m.trial.on() && m.replaying() }
+func (m *machine) inDebt() bool { return m.standings.owed > 0 || m.trial.on() && m.repeating() }
 
 // watchDebt updates whether this task is in debt. A replay of the record counts as a debt: it cannot stop halfway either.
 // The sources get a report if this task receives no input for a while, so in an ordinary recovery there is none. On trial they get it at once, since they
 // wait for it (P3); but a task that records turns needs no input beyond its record.
 func (m *machine) watchDebt() {
-	switch in := m.replaying() || m.short() || m.inDebt() && !(m.trial.on() && m.recordEnds()); {
+	switch in := m.repeating() || m.short() || m.inDebt() && !(m.trial.on() && m.recordEnds()); {
 	case !in && m.debt.reported:
 		m.debt = debt{}
 		m.ackAll()
@@ -329,6 +331,9 @@ func (m *machine) reportDebt() {
 
 // load returns how much of its window an output has used, in bytes or by its items (L2).
 func (m *machine) load(out *output) uint64 {
+	if m.absorbs(out) {
+		return 0
+	}
 	return out.Port.Load(out.Retained.End()-out.Credit, out.Consumed, out.Emitted, m.Window)
 }
 
@@ -341,6 +346,9 @@ func (m *machine) blocked() recovery.Output {
 	return recovery.Blocked(m.out, m.Window, m.HardBound, func(out *output) (ahead, retained uint64) {
 		if m.Bug != noCredit {
 			ahead = m.load(out)
+		}
+		if m.absorbs(out) {
+			return 0, 0
 		}
 		return ahead, out.Retained.Bytes()
 	})

@@ -60,9 +60,6 @@ func (m *machine) restoreDeterminants(h *recovery.History) error {
 			case number <= l.last:
 			case number == l.last+1:
 				l.replay = append(l.replay, e)
-				if e.kind == givenUpKind {
-					l.givenUps++
-				}
 				l.last++
 			case len(h.Later) > 0:
 				l.gap = true
@@ -70,6 +67,11 @@ func (m *machine) restoreDeterminants(h *recovery.History) error {
 				// The entry was never recorded, since a snapshot covered it; that snapshot was damaged, and passed over.
 				return fmt.Errorf("%w: entries after #%d are missing, the next record begins at #%d", errDeterminants, l.last, number)
 			}
+		}
+	}
+	for _, e := range l.replay {
+		if e.kind == givenUpKind {
+			l.givenUps++
 		}
 	}
 	// The program before may have ticked the operator. Its turns are repeated, and the record goes on in their form.

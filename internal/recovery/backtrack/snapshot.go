@@ -23,13 +23,14 @@ type snapshots struct {
 	forwarded    bool // and the targets were urged to cover it
 	capturedWave uint64
 	capturedLast uint64 // the number of the newest entry of the determinant log that it covers
+	unrepeated   []byte // those of them that a parked task has not repeated (K4)
 }
 
 // considerSnapshot takes a snapshot if one is due and may be taken now: not while the operator runs, and not
 // while recorded determinants are repeated (C1), nor on trial (P1).
 func (m *machine) considerSnapshot() {
 	s := &m.snap
-	if m.Stage == recovery.StageRunning || m.Stage == recovery.StageFailed || m.replaying() || m.trial.on() {
+	if m.Stage == recovery.StageRunning || m.Stage == recovery.StageFailed || m.repeating() || m.trial.on() {
 		return
 	}
 	if m.Snap.Phase() != recovery.NoSnapshot {
@@ -53,6 +54,8 @@ func (m *machine) waveAt() recovery.Tick {
 	switch {
 	case m.Pessimism != recovery.Optimistic && m.gated():
 		return max(1, m.Now)
+	case m.parked && m.Snap.Dirty() && !m.obliged():
+		return m.Snap.After(1)
 	case !m.Snap.Dirty() && (len(m.in) == 0 || s.urge.inputs == 0 && m.standings.unstable == 0 && !m.holdsInput()): // nobody waits for a wave
 		return 0
 	}
@@ -82,7 +85,7 @@ func (m *machine) soonest() recovery.Tick {
 // snapshotWake returns when a snapshot may become due, or may be uploaded, without an event.
 func (m *machine) snapshotWake() recovery.Tick {
 	due := recovery.Tick(0)
-	if !m.replaying() && !m.trial.on() {
+	if !m.repeating() && !m.trial.on() {
 		due = m.SnapshotAt(m.waveAt())
 	}
 	return m.Snap.Wake(m.Now, due, m.uploadAt())
@@ -129,6 +132,9 @@ func (m *machine) freeze() {
 	m.determinants.mergeable = false
 	m.nextWave()
 	m.snap.capturedWave, m.snap.capturedLast = m.snap.wave, m.determinants.last
+	if m.snap.unrepeated = nil; m.replaying() {
+		m.snap.unrepeated = encodeDeterminants(m.determinants.last, m.determinants.replay)
+	}
 	if m.Bug == earlyAck {
 		for i := range m.in {
 			m.in[i].Stable = m.in[i].Consumed
@@ -182,6 +188,7 @@ func (m *machine) onLogLost() {
 const (
 	snapshotVersion = stored.Backtrack
 	snapshotOrdered = 2 // from this version on a snapshot has the determinants that no record holds
+	snapshotParked  = 3 // and those that are yet to be repeated; it is written only if there are any
 )
 
 // Capture implements recovery.Machine (C1). It holds the machine's positions at the last Frozen (or now, if there was
@@ -195,7 +202,11 @@ func (m *machine) Capture(dst []byte, full bool) []byte {
 	}
 	m.Snap.Captured()
 	m.current = false
-	dst = append(dst, snapshotVersion)
+	if s.unrepeated == nil {
+		dst = append(dst, snapshotOrdered)
+	} else {
+		dst = stored.AppendText(append(dst, snapshotParked), s.unrepeated)
+	}
 	dst = binary.AppendUvarint(dst, s.capturedWave)
 	dst = binary.AppendUvarint(dst, s.capturedLast)
 	dst = recovery.AppendBool(dst, m.Snap.Closing())
@@ -217,6 +228,11 @@ func (m *machine) apply(part []byte, frames [][]channel.Frame) error {
 		return err
 	}
 	m.snap.wave, m.determinants.last = head.wave, head.last
+	if m.determinants.replay = nil; head.unrepeated != nil {
+		if _, m.determinants.replay, err = decodeDeterminants(head.unrepeated, len(m.in)); err != nil {
+			return err
+		}
+	}
 	if head.closing {
 		m.Stage.Finish()
 	}
@@ -232,12 +248,17 @@ type snapshotHead struct {
 	last    uint64 // the number of the newest determinant that it covers
 	closing bool
 	record  []byte // the determinants that it covers and no record has, encoded like one; empty: none
+
+	unrepeated []byte // see snapshots
 }
 
 func decodeHead(d *recovery.Decoder) (h snapshotHead, err error) {
 	v := d.Byte()
 	if v == 0 || v > snapshotVersion {
 		return h, fmt.Errorf("%w: version %d, this build reads up to %d", errSnapshot, v, snapshotVersion)
+	}
+	if v >= snapshotParked {
+		h.unrepeated = d.Bytes(d.Uvarint())
 	}
 	h.wave, h.last, h.closing = d.Uvarint(), d.Uvarint(), d.Bool()
 	if v >= snapshotOrdered {

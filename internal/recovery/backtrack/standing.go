@@ -13,16 +13,18 @@ type standing struct {
 	unstable, unheard bool
 	// uncovered: likewise those that the current snapshot covers.
 	uncovered bool
+	// absorbing: the target is parked; see absorbs.
+	absorbing bool
 }
 
 // standings counts the outputs of each standing.
-type standings struct{ owed, full, unstable, unheard, uncovered int }
+type standings struct{ owed, full, unstable, unheard, uncovered, absorbing int }
 
 func (n *standings) add(s standing, by int) {
 	for _, c := range [...]struct {
 		is    bool
 		count *int
-	}{{s.owed, &n.owed}, {s.full, &n.full}, {s.unstable, &n.unstable}, {s.unheard, &n.unheard}, {s.uncovered, &n.uncovered}} {
+	}{{s.owed, &n.owed}, {s.full, &n.full}, {s.unstable, &n.unstable}, {s.unheard, &n.unheard}, {s.uncovered, &n.uncovered}, {s.absorbing, &n.absorbing}} {
 		if c.is {
 			*c.count += by
 		}
@@ -34,11 +36,12 @@ func (m *machine) standingOf(out *output) standing {
 	// A restored target may ask for tuples that only its predecessor had. No task is clean without them (C6).
 	waits := out.targetInDebt || !m.trial.on() && len(out.wanted) > 0 && out.Released > out.Emitted
 	return standing{
-		owed:      out.Open && (out.Consumed > out.Emitted || waits && out.Consumed == out.Emitted || m.trial.on() && out.have != 0),
+		owed:      out.Open && (max(out.Consumed, out.needs) > out.Emitted || waits && out.Consumed == out.Emitted || m.trial.on() && out.have != 0),
 		full:      m.Bug != noCredit && m.load(out) >= uint64(m.Window),
 		unstable:  unstable,
 		unheard:   unstable && !out.Fresh,
-		uncovered: out.Stable < out.Captured,
+		uncovered: out.Stable < out.Captured && !m.absorbs(out),
+		absorbing: m.absorbs(out),
 	}
 }
 

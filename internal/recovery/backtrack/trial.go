@@ -60,7 +60,12 @@ func (m *machine) exhausted() bool {
 func (in *input) dry() bool { return in.limited && in.Consumed >= in.limit }
 
 // emitted returns how far the operator has emitted, open frames included.
-func (m *machine) emitted(out *output) msgid.Seq { return m.Emitted(int(out.Index)) }
+func (m *machine) emitted(out *output) msgid.Seq {
+	if m.Emitted == nil {
+		return out.Emitted
+	}
+	return m.Emitted(int(out.Index))
+}
 
 // noteFresh notes how far the outputs follow from the record, when the operator goes beyond it. A call that fails takes its output
 // back, so that may be less than at the request before.
@@ -145,7 +150,7 @@ func (m *machine) checkRunaway() {
 // unproven reports whether a task on trial has yet to repeat its record, or what a target holds of it.
 func (m *machine) unproven() bool {
 	proven := func(out *output) bool { return out.verified && out.have == 0 }
-	return m.trial.on() && (!recovery.All(m.out, proven) || m.replaying() || m.Stage == recovery.StageFailed)
+	return m.trial.on() && (!recovery.All(m.out, proven) || m.repeating() || m.Stage == recovery.StageFailed)
 }
 
 // onPassed ends the trial. Peers may have learnt of that sooner, and were not heard since, so every channel is brought up to date.

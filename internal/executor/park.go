@@ -1,0 +1,68 @@
+package executor
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/status"
+	"github.com/askback/askback/msgid"
+)
+
+// parking is what an executor keeps for lifecycle.Orders.Parked.
+type parking struct {
+	ordered bool          // under mu
+	news    chan struct{} // it has become so
+
+	// Of the goroutine of Run.
+	was    bool     // the last incarnation has ended while it was parked
+	failed msgid.ID // see task.Config.Failed
+	tried  bool     // and that was forgiven once
+}
+
+// errParked is the end of an incarnation whose operator would not have come to a stop.
+var errParked error = restart("it is parked for a savepoint")
+
+// hungAfter is how long a turn must have taken for that.
+const hungAfter = time.Second
+
+// park ends the waits of a task whose orders have begun to park it. The caller holds mu.
+func (e *Executor) park() {
+	cfg, before := &e.opt.Config, e.parking.ordered
+	if e.parking.ordered = cfg.Orders != nil && cfg.Orders().Parked.Has(cfg.Task.Operator.Name); before || !e.parking.ordered {
+		return
+	}
+	if in := e.current; in == nil {
+		routine.Wake(e.parking.news)
+	} else if turn := in.turn.Load(); turn != 0 && time.Since(time.Unix(0, turn)) >= hungAfter {
+		in.kill(errParked)
+		e.setState(status.Restarting)
+	}
+}
+
+// backOff pauses before the next incarnation, until the task is parked.
+func (e *Executor) backOff(ctx context.Context, pauses *retry.Backoff) {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	defer routine.Start(ctx, func(ctx context.Context) { routine.Await(ctx, e.parking.news); end() })()
+	_ = pauses.Wait(ctx)
+}
+
+// again notes the end of an incarnation, and reports whether that was parked and gets another try.
+// It may have been within a frame when the order came. Or the tuple that it was to stop before was
+// not the first bad one, as with a batch.
+func (p *parking) again(err error) bool {
+	if !p.was {
+		if at, ok := errors.AsType[*bolt.TupleError](err); ok {
+			p.failed = at.ID
+		}
+		p.tried = false
+		return false
+	}
+	first := !p.tried && is[*bolt.TupleError](err)
+	p.failed, p.tried = msgid.ID{}, p.tried || first
+	return first
+}

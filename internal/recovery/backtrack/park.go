@@ -1,0 +1,153 @@
+package backtrack
+
+import (
+	"slices"
+
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+)
+
+// A drain goes around a task that is parked (K1 to K4). That task takes no new input, and its
+// sources send it all that they have:
+//
+//	a ──► [ #8 #9 #10 wait ] b ──► c      b has failed at #8. It repeats what c has got, and stops.
+//
+// No output of a failed call ever leaves its task. So b never needs the tuple that it has failed
+// at, and nobody has to know which one that was.
+
+// onDrain begins or ends a drain, or parks the task within one.
+func (m *machine) onDrain(mode uint64) {
+	m.Snap.Drain(mode != 0)
+	if parked := mode == recovery.Parked; parked != m.parked {
+		m.parked = parked
+		m.watchDebt()
+		m.ackAll()
+	}
+	for o := range m.out {
+		if out := &m.out[o]; out.parked {
+			m.pump(out)
+			m.recount(out)
+		}
+	}
+	m.considerSnapshot()
+}
+
+// runParked runs the operator only as far as others have seen its effects (K1).
+func (m *machine) runParked() {
+	switch {
+	case !m.obliged():
+	case m.Spout:
+		m.determinants.polled = true
+		m.run(recovery.Action{Kind: recovery.Poll})
+	case m.replaying() && m.determinants.turns:
+		m.repeat()
+	case m.InputsEnded():
+		m.finish()
+	default:
+		for i := range m.in {
+			if in := &m.in[i]; in.Ready.Len() > 0 && (in.Consumed < in.written || m.unordered()) && m.deliverable(in) > 0 {
+				m.deliver(in, in.pop(min(m.deliverable(in), m.harmless(in))))
+				return
+			}
+		}
+	}
+}
+
+// obliged reports whether a parked task has yet to run. A spout repeats all its reads: no snapshot
+// can be taken within one, and that of a failed call is never recorded.
+func (m *machine) obliged() bool { return m.short() || m.owes() || m.Spout && m.replaying() }
+
+// owes reports whether a target has or needs an item that the operator has not emitted again. Unlike
+// inDebt it never errs, since one tuple too many may end the process.
+func (m *machine) owes() bool {
+	for o := range m.out {
+		if out := &m.out[o]; max(out.Released, out.Consumed, out.needs) > m.emitted(out) {
+			return true
+		}
+	}
+	return false
+}
+
+// unordered reports whether the task has one input, and no record of how far it has consumed that.
+func (m *machine) unordered() bool { return len(m.in) == 1 && !m.determinants.turns }
+
+// harmless returns how many items of an input may be delivered at once: one, unless the operator
+// is known to have come further.
+func (m *machine) harmless(in *input) uint64 {
+	if l := &m.determinants; !m.parked || l.run() < len(l.replay) {
+		return 1 << 62
+	}
+	return uint64(max(in.written, in.Consumed+1) - in.Consumed)
+}
+
+// starving reports whether the task cannot pay its debt without the next item of its input (K2).
+// One that records its turns says so by its credit.
+func (m *machine) starving() bool {
+	return m.Snap.Draining() && m.unordered() && m.Stage == recovery.StageWaiting && !m.holdsInput() && !m.InputsEnded() &&
+		(m.owes() || m.repeating())
+}
+
+// repeating reports whether the task must come to the end of its record.
+func (m *machine) repeating() bool { return m.replaying() && (!m.parked || m.obliged()) }
+
+// parkFlags returns what an ACK says of parking, and notes that it was said.
+func (m *machine) parkFlags(in *input) (flags channel.SignalFlags) {
+	if m.parked {
+		flags, in.toldHave = channel.Ended, in.Accepted
+	}
+	if m.starving() {
+		flags, in.toldNeed = flags|channel.Starving, in.Consumed+1
+	}
+	return flags
+}
+
+// tellSources sends the ACKs that the drain of an idle task waits for.
+func (m *machine) tellSources() {
+	if !m.parked && !m.starving() {
+		return
+	}
+	for i := range m.in {
+		if in := &m.in[i]; m.parked && in.toldHave != in.Accepted || in.toldNeed <= in.Consumed && m.starving() {
+			m.ack(in)
+		}
+	}
+}
+
+// noteParking takes what an ACK says of it.
+func (out *output) noteParking(sig *channel.Signal) {
+	out.parked, out.holds = sig.Flags&channel.Ended != 0, sig.Have
+	if sig.Flags&channel.Starving != 0 {
+		out.needs = max(out.needs, sig.Have+1)
+	}
+}
+
+// absorbs reports whether a target takes all frames, beyond any window (K3). The drain bounds them.
+func (m *machine) absorbs(out *output) bool { return out.parked && m.Snap.Draining() }
+
+// settled reports whether a target needs nothing more for a drain.
+func (m *machine) settled(out *output) bool {
+	return out.Open && out.Released <= out.Emitted && (out.Stable >= out.Emitted || m.absorbs(out) && out.holds >= out.Emitted)
+}
+
+// cleanAround is clean for a task that is parked, or sends to one.
+func (m *machine) cleanAround() bool {
+	whole := func(in *input) bool { return in.Answered && in.Accepted >= in.Proven }
+	if m.parked && (m.obliged() || !recovery.All(m.in, whole)) {
+		return false
+	}
+	return !m.Snap.Dirty() && m.Snap.Phase() == recovery.NoSnapshot && m.Stage.Rests(m.InputsEnded() && !m.parked) &&
+		recovery.All(m.out, m.settled)
+}
+
+// Waiting implements recovery.Parker.
+func (m *machine) Waiting(in recovery.Input) []channel.Frame {
+	return slices.Clone(m.in[in].Ready.All())
+}
+
+// parking is what an output knows of a parked target.
+type parking struct {
+	parked bool
+	holds  msgid.Seq // it has received up to here
+	needs  msgid.Seq // it has consumed up to here before, though it has no record of that
+}

@@ -1,0 +1,56 @@
+package savepoint
+
+import (
+	"slices"
+	"strings"
+)
+
+// FlightLane stands for the step of the entries with tuples in flight. No step can have this name.
+// Package inflight writes and reads them.
+const FlightLane = "in flight"
+
+// FlightSuffix makes of a step's name the text of Drop for the tuples that wait for it.
+const FlightSuffix = ".in-flight"
+
+// A Link leads from an output of one step to the ports of another, by a channel or a call.
+type Link struct {
+	From   string `json:"from"`
+	Output string `json:"output,omitempty"` // "": the main one
+	To     string `json:"to"`
+	Ports  []int  `json:"ports"`
+	Of     int    `json:"of"` // how many ports To has
+
+	Fields   []string `json:"fields,omitempty"`
+	Combined bool     `json:"combined,omitempty"` // its values are those of Combine
+	Pinned   bool     `json:"pinned,omitempty"`   // a tuple is for one task of To, whatever its key: a broadcast, or direct
+}
+
+// A Flight is what waits on one link, whose reader was parked.
+type Flight struct {
+	Link
+	ID     string   `json:"id"`               // the Table of its entries
+	Others []string `json:"others,omitempty"` // steps that have read the same output
+	Tuples int64    `json:"tuples"`
+	// Behind are the steps of the reader's operator, if watermarks wait too. Their tasks then stand at
+	// different event times.
+	Behind []string `json:"behind,omitempty"`
+}
+
+// InFlight returns how many tuples are.
+func (m *Manifest) InFlight() (n int64) {
+	for _, f := range m.Flights {
+		n += f.Tuples
+	}
+	return n
+}
+
+func (m *Manifest) addFlights(more []Flight) {
+	for _, f := range more {
+		i, known := slices.BinarySearchFunc(m.Flights, f.ID, func(f Flight, id string) int { return strings.Compare(f.ID, id) })
+		if !known {
+			m.Flights = slices.Insert(m.Flights, i, f)
+		} else if m.Flights[i].Tuples += f.Tuples; f.Behind != nil {
+			m.Flights[i].Behind = f.Behind
+		}
+	}
+}

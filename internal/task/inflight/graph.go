@@ -1,0 +1,70 @@
+package inflight
+
+import (
+	"slices"
+
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/topology"
+)
+
+// A Link is a savepoint.Link of a plan.
+type Link struct {
+	savepoint.Link
+	Sender *topology.Operator
+	Edge   *topology.Edge // nil: the steps are fused
+	Call   *operator.Call // then this, unless they are bolts
+	Typed  bool           // its reader is of package stream
+}
+
+// A Graph holds the steps of a plan. The zero value is ready for Add.
+type Graph struct {
+	links []*Link
+	steps map[*topology.Operator][]string
+	tasks map[string]int // by step
+}
+
+// Add adds an operator with the names of its steps. Typed is nil for one of package topology.
+func (g *Graph) Add(op *topology.Operator, steps []string, typed *operator.Instance) {
+	if g.steps == nil {
+		g.steps, g.tasks = map[*topology.Operator][]string{}, map[string]int{}
+	}
+	g.steps[op] = steps
+	for i, step := range steps {
+		if g.tasks[step] = op.Parallel; typed == nil && i > 0 {
+			g.links = append(g.links, &Link{Link: savepoint.Link{From: steps[i-1], To: step, Ports: []int{0}, Of: 1}, Sender: op})
+		}
+	}
+	for _, e := range op.Inputs {
+		l := &Link{Link: savepoint.Link{From: e.From.Name, Output: e.Stream.Name, To: steps[0], Ports: []int{e.Input}, Of: len(op.Inputs)}, Sender: e.From, Edge: e}
+		if typed != nil {
+			l.Link, l.Typed = typed.LinkOf(e.From.Name, e.Stream.Name), true
+		}
+		l.Fields, l.Pinned = e.Stream.Fields.Names(), e.Grouping == topology.All || e.Grouping == topology.Direct
+		g.links = append(g.links, l)
+	}
+	if typed != nil {
+		for _, c := range typed.Fused() {
+			g.links = append(g.links, &Link{Link: c.Link, Sender: op, Call: &c, Typed: true})
+		}
+	}
+}
+
+// where returns the links for which a condition holds.
+func (g *Graph) where(holds func(*Link) bool) []*Link {
+	return slices.DeleteFunc(slices.Clone(g.links), func(l *Link) bool { return !holds(l) })
+}
+
+// after returns a step and all that its values reach.
+func (g *Graph) after(step string) []string {
+	all := []string{step}
+	for i := 0; i < len(all); i++ {
+		for _, l := range g.links {
+			from := l.From == all[i] || !l.Typed && l.Edge != nil && slices.Contains(g.steps[l.Sender], all[i])
+			if from && !slices.Contains(all, l.To) {
+				all = append(all, l.To)
+			}
+		}
+	}
+	return all
+}

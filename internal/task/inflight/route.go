@@ -1,0 +1,180 @@
+package inflight
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/topology"
+)
+
+// A Route is a link with the flights that it takes.
+type Route struct {
+	*Link
+	Flights []savepoint.Flight
+	tuples  int64
+}
+
+// A routing is one call of Graph.Routes.
+type routing struct {
+	*Graph
+	was     *savepoint.Manifest
+	choices savepoint.Choices
+	routes  []*Route
+	changes savepoint.Changes
+}
+
+// Routes returns where the tuples in flight go, and what the user is told of them. Channels come
+// first, and then calls against the stream: a tuple that was further stays ahead.
+func (g *Graph) Routes(was *savepoint.Manifest, choices savepoint.Choices) ([]*Route, savepoint.Changes) {
+	r := &routing{Graph: g, was: was, choices: choices}
+	for _, f := range was.Flights {
+		r.add(f)
+	}
+	r.checkOrder()
+	rank := func(x *Route) int {
+		if x.Edge != nil {
+			return len(g.tasks)
+		}
+		return slices.Index(g.steps[x.Sender], x.To)
+	}
+	slices.SortStableFunc(r.routes, func(a, b *Route) int { return cmp.Compare(rank(b), rank(a)) })
+	return r.routes, r.changes
+}
+
+func (r *routing) note(step string, a savepoint.Action, format string, args ...any) {
+	c := savepoint.Change{Step: step, Action: a, Detail: fmt.Sprintf(format, args...)}
+	if a != savepoint.Refused || !slices.Contains(r.changes, c) {
+		r.changes = append(r.changes, c)
+	}
+}
+
+// now returns the name that a step has in the next plan.
+func (r *routing) now(step string) string {
+	if owner, combines := strings.CutSuffix(step, savepoint.CombineSuffix); combines && r.choices.Rename[owner] != "" {
+		return r.choices.Rename[owner] + savepoint.CombineSuffix
+	}
+	return cmp.Or(r.choices.Rename[step], step)
+}
+
+// rescaleLater is the remedy where tuples in flight tie a step to its number of tasks.
+const rescaleLater = "keep the number of tasks for this start, and rescale when the job runs"
+
+func (r *routing) add(f savepoint.Flight) {
+	count := fmt.Sprintf("%d tuples in flight from %s", f.Tuples, f.From)
+	if f.Tuples == 1 {
+		count = "1 tuple in flight from " + f.From
+	}
+	for _, name := range f.Behind {
+		old, tasks := r.was.Step(name), r.tasks[r.now(name)]
+		if Uneven(r.was, name) && tasks != 0 && tasks != old.Tasks && r.choices.Was(r.now(name)) == name {
+			r.note(r.now(name), savepoint.Refused, "watermarks are in flight, so its %d tasks stand at different event times: %s", old.Tasks, rescaleLater)
+		}
+	}
+	l := r.find(&f)
+	why := r.misfit(&f, l)
+	switch drop := f.To + savepoint.FlightSuffix; {
+	case f.Tuples == 0:
+	case slices.Contains(r.choices.Drop, drop):
+		r.note(f.To, savepoint.Dropped, "%s", count)
+		f.Tuples = 0 // its watermarks still count
+	case why != "":
+		r.note(f.To, savepoint.Refused, "%s: %s; or give them up with --drop-state %s", count, why, drop)
+	case len(lacking(l.Fields, f.Fields)) > 0 && len(l.Fields) > 1:
+		r.note(l.To, savepoint.Kept, "%s, with zero for %s", count, strings.Join(lacking(l.Fields, f.Fields), ", "))
+	default:
+		r.note(l.To, savepoint.Kept, "%s", count)
+	}
+	if why != "" {
+		return
+	}
+	i := slices.IndexFunc(r.routes, func(x *Route) bool { return x.Link == l })
+	if i < 0 {
+		i, r.routes = len(r.routes), append(r.routes, &Route{Link: l})
+	}
+	r.routes[i].Flights, r.routes[i].tuples = append(r.routes[i].Flights, f), r.routes[i].tuples+f.Tuples
+}
+
+// find returns the link that takes the place of a flight's, or nil: the one between the same steps;
+// else the one to a step that is put before the reader, or in its place; else one to the same port.
+func (r *routing) find(f *savepoint.Flight) *Link {
+	from, to := r.now(f.From), r.now(f.To)
+	sameOutput := func(l *Link) bool { return l.From == from && l.Output == f.Output }
+	samePort := func(l *Link) bool { return l.To == to && l.Of == f.Of && slices.Equal(l.Ports, f.Ports) }
+	for _, is := range []func(*Link) bool{
+		func(l *Link) bool { return sameOutput(l) && samePort(l) },
+		func(l *Link) bool {
+			had := slices.ContainsFunc(f.Others, func(other string) bool { return r.now(other) == l.To })
+			return sameOutput(l) && !had && len(l.Ports) == len(f.Ports) && (r.tasks[to] == 0 || slices.Contains(r.after(l.To), to))
+		},
+	} {
+		if found := r.where(is); len(found) == 1 {
+			return found[0]
+		}
+	}
+	if found := r.where(samePort); len(found) > 0 {
+		return found[0]
+	}
+	return nil
+}
+
+// misfit returns why a link cannot take a flight, with the remedy; "" if it can.
+func (r *routing) misfit(f *savepoint.Flight, l *Link) string {
+	if l == nil {
+		return fmt.Sprintf("no step takes them: keep the step and its inputs for this start, or name another with --rename-state %s=NEW", f.To)
+	}
+	added, gone := lacking(l.Fields, f.Fields), lacking(f.Fields, l.Fields)
+	was := r.was.Step(f.To).Tasks
+	direct := l.Edge != nil && l.Edge.Grouping == topology.Direct
+	switch {
+	case l.Edge == nil && l.Call == nil:
+		return "a bolt within a chain cannot take them: leave it an operator of its own for this start"
+	case f.Combined != l.Combined || f.Combined && r.choices.Was(l.To) != f.To:
+		return "what Combine emits fits only the step that it was made for: keep both as they were for this start"
+	case (f.Pinned && was > 1 || direct) && (!f.Pinned || !l.Pinned || r.tasks[l.To] != was):
+		return "each is for one of its tasks: keep the grouping, and " + rescaleLater
+	case len(added) > 0 && (!l.Typed || len(gone) > 0 && len(l.Fields)+len(f.Fields) > 2):
+		return fmt.Sprintf("they have the fields %v, and step %q reads %v: keep their type for this start", f.Fields, l.To, l.Fields)
+	}
+	return ""
+}
+
+// lacking returns the names of one list that another lacks.
+func lacking(names, from []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(from, name) })
+}
+
+// checkOrder refuses to rescale the steps between two flights: the tuples of a key in the earlier
+// one could take other tasks, and overtake those in the later one.
+func (r *routing) checkOrder() {
+	for _, a := range r.routes {
+		for _, b := range r.routes {
+			if a.tuples == 0 || b.tuples == 0 || a.To == b.To || !slices.Contains(r.after(a.To), b.To) {
+				continue
+			}
+			between := slices.DeleteFunc(r.after(a.From), func(s string) bool { return !slices.Contains(r.after(s), b.To) })
+			several := slices.ContainsFunc(between, func(s string) bool { return r.tasks[s] > 1 })
+			for _, old := range r.was.Steps {
+				if s := r.now(old.Name); several && slices.Contains(between, s) && old.Tasks != r.tasks[s] {
+					r.note(s, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: %s", a.To, b.To, rescaleLater)
+				}
+			}
+		}
+	}
+}
+
+// IsClock reports whether a table tells how far its step has closed windows and fired timers. A task
+// imports the latest of all tasks, unless they are Uneven.
+func IsClock(table string, scope savepoint.Scope) bool {
+	return scope == savepoint.OfStep && slices.Contains([]string{"clock", "behind", "earliest", "process.time", "time"}, table)
+}
+
+// Uneven reports whether the tasks of a step stand at different event times. Each then keeps its
+// own: by another's, the tuples that wait for it would be late.
+func Uneven(m *savepoint.Manifest, step string) bool {
+	s := m.Step(step)
+	return s != nil && s.Tasks > 1 && slices.ContainsFunc(s.Tables, func(t savepoint.Table) bool { return IsClock(t.Name, t.Scope) }) &&
+		slices.ContainsFunc(m.Flights, func(f savepoint.Flight) bool { return slices.Contains(f.Behind, step) })
+}
