@@ -199,6 +199,16 @@ func WithDrain(start <-chan struct{}, limit time.Duration) Option {
 	return func(c *config) { c.run.Drain, c.run.DrainLimit = start, limit }
 }
 
+// WithPark ends the run at once, as WithDrain does with a start that is closed. But it does not
+// process the tuples in flight: it saves them with the state, and any program can go on from that.
+// It is for a log whose program crashes or hangs at a tuple. A run that fails does the same by itself.
+// With another strategy than backtrack, or the log of an earlier release, it drains.
+func WithPark() Option {
+	now := make(chan struct{})
+	close(now)
+	return func(c *config) { c.run.Park, c.run.Drain = true, now }
+}
+
 // WithSavepoint begins with the state and the positions of a savepoint file, whichever program, machine or cluster has
 // written it. If the log of WithDir or WithKeep has begun from this savepoint, the run resumes from the log. Any other log
 // is refused.

@@ -42,6 +42,7 @@ func (l *line) stopOf(ctx context.Context, t topology.Topology, options []askbac
 	if err != nil {
 		return s, err
 	}
+	l.drain = l.drain || l.park
 	s.drains = s.keeps && plan.Strategy.Snapshots
 	switch {
 	case !l.drain && s.drains:
@@ -60,7 +61,9 @@ func (l *line) stopOf(ctx context.Context, t topology.Topology, options []askbac
 		if !l.given["drain-timeout"] {
 			l.drainLimit = 0
 		}
-		s.option = askback.WithDrain(now, l.drainLimit)
+		if s.option = askback.WithDrain(now, l.drainLimit); l.park {
+			s.option = askback.WithPark()
+		}
 	}
 	return s, nil
 }
@@ -69,7 +72,11 @@ func (l *line) stopOf(ctx context.Context, t topology.Topology, options []askbac
 func (l *line) ended(s *story, name string, r *askback.Report, err error) error {
 	switch {
 	case errors.Is(err, askback.ErrNotDrained):
-		err = fmt.Errorf("%w; nothing is lost: run the same program again to go on, or with --drain before you change it", err)
+		next := "run the same program again to go on, or with --drain before you change it"
+		if errors.Is(err, local.ErrSaved) {
+			next = "the state and the tuples in flight are saved, so the next run may be a changed program"
+		}
+		err = fmt.Errorf("%w; nothing is lost: %s", err, next)
 		if l.drain && !errors.Is(err, context.Canceled) {
 			return err
 		}
@@ -80,6 +87,10 @@ func (l *line) ended(s *story, name string, r *askback.Report, err error) error 
 	next := "be a changed program"
 	if s.unsaved.Load() {
 		next = "have other functions, but needs the same plan"
+	}
+	if l.park {
+		s.line("parked", "%s · the next run may %s", name, next)
+		return nil
 	}
 	s.line("drained", "%s · nothing is left to replay, so the next run may %s", name, next)
 	s.lost(r)

@@ -26,7 +26,7 @@ type line struct {
 
 	server, dir, strategy, durability, transport, http, replay, taskLog string
 	creds, ca, domain                                                   string
-	keep, json, plan, dot, version, drain                               bool
+	keep, json, plan, dot, version, drain, park                         bool
 	kills                                                               int
 	seed                                                                uint64
 	env                                                                 environment
@@ -48,6 +48,7 @@ func (l *line) later() *flag.FlagSet {
 	f := newFlagSet()
 	f.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
 	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: afterwards any function of the program may change")
+	f.BoolVar(&l.park, "park", false, "like --drain, but save the tuples in flight instead of processing them: for a program that crashes or hangs")
 	f.DurationVar(&l.drainLimit, "drain-timeout", 20*time.Second, "how long a drain may take, after Ctrl-C or SIGTERM; 0: no limit, which is the default with --drain")
 	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
 	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")

@@ -26,8 +26,12 @@ var errOutdated = errors.New("a newer checkpoint was committed while the task wa
 
 // permanent reports whether a restart cannot cure an error.
 func permanent(err error) bool {
-	return bolt.IsPermanent(err) || is[*bolt.TupleError](err) && !is[*bolt.PanicError](err) ||
-		is[*recovery.DivergedError](err) || is[*recovery.ReplayError](err) || is[*recovery.WentBackError](err) ||
+	return bolt.IsPermanent(err) || is[*bolt.TupleError](err) && !is[*bolt.PanicError](err) || ofLog(err)
+}
+
+// ofLog reports whether an error says that the task cannot go on from its log.
+func ofLog(err error) bool {
+	return is[*recovery.DivergedError](err) || is[*recovery.ReplayError](err) || is[*recovery.WentBackError](err) ||
 		errors.Is(err, checkpoint.ErrFenced) || errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, task.ErrSnapshot) ||
 		errors.Is(err, stored.ErrNewer) || errors.Is(err, state.ErrKind)
 }

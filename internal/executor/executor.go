@@ -208,7 +208,7 @@ func (e *Executor) run(ctx context.Context) error {
 			if !is[*bolt.TupleError](err) { // that has the task's name already
 				err = fmt.Errorf("task %v: %w", e.opt.Config.Task.Alias, err)
 			}
-			e.set(func(i *Info) { i.fail(status.Failed, err) })
+			e.set(func(i *Info) { i.fail(status.Failed, err); i.Parkable = !e.unbegun && !ofLog(err) })
 			e.activity.Begin(time.Now(), activity.Idle, "")
 			return err
 		}

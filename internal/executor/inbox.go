@@ -56,7 +56,7 @@ func (b *inbox) put(l letter) {
 	b.in = append(b.in, l)
 	wakes := len(b.in) == 1
 	if b.dozing {
-		wakes = b.bytes >= dozeBytes || !routine(l.message)
+		wakes = b.bytes >= dozeBytes || !mayWait(l.message)
 		b.dozing = !wakes
 	}
 	b.mu.Unlock()
@@ -72,8 +72,8 @@ func (b *inbox) doze() {
 	b.dozing = true
 }
 
-// routine reports whether a message is a frame, a mark or an ACK, and so no part of an ASK or a hello.
-func routine(m channel.Message) bool {
+// mayWait reports whether a message is a frame, a mark or an ACK, and so no part of an ASK or a hello.
+func mayWait(m channel.Message) bool {
 	return len(m.Payload) > 3 && (m.Kind == channel.Data || m.Kind == channel.Control && channel.SignalKind(m.Payload[3]) == channel.Ack)
 }
 

@@ -38,6 +38,7 @@ type Config struct {
 	Faults     inject.Faults
 	Drain      <-chan struct{}
 	DrainLimit time.Duration
+	Park       bool
 	Job        *Handle
 	From       savepoint.File
 	Choices    []string // see DropState

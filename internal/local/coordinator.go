@@ -30,6 +30,7 @@ func (r *run) firstState() lifecycle.State {
 	s := r.life
 	s.Stopped, s.Unsettled = r.drains() && r.draining() || r.opt.DryRun, r.start != nil
 	s.Hold, s.Clean, s.Outdated = r.found != r.own || r.intact, r.stopped.Drained, r.found.Format < r.own.Format
+	s.Flush = r.start != nil && r.log.Life().Start.Flush
 	// A program may differ in ways that no digest shows, so each one that resumes is on trial. The
 	// tasks of a run meet no others, so any number will do.
 	if r.resumes && r.strategy.Strategy == strategy.Backtrack {
@@ -44,6 +45,12 @@ func (r *run) lead(ctx context.Context) (natslog.Stop, error) {
 	defer stop(nil)
 	defer routine.Start(ctx, func(ctx context.Context) { r.limitDrain(ctx, stop) })()
 
+	if r.life.Parked != "" {
+		close(r.ending)
+		id, err := r.writeParting(ctx)
+		r.drained = err == nil
+		return natslog.Stop{Parting: id}, err
+	}
 	err := r.drive(ctx) // through a probation, or the takeover of another program's log
 	if err == nil {
 		err = r.work(ctx)
@@ -99,6 +106,9 @@ func (r *run) begin(g lifecycle.Goal) {
 	r.enter(r.life.Begin(g))
 }
 
+// troubleLook is how often a savepoint looks for problems, which are no news.
+const troubleLook lifecycle.Millis = 200
+
 // drive takes all steps that are due, and waits for more while the topology is Busy.
 func (r *run) drive(ctx context.Context) error {
 	for !r.life.Idle() {
@@ -115,6 +125,9 @@ func (r *run) drive(ctx context.Context) error {
 			break
 		}
 		var due <-chan time.Time
+		if r.saving != nil && (d.Wake == 0 || d.Wake > now+troubleLook) {
+			d.Wake = now + troubleLook
+		}
 		if d.Wake != 0 {
 			due = time.After(time.Duration(d.Wake-now) * time.Millisecond)
 		}
@@ -151,6 +164,8 @@ func (r *run) view() *lifecycle.View {
 		v.Patience = lifecycle.PatienceFor(r.opt.SnapshotEvery.Milliseconds())
 		if r.points.taking {
 			v.Patience = lifecycle.PointPatience
+		} else if v.Parks = r.parks(); r.rescuing {
+			r.viewRescue(v)
 		}
 		// A complete topology has no state to cut, and its end must not wait for the reader.
 		if p := r.life.Phase; p != lifecycle.Cutting && p != lifecycle.Storing && r.all(complete) {
@@ -165,6 +180,10 @@ func (r *run) perform(ctx context.Context, d *lifecycle.Decision) error {
 	switch d.Do {
 	case lifecycle.Commit:
 		return r.commit(ctx)
+	case lifecycle.Pass:
+		if r.stopped.Parting != "" && !r.intact && r.saving == nil { // that of a rescue is outdated from now on
+			r.tidy(ctx)
+		}
 	case lifecycle.Settle:
 		close(r.snapshotted)
 	case lifecycle.Upgrade:

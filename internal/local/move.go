@@ -66,14 +66,14 @@ func (r *run) choose(ctx context.Context) error {
 	case was != nil:
 		// With such a sink the same plan stays on its log, where a restore checks the types.
 		stuck := slices.ContainsFunc(was.Steps, func(s savepoint.Step) bool { return s.Stuck != "" })
-		if changes := task.Compare(r.plan, was, choices); moves || !stuck && !changes.Plain() {
+		if changes := task.Compare(r.plan, was, choices); moves || !stuck && r.mustMove(was, changes) {
 			if err := changes.Err(); err != nil {
 				return Classify(r.refused("that the earlier program has left", err, life.Spent), ErrOtherPlan)
 			}
 			return r.beginMove(ctx, life, r.stopped.Parting, blocks, was, choices, changes, "the earlier program")
 		}
 	}
-	r.intact = was != nil && r.drains()
+	r.intact = was != nil && r.stopped.Drained && r.drains()
 	return r.resume(ctx)
 }
 
@@ -155,7 +155,7 @@ func (r *run) resume(ctx context.Context) (err error) {
 	r.keepParting(ctx, natslog.Stop{}, time.Time{}) // restore points may be turned off
 	r.tellLeftOver(r.log.Life().Spent)
 	r.noteStop(ctx, natslog.Stop{Drained: r.stopped.Drained}) // it stays drained until input is read
-	if !r.intact {
+	if r.stopped.Parting == "" || !r.drains() {
 		r.tidy(ctx)
 	}
 	return nil
@@ -220,10 +220,10 @@ func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, bl
 	id := newID()
 	life.Instance = r.plan.Name[:min(len(r.plan.Name), msgid.MaxName-1-len(id))] + "-" + id
 	life.Job, life.Spent, life.Stop = cmp.Or(was.Job, was.Topology), r.spend(life.Spent), natslog.Stop{}
-	life.Start = &natslog.Start{Store: store, Choices: choices, Incarnation: was.Incarnation}
 	if life.Point = nil; r.keepsPoints() {
 		life.Point = &savepoint.Point{ID: store, At: was.Created, Began: choices}
 	}
+	life.Start = &natslog.Start{Store: store, Choices: choices, Incarnation: was.Incarnation, Flush: len(was.Flights) > 0}
 	next, err := r.log.Successor(ctx, life)
 	if err != nil {
 		return err

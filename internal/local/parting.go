@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,24 +31,29 @@ func (r *run) part(ctx context.Context) natslog.Stop {
 	if !r.keeps() || stop.Complete {
 		return stop
 	}
-	err := retry.Do(ctx, attempts, func() error {
-		r.tidy(ctx)
-		id, store, err := r.makeStore(ctx)
-		if err == nil {
-			err = r.export(ctx, executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()})
-		}
-		stop.Parting = id
-		return err
-	})
-	if err != nil {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
-		}
+	var err error
+	if stop.Parting, err = r.writeParting(ctx); err != nil {
 		stop.Parting, stop.Failed = "", status.OneLine(err)
 		r.tellUnsaved(fmt.Errorf("%w; the stop is clean, and a program with the same plan goes on; "+
 			"for one with another plan remove the cause, and run this one with --drain first", err))
 	}
 	return stop
+}
+
+// writeParting returns the ID of a new store with the state of all tasks.
+func (r *run) writeParting(ctx context.Context) (id string, err error) {
+	err = retry.Do(ctx, attempts, func() (err error) {
+		r.tidy(ctx)
+		var store *natsstore.Store
+		if id, store, err = r.makeStore(ctx); err != nil {
+			return err
+		}
+		return r.export(ctx, executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()})
+	})
+	if err != nil {
+		return "", cmp.Or(context.Cause(ctx), err)
+	}
+	return id, nil
 }
 
 func (r *run) tellUnsaved(err error) {
@@ -59,7 +65,7 @@ func (r *run) rest(ctx context.Context, stop natslog.Stop) {
 	if !r.keeps() {
 		return
 	}
-	if r.log.Life().Start != nil && r.all(hasSnapshot) {
+	if r.log.Life().Start != nil && r.all(hasSnapshot) && (stop.Drained || !r.life.Flush) {
 		if synced, _ := r.sync(); synced {
 			r.forgetStart(ctx)
 		}
@@ -77,7 +83,7 @@ func (r *run) rest(ctx context.Context, stop natslog.Stop) {
 func (r *run) fail(ctx context.Context, err error) error {
 	switch {
 	case !r.keeps() || !r.failed.Load() || errors.Is(err, checkpoint.ErrFenced):
-	case r.intact && r.stuck == nil:
+	case (r.intact || r.life.Trial != 0 && r.stopped.Parting != "" && !r.opt.Park) && r.stuck == nil:
 		if unnoted := r.log.NoteStop(ctx, r.stopped); unnoted != nil {
 			return fmt.Errorf("%w\ncannot note that the log is still drained: %v", err, unnoted)
 		}

@@ -55,7 +55,9 @@ func (r *run) report() *Report {
 		Traffic: r.nats.Stats(), Stuck: r.stuck,
 	}
 	for n := range rep.Tasks {
-		rep.Tasks[n].Problem = r.last[n].Problem
+		if rep.Tasks[n].Problem = r.last[n].Problem; r.rescuing {
+			rep.Tasks[n] = r.last[n]
+		}
 	}
 	if r.moved {
 		rep.Changes = r.changes
@@ -121,6 +123,10 @@ func (r *run) logProblems(known []health.Problem) []health.Problem {
 func (r *run) onRecovery(rec executor.Recovery) {
 	r.note(worker.Recovered(rec))
 	r.mu.Lock()
+	if r.rescuing {
+		r.mu.Unlock()
+		return
+	}
 	r.recoveries = append(r.recoveries, rec)
 	r.mu.Unlock()
 	if r.opt.OnRecovery != nil {

@@ -115,6 +115,7 @@ type run struct {
 
 	coordinator
 	points points
+	rescue
 
 	// See takeover.go.
 	found, own natslog.Label // the log's at the start, and this program's
@@ -256,7 +257,7 @@ func (r *run) run(ctx context.Context) error {
 		r.chaos = inject.NewChaos(r.opt.Faults)
 		r.chaos.Gate(r.plan)
 	}
-	r.enter(r.firstState()) // before any spout reads
+	r.enter(r.parkAll(r.firstState())) // before any spout reads
 	r.dropLocalState()
 	var tasks, group sync.WaitGroup
 	for _, t := range r.plan.Tasks {
@@ -272,33 +273,47 @@ func (r *run) run(ctx context.Context) error {
 	for _, started := range r.opt.Faults.Started {
 		started(control{r})
 	}
-	ended := make([]atomic.Bool, len(r.tasks))
-	for n, s := range r.tasks {
+	leading, fail := context.WithCancelCause(ctx) // the tasks outlive it, for a rescue
+	defer fail(nil)
+	running := make([]atomic.Int32, len(r.tasks))
+	start := func(n int) {
+		running[n].Add(1)
 		tasks.Go(func() {
-			defer ended[n].Store(true)
-			if err := s.Run(ctx); err != nil {
+			defer running[n].Add(-1)
+			if err := r.tasks[n].Run(ctx); err != nil {
 				r.failed.Store(true)
-				stop(fmt.Errorf("topology %q: %w", r.plan.Name, err))
+				fail(fmt.Errorf("topology %q: %w", r.plan.Name, err))
 			}
 		})
+	}
+	r.revived, r.revive = map[int]bool{}, func(n int) { r.tasks[n].Revive(); start(n) }
+	for n := range r.tasks {
+		start(n)
 	}
 	group.Go(func() { r.watch(ctx) })
 	if r.chaos != nil {
 		group.Go(func() { r.chaos.Loop(ctx, control{r}) })
 	}
-	stopped, err := r.lead(ctx)
+	stopped, err := r.lead(leading)
 	r.ended, r.last = time.Now(), r.infos()
+	if err != nil && ctx.Err() == nil && r.rescuable(err) {
+		stopped = r.saveAround(ctx)
+	}
 	stop(errComplete)
 	group.Wait()
 	routine.Within(r.opt.StopTimeout, routine.Done(&tasks))
 	for n, s := range r.tasks {
-		if !ended[n].Load() { // its goroutine is left behind
+		if running[n].Load() > 0 { // its goroutine is left behind
 			r.stuck = append(r.stuck, s.Calling())
 		}
 	}
 	if err == nil {
 		r.rest(context.WithoutCancel(ctx), stopped)
 		return nil
+	}
+	if stopped.Parting != "" {
+		r.rest(context.WithoutCancel(ctx), stopped)
+		return Classify(err, ErrSaved)
 	}
 	return r.fail(context.WithoutCancel(ctx), err)
 }

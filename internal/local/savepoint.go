@@ -149,8 +149,15 @@ func (r *run) export(ctx context.Context, x executor.Export) error {
 	}
 	r.saving = e
 	r.begin(lifecycle.ToSave)
+	if r.parked != "" {
+		r.life.Parked, r.parked = r.parked, ""
+		r.enter(r.life)
+	}
 	err := r.drive(ctx)
 	if r.saving = nil; err != nil {
+		if broken(err) { // or a call that hangs would begin again before the next attempt
+			r.parked = r.life.Parked
+		}
 		r.enter(r.life.Abandon(err.Error(), false).Next)
 	}
 	return err
@@ -161,6 +168,8 @@ func (r *run) notSaved(d lifecycle.Decision) error {
 	switch {
 	case r.points.taking:
 		return Classify(errors.New(d.Why), errPutOff)
+	case r.rescuing:
+		return errors.New(d.Why)
 	case d.After == 0:
 		return errEnding
 	case r.life.Phase == lifecycle.Preparing:

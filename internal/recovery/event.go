@@ -50,6 +50,9 @@ const (
 	Voided                                    // a sink ignores or has replaced its stored position, which is news for a snapshot
 )
 
+// Parked is the Value of a Drain that is to go around the task. Only backtrack heeds it.
+const Parked = 2
+
 // An Event is something that happened to a task. It is a plain struct, not an interface, so that reporting one
 // allocates nothing.
 type Event struct {

@@ -161,6 +161,9 @@ type Status struct {
 	Waiting    uint64     // tuples asked for that have not come yet
 	Counters   Counters
 	Recovery   Recovery
+
+	// Unconsumed has, while the task is parked, the frames that wait on each input.
+	Unconsumed [][]channel.Frame
 }
 
 // Counters count this incarnation's tuples (and marks in the stream), unless a field is documented otherwise.

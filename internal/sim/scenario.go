@@ -62,7 +62,7 @@ type Settings struct {
 	// Bundles is how many times as fast as the world's the clock of package bundlechan runs, whose
 	// periods are as long as a whole run. 0: workers bundle nothing.
 	Bundles int  `json:"bundles,omitempty"`
-	Trouble bool // see TroubledOf
+	Trouble bool `json:"trouble,omitempty"` // see TroubledOf
 
 	// See recovery.Config: bytes, and milliseconds.
 	Window         int `json:"window"`

@@ -56,6 +56,8 @@ type Task struct {
 	Error    string          `json:"error,omitempty"`     // its last failure
 	Fenced   bool            `json:"fenced,omitempty"`    // Error is that a successor runs elsewhere
 	Failure  *Failure        `json:"failure,omitempty"`   // with which it has failed for good
+	// Parkable tells that the fault was in a call of its operator, so it can still be restored.
+	Parkable bool `json:"parkable,omitempty"`
 
 	// QuiescePositions is the hash of its channels' positions when it last stood still. A heartbeat
 	// has 0 unless the task stands still as its assignment asks.

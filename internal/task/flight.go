@@ -8,7 +8,6 @@ import (
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator"
-	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/task/inflight"
@@ -44,8 +43,8 @@ func routesOf(plan *topology.Plan, was *savepoint.Manifest, choices savepoint.Ch
 
 // exportFlights writes the tuples that wait for a parked task.
 func (d *savepoints) exportFlights(yield func(*savepoint.Entry)) (all []savepoint.Flight, _ error) {
-	m, ok := d.machine.(recovery.Parker)
-	if !ok || !d.phase.parked || len(d.cfg.Task.In) == 0 {
+	waiting := d.machine.Status().Unconsumed
+	if len(waiting) == 0 {
 		return nil, nil
 	}
 	g, inputs := graphOf(d.cfg.Plan), d.snapshots.clock.eventTime.inputs
@@ -56,7 +55,7 @@ func (d *savepoints) exportFlights(yield func(*savepoint.Entry)) (all []savepoin
 				at = allTime
 			}
 		}
-		f, err := g.Export(ch, at, m.Waiting(recovery.Input(i)), yield)
+		f, err := g.Export(ch, at, waiting[i], yield)
 		if err != nil {
 			return nil, err
 		}

@@ -44,6 +44,7 @@ type Start struct {
 	Store       string            `json:"store"`
 	Choices     savepoint.Choices `json:"choices,omitzero"`
 	Incarnation msgid.Incarnation `json:"incarnation"`
+	Flush       bool              `json:"flush,omitempty"` // it has tuples in flight
 }
 
 // A Stop is a clean end of a run.

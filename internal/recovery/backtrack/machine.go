@@ -335,13 +335,15 @@ func (m *machine) Status() *recovery.Status {
 	s.Unproven = m.unproven()
 	s.Retained = m.RetainedBytes
 	s.Wake = m.wake()
-	s.Queued, s.Waiting = 0, 0
+	s.Queued, s.Waiting, s.Unconsumed = 0, 0, nil
 	for i := range m.in {
 		in := &m.in[i]
 		if len(in.asked) > 0 {
 			s.Waiting += in.Holes().Intersect(in.asked).Count()
 		}
-		s.Queued += in.Queued()
+		if s.Queued += in.Queued(); m.parked {
+			s.Unconsumed = append(s.Unconsumed, in.Ready.All())
+		}
 	}
 	return s
 }

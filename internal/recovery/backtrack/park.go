@@ -1,8 +1,6 @@
 package backtrack
 
 import (
-	"slices"
-
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
@@ -138,11 +136,6 @@ func (m *machine) cleanAround() bool {
 	}
 	return !m.Snap.Dirty() && m.Snap.Phase() == recovery.NoSnapshot && m.Stage.Rests(m.InputsEnded() && !m.parked) &&
 		recovery.All(m.out, m.settled)
-}
-
-// Waiting implements recovery.Parker.
-func (m *machine) Waiting(in recovery.Input) []channel.Frame {
-	return slices.Clone(m.in[in].Ready.All())
 }
 
 // parking is what an output knows of a parked target.
