@@ -35,11 +35,22 @@ func (e *Executor) park() {
 	if e.parking.ordered = cfg.Orders != nil && cfg.Orders().Parked.Has(cfg.Task.Operator.Name); before || !e.parking.ordered {
 		return
 	}
-	if in := e.current; in == nil {
+	in := e.current
+	if in == nil {
 		routine.Wake(e.parking.news)
-	} else if turn := in.turn.Load(); turn != 0 && time.Since(time.Unix(0, turn)) >= hungAfter {
-		in.kill(errParked)
-		e.setState(status.Restarting)
+		return
+	}
+	turn := in.turn.Load()
+	end := func() {
+		if e.current == in && e.parking.ordered && turn != 0 && in.turn.Load() == turn {
+			in.kill(errParked)
+			e.setState(status.Restarting)
+		}
+	}
+	if left := hungAfter - time.Since(time.Unix(0, turn)); left > 0 {
+		time.AfterFunc(left, func() { e.mu.Lock(); defer e.mu.Unlock(); end() })
+	} else {
+		end()
 	}
 }
 

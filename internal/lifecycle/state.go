@@ -56,9 +56,10 @@ type State struct {
 
 // Begin returns the first State on the way to a goal. A Hold and a Trial go on meanwhile.
 func (s State) Begin(g Goal) State {
+	parked := s.Parked
 	s = s.ended()
-	if s.Goal, s.Phase = g, Draining; g == ToSave || g == ToMove {
-		s.Phase, s.Attempt = Preparing, 1
+	if s.Goal, s.Phase, s.Parked = g, Draining, ""; g == ToSave || g == ToMove {
+		s.Phase, s.Attempt, s.Parked = Preparing, 1, parked
 	}
 	return s
 }
@@ -86,7 +87,9 @@ func (s State) ended() State {
 func (s State) Busy() bool { return s.Phase != Running || s.Hold }
 
 // Idle reports whether there is nothing to decide until a user asks for something.
-func (s State) Idle() bool { return !s.Busy() && s.Trial == 0 && !s.Unsettled && !s.Flush }
+func (s State) Idle() bool {
+	return !s.Busy() && s.Trial == 0 && !s.Unsettled && !s.Flush && (s.Parked == "" || s.Stopped)
+}
 
 // Pauses reports whether sources read no new input and timers do not fire.
 func (s State) Pauses() bool {

@@ -92,6 +92,8 @@ func (r *run) work(ctx context.Context) error {
 		case <-r.news:
 		case q := <-r.requests:
 			r.serve(meanwhile, q)
+		case <-r.unpark:
+			r.enter(r.life.Abandon("", false).Next)
 		case <-looks:
 			r.tendPoint(meanwhile)
 		case <-meanwhile.Done():

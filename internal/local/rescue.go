@@ -21,10 +21,10 @@ import (
 // trouble, and the savepoint holds their input (ADR 0080).
 type rescue struct {
 	rescuing bool
-	revive   func(task int)      // starts a task again that has failed
-	revived  map[int]bool        // by that
-	suspects []string            // see lifecycle.View
-	parked   lifecycle.Operators // in the last attempt at a savepoint, if a restart broke that
+	revive   func(task int)   // starts a task again that has failed
+	revived  map[int]bool     // by that
+	suspects []string         // see lifecycle.View
+	unpark   <-chan time.Time // no other attempt has followed a broken savepoint
 }
 
 // ErrSaved is the class of the error of a run that has left such a savepoint.

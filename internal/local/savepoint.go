@@ -149,16 +149,13 @@ func (r *run) export(ctx context.Context, x executor.Export) error {
 	}
 	r.saving = e
 	r.begin(lifecycle.ToSave)
-	if r.parked != "" {
-		r.life.Parked, r.parked = r.parked, ""
-		r.enter(r.life)
-	}
 	err := r.drive(ctx)
 	if r.saving = nil; err != nil {
-		if broken(err) { // or a call that hangs would begin again before the next attempt
-			r.parked = r.life.Parked
+		next := r.life.Abandon(err.Error(), false).Next
+		if broken(err) && r.life.Parked != "" { // or a call that hangs would begin again before the next attempt
+			next.Parked, r.unpark = r.life.Parked, time.After(2*attempts.Max)
 		}
-		r.enter(r.life.Abandon(err.Error(), false).Next)
+		r.enter(next)
 	}
 	return err
 }

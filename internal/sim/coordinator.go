@@ -74,6 +74,9 @@ func (w *World) underWay() bool {
 // anything has happened.
 func (w *World) coordinate() (acted bool) {
 	c := &w.coordinator
+	if !w.faulty && c.state.Busy() && c.state.Attempt == 0 { // a mere drain parks nothing
+		w.repair()
+	}
 	if w.beginHandover(); c.state.Idle() && !w.underWay() || !w.sometimes(3) {
 		return false
 	}
@@ -188,7 +191,7 @@ func (w *World) perform(do lifecycle.Action) {
 		w.judgeDrained()
 		w.roll(w.deploy.program, false, false)
 	case lifecycle.Export:
-		h.parts = make([]exporter, len(w.slots))
+		h.id, h.parts = fmt.Sprint(w.coordinator.revision), make([]exporter, len(w.slots))
 	case lifecycle.Cut:
 		w.judgeStandstill()
 	case lifecycle.Saved:

@@ -43,6 +43,7 @@ func MovingOf(seed uint64) Scenario {
 // The oracle knows nothing of it: the sinks must hold what a sequential program makes of the input.
 type handover struct {
 	saved
+	id        string
 	parts     []exporter // by task number; nil until the tasks are to write
 	cut       bool       // all have written their end
 	stored    bool
@@ -180,7 +181,7 @@ func (w *World) export(h *handover, x *exporter, in *instance) (further bool) {
 	switch {
 	case x.in == nil:
 		x.in = in
-		x.out, err = in.core.Export(fmt.Sprint(w.coordinator.revision), 200+w.rand.IntN(300), func(block []byte) {
+		x.out, err = in.core.Export(h.id, 200+w.rand.IntN(300), func(block []byte) {
 			for range 1 + w.rand.IntN(8)/7 { // a lost answer stores it twice
 				_ = h.blocks.Put(context.Background(), block)
 			}
@@ -230,7 +231,7 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	start := &savepoint.Start{Blocks: from.blocks, Incarnation: r.Manifest.Incarnation}
 	h.was, k.variant = k.variant, variant{keeper: []string{"b", "b2"}[w.rand.IntN(2)], extra: w.chance(3)}
 	if from.extra && !k.extra {
-		start.Choices.Drop = []string{"extra"}
+		start.Choices.Drop = []string{"extra", "extra" + savepoint.FlightSuffix}
 	}
 	if from.keeper != k.keeper && r.Manifest.Step(from.keeper) != nil {
 		start.Choices.Rename = map[string]string{from.keeper: k.keeper}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
@@ -432,6 +433,9 @@ func (w *World) quiet(s *slot) bool {
 // waiting describes why every task waits.
 func (w *World) waiting() string {
 	var b strings.Builder
+	if c := &w.coordinator; c.state.Pauses() {
+		fmt.Fprintf(&b, "  coordinator: %+v\n", new(lifecycle.Machine).Step(0, c.state, w.view()))
+	}
 	for _, s := range w.slots {
 		in := s.current
 		if in == nil {

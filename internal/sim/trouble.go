@@ -18,7 +18,7 @@ type trouble struct {
 // TroubledOf returns a scenario in which tasks fail for good, and handovers go around them.
 func TroubledOf(seed uint64) Scenario {
 	s := MovingOf(seed)
-	s.Settings.Trouble = true
+	s.Settings.Trouble, s.Tuples = true, 3*s.Tuples
 	return s
 }
 
@@ -31,7 +31,7 @@ func (w *World) meetTrouble(in *instance, ch *topology.Channel, f *channel.Frame
 		return false
 	}
 	t, fresh := &w.deploy.trouble, max(f.First, w.delivered[ch.Number]+1)
-	if t.failing == nil && w.faulty && !w.onProbation() && !in.core.Parked() && fresh <= f.Last() && w.chance(20) {
+	if t.failing == nil && w.faulty && !w.onProbation() && !in.core.Parked() && fresh < f.Last() && w.chance(5) {
 		t.failing, t.at = ch, fresh+msgid.Seq(w.rand.Uint64N(uint64(f.Last()-fresh+1)))
 		w.event("trouble", in.task.Alias, in.inc, msgid.ID{Channel: ch.ID, Seq: t.at}.String())
 	}

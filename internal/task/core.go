@@ -42,9 +42,6 @@ type Core struct {
 func (c *Core) Start() {
 	c.handle(recovery.Event{Kind: recovery.Started})
 	c.sink.oweUnchecked()
-	if c.toPark() { // before its first tuple
-		c.heed()
-	}
 }
 
 // Receive takes a message that came for the task. A damaged, foreign or forged one is counted and dropped.
@@ -183,6 +180,9 @@ func (c *Core) Answered(a Answer) { c.snapshots.answered(a) }
 
 // Work runs the operator once: over one frame, or for one poll of the spout. It reports whether there was work.
 func (c *Core) Work() (busy bool) {
+	if c.toPark() {
+		c.heed()
+	}
 	if c.consumer.look(); c.phase.passed() {
 		c.handle(recovery.Event{Kind: recovery.Passed})
 	}

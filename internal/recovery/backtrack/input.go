@@ -32,7 +32,7 @@ type input struct {
 // only a mark, and the first one may be lost between NATS servers that do not know the subscription yet.
 func (m *machine) hello(in *input) {
 	in.helloDelay = max(in.helloDelay, m.RetryEvery/16)
-	in.HelloAt = m.Now + in.helloDelay
+	in.HelloAt = max(1, m.Now+in.helloDelay) // 0 would be never
 	m.dueAt(in.HelloAt)
 	in.helloDelay = recovery.Backoff(in.helloDelay, 0, m.RetryMax)
 	m.signalSource(in, channel.Signal{Kind: channel.Hello, Seq: in.Stable, Have: in.Accepted, Sum: in.acceptedSum})

@@ -46,7 +46,7 @@ func (g *Graph) Routes(was *savepoint.Manifest, choices savepoint.Choices) ([]*R
 
 func (r *routing) note(step string, a savepoint.Action, format string, args ...any) {
 	c := savepoint.Change{Step: step, Action: a, Detail: fmt.Sprintf(format, args...)}
-	if a != savepoint.Refused || !slices.Contains(r.changes, c) {
+	if a == savepoint.Kept || !slices.Contains(r.changes, c) {
 		r.changes = append(r.changes, c)
 	}
 }
@@ -63,17 +63,23 @@ func (r *routing) now(step string) string {
 const rescaleLater = "keep the number of tasks for this start, and rescale when the job runs"
 
 func (r *routing) add(f savepoint.Flight) {
-	count := fmt.Sprintf("%d tuples in flight from %s", f.Tuples, f.From)
-	if f.Tuples == 1 {
-		count = "1 tuple in flight from " + f.From
-	}
 	for _, name := range f.Behind {
 		old, tasks := r.was.Step(name), r.tasks[r.now(name)]
 		if Uneven(r.was, name) && tasks != 0 && tasks != old.Tasks && r.choices.Was(r.now(name)) == name {
 			r.note(r.now(name), savepoint.Refused, "watermarks are in flight, so its %d tasks stand at different event times: %s", old.Tasks, rescaleLater)
 		}
 	}
-	l := r.find(&f)
+	for _, l := range r.find(&f) {
+		r.take(f, l)
+	}
+}
+
+// take gives a flight to a link, which may be nil.
+func (r *routing) take(f savepoint.Flight, l *Link) {
+	count := fmt.Sprintf("%d tuples in flight from %s", f.Tuples, f.From)
+	if f.Tuples == 1 {
+		count = "1 tuple in flight from " + f.From
+	}
 	why := r.misfit(&f, l)
 	switch drop := f.To + savepoint.FlightSuffix; {
 	case f.Tuples == 0:
@@ -97,27 +103,27 @@ func (r *routing) add(f savepoint.Flight) {
 	r.routes[i].Flights, r.routes[i].tuples = append(r.routes[i].Flights, f), r.routes[i].tuples+f.Tuples
 }
 
-// find returns the link that takes the place of a flight's, or nil: the one between the same steps;
-// else the one to a step that is put before the reader, or in its place; else one to the same port.
-func (r *routing) find(f *savepoint.Flight) *Link {
+// find returns the links that take the place of a flight's: the one between the same steps; else
+// those to steps that are put before the reader, or in its place; else one to the same port; else nil.
+func (r *routing) find(f *savepoint.Flight) []*Link {
 	from, to := r.now(f.From), r.now(f.To)
 	sameOutput := func(l *Link) bool { return l.From == from && l.Output == f.Output }
 	samePort := func(l *Link) bool { return l.To == to && l.Of == f.Of && slices.Equal(l.Ports, f.Ports) }
-	for _, is := range []func(*Link) bool{
-		func(l *Link) bool { return sameOutput(l) && samePort(l) },
-		func(l *Link) bool {
-			had := slices.ContainsFunc(f.Others, func(other string) bool { return r.now(other) == l.To })
-			return sameOutput(l) && !had && len(l.Ports) == len(f.Ports) && (r.tasks[to] == 0 || slices.Contains(r.after(l.To), to))
-		},
-	} {
-		if found := r.where(is); len(found) == 1 {
-			return found[0]
-		}
+	if same := r.where(func(l *Link) bool { return sameOutput(l) && samePort(l) }); len(same) > 0 {
+		return same[:1]
 	}
-	if found := r.where(samePort); len(found) > 0 {
-		return found[0]
+	if fresh := r.where(func(l *Link) bool {
+		had := slices.ContainsFunc(f.Others, func(other string) bool { return r.now(other) == l.To || r.leadsTo(l, other) })
+		return sameOutput(l) && !had && (r.tasks[to] == 0 || slices.Contains(r.after(l.To), to))
+	}); len(fresh) > 0 {
+		return fresh
 	}
-	return nil
+	return append(r.where(samePort), nil)[:1]
+}
+
+// leadsTo reports whether a link is to a new step that is put before an old one.
+func (r *routing) leadsTo(l *Link, old string) bool {
+	return r.was.Step(r.choices.Was(l.To)) == nil && slices.Contains(r.after(l.To), r.now(old))
 }
 
 // misfit returns why a link cannot take a flight, with the remedy; "" if it can.
