@@ -152,6 +152,14 @@
 //   - P4: a task that can repeat no more says so to a target that needs more. A task that then lacks recorded input, or output
 //     that a target holds, has diverged.
 //
+// Parking, when a drain cannot pass through a task (park.go):
+//
+//   - K1: a parked task runs its operator only while a target has, or needs, output that it has not emitted again. It takes one
+//     item at a time, unless it is known to have come further. So it never meets a tuple that it has failed at.
+//   - K2: a task without a record of its turns tells its source, item by item, what it needs for that.
+//   - K3: during the drain its sources send it all that they have, beyond their bounds. They are clean once it has received that.
+//   - K4: it may take a snapshot within its recorded turns. That holds the rest of the record.
+//
 // # Why it is right
 //
 // All that other tasks have seen of a task follows from durable determinants (D2), so a restored task repeats it (R4), and

@@ -58,6 +58,9 @@
 // releases input. Commit is the point of no return. Before it, Retry or GiveUp lets the topology go
 // on as it was. After it the savepoint is needed until each task has a snapshot: then Settle.
 //
+// An operator that holds up such a drain is Parked, and the savepoint holds its input. The next plan
+// then begins with a Flush (ADR 0080).
+//
 // A cluster runs both plans side by side, with ToMove. A local run is stopped and saved, and the
 // next process is Starting.
 package lifecycle

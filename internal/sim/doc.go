@@ -58,6 +58,10 @@
 //
 //	go test ./internal/sim -run 'TestHandovers$' -seeds 20000 -timeout 2h
 //
+// Under TroubledOf a task also fails at one item again and again, until a handover has gone around it (trouble.go).
+//
+//	go test ./internal/sim -run 'TestTrouble$' -seeds 20000 -timeout 2h -v
+//
 // # The coordinator
 //
 // Drains, trials and handovers are led by the machine of package lifecycle, as in production. Its

@@ -246,8 +246,8 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	if err == nil {
 		err = task.Compare(plan, &r.Manifest, start.Choices).Err()
 	}
-	if err != nil && h.flush && strings.Contains(err.Error(), "rescale when the job runs") {
-		k.variant, h.obstacle = h.was, "the next plan has other numbers of tasks"
+	if err != nil && h.flush && strings.Contains(err.Error(), "for this start") {
+		k.variant, h.obstacle = h.was, "the next plan has no place for the tuples in flight"
 		return
 	}
 	if err != nil {
