@@ -25,6 +25,8 @@
 // It needs to do nothing else: the state survives the task. A restored task opens all maps that its snapshot holds, in Prepare,
 // or it fails: no state is dropped because a map was renamed.
 //
+// A rescale moves each entry to the task that gets the tuples which made it; see docs/state.md.
+//
 // A store is in memory, unless its operator declares OnDisk: see package state/disk. Maps behave the same in both.
 //
 // # Order

@@ -112,7 +112,7 @@ func (m *Map[K, V]) Delete(k K) bool {
 }
 
 // Len returns the number of entries.
-func (m *Map[K, V]) Len() int { return (*keyed.Map)(m).Len() }
+func (m *Map[K, V]) Len() int { return (*keyed.Map)(m).Counted() }
 
 // All returns the entries that are there when the iteration begins, in order of insertion: the same order in a
 // replay and after a restore. The map may be changed during the iteration: an entry that is deleted before it is
@@ -131,27 +131,27 @@ func (m *Map[K, V]) All() iter.Seq2[K, V] {
 
 // NextNumber returns the number that the next new entry will have. Numbers go up in the order of insertion. An entry keeps its number until it
 // is deleted, in a restored map too.
-func (m *Map[K, V]) NextNumber() uint64 { return (*keyed.Map)(m).NextNumber() }
+func (m *Map[K, V]) NextNumber() uint64 { return (*keyed.Map)(m).Numbers().NextNumber() }
 
 // Number returns the number of the entry of a text key, given as bytes. It panics if there is none.
-func (m *Map[K, V]) Number(key []byte) uint64 { return (*keyed.Map)(m).Number(key) }
+func (m *Map[K, V]) Number(key []byte) uint64 { return (*keyed.Map)(m).Numbers().Number(key) }
 
 // From returns the first entry whose number is n or more, with its number; the pointer is nil if there is none. The value is for reading, until the
 // next call on the map. From is fast for numbers near the one before.
 func (m *Map[K, V]) From(n uint64) (number uint64, k K, v *V) {
-	number, p := (*keyed.Map)(m).FromNumber(n, unsafe.Pointer(&k))
+	number, p := (*keyed.Map)(m).Numbers().FromNumber(n, unsafe.Pointer(&k))
 	return number, k, (*V)(p)
 }
 
 // ByNumber returns the entry of a number; the pointer is nil if it has been deleted. Unlike From it does not search for
 // the next entry, so its cost does not grow with the deleted ones. The value is for reading, until the next call on the map.
 func (m *Map[K, V]) ByNumber(n uint64) (k K, v *V) {
-	v = (*V)((*keyed.Map)(m).ByNumber(n, unsafe.Pointer(&k)))
+	v = (*V)((*keyed.Map)(m).Numbers().ByNumber(n, unsafe.Pointer(&k)))
 	return k, v
 }
 
 // A program compiles the methods of Map itself. It can inline there only the functions of package
 // keyed that this package has inlined.
 var _ = func(m *keyed.Map, g *keyed.Group) {
-	_, _, _, _ = m.Len(), m.NextNumber(), m.Walk(), m.Marked(g, 0)
+	_, _, _, _ = m.Counted(), m.Numbers().NextNumber(), m.Walk(), m.Marked(g, 0)
 }

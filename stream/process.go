@@ -137,7 +137,7 @@ func (x site) process(takes []input) process.Spec {
 	for i, in := range n.ports {
 		p := process.Port{Type: in.typ, Key: in.key}
 		for _, e := range in.edges {
-			lane := process.Edge{Timed: !n.clocked && e.from.node.emitsEventTime()}
+			lane := process.Edge{Timed: !n.clocked && e.from.node.emitsEventTime(), Broadcast: e.grouping == broadcast}
 			if when := in.timeBy(e); lane.Timed && when != nil {
 				lane.When = takes[i].timeBy(when)
 			}

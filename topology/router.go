@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/bits"
 
+	"github.com/askback/askback/internal/codec/short"
 	"github.com/askback/askback/tuple"
 )
 
@@ -120,19 +121,18 @@ func (r *Router) hash(row *tuple.Row) uint64 {
 	if r.field >= 0 {
 		return row.Hash(r.field)
 	}
-	// The length keeps ("a", "bc") from ("ab", "c"); the mixing of the sum so far, ("a", "b") from ("b", "a").
 	var h uint64
 	for _, i := range r.edge.Fields {
 		content := row.Content(i)
-		h = mix(h^uint64(len(content))) ^ tuple.Hash(content)
+		h = short.Fold(h, len(content), tuple.Hash(content))
 	}
-	return mix(h)
+	return short.Mix(h)
 }
 
 // lighter returns the one of the key's two candidates that was sent less, and counts the tuple.
 func (r *Router) lighter(h uint64) int {
 	a := reduce(h, r.n)
-	b := a + 1 + reduce(mix(h), r.n-1) // another one than a
+	b := a + 1 + reduce(short.Mix(h), r.n-1) // another one than a
 	if b >= r.n {
 		b -= r.n
 	}
@@ -259,13 +259,4 @@ func (r *Router) badNext(next, of uint64) error {
 func reduce(h, n uint64) uint64 {
 	hi, _ := bits.Mul64(h, n)
 	return hi
-}
-
-// mix is a bijection in which each bit of x changes half of the bits (the finalizer of SplitMix64).
-func mix(x uint64) uint64 {
-	x ^= x >> 30
-	x *= 0xbf58476d1ce4e5b9
-	x ^= x >> 27
-	x *= 0x94d049bb133111eb
-	return x ^ x>>31
 }

@@ -292,14 +292,7 @@ func (r *Row) Content(i int) []byte {
 	if i+1 < n {
 		end = int(r.at[i+1])
 	}
-	v := r.buf[r.at[i]:end:end]
-	if c, ok := wire.Content(v); ok {
-		return c
-	}
-	if timestamp, _, ok := wire.Zoned(v); ok { // equal instants go to one task
-		return timestamp
-	}
-	return v
+	return wire.Grouped(r.buf[r.at[i]:end:end])
 }
 
 // Hash returns Hash(Content(i)), by which one field is grouped.

@@ -152,7 +152,7 @@ func questions(s *selection) (all []Question) {
 	divided := !slices.ContainsFunc(tables, func(t *table) bool { return t.Scope != savepoint.OfKey })
 	for _, key := range s.keys {
 		first, tasks := 0, s.step.Tasks
-		// A Process may have written a key in another task without that being noticed; see process.watch.
+		// A Process may have written a key in another task than the one that has told its tables.
 		if divided {
 			if first = savepoint.Owner(tuple.Hash(key), tasks); s.step.Settings.Kind != meaning.Process {
 				tasks = 1

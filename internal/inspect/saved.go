@@ -107,7 +107,7 @@ type revisions struct {
 
 func (r *revisions) identity(e *savepoint.Entry) (id identity, within bool) {
 	t := r.of.tables[e.Table]
-	r.text = binary.LittleEndian.AppendUint64(binary.AppendUvarint(r.text[:0], uint64(t.number)), e.Hash) // that of an entry OfTask is its task
+	r.text = binary.LittleEndian.AppendUint64(binary.AppendUvarint(r.text[:0], uint64(t.number)), uint64(t.taskOf(e)))
 	for i := 0; i < t.Identity && i < len(e.Notes); i++ {
 		r.text = binary.AppendVarint(r.text, e.Notes[i])
 	}

@@ -82,6 +82,14 @@ func tablesOf(s *savepoint.Step) []*table {
 	return all
 }
 
+// taskOf returns the task that has written an entry.
+func (t *table) taskOf(e *savepoint.Entry) int {
+	if e.Scope == savepoint.OfTask {
+		return int(uint32(e.Hash))
+	}
+	return savepoint.Owner(e.Hash, t.step.Tasks)
+}
+
 // isLifetimes reports whether a table tells when the keys of another one expire.
 func isLifetimes(s *savepoint.Step, name string) bool {
 	return slices.ContainsFunc([]string{".written", ".unstamped", ".fallback"}, func(suffix string) bool {

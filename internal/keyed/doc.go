@@ -20,5 +20,8 @@
 // All three encode values alike (value.go), and read those of earlier types (stored.go) and of
 // earlier formats (former.go).
 //
+// The entries that user code makes have Homes: the hashes by which their tuples are routed, as a
+// Caller tells them. A rescale moves each entry by its home.
+//
 // A store, its maps and their watches belong to one goroutine.
 package keyed

@@ -36,6 +36,9 @@ func (m *Map) LookUp(g *Group, keys unsafe.Pointer, stride uintptr, n int) int {
 	if m.mayMiss() {
 		m.disk.fetchGroup(g, n)
 	}
+	if h := m.tracker; h != nil && (h.caller.kind != forBatch || h.Use&(Keyed|Broadcast) != Keyed) {
+		clear(g.cells[:n]) // each key goes through Entry
+	}
 	return n
 }
 

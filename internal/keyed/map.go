@@ -18,6 +18,9 @@ type Map struct {
 	disk   *cache  // nil: the map is in memory
 	pages  []*page // by page number, beside rows
 
+	homes   *Homes // nil unless a Caller tracks the map
+	tracker *Homes // the same, once the map is restored
+
 	name    string
 	memory  memory
 	value   valueKind
@@ -122,6 +125,9 @@ func (m *Map) Peek(key []byte) unsafe.Pointer {
 
 // Get returns the value of a key for reading, or nil.
 func (m *Map) Get(q probe) unsafe.Pointer {
+	if h := m.tracker; h != nil && !h.passes(q) {
+		return h.get(q)
+	}
 	if m.disk != nil {
 		if s := m.disk.find(q); s.cell != nil {
 			return s.value()
@@ -157,6 +163,9 @@ func (m *Map) find(q probe) (place, *cell) {
 // Entry returns the value of a key for changing, and makes the entry if need be. It repeats find: a
 // call less where it counts.
 func (m *Map) Entry(q probe) unsafe.Pointer {
+	if h := m.tracker; h != nil && !h.passes(q) {
+		return h.entry(q)
+	}
 	s, tag := m.index.dir[q.hash>>(m.index.shift&63)], tagOf(q.hash)
 	for i := tag; ; i++ {
 		slot := s.slots[i%segmentSlots]
@@ -246,6 +255,9 @@ func (m *Map) own(c *cell, key string) {
 
 // Delete removes a key, and reports whether it was there.
 func (m *Map) Delete(q probe) bool {
+	if h := m.tracker; h != nil && !h.passes(q) {
+		return h.delete(q)
+	}
 	if m.disk != nil {
 		return m.disk.delete(q)
 	}
@@ -388,7 +400,12 @@ type Walk struct {
 }
 
 // Walk begins a walk.
-func (m *Map) Walk() Walk { return Walk{m: m, end: m.nextSeq, moves: m.moves} }
+func (m *Map) Walk() Walk {
+	if m.tracker != nil {
+		m.tracker.scan()
+	}
+	return Walk{m: m, end: m.nextSeq, moves: m.moves}
+}
 
 // Next returns the next value, and sets the key at k. It returns nil at the end.
 func (w *Walk) Next(k unsafe.Pointer) unsafe.Pointer {

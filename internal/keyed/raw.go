@@ -23,14 +23,14 @@ func (s *Store) RawMaps(all bool) (maps []*Raw) {
 		s = s.of
 	}
 	for _, t := range s.tables {
-		if name, within := strings.CutPrefix(t.name, prefix); within && (all || slices.Contains(s.ofUsers, t)) {
+		if name, within := strings.CutPrefix(t.name, prefix); within && !hidden(name) && (all || slices.Contains(s.ofUsers, t)) {
 			maps = append(maps, &Raw{Map: t, title: name})
 		}
 	}
 	return maps
 }
 
-// A Raw is a map whose keys the runtime does not know the meaning of. It moves whole, with the numbers
+// A Raw is a map whose keys the runtime does not know the meaning of. It moves with the numbers
 // of its entries, and has integer keys as decimal texts.
 type Raw struct {
 	*Map
@@ -103,7 +103,10 @@ func (r *Raw) Remove(key []byte) {
 func (r *Raw) Clear() {
 	if r.disk != nil {
 		r.disk.clear()
-		return
+	} else {
+		r.reset(r.epoch)
 	}
-	r.reset(r.epoch)
+	if r.tracker != nil {
+		r.tracker.Forget()
+	}
 }

@@ -48,7 +48,8 @@ type Store struct {
 	prefix string // of a view: of their names
 	user   bool   // of a view: user code has it
 
-	ofUsers []*Map // those that were opened through such a view
+	caller  *Caller // see CalledBy
+	ofUsers []*Map  // those that were opened through such a view
 }
 
 // Used reports whether a map was opened or restored.
@@ -69,7 +70,7 @@ func (s *Store) Unopened() (names []string) {
 			names = append(names, k.name)
 		}
 	}
-	return names
+	return slices.DeleteFunc(names, hidden) // each goes with a map of the user's
 }
 
 // Within returns a view, which puts a prefix before the names of its maps.
@@ -78,7 +79,7 @@ func (s *Store) Within(name string) *Store {
 	if s.of != nil {
 		of = s.of
 	}
-	return &Store{of: of, prefix: s.prefix + name + ".", user: s.user}
+	return &Store{of: of, prefix: s.prefix + name + ".", user: s.user, caller: s.caller}
 }
 
 // NewStore returns an empty store for a task that works under some rules.
@@ -94,10 +95,27 @@ func (s *Store) Open(name string, key, value reflect.Type) (*Map, error) {
 	case !msgid.ValidName(name):
 		return nil, fmt.Errorf("open map %.80q: %w: want 1 to 64 of A-Z a-z 0-9 _ -", name, ErrName)
 	}
-	user := s.user
+	user, caller := s.user, s.caller
 	if s.of != nil {
 		s, name = s.of, s.prefix+name
 	}
+	m, err := s.open(name, key, value)
+	if err != nil {
+		return nil, err
+	}
+	if user {
+		s.ofUsers = append(s.ofUsers, m)
+	}
+	if caller != nil {
+		if err := s.Track(m, caller, false); err != nil {
+			return nil, err
+		}
+		m.homes.raw = true
+	}
+	return m, nil
+}
+
+func (s *Store) open(name string, key, value reflect.Type) (*Map, error) {
 	switch {
 	case !validTitle(name):
 		return nil, fmt.Errorf("open map %.200q: %w: the view's name is not 1 to 64 of A-Z a-z 0-9 _ -", name, ErrName)
@@ -128,25 +146,23 @@ func (s *Store) Open(name string, key, value reflect.Type) (*Map, error) {
 		}
 	}
 	s.kept = slices.DeleteFunc(s.kept, func(k section) bool { return k.name == name })
-	if s.tables = append(s.tables, m); user {
-		s.ofUsers = append(s.ofUsers, m)
-	}
+	s.tables = append(s.tables, m)
 	return m, nil
 }
 
 // Len counts entries.
 func (s *Store) Len() (n int) {
 	for _, t := range s.tables {
-		n += t.len
+		if !hidden(t.name) {
+			n += t.len
+		}
 	}
 	return n
 }
 
 // Size estimates the bytes in memory.
 func (s *Store) Size() (n int) {
-	for _, t := range s.tables {
-		n += t.size()
-	}
+	s.Sizes(func(_ string, _, bytes int) { n += bytes })
 	for _, k := range s.kept {
 		n += len(k.raw)
 	}
@@ -156,7 +172,13 @@ func (s *Store) Size() (n int) {
 // Sizes yields Len and Size for each open map.
 func (s *Store) Sizes(yield func(name string, entries, bytes int)) {
 	for _, t := range s.tables {
-		yield(t.name, t.len, t.size())
+		size := t.size()
+		if t.homes != nil && t.homes.records != nil && t.homes.records.nextSeq > 0 {
+			size += t.homes.records.size()
+		}
+		if !hidden(t.name) {
+			yield(t.name, t.len, size)
+		}
 	}
 }
 

@@ -42,7 +42,7 @@ const (
 type copying struct {
 	*outlet
 	watch         *keyed.Watch
-	gone          []byte // the entries that were deleted since they were written: each key after its length, and its identity
+	gone          []byte // the entries that were deleted since they were written: each key after its length, its identity and its home
 	taken, graves int    // how many bytes of that are written, and how many entries are not
 	entries, work int    // written so far
 }
@@ -150,6 +150,9 @@ func (k *copying) bury(r Row) {
 	for _, n := range k.notes[:k.Identity] {
 		k.gone = binary.AppendVarint(k.gone, n)
 	}
+	if home := k.homeOf(r); k.Homes != nil {
+		k.gone = binary.LittleEndian.AppendUint64(append(k.gone, byte(home.Claim)), home.Hash)
+	}
 	k.graves++
 }
 
@@ -165,6 +168,9 @@ func (c *Copy) tell(k *copying) bool {
 		clear(k.notes)
 		for i := range k.Identity {
 			k.notes[i] = r.Varint()
+		}
+		if k.Homes != nil {
+			k.home = keyed.Home{Claim: keyed.Claim(r.Byte()), Hash: r.LittleEndian(8)}
 		}
 		k.taken, k.entry.Revises, k.entry.Gone = len(k.gone)-len(r.B), true, true
 		k.put(key, nil, k.notes...)

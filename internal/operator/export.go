@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/tuple"
 )
 
 // Describe returns the steps of a task that is prepared, each after those that it reads.
@@ -20,6 +20,7 @@ func (x *Instance) Describe() (all []savepoint.Step, err error) {
 				return nil, fmt.Errorf("step %q: %s: %w", s.Name, t.Name, err)
 			}
 			table := savepoint.Table{Name: t.Name, Scope: t.Scope, Identity: t.Identity, Key: t.Key, Timers: t.Timers}
+			table.Use = t.uses()
 			if form != nil {
 				table.Form = form.form
 			}
@@ -89,6 +90,7 @@ type outlet struct {
 	values      *valueForm // has their encoding; nil if there are none
 	task, tasks int
 	entry       Entry
+	home        keyed.Home // of the next entry
 	notes       []int64
 	err         error
 }
@@ -110,11 +112,8 @@ func (x *Instance) outlet(s *step, t Table, yield func(*Entry)) *outlet {
 // put yields an entry. V is nil for one that is gone.
 func (o *outlet) put(key []byte, v Ref, notes ...int64) {
 	e := &o.entry
-	e.Scope, e.Hash, e.Key, e.Notes, e.Value = o.Scope, tuple.Hash(key), key, notes, e.Value[:0]
-	// A key that is not routed here shows that the state goes by other keys than the input.
-	if o.Scope == OfTask || o.Scope == OfKey && savepoint.Owner(e.Hash, o.tasks) != o.task {
-		e.Scope, e.Hash = OfTask, savepoint.TaskHash(o.task, o.tasks)
-	}
+	e.Key, e.Notes, e.Value = key, notes, e.Value[:0]
+	o.place(e)
 	if o.values != nil && o.err == nil && !e.Gone {
 		e.Value, o.err = o.values.empty.WriteValue(e.Value, pointer(v))
 	}
@@ -124,6 +123,7 @@ func (o *outlet) put(key []byte, v Ref, notes ...int64) {
 }
 
 func (o *outlet) row(r Row) {
+	o.home = o.homeOf(r)
 	key, v := o.Split(r, o.notes)
 	o.put(key, v, o.notes...)
 }
@@ -154,7 +154,10 @@ func (o *outlet) failure() error {
 func (x *Instance) tables(s *step) []Table {
 	all := slices.Concat(s.tables, x.own(s))
 	for i, t := range all {
-		if t.Strays != nil && *t.Strays {
+		if t.Homes != nil {
+			t.Homes.Caller().Restored()
+		}
+		if t.strays() {
 			all[i].Scope = OfTask
 		}
 	}

@@ -25,7 +25,7 @@ func (x *Instance) Fetch(payload []byte, from tuple.Origin) {
 func (f *fetcher) fetch(keys [][]byte, least int) {
 	for i := range f.tables {
 		t := &f.tables[i]
-		if t.Rows.Len() < least || t.Strays != nil && *t.Strays {
+		if t.Rows.Len() < least || t.strays() {
 			continue
 		}
 		f.texts.Reset()

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"maps"
 	"reflect"
+	"slices"
 
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/tuple"
@@ -57,12 +59,13 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		if t == nil || len(e.Notes) != t.Notes || e.Gone && t.Remove == nil {
 			return fmt.Errorf("step %q has no place for its exported %s: declare it as it was", e.Step, e.Table)
 		}
+		t.see(&e, task.Parallel)
 		if own, err := e.For(int(task.Alias.Index), task.Parallel); err != nil {
 			return err
 		} else if !own {
 			continue
 		}
-		switch {
+		switch t.enter(&e); {
 		case e.Gone:
 			t.Remove(e.Key, e.Notes)
 		case t.form == nil:
@@ -74,7 +77,7 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 			}
 			t.Import(e.Key, v, e.Notes)
 		}
-		if x.err != nil {
+		if x.setErr(t.leave(&e)); x.err != nil {
 			return x.err
 		}
 	}
@@ -82,6 +85,9 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		return err
 	}
 	for _, s := range x.steps {
+		for _, name := range slices.Sorted(maps.Keys(steps[s.Name])) {
+			x.setErr(steps[s.Name][name].end())
+		}
 		for _, t := range s.tables {
 			if t.Done != nil {
 				t.Done()

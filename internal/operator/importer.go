@@ -15,6 +15,7 @@ import (
 // An importer reads the values of one table.
 type importer struct {
 	Table
+	arrival
 	step  *step
 	form  *valueForm
 	value reflect.Value // takes that of each entry in turn

@@ -85,6 +85,8 @@ type step struct {
 	muted  *muted          // nil unless it is such a sink
 	left   [][]byte        // for its Carrier, during Import
 	guard  *guard          // nil unless it applies its policy in place
+
+	unknown []string // the tables that were exported with entries without a home
 }
 
 func (o *Operator) newInstance() *Instance {

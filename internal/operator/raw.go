@@ -15,7 +15,7 @@ func (s *step) rawMaps() []*keyed.Raw {
 }
 
 // rawTables returns the tables of those maps. Their keys need not be those by which values are routed,
-// so they stay with their task.
+// so an entry without a home stays with its task.
 func (x *Instance) rawTables(s *step) (all []Table) {
 	for _, m := range s.rawMaps() {
 		name, keys, values := m.Describe()
@@ -28,7 +28,7 @@ func (x *Instance) rawTables(s *step) (all []Table) {
 			}
 			cleared = true
 		}
-		all = append(all, Table{Name: name, Scope: OfTask, Type: values, Notes: 1, Rows: m.Map,
+		all = append(all, Table{Name: name, Scope: OfTask, Type: values, Notes: 1, Rows: m.Map, Homes: m.Homes(),
 			Split: func(r Row, notes []int64) ([]byte, Ref) {
 				notes[0] = int64(r.Number)
 				return m.KeyOf(r), Ref(r.Value)
@@ -43,7 +43,7 @@ func (x *Instance) rawTables(s *step) (all []Table) {
 				}
 			},
 			Remove: func(key []byte, _ []int64) { m.Remove(key) },
-		}, Table{Name: name + " NextNumber()", Scope: OfTask, Notes: 1,
+		}, Table{Name: name + " NextNumber()", Scope: OfTask, Notes: 1, Copied: m.Homes() != nil,
 			Export: func(yield func([]byte, Ref, ...int64)) { yield(nil, nil, int64(m.NextNumber())) },
 			Import: func(_ []byte, _ Ref, notes []int64) {
 				clearOnce()

@@ -34,10 +34,14 @@ type Table struct {
 	Notes    int          // how many an entry has
 	Identity int          // how many of the first notes, with the key, tell an entry from the others; these never change
 
-	// Of a Process: see savepoint.Table. Strays is set when keys have turned out not to be those of its inputs.
+	// Of a Process: see savepoint.Table.
 	Key    string
 	Timers bool
-	Strays *bool
+
+	// Homes tell which tasks get the entries of user code. They may be of another map with the same keys.
+	Homes *keyed.Homes
+	// Copied marks a table OfTask that is alike in all tasks.
+	Copied bool
 
 	// Rows is the map with one row for each entry. Such a table is copied while the task works (ADR 0064).
 	Rows *keyed.Map

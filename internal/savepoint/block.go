@@ -38,6 +38,7 @@ const (
 	flagHash    = 1 << 2 // it is not that of the key
 	flagRevises = 1 << 3
 	flagGone    = 1 << 4
+	claimShift  = 5 // two bits, which earlier releases pass over
 	flagTable   = 1 << 7
 )
 

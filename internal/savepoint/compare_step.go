@@ -196,9 +196,10 @@ func (c *comparison) compareTable(old *Step, t *Table, s *Declared) {
 		c.note(s.Name, Refused, "the keys of %s were of the type %s and are of %s now: open it as it was, or give it up with --drop-state %s", t.title(), t.Key, now.Key, name)
 	case t.Timers != now.Timers:
 		c.note(s.Name, Refused, "%s is %s now: take another name for the new one, or give the old one up with --drop-state %s", t.title(), now.title(), name)
-	case old.Tasks != s.Tasks && (t.Scope == OfTask || now.Scope == OfTask):
-		c.note(s.Name, Refused, "%s is not divided by the keys of the step's inputs, so it cannot go from %d to %d tasks: keep their number, or give it up with --drop-state %s",
-			t.title(), old.Tasks, s.Tasks, name)
+	case old.Tasks != s.Tasks && !t.divides(now, s.Tasks):
+		why, cure := t.undivided(now, s.Tasks)
+		c.note(s.Name, Refused, "%s %s, so it cannot go from %d to %d tasks: keep their number, %sor give it up with --drop-state %s",
+			t.title(), why, old.Tasks, s.Tasks, cure, name)
 	case !unseen:
 		c.compareValues(old.Name, t, s)
 	}

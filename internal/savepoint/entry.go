@@ -3,6 +3,8 @@ package savepoint
 import (
 	"fmt"
 	"math/bits"
+
+	"github.com/askback/askback/internal/keyed"
 )
 
 // An Entry is one item of a step's state, in a form that does not depend on the task that has it:
@@ -16,6 +18,10 @@ type Entry struct {
 	Notes []int64 // what the step keeps beside the value: times and flags
 	Value []byte  // as a snapshot encodes it; empty if the table has no values
 	Form  string  // the name that a snapshot stores with such values: it tells a changed type how to read them
+
+	// Claim is what is known of the tuples that use an entry of user code. One that is keyed.Copied is
+	// OfTask, and task i of another number of tasks takes those of task i modulo the earlier number.
+	Claim keyed.Claim `json:",omitempty"`
 
 	// Revises marks an entry that replaces an earlier one of the same identity, if there is one; see
 	// Table.Identity. With Gone it only removes that.
@@ -51,6 +57,8 @@ func (e *Entry) For(i, n int) (bool, error) {
 	switch {
 	case e.Scope == OfKey || e.Scope == OfAny:
 		return Owner(e.Hash, n) == i, nil
+	case e.Scope == OfTask && e.Claim == keyed.Copied && e.Hash>>32 > 0:
+		return uint64(i)%(e.Hash>>32) == uint64(uint32(e.Hash)), nil
 	case e.Scope == OfTask && int(e.Hash>>32) != n:
 		return false, fmt.Errorf("step %q: %s is not divided by the keys of the step's inputs: give the step as many tasks as before (%d)", e.Step, e.Table, e.Hash>>32)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
 )
@@ -65,6 +66,8 @@ type Table struct {
 	// Key is the layout of the keys of a Process's state or timers. Other tables have those of the step's Settings.
 	Key    string `json:"key,omitempty"`
 	Timers bool   `json:"timers,omitempty"` // its values are the times of timers, in Unix nanoseconds
+	// Use tells how user code has used it. By that a table OfTask may be divided after all.
+	Use keyed.Use `json:"use,omitempty"`
 }
 
 // Table returns the table of a name, or nil.
@@ -108,7 +111,7 @@ func (m *Manifest) Add(other *Manifest) {
 		for _, t := range s.Tables {
 			if same := own.Table(t.Name); same == nil {
 				own.Tables = append(own.Tables, t)
-			} else if t.Scope == OfTask { // one task has seen that it is
+			} else if same.Use |= t.Use; t.Scope == OfTask { // one task has seen that it is
 				same.Scope = OfTask
 			}
 		}

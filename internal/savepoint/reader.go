@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/tuple"
 )
@@ -166,7 +167,7 @@ func (r *Reader) record(step string, l *laneIn, record []byte) error {
 	} else {
 		e := &r.entry
 		*e = Entry{Step: step, Table: l.table, Form: l.form, Scope: Scope(flags & scopeBits), Revises: flags&flagRevises != 0, Gone: flags&flagGone != 0, Notes: e.Notes[:0]}
-		if flags&flagHash != 0 {
+		if e.Claim = keyed.Claim(flags >> claimShift & 3); flags&flagHash != 0 {
 			e.Hash = in.Uvarint()
 		}
 		if e.Key = in.Text(); flags&flagHash == 0 {

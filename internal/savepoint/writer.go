@@ -71,7 +71,7 @@ func (w *Writer) Add(e *Entry) {
 		l.table, l.form = e.Table, e.Form
 		w.append(l, stored.AppendText(stored.AppendText([]byte{flagTable}, e.Table), e.Form))
 	}
-	b := append(w.record[:0], byte(e.Scope))
+	b := append(w.record[:0], byte(e.Scope)|byte(e.Claim)<<claimShift)
 	if e.Revises {
 		b[0] |= flagRevises
 	}

@@ -51,7 +51,7 @@ func (c *consumer) executeFrame() {
 	if !c.paused {
 		c.openFrame()
 	}
-	b, outputs, cur := c.op.bolt, c.outputs, &c.cursor
+	b, outputs, cur := c.op.execute, c.outputs, &c.cursor
 	batches, typed := c.batchers()
 	plain := c.sink.group.sink == nil && c.lookahead == nil
 	c.clock.wake(c.work.Input)

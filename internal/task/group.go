@@ -63,7 +63,7 @@ func (c *consumer) executeSome(first msgid.Seq) (n int, failed error) {
 	c.batch.Reset(&c.cursor)
 	for n < most && !slices.ContainsFunc(c.work.GivenUp, givenUp) && c.batch.Next() {
 		t := c.cursor.Tuple()
-		failed = c.op.bolt.Execute(c.ctx, t, c.outputs.main)
+		failed = c.op.execute.Execute(c.ctx, t, c.outputs.main)
 		if failed = cmp.Or(failed, c.outputs.err, t.Err()); failed != nil {
 			break
 		}

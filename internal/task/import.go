@@ -85,6 +85,7 @@ func (d *savepoints) importStart() error {
 		err = cmp.Or(land.send(true), d.outputs.err)
 		for _, s := range steps {
 			if was := r.Manifest.Step(from.Choices.Was(s.Name)); was != nil && !s.Unseen && err == nil {
+				op.Inherit(was, &s.Step)
 				err = d.inherit(was, s.Name, held[s.Name])
 			}
 		}

@@ -41,6 +41,7 @@ type resolved struct {
 	pacer  spout.Pacer
 
 	bolt        bolt.Bolt
+	execute     bolt.Bolt // the bolt, or its caller
 	preparer    bolt.Preparer
 	frames      bolt.FrameExecutor
 	ticker      bolt.Ticker
@@ -74,7 +75,7 @@ func newOperator(op *topology.Operator) resolved {
 
 // resolve takes a spout or a bolt. The methods of the other role do not count, if it has them too.
 func resolve(s spout.Spout, b bolt.Bolt) resolved {
-	r := resolved{made: b, spout: s, bolt: b}
+	r := resolved{made: b, spout: s, bolt: b, execute: b}
 	if s != nil {
 		r.made = s
 	}

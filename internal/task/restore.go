@@ -98,6 +98,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 		return fmt.Errorf("%w: it holds keyed state %q, which operator %q does not open when it is prepared: open it under that name, or begin with another log",
 			ErrSnapshot, names, c.cfg.Task.Operator.Name)
 	}
+	c.snapshots.restored()
 	c.snapshots.measureState()
 	c.snapshots.measureFiles()
 	c.resumeMarks(own)
@@ -180,7 +181,7 @@ func (c *Core) makeOperator(ctx *taskContext) error {
 	} else if op.Tick > 0 {
 		c.timer.tickEvery = max(1, recovery.Tick(op.Tick.Milliseconds()))
 	}
-	return c.op.prepare(ctx)
+	return c.prepareOperator(ctx)
 }
 
 // follow starts the tracker, if the strategy follows tuples and the task takes part in that.

@@ -98,6 +98,7 @@ func (s *Standby) openMaps() error {
 	if made.declarer != nil {
 		made.declarer.Rehearse(ctx) // a map that it fails to open stays opaque
 	} else if made.bolt != nil && !made.hasEffects(s.cfg.Task) && !op.System {
+		newCaller(s.cfg.Task, &made, s.store) // for the maps of homes
 		return made.prepare(ctx)
 	}
 	return nil

@@ -39,3 +39,16 @@ func WordHalves(word uint64, n int) (lo, hi uint64) {
 	}
 	return lo, hi
 }
+
+// Fold adds the hash of a field to that of a key of several, which Mix finishes. The length keeps
+// ("a", "bc") from ("ab", "c"); the mixing of the sum so far, ("a", "b") from ("b", "a").
+func Fold(sum uint64, length int, hash uint64) uint64 { return Mix(sum^uint64(length)) ^ hash }
+
+// Mix is a bijection in which each bit of x changes half of the bits (the finalizer of SplitMix64).
+func Mix(x uint64) uint64 {
+	x ^= x >> 30
+	x *= 0xbf58476d1ce4e5b9
+	x ^= x >> 27
+	x *= 0x94d049bb133111eb
+	return x ^ x>>31
+}

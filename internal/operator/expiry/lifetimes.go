@@ -52,6 +52,12 @@ func (l *Lifetimes) Tables(name string) []operator.Table {
 // Len returns how many keys have a lifetime.
 func (l *Lifetimes) Len() int { return l.written.Len() }
 
+// Has reports whether a key has one.
+func (l *Lifetimes) Has(key []byte) bool {
+	_, ok := l.written.Peek(key)
+	return ok
+}
+
 // Unstamped reports whether a key waits for Stamp.
 func (l *Lifetimes) Unstamped() bool { return l.unstamped.Len() > 0 }
 

@@ -213,10 +213,13 @@ func (e *expiring) aside(v operator.Ref) operator.Ref {
 
 // adopt gives spans to results that were exported without any, as if each had just had a value of unknown time.
 func (e *expiring) adopt() {
-	if e.keys.Keys.Len() > 0 {
+	if e.keys.Keys.Len() >= e.fold.kept.Len() {
 		return
 	}
 	for number, key, s := e.fold.kept.From(0); s != nil; number, key, s = e.fold.kept.From(number + 1) {
+		if _, has := e.keys.Keys.Get(key); has {
+			continue
+		}
 		e.fresh.Add(0, e.keys.Keys.NextNumber())
 		e.keys.Begin([]byte(key), expiry.Span{First: timeline.Min, Last: timeline.Min, Fresh: true})
 	}

@@ -92,7 +92,7 @@ func (p *Task) fire(t *Timers, at int64) {
 		p.Now = max(p.Now, at)
 	}
 	p.Call = expiry.Call{At: at, Kind: expiry.AtTimer}
-	if err := t.ring(key, at); err != nil {
+	if err := t.ring(first.Number, key, at); err != nil {
 		p.x.Fail(p.x.Named(err))
 	}
 }

@@ -26,6 +26,8 @@ type Port struct {
 type Edge struct {
 	Timed bool                           // watermarks come with the values
 	When  func(v operator.Ref) time.Time // nil: the times of the values are not known
+
+	Broadcast bool
 }
 
 // A lane is one edge into a Process. Each of several merged streams has its own function for the time.
@@ -36,6 +38,9 @@ type lane struct {
 	key  *operator.Keyer // nil unless its values come by key
 	Edge
 	hold *order.Hold // of its port
+
+	toAll    bool // its port is a broadcast
+	followed bool // what the processor emits has the key
 }
 
 // Port makes the lanes of a port, and returns its push. Call calls the processor.
@@ -45,15 +50,9 @@ func (p *Task) Port(number int, call func(operator.Ref) error) operator.Push {
 	if in.Key != nil {
 		key = in.Key.Keyer()
 	}
-	if take := call; key != nil && x.Followed() {
-		call = func(v operator.Ref) error {
-			x.SetKey(key.Text(v))
-			return take(v)
-		}
-	}
 	first, merged := len(p.lanes), len(in.Edges) > 1
 	for _, e := range in.Edges {
-		p.lanes = append(p.lanes, lane{Edge: e, port: number, typ: in.Type, call: call, key: key})
+		p.lanes = append(p.lanes, lane{Edge: e, port: number, typ: in.Type, call: call, key: key, toAll: in.broadcast(), followed: x.Followed()})
 	}
 	return operator.Push{At: func(v operator.Ref) {
 		var err error
@@ -63,11 +62,7 @@ func (p *Task) Port(number int, call func(operator.Ref) error) operator.Push {
 			if p.active {
 				p.Call = expiry.Call{At: p.Now, Kind: expiry.AtStep}
 			}
-			if p.watch.passes() {
-				err = call(v)
-			} else {
-				err = p.watch.look(&p.lanes[first], v)
-			}
+			err = p.call(&p.lanes[first], v)
 		case merged:
 			err = p.take(&p.lanes[first+p.edge], v)
 		default:
@@ -101,7 +96,9 @@ func (p *Task) openHolds(own state.Opener) (err error) {
 			return err
 		default:
 			p.holding = append(p.holding, l)
-			p.x.Exports(l.hold.Table(p.x, "process.held"+strconv.Itoa(l.port), p.Ports[l.port].Key))
+			table := l.hold.Table(p.x, "process.held"+strconv.Itoa(l.port), p.Ports[l.port].Key)
+			table.Copied = l.toAll
+			p.x.Exports(table)
 		}
 	}
 	if slices.ContainsFunc(p.holding, func(l *lane) bool { return l.key == nil }) {
@@ -133,7 +130,7 @@ func (p *Task) release(l *lane) {
 		p.Now = max(p.Now, at)
 	}
 	p.Call = expiry.Call{At: at, Kind: expiry.AtHeld}
-	switch err := p.watch.call(l, v); {
+	switch err := p.call(l, v); {
 	case err == nil:
 	case bolt.IsOutage(err):
 		p.x.Fail(p.x.Named(err))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/expiry"
 	"github.com/askback/askback/internal/operator/timeline"
@@ -39,7 +40,9 @@ type Task struct {
 	own   state.Opener // the step's part of the store
 	lanes []lane
 	edge  int // of the value that comes to a port with several edges
-	watch watch
+
+	caller keyed.Caller
+	key    []byte // of the running call
 
 	timers    []*Timers
 	lifetimes []*expiry.Lifetimes
@@ -69,7 +72,10 @@ type Task struct {
 func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operator.Part) {
 	p := &Task{Spec: s, x: x, Time: expiry.Time{Now: timeline.Min, Mark: timeline.Min, Call: expiry.Call{At: timeline.Min}, Clock: x.Now}}
 	prepare := func(ctx bolt.Context) error {
-		p.own = ctx
+		p.own, p.caller.Missed = ctx, p.missed
+		if p.divisible() {
+			(*keyed.Store)(x.ForUser().State()).CalledBy(&p.caller)
+		}
 		if err := open(x.ForUser()); err != nil {
 			return err
 		}
@@ -105,6 +111,7 @@ func (p *Task) open() (err error) {
 // load reads the state. It is called at the first call, for a task is restored after it is prepared.
 func (p *Task) load() {
 	p.loaded = true
+	p.caller.Restored()
 	if p.kept != nil {
 		if now, ok := p.kept.Get("now"); ok {
 			p.Now = now
@@ -157,7 +164,7 @@ func (p *Task) take(l *lane, v operator.Ref) error {
 		}
 		p.Call = expiry.Call{At: at, Kind: expiry.AtValue}
 	}
-	err := p.watch.call(l, v)
+	err := p.call(l, v)
 	if p.ended && err == nil {
 		p.FireLeft()
 	}

@@ -22,7 +22,7 @@ type keys struct {
 	key   operator.Ref // of the running method
 	buf   []byte
 
-	strays bool // see watch
+	homes *keyed.Homes // nil unless the step is divisible
 }
 
 // openKeys checks the name and the keys of a state or of timers.
@@ -64,6 +64,9 @@ func OpenState[V any](p *Task, name string, typ reflect.Type, key operator.Ref) 
 	s := &State{keys: k, Detach: operator.TypeOf[V]().Detach(), p: p, name: name}
 	p.Copies = p.Copies || s.Detach != nil
 	s.values = (*keyed.Map)(values)
+	if err := p.track(&s.keys, s.values); err != nil {
+		return nil, nil, err
+	}
 	p.export(&s.keys, operator.ByKey(name, values))
 	return s, values, nil
 }
@@ -90,7 +93,7 @@ func (s *State) Expire(after time.Duration, forget func(key string)) (err error)
 
 // Written is Text for a key that is written.
 func (s *State) Written() []byte {
-	text := s.written(&s.p.watch)
+	text := s.Text()
 	switch {
 	case s.lifetimes != nil:
 		s.lifetimes.Write(text)
@@ -130,14 +133,14 @@ func (s *State) Read(text []byte, key operator.Ref) bool {
 	return err == nil
 }
 
-// export declares tables. They are divided by key if all inputs come by keys of their type, until the watch
-// finds that these are not the same keys.
+// export declares tables. Their keys count as those of the inputs if all of these have their type,
+// until a call uses another one.
 func (p *Task) export(k *keys, tables ...operator.Table) {
 	for _, t := range tables {
 		if !p.keyedBy(k) {
 			t.Scope = operator.OfTask
 		}
-		t.Key, t.Strays = k.Form.Layout(), &k.strays
+		t.Key, t.Homes = k.Form.Layout(), k.homes
 		p.x.Exports(t.After(p.begin)) // which converts what formats 1 and 2 stored
 	}
 }
@@ -147,7 +150,7 @@ func (p *Task) keyedBy(k *keys) bool {
 	return !slices.ContainsFunc(p.Ports, func(in Port) bool { return in.Key == nil || in.Key.Type != k.Type })
 }
 
-// imported begins the lifetimes of keys that were exported without any: they are written at an unknown time.
+// imported begins the lifetimes of keys that were exported or loaded without any: they are written at an unknown time.
 func (p *Task) imported() {
 	for _, s := range p.expiring {
 		if s.lifetimes.Len() == s.values.Len() {
@@ -156,7 +159,9 @@ func (p *Task) imported() {
 		p.begin()
 		p.Call = expiry.Call{At: p.Mark, Kind: expiry.AtUnknown}
 		for r := s.values.From(0); r.Value != nil; r = s.values.From(r.Number + 1) {
-			s.lifetimes.Write(r.Key())
+			if !s.lifetimes.Has(r.Key()) {
+				s.lifetimes.Write(r.Key())
+			}
 		}
 	}
 }

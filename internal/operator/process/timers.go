@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/expiry"
 	"github.com/askback/askback/internal/operator/timeline"
@@ -38,6 +39,9 @@ func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire 
 	if t.Times, err = state.Open[string, int64](p.own, name); err != nil {
 		return nil, err
 	}
+	if err := p.track(&t.keys, (*keyed.Map)(t.Times)); err != nil {
+		return nil, err
+	}
 	t.due = p.x.Index().Queue(name)
 	timeline.Follow(t.due, t.Times)
 	if p.keyedBy(&t.keys) {
@@ -60,7 +64,7 @@ func (t *Timers) SetTo(at time.Time) {
 		p.x.Fail(bolt.Permanent(errTimer(at)))
 		return
 	}
-	key := t.written(&p.watch)
+	key := t.Text()
 	if was, ok := t.Times.Peek(key); ok {
 		if was == ns {
 			return
@@ -77,7 +81,7 @@ func (t *Timers) SetTo(at time.Time) {
 }
 
 // ring deletes the timer of a key, and calls the processor.
-func (t *Timers) ring(text string, at int64) error {
+func (t *Timers) ring(number uint64, text string, at int64) error {
 	own := append(t.buf[:0], text...)
 	if t.buf = own; t.Views { // the processor may keep the key
 		t.buf = nil
@@ -87,6 +91,11 @@ func (t *Timers) ring(text string, at int64) error {
 	}
 	if t.followed {
 		t.p.x.SetKey(own)
+	}
+	if t.homes != nil {
+		t.p.key = append(t.p.key[:0], text...)
+		t.homes.CallFor(number, t.p.key)
+		defer t.p.caller.ForNobody()
 	}
 	t.Times.Delete(text)
 	return t.fire(time.Unix(0, at).UTC())

@@ -16,3 +16,7 @@ func (r Rules) StateInSnapshots() bool { return r.upTo(Fifth) }
 // HasSavepoints reports whether steps export and import their state. Up to format 4 they did not. A log of a later
 // one may have tasks without a snapshot, which begin from its savepoint again.
 func (r Rules) HasSavepoints() bool { return !r.upTo(Fourth) }
+
+// StoresHomes reports whether keyed state stores by which hash the tuples of its entries are routed.
+// Releases 0.1 and 0.2 refuse a snapshot with a map that they do not open.
+func (r Rules) StoresHomes() bool { return !r.upTo(Sixth) }

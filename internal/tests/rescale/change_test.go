@@ -314,7 +314,8 @@ refused step the step has no place for the set of timers "t": open it in the pro
 			plan: `refused step the state "n" is the set of timers "n" now: take another name for the new one, or give the old one up with --drop-state step.n`},
 		"other keys than the input's": {change: change{before: strays, after: strays, tasks: [2]int{1, 1}}},
 		"other keys than the input's, rescaled": {change: change{before: strays, after: strays, tasks: [2]int{1, 2}}, plan: "rescaled result 1 -> 2 tasks\nrescaled step 1 -> 2 tasks\n" +
-			`refused step the state "n" is not divided by the keys of the step's inputs, so it cannot go from 1 to 2 tasks: keep their number, or give it up with --drop-state step.n`},
+			`refused step the state "n" has entries that tuples of several keys share, so it cannot go from 1 to 2 tasks: keep their number, ` +
+			`or use "askback edit" on a savepoint to delete, or load with a "group", the entries that "askback state" marks so, or give it up with --drop-state step.n`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan, results, err := c.run(t)

@@ -230,6 +230,10 @@ var steps = []struct {
 	{"process merged", false, process((*job).merged)},
 	{"process leaping", true, process((*job).leaping)},
 	{"process untimed", true, process((*job).untimed)},
+	{"subkeys", true, subkeys(first)},
+	{"subkeys leaping", true, subkeys((*job).leaping)},
+	{"subkeys untimed", true, subkeys((*job).untimed)},
+	{"beside rules", false, besideRules},
 	{"expiring untimed", true, func(j *job) { step(j, j.untimed().ExpireAfter(2*time.Second).Count("step")) }},
 	{"words", true, func(j *job) {
 		words := stream.Map(j.source(0), "words", func(e event) []byte { return []byte(e.Key) })
@@ -509,11 +513,9 @@ func TestStateThatCannotBeDivided(t *testing.T) {
 		tasks         int
 		want          string
 	}{
-		"another type of key": {before: declare(countsBy("n", event.n), true), tasks: 3, want: "n is not divided by the keys"},
-		"other keys":          {before: declare(countsBy("n", func(e event) string { return fmt.Sprint(e.N) }), true), tasks: 3, want: "n is not divided by the keys"},
-		"no keys":             {before: declare(countsBy("n", event.key), false), tasks: 3, want: "n is not divided by the keys"},
-		"as many tasks":       {before: declare(countsBy("n", event.n), false), tasks: 2},
-		"another name":        {before: declare(countsBy("n", event.key), true), after: declare(countsBy("m", event.key), true), tasks: 2, want: "no place for its exported n"},
+		"no keys":       {before: declare(countsBy("n", event.key), false), tasks: 3, want: "n is not divided by the keys"},
+		"as many tasks": {before: declare(countsBy("n", event.n), false), tasks: 2},
+		"another name":  {before: declare(countsBy("n", event.key), true), after: declare(countsBy("m", event.key), true), tasks: 2, want: "no place for its exported n"},
 		"a state named snapshot": {before: func(j *job) {
 			take := func(k *saver, _ *stream.Context, e event, _ func(int)) error {
 				k.count(e)
@@ -533,7 +535,7 @@ func TestStateThatCannotBeDivided(t *testing.T) {
 		"package state": {tasks: 3, want: "state.Map[string] n is not divided by the keys", before: declare(func(c *stream.Context) (func(event), error) {
 			m, err := state.Open[string, int](c, "n")
 			return func(e event) { *m.Entry(e.Key)++ }, err
-		}, true)},
+		}, false)},
 	} {
 		j := newJob(1, false)
 		now := j.start(t, 2, c.before)

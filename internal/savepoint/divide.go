@@ -1,0 +1,34 @@
+package savepoint
+
+import (
+	"fmt"
+
+	"github.com/askback/askback/internal/keyed"
+)
+
+// undivided returns why a table cannot go to another number of tasks, in which it is declared as now;
+// "" if it can. Cure is what the user can do about it, apart from keeping the number.
+func (t *Table) undivided(now *Table, tasks int) (why, cure string) {
+	const plain = "is not divided by the keys of the step's inputs"
+	const edit = `or use "askback edit" on a savepoint to %s the entries that "askback state" marks so, `
+	switch u := t.Use; {
+	case !now.Use.Has(keyed.Tracked) && (t.Scope == OfTask || now.Scope == OfTask), u.Has(keyed.Unkeyed):
+		return plain, ""
+	case u.Has(keyed.Numbered):
+		return "is used by the numbers of its entries, which would change", ""
+	case u.Has(keyed.Keyed | keyed.Broadcast):
+		return "is written by a broadcast, and also by other calls (At writes, Get does not) or after a look at keyed state", ""
+	case u.Has(keyed.Guessed) && tasks == 1: // that takes a wrong guess back
+	case u.Has(keyed.HasShared):
+		return "has entries that tuples of several keys share", fmt.Sprintf(edit, `delete, or load with a "group",`)
+	case (t.Scope == OfTask || now.Scope == OfTask) && (u.Has(keyed.HasUnknown) || !u.Has(keyed.Tracked)):
+		return "has entries whose grouping key is unknown, since an earlier release or a call without a key has made them",
+			fmt.Sprintf(edit, `load with a "group"`)
+	}
+	return "", ""
+}
+
+func (t *Table) divides(now *Table, tasks int) bool {
+	why, _ := t.undivided(now, tasks)
+	return why == ""
+}

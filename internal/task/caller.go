@@ -1,0 +1,134 @@
+package task
+
+import (
+	"context"
+	"slices"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec/short"
+	"github.com/askback/askback/internal/codec/wire"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/state"
+	"github.com/askback/askback/topology"
+	"github.com/askback/askback/tuple"
+)
+
+// A caller executes a bolt of package topology, and tells its maps how each tuple was routed.
+type caller struct {
+	keyed.Caller
+	loop   *loop
+	bolt   bolt.Bolt
+	frames bolt.FrameExecutor
+
+	// The keys of the delivered frame, as far as among has needed them.
+	frame  frameID
+	cursor tuple.Cursor
+	hashes []uint64
+	sorted bool // they are all there
+}
+
+type frameID struct {
+	input int
+	first uint64
+}
+
+// newCaller returns that of an operator which is about to be prepared; nil if it needs none.
+func newCaller(t *topology.Task, op *resolved, store *state.Store) *caller {
+	divides := func(ch *topology.Channel) bool {
+		return ch.Edge.Grouping == topology.GroupBy || ch.Edge.Grouping == topology.All
+	}
+	if op.bolt == nil || op.typed != nil || !slices.ContainsFunc(t.In, divides) {
+		return nil
+	}
+	c := &caller{bolt: op.bolt, frames: op.frames}
+	c.Among = c.among
+	(*keyed.Store)(store).CalledBy(&c.Caller)
+	return c
+}
+
+// prepareOperator has the operator prepare itself, and puts a caller before a bolt with maps.
+func (l *loop) prepareOperator(ctx bolt.Context) error {
+	c := newCaller(l.cfg.Task, &l.op, ctx.State())
+	if err := l.op.prepare(ctx); err != nil || c == nil || !c.Tracks() {
+		return err
+	}
+	if c.loop, l.op.execute = l, c; c.frames != nil {
+		l.op.frames = c
+	}
+	return nil
+}
+
+// restored begins the tracking.
+func (k *keyedState) restored() { (*keyed.Store)(k.store).Restored() }
+
+func (c *caller) channel() *topology.Channel { return c.loop.cfg.Task.In[c.loop.work.Input] }
+
+// Execute implements bolt.Bolt.
+func (c *caller) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter) error {
+	switch e := c.channel().Edge; {
+	case e.Grouping != topology.GroupBy:
+		c.forOthers(e)
+	case len(e.Fields) == 1:
+		c.ForKey(wire.Grouped(t.Raw(e.Fields[0])))
+	default:
+		c.ForHome(keyed.Home{Hash: hashOf(e, t), Claim: keyed.Known})
+	}
+	err := c.bolt.Execute(ctx, t, out)
+	c.ForNobody()
+	return err
+}
+
+// ExecuteFrame implements bolt.FrameExecutor.
+func (c *caller) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bolt.Emitter) error {
+	if e := c.channel().Edge; e.Grouping == topology.GroupBy {
+		c.ForBatch()
+	} else {
+		c.forOthers(e)
+	}
+	err := c.frames.ExecuteFrame(ctx, tuples, out)
+	c.ForNobody()
+	return err
+}
+
+func (c *caller) forOthers(e *topology.Edge) {
+	if e.Grouping == topology.All {
+		c.ForAll()
+	} else {
+		c.ForAny()
+	}
+}
+
+// among implements keyed.Caller.Among. New keys mostly come in the order of their tuples.
+func (c *caller) among(hash uint64) bool {
+	ch, work := c.channel(), &c.loop.work
+	if id := (frameID{int(work.Input), uint64(work.Frame.First)}); c.frame != id {
+		c.frame, c.hashes, c.sorted = id, c.hashes[:0], false
+		c.cursor.Reset(work.Frame.Payload(), originOf(ch, work.Frame.First))
+	}
+	for !c.sorted {
+		if n := len(c.hashes); n > 0 && c.hashes[n-1] == hash {
+			return true
+		}
+		switch item, err := c.cursor.Next(); {
+		case err != nil || item == tuple.None:
+			slices.Sort(c.hashes)
+			c.sorted = true
+		case item == tuple.Data:
+			c.hashes = append(c.hashes, hashOf(ch.Edge, c.cursor.Tuple()))
+		}
+	}
+	_, found := slices.BinarySearch(c.hashes, hash)
+	return found
+}
+
+// hashOf returns the hash by which topology.Router has routed a tuple.
+func hashOf(e *topology.Edge, t tuple.Tuple) (h uint64) {
+	if len(e.Fields) == 1 {
+		return tuple.Hash(wire.Grouped(t.Raw(e.Fields[0])))
+	}
+	for _, i := range e.Fields {
+		content := wire.Grouped(t.Raw(i))
+		h = short.Fold(h, len(content), tuple.Hash(content))
+	}
+	return short.Mix(h)
+}
