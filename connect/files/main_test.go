@@ -1,11 +1,12 @@
 package files
 
 import (
-	"flag"
 	"testing"
+
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "6") // most tests wait; the command line is parsed later
+	suite.Parallel(6)
 	m.Run()
 }

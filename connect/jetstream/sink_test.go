@@ -16,6 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"go.uber.org/goleak"
+
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/internal/testkit/natstest"
@@ -26,7 +28,8 @@ import (
 
 func TestMain(m *testing.M) {
 	natstest.Main()
-	natstest.Run(m)
+	suite.Parallel(6)
+	goleak.VerifyTestMain(m)
 }
 
 // The server's answer to a message may come after the sink has first looked for it, or before.

@@ -16,8 +16,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"go.uber.org/goleak"
+
 	"github.com/askback/askback/connect/journal"
-	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
@@ -32,7 +34,8 @@ func TestMain(m *testing.M) {
 	case "webhook":
 		beReady(serveWebhook(os.Getenv("JOURNAL_TEST_DIR"), os.Getenv("JOURNAL_TEST_ADDR")))
 	default:
-		natstest.Run(m)
+		suite.Parallel(6)
+		goleak.VerifyTestMain(m)
 	}
 }
 

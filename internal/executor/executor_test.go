@@ -15,6 +15,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"go.uber.org/goleak"
+
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
@@ -22,7 +24,7 @@ import (
 	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
-	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
@@ -30,7 +32,10 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-func TestMain(m *testing.M) { natstest.Run(m) }
+func TestMain(m *testing.M) {
+	suite.Parallel(6)
+	goleak.VerifyTestMain(m)
+}
 
 // A house runs the tasks of a topology on a network and a log in memory.
 type house struct {

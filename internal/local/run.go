@@ -301,7 +301,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	stop(errComplete)
 	group.Wait()
-	routine.Within(r.opt.StopTimeout, routine.Done(&tasks))
+	routine.Within(max(r.opt.StopTimeout/2, r.opt.StopTimeout-time.Since(r.ended)), routine.Done(&tasks))
 	for n, s := range r.tasks {
 		if running[n].Load() > 0 { // its goroutine is left behind
 			r.stuck = append(r.stuck, s.Calling())

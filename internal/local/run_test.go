@@ -16,14 +16,16 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"go.uber.org/goleak"
+
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/must"
-	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
@@ -31,7 +33,10 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-func TestMain(m *testing.M) { natstest.Run(m) }
+func TestMain(m *testing.M) {
+	suite.Parallel(6)
+	goleak.VerifyTestMain(m)
+}
 
 // squares is a topology whose sink gathers the squares of the numbers below n.
 func squares(name string, n int64) (*topology.Builder, *bolt.Collector) {

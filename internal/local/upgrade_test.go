@@ -53,8 +53,8 @@ func (s *summing) Finish(context.Context, bolt.Emitter) error {
 	return nil
 }
 
-// A program with another plan, and one whose operator does not open the state that it has kept, are refused, and leave the
-// log as it is: the right program goes on from there.
+// After a failure, a program whose operator does not open the state that it has kept is refused, and
+// leaves all as it is: the repaired one goes on from there, with another plan.
 func TestOtherPlan(t *testing.T) {
 	dir, sum := t.TempDir(), int64(0)
 	const n = 20_000
@@ -90,14 +90,14 @@ func TestOtherPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if err := run(build("sums", -1, 2)); !errors.Is(err, askback.ErrOtherPlan) || !strings.Contains(err.Error(), "plan") {
+		if err := run(build("totals", -1, 2)); err == nil || !strings.Contains(err.Error(), "--drop-state sum.sums") {
 			t.Errorf("another plan: %v", err)
 		}
 		if err := run(build("totals", -1, 1)); err == nil || !strings.Contains(err.Error(), `["sums"]`) {
 			t.Errorf("a state of another name: %v", err)
 		}
 	}
-	if err := run(build("sums", -1, 1)); err != nil || sum != n*(n-1)/2 {
+	if err := run(build("sums", -1, 2)); err != nil || sum != n*(n-1)/2 {
 		t.Errorf("repaired: %v, %d", err, sum)
 	}
 }

@@ -186,7 +186,7 @@ func TestFirstVersion(t *testing.T) {
 	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
 	d.seal(0, 2)
 	now := d.Capture(nil, true)
-	if !bytes.Equal(now[:5], []byte{snapshotVersion, 1, 0, 0, 0}) { // version, wave, last determinant, closing, determinants
+	if !bytes.Equal(now[:5], []byte{snapshotOrdered, 1, 0, 0, 0}) { // version, wave, last determinant, closing, determinants
 		t.Fatalf("a snapshot begins with %v", now[:5])
 	}
 	old := append([]byte{1, 1, 0, 0}, now[5:]...)

@@ -133,6 +133,7 @@ var taskVerbs = map[string]func(*task){
 	"stick":  func(t *task) { t.stuck = true },
 	"upload": func(t *task) { t.writer(func(x *instance) bool { return x.uploading != nil }).uploaded() },
 	"drain":  func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: 1}) },
+	"park":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: recovery.Parked}) },
 	"pass":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Passed}) },
 }
 

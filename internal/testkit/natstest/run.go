@@ -1,10 +1,11 @@
 package natstest
 
 import (
-	"flag"
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // uploadLeak is a goroutine of the client library. It waits for ever if an upload to an object
@@ -15,9 +16,7 @@ var uploadLeak = goleak.IgnoreAnyFunction("github.com/nats-io/nats.go/jetstream.
 // with servers mostly wait, so six run side by side whatever the number of processors, unless
 // -parallel is given.
 func Run(m *testing.M) {
-	if err := flag.Set("test.parallel", "6"); err != nil {
-		panic(err)
-	}
+	suite.Parallel(6)
 	// A NATS server of a cluster now and then leaves one file store open at its Shutdown. A server
 	// that was not stopped shows by its other goroutines.
 	const server = "github.com/nats-io/nats-server/v2/server"

@@ -16,6 +16,7 @@
 package suite
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -71,4 +72,12 @@ func OutOfTime(t testing.TB, format string, args ...any) {
 	// A skip, since a failure would hide whether a cleanup or another subtest failed as well.
 	t.Attr(OutOfTimeKey, "true")
 	t.Skip(text)
+}
+
+// Parallel, in a TestMain, lets so many tests run side by side whatever the number of processors,
+// unless -parallel is given. It is for tests that mostly wait.
+func Parallel(n int) {
+	if err := flag.Set("test.parallel", fmt.Sprint(n)); err != nil {
+		panic(err)
+	}
 }

@@ -1,12 +1,13 @@
 package manual_test
 
 import (
-	"flag"
 	"testing"
+
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // The parallel tests mostly wait for the end of a probation, so more of them run at once than there are cores.
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "6") // package testing declares it
+	suite.Parallel(6)
 	m.Run()
 }
