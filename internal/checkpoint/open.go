@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -149,13 +150,11 @@ func (w *Writer) load(ctx context.Context) (*scan, error) {
 
 // loadAll reads the whole history, and looks for a known record in it.
 func (w *Writer) loadAll(ctx context.Context, known recordID) (*scan, error) {
-	var s *scan
-	err := w.patiently(ctx, func() error {
-		s = newScan(w.alias, &w.opt, false)
+	return w.scanned(ctx, 0, End, func() *scan {
+		s := newScan(w.alias, &w.opt, false)
 		s.known = known
-		return s.read(ctx, w.log, 0, End)
+		return s
 	})
-	return s, err
 }
 
 // loadNewest reads the newest snapshot, the ones that it builds on, and the entries after it. Purging lags far behind when
@@ -209,14 +208,36 @@ func (w *Writer) lastEntry(ctx context.Context) (last Entry, err error) {
 
 // loadPart reads the entries from one position to another. They must hold a snapshot, and no damage.
 func (w *Writer) loadPart(ctx context.Context, from, to Pos) (*scan, error) {
-	var s *scan
-	err := w.patiently(ctx, func() error {
-		s = newScan(w.alias, &w.opt, true)
-		return s.read(ctx, w.log, from, to)
-	})
+	s, err := w.scanned(ctx, from, to, func() *scan { return newScan(w.alias, &w.opt, true) })
 	if err == nil && (s.damaged > 0 || s.refused != nil || s.newest() == nil) {
 		err = errMore
 	}
+	return s, err
+}
+
+// scanned gives the entries from one position to another to a new scan. A reading that breaks off
+// continues at its last entry, or a slow link would never carry a large snapshot. If that entry is
+// not as it was, the log has gone back or was purged, and the scan begins anew.
+func (w *Writer) scanned(ctx context.Context, from, to Pos, fresh func() *scan) (*scan, error) {
+	s, last := fresh(), Entry{}
+	err := w.patiently(ctx, func() error {
+		for {
+			joined := last.Pos == 0
+			err := w.log.Read(ctx, w.alias, max(from, last.Pos), to, func(e Entry) error {
+				if joined {
+					s.add(e)
+					last = e
+				} else if joined = e.Pos == last.Pos && bytes.Equal(e.Data, last.Data); !joined {
+					return ErrStop
+				}
+				return nil
+			})
+			if err != nil || joined {
+				return err
+			}
+			s, last = fresh(), Entry{}
+		}
+	})
 	return s, err
 }
 

@@ -33,6 +33,7 @@ type Log struct {
 	stream   streamFacts
 	sync     syncMarks
 	patience patience
+	window   jsapi.Window
 	readers  chan struct{} // has one for each file that is being read
 }
 
@@ -139,11 +140,18 @@ func (l *Log) subject(alias msgid.Alias) string {
 // limit gives an operation the default time limit, unless ctx has its own, and ends it when the connection breaks: requests
 // under way then will not be answered. Waiting for the time limit would stop the task's output for seconds.
 func (l *Log) limit(ctx context.Context) (context.Context, context.CancelFunc) {
-	most := l.opt.Timeout
+	return l.connected(context.WithTimeout(ctx, l.timeout(ctx)))
+}
+
+func (l *Log) timeout(ctx context.Context) time.Duration {
 	if until, ok := ctx.Deadline(); ok {
-		most = time.Until(until)
+		return time.Until(until)
 	}
-	limited, cancel := context.WithTimeout(ctx, most)
+	return l.opt.Timeout
+}
+
+// connected calls cancel when the connection breaks, and returns its arguments.
+func (l *Log) connected(limited context.Context, cancel context.CancelFunc) (context.Context, context.CancelFunc) {
 	broken := l.nc.StatusChanged(nats.RECONNECTING, nats.DISCONNECTED)
 	go func() {
 		select {
@@ -162,7 +170,7 @@ func (l *Log) requestError(ctx context.Context, err error) error {
 		return (*apiError)(e).classify()
 	}
 	switch e, refused := errors.AsType[*jsapi.StatusError](err); {
-	case refused && !strings.HasPrefix(e.Status, "5"):
+	case refused && !strings.HasPrefix(e.Status, "5") && e.Status != "429":
 		return err
 	case refused, errors.Is(err, jsapi.ErrUnreadable):
 		return unanswered(err)
@@ -220,7 +228,9 @@ func (e *apiError) classify() error {
 	case codeMessageTooLarge:
 		return fmt.Errorf("%w: %w; raise the stream's max_msg_size", checkpoint.ErrTooLarge, e)
 	}
-	if e.Code == 503 || e.Code == 500 { // no leader yet, or a similar error: the stream may exist, or not
+	// There is no leader yet, or more than max_buffered_size waits for the stream (429). Both pass,
+	// and a writer pauses before it tries again.
+	if e.Code == 503 || e.Code == 500 || e.Code == 429 {
 		return fmt.Errorf("%w: %w", checkpoint.ErrUnknown, e)
 	}
 	return e

@@ -128,11 +128,11 @@ const filesAtOnce = 4
 func (l *Log) batchCount() uint64 { return uint64(min(16<<10, max(1, l.nc.Opts.SubChanLen/2))) }
 
 // readBatch asks for a batch of entries, and reports whether there may be more. It also ends, with more, when an
-// entry of the batch was dropped on the way.
+// entry of the batch was dropped on the way. The time limit is for each entry.
 func (l *Log) readBatch(ctx context.Context, ask jsapi.Query, take func(checkpoint.Entry) error) (more bool, err error) {
-	ctx, cancel := l.limit(ctx)
+	ctx, cancel := l.connected(context.WithCancel(ctx))
 	defer cancel()
-	for m, err := range l.api().Batch(ctx, ask, 0) {
+	for m, err := range l.window.Batch(ctx, l.api(), ask, l.timeout(ctx)) {
 		switch {
 		case err == jsapi.ErrMore:
 			return true, nil

@@ -61,7 +61,7 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 		if err == nil {
 			open++
 			var reply *nats.Msg
-			if reply, err = nextMessage(ctx, answers, timeout); errors.Is(err, context.DeadlineExceeded) {
+			if reply, err = nextReply(ctx, nc, answers, timeout); errors.Is(err, context.DeadlineExceeded) {
 				timeout = min(2*timeout, maxReplyTimeout)
 			} else if errors.Is(err, nats.ErrNoResponders) {
 				open--
@@ -92,6 +92,22 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 			return answer, err
 		}
 	}
+}
+
+// nextReply is nextMessage, but it waits on while the request or its answer is still on a slow link,
+// as a page of a savepoint may be. A second copy would only queue behind the first, as a ping does.
+func nextReply(ctx context.Context, nc *nats.Conn, answers *nats.Subscription, patience time.Duration) (*nats.Msg, error) {
+	reply, err := nextMessage(ctx, answers, patience)
+	if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil || !nc.IsConnected() {
+		return reply, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxReplyTimeout)
+	defer cancel()
+	began := time.Now()
+	if nc.FlushWithContext(ctx) != nil {
+		return nil, err
+	}
+	return nextMessage(ctx, answers, min(time.Since(began), patience))
 }
 
 // A mayBeDone is an error that is cluster.ErrMayBeDone, too. Its text is the same: of a request that only reads there is no more to say.

@@ -39,12 +39,12 @@ func (s *Store) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, erro
 // at the end there are none. All is about the size of the whole store.
 func (s *Store) Page(ctx context.Context, after uint64, bytes int) (blocks [][]byte, all int64, err error) {
 	c := &cursor{subject: s.name.Subjects(), fetched: after, last: after} // no sequence number is missing
-	err = s.insist(ctx, func(ctx context.Context) error {
-		now, err := s.count(ctx)
+	err = s.insist(ctx, func(try context.Context) error {
+		now, err := s.count(try)
 		if c.count, all = now.all, now.bytes; err != nil || c.count <= after {
 			return err
 		}
-		return s.fetch(ctx, c, bytes)
+		return s.fetch(ctx, try, c, bytes)
 	})
 	if err != nil {
 		return nil, 0, fmt.Errorf("read stream %s: %w", s.name.Stream(), err)
@@ -109,7 +109,7 @@ func (s *Store) read(ctx context.Context, cursors []*cursor, yield func([]byte, 
 			var first *cursor
 			for _, c := range cursors {
 				if len(c.held) == 0 && c.fetched < c.count {
-					if err := s.insist(ctx, func(ctx context.Context) error { return s.fetch(ctx, c, heldBytes/len(cursors)) }); err != nil {
+					if err := s.insist(ctx, func(try context.Context) error { return s.fetch(ctx, try, c, heldBytes/len(cursors)) }); err != nil {
 						return err
 					}
 				}
@@ -129,23 +129,25 @@ func (s *Store) read(ctx context.Context, cursors []*cursor, yield func([]byte, 
 	}
 }
 
-// fetch gets the next blocks of a cursor, at least one, from any replica.
-func (s *Store) fetch(ctx context.Context, c *cursor, bytes int) error {
-	err := s.batch(ctx, c, bytes)
+// fetch gets the next blocks of a cursor, at least one, from any replica. A batch outlasts the
+// deadline of its try while blocks keep coming: those given up would still take up the link.
+func (s *Store) fetch(ctx, try context.Context, c *cursor, bytes int) error {
+	until, _ := try.Deadline()
+	err := s.batch(ctx, c, bytes, time.Until(until)+firstPatience)
 	if len(c.held) > 0 {
 		return nil
 	}
 	if err == nil || err == jsapi.ErrMore { // a replica that lags, unless the blocks are lost
-		if _, err = s.count(ctx); err == nil {
+		if _, err = s.count(try); err == nil {
 			err = errors.New("no replica has the next block")
 		}
 	}
 	return err
 }
 
-func (s *Store) batch(ctx context.Context, c *cursor, bytes int) error {
+func (s *Store) batch(ctx context.Context, c *cursor, bytes int, patience time.Duration) error {
 	ask := jsapi.Query{Seq: c.last + 1, NextFor: c.subject, Batch: int(min(c.count-c.fetched, batchBlocks)), MaxBytes: bytes}
-	for m, err := range s.api().Batch(ctx, ask, 0) {
+	for m, err := range s.window.Batch(ctx, s.api(), ask, patience) {
 		if m.Stream != s.name.Stream() {
 			return cmp.Or(err, errors.New("a mirror has answered"))
 		}

@@ -39,6 +39,7 @@ type Store struct {
 
 	asking chan struct{} // its holder owns counts
 	counts counts
+	window jsapi.Window
 }
 
 var _ savepoint.Store = (*Store)(nil)
