@@ -220,7 +220,8 @@ func WithoutOutput() Option { return func(c *config) { c.run.NoOutput = true } }
 
 // WithSavepointEvery writes a savepoint into a directory at each interval, and keeps the newest files (0: all). The first
 // one is due an interval after the newest that is there, so restarts do not push older ones out. The events Saved and NotSaved
-// tell of each; one that fails is tried again within a minute.
+// tell of each; one that fails is tried again within a minute. Files from before a start that was empty,
+// or from a savepoint, are never removed. An empty start beside them warns.
 func WithSavepointEvery(dir string, interval time.Duration, keep int) Option {
 	return func(c *config) { c.run.Schedule = &savepoint.Schedule{Dir: dir, Every: interval, Keep: keep} }
 }

@@ -285,6 +285,9 @@ func TestAlertsFire(t *testing.T) {
 		t.Errorf("%v fire, and all is well", fired)
 	}
 
+	_, endSchedule := begin(t, ".savepoint: ", append([]string{"savepoint", "numbers", t.TempDir(), "--every", "1s"}, at...)...)
+	must.Do(t, endSchedule())
+
 	var restarted time.Time
 	p.until("it has seen the recoveries increase", func() bool { // missed scrapes hide one
 		if time.Since(restarted) > 5*minute {
@@ -311,7 +314,7 @@ func TestAlertsFire(t *testing.T) {
 	lost.stop()
 	three.Stop(1)
 	p.fire("AskbackDown", "AskbackSupervisorSilent", "AskbackStoreBehind", "AskbackTopologyFailed", "AskbackTopologyShort", "AskbackTopologyProblem",
-		"AskbackTaskLogFull", "AskbackTaskRestarts", "AskbackTuplesLost", "AskbackLateTuplesDropped", "AskbackStandbyBehind")
+		"AskbackTaskLogFull", "AskbackTaskRestarts", "AskbackTuplesLost", "AskbackLateTuplesDropped", "AskbackStandbyBehind", "AskbackSavepointOld")
 	for _, name := range submitted {
 		u.do("kill", name, "--wait", "0s")
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,12 +39,14 @@ func savepointCommand() *cobra.Command {
 		Long: `Savepoint writes the state of all steps of a topology, and the positions of its sources, to the new file DEST. The topology
 goes on, but for a short pause. Any program can begin from the file, on any cluster or by itself: "askback submit --from",
 or the program's own --from. The file is there whole or not at all, and only its owner may read it. It needs the role operate.
+Ctrl-C ends the savepoint, and leaves no file.
 
 With --stop the topology stays stopped at the savepoint, so its sinks write nothing beyond it: that is how it moves to another
 cluster. "askback activate" lets it go on, and "askback kill" ends it.
 
 With --every, DEST is a directory, and the command takes savepoints until it is interrupted: that is the backup. One that fails is
 reported, and tried again within a minute. --keep removes older files of this schedule's own naming, after a newer one is whole.
+It never removes those from before the topology was last submitted, empty or from a file.
 
 With --dir and no NAME it asks the program that runs by itself with that --dir. If that was stopped by a drain, the savepoint
 is of that moment.
@@ -99,7 +102,10 @@ func (p *saving) run(cmd *cobra.Command, args []string) error {
 		return checkSavepoint(ctx, p.offline(cmd), savepoint.File(p.check))
 	}
 	if p.dir != "" {
-		return p.take(ctx, p.offline(cmd), p.dir, args[0], p.takeLocal)
+		s := p.offline(cmd)
+		return p.take(ctx, s, p.dir, args[0], func(ctx context.Context, to savepoint.File) (*savepoint.Manifest, time.Duration, error) {
+			return p.takeLocal(ctx, to, writing(s.doing))
+		})
 	}
 	return p.connected(cmd, func(s *session) error {
 		name := args[0]
@@ -109,9 +115,11 @@ func (p *saving) run(cmd *cobra.Command, args []string) error {
 			}
 		}
 		return p.take(ctx, s, name, args[1], func(ctx context.Context, to savepoint.File) (*savepoint.Manifest, time.Duration, error) {
-			ask := client.Saving{Name: name, File: to, Stop: p.stop, Progress: moving(s.err, "fetched")}
+			ask := client.Saving{Name: name, File: to, Stop: p.stop, Every: p.schedule.Every, Progress: moving(s.err, "fetched")}
 			if p.schedule.Every == 0 {
-				ask.Doing = s.doing
+				var mu sync.Mutex
+				ask.Doing = func(stage string) { mu.Lock(); defer mu.Unlock(); s.doing(stage) }
+				ask.Stored = writing(ask.Doing)
 			}
 			m, done, err := s.Savepoint(ctx, ask)
 			if done == nil {
@@ -125,12 +133,24 @@ func (p *saving) run(cmd *cobra.Command, args []string) error {
 	})
 }
 
+// writing reports how much of a savepoint is written, at most once a second.
+func writing(doing func(string)) func(done int64) {
+	reported := time.Now()
+	return func(done int64) {
+		if time.Since(reported) >= time.Second {
+			reported = time.Now()
+			doing("written " + size(done))
+		}
+	}
+}
+
 // takeLocal is the taker of --dir.
-func (p *saving) takeLocal(ctx context.Context, to savepoint.File) (*savepoint.Manifest, time.Duration, error) {
+func (p *saving) takeLocal(ctx context.Context, to savepoint.File, progress func(int64)) (*savepoint.Manifest, time.Duration, error) {
 	job, err := jobdir.Open(ctx, p.dir)
 	if err != nil {
 		return nil, 0, err
 	}
+	job.Progress = progress
 	m, err := job.Save(ctx, to)
 	return m, 0, errors.Join(err, job.Close())
 }
@@ -167,6 +187,10 @@ func (p *saving) report(s *session, t savepoint.Turn, v *view.Savepoint) error {
 	if t.Err != nil {
 		fmt.Fprintln(s.err, printable(fmt.Sprintf("no savepoint was taken: %v; the next try is at %s", remedy(t.Err, p.timeout), t.Next.Format(time.TimeOnly))))
 		return nil
+	}
+	if t.Others != nil {
+		fmt.Fprintln(s.err, printable(fmt.Sprintf("warning: %s was submitted anew, and %s; if it has started empty by mistake, kill it, and submit it with --from",
+			p.schedule.Name, savepoint.OthersText(t.Others))))
 	}
 	if t.Stuck != nil {
 		fmt.Fprintln(s.err, printable("older savepoints stay: "+t.Stuck.Error()))

@@ -184,7 +184,7 @@ func writeHandovers(s *session, r *cluster.Record) {
 		s.say("a rollback returns to program %.12s", r.Previous.Artefact.SHA256)
 	}
 	var rows [][]string
-	for _, h := range r.Handovers {
+	for _, h := range r.Ended() {
 		pause, note := "", h.Detail
 		if h.Pause > 0 {
 			pause = exactSpan(h.Pause)

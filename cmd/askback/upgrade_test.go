@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,7 +16,10 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -129,6 +133,18 @@ func TestStateMoves(t *testing.T) {
 		t.Errorf("the schedule has left %v", left)
 	}
 	until("the interrupted savepoint has ended", func() bool { return jsonOf[view.Description](u, "describe", "tallied").Topology.Handover == nil })
+	c := must.Get(client.Dial(client.Options{Connection: natscluster.Connection{Servers: address(t, out)}, Timeout: time.Minute}))
+	defer c.Close()
+	half, ctrlC := context.WithCancel(t.Context())
+	defer ctrlC()
+	if _, _, err := c.Savepoint(half, client.Saving{Name: "tallied", File: savepoint.File(last), Doing: func(string) { ctrlC() }}); exitStatus(err) != exitInterrupted {
+		t.Errorf("an interrupted savepoint: %v", err)
+	}
+	until("it is listed as failed", func() bool {
+		top := jsonOf[view.Description](u, "describe", "tallied").Topology
+		h := top.Handovers[len(top.Handovers)-1]
+		return h.Detail == last && strings.Contains(h.Failed, "interrupted")
+	})
 
 	says(u, 0, []string{"is stopped"}, "savepoint", "tallied", last, "--stop")
 	offer("moved")
@@ -139,6 +155,11 @@ func TestStateMoves(t *testing.T) {
 	says(with("moved"), exitError, []string{"damaged"}, "submit", program, "--name", "tallied", "--from", early)
 	says(with("moved"), 0, []string{"3 -> 2", "4 tasks"}, "submit", program, "--name", "tallied", "--from", last)
 	committed()
+
+	_, interrupt = begin(t, "; removed", append([]string{"savepoint", "tallied", backups, "--every", "1ms", "--keep", "1", "--timeout", "30s"}, u.args...)...)
+	if err := interrupt(); err != nil || len(must.Get(os.ReadDir(backups))) != 2 {
+		t.Errorf("the schedules of two histories have left %v: %v", must.Get(os.ReadDir(backups)), err)
+	}
 
 	nc := must.Get(nats.Connect(address(t, out)))
 	defer nc.Close()

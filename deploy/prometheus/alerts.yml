@@ -103,6 +103,15 @@ groups:
           summary: "A standby of {{ $labels.topology }} is missing or lags"
           description: "The topology works, but a task that is lost now must read its state first. askback describe has the reason."
 
+      - alert: AskbackSavepointOld
+        expr: max by (topology) (askback_savepoint_age_seconds > 2 * askback_savepoint_interval_seconds)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backups of {{ $labels.topology }} have stopped"
+          description: "It has had no whole savepoint for {{ $value | humanizeDuration }}, which is more than two intervals of its schedule."
+
       - alert: AskbackTaskRestarts
         expr: sum by (topology, operator, task) (increase(askback_task_starts_total[15m])) > 3
         labels:

@@ -22,6 +22,8 @@ tests:
       - {series: 'askback_topology_standbys{topology="words"}', values: "2x26"}
       - {series: 'askback_topology_ready_standbys{topology="words"}', values: "2x5 1x20"}
       - {series: 'askback_standby_lag_seconds{topology="sums",task="sum.0"}', values: "0x5 60+60x20"}
+      - {series: 'askback_savepoint_age_seconds{topology="words"}', values: "50x5 110+60x20"}
+      - {series: 'askback_savepoint_interval_seconds{topology="words"}', values: "60x26"}
       - {series: 'askback_task_starts_total{topology="words",operator="count",task="count.1"}', values: "1x5 2+1x20"}
       - {series: 'askback_task_dropped_tuples_total{topology="words",operator="split",task="split.0"}', values: "7x5 8x20"}
       - {series: 'askback_task_dropped_late_tuples_total{topology="words",operator="hourly",task="hourly.0"}', values: "7x5 8x20"}
@@ -43,6 +45,7 @@ tests:
           - {labels: '{alertname="AskbackTopologyProblem", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTaskLogFull", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackStandbyBehind", severity="warning"}', value: 2}
+          - {labels: '{alertname="AskbackSavepointOld", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTaskRestarts", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTuplesLost", severity="info"}', value: 1}
           - {labels: '{alertname="AskbackLateTuplesDropped", severity="info"}', value: 1}

@@ -36,8 +36,9 @@ type Launch struct {
 	Assignment Assignment `json:"assignment"`
 	// Secrets of the topology, by name.
 	Secrets Secrets `json:"secrets,omitempty"`
-	// Job, Parallel, Rescaled and From are those of the Record.
+	// Job, History, Parallel, Rescaled and From are those of the Record.
 	Job        string         `json:"job,omitempty"`
+	History    string         `json:"history,omitempty"`
 	Parallel   map[string]int `json:"parallel,omitempty"`
 	Rescaled   map[string]int `json:"rescaled,omitempty"`
 	From       *Origin        `json:"from,omitempty"`

@@ -43,6 +43,8 @@ type Handover struct {
 	By    string    `json:"by,omitempty"`
 	// Doing tells a user which step it is at.
 	Doing string `json:"doing,omitempty"`
+	// Confirms is that of a SavepointRequest.
+	Confirms bool `json:"confirms,omitempty"`
 
 	Step    HandoverStep `json:"step,omitempty"`
 	Attempt int          `json:"attempt,omitempty"` // from 1
@@ -112,6 +114,7 @@ func (r *Record) Successor() *Record {
 
 		Durability: r.Durability, TaskLogSize: r.TaskLogSize, Workers: r.Workers, Tags: r.Tags, Last: r.Last, Submitted: r.Submitted,
 		Status: r.Status, Since: r.Since, Stopped: r.Stopped, Revivals: r.Revivals, Level: r.Level, Epoch: r.Epoch,
+		History: r.History, Backup: r.Backup,
 	}
 	if len(n.Spec.Versions) > 0 {
 		s.Written = n.Spec.Versions[0]
@@ -144,6 +147,7 @@ type ExportStatus struct {
 	Stored bool   `json:"stored,omitempty"` // all of it is in the store
 	// Blocks counts what they have stored, except while they only revise it.
 	Blocks uint64 `json:"blocks,omitempty"`
+	Bytes  int64  `json:"bytes,omitempty"` // of those blocks
 	// Error is why they cannot complete it. With Broken, another attempt may succeed.
 	Error  string `json:"error,omitempty"`
 	Broken bool   `json:"broken,omitempty"`
@@ -166,6 +170,8 @@ type HandoverResult struct {
 	By    string       `json:"by,omitempty"`
 	// Failed is why the topology goes on as it was; "" if the handover is done.
 	Failed string `json:"failed,omitempty"`
+	// Unconfirmed is set for a savepoint that is stored, until its EndSavepointRequest.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// Program is the SHA-256 of the program that runs, or was to run, and Detail says what has changed,
 	// or where a savepoint was to be written.
 	Program string `json:"program,omitempty"`
@@ -199,6 +205,9 @@ type SavepointRequest struct {
 	Stop  bool   `json:"stop,omitempty"`
 	Dest  string `json:"dest,omitempty"` // for HandoverResult.Detail
 	Nonce string `json:"nonce"`
+	// Confirms announces an EndSavepointRequest. Commands of earlier releases send none.
+	Confirms bool          `json:"confirms,omitempty"`
+	Every    time.Duration `json:"every,omitempty"` // of the schedule that asks
 }
 
 // A StateRequest asks a task of a topology about its state.

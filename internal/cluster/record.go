@@ -88,6 +88,9 @@ type Record struct {
 	Drain    *Drain         `json:"drain,omitempty"`   // the topology quiesces, for another program or other rules
 	// Job is bolt.Task.Job; "": the instance.
 	Job string `json:"job,omitempty"`
+	// History is that of its savepoints, if it has begun from one.
+	History string `json:"history,omitempty"`
+	Backup  Backup `json:"backup,omitzero"`
 	// Handover is under way, and Handovers are those that have ended, the newest last.
 	Handover  *Handover        `json:"handover,omitempty"`
 	Handovers []HandoverResult `json:"handovers,omitempty"`

@@ -439,6 +439,7 @@ type Summary struct {
 	Lost     []LostTuples     `json:"lost,omitempty"`    // of operators that have lost any, or had late ones
 	Failure  *status.Failure  `json:"failure,omitempty"` // the error that failed it
 	Log      LogUse           `json:"log,omitzero"`
+	Backup   Backup           `json:"backup,omitzero"`
 	// Standbys counts the tasks that are to have one, and ReadyStandbys those whose standby can take over.
 	Standbys      int `json:"standbys,omitempty"`
 	ReadyStandbys int `json:"ready_standbys,omitempty"`

@@ -42,6 +42,7 @@ func TestSurface(t *testing.T) {
 		"request explain": ExplainRequest{}, "reply explain": ExplainReply{},
 		"request read-savepoint": ReadSavepointRequest{}, "reply read-savepoint": ReadSavepointReply{},
 		"request write-savepoint": WriteSavepointRequest{}, "reply write-savepoint": WriteSavepointReply{},
+		"request end-savepoint":  EndSavepointRequest{},
 		"request drop-savepoint": StoreName{},
 		"request login":          LoginRequest{}, "reply login": LoginReply{},
 		"request offer": Offer{}, "reply offer": OfferReply{},

@@ -30,6 +30,8 @@ type Job struct {
 	Parting savepoint.Blocks // of one that is stopped
 	// Stale is a warning for the user if Parting is only the restore point, as after a kill.
 	Stale string
+	// Progress, if the caller sets it, is called with the bytes that Save has written.
+	Progress func(done int64)
 
 	close func() error
 }

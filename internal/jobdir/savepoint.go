@@ -52,14 +52,35 @@ func (j *Job) Save(ctx context.Context, file savepoint.File) (m *savepoint.Manif
 		return nil, fmt.Errorf("write savepoint %s: %w", file, err)
 	}
 	if j.Client == nil {
-		return file.Write(ctx, j.Parting)
+		return file.Write(ctx, counted{j.Parting, j.Progress})
 	}
 	again := func(err error) bool { return errors.As(err, new(brokenError)) }
 	err = retry.Do(ctx, retry.Policy{Min: 10 * time.Millisecond, Max: time.Second, For: time.Minute, Again: again}, func() error {
-		m, err = file.Write(ctx, asked{j.Client})
+		m, err = file.Write(ctx, counted{asked{j.Client}, j.Progress})
 		return err
 	})
 	return m, err
+}
+
+// counted are blocks that report their bytes.
+type counted struct {
+	savepoint.Blocks
+	progress func(done int64) // may be nil
+}
+
+// Read implements savepoint.Blocks.
+func (c counted) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		var done int64
+		for block, err := range c.Blocks.Read(ctx, steps) {
+			if done += int64(len(block)); c.progress != nil {
+				c.progress(done)
+			}
+			if !yield(block, err) {
+				return
+			}
+		}
+	}
 }
 
 type brokenError struct{ error }

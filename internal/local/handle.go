@@ -36,7 +36,7 @@ func (h *Handle) Metrics() http.Handler {
 		if r == nil {
 			return metrics.Run{}
 		}
-		m := metrics.Run{Topology: r.plan.Name, Began: r.began, Ready: true, Tasks: r.reported()}
+		m := metrics.Run{Topology: r.plan.Name, Began: r.began, Ready: true, Tasks: r.reported(), Backup: r.backup()}
 		for i := range m.Tasks {
 			m.Ready = m.Ready && m.Tasks[i].Healthy()
 		}

@@ -207,7 +207,7 @@ func (r *run) moveFromFile(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("load savepoint %s: %w", r.opt.From, err)
 	}
-	life := natslog.Life{From: r.file.ID, Stores: r.log.Life().Stores}
+	life := natslog.Life{From: r.file.ID, History: r.backups.history, Stores: r.log.Life().Stores}
 	what := fmt.Sprintf("savepoint %s of %s", r.opt.From, r.file.Created.UTC().Format(time.DateTime+" MST"))
 	return r.beginMove(ctx, life, id, store.Written(), r.file, choices, changes, what)
 }

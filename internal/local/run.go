@@ -111,7 +111,8 @@ type run struct {
 	closing atomic.Bool
 	failed  atomic.Bool // a task has FAILED
 
-	room room // see large.go
+	room    room    // see large.go
+	backups backups // see schedule.go
 
 	coordinator
 	points points
@@ -192,6 +193,9 @@ func (r *run) open(ctx context.Context) (err error) {
 	log, err := natslog.Open(ctx, r.nats.Control(), opt)
 	if err == nil {
 		r.log = log
+		err = r.nameHistory(ctx)
+	}
+	if err == nil {
 		err = r.choose(ctx)
 	}
 	if err == nil {
@@ -348,6 +352,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		life := r.log.Life()
 		o.Config.Instance, o.Config.Job = life.Instance, life.Job
 	}
+	o.Config.History = r.backups.history
 	r.keepState(t, &o)
 	if r.strategy.Keeps(t.Operator) {
 		o.Log, o.Config.Rules = r.log, rules.OfFormat(r.found.Format)

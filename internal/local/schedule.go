@@ -5,11 +5,72 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/savepoint"
 )
+
+// backups is what a run knows of the files of its schedule.
+type backups struct {
+	history string                    // see savepoint.Manifest
+	warned  bool                      // of those of other histories
+	last    atomic.Pointer[time.Time] // when the newest was taken; nil: there is none
+}
+
+func (r *run) schedule() *savepoint.Schedule {
+	s := *r.opt.Schedule
+	s.Name = r.plan.Name
+	return &s
+}
+
+// nameHistory finds the history of the log, or begins one. An empty start beside backups is often a
+// lost directory, so it warns.
+func (r *run) nameHistory(ctx context.Context) error {
+	b, life := &r.backups, r.log.Life()
+	if r.opt.Schedule == nil && life.History == "" {
+		return nil
+	}
+	logged, err := r.log.Tasks(ctx)
+	if err != nil {
+		return err
+	}
+	begun := len(logged) > 0 || life.Instance != ""
+	if b.history = life.History; !begun || b.history == "" {
+		b.history = newID()
+	}
+	if !r.shared() {
+		if err := r.log.Note(ctx, func(life *natslog.Life) { life.History = b.history }); err != nil {
+			r.onNotice(slog.LevelWarn, "state", "later runs will not remove the backups of this one: "+err.Error())
+		}
+	}
+	if r.opt.Schedule == nil {
+		return nil
+	}
+	if at := r.schedule().Last(b.history); !at.IsZero() {
+		b.last.Store(&at)
+	}
+	if others := r.schedule().Files(); !begun && r.file == nil && len(others) > 0 {
+		b.warned = true
+		r.onNotice(slog.LevelWarn, "state", "the job starts empty, though it has backups: to restore one, stop the job, "+
+			"and start it with --from FILE (WithSavepoint) and a new --dir or name; "+savepoint.OthersText(others))
+	}
+	return nil
+}
+
+// backup returns the figures of the schedule.
+func (r *run) backup() (b cluster.Backup) {
+	if s := r.opt.Schedule; s != nil {
+		b.Every = s.Every
+	}
+	if at := r.backups.last.Load(); at != nil {
+		b.At = *at
+	}
+	return b
+}
 
 // checkSchedule refuses a schedule that could never write a file.
 func (r *run) checkSchedule() error {
@@ -31,8 +92,7 @@ func (r *run) backUp(ctx context.Context) {
 	if r.opt.Schedule == nil {
 		return
 	}
-	s := *r.opt.Schedule
-	s.Name = r.plan.Name
+	s := r.schedule()
 	s.Take = func(ctx context.Context, to savepoint.File) error {
 		_, err := r.save(ctx, to)
 		return err
@@ -44,7 +104,11 @@ func (r *run) backUp(ctx context.Context) {
 		case t.Err != nil:
 			failed(fmt.Errorf("%w; the next try is at %s", t.Err, t.Next.Format(time.TimeOnly)))
 		default:
+			r.backups.last.Store(new(time.Now()))
 			r.tell(slog.LevelInfo, Event{Kind: Saved, Source: "state", Err: errors.New(string(t.File))})
+		}
+		if t.Others != nil && !r.backups.warned {
+			r.onNotice(slog.LevelInfo, "state", savepoint.OthersText(t.Others))
 		}
 		if t.Stuck != nil {
 			r.onNotice(slog.LevelWarn, "state", "older savepoints stay: "+t.Stuck.Error())

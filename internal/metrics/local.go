@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/status"
 )
 
@@ -15,14 +16,16 @@ type Run struct {
 	Began    time.Time
 	Ready    bool
 	Tasks    []status.Task
+	Backup   cluster.Backup
 }
 
 // Local returns the metrics of a local run. The label worker of its tasks is empty.
 func Local(state func() Run) prometheus.Collector {
 	var counts taskCollector
-	return collector{[]describer{processes, tasks, standbys}, func(to chan<- prometheus.Metric) {
+	return collector{[]describer{processes, tasks, standbys, backups}, func(to chan<- prometheus.Metric) {
 		r := state()
 		process{r.Ready, nil}.collect(to)
+		backups.collect(to, backup{r.Backup, r.Began}, r.Topology)
 		p := taskProcess{topology: r.Topology, instance: r.Began.String(), pid: os.Getpid(), reported: r.Tasks}
 		var kept []status.Standby
 		for i := range r.Tasks {

@@ -17,7 +17,7 @@ type Cluster struct {
 
 // Nimbus returns the metrics of a nimbus. The leading one has those of the topologies; supervisors have those of tasks.
 func Nimbus(state func() Cluster) prometheus.Collector {
-	return collector{[]describer{processes, connections, nimbuses, clusters, topologies}, func(to chan<- prometheus.Metric) {
+	return collector{[]describer{processes, connections, nimbuses, clusters, topologies, backups}, func(to chan<- prometheus.Metric) {
 		state().collect(to)
 	}}
 }
@@ -92,6 +92,9 @@ func (c Cluster) collect(to chan<- prometheus.Metric) {
 	for i := range c.List.Topologies {
 		t := &c.List.Topologies[i]
 		topologies.collect(to, topology{t, running[t.Instance]}, t.Name)
+		if t.Status != cluster.Completed {
+			backups.collect(to, backup{t.Backup, t.Submitted}, t.Name)
+		}
 	}
 }
 

@@ -75,7 +75,8 @@ func tables() string {
 		hosts.table("Supervisors", "Supervisors have them.") +
 		nimbuses.table("Nimbus", "Each nimbus has it.") +
 		clusters.table("The cluster", "The leading nimbus has them.") +
-		topologies.table("Topologies", "The leading nimbus has them.")
+		topologies.table("Topologies", "The leading nimbus has them.") +
+		backups.table("Backups", "The leading nimbus has them, and local runs for the savepoints of their schedule.")
 }
 
 // docs/metrics.md lists the metrics of the code. "go test ./internal/metrics -update" writes it.

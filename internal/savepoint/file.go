@@ -2,6 +2,7 @@ package savepoint
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // A File is the path of a savepoint on disk: fileMagic, and each block after its length.
@@ -95,15 +97,8 @@ func (f File) Write(ctx context.Context, from Blocks) (m *Manifest, err error) {
 		return nil, err
 	}
 	defer os.Remove(part.Name())
-	out := bufio.NewWriterSize(part, 1<<16)
-	_, _ = out.WriteString(fileMagic) // the error stays for the next call
-	m, err = Copy(ctx, from, func(_ context.Context, block []byte) error {
-		_, _ = out.Write(binary.AppendUvarint(nil, uint64(len(block))))
-		_, err := out.Write(block)
-		return err
-	})
-	if err == nil {
-		err = errors.Join(out.Flush(), part.Sync())
+	if m, err = WriteTo(ctx, part, from); err == nil {
+		err = fsync(part)
 	}
 	if err = errors.Join(err, part.Close()); err != nil {
 		return nil, err
@@ -118,14 +113,55 @@ func (f File) Write(ctx context.Context, from Blocks) (m *Manifest, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return m, errors.Join(d.Sync(), d.Close())
+	// Some network and FUSE file systems cannot sync a directory. The file itself is synced.
+	if err = fsync(d); errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		err = nil
+	}
+	return m, errors.Join(err, d.Close())
+}
+
+// fsync is replaced by tests.
+var fsync = (*os.File).Sync
+
+// WriteTo writes the bytes of a File.
+func WriteTo(ctx context.Context, to io.Writer, from Blocks) (*Manifest, error) {
+	out := bufio.NewWriterSize(to, 1<<16)
+	_, _ = out.WriteString(fileMagic) // the error stays for the next call
+	m, err := Copy(ctx, from, func(ctx context.Context, block []byte) error {
+		_, _ = out.Write(binary.AppendUvarint(nil, uint64(len(block))))
+		_, err := out.Write(block)
+		return cmp.Or(err, context.Cause(ctx))
+	})
+	if err != nil {
+		return nil, err
+	}
+	return m, out.Flush()
+}
+
+func (f File) name() string { return filepath.Base(string(f)) }
+
+// history reads Manifest.History from the first head.
+func (f File) history() (history string, err error) {
+	r := Reader{OnHead: func(m *Manifest) error {
+		history = cmp.Or(m.History, m.Job)
+		return io.EOF
+	}}
+	if err := r.Read(context.Background(), f); err != io.EOF {
+		return "", fmt.Errorf("read savepoint %s: %w", f, err)
+	}
+	return history, nil
+}
+
+func (f File) isOf(history string) bool {
+	its, err := f.history()
+	return err == nil && its == history
 }
 
 // partInfix is in the name of a file while it is written.
 const partInfix = ".part-"
 
 func (f File) part() (*os.File, error) {
-	return os.CreateTemp(filepath.Dir(string(f)), "."+filepath.Base(string(f))+partInfix+"*")
+	return os.CreateTemp(filepath.Dir(string(f)), "."+f.name()+partInfix+"*")
 }
 
 // Writable returns the error that Write would have, if that can be told before a topology is asked for its state.

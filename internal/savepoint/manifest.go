@@ -16,6 +16,9 @@ type Manifest struct {
 	Topology string    `json:"topology"`     // bolt.Task.Topology of its tasks
 	Job      string    `json:"job"`          // and bolt.Task.Job
 	Created  time.Time `json:"created,omitzero"`
+	// History is the same from one start, empty or from a file, through all restarts and upgrades. A
+	// Schedule removes only files of the present one. "": Job.
+	History string `json:"history,omitempty"`
 	// Incarnation is the highest of its tasks.
 	Incarnation msgid.Incarnation `json:"incarnation,omitempty"`
 	Steps       []Step            `json:"steps"` // by name, also those without state
@@ -93,6 +96,7 @@ func (m *Manifest) find(name string) (int, bool) {
 // Add adds the manifest of other tasks of the same topology.
 func (m *Manifest) Add(other *Manifest) {
 	m.ID, m.Topology, m.Job = other.ID, other.Topology, other.Job
+	m.History = other.History
 	m.Incarnation = max(m.Incarnation, other.Incarnation)
 	if other.Created.After(m.Created) {
 		m.Created = other.Created

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/base/retry"
 )
 
@@ -18,7 +20,7 @@ type Schedule struct {
 	Dir   string        // it is made if need be
 	Name  string        // of the topology
 	Every time.Duration // from the beginning of one to that of the next
-	Keep  int           // how many files of this name; 0: all
+	Keep  int           // how many files of this name and of the present history; 0: all
 
 	// Take writes one savepoint, whole or not at all.
 	Take func(context.Context, File) error
@@ -32,6 +34,7 @@ type Turn struct {
 	Err     error  // why the file was not written; nothing is removed then
 	Removed []File // older ones
 	Stuck   error  // why some older ones could not be removed
+	Others  []File // of other histories, oldest first; only with the first file of a history
 	Next    time.Time
 }
 
@@ -65,7 +68,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 		began := time.Now()
 		t := Turn{File: File(filepath.Join(s.Dir, s.Name+"-"+began.UTC().Format(stampLayout)+extension)), Next: began.Add(s.Every)}
 		if t.Err = s.Take(ctx, t.File); t.Err == nil {
-			t.Removed, t.Stuck = s.prune(filepath.Base(string(t.File)))
+			s.prune(&t)
 		} else if ctx.Err() != nil {
 			return nil
 		} else if again := time.Now().Add(againAfter); again.Before(t.Next) {
@@ -92,42 +95,85 @@ func (s *Schedule) MakeDir() error {
 
 // Due returns when the newest of its files is an interval old; the zero time if there is none.
 func (s *Schedule) Due() (due time.Time) {
-	all, _ := os.ReadDir(s.Dir) // by name, and so by time
-	for _, file := range all {
-		if at, own := s.takenAt(file.Name()); own && !at.After(time.Now()) {
+	for _, f := range s.Files() {
+		if at, _ := s.takenAt(f.name()); !at.After(time.Now()) {
 			due = at.Add(s.Every)
 		}
 	}
 	return due
 }
 
-// prune removes the schedule's own files that are older than the newest one and beyond Keep, and what a process has left
-// that was killed while it wrote an older one. Files with later names stay: the clock may have been set back.
-func (s *Schedule) prune(newest string) (removed []File, err error) {
-	all, err := os.ReadDir(s.Dir) // by name, and so by time
-	kept := 1
-	for i := len(all) - 1; i >= 0; i-- {
-		name, path := all[i].Name(), filepath.Join(s.Dir, all[i].Name())
-		whole, _, isPart := strings.Cut(name, partInfix)
-		if isPart {
-			whole, isPart = strings.CutPrefix(whole, ".")
-		}
-		switch {
-		case !all[i].Type().IsRegular():
-		case isPart && s.owns(whole) && whole < newest:
-			err = errors.Join(err, os.Remove(path))
-		case !s.owns(name) || name >= newest:
-		case s.Keep == 0 || kept < s.Keep:
-			kept++
-		default:
-			if failed := os.Remove(path); failed != nil {
-				err = errors.Join(err, failed)
-			} else {
-				removed = append(removed, File(path))
-			}
+// Last returns when the newest file of a history was taken; the zero time if there is none.
+func (s *Schedule) Last(history string) time.Time {
+	for _, f := range slices.Backward(s.Files()) {
+		if at, _ := s.takenAt(f.name()); !at.After(time.Now()) && f.isOf(history) {
+			return at
 		}
 	}
-	return removed, err
+	return time.Time{}
+}
+
+// Files returns those that have the schedule's names, of any history, oldest first.
+func (s *Schedule) Files() (files []File) {
+	all, _ := os.ReadDir(s.Dir) // by name, and so by time
+	for _, e := range all {
+		if e.Type().IsRegular() && s.owns(e.Name()) {
+			files = append(files, File(filepath.Join(s.Dir, e.Name())))
+		}
+	}
+	return files
+}
+
+// prune removes the files of a turn's history that are older than its own and beyond Keep. Files
+// with later names stay: the clock may have been set back. So do those that cannot be read.
+func (s *Schedule) prune(t *Turn) {
+	history, err := t.File.history()
+	if t.Stuck = errors.Join(err, s.removeParts(t.File.name())); err != nil {
+		return
+	}
+	var others []File
+	own := 1
+	for _, f := range slices.Backward(s.Files()) {
+		if f >= t.File {
+			continue
+		}
+		if !f.isOf(history) {
+			others = append(others, f)
+		} else if own++; s.Keep == 0 {
+			return
+		} else if own > s.Keep {
+			t.remove(f)
+		}
+	}
+	if slices.Reverse(others); own == 1 {
+		t.Others = others
+	}
+}
+
+func (t *Turn) remove(f File) {
+	if err := os.Remove(string(f)); err != nil {
+		t.Stuck = errors.Join(t.Stuck, err)
+	} else {
+		t.Removed = append(t.Removed, f)
+	}
+}
+
+// removeParts removes what a process has left that was killed while it wrote an older file.
+func (s *Schedule) removeParts(newest string) error {
+	all, err := os.ReadDir(s.Dir)
+	for _, e := range all {
+		whole, _, isPart := strings.Cut(e.Name(), partInfix)
+		whole, hidden := strings.CutPrefix(whole, ".")
+		if isPart && hidden && e.Type().IsRegular() && s.owns(whole) && whole < newest {
+			err = errors.Join(err, os.Remove(filepath.Join(s.Dir, e.Name())))
+		}
+	}
+	return err
+}
+
+// OthersText describes Turn.Others, which are not none.
+func OthersText(others []File) string {
+	return fmt.Sprintf("the schedule never removes the %s of another history, up to %s", numeral.Plural(len(others), "backup"), others[len(others)-1])
 }
 
 // owns reports whether the schedule could have given a file that name.

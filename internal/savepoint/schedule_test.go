@@ -6,13 +6,34 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // A schedule survives a failure, and removes nothing for it. It removes only its own older files.
-func TestSchedule(t *testing.T) {
+func TestSchedule(t *testing.T) { runSchedule(t) }
+
+func TestDirectoryThatCannotBeSynced(t *testing.T) {
+	answer := syscall.EINVAL
+	defer func() { fsync = (*os.File).Sync }()
+	fsync = func(f *os.File) error {
+		if must.Get(f.Stat()).IsDir() {
+			return &os.PathError{Op: "sync", Path: f.Name(), Err: answer}
+		}
+		return nil
+	}
+	runSchedule(t)
+	answer = syscall.EIO
+	if _, err := File(filepath.Join(t.TempDir(), "f")).Write(t.Context(), smallSavepoint()); !errors.Is(err, answer) {
+		t.Errorf("a fault of the disk gives %v", err)
+	}
+}
+
+func runSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // it is midnight of 1 January 2000
 		dir := t.TempDir()
 		foreign := []string{
@@ -21,10 +42,16 @@ func TestSchedule(t *testing.T) {
 		}
 		const old, part = "words-19990101T000000.000Z.savepoint", ".words-19990102T000000.000Z.savepoint.part-1"
 		for _, name := range append([]string{old, part}, foreign...) {
-			if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			must.Get(File(filepath.Join(dir, name)).Write(t.Context(), smallSavepoint()))
 		}
+		const other, unreadable = "words-19970101T000000.000Z.savepoint", "words-19980101T000000.000Z.savepoint"
+		var blocks listed
+		m := twoSteps()
+		m.History = "another"
+		NewWriter(m, Options{Task: "a.0", Tasks: 1, Put: func(b []byte) { blocks = append(blocks, b) }}).End(m)
+		must.Get(File(filepath.Join(dir, other)).Write(t.Context(), blocks))
+		must.Do(t, os.WriteFile(filepath.Join(dir, unreadable), nil, 0o600))
+		foreign = append(foreign, other, unreadable)
 		own := func() (names []string) {
 			all, _ := os.ReadDir(dir)
 			for _, e := range all {

@@ -26,6 +26,7 @@ type Config struct {
 
 	// Instance is bolt.Task.Topology; default: the plan's name. Job is bolt.Task.Job; default: Instance.
 	Instance, Job string
+	History       string // see savepoint.Manifest
 	// Start is what the task begins from, unless its history has a snapshot; nil: nothing. NewCore reads
 	// it until it is complete, or its context ends.
 	Start *savepoint.Start

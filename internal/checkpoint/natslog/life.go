@@ -25,6 +25,8 @@ type Life struct {
 	// Instance and Job are those of task.Config; "": the state has never moved.
 	Instance string `json:"instance,omitempty"`
 	Job      string `json:"job,omitempty"`
+	// History is that of its savepoints; "": it has had no schedule.
+	History string `json:"history,omitempty"`
 	// From is the ID of the savepoint file that the state has begun from.
 	From string `json:"from,omitempty"`
 	// Start is there until each task has a snapshot that a power cut leaves.

@@ -40,7 +40,7 @@ func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, do
 	name, said := r.Spec.Name, ""
 	for {
 		switch result, h := r.Handed(nonce), r.Handover; {
-		case result != nil && result.Failed == "":
+		case result != nil && (result.Failed == "" || result.Unconfirmed):
 			return &Outcome{r, *result}, nil
 		case result != nil && (r.Status == cluster.Active || r.Status == cluster.Inactive) && result.Kind != cluster.ForStart:
 			return nil, cluster.CodeConflict.Errorf("the %s has failed, and %s goes on as it was: %s", result.Kind, name, result.Failed)

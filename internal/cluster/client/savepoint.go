@@ -3,44 +3,105 @@ package client
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"os"
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/savepoint"
 )
 
 // A Saving asks for a savepoint of a topology in a file.
 type Saving struct {
-	Name string
-	File savepoint.File // it must not exist
-	Stop bool           // the topology stays stopped at the savepoint
-	// Doing is called with each stage, and Progress with the bytes that have been fetched. Both may be nil.
+	Name  string
+	File  savepoint.File // it must not exist
+	Stop  bool           // the topology stays stopped at the savepoint
+	To    io.Writer      // if set, it gets the bytes, and File only names them
+	Every time.Duration  // of the schedule that asks; 0: none does
+	// Doing is called with each stage, Stored with the bytes that the tasks have written, on another
+	// goroutine, and Progress with those that have been fetched. All may be nil.
 	Doing    func(string)
+	Stored   func(done int64)
 	Progress func(done, all int64)
 }
 
 // Savepoint has a topology write its state, copies that to a file, and removes it from the cluster.
-func (c *Client) Savepoint(ctx context.Context, s Saving) (*savepoint.Manifest, *Outcome, error) {
-	if err := s.File.Writable(); err != nil {
-		return nil, nil, err
+// The end of ctx ends the savepoint there too. There is an Outcome if the tasks have written all.
+func (c *Client) Savepoint(ctx context.Context, s Saving) (m *savepoint.Manifest, done *Outcome, err error) {
+	if s.To == nil {
+		if err := s.File.Writable(); err != nil {
+			return nil, nil, err
+		}
 	}
-	q := cluster.SavepointRequest{Name: s.Name, Stop: s.Stop, Dest: string(s.File), Nonce: rand.Text()}
+	q := cluster.SavepointRequest{Name: s.Name, Stop: s.Stop, Dest: string(s.File), Nonce: rand.Text(), Confirms: true, Every: s.Every}
 	r, err := c.change(ctx, cluster.VerbSavepoint, s.Name, q)
+	if err == nil {
+		stop := routine.Start(ctx, func(ctx context.Context) { c.watchExport(ctx, &s) })
+		done, err = c.handed(ctx, r, q.Nonce, s.Doing)
+		stop()
+	}
+	if errors.As(err, new(*UnknownError)) && ctx.Err() != nil {
+		if r := c.endSavepoint(ctx, &q, err); r != nil && !r.Stopped {
+			err = context.Cause(ctx) // the outcome is known now
+		}
+	}
 	if err != nil {
 		return nil, nil, err
 	}
-	done, err := c.handed(ctx, r, q.Nonce, s.Doing)
-	if err != nil {
-		return nil, nil, err
+	blocks := download{c, cluster.StoreName{Name: s.Name, ID: done.ID}, s.Progress}
+	if s.To != nil {
+		m, err = savepoint.WriteTo(ctx, s.To, blocks)
+	} else {
+		m, err = s.File.Write(ctx, blocks)
 	}
-	store := cluster.StoreName{Name: s.Name, ID: done.ID}
-	defer c.drop(ctx, store)
-	m, err := s.File.Write(ctx, download{c, store, s.Progress})
+	c.drop(ctx, blocks.store) // first: the record may need its room
+	if done.Unconfirmed {     // else nimbus is of an earlier release
+		c.endSavepoint(ctx, &q, err)
+	}
 	return m, done, err
+}
+
+// watchExport calls s.Stored each second while the tasks write.
+func (c *Client) watchExport(ctx context.Context, s *Saving) {
+	for s.Stored != nil && retry.Sleep(ctx, time.Second) == nil {
+		d, err := c.Describe(ctx, s.Name)
+		if err != nil {
+			continue
+		}
+		var bytes int64
+		for _, w := range d.Workers {
+			if w.Heartbeat != nil && w.Heartbeat.Export != nil {
+				bytes += w.Heartbeat.Export.Bytes
+			}
+		}
+		if bytes > 0 {
+			s.Stored(bytes)
+		}
+	}
+}
+
+// endSavepoint reports whether the file is whole, also after an interruption. It returns nil if
+// nimbus has not heard that, and so will list the savepoint as failed.
+func (c *Client) endSavepoint(ctx context.Context, of *cluster.SavepointRequest, failed error) *cluster.Record {
+	q, limit := cluster.EndSavepointRequest{Name: of.Name, Nonce: of.Nonce}, dropTimeout
+	switch {
+	case failed == nil:
+		limit = c.opt.Timeout
+	case ctx.Err() != nil:
+		q.Failed = "its command was interrupted"
+	default:
+		q.Failed = failed.Error()
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+	r, _ := c.change(ctx, cluster.VerbEndSavepoint, q.Name, q)
+	return r
 }
 
 // dropTimeout is how long the removal of a store delays its command, also one that is interrupted.

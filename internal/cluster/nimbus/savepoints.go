@@ -40,6 +40,7 @@ func (t *term) withStore(ctx context.Context, q *cluster.StoreName, r reply, do 
 }
 
 func (t *term) readSavepoint(ctx context.Context, _ sender, q *cluster.ReadSavepointRequest, r reply) error {
+	t.Fetched(time.Now(), core.Store{Topology: q.Name, ID: q.ID})
 	return t.withStore(ctx, &q.StoreName, r, func(ctx context.Context, name natsstore.Name) (any, error) {
 		store, err := natsstore.Open(t.nc, name)
 		if err != nil {

@@ -80,6 +80,7 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.Operate, cluster.VerbReadLog, handle(t, maxRequest, t.readLog)),
 		user(cluster.Operate, cluster.VerbReadSavepoint, handle(t, maxRequest, t.readSavepoint)),
 		user(cluster.Operate, cluster.VerbWriteSavepoint, handle(t, maxSubmit, t.writeSavepoint)),
+		user(cluster.Operate, cluster.VerbEndSavepoint, handle(t, maxRequest, byLoop(t.EndSavepoint))),
 		user(cluster.Operate, cluster.VerbDropSavepoint, handle(t, maxRequest, t.dropSavepoint)),
 		user(cluster.View, cluster.VerbList, handle(t, maxRequest, answering(t.list))),
 		user(cluster.View, cluster.VerbDescribe, handle(t, maxRequest, answering(t.describe))),

@@ -219,7 +219,7 @@ func (m *workerManager) launch(w *core.Desired, o *cluster.Assignment) ([]byte, 
 	r := w.Record
 	l := &cluster.Launch{
 		Slot: m.slot, Prefix: string(m.subjects), Servers: m.servers, CA: m.authority, Spec: r.Spec, Assignment: *o,
-		Job: r.Job, Parallel: r.Parallel, Rescaled: r.Rescaled, From: r.From,
+		Job: r.Job, History: r.History, Parallel: r.Parallel, Rescaled: r.Rescaled, From: r.From,
 		Durability: r.Durability, Runtime: cluster.Runtime, Detection: m.Detection(), StopWait: m.cfg.StopWait,
 	}
 	if m.login != nil {

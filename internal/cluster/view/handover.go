@@ -85,8 +85,8 @@ func (v *Topology) handovers(r *cluster.Record) {
 	if h := r.Handover; h != nil {
 		v.Handover = &Handover{Kind: string(h.Kind), By: h.By, BeganAt: h.Since, Doing: h.Doing}
 	}
-	for i := range r.Handovers {
-		v.Handovers = append(v.Handovers, *OfResult(&r.Handovers[i]))
+	for _, h := range r.Ended() {
+		v.Handovers = append(v.Handovers, *OfResult(&h))
 	}
 	if p := r.Previous; p != nil {
 		v.PreviousProgram = &Program{SHA256: p.Artefact.SHA256, SizeBytes: p.Artefact.Size, Args: p.Args, Secrets: p.Sealed.List()}

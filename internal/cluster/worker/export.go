@@ -27,6 +27,7 @@ type export struct {
 	cutNow  func()
 	changed func() // there is news for nimbus
 	blocks  atomic.Uint64
+	bytes   atomic.Int64
 
 	mu                          sync.Mutex
 	tasks, ahead, taken, stored int
@@ -110,7 +111,7 @@ func (x *export) status() *cluster.ExportStatus {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	s := &cluster.ExportStatus{ID: x.id, Blocks: x.blocks.Load()}
+	s := &cluster.ExportStatus{ID: x.id, Blocks: x.blocks.Load(), Bytes: x.bytes.Load()}
 	if x.err != nil {
 		s.Error = status.OneLine(x.err)
 		s.Broken = errors.Is(x.err, executor.ErrNotRunning) || errors.Is(x.err, task.ErrMoving) || errors.Is(x.err, natsstore.ErrGone)
@@ -135,6 +136,7 @@ func (s *countedStore) Put(ctx context.Context, block []byte) error {
 	}
 	if err == nil && !s.revises.Load() {
 		s.of.blocks.Add(1)
+		s.of.bytes.Add(int64(len(block)))
 	}
 	return err
 }

@@ -51,6 +51,7 @@ type topology struct {
 	next     *topology                   // of record.Successor; nil: there is none
 	attempt  attempt                     // of its handover
 	move     moveTimes                   // of its planned move
+	fetched  map[string]time.Time        // when each unconfirmed savepoint was last read, by its ID
 }
 
 func newTopology() *topology {

@@ -117,6 +117,7 @@ func endHandover(now time.Time, r *cluster.Record, failed string) {
 	result := cluster.HandoverResult{
 		Kind: h.Kind, Nonce: h.Nonce, ID: h.ID, At: wall(now), By: h.By, Failed: shorten(failed),
 		Program: r.Artefact.SHA256, Detail: shorten(h.Detail), Pause: paused(now, h),
+		Unconfirmed: h.Confirms && failed == "",
 	}
 	if h.Next != nil {
 		result.Program = h.Next.Artefact.SHA256

@@ -96,6 +96,7 @@ func (c *Core) Savepoint(now time.Time, q *cluster.SavepointRequest) (*Write, *c
 		return nil, nil, err
 	}
 	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForSavepoint, Nonce: q.Nonce, Stop: q.Stop, Detail: shorten(q.Dest)}, "")
+	awaitFile(w.Record, q)
 	return w, w.Record, nil
 }
 
@@ -237,7 +238,7 @@ func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitReques
 
 // startFrom has a new topology begin from the savepoint of its submission.
 func startFrom(r *cluster.Record, q *cluster.SubmitRequest) {
-	r.Job = q.From.Job
+	r.Job, r.History = q.From.Job, string(r.Instance)
 	r.Start = &cluster.Start{ID: q.From.ID, Choices: q.Choices, Incarnation: q.From.Incarnation, Probation: true}
 	r.Handover = &cluster.Handover{
 		Kind: cluster.ForStart, Nonce: q.Nonce, ID: q.From.ID, Since: r.Since, By: r.By, Step: lifecycle.Starting, Doing: doing[lifecycle.Starting],

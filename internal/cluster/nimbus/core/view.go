@@ -46,8 +46,8 @@ func (c *Core) summarise(now time.Time, t *topology) cluster.Summary {
 	return cluster.Summary{
 		Name: r.Spec.Name, Instance: r.Instance, Status: r.Status, Reason: r.Reason, Submitted: r.Submitted,
 		Workers: len(r.Placement), Tasks: len(r.Spec.Tasks()), Healthy: c.healthy(now, t), Shortage: r.Shortage,
-		Problems: c.problems(now, t),
-		Lost:     t.lostTuples(), Failure: r.Failure, Log: t.log, Standbys: standbys, ReadyStandbys: ready,
+		Problems: c.problems(now, t), Backup: r.Backup,
+		Lost: t.lostTuples(), Failure: r.Failure, Log: t.log, Standbys: standbys, ReadyStandbys: ready,
 	}
 }
 
@@ -165,6 +165,7 @@ func (c *Core) Describe(now time.Time, name string) (*cluster.Description, error
 		return nil, err
 	}
 	d := &cluster.Description{Record: *t.record, Workers: []cluster.WorkerStatus{}, Problems: c.problems(now, t), Lost: t.lostTuples(), Log: t.log}
+	d.Record.Handovers = t.results(now)
 	d.Standbys = c.describeStandbys(now, t)
 	for p, w := range t.all {
 		d.Workers = append(d.Workers, cluster.WorkerStatus{

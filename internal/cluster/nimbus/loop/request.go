@@ -61,6 +61,12 @@ func (l *Loop) Savepoint(ctx context.Context, q *cluster.SavepointRequest) (*clu
 	return l.commit(ctx, cluster.VerbSavepoint, begunBy(ctx, w), r, err)
 }
 
+// EndSavepoint records what has become of the file of a savepoint.
+func (l *Loop) EndSavepoint(ctx context.Context, q *cluster.EndSavepointRequest) (*cluster.Record, error) {
+	w, r, err := l.Core.EndSavepoint(l.cfg.Now(), q)
+	return l.commit(ctx, cluster.VerbSavepoint, w, r, err)
+}
+
 // Rollback returns a topology to the program before its last upgrade.
 func (l *Loop) Rollback(ctx context.Context, q *cluster.RollbackRequest) (*cluster.Record, error) {
 	w, r, err := l.Core.Rollback(l.cfg.Now(), q)
