@@ -302,7 +302,9 @@ func taskNote(t *status.Task) string {
 	if t.OpenWindows > 0 {
 		notes = append(notes, "open windows: "+numeral.Grouped(t.OpenWindows))
 	}
-	if t.StateOnDisk {
+	if t.StateDiskBytes > 0 {
+		notes = append(notes, size(t.StateDiskBytes)+" of state on disk")
+	} else if t.StateOnDisk {
 		notes = append(notes, "state on disk")
 	}
 	if t.StateStoredBytes > 0 {

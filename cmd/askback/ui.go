@@ -20,7 +20,7 @@ func uiCommand() *cobra.Command {
 		Use: "ui", Short: "Show the cluster in a browser", GroupID: groupTopologies, Args: exactly(0),
 		Long: `Ui serves a page to browsers on this machine, until Ctrl-C, and prints its address. The page shows each topology as a live graph,
 with its tasks, what holds them back, and each recovery with the tuples that were asked for. There topologies are killed, activated,
-deactivated and rebalanced, and tasks restarted, too.
+deactivated, rebalanced, saved and rolled back, and tasks restarted, too.
 
 It asks the cluster with your credentials, and your role decides what you may do. The address holds a key: whoever has it acts as you, until
 the command ends. "askback dev" has the page already.`,

@@ -18,6 +18,14 @@ func (s *Store) OnDisk(d *Disk, at Place, log *changelog.Log) changelog.Backend 
 	return s.disk
 }
 
+// DiskBytes returns the size of the store's files on the local disk.
+func (s *Store) DiskBytes() int64 {
+	if s.disk == nil || s.disk.engine == nil {
+		return 0
+	}
+	return s.disk.engine.Size()
+}
+
 // A diskStore is the backend of a store on disk. The table of each map is a write-back cache over
 // one engine (ADR 0069):
 //

@@ -31,6 +31,8 @@ type Engine interface {
 	// that of a Place.
 	Checkpoint(exact bool, wake func()) changelog.Base
 
+	// Size returns the bytes of its files.
+	Size() int64
 	// Dir returns a directory for other files, which goes with the engine.
 	Dir() string
 	// Err returns the first fault, a changelog.ErrLocal. It is cheap.

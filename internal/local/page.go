@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/inspect"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/web"
@@ -71,6 +72,12 @@ func (h *Handle) LocalState(name string) (inspect.Source, error) {
 		return nil, err
 	}
 	return r.source, nil
+}
+
+// LocalSavepoint implements web.Local.
+func (h *Handle) LocalSavepoint(name string) (savepoint.Blocks, error) {
+	r, err := h.named(name)
+	return live{r}, err
 }
 
 // describe returns the run as a topology with one worker, this process.

@@ -85,6 +85,7 @@ type Figures struct {
 
 	StateStoredBytes int64 `json:"state_stored_bytes,omitempty"` // of the files in the task log that a restore reads
 	StateOnDisk      bool  `json:"state_on_disk,omitempty"`      // its keyed state is on the worker's disk
+	StateDiskBytes   int64 `json:"state_disk_bytes,omitempty"`   // that it takes there, as of the last snapshot
 }
 
 // Healthy reports whether the task has not failed and has no problem other than a warning.

@@ -29,6 +29,8 @@ type keyedState struct {
 	store *state.Store
 	files *changelog.Log // nil: the state is part of its snapshots
 	disk  bool
+
+	diskBytes int64 // see measureFiles
 }
 
 func newKeyedState(cfg *Config) keyedState {
@@ -188,6 +190,6 @@ func (d *snapshots) measureState() {
 func (d *snapshots) measureFiles() {
 	if d.files != nil {
 		base, pieces := d.files.Size()
-		d.storedBytes = base + pieces
+		d.storedBytes, d.diskBytes = base+pieces, (*keyed.Store)(d.store).DiskBytes()
 	}
 }

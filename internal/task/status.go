@@ -21,6 +21,7 @@ func (c *Core) Measure(t *status.Task) {
 	t.Lost = status.Lost(c.Lost())
 	t.KeepsState, t.StateKeys, t.StateBytes = c.KeepsState(), c.snapshots.stateKeys, c.snapshots.stateBytes
 	t.StateStoredBytes, t.StateOnDisk = c.snapshots.storedBytes, c.snapshots.disk && c.HasKeyedState()
+	t.StateDiskBytes = c.snapshots.diskBytes
 	if c.op.typed != nil {
 		t.OpenWindows = c.op.typed.OpenWindows()
 	}

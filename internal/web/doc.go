@@ -6,7 +6,7 @@
 // its numbers are theirs. Rates alone are its own: differences of the same counts between two moments.
 //
 // The pages of NewOperable also read output, tuples and state, and send operations: each on a connection of its own, which the user's role limits.
-// Those of New read state only from a Source that is a Local.
+// Those of New read state and take savepoints only from a Source that is a Local.
 //
 // The page asks for no credentials. It is served on loopback only, to requests that name a host of loopback, so that no page from elsewhere
 // can read it under another name; a key keeps other users of the machine out. Everything is in the program; nothing is loaded from a network.

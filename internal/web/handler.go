@@ -50,7 +50,7 @@ type Page struct {
 	foreign http.CrossOriginProtection
 }
 
-// New returns the handler of all pages, for the path /. They only show. It keeps what it has read for a moment, so many viewers cost as much
+// New returns the handler of all pages, for the path /. They change nothing. It keeps what it has read for a moment, so many viewers cost as much
 // as one.
 func New(s Source) *Page { return NewOperable(s, nil, "") }
 
@@ -61,7 +61,7 @@ func NewOperable(s Source, connect func() (*client.Client, error), key string) *
 	h := &Page{connect: connect, key: key, watched: newWatched(s), mux: http.NewServeMux(), feeds: feeds{connect: connect, all: map[string]*feed{}}}
 	h.states.local, _ = s.(Local)
 	h.states.Dial = connect
-	own := template.FuncMap{"link": h.link, "operable": func() bool { return connect != nil }}
+	own := template.FuncMap{"link": h.link, "operable": func() bool { return connect != nil }, "readable": h.states.readable}
 	maps.Copy(own, funcs)
 	h.pages = template.Must(template.New("").Funcs(own).ParseFS(files, "templates/*.html"))
 	for pattern, handler := range h.routes() {
@@ -78,12 +78,12 @@ func (h *Page) routes() map[string]http.HandlerFunc {
 		"GET /topology/{name}/{operator}": h.ofTopology(h.operator),
 	}
 	if h.connect != nil {
-		all["GET /do/{verb}/{name}"] = h.confirm
-		all["POST /do/{verb}/{name}"] = h.operate
 		all["GET /logs/{name}"] = h.ofTopology(h.logs)
 		all["GET /tap/{name}"] = h.ofTopology(h.tap)
 	}
 	if h.connect != nil || h.states.local != nil {
+		all["GET /do/{verb}/{name}"] = h.confirm
+		all["POST /do/{verb}/{name}"] = h.operate
 		all["GET /state/{name}"] = h.state
 		all["GET /state/{name}/{step}"] = h.state
 	}

@@ -14,11 +14,14 @@ import (
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/inspect"
+	"github.com/askback/askback/internal/savepoint"
 )
 
 // A Local is a Source whose topology runs in this process, so that the pages read its state without a connection.
 type Local interface {
 	LocalState(name string) (inspect.Source, error)
+	// LocalSavepoint returns blocks of which each Read is one attempt at a savepoint.
+	LocalSavepoint(name string) (savepoint.Blocks, error)
 }
 
 // Bounds of a look into state.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 )
 
@@ -56,9 +57,36 @@ var operations = map[string]operation{
 		},
 	},
 	cluster.VerbRebalance: {
-		"It is spread over the supervisors as they are now. Tasks that move are restored from their logs; the others go on. For another number of tasks it comes to a standstill of some seconds first.",
+		"It is spread over the supervisors as they are now. Tasks that move are restored from their logs; the others go on. For another number of tasks it pauses briefly, and its state moves.",
 		rebalance,
 	},
+	cluster.VerbSavepoint: { // see Page.save
+		About: "Your browser downloads the state of all steps, and the positions of the sources. The topology pauses briefly. Any program can begin from the file, with --from.",
+	},
+	cluster.VerbRollback: {
+		"Its present state moves to the program that it had before its last upgrade. If that program cannot take the state, nothing changes.",
+		func(ctx context.Context, c *client.Client, name string, _ url.Values) (*cluster.Record, error) {
+			return nil, untilBegun(ctx, func(ctx context.Context, begun func()) (*client.Outcome, error) {
+				return c.Rollback(ctx, name, savepoint.Choices{}, func(string) { begun() })
+			})
+		},
+	},
+}
+
+// untilBegun waits only for the beginning of a change. The topology's page shows how it goes on.
+func untilBegun(ctx context.Context, change func(ctx context.Context, begun func()) (*client.Outcome, error)) error {
+	waiting, stop := context.WithCancel(ctx)
+	defer stop()
+	if _, err := change(waiting, stop); waiting.Err() == nil || ctx.Err() != nil {
+		return err
+	}
+	return nil
+}
+
+// operation returns the one of a verb. A local run has only savepoints.
+func (h *Page) operation(verb string) (op operation, there bool) {
+	op, there = operations[verb]
+	return op, there && (h.connect != nil || verb == cluster.VerbSavepoint)
 }
 
 // rebalance asks for other numbers of tasks, if the form has some, or else for a number of workers.
@@ -98,12 +126,9 @@ func rebalance(ctx context.Context, c *client.Client, name string, form url.Valu
 	if workers != d.Record.Workers {
 		return nil, cluster.CodeBadRequest.Errorf("ask for other workers and for other tasks one after the other")
 	}
-	begun, stop := context.WithCancel(ctx) // the topology's page shows how the change goes on
-	defer stop()
-	if _, err = c.Rescaled(begun, name, parallel, stop, nil); begun.Err() != nil && ctx.Err() == nil {
-		return nil, nil
-	}
-	return nil, err
+	return nil, untilBegun(ctx, func(ctx context.Context, begun func()) (*client.Outcome, error) {
+		return c.Rescaled(ctx, name, parallel, begun, nil)
+	})
 }
 
 // tasksOf begins the name of a field for the number of an operator's tasks.
@@ -123,7 +148,7 @@ func (h *Page) confirm(w http.ResponseWriter, r *http.Request) { h.ask(w, r, htt
 
 func (h *Page) ask(w http.ResponseWriter, r *http.Request, status int, refused, remedy string) {
 	verb := r.PathValue("verb")
-	op, there := operations[verb]
+	op, there := h.operation(verb)
 	if !there {
 		h.fail(w, &cluster.RequestError{Code: cluster.CodeNotFound, Text: "there is no such operation"})
 		return
@@ -163,8 +188,14 @@ func (h *Page) operate(w http.ResponseWriter, r *http.Request) {
 		h.ask(w, r, http.StatusTooManyRequests, fmt.Sprintf("there were %d operations within a minute", mostOperations), "Wait a moment.")
 		return
 	}
-	name := r.PathValue("name")
-	if err := h.perform(r.Context(), r.PathValue("verb"), name, r.PostForm); err != nil {
+	var err error
+	verb, name := r.PathValue("verb"), r.PathValue("name")
+	if verb != cluster.VerbSavepoint {
+		err = h.perform(r.Context(), verb, name, r.PostForm)
+	} else if err = h.save(r.Context(), w, name); err == nil {
+		return
+	}
+	if err != nil {
 		remedy := ""
 		if errors.Is(err, client.ErrDenied) {
 			remedy = `Your role does not allow it. Start "askback ui" with the --creds of a user whose role does.`
@@ -180,7 +211,7 @@ func (h *Page) operate(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *Page) perform(ctx context.Context, verb, name string, form url.Values) error {
-	op, there := operations[verb]
+	op, there := h.operation(verb)
 	if !there {
 		return &cluster.RequestError{Code: cluster.CodeNotFound, Text: "there is no such operation"}
 	}

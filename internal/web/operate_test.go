@@ -22,12 +22,15 @@ import (
 )
 
 // staged returns the page of a cluster that is played, with a key.
-func staged(t *testing.T) (c *standin.Cluster, page string) {
+func staged(t *testing.T, edits ...func(*cluster.Description)) (c *standin.Cluster, page string) {
 	t.Helper()
 	c = standin.Start(t)
 	d := standin.Description()
 	d.Record.Submitted = time.Now().Add(-time.Hour)
 	d.Workers[0].Heartbeat.Tasks[1].Emitted = 3_600_000
+	for _, edit := range edits {
+		edit(&d)
+	}
 	c.Answer("askback.api.view.describe", d)
 	c.Answer("askback.api.view.explain", cluster.ExplainReply{})
 	c.Answer("askback.api.view.list", cluster.ListReply{Leader: "m"})

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 )
 
@@ -13,13 +14,15 @@ type stepRow struct {
 	Operator string
 	Keyed    bool // else it is an operator without keyed state
 	Tasks    int
+	Disk     int64     // bytes on the disks of its operator
+	Shared   bool      // other steps have a part of Disk
 	Largest  int       // bytes, in one task
 	Oldest   time.Time // of the last snapshots of the tasks
 	Unknown  int       // tasks that have stored none in their present process
 }
 
 func (m *moment) hasState() bool {
-	return slices.ContainsFunc(m.Tasks, func(t view.Task) bool { return t.StateBytes > 0 || !t.SnapshotAt.IsZero() })
+	return m.Topology.Status == cluster.Failed || slices.ContainsFunc(m.Tasks, func(t view.Task) bool { return t.StateBytes > 0 || !t.SnapshotAt.IsZero() })
 }
 
 // steps returns a row for each step with keyed state, and one for each other operator that stores snapshots.
@@ -28,7 +31,7 @@ func (m *moment) steps() (all []stepRow) {
 		o := &m.Topology.Operators[i]
 		whole := stepRow{StepState: view.StepState{Step: o.Name}, Operator: o.Name, Tasks: o.Tasks}
 		for _, t := range m.tasks[o.Name] {
-			if t.SnapshotAt.IsZero() {
+			if whole.Disk += t.StateDiskBytes; t.SnapshotAt.IsZero() {
 				whole.Unknown++
 			} else if whole.Oldest.IsZero() || t.SnapshotAt.Before(whole.Oldest) {
 				whole.Oldest = t.SnapshotAt
@@ -47,6 +50,9 @@ func (m *moment) steps() (all []stepRow) {
 		}
 		if len(rows) == 0 && !whole.Oldest.IsZero() {
 			rows = append(rows, whole)
+		}
+		for i := range rows {
+			rows[i].Shared = len(rows) > 1
 		}
 		all = append(all, rows...)
 	}

@@ -54,7 +54,15 @@ func open(dir string, memory int64, base []changelog.File, from changelog.Source
 }
 
 func (e *engine) Dir() string { return e.home.own }
-func (e *engine) Err() error  { return e.fs.fault() }
+
+// Size implements keyed.Engine.
+func (e *engine) Size() int64 {
+	if e.Err() != nil {
+		return 0
+	}
+	return int64(e.db.Metrics().DiskSpaceUsage())
+}
+func (e *engine) Err() error { return e.fs.fault() }
 
 // ready makes an iterator if need be, and reports whether there is one.
 func (e *engine) ready(it **pebble.Iterator) bool {
