@@ -200,7 +200,11 @@ func (l *logs) read(ctx context.Context, slot cluster.WorkerSlot, known *memory,
 		return err
 	}
 	defer func() { _ = sub.Unsubscribe() }()
-	if err := l.nc.PublishRequest(l.subjects.Host(slot.Supervisor, cluster.VerbLogs), inbox, body); err != nil {
+	ask := &nats.Msg{Subject: l.subjects.Host(slot.Supervisor, cluster.VerbLogs), Reply: inbox, Data: body}
+	if token := l.user.JWT(); token != "" {
+		ask.Header = nats.Header{natscluster.UserHeader: {token}}
+	}
+	if err := l.nc.PublishMsg(ask); err != nil {
 		return err
 	}
 	for {

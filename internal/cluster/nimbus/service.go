@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
@@ -128,10 +129,17 @@ type reply struct {
 	nc  *nats.Conn
 	to  string // "": no answer is expected
 	log *zap.Logger
+	// withholds is set for a user who may not see the contents of tuples.
+	withholds bool
 }
 
 // send answers with a value, or with an error.
 func (r reply) send(value any, err error) {
+	if r.withholds && err == nil {
+		var text []byte
+		text, err = json.Marshal(value)
+		value = json.RawMessage(withhold.JSON(text))
+	}
 	if err := natscluster.Reply(r.nc, r.to, value, err); err != nil {
 		r.log.Warn("an answer was not sent", zap.Error(err))
 	}
@@ -153,7 +161,10 @@ func handle[Q any](t *term, most int, decide decision[Q]) micro.Handler {
 			t.log.Warn("request dropped: its sender may not publish on its reply subject", zap.String("on", req.Subject()), zap.String("reply", req.Reply()))
 			return
 		}
-		r := reply{t.nc, req.Reply(), t.log}
+		r := reply{nc: t.nc, to: req.Reply(), log: t.log}
+		if strings.HasPrefix(req.Subject(), t.subjects.API(cluster.View, "")) {
+			r.withholds = !t.cfg.Trust.ReadsState(r.to, req.Headers().Get(natscluster.UserHeader))
+		}
 		q := new(Q)
 		if err := read(req.Data(), most, q); err != nil {
 			r.send(nil, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"
@@ -100,15 +101,15 @@ func (l *logService) begin(m micro.Request) error {
 	}
 	l.work.Go(func() {
 		defer func() { <-l.readers }()
-		l.answer(out, &ask, m.Reply())
+		l.answer(out, &ask, m.Reply(), !l.cfg.Trust.ReadsState(m.Reply(), m.Headers().Get(natscluster.UserHeader)))
 	})
 	return nil
 }
 
 // answer sends the newest lines, and then those that are written.
-func (l *logService) answer(out *output, ask *cluster.LogsRequest, to string) {
+func (l *logService) answer(out *output, ask *cluster.LogsRequest, to string, withholds bool) {
 	tail := cmp.Or(ask.Tail, defaultTail)
-	p := &packer{send: func(text []byte) error { return l.nc.Publish(to, text) }}
+	p := &packer{withholds: withholds, send: func(text []byte) error { return l.nc.Publish(to, text) }}
 	lines, after, cut := out.tail(l.ctx, min(tail, mostTail), lineFilter(ask.Task))
 	defer after.close()
 	if cut {
@@ -167,9 +168,14 @@ type packer struct {
 	send func([]byte) error
 	text []byte
 	err  error // of the first message that could not be sent; those after it are not
+
+	withholds bool // the reader may not see the contents of tuples
 }
 
 func (p *packer) add(line []byte) {
+	if p.withholds {
+		line = withhold.Line(line)
+	}
 	if len(p.text)+len(line) > maxMessage {
 		p.flush()
 	}

@@ -16,6 +16,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/askback/askback/internal/base/withhold"
 )
 
 // ErrAddress occurs when an Address is invalid. The message names the remedy.
@@ -125,5 +127,5 @@ func Answer(w http.ResponseWriter, ready bool, body any) {
 	if !ready {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
-	_, _ = w.Write(append(text, '\n')) // a client that has gone needs no answer
+	_, _ = w.Write(append(withhold.JSON(text), '\n')) // a client that has gone needs no answer
 }

@@ -1,0 +1,44 @@
+// Package withhold removes the contents of failing tuples from what a user gets who may not read state.
+//
+// The text of a bolt.TupleError is copied into reasons, problems, events, recoveries and logs, also
+// by workers of earlier releases. So it is found by its words, in whole answers, and a new field
+// cannot leak it. The cause goes too: errors often quote the value.
+package withhold
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+)
+
+// Note stands in place of what is removed.
+const Note = "(contents and cause are shown only to those who may read state)"
+
+const (
+	rest    = `(?:[^"\\]|\\.)*` // of a string in JSON
+	atTuple = `(could not process tuple(?: [\w.-]+(?:>|\\u003e)[\w.:/-]+#\d+)?) `
+)
+
+var (
+	inText  = regexp.MustCompile(atTuple + `.*`)
+	inJSON  = regexp.MustCompile(atTuple + rest)
+	failure = regexp.MustCompile(`"tuple":"` + rest + `","cause":"` + rest)
+	givenUp = regexp.MustCompile(`("msg":"tuple given up".*?"error":").*`)
+)
+
+// JSON returns an answer without the contents of tuples.
+func JSON(text []byte) []byte {
+	text = inJSON.ReplaceAll(text, []byte("$1 "+Note))
+	return failure.ReplaceAll(text, []byte(`"cause":"`+Note))
+}
+
+// Line is JSON for a line of a worker's output, which may be any text.
+func Line(line []byte) []byte {
+	if !bytes.Contains(line, []byte("tuple")) {
+		return line
+	}
+	if line = givenUp.ReplaceAll(line, []byte("${1}"+Note+`"}`)); json.Valid(line) {
+		return JSON(line)
+	}
+	return inText.ReplaceAll(line, []byte("$1 "+Note))
+}
