@@ -147,6 +147,6 @@ func (h *Health) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 func (h *Health) Metrics() http.Handler { return h.run.Metrics() }
 
 // Page returns a handler that shows the run in a browser: a live graph of its operators, each recovery with the tuples it asked for,
-// event time, and the state of its steps. It is the handler of the path / and of all below it. It answers only requests that come to an address of loopback
+// event time, and the state of its steps, also as a savepoint. It is the handler of the path / and of all below it. It answers only requests that come to an address of loopback
 // under a name of loopback, since it asks for no credentials.
 func (h *Health) Page() http.Handler { return web.New(&h.run) }

@@ -371,6 +371,8 @@ func TestSecured(t *testing.T) {
 	}
 	operate.do("kill", "numbers", "--wait", "0s")
 
+	keepsTupleFrom(view, operate, program, "http://"+health)
+
 	secret, file := rand.Text(), filepath.Join(dir, "password")
 	if err := os.WriteFile(file, []byte(secret+"\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,7 +68,7 @@ func TestStateMoves(t *testing.T) {
 	t.Parallel()
 	program, dir, files := script(t), openDir(t), t.TempDir()
 	must.Do(t, os.Chmod(dir, 0o777))
-	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
+	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
 	u := user{t, []string{"--server", address(t, out)}}
 	with := func(version string) user { return user{t, append(slices.Clone(u.args), "--", "tallied", dir, version)} }
 	until := func(what string, holds func() bool) {
@@ -106,6 +108,10 @@ func TestStateMoves(t *testing.T) {
 	says(u, 0, []string{"tallied goes on"}, "savepoint", "tallied", early)
 	says(u, exitError, []string{"take another name"}, "savepoint", "tallied", early)
 	says(u, 0, []string{"is whole", "count", "  position\n"}, "savepoint", "--check", early)
+	_, page, _ := strings.Cut(out.String(), "in a browser: ")
+	download := must.Get(http.PostForm(strings.Fields(page)[0]+"/do/savepoint/tallied", nil))
+	must.Do(t, errors.Join(os.WriteFile(early, must.Get(io.ReadAll(download.Body)), 0o600), download.Body.Close()))
+	says(u, 0, []string{"is whole"}, "savepoint", "--check", early)
 
 	offer("old")
 	says(u, 0, []string{"5 tasks, after a pause"}, "rebalance", "tallied", "--parallel", "count=3")

@@ -25,6 +25,9 @@ func TestStairsOfTablesStopNoWrite(t *testing.T) {
 		e.Commit()
 		must.Do(t, e.db.Flush())
 	}
+	if e.Size() < 100*mostSublevels {
+		t.Errorf("its tables take %d bytes", e.Size())
+	}
 	if n := e.db.Metrics().Levels[0].Sublevels; n <= mostSublevels {
 		t.Fatalf("only %d sublevels", n)
 	}

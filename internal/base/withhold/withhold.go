@@ -16,7 +16,7 @@ const Note = "(contents and cause are shown only to those who may read state)"
 
 const (
 	rest    = `(?:[^"\\]|\\.)*` // of a string in JSON
-	atTuple = `(could not process tuple(?: [\w.-]+(?:>|\\u003e)[\w.:/-]+#\d+)?) `
+	atTuple = `(could not process tuple(?: [\w.:-]+(?:>|\\u003e)[\w.-]+#\d+)?) `
 )
 
 var (

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -110,7 +111,11 @@ func (l *logService) begin(m micro.Request) error {
 func (l *logService) answer(out *output, ask *cluster.LogsRequest, to string, withholds bool) {
 	tail := cmp.Or(ask.Tail, defaultTail)
 	p := &packer{withholds: withholds, send: func(text []byte) error { return l.nc.Publish(to, text) }}
-	lines, after, cut := out.tail(l.ctx, min(tail, mostTail), lineFilter(ask.Task))
+	wanted := lineFilter(ask.Task)
+	if withholds {
+		wanted = withoutRests(wanted)
+	}
+	lines, after, cut := out.tail(l.ctx, min(tail, mostTail), wanted)
 	defer after.close()
 	if cut {
 		p.add([]byte(fmt.Sprintf("askback: older lines are left out: %d of %d are here; one request reads %d MiB and returns %d MiB at most\n",
@@ -124,6 +129,17 @@ func (l *logService) answer(out *output, ask *cluster.LogsRequest, to string, wi
 		l.follow(after, p, to)
 	}
 	_ = l.nc.Publish(to, nil)
+}
+
+// withoutRests leaves out the further pieces of a long line about a tuple: alone, they cannot be
+// told from other text.
+func withoutRests(wanted func([]byte) bool) func([]byte) bool {
+	within := false
+	return func(line []byte) bool {
+		rest := within
+		within = len(line) > maxLine && (rest || !bytes.Equal(withhold.Line(line), line))
+		return !rest && wanted(line)
+	}
 }
 
 // follow sends lines as they are written, until the client has gone.
