@@ -104,7 +104,7 @@ func (p *saving) run(cmd *cobra.Command, args []string) error {
 	if p.dir != "" {
 		s := p.offline(cmd)
 		return p.take(ctx, s, p.dir, args[0], func(ctx context.Context, to savepoint.File) (*savepoint.Manifest, time.Duration, error) {
-			return p.takeLocal(ctx, to, writing(s.doing))
+			return p.takeLocal(ctx, s, to)
 		})
 	}
 	return p.connected(cmd, func(s *session) error {
@@ -145,12 +145,15 @@ func writing(doing func(string)) func(done int64) {
 }
 
 // takeLocal is the taker of --dir.
-func (p *saving) takeLocal(ctx context.Context, to savepoint.File, progress func(int64)) (*savepoint.Manifest, time.Duration, error) {
+func (p *saving) takeLocal(ctx context.Context, s *session, to savepoint.File) (*savepoint.Manifest, time.Duration, error) {
 	job, err := jobdir.Open(ctx, p.dir)
 	if err != nil {
 		return nil, 0, err
 	}
-	job.Progress = progress
+	if job.Stale != "" {
+		fmt.Fprintln(s.err, printable(job.Stale))
+	}
+	job.Progress = writing(s.doing)
 	m, err := job.Save(ctx, to)
 	return m, 0, errors.Join(err, job.Close())
 }
