@@ -227,11 +227,16 @@ func WithSavepointEvery(dir string, interval time.Duration, keep int) Option {
 }
 
 // WithDropState gives up the state of a step, or one field of it, "step.Field", at a start from a savepoint or after a
-// drain. Without it, state that the program cannot take stops the start.
+// drain. Without it, state that the program cannot take stops the start. For a step of
+// stream.AssignTime it resets event time, also in the steps that go by it.
 //
 // Like WithRenameState and WithWriteAgain it has its effect once: the log notes it, and later starts pass over it. To
 // have the effect a second time, give the option twice.
 func WithDropState(name string) Option { return choice(local.DropState, name) }
+
+// WithKeepState keeps the state of a step although the program gives it another meaning: the step has
+// another key function, grouping or aggregation. The entries stay as they are. See WithDropState.
+func WithKeepState(step string) Option { return choice(local.KeepState, step) }
 
 // WithRenameState gives the state of the step that was called was to the one that is called is. See WithDropState.
 func WithRenameState(was, is string) Option { return choice(local.RenameState, was+"="+is) }

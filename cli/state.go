@@ -33,6 +33,9 @@ func (s *stateFlags) declare(f *flag.FlagSet) {
 	f.Func("drop-state", "give up the state of a `STEP`, or of STEP.Field; repeatable. It counts once: later starts pass over it", func(name string) error {
 		return s.choose(askback.WithDropState(name), []string{name}, nil, nil)
 	})
+	f.Func("keep-state", "keep the state of a `STEP` that has another key function, grouping or aggregation; repeatable, and counts once", func(name string) error {
+		return s.choose(askback.WithKeepState(name), nil, nil, nil)
+	})
 	f.Func("rename-state", "give the state of a step to the one with its new name, `OLD=NEW`; repeatable, and counts once", func(names string) error {
 		was, is, _ := strings.Cut(names, "=")
 		return s.choose(askback.WithRenameState(was, is), nil, []string{names}, nil)

@@ -3,6 +3,7 @@ package stream
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -20,6 +21,7 @@ type Aggregation[T, A, R any] struct {
 	Result func(acc *A) R
 
 	timed   func(at func(T) time.Time) Aggregation[T, A, R] // makes the aggregation for values that happened when at tells; nil if they are known
+	name    string                                          // stored with its state, so never change one; of Both the two with a comma
 	problem string                                          // of the arguments of the function that made it
 	large   bool                                            // accumulators grow with the values
 	copies  bool                                            // Add copies the []byte that it keeps
@@ -41,6 +43,7 @@ func Sum[T any, N Number](of func(v T) N) Aggregation[T, N, N] {
 	return Aggregation[T, N, N]{
 		Add:     func(sum *N, v T) { *sum += of(v) },
 		Merge:   func(into, from *N) { *into += *from },
+		name:    "Sum",
 		problem: missing("Sum", of != nil),
 	}
 }
@@ -54,6 +57,7 @@ type mean struct {
 // Mean is the arithmetic mean of a number of each value.
 func Mean[T any, N Number](of func(v T) N) Aggregation[T, mean, float64] {
 	return Aggregation[T, mean, float64]{
+		name:    "Mean",
 		problem: missing("Mean", of != nil),
 		Add:     func(m *mean, v T) { m.Sum, m.Count = m.Sum+float64(of(v)), m.Count+1 },
 		Merge:   func(into, from *mean) { into.Sum, into.Count = into.Sum+from.Sum, into.Count+from.Count },
@@ -78,6 +82,7 @@ func extreme[T any, V cmp.Ordered](name string, of func(v T) V, before func(a, b
 		}
 	}
 	return Aggregation[T, reduced[V], V]{
+		name:    name,
 		problem: missing(name, of != nil),
 		Add:     func(best *reduced[V], v T) { add(best, of(v)) },
 		Merge: func(into, from *reduced[V]) {
@@ -94,6 +99,9 @@ func extreme[T any, V cmp.Ordered](name string, of func(v T) V, before func(a, b
 func TopK[T any, V cmp.Ordered](k int, rank func(v T) V) Aggregation[T, []T, []T] {
 	own := copier[T]()
 	add := func(top *[]T, v T) {
+		if len(*top) > k { // an earlier program had a greater k
+			*top = (*top)[:k]
+		}
 		t := *top
 		if len(t) == k && !cmp.Less(rank(t[k-1]), rank(v)) {
 			return
@@ -124,6 +132,7 @@ func TopK[T any, V cmp.Ordered](k int, rank func(v T) V) Aggregation[T, []T, []T
 				add(into, v)
 			}
 		},
+		name:    "TopK(" + strconv.Itoa(k) + ")",
 		problem: cmp.Or(problem, missing("TopK", rank != nil)),
 		copies:  true,
 	}
@@ -134,6 +143,7 @@ func TopK[T any, V cmp.Ordered](k int, rank func(v T) V) Aggregation[T, []T, []T
 func MaxBy[T any, V cmp.Ordered](rank func(v T) V) Aggregation[T, []T, []T] {
 	own := copier[T]()
 	return Aggregation[T, []T, []T]{
+		name:    "MaxBy",
 		problem: missing("MaxBy", rank != nil),
 		copies:  true,
 		Add: func(best *[]T, v T) {
@@ -163,6 +173,7 @@ func MaxBy[T any, V cmp.Ordered](rank func(v T) V) Aggregation[T, []T, []T] {
 // came; hopping windows and sessions have them in that order within each part that was merged.
 func Collect[T, R any](result func(all []T) R) Aggregation[T, []T, R] {
 	return Aggregation[T, []T, R]{
+		name:    "Collect",
 		problem: missing("Collect", result != nil),
 		Add:     func(all *[]T, v T) { *all = append(*all, v) },
 		Merge:   func(into, from *[]T) { *into = append(*into, *from...) },

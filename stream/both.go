@@ -9,17 +9,17 @@ import (
 
 // Count counts the values.
 func Count[T any]() Aggregation[T, int64, int64] {
-	return Fold(func(n *int64, _ T) { *n++ }, func(into, from *int64) { *into += *from })
+	return Aggregation[T, int64, int64]{name: "Count", Add: func(n *int64, _ T) { *n++ }, Merge: func(into, from *int64) { *into += *from }}
 }
 
 // First finds the value that happened first, by the time that the stream was given (AssignTime, TimeBy); of several, the one that came first.
 func First[T any]() Aggregation[T, dated[T], T] {
-	return byTime[T](func(at, best int64) bool { return at < best })
+	return byTime[T]("First", func(at, best int64) bool { return at < best })
 }
 
 // Last finds the value that happened last, by the time that the stream was given (AssignTime, TimeBy); of several, the one that came last.
 func Last[T any]() Aggregation[T, dated[T], T] {
-	return byTime[T](func(at, best int64) bool { return at >= best })
+	return byTime[T]("Last", func(at, best int64) bool { return at >= best })
 }
 
 // A dated is a value with its time; none if At is 0 and Some is false.
@@ -30,10 +30,11 @@ type dated[T any] struct {
 }
 
 // byTime finds the value whose time is better than that of all before it.
-func byTime[T any](better func(at, best int64) bool) Aggregation[T, dated[T], T] {
+func byTime[T any](name string, better func(at, best int64) bool) Aggregation[T, dated[T], T] {
 	return Aggregation[T, dated[T], T]{timed: func(when func(T) time.Time) Aggregation[T, dated[T], T] {
 		own := copier[T]()
 		return Aggregation[T, dated[T], T]{
+			name:   name,
 			copies: true,
 			Add: func(best *dated[T], v T) {
 				if at, _ := timeline.Nanos(when(v)); !best.Some || better(at, best.At) {
@@ -73,6 +74,7 @@ func Both[T, A, B, R, S, U any](a Aggregation[T, A, R], b Aggregation[T, B, S], 
 		},
 		Result:  func(acc *bothOf[A, B]) U { return join(first(&acc.First), second(&acc.Second)) },
 		problem: cmp.Or(a.problem, b.problem),
+		name:    a.name + "," + b.name,
 		large:   a.large || b.large,
 		copies:  a.ownsBytes() && b.ownsBytes(),
 	}

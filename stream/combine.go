@@ -35,7 +35,7 @@ func (w Windowed[K, T]) Combine() Windowed[K, T] {
 func (g *grouped) combining(name string, values *operator.Type, form combine.Partial) (*node, *output) {
 	n := g.t.add(name+savepoint.CombineSuffix, step, port{edges: regrouped(g.from, forward), typ: values})
 	n.keeps, n.small, n.combines = true, true, true
-	n.state.Kind = meaning.Combine
+	n.state.Kind, n.combinedBy = meaning.Combine, g.route
 	out := n.output(form.Type)
 	g.route = g.route.Encoded()
 	g.from = []edge{{from: out, grouping: keyed, key: g.route}}

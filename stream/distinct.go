@@ -45,6 +45,7 @@ func distinct[T any, V comparable](f func(v T) V, identity *codec.Identity) Aggr
 		}
 	}
 	return Aggregation[T, map[V]bool, int]{
+		name:    "Distinct",
 		problem: missing("Distinct", f != nil),
 		Add:     func(seen *map[V]bool, v T) { add(seen, f(v)) },
 		Merge: func(into, from *map[V]bool) {

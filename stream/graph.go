@@ -50,6 +50,10 @@ type node struct {
 	state     meaning.Step // the kind and the settings of its state, for the plan's version; every step with state sets it
 	semantics string       // these settings in words, for the printed plan
 
+	// What else its state means; see describe.
+	aggregation string // see Aggregation.name
+	combinedBy  *operator.Keying
+
 	// Its time.
 	assigns   bool          // it assigns event time
 	bound     time.Duration // how late its values may come, if it does

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
@@ -11,7 +12,7 @@ import (
 
 // lower describes a chain to package operator, which executes it.
 func (c *compiler) lower(o *chain) *operator.Operator {
-	op := &operator.Operator{Meaning: o.meaning, Retimed: c.retimed(o), Routes: c.routes(o), Pointwise: o.pointwise, EndsEarly: c.endsEarly(o)}
+	op := &operator.Operator{Meaning: sync.OnceValue(o.meaning), Retimed: c.retimed(o), Routes: c.routes(o), Pointwise: o.pointwise, EndsEarly: c.endsEarly(o)}
 	op.Traced.Store(c.t.restart.Attempts == 1)
 	if o.nodes[0].closeIdle {
 		op.Trust = trustOf(o.nodes[0])
@@ -37,6 +38,7 @@ func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 		Small: n.small, Detaches: n.kept.holdsViews(), DropsLate: n.dropsLate, Lateness: n.lateness, Conversions: n.conversions(),
 	}
 	s.Followed = c.followed[n]
+	n.describe(&s)
 	for _, p := range n.ports {
 		s.Ports = append(s.Ports, operator.Port{Type: p.typ, Merged: len(p.edges) > 1})
 	}

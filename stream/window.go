@@ -93,7 +93,7 @@ func AggregateWindow[K, T, A, R any](w Windowed[K, T], name string, agg Aggregat
 		}
 		agg = timedBy(agg, at)
 	}
-	s.problem = agg.problem
+	s.problem, s.name = agg.problem, agg.name
 	s.spec = window.Spec{Values: operator.TypeOf[T](), States: operator.TypeOf[A](), Results: operator.TypeOf[Result[K, R]](), Large: agg.large}
 	s.spec.Merge, s.spec.Result = untyped(&agg)
 	var when func(T) time.Time
@@ -129,6 +129,7 @@ type windowStep struct {
 	time    any          // tells when a result happened
 	when    any          // a func(T) time.Time; nil if the windows need none
 	problem string
+	name    string // of the aggregation
 }
 
 // findTime returns the function that tells when a value happened, if the windows need one.
@@ -153,7 +154,7 @@ func (s *windowStep) add(name string) *output {
 	n := s.g.t.add(name, step, s.g.port(s.spec.Values))
 	s.complete(n)
 	n.keeps, n.timed, n.dropsLate, n.closeIdle = true, true, s.drop || s.windows.all() || s.spec.Clocked, s.idle
-	n.state, n.semantics = s.state(), s.semantics()
+	n.state, n.semantics, n.aggregation = s.state(), s.semantics(), s.name
 	if s.spec.Clocked {
 		n.goByClock(max(time.Millisecond, s.clockedBy()))
 	}

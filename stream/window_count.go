@@ -26,6 +26,7 @@ func AggregateLast[K, T, A, R any](k Keyed[K, T], name string, size, every int, 
 	agg = timedBy(agg, func(T) time.Time { return time.Time{} })
 	agg.Result = resultOf(agg)
 	n := k.g.countWindows(name, operator.TypeOf[T](), size, every, agg.Merge != nil)
+	n.aggregation = agg.name
 	switch {
 	case agg.problem != "":
 		n.t.reject(name, "%s", agg.problem)

@@ -76,7 +76,7 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 				return usage(err)
 			}
 			if from == "" && (cmd.Flags().Changed("from") || !choices.IsZero()) {
-				return usage(errors.New("--from needs a file, and --drop-state, --rename-state and --write-again need --from"))
+				return usage(errors.New("--from needs a file, and --drop-state, --keep-state, --rename-state and --write-again need --from"))
 			}
 			s.Path, s.Progress = args[0], moving(cmd.ErrOrStderr(), "uploaded")
 			s.Draining = func() { fmt.Fprintln(cmd.ErrOrStderr(), "draining …") }

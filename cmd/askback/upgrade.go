@@ -19,17 +19,20 @@ import (
 )
 
 // choiceFlags are the user's word on state that a program cannot simply go on with.
-type choiceFlags struct{ drop, rename, again []string }
+type choiceFlags struct{ drop, keep, rename, again []string }
 
 func (c *choiceFlags) bind(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&c.drop, "drop-state", nil, "give up the state of a step, or one field of it: `STEP[.Field]`; repeatable")
+	flags.StringArrayVar(&c.keep, "keep-state", nil, "keep the state of a `STEP` that has another key function, grouping or aggregation; repeatable")
 	flags.StringArrayVar(&c.rename, "rename-state", nil, "give the state of a step to one of another name: `OLD=NEW`; repeatable")
 	flags.StringArrayVar(&c.again, "write-again", nil, "let this `SINK` go on although its output is not as the state left it; repeatable")
 }
 
 func (c *choiceFlags) parse() (savepoint.Choices, error) {
-	return savepoint.ParseChoices(c.drop, c.rename, c.again)
+	all, err := savepoint.ParseChoices(c.drop, c.rename, c.again)
+	all.Keep = c.keep
+	return all, err
 }
 
 // upgrading is one call of the command upgrade.

@@ -154,6 +154,7 @@ type member struct {
 	offset  uintptr
 	typ     reflect.Type
 	*coder
+	tag string // askback, of a field in state
 }
 
 // at returns where the field is in the struct at p.

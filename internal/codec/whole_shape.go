@@ -99,13 +99,13 @@ func (s shaper) fieldsOf(t reflect.Type) (all []shape.Field) {
 	ours := isOurs(t)
 	if !s.flat {
 		for _, f := range s.fields(t, "") {
-			all = append(all, shape.Field{Name: f.name, Ours: ours, Shape: s.of(f.typ), Aliases: f.aliases, Offset: f.offset})
+			all = append(all, shape.Field{Name: f.name, Tag: f.tag, Ours: ours, Shape: s.of(f.typ), Aliases: f.aliases, Offset: f.offset})
 		}
 		return all
 	}
 	for f := range t.Fields() {
 		if f.Tag.Get("msgpack") != "-" {
-			all = append(all, shape.Field{Name: f.Name, Ours: ours, Shape: s.of(f.Type), Aliases: []string{f.Tag.Get("askback")}, Offset: f.Offset})
+			all = append(all, shape.Field{Name: f.Name, Tag: f.Tag.Get("askback"), Ours: ours, Shape: s.of(f.Type), Aliases: []string{f.Tag.Get("askback")}, Offset: f.Offset})
 		}
 	}
 	return all

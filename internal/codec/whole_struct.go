@@ -38,7 +38,7 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []member) {
 			k.static = static || optional // an any that is left out may hold anything, such as a client
 			if own = k.inline(f, at, taken); own == nil && len(k.problems) == problems {
 				head := append(wire.AppendStr(nil, len(name)), name...)
-				own = []member{{name: name, head: head, typ: f.Type, coder: k.keep(f.Type, at), aliases: aliases}}
+				own = []member{{name: name, head: head, typ: f.Type, coder: k.keep(f.Type, at), aliases: aliases, tag: f.Tag.Get("askback")}}
 			}
 			k.static = static
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"strconv"
+	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/codec/shape"
@@ -155,4 +156,27 @@ func (m *matcher) matchList(t reflect.Type, at uintptr, path string) {
 		m.fail(path, "is stored as a slice of elements without a field")
 	}
 	m.fields = append(outer, field{offset: at, kind: reflect.Slice, list: &list{t, m.fields}})
+}
+
+// Converts reports whether Convert can make the map's values, if it makes them of a type. Values on
+// disk are read only when they are needed.
+func (m *Map) Converts(t reflect.Type) bool { return !m.OnDisk() && m.memory.value == t }
+
+// Convert has a restore read the values by a function, until undo is called. They must all have been
+// stored under one ValueKind.
+func (m *Map) Convert(kind string, read func(src []byte, p unsafe.Pointer) error) (undo func()) {
+	own := m.value
+	m.value.name = ""
+	m.value.olderNamed = func(name string) (valueKind, error) {
+		if name != kind {
+			return valueKind{}, fmt.Errorf("%w: some values are of a still earlier type: %s", ErrKind, keepType)
+		}
+		return valueKind{name: name, foreign: true, read: func(src []byte, p unsafe.Pointer) error {
+			if err := read(src, p); err != nil {
+				return fmt.Errorf("%w: %w", ErrKind, err)
+			}
+			return nil
+		}}, nil
+	}
+	return func() { m.value = own }
 }

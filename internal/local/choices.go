@@ -12,6 +12,7 @@ import (
 // A choice is kept as it stands on a command line, also in the log.
 const (
 	DropState   = "--drop-state"
+	KeepState   = "--keep-state"
 	RenameState = "--rename-state"
 	WriteAgain  = "--write-again"
 	Restore     = "--restore"
@@ -25,6 +26,7 @@ func parseChoices(all []string) (savepoint.Choices, error) {
 	}
 	c, err := savepoint.ParseChoices(of[DropState], of[RenameState], of[WriteAgain])
 	c.Restore = of[Restore] != nil
+	c.Keep = of[KeepState]
 	return c, err
 }
 

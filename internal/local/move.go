@@ -59,6 +59,9 @@ func (r *run) choose(ctx context.Context) error {
 	if choices.Restore || r.opt.DryRun {
 		return r.restore(ctx)
 	}
+	if was == nil { // the tasks compare their snapshots
+		r.keep, choices.Keep = choices.Keep, nil
+	}
 	moves := r.log.OtherPlan() != nil || !choices.IsZero()
 	switch {
 	case moves && (was == nil || !r.drains()):

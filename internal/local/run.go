@@ -128,6 +128,7 @@ type run struct {
 	stopped     natslog.Stop        // how the last run has ended
 	intact      bool                // the log is resumed, and stopped.Parting still has its state
 	start       *savepoint.Start    // of tasks without a snapshot; nil: they begin empty
+	keep        []string            // see task.Config.Keep
 	changes     savepoint.Changes   // what becomes of the state that moves
 	snapshotted chan struct{}       // closed when no task needs start any more
 
@@ -341,6 +342,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		Base:       r.strategy.Base,
 		OnRecovery: r.onRecovery,
 	}
+	o.Config.Keep = r.keep
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
 	o.Config.OnGone = func(text string) { r.onNotice(slog.LevelWarn, "input", text) }
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }

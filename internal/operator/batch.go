@@ -18,6 +18,8 @@ type Batch struct {
 	first   Ref
 	size    uintptr
 	ends    []uint32
+
+	samplers []*Sampler
 }
 
 // A batch has at most so many values, and bytes of them: they stay in the first-level cache.
@@ -40,6 +42,7 @@ func (b *Batch) Read(payload []byte) bool {
 	if b.Len = b.reader.Scan(payload, pointer(b.first), b.ends); b.Len > 1 && b.preload != nil {
 		b.preload(b)
 	}
+	b.sample()
 	b.Current = 0
 	return b.Len > 0
 }

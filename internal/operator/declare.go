@@ -17,7 +17,7 @@ import (
 func (x *Instance) Outline(tasks int) (all []savepoint.Declared) {
 	settings := x.op.Meaning().Steps
 	for _, s := range x.steps {
-		d := savepoint.Step{Name: s.Name, Role: s.role(), Tasks: tasks, Semantics: x.semantics}
+		d := savepoint.Step{Name: s.Name, Role: s.role(), Tasks: tasks, Semantics: x.semantics, Meaning: s.Meaning}
 		if i := slices.IndexFunc(settings, func(m meaning.Step) bool { return m.Name == s.Name }); i >= 0 {
 			d.Settings = settings[i]
 		}
@@ -39,6 +39,9 @@ func (x *Instance) Declare() (all []savepoint.Declared, err error) {
 			}
 			return nil
 		}})
+		if all[i].Clocks = s.Clocks; s.samplers != nil {
+			all[i].Keys = s.judge
+		}
 	}
 	return all, err
 }

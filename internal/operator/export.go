@@ -22,11 +22,14 @@ func (x *Instance) Describe() (all []savepoint.Step, err error) {
 			table := savepoint.Table{Name: t.Name, Scope: t.Scope, Identity: t.Identity, Key: t.Key, Timers: t.Timers}
 			table.Use = t.uses()
 			if form != nil {
-				table.Form = form.form
+				table.Form, table.Tags = form.form, form.tags
 			}
 			d.Tables = append(d.Tables, table)
 		}
 		s.describeSink(&d)
+		if len(d.Tables) > 0 {
+			d.Meaning.Samples = s.samples()
+		}
 		all = append(all, d)
 	}
 	return all, nil

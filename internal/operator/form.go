@@ -11,6 +11,7 @@ import (
 type valueForm struct {
 	form  string // the text of a shape.Form, which tells more than the name that a snapshot stores
 	empty *keyed.Map
+	tags  []string
 }
 
 // form returns that of the table's values; nil if it has none.
@@ -30,5 +31,5 @@ func (t *Table) form() (*valueForm, error) {
 		encoding = shape.Own
 	}
 	form := shape.Form{Encoding: encoding, Shape: codec.Shapes(encoding, t.Type)(t.Type)}
-	return &valueForm{form.String(), m.Rows()}, nil
+	return &valueForm{form.String(), m.Rows(), form.Tags()}, nil
 }

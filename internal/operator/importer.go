@@ -44,10 +44,10 @@ func (t *importer) readerOf(text string, choices *savepoint.Choices) (func([]byt
 		if t.step.Combines {
 			s.Settings.Kind = meaning.Combine
 		}
-		switch fit := t.step.fit(&t.Table, stored, choices.DropsField(&s, t.Name)); {
+		switch fit := t.step.fit(&t.Table, stored.Tagged(t.step.tags[t.Name]), choices.DropsField(&s, t.Name)); {
 		case len(fit.Misfits) > 0:
 			return nil, fmt.Errorf("%w: %v%s cannot take what is stored as %.200v", state.ErrKind, t.Type, fit.Misfits[0].Path, fit.Misfits[0].Was)
-		case text != t.form.form:
+		case text != t.form.form || len(fit.Renamed) > 0:
 			return fit.Read, nil
 		}
 	}

@@ -33,6 +33,10 @@ type Instance struct {
 	exported bool
 	choices  savepoint.Choices // of Import
 
+	// See Description.
+	description []byte
+	describedAt int
+
 	// See route.go.
 	steerings []*steering // those that depend on the value
 	taskKey   lane.Key
@@ -87,12 +91,15 @@ type step struct {
 	guard  *guard          // nil unless it applies its policy in place
 
 	unknown []string // the tables that were exported with entries without a home
+
+	samplers []*Sampler
+	tags     map[string][]string // of the tables that it imports
 }
 
 func (o *Operator) newInstance() *Instance {
 	x := &Instance{op: o, inlets: make(map[*tuple.Fields]inlet), fetchers: make(map[*tuple.Fields]*fetcher)}
 	for i := range o.Steps {
-		x.steps = append(x.steps, &step{Step: &o.Steps[i]})
+		x.steps = append(x.steps, &step{Step: &o.Steps[i], samplers: newSamplers(o.Steps[i].Keyed)})
 		x.assigns = x.assigns || o.Steps[i].Assigns
 	}
 	for _, s := range x.steps {
@@ -245,7 +252,8 @@ type inlet struct {
 func (x *Instance) input(i int, f *tuple.Fields) (inlet, error) {
 	in := &x.op.Inputs[i]
 	to := in.Type.fan(x.targets(in.Targets))
-	take, err := in.Type.take(f, to, x.rules, in.Exact)
+	samplers := x.samplersOf(in)
+	take, err := in.Type.take(f, to.sampled(samplers), x.rules, in.Exact)
 	if err != nil {
 		return inlet{}, err
 	}
@@ -255,6 +263,7 @@ func (x *Instance) input(i int, f *tuple.Fields) (inlet, error) {
 		if from.batch = x.newBatch(in.Type, r, to); to.Each == nil {
 			from.batch.preload = x.preloader(in)
 		}
+		from.batch.samplers = samplers
 	}
 	if x.origin == nil {
 		return from, nil

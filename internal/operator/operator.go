@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/shape"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
@@ -48,6 +49,10 @@ type Step struct {
 	Lateness  time.Duration // event time is that much later behind it
 
 	Conversions []shape.Conversion // of the values that it imports
+
+	Meaning savepoint.Meaning // without samples
+	Keyed   []KeyedPort
+	Clocks  []string // the steps that assign its event time
 }
 
 // A Port is one input of a step.

@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/operator/contract"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
@@ -18,6 +19,8 @@ type Rows struct {
 	Fused     []string // the bolts that a spout's rows run through, which keep no state
 	Sink      bool     // no operator reads it
 	Semantics string   // as declared
+
+	Meaning savepoint.Meaning
 }
 
 // Stateless returns the instance of an operator without steps.
@@ -32,7 +35,7 @@ func (r Rows) Instance(ctx bolt.Context) *Instance {
 	x.semantics = r.Semantics
 	add := func(name string, user any) *step {
 		_, commits := user.(bolt.Committer)
-		s := &step{Step: &Step{Name: name, Sink: commits}, Part: &Part{User: user}, ofRows: true}
+		s := &step{Step: &Step{Name: name, Sink: commits, Meaning: r.Meaning}, Part: &Part{User: user}, ofRows: true}
 		s.heir = contract.TaskOf(ctx).Adopted(name)
 		x.steps = append(x.steps, s)
 		return s

@@ -146,6 +146,9 @@ func Number(name string, get func() int64, take func(int64)) Table {
 // Greatest returns the table of a map of numbers that each task of a step has. A task imports the
 // greatest of each: a task that CloseIdle or its clock has moved further has closed what was before.
 // But "late" is a count, and one task gets the sum.
+//
+// An event time that has ended goes on from "last" (see Clock.Ending): the new plan may have live
+// input, and if not, the time ends again.
 func Greatest(h Host, name string, m *state.Map[string, int64]) Table {
 	return Table{Name: name, Scope: OfStep, Notes: 1,
 		Export: func(yield func([]byte, Ref, ...int64)) {
@@ -154,6 +157,20 @@ func Greatest(h Host, name string, m *state.Map[string, int64]) Table {
 			}
 		},
 		Import: func(key []byte, _ Ref, notes []int64) {
+			switch string(key) {
+			case "now", "event", "mark", "ended":
+				if notes[0] == timeline.End || h.ResetsTime() {
+					return
+				}
+			case "last":
+				if h.ResetsTime() {
+					return
+				}
+				if notes[0] == timeline.End { // AllTime has had its one window, and will not end again
+					m.Put("last", notes[0])
+				}
+				key = []byte("now")
+			}
 			switch was, ok := m.Peek(key); {
 			case string(key) != "late":
 				if !ok || notes[0] > was {

@@ -149,6 +149,17 @@ func (c *Clock) Set(now int64) {
 	c.Kept.Put("now", now)
 }
 
+// Ending is called before event time ends. The step is about to emit all that waits for a time, so
+// values of a later plan are late up to then.
+func (c *Clock) Ending(h Host, until int64) {
+	if last := max(c.Now, until); c.Now != timeline.End && last > timeline.Min && h.Rules().DescribesState() {
+		c.Kept.Put("last", last)
+	}
+}
+
+// ResetsTime reports, during an import, whether the user has given up the step's event time.
+func (h Host) ResetsTime() bool { return h.x.choices.ResetsTime(h.step.Clocks) }
+
 // CountLate counts a late value.
 func (c *Clock) CountLate() { *c.Kept.Entry("late")++ }
 

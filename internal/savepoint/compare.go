@@ -25,9 +25,14 @@ func Compare(was *Manifest, now []Declared, choices Choices) Changes {
 
 // Refusals returns those of Compare that some of the steps that were already show.
 func Refusals(some *Manifest, now []Declared, choices Choices) error {
+	return CompareSome(some, now, choices).Err()
+}
+
+// CompareSome is Compare for some of the steps that were.
+func CompareSome(some *Manifest, now []Declared, choices Choices) Changes {
 	c := &comparison{now: now, Choices: choices}
 	c.walk(some)
-	return c.all.Err()
+	return c.all
 }
 
 type comparison struct {
@@ -37,10 +42,12 @@ type comparison struct {
 	all     Changes
 	matched map[string]bool // the new steps that have an old one
 	used    map[string]bool // the texts of Drop that name something, and "step." if that is not known for its parts
+
+	converts map[string]bool // the new steps with a stream.Convert that applies
 }
 
 func (c *comparison) walk(was *Manifest) {
-	c.matched, c.used = map[string]bool{}, map[string]bool{}
+	c.matched, c.used, c.converts = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for i := range was.Steps {
 		old := &was.Steps[i]
 		heir := c.find(func(s *Step) bool { return c.from(s) == old.Name && s.combines() == old.combines() })
@@ -122,6 +129,7 @@ func (c *comparison) uncombined(old *Step) {
 	t := old.Table(Combined)
 	if c.absorbed(&owner.Step, c.now) == old.Name && (owner.Unseen || t == nil || c.compareValues(old.owner(), t, owner)) {
 		c.note(owner.Name, Kept, "with the values that Combine held")
+		c.compareKeys(old, owner)
 		return
 	}
 	c.note(owner.Name, Refused, "Combine has held values back, which the step cannot take now: remove Combine before other changes to the step, "+
@@ -180,6 +188,13 @@ func (c *comparison) checkChoices() {
 			c.note(step, Refused, "--drop-state %s: the state has no step %q: correct the flag, or leave it out", name, step)
 		case name != step && name != step+FlightSuffix && !c.used[name] && !c.used[step+"."] && !slices.Contains(c.Drop, step):
 			c.note(step, Refused, "--drop-state %s: nothing of the name %q would be lost: correct the flag, or leave it out", name, part)
+		}
+	}
+	for _, name := range c.Keep {
+		if c.was.Step(name) == nil {
+			c.note(name, Refused, "--keep-state %s: the state has no step %[1]q: correct the flag, or leave it out", name)
+		} else if slices.Contains(c.Drop, name) {
+			c.note(name, Refused, "its state is both kept and dropped: leave one flag out")
 		}
 	}
 	for _, name := range c.Again {

@@ -22,10 +22,11 @@ func (c *comparison) compare(old *Step, s *Declared) {
 		if t := old.Table(Combined); t != nil && !s.Unseen {
 			c.compareValues(old.owner(), t, s)
 		}
+		c.compareKeys(old, s)
 		return
 	}
-	if old.Finished && folds(old.Settings.Kind) && !old.Settings.Expires && !old.Settings.Running && old.Entries > 0 { // of other steps only their tasks can tell
-		c.note(s.Name, Refused, "it has emitted its final results, since its input had ended, and would emit them again: give its state up with --drop-state %s", old.Name)
+	if old.Finished && folds(old.Settings.Kind) && !old.Settings.Expires && !old.Settings.Running && old.Entries > 0 && !slices.Contains(c.Keep, old.Name) { // of other steps only their tasks can tell
+		c.note(s.Name, Refused, "it has emitted its final results, since its input had ended, and would emit them again: accept that with --keep-state %s, or give its state up with --drop-state %[1]s", old.Name)
 		return
 	}
 	if reason := obstacle(old, s); reason != "" {
@@ -52,6 +53,12 @@ func (c *comparison) compare(old *Step, s *Declared) {
 		} else if old.Table(t.Name) == nil && s.Settings.Kind == meaning.Process && !strings.Contains(t.Name, ".") {
 			c.note(s.Name, Added, "%s, which begins empty", t.title())
 		}
+	}
+	if c.all[first:].Err() == nil {
+		c.compareMeaning(old, s)
+	}
+	if c.ResetsTime(s.Clocks) && (s.Table("clock") != nil || s.Table("process.time") != nil) {
+		c.note(s.Name, Dropped, "its event time, which begins anew: a window that it has closed can be emitted again")
 	}
 	told := slices.ContainsFunc(c.all[first:], func(ch Change) bool { return ch.Action != Added && ch.Action != Dropped && ch.Action != Removed })
 	switch {
@@ -219,7 +226,7 @@ func (c *comparison) compareValues(was string, t *Table, s *Declared) bool {
 	if !known || s.Fit == nil {
 		return s.Table(t.Name) != nil
 	}
-	fit := s.Fit(t.Name, form, c.DropsField(&s.Step, t.Name))
+	fit := s.Fit(t.Name, form.Tagged(t.Tags), c.DropsField(&s.Step, t.Name))
 	if fit == nil {
 		return false
 	}
@@ -230,10 +237,17 @@ func (c *comparison) compareValues(was string, t *Table, s *Declared) bool {
 		in = " on the " + t.Name
 	}
 	for _, by := range fit.Converted {
+		c.converts[step] = true
 		c.note(step, Converted, "%v -> %v", by.Old, by.New)
 	}
 	for _, w := range fit.Widened {
 		c.note(step, Converted, "%s: %v -> %v", part(w.Path)+in, w.Was, w.Now)
+	}
+	for _, n := range fit.Narrowed {
+		c.note(step, Converted, "%s: %v -> %v, if all values fit", part(n.Path)+in, n.Was, n.Now)
+	}
+	for _, paths := range fit.Renamed {
+		c.note(step, Renamed, "%s to %s", part(paths[0])+in, paths[1][1:])
 	}
 	for _, path := range fit.Added {
 		c.note(step, Added, "field %s%s, which begins at zero", path[1:], in)

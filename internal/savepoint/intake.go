@@ -22,6 +22,10 @@ type Declared struct {
 	Err error
 	// Fit matches stored values to those of one of its tables, or to Combined; nil if it takes none of that name.
 	Fit func(table string, stored shape.Form, drops func(path string) bool) *shape.Fit
+	// Keys computes the keys of samples again; nil if the step has no input by key.
+	Keys func(Samples) Verdict
+	// Clocks are the steps that assign its event time.
+	Clocks []string
 }
 
 // A step that combines values has the name of the step that it does so for, and CombineSuffix. It holds them in
@@ -51,6 +55,19 @@ func (c *Choices) from(s *Step) string {
 		return ""
 	}
 	return was + CombineSuffix
+}
+
+// Inherits reports whether a step takes the place of an old one. One that combines counts as its owner.
+func (c *Choices) Inherits(step string, combines bool, old *Step) bool {
+	if combines {
+		step = strings.TrimSuffix(step, CombineSuffix)
+	}
+	return c.Was(step) == old.owner()
+}
+
+// ResetsTime reports whether the event time that some steps assign begins anew.
+func (c *Choices) ResetsTime(clocks []string) bool {
+	return slices.ContainsFunc(clocks, func(name string) bool { return slices.Contains(c.Drop, name) })
 }
 
 // absorbed returns the name of the step whose combined values a step takes, if there was such a step.

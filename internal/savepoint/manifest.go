@@ -39,6 +39,8 @@ type Step struct {
 	Lasting string `json:"lasting,omitempty"`
 	// Semantics stands for the Settings of an operator of package topology.
 	Semantics string `json:"semantics,omitempty"`
+	// Meaning tells what its state means beyond that.
+	Meaning Meaning `json:"meaning,omitzero"`
 
 	// Entries and Bytes count what its tasks have written, revisions too.
 	Entries int64 `json:"entries,omitempty"`
@@ -64,6 +66,8 @@ type Table struct {
 	Name  string `json:"name"`
 	Scope Scope  `json:"scope"`
 	Form  string `json:"form,omitempty"` // of its values, as in its entries: the text of a shape.Form, by which they can be printed
+	// Tags tell which field of the form is which; see shape.Form.Tags.
+	Tags []string `json:"tags,omitempty"`
 	// Identity is how many of an entry's first notes, with its key, tell it from the others of the table.
 	Identity int `json:"identity,omitempty"`
 	// Key is the layout of the keys of a Process's state or timers. Other tables have those of the step's Settings.
@@ -110,6 +114,7 @@ func (m *Manifest) Add(other *Manifest) {
 			continue
 		}
 		own := &m.Steps[i]
+		own.Meaning.add(&s.Meaning)
 		own.Entries, own.Bytes = own.Entries+s.Entries, own.Bytes+s.Bytes
 		own.Dead, own.Dropped, own.Finished = own.Dead+s.Dead, own.Dropped+s.Dropped, own.Finished || s.Finished
 		for _, t := range s.Tables {

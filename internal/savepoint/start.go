@@ -36,6 +36,8 @@ type Start struct {
 type Choices struct {
 	// Drop names steps, or their fields as "step.Field", whose state is given up.
 	Drop []string `json:"drop,omitempty"`
+	// Keep names steps whose state is kept although it has another Meaning now.
+	Keep []string `json:"keep,omitempty"`
 	// Rename has the new name of a step, by its old one.
 	Rename map[string]string `json:"rename,omitempty"`
 	// Again names sinks that go on although their output is not as the savepoint left it.

@@ -9,8 +9,9 @@ const (
 	Record = 1
 	// Core is that of the task's own part of a snapshot. That part holds the position of a source or
 	// the state of a sink, whose reader cannot tell a newer version from the bytes of another
-	// operator. So raise Core with any of theirs. Version 7 adds the counts of marks.
-	Core = 7
+	// operator. So raise Core with any of theirs. Version 7 adds the counts of marks, and
+	// version 8 the description of state.
+	Core = 8
 	// State is that of keyed state within a snapshot. Manifest stands in its place for state in
 	// files, and covers those files. A new version of either must be above both.
 	State    = 2

@@ -30,6 +30,8 @@ type Config struct {
 	// Start is what the task begins from, unless its history has a snapshot; nil: nothing. NewCore reads
 	// it until it is complete, or its context ends.
 	Start *savepoint.Start
+	// Keep is savepoint.Choices.Keep for a task that is restored from its log.
+	Keep []string
 	// OnAgain is told what comes of it when a sink goes on by the user's word. Default: Log has it as a warning.
 	OnAgain func(text string)
 	// OnGone is told which input a source passes over. A Start with Choices.Restore needs it.

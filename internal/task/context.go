@@ -111,12 +111,8 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 
 // Warn implements gather.Warner. The first task speaks for all of its operator.
 func (x *taskContext) Warn(step, text string) {
-	switch cfg := &x.cfg; {
-	case cfg.Task.Alias.Index != 0:
-	case cfg.OnWarning != nil:
-		cfg.OnWarning(step, text)
-	default:
-		cfg.Log.Warn(step + ": " + text)
+	if x.cfg.Task.Alias.Index == 0 {
+		x.warn(step, text)
 	}
 }
 

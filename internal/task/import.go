@@ -32,6 +32,7 @@ func (d *savepoints) importStart() error {
 	var heads savepoint.Manifest
 	var unread, refused error
 	r.OnHead = func(m *savepoint.Manifest) error {
+		op.Inherit(m, &from.Choices)
 		if heads.Add(m); !r.Begun() { // it reads on, to tell all that it refuses at once
 			refused = cmp.Or(refused, savepoint.Refusals(m, steps, from.Choices))
 			return nil
@@ -117,8 +118,8 @@ func (d *savepoints) declared(own *operator.Instance) ([]savepoint.Declared, err
 // inherit takes over what describe has noted of a step. Held is how many entries it had, beside its
 // settings and its time.
 func (d *savepoints) inherit(was *savepoint.Step, name string, held int) error {
-	if was.Finished && was.Role == "" && held > 0 {
-		return fmt.Errorf("step %q has emitted its final results, since its input had ended, and would emit them again: give its state up with --drop-state %s", name, was.Name)
+	if was.Finished && was.Role == "" && held > 0 && !slices.Contains(d.cfg.Start.Choices.Keep, was.Name) {
+		return fmt.Errorf("step %q has emitted its final results, since its input had ended, and would emit them again: accept that with --keep-state %s, or give its state up with --drop-state %[2]s", name, was.Name)
 	}
 	if d.cfg.Task.Alias.Index == 0 && d.cfg.Lost == (Lost{}) { // else an earlier incarnation has
 		d.lost.Dead, d.lost.Dropped = d.lost.Dead+was.Dead, d.lost.Dropped+was.Dropped

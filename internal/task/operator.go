@@ -186,7 +186,7 @@ func (r *resolved) outline(op *topology.Operator) (all []savepoint.Declared) {
 		inner, _ = w.Unwrap(nil)
 	}
 	add := func(name string, _ bolt.Bolt) {
-		all = append(all, savepoint.Declared{Step: savepoint.Step{Name: name, Tasks: op.Parallel, Semantics: op.Semantics}, Unseen: true})
+		all = append(all, savepoint.Declared{Step: savepoint.Step{Name: name, Tasks: op.Parallel, Semantics: op.Semantics, Meaning: meaningOf(op)}, Unseen: true})
 	}
 	if r.chain != nil {
 		r.chain.Parts(add)

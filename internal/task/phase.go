@@ -70,7 +70,7 @@ func (c *Core) heed() {
 			ev.Value = 1
 		}
 		c.handle(ev)
-		if draining && c.sink.void && c.snapshots.count == 0 {
+		if draining && (c.sink.void || c.snapshots.outdated) && c.snapshots.count == 0 {
 			c.handle(recovery.Event{Kind: recovery.Voided})
 		}
 		c.sink.askWritten()

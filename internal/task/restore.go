@@ -76,7 +76,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	}
 	c.savepoints.prepared = ctx
 	c.snapshots.watchFields()
-	if err := c.snapshots.restoreKeyed(h, keyed); err != nil {
+	if err := c.snapshots.restoreDescribed(h, own, keyed); err != nil {
 		return err
 	}
 	if len(h.Chain) > 0 {

@@ -26,6 +26,7 @@ type snapshots struct {
 	fileEnv  FileEnv // nil unless env is one
 	writer   uint64  // see checkpoint.History
 	promoted bool
+	outdated bool             // the snapshot that it began with describes the state of another program
 	watches  []*unsaved.Watch // over the fields of the bolt that no snapshot holds
 
 	era       int      // of the log; see LogWriter
@@ -229,7 +230,9 @@ func (d *snapshots) findUnsaved() {
 
 // encode returns the core's own part of a snapshot: counts, routing cursors, and from at on the operator's position or state.
 func (d *snapshots) encode() (b []byte, at int, err error) {
-	b = d.appendMarks([]byte{d.cfg.Rules.Core()})
+	if b, err = d.appendDescription(d.appendMarks([]byte{d.cfg.Rules.Core()})); err != nil {
+		return nil, 0, err
+	}
 	b = binary.AppendUvarint(b, d.lost.Dead)
 	b = binary.AppendUvarint(b, d.lost.Dropped)
 	b = d.clock.eventTime.append(b)
@@ -294,7 +297,7 @@ func (l *Lost) decode(b []byte) (rest []byte, err error) {
 	if len(b) == 0 || b[0] < rules.First.Core() || b[0] > stored.Core {
 		return nil, fmt.Errorf("%w: unknown version", ErrSnapshot)
 	}
-	if _, b, err = cutMarks(b); err != nil {
+	if _, b, err = cutDescription(b); err != nil {
 		return nil, err
 	}
 	for _, n := range []*uint64{&l.Dead, &l.Dropped} {

@@ -3,6 +3,7 @@ package shape
 import (
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"unsafe"
@@ -25,8 +26,10 @@ type Target struct {
 // A Fit tells what becomes of the values of a form in a target. Paths are the names of fields as users know them,
 // such as ".Order.Price"; "" is the whole value.
 type Fit struct {
-	Added, Dropped []string // paths
-	Widened        []Misfit // numbers that fit all the same
+	Added, Dropped []string    // paths
+	Widened        []Misfit    // numbers that fit all the same
+	Narrowed       []Misfit    // numbers that fit if their values do, as after the rollback of a widening
+	Renamed        [][2]string // the old and new paths of fields that only their stored tags identify
 	Converted      []Conversion
 	Misfits        []Misfit // if there are any, no value can be read
 
@@ -45,7 +48,7 @@ type Misfit struct {
 // A setter sets the zero value at p to a decoded one.
 type setter func(v any, p unsafe.Pointer) error
 
-// Fit matches the form to a target. Without a conversion only those changes fit that lose nothing, whatever the values are.
+// Fit matches the form to a target. Without a conversion only those changes fit that lose nothing.
 func (f Form) Fit(to Target) *Fit {
 	fit := &Fit{form: f}
 	fit.set = matcher{to, fit, false}.match(f.Shape, to.ShapeOf(to.Type), "")
@@ -73,11 +76,14 @@ func (m matcher) match(was, now *Shape, path string) setter {
 	}
 	t := now.Type
 	switch a, b := numbers[was.Kind], numbers[now.Kind]; {
-	case a.class != 0 && (a.class == b.class && a.bits <= b.bits || a.class == 'u' && b.class == 'i' && a.bits < b.bits):
+	case a.within(b):
 		if a != b {
 			m.fit.Widened = append(m.fit.Widened, Misfit{Path: path, Was: was, Now: now})
 		}
 		return setLeaf(t)
+	case b.within(a):
+		m.fit.Narrowed = append(m.fit.Narrowed, Misfit{Path: path, Was: was, Now: now})
+		return setNarrowed(t, path)
 	case was.Kind != now.Kind || was.Len != now.Len || !slices.Equal(ours(was), ours(now)):
 		m.misfit(Misfit{Path: path, Was: was, Now: now})
 		return nil
@@ -93,6 +99,11 @@ func (m matcher) match(was, now *Shape, path string) setter {
 		return func(v any, p unsafe.Pointer) error { return now.Read(v.(raw), p) }
 	}
 	return setLeaf(t)
+}
+
+// within reports whether b holds all numbers of a.
+func (a number) within(b number) bool {
+	return a.class != 0 && (a.class == b.class && a.bits <= b.bits || a.class == 'u' && b.class == 'i' && a.bits < b.bits)
 }
 
 func (m matcher) misfit(f Misfit) {
@@ -155,25 +166,31 @@ func (c Conversion) after(read setter) setter {
 
 func (m matcher) matchStruct(was, now *Shape, path string) setter {
 	sets, offsets := make([]setter, len(was.Fields)), make([]uintptr, len(was.Fields))
-	found := make([]bool, len(now.Fields))
+	byName, named := places(was, now, false)
+	place, tagged := places(was, now, true)
+	if tagged < named { // the tags were removed or changed, and the names have stayed
+		place = byName
+	}
 	for i, f := range was.Fields {
 		at, before := path+"."+f.Name, *m.fit
 		if f.Ours {
 			at = path
 		}
-		if j := find(was, now, f.Name, found); j >= 0 {
-			found[j] = true
+		if j := place[i]; j >= 0 {
+			if j != byName[i] {
+				m.fit.Renamed = append(m.fit.Renamed, [2]string{at, path + "." + now.Fields[j].Name})
+			}
 			sets[i], offsets[i] = m.match(f.Shape, now.Fields[j].Shape, at), now.Fields[j].Offset
 		} else if f.Name != "_" {
 			m.misfit(Misfit{Path: at, Was: f.Shape})
 		}
-		if len(m.fit.Misfits) > len(before.Misfits) && !f.Ours && !m.inKey && m.Drops(at) {
+		if len(m.fit.Misfits)+len(m.fit.Narrowed) > len(before.Misfits)+len(before.Narrowed) && !f.Ours && !m.inKey && m.Drops(at) {
 			*m.fit, sets[i] = before, nil
 			m.fit.Dropped = append(m.fit.Dropped, at)
 		}
 	}
 	for j, f := range now.Fields {
-		if !found[j] && f.Name != "_" {
+		if !slices.Contains(place, j) && f.Name != "_" {
 			m.fit.Added = append(m.fit.Added, path+"."+f.Name)
 		}
 	}
@@ -190,19 +207,20 @@ func (m matcher) matchStruct(was, now *Shape, path string) setter {
 	}
 }
 
-// find returns the field that is not found yet and has a stored name, or else has it as an alias; -1 if there is none.
-func find(was, now *Shape, name string, found []bool) int {
-	for j, f := range now.Fields {
-		if !found[j] && f.Name == name {
-			return j
+// setNarrowed returns the setter that fails for a number which t cannot hold.
+func setNarrowed(t reflect.Type, path string) setter {
+	return func(v any, p unsafe.Pointer) error {
+		if v == nil {
+			return nil
 		}
-	}
-	for j, f := range now.Fields {
-		if !found[j] && slices.Contains(f.Aliases, name) && !slices.ContainsFunc(was.Fields, func(g Field) bool { return g.Name == f.Name }) {
-			return j
+		was := reflect.ValueOf(v)
+		now := was.Convert(t)
+		if !now.Convert(was.Type()).Equal(was) && !(was.CanFloat() && math.IsNaN(was.Float())) {
+			return fmt.Errorf("the stored value%s is %v, which does not fit %v: keep the wider type, or convert it with stream.Convert", path, v, t)
 		}
+		reflect.NewAt(t, p).Elem().Set(now)
+		return nil
 	}
-	return -1
 }
 
 func setLeaf(t reflect.Type) setter {

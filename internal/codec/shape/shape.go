@@ -33,7 +33,8 @@ type Shape struct {
 // A Field is one field of a Struct.
 type Field struct {
 	Name string
-	Ours bool // the struct is one that the library puts around values: users do not know the name
+	Tag  string // its tag askback; see Form.Tagged
+	Ours bool   // the struct is one that the library puts around values: users do not know the name
 	*Shape
 
 	// Only the field of a Go type has these.

@@ -10,14 +10,17 @@ import (
 // Combine makes the step that combines values for a fold, and emits them as values of the type form.
 func Combine(x operator.Host, s Spec, form combine.Partial, next func(operator.Ref)) *operator.Part {
 	key, c := s.Key.Keyer(), combine.New(s.States, s.Results, s.At, s.Join, form, next)
+	sampler := x.Sampler()
 	add := func(text []byte, v operator.Ref) {
 		if place := c.Slot(text); place != nil {
 			if !place.Used {
 				place.Begin(text)
+				sampler.See(v)
 			}
 			s.add(place.Value(), v)
 			return
 		}
+		sampler.See(v)
 		own := c.Alone()
 		s.add(own, v)
 		c.Put(text, 0, own)

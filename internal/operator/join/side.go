@@ -139,6 +139,9 @@ func (s *side) loaded() bool {
 // progress takes note of the progress of event time. After CloseIdle the join may be further than its inputs.
 func (j *joining) progress(now int64) {
 	j.begin()
+	if now == timeline.End {
+		j.Ending(j.x, j.x.Newest())
+	}
 	j.Clock.Set(max(j.Now, now))
 }
 

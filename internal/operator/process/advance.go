@@ -10,7 +10,9 @@ func (p *Task) advance(to int64) {
 	if !p.active {
 		return
 	}
-	p.begin()
+	if p.begin(); p.ended && !p.closing && to > p.Mark {
+		p.revive(to != timeline.End)
+	}
 	switch {
 	case p.kept == nil:
 		p.advanceByName(to)
@@ -135,6 +137,27 @@ func (p *Task) conclude() {
 	p.ended = true
 	p.kept.Put("ended", 1)
 	p.save()
+}
+
+// endedEarlier is the value of "ended" if event time has ended in an earlier plan, and this one has
+// yet to show whether it has live input. Without any, the last timers must not fire again.
+const endedEarlier = 2
+
+// revive decides that.
+func (p *Task) revive(live bool) {
+	if how, _ := p.kept.Get("ended"); how != endedEarlier {
+		return
+	}
+	if !live {
+		p.kept.Put("ended", 1)
+		return
+	}
+	p.kept.Delete("ended")
+	p.ended, p.once = false, false
+	for _, t := range p.timers {
+		t.due.Clear()
+		t.schedule()
+	}
 }
 
 // FireLeft fires the timers that a call has set after the end of event time. Their errors are not those of its value.

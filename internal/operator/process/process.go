@@ -96,7 +96,13 @@ func (p *Task) open() (err error) {
 	if p.kept, err = state.Open[string, int64](own, "time"); err != nil {
 		return err
 	}
-	p.x.Exports(operator.Greatest(p.x, "process.time", p.kept).After(p.begin))
+	times := operator.Greatest(p.x, "process.time", p.kept)
+	times.Done = func() {
+		if _, ended := p.kept.Get("ended"); ended {
+			p.kept.Put("ended", endedEarlier)
+		}
+	}
+	p.x.Exports(times.After(p.begin))
 	if p.Clocked {
 		return nil
 	}
@@ -144,7 +150,9 @@ func (p *Task) begin() {
 
 // take gives a value to the processor, or has it wait.
 func (p *Task) take(l *lane, v operator.Ref) error {
-	p.begin()
+	if p.begin(); p.ended && (l.Timed || p.Clocked) {
+		p.revive(true)
+	}
 	switch {
 	case p.kept == nil:
 	case p.Clocked:

@@ -108,9 +108,13 @@ func (t *Timers) find() {
 	case t.p.ended:
 		t.due.Clear()
 	case !whole:
-		for number, _, at := t.Times.From(0); at != nil; number, _, at = t.Times.From(number + 1) {
-			t.due.Add(*at, number)
-		}
+		t.schedule()
+	}
+}
+
+func (t *Timers) schedule() {
+	for number, _, at := t.Times.From(0); at != nil; number, _, at = t.Times.From(number + 1) {
+		t.due.Add(*at, number)
 	}
 }
 

@@ -14,14 +14,18 @@ import (
 func Combine(x operator.Host, s Spec, form combine.Partial, idle bool, next func(operator.Ref)) *operator.Part {
 	f := newTask(x, s)
 	c := &sliceCombiner{Table: combine.New(s.States, s.States, 0, s.Merge, form, next), f: f, timed: s.Size != timeline.End,
-		now: timeline.Min, next: timeline.Min, oldest: timeline.Min}
+		now: timeline.Min, next: timeline.Min, oldest: timeline.Min, sampler: x.Sampler()}
 	f.adder = c
 	p := c.Part(x)
 	prepare := p.Prepare
 	p.Ports, p.Writer, p.Advance, p.Vacate = []operator.Push{s.Take(f)}, c, c.advance, c.vacate
 	p.Prepare = func(ctx bolt.Context) error {
 		c.passes = c.timed && !x.Rules().CombinesBehindIdleSources() && idle
-		x.Exports(operator.Number("time", func() int64 { return c.now }, func(now int64) { c.now = max(c.now, now) }))
+		x.Exports(operator.Number("time", func() int64 { return c.now }, func(now int64) {
+			if now != timeline.Max && !x.ResetsTime() { // see operator.Greatest
+				c.now = max(c.now, now)
+			}
+		}))
 		return prepare(ctx)
 	}
 	return p
@@ -47,6 +51,7 @@ func Combined(form combine.Partial) func(*Task) operator.Push {
 type sliceCombiner struct {
 	*combine.Table
 	f        *Task
+	sampler  *operator.Sampler
 	timed    bool  // the windows are not AllTime
 	passes   bool  // it holds nothing, since its task may be taken for idle
 	now      int64 // the end of the last slice that event time has left
@@ -62,6 +67,7 @@ func (c *sliceCombiner) Begin(at int64, v operator.Ref) operator.Ref {
 	if c.timed && (at < c.from || at >= c.to) {
 		c.from, c.to = c.f.slice(at)
 	}
+	c.sampler.See(v)
 	c.key = c.f.Keyer.Text(v)
 	var s *combine.Place
 	if c.passes {

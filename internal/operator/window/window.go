@@ -5,6 +5,7 @@
 package window
 
 import (
+	"errors"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -169,6 +170,10 @@ func (f *Task) present() int64 {
 }
 
 func (f *Task) advance(now int64) {
+	if now == timeline.End {
+		f.kind.Find()
+		f.Ending(f.Host, f.kind.End(timeline.Max))
+	}
 	if f.Revisions != nil {
 		f.kind.Find()
 		f.Revisions.advance(now)
@@ -187,8 +192,15 @@ func (f *Task) waitsUntil(limit int64) int64 {
 	return timeline.Min
 }
 
+var errAllTime = errors.New("its window of AllTime was emitted when its earlier input ended, and the step holds nothing more: " +
+	"begin another window with --drop-state and the step's name")
+
 // Reject counts a value whose windows are all closed, and emits it as late. It returns no accumulator.
 func (f *Task) Reject(v operator.Ref) operator.Ref {
+	if f.Size == timeline.End && f.Now == timeline.End && f.Host.Rules().DescribesState() { // nobody has declared DropLate
+		f.Host.Fail(bolt.Permanent(f.Host.Named(errAllTime)))
+		return nil
+	}
 	f.CountLate()
 	f.to.Late(v)
 	return nil

@@ -1,0 +1,126 @@
+package task
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/state"
+	"github.com/askback/askback/topology"
+)
+
+// coreDescribed is the first version of the core's part of a snapshot that describes the state of
+// typed steps, behind the counts of marks.
+const coreDescribed = 8
+
+// appendDescription appends that to the front of a snapshot.
+func (d *snapshots) appendDescription(b []byte) (_ []byte, err error) {
+	if b[0] < coreDescribed {
+		return b, nil
+	}
+	var text []byte
+	if d.op.typed != nil {
+		text, err = d.op.typed.Description()
+	}
+	return stored.AppendText(b, text), err
+}
+
+// cutDescription returns the description in the core's part of a snapshot, and what follows it.
+func cutDescription(own []byte) (text, rest []byte, err error) {
+	if _, rest, err = cutMarks(own); err != nil || own[0] < coreDescribed {
+		return nil, rest, err
+	}
+	text, rest, ok := stored.CutText(rest)
+	if !ok {
+		return nil, nil, fmt.Errorf("%w: its description is cut short", ErrSnapshot)
+	}
+	return text, rest, nil
+}
+
+// restoreDescribed is restoreKeyed with the checks and conversions of a start from a savepoint. Own
+// is the core's part of the newest snapshot.
+func (d *snapshots) restoreDescribed(h *checkpoint.History, own []byte, keyed [][]byte) error {
+	if d.op.typed == nil || len(own) == 0 {
+		return d.restoreKeyed(h, keyed)
+	}
+	text, _, _ := cutDescription(own) // decode reports the error
+	if len(text) == 0 {
+		return d.restoreKeyed(h, keyed)
+	}
+	inFiles := changelog.Is(keyed[0])
+	r, err := d.op.typed.Resume(text, d.kept(), inFiles)
+	if err != nil {
+		return fmt.Errorf("%w: its description: %w", ErrSnapshot, err)
+	}
+	if err := r.Changes.Err(); err != nil {
+		return fmt.Errorf("%w: %w\nthe earlier program can go on from this log; for --drop-state or a savepoint, run it with --drain first, "+
+			"or on a cluster resume it and use askback upgrade", state.ErrKind, err)
+	}
+	if r.Converts {
+		d.cfg.Standby = nil // it has read the values as they were
+	}
+	if err := d.restoreKeyed(h, keyed); err != nil {
+		return err
+	}
+	r.Loaded()
+	// The next description must be true of all values in its chain.
+	if r.Converts && inFiles {
+		d.files.Reset()
+	}
+	if r.Converts || r.Retyped && !inFiles {
+		d.chain = 0
+	}
+	d.outdated = !r.Changes.Plain()
+	for _, c := range r.Changes {
+		if c.Detail != "" && (c.Action == savepoint.Kept || d.cfg.Task.Alias.Index == 0) { // each task has its own samples
+			d.warn(c.Step, fmt.Sprintf("state %s: %s", c.Action, c.Detail))
+		}
+	}
+	return nil
+}
+
+// kept returns the steps whose state is kept whatever it means now. In a job that runs these are
+// all: the program is the same, so there is no earlier one to go back to.
+func (d *snapshots) kept() []string {
+	keep := slices.Clone(d.cfg.Keep)
+	if o := d.phase.orders(); o.Doubt.Remedy == "" && o.Quiesce == 0 {
+		for _, s := range d.op.typed.Outline(1) {
+			keep = append(keep, s.Name, strings.TrimSuffix(s.Name, savepoint.CombineSuffix))
+		}
+	}
+	return keep
+}
+
+// warn implements Config.OnWarning.
+func (l *loop) warn(step, text string) {
+	if l.cfg.OnWarning != nil {
+		l.cfg.OnWarning(step, text)
+	} else {
+		l.cfg.Log.Warn(step + ": " + text)
+	}
+}
+
+// meaningOf describes the groupings of an operator of package topology.
+func meaningOf(op *topology.Operator) (m savepoint.Meaning) {
+	for _, e := range op.Inputs {
+		if e.From.System {
+			continue
+		}
+		in := savepoint.Input{From: strings.TrimSuffix(e.From.Name+":"+e.Stream.Name, ":"), Grouping: groupings[e.Grouping] + e.Name}
+		if len(e.Fields) > 0 {
+			in.Fields, in.By = e.Stream.Fields.Names(), e.Fields
+		}
+		m.Inputs = append(m.Inputs, in)
+	}
+	return m
+}
+
+// groupings names those that tie a tuple to some tasks. The texts are stored: never change one.
+var groupings = map[topology.Grouping]string{
+	topology.GroupBy: "GroupBy", topology.All: "All", topology.Global: "Global",
+	topology.Direct: "Direct", topology.Custom: "Custom ", topology.Keyed: "Keyed",
+}
