@@ -98,8 +98,8 @@ func TestUndrainedExpiry(t *testing.T) {
 		}
 		in := sales("old", 1, 2)
 		first(program(0, in))
-		j.must(program(time.Minute, append(append(in, sales("new", 10, 3600)...), sales("old", 7200, 7201)...)))
-		j.want("new 1", "new 1", "old 1") // the last value waits for event time
+		j.must(program(time.Minute, append(append(in, sales("new", 10, 3600)...), sales("old", 7200)...)))
+		j.want("new 1", "new 1", "old 1")
 	})
 }
 

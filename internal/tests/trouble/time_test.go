@@ -79,7 +79,6 @@ func TestLiveInputAfterHistory(t *testing.T) {
 		"timers":   {alarms, []string{"a 3 late=false", "a 4 late=false", "a 5 late=false", "b 1 late=false", "quiet again", "quiet b"}},
 		"windows":  {countedIn(stream.Tumbling(10 * time.Second)), []string{"a 1000 2"}}, // that of b was emitted
 		"sessions": {countedIn(stream.Sessions(10 * time.Second)), []string{"a 1000 2", "b 3 1"}},
-		"expiry":   {expiringCounts, []string{"a 2", "b 1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -88,6 +87,28 @@ func TestLiveInputAfterHistory(t *testing.T) {
 			j.must(afterHistory(j, c.step, 2, nil)) // event time ends once more
 			j.want()
 			j.must(afterHistory(j, c.step, 2, append(sales("b", 3), sales("a", 1000, 1001, 1020)...)))
+			j.want(c.want...)
+		})
+	}
+}
+
+func TestLiveInputAfterFinalResults(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		timedCase
+		remedy askback.Option
+	}{
+		"--keep-state": {timedCase{expiringCounts, []string{"a 2", "again 1", "b 2"}}, askback.WithKeepState("step")},
+		"--drop-state": {timedCase{countedIn(stream.AllTime()), nil}, askback.WithDropState("step")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			j, live := newJob(t), sales("b", 1000, 1001, 1020)
+			j.must(afterHistory(j, c.step, 1, nil))
+			top, watch := afterHistory(j, c.step, 1, live)
+			j.refuses(name, top, watch)
+			top, watch = afterHistory(j, c.step, 1, live)
+			j.must(top, watch, c.remedy)
 			j.want(c.want...)
 		})
 	}
