@@ -114,7 +114,7 @@ func (g *grouped) setExpire(d time.Duration) {
 // fold adds the step that takes values and emits entries. Has tells that its function is not nil.
 func (g grouped) fold(name string, kind meaning.Kind, f fold.Spec, values, entries *operator.Type, has bool) *output {
 	declared(g.t, name)
-	f.Key, f.Entries, f.Changes = g.route, entries, g.every > 0
+	f.Key, f.Values, f.Entries, f.Changes = g.route, values, entries, g.every > 0
 	if f.Running = g.running; g.running && (g.every > 0 || g.combine) {
 		g.t.reject(name, "Running emits a result for each value, and Every and Combine make one result of many: leave out Running, or these")
 	}

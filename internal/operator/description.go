@@ -56,9 +56,9 @@ func (x *Instance) Description() ([]byte, error) {
 	return x.description, err
 }
 
-// Inherit takes what the steps need of the description of their earlier state: the samples that
+// Recall takes what the steps need of the description of their earlier state: the samples that
 // still have their keys, and which stored field is which. It is called before the entries come.
-func (x *Instance) Inherit(was *savepoint.Manifest, choices *savepoint.Choices) {
+func (x *Instance) Recall(was *savepoint.Manifest, choices *savepoint.Choices) {
 	for _, s := range x.steps {
 		for _, old := range was.Steps {
 			if !choices.Inherits(s.Name, s.Combines, &old) {
@@ -111,7 +111,7 @@ func (x *Instance) Resume(description []byte, keep []string, inFiles bool) (*Res
 		old.Tables, old.Meaning = d.Tables, d.Meaning
 		was, choices := &savepoint.Manifest{Steps: []savepoint.Step{old}}, savepoint.Choices{Keep: keep}
 		r.Changes = append(r.Changes, savepoint.CompareSome(was, steps, choices)...)
-		x.Inherit(was, &choices)
+		x.Recall(was, &choices)
 		for _, t := range x.tables(s) {
 			if stored := old.Table(t.Name); stored != nil {
 				r.Retyped = r.Retyped || stored.Form != steps[i].Table(t.Name).Form
@@ -119,6 +119,11 @@ func (x *Instance) Resume(description []byte, keep []string, inFiles bool) (*Res
 			} else if old.Settings.Kind == meaning.Process { // a State may have gained an expiry
 				r.adapt = append(r.adapt, s.Imported)
 			}
+		}
+	}
+	for i, c := range r.Changes {
+		if c.Action == savepoint.Removed { // a restore cannot leave a map out
+			r.Changes[i].Action, r.Changes[i].Detail = savepoint.Refused, "to remove the expiry of a State needs a savepoint"
 		}
 	}
 	return r, nil

@@ -65,6 +65,7 @@ type Part struct {
 	// Imported is called when the step's state has been imported. It may emit.
 	Imported func()
 	Absorber *Absorber // nil unless Combine could come before the step
+	Leftover *Table    // one that it only imports; may be nil
 }
 
 // An Identifier is stream.Identifier.

@@ -36,6 +36,9 @@ func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices 
 		steps[s.Name] = make(map[string]*importer)
 		for _, t := range x.imports(s) {
 			form, err := t.form()
+			if err != nil && s.Leftover != nil && t.Name == s.Leftover.Name { // no such values were ever held
+				continue
+			}
 			if err != nil {
 				return fmt.Errorf("step %q: %s: %w", s.Name, t.Name, err)
 			}

@@ -42,7 +42,9 @@ func ParseChoices(drop, rename, again []string) (Choices, error) {
 }
 
 // IsZero reports whether the user has chosen nothing.
-func (c *Choices) IsZero() bool { return !c.Restore && len(c.Drop)+len(c.Keep)+len(c.Rename)+len(c.Again) == 0 }
+func (c *Choices) IsZero() bool {
+	return !c.Restore && len(c.Drop)+len(c.Keep)+len(c.Rename)+len(c.Again) == 0
+}
 
 // Was returns the name that a step's state is found under; "" if the step begins empty.
 func (c *Choices) Was(step string) string {

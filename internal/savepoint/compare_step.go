@@ -196,6 +196,8 @@ func (c *comparison) compareTable(old *Step, t *Table, s *Declared) {
 		if c.used[name] = true; own {
 			c.note(s.Name, Dropped, "%s", t.title())
 		}
+	case fate == homeless && t.Name == Held && c.compareValues(old.Name, t, s):
+		c.note(s.Name, Kept, "with the values that waited for event time")
 	case fate == homeless:
 		c.note(s.Name, Refused, "the step has no place for %s: %s, or give that up with --drop-state %s", t.title(), keepIt(s, t), name)
 	case !own:

@@ -35,6 +35,9 @@ const (
 	Combined      = "combined"
 )
 
+// Held is the table of the values that wait for event time. A fold that has lost ExpireAfter adds them at once.
+const Held = "held"
+
 // owner returns the name of the step that the user has declared for this one.
 func (s *Step) owner() string {
 	if s.combines() {

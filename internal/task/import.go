@@ -32,7 +32,7 @@ func (d *savepoints) importStart() error {
 	var heads savepoint.Manifest
 	var unread, refused error
 	r.OnHead = func(m *savepoint.Manifest) error {
-		op.Inherit(m, &from.Choices)
+		op.Recall(m, &from.Choices)
 		if heads.Add(m); !r.Begun() { // it reads on, to tell all that it refuses at once
 			refused = cmp.Or(refused, savepoint.Refusals(m, steps, from.Choices))
 			return nil

@@ -7,12 +7,14 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/expiry"
+	"github.com/askback/askback/internal/operator/order"
 	"github.com/askback/askback/state"
 )
 
 // A Spec describes a fold to code that is not compiled for its types.
 type Spec struct {
 	Key             *operator.Keying
+	Values          *operator.Type
 	Entries         *operator.Type // what is emitted: a struct of the key and the result
 	States, Results *operator.Type // what is kept of a key, and the part of that which is its result
 	At              uintptr        // where that part is
@@ -67,7 +69,14 @@ func New(x operator.Host, s Spec, next func(operator.Ref)) *operator.Part {
 		}}
 	}
 	if s.Running {
-		p.Ports[0], p.Imported = operator.Push{At: f.takeRunning}, f.catchUp
+		p.Ports[0] = operator.Push{At: f.takeRunning}
+	}
+	if !s.combined {
+		held, release := order.Leftover(s.Values, p.Ports[0].At)
+		p.Leftover, p.Imported = held, func() {
+			f.catchUp()
+			release()
+		}
 	}
 	if s.Changes {
 		p.Tick = func(time.Time) { f.flush() }

@@ -245,6 +245,13 @@ func TestChangedSteps(t *testing.T) {
 			step(j, stream.Reduce(in, "step", func(a, b event) event { return event{N: a.N + b.N} }))
 		}
 	}
+	joined := func(left, right int) func(*job) {
+		return func(j *job) {
+			step(j, stream.Join(j.keyed(left), j.keyed(right), stream.Between(0, time.Second)).DropLate().Full("step"))
+		}
+	}
+	add := func(n *int64, e event) { *n += e.N }
+	const orKeep = ": declare the step as it was, accept that with --keep-state step, or give its state up with --drop-state step"
 	const asItWas = ": declare the step as it was, or give its state up with --drop-state step"
 	for name, c := range map[string]struct {
 		change
@@ -275,6 +282,11 @@ refused x --rename-state x=y: the state has no step "x": correct the flag, or le
 			plan: "refused step the size of its windows was 8s and is 12s now" + asItWas},
 		"another key": {change: change{before: func(j *job) { step(j, j.keyed(0).Count("step")) }, after: func(j *job) { step(j, stream.KeyBy(j.source(0), event.n).Count("step")) }},
 			plan: "refused step the type of its key was text and is integer now" + asItWas},
+		"another key function, without Combine": {change: change{before: combined, after: func(j *job) {
+			step(j, stream.KeyBy(stream.AssignTime(stream.From(j.top, "in", j.sources[0]), "time", event.time, bound), func(e event) string { return e.Key + "x" }).Count("step"))
+		}}, plan: "kept step with the values that Combine held\nrefused step its key function gives earlier values other keys than it did, so it would not find their state" + orKeep},
+		"inputs swapped": {change: change{before: joined(0, 1), after: joined(1, 0)},
+			plan: "refused step its inputs have changed places, so the values that it holds would be on the wrong side" + orKeep},
 		"another kind": {change: change{before: largest(false), after: sums(func(*int64, event) {})}, plan: `refused step it was of the kind "reduce" and is of the kind "aggregate" now` + asItWas},
 		"no CloseIdle": {change: change{before: fullJoin(true), after: fullJoin(false), idle: true},
 			plan: "refused step the step has no place for its notes of what CloseIdle has emitted: declare the step as it was, or give that up with --drop-state step.closed"},
@@ -283,7 +295,9 @@ refused x --rename-state x=y: the state has no step "x": correct the flag, or le
 		"Every added":    {change: change{before: plain, after: count("step", func(k keyed) keyed { return k.Every(time.Second) })}},
 		"Every removed":  {change: change{before: count("step", func(k keyed) keyed { return k.Every(time.Second) }), after: plain}},
 		"expiry added":   {change: change{before: plain, after: expiring}, plan: "added step expiry: its keys count as written now"},
-		"expiry removed": {change: change{before: expiring, after: plain}, plan: "refused step the step has no place for the queue of values that wait for event time: declare the step as it was, or give that up with --drop-state step.held\nremoved step expiry: its keys are kept for good"},
+		"expiry removed": {change: change{before: expiring, after: plain}, plan: "kept step with the values that waited for event time\nremoved step expiry: its keys are kept for good"},
+		"expiry removed while values wait": {change: change{before: func(j *job) { step(j, stream.Aggregate(j.keyed(0).ExpireAfter(time.Hour), "step", add)) }, after: sums(add)},
+			plan: "kept step with the values that waited for event time\nremoved step expiry: its keys are kept for good"},
 
 		"Combine added":                {change: change{before: plain, after: combined}, plan: "added step Combine"},
 		"Combine removed":              {change: change{before: combined, after: plain}, plan: "kept step with the values that Combine held"},

@@ -42,12 +42,21 @@ func TestUndrainedConvert(t *testing.T) {
 	eitherStop(t, func(j *job, first func(topology.Topology)) {
 		first(typed(j, false, 1, func(v *netOnly) { v.Net = 100 }))
 		j.refuses("no rate", taxed(j, false, 2, errors.New("no rate")))
-		j.must(taxed(j, false, 1, nil)) // without input, and yet the conversion can go after it
 		for n := 2; n <= 3; n++ {
-			first(typed[withTax](j, false, n, nil))
+			first(taxed(j, false, n, nil))
 			j.want("{Net:100 Gross:119}")
 		}
 	})
+}
+
+// A drain stores the converted values even without input, so the conversion can go after it.
+func TestUndrainedConvertIsStored(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	j.crash(typed(j, false, 1, func(v *netOnly) { v.Net = 100 }))
+	j.must(taxed(j, false, 1, nil))
+	j.must(typed[withTax](j, false, 2, nil))
+	j.want("{Net:100 Gross:119}")
 }
 
 func TestUndrainedConvertOnDisk(t *testing.T) {
@@ -159,8 +168,7 @@ func TestOtherAggregation(t *testing.T) {
 		}
 		first(program(stream.Sum(func(sale) int64 { return 1 }), 20, 30))
 		j.refuses("was Sum and is Count", program(stream.Count[sale](), 20, 30, 40, 100))
-		j.must(program(stream.Count[sale](), 20, 30), askback.WithKeepState("w"))
-		j.must(program(stream.Count[sale](), 20, 30, 40, 100))
+		j.must(program(stream.Count[sale](), 20, 30, 40, 100), askback.WithKeepState("w"))
 		j.want("a 0 3")
 	})
 }
@@ -172,14 +180,14 @@ func TestBoltWithOtherGrouping(t *testing.T) {
 	j.refuses("--keep-state count", bolts(j, 2, 3, "shop", "item"))
 	j.must(bolts(j, 2, 3, "shop"))
 	j.want(eight("s%d 2")...)
-	j.must(bolts(j, 2, 3, "shop", "item"), askback.WithKeepState("count"))
+	j.must(bolts(j, 3, 3, "shop", "item"), askback.WithKeepState("count"))
 }
 
 func TestOtherKeyFunction(t *testing.T) {
 	t.Parallel()
 	counts := func(j *job, rounds int, key func(sale) string) *stream.Topology {
 		top := stream.New("job")
-		stream.KeyBy(from(j, top, "in", round(rounds)...), key).Combine().Every(time.Millisecond).Count("keep")
+		to(j, stream.KeyBy(from(j, top, "in", round(rounds)...), key).Combine().Every(time.Millisecond).Count("keep"))
 		return top
 	}
 	oneOther := func(s sale) string { return strings.Replace(s.Shop, "s5", "five", 1) }
