@@ -81,6 +81,14 @@ func (c *Caller) Restored() {
 	}
 }
 
+// Restoring takes Restored back, for maps that were described before their restore.
+func (c *Caller) Restoring() {
+	c.restored = false
+	for _, h := range c.maps {
+		h.m.tracker = nil
+	}
+}
+
 // CalledBy has a caller track the maps that are opened from now on through this store or view.
 // Their keys mean nothing to the runtime.
 func (s *Store) CalledBy(c *Caller) { s.caller = c }

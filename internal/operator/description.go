@@ -70,6 +70,8 @@ func (x *Instance) Recall(was *savepoint.Manifest, choices *savepoint.Choices) {
 			for _, t := range old.Tables {
 				s.tags[t.Name] = t.Tags
 			}
+			otherKeys := func(of savepoint.Samples) bool { return s.judge(of) == savepoint.OtherKeys }
+			s.rerouted = s.rerouted || len(old.Meaning.Regrouped(&s.Meaning)) > 0 || slices.ContainsFunc(old.Meaning.Samples, otherKeys)
 			for _, p := range s.samplers {
 				for _, samples := range old.Meaning.Samples {
 					if samples.Port == p.Port {
@@ -113,6 +115,9 @@ func (x *Instance) Resume(description []byte, keep []string, inFiles bool) (*Res
 		r.Changes = append(r.Changes, savepoint.CompareSome(was, steps, choices)...)
 		x.Recall(was, &choices)
 		for _, t := range x.tables(s) {
+			if s.rerouted && t.tracked() {
+				r.adapt = append(r.adapt, t.Homes.Forget)
+			}
 			if stored := old.Table(t.Name); stored != nil {
 				r.Retyped = r.Retyped || stored.Form != steps[i].Table(t.Name).Form
 				r.convert(s, &t, stored, d.Kinds[t.Name], inFiles)
@@ -124,6 +129,14 @@ func (x *Instance) Resume(description []byte, keep []string, inFiles bool) (*Res
 	for i, c := range r.Changes {
 		if c.Action == savepoint.Removed { // a restore cannot leave a map out
 			r.Changes[i].Action, r.Changes[i].Detail = savepoint.Refused, "to remove the expiry of a State needs a savepoint"
+		}
+	}
+	for _, s := range x.steps {
+		for _, t := range x.tables(s) { // which has begun their tracking
+			if t.Homes != nil {
+				t.Homes.Caller().Restoring()
+				r.undo = append(r.undo, t.Homes.Caller().Restored)
+			}
 		}
 	}
 	return r, nil

@@ -126,7 +126,7 @@ func (x *Instance) Inherit(was, now *savepoint.Step) {
 		if moved && now.Tasks > 1 && t.Homes.Alike() && slices.Contains(s.unknown, t.Name) {
 			t.Homes.Note(keyed.Guessed)
 		}
-		if regrouped(was, now) {
+		if s.rerouted || regrouped(was, now) {
 			t.Homes.Forget()
 		}
 	}

@@ -94,6 +94,7 @@ type step struct {
 
 	samplers []*Sampler
 	tags     map[string][]string // of the tables that it imports
+	rerouted bool                // its values come by other keys than those of its state did; see Recall
 }
 
 func (o *Operator) newInstance() *Instance {

@@ -148,20 +148,30 @@ func (c *comparison) compareKeys(old *Step, s *Declared) {
 	}
 }
 
-// compareGroupings notes the inputs of a bolt whose tuples would come to other tasks than their state.
-func (c *comparison) compareGroupings(old *Step, s *Declared) {
-	has := func(all []Input, from string) bool {
-		return slices.ContainsFunc(all, func(in Input) bool { return in.From == from })
-	}
-	for _, was := range old.Meaning.Inputs {
+// Regrouped describes the inputs of a bolt that have another grouping now.
+func (m *Meaning) Regrouped(now *Meaning) (all []string) {
+	for _, was := range m.Inputs {
 		// If its source is gone, any new input may be the same under another name.
-		heirs := slices.DeleteFunc(slices.Clone(s.Meaning.Inputs), func(in Input) bool {
-			return in.From != was.From && (has(s.Meaning.Inputs, was.From) || has(old.Meaning.Inputs, in.From))
+		heirs := slices.DeleteFunc(slices.Clone(now.Inputs), func(in Input) bool {
+			return in.From != was.From && (now.reads(was.From) || m.reads(in.From))
 		})
-		if s.Tasks == 1 || was.Grouping == "" || len(heirs) == 0 || slices.ContainsFunc(heirs, was.routesAs) {
-			continue
+		if was.Grouping != "" && len(heirs) > 0 && !slices.ContainsFunc(heirs, was.routesAs) {
+			all = append(all, fmt.Sprintf("the grouping of its input %s was %s and is %s now", was.From, was.grouping(), heirs[0].grouping()))
 		}
-		reason := fmt.Sprintf("the grouping of its input %s was %s and is %s now, so tuples would come to other tasks than their state", was.From, was.grouping(), heirs[0].grouping())
+	}
+	return all
+}
+
+func (m *Meaning) reads(from string) bool {
+	return slices.ContainsFunc(m.Inputs, func(in Input) bool { return in.From == from })
+}
+
+func (c *comparison) compareGroupings(old *Step, s *Declared) {
+	if s.Tasks == 1 {
+		return
+	}
+	for _, reason := range old.Meaning.Regrouped(&s.Meaning) {
+		reason += ", so tuples would come to other tasks than their state"
 		if c.takes(old, s, (*Table).isRaw) {
 			c.misread(old, s, reason)
 		} else if c.takes(old, s, func(t *Table) bool { return t.Name == "Snapshot()" }) { // which need not go by key

@@ -183,6 +183,16 @@ func TestBoltWithOtherGrouping(t *testing.T) {
 	j.must(bolts(j, 3, 3, "shop", "item"), askback.WithKeepState("count"))
 }
 
+// One task has all entries, whatever its grouping. But their hashes are no longer those of their tuples.
+func TestOtherGroupingOfOneTask(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	j.must(bolts(j, 1, 1, "shop", "item"))
+	j.must(bolts(j, 2, 1, "shop"))
+	j.want(eight("s%d 2")...)
+	j.refuses("grouping key is unknown", bolts(j, 3, 3, "shop"))
+}
+
 func TestOtherKeyFunction(t *testing.T) {
 	t.Parallel()
 	counts := func(j *job, rounds int, key func(sale) string) *stream.Topology {
