@@ -34,7 +34,7 @@ func InCluster() bool { return os.Getenv(cluster.RoleVariable) != "" }
 // Call it when the topology is built, and before anything else is done with it. A cluster starts a spare process beside each
 // worker, which waits here: a program that takes a port or a lock before has no use of it. The topology must be built alike on
 // every host: from the arguments given to "askback submit", and from nothing that differs there. In a cluster the
-// options strategy, its bounds and delays, and the sizes of frames and records count; the cluster sees to the rest.
+// options strategy, its bounds and delays, restore points, and the sizes of frames and records count; the cluster sees to the rest.
 func RunIfWorker(t topology.Topology, options ...Option) {
 	if !InCluster() {
 		return
@@ -83,5 +83,6 @@ func describe(out io.Writer, b *topology.Builder, launch []byte, options []Optio
 	if err != nil {
 		return err
 	}
+	spec.Points = cluster.Points{Keep: c.PointEvery >= 0, Every: max(0, c.PointEvery)}
 	return json.NewEncoder(out).Encode(spec)
 }

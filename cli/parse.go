@@ -264,8 +264,8 @@ func (l *line) check() (err error) {
 // checkInCluster finds flags that are of no use to a worker, and what must not be recorded.
 func (l *line) checkInCluster() error {
 	for name := range l.given {
-		if name != "strategy" && name != "max-record" && name != "env" && name != "secret-env" {
-			return wrong("--%s does not count in a cluster: of the flags that every program has only --strategy, --max-record, --env and --secret-env do", name)
+		if name != "strategy" && name != "max-record" && name != "restore-point-every" && name != "env" && name != "secret-env" {
+			return wrong("--%s does not count in a cluster: of the flags that every program has only --strategy, --max-record, --restore-point-every, --env and --secret-env do", name)
 		}
 	}
 	return l.env.checkSecrets()
@@ -275,6 +275,9 @@ func (l *line) checkInCluster() error {
 func (l *line) clusterOptions() (options []askback.Option) {
 	if l.given["strategy"] {
 		options = append(options, askback.WithStrategy(l.chosen))
+	}
+	if l.state.points != nil {
+		options = append(options, l.state.points)
 	}
 	if l.given["max-record"] {
 		options = append(options, askback.WithMaxRecord(int(l.maxRecord)))

@@ -103,9 +103,6 @@ func (s *stateFlags) options() (all []askback.Option) {
 	if s.dryRun {
 		all = append(all, askback.WithRestoreDryRun())
 	}
-	if s.points != nil {
-		all = append(all, s.points)
-	}
 	if s.noOutput {
 		all = append(all, askback.WithoutOutput())
 	}

@@ -23,7 +23,7 @@ import (
 
 const aboutSubmit = `Uploads this program to a cluster, which then runs it in workers of its own.
 
-The program's arguments there stand behind --; of the flags that every program has only --strategy, --max-record, --env and --secret-env count. The
+The program's arguments there stand behind --; of the flags that every program has only --strategy, --max-record, --restore-point-every, --env and --secret-env count. The
 program is run here with these arguments to describe its topology, and each worker must build the same one: nothing that
 the topology depends on may differ from host to host. The environment does not reach workers; --env sets single
 variables there. Arguments and --env are recorded, and all users who may describe the topology can read them. Passwords and

@@ -39,6 +39,7 @@ var printed = map[string]any{
 	"askback replay":       view.Replay{},
 	"askback savepoint":    view.Savepoint{},
 	"askback upgrade":      view.Move{},
+	"askback restore":      view.Restore{},
 	"askback rollback":     view.Move{},
 	"askback drain-host":   view.HostDrain{},
 	"askback remove-host":  view.Supervisor{},

@@ -186,6 +186,9 @@ func writeHandovers(s *session, r *cluster.Record) {
 	if r.Previous != nil {
 		s.say("a rollback returns to program %.12s", r.Previous.Artefact.SHA256)
 	}
+	if r.Point != nil {
+		s.say("a restore goes on from %v", r.Point)
+	}
 	var rows [][]string
 	for _, h := range r.Ended() {
 		pause, note := "", h.Detail

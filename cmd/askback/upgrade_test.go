@@ -169,7 +169,7 @@ func TestStateMoves(t *testing.T) {
 
 	nc := must.Get(nats.Connect(address(t, out)))
 	defer nc.Close()
-	until("at most the store of the interrupted savepoint is left", func() bool { return len(must.Get(natsstore.List(t.Context(), nc, natsstore.Name{}))) <= 1 })
+	until("at most the restore point and the interrupted savepoint are left", func() bool { return len(must.Get(natsstore.List(t.Context(), nc, natsstore.Name{}))) <= 2 })
 	must.Do(t, stop())
 	if got := newestCommit(dir).Records; !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		t.Errorf("%d records are committed, want %d: %v", len(got), len(want), got)

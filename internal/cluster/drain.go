@@ -70,6 +70,8 @@ func (r *Record) Lifecycle() lifecycle.State {
 			s = s.Begin(lifecycle.ToReplace)
 		}
 		s.Look, s.Hold, s.Trial, s.Clean = d.Look, d.Hold, d.Trial, d.Clean
+	case h.Is(ForRestore): // less output comes again
+		s.Stopped = s.Stopped || !h.DryRun
 	case h != nil && h.Step != Resuming:
 		s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter = h.Goal(), h.Step, h.Attempt, h.Look, h.Stop
 	}

@@ -51,6 +51,7 @@ type Handover struct {
 	Stop    bool         `json:"stop,omitempty"`    // see SavepointRequest
 	Detail  string       `json:"detail,omitempty"`  // for the result
 	Next    *Successor   `json:"next,omitempty"`    // nil: there is no next instance
+	DryRun  bool         `json:"dry_run,omitempty"` // see RestoreRequest
 	// Look is the lifecycle.Look.Sum of the last time that all tasks stood still; 0: they have not yet.
 	Look uint64 `json:"look,string,omitempty"`
 	// Paused is when the drain of this attempt began, and Pause how long the pauses took that are over.
@@ -80,7 +81,7 @@ func (h *Handover) Pauses() bool {
 
 // Export returns what the topology's workers write for the handover, which may be nil.
 func (h *Handover) Export() *Export {
-	if h == nil || h.Step == lifecycle.Preparing || h.Step == lifecycle.Starting || h.Step == Resuming {
+	if h == nil || h.Step == lifecycle.Preparing || h.Step == lifecycle.Starting || h.Step == Resuming || h.Step == Restoring {
 		return nil
 	}
 	return &Export{ID: h.ID, Cut: h.Step == lifecycle.Cutting || h.Step == lifecycle.Storing}
@@ -115,6 +116,9 @@ func (r *Record) Successor() *Record {
 		Durability: r.Durability, TaskLogSize: r.TaskLogSize, Workers: r.Workers, Tags: r.Tags, Last: r.Last, Submitted: r.Submitted,
 		Status: r.Status, Since: r.Since, Stopped: r.Stopped, Revivals: r.Revivals, Level: r.Level, Epoch: r.Epoch,
 		History: r.History, Backup: r.Backup,
+	}
+	if h.Is(ForRestore) && r.Point != nil {
+		r.fromPoint(s)
 	}
 	if len(n.Spec.Versions) > 0 {
 		s.Written = n.Spec.Versions[0]
@@ -159,6 +163,8 @@ type ImportStatus struct {
 	Refused string `json:"refused,omitempty"` // why the program cannot take the state: no task is started
 	Loaded  bool   `json:"loaded,omitempty"`  // they have read what was written ahead
 	Blocks  uint64 `json:"blocks,omitempty"`  // grows while they read that, and once Loaded while they read anything
+	// Findings tell which input is lost and which output comes again, in a restore.
+	Findings []string `json:"findings,omitempty"`
 }
 
 // A HandoverResult is how a handover has ended.
@@ -176,6 +182,8 @@ type HandoverResult struct {
 	// or where a savepoint was to be written.
 	Program string `json:"program,omitempty"`
 	Detail  string `json:"detail,omitempty"`
+	// Findings are those of the ImportStatus of all workers. Only the last restore has them.
+	Findings []string `json:"findings,omitempty"`
 	// Pause is how long the topology has read no input.
 	Pause time.Duration `json:"pause,omitempty"`
 }
@@ -234,6 +242,8 @@ func (q *SubmitRequest) checkState() error {
 	switch {
 	case q.Upgrade && !q.Resume:
 		return errors.New("an upgrade resumes a topology: the request must say both")
+	case q.Choices.Restore && !q.Upgrade, q.DryRun && !q.Choices.Restore:
+		return errors.New("a dry run is a restore, and a restore is an upgrade: the request must say so")
 	case q.From == nil:
 		return nil
 	case q.Resume:

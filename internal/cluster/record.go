@@ -96,6 +96,8 @@ type Record struct {
 	Handovers []HandoverResult `json:"handovers,omitempty"`
 	// Start is what the instance begins from, until all tasks have snapshots of their own.
 	Start *Start `json:"start,omitempty"`
+	// Point is the restore point; nil: there is none.
+	Point *Point `json:"point,omitempty"`
 	// Stopped is set while the topology stays at a savepoint: no timer fires until it is activated.
 	Stopped bool `json:"stopped,omitempty"`
 	// Previous is the program before the last upgrade, to which a rollback returns.

@@ -146,6 +146,7 @@ type SubmitRequest struct {
 	From *savepoint.Manifest `json:"from,omitempty"`
 	// Choices count with Upgrade and From.
 	Choices savepoint.Choices `json:"choices,omitzero"`
+	DryRun  bool              `json:"dry_run,omitempty"` // see RestoreRequest
 	// TaskLogSize is the room of the topology's log in bytes; 0 is nimbus's choice. It does not count with Resume.
 	TaskLogSize int64  `json:"task_log_size,omitempty"`
 	By          string `json:"-"`     // the name of the user whose request it is; nimbus sets it

@@ -25,6 +25,8 @@ type Spec struct {
 	Operators []Operator `json:"operators"`            // in the order of the plan
 	// Savepoint is the savepoint.Version that the program writes; 0: it is of an earlier release, and writes none.
 	Savepoint int `json:"savepoint,omitempty"`
+	// Points is zero for a program of an earlier release.
+	Points Points `json:"points,omitzero"`
 	// Standbys is set if the program's workers can keep standbys. Those of earlier releases cannot.
 	Standbys bool   `json:"standbys,omitempty"`
 	Edges    []Edge `json:"edges"` // in the order in which the plan numbers their channels

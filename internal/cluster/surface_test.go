@@ -32,6 +32,7 @@ func TestSurface(t *testing.T) {
 		"request crash":     TaskRequest{},
 		"request spec":      SpecRequest{},
 		"request rollback":  RollbackRequest{},
+		"request restore":   RestoreRequest{},
 		"request savepoint": SavepointRequest{},
 
 		"request profile": ProfileRequest{}, "reply profile": ProfileReply{},

@@ -14,8 +14,8 @@ const (
 
 	// The busiest task works so many times as long as the last attempt took, with its pause.
 	pointRatio = 200
-	// leastLoad keeps the point of a quiet job from getting ever older.
-	leastLoad = 0.1
+	// A quiet job would take days for that. After so long its idle time counts too.
+	pointStale Millis = 15 * 60_000
 )
 
 // A Pace is what the time of the next restore point depends on.
@@ -27,14 +27,19 @@ type Pace struct {
 
 // Due reports whether to take a restore point now. A topology in trouble would only pause in vain.
 func (p Pace) Due(s State, r Reports) bool {
-	if !s.Idle() || s.Outdated || r.all(complete) || r.Work() == p.Work ||
+	if !s.Idle() || s.Outdated || s.Parked != "" || r.all(complete) || r.Work() == p.Work ||
 		!r.all(func(t *status.Task) bool { return t.Healthy() && !down(t) }) {
 		return false
 	}
+	return p.Age >= p.Interval(r)
+}
+
+// Interval returns the time between two restore points under the present load.
+func (p Pace) Interval(r Reports) Millis {
 	if p.Every != 0 {
-		return p.Age >= p.Every
+		return p.Every
 	}
-	load := leastLoad
+	load, work := 0.01, pointRatio*p.Cost
 	for i := range r.Tasks {
 		for _, use := range r.Tasks[i].Activity {
 			if use.Kind == activity.Busy {
@@ -42,7 +47,7 @@ func (p Pace) Due(s State, r Reports) bool {
 			}
 		}
 	}
-	return p.Age >= max(PointEvery, Millis(pointRatio*float64(p.Cost)/load))
+	return max(PointEvery, work, min(Millis(float64(work)/load), pointStale))
 }
 
 // Work returns a number above 0 that changes when tasks read or process something. Marks are left

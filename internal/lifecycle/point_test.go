@@ -21,7 +21,7 @@ func TestRestorePointsArePaced(t *testing.T) {
 		"costly, early":   {Pace{Age: 199_000, Cost: 1000}, State{}, busy, false},
 		"costly":          {Pace{Age: 200_000, Cost: 1000}, State{}, busy, true},
 		"quiet, early":    {Pace{Age: 200_000, Cost: 1000}, State{}, quiet, false},
-		"quiet":           {Pace{Age: 2_000_000, Cost: 1000}, State{}, quiet, true},
+		"quiet":           {Pace{Age: 900_000, Cost: 1000}, State{}, quiet, true},
 		"by the user":     {Pace{Every: 10, Age: 10, Cost: 1000}, State{}, busy, true},
 		"nothing changed": {Pace{Age: 60_000, Work: Reports{Tasks: []status.Task{quiet}}.Work()}, State{}, marked, false},
 		"during a deploy": {Pace{Age: 60_000}, State{Hold: true}, busy, false},

@@ -109,7 +109,7 @@ func (r *run) takePoint(ctx, attempt context.Context, work uint64) error {
 	if err := r.log.Note(ctx, func(life *natslog.Life) { life.Stores = append(life.Stores, id) }); err != nil {
 		return err
 	}
-	store, err := natsstore.CreateSpare(ctx, r.nats.Control(), r.storeName(id), o)
+	store, err := natsstore.CreateSpare(ctx, r.nats.Control(), r.storeName(id), r.plan.Name, o)
 	if err == nil {
 		r.points.taking = true
 		err = r.export(attempt, executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()})

@@ -202,7 +202,7 @@ func (c *Client) requestSubmit(ctx context.Context, s Submission, a cluster.Arte
 	}
 	record, err := request[*cluster.Record](ctx, c, cluster.Operate, cluster.VerbSubmit, cluster.SubmitRequest{
 		Spec: *s.spec, Artefact: a, Args: s.Args, Sealed: sealed, Workers: cmp.Or(s.Workers, 1), Tags: s.Tags, Inactive: s.Inactive, Resume: s.Resume, NoDrain: s.NoDrain, TaskLogSize: s.TaskLogSize, Nonce: nonce,
-		Upgrade: s.move.Upgrade, Parallel: s.move.Parallel, Rescaled: s.move.Rescaled, From: s.move.From, Choices: s.move.Choices,
+		Upgrade: s.move.Upgrade, Parallel: s.move.Parallel, Rescaled: s.move.Rescaled, From: s.move.From, Choices: s.move.Choices, DryRun: s.move.DryRun,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("submit %s: %w", s.Name, unknown(err, "askback describe "+s.Name))

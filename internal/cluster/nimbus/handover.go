@@ -58,7 +58,9 @@ func (t *term) prepareHandover(ctx context.Context, r *cluster.Record) {
 			err = fmt.Errorf("no task log can be made for the next instance: %w", err)
 		}
 	}
-	if err == nil { // after the log, which keeps its share for good
+	if h.Is(cluster.ForPoint) {
+		err = t.makePoint(ctx, s, r.Instance)
+	} else if err == nil && !h.Is(cluster.ForRestore) { // after the log, which keeps its share for good
 		err = t.makeStore(ctx, s, r.Instance)
 	}
 	t.enqueueWait(ctx, func(context.Context) { t.Prepared(s, err) })
@@ -104,6 +106,7 @@ func (t *term) sweepStores(ctx context.Context) error {
 			}
 		}
 	})
+	t.shrinkPoints(ctx, all)
 	return err
 }
 

@@ -10,7 +10,7 @@ import (
 
 // A Handover moves the state of a topology: to a savepoint, to another program, or to other numbers of tasks.
 type Handover struct {
-	Kind         string    `json:"kind"` // savepoint, upgrade, rollback, rescale, start
+	Kind         string    `json:"kind"` // savepoint, upgrade, rollback, rescale, start, restore
 	By           string    `json:"by,omitempty"`
 	BeganAt      time.Time `json:"began_at,omitzero"` // of one that is under way
 	Doing        string    `json:"doing,omitempty"`   // of one that is under way
@@ -26,6 +26,12 @@ type Move struct {
 	Changes  []Change  `json:"changes"`            // of a rollback there are none
 	Handover *Handover `json:"handover,omitempty"` // left out with --dry-run, and if a change is refused
 	Topology *Topology `json:"topology,omitempty"` // afterwards; left out likewise
+}
+
+// A Restore is the outcome of askback restore, or of its dry run.
+type Restore struct {
+	Handover *Handover `json:"handover"`
+	Findings []string  `json:"findings,omitempty"` // which input is lost, and which output comes again
 }
 
 // A Change is one thing that becomes of the state of a step.
@@ -82,7 +88,10 @@ func OfSavepoint(file savepoint.File, size int64, m *savepoint.Manifest) *Savepo
 
 // handovers sets what a record has of handovers and programs.
 func (v *Topology) handovers(r *cluster.Record) {
-	if h := r.Handover; h != nil {
+	if r.Point != nil {
+		v.RestorePointAt = r.Point.At
+	}
+	if h := r.Handover; h != nil && !h.Is(cluster.ForPoint) {
 		v.Handover = &Handover{Kind: string(h.Kind), By: h.By, BeganAt: h.Since, Doing: h.Doing}
 	}
 	for _, h := range r.Ended() {
@@ -96,7 +105,7 @@ func (v *Topology) handovers(r *cluster.Record) {
 // HandoverText describes the handover that is under way in a topology; "" if there is none.
 func HandoverText(r *cluster.Record) string {
 	switch h := r.Handover; {
-	case h == nil:
+	case h == nil, h.Is(cluster.ForPoint):
 		return ""
 	case h.Doing == "":
 		return fmt.Sprintf("%s under way", h.Kind)

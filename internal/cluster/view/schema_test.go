@@ -35,6 +35,7 @@ not apply.
 | ` + "`drain-host NAME`" + ` | HostDrain |
 | ` + "`savepoint`" + ` | Savepoint; with ` + "`--every`" + ` one a line |
 | ` + "`upgrade`, `rollback`" + ` | Move |
+| ` + "`restore`" + ` | Restore |
 | ` + "`programs`" + ` | Programs |
 | ` + "`profile NAME TASK`" + ` | Profile |
 | ` + "`keys NAME OPERATOR`" + ` | Keys |

@@ -47,6 +47,7 @@ type Topology struct {
 	Handover          *Handover        `json:"handover,omitempty"`         // is under way
 	Handovers         []Handover       `json:"handovers,omitempty"`        // the last ones that have ended, the newest last
 	PreviousProgram   *Program         `json:"previous_program,omitempty"` // to which a rollback returns
+	RestorePointAt    time.Time        `json:"restore_point_at,omitzero"`  // left out: it has none
 }
 
 // A Request is what a user has asked for.

@@ -59,9 +59,6 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 	defer w.mu.Unlock()
 	b.Revision = w.revision.Load()
 	b.Export = w.export.Load().status() // before the tasks: it is of no later incarnations than theirs
-	if w.importer != nil && w.onProbation() {
-		b.Import = w.importer.status()
-	}
 	for _, t := range w.plan.Tasks {
 		if m := w.members[t.Alias]; m != nil && !m.fenced() { // a fenced one has not FAILED, but runs elsewhere
 			b.Tasks = append(b.Tasks, m.status(w.orders.Load().Quiesce))
@@ -69,6 +66,9 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 		if s := w.standbys[t.Alias]; s != nil && !s.leaving {
 			b.Standbys = append(b.Standbys, s.Status())
 		}
+	}
+	if w.importer != nil && w.onProbation() { // after the tasks: it has the findings of those that have begun
+		b.Import = w.importer.status()
 	}
 	if len(b.Tasks) > 0 { // so the transport is there
 		s := w.network.Stats()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -92,11 +93,21 @@ func (w *worker) openStart(ctx context.Context) (err error) {
 		<-ctx.Done()
 		return nil
 	}
-	i.note(func(s *cluster.ImportStatus) { s.Changes = summary(changes) })
+	i.note(func(s *cluster.ImportStatus) { s.Changes, s.Loaded = summary(changes), start.Choices.Restore })
 	if start.Tasks > 0 {
 		w.group.Go(func() { i.awaitLoaded(ctx, w.launch.Assignment.Tasks) })
 	}
 	return nil
+}
+
+// found reports what a source loses in a restore, or a sink writes again.
+func (w *worker) found(text string) {
+	w.log.Warn(text)
+	w.importer.note(func(s *cluster.ImportStatus) {
+		if text = status.Shorten(text, 1000); len(s.Findings) <= cluster.MostFindings && !slices.Contains(s.Findings, text) {
+			s.Findings = append(s.Findings, text)
+		}
+	})
 }
 
 // errHeads ends a read that has all heads.

@@ -110,6 +110,9 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		},
 	}
 	if start := w.core.Assignment().Start; start != nil && w.importer != nil {
+		if start.Choices.Restore {
+			o.Config.OnAgain, o.Config.OnGone = w.found, w.found
+		}
 		o.Config.Start = &savepoint.Start{Blocks: w.importer.blocksOf(alias), Choices: start.Choices, Incarnation: start.Incarnation}
 	}
 	if w.strategy.Keeps(t.Operator) {

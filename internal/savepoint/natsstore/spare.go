@@ -13,16 +13,16 @@ import (
 // leastSpare is the room of the smallest store of CreateSpare, in bytes.
 const leastSpare = 8 << 20
 
-// CreateSpare is Create beside the task log of a local run, which reserves no room. The store gets
-// what the state in that log may take, up to Options.MaxBytes, and only if as much stays free.
-func CreateSpare(ctx context.Context, nc *nats.Conn, name Name, o Options) (*Store, error) {
+// CreateSpare is Create for a store that must not starve a task log. It gets the room that the
+// state in the named log may take, up to Options.MaxBytes, and only if as much stays free.
+func CreateSpare(ctx context.Context, nc *nats.Conn, name Name, of string, o Options) (*Store, error) {
 	s, err := Open(nc, name)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
-	log, err := s.js.Stream(ctx, natslog.StreamName(name.prefix(), name.Topology))
+	log, err := s.js.Stream(ctx, natslog.StreamName(name.prefix(), of))
 	if err != nil {
 		return nil, fmt.Errorf("measure the task log: %w", natscheck.Explain(err))
 	}

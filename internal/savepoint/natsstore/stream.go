@@ -143,6 +143,7 @@ type Info struct {
 	Created  time.Time // by the server's clock
 	Written  time.Time // when its last block was; Created if it has none
 	Bytes    int64
+	Room     int64 // that it reserves; below 0: none
 	Metadata map[string]string
 }
 
@@ -156,7 +157,7 @@ func List(ctx context.Context, nc *nats.Conn, like Name) ([]Info, error) {
 	list := js.ListStreams(ctx, jetstream.WithStreamListSubject(like.Subjects()))
 	for s := range list.Info() {
 		if parts := strings.Split(s.Config.Name, "~"); len(parts) == 3 && parts[0] == like.prefix() {
-			i := Info{Name{Domain: like.Domain, Prefix: like.Prefix, Topology: parts[1], ID: parts[2]}, s.Created, s.Created, int64(s.State.Bytes), s.Config.Metadata}
+			i := Info{Name{Domain: like.Domain, Prefix: like.Prefix, Topology: parts[1], ID: parts[2]}, s.Created, s.Created, int64(s.State.Bytes), s.Config.MaxBytes, s.Config.Metadata}
 			if s.State.Msgs > 0 {
 				i.Written = s.State.LastTime
 			}

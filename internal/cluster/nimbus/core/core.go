@@ -52,6 +52,7 @@ type topology struct {
 	attempt  attempt                     // of its handover
 	move     moveTimes                   // of its planned move
 	fetched  map[string]time.Time        // when each unconfirmed savepoint was last read, by its ID
+	pointing pointing
 }
 
 func newTopology() *topology {

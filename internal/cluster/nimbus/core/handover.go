@@ -111,7 +111,8 @@ func (t *topology) giveUp(now time.Time, d lifecycle.Decision) *Write {
 // endHandover turns the handover of a record, if it has one, into a result. Failed is "" if it is done.
 func endHandover(now time.Time, r *cluster.Record, failed string) {
 	h := r.Handover
-	if h == nil {
+	if h == nil || h.Is(cluster.ForPoint) {
+		r.Handover = nil
 		return
 	}
 	result := cluster.HandoverResult{
@@ -165,6 +166,7 @@ func (t *topology) succeed(now, begun time.Time) *Write {
 	next := r.Successor()
 	h.Pause, h.Paused, h.Detail = paused(begun, &h), time.Time{}, t.next.changes()
 	next.Start.Probation = false
+	keepStart(next, wall(begun))
 	next.Handover, next.Handovers, next.Previous = &h, r.Handovers, previous(r)
 	next.Earlier, next.LostTuples = appendLast(r.Earlier, r.Instance, mostEarlier), t.lostTuples()
 	if next.Stopped {

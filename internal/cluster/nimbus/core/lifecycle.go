@@ -14,7 +14,10 @@ import (
 func (c *Core) advance(now time.Time, t *topology) *Write {
 	s := t.record.Lifecycle()
 	if s.Idle() {
-		return nil
+		return c.beginPoint(now, t)
+	}
+	if t.record.Handover.Is(cluster.ForPoint) {
+		return c.advancePoint(now, t)
 	}
 	v := c.view(now, t, s)
 	return c.perform(now, t, t.machine.Step(now.Sub(c.began).Milliseconds(), s, v))

@@ -153,6 +153,7 @@ func (c *Core) Rebalance(now time.Time, q *cluster.RebalanceRequest) (*Write, *c
 	if t.record.Rescale != nil {
 		return nil, nil, cluster.CodeUnavailable.Errorf("%s comes to a standstill for other numbers of tasks: try again in a moment", q.Name)
 	}
+	t = t.withoutPoint()
 	if h := t.record.Handover; h != nil && h.Step != cluster.Resuming && h.Step != lifecycle.Starting {
 		return nil, nil, busy(t.record)
 	}

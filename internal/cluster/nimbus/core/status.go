@@ -15,6 +15,12 @@ import (
 func (c *Core) changeStatus(now time.Time) (writes []Write) {
 	for _, name := range slices.Sorted(maps.Keys(c.topologies)) {
 		t := c.topologies[name]
+		if t.record.Handover.Is(cluster.ForRestore) { // whatever its own tasks do
+			if w := c.advanceRestore(now, t); w != nil {
+				return append(writes, *w) // it may take slots
+			}
+			continue
+		}
 		var w *Write
 		switch t.record.Status {
 		case cluster.Killing:
@@ -55,6 +61,7 @@ func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
 		next.Status, next.Since, next.Reason, next.Failure, next.Rescale = cluster.Failed, wall(now), reason, failure, nil
 		next.Drain = withoutNext(next.Drain)
 		endHandover(now, next, failedDuring(next))
+		next.Reason += wayOut(next)
 		return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: "failed: " + reason})
 	}
 	if c.complete(t) {
@@ -62,7 +69,7 @@ func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
 		next.Status, next.Since, next.Reason = cluster.Completed, wall(now), t.summary(now)
 		next.Placement, next.Shortage, next.Rescale, next.LostTuples = nil, "", nil, t.lostTuples()
 		next.Totals, next.Drain, next.Start, next.Previous = t.totals(), nil, nil, nil
-		next.Move = ""
+		next.Move, next.Point = "", nil
 		endHandover(now, next, completedDuring(next))
 		return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: "completed: " + next.Reason})
 	}

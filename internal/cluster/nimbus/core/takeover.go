@@ -91,7 +91,9 @@ func (c *Core) Offer(now time.Time, q *cluster.Offer) *Write {
 		return nil
 	}
 	write := t.write(t.change())
-	if t.record.Handover.Export() != nil { // the worker has taken its part of the attempt with it
+	if t.record.Handover.Is(cluster.ForPoint) {
+		write.Record.Handover = nil
+	} else if t.record.Handover.Export() != nil { // the worker has taken its part of the attempt with it
 		write = c.perform(now, t, t.record.Lifecycle().Abandon(loss.Cause, true))
 	}
 	write.Record.Placement = l.tidy()

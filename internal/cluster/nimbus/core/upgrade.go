@@ -45,7 +45,7 @@ func idle(r *cluster.Record) error {
 	switch {
 	case r.Status == cluster.Completed || r.Status == cluster.Killing:
 		return cluster.CodeConflict.Errorf("%s: it cannot go on", statusSince(r))
-	case r.Handover != nil && r.Handover.Step != cluster.Resuming:
+	case r.Handover != nil && r.Handover.Step != cluster.Resuming && !r.Handover.Is(cluster.ForPoint):
 		return busy(r)
 	case onProbation(r):
 		return cluster.CodeConflict.Errorf("%s has not begun from its savepoint: remove the cause and activate it, or kill it and submit again", r.Spec.Name)
@@ -167,6 +167,9 @@ func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, er
 	if err := idle(r); err != nil {
 		return false, err
 	}
+	if q.Choices.Restore {
+		return true, restorable(r, &q.Spec)
+	}
 	if !q.Upgrade {
 		return false, t.resumable(q)
 	}
@@ -214,6 +217,7 @@ func checkState(q *cluster.SubmitRequest) error {
 
 // changeProgram returns the record of a topology that is to go on with the program of a request, by a handover unless that is nil.
 func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitRequest, by string, h *cluster.Handover) (*Write, error) {
+	t = t.withoutPoint()
 	moves, err := c.changeable(t, q)
 	if err != nil {
 		return nil, err
@@ -221,6 +225,9 @@ func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitReques
 	p := &cluster.Deploy{Spec: q.Spec, Artefact: q.Artefact, Args: q.Args, Sealed: q.Sealed, By: by, Nonce: q.Nonce}
 	if p.Spec.Changes = nil; h != nil {
 		h.Next = &cluster.Successor{Deploy: *p, Parallel: q.Parallel, Rescaled: q.Rescaled, Choices: q.Choices}
+		if q.Choices.Restore {
+			return c.beginRestore(now, t, h, q.DryRun), nil
+		}
 		if moves {
 			return c.begin(now, t, h, fmt.Sprintf(", to program %.12s", p.Artefact.SHA256)), nil
 		}
@@ -240,6 +247,7 @@ func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitReques
 func startFrom(r *cluster.Record, q *cluster.SubmitRequest) {
 	r.Job, r.History = q.From.Job, string(r.Instance)
 	r.Start = &cluster.Start{ID: q.From.ID, Choices: q.Choices, Incarnation: q.From.Incarnation, Probation: true}
+	keepStart(r, q.From.Created)
 	r.Handover = &cluster.Handover{
 		Kind: cluster.ForStart, Nonce: q.Nonce, ID: q.From.ID, Since: r.Since, By: r.By, Step: lifecycle.Starting, Doing: doing[lifecycle.Starting],
 	}
@@ -283,7 +291,7 @@ func (c *Core) rescaleSteps(now time.Time, t *topology, q *cluster.RebalanceRequ
 	}
 	n := &cluster.Successor{Deploy: deployOf(r), Parallel: r.Parallel, Rescaled: steps}
 	n.Spec = *spec
-	n.Spec.Changes = nil
+	n.Spec.Changes, n.Spec.Points = nil, r.Spec.Points
 	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForRescale, Nonce: q.Nonce, Next: n}, "")
 	return w, w.Record, nil
 }

@@ -73,6 +73,12 @@ func (l *Loop) Rollback(ctx context.Context, q *cluster.RollbackRequest) (*clust
 	return l.commit(ctx, cluster.VerbRollback, begunBy(ctx, w), r, err)
 }
 
+// Restore has a topology go on from its restore point.
+func (l *Loop) Restore(ctx context.Context, q *cluster.RestoreRequest) (*cluster.Record, error) {
+	w, r, err := l.Core.Restore(l.cfg.Now(), q)
+	return l.commit(ctx, cluster.VerbRestore, begunBy(ctx, w), r, err)
+}
+
 // Level sets how much the workers of a topology log.
 func (l *Loop) Level(ctx context.Context, q *cluster.LevelRequest) (*cluster.Record, error) {
 	w, r, err := l.Core.Level(l.cfg.Now(), q)

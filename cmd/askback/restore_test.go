@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/savepoint/natsstore"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
+)
+
+// A topology goes back to its restore point, with its own program and another. Records come again
+// with the numbers that they had.
+func TestRestore(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	program, dir := script(t), openDir(t)
+	must.Do(t, os.Chmod(dir, 0o777))
+	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
+	u := user{t, []string{"--server", address(t, out)}}
+	with := func(version string) user {
+		every := map[bool]string{true: "1ms", false: "1h"}[version == "pointed"]
+		return user{t, append(slices.Clone(u.args), "--", "--restore-point-every", every, "tallied", dir, version)}
+	}
+	until := func(what string, holds func() bool) {
+		t.Helper()
+		for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("waited in vain until %s:\n%s%s%v", what, u.do("describe", "tallied"), u.do("explain", "tallied"), newestCommit(dir).Records)
+			}
+		}
+	}
+	offer := func(n int) {
+		must.Do(t, os.WriteFile(filepath.Join(dir, "next"), make([]byte, n), 0o644))
+		must.Do(t, os.Rename(filepath.Join(dir, "next"), filepath.Join(dir, "offered")))
+	}
+	committed := func(record string, times int) {
+		t.Helper()
+		until(record+" is committed", func() bool { return strings.Count(fmt.Sprint(newestCommit(dir).Records), record) == times })
+	}
+
+	offer(10)
+	with("pointed").do("submit", program, "--name", "tallied", "--workers", "2")
+	committed("pointed a9 1", 1)
+	until("it has a restore point", func() bool {
+		return !jsonOf[view.Description](u, "describe", "tallied").Topology.RestorePointAt.IsZero()
+	})
+	u.do("deactivate", "tallied")
+	with("new").do("restore", "tallied", program, "--rename-state", "count=tally")
+	offer(20)
+	u.do("activate", "tallied")
+	committed("new a19 2", 1)
+
+	if got := u.do("restore", "tallied", "--dry-run"); !strings.Contains(got, "is written again") || !strings.Contains(got, "nothing has changed") {
+		t.Errorf("a dry run prints\n%s", got)
+	}
+	u.do("restore", "tallied")
+	committed("new a19 2", 2)
+	with("old").do("restore", "tallied", program) // it has the names of the point, not those of the rename
+	committed("old a19 2", 1)
+
+	nc := must.Get(nats.Connect(address(t, out)))
+	defer nc.Close()
+	until("one small store is left", func() bool {
+		all := must.Get(natsstore.List(t.Context(), nc, natsstore.Name{}))
+		return len(all) == 1 && all[0].Room < 2<<20
+	})
+	must.Do(t, stop())
+}

@@ -1,0 +1,116 @@
+package core
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
+)
+
+// pointing is what a leader knows of the attempts at a restore point, beyond the record.
+type pointing struct {
+	looked time.Time
+	tried  time.Time // when the last one began, or has ended
+	cost   time.Duration
+	work   uint64 // when it began
+	warned bool   // since the last success
+}
+
+// pointLook is how often nimbus looks whether one is due.
+const pointLook = time.Second
+
+func keepsPoints(r *cluster.Record) bool { return r.Spec.Points.Keep && drains(&r.Spec) }
+
+// beginPoint begins the handover of a restore point, if one is due.
+func (c *Core) beginPoint(now time.Time, t *topology) *Write {
+	r, p := t.record, &t.pointing
+	if !keepsPoints(r) && r.Point != nil {
+		next := t.change()
+		next.Point = nil
+		return t.write(next)
+	}
+	if !keepsPoints(r) || r.Handover != nil || r.Move != "" || now.Sub(p.looked) < pointLook {
+		return nil
+	}
+	last := *cluster.PointOf(cluster.Start{}, r.Submitted)
+	if p.looked = now; r.Point != nil {
+		last = *r.Point
+	}
+	if !p.tried.IsZero() {
+		last.At, last.Cost = p.tried, p.cost
+	}
+	tasks, pace := c.reports(t), lifecycle.Pace{
+		Every: r.Spec.Points.Every.Milliseconds(), Work: last.Work,
+		Age: now.Sub(last.At).Abs().Milliseconds(), Cost: last.Cost.Milliseconds(),
+	}
+	if !pace.Due(r.Lifecycle(), tasks) || c.exportable(t) != nil || c.leaving(t) {
+		return nil
+	}
+	p.tried, p.cost, p.work = now, last.Cost, tasks.Work()
+	return t.write(c.begin(now, t, &cluster.Handover{Kind: cluster.ForPoint}, "").Record)
+}
+
+// leaving reports whether a topology is on a drained host. A handover would hold it there.
+func (c *Core) leaving(t *topology) bool {
+	for p := range t.all {
+		if c.hosts[p.Supervisor].barred() {
+			return true
+		}
+	}
+	return false
+}
+
+// advancePoint is advance for such a handover. It has one attempt.
+func (c *Core) advancePoint(now time.Time, t *topology) *Write {
+	s, h, p := t.record.Lifecycle(), t.record.Handover, &t.pointing
+	v := c.view(now, t, s)
+	if v.Parks = false; s.Pauses() {
+		v.Patience = lifecycle.PointPatience
+	}
+	d := t.machine.Step(now.Sub(c.began).Milliseconds(), s, v)
+	if d.Do != lifecycle.Saved && d.Do != lifecycle.Retry && d.Do != lifecycle.GiveUp && !c.leaving(t) {
+		return c.perform(now, t, d)
+	}
+	next := t.withoutPoint().record
+	switch p.tried, p.cost = now, now.Sub(h.Since); {
+	case d.Do == lifecycle.Saved:
+		next.Point = cluster.PointOf(cluster.Start{ID: h.ID}, wall(now))
+		next.Point.Cost, next.Point.Work = p.cost, p.work
+		for _, w := range t.placed {
+			for _, its := range w.tasks() {
+				next.Point.Start.Incarnation = max(next.Point.Start.Incarnation, its.Incarnation)
+			}
+		}
+		p.warned = false
+	case !p.warned && (t.attempt.lack != "" || v.Obstacle != "" && !v.Transient):
+		p.warned = true
+		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.CheckpointError,
+			Text: shorten("the topology goes on without a recent restore point: " + cmp.Or(v.Obstacle, t.attempt.lack))})
+	}
+	return t.write(next)
+}
+
+// withoutPoint returns the topology as a request finds it: a restore point under way is given up.
+func (t *topology) withoutPoint() *topology {
+	if !t.record.Handover.Is(cluster.ForPoint) {
+		return t
+	}
+	free := *t
+	free.record = t.change()
+	free.record.Handover = nil
+	return &free
+}
+
+// keepStart makes what an instance begins from its restore point.
+func keepStart(r *cluster.Record, at time.Time) {
+	if keepsPoints(r) {
+		r.Point = cluster.PointOf(*r.Start, at)
+	}
+}
+
+// IsPoint reports whether a store is a restore point, and so complete.
+func (c *Core) IsPoint(s Store) bool {
+	r := c.Record(s.Topology)
+	return r != nil && r.Point != nil && r.Point.ID == s.ID
+}

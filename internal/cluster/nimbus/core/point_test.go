@@ -1,0 +1,114 @@
+package core_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/internal/status"
+)
+
+func withPoints(letter string, plan uint64) *cluster.SubmitRequest {
+	q := program(letter, plan)
+	q.Spec.Points.Keep = true
+	return q
+}
+
+func (h *handing) point() string {
+	h.t.Helper()
+	h.until(lifecycle.Draining)
+	h.until("")
+	return h.record().Point.ID
+}
+
+func TestRestorePointIsReplaced(t *testing.T) {
+	h := newHanding(t, withPoints("a", 1), "a", "b")
+	first := h.point()
+	if h.pass(30 * time.Minute); h.record().Point.ID != first || len(h.deletable()) > 0 {
+		t.Fatalf("while nothing changes: %+v, to delete %v", h.record().Point, h.deletable())
+	}
+	h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) { b.Tasks[0].Consumed += 1000 }
+	if h.point() == first || !slices.Equal(h.deletable(), []string{first}) || len(h.record().Handovers) > 0 {
+		t.Errorf("%+v, to delete %v", h.record(), h.deletable())
+	}
+}
+
+func TestRestorePointGivesUp(t *testing.T) {
+	for name, harm := range map[string]func(*handing){
+		"savepoint": func(h *handing) { h.must(h.save("s", false)) },
+		"upgrade":   func(h *handing) { h.must(h.upgrade(withPoints("b", 2))) },
+		"resume": func(h *handing) {
+			q := withPoints("b", 1)
+			q.Resume = true
+			h.must(h.ask(q))
+		},
+		"rebalance": func(h *handing) {
+			h.must(h.decided(h.core.Rebalance(h.now, &cluster.RebalanceRequest{Name: "job", Workers: 1})))
+		},
+		"no drain": func(h *handing) {
+			h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) { b.Tasks[0].QuiescePositions, b.Tasks[0].Queued = 0, 1 }
+			h.pass(6 * time.Second)
+		},
+		"no room": func(h *handing) {
+			h.core.Prepared(core.Store{Topology: "job", ID: h.record().Handover.ID}, errors.New("no room"))
+			w := h.core.Decide(h.now)[0]
+			if h.write(&w); len(w.Events) != 1 || !strings.Contains(w.Events[0].Text, "no room") {
+				h.t.Errorf("events %v", w.Events)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHanding(t, withPoints("a", 1), "a", "b")
+			if h.until(lifecycle.Preparing); name != "no room" {
+				h.until(lifecycle.Draining)
+			}
+			id := h.record().Handover.ID
+			harm(h)
+			if r := h.record(); r.Handover.Is(cluster.ForPoint) || r.Point != nil || len(r.Handovers) > 0 || !slices.Equal(h.deletable(), []string{id}) {
+				t.Errorf("%+v, to delete %v", r, h.deletable())
+			}
+		})
+	}
+}
+
+func TestRestoreOfAFailedTopology(t *testing.T) {
+	h := newHanding(t, withPoints("a", 1), "a", "b")
+	restore := func(nonce string, dry bool) error {
+		return h.decided(h.core.Restore(h.now, &cluster.RestoreRequest{Name: "job", Nonce: nonce, DryRun: dry}))
+	}
+	h.refuses(restore("early", false), "no restore point")
+	id, refusal := h.point(), "no step takes it"
+	h.fault = func(r *cluster.Record, b *cluster.Heartbeat) {
+		if r.Instance == h.first.Instance {
+			b.Tasks[0].State, b.Tasks[0].Error = status.Failed, "the input is gone"
+		} else if b.Import != nil {
+			b.Import.Refused, b.Import.Findings = refusal, []string{"a loss"}
+		}
+	}
+	h.pass(time.Second)
+	h.must(restore("refused", false))
+	h.ends(refusal)
+	refusal = ""
+	h.must(restore("dry", true))
+	found := h.ends("").Findings
+	if r := h.record(); r.Instance != h.first.Instance || r.Status != cluster.Failed || !strings.Contains(r.Reason, "askback restore job") || len(found) != 1 {
+		t.Fatalf("after a refusal and a dry run: %+v", r)
+	}
+	h.must(restore("real", false))
+	h.until(cluster.Restoring)
+	h.lead()
+	h.ends("")
+	r := h.record()
+	if h.must(restore("real", false)); h.record() != r || r.Status != cluster.Active || r.Start.ID != id || !r.Start.Choices.Restore || r.Previous != nil {
+		t.Errorf("%+v from %+v", r, r.Start)
+	}
+	h.rooted = true
+	if h.pass(11 * time.Second); h.record().Start != nil || slices.Contains(h.deletable(), id) {
+		t.Errorf("when it has settled: %+v, to delete %v", h.record().Start, h.deletable())
+	}
+}

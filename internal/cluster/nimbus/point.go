@@ -1,0 +1,55 @@
+package nimbus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"go.uber.org/zap"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/savepoint/natsstore"
+)
+
+// makePoint is makeStore for a restore point. It takes no share of the free room, which a log that
+// is made meanwhile would lack for good.
+func (t *term) makePoint(ctx context.Context, s core.Store, of cluster.Instance) error {
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	defer cancel()
+	replicas, err := t.replicas(ctx)
+	if err == nil {
+		_, err = natsstore.CreateSpare(ctx, t.nc, t.nameOf(s), string(of), natsstore.Options{Replicas: replicas, Metadata: map[string]string{logOwnerKey: string(t.subjects)}})
+	}
+	switch {
+	case errors.Is(err, jetstream.ErrStreamNameAlreadyInUse): // an earlier leader has made it
+		return nil
+	case natscluster.NoRoom(err):
+		return fmt.Errorf("%w: raise the servers' max_file_store, or give the program --restore-point-every 0", natsstore.ErrFull)
+	}
+	return err
+}
+
+// pointSlack is the room that a restore point keeps beyond its blocks, for some that come twice.
+const pointSlack = 1 << 20
+
+// shrinkPoints gives back the room that the restore points among some stores do not use.
+func (t *term) shrinkPoints(ctx context.Context, all []natsstore.Info) {
+	for _, s := range all {
+		if s.Room <= s.Bytes+2*pointSlack {
+			continue
+		}
+		if is, _ := inLoop(ctx, t, func() bool { return t.IsPoint(core.Store{Topology: s.Topology, ID: s.ID}) }); !is {
+			continue
+		}
+		store, err := natsstore.Open(t.nc, s.Name)
+		if err == nil {
+			err = store.Shrink(ctx, pointSlack)
+		}
+		if err != nil && ctx.Err() == nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
+			t.log.Warn("a restore point reserves more room than it needs, will try again", zap.String("savepoint", s.ID), zap.Error(err))
+		}
+	}
+}
