@@ -193,6 +193,9 @@ func (o *chain) declare(b *topology.Builder, op *operator.Operator) {
 			n.Stream(s.name, fields...)
 		}
 	}
+	if head.logAhead != nil {
+		n.LogAhead(*head.logAhead)
+	}
 	if head.idleAfter > 0 {
 		n.IdleAfter(head.idleAfter)
 	}

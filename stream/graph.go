@@ -77,6 +77,7 @@ type node struct {
 
 	// Of a source, a sink and a Lookup.
 	from      any           // the Source
+	logAhead  *bool         // nil: the source decides
 	idleAfter time.Duration // 0: event time always waits for the source
 	writer    func() any    // makes a writer, for its optional interfaces
 	exact     bool          // it is an exactSink

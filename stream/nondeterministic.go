@@ -27,7 +27,7 @@ func (n *node) declareNondeterministic() {
 func (n *node) setNondeterministic() {
 	if n.kind == source {
 		n.t.reject(n.name, "Nondeterministic: a source must emit the same values when it is read again: "+
-			"move what may change into a step behind it and call Nondeterministic on that, or store the input first (package connect/journal)")
+			"move what may change into a step behind it and call Nondeterministic on that, declare LogAhead(true), or store the input first (package connect/journal)")
 		return
 	}
 	n.nondeterministic, n.isolated = true, true

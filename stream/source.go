@@ -9,6 +9,7 @@ import (
 // A Source reads replayable, offset-addressed input as values of type T. A topology makes one Reader for each task.
 //
 // A source that never ends may say so by a method Endless() bool. The plan then warns of a fold that waits for its end.
+// One whose input may vanish at any moment says so by a method Volatile() bool. Stream.LogAhead is then the default.
 type Source[T any] interface {
 	// New returns the reader of one task. Tasks share no reader.
 	New() Reader[T]
@@ -19,7 +20,7 @@ type Source[T any] interface {
 // Threading: one goroutine calls every method, one call at a time.
 //
 // Values that Next emits must follow from the position alone: after Seek(p), the same calls emit the same values that
-// followed Position() == p before. A []byte inside a value may be a view that is valid during out only.
+// followed Position() == p before, unless the source logs ahead. A []byte inside a value may be a view that is valid during out only.
 //
 // The optional interfaces of a spout count here too, found by type assertion: spout.Opener, spout.Progresser,
 // spout.Lagger, spout.Pacer, spout.Releaser, io.Closer. A Source may be a bolt.Verifier.

@@ -97,6 +97,7 @@ type Node struct {
 	streams  []stream
 	inputs   []input
 	ticks    bool          // Tick was called, if only with 0
+	logs     bool          // LogAhead was called
 	idles    bool          // and IdleAfter
 	policies []ErrorPolicy // as declared; more than one is an error of Build
 	restart  RestartPolicy

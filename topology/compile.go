@@ -134,6 +134,7 @@ func (c *compiler) operator(n *Node, override map[string]int) {
 	} else {
 		c.bolt(at, n)
 	}
+	o.LogAhead = c.logsAhead(at, n)
 	if n.idles && (!n.isSpout || o.IdleAfter < time.Millisecond) {
 		c.fail(at, "IdleAfter(%v): it is for a spout, and at least 1ms", o.IdleAfter)
 	}

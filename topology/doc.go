@@ -49,7 +49,7 @@
 //   - pessimism, CloseIdle, the text of Semantics, whether a bolt has a tick, and whether state is OnDisk.
 //
 // All else may change between deploys: the code of spouts and bolts, the interval of a tick, Retry, Drop, Restart, IdleAfter,
-// MaxDrift, MaxLinger, Standby, the memory of a disk, notes and the tasks' needs (CPU, Memory).
+// MaxDrift, MaxLinger, LogAhead, Standby, the memory of a disk, notes and the tasks' needs (CPU, Memory).
 // A custom grouping is in the version by name only: a function with
 // other picks needs a new one. Package stream has its own list for typed topologies.
 //

@@ -43,6 +43,8 @@ type Operator struct {
 	Disk    *state.Disk // where its keyed state lives; nil: in memory. The plan's version covers only whether it is nil
 	Standby bool        // each of its tasks has a standby. Not in the plan's version
 
+	LogAhead bool // a spout stores its tuples before it sends them. Not in the plan's version
+
 	Tasks []*Task // by index of their alias
 
 	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields

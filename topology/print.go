@@ -99,6 +99,7 @@ func (o *Operator) notes() (notes []string) {
 	if o.Disk != nil {
 		notes = append(notes, "on disk, cache "+size(o.Disk.Memory()))
 	}
+	note(o.LogAhead, "logs ahead")
 	note(o.Standby, "standby")
 	note(o.CPU > 0, fmt.Sprintf("cpu %d %%", o.CPU))
 	note(o.Memory > 0, "memory "+size(o.Memory))

@@ -46,8 +46,8 @@ type followOptions struct {
 //
 // The source recognises a file by its inode and its content, after a rename, a copy or compression.
 // It finds the rotated forms of a file beside it, such as app.log.1 and app.log-20260131.gz, also if
-// no pattern matches them, and reads them before the new file. If records that it still needs are
-// gone, it fails the topology with ErrChanged. docs/connect/follow.md has the guarantee and the limits.
+// no pattern matches them, and reads them before the new file. If records that it has seen and not read
+// are gone, it fails the topology with ErrChanged. docs/connect/follow.md has the guarantee and the limits.
 func Follow[T any](f format.Format[T], patterns ...string) *FollowSource[T] {
 	set, untyped := newFollow(source.FormatOf(f), patterns)
 	return &FollowSource[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}
@@ -62,6 +62,9 @@ func newFollow(f source.Format, patterns []string) (*followOptions, *connect.Sou
 
 // Endless reports that the source never ends; see stream.Source.
 func (*FollowSource[T]) Endless() bool { return true }
+
+// Volatile reports that a file may be deleted at any moment, so the source logs ahead; see stream.Source.
+func (*FollowSource[T]) Volatile() bool { return true }
 
 // Match is as Source.Match.
 func (s *FollowSource[T]) Match(pattern string) *FollowSource[T] {
@@ -94,7 +97,7 @@ func (s *FollowSource[T]) OldestFirst() *FollowSource[T] { s.set.oldestFirst = t
 func (s *FollowSource[T]) Grace(d time.Duration) *FollowSource[T] { s.set.grace = d; return s }
 
 // SkipLost goes on without the unread records of a file that is gone, instead of failing with
-// ErrChanged. It does not cover records that a restored task must emit again.
+// ErrChanged. Under LogAhead(false) it does not cover records that a restored task must emit again.
 func (s *FollowSource[T]) SkipLost() *FollowSource[T] { s.set.skipLost = true; return s }
 
 func (s *followOptions) open(task bolt.Task) (connect.Input[source.InPlace, followedEnd], error) {

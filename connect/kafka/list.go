@@ -248,8 +248,8 @@ func (c *consumer) refuseCompacted(ctx context.Context, m *metadata, ids []parti
 		}
 		for _, setting := range r.Configs {
 			if setting.Name == "cleanup.policy" && setting.Value != nil && strings.Contains(*setting.Value, "compact") {
-				return bolt.Permanent(fmt.Errorf("kafka: topic %s is compacted, so a restored task may not find the records that it must emit again: "+
-					"set the topic's min.compaction.lag.ms above the longest lag and downtime, and declare Compacted", r.ResourceName))
+				return bolt.Permanent(fmt.Errorf("kafka: topic %s is compacted, so a record may be removed before it is read: "+
+					"declare Compacted, and if each record counts, set the topic's min.compaction.lag.ms above the longest lag and downtime", r.ResourceName))
 			}
 		}
 		c.lister.policies[r.ResourceName] = now

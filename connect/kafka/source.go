@@ -218,8 +218,8 @@ func (t *Topics[T]) SkipTombstones() *Topics[T] {
 	return t
 }
 
-// Compacted allows compacted topics. If compaction removes a record that a restored task must emit
-// again, the topology fails.
+// Compacted allows compacted topics. The source then logs ahead (stream.Stream.LogAhead), so no replay
+// needs a record that compaction has removed. One that is removed before it is read is skipped.
 func (t *Topics[T]) Compacted() *Topics[T] {
 	t.set.compacted = true
 	return t
@@ -232,6 +232,9 @@ func (t *Topics[T]) AcceptLoss() *Topics[T] {
 	t.set.acceptLoss = true
 	return t
 }
+
+// Volatile reports whether Compacted is declared; see stream.Source.
+func (t *Topics[T]) Volatile() bool { return t.set.compacted }
 
 // Endless reports whether the source never ends; see stream.Source.
 func (t *Topics[T]) Endless() bool { return !t.set.bounded }

@@ -48,6 +48,12 @@ func (r readers) New() spout.Spout {
 // Meaning implements meaning.Describer.
 func (r readers) Meaning() *meaning.Operator { return r.op.Meaning() }
 
+// Volatile is that of a stream.Source.
+func (r readers) Volatile() bool {
+	v, tells := r.op.Steps[0].Source.(interface{ Volatile() bool })
+	return tells && v.Volatile()
+}
+
 // Verify implements bolt.Verifier.
 func (r readers) Verify(s bolt.Strategy) error {
 	if v, ok := r.op.Steps[0].Source.(bolt.Verifier); ok {

@@ -37,7 +37,7 @@ const (
 	Ended                                     // the spout's input has ended, or Finish is done; the end marks are sealed
 	Idle                                      // no work left, no frame open
 	Appended                                  // the record of the last Append is durable
-	Frozen                                    // the operator's state is frozen as a Freeze asked; Capture may come later
+	Frozen                                    // the operator's state is frozen as a Freeze asked; Capture may come later. Value: its bytes, without keyed state
 	Uploaded                                  // the snapshot of the last Upload is durable
 	LogLost                                   // the log has vanished or gone back; this incarnation has begun in it again
 	Drain                                     // Value 1: spouts are not polled and timers do not fire, so snapshots are to follow at once; 0: that is over

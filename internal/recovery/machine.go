@@ -66,6 +66,11 @@ type Config struct {
 	Lagging     func() int        // likewise
 	Pessimism   Pessimism         // Optimistic unless the operator is declared nondeterministic
 
+	// LogAhead has a spout store its frames before it releases them. They wait for no pace longer than
+	// MaxLinger, unless that is 0.
+	LogAhead  bool
+	MaxLinger Tick
+
 	// Accepted is told of each frame that is queued for the operator, in the order of their delivery; nil: nobody is.
 	Accepted func(in Input, f channel.Frame)
 	// Runnable returns how many of the next items of an input, first to last, the operator can take without a wait for the

@@ -99,6 +99,9 @@ func (m *audit) book(a *recovery.Action, full bool) {
 		if m.ran = true; full {
 			w.violate("I9", "%v runs its operator, though it keeps %d bytes, or is a window ahead of a target", who, m.kept)
 		}
+		if a.Kind == recovery.Poll {
+			w.readsAgain(m.in)
+		}
 		if a.Kind == recovery.Deliver {
 			m.counters.Consumed += uint64(a.Frame.Count)
 			ch := m.in.task.In[a.Input]

@@ -22,6 +22,7 @@ const forgets = Cut | destructive
 type deploy struct {
 	program program // that the log belongs to
 	trouble
+	rollouts   int       // how many have begun
 	rollout    *rollout  // the last one
 	handover   *handover // under way
 	quietMoves int       // handovers begun after the faults had ended

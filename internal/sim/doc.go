@@ -31,6 +31,7 @@
 //	I13 a plan on probation commits and releases nothing, and none begins from a savepoint that its sinks have passed
 //	I14 the log has the files that its snapshots list, and keeps none that no snapshot can need
 //	I15 the records of a partition, and the results of a key, are committed in their order, by whichever tasks and plans
+//	I16 a spout that logs ahead never reads input again of which a target has consumed anything
 //
 // and a deploy must keep its promise: after a drain no task repeats anything, and sinks have committed all (deploy.go); a changed
 // program that diverges leaves no trace, and the one before goes on (trial.go);

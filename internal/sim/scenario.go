@@ -41,7 +41,7 @@ const (
 )
 
 // Bugs lists all bugs that can be planted.
-var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs,
+var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded, Unlogged}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs,
 	[]Bug{lifecycle.OneLook, lifecycle.NoHold, lifecycle.OneProof}, StandbyBugs, backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
@@ -53,6 +53,8 @@ type Settings struct {
 	SmallState int `json:"small_state"`      // bytes; see task.Config
 	Linger     int `json:"linger,omitempty"` // ms; see task.Load
 	Pace       int `json:"pace,omitempty"`   // ms; see load
+
+	LogAhead int `json:"log_ahead,omitempty"` // 0, Vanishing or Switching
 
 	LargeState  int `json:"large_state,omitempty"`  // bytes; see task.Config
 	FileSize    int `json:"file_size,omitempty"`    // likewise

@@ -49,6 +49,7 @@ func (w *World) start(p program, doubted, atOnce bool) {
 func (w *World) roll(p program, doubted, atOnce bool) {
 	t := &rollout{program: p, doubted: doubted, pace: []int{2, 5, 50}[w.rand.IntN(3)]}
 	w.deploy.rollout = t
+	w.deploy.rollouts++
 	w.event("rollout", msgid.Alias{}, 0, fmt.Sprintf("doubted %v, %+v", doubted, w.coordinator.state))
 	for _, i := range w.rand.Perm(len(w.slots)) {
 		t.waiting = append(t.waiting, w.slots[i])

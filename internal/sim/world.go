@@ -296,6 +296,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		warm, _ = b.Warm()
 	}
 	w.move(in, &cfg)
+	w.declareAhead(&cfg)
 	cfg.Orders = func() *lifecycle.Orders { return in.host.orders }
 	if w.scenario.Bug == LostForgotten {
 		forgetLost(history)

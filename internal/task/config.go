@@ -86,6 +86,8 @@ type Config struct {
 	// Keys takes a sample of the keys of the tuples that come to the task by key. Default: they are not looked at.
 	Keys *hotkeys.Sample
 
+	// LogRoom returns the size limit of the task log in bytes. Nil, or 0: it has none.
+	LogRoom func() int64
 	// ReadOnly is for debugging: the spout releases no input and reports no progress, and no sink is run.
 	ReadOnly bool
 	// Replay has a ReadOnly task run its sink, which a debugger may be meant for. One of package connect

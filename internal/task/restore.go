@@ -145,6 +145,7 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 	c.phase.trial = c.phase.orders().Trial
 	m.Trial, m.Emitted = c.phase.trial, c.emitted
 	m.Spout = t.Operator.Spout != nil
+	m.LogAhead, m.MaxLinger = t.Operator.LogAhead && !c.cfg.Replay, recovery.Tick(c.cfg.Plan.MaxLinger.Milliseconds())
 	m.Timers = t.Operator.TimedUnder(int(c.cfg.Rules))
 	if c.cfg.Plan.MaxDrift > 0 && len(t.In) > 1 {
 		m.Held = c.clock.held

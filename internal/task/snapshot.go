@@ -96,7 +96,7 @@ func (d *snapshots) freeze(full bool) {
 	}
 	d.capture = &capture{full: full, began: d.now, own: own, position: d.source.releasable(own[at:])}
 	d.measureState()
-	d.events = append(d.events, recovery.Event{Kind: recovery.Frozen})
+	d.events = append(d.events, recovery.Event{Kind: recovery.Frozen, Value: uint64(len(own))})
 }
 
 // wantsFull reports whether the chain of increments is long enough. A full snapshot is put off during an export, since
@@ -136,6 +136,7 @@ func (d *snapshots) storeCapture() {
 		return
 	}
 	machine := d.machine.Capture(nil, s.full)
+	d.source.captured(machine)
 	s.size = len(s.own) + len(machine) + len(s.keyed)
 	d.env.Store(d.era, [][]byte{
 		binary.AppendUvarint(nil, uint64(len(s.own))), s.own,
@@ -176,6 +177,7 @@ func (d *snapshots) stored(kept int) {
 	d.measureFiles()
 	d.count++
 	d.source.release(d.capture.position, d.count, kept)
+	d.source.share.stored(kept)
 	d.capture = nil
 	if !tentative {
 		d.commit()

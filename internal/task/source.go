@@ -32,6 +32,8 @@ type source struct {
 
 	spared, sealAt int // polls of a quiescent spout; see spare
 
+	share share
+
 	// See release.go.
 	releaser  spout.Releaser
 	reporter  reading.Reporter
@@ -87,6 +89,9 @@ func (d *source) poll() bool {
 	d.hurry()
 	d.woken.Store(false)
 	d.rest, d.idle, d.vacant = 0, false, false
+	if d.lacksRoom() {
+		return false
+	}
 	d.outputs.birth = d.cfg.Now().UnixNano()
 	sparing := d.phase.quiesce() != 0
 	if sparing {
@@ -169,6 +174,9 @@ func (d *source) pause(emitted bool) {
 		d.pollAt = d.now + d.pollPause()
 		d.polled(!emitted && d.outage == nil)
 		return
+	}
+	if d.share.bytes > purgedAbove {
+		d.rest = min(d.rest, purgePoll)
 	}
 	if d.pollAt = d.now + d.rest; len(d.cfg.Task.In) > 0 {
 		d.pollAt = d.now + 1 // the strategy's frames and timeouts have their turn only with a poll

@@ -287,7 +287,7 @@ func (m *machine) unlogged(blocked recovery.Output) bool {
 // task has seen anything that follows from them, and the next snapshot covers and holds them.
 func (m *machine) appendDeterminants(idle bool) {
 	l := &m.determinants
-	if l.inFlight || len(l.pending) == 0 || m.Pessimism != recovery.Optimistic || m.Snap.Lost() {
+	if l.inFlight || len(l.pending) == 0 || m.Pessimism != recovery.Optimistic || m.logsAhead() || m.Snap.Lost() {
 		return // after a loss of the log, entries before the pending ones are missing: only a snapshot replaces them
 	}
 	if m.trial.on() || !l.many() && (m.Now < m.appendAt(idle) || !m.gated()) {

@@ -21,6 +21,7 @@ type machine struct {
 	determinants determinantLog
 	snap         snapshots
 	trial        trial
+	logged       logAhead
 
 	served       *input // the operator's last frame came from it
 	debt         debt
@@ -94,6 +95,7 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Appended:
 		m.onAppended()
 	case recovery.Frozen:
+		m.logged.position = int(ev.Value)
 		m.onFrozen()
 	case recovery.Uploaded:
 		m.onUploaded()
@@ -352,7 +354,7 @@ func (m *machine) Status() *recovery.Status {
 func (m *machine) wake() recovery.Tick {
 	at := recovery.Sooner(m.due, recovery.Sooner(m.debt.reportAt, m.snapshotWake()))
 	switch {
-	case m.determinants.inFlight || m.trial.on():
+	case m.determinants.inFlight || m.trial.on() || m.logsAhead():
 	case m.determinants.many():
 		at = recovery.Sooner(at, m.Now+1)
 	case m.gated():

@@ -25,6 +25,7 @@ func (m *machine) restore(h recovery.History) error {
 	}
 	m.placeStrays()
 	m.Snap.Restore(len(h.Chain) > 0, m.Stage.Finished())
+	m.restoreAhead(&h)
 	for i := range m.in {
 		in := &m.in[i]
 		in.acceptedSum, in.recorded = in.Sum, in.Consumed

@@ -37,15 +37,17 @@ func (m *machine) considerSnapshot() {
 		m.considerUpload()
 		return
 	}
-	if at := m.SnapshotAt(m.waveAt()); at == 0 || m.Now < at {
+	if at := m.SnapshotAt(recovery.Sooner(m.waveAt(), m.aheadAt())); at == 0 || m.Now < at {
 		return
 	}
 	s.urged, s.forwarded = m.forgetUrge(), false
-	if !m.Snap.Dirty() {
+	if !m.Snap.Dirty() && m.aheadAt() == 0 {
 		m.passWave()
 		return
 	}
-	m.Snap.Begin(m.Do)
+	if m.Snap.Begin(m.Do); m.LogAhead {
+		m.beginAhead(&m.Do.List[len(m.Do.List)-1])
+	}
 }
 
 // waveAt returns the moment from which the wave, an urge or a waiting frame makes a snapshot due; 0: never.
@@ -86,7 +88,7 @@ func (m *machine) soonest() recovery.Tick {
 func (m *machine) snapshotWake() recovery.Tick {
 	due := recovery.Tick(0)
 	if !m.repeating() && !m.trial.on() {
-		due = m.SnapshotAt(m.waveAt())
+		due = m.SnapshotAt(recovery.Sooner(m.waveAt(), m.aheadAt()))
 	}
 	return m.Snap.Wake(m.Now, due, m.uploadAt())
 }
@@ -114,7 +116,7 @@ func (m *machine) considerUpload() {
 
 // uploadAt returns the moment from which a frozen snapshot is uploaded in any case.
 func (m *machine) uploadAt() recovery.Tick {
-	if m.Pessimism != recovery.Optimistic {
+	if m.Pessimism != recovery.Optimistic || m.LogAhead {
 		return m.Now // frames wait for it
 	}
 	if m.spares() { // it would hold many frames, and queues are long
@@ -134,6 +136,9 @@ func (m *machine) freeze() {
 	m.snap.capturedWave, m.snap.capturedLast = m.snap.wave, m.determinants.last
 	if m.snap.unrepeated = nil; m.replaying() {
 		m.snap.unrepeated = encodeDeterminants(m.determinants.last, m.determinants.replay)
+	}
+	if m.LogAhead {
+		m.freezeAhead()
 	}
 	if m.Bug == earlyAck {
 		for i := range m.in {
@@ -164,7 +169,9 @@ func (m *machine) onUploaded() {
 	if !m.Uploaded() {
 		return
 	}
-	m.determinants.covered(s.capturedLast)
+	if m.determinants.covered(s.capturedLast); m.LogAhead {
+		m.storedAhead()
+	}
 	if m.Pessimism == recovery.Optimistic || m.Snap.Final() || m.Snap.Draining() || m.Now > s.ackedAt {
 		s.ackedAt = m.Now
 		m.ackAll()

@@ -46,7 +46,7 @@ func (m *machine) needed() bool { return m.inDebt() && !m.recordEnds() }
 // recordEnds reports whether the operator has repeated all runs whose output can have been released: its next one would have to be
 // recorded first.
 func (m *machine) recordEnds() bool {
-	return m.Pessimism != recovery.Optimistic || m.determinants.reads && !m.replaying() ||
+	return m.Pessimism != recovery.Optimistic || (m.determinants.reads || m.logged.complete) && !m.replaying() ||
 		m.determinants.turns && !m.replaying() && !m.InputsEnded()
 }
 
@@ -80,6 +80,10 @@ func (m *machine) noteFresh() {
 
 // gateOf returns the gate of a frame that is sealed now.
 func (m *machine) gateOf(out *output, f *channel.Frame) uint64 {
+	if m.logsAhead() {
+		m.logged.waiting += f.Len()
+		return untilStored
+	}
 	if m.trial.on() && f.Last() <= out.sure {
 		return m.determinants.durable
 	}

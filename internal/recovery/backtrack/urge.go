@@ -111,7 +111,7 @@ func (m *machine) urgeTargets() {
 				m.snap.urge, m.urgeAt = urge{inputs: 1, since: m.Now}, m.Now+1
 			case m.spares() && m.Snap.Phase() > recovery.SnapshotFreezing && m.snap.forwarded:
 				m.forwardTo(out) // targets that are urged out of step urge theirs so, and each snapshot then serves only a few
-			case m.spares() && len(m.in) == 0 && m.Now < m.soonest(): // it will freeze first
+			case m.spares() && len(m.in) == 0 && !m.LogAhead && m.Now < m.soonest(): // it will freeze first
 			default:
 				m.urgeTarget(out, 0)
 			}
@@ -131,7 +131,7 @@ func (m *machine) urgeTargets() {
 // freezesFirst reports whether a spout can urge itself, so that the snapshots of its targets cover its own. One that it froze after theirs
 // would wait for their next ones, and in a deep graph end with the frames in it.
 func (m *machine) freezesFirst() bool {
-	return len(m.in) == 0 && m.Pessimism == recovery.Optimistic && m.Snap.Phase() == recovery.NoSnapshot && m.Snap.Dirty() && m.Now >= m.soonest()
+	return len(m.in) == 0 && !m.LogAhead && m.Snap.Phase() == recovery.NoSnapshot && m.Snap.Dirty() && m.Now >= m.soonest()
 }
 
 func (m *machine) urgeTarget(out *output, upTo msgid.Seq) {

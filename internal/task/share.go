@@ -1,0 +1,73 @@
+package task
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A share is the room in the log of a spout that logs ahead. All its output passes through the log,
+// and stays until the servers have synced it. Without a bound a backlog would fill the log, and no
+// other task could store a snapshot or begin an incarnation. The spout stops reading, and not
+// storing, so a drain never waits for room.
+type share struct {
+	frames []int // bytes in each snapshot that the log still has, oldest first
+	bytes  int64 // their sum
+	next   int   // of the snapshot on its way
+	used   bool  // up, at the last poll
+}
+
+// The log is purged after a snapshot, and only a poll leads to one. So a spout is polled at this
+// interval, in milliseconds, while the log has more than so many bytes of its frames.
+const (
+	purgePoll   = 100
+	purgedAbove = 1 << 20
+)
+
+// captured notes the machine's part of a snapshot. One without frames does not count, or those of a
+// spout that waits could keep it waiting.
+func (d *source) captured(machine []byte) {
+	if d.cfg.Task.Operator.LogAhead {
+		d.share.next = min(len(machine), d.machine.Status().Retained)
+	}
+}
+
+// stored notes that this snapshot is durable. Kept is that of Answer.
+func (s *share) stored(kept int) {
+	if s.next == 0 && s.bytes == 0 {
+		return
+	}
+	s.frames, s.bytes = append(s.frames, s.next), s.bytes+int64(s.next)
+	if gone := len(s.frames) - kept; kept > 0 && gone > 0 {
+		for _, n := range s.frames[:gone] {
+			s.bytes -= int64(n)
+		}
+		s.frames = slices.Delete(s.frames, 0, gone)
+	}
+}
+
+// lacksRoom ends a poll before the spout is called, if its share is used up. The tasks that log
+// ahead have a third of the log together.
+func (d *source) lacksRoom() bool {
+	if d.cfg.LogRoom == nil || d.share.bytes == 0 && !d.share.used {
+		return false
+	}
+	tasks := 0
+	for _, o := range d.cfg.Plan.Operators {
+		if o.LogAhead {
+			tasks += o.Parallel
+		}
+	}
+	room, was := d.cfg.LogRoom()/int64(3*max(1, tasks)), d.share.used
+	if d.share.used = room > 0 && d.share.bytes > room && !d.repeating(); !d.share.used {
+		if was {
+			d.Away(nil)
+		}
+		return false
+	}
+	d.Away(fmt.Errorf("the source logs ahead, has used its %d KiB of the task log, and reads on when the servers have synced them: "+
+		"to read faster, RESIZE, or declare LogAhead(false)", room>>10))
+	d.rest = purgePoll
+	d.pause(false)
+	d.consumed()
+	return true
+}
