@@ -31,7 +31,6 @@ func TestLogAhead(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Logf("\n%v", report)
 			for _, r := range report.Failures[:min(8, len(report.Failures))] {
 				t.Errorf("%v", r)
 			}

@@ -65,7 +65,7 @@ func (d *source) lacksRoom() bool {
 		return false
 	}
 	d.Away(fmt.Errorf("the source logs ahead, has used its %d KiB of the task log, and reads on when the servers have synced them: "+
-		"to read faster, RESIZE, or declare LogAhead(false)", room>>10))
+		"to read faster, raise the limit with askback task-log, or declare LogAhead(false)", room>>10))
 	d.rest = purgePoll
 	d.pause(false)
 	d.consumed()

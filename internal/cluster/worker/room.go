@@ -27,6 +27,14 @@ func (r *logRoom) get() (used, limit int64) {
 	return r.used.Load(), r.limit.Load()
 }
 
+// limitOfLog implements task.Config.LogRoom.
+func (w *worker) limitOfLog() int64 {
+	if used, limit := w.room.get(); used > 0 {
+		return limit
+	}
+	return w.logLimit // it has not been read since the start
+}
+
 // watchRoom keeps the worker's logRoom current until ctx ends.
 func (w *worker) watchRoom(ctx context.Context) {
 	name := natslog.StreamName(string(w.subjects), string(w.launch.Slot.Instance))
