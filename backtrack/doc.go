@@ -108,6 +108,8 @@
 //   - D6: a spout with partitions records which it has found, which had its turn up to where, and which went idle or
 //     ended. Restored, it repeats these reads before it makes a new one, and waits for the partition that each names. (reads.go)
 //   - D7: where appends are costly there is a pause between two, unless the frames that wait fill a quarter of a window. (pace.go)
+//   - D8: a spout that logs ahead releases a frame when a durable snapshot holds it, and appends no
+//     reads. Restored, it has nothing to repeat, so its input may vanish. (logahead.go)
 //
 // Snapshots (snapshot.go):
 //

@@ -106,7 +106,9 @@ func TestFailureNamesTheFlag(t *testing.T) {
 func TestLimitChangesAfterACrash(t *testing.T) {
 	for _, limits := range [][2]int{{5, 50}, {50, 5}} {
 		s := newLogSite(t, format.Text(), "log")
-		s.declare = func(top *stream.Topology) stream.Stream[string] { return stream.From(top, "in", s.source).Drop() }
+		s.declare = func(top *stream.Topology) stream.Stream[string] {
+			return stream.From(top, "in", s.source).Drop().LogAhead(false)
+		}
 		was, is := askback.WithMaxRecord(limits[0]), askback.WithMaxRecord(limits[1])
 		s.add("log", s.expect("a"))
 		s.start(was, askback.WithSnapshotEvery(time.Hour))

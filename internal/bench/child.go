@@ -164,7 +164,7 @@ func (l *localRun) run(ctx context.Context, t topology.Topology) (err error) {
 	default:
 		_, err = askback.Run(ctx, t)
 	}
-	if finite := l.Kind == "loop" || l.Kind == "read"; err == nil && finite {
+	if finite := l.Kind == "loop" || l.Kind == "read" || l.Kind == "logged"; err == nil && finite {
 		err = l.answer(usageRequest)
 		<-ctx.Done() // the end of a child would fail its trial
 	}

@@ -46,6 +46,7 @@ var connectorLoads = []struct {
 }{
 	{"file-askback", "lines/s", ordersTrial.fileRate, "read"},
 	{"file-loop", "lines/s", ordersTrial.fileRate, "loop"},
+	{"file-logged", "lines/s", ordersTrial.fileRate, "logged"},
 	{"kafka-askback", "records/s", ordersTrial.kafkaRate, "kafka"},
 	{"kafka-flink", "records/s", ordersTrial.kafkaRate, peers.FlinkKafka},
 	{"kafka-streams", "records/s", ordersTrial.kafkaRate, peers.KafkaStreams},
@@ -59,6 +60,7 @@ var connectorLoads = []struct {
 
 var connectorTargets = []target{
 	{what: "JSON file, ÷ a plain loop", must: 3.5, goal: 6, needs: []string{"file-askback", "file-loop"}},
+	{what: "JSON file, logged ahead ÷ not", must: 0.6, goal: 0.85, needs: []string{"file-logged", "file-askback"}},
 	{what: "Kafka to Kafka, ÷ Flink", must: 2.5, goal: 5, needs: []string{"kafka-askback", "kafka-flink"}},
 	{what: "Kafka to Kafka, ÷ Kafka Streams", must: 3, goal: 8, needs: []string{"kafka-askback", "kafka-streams"}},
 	{what: "Kafka to Kafka, p99 in ms", must: 150, goal: 60, needs: []string{"latency-p99"}},
@@ -111,7 +113,7 @@ func (s *connectorsSuite) command(r *runner) *cobra.Command {
 		Long: `Connectors sums JSON orders by shop and minute, exactly once, and checks the results against a sequential loop.
 It prints the median of all rounds, their range, and whether that reaches the least ("must") or the aim ("goal").
 
-  file      from one file to a file, divided by a plain loop with encoding/json on one core
+  file      from one file to a file, divided by a plain loop with encoding/json on one core; and with LogAhead
   kafka     from a filled topic to a topic, divided by Flink and by Kafka Streams
   latency   from when a record was due to a read_committed consumer, through two topics
   idle      processor time of a job without input: Kafka, followed files, JetStream

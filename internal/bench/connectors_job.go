@@ -29,8 +29,8 @@ func (j job) orders() (topology.Topology, error) {
 		stream.To(sum(in), "out", files.Write(format.JSON[retail.Revenue](), filepath.Join(j.Output, "revenue"), options...))
 	}
 	switch j.Kind {
-	case "read":
-		toFiles(stream.From(t, "orders", files.Read(orders, j.Input)), files.Single())
+	case "read", "logged":
+		toFiles(stream.From(t, "orders", files.Read(orders, j.Input)).LogAhead(j.Kind == "logged"), files.Single())
 	case "follow":
 		toFiles(stream.From(t, "orders", files.Follow(orders, j.Input)).Parallel(j.Parallel))
 	case "jetstream":

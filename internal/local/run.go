@@ -351,6 +351,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		o.Config.OnLost = func(g task.GivenUp) { r.opt.OnLost(r.plan, t, g) }
 	}
 	if r.log != nil {
+		o.Config.LogRoom = r.log.Limit
 		life := r.log.Life()
 		o.Config.Instance, o.Config.Job = life.Instance, life.Job
 	}

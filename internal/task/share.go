@@ -3,6 +3,8 @@ package task
 import (
 	"fmt"
 	"slices"
+
+	"github.com/askback/askback/internal/recovery"
 )
 
 // A share is the room in the log of a spout that logs ahead. All its output passes through the log,
@@ -14,6 +16,8 @@ type share struct {
 	bytes  int64 // their sum
 	next   int   // of the snapshot on its way
 	used   bool  // up, at the last poll
+
+	purgeAt recovery.Tick // while it is used up
 }
 
 // The log is purged after a snapshot, and only a poll leads to one. So a spout is polled at this
@@ -65,7 +69,11 @@ func (d *source) lacksRoom() bool {
 		return false
 	}
 	d.Away(fmt.Errorf("the source logs ahead, has used its %d KiB of the task log, and reads on when the servers have synced them: "+
-		"to read faster, raise the limit with askback task-log, or declare LogAhead(false)", room>>10))
+		"to read faster, raise the log's limit (askback task-log), or declare LogAhead(false)", room>>10))
+	if d.now >= d.share.purgeAt { // the interval of snapshots may be long
+		d.share.purgeAt = d.now + 10*purgePoll
+		d.handle(recovery.Event{Kind: recovery.Anchor})
+	}
 	d.rest = purgePoll
 	d.pause(false)
 	d.consumed()

@@ -86,7 +86,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 	o := executor.Options{
 		Config: task.Config{
 			Plan: w.plan, Task: t, Job: w.launch.Job, History: w.launch.History, Settings: w.settings(), FrameSize: w.launch.Spec.FrameSize,
-			LogRoom: w.limitOfLog,
+			LogRoom:    w.limitOfLog,
 			MaxPayload: w.transport.MaxPayload(), Log: w.log.Logger, Strategy: w.strategy.New,
 			Local:  func(other msgid.Alias) bool { return (*w.local.Load())[other] },
 			Orders: w.orders.Load, Rules: w.rulesOf(w.core.Assignment()),

@@ -44,7 +44,10 @@ func (m *machine) logsAhead() bool { return m.LogAhead && !m.replaying() && !m.t
 
 // restoreAhead ends a restore. A spout that logs ahead no more stores that before it reads on.
 func (m *machine) restoreAhead(h *recovery.History) {
-	m.logged.complete = m.Spout && m.Until == nil && len(h.Chain) > 0 && m.snap.wave == 0
+	if m.Until != nil || len(h.Later) > 0 || m.replaying() { // for a debugger, or after an earlier release has read on
+		return
+	}
+	m.logged.complete = m.Spout && len(h.Chain) > 0 && m.snap.wave == 0
 	if m.logged.complete && !m.LogAhead && !m.Stage.Finished() {
 		m.Snap.Anchor()
 	}
