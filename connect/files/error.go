@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/spout"
 )
 
@@ -32,6 +33,13 @@ var (
 	// ErrLost is returned by a sink when a staged file that the snapshot counts on is missing, or is shorter: it was
 	// deleted, or the task was moved to a machine that does not share the directory.
 	ErrLost = errors.New("staged output is lost")
+)
+
+// The remedies for input that is gone. None gives up the state of another step.
+const (
+	ifReplayed = "; if a replay needs its records, also " + reading.Restore
+	putBack    = "put it back, or leave it out with Exclude" + ifReplayed
+	listAnew   = reading.Restore + " with --drop-state and the source's name: it then reads all its files from their start, so Exclude those that have counted"
 )
 
 // outage marks an error of the file system as the outside's fault, unless it is of a kind that does not pass by itself: a

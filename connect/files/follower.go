@@ -184,7 +184,7 @@ func (r *follower) lost(file *followedFile, unread int64) error {
 		return io.EOF
 	}
 	return bolt.Permanent(fmt.Errorf("%w: the file that was %s has been deleted, moved away or truncated with at least %d bytes still to be read, behind line %d: "+
-		"put it or its archive back as %s.old, go on without these bytes with SkipLost, or start the topology afresh",
+		"put it or its archive back as %s.old, or go on without these bytes with SkipLost"+ifReplayed,
 		ErrChanged, r.path, unread, r.position().Line, file.Base))
 }
 

@@ -92,7 +92,7 @@ func (in *input) insist(index int, list *fileList) error {
 	case in.agreed == nil || in.agreedBy == index:
 		in.agreed, in.agreedBy = list, index
 	case in.agreed.names != list.names:
-		return fmt.Errorf("%w: task %d of the source began with %d files, and task %d with %d that are not the same: start the topology afresh",
+		return fmt.Errorf("%w: task %d of the source began with %d files, and task %d with %d that are not the same: "+listAnew,
 			ErrChanged, in.agreedBy, len(in.agreed.files), index, len(list.files))
 	}
 	return nil

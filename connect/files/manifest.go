@@ -110,7 +110,7 @@ func (s selection) reconcile(of *sketch, count uint64, sample, newest int64, byN
 		entries, ok = of.against(slices.DeleteFunc(slices.Clone(now), func(f foundFile) bool { return f.modified > newest }))
 	}
 	if !ok {
-		return nil, fmt.Errorf("%w: the run began with %d files, there are %d now, and more than %d differ: undo the changes, or start the topology afresh",
+		return nil, fmt.Errorf("%w: the run began with %d files, there are %d now, and more than %d differ: undo the changes, or "+listAnew,
 			ErrChanged, count, len(now), sketchFinds)
 	}
 	files := named(entries, found)
@@ -120,7 +120,7 @@ func (s selection) reconcile(of *sketch, count uint64, sample, newest int64, byN
 		}
 	}
 	if len(files) < len(entries) {
-		return nil, fmt.Errorf("%w: of the %d files that the run began with, %d are not there any more: put them back, or start the topology afresh",
+		return nil, fmt.Errorf("%w: of the %d files that the run began with, %d are not there any more: put them back, or "+listAnew,
 			ErrChanged, count, len(entries)-len(files))
 	}
 	return files, nil

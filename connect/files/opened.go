@@ -97,8 +97,6 @@ func (f inputFile) open(ctx context.Context, sample int64, space []byte) (*opene
 // errOther: the content is not what it was.
 var errOther = errors.New("other content")
 
-const putBack = "put it back, leave it out with Exclude, or start the topology afresh"
-
 func (o *openedFile) begin() (err error) {
 	if o.size > readBytes {
 		if o.read.Modified, err = o.modified(); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A cursor follows one partition from leader to leader, and checks that each has the log that was
@@ -247,7 +248,7 @@ func (c *cursor) lost(to position, what string) error {
 		return nil
 	}
 	if !c.acceptLoss {
-		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on at offset %d, declare AcceptLoss", what, to.Offset))
+		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on at offset %d, declare AcceptLoss; if a replay needs the records, "+reading.Restore, what, to.Offset))
 	}
 	slog.Warn("kafka: "+what+"; AcceptLoss goes on", "partition", c.id.String(), "offset", to.Offset)
 	c.at = to

@@ -117,6 +117,7 @@ func (d *source) poll() bool {
 			if err != spout.ErrIdle && bolt.IsOutage(err) {
 				d.outage = err
 			}
+			d.checkOwing()
 			d.pause(n > 0)
 			d.consumed()
 			return n > 0

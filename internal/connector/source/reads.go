@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/spout"
 )
@@ -170,7 +171,7 @@ func (r *reader) repeatTurn(p *partition, records int, end int64, mark uint64, e
 	}
 	differs := func(how string, args ...any) error {
 		return bolt.Permanent(fmt.Errorf("partition %s has changed: before the task was restored it had %d records that ended at offset %d, and now %s. "+
-			"Later tasks may have processed them: bring these records back, or begin with another log", p.name, records, end, fmt.Sprintf(how, args...)))
+			"Later tasks may have processed them: bring these records back, or "+reading.Restore, p.name, records, end, fmt.Sprintf(how, args...)))
 	}
 	if len(p.batches) == 0 {
 		return r.await(p, p.at.Offset)
@@ -227,7 +228,7 @@ func (r *reader) gather(p *partition, records int) *Batch {
 func (r *reader) await(p *partition, at int64) error {
 	reason := r.absent(p)
 	if p.away == nil && p.caughtUp {
-		reason = fmt.Errorf("partition %s ends at offset %d, and had more records before the task was restored", p.name, at)
+		reason = fmt.Errorf("partition %s ends at offset %d, and had more records before the task was restored: if they are gone, "+reading.Restore, p.name, at)
 	}
 	r.task.Away(reason)
 	if r.wake == nil {

@@ -5,7 +5,6 @@ package trouble
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -16,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	natsjs "github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -46,7 +44,7 @@ func numbering(j *job, last string, from func(*stream.Topology) stream.Stream[st
 	j.until = func() bool {
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		return slices.ContainsFunc(j.lines, func(line string) bool { return strings.HasPrefix(line, last) })
+		return len(j.lines) > 0 && strings.HasPrefix(j.lines[len(j.lines)-1], last)
 	}
 	return top
 }
@@ -54,17 +52,7 @@ func numbering(j *job, last string, from func(*stream.Topology) stream.Stream[st
 // killEarly ends a run before its regular snapshots cover anything.
 func (j *job) killEarly(top *stream.Topology) {
 	j.Helper()
-	ctx, cancel := context.WithTimeout(j.Context(), time.Minute)
-	defer cancel()
-	options, done := j.begin()
-	_, err := askback.Run(ctx, top, append(options, askback.WithSnapshotEvery(time.Hour), askback.OnProgress(func(askback.Progress) {
-		if done() {
-			cancel()
-		}
-	}))...)
-	if !errors.Is(err, context.Canceled) {
-		j.Fatalf("the run has ended before its kill: %v", err)
-	}
+	j.cutOff(top, askback.WithSnapshotEvery(time.Hour))
 }
 
 func appendLine(t *testing.T, path, line string) {
@@ -72,12 +60,6 @@ func appendLine(t *testing.T, path, line string) {
 	f := must.Get(os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
 	must.Get(fmt.Fprintln(f, line))
 	must.Do(t, f.Close())
-}
-
-func streamServer(t *testing.T) (url string) {
-	s := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir()})
-	natstest.Ready(t, s)
-	return s.ClientURL()
 }
 
 func TestBusyLogDeletedAfterKill(t *testing.T) {
@@ -99,6 +81,20 @@ func TestBusyLogDeletedAfterKill(t *testing.T) {
 	j.must(numbering(j, "after", logs))
 	if !slices.Contains(j.lines, "after 76") || !slices.Contains(j.lines, "line-2-24 75") {
 		t.Errorf("got %q", j.lines)
+	}
+}
+
+func TestDebuggerReplaysBehindALoggedSource(t *testing.T) {
+	t.Parallel()
+	j, path := newJob(t), filepath.Join(t.TempDir(), "in.log")
+	var seen atomic.Int64
+	log := func(top *stream.Topology) stream.Stream[string] {
+		return stream.Filter(stream.From(top, "in", files.Follow(format.Text(), path)), "see", func(string) bool { return seen.Add(1) > 0 }).Isolate()
+	}
+	appendLine(t, path, "a\nb")
+	j.must(numbering(j, "b", log))
+	if _, err := askback.Replay(t.Context(), numbering(j, "b", log), "see.0", askback.WithDir(j.dir)); err != nil || seen.Load() != 4 {
+		t.Errorf("%d values in both runs: %v", seen.Load(), err)
 	}
 }
 
@@ -142,7 +138,7 @@ func TestRecordCompactedAfterKill(t *testing.T) {
 func TestLogAheadIsDeclared(t *testing.T) {
 	t.Parallel()
 	j := newJob(t)
-	nc, js := natstest.MakeStream(t, streamServer(t), "IN")
+	nc, js := natstest.MakeStream(t, serveJetStream(t, 1<<30), "IN")
 	defer nc.Close()
 	program := func(value string, on bool) *stream.Topology {
 		must.Get(js.Publish(t.Context(), "IN", []byte(value)))
@@ -231,7 +227,7 @@ func TestOwnReaderLogsAheadUnderKills(t *testing.T) {
 func TestLogAheadKeepsToItsShare(t *testing.T) {
 	t.Parallel()
 	const n, room = 30_000, 24 << 20
-	j, url := newJob(t), streamServer(t)
+	j, url := newJob(t), serveJetStream(t, 1<<30)
 	nc, js := natstest.MakeStream(t, url, "IN")
 	defer nc.Close()
 	program := func(from stream.Source[string]) *stream.Topology {
