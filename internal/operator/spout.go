@@ -50,7 +50,7 @@ func (r readers) Meaning() *meaning.Operator { return r.op.Meaning() }
 
 // Volatile is that of a stream.Source.
 func (r readers) Volatile() bool {
-	v, tells := r.op.Steps[0].Source.(interface{ Volatile() bool })
+	v, tells := r.op.Steps[0].Source.(reading.Volatile)
 	return tells && v.Volatile()
 }
 

@@ -17,7 +17,7 @@ const (
 // declareAhead sets whether a spout logs ahead, for the incarnation that begins next.
 func (w *World) declareAhead(cfg *task.Config) {
 	t := cfg.Task
-	if w.scenario.Seed%3 == 0 {
+	if w.scenario.Seed%3 == 0 && w.parts != nil { // bolts that tick would use up the steps while a spout waits
 		cfg.LogRoom = func() int64 { return 12 << 10 }
 	}
 	switch mode := w.scenario.Settings.LogAhead; {

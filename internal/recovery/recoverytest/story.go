@@ -223,7 +223,7 @@ func (s *script) start(channels []string) {
 }
 
 func (s *script) operator(words []string) (op Operator) {
-	traits := map[string]*bool{"timers": &op.Timers, "time": &op.Time, "rand": &op.Rand, "reads": &op.Reads, "secret": &op.Secret}
+	traits := map[string]*bool{"timers": &op.Timers, "time": &op.Time, "rand": &op.Rand, "reads": &op.Reads, "secret": &op.Secret, "logs-ahead": &op.LogAhead}
 	for _, word := range words {
 		switch word, value, _ := strings.Cut(word, "="); word {
 		case "backlog":

@@ -24,7 +24,8 @@ type Operator struct {
 	Reads     bool // a spout whose output depends on when its input arrives; see read
 	Poison    string
 	Pessimism recovery.Pessimism
-	Backlog   int // if not 0, it makes an outside call for each tuple (command answer), and so many items fill a window of its inputs
+	LogAhead  bool // of a spout
+	Backlog   int  // if not 0, it makes an outside call for each tuple (command answer), and so many items fill a window of its inputs
 }
 
 // A task outlives its instances.
@@ -114,6 +115,7 @@ func (t *task) start() {
 	}
 	cfg := t.w.settings
 	cfg.Self, cfg.Incarnation, cfg.Plan = t.alias, t.incarnation, plan
+	cfg.LogAhead = t.op.LogAhead
 	cfg.Spout, cfg.Timers, cfg.Pessimism = len(t.in) == 0, t.op.Timers, t.op.Pessimism
 	cfg.Emitted = func(o int) msgid.Seq { return x.open[o].Next() - 1 }
 	if t.op.Backlog > 0 {

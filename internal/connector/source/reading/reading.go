@@ -91,6 +91,9 @@ func Reason(cause error) string {
 // A Partitioned source is one of package connect.
 type Partitioned interface{ Partitioned() }
 
+// A Volatile source logs ahead by default; see stream.Source.
+type Volatile interface{ Volatile() bool }
+
 // A Rejecter is a source without partitions that calls Steps.Reject, as a Partitioned one does.
 type Rejecter interface{ Rejects() }
 
