@@ -212,3 +212,28 @@ func TestListedFilesAreGone(t *testing.T) {
 		})
 	}
 }
+
+// A value fails the job, and its file is rotated away before the repair.
+func TestFileIsGoneBeforeTheRepair(t *testing.T) {
+	t.Parallel()
+	j, path := newJob(t), filepath.Join(t.TempDir(), "in.log")
+	program := func(last string, repaired bool) *stream.Topology {
+		return numbering(j, last, func(top *stream.Topology) stream.Stream[string] {
+			return stream.Map(stream.From(top, "in", files.Follow(format.Text(), path)), "check", func(v string) string {
+				if v == "bad" && !repaired {
+					panic(v)
+				}
+				return v
+			}).Isolate()
+		})
+	}
+	appendLine(t, path, "a")
+	j.must(program("a", false))
+	if appendLine(t, path, "bad"); j.run(program("never", false)) == nil {
+		t.Fatal("no failure")
+	}
+	must.Do(t, os.Remove(path))
+	appendLine(t, path, "c")
+	j.must(program("c", true))
+	j.want("bad 2", "c 3")
+}
