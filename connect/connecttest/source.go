@@ -48,7 +48,8 @@ const deadLetter = "dead letter "
 // declare declares: source, tap ─► recorder.
 func (s Source[T]) declare(t *testing.T, top *stream.Topology, set settings, p *probe) {
 	source := s.Open(t, set.Address)
-	values := stream.From(top, sourceName(set.Renames), source).Parallel(set.Tasks)
+	// The cases test how a source reads again, which one that logs ahead seldom does.
+	values := stream.From(top, sourceName(set.Renames), source).Parallel(set.Tasks).LogAhead(false)
 	texts := stream.Map(values, "text", func(v T) string { return p.tap(strings.Clone(s.Text(v))) })
 	if _, can := source.(reading.Partitioned); can && set.Policy {
 		texts = stream.Merge(texts, stream.Map(stream.DeadLetters[[]byte](values), "dead", func(d stream.Dead[[]byte]) string {
