@@ -60,7 +60,7 @@ func TestRareHandovers(t *testing.T) {
 		first  uint64       // a seed that reaches it; later ones are tried if schedules change
 	}{
 		{"import", importEmits, "partition_counts", Move, crashAfterImport, 17},
-		{"idle", idleSkips, "partition_combine", Move | Crash, skipWhileIdle, 293},
+		{"idle", idleSkips, "partition_combine", Move | Crash, skipWhileIdle, 325},
 		{"listing", listedAgain, "partitions", Move | Outage, listOnProbation(2), 22},
 		{"later listing", listedLater, "partitions", Move | Outage, listOnProbation(3), 22},
 	} {
@@ -97,10 +97,22 @@ func crashAfterImport(w *World) {
 	}
 }
 
-// skipWhileIdle gives the first partition a record to skip, between two long pauses.
+// skipWhileIdle gives the first partition a record to skip, between two long pauses. The second
+// one keeps event time going in the same task, which then crashes now and again.
 func skipWhileIdle(w *World) {
 	if p := w.parts.partitions[0]; w.step == 0 {
 		p.entries, p.endsAt = []entry{{}, {kind: skippedEntry, arrives: 150}, {arrives: 2000}}, 2000
+		busy := &partition{name: "p1", group: p.group, rested: map[int]bool{}, starts: []int{0}, endsAt: 2000}
+		for i := range 200 {
+			busy.entries = append(busy.entries, entry{arrives: uint64(10 * i), at: int64(i) * int64(itemEvery)})
+		}
+		w.parts.partitions = []*partition{p, busy}
+	} else if p.read == 2 && w.step%1000 == 0 {
+		for _, in := range slices.Clone(w.alive) {
+			if in.reads != nil {
+				w.crash(in)
+			}
+		}
 	}
 }
 
