@@ -234,7 +234,7 @@ func TestStateWithOtherKeysFails(t *testing.T) {
 	if err := runSteps[string](t, dir, &stepsRun{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := runSteps[int](t, dir, &stepsRun{last: true}); err == nil || !strings.Contains(err.Error(), `state "sums" holds a key of another type`) {
+	if err := runSteps[int](t, dir, &stepsRun{last: true}); err == nil || !strings.Contains(err.Error(), `the keys of the state "sums" were of the type text`) {
 		t.Error(err)
 	}
 }
