@@ -91,6 +91,7 @@ func WithTransport(t Transport) Option { return func(c *config) { c.run.Transpor
 func WithSnapshotEvery(d time.Duration) Option { return func(c *config) { c.run.SnapshotEvery = d } }
 
 // WithWindow sets how many bytes a source may be ahead of what its target has consumed, for each channel. Default 1 MiB.
+// Under the default strategy a slow target lowers that by itself, to about 0.4 s of its work.
 func WithWindow(bytes int) Option { return func(c *config) { c.run.Window = bytes } }
 
 // WithRetention bounds what each task keeps in memory to send again. Above soft bytes it urges its targets to take

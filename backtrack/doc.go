@@ -136,12 +136,15 @@
 //     sent. (determinants.go, output.go)
 //   - R5: no other task stops, rolls back or restarts.
 //
-// Lookups, which are pessimistic and make an outside call for each tuple:
+// Slow steps, and lookups, which are pessimistic and make an outside call for each tuple:
 //
 //   - L1: only the tuples that have their answers are delivered (recovery.Config.Runnable), so a frame may be cut. No snapshot is
 //     taken within a delivery (C1): a slow call would hold back the output before it, and the other inputs. (machine.go)
 //   - L2: a channel's window is also full at a number of items (recovery.Port.Backlog), since a window of bytes may hold minutes of
 //     calls. The source then takes no input; the target reports when it has consumed a third. (output.go)
+//   - L3: any other target sets that number itself, in each ACK. It grants the items that it can
+//     consume in 0.4 s, and whose results its own targets have room for. So a drain is short, however
+//     slow a step is. Grants begin small. (grant.go, and recovery.Flow)
 //
 // Trial, when all tasks start with a program that may have changed (trial.go):
 //
@@ -203,7 +206,8 @@
 //
 // # Default bounds
 //
-//   - A channel has 1 MiB of credit (Window). Without credit the source takes no input.
+//   - A channel has 1 MiB of credit (Window), or less by its grant (L3). Without credit
+//     the source takes no input.
 //   - At 1 MiB of retained frames (SoftBound) a task urges its targets to snapshot. At 64 MiB
 //     (HardBound) it takes no input, unless it is in replay debt (ADR 0006). On a cluster both are
 //     lower if three snapshots of all tasks would take more than half of the log.

@@ -22,7 +22,7 @@ const (
 	Mark
 	// Ack, from the target: Seq is stable (a durable snapshot covers it), all items up to Have have arrived and have the
 	// running checksum Sum, all up to Consumed have been consumed (for flow control). Wave is the snapshot wave it belongs
-	// to.
+	// to. Ranges, if there are any, are the items after Consumed that the target has time for.
 	Ack
 	// Ask, from the target: resend exactly Ranges. Seq is the restore position of the asking incarnation.
 	Ask
@@ -96,7 +96,7 @@ type Signal struct {
 	Consumed    msgid.Seq
 	Wave        uint64
 	Sum         uint32
-	Ranges      msgid.Ranges // of an ASK; at most MaxRanges
+	Ranges      msgid.Ranges // of an ASK or an ACK; at most MaxRanges
 }
 
 // MaxRanges is how many ranges one signal holds. An ASK for more is cut to the lowest; the rest is asked for when those

@@ -8,12 +8,14 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/plaintext"
 	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
 )
@@ -47,12 +49,13 @@ type reader struct {
 
 	// Fields of a call of Next; see scan.
 	ctx   context.Context
-	room  int    // bytes that it may still emit, about
-	found bool   // it has found a line
-	ended error  // why it ends
-	text  []byte // the present line
-	size  int    // bytes of the file that text stands for; 0: there is no present line
-	whole bool   // the line ends with text
+	yield *atomic.Bool // see reading.Task
+	room  int          // bytes that it may still emit, about
+	found bool         // it has found a line
+	ended error        // why it ends
+	text  []byte       // the present line
+	size  int          // bytes of the file that text stands for; 0: there is no present line
+	whole bool         // the line ends with text
 }
 
 func newReader(in *input) *reader { return &reader{input: in, lineOptions: in.lineOptions} }
@@ -147,6 +150,9 @@ func (r *reader) settleOn(list *fileList) (err error) {
 // begin prepares a call of Next, in which scan returns one line after the other.
 func (r *reader) begin(ctx context.Context) {
 	r.ctx, r.room, r.found, r.ended, r.size = ctx, r.batch, false, nil, 0
+	if r.yield == nil {
+		r.yield = reading.TaskOf(ctx).Yield()
+	}
 	if limit := r.runLimit(); limit != 0 {
 		r.limit = int(limit)
 	}
@@ -171,7 +177,7 @@ func (r *reader) scan() bool {
 	if r.size > 0 {
 		r.pass()
 	}
-	for r.room > 0 {
+	for r.room > 0 && !(r.found && r.yield.Load()) {
 		if r.file == nil {
 			if !r.next() {
 				return false

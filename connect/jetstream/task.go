@@ -8,6 +8,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 
@@ -34,12 +35,13 @@ type task struct {
 	wake func()       // of host; nil: the task polls
 
 	// Fields of a call of Next; see scan.
-	room    int    // bytes that it may still emit, about
-	found   bool   // it has found something
-	why     error  // why it ends
-	present bool   // text is to be emitted, of the first message of the batch
-	text    []byte // its data, or a line of it
-	after   int    // where in its data the next line begins
+	yield   *atomic.Bool // see reading.Task
+	room    int          // bytes that it may still emit, about
+	found   bool         // it has found something
+	why     error        // why it ends
+	present bool         // text is to be emitted, of the first message of the batch
+	text    []byte       // its data, or a line of it
+	after   int          // where in its data the next line begins
 }
 
 // Open learns what is read, and which part of it is this task's.
@@ -71,7 +73,7 @@ const batchBytes = 16 << 10
 func (t *task) begin(ctx context.Context) {
 	if t.host == nil {
 		t.host = reading.TaskOf(ctx)
-		t.wake = t.host.Waker()
+		t.wake, t.yield = t.host.Waker(), t.host.Yield()
 	}
 	t.room, t.found, t.why, t.present = batchBytes, false, nil, false
 }
@@ -84,7 +86,7 @@ func (t *task) scan() bool {
 	if t.present {
 		t.take()
 	}
-	for t.room > 0 {
+	for t.room > 0 && !(t.found && t.yield.Load()) {
 		if len(t.batch.messages) == 0 {
 			err := t.load()
 			switch {

@@ -84,8 +84,9 @@ type job struct {
 	Server        string // the address of the observer, of Kafka or of NATS
 	Input, Output string // files, directories, topics or a stream
 	Parallel      int
-	Upgraded      bool  // the second version of life
-	Budget        int64 // of state on disk; 0: it is in memory
+	Upgraded      bool          // the second version of life
+	Cost          time.Duration // of each value in the keyed step of life
+	Budget        int64         // of state on disk; 0: it is in memory
 	Standby       bool
 	Profile       string // the file for a CPU profile of the whole run; "": none
 }

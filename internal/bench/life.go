@@ -33,6 +33,7 @@ type Life struct {
 	Commit       string         `json:"commit,omitempty"`
 	Options      lifeOptions    `json:"options"`
 	Measurements []lifeRun      `json:"measurements"`
+	Overloaded   []float64      `json:"overloaded_ms,omitempty"` // see rescaleOverloaded; one a round
 	Rows         []row          `json:"rows"`
 }
 
@@ -81,6 +82,7 @@ func (s *lifeSuite) command(r *runner) *cobra.Command {
 		Long: `Life starts a cluster on this machine, and a job that counts keys. It fills the job's state, and then updates random
 keys at a steady rate. Under that load it upgrades the job, gives its keyed step 3 tasks instead of 2, and looks up keys.
 Flink does the same changes by a stop with a savepoint and a restart, which needs Java 17 and Maven.
+Each round also rescales a job that has an hour's backlog before a step of 2 ms.
 
 It prints the longest gap in the output during each change, and the time of a lookup: the median of all rounds, their
 range, and whether that reaches the least ("must") or the aim ("goal"). The targets are meant for the default --keys.
@@ -129,7 +131,9 @@ func (s *lifeSuite) measure(r *runner) error {
 				}})
 			}
 		}
-		return all
+		return append(all, measurement{name: overloaded, limit: 5 * time.Minute, script: func(t *trial) {
+			s.Overloaded = append(s.Overloaded, ms(t.rescaleOverloaded(o)))
+		}})
 	})
 }
 
@@ -167,6 +171,10 @@ func (r *Life) scores() []score {
 			add("p99 in ms", "p99", 10, 2, ours)
 		}
 	}
+	for round, took := range r.Overloaded {
+		f.put(overloaded, "took", round, took)
+	}
+	all = append(all, target{what: "2 → 3 tasks, overloaded: whole time in ms", figure: "took", must: 5000, goal: 1000, needs: []string{overloaded}})
 	return f.scores(all)
 }
 

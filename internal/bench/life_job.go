@@ -1,6 +1,8 @@
 package bench
 
 import (
+	"time"
+
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )
@@ -26,6 +28,12 @@ func (j job) life() topology.Topology {
 	count := (*counter).first
 	if j.Upgraded {
 		count = (*counter).second
+	}
+	if j.Cost > 0 {
+		count = func(c *counter, ctx *stream.Context, key int64, out func(result)) error {
+			time.Sleep(j.Cost)
+			return c.first(ctx, key, out)
+		}
 	}
 	keyed := stream.KeyBy(keys, func(key int64) int64 { return key })
 	results := stream.Process(countStep, func() *counter { return new(counter) }, stream.OnKeyed(keyed, count)).Parallel(2)

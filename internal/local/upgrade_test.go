@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -339,7 +340,7 @@ func underWay(t *testing.T) askback.Option {
 	_, err := askback.Run(ctx, watched(func(i int64) fromTo { made.Add(1); return firstTrip(i) }, stuck), dir, askback.WithSnapshotEvery(10*time.Millisecond),
 		askback.OnProgress(func(p askback.Progress) {
 			// The first snapshot may be empty. A source without credit takes no more.
-			if n := p.Tasks[0].Counts.Snapshots; n >= 2 && made.Load() > 0 || n == 1 && made.Load() > 50_000 {
+			if n := p.Tasks[0].Counts.Snapshots; n >= 2 && made.Load() > 0 || n == 1 && made.Load() >= recovery.FirstGrant {
 				cancel()
 			}
 		}))

@@ -76,6 +76,8 @@ type Config struct {
 	// Runnable returns how many of the next items of an input, first to last, the operator can take without a wait for the
 	// outside; nil: all. A strategy whose output waits for snapshots delivers no more than these.
 	Runnable func(in Input, first, last msgid.Seq) uint64
+	// Flow is started by a strategy that bounds its windows by time; nil: nothing is timed. It needs Emitted.
+	Flow *Flow
 
 	// Trial is the number of the trial on which all tasks begin when their program may have changed; 0: none. A strategy that repeats work
 	// then makes nothing durable before Passed. Emitted returns the last item that the operator has emitted on an output, in an open frame too.

@@ -26,7 +26,8 @@ type account struct {
 	sealed   []sealed // by this incarnation, above consumed but for the last one below it
 	bytes    int      // of all of them
 	consumed msgid.Seq
-	parked   bool // its target has said so, and may be still
+	parked   bool      // its target has said so, and may be still
+	granted  msgid.Seq // the most items that an ACK has granted; 0: none has
 }
 
 type sealed struct {
@@ -65,10 +66,18 @@ func (m *audit) Step(ev recovery.Event, do *recovery.Actions) {
 				m.outputs[ev.Output].parked = true
 			}
 		}
+		if n := msgid.Seq(ev.Signal.Ranges.Count()); n > 0 && ev.Signal.Kind == channel.Ack {
+			l := &m.outputs[ev.Output]
+			l.granted = max(l.granted, n, recovery.FirstGrant)
+		}
 	}
 	full := false
 	if ev.Kind == recovery.Ready || ev.Kind == recovery.TimerDue {
-		full = m.full() && !slices.ContainsFunc(m.outputs, m.absorbs) && !m.Machine.Status().ReplayDebt
+		if full = m.full(); !full && m.in.w.scenario.Settings.Cost > 0 {
+			m.in.w.result.Held = m.in.w.result.Held || m.Machine.Status().Blocked != recovery.NoOutput
+			full = slices.ContainsFunc(m.outputs, account.spent)
+		}
+		full = full && !slices.ContainsFunc(m.outputs, m.absorbs) && !m.Machine.Status().ReplayDebt
 	}
 	n := len(do.List)
 	m.Machine.Step(ev, do)
@@ -129,6 +138,11 @@ func (m *audit) absorbs(l account) bool { return l.parked && m.draining }
 func (m *audit) full() bool {
 	set := &m.in.w.scenario.Settings
 	return m.kept >= set.HardBound || slices.ContainsFunc(m.outputs, func(l account) bool { return l.bytes-l.credit() >= set.Window })
+}
+
+// spent reports whether the output is as far ahead as any grant has allowed.
+func (l account) spent() bool {
+	return l.granted > 0 && len(l.sealed) > 0 && l.sealed[len(l.sealed)-1].last >= l.consumed+l.granted
 }
 
 // consume takes account of the target's position.

@@ -86,6 +86,12 @@
 //
 //	go test ./internal/sim -run 'TestBundles$' -seeds 20000 -timeout 2h -v
 //
+// # Grants
+//
+// Under Scenario.WithGrants operators seem slow, so windows are full at a few items (rule L3).
+//
+//	go test ./internal/sim -run 'TestGrants$' -seeds 20000 -timeout 2h -v
+//
 // # Finding and keeping failures
 //
 // The command askback sim sweeps over seeds, prints the last steps before a violation, and looks for a smaller scenario

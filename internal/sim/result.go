@@ -15,6 +15,7 @@ type Result struct {
 	Refused   string   `json:"refused"`   // which task rightly refused to continue, and why
 	Hash      uint64   `json:"hash"`      // of all that happened: two runs of a scenario have the same
 	Trace     string   `json:"trace"`     // the last things that happened, of a violation
+	Held      bool     `json:"-"`         // some task has used up a grant
 
 	Counts
 	Starts   int       `json:"starts"`

@@ -53,6 +53,7 @@ type Settings struct {
 	SmallState int `json:"small_state"`      // bytes; see task.Config
 	Linger     int `json:"linger,omitempty"` // ms; see task.Load
 	Pace       int `json:"pace,omitempty"`   // ms; see load
+	Cost       int `json:"cost,omitempty"`   // µs; see World.stopwatch
 
 	LogAhead int `json:"log_ahead,omitempty"` // 0, Vanishing or Switching
 
@@ -312,7 +313,7 @@ func (s *Scenario) check() error {
 		return fmt.Errorf("sim: %w", err)
 	}
 	set := &s.Settings
-	least := min(set.Bundles, set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.Pace, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
+	least := min(set.Bundles, set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.Pace, set.Cost, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
 		set.SoftBound-1, set.HardBound-1, set.SnapshotEvery-1, set.RetryEvery-1, set.RetryMax-1, set.MarkEvery-1, set.MarkMax-1)
 	switch {
 	case s.Bug != "" && !slices.Contains(Bugs, s.Bug):

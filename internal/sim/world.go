@@ -289,6 +289,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 			w.outside.dead[d.ID] = true
 		},
 	}
+	cfg.Stopwatch = w.stopwatch(in)
 	warm := false
 	if b := in.standby; b != nil {
 		defer b.Close()

@@ -53,6 +53,9 @@ type Config struct {
 	// Load is called at each tick. It is told how many frames the task has sealed before they were full, since
 	// the last call. Default: the zero Load.
 	Load func(sealed int) Load
+	// Stopwatch returns the time since some moment, by which the operator's runs are timed; see
+	// recovery.Flow. Default: they are not, and only bytes fill a window.
+	Stopwatch func() time.Duration
 	// SmallState is the size of keyed state, in bytes, below which every snapshot is full. Default 64 KiB; a
 	// negative one never is.
 	SmallState int

@@ -143,6 +143,7 @@ func (c *consumer) openFrame() {
 	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
 	c.skipped, c.checked.offset = 0, 0
 	c.deliver(&c.cursor)
+	c.beginRun()
 	if len(c.sink.skips.unchecked) > 0 {
 		c.fail(c.sink.skips.checkFrame(c.work.Input, f))
 	}
@@ -207,6 +208,7 @@ func (c *consumer) frameDone() {
 	if c.sink.background != nil {
 		c.sink.passFrame()
 	}
+	c.timeDelivery()
 	raw := c.work.Frame.Raw
 	c.consumed()
 	c.cfg.Recycle(raw)

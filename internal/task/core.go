@@ -87,7 +87,9 @@ func (c *Core) receiveSignal(m channel.Message) {
 		c.clock.sourceIdle(ch.In, sig.Seq)
 		return
 	}
-	c.handle(ev)
+	if c.handle(ev); sig.Kind == channel.Ack {
+		c.shorten(ev.Output)
+	}
 }
 
 // Tick sets the time, in milliseconds since the task began.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
@@ -41,6 +42,8 @@ type loop struct {
 	tracker      *tracking.Tracker // nil unless the strategy follows tuples
 	load         Load
 	appendedAt   recovery.Tick // when the last append began
+	flow         recovery.Flow
+	runAt        time.Duration // see beginRun
 
 	counters Counters
 	lost     Lost
@@ -92,6 +95,7 @@ func (l *loop) queueSealed() {
 	for i := range l.outputs.sealed {
 		s := &l.outputs.sealed[i]
 		l.checkShape(l.cfg.Task.Out[s.output], &s.frame)
+		l.shorten(s.output)
 		l.events = append(l.events, recovery.Event{Kind: recovery.Sealed, Output: s.output, Frame: s.frame})
 	}
 	l.outputs.taken()

@@ -2,6 +2,7 @@ package task
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/codec/lane"
@@ -37,6 +38,7 @@ type outputs struct {
 	err   error // of the running call: the error of an Emit
 
 	settle func(*topology.Router) // gives a router that asks for it the targets that are local
+	yield  *atomic.Bool           // asks a spout to return, when a shortened frame is full; may be nil
 
 	tracker *tracking.Tracker // nil unless the strategy follows tuples
 	scratch []byte            // for roots
@@ -308,6 +310,9 @@ func (s *stream) Forgive() { s.to.err = nil }
 func (o *outputs) sealChannel(ch *outputChannel) {
 	if ch.builder.Empty() {
 		return
+	}
+	if o.yield != nil && ch.builder.Shortened() {
+		o.yield.Store(true)
 	}
 	o.sealed = append(o.sealed, sealedFrame{ch.number, ch.builder.Seal()})
 	ch.marksSealed = ch.marks

@@ -41,6 +41,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 		return nil, fmt.Errorf("restore task %v: %w", cfg.Task.Alias, err)
 	}
 	c.consumer.inheritPoison()
+	c.startFlow()
 	restored = true
 	return c, nil
 }
@@ -144,6 +145,9 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 	m.Self, m.Incarnation, m.Plan = t.Alias, inc, c.cfg.Plan.Version
 	c.phase.trial = c.phase.orders().Trial
 	m.Trial, m.Emitted = c.phase.trial, c.emitted
+	if c.cfg.Stopwatch != nil {
+		m.Flow = &c.flow
+	}
 	m.Spout = t.Operator.Spout != nil
 	m.LogAhead, m.MaxLinger = t.Operator.LogAhead && !c.cfg.Replay, recovery.Tick(c.cfg.Plan.MaxLinger.Milliseconds())
 	m.Timers = t.Operator.TimedUnder(int(c.cfg.Rules))

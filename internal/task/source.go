@@ -24,6 +24,7 @@ type source struct {
 	*loop
 	pollAt    recovery.Tick // an idle spout is asked again
 	yielding  atomic.Bool   // see Core.Yield
+	calls     int           // of the spout in one poll, at most
 	hurried   bool          // the spout was asked to hurry
 	unhurried bool          // it need not hurry any more
 	outage    error         // that its last call has returned
@@ -97,7 +98,8 @@ func (d *source) poll() bool {
 	if sparing {
 		d.yielding.Store(true)
 	}
-	for n := range pollCalls {
+	d.beginRun()
+	for n := range d.calls {
 		err := d.op.spout.Next(d.ctx, d.outputs.main)
 		switch {
 		case errors.Is(err, io.EOF):
@@ -128,14 +130,12 @@ func (d *source) poll() bool {
 			d.failCall("next", err)
 			return false
 		}
-		if d.quiet = d.now; d.called() || d.err != nil {
-			break
-		}
-		if d.yielding.Load() {
+		if d.quiet = d.now; d.called() || d.err != nil || d.yielding.Load() {
 			d.yielding.Store(false)
 			break
 		}
 	}
+	d.timePoll()
 	if sparing {
 		d.spare()
 	}

@@ -14,7 +14,9 @@ import (
 // Invariant: Raw[:HeaderSize] is room for the header, Raw[HeaderSize:] are the items from head.First on.
 type Builder struct {
 	lane.Lane
-	size int
+	size int            // at which the open frame is full
+	full int            // the same, unless it is shortened
+	item int            // bytes of an item of the last frame, on average
 	head channel.Header // of the open frame; Count and After are filled in by Seal
 }
 
@@ -29,7 +31,7 @@ func NewBuilder(plan uint64, number uint32, inc msgid.Incarnation, next msgid.Se
 	size = max(size, firstBuffer)
 	return &Builder{
 		Lane: lane.Lane{Raw: make([]byte, channel.HeaderSize, firstBuffer)},
-		size: size,
+		size: size, full: size, item: 8,
 		head: channel.Header{Plan: plan, Channel: number, Incarnation: inc, First: next, Before: sum},
 	}
 }
@@ -67,6 +69,16 @@ const block = 32
 
 // Open lets items of at most so many bytes be written to the Lane, until the frame is sealed.
 func (b *Builder) Open(most int) { b.Limit = min(cap(b.Raw), b.size, channel.HeaderSize+most) }
+
+// Shorten makes the open frame full at about so many items, if that is before its size. The next
+// frame has the whole size again.
+func (b *Builder) Shorten(items int) {
+	b.size = int(min(int64(b.full), channel.HeaderSize+int64(items)*int64(b.item)))
+	b.Limit = min(b.Limit, b.size)
+}
+
+// Shortened reports whether the open frame is.
+func (b *Builder) Shortened() bool { return b.size < b.full }
 
 // Fits reports whether an item of n bytes fits into the open frame without making it longer than its size.
 func (b *Builder) Fits(n int) bool { return len(b.Raw)+n <= b.size }
@@ -134,6 +146,7 @@ func (b *Builder) Seal() channel.Frame {
 	}
 	f := channel.Frame{Header: b.head}
 	f.Count, f.After = b.Items, b.Sum()
+	b.size, b.item = b.full, 1+(b.Len()-1)/int(b.Items)
 	// A retained frame must not hold a buffer that is mostly empty. A buffer below the frame size stays as well: the pool has no other for it.
 	if len(b.Raw) < cap(b.Raw)/2 || cap(b.Raw) < b.size {
 		f.Raw = Copy(b.Raw)

@@ -212,6 +212,7 @@ func (m *machine) ack(in *input) {
 	m.signalSource(in, channel.Signal{
 		Kind: channel.Ack, Flags: flags, For: in.Source,
 		Seq: in.Stable, Have: in.Accepted, Sum: in.acceptedSum, Consumed: consumed, Wave: m.snap.wave,
+		Ranges: m.grant(in, consumed),
 	})
 }
 

@@ -45,6 +45,7 @@ func New(cfg recovery.Config, history recovery.History) (recovery.Machine, error
 	}
 	m.recountAll()
 	m.Summary(recovery.NoOutput) // from now on positions enter the account as they change
+	m.startGrants()
 	return m, nil
 }
 
@@ -222,6 +223,9 @@ func (m *machine) onReady() {
 // none includes a tuple for which the operator would wait: the output before it would wait too (L1).
 func (m *machine) deliverable(in *input) uint64 {
 	most := min(m.batch(), m.left(in))
+	if m.Flow != nil {
+		most = min(most, m.Flow.Portion(in.Index))
+	}
 	if f := in.Ready.Front(); m.Runnable != nil {
 		most = min(most, m.Runnable(in.Index, f.First, f.Last()))
 	}

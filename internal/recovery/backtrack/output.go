@@ -201,6 +201,7 @@ func (m *machine) onAck(out *output, sig *channel.Signal) {
 		m.openAt(out, sig.Have)
 		out.SetConsumed(sig.Consumed)
 	}
+	m.takeGrant(out, sig)
 	if sig.Consumed > out.Consumed {
 		out.SetConsumed(sig.Consumed)
 		out.markDelay = m.MarkEvery
