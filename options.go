@@ -266,6 +266,13 @@ func WithRestorePointEvery(interval time.Duration) Option {
 	return func(c *config) { c.run.PointEvery = interval }
 }
 
+// WithSkip gives up the one tuple at which an earlier run has failed. Its name is the Skip of that
+// run's bolt.TupleError. The tuple is logged, and counts as dropped. The name fits no other tuple, so
+// the option may stay. Keep it at least until a run has been drained.
+func WithSkip(name string) Option {
+	return func(c *config) { c.run.Skips = append(c.run.Skips, name) }
+}
+
 func choice(flag, value string) Option {
 	return func(c *config) { c.run.Choices = append(c.run.Choices, flag+" "+value) }
 }

@@ -20,6 +20,8 @@ type TupleError struct {
 	// Tuple is the tuple's fields by name, shortened for reading; "" if the call had none.
 	Tuple string
 	Err   error // the cause: the error of Execute, or a *PanicError
+	// Skip names the tuple for askback.WithSkip, --skip and "askback skip"; "" if it cannot be skipped.
+	Skip string
 }
 
 // Error names operator, task, message id, tuple and cause, as far as they are known: an operator that begins the error leaves

@@ -243,7 +243,8 @@ func TestJSON(t *testing.T) {
 // A tuple that cannot be processed ends the program with an error that names it, and with what can be done.
 func TestFails(t *testing.T) {
 	suite.System(t)
-	c := program(t, "buggy", "--json", "--dir", filepath.Join(t.TempDir(), "store"))
+	dir := filepath.Join(t.TempDir(), "store")
+	c := program(t, "buggy", "--json", "--dir", dir)
 	var out, complaints bytes.Buffer
 	c.Stdout, c.Stderr = &out, &complaints
 	_ = c.Run() // the exit status is checked
@@ -254,6 +255,12 @@ func TestFails(t *testing.T) {
 	}
 	if c.ProcessState.ExitCode() != 1 || !strings.Contains(out.String(), `"error":"`) || strings.Contains(complaints.String(), "complete") {
 		t.Errorf("exit status %d:\n%s%s", c.ProcessState.ExitCode(), complaints.String(), out.String())
+	}
+	_, flags, _ := strings.Cut(complaints.String(), "without this tuple, run the same command with ")
+	flags, _, _ = strings.Cut(flags, "\n")
+	said, err := program(t, "buggy", append(strings.Fields(flags), "--json", "--dir", dir)...).CombinedOutput()
+	if err != nil || !bytes.Contains(said, []byte(`"dropped":1,`)) || !bytes.Contains(said, []byte("skipped")) {
+		t.Errorf("with %s: %v\n%s", flags, err, said)
 	}
 }
 

@@ -79,7 +79,10 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		s.eventTime(report)
 	}
 	stuck, _ := errors.AsType[*askback.StuckError](err)
-	tuple := errors.As(err, new(*bolt.TupleError))
+	failed, tuple := errors.AsType[*bolt.TupleError](err)
+	if tuple && failed.Skip != "" && stop.keeps {
+		err = fmt.Errorf("%w\nto go on without this tuple, run the same command with --skip %s", err, failed.Skip)
+	}
 	switch {
 	case drained && err == nil, errors.Is(err, askback.ErrNotDrained):
 		return l.ended(s, t.Name(), report, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/task"
 )
 
 // stateFlags say where a run's state comes from, and where it is saved.
@@ -54,6 +55,13 @@ func (s *stateFlags) declare(f *flag.FlagSet) {
 			return errors.New("want an interval such as 10m, or 0")
 		}
 		s.points = askback.WithRestorePointEvery(every)
+		return nil
+	})
+	f.Func("skip", "give up the `TUPLE` that a failure has named, and no other; repeatable", func(name string) error {
+		s.choices = append(s.choices, askback.WithSkip(name))
+		if err := task.CheckSkip(name); err != nil {
+			return &usageError{err}
+		}
 		return nil
 	})
 	f.Func("write-again", "let a `SINK` go on although its output is not as the savepoint has left it; repeatable, and counts once", func(name string) error {

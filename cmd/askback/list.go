@@ -152,6 +152,7 @@ func writeDescription(s *session, d *cluster.Description) {
 		s.say("%s · for %s", text, span(time.Since(r.Handover.Since)))
 	}
 	writeFailure(s.out, "", r.Failure)
+	s.offerSkip(r.Spec.Name, r.Failure)
 	s.mention("%s", lostText(d.Lost))
 	s.mention("short: %s", r.Shortage)
 	view.WriteWarnings(s.out, r)

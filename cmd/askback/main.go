@@ -68,7 +68,7 @@ learns to complete commands and names of topologies.
 	)
 	c.AddCommand(
 		newCommand(), submitCommand(), upgradeCommand(), rollbackCommand(), restoreCommand(), savepointCommand(), stateCommand(), listCommand(), describeCommand(), topCommand(), explainCommand(), timeCommand(), uiCommand(), logsCommand(), tapCommand(), keysCommand(), profileCommand(), replayCommand(),
-		activateCommand(), deactivateCommand(), rebalanceCommand(), restartCommand(), taskLogCommand(), levelCommand(), killCommand(),
+		activateCommand(), deactivateCommand(), rebalanceCommand(), restartCommand(), skipCommand(), taskLogCommand(), levelCommand(), killCommand(),
 		devCommand(), serverCommand(), authCommand(), settingsCommand(), drainHostCommand(), removeCommand(), programsCommand(),
 		simCommand(),
 	)

@@ -99,6 +99,8 @@ type Assignment struct {
 	Memory int64 `json:"memory,omitempty"`
 	// Revivals is that of the Record. When it changes, the tasks that have failed are restored.
 	Revivals int `json:"revivals,omitempty"`
+	// Skips is that of the Record.
+	Skips []string `json:"skips,omitempty"`
 	// Format is the stored format whose rules hold, Record.Written.Format; 0: the one in which the plan has the version Spec.Plan.
 	Format int `json:"rules,omitempty"`
 	// Trial is the number of the trial on which tasks begin, and which they stay on until it is 0.

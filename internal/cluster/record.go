@@ -68,6 +68,8 @@ type Record struct {
 	Failure     *status.Failure `json:"failure,omitempty"` // the task's error, if a task has failed
 	// Revivals counts how often it became active after it had failed. Each has its failed tasks restored.
 	Revivals int `json:"revivals,omitempty"`
+	// Skips names the tuples that the user has given up, the newest last.
+	Skips []string `json:"skips,omitempty"`
 	// LostTuples are those that no task counts any more: of operators whose number of tasks has changed, and all of a
 	// completed topology.
 	LostTuples []LostTuples `json:"lost_tuples,omitempty"`

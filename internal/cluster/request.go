@@ -24,6 +24,7 @@ const (
 	VerbDeactivate = "deactivate" // Operate: NameRequest, Record
 	VerbRebalance  = "rebalance"  // Operate: RebalanceRequest, Record
 	VerbRestart    = "restart"    // Operate: RestartRequest, Record
+	VerbSkip       = "skip"       // Operate: SkipRequest, Record
 	VerbLevel      = "level"      // Operate: LevelRequest, Record
 	VerbTaskLog    = "task-log"   // Operate: TaskLogRequest, Record
 	VerbProfile    = "profile"    // Operate: ProfileRequest, ProfileReply. Nimbus passes it on to the worker of the task
@@ -253,6 +254,12 @@ type RestartRequest struct {
 	Name  string      `json:"name"`
 	Task  msgid.Alias `json:"task"`
 	Nonce string      `json:"nonce,omitempty"` // of this restart: a request is repeated until it is answered, and ends the task once
+}
+
+// A SkipRequest asks that a failed topology goes on without a tuple.
+type SkipRequest struct {
+	Name  string `json:"name"`
+	Tuple string `json:"tuple"` // status.Failure.Skip
 }
 
 // A KeysRequest asks for the most frequent keys of a task.

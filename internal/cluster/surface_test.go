@@ -25,6 +25,7 @@ func TestSurface(t *testing.T) {
 		"request kill":      KillRequest{},
 		"request rebalance": RebalanceRequest{},
 		"request restart":   RestartRequest{},
+		"request skip":      SkipRequest{},
 		"request level":     LevelRequest{},
 		"request task-log":  TaskLogRequest{},
 		"request mirror":    MirrorRequest{},

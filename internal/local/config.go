@@ -42,6 +42,7 @@ type Config struct {
 	Job        *Handle
 	From       savepoint.File
 	Choices    []string // see DropState
+	Skips      []string
 	NoOutput   bool
 	Schedule   *savepoint.Schedule
 	PointEvery time.Duration // below 0: no restore points
@@ -121,6 +122,11 @@ func (c *Config) Check() error {
 	for i := range c.Choices { // together they may be of several starts
 		if _, err := parseChoices(c.Choices[i : i+1]); err != nil {
 			wrong("%w", err)
+		}
+	}
+	for _, name := range c.Skips {
+		if err := task.CheckSkip(name); err != nil {
+			wrong("WithSkip: %w", err)
 		}
 	}
 	if c.TaskLog != "" && (c.Server != "" || c.Dir != "") {

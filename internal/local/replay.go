@@ -51,7 +51,7 @@ func Replay(ctx context.Context, t topology.Topology, name string, c *Config) (_
 	if one := p.Task(alias); one != nil && one.Sink() && one.Operator.Bolt != nil {
 		return replay.Result{}, fmt.Errorf("askback: task %v has no output, so its work is outside, and a replay would do it again: replay a task before it", alias)
 	}
-	cfg := replay.Config{Plan: p, Task: alias, FrameSize: c.FrameSize, Logger: slogzap.New(c.Log.Handler())}
+	cfg := replay.Config{Plan: p, Task: alias, Skips: c.Skips, FrameSize: c.FrameSize, Logger: slogzap.New(c.Log.Handler())}
 	lent := &localrun.Run{Prefix: c.Prefix, Domain: c.Domain, Replay: true}
 	ctx = localrun.With(sizes.WithSetting(ctx, c.MaxRecord), lent)
 	if copied != nil {

@@ -343,6 +343,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		OnRecovery: r.onRecovery,
 	}
 	o.Config.Keep = r.keep
+	o.Config.Skips = func() []string { return r.opt.Skips }
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
 	o.Config.OnGone = func(text string) { r.onNotice(slog.LevelWarn, "input", text) }
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }

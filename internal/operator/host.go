@@ -86,10 +86,14 @@ func (h Host) Output(i int) Push {
 	for _, s := range o.Streams {
 		pushes = append(pushes, o.Type.emit(h, s))
 	}
+	all := o.Type.fan(pushes)
 	if key := h.keyOf(o); key != nil && len(pushes) > 0 {
-		return o.Type.fan(pushes).keyed(h.x, key)
+		all = all.keyed(h.x, key)
 	}
-	return o.Type.fan(pushes)
+	if h.step == h.x.steps[0] { // a source has no port, and the function of a key may panic
+		return h.skippable(all, o.Type)
+	}
+	return all
 }
 
 // IsRead reports whether any step reads an output.
@@ -129,6 +133,10 @@ func (h Host) FailValue(err error, t *Type, v Ref) {
 
 // FailFor fails the task for a value other than the one that the runtime is at. No policy applies.
 func (h Host) FailFor(err error, t *Type, v Ref) {
+	if h.x.calls != nil && h.x.ofValue(err) && h.skips(t, v) {
+		h.skip(err, t, v)
+		return
+	}
 	h.Fail(bolt.Permanent(&bolt.TupleError{Step: h.step.Name, Tuple: t.summary(v), Err: h.x.placed(err)}))
 }
 
@@ -146,7 +154,12 @@ func (h Host) Named(err error) error { return h.x.named(h.step, err) }
 func (h Host) Now() int64 { return h.x.task.Now().UnixNano() }
 
 // Advance moves the event time of the operator. It is for the step that assigns it.
-func (h Host) Advance(to int64) { h.x.advance(time.Unix(0, to)) }
+func (h Host) Advance(to int64) {
+	x := h.x
+	x.advancing = !h.Failed()
+	x.advance(time.Unix(0, to))
+	x.advancing = x.advancing && h.Failed()
+}
 
 // EventTime returns the least watermark of the task's inputs, as the steps behind the first one get it.
 func (h Host) EventTime() eventtime.Moment {

@@ -58,6 +58,10 @@ type Instance struct {
 
 	blame reading.Blame // of an operator with a source
 	guard *guard        // the innermost that is running
+
+	// See skip.go.
+	calls               context.Context // of the source, with the steps; nil before its first call, and in a bolt
+	panicked, advancing bool
 }
 
 var (
@@ -120,6 +124,7 @@ func (x *Instance) make(s *step) {
 		if s.Detaches {
 			s.Part.Ports[i] = s.Part.Ports[i].detached(port.Type)
 		}
+		s.Part.Ports[i] = Host{x, s}.skippable(s.Part.Ports[i], port.Type)
 		if len(x.steps) > 1 && x.op.Traced.Load() {
 			s.Part.Ports[i] = s.Part.Ports[i].traced(x, s.Name, port.Type)
 		}

@@ -30,7 +30,7 @@ type reader struct {
 	Reading
 	small bool // some steps keep a small state, which is part of the position
 
-	given, calls context.Context // of the last call, and the same with the steps
+	given context.Context // of the last call
 }
 
 // Source returns an operator that begins with a source as a spout.Source.

@@ -106,6 +106,7 @@ func (r *replayed) config(t *topology.Task) task.Config {
 		Instance: r.cfg.Instance, Job: r.cfg.Job, Start: r.cfg.Start,
 		Settings: recovery.Config{SnapshotEvery: recovery.Tick(time.Hour.Milliseconds())}, // nobody will be restored from one
 	}
+	c.Skips = func() []string { return r.cfg.Skips }
 	if t == r.target {
 		c.Settings.Until = r.until
 	}

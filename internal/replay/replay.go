@@ -41,6 +41,7 @@ type Config struct {
 
 	Rules     rules.Rules // of the log
 	FrameSize int         // see task.Config
+	Skips     []string    // likewise
 	Logger    *zap.Logger // default: none
 }
 

@@ -14,6 +14,8 @@ func TestGrants(t *testing.T) {
 		case 0:
 			return MovingOf(seed).WithGrants()
 		case 1:
+			return TroubledOf(seed).WithGrants()
+		case 2:
 			return PartitionedOf(seed).WithGrants()
 		}
 		return under("backtrack", seed).WithGrants()
@@ -29,7 +31,7 @@ func TestGrants(t *testing.T) {
 	for _, r := range report.Failures[:min(3, len(report.Failures))] {
 		t.Errorf("%v", r)
 	}
-	if n >= 30 && held < n/4 {
+	if n >= 30 && held < n/5 {
 		t.Errorf("a grant held a task back in only %d of %d schedules", held, n)
 	}
 }

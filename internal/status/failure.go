@@ -17,6 +17,7 @@ type Failure struct {
 	MessageID string      `json:"message_id,omitempty"` // of the tuple, such as split.0>count.1#42; "" if no tuple is at fault
 	Tuple     string      `json:"tuple,omitempty"`      // its fields, shortened
 	Cause     string      `json:"cause"`
+	Skip      string      `json:"skip,omitempty"` // see bolt.TupleError
 }
 
 // Bounds of texts, in bytes.
@@ -31,7 +32,7 @@ func FailureOf(alias msgid.Alias, err error) *Failure {
 	f, near := &Failure{Task: alias}, ""
 	if e := (*bolt.TupleError)(nil); errors.As(err, &e) {
 		f.Step, f.Tuple, err = e.Step, Shorten(e.Tuple, maxTuple), e.Err
-		if e.ID != (msgid.ID{}) {
+		if f.Skip = e.Skip; e.ID != (msgid.ID{}) {
 			f.MessageID = e.ID.String()
 		}
 		if e.Position != "" {

@@ -103,6 +103,7 @@ func (l *loop) failCall(call string, err error) {
 	case errors.As(err, &e): // of a step that is fused into the operator
 		named := *e
 		named.Alias, named.Position = l.cfg.Task.Alias, l.position()
+		named.Skip = l.offer(l.blamed)
 		err = bolt.Permanent(&named)
 	default:
 		err = fmt.Errorf("operator %q, %s of task %v: %w", l.cfg.Task.Operator.Name, call, l.cfg.Task.Alias, err)

@@ -100,6 +100,9 @@ type Config struct {
 	Hurry  bool    // a spout that paces itself never holds back: it repeats old output
 	Panics *Panics // shared by the task's incarnations, on one goroutine. Default: none has panicked
 
+	// Skips returns the names of the tuples that the user gives up; see skip.go. Default: none.
+	Skips func() []string
+
 	Lost Lost  // the tuples given up by earlier incarnations of a task that keeps no log
 	Seed *Seed // the state that the task begins with, unless its history has a snapshot; nil: none
 
@@ -130,6 +133,9 @@ func (cfg *Config) applyDefaults() {
 	}
 	if cfg.Load == nil {
 		cfg.Load = func(int) Load { return Load{} }
+	}
+	if cfg.Skips == nil {
+		cfg.Skips = func() []string { return nil }
 	}
 	if cfg.Recycle == nil {
 		cfg.Recycle = func([]byte) {}

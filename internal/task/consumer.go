@@ -150,7 +150,7 @@ func (c *consumer) openFrame() {
 	if c.now >= c.keyAt {
 		c.sampleKey()
 	}
-	if len(c.poison) > 0 {
+	if c.markSkips(); len(c.poison) > 0 {
 		c.markPoison()
 	}
 	if c.diskErr != nil && c.op.typed != nil { // it reads the entries that the frame will need

@@ -74,6 +74,7 @@ func (c *consumer) tupleError(t tuple.Tuple, err error) *bolt.TupleError {
 		*e = *begun
 	}
 	e.Alias, e.ID = c.cfg.Task.Alias, t.ID()
+	e.Skip = c.blame(e)
 	c.cfg.Panics.at = c.suspect(t) // for Panics.Ended: the error has no room for it
 	if e.Tuple == "" {
 		e.Tuple = t.Summary(maxTupleText) + c.inBatch(err)
@@ -98,7 +99,7 @@ func (c *Core) Panicked(p *bolt.PanicError) error {
 	case c.op.bolt != nil && c.work.Kind == recovery.Deliver:
 		e = c.consumer.tupleError(c.consumer.cursor.Tuple(), p)
 	case c.op.spout != nil || step != "":
-		e = &bolt.TupleError{Alias: c.cfg.Task.Alias, Position: c.position(), Err: p}
+		e = &bolt.TupleError{Alias: c.cfg.Task.Alias, Position: c.position(), Err: p, Skip: c.offer(c.blamed)}
 	default:
 		return p
 	}
@@ -109,6 +110,11 @@ func (c *Core) Panicked(p *bolt.PanicError) error {
 		e.Tuple = text
 	}
 	return e
+}
+
+// givenUp reports whether a tuple of the delivered frame is not to be executed.
+func (c *consumer) givenUp(seq msgid.Seq) bool {
+	return slices.ContainsFunc(c.work.GivenUp, func(g recovery.GivenUp) bool { return g.Seq == seq })
 }
 
 // giveUpAgain gives a tuple up if the record holds that it was given up before. It reports whether it does.
@@ -123,10 +129,10 @@ func (c *consumer) giveUpAgain(t tuple.Tuple) bool {
 	return false
 }
 
-// giveUp drops a tuple or emits it as a dead letter, as the operator's policy declares, and counts it. The reason is
+// giveUp drops a tuple or emits it as a dead letter, if the operator declares those, and counts it. The reason is
 // recorded, or read from the record in a replay.
 func (c *consumer) giveUp(t tuple.Tuple, reason string, err error) {
-	id := t.ID()
+	id, policy := t.ID(), topology.Drop
 	c.request(recovery.Event{Determinant: recovery.DeterminantGivenUp, Input: c.work.Input, Value: uint64(id.Seq), Reason: reason})
 	if c.cfg.Task.Operator.OnError == topology.DeadLetter {
 		out := c.outputs.on(topology.DeadStream)
@@ -136,6 +142,7 @@ func (c *consumer) giveUp(t tuple.Tuple, reason string, err error) {
 			return
 		}
 		c.called()
+		policy = topology.DeadLetter
 		c.lost.Dead++
 	} else {
 		c.lost.Dropped++
@@ -146,7 +153,7 @@ func (c *consumer) giveUp(t tuple.Tuple, reason string, err error) {
 	}
 	c.logGivenUp(zap.Stringer("id", id), err)
 	if c.cfg.OnLost != nil {
-		c.cfg.OnLost(GivenUp{ID: id, Policy: c.cfg.Task.Operator.OnError, Err: err, Tuple: slices.Clone(t.Encoded())})
+		c.cfg.OnLost(GivenUp{ID: id, Policy: policy, Err: err, Tuple: slices.Clone(t.Encoded())})
 	}
 }
 
@@ -156,7 +163,7 @@ func (l *loop) logGivenUp(id zap.Field, err error) {
 	}
 }
 
-// A GivenUp is a tuple that an operator could not process and gave up by its declared policy.
+// A GivenUp is a tuple that an operator could not process and gave up by its declared policy, or by the user's word.
 type GivenUp struct {
 	ID     msgid.ID // zero for a record of a source; the tuple then has RecordFields
 	Policy topology.ErrorPolicy

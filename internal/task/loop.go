@@ -47,6 +47,7 @@ type loop struct {
 
 	counters Counters
 	lost     Lost
+	blamed   string // the name of the value at which a spout has failed; see skip.go
 	marks    marks
 	done     bool
 	err      error

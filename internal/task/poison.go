@@ -160,8 +160,7 @@ func (c *consumer) inheritPoison() {
 // suspect describes a tuple of the delivered frame.
 func (c *consumer) suspect(t tuple.Tuple) suspect {
 	id := t.ID()
-	givenUp := slices.ContainsFunc(c.work.GivenUp, func(g recovery.GivenUp) bool { return g.Seq == id.Seq })
-	return suspect{id, c.sum(t), c.from, givenUp}
+	return suspect{id, c.sum(t), c.from, c.givenUp(id.Seq)}
 }
 
 // sum hashes the bytes and the stream of a tuple. It is 0 where the id is enough.

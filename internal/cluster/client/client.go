@@ -174,6 +174,11 @@ func (c *Client) Restart(ctx context.Context, name string, task msgid.Alias) (*c
 	return c.change(ctx, cluster.VerbRestart, name, cluster.RestartRequest{Name: name, Task: task, Nonce: rand.Text()})
 }
 
+// Skip activates a failed topology without the tuple that its failure names.
+func (c *Client) Skip(ctx context.Context, name, tuple string) (*cluster.Record, error) {
+	return c.change(ctx, cluster.VerbSkip, name, cluster.SkipRequest{Name: name, Tuple: tuple})
+}
+
 // SetTaskLog gives the log of a topology room for that many bytes.
 func (c *Client) SetTaskLog(ctx context.Context, name string, size int64) (*cluster.Record, error) {
 	return c.change(ctx, cluster.VerbTaskLog, name, cluster.TaskLogRequest{Name: name, Size: size})

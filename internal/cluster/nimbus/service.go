@@ -73,6 +73,7 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.Operate, cluster.VerbRollback, handle(t, maxRequest, byLoop(t.Rollback))),
 		user(cluster.Operate, cluster.VerbRestore, handle(t, maxRequest, byLoop(t.Restore))),
 		user(cluster.Operate, cluster.VerbRestart, handle(t, maxRequest, t.restart)),
+		user(cluster.Operate, cluster.VerbSkip, handle(t, maxRequest, byLoop(t.Skip))),
 		user(cluster.Operate, cluster.VerbLevel, handle(t, maxRequest, byLoop(t.Level))),
 		user(cluster.Operate, cluster.VerbTaskLog, handle(t, maxRequest, t.taskLog)),
 		user(cluster.Operate, cluster.VerbProfile, handle(t, maxRequest, relay[cluster.ProfileReply](t, cluster.VerbProfile))),

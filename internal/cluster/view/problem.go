@@ -26,6 +26,7 @@ type Failure struct {
 	MessageID string      `json:"message_id,omitempty"` // left out if no tuple is at fault
 	Tuple     string      `json:"tuple,omitempty"`      // its fields, shortened
 	Cause     string      `json:"cause"`
+	Skip      string      `json:"skip,omitempty"` // the tuple's name for "askback skip"; left out if it cannot be skipped
 }
 
 // each returns the views of all. It is never nil: an empty list is not null in JSON.
@@ -52,5 +53,5 @@ func ofFailure(f *status.Failure) *Failure {
 	if f == nil {
 		return nil
 	}
-	return &Failure{Operator: f.Task.Operator, Step: f.Step, Task: f.Task, MessageID: f.MessageID, Tuple: f.Tuple, Cause: f.Cause}
+	return &Failure{Operator: f.Task.Operator, Step: f.Step, Task: f.Task, MessageID: f.MessageID, Tuple: f.Tuple, Cause: f.Cause, Skip: f.Skip}
 }

@@ -140,6 +140,7 @@ func (w env) Apply(o *cluster.Assignment) {
 		}
 	}
 	w.local.Store(&local)
+	w.skips.Store(new(o.Skips))
 	w.limitMemory(o.Memory)
 	if o.Quiesce { // first, so that a spout that becomes active reads nothing
 		w.orders.Store(ordersOf(o))

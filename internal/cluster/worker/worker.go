@@ -106,6 +106,7 @@ type worker struct {
 
 	active       atomic.Bool                      // spouts emit
 	orders       atomic.Pointer[lifecycle.Orders] // of the assignment
+	skips        atomic.Pointer[[]string]         // of the assignment
 	level        atomic.Pointer[cluster.Level]    // of the log
 	local        atomic.Pointer[tasks]            // that are to run here
 	revision     atomic.Uint64                    // of the last order that has been followed to its end
@@ -148,6 +149,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch) (*worker, error) {
 		}
 	}
 	w.orders.Store(ordersOf(&l.Assignment))
+	w.skips.Store(new(l.Assignment.Skips))
 	w.subjects = w.conn.Subjects()
 	if w.user, err = w.conn.User(); err != nil {
 		return nil, err

@@ -230,6 +230,7 @@ func (r *reader) setAway(p *partition, reason error) {
 func (r *reader) emit(p *partition, most int, yield *atomic.Bool) (n int, err error) {
 	r.activate(p)
 	r.clocks.Current = &p.clock
+	r.steps.Blame.Partition = p.name
 	b := p.batches[0]
 	from, to := b.taken, min(b.Len, b.taken+most)
 	if len(b.rejects) > 0 && b.rejects[0].index == from {

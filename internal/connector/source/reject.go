@@ -41,14 +41,14 @@ func Reject(task reading.Task, steps reading.Steps, records, where string, raw [
 
 func (x reject) apply(task reading.Task, steps reading.Steps, records string) error {
 	cause := fmt.Errorf("%s: %w", x.where, x.cause)
-	if steps.Reject == nil {
+	if steps.Reject == nil && !task.Skips("", steps.Blame.Partition+" "+x.where, x.raw) {
 		return bolt.Permanent(&bolt.TupleError{
 			Tuple: fmt.Sprintf("%.200q", x.raw),
 			Err: fmt.Errorf("%w; to go on without such %s, declare DeadLetters[[]byte] or Drop on the source "+
 				"(a run that resumes from its log can add only Drop)", cause, records),
 		})
 	}
-	task.GiveUp(x.raw, cause, steps.Reject(x.where, x.raw, cause))
+	task.GiveUp(x.raw, cause, steps.Reject != nil && steps.Reject(x.where, x.raw, cause))
 	return nil
 }
 

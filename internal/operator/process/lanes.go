@@ -138,6 +138,6 @@ func (p *Task) release(l *lane) {
 		if p.HasPolicy { // a deploy has added it
 			err = fmt.Errorf("%w; the value waited before the step had an error policy, which cannot apply to it: let the method accept it", err)
 		}
-		p.x.FailFor(err, l.typ, v)
+		p.x.FailFor(bolt.Permanent(err), l.typ, v) // to skip that tuple would not help
 	}
 }

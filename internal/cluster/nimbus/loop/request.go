@@ -43,6 +43,12 @@ func (l *Loop) Activate(ctx context.Context, name string, active bool) (*cluster
 	return l.commit(ctx, verb, w, r, err)
 }
 
+// Skip has a failed topology go on without a tuple.
+func (l *Loop) Skip(ctx context.Context, q *cluster.SkipRequest) (*cluster.Record, error) {
+	w, r, err := l.Core.Skip(l.cfg.Now(), q)
+	return l.commit(ctx, cluster.VerbSkip, w, r, err)
+}
+
 // Rebalance places a topology afresh.
 func (l *Loop) Rebalance(ctx context.Context, q *cluster.RebalanceRequest) (*cluster.Record, error) {
 	w, r, err := l.Core.Rebalance(l.cfg.Now(), q)

@@ -51,7 +51,7 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	a := &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
 		Active: r.Status == cluster.Active, Quiesce: life.Pauses(),
-		Start: r.Start, Export: r.Handover.Export(), Bundled: r.Bundled(),
+		Start: r.Start, Export: r.Handover.Export(), Bundled: r.Bundled(), Skips: r.Skips,
 		Format: r.Written.Format, Trial: life.Trial, Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
 	if a.Standbys = w.Placement.Followed(); len(a.Tasks) == 0 {

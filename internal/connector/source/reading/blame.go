@@ -11,6 +11,8 @@ import (
 type Blame struct {
 	// Record returns the place and the bytes of that record. The source sets it while it emits values.
 	Record func() (where string, raw []byte)
+	// Partition is that of the record, if the source has some. Places in a rotated file come again.
+	Partition string
 	// Fault tells why a value of the record has gone no further. The steps set it only if the source has
 	// a policy. The source looks after each record, clears it, and rejects the record.
 	Fault error

@@ -52,6 +52,10 @@ type Task interface {
 
 	// GiveUp counts a record that became a dead letter, or was dropped.
 	GiveUp(raw []byte, cause error, dead bool)
+	// Skips reports whether the user has named a value at which a step has failed ("": the source).
+	// The caller then gives it up. Otherwise the call must fail, and its error will have the name.
+	// Record tells the source's record from all others; "" if the source does not know it.
+	Skips(step, record string, value []byte) bool
 }
 
 // A StuckError is a failure at a place that this incarnation has not passed. Failures at one place
@@ -164,3 +168,5 @@ func (alone) Recorded() (string, bool)   { return "", true }
 func (alone) Repeated()                  {}
 func (alone) Record(string)              {}
 func (alone) GiveUp([]byte, error, bool) {}
+
+func (alone) Skips(string, string, []byte) bool { return false }

@@ -1,0 +1,117 @@
+package task
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
+)
+
+// A failure names its tuple (bolt.TupleError.Skip), and a task gives up the tuples whose names the
+// user has listed (Config.Skips). A name ends in a hash of all that tells its tuple from any other,
+// so nobody has to note that it was used:
+//
+//	count.1:42:HASH   a tuple of a channel    instance, message id, bytes
+//	parse:HASH        a value of a record     partition, place, bytes
+//	parse:HASH        of any other source     instance, task, items emitted and given up so far, bytes
+//
+// The instance changes whenever message ids begin again. A tuple of a channel is not executed, and
+// is recorded like any that is given up. A step that is fused with a source keeps no state, so its
+// value ends where it fails, also in each replay.
+
+var skipForm = regexp.MustCompile(`^\S.*:[0-9a-f]{12}$`)
+
+// CheckSkip returns an error if a text cannot be the name of a tuple.
+func CheckSkip(name string) error {
+	if !skipForm.MatchString(name) {
+		return fmt.Errorf("%.80q does not name a tuple: copy the name from the failure, such as count.1:42:9f3a1c07b2e4", name)
+	}
+	return nil
+}
+
+// skipName returns "" where the tuple would not come again under that name.
+func (l *loop) skipName(prefix string, identity ...any) string {
+	if !l.cfg.Plan.Strategy.KeepsIDs() {
+		return ""
+	}
+	sum := sha256.Sum256(fmt.Appendln(nil, identity...))
+	return fmt.Sprintf("%s:%x", prefix, sum[:6])
+}
+
+// offer returns a name for an error. A failure on probation ends the instance, and its names with it.
+func (l *loop) offer(name string) string {
+	if l.phase.mayRollBack() {
+		return ""
+	}
+	return name
+}
+
+// nameOf returns the name of an item of the delivered frame; "" if it is no tuple.
+func (c *consumer) nameOf(seq msgid.Seq) string {
+	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
+	var cur tuple.Cursor
+	cur.Reset(f.Payload(), originOf(ch, f.First))
+	for item, err := cur.Next(); err == nil && item != tuple.None; item, err = cur.Next() {
+		if item == tuple.Data && cur.Seq() == seq {
+			return c.skipName(fmt.Sprint(c.cfg.Task.Alias, ":", seq), c.cfg.Instance, ch.ID, seq, tuple.Hash(cur.Tuple().Encoded()))
+		}
+	}
+	return ""
+}
+
+// blame returns the name for the error of a tuple, if the task could go on without that.
+func (c *consumer) blame(e *bolt.TupleError) string {
+	if bolt.IsPermanent(e.Err) || c.givenUp(e.ID.Seq) || c.op.typed != nil && c.op.typed.Advancing() {
+		return ""
+	}
+	return c.offer(c.nameOf(e.ID.Seq))
+}
+
+// markSkips adds the listed tuples of the delivered frame to those that the record gives up.
+func (c *consumer) markSkips() {
+	for _, name := range c.cfg.Skips() {
+		_, rest, _ := strings.Cut(name, ":")
+		number, _, ofChannel := strings.Cut(rest, ":")
+		if !ofChannel {
+			continue
+		}
+		n, _ := strconv.ParseUint(number, 10, 64)
+		if seq, f := msgid.Seq(n), &c.work.Frame; f.First <= seq && seq <= f.Last() && !c.givenUp(seq) && c.nameOf(seq) == name {
+			c.work.GivenUp = append(c.work.GivenUp, recovery.GivenUp{Seq: seq, Reason: "skipped by the user as " + name})
+			c.logSkip(name)
+		}
+	}
+}
+
+// Skips implements reading.Task.
+func (d *source) Skips(step, record string, value []byte) bool {
+	if d.blamed != "" { // the call has failed at an earlier value
+		return false
+	}
+	if record == "" {
+		items := d.lost.Dropped
+		for o := range d.outputs.channels {
+			items += uint64(d.emitted(o))
+		}
+		record = fmt.Sprintln(d.cfg.Instance, d.cfg.Task.Alias, items)
+	}
+	if step == "" {
+		step = d.cfg.Task.Operator.Name
+	}
+	name := d.skipName(step, record, tuple.Hash(value))
+	if !slices.Contains(d.cfg.Skips(), name) {
+		d.blamed = name
+		return false
+	}
+	d.logSkip(name)
+	return true
+}
+
+func (l *loop) logSkip(name string) { l.warn(l.cfg.Task.Operator.Name, "tuple "+name+" is skipped") }
