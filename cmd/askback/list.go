@@ -148,6 +148,7 @@ func writeDescription(s *session, d *cluster.Description) {
 	s.say("%s with strategy %s · durability %s · plan %s · program %.12s (%s)",
 		numeral.Plural(len(r.Spec.Tasks()), "task"), r.Spec.Strategy, r.Durability, view.PlanID(r.Plan()), r.Artefact.SHA256, size(r.Artefact.Size))
 	s.mention("%s", view.DrainText(r))
+	s.mention("%s", view.ParkedText(r))
 	if text := view.HandoverText(r); text != "" {
 		s.say("%s · for %s", text, span(time.Since(r.Handover.Since)))
 	}

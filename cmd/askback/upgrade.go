@@ -119,6 +119,11 @@ func (p *upgrading) run(cmd *cobra.Command, args []string) error {
 		case !s.json:
 			fmt.Fprint(s.out, m.Changes)
 		}
+		if p.dryRun {
+			if d, err := s.Describe(ctx, args[0]); err == nil && (d.Record.Parked != "" || len(d.Problems) > 0) {
+				fmt.Fprintln(s.err, "tuples that wait for a step in trouble are compared only by the upgrade itself, which changes nothing if it refuses them")
+			}
+		}
 		if p.dryRun || m.Err() != nil {
 			return s.planned(m)
 		}
@@ -141,7 +146,7 @@ func (s *session) moved(changes savepoint.Changes, done *client.Outcome) error {
 	view.WriteWarnings(s.err, done.Record)
 	v.Handover, v.Topology = view.OfResult(&done.HandoverResult), view.OfRecord(done.Record)
 	return s.print(v, func() {
-		if changes == nil && done.Detail != "" {
+		if (changes == nil || done.Parked != "") && done.Detail != "" {
 			s.say("%s", done.Detail)
 		}
 		back := ""

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 )
@@ -105,6 +106,8 @@ type Assignment struct {
 	Format int `json:"rules,omitempty"`
 	// Trial is the number of the trial on which tasks begin, and which they stay on until it is 0.
 	Trial uint64 `json:"trial,omitempty"`
+	// Parked is that of the Record. A failed task of these operators is restored once.
+	Parked lifecycle.Operators `json:"parked,omitempty"`
 	// Changed reports that another program has written the log, and has not drained it.
 	Changed bool `json:"changed,omitempty"`
 	// Start is that of the Record, and Export that of its Handover.

@@ -56,7 +56,7 @@ func (r *Record) Plan() uint64 {
 // Lifecycle returns the state of the coordinator, which the record stores in several fields.
 func (r *Record) Lifecycle() lifecycle.State {
 	s := lifecycle.State{
-		Stopped: r.Stopped, Unsettled: r.Start != nil,
+		Stopped: r.Stopped, Unsettled: r.Start != nil, Parked: r.Parked, Flush: r.Start.Flushes(),
 		Outdated: len(r.Spec.Versions) > 0 && r.Written.Format < r.Spec.Versions[0].Format,
 	}
 	switch d, h := r.Drain, r.Handover; {
@@ -72,7 +72,10 @@ func (r *Record) Lifecycle() lifecycle.State {
 		s.Look, s.Hold, s.Trial, s.Clean = d.Look, d.Hold, d.Trial, d.Clean
 	case h.Is(ForRestore): // less output comes again
 		s.Stopped = s.Stopped || !h.DryRun
-	case h != nil && h.Step != Resuming:
+	case s.Flush:
+		s.Look = r.Start.Look
+	}
+	if h := r.Handover; h.Saves() { // also within a Hold that trouble keeps from its end
 		s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter = h.Goal(), h.Step, h.Attempt, h.Look, h.Stop
 	}
 	return s

@@ -119,6 +119,8 @@ func (r *Record) Successor() *Record {
 	}
 	if h.Is(ForRestore) && r.Point != nil {
 		r.fromPoint(s)
+	} else if s.Start.Flush = r.Parked != ""; s.Status == Failed {
+		s.Status, s.Since, s.Stopped = Active, h.Since, false
 	}
 	if len(n.Spec.Versions) > 0 {
 		s.Written = n.Spec.Versions[0]
@@ -135,6 +137,9 @@ type Start struct {
 	Tasks       int               `json:"tasks,omitempty"`
 	Written     bool              `json:"written,omitempty"`   // all is stored that could be written ahead
 	Probation   bool              `json:"probation,omitempty"` // see lifecycle.Orders
+	// Flush is that of lifecycle.State, and Look that of its drain.
+	Flush bool   `json:"flush,omitempty"`
+	Look  uint64 `json:"look,string,omitempty"`
 }
 
 // An Export orders a worker's tasks to write a savepoint.
@@ -159,7 +164,7 @@ type ExportStatus struct {
 
 // An ImportStatus is how far the tasks of a worker on probation have come with their Start.
 type ImportStatus struct {
-	Changes string `json:"changes,omitempty"` // what becomes of the state, in one line
+	Changes string `json:"changes,omitempty"` // what becomes of the state, in one line; "": not known yet
 	Refused string `json:"refused,omitempty"` // why the program cannot take the state: no task is started
 	Loaded  bool   `json:"loaded,omitempty"`  // they have read what was written ahead
 	Blocks  uint64 `json:"blocks,omitempty"`  // grows while they read that, and once Loaded while they read anything
@@ -184,6 +189,8 @@ type HandoverResult struct {
 	Detail  string `json:"detail,omitempty"`
 	// Findings are those of the ImportStatus of all workers. Only the last restore has them.
 	Findings []string `json:"findings,omitempty"`
+	// Parked are the operators whose input the savepoint holds.
+	Parked lifecycle.Operators `json:"parked,omitempty"`
 	// Pause is how long the topology has read no input.
 	Pause time.Duration `json:"pause,omitempty"`
 }

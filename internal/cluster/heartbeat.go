@@ -72,6 +72,8 @@ type HostHeartbeat struct {
 	Handovers bool `json:"handovers,omitempty"`
 	// Standbys is set likewise by one whose workers can keep standbys.
 	Standbys bool `json:"standbys,omitempty"`
+	// Parks is set likewise by one that passes Record.Parked and Start.Flush on.
+	Parks bool `json:"parks,omitempty"`
 }
 
 // A Process is the state of a worker, as its supervisor reports it.

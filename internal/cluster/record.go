@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/eventtime"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
@@ -102,6 +103,8 @@ type Record struct {
 	Point *Point `json:"point,omitempty"`
 	// Stopped is set while the topology stays at a savepoint: no timer fires until it is activated.
 	Stopped bool `json:"stopped,omitempty"`
+	// Parked are operators in trouble, which keep their state and take no input; see lifecycle.State.
+	Parked lifecycle.Operators `json:"parked,omitempty"`
 	// Previous is the program before the last upgrade, to which a rollback returns.
 	Previous *Previous `json:"previous,omitempty"`
 	// Written is the version under which the log is written. Zero: Spec.Plan, in the format that has this version.

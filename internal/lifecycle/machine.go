@@ -16,6 +16,9 @@ const (
 	// quietProbation is how long the tasks must run without a failure while no sink has work. No
 	// output waits for it.
 	quietProbation Millis = 3000
+	// parkedProbation is the same after a move around parked operators, whatever sinks have. The
+	// program gets the tuples at which the last one has failed, and no other input.
+	parkedProbation Millis = 1000
 	// aheadPatience is the least while the topology still works. A program may have to be fetched.
 	aheadPatience Millis = 60_000
 )
@@ -104,7 +107,7 @@ func (s State) Abandon(why string, transient bool) Decision {
 }
 
 func (m *Machine) decide(now Millis, s State, v *View) Decision {
-	if d, more := s.park(v, inTrouble); more {
+	if d, more := s.park(v, InTrouble); more {
 		return d
 	}
 	proven := func(t *status.Task) bool { return t.Proven == s.Trial }
@@ -234,7 +237,11 @@ func (m *Machine) probation(now Millis, s State, r Reports, inactive bool) Decis
 		m.begun, m.begunSince = true, now
 	}
 	eager := inactive || r.all(complete) || r.first(func(t *status.Task) bool { return t.Eager }) != nil
-	if due := m.begunSince + quietProbation; !eager && now < due {
+	due := m.begunSince + quietProbation
+	if s.Goal == ToMove && s.Parked != "" {
+		eager, due = false, m.begunSince+parkedProbation
+	}
+	if !eager && now < due {
 		return Decision{Next: s, Why: "no sink has had work yet", Wake: due}
 	}
 	if s.Unsettled = true; s.Goal == ToMove {

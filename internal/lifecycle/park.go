@@ -22,15 +22,23 @@ func (set Operators) Has(name string) bool {
 	return false
 }
 
+// Names returns the members.
+func (set Operators) Names() []string {
+	if set == "" {
+		return nil
+	}
+	return strings.Split(string(set), ",")
+}
+
 // With returns the set with more operators.
 func (set Operators) With(names ...string) Operators {
-	all := append(strings.FieldsFunc(string(set), func(r rune) bool { return r == ',' }), names...)
+	all := append(set.Names(), names...)
 	slices.Sort(all)
 	return Operators(strings.Join(slices.Compact(all), ","))
 }
 
-// inTrouble reports whether no drain can pass through a task, for a reason of its own.
-func inTrouble(t *status.Task) bool {
+// InTrouble reports whether no drain can pass through a task, for a reason of its own.
+func InTrouble(t *status.Task) bool {
 	p := t.Problem
 	return t.State == status.Failed || p != nil && (p.Kind == health.Call || p.Kind == health.Outage || p.Kind == health.Restarts)
 }

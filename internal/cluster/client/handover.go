@@ -46,6 +46,9 @@ func (c *Client) handed(ctx context.Context, r *cluster.Record, nonce string, do
 			return nil, cluster.CodeConflict.Errorf("the %s has failed, and %s goes on as it was: %s", result.Kind, name, result.Failed)
 		case result != nil && r.Status == cluster.Failed && result.Kind == cluster.ForStart:
 			return nil, cluster.CodeConflict.Errorf("%s has not begun from the savepoint: %s\nremove it with \"askback kill %[1]s --wait 0s\" before you submit it again", name, cmp.Or(r.Reason, result.Failed))
+		case result != nil && r.Status == cluster.Failed && r.Since.Before(result.At):
+			return nil, cluster.CodeConflict.Errorf("the %s has failed, and %s stays as it was, with all its state: %s\n"+
+				"a program with the same plan can also go on from the log, by \"askback submit --resume\"", result.Kind, name, result.Failed)
 		case result != nil:
 			return nil, cluster.CodeConflict.Errorf("the %s has failed, and %s is %s: %s", result.Kind, name, r.Status, result.Failed)
 		case r.Status == cluster.Killing:

@@ -21,7 +21,7 @@ type Move struct {
 	Changes savepoint.Changes
 	// Tasks are the numbers of tasks, by step, that are not the program's own.
 	Tasks map[string]int
-	// Blind is why no state can move, such as that the topology has failed. There are no Changes then, and only a program with
+	// Blind is why no state can move, such as that a task cannot be restored. There are no Changes then, and only a program with
 	// the same plan can go on, from the log.
 	Blind error
 

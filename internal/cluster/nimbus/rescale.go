@@ -18,6 +18,9 @@ func (t *term) rescale(ctx context.Context, who sender, q *cluster.RebalanceRequ
 		r.send(record, err)
 		return nil
 	}
+	if err := t.Inspect(ctx, q.Name); err != nil {
+		return err
+	}
 	of, as := t.Core.Record(q.Name), t.Core.NewInstance(q.Name)
 	var exporters []cluster.WorkerSlot
 	if of.Spec.Savepoint != 0 {

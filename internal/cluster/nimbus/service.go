@@ -78,7 +78,7 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.Operate, cluster.VerbTaskLog, handle(t, maxRequest, t.taskLog)),
 		user(cluster.Operate, cluster.VerbProfile, handle(t, maxRequest, relay[cluster.ProfileReply](t, cluster.VerbProfile))),
 		user(cluster.Operate, cluster.VerbKeys, handle(t, maxRequest, relay[cluster.KeysReply](t, cluster.VerbKeys))),
-		user(cluster.Operate, cluster.VerbState, handle(t, maxRequest, relay[json.RawMessage](t, cluster.VerbState))),
+		user(cluster.Operate, cluster.VerbState, handle(t, maxRequest, t.state)),
 		user(cluster.Operate, cluster.VerbMirror, handle(t, maxRequest, relay[struct{}](t, cluster.VerbMirror))),
 		user(cluster.Operate, cluster.VerbReadLog, handle(t, maxRequest, t.readLog)),
 		user(cluster.Operate, cluster.VerbReadSavepoint, handle(t, maxRequest, t.readSavepoint)),

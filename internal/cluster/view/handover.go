@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -88,6 +89,7 @@ func OfSavepoint(file savepoint.File, size int64, m *savepoint.Manifest) *Savepo
 
 // handovers sets what a record has of handovers and programs.
 func (v *Topology) handovers(r *cluster.Record) {
+	v.Parked = r.Parked.Names()
 	if r.Point != nil {
 		v.RestorePointAt = r.Point.At
 	}
@@ -100,6 +102,17 @@ func (v *Topology) handovers(r *cluster.Record) {
 	if p := r.Previous; p != nil {
 		v.PreviousProgram = &Program{SHA256: p.Artefact.SHA256, SizeBytes: p.Artefact.Size, Args: p.Args, Secrets: p.Sealed.List()}
 	}
+}
+
+// ParkedText tells why a topology reads no input, if parking is the reason; else it returns "".
+func ParkedText(r *cluster.Record) string {
+	switch {
+	case r.Parked != "":
+		return "parked, with their state and their input: " + strings.Join(r.Parked.Names(), ", ")
+	case r.Start.Flushes():
+		return "the sources wait until the tuples that were in flight are processed"
+	}
+	return ""
 }
 
 // HandoverText describes the handover that is under way in a topology; "" if there is none.

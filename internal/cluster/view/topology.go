@@ -44,6 +44,7 @@ type Topology struct {
 	LogLevel          *LogLevel        `json:"log_level,omitempty"`        // left out: info
 	Rescale           *Rescale         `json:"rescale,omitempty"`          // other numbers of tasks, as soon as it has quiesced
 	Drain             *Drain           `json:"drain,omitempty"`            // a deploy is under way: its spouts read nothing new
+	Parked            []string         `json:"parked,omitempty"`           // operators in trouble that take no input, so that their state can be read or moved
 	Handover          *Handover        `json:"handover,omitempty"`         // is under way
 	Handovers         []Handover       `json:"handovers,omitempty"`        // the last ones that have ended, the newest last
 	PreviousProgram   *Program         `json:"previous_program,omitempty"` // to which a rollback returns

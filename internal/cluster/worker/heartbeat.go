@@ -61,7 +61,9 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 	b.Export = w.export.Load().status() // before the tasks: it is of no later incarnations than theirs
 	for _, t := range w.plan.Tasks {
 		if m := w.members[t.Alias]; m != nil && !m.fenced() { // a fenced one has not FAILED, but runs elsewhere
-			b.Tasks = append(b.Tasks, m.status(w.orders.Load().Quiesce))
+			its := m.status(w.orders.Load().Quiesce)
+			its.Parkable = its.Parkable && !w.core.BeganParked(t.Alias)
+			b.Tasks = append(b.Tasks, its)
 		}
 		if s := w.standbys[t.Alias]; s != nil && !s.leaving {
 			b.Standbys = append(b.Standbys, s.Status())

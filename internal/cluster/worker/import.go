@@ -80,20 +80,16 @@ func (w *worker) openStart(ctx context.Context) (err error) {
 	if err != nil && !errors.Is(err, natsstore.ErrGone) && !errors.Is(err, savepoint.ErrDamaged) {
 		return err
 	}
-	var changes savepoint.Changes
-	if err == nil {
-		changes = task.Compare(w.plan, was, start.Choices)
-		err = changes.Err()
-	}
-	if err != nil {
-		i.note(func(s *cluster.ImportStatus) {
-			s.Refused = status.OneLine(errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")))
-		})
-		i.changed()
+	changes, ok := w.compare(was, err)
+	if !ok {
 		<-ctx.Done()
 		return nil
 	}
-	i.note(func(s *cluster.ImportStatus) { s.Changes, s.Loaded = summary(changes), start.Choices.Restore })
+	if start.Flush && start.Tasks > 0 {
+		w.group.Go(func() { w.compareFlights(ctx) })
+	} else {
+		i.note(func(s *cluster.ImportStatus) { s.Changes, s.Loaded = changes, start.Choices.Restore })
+	}
 	if start.Tasks > 0 {
 		w.group.Go(func() { i.awaitLoaded(ctx, w.launch.Assignment.Tasks) })
 	}
@@ -108,6 +104,41 @@ func (w *worker) found(text string) {
 			s.Findings = append(s.Findings, text)
 		}
 	})
+}
+
+// errNoFlush occurs where a nimbus has not seen that a savepoint needs Start.Flush.
+var errNoFlush = errors.New("the savepoint holds tuples in flight, which a cluster of an earlier release cannot take: start nimbus and the supervisors with this release")
+
+// compare takes the result of readSteps, and returns what becomes of the state. Or it reports to
+// nimbus why the program refuses it.
+func (w *worker) compare(was *savepoint.Manifest, err error) (changes string, ok bool) {
+	i, start := w.importer, w.launch.Assignment.Start
+	if err == nil && len(was.Flights) > 0 && !start.Flush {
+		err = errNoFlush
+	}
+	if err == nil {
+		all := task.Compare(w.plan, was, start.Choices)
+		if err = all.Err(); err == nil {
+			return summary(all), true
+		}
+	}
+	i.note(func(s *cluster.ImportStatus) {
+		s.Refused = status.OneLine(errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")))
+	})
+	i.changed()
+	return "", false
+}
+
+// compareFlights compares again at the end of the savepoint: only that tells what is in flight.
+func (w *worker) compareFlights(ctx context.Context) {
+	was, err := readSteps(ctx, w.importer.store, 0)
+	if ctx.Err() != nil {
+		return
+	}
+	if changes, ok := w.compare(was, err); ok {
+		w.importer.note(func(s *cluster.ImportStatus) { s.Changes = changes })
+		w.importer.changed()
+	}
 }
 
 // errHeads ends a read that has all heads.

@@ -142,6 +142,7 @@ func (w env) Apply(o *cluster.Assignment) {
 	w.local.Store(&local)
 	w.skips.Store(new(o.Skips))
 	w.limitMemory(o.Memory)
+	parked := w.orders.Load().Parked
 	if o.Quiesce { // first, so that a spout that becomes active reads nothing
 		w.orders.Store(ordersOf(o))
 	}
@@ -156,6 +157,9 @@ func (w env) Apply(o *cluster.Assignment) {
 	for _, m := range w.members {
 		m.SetRules(w.rulesOf(o))
 		m.Poke()
+		if o.Parked.Has(m.alias.Operator) && !parked.Has(m.alias.Operator) { // that ends a call which hangs
+			w.endWith(m.alias, m)
+		}
 	}
 	level := o.Level
 	w.level.Store(&level)

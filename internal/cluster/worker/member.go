@@ -128,8 +128,11 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 
 // repeats reports whether the spout of an inactive topology must emit again what its targets have, or miss: no drain ends without that.
 func (w *worker) repeats(alias msgid.Alias) bool {
-	if w.orders.Load().Quiesce == 0 {
+	switch o := w.orders.Load(); {
+	case o.Quiesce == 0:
 		return false
+	case o.Parked != "" || o.Flush: // a parked target may ask for more at any time
+		return true
 	}
 	w.mu.Lock()
 	m := w.members[alias]
@@ -139,7 +142,7 @@ func (w *worker) repeats(alias msgid.Alias) bool {
 
 // ordersOf returns the part of an assignment that comes from package lifecycle.
 func ordersOf(a *cluster.Assignment) *lifecycle.Orders {
-	o := &lifecycle.Orders{Trial: a.Trial, Probation: a.Start != nil && a.Start.Probation}
+	o := &lifecycle.Orders{Trial: a.Trial, Probation: a.Start != nil && a.Start.Probation, Parked: a.Parked, Flush: a.Start.Flushes()}
 	if a.Quiesce {
 		o.Quiesce = a.Revision
 	}

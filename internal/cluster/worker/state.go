@@ -4,12 +4,17 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"time"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/inspect"
 	"github.com/askback/askback/internal/status"
 )
+
+// replayWait is how long a parked task may take to stand still. Until then its state may be that of
+// an old snapshot; but its neighbours may never let it.
+const replayWait = 5 * time.Second
 
 // onState answers a question about a task's state. A task that is busy does not delay those for others: each has a
 // goroutine, which ends within stepsTimeout. Nimbus passes on only a few at once.
@@ -23,6 +28,9 @@ func (w *worker) onState(ask cluster.StateRequest) (any, error) {
 	w.mu.Unlock()
 	if member == nil {
 		return nil, cluster.CodeUnavailable.Errorf("task %.80s does not run in worker %s just now", ask.Task, w.launch.Slot)
+	}
+	if o, i := w.orders.Load(), member.Info(); o.Parked.Has(ask.Task.Operator) && i.Stands(o.Quiesce) == 0 && time.Since(i.Since) < replayWait {
+		return nil, cluster.CodeUnavailable.Errorf("task %v is being restored: try again in a moment", ask.Task)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stepsTimeout)
 	defer cancel()

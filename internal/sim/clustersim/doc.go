@@ -17,6 +17,7 @@
 // With an even seed users also ask for handovers: savepoints, upgrades, rollbacks, other numbers of tasks, and starts from a
 // savepoint. Some programs fail on probation, refuse the state, crash, hang or cannot be started, and a fault often follows
 // a step at once. Programs of earlier releases, which change their numbers of tasks without a handover, occur with all seeds.
+// With each tenth seed, tasks fail at a tuple or end their process, and handovers park them.
 //
 // # What is judged
 //
@@ -32,7 +33,8 @@
 //	I10  two topologies share no slot, two processes no place; permissions are for tasks that are placed or followed there
 //	I11  no spout reads while a worker with a former program of its topology has a task
 //	I12  a cut is ordered at a standstill, and a complete store has all tasks as they were then; an instance commits nothing
-//	     on probation, leaves it once, and only if the one before has not gone on, which it then never does
+//	     on probation, leaves it once, and only if the one before has not gone on, which it then never does;
+//	     it reads no input before the tuples of its savepoint are processed
 //	I13  a standby is on another host than its task, and is there if there is room; a restarted worker does not get a task
 //	     that a standby takes; a planned move waits for its standbys; a drained host gets no task, and ends up empty
 //

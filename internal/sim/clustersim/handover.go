@@ -88,7 +88,7 @@ func (o *oracle) handing(was, r *cluster.Record) {
 	}
 	if h.Step == lifecycle.Cutting {
 		o.cuts[h.ID] = o.moves[r.Instance]
-		if why := o.moving(r.Instance); why != "" && o.exact(r.Instance) {
+		if why := o.moving(r); why != "" && o.exact(r.Instance) {
 			w.violate("I12", "the cut of %s is ordered while %s", r.Instance, why)
 		}
 	}
@@ -99,9 +99,10 @@ func (o *oracle) handing(was, r *cluster.Record) {
 func (o *oracle) exact(i cluster.Instance) bool { return !o.damaged && !o.usurped[i] }
 
 // moving returns why an instance does not stand still; "" if it does.
-func (o *oracle) moving(i cluster.Instance) string {
+func (o *oracle) moving(r *cluster.Record) string {
+	i := r.Instance
 	for _, wk := range o.w.workersOf(i) {
-		if wk.flight() != arrived && !o.w.has(LostLog) {
+		if wk.flight() != arrived && !r.Parked.Has(receiver.Operator) && !o.w.has(LostLog) {
 			return "a tuple is on its way"
 		}
 		for _, alias := range wk.spec.Tasks() {
@@ -145,7 +146,14 @@ func (o *oracle) rightlyFailed(was *cluster.Record, why string) {
 	if o.w.scenario.Faults != 0 || h.Next != nil && flawOf(h.Next.Args) != "" || h.Step == cluster.Resuming || was.Shortage != "" {
 		return
 	}
-	if !slices.ContainsFunc([]string{"the topology ", "find no room"}, func(s string) bool { return strings.Contains(why, s) }) {
+	excuses := []string{"the topology ", "find no room"}
+	if was.Spec.Savepoint >= cluster.FlightVersion && h.Saves() {
+		if h.Next != nil && h.Next.Spec.Savepoint < cluster.FlightVersion {
+			return // nothing can be parked for that one
+		}
+		excuses[0] = "the topology was killed"
+	}
+	if !slices.ContainsFunc(excuses, func(s string) bool { return strings.Contains(why, s) }) {
 		o.w.violate("I6", "the %s of %s fails without a fault: %s", h.Kind, was.Instance, why)
 	}
 }
@@ -228,6 +236,8 @@ func (w *World) judgeHandovers() string {
 		case r.Shortage != "" && (r.Handover == nil || r.Handover.Step == lifecycle.Starting || r.Handover.Step == cluster.Resuming):
 		case r.Handover != nil:
 			return fmt.Sprintf("I6 the %s of %s is %s", r.Handover.Kind, r.Instance, r.Handover.Step)
+		case r.Parked != "" && r.Status != cluster.Failed && !r.Stopped:
+			return fmt.Sprintf("I6 %s keeps %s parked", r.Instance, r.Parked)
 		case r.Start != nil && r.Status == cluster.Active:
 			return fmt.Sprintf("I6 %s still needs its savepoint", r.Instance)
 		}
@@ -254,7 +264,7 @@ func (w *World) deadline(healed time.Duration) time.Duration {
 }
 
 // outcomes counts handovers by how they have ended.
-type outcomes struct{ Savepoints, Stops, Upgrades, Rollbacks, Rescales, Starts, Resumed, Retried, Failed int }
+type outcomes struct{ Savepoints, Stops, Upgrades, Rollbacks, Rescales, Starts, Resumed, Retried, Parked, Failed int }
 
 func (c *outcomes) count(h *cluster.Handover, r *cluster.HandoverResult) {
 	switch {
@@ -271,12 +281,15 @@ func (c *outcomes) count(h *cluster.Handover, r *cluster.HandoverResult) {
 			cluster.ForRescale: &c.Rescales, cluster.ForStart: &c.Starts,
 		}[h.Kind]++
 	}
+	if r.Parked != "" {
+		c.Parked++
+	}
 	if h.Attempt > 1 {
 		c.Retried++
 	}
 }
 
 func (c *outcomes) String() string {
-	return fmt.Sprintf("savepoints %d, with a stop %d, upgrades %d, rollbacks %d, rescales %d, starts %d, from the log %d; at a later attempt %d; failed %d",
-		c.Savepoints, c.Stops, c.Upgrades, c.Rollbacks, c.Rescales, c.Starts, c.Resumed, c.Retried, c.Failed)
+	return fmt.Sprintf("savepoints %d, with a stop %d, upgrades %d, rollbacks %d, rescales %d, starts %d, from the log %d; at a later attempt %d; around parked operators %d; failed %d",
+		c.Savepoints, c.Stops, c.Upgrades, c.Rollbacks, c.Rescales, c.Starts, c.Resumed, c.Retried, c.Parked, c.Failed)
 }

@@ -12,6 +12,8 @@ import (
 type taskLog struct {
 	tasks  map[msgid.Alias]*taskState
 	flight flight
+
+	imported, flushing bool // a tuple of its savepoint was put on its way, and still is
 }
 
 // A taskState is what a log knows of one task.

@@ -21,7 +21,7 @@ const (
 
 // flawOf returns the flaw of a program, or "".
 func flawOf(args []string) string {
-	if len(args) == 0 || args[0] == "complete" || args[0] == "fail" {
+	if len(args) == 0 || args[0] == "complete" || args[0] == "fail" || args[0] == poisoned || args[0] == exits {
 		return ""
 	}
 	return args[0]
@@ -91,9 +91,9 @@ func (wk *worker) write(x *export, m *member) {
 		case !x.Cut:
 			wk.soon(rest)
 		default:
-			moves := wk.w.oracle.moves[wk.slot.Instance]
+			moves, waits := wk.w.oracle.moves[wk.slot.Instance], wk.flight() != arrived && wk.parks(receiver.Operator)
 			count(&x.taken)
-			wk.put(x, func(s *store) { s.ends[m.alias] = moves }, func() { count(&x.stored) })
+			wk.put(x, func(s *store) { s.ends[m.alias], s.flight = moves, s.flight || waits }, func() { count(&x.stored) })
 		}
 	}
 	if !m.begun {
@@ -170,7 +170,7 @@ func (wk *worker) imports() *cluster.ImportStatus {
 	if !onProbation(start) {
 		return nil
 	}
-	return &cluster.ImportStatus{Refused: wk.refused, Loaded: start.Written && len(wk.members) > 0}
+	return &cluster.ImportStatus{Changes: "all state is kept", Refused: wk.refused, Loaded: start.Written && len(wk.members) > 0}
 }
 
 // restore has a task take its state: from its own snapshot, or else from the savepoint, once that is complete.
@@ -192,7 +192,7 @@ func (wk *worker) restore(m *member) {
 		begin(nil)
 		return
 	}
-	wk.withStore(m.start.ID, func() bool { return !m.over }, (*store).complete, func(err error) {
+	wk.withStore(m.start.ID, func() bool { return !m.over }, wk.inherit, func(err error) {
 		begin(err)
 		wk.heartbeat()
 		wk.snapshot(m)
@@ -248,7 +248,9 @@ func (wk *worker) moved(m *member) {
 	case wk.limit > 0 || wk.spec.Savepoint == 0:
 	case m.alias == receiver:
 		l.flight = max(arrived, l.flight-1)
+		l.flushing = l.flushing && l.flight != arrived
 	case m.alias.Operator != receiver.Operator:
+		wk.w.oracle.overtakes(wk, l)
 		l.flight = underWay
 	}
 	wk.w.oracle.worked(wk, m)
@@ -260,5 +262,5 @@ func (wk *worker) stands(m *member) bool {
 	if m.alias == receiver {
 		awaits = taken
 	}
-	return m.begun && !m.busy && wk.flight() != awaits
+	return m.begun && !m.busy && (wk.flight() != awaits || wk.parks(receiver.Operator))
 }

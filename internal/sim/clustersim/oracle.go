@@ -211,7 +211,8 @@ func (o *oracle) moved(was, r *cluster.Record) {
 	replaced := was != nil && (was.Artefact.SHA256 != r.Artefact.SHA256 || !slices.Equal(was.Args, r.Args) || was.Revivals != r.Revivals)
 	for _, alias := range r.Spec.Tasks() {
 		from, to := placeOf(was, alias), placeOf(r, alias)
-		if to != "" && (from != to || replaced) {
+		parked := was != nil && r.Parked.Has(alias.Operator) && !was.Parked.Has(alias.Operator)
+		if to != "" && (from != to || replaced || parked) {
 			o.causes[taskOf{r.Instance, alias}]++
 		}
 		if from == "" || from == to || to == "" {
@@ -290,8 +291,8 @@ func (o *oracle) started(wk *worker) {
 	}
 }
 
-// fenced notes that a worker ends since one of its tasks runs elsewhere: its other tasks are started again too.
-func (o *oracle) fenced(wk *worker) {
+// quits notes that a worker ends because of one task: its other tasks are started again too.
+func (o *oracle) quits(wk *worker) {
 	for alias := range wk.members {
 		o.causes[taskOf{wk.slot.Instance, alias}]++
 	}

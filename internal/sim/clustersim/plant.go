@@ -52,13 +52,14 @@ const (
 	StoreLeft         Bug = "store_left"          // stores are not deleted
 	NotHeldBack       Bug = "not_held_back"       // a dead worker is restarted with the tasks that are offered to standbys
 	ReadyEarly        Bug = "ready_early"         // a standby is taken for ready before it has the state
+	NoFlush           Bug = "no_flush"            // spouts read while the tuples of a savepoint are in flight
 )
 
 // Bugs lists all bugs.
 var Bugs = []Bug{NoEpochCondition, UnknownIsDone, RenewAfterEnd, LeaseTaken, LeaseDropped, DeposedAnswers, KillForgotten, PlacedTwice,
 	LogDeletedEarly, LogLeft, LogNotRemade, PermissionUnasked, NoLogFence, AdoptAnother, AdoptNone, StopForgotten, CaughtUpEarly,
 	OlderRecord, SlotReused, NoKill, AssignedOnce, OldAssignment, FencedStays, PauseIsSilence, GapsForgotten, NoHold, FreezeIsSilence,
-	OneLook, CutResumes, NoProbation, BegunEarly, StopForgets, ResultLost, StoreDeletedEarly, StoreLeft, NotHeldBack, ReadyEarly}
+	OneLook, CutResumes, NoProbation, BegunEarly, StopForgets, ResultLost, StoreDeletedEarly, StoreLeft, NotHeldBack, ReadyEarly, NoFlush}
 
 // grace is how long the workers of a topology must have been silent before its log is deleted.
 func (w *World) grace() time.Duration {

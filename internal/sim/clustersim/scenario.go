@@ -23,6 +23,7 @@ type Scenario struct {
 	Busy     int    `json:"busy"`    // most seconds between two requests of a user
 	Faults   Faults `json:"faults"`
 	Standbys bool   `json:"standbys,omitempty"` // programs declare standbys, and users drain hosts
+	Trouble  bool   `json:"trouble,omitempty"`  // tasks fail or end their process, and handovers park them
 	Bug      Bug    `json:"bug,omitempty"`
 }
 
@@ -45,6 +46,7 @@ func ScenarioOf(seed uint64) Scenario {
 		s.Faults &^= PowerCut
 	}
 	s.Standbys = r.IntN(2) == 0
+	s.Trouble = seed%10 == 0
 	return s
 }
 

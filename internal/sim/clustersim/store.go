@@ -19,6 +19,7 @@ type store struct {
 	heads    map[msgid.Alias]bool // tasks that have written ahead
 	ends     map[msgid.Alias]int  // how often their instance had moved when they wrote the rest
 	uploaded bool                 // it is complete, and came from a file
+	flight   bool                 // it holds a tuple for the receiver
 	saved    bool                 // a user was told that it is complete
 	reader   cluster.Instance     // the first that has begun from it
 }

@@ -141,6 +141,10 @@ func (u *user) act() {
 		u.drainHost()
 		return
 	}
+	if w.scenario.Trouble && w.chance(6) {
+		u.inspect(name)
+		return
+	}
 	if w.scenario.hands() && !w.chance(4) {
 		u.hand(name)
 		return
@@ -207,6 +211,7 @@ func (u *user) program(name string, resume bool) *cluster.SubmitRequest {
 	case 1:
 		q.Args = []string{"fail"}
 	}
+	w.withTrouble(q)
 	return q
 }
 
@@ -229,7 +234,10 @@ func (u *user) hand(name string) {
 		return
 	case r == nil:
 		verb, ask, q.From = "start from a savepoint", submit, &savepoint.Manifest{ID: "upload-" + q.Nonce, Job: "elsewhere"}
-		w.makeStore(core.Store{Topology: name, ID: q.From.ID}).uploaded = true
+		s := w.makeStore(core.Store{Topology: name, ID: q.From.ID})
+		if s.uploaded = true; w.scenario.Trouble {
+			s.flight, q.From.Flights = true, []savepoint.Flight{{Tuples: 1}}
+		}
 		if w.chance(4) {
 			q.Args = []string{some(w, []string{flunks, refuses})}
 		}

@@ -22,11 +22,12 @@ const (
 	exitFenced
 	exitRefused
 	exitKilled
+	exitError
 )
 
 // String describes it.
 func (e exit) String() string {
-	return [...]string{"it ended by itself", "exit status 75", "exit status 76", "killed by signal 9"}[e]
+	return [...]string{"it ended by itself", "exit status 75", "exit status 76", "killed by signal 9", "exit status 3"}[e]
 }
 
 // A worker is one process of a topology. It decides by package worker/core; its executors are models, which begin an
@@ -55,6 +56,7 @@ type worker struct {
 	limit    int  // appends after which a task is complete; 0: never
 	failsAt  int  // appends after which a task fails for good; 0: never
 
+	trouble   string // of its program
 	flaw      string // of its program
 	probation bool
 	refused   string // why it cannot begin from its savepoint
@@ -92,6 +94,8 @@ func newWorker(h *host, slot cluster.WorkerSlot, r *cluster.Record, a *cluster.A
 		wk.limit = 6
 	case "fail":
 		wk.failsAt = 5
+	case poisoned, exits:
+		wk.trouble = r.Args[0]
 	}
 	wk.flaw = flawOf(r.Args)
 	return wk
@@ -169,8 +173,8 @@ func (wk *worker) exit(e exit) {
 		return
 	}
 	wk.w.log(wk.name, "ends: %v", e)
-	if e == exitFenced {
-		wk.w.oracle.fenced(wk)
+	if e == exitFenced || e == exitError {
+		wk.w.oracle.quits(wk)
 	}
 	wk.host.end(wk)
 	s := wk.host.supervisor
@@ -231,6 +235,7 @@ func (wk *worker) status(m *member) status.Task {
 	switch {
 	case m.failed != "":
 		t.State, t.Error = status.Failed, m.failed
+		t.Parkable = m.failed == poisoned && !wk.core.BeganParked(m.alias)
 	case !m.begun:
 		t.State = status.Starting
 	case m.complete:
@@ -264,6 +269,7 @@ func (wk workerEnv) Apply(a *cluster.Assignment) {
 	wk.active, wk.quiesce = a.Active && !a.Quiesce, 0
 	wk.active = wk.active || a.Active && wk.w.bug(NoHold)
 	wk.active = wk.active || a.Active && a.Export != nil && a.Export.Cut && wk.w.bug(CutResumes)
+	wk.active = wk.active || a.Active && a.Start.Flushes() && a.Export == nil && wk.w.bug(NoFlush)
 	wk.trial, wk.probation = a.Trial, onProbation(a.Start)
 	wk.followExport(a.Export)
 	if wk.active {
@@ -353,9 +359,9 @@ func (wk *worker) work(m *member) {
 	wk.after(after, func() {
 		switch {
 		case m.over:
-		case wk.probation && !wk.w.bug(NoProbation), !wk.active && (m.alias != receiver || wk.flight() == arrived):
+		case wk.probation && !wk.w.bug(NoProbation), !wk.active && (m.alias != receiver || wk.flight() == arrived), wk.parks(m.alias.Operator):
 			wk.work(m)
-		default:
+		case !wk.meetsTrouble(m):
 			wk.append(m)
 		}
 	})

@@ -54,7 +54,8 @@ func programs(t testing.TB) string {
 			args = append(args, stripped)
 		}
 		build := exec.Command("go", append(args, "./cmd/askback", "./cmd/nimbus", "./cmd/supervisor", "./examples/wordcount",
-			"./internal/tests/clustertest/counter", "./internal/tests/clustertest/hostile", "./internal/tests/clustertest/ledger")...)
+			"./internal/tests/clustertest/counter", "./internal/tests/clustertest/hostile", "./internal/tests/clustertest/ledger",
+			"./internal/tests/clustertest/faulty")...)
 		build.Dir = filepath.Join("..", "..", "..")
 		if out, err := build.CombinedOutput(); err != nil {
 			built.err = fmt.Errorf("build: %w: %s", err, out)

@@ -15,15 +15,20 @@ import (
 // viewAttempt adds it to a view.
 func (c *Core) viewAttempt(now time.Time, t *topology, v *lifecycle.View) {
 	v.Obstacle, v.Transient = c.obstacle(now, t)
-	v.Progress = t.progress()
+	v.Progress, v.Parks, v.Suspects = t.progress(), c.parks(t), t.suspects()
 	v.Unwritten = t.exporting(func(x cluster.ExportStatus) bool { return x.Ahead })
 	v.Uncut = t.exporting(func(x cluster.ExportStatus) bool { return x.Taken })
 	v.Unstored = t.exporting(func(x cluster.ExportStatus) bool { return x.Stored })
 	if t.next != nil {
 		v.Next, v.Unloaded = c.reports(t.next), t.next.loading()
+		if t.next.record.Start.Flush && t.next.changes() == "" {
+			v.Next.Missing = cmp.Or(v.Next.Missing, "no worker has compared the tuples in flight yet")
+		}
 	}
 	switch h := t.record.Handover; {
 	case h.Step != lifecycle.Preparing || v.Obstacle != "" || v.Missing != "":
+	case t.record.Lifecycle().Trial != 0:
+		v.Unprepared = "the program has yet to repeat what the log holds"
 	case !t.attempt.prepared:
 		v.Unprepared = "NATS has yet to make the store"
 	case !c.ready(now):
@@ -117,6 +122,12 @@ func (t *topology) progress() (n uint64) {
 func (c *Core) obstacle(now time.Time, t *topology) (why string, again bool) {
 	h := t.record.Handover
 	if why = c.outdatedHost(t); why != "" {
+		return why, false
+	}
+	if why = c.unparkable(t); why != "" && t.record.Status == cluster.Failed {
+		if h.Kind == cluster.ForRollback {
+			why += "; ask again, and the earlier program goes on from the log if it has the same plan"
+		}
 		return why, false
 	}
 	if h.Step == lifecycle.Preparing {

@@ -47,11 +47,12 @@ type topology struct {
 	lost     map[msgid.Alias]status.Lost // as heartbeats reported them
 	killAt   time.Time                   // as this process's clock runs: the wall's may jump
 	log      cluster.LogUse              // as it was read last
-	machine  lifecycle.Machine           // a new one for each request
-	next     *topology                   // of record.Successor; nil: there is none
-	attempt  attempt                     // of its handover
-	move     moveTimes                   // of its planned move
-	fetched  map[string]time.Time        // when each unconfirmed savepoint was last read, by its ID
+	inquiry  inspection
+	machine  lifecycle.Machine    // a new one for each request
+	next     *topology            // of record.Successor; nil: there is none
+	attempt  attempt              // of its handover
+	move     moveTimes            // of its planned move
+	fetched  map[string]time.Time // when each unconfirmed savepoint was last read, by its ID
 	pointing pointing
 }
 

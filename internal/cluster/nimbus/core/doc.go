@@ -8,6 +8,7 @@
 //   - A Write is one record as it is to be from now on, or its end, with the events to publish with it.
 //   - A handover moves a topology's state, in attempts; package lifecycle has its steps. The next instance is known as a topology
 //     of its own, beside the present one.
+//   - An operator in trouble is parked for a handover, or for questions about its state (park.go).
 //   - A standby follows a task from another host (standby.go) and takes it over (takeover.go), also in a planned move (move.go).
 //   - A slot is silent for the time since its last heartbeat, as far as nimbus was listening.
 //

@@ -50,7 +50,7 @@ func newest(s *cluster.Spec) cluster.Version {
 // startDrain returns the record of a topology that is drained for another program.
 func (t *topology) startDrain(now time.Time, p *cluster.Deploy) *Write {
 	next := t.change()
-	next.Reason, next.Drain = "", drainOf(t.record.Lifecycle().Begin(lifecycle.ToReplace), wall(now), p)
+	next.Reason, next.Parked, next.Drain = "", "", drainOf(t.record.Lifecycle().Begin(lifecycle.ToReplace), wall(now), p)
 	return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: fmt.Sprintf("is being drained for program %.12s", p.Artefact.SHA256)})
 }
 
@@ -84,7 +84,7 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, s lifecycle.State)
 			trial = t.revision
 		}
 	}
-	next.Drain = drainOf(s.Switched(trial), at, nil)
+	next.Parked, next.Drain = "", drainOf(s.Switched(trial), at, nil)
 	if next.Writer == writer(next) {
 		next.Writer = ""
 	}

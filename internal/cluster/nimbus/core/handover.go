@@ -70,7 +70,7 @@ func (c *Core) performHandover(now time.Time, t *topology, d lifecycle.Decision)
 // setState stores a state in a handover, which is a copy, and keeps the account of its pauses.
 func setState(now time.Time, h *cluster.Handover, s lifecycle.State) {
 	h.Step, h.Doing, h.Attempt, h.Look = s.Phase, doing[s.Phase], s.Attempt, s.Look
-	if !h.Pauses() {
+	if !h.Pauses() && s.Parked == "" {
 		h.Pause, h.Paused = paused(now, h), time.Time{}
 	} else if h.Paused.IsZero() {
 		h.Paused = wall(now)
@@ -120,10 +120,14 @@ func endHandover(now time.Time, r *cluster.Record, failed string) {
 		Program: r.Artefact.SHA256, Detail: shorten(h.Detail), Pause: paused(now, h),
 		Unconfirmed: h.Confirms && failed == "",
 	}
+	if h.Saves() {
+		result.Parked = r.Parked
+	}
 	if h.Next != nil {
 		result.Program = h.Next.Artefact.SHA256
 	}
 	r.Handover, r.Handovers = nil, appendLast(r.Handovers, result, mostResults)
+	unpark(r)
 }
 
 // appendLast returns a new list of the last so many of a list and one more.
@@ -156,7 +160,7 @@ func (t *topology) saved(now time.Time) *Write {
 		return t.write(next, news(now, "savepoint %s is complete, after a pause of %v", h.ID, paused(now, h).Round(time.Millisecond)))
 	}
 	become(next, cluster.Inactive, wall(now))
-	next.Stopped, next.Reason = true, "stopped at savepoint "+h.ID
+	next.Stopped, next.Parked, next.Reason = true, t.record.Parked, "stopped at savepoint "+h.ID
 	return t.write(next, news(now, "%s", next.Reason))
 }
 
@@ -172,7 +176,9 @@ func (t *topology) succeed(now, begun time.Time) *Write {
 	if next.Stopped {
 		next.Reason = "stopped at a savepoint, and changed since: take another one to move it"
 	}
+	next.Parked = r.Parked // for the result
 	endHandover(now, next, "")
+	next.Parked = ""
 	text := fmt.Sprintf("%s to program %.12s after a pause of %v: %s", h.Kind, next.Artefact.SHA256, h.Pause.Round(time.Millisecond), h.Detail)
 	if h.Kind == cluster.ForRescale {
 		text = fmt.Sprintf("%s after a pause of %v: %s", h.Kind, h.Pause.Round(time.Millisecond), h.Detail)

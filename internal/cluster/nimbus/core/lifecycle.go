@@ -28,7 +28,7 @@ func (c *Core) view(now time.Time, t *topology, s lifecycle.State) *lifecycle.Vi
 	v := &lifecycle.View{
 		Reports:  c.reports(t),
 		Patience: lifecycle.PatienceFor(lifecycle.Millis(r.Spec.Settings.SnapshotEvery)),
-		Inactive: r.Status != cluster.Active,
+		Inactive: r.Status == cluster.Inactive,
 		// A restored spout of release 0.1 repeats nothing while it quiesces.
 		Undrainable: !drains(&r.Spec) || len(r.Spec.Versions) == 0,
 	}
@@ -59,8 +59,13 @@ func (c *Core) perform(now time.Time, t *topology, d lifecycle.Decision) *Write 
 		return t.started(now)
 	case r.Rescale != nil:
 		return c.performRescale(now, t, d)
+	case d.Do == lifecycle.Park:
+		return c.park(now, t, d.Next)
+	case r.Handover.Saves() && d.Do != lifecycle.Pass:
 	case r.Drain != nil:
 		return t.performDrain(now, d)
+	case r.Start.Flushes():
+		return t.flush(now, d.Next)
 	}
 	return c.performHandover(now, t, d)
 }

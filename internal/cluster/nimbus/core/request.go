@@ -139,6 +139,7 @@ func become(r *cluster.Record, to cluster.Status, at time.Time) {
 		r.Revivals++
 	}
 	r.Status, r.Since, r.Reason, r.Failure, r.Stopped = to, at, "", nil, false
+	unpark(r)
 }
 
 // Rebalance decides how a topology is placed afresh.

@@ -35,6 +35,13 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 				w = t.advanceResuming(now)
 			}
 			if w == nil {
+				w = t.endInspection(now)
+			}
+			if w == nil {
+				w = c.advance(now, t)
+			}
+		case cluster.Failed:
+			if t.record.Handover.Saves() {
 				w = c.advance(now, t)
 			}
 		}
@@ -56,7 +63,7 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 }
 
 func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
-	if reason, failure := t.failureReason(); reason != "" {
+	if reason, failure := t.failureReason(); reason != "" && !c.parks(t) {
 		next := t.change()
 		next.Status, next.Since, next.Reason, next.Failure, next.Rescale = cluster.Failed, wall(now), reason, failure, nil
 		next.Drain = withoutNext(next.Drain)
@@ -71,6 +78,7 @@ func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
 		next.Totals, next.Drain, next.Start, next.Previous = t.totals(), nil, nil, nil
 		next.Move, next.Point = "", nil
 		endHandover(now, next, completedDuring(next))
+		next.Parked = ""
 		return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: "completed: " + next.Reason})
 	}
 	return nil

@@ -23,7 +23,7 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 	if err := q.Check(); err != nil {
 		return nil, false, nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
-	if err := checkState(q); err != nil {
+	if err := c.checkState(q); err != nil {
 		return nil, false, nil, err
 	}
 	name := q.Spec.Name
@@ -95,6 +95,8 @@ func (t *topology) resumable(q *cluster.SubmitRequest) error {
 	switch {
 	case r.Start != nil && spec.Savepoint < r.Spec.Savepoint:
 		return cluster.CodeConflict.Errorf("some tasks of %s have no snapshots of their own yet, and the program, of an earlier release of Askback, cannot read what they began from: use a later one", spec.Name)
+	case r.Stopped && r.Parked != "" && r.Status != cluster.Failed:
+		return cluster.CodeConflict.Errorf("%s is stopped at a savepoint with tuples in flight, which a drain would process: upgrade it, or activate it first", spec.Name)
 	case r.Spec.Strategy != spec.Strategy:
 		return cluster.CodeConflict.Errorf("%s with strategy %s, and the program has strategy %s: it cannot go on from that log", statusSince(r), r.Spec.Strategy, spec.Strategy)
 	case !fits && written.Format > max(1, newest(spec).Format):

@@ -25,16 +25,16 @@ func busy(r *cluster.Record) error {
 }
 
 // immobile returns why the tasks of a topology cannot export their state, with what would make them able; "" if they can.
-func immobile(r *cluster.Record) (why, remedy string) {
-	switch {
-	case r.Status == cluster.Failed:
-		return "has failed, and cannot be drained", "remove the cause and activate it, or upgrade it to a program with the same steps and numbers of tasks first"
+func (c *Core) immobile(t *topology) (why, remedy string) {
+	switch r, unparkable := t.record, c.unparkable(t); {
+	case r.Status == cluster.Failed && unparkable != "":
+		return "has failed, and cannot be drained (" + unparkable + ")", "remove the cause and activate it, or upgrade it to a program with the same steps and numbers of tasks first"
 	case r.Spec.Savepoint == 0:
 		return "runs a program of an earlier release of Askback, which cannot export its state",
 			"build that program with this release, with the same steps and numbers of tasks, and upgrade to it first"
 	case !drains(&r.Spec):
 		return "runs with strategy " + r.Spec.Strategy + ", under which not every task keeps its state", "submit it anew with strategy backtrack"
-	case r.Drain != nil:
+	case r.Drain != nil && (unparkable != "" || !t.troubled()):
 		return "is changing its program", "ask again when all tasks run the new one"
 	}
 	return "", ""
@@ -61,7 +61,7 @@ func (c *Core) exportable(t *topology) error {
 	if err := idle(r); err != nil {
 		return err
 	}
-	if why, remedy := immobile(r); why != "" {
+	if why, remedy := c.immobile(t); why != "" {
 		return cluster.CodeConflict.Errorf("%s %s: %s", r.Spec.Name, why, remedy)
 	}
 	if t.unplaced() > 0 && r.Shortage != "" {
@@ -77,6 +77,7 @@ func (c *Core) exportable(t *topology) error {
 func (c *Core) begin(now time.Time, t *topology, h *cluster.Handover, what string) *Write {
 	next := t.change()
 	endHandover(now, next, overtaken)
+	next.Parked = t.record.Parked
 	setState(now, h, next.Lifecycle().Begin(h.Goal()))
 	c.nameAttempt(next.Spec.Name, h)
 	h.Since, h.Nonce, next.Handover = wall(now), cmp.Or(h.Nonce, h.ID), h
@@ -173,9 +174,9 @@ func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, er
 	if !q.Upgrade {
 		return false, t.resumable(q)
 	}
-	why, remedy := immobile(r)
+	why, remedy := c.immobile(t)
 	if why == "" {
-		why, remedy = unfit(&q.Spec, r.Spec.Savepoint)
+		why, remedy = unfit(&q.Spec, versionWith(r.Status == cluster.Failed || r.Parked != "" || r.Drain != nil))
 	}
 	written, fits := versionFor(r, &q.Spec)
 	switch outdated := c.outdatedHost(t); {
@@ -204,12 +205,24 @@ func unfit(s *cluster.Spec, version int) (why, remedy string) {
 	return "", ""
 }
 
+// versionWith returns the version of a savepoint with tuples in flight, or without.
+func versionWith(flights bool) int {
+	if flights {
+		return cluster.FlightVersion
+	}
+	return 1
+}
+
 // checkState returns an error if a submission cannot take the state that it is to go on with.
-func checkState(q *cluster.SubmitRequest) error {
+func (c *Core) checkState(q *cluster.SubmitRequest) error {
 	if err := q.Spec.Changes.Err(); err != nil {
 		return cluster.CodeConflict.Errorf("%v", err)
 	}
-	if why, remedy := unfit(&q.Spec, 1); why != "" && q.From != nil {
+	flights := q.From != nil && len(q.From.Flights) > 0
+	if why := c.hostWithoutParking(); why != "" && flights {
+		return cluster.CodeConflict.Errorf("the savepoint holds tuples in flight, and %s: its workers go on meanwhile", why)
+	}
+	if why, remedy := unfit(&q.Spec, versionWith(flights)); why != "" && q.From != nil {
 		return cluster.CodeConflict.Errorf("%s %s: %s", q.Spec.Name, why, remedy)
 	}
 	return nil
@@ -246,7 +259,7 @@ func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitReques
 // startFrom has a new topology begin from the savepoint of its submission.
 func startFrom(r *cluster.Record, q *cluster.SubmitRequest) {
 	r.Job, r.History = q.From.Job, string(r.Instance)
-	r.Start = &cluster.Start{ID: q.From.ID, Choices: q.Choices, Incarnation: q.From.Incarnation, Probation: true}
+	r.Start = &cluster.Start{ID: q.From.ID, Choices: q.Choices, Incarnation: q.From.Incarnation, Probation: true, Flush: len(q.From.Flights) > 0}
 	keepStart(r, q.From.Created)
 	r.Handover = &cluster.Handover{
 		Kind: cluster.ForStart, Nonce: q.Nonce, ID: q.From.ID, Since: r.Since, By: r.By, Step: lifecycle.Starting, Doing: doing[lifecycle.Starting],
@@ -303,7 +316,7 @@ func (c *Core) Exporters(name string) (all []cluster.WorkerSlot, err error) {
 		return nil, err
 	}
 	r := t.record
-	switch why, remedy := immobile(r); {
+	switch why, remedy := c.immobile(t); {
 	case r.Status == cluster.Completed:
 		return nil, cluster.CodeConflict.Errorf("%s: it has no state any more", statusSince(r))
 	case why != "":

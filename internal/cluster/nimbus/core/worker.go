@@ -46,7 +46,7 @@ func (c *Core) WorkerHeartbeat(now time.Time, b *cluster.Heartbeat) {
 	w.signs.add(&c.clock, now)
 	w.lastHeartbeat, w.heartbeat = now, b
 	t.countLost(b)
-	c.urgent = c.urgent || t.record.Handover != nil || onProbation(t.record)
+	c.urgent = c.urgent || t.record.Handover != nil || onProbation(t.record) || t.record.Start.Flushes()
 }
 
 // WorkerKeepalive records a keepalive of the worker in a slot, which arrived at a moment.

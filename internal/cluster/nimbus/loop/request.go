@@ -85,6 +85,19 @@ func (l *Loop) Restore(ctx context.Context, q *cluster.RestoreRequest) (*cluster
 	return l.commit(ctx, cluster.VerbRestore, begunBy(ctx, w), r, err)
 }
 
+// Inspect parks the tasks of a topology that could not answer questions about their state. It then
+// returns a refusal, after which the request is repeated.
+func (l *Loop) Inspect(ctx context.Context, name string) error {
+	w := l.Core.Inspect(l.cfg.Now(), name)
+	if w == nil {
+		return nil
+	}
+	if err := l.write(ctx, w); err != nil {
+		return err
+	}
+	return cluster.CodeUnavailable.Errorf("tasks of %s are being restored, so that their state can be read: try again in a moment", name)
+}
+
 // Level sets how much the workers of a topology log.
 func (l *Loop) Level(ctx context.Context, q *cluster.LevelRequest) (*cluster.Record, error) {
 	w, r, err := l.Core.Level(l.cfg.Now(), q)

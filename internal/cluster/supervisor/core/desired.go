@@ -50,7 +50,7 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	life := r.Lifecycle()
 	a := &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
-		Active: r.Status == cluster.Active, Quiesce: life.Pauses(),
+		Active: r.Status == cluster.Active, Quiesce: life.Pauses(), Parked: life.Parked,
 		Start: r.Start, Export: r.Handover.Export(), Bundled: r.Bundled(), Skips: r.Skips,
 		Format: r.Written.Format, Trial: life.Trial, Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
@@ -58,6 +58,13 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 		a.Export = nil
 	}
 	return a
+}
+
+// parksMore reports whether a task of the slot has become parked: its process may live now.
+func (w *Desired) parksMore(than *Desired) bool {
+	return slices.ContainsFunc(w.Placement.Tasks, func(t msgid.Alias) bool {
+		return w.Record.Parked.Has(t.Operator) && !than.Record.Parked.Has(t.Operator)
+	})
 }
 
 // Tasks returns the names of the tasks that the worker needs permissions for, sorted.

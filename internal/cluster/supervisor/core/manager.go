@@ -206,7 +206,7 @@ func (m *Manager) mayRun(now time.Time) bool { return m.open || m.login.Covers(m
 // Update sets what is desired. Without it the process is stopped, and if it is to be forgotten all files of the slot but
 // the output are removed.
 func (m *Manager) Update(w *Desired, forget bool) {
-	if m.desired != nil && w != nil && w.Revision > m.desired.Revision && m.blockedUpTo > 0 {
+	if m.desired != nil && w != nil && w.Revision > m.desired.Revision && (m.blockedUpTo > 0 || w.parksMore(m.desired)) {
 		m.delay, m.retry = 0, time.Time{}
 	}
 	m.updated, m.desired, m.forget = true, w, forget

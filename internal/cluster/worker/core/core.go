@@ -63,6 +63,7 @@ type member struct {
 	over     bool
 	overAt   time.Time
 	fenced   bool // it is over since its next incarnation runs elsewhere
+	parked   bool // it has been since it began
 	reported bool // that it has failed, or that it is stuck
 }
 
@@ -102,6 +103,10 @@ func (c *Core) Over(now time.Time, alias msgid.Alias, fenced bool) {
 		m.over, m.overAt, m.fenced = true, now, fenced
 	}
 }
+
+// BeganParked reports whether a task has been parked since it began. If it fails all the same, it is
+// not restored again.
+func (c *Core) BeganParked(alias msgid.Alias) bool { return c.members[alias].parked }
 
 // An Outcome is what a Step has led to.
 type Outcome struct {
@@ -144,7 +149,8 @@ func (c *Core) reconcile(now time.Time) {
 	settled, revive := true, c.revivals != c.assignment.Revivals
 	c.revivals = c.assignment.Revivals
 	for _, alias := range c.inOrder() {
-		switch m := c.members[alias]; {
+		m, parked := c.members[alias], c.assignment.Parked.Has(alias.Operator)
+		switch m.parked = m.parked && parked; {
 		case m.over && (m.leaving || !c.wanted[alias]):
 			delete(c.members, alias)
 			c.env.Left(alias)
@@ -153,8 +159,8 @@ func (c *Core) reconcile(now time.Time) {
 			c.leave(now, alias, m)
 		case m.leaving: // it is wanted again, and starts anew when it has left
 			settled = false
-		case m.over && !m.fenced && revive:
-			*m = member{}
+		case m.over && !m.fenced && (revive || parked && !m.parked):
+			*m = member{parked: parked}
 			c.env.Revive(alias)
 		case m.over && !m.fenced && !m.reported:
 			m.reported = true
@@ -167,7 +173,7 @@ func (c *Core) reconcile(now time.Time) {
 			settled = false
 		} else if c.wanted[alias] && c.members[alias] == nil {
 			delete(c.standbys, alias)
-			c.members[alias] = &member{}
+			c.members[alias] = &member{parked: c.assignment.Parked.Has(alias.Operator)}
 			c.env.Start(alias)
 		}
 	}

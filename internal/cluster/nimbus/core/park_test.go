@@ -1,0 +1,125 @@
+package core_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/status"
+	"github.com/askback/askback/internal/status/health"
+	"github.com/askback/askback/msgid"
+)
+
+// parking returns the submission of a program that knows parking.
+func parking(letter string, plan uint64) *cluster.SubmitRequest {
+	q := program(letter, plan)
+	q.Spec.Savepoint = cluster.FlightVersion
+	return q
+}
+
+// afflict gives the first instance's tasks of "count" a state, unless they are parked.
+func (h *handing) afflict(state status.State) {
+	h.fault = func(r *cluster.Record, b *cluster.Heartbeat) {
+		for i := range b.Tasks {
+			if its := &b.Tasks[i]; its.Alias.Operator == "count" && r.Instance == h.first.Instance && r.Parked == "" {
+				its.State, its.Parkable, its.QuiescePositions, its.Problem = state, true, 0, &health.Problem{Kind: health.Outage}
+			}
+		}
+	}
+}
+
+func TestFailureWithinUpgrade(t *testing.T) {
+	h := newHanding(t, parking("a", 1), "a", "b")
+	h.must(h.upgrade(parking("b", 2)))
+	h.until(lifecycle.Draining)
+	unflushed := h.record().Successor().Instance
+	h.afflict(status.Failed)
+	h.until(lifecycle.Cutting)
+	if r := h.record(); r.Handover.Attempt != 1 || r.Successor().Instance == unflushed || !r.UsesParking() {
+		t.Errorf("it has %+v", r.Handover)
+	}
+	if result, r := h.ends(""), h.record(); result.Parked != "count" || r.Parked != "" || !r.Lifecycle().Flush || !r.UsesParking() {
+		t.Errorf("it has ended with %+v as %+v", result, r)
+	}
+}
+
+func TestInspectionEnds(t *testing.T) {
+	h := newHanding(t, parking("a", 1), "a")
+	if h.core.Inspect(h.now, "job") != nil {
+		t.Fatal("a question parks a healthy topology")
+	}
+	h.afflict(status.Restarting)
+	h.pass(time.Second)
+	for range 3 {
+		h.write(h.core.Inspect(h.now, "job"))
+		if h.pass(8 * time.Second); h.record().Parked != "count" {
+			t.Fatal("it is not parked while a user asks")
+		}
+	}
+	if h.pass(3 * time.Second); h.record().UsesParking() {
+		t.Error("it stays parked")
+	}
+	for range 13 {
+		h.write(h.core.Inspect(h.now, "job"))
+		h.fault = nil
+		h.pass(5 * time.Second)
+	}
+	if h.record().UsesParking() {
+		t.Error("a user who polls keeps it parked")
+	}
+}
+
+func TestActivationKeepsHandoverParked(t *testing.T) {
+	h := newHanding(t, parking("a", 1), "a")
+	h.afflict(status.Failed)
+	h.pass(time.Second)
+	h.must(h.save("s", false))
+	h.until(lifecycle.Cutting)
+	if h.must(h.decided(h.core.Activate(h.now, "job", true))); h.record().Parked != "count" {
+		t.Error("the task goes on within the cut")
+	}
+	if h.ends(""); h.record().Parked != "" {
+		t.Error("it stays parked")
+	}
+}
+
+func TestStoppedStaysParked(t *testing.T) {
+	h := newHanding(t, parking("a", 1), "a")
+	h.afflict(status.Failed)
+	h.must(h.save("s", true))
+	h.ends("")
+	h.pass(11 * time.Second)
+	q := parking("b", 1)
+	q.Resume = true
+	h.refuses(h.ask(q), "upgrade it, or activate it first")
+	h.must(h.upgrade(q))
+	h.ends("")
+}
+
+func TestEarlierReleasesAndParking(t *testing.T) {
+	h := newHanding(t, program("a", 1), "a", "b")
+	h.must(h.upgrade(parking("b", 2)))
+	h.ends("")
+	h.must(h.rollback("back")) // nothing is in flight
+	h.ends("")
+
+	h = newHanding(t, parking("a", 1), "a", "b")
+	h.afflict(status.Failed)
+	h.pass(time.Second)
+	h.refuses(h.upgrade(program("b", 2)), "build the program with this release")
+	h.outdated = "b"
+	h.pass(time.Second)
+	other := parking("c", 1)
+	other.Spec.Name, other.From = "other", &savepoint.Manifest{ID: "upload", Job: "j", Flights: []savepoint.Flight{{}}}
+	for _, err := range []error{h.save("s", false), h.ask(other), h.core.Unreadable("job", msgid.Alias{Operator: "count"})} {
+		h.refuses(err, "supervisor b has yet to be started with this release")
+	}
+	h.outdated = ""
+	h.pass(time.Second)
+	h.must(h.upgrade(parking("b", 2)))
+	if h.ends(""); h.record().Status != cluster.Active {
+		t.Errorf("it is %s", h.record().Status)
+	}
+}

@@ -1,0 +1,19 @@
+package nimbus
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/askback/askback/internal/cluster"
+)
+
+// state passes a question about state on to the worker of its task.
+func (t *term) state(ctx context.Context, _ sender, q *cluster.StateRequest, r reply) error {
+	if err := t.Inspect(ctx, q.Name); err != nil {
+		return err
+	}
+	if err := t.Unreadable(q.Name, q.Task); err != nil {
+		return err
+	}
+	return askTask(ctx, t, q.Name, q.Task, cluster.VerbState, q, r, func(_ *cluster.Record, a json.RawMessage) any { return a })
+}
