@@ -50,6 +50,11 @@ type StateEntry struct {
 	At time.Time
 	// Note is for people. It tells when bytes are shown in place of a value.
 	Note string
+	// Route tells which tasks have an entry of a bolt or a Process, where that does not go without
+	// saying: "key", "all" for a broadcast, or a text that only EditSavepoint needs to read.
+	Route string
+	// Group is for an entry to load: the grouping key of its tuples, as JSON. It replaces Route.
+	Group json.RawMessage
 }
 
 // State yields what a step holds of some keys, or without keys all that it holds. A key is a text, a number in digits, a time in

@@ -5,6 +5,7 @@
 //   - A Source has the entries of steps. Saved reads them in a savepoint, and Live asks the tasks that run.
 //   - A Query names a step, and perhaps one key.
 //   - A Row is one thing that the step holds: a value, a window, a timer, a position.
+//   - An Edit deletes and loads rows. Apply writes the savepoint that results.
 //   - A Question goes to one task, and Reply makes its Answer. The Tasks of a Live carry both.
 //
 // For example:

@@ -16,12 +16,7 @@ func (t *table) positions(e *savepoint.Entry, put func(Row) bool) bool {
 	if len(e.Notes) > 0 {
 		task = e.Notes[0]
 	}
-	r := stored.Reader{B: e.Value} // a []byte of package state
-	r.Byte()
-	at := r.Text()
-	if r.Bad || len(r.B) > 0 {
-		at = e.Value
-	}
+	at := positionOf(e)
 	rows, ok := partitions(at)
 	if !ok || t.Name == "Position()" {
 		row := Row{Key: textJSON(fmt.Sprint("task ", task))}
@@ -36,6 +31,16 @@ func (t *table) positions(e *savepoint.Entry, put func(Row) bool) bool {
 		}
 	}
 	return true
+}
+
+func positionOf(e *savepoint.Entry) []byte {
+	r := stored.Reader{B: e.Value} // a []byte of package state
+	r.Byte()
+	at := r.Text()
+	if r.Bad || len(r.B) > 0 {
+		at = e.Value
+	}
+	return at
 }
 
 // partitions reads what a task of a source of package connect leaves.

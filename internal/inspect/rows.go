@@ -42,6 +42,8 @@ type Row struct {
 	End   time.Time
 	At    time.Time // of a timer, a value that waits or was seen, or a clock
 	Note  string
+	Route string          // which tasks have it; "": that of its key
+	Group json.RawMessage // of a row to load: the grouping key of its tuples, in place of Route
 }
 
 // The kinds of rows.

@@ -110,6 +110,7 @@ func (t *table) show(e *savepoint.Entry, put func(Row) bool) bool {
 		return t.positions(e, put)
 	}
 	r := t.row(e)
+	t.showRoute(&r, e)
 	note := func(i int) int64 {
 		if i < len(e.Notes) {
 			return e.Notes[i]
@@ -150,17 +151,13 @@ func (t *table) row(e *savepoint.Entry) Row {
 	if t.layout != nil || len(e.Key) > 0 {
 		var opaque bool
 		if r.Key, opaque = t.layout.show(e.Key); opaque {
-			r.note("the key is shown as bytes")
+			r.note(noteKeyBytes)
 		}
 	}
 	if e.Form == "" && len(e.Value) == 0 {
 		return r
 	}
-	if t.formText != e.Form {
-		t.formText = e.Form
-		t.form, t.known = shape.Parse(e.Form)
-	}
-	if t.known {
+	if t.parseForm(e.Form) {
 		if text, err := t.form.JSON(e.Value); err == nil {
 			if r.Value = plainJSON(text); bytes.Contains(text, []byte(`"0x`)) && writesItself(t.form.Shape) {
 				r.note("what only the program can read is shown as bytes")
@@ -171,6 +168,17 @@ func (t *table) row(e *savepoint.Entry) Row {
 	r.Value = hexJSON(e.Value)
 	r.note("only the program can read the value: it is shown as bytes")
 	return r
+}
+
+const noteKeyBytes = "the key is shown as bytes"
+
+// parseForm sets t.form, and reports whether the text is one.
+func (t *table) parseForm(text string) bool {
+	if t.formText != text {
+		t.formText = text
+		t.form, t.known = shape.Parse(text)
+	}
+	return t.known
 }
 
 func (t *table) internal(e *savepoint.Entry) Row {

@@ -119,7 +119,7 @@ func (x *Instance) Inherit(was, now *savepoint.Step) {
 			continue
 		}
 		t.Homes.Note(old.Use &^ (keyed.Tracked | keyed.Guessed | keyed.HasShared | keyed.HasUnknown))
-		if !old.Use.Has(keyed.Tracked) && old.Scope == OfTask && t.Homes.Alike() { // as a release has seen
+		if old.Scope == OfTask && t.Homes.Alike() && slices.Contains(s.unknown, t.Name) { // a release tells no more
 			t.Homes.Note(keyed.Subkeys)
 		}
 		moved := was.Tasks != now.Tasks || old.Use.Has(keyed.Guessed)

@@ -1,17 +1,15 @@
 package savepoint
 
-import (
-	"fmt"
-
-	"github.com/askback/askback/internal/keyed"
-)
+import "github.com/askback/askback/internal/keyed"
 
 // undivided returns why a table cannot go to another number of tasks, in which it is declared as now;
 // "" if it can. Cure is what the user can do about it, apart from keeping the number.
 func (t *Table) undivided(now *Table, tasks int) (why, cure string) {
 	const plain = "is not divided by the keys of the step's inputs"
-	const edit = `or use "askback edit" on a savepoint to %s the entries that "askback state" marks so, `
+	const load = `use "askback edit" on a savepoint to load its entries with a "group", `
 	switch u := t.Use; {
+	case t == now && u == 0 && t.isRaw(): // the step is Unseen
+		return plain, "or, if an earlier release has stored it behind GroupBy, " + load
 	case !now.Use.Has(keyed.Tracked) && (t.Scope == OfTask || now.Scope == OfTask), u.Has(keyed.Unkeyed):
 		return plain, ""
 	case u.Has(keyed.Numbered):
@@ -20,10 +18,11 @@ func (t *Table) undivided(now *Table, tasks int) (why, cure string) {
 		return "is written by a broadcast, and also by other calls (At writes, Get does not) or after a look at keyed state", ""
 	case u.Has(keyed.Guessed) && tasks == 1: // that takes a wrong guess back
 	case u.Has(keyed.HasShared):
-		return "has entries that tuples of several keys share", fmt.Sprintf(edit, `delete, or load with a "group",`)
+		return "has entries that tuples of several keys share",
+			`or use "askback edit" on a savepoint to delete, or load with a "group", the entries that "askback state" marks so, `
 	case (t.Scope == OfTask || now.Scope == OfTask) && (u.Has(keyed.HasUnknown) || !u.Has(keyed.Tracked)):
 		return "has entries whose grouping key is unknown, since an earlier release or a call without a key has made them",
-			fmt.Sprintf(edit, `load with a "group"`)
+			"or " + load
 	}
 	return "", ""
 }

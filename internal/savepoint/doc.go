@@ -9,6 +9,7 @@
 //   - A savepoint is the blocks of all tasks of a plan, in one order. It is complete when each task has its End.
 //   - A Store keeps the blocks in that order while they are written and read. A file is a copy of them.
 //   - A Start is what the tasks of another plan begin from: a store, and the user's Choices.
+//   - A Rewrite is a savepoint whose entries Editors have changed.
 //   - Compare tells the Changes from a manifest to the Declared steps of a program. An Intake picks a task's entries by the same rules.
 //
 // A task may write entries while it works, and revise them later. Its End follows when the topology stands

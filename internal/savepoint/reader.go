@@ -28,6 +28,7 @@ type Reader struct {
 	Task     string   // the alias of the one that has written the entry of OnEntry
 
 	onBlock   func(context.Context, []byte) error // sees each block of Read first; may be nil
+	onNote    func(text []byte)                   // sees each head and end that is valid; may be nil
 	tasks     map[uint64]*taskIn
 	id        string
 	of, ended int
@@ -108,7 +109,9 @@ func (r *Reader) Add(raw []byte) error {
 			break
 		}
 		if rest = after; b.step == "" {
-			err = r.note(b.task, t, record)
+			if err = r.note(b.task, t, record); err == nil && r.onNote != nil {
+				r.onNote(record)
+			}
 		} else {
 			err = r.record(b.step, l, record)
 		}

@@ -30,6 +30,8 @@ type StateEntry struct {
 	Value json.RawMessage `json:"value,omitempty"`
 	Start time.Time       `json:"start_at,omitzero"` // of a window, a slice or a session
 	End   time.Time       `json:"end_at,omitzero"`
-	At    time.Time       `json:"at,omitzero"`    // of a timer, of a value that is held or was seen, or the step's time
-	Note  string          `json:"note,omitempty"` // such as that bytes are shown in place of a value
+	At    time.Time       `json:"at,omitzero"`     // of a timer, of a value that is held or was seen, or the step's time
+	Note  string          `json:"note,omitempty"`  // such as that bytes are shown in place of a value
+	Route string          `json:"route,omitempty"` // which tasks have it: key, all, hash H, shared H, task I of N
+	Group json.RawMessage `json:"group,omitempty"` // only for askback edit: the grouping key of its tuples, in place of route
 }

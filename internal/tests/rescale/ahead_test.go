@@ -219,7 +219,7 @@ func (k *task) look(step string) (n int) {
 	}
 	keyed := map[string][]operator.Entry{}
 	for _, e := range whole {
-		if e.Scope != operator.OfStep && e.Table != "Position()" {
+		if e.Scope != operator.OfStep && e.Table != "Position()" && e.Table != "state.Map[string] rung NextNumber()" {
 			keyed[string(e.Key)] = append(keyed[string(e.Key)], e)
 		}
 	}

@@ -3,11 +3,14 @@ package rescale
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/stream"
 )
+
+var inputKey = regexp.MustCompile(`k\d+`)
 
 // subkeys is process with three entries and timers for each key of the input, of which one has that very key.
 func subkeys(in func(*job) stream.Keyed[string, event]) func(*job) {

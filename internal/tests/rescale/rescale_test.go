@@ -389,10 +389,14 @@ func TestEntriesDoNotDependOnTheTask(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			keyed := func(all []operator.Entry) (texts []string) {
 				for _, e := range all {
-					if e.Scope == operator.OfKey && e.Hash != tuple.Hash(e.Key) {
+					key := e.Key
+					if strings.HasPrefix(c.name, "subkeys") || c.name == "beside rules" { // it has that of the input within it
+						key = inputKey.Find(key)
+					}
+					if e.Scope == operator.OfKey && e.Hash != tuple.Hash(key) {
 						t.Errorf("%+v has not the hash of its key", e)
 					}
-					if e.Table == "left" || e.Table == "right" || strings.Contains(e.Table, "held") {
+					if e.Table == "left" || e.Table == "right" || strings.Contains(e.Table, "held") || strings.HasPrefix(e.Table, "state.Map") {
 						e.Notes = e.Notes[1:] // the serial, by which a revision names the entry
 					}
 					if e.Scope == operator.OfKey && !strings.HasSuffix(c.name, "combined") { // an import passes these on
