@@ -23,6 +23,7 @@ func failedOnDisk(d *cluster.Description) {
 	t := &d.Workers[0].Heartbeat.Tasks[1]
 	t.StateOnDisk, t.StateBytes, t.StateDiskBytes = true, 1<<20, 3<<30
 	d.Record.Status, d.Record.Previous = cluster.Failed, new(cluster.Previous)
+	d.Record.Point = &cluster.Point{At: d.Record.Submitted}
 	d.Record.Failure = &status.Failure{Task: t.Alias, MessageID: "lines.0>count.0#42", Tuple: "{word: x}", Cause: "too short", Skip: "count.0:42:9f3a1c07b2e4"}
 }
 
@@ -37,7 +38,8 @@ func TestWaysOut(t *testing.T) {
 		}
 	}
 	shows(must.Get(http.Get(page+"/topology/words?tab=state")), ">Savepoint<", ">Roll back<", "too short",
-		"askback state words", "askback savepoint words", "askback upgrade words", "askback rollback words", "askback skip words count.0:42:", "Look up a key", "3 GiB on disk")
+		"askback state words", "askback savepoint words", "askback upgrade words", "askback rollback words", "askback skip words count.0:42:",
+		"askback restore words", "Look up a key", "3 GiB on disk")
 
 	c.Answer("askback.api.operate.savepoint", &cluster.RequestError{Code: cluster.CodeConflict, Text: "not now"})
 	shows(must.Get(http.PostForm(page+"/do/savepoint/words", nil)), "Refused", "not now")
