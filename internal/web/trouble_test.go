@@ -23,7 +23,8 @@ func failedOnDisk(d *cluster.Description) {
 	t := &d.Workers[0].Heartbeat.Tasks[1]
 	t.StateOnDisk, t.StateBytes, t.StateDiskBytes = true, 1<<20, 3<<30
 	d.Record.Status, d.Record.Previous = cluster.Failed, new(cluster.Previous)
-	d.Record.Point = &cluster.Point{At: d.Record.Submitted}
+	d.Record.Point = new(cluster.Point)
+	d.Record.Point.At = d.Record.Submitted
 	d.Record.Failure = &status.Failure{Task: t.Alias, MessageID: "lines.0>count.0#42", Tuple: "{word: x}", Cause: "too short", Skip: "count.0:42:9f3a1c07b2e4"}
 }
 

@@ -24,11 +24,16 @@ var (
 	inJSON  = regexp.MustCompile(atTuple + rest)
 	failure = regexp.MustCompile(`"tuple":"` + rest + `","cause":"` + rest)
 	givenUp = regexp.MustCompile(`("msg":"tuple given up".*?"error":").*`)
+
+	// The name by which a tuple is skipped ends in a hash of its contents, which would confirm a guess.
+	skipField = regexp.MustCompile(`,"skip":"` + rest + `"|,"skips":\[(?:"` + rest + `",?)*\]`)
+	skipText  = regexp.MustCompile(`(tuple [^ "]+:)[0-9a-f]{12}\b`)
 )
 
 // JSON returns an answer without the contents of tuples.
 func JSON(text []byte) []byte {
 	text = inJSON.ReplaceAll(text, []byte("$1 "+Note))
+	text = skipText.ReplaceAll(skipField.ReplaceAll(text, nil), []byte("${1}…"))
 	return failure.ReplaceAll(text, []byte(`"cause":"`+Note))
 }
 

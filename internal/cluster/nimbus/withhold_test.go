@@ -41,7 +41,7 @@ func TestFailingTupleNeedsRole(t *testing.T) {
 
 	const secret = "4111 1111"
 	id := msgid.ID{Channel: msgid.Channel{Source: lines0, Target: task, Stream: "cards"}, Seq: 42}
-	err := &bolt.TupleError{Alias: task, ID: id, Tuple: `{card: "` + secret + `"}`, Err: errors.New("parse " + secret)}
+	err := &bolt.TupleError{Alias: task, ID: id, Skip: secret, Tuple: `{card: "` + secret + `"}`, Err: errors.New("parse " + secret)}
 	failed := status.Task{Alias: task, State: status.Failed, Error: status.OneLine(err), Failure: status.FailureOf(task, err)}
 	answer := func(verb string) string {
 		return string(must.Get(ask[json.RawMessage](s, cluster.View, verb, cluster.NameRequest{Name: "words"})))
