@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/askback/askback/msgid"
 )
@@ -67,9 +66,9 @@ func (r *ratio) itemsFor(amount float64) float64 {
 }
 
 const (
-	// Horizon is about how much work waits for one task. A target reports after a third of it, so
-	// a round trip may take the rest without a loss of throughput.
-	Horizon = 400 * time.Millisecond
+	// Horizon is about how much work waits for one task, in nanoseconds. A target reports after a
+	// third of it, so a round trip may take the rest without a loss of throughput.
+	Horizon = 400e6
 	// FirstGrant holds until a target has consumed something.
 	FirstGrant = 32
 
@@ -91,11 +90,11 @@ func (f *Flow) Start(cfg *Config, at []Position) {
 // On reports whether it was started.
 func (f *Flow) On() bool { return f.emitted != nil }
 
-// Consumed takes the time that the operator took for one delivery.
-func (f *Flow) Consumed(input Input, items uint32, took time.Duration) {
+// Consumed takes the nanoseconds that the operator took for one delivery.
+func (f *Flow) Consumed(input Input, items uint32, took int64) {
 	in := &f.in[input]
 	in.items, in.largest = in.items+uint64(items), max(in.largest, items)
-	in.cost.add(float64(took), float64(items), float64(Horizon))
+	in.cost.add(float64(took), float64(items), Horizon)
 	in.recent += float64(items)
 	f.items, f.stale = f.items+uint64(items), true
 	if f.recent += float64(items); f.recent > shareItems*float64(len(f.in)) {
@@ -122,7 +121,7 @@ func (f *Flow) Grant(input Input) int {
 		f.measureOutputs()
 	}
 	share := max(1/float64(len(f.in)), in.recent/max(1, f.recent))
-	own := share * in.cost.itemsFor(float64(Horizon))
+	own := share * in.cost.itemsFor(Horizon)
 	if f.Batches {
 		own = max(own, 6*float64(in.largest))
 	}
@@ -147,7 +146,7 @@ func (f *Flow) Portion(input Input) uint64 {
 	if f.Batches {
 		return unlimited
 	}
-	most := f.in[input].cost.itemsFor(float64(Horizon / 8))
+	most := f.in[input].cost.itemsFor(Horizon / 8)
 	if len(f.out) > 0 {
 		most = min(most, f.passes/3, trust*float64(f.items))
 	}

@@ -43,7 +43,7 @@ func TestGrantsFollowTheCost(t *testing.T) {
 				in := Input(k % p.inputs)
 				n := min(1000, f.Grant(in)/3, int(f.Portion(in)))
 				emitted += n * c.yield
-				f.Consumed(in, uint32(n), p.delivery+time.Duration(n)*p.item)
+				f.Consumed(in, uint32(n), int64(p.delivery+time.Duration(n)*p.item))
 			}
 		}
 		if got := f.Grant(0); got < c.least || got > c.most {

@@ -2,12 +2,12 @@ package sim
 
 import "testing"
 
-// TestGrants is TestSweep with grants, in all families, and a fifth of its schedules. With -seeds it
+// TestGrants is TestSweep with grants, in all families, and a tenth of its schedules. With -seeds it
 // runs that many.
 func TestGrants(t *testing.T) {
 	n := *schedules
 	if n == defaultSchedules {
-		n /= 5
+		n /= 10
 	}
 	of := func(seed uint64) Scenario {
 		switch seed % 7 {

@@ -40,7 +40,7 @@ func (l *loop) beginRun() {
 // timeDelivery follows the last tuple of a delivery. Pauses before retries count as work.
 func (l *loop) timeDelivery() {
 	if l.flow.On() {
-		l.flow.Consumed(l.work.Input, l.work.Frame.Count, l.cfg.Stopwatch()-l.runAt)
+		l.flow.Consumed(l.work.Input, l.work.Frame.Count, int64(l.cfg.Stopwatch()-l.runAt))
 	}
 }
 

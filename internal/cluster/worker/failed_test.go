@@ -21,10 +21,11 @@ import (
 
 // A task that panics at the same tuple twice has FAILED: that is reported with its reason, and takes no other task with it. Faults, row 2.
 func TestTaskFailed(t *testing.T) {
+	const n = recovery.FirstGrant - 1 // a source sends no more to a task that has consumed nothing
 	s := newSite(t)
 	good := bolt.NewCollector()
 	b := topology.New("failing")
-	b.Spout("numbers", spout.Generate(100, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
+	b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Row().Int(i).Emit() })).Fields("n")
 	b.Bolt("bad", bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error { panic("no") })).Shuffle("numbers")
 	b.Bolt("good", good.New).Global("numbers")
 	spec, err := worker.Describe(b, "backtrack", recovery.Config{}, 0)
@@ -40,7 +41,7 @@ func TestTaskFailed(t *testing.T) {
 		tasks := s.heartbeat(0).Tasks
 		return len(tasks) == 3 && tasks[1].State == "FAILED" && strings.Contains(tasks[1].Error, "panicked: no")
 	})
-	s.until("the other one has all", func() bool { return good.Len() == 100 })
+	s.until("the other one has all", func() bool { return good.Len() == n })
 	s.until("it is published", func() bool {
 		failed := s.happened(cluster.TaskFailed)
 		last := ""
