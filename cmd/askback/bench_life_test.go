@@ -18,8 +18,8 @@ func TestBenchLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	var r bench.Life
-	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Rows) != 9 {
-		t.Fatalf("want 9 rows: %v", err)
+	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Rows) != 10 {
+		t.Fatalf("want 10 rows: %v", err)
 	}
 	for _, row := range r.Rows {
 		if row.Median <= 0 {

@@ -89,6 +89,8 @@ type job struct {
 	Budget        int64         // of state on disk; 0: it is in memory
 	Standby       bool
 	Profile       string // the file for a CPU profile of the whole run; "": none
+
+	PointEvery time.Duration // of restore points in a cluster; 0: the default
 }
 
 func (j job) args() []string {
@@ -146,7 +148,11 @@ func runJob(argument string) error {
 	if err != nil {
 		return err
 	}
-	if askback.RunIfWorker(t); l.Profile != "" {
+	var points askback.Option
+	if l.PointEvery > 0 {
+		points = askback.WithRestorePointEvery(l.PointEvery)
+	}
+	if askback.RunIfWorker(t, points); l.Profile != "" {
 		if err := profileCPU(l.Profile); err != nil {
 			return err
 		}

@@ -35,6 +35,7 @@ type Life struct {
 	Measurements []lifeRun      `json:"measurements"`
 	Overloaded   []float64      `json:"overloaded_ms,omitempty"` // see rescaleOverloaded; one a round
 	Rows         []row          `json:"rows"`
+	Points       []float64      `json:"restore_point_ratios,omitempty"` // see pointRatio; one a round
 }
 
 // A lifeRun is the life of one job, whose results were right.
@@ -122,6 +123,9 @@ func (s *lifeSuite) measure(r *runner) error {
 		}
 	}
 	return r.rounds(o.Rounds, func(round int) (all []measurement) {
+		all = append(all, measurement{name: restorePoints, limit: 30 * time.Minute, script: func(t *trial) {
+			s.Points = append(s.Points, t.pointRatio(o))
+		}})
 		for _, keys := range o.Keys {
 			for _, system := range systems {
 				all = append(all, measurement{name: sized(system, keys), limit: 30 * time.Minute, script: func(t *trial) {
@@ -151,6 +155,10 @@ func (r *Life) scores() []score {
 	}
 	var all []target
 	fewest := slices.Min(r.Options.Keys)
+	for round, ratio := range r.Points {
+		f.put(restorePoints, "cpu", round, ratio)
+	}
+	all = append(all, target{what: sized(restorePoints, fewest) + ": CPU time with ÷ without", figure: "cpu", must: 1.05, goal: 1.01, needs: []string{restorePoints}})
 	for _, kind := range append(kinds, "lookup") { // a kind has the rows whose figures it has
 		for _, keys := range r.Options.Keys {
 			add := func(what, figure string, must, goal float64, needs ...string) {

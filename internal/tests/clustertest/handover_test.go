@@ -39,6 +39,7 @@ func (f *fixture) handedOver() {
 		f.t.Errorf("it has %d tasks, want 7", len(d.Tasks))
 	}
 	do("rollback", r.name)
+	do("restore", r.name, "--dry-run")
 
 	file := filepath.Join(f.dir, "handed.savepoint")
 	do("savepoint", r.name, file, "--stop")
