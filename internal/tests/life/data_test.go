@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -35,8 +36,14 @@ type input struct {
 	payments map[int64]event
 }
 
+// A tally counts the orders that may be in Kafka.
+type tally struct {
+	sync.Mutex
+	orders int
+}
+
 // feed writes events until enough is closed, and then such as close all windows.
-func feed(ctx context.Context, client *kgo.Client, random *rand.Rand, enough <-chan struct{}) (input, error) {
+func feed(ctx context.Context, client *kgo.Client, random *rand.Rand, fed *tally, enough <-chan struct{}) (input, error) {
 	in, due := input{payments: map[int64]event{}}, map[int64][]event{}
 	var records []*kgo.Record
 	write := func(topic string, partition int, e event) {
@@ -71,6 +78,9 @@ func feed(ctx context.Context, client *kgo.Client, random *rand.Rand, enough <-c
 				}
 			}
 		}
+		fed.Lock()
+		fed.orders = len(in.orders)
+		fed.Unlock()
 		if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil || last {
 			return in, err
 		}
@@ -166,7 +176,11 @@ func checkVersions(t *testing.T, rows []row, history []shape) {
 		}
 		clear(counts)
 	}
+	var before int64
 	for n, r := range rows {
+		if history[0].overlaps && r.version == before && !returns(rows[n:], history) {
+			r.version = history[0].version
+		}
 		if r.version != history[0].version {
 			if len(history) == 1 || r.version != history[1].version {
 				t.Errorf("row %d is of version %d, after rows of version %d; the programs from then on were %v", n+1, r.version, history[0].version, history)
@@ -175,7 +189,7 @@ func checkVersions(t *testing.T, rows []row, history []shape) {
 			if !history[1].audit {
 				endAudit()
 			}
-			history = history[1:]
+			before, history = history[0].version, history[1:]
 		}
 		if history[0].audit != (r.audited > 0) {
 			t.Errorf("row %d is %+v, from %+v", n+1, r, history[0])
@@ -187,4 +201,10 @@ func checkVersions(t *testing.T, rows []row, history []shape) {
 	if endAudit(); len(history) > 1 {
 		t.Errorf("these programs have written nothing: %v", history[1:])
 	}
+}
+
+// returns reports whether some rows begin with those of a rollback to their version.
+func returns(rows []row, history []shape) bool {
+	return len(history) > 1 && history[1].version == rows[0].version &&
+		!slices.ContainsFunc(rows, func(r row) bool { return r.version == history[0].version })
 }

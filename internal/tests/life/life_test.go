@@ -49,7 +49,7 @@ func TestChangesUnderKills(t *testing.T) {
 	enough, client := make(chan struct{}), broker.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	feeding.Go(func() {
 		var err error
-		if in, err = feed(t.Context(), client, rand.New(rand.NewPCG(seed, 1)), enough); err != nil && t.Context().Err() == nil {
+		if in, err = feed(t.Context(), client, rand.New(rand.NewPCG(seed, 1)), &l.fed, enough); err != nil && t.Context().Err() == nil {
 			t.Errorf("feed: %v", err)
 		}
 	})
@@ -60,7 +60,10 @@ func TestChangesUnderKills(t *testing.T) {
 	l.awaitOutput(history[0])
 	for i, c := range plan(rand.New(rand.NewPCG(seed, 2)), history[0], n) {
 		t.Logf("%s change %d, %s: %+v", time.Now().Format(time.TimeOnly), i+1, c.kind, c.to)
+		relief := l.suffer(&c)
 		l.carryOut(c)
+		relief()
+		l.awaitOutput(c.to)
 		history = append(history, c.to)
 		for _, feat := range c.feats() {
 			feats[feat]++
@@ -75,8 +78,8 @@ func TestChangesUnderKills(t *testing.T) {
 		rows := readRows(t, l.db)
 		checkResults(t, rows, want)
 		checkVersions(t, rows, history)
-		t.Logf("%d orders, %d rows; changes %v; kills %v, %d of them while a command ran; %d commands were given again",
-			len(in.orders), len(rows), feats, l.kills, l.midway, l.repeated)
+		t.Logf("%d orders, %d rows; changes %v; troubles %v; kills %v, %d of them while a command ran; %d commands were given again",
+			len(in.orders), len(rows), feats, l.troubles, l.kills, l.midway, l.repeated)
 	}()
 	await(t, "all rows are written", func() bool { return l.number("SELECT count(*) FROM results") >= int64(len(want)) })
 	l.here.must("savepoint", job, l.newFile(), "--stop") // the drain brings out any row that is too many
@@ -90,6 +93,9 @@ type life struct {
 	t           *testing.T
 	random      *rand.Rand
 	db          *sql.DB
+	server      *pgtest.Server
+	fed         tally
+	troubles    map[trouble]int
 	programs    string
 	connections []string // flags of the program
 	here, there *site    // the job is here
@@ -113,6 +119,9 @@ func begin(t *testing.T, seed uint64) (*life, *kafkatest.Broker) {
 		t: t, random: rand.New(rand.NewPCG(seed, 3)), db: must.Get(sql.Open("pgx", server.DSN())), programs: build(t),
 		connections: []string{"-broker", broker.Addr, "-dsn", server.DSN()}, kills: map[victim]int{},
 	}
+	l.server, l.troubles = server, map[trouble]int{}
+	l.db.SetMaxIdleConns(0) // the server is stopped now and then
+	l.connections = append(l.connections, "-trouble", filepath.Join(l.programs, "trouble"))
 	t.Cleanup(func() { _ = l.db.Close() })
 	l.here, l.there = startSite(t, l.programs, "a"), startSite(t, l.programs, "b")
 	must.Get(l.db.ExecContext(t.Context(), createTable))
@@ -156,7 +165,7 @@ func (l *life) awaitOutput(s shape) {
 	})
 }
 
-// carryOut returns when the job writes in the shape that a change leads to.
+// carryOut returns when the job has the shape that a change leads to.
 func (l *life) carryOut(c change) {
 	args := []string{job}
 	if c.from.audit && !c.to.audit {
@@ -179,7 +188,6 @@ func (l *life) carryOut(c change) {
 	case move:
 		l.move(c)
 	}
-	l.awaitOutput(c.to)
 }
 
 // mostTries bounds how often a command is given. Only the first one is disturbed.

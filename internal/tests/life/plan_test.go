@@ -14,6 +14,7 @@ type shape struct {
 	version     int64
 	audit, hold bool
 	tasks       map[string]int // by step
+	overlaps    bool           // rows of the version before were in flight, and may follow its first ones
 }
 
 // groups are the steps that are rescaled.

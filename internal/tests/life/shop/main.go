@@ -8,7 +8,10 @@ package main
 import (
 	"cmp"
 	"database/sql"
+	"errors"
 	"flag"
+	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -37,9 +40,9 @@ type Row struct {
 }
 
 type settings struct {
-	broker, dsn string
-	version     int64
-	audit, hold bool
+	broker, dsn, trouble string
+	version              int64
+	audit, hold          bool
 }
 
 func main() {
@@ -48,6 +51,7 @@ func main() {
 		Flags: func(f *flag.FlagSet) {
 			f.StringVar(&s.broker, "broker", "", "Kafka's `host:port`")
 			f.StringVar(&s.dsn, "dsn", "", "PostgreSQL's connection string")
+			f.StringVar(&s.trouble, "trouble", "", "a `file` that may name a version, an order, and what happens from that one on")
 			f.Int64Var(&s.version, "edition", 1, "what its functions write into the column version")
 			f.BoolVar(&s.audit, "audit", false, "have one more step with state")
 			f.BoolVar(&s.hold, "hold", false, "hold rows until their snapshot is durable")
@@ -72,7 +76,7 @@ func (s settings) build() *stream.Topology {
 	id := func(e Event) int64 { return e.ID }
 	paid := stream.Join(stream.KeyBy(orders, id), stream.KeyBy(payments, id), stream.Between(0, 2*time.Second)).DropLate().Left("paid").Parallel(2)
 
-	booked := stream.Process("accounts", func() *accounts { return &accounts{version: s.version} },
+	booked := stream.Process("accounts", func() *accounts { return &accounts{settings: s} },
 		stream.OnKeyed(stream.KeyBy(orders, func(e Event) int64 { return e.Customer }), (*accounts).take)).Parallel(2)
 
 	rows := stream.Merge(booked,
@@ -97,9 +101,9 @@ func (s settings) build() *stream.Topology {
 
 // accounts books each order a second after its time, and tells the balance. Balances last as long as the job.
 type accounts struct {
-	version int64
-	all     *stream.State[int64, account]
-	due     *stream.Timers[int64]
+	settings
+	all *stream.State[int64, account]
+	due *stream.Timers[int64]
 }
 
 type account struct {
@@ -119,6 +123,23 @@ func (a *accounts) take(_ *stream.Context, e Event, _ func(Row)) error {
 	its.Open = append(its.Open, e)
 	slices.SortFunc(its.Open, func(a, b Event) int { return cmp.Compare(a.Milli, b.Milli) })
 	a.due.Set(e.Customer, its.Open[0].time().Add(time.Second))
+	return a.suffer(e)
+}
+
+// suffer does to an order what the file of -trouble says.
+func (s *settings) suffer(e Event) error {
+	var version, first int64
+	var what string
+	text, _ := os.ReadFile(s.trouble) // mostly there is none
+	switch _, _ = fmt.Sscan(string(text), &version, &first, &what); {
+	case version != s.version || e.ID < first:
+	case what == "fails":
+		return errors.New("a bad order")
+	case what == "exits":
+		os.Exit(1)
+	case what == "slow":
+		time.Sleep(12 * time.Millisecond)
+	}
 	return nil
 }
 
