@@ -129,8 +129,7 @@ func (h Host) FailRecord(err error, t *Type, v Ref) {
 
 func (h Host) blameRecord(err error, t *Type, v Ref) {
 	if b := &h.x.blame; h.x.steps[0].Reading.Reject == nil {
-		h.FailFor(fmt.Errorf("%w; to go on without such records, declare DeadLetters[[]byte] or Drop on the source "+
-			"(a run that resumes from its log can add only Drop)", err), t, v)
+		h.FailFor(fmt.Errorf("%w; to go on without such records, declare DeadLetters[[]byte] or Drop on the source", err), t, v)
 	} else if b.Fault == nil {
 		b.Fault = fmt.Errorf("step %q: %w", h.step.Name, err)
 	}
