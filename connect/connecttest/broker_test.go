@@ -242,6 +242,7 @@ func sink(planted bug, atLeastOnce bool) connecttest.Sink[string] {
 			}, connect.SinkOptions{AtLeastOnce: atLeastOnce})
 		},
 		Value:       func(record string) string { return record },
+		Bad:         func() string { return "?" },
 		Ordered:     true,
 		AtLeastOnce: atLeastOnce,
 		Skip:        inMemory,
@@ -267,6 +268,9 @@ func (c *client) Encode(_ context.Context, v string) (string, error) {
 }
 
 func (c *client) Commit(ctx context.Context, records []string, position string) error {
+	if slices.Contains(records, "?") {
+		return bolt.Permanent(errors.New("it is no record"))
+	}
 	transaction := func(records []string, position string) error {
 		err := c.call(func() error {
 			if c.claim != c.claims[c.task] && c.planted != noFencing {

@@ -43,6 +43,10 @@
 //	changed_program  the same after a crash, on the same log
 //	two_jobs         the same for two jobs that run side by side, from copies of one log
 //	older_log        a sink that publishes with snapshots refuses an older log, until --write-again
+//	failed_step      the step before a sink fails, and other plans go on with the tuples in flight
+//	bad_value        Bad fails the run, and a plan with a filter goes on
+//	down_moves       Down and Up: the state goes to two other plans while the output is down
+//	down_too_old     a savepoint of that time is refused when its job has gone on, until --write-again
 //	goroutines       none that the cases have started is left
 //
 // # The child process

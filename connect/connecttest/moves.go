@@ -11,8 +11,7 @@ var moveCases = []testCase{{"moves", moves}, {"second_start", secondStart}, {"ol
 
 // beginMoves starts a first run, and takes a savepoint of it in mid-stream.
 func (c *trial) beginMoves(tasks int) (r *local, savepoint string) {
-	c.connect()
-	c.need(c.carried(c.t, c.Address), "the sink is not one of package connect, so its state goes to the task of the same index, or nowhere")
+	c.connectCarried()
 	r = c.start(settings{Tasks: c.several(tasks), Moves: true})
 	c.advance(r)
 	return r, c.save(r)

@@ -37,6 +37,7 @@ type settings struct {
 	Again           bool
 	Rename, Renamed bool // the sink gets its second name now; has it
 	Reversed        bool // the rest of the records comes last to first; see history.go
+	Trouble         trouble
 
 	log                io.Writer // nil: it is discarded
 	Name, Address, Dir string

@@ -19,6 +19,8 @@ type Sink[T any] struct {
 	Open func(t *testing.T, address string) stream.Sink[T]
 	// Value returns the value that the sink writes as this record.
 	Value func(record string) T
+	// Bad returns a value that the sink or its output refuses, always the same. It may be nil.
+	Bad func() T
 	// Ordered declares that Read returns the records of a sink with one task in the order of its input.
 	Ordered bool
 	// AtLeastOnce declares that a record may be there twice after a failure.
@@ -39,7 +41,7 @@ func (s Sink[T]) Test(t *testing.T) {
 func (s Sink[T]) connector() *connector {
 	return &connector{
 		outside: s.New, declare: s.declare, skip: s.Skip, sink: true, ordered: s.Ordered, repeats: s.AtLeastOnce, each: 1500,
-		cases: slices.Concat(killCases, outsideCases, []testCase{{"zombie", s.zombie}}, moveCases, historyCases), carried: s.carried,
+		cases: slices.Concat(killCases, outsideCases, []testCase{{"zombie", s.zombie}}, moveCases, historyCases, s.troubleCases()), carried: s.carried,
 	}
 }
 
@@ -56,12 +58,24 @@ func (s Sink[T]) declare(t *testing.T, top *stream.Topology, set settings, p *pr
 	if set.Moves {
 		sources = 1
 	}
-	texts := stream.From(top, "records", stream.Slice(p.records.texts...)).Parallel(sources)
+	texts := stream.From(top, "records", stream.Slice(set.Trouble.input(p.records.texts)...)).Parallel(sources)
+	if set.Trouble.Checked {
+		stream.To(stream.Map(set.Trouble.check(texts, p), "value", s.Value), set.sinkName(), sink)
+		return
+	}
 	order := func(text string) string { return text }
 	if set.Reversed {
 		order = p.records.reverser()
 	}
-	values := stream.Map(texts, "value", func(text string) T { return s.Value(p.tap(order(text))) })
+	values := stream.Map(texts, "value", func(text string) T {
+		if text == badText {
+			return s.Bad()
+		}
+		return s.Value(p.tap(order(text)))
+	})
+	if set.Trouble.Filtered {
+		values = stream.Filter(values, "good", s.good)
+	}
 	if step := stream.To(values.Rebalance(), set.sinkName(), sink).Parallel(set.Tasks); set.Policy {
 		step.Drop()
 	}

@@ -94,6 +94,7 @@ type trial struct {
 	work      work // of the runs that have ended
 	ordered   bool // the output must have the order of the input
 	failing   bool // the run is expected to fail
+	down      bool // the Outside is
 }
 
 func (k *connector) trial(t *testing.T, seed uint64) *trial {
@@ -162,7 +163,7 @@ func (c *trial) appended() (n int) {
 func (c *trial) complete(set settings) settings {
 	set.Tasks, set.Address = max(set.Tasks, 1), cmp.Or(set.Address, c.Address)
 	set.Name, set.Dir, set.Seed, set.Seen = c.name, c.dir, c.seed, c.got.which()
-	if c.sink && !c.failing { // after Damage there may be nothing to read from
+	if c.sink && !c.failing && !c.down { // after Damage there may be nothing to read from
 		for _, text := range c.Read() {
 			if n, known := c.records.number[text]; known {
 				set.Seen[n] = true

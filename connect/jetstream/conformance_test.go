@@ -46,9 +46,15 @@ func TestSinkConformance(t *testing.T) {
 		New: func(t *testing.T) connecttest.Outside { return killableStream(t, false) },
 		Open: func(t *testing.T, url string) stream.Sink[string] {
 			c := jetstream.SinkConfig{Conn: persistent(t, url), Stream: "s", Subject: "s.out", Timeout: 500 * time.Millisecond}
-			return jetstream.Sink(c, func(text string) jetstream.Message { return jetstream.Message{Data: []byte(text)} })
+			return jetstream.Sink(c, func(text string) jetstream.Message {
+				if text == "" {
+					return jetstream.Message{Subject: "no subject"}
+				}
+				return jetstream.Message{Data: []byte(text)}
+			})
 		},
 		Value: func(record string) string { return record },
+		Bad:   func() string { return "" },
 	}.Test(t)
 }
 

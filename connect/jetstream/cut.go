@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -35,7 +36,7 @@ func (s *publisher) Save(left *sink.Saved) (*string, error) {
 	}
 	s.begin(false)
 	c := cut{Stream: s.Stream, Signatures: []uint64{s.signature}}
-	err := s.patiently(ctx, func(ctx context.Context, info *jetstream.StreamInfo) (err error) {
+	find := func(ctx context.Context, info *jetstream.StreamInfo) (err error) {
 		if s.left && info.State.LastSeq > s.ledger.Seen { // a job may have begun from an earlier savepoint
 			s.ledger.stale = true
 			if err := s.readBack(ctx, info); err != nil {
@@ -45,7 +46,13 @@ func (s *publisher) Save(left *sink.Saved) (*string, error) {
 		c.Seq = info.State.LastSeq
 		c.At, err = s.storedAt(ctx, c.Seq)
 		return err
-	})
+	}
+	var err error
+	if left.Away = s.Conn.IsReconnecting() && !s.ledger.stale; left.Away { // it knows its last message
+		c.Seq = max(s.ledger.Seen, s.watch.last)
+	} else {
+		err = s.patiently(ctx, find)
+	}
 	switch {
 	case err != nil:
 		return nil, s.unread(err)
@@ -106,13 +113,18 @@ func (s *publisher) restoreCut(data []byte) error {
 
 // Survey implements sink.Output.
 func (s *publisher) Survey(ctx context.Context) error {
-	if s.Pending.New || s.AtLeastOnce {
-		return nil
+	if err := s.connect(ctx); err != nil || s.Pending.New || s.AtLeastOnce {
+		return err
 	}
 	var facts string
 	var less bool
 	if err := s.patiently(ctx, func(ctx context.Context, info *jetstream.StreamInfo) (err error) {
-		facts, less, err = s.differs(ctx, info)
+		if facts, less, err = s.differs(ctx, info); facts != "" || err != nil || len(s.Doubts) == 0 {
+			return err
+		}
+		if facts, err = s.retrace(ctx, &info.State); facts == "" && err == nil {
+			s.cut.Seq, s.cut.At = info.State.LastSeq, 0 // any further message of the earlier plan is one too many
+		}
 		return err
 	}); err != nil {
 		return s.unread(err)
@@ -137,11 +149,16 @@ func (s *publisher) differs(ctx context.Context, info *jetstream.StreamInfo) (fa
 		return fmt.Sprintf("stream %s has another message %d than the one at which the savepoint has left it", s.Stream, c.Seq), true, nil
 	}
 	own, more, holes := s.ownOrigin(), sighting{}, false
+	traces := slices.Collect(maps.Values(s.traces()))
+	rival := func(m sighting) bool {
+		mark, _ := markOf(m.header)
+		return s.rivals(own, m) && !slices.ContainsFunc(traces, func(t trace) bool { return t.Signature == mark.signature })
+	}
 	reading, enough := context.WithCancel(ctx)
 	defer enough()
 	err = s.forward(reading, ">", c.Seq, state.LastSeq, func(found []sighting, _ uint64, missing msgid.Ranges) {
 		holes = holes || !missing.Empty()
-		if i := slices.IndexFunc(found, func(m sighting) bool { return s.rivals(own, m) }); i >= 0 && more.seq == 0 {
+		if i := slices.IndexFunc(found, rival); i >= 0 && more.seq == 0 {
 			more = found[i]
 			enough()
 		}

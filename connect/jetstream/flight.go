@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 )
 
@@ -29,6 +30,9 @@ func (s *publisher) publish(ctx context.Context, id msgid.ID, msg Message) error
 	m, err := s.compose(id, msg) // first, so that a bad tuple is one on a replay too
 	if err != nil {
 		return fmt.Errorf("jetstream: stream %s: tuple %v: %w", s.Stream, id, err)
+	}
+	if s.Fate(id) == gather.Written {
+		return nil
 	}
 	s.noteRollup(&m)
 	before, most := s.mayStay(&m), s.InFlight-1

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,7 +21,6 @@ import (
 	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
-	"github.com/askback/askback/tuple"
 )
 
 // A publisher publishes the messages of one task. It is the core of both forms. This file has its life,
@@ -43,6 +43,9 @@ type publisher struct {
 	failed   error  // it has read a message of a later plan, or of another tuple than its own
 	recent   sink.Recent
 	watch    watch
+
+	prepared    bolt.Context // until the stream is checked
+	unrecovered []byte       // the snapshot of a task that is away
 
 	leader  *streamLeader
 	js      jetstream.JetStream
@@ -165,7 +168,19 @@ func (s *publisher) Prepare(ctx bolt.Context) error {
 	s.ledger = s.run.inherit(s.task)
 	s.leader = newStreamLeader(s.Conn, s.Domain, s.Stream)
 	s.js = s.run.publisher(s.leader)
-	switch err := s.patiently(context.Background(), s.check); {
+	if s.prepared = ctx; s.Moved() && s.OnProbation() { // only its state tells whether it may be away
+		return nil
+	}
+	return s.Try(s.Context(), s.connect)
+}
+
+// connect checks the stream, once.
+func (s *publisher) connect(within context.Context) error {
+	ctx := s.prepared
+	if s.prepared = nil; ctx == nil {
+		return nil
+	}
+	switch err := s.patiently(within, s.check); {
 	case err == nil:
 		if s.forgets && !s.AtLeastOnce && !s.RiskDuplicates {
 			s.toldUnread = true
@@ -218,6 +233,9 @@ func (s *publisher) Recover(data []byte) error {
 		return nil
 	case s.Pending != nil:
 		return s.restoreCut(data)
+	case s.Away():
+		s.unrecovered = slices.Clone(data)
+		return nil
 	}
 	if len(data) == 0 { // of release 0.1
 		s.begin(true)
@@ -256,7 +274,7 @@ func (s *publisher) begin(unmarked bool) {
 // adopt makes the ledger the one that counts.
 func (s *publisher) adopt(searches bool) {
 	s.begun, s.adopted = true, s.now()
-	s.signature = s.ledger.Run ^ tuple.Hash([]byte(s.task.Topology+"/"+s.task.Alias.String()))
+	s.signature = s.signatureOf(s.ledger.Run)
 	s.origin = s.ownOrigin()
 	s.failed = cmp.Or(s.failed, s.Expect(s.ledger.Sums, skipsNothing))
 	s.watch.on = s.Moved() || s.task.Incarnation > 1 // no snapshot tells whether it has left a savepoint
@@ -273,7 +291,7 @@ func (s *publisher) Checkpoint() ([]byte, error) {
 	if s.Pending != nil {
 		return json.Marshal(s.cut)
 	}
-	if err := s.settle(context.Background(), 0); err != nil {
+	if err := s.settle(s.Context(), 0); err != nil {
 		return nil, err
 	}
 	if s.AtLeastOnce {

@@ -610,7 +610,7 @@ func sinkConformance(start kafkatest.Start, atLeastOnce bool) connecttest.Sink[s
 				config.SASL = kafka.Plain(kafkatest.User, func() ([]byte, error) { return []byte(words[3]), nil })
 			}
 			p := kafka.Sink(config, format.Text(), words[1]).Positions(words[2]).IDPrefix(words[1] + "/").Key(func(string) string { return "k" })
-			if strings.HasSuffix(t.Name(), "/outage") {
+			if strings.HasSuffix(t.Name(), "/outage") || strings.Contains(t.Name(), "/down_") {
 				p.Timeout(time.Second) // after which the outage is reported
 			}
 			if atLeastOnce {
@@ -619,6 +619,7 @@ func sinkConformance(start kafkatest.Start, atLeastOnce bool) connecttest.Sink[s
 			return p
 		},
 		Value:   func(record string) string { return record },
+		Bad:     func() string { return strings.Repeat("x", 2<<20) },
 		Ordered: true, AtLeastOnce: atLeastOnce,
 	}
 }

@@ -37,6 +37,7 @@ func TestConformance(t *testing.T) {
 					})
 				},
 				Value:   func(record string) row { return row{record} },
+				Bad:     func() row { return row{} },
 				Ordered: true,
 			}.Test(t)
 		})
@@ -51,13 +52,13 @@ func schema(t *testing.T, pg *pgtest.Server, name string) connecttest.Outside {
 	open()
 	t.Cleanup(func() { must.Do(t, db.Close()) })
 	exec := func(statement string) func() { return func() { must.Get(db.Exec(statement)) } }
-	exec("CREATE SCHEMA " + name + "; CREATE TABLE records (n bigserial, text text NOT NULL)")()
+	exec("CREATE SCHEMA " + name + "; CREATE TABLE records (n bigserial, text text NOT NULL CHECK (text <> ''))")()
 	up := func() {
 		must.Do(t, db.Close())
 		pg.Again()
 		open()
 	}
-	return connecttest.Outside{
+	o := connecttest.Outside{
 		Address: dsn,
 		Read: func() []string {
 			var all string
@@ -75,4 +76,10 @@ func schema(t *testing.T, pg *pgtest.Server, name string) connecttest.Outside {
 			"removed": exec("DROP SCHEMA " + name + " CASCADE"),
 		},
 	}
+	if strings.HasSuffix(t.Name(), "hold/down_moves") { // only the Commit after a snapshot fails
+		o.Down = exec(`CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+			CREATE TRIGGER no_room BEFORE INSERT ON records EXECUTE FUNCTION no_room()`)
+		o.Up = exec("DROP FUNCTION no_room CASCADE")
+	}
+	return o
 }

@@ -50,7 +50,7 @@ func (s *core) prepare(rt *sink.Runtime, m mode) error {
 	if s.name(); rt.Moved() {
 		return nil
 	}
-	return s.claim(false)
+	return s.tryClaim(false)
 }
 
 func (s *core) name() {
@@ -59,9 +59,14 @@ func (s *core) name() {
 	}
 }
 
+// tryClaim is claim for a task that begins, which may be away afterwards.
+func (s *core) tryClaim(restored bool) error {
+	return s.rt.Try(s.rt.Context(), func(ctx context.Context) error { return s.claim(ctx, restored) })
+}
+
 // claim makes this incarnation the one that writes; see database.claim.
-func (s *core) claim(restored bool) error {
-	err := s.retry(context.Background(), func(ctx context.Context) (err error) {
+func (s *core) claim(ctx context.Context, restored bool) error {
+	err := s.retry(ctx, func(ctx context.Context) (err error) {
 		if s.position, err = s.db.claim(ctx, restored); err != nil {
 			return err
 		}
@@ -79,7 +84,7 @@ func (s *core) reclaim() error {
 	if s.name(); claimed && !s.rt.Moved() || s.rt.Pending != nil {
 		return nil
 	}
-	return s.claim(true) // the position is this run's, since it has a snapshot
+	return s.tryClaim(true) // the position is this run's, since it has a snapshot
 }
 
 func (s *core) retry(ctx context.Context, f func(context.Context) error) error {

@@ -20,6 +20,8 @@ type direct struct {
 	sink.Positioned
 	id   msgid.ID  // of a typed sink's next value
 	sums sink.Sums // after the gathered rows
+
+	counted msgid.Set // by the snapshot that it was restored from
 }
 
 // Prepare opens the database and reads the position. It fences earlier incarnations.
@@ -61,6 +63,9 @@ func (s *direct) Recover(data []byte) error {
 	counted, err := msgid.ParseSet(string(data))
 	if err != nil {
 		return bolt.Permanent(fmt.Errorf("postgres: restore %v: %w", s.db.task.Alias, err))
+	}
+	if s.counted = counted; s.Away() {
+		return nil
 	}
 	if lost := counted.Minus(s.At.IDs); !lost.Empty() && !s.WriteAgain {
 		return bolt.Permanent(fmt.Errorf("%w: table %s is at %q for %v and lacks %v: was it put back to an older state?",
@@ -113,10 +118,10 @@ func (s *direct) Finish(ctx context.Context, _ bolt.Emitter) error { return s.wh
 
 // Checkpoint writes what is gathered: rows that a snapshot covers do not come again.
 func (s *direct) Checkpoint() ([]byte, error) {
-	err := s.whole(s.flush(context.Background()))
+	err := s.whole(s.flush(s.Context()))
 	if err == nil && s.WriteAgain && s.At.IDs.Empty() && markOf(s.position) != "" && s.proves() {
 		// No commit has replaced the position. Its ids stay, so that a fresh run is still refused.
-		err = s.moveTo(context.Background(), markOf(s.position)+"|", func(transaction) error { return nil })
+		err = s.moveTo(s.Context(), markOf(s.position)+"|", func(transaction) error { return nil })
 	}
 	s.Cover()
 	return []byte(s.At.IDs.String()), err

@@ -36,6 +36,7 @@ type held struct {
 	n      int64  // how many rows the open batch has, held or gathered; it is the one after closed
 	rivals string // see findRivals
 
+	restored        bool   // and Commit has yet to follow
 	movedBy, holder string // the two writers
 	self            msgid.Alias
 	count           msgid.Seq // values of a typed sink since the task began
@@ -143,11 +144,11 @@ func (s *held) Recover(data []byte) error {
 	if err := json.Unmarshal(data, &b); err != nil || b.After < 0 || b.Last < b.After || b.Rows < 0 {
 		return bolt.Permanent(fmt.Errorf("postgres: restore %v: the snapshot %.100q is of no sink with Config.Hold: it must not change in a run", s.db.task.Alias, data))
 	}
-	s.closed = b
+	s.closed, s.restored = b, true
 	if s.Clean() && s.moved > b.Last { // before the claim, which would fence the job with the newer log
 		return s.elsewhere()
 	}
-	if err := s.reclaim(); err != nil {
+	if err := s.reclaim(); err != nil || s.Away() {
 		return err
 	}
 	return s.compare()
@@ -280,7 +281,7 @@ func (s *held) owner(batch int64, more ...any) []any {
 
 // Precommit closes the open batch, if there is anything in it.
 func (s *held) Precommit() error {
-	err := s.whole(s.flush(context.Background()))
+	err := s.whole(s.flush(s.Context()))
 	if err == nil && s.n > 0 {
 		s.closed, s.n = batches{s.closed.After, s.closed.Last + 1, s.closed.Rows + s.n, s.holder}, 0
 	}
@@ -292,10 +293,18 @@ func (s *held) Checkpoint() ([]byte, error) { return json.Marshal(s.closed) }
 
 // Commit moves what the last snapshot closed to the target. Once that has happened it does nothing.
 func (s *held) Commit() error {
+	if s.restored {
+		s.restored = false
+		return s.Try(s.Context(), s.commit)
+	}
+	return s.commit(s.Context())
+}
+
+func (s *held) commit(ctx context.Context) error {
 	if s.moved == s.closed.Last {
 		return nil
 	}
-	err := s.advance(context.Background(), s.closed.Last, s.closed.By, s.move)
+	err := s.advance(ctx, s.closed.Last, s.closed.By, s.move)
 	if err == nil {
 		s.closed.After, s.closed.Rows = s.moved, 0
 	}

@@ -36,7 +36,11 @@ func (s *core) Survey(ctx context.Context) error {
 				return err
 			}
 		}
-		_, err := s.survey(ctx, s.db.conn, "", true)
+		lock := ""
+		if len(s.rt.Doubts) > 0 { // an earlier task's last transaction may not have ended
+			lock = " FOR UPDATE"
+		}
+		_, err := s.survey(ctx, s.db.conn, lock, true)
 		return err
 	})
 }
@@ -65,6 +69,11 @@ func (s *core) survey(ctx context.Context, q querier, lock string, judge bool) (
 		}
 		f := sink.Finding{Cell: cell, Where: "table " + s.Positions, Mark: markOf(strings.TrimPrefix(position, sealed)),
 			Incarnation: msgid.Incarnation(min(by, math.MaxInt32))}
+		if u, held := s.unmovedAt(cell, position); held {
+			f.Mark = u.Owner + batch(u.Last) // Seize sees to that
+		} else if _, proof, _ := strings.Cut(position, "|"); !s.Hold {
+			_ = f.Sums.UnmarshalJSON([]byte(proof)) // without sums no tuple in flight counts as written
+		}
 		if err := s.rt.Judge(f); err != nil {
 			return nil, err
 		}
@@ -78,7 +87,7 @@ func (s *core) Seize(ctx context.Context) (map[int]string, error) {
 	if err := s.retry(ctx, func(ctx context.Context) error { return s.seize(ctx, marks) }); err != nil {
 		return nil, err
 	}
-	return marks, s.claim(true)
+	return marks, s.claim(ctx, true)
 }
 
 // seize takes the task's cells over in one transaction, and notes their marks.
@@ -113,11 +122,14 @@ func (s *core) seize(ctx context.Context, marks map[int]string) error {
 	}
 	for _, cell := range slices.Sorted(maps.Keys(s.rt.Marks)) {
 		if was, there := found[cell]; there && !s.rt.Has(cell) && markOf(was) == s.rt.Marks[cell] {
-			err := tx.exec("UPDATE "+d.positions+" SET position = $3 WHERE topology = $1 AND task = $2", d.task.Topology, s.rt.TaskOf(cell).Alias.String(), sealed+was)
-			if err != nil {
+			if err := s.setPosition(tx, cell, sealed+was); err != nil {
 				return err
 			}
 		}
 	}
 	return tx.commit()
+}
+
+func (s *core) setPosition(tx transaction, cell int, to string) error {
+	return tx.exec("UPDATE "+s.db.positions+" SET position = $3 WHERE topology = $1 AND task = $2", s.db.task.Topology, s.rt.TaskOf(cell).Alias.String(), to)
 }

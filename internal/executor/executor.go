@@ -186,7 +186,7 @@ func (e *Executor) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if errors.Is(err, ErrKilled) || errors.Is(err, errOutdated) || rolledBack(err) || e.parking.again(err) {
+		if errors.Is(err, ErrKilled) || errors.Is(err, errOutdated) || errors.Is(err, task.ErrRehearsed) || rolledBack(err) || e.parking.again(err) {
 			e.set(func(i *Info) { i.State = status.Restarting; i.Restarts++ })
 			continue
 		}
@@ -322,7 +322,7 @@ func (e *Executor) open(ctx context.Context, standby *task.Standby) (cfg task.Co
 	e.mu.Lock()
 	cfg.Rules, cfg.Rested = e.rules, e.rested
 	e.mu.Unlock()
-	cfg.Panics, cfg.Failed = &e.panics, e.parking.failed
+	cfg.Panics, cfg.Failed, cfg.Outage = &e.panics, e.parking.failed, e.parking.outage
 	info := e.Info()
 	opt := e.opt.LogOption
 	opt.AtLeast = max(opt.AtLeast, info.Incarnation+1) // a log that went back has lost some
@@ -381,6 +381,7 @@ func (e *Executor) ended(in *incarnation, err error) error {
 	defer e.mu.Unlock()
 	e.current, e.begunAt = nil, time.Time{}
 	e.parking.was = in != nil && in.core.Parked()
+	e.parking.blameOutput(err)
 	if e.unbegun = in == nil; e.unbegun {
 		return err
 	}

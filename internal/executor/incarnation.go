@@ -109,7 +109,9 @@ func (in *incarnation) run(ctx context.Context) error {
 		letters = in.inbox.take(letters)
 		heard = heard || len(letters) > 0
 		for i := range letters {
-			if err := in.open(&letters[i]); err != nil {
+			if err := in.open(&letters[i]); err != nil && ctx.Err() != nil {
+				return ended(ctx)
+			} else if err != nil {
 				return err
 			}
 			letters[i] = letter{}

@@ -21,6 +21,7 @@ type parking struct {
 	was    bool     // the last incarnation has ended while it was parked
 	failed msgid.ID // see task.Config.Failed
 	tried  bool     // and that was forgiven once
+	outage error    // see task.Config.Outage
 }
 
 // errParked is the end of an incarnation whose operator would not have come to a stop.
@@ -62,6 +63,15 @@ func (e *Executor) backOff(ctx context.Context, pauses *retry.Backoff) {
 	_ = pauses.Wait(ctx)
 }
 
+// blameOutput notes the end of an incarnation. After a hang or an outage the next one of a parked task
+// does not wait for its output again. The one after that does, in case it cannot do without.
+func (p *parking) blameOutput(err error) {
+	if p.outage != nil || !p.ordered || !bolt.IsOutage(err) && !errors.Is(err, errParked) {
+		err = nil
+	}
+	p.outage = err
+}
+
 // again notes the end of an incarnation, and reports whether that was parked and gets another try.
 // It may have been within a frame when the order came. Or the tuple that it was to stop before was
 // not the first bad one, as with a batch.
@@ -73,7 +83,7 @@ func (p *parking) again(err error) bool {
 		p.tried = false
 		return false
 	}
-	first := !p.tried && is[*bolt.TupleError](err)
+	first := !p.tried && (is[*bolt.TupleError](err) || p.failed != msgid.ID{})
 	p.failed, p.tried = msgid.ID{}, p.tried || first
 	return first
 }

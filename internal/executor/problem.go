@@ -45,6 +45,8 @@ func (in *incarnation) waits(i *Info, hardBound int) (s stall) {
 	case in.core.Parked():
 	case in.core.Awaits():
 		s.kind, s.text = health.Call, "waits for the answer to a call of its Lookup: look at the service, or lower the Timeout"
+	case in.core.AwaitsCommit():
+		s.kind, s.text = health.Call, "waits for the answer to a commit: look at its output"
 	case st.Queued > 0:
 		s.kind = health.Input
 	}

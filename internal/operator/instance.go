@@ -26,6 +26,8 @@ type Instance struct {
 	emits   []*emitting
 	ids     Identifier // the sink that is the operator, if it needs message ids
 
+	withheld *bool // see Withhold
+
 	semantics string // of an operator of package topology
 
 	task     bolt.Context // since Prepare

@@ -80,7 +80,20 @@ func (x *Instance) mute() {
 }
 
 // Muted reports whether the step is a sink that must not be run.
-func (h Host) Muted() bool { return h.step.muted != nil }
+func (h Host) Muted() bool {
+	if h.x.withheld != nil {
+		*h.x.withheld = true
+		return true
+	}
+	return h.step.muted != nil
+}
+
+// Withhold has the sinks drop their values until release, which reports whether there were any.
+func (x *Instance) Withhold() (release func() bool) {
+	some := false
+	x.withheld = &some
+	return func() bool { x.withheld = nil; return some }
+}
 
 // A MutedBolt stands for a sink of package topology. It takes any tuple and any snapshot, and does nothing.
 type MutedBolt struct{}

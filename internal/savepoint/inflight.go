@@ -34,6 +34,10 @@ type Flight struct {
 	// Behind are the steps of the reader's operator, if watermarks wait too. Their tasks then stand at
 	// different event times.
 	Behind []string `json:"behind,omitempty"`
+	// Away are the sinks among these steps whose output was down. With Unsure, To is a sink whose
+	// output may have some of the tuples.
+	Away   []string `json:"away,omitempty"`
+	Unsure bool     `json:"unsure,omitempty"`
 }
 
 // InFlight returns how many tuples are.
@@ -51,6 +55,9 @@ func (m *Manifest) addFlights(more []Flight) {
 			m.Flights = slices.Insert(m.Flights, i, f)
 		} else if m.Flights[i].Tuples += f.Tuples; f.Behind != nil {
 			m.Flights[i].Behind = f.Behind
+		}
+		if m.Flights[i].Unsure = m.Flights[i].Unsure || f.Unsure; f.Away != nil {
+			m.Flights[i].Away = f.Away
 		}
 	}
 }

@@ -39,7 +39,7 @@ type deploy struct {
 type deploys struct {
 	drained, passed, rejected int
 	decided, crashed          int // by the coordinator, and of it
-	parked, flown             int // operators, and tuples that have moved in flight
+	parked, down, flown       int // operators, and tuples that have moved in flight
 	moves
 	longest uint64 // ms that a drain took after the faults had ended
 }

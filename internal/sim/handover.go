@@ -47,6 +47,7 @@ type handover struct {
 	parts     []exporter // by task number; nil until the tasks are to write
 	cut       bool       // all have written their end
 	stored    bool
+	down      bool // a sink was
 	obstacle  string
 	transient bool
 
@@ -104,7 +105,7 @@ func (w *World) reach(c rare, met bool) {
 
 // beginHandover begins one now and then, and a few more when the faults have ended.
 func (w *World) beginHandover() {
-	if !w.has(Move) || w.parts == nil || !w.parts.exact() || w.has(forgets) || w.underWay() || (w.from != nil || w.deploy.quietMoves >= 3) && w.deploy.failing == nil {
+	if !w.has(Move) || w.parts == nil || !w.parts.exact() || w.has(forgets) || w.underWay() || (w.from != nil || w.deploy.quietMoves >= 3) && w.deploy.failing == nil && (w.deploy.down == "" || w.deploy.quietMoves >= 5) {
 		return
 	}
 	if w.faulty && !w.chance(150) || !w.faulty && !w.chance(5) {
@@ -165,7 +166,14 @@ func (w *World) advanceHandover() (acted bool) {
 		}
 		return true
 	case !h.stored && w.sometimes(4):
-		h.stored, w.deploy.kept = true, append(w.deploy.kept, &h.saved)
+		var ends savepoint.Reader
+		if w.troubled() && ends.Read(context.Background(), h.blocks) == nil && w.lacksWritten(h, &ends.Manifest) {
+			h.obstacle = "a sink that is down may have written more than is in flight"
+			return true
+		}
+		if h.stored, h.down = true, wasDown(&ends.Manifest); !h.down { // else no probation need find it stale
+			w.deploy.kept = append(w.deploy.kept, &h.saved)
+		}
 		if w.coordinator.state.Goal == lifecycle.ToMove {
 			w.beginProbation(h, &h.saved)
 		}
@@ -286,7 +294,9 @@ func (w *World) commitHandover(h *handover) {
 	if h.fails || h.refused {
 		w.violate("I13", "the state has moved to a plan that cannot begin")
 	}
-	w.result.deploys.moved++
+	if w.result.deploys.moved++; h.down {
+		w.result.deploys.down++
+	}
 	w.result.deploys.flown += h.inFlight
 	w.repair()
 	w.deploy.handover = nil

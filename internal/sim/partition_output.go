@@ -29,7 +29,7 @@ type bookOutput struct {
 
 // fails returns an outage now and then.
 func (o *bookOutput) fails() error {
-	if w := o.k.w; w.faulty && w.has(Outage) && w.luck.IntN(40) == 0 {
+	if w := o.k.w; w.isDown(o.sink) || w.faulty && w.has(Outage) && w.luck.IntN(40) == 0 {
 		return bolt.Outage(errOutage)
 	}
 	return nil
@@ -37,6 +37,9 @@ func (o *bookOutput) fails() error {
 
 // Claim implements connect.Output. The last claim wins, also that of a zombie.
 func (o *bookOutput) Claim(context.Context) (string, error) {
+	if o.k.w.isDown(o.sink) {
+		return "", bolt.Outage(errOutage)
+	}
 	l := o.book
 	if run := o.task.Run; run != 0 {
 		o.k.afresh = o.k.afresh || l.run != 0 && l.run != run && o.k.w.has(forgets)

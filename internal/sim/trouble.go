@@ -13,6 +13,7 @@ type trouble struct {
 	failing *topology.Channel // its target dies at one item, until a repair; nil: none does
 	at      msgid.Seq
 	blamed  []string // operators that this handover parks, though they could go on
+	down    string   // the sink whose books do not answer
 }
 
 // TroubledOf returns a scenario in which tasks fail for good, and handovers go around them.
@@ -60,10 +61,15 @@ func (w *World) drawSuspects() {
 }
 
 func (w *World) suspects() []string {
-	if t := &w.deploy.trouble; t.failing != nil {
-		return append(slices.Clip(t.blamed), t.failing.Target.Operator.Name)
+	t := &w.deploy.trouble
+	all := slices.Clip(t.blamed)
+	if t.failing != nil {
+		all = append(all, t.failing.Target.Operator.Name)
 	}
-	return w.deploy.blamed
+	if t.down != "" {
+		all = append(all, t.down)
+	}
+	return all
 }
 
 // repair ends the trouble: another plan runs, or the same one is mended.

@@ -45,6 +45,8 @@ type Config struct {
 	Rested msgid.Incarnation
 	// Failed is the tuple at which the last incarnation has failed; zero: none is known.
 	Failed msgid.ID
+	// Outage is why the sinks of a parked task begin without their output; nil: they try it.
+	Outage error
 
 	// FrameSize is the length, in bytes, at which a frame is full. Default 16 KiB.
 	FrameSize int

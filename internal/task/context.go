@@ -92,6 +92,7 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 	x.sink.heirs, x.sink.adopted = append(x.sink.heirs, h), append(x.sink.adopted, step)
 	m := gather.Move{
 		Clean:     x.phase.orders().Clean,
+		Outage:    x.sink.shareOutage(),
 		Here:      x.here,
 		Expect:    x.sink.expect,
 		Probation: x.phase.mayRollBack,

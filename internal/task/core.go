@@ -40,6 +40,7 @@ type Core struct {
 
 // Start begins the task's work: it has joined the transport.
 func (c *Core) Start() {
+	c.sink.beginStandIn()
 	c.handle(recovery.Event{Kind: recovery.Started})
 	c.sink.oweUnchecked()
 }
@@ -189,7 +190,7 @@ func (c *Core) Work() (busy bool) {
 		c.handle(recovery.Event{Kind: recovery.Passed})
 	}
 	if c.sink.heirs != nil && !c.phase.onProbation() {
-		if c.sink.takeOver(); c.err != nil {
+		if c.sink.takeOver(c.snapshots.count, c.snapshots.capture != nil); c.err != nil {
 			return false
 		}
 		if c.sink.changed {
@@ -209,6 +210,8 @@ func (c *Core) Work() (busy bool) {
 		c.paused, l.waits = c.paused || l.waits, false // the frame goes on at the cursor's tuple
 	}
 	switch {
+	case c.sink.waits():
+		return busy
 	case c.work.Kind == 0:
 		c.nextWork()
 		if c.work.Kind == 0 && c.cfg.Task.Operator.TimedUnder(int(c.cfg.Rules)) {
@@ -220,7 +223,7 @@ func (c *Core) Work() (busy bool) {
 	if c.err != nil {
 		return false
 	}
-	if c.work.Kind == 0 || c.phase.probation && c.sink.withheld() {
+	if c.work.Kind == 0 || c.phase.probation && c.sink.withheld() || c.sink.outage.Away != nil && !c.sink.repeatAway() {
 		return busy
 	}
 	c.call.begin(&c.work)

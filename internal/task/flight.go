@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/task/inflight"
+	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -43,8 +44,7 @@ func routesOf(plan *topology.Plan, was *savepoint.Manifest, choices savepoint.Ch
 
 // exportFlights writes the tuples that wait for a parked task.
 func (d *savepoints) exportFlights(yield func(*savepoint.Entry)) (all []savepoint.Flight, _ error) {
-	waiting := d.machine.Status().Unconsumed
-	if len(waiting) == 0 {
+	if len(d.machine.Status().Unconsumed) == 0 {
 		return nil, nil
 	}
 	g, inputs := graphOf(d.cfg.Plan), d.snapshots.clock.eventTime.inputs
@@ -55,7 +55,10 @@ func (d *savepoints) exportFlights(yield func(*savepoint.Entry)) (all []savepoin
 				at = allTime
 			}
 		}
-		f, err := g.Export(ch, at, waiting[i], yield)
+		sink := d.snapshots.sink
+		w := inflight.Waiting{Frames: sink.unsaved(i), GivenUp: sink.givenUp.Of(ch.ID), Away: sink.outage.Steps}
+		w.Origins = sink.origins(ch.ID, w.Frames)
+		f, err := g.Export(ch, at, w, yield)
 		if err != nil {
 			return nil, err
 		}
@@ -87,6 +90,13 @@ func (l *landing) plan(was *savepoint.Manifest) error {
 	l.was = was
 	choices := l.cfg.Start.Choices
 	routes, changes := routesOf(l.cfg.Plan, was, choices)
+	for _, r := range routes {
+		if r.Unsure && r.Edge.To == l.cfg.Task.Operator {
+			if err := l.cargo.Deal(r, l.expect); err != nil {
+				return err
+			}
+		}
+	}
 	l.routes = slices.DeleteFunc(routes, func(r *inflight.Route) bool { return r.Sender != l.cfg.Task.Operator })
 	l.timed = !slices.ContainsFunc(was.Steps, func(s savepoint.Step) bool {
 		return s.Settings.Kind == meaning.AssignTime && slices.Contains(choices.Drop, s.Name)
@@ -97,8 +107,20 @@ func (l *landing) plan(was *savepoint.Manifest) error {
 	return changes.Err()
 }
 
+// expect notes the origin of a tuple that comes to this task.
+func (l *landing) expect(d *inflight.Delivery) error {
+	if d.Via.Target == l.cfg.Task {
+		l.snapshots.sink.outage.Origins.Add(msgid.ID{Channel: d.Via.ID, Seq: d.Seq}, d.Origin)
+	}
+	return nil
+}
+
 // send passes this task's share of the tuples on: to channels, or to fused steps.
 func (l *landing) send(fused bool) error {
+	if fused && l.phase.mayRollBack() { // the steps run, so that a fault in them shows
+		release := l.portable().Withhold()
+		defer func() { l.snapshots.sink.rehearsed = release() }()
+	}
 	for i, r := range l.routes {
 		// The watermarks of a call go to all outputs, so no tuple of another route may follow them.
 		if timed := l.timed && (!fused || i == len(l.routes)-1); fused == (r.Edge == nil) {
@@ -122,6 +144,25 @@ func (l *landing) sendOn(r *inflight.Route, timed bool) (err error) {
 		enter  operator.Entrance
 	)
 	t, now := l.cfg.Task, noTime
+	if r.Unsure {
+		way := &out.routes[0]
+		way.outs, way.steering = make([]*outputChannel, 1), &lane.Steering{Key: 1}
+		return l.cargo.Deal(r, func(d *inflight.Delivery) error {
+			if d.Via.Source != t {
+				return nil
+			}
+			if way.outs[0] = &l.outputs.channels[d.Via.Out]; way.outs[0].builder.Next() != d.Seq {
+				return fmt.Errorf("step %q emits while it imports its state, so the sink cannot tell which of them it has written", r.From)
+			}
+			if d.Flight != flight {
+				if fields, enter, err = l.entrance(r, d.Flight, out); err != nil {
+					return err
+				}
+				flight = d.Flight
+			}
+			return cmp.Or(sendPiece(&inflight.Piece{Payload: d.Item, First: d.Seq, Target: d.Target}, fields, enter), l.outputs.err)
+		})
+	}
 	for _, p := range l.cargo.Of(r) {
 		if timed && p.Watermark > now && eventtime.Moment(p.Watermark).Known() {
 			if now = p.Watermark; out != nil {

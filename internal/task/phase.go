@@ -102,13 +102,13 @@ func (c *Core) approachFailure() {
 func (c *Core) Quiesced() (number uint64, is bool) {
 	number = c.phase.quiesce()
 	return number, number != 0 && (c.phase.draining || number == Hold) && c.phase.parked == (c.phase.draining && c.toPark()) &&
-		c.work.Kind == 0 && !c.Lingers() && c.snapshots.capture == nil && c.err == nil && c.machine.Status().Clean
+		c.work.Kind == 0 && !c.Lingers() && c.snapshots.capture == nil && c.err == nil && c.sink.settled() && c.machine.Status().Clean
 }
 
 // Rests reports whether a quiesced task, which may have effects outside before its snapshots, has a snapshot that accounts
 // for those of all its incarnations. One that has stored none since a crash has not: its predecessor may have been ahead of the drain.
 func (c *Core) Rests() bool {
-	return c.KeepsState() == status.OwnState && c.cfg.Plan.Strategy.KeepsIDs() && (c.snapshots.count > 0 || c.cfg.followsDrain(c.incarnation))
+	return c.sink.outage.Away == nil && c.KeepsState() == status.OwnState && c.cfg.Plan.Strategy.KeepsIDs() && (c.snapshots.count > 0 || c.cfg.followsDrain(c.incarnation))
 }
 
 // HasSnapshot reports whether this incarnation has stored a snapshot that a restart would use. Under

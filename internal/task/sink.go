@@ -14,6 +14,7 @@ import (
 // for, and when they are committed. See package gather. That of another operator does nothing.
 type sink struct {
 	*loop
+	standIn
 	group      group
 	background gather.Background // nil unless the operator is such a sink
 	skips      skips
@@ -21,6 +22,7 @@ type sink struct {
 	adopted    []string      // their steps
 	void       bool          // see gather.Move.Void
 	changed    bool          // see gather.Move.Changed
+	recordBy   int           // so many snapshots must be stored before the takeover
 }
 
 // inspect has the sinks check their output.
@@ -43,15 +45,22 @@ func (d *sink) withheld() bool {
 }
 
 // takeOver has the sinks take their output over, also those that get no tuple.
-func (d *sink) takeOver() {
-	heirs := d.heirs
-	d.heirs = nil
-	for _, h := range heirs {
-		if err := h.TakeOver(d.ctx); err != nil {
+// Stored counts the incarnation's snapshots, and capturing tells whether one is under way.
+func (d *sink) takeOver(stored int, capturing bool) {
+	if d.rehearsed || d.outage.Doubtful && (capturing || stored < d.recordBy) {
+		return
+	}
+	for _, h := range d.heirs {
+		if err := h.TakeOver(d.ctx); errors.Is(err, gather.ErrUnrecorded) {
+			d.recordBy = stored + 1
+			d.handle(recovery.Event{Kind: recovery.Anchor})
+			return
+		} else if err != nil {
 			d.failCall("take the output over", err)
 			return
 		}
 	}
+	d.heirs, d.outage.Doubtful = nil, false
 	d.askWritten() // a sink may have learnt it only now
 }
 
@@ -65,6 +74,11 @@ func (d *sink) superseded(err error) error {
 
 // commit has a sink make the output visible that its last stored snapshot closed.
 func (d *sink) commit() {
+	if len(d.outage.Origins) > 0 && d.work.Kind == 0 { // the status counts a frame from its delivery on
+		for ch, seq := range d.consumedByChannel() {
+			d.outage.Origins.Forget(msgid.ID{Channel: ch, Seq: seq})
+		}
+	}
 	if d.group.sink != nil {
 		d.group.sink.Stored()
 	}
@@ -77,7 +91,7 @@ func (d *sink) commit() {
 
 // askWritten tells the machine, during a drain, how far a sink has written outside.
 func (d *sink) askWritten() {
-	if !d.phase.draining || d.err != nil {
+	if !d.phase.draining || d.err != nil || d.outage.Away != nil {
 		return
 	}
 	written, err := gather.WrittenIDs(gather.WithConsumed(d.ctx, d.consumedByChannel), d.op.bolt)
@@ -120,10 +134,19 @@ func (d *sink) passFrame() {
 	}
 }
 
+// AwaitsCommit reports whether a snapshot waits for a sink's goroutine.
+func (c *Core) AwaitsCommit() bool {
+	if c.sink.background == nil {
+		return false
+	}
+	covered, _ := c.sink.background.Covered() // Work meets the error
+	return !covered
+}
+
 // covered reports whether the sink has written all that the last snapshot counts on.
 func (d *sink) covered() bool {
 	if d.background == nil {
-		return len(d.skips.unchecked) == 0
+		return len(d.skips.unchecked) == 0 && !d.rehearsed
 	}
 	covered, err := d.background.Covered()
 	if err != nil {

@@ -26,6 +26,8 @@ type Move struct {
 	// no predecessor is alive, so Restore may refuse an output that is ahead. That keeps the log drained.
 	Clean bool
 
+	Outage *Outage // nil like Here
+
 	Probation func() bool
 	Warn      func(text string)
 	// Void declares that the sink ignores its stored position. Only a snapshot tells that to the

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -45,6 +46,7 @@ type Finding struct {
 	Where       string // such as "table askback_positions"
 	Mark        string // "": the cell is empty
 	Incarnation msgid.Incarnation
+	Sums        Sums // at the message ids of the mark
 }
 
 // Differs reports whether a cell is not as the savepoint has left it. A sink that is new to the job accepts what was there before.
@@ -55,6 +57,11 @@ func (r *Runtime) Differs(f Finding) bool {
 // Judge returns an error if a cell differs from the savepoint's, because resuming could repeat or
 // skip output. With --write-again it only warns.
 func (r *Runtime) Judge(f Finding) error {
+	if d := r.Doubts[f.Cell]; d != nil {
+		if explained, err := r.weigh(f, d); explained {
+			return err
+		}
+	}
 	t, want := r.Pending, r.Marks[f.Cell]
 	has := fmt.Sprintf("%s has %s for task %v", f.Where, describe(f.Mark), r.TaskOf(f.Cell).Alias)
 	switch {
@@ -106,7 +113,14 @@ func (r *Runtime) Refuse(facts string, less bool) error {
 		r.move.Warn(fmt.Sprintf("sink %q goes on by --write-again: %s: %s", step, facts, outcome))
 		return nil
 	}
-	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s. %s. To go on all the same, give --write-again %[1]s: %[5]s", step, what, facts, cause, outcome))
+	err := bolt.Permanent(fmt.Errorf("sink %q: %w: %s. %s. To go on all the same, give --write-again %[1]s: %[5]s", step, what, facts, cause, outcome))
+	// The probation has not waited for this. The task must begin, and fail in TakeOver: only then can
+	// it be parked, and leave a savepoint that the flag applies to.
+	if r.Pending.Away && !r.surveyed && !r.OnProbation() {
+		r.refusal = cmp.Or(r.refusal, err)
+		return nil
+	}
+	return err
 }
 
 // predates reports whether a cell that the savepoint does not know was left by a run before the job's.

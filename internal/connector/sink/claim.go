@@ -55,10 +55,19 @@ func parseProgress(what, text string) (p progress, written msgid.Set, err error)
 }
 
 // claim claims the output, unless that is done. A task does not call Begin through a user's wrapper.
-func (w *Writer) claim(ctx context.Context, wake func()) error {
+func (w *Writer) claim(ctx context.Context) error {
 	if w.commit != nil {
 		return nil
 	}
+	err := w.read(ctx)
+	if err == nil {
+		w.commit = newCommitter(ctx, w, nil)
+	}
+	return err
+}
+
+// read claims the cells, and goes on from their positions.
+func (w *Writer) read(ctx context.Context) error {
 	position, err := w.claimOne(ctx, w.conn)
 	if err == nil && !w.opt.AtLeastOnce && w.Pending != nil {
 		err = w.survey(ctx, position)
@@ -66,10 +75,7 @@ func (w *Writer) claim(ctx context.Context, wake func()) error {
 	if err == nil && !w.opt.AtLeastOnce {
 		err = w.resume(position)
 	}
-	if err == nil {
-		w.taken = w.At.IDs.Clone()
-		w.commit = newCommitter(ctx, w, wake)
-	}
+	w.taken = w.At.IDs.Clone()
 	return err
 }
 
@@ -137,8 +143,16 @@ func (w *Writer) Save(into *Saved) (*string, error) {
 	return new(mark(w.run, written.String())), nil
 }
 
+// Recall implements Recaller.
+func (w *Writer) Recall(into *Saved, d *Doubt) (*string, error) {
+	if into.Run, d.Loose = w.run, w.opt.TakeOver && !w.Moved() && w.counted.Empty(); w.opt.AtLeastOnce {
+		return nil, nil
+	}
+	return new(mark(w.run, w.counted.String())), nil
+}
+
 // Survey implements Output. Begin has done that, unless the writer is wrapped.
-func (w *Writer) Survey(ctx context.Context) error { return w.claim(ctx, nil) }
+func (w *Writer) Survey(context.Context) error { return w.claim(w.Context()) }
 
 // mostAlike is how many unknown cells show that an output has one position for all tasks, so that no
 // empty one will come.
@@ -190,7 +204,7 @@ func (w *Writer) judge(cell int, position string) error {
 	case p.Run == w.run, w.Pending.New && w.opt.TakeOver, !w.Pending.New && !known && !p.Moved, w.predates(cell, p.Run):
 		return nil
 	}
-	f.Mark, f.Incarnation = mark(p.Run, p.Written), p.Incarnation
+	f.Mark, f.Incarnation, f.Sums = mark(p.Run, p.Written), p.Incarnation, p.Sums
 	return w.Judge(f)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 )
 
@@ -56,6 +57,9 @@ func (p *Positioned) Admit(id msgid.ID) (write, refused bool) {
 		in = p.turnTo(id.Channel)
 	}
 	in.taken = id.Seq
+	if fate := p.Fate(id); fate >= gather.Written {
+		return false, fate == gather.Refused
+	}
 	gap := !p.gaps.Empty() && p.gaps.Contains(id)
 	if id.Seq <= in.skipTo && in.skipTo > 0 {
 		return false, gap

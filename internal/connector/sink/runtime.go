@@ -56,6 +56,11 @@ type Runtime struct {
 	out      Output
 	moved    bool
 	surveyed bool
+	void     bool // see Void
+
+	away    error          // see Away
+	answers map[int]answer // by cell in doubt
+	refusal error          // see Refuse
 }
 
 // A lineage is what a task knows of the plans before its own. It is in its snapshots if it has moved.
@@ -67,6 +72,9 @@ type lineage struct {
 	// Marks are by cell. Of a pending task they are the savepoint's, of another one those of its retired cells.
 	Marks   map[int]string `json:"marks,omitempty"`
 	Pending *Terms         `json:"pending,omitempty"`
+	// Doubts are by cell, also those of other tasks. Origins are gather.Outage's, in a snapshot.
+	Doubts  map[int]*Doubt `json:"doubts,omitempty"`
+	Origins gather.Origins `json:"origins,omitempty"`
 }
 
 // Terms say what a pending task accepts.
@@ -78,6 +86,8 @@ type Terms struct {
 	UpTo msgid.Incarnation `json:"upTo,omitempty"`
 	// Since is the earliest run of the tasks that have left, if the sink knows it.
 	Since uint64 `json:"since,omitempty,string"`
+	// Away is set if the output was down at the savepoint, so that no probation waits for it.
+	Away bool `json:"away,omitempty"`
 }
 
 // Attach is called in the sink's Prepare. Only a sink of the same kind can load what this one saves.
@@ -86,6 +96,9 @@ func (r *Runtime) Attach(ctx bolt.Context, kind string, out Output) {
 	t.Job = cmp.Or(t.Job, t.Topology)
 	*r = Runtime{lineage: lineage{Name: t.Alias.Operator}, kind: kind, task: t, out: out, move: gather.Adopt(ctx, t.Alias.Operator, r)}
 	m := &r.move
+	if r.answers = map[int]answer{}; m.Outage == nil {
+		m.Outage = &gather.Outage{Context: context.Background(), Parked: func() bool { return false }}
+	}
 	// The names tell it too, behind a wrapper that passes on a context of its own.
 	if r.moved = m.Begins || t.Job != t.Topology; m.Begins || r.moved && t.Run != 0 {
 		r.Run, r.Floor, r.Pending = t.Run, m.Incarnation, &Terms{Again: m.Again, New: true}
@@ -122,9 +135,22 @@ func (r *Runtime) Tasks() int { return max(1, r.task.Parallel) }
 
 // Inspect implements gather.Heir.
 func (r *Runtime) Inspect(ctx context.Context) (err error) {
-	if r.Pending != nil {
+	if r.Pending == nil {
+		return nil
+	}
+	if _, recalls := r.out.(Recaller); recalls {
+		err = r.Try(ctx, r.out.Survey)
+	} else {
 		err = r.out.Survey(ctx)
-		r.surveyed = err == nil
+	}
+	if err != nil || r.Away() {
+		return err
+	}
+	if err = r.checkAnswers(); r.refusal != nil && r.move.Outage.Parked() {
+		r.stayAway(r.refusal)
+	}
+	if r.surveyed = err == nil; r.mustRecord() {
+		r.move.Outage.Doubtful = true
 	}
 	return err
 }
@@ -139,12 +165,19 @@ func (r *Runtime) TakeOver(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := cmp.Or(r.away, r.refusal); err != nil {
+		return err
+	}
+	if r.mustRecord() {
+		r.resolve()
+		return gather.ErrUnrecorded
+	}
 	marks, err := r.out.Seize(ctx)
 	if err == nil {
 		delete(marks, r.task.Alias.Index)
-		r.Pending, r.Marks = nil, marks
+		r.Pending, r.Marks, r.Doubts = nil, marks, nil
 		// A pending task knows nothing of what its own run publishes, so a log must not rest on its snapshot.
-		if _, stages := r.out.(Stager); stages && r.move.Changed != nil {
+		if r.stages() && r.move.Changed != nil {
 			r.move.Changed()
 		}
 	}
@@ -172,6 +205,9 @@ type Saved struct {
 	Marks map[int]string  `json:"marks,omitempty"`
 	Run   uint64          `json:"run,omitempty,string"`
 	More  json.RawMessage `json:"more,omitempty"` // the sink's own
+	// Away is set if the output was down. Doubts are by cell.
+	Away   bool           `json:"away,omitempty"`
+	Doubts map[int]*Doubt `json:"doubts,omitempty"`
 }
 
 // Leave implements savepoint.Carrier.
@@ -179,10 +215,19 @@ func (r *Runtime) Leave() ([]byte, error) {
 	if r.Pending != nil && r.OnProbation() {
 		return nil, r.Unsettled()
 	}
+	left := Saved{Version: stored.Lineage, Kind: r.kind, Name: r.Name}
+	switch {
+	case r.Away():
+		if err := r.recall(&left); err != nil {
+			return nil, err
+		}
+		return json.Marshal(left)
+	case r.move.Outage.Doubtful:
+		return nil, r.Unsettled()
+	}
 	if err := r.TakeOver(context.Background()); err != nil {
 		return nil, err
 	}
-	left := Saved{Version: stored.Lineage, Kind: r.kind, Name: r.Name}
 	mark, err := r.out.Save(&left)
 	if err != nil {
 		return nil, err
@@ -217,6 +262,9 @@ func (r *Runtime) Enter(left [][]byte, again bool) error {
 		if maps.Copy(r.Marks, was.Marks); i == 0 || was.Run < r.Pending.Since {
 			r.Pending.Since = was.Run
 		}
+		if err := r.enterDoubts(was); err != nil {
+			return err
+		}
 	}
 	return r.out.Load(all)
 }
@@ -234,6 +282,7 @@ func (r *Runtime) Snapshot() ([]byte, error) {
 	if !r.moved || err != nil {
 		return own, err
 	}
+	r.Origins = r.move.Outage.Origins
 	text, err := json.Marshal(&r.lineage)
 	return slices.Concat([]byte{envelope, stored.Lineage}, text, []byte{'\n'}, own), err
 }
@@ -256,5 +305,6 @@ func (r *Runtime) Restore(data []byte) error {
 	if err := json.Unmarshal(text, &r.lineage); err != nil || !msgid.ValidName(r.Name) {
 		return bolt.Permanent(fmt.Errorf("the snapshot %.100q is not one of sink %q", text, step))
 	}
+	r.move.Outage.Origins = r.Origins
 	return r.out.Recover(own)
 }

@@ -80,7 +80,7 @@ func (r *Runtime) Expect(sums Sums, option string) error {
 
 // Void is called in Prepare under that option; see gather.Move.Void.
 func (r *Runtime) Void() {
-	if r.move.Void != nil {
+	if r.void = true; r.move.Void != nil {
 		r.move.Void()
 	}
 }

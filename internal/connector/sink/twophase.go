@@ -48,7 +48,7 @@ func (t *TwoPhase) Begin(ctx context.Context) (err error) {
 // Snapshot implements bolt.Snapshotter. A pending task leaves the output alone.
 func (t *TwoPhase) Snapshot() ([]byte, error) {
 	if t.Pending == nil {
-		if err := t.Begin(context.Background()); err != nil {
+		if err := t.Begin(t.Context()); err != nil {
 			return nil, err
 		}
 		if err := t.stager.Precommit(); err != nil {

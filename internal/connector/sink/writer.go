@@ -128,7 +128,11 @@ func (w *Writer) Mute() { w.muted, w.opt.AtLeastOnce = true, true }
 // Begin implements gather.Background.
 func (w *Writer) Begin(ctx context.Context, wake func()) error {
 	w.hosted = true
-	return w.claim(ctx, wake)
+	err := w.Try(ctx, w.read)
+	if err == nil {
+		w.commit = newCommitter(ctx, w, wake)
+	}
+	return err
 }
 
 // call calls the output within the timeout.
@@ -149,7 +153,9 @@ func (w *Writer) call(ctx context.Context, what string, f func(context.Context) 
 }
 
 func (w *Writer) send(ctx context.Context, to Conn, position string) error {
-	return w.call(ctx, "commit", func(ctx context.Context) error { return to.Commit(ctx, position) })
+	return w.call(ctx, "commit", func(ctx context.Context) error {
+		return impatiently(ctx, w.move.Outage.Parked, func(ctx context.Context) error { return to.Commit(ctx, position) })
+	})
 }
 
 // Identify implements stream.Identifier. A task that hosts the writer ends each frame by Pass.
@@ -168,7 +174,7 @@ func (w *Writer) Ready(ctx context.Context) (Conn, error) {
 	case w.commit != nil && w.Pending == nil:
 		return w.conn, nil
 	}
-	if err := w.claim(ctx, nil); err != nil {
+	if err := w.claim(ctx); err != nil {
 		return nil, notTheValue(err)
 	}
 	return w.conn, w.Own(ctx)
@@ -222,7 +228,7 @@ func (w *Writer) Pass(end gather.Check, bytes int) error {
 // Checkpoint implements Output. Values that a snapshot covers do not come again, so they must be
 // committed before it is stored.
 func (w *Writer) Checkpoint() ([]byte, error) {
-	if err := w.claim(context.Background(), nil); err != nil {
+	if err := w.claim(context.Background()); err != nil {
 		return nil, err
 	}
 	w.hand()
@@ -245,7 +251,7 @@ func (w *Writer) Anchored() bool { return !w.opt.AtLeastOnce }
 
 // Finish implements bolt.Finisher.
 func (w *Writer) Finish(ctx context.Context, _ bolt.Emitter) error {
-	if err := w.claim(ctx, nil); err != nil {
+	if err := w.claim(ctx); err != nil {
 		return err
 	}
 	w.hand()

@@ -26,6 +26,7 @@ type machine struct {
 	served       *input // the operator's last frame came from it
 	debt         debt
 	parked       bool          // see park.go
+	standIn      bool          // see recovery.StandIn
 	ahead        bool          // the operator has been ahead of an input; see short
 	urgeAt       recovery.Tick // no output is urged for it before
 	sparesUntil  recovery.Tick // see spares
@@ -112,6 +113,8 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 			m.Snap.Change()
 			m.considerSnapshot()
 		}
+	case recovery.StandIn:
+		m.standIn = true
 	case recovery.Drain:
 		m.onDrain(ev.Value)
 	case recovery.Written:

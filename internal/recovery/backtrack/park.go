@@ -71,9 +71,10 @@ func (m *machine) owes() bool {
 func (m *machine) unordered() bool { return len(m.in) == 1 && !m.determinants.turns }
 
 // harmless returns how many items of an input may be delivered at once: one, unless the operator
-// is known to have come further.
+// is known to have come further. The record does not show that of a sink, which may fail at a tuple
+// long after its turn.
 func (m *machine) harmless(in *input) uint64 {
-	if l := &m.determinants; !m.parked || l.run() < len(l.replay) {
+	if l := &m.determinants; !m.parked || !m.ahead && l.run() < len(l.replay) {
 		return 1 << 62
 	}
 	return uint64(max(in.written, in.Consumed+1) - in.Consumed)
@@ -134,7 +135,7 @@ func (m *machine) cleanAround() bool {
 	if m.parked && (m.obliged() || !recovery.All(m.in, whole)) {
 		return false
 	}
-	return !m.Snap.Dirty() && m.Snap.Phase() == recovery.NoSnapshot && m.Stage.Rests(m.InputsEnded() && !m.parked) &&
+	return (!m.Snap.Dirty() || m.standIn) && m.Snap.Phase() == recovery.NoSnapshot && m.Stage.Rests(m.InputsEnded() && !m.parked) &&
 		recovery.All(m.out, m.settled)
 }
 

@@ -30,7 +30,7 @@ type snapshots struct {
 // while recorded determinants are repeated (C1), nor on trial (P1).
 func (m *machine) considerSnapshot() {
 	s := &m.snap
-	if m.Stage == recovery.StageRunning || m.Stage == recovery.StageFailed || m.repeating() || m.trial.on() {
+	if m.Stage == recovery.StageRunning || m.Stage == recovery.StageFailed || m.repeating() || m.trial.on() || m.standIn {
 		return
 	}
 	if m.Snap.Phase() != recovery.NoSnapshot {
@@ -87,7 +87,7 @@ func (m *machine) soonest() recovery.Tick {
 // snapshotWake returns when a snapshot may become due, or may be uploaded, without an event.
 func (m *machine) snapshotWake() recovery.Tick {
 	due := recovery.Tick(0)
-	if !m.repeating() && !m.trial.on() {
+	if !m.repeating() && !m.trial.on() && !m.standIn {
 		due = m.SnapshotAt(recovery.Sooner(m.waveAt(), m.aheadAt()))
 	}
 	return m.Snap.Wake(m.Now, due, m.uploadAt())

@@ -2,11 +2,13 @@ package inflight
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
@@ -23,11 +25,22 @@ type Piece struct {
 	First          msgid.Seq
 	Watermark      int64 // of the channel, before the first item
 	Payload        []byte
+
+	origins []byte // of the channel, as JSON: the value of its last entry, which has no items
+}
+
+// Waiting is what a parked task has of one channel. All but the frames concerns a sink that is or
+// was down.
+type Waiting struct {
+	Frames  []channel.Frame
+	GivenUp msgid.Ranges // tuples in them that are not in flight
+	Origins gather.Origins
+	Away    []string // see savepoint.Flight
 }
 
 // Export yields the entries of the frames that wait on a channel, whose watermark is at. There is
 // one in any case, since every channel bounds event time.
-func (g *Graph) Export(ch *topology.Channel, at int64, frames []channel.Frame, yield func(*savepoint.Entry)) (savepoint.Flight, error) {
+func (g *Graph) Export(ch *topology.Channel, at int64, w Waiting, yield func(*savepoint.Entry)) (savepoint.Flight, error) {
 	l := g.where(func(l *Link) bool { return l.Edge == ch.Edge })[0]
 	f := savepoint.Flight{Link: l.Link, ID: ch.Edge.Stream.String() + ">" + ch.Edge.To.Name}
 	for _, other := range g.where(func(o *Link) bool { return o != l && o.From == l.From && o.Output == l.Output }) {
@@ -41,13 +54,16 @@ func (g *Graph) Export(ch *topology.Channel, at int64, frames []channel.Frame, y
 		})
 	}
 	var cur tuple.Cursor
-	for _, frame := range frames {
+	for _, frame := range w.Frames {
 		payload, first, from := frame.Payload(), frame.First, 0
 		for cur.Reset(payload, tuple.Origin{Channel: &ch.ID, First: first}); from < len(payload); {
 			item, err := cur.Next()
 			switch {
 			case err != nil:
 				return f, err
+			case item == tuple.Data && w.GivenUp.Contains(cur.Seq()):
+				put(first, payload[from:cur.Start()])
+				first, from = cur.Seq()+1, cur.Offset()
 			case item == tuple.Data:
 				f.Tuples++
 			case item == tuple.None:
@@ -64,7 +80,11 @@ func (g *Graph) Export(ch *topology.Channel, at int64, frames []channel.Frame, y
 			}
 		}
 	}
-	put(0, nil)
+	var origins []byte
+	if f.Away, f.Unsure = w.Away, len(w.Origins) > 0 && f.Tuples > 0; f.Unsure {
+		origins, _ = json.Marshal(w.Origins) // it has only numbers and strings
+	}
+	put(0, origins)
 	return f, nil
 }
 
@@ -91,7 +111,7 @@ func (c Cargo) Of(r *Route) (all []Piece) {
 	for i := range r.Flights {
 		for _, p := range c[r.Flights[i].ID] {
 			if p.Flight = &r.Flights[i]; p.First == 0 {
-				least = min(least, p.Watermark)
+				least, p.origins, p.Payload = min(least, p.Watermark), p.Payload, nil
 			}
 			all = append(all, p)
 		}

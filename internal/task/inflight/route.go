@@ -14,6 +14,7 @@ import (
 type Route struct {
 	*Link
 	Flights []savepoint.Flight
+	Unsure  bool // see Cargo.Deal
 	tuples  int64
 }
 
@@ -69,6 +70,7 @@ func (r *routing) add(f savepoint.Flight) {
 			r.note(r.now(name), savepoint.Refused, "watermarks are in flight, so its %d tasks stand at different event times: %s", old.Tasks, rescaleLater)
 		}
 	}
+	r.noteAway(&f)
 	for _, l := range r.find(&f) {
 		r.take(f, l)
 	}
@@ -86,10 +88,14 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	case slices.Contains(r.choices.Drop, drop):
 		r.note(f.To, savepoint.Dropped, "%s", count)
 		f.Tuples = 0 // its watermarks still count
+	case why != "" && r.unsure(&f):
+		r.note(f.To, savepoint.Refused, "%s: its output was down and may have some, so they must go straight to the sink: %s; or risk them twice with --write-again %s", count, why, r.now(f.To))
 	case why != "":
 		r.note(f.To, savepoint.Refused, "%s: %s; or give them up with --drop-state %s", count, why, drop)
 	case len(lacking(l.Fields, f.Fields)) > 0 && len(l.Fields) > 1:
 		r.note(l.To, savepoint.Kept, "%s, with zero for %s", count, strings.Join(lacking(l.Fields, f.Fields), ", "))
+	case r.unsure(&f):
+		r.note(l.To, savepoint.Kept, "%s, straight to the sink: its output was down, and it writes those that are not there", count)
 	default:
 		r.note(l.To, savepoint.Kept, "%s", count)
 	}
@@ -100,6 +106,7 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	if i < 0 {
 		i, r.routes = len(r.routes), append(r.routes, &Route{Link: l})
 	}
+	r.routes[i].Unsure = r.routes[i].Unsure || r.unsure(&f)
 	r.routes[i].Flights, r.routes[i].tuples = append(r.routes[i].Flights, f), r.routes[i].tuples+f.Tuples
 }
 
@@ -115,7 +122,7 @@ func (r *routing) find(f *savepoint.Flight) []*Link {
 	if fresh := r.where(func(l *Link) bool {
 		had := slices.ContainsFunc(f.Others, func(other string) bool { return r.now(other) == l.To || r.leadsTo(l, other) })
 		return sameOutput(l) && !had && (r.tasks[to] == 0 || slices.Contains(r.after(l.To), to))
-	}); len(fresh) > 0 {
+	}); len(fresh) > 0 && !r.unsure(f) {
 		return fresh
 	}
 	return append(r.where(samePort), nil)[:1]
@@ -137,6 +144,8 @@ func (r *routing) misfit(f *savepoint.Flight, l *Link) string {
 	switch {
 	case l.Edge == nil && l.Call == nil:
 		return "a bolt within a chain cannot take them: leave it an operator of its own for this start"
+	case r.unsure(f) && !l.reachesAll():
+		return "keep the kind of sink and its grouping for this start"
 	case f.Combined != l.Combined || f.Combined && r.choices.Was(l.To) != f.To:
 		return "what Combine emits fits only the step that it was made for: keep both as they were for this start"
 	case (f.Pinned && was > 1 || direct) && (!f.Pinned || !l.Pinned || r.tasks[l.To] != was):
