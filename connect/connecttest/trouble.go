@@ -144,8 +144,7 @@ func downTooOld(c *trial) {
 	c.down, up = true, sync.OnceFunc(func() { c.Up(); c.down = false })
 	defer up()
 	r = c.startFrom(savepoint, settings{})
-	c.failing = true
-	c.await(r, "the outage to be reported", loud)
+	c.await(r, "the outage to restart the sink", func(s status) bool { return s.LastError != "" })
 	up()
 	c.fails(r, "--write-again")
 	c.check()

@@ -359,15 +359,23 @@ func (s *publisher) WrittenIDs(ctx context.Context) (msgid.Set, error) {
 			return msgid.Set{}, bolt.Outage(fmt.Errorf("jetstream: read stream %s back: %w", s.Stream, natscheck.Explain(err)))
 		}
 	}
+	if s.ledger.Doubt != nil && s.Parked() { // the next incarnation is away, so the savepoint has the doubt
+		return msgid.Set{}, bolt.Outage(fmt.Errorf("stream %s: %w", s.Stream, ErrUnsure))
+	}
+	// The duplicate window knows an unanswered message only by the id that it has in this plan.
+	written := s.ledger.Stored.Clone()
+	for id := range s.ledger.Unanswered {
+		written.AddID(msgid.ID(id))
+	}
 	if s.unmarked == nil || rules.Rules(s.task.Rules).MarksMessages() || s.task.Parallel <= 1 && len(gather.Consumed(ctx)) <= 1 {
-		return s.ledger.Stored.Set, nil
+		return written, nil
 	}
 	if s.unmarked.ends == nil {
 		if err := s.patiently(ctx, s.findEnds); err != nil {
 			return msgid.Set{}, bolt.Outage(fmt.Errorf("jetstream: read stream %s back: %w", s.Stream, natscheck.Explain(err)))
 		}
 	}
-	return s.ledger.Stored.Union(*s.unmarked.ends), nil
+	return written.Union(*s.unmarked.ends), nil
 }
 
 // UnsureOfWritten implements gather.Doubter. Messages of release 0.1 with IDs of their own do not name their tuples.

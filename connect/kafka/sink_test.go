@@ -566,7 +566,7 @@ func TestAtLeastOnceSinkConformsOnFake(t *testing.T) {
 	t.Parallel()
 	c := sinkConformance(kafkatest.Fake, true)
 	c.Skip = map[string]string{"damage": "it keeps no position"}
-	for _, name := range nightly.Pick([]string{"plain", "pair_kills", "no_snapshot", "tasks", "process_kills", "outage", "bad_login"}, nil) {
+	for _, name := range nightly.Pick([]string{"plain", "pair_kills", "no_snapshot", "tasks", "process_kills", "outage", "bad_login", "failed_step", "bad_value", "down_moves"}, nil) {
 		c.Skip[name] = "at night only"
 	}
 	c.Test(t)
@@ -578,7 +578,7 @@ func TestSinkConformsOnKafka(t *testing.T) {
 	if !nightly.Long() {
 		t.Parallel()
 		const why = "at night only: TestOrdersUnderKills restarts the broker by day"
-		c.Skip = map[string]string{"outage": why, "crash": why}
+		c.Skip = map[string]string{"outage": why, "crash": why, "down_moves": why, "down_too_old": why}
 	}
 	c.Test(t)
 }

@@ -20,7 +20,7 @@ type parking struct {
 	// Of the goroutine of Run.
 	was    bool     // the last incarnation has ended while it was parked
 	failed msgid.ID // see task.Config.Failed
-	tried  bool     // and that was forgiven once
+	tries  int      // failures that were forgiven since
 	outage error    // see task.Config.Outage
 }
 
@@ -74,16 +74,21 @@ func (p *parking) blameOutput(err error) {
 
 // again notes the end of an incarnation, and reports whether that was parked and gets another try.
 // It may have been within a frame when the order came. Or the tuple that it was to stop before was
-// not the first bad one, as with a batch.
+// not the first bad one, as with a batch. A sink may have passed the bad one, so its last try is
+// without its output.
 func (p *parking) again(err error) bool {
 	if !p.was {
 		if at, ok := errors.AsType[*bolt.TupleError](err); ok {
 			p.failed = at.ID
 		}
-		p.tried = false
+		p.tries = 0
 		return false
 	}
-	first := !p.tried && (is[*bolt.TupleError](err) || p.failed != msgid.ID{})
-	p.failed, p.tried = msgid.ID{}, p.tried || first
-	return first
+	if p.failed = (msgid.ID{}); p.tries == 2 || isOutage(err) || ofLog(err) || errors.Is(err, bolt.ErrOutputExists) {
+		return false
+	}
+	if p.tries++; p.tries == 2 {
+		p.outage = err
+	}
+	return true
 }

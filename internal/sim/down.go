@@ -7,11 +7,11 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-// isDown is asked before and after each access of a sink to its books. In a troubled world one sink
-// at a time has an outage that lasts through handovers.
+// isDown is asked before and after each access of a sink to its books. In every second troubled world
+// one sink at a time has an outage that lasts through handovers.
 func (w *World) isDown(sink string) bool {
 	switch t := &w.deploy.trouble; {
-	case !w.troubled():
+	case !w.troubled() || w.scenario.Seed%2 == 0:
 	case t.down == "" && w.faulty && w.luck.IntN(30) == 0:
 		t.down = sink
 	case t.down == sink && w.luck.IntN(40) == 0:

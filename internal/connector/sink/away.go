@@ -26,6 +26,9 @@ var errSilent = fmt.Errorf("the output has not answered within %v", patience)
 // Context ends with the incarnation. It is for methods that are given none.
 func (r *Runtime) Context() context.Context { return r.move.Outage.Context }
 
+// Parked reports whether a savepoint is to go around the task.
+func (r *Runtime) Parked() bool { return r.move.Outage.Parked() }
+
 // Away reports whether the task has begun without its output. It then gets no value, stores no
 // snapshot, and must leave the output alone.
 func (r *Runtime) Away() bool { return r.away != nil }

@@ -37,4 +37,13 @@
 //
 //	the task calls   Leave   Enter   Inspect   TakeOver   Snapshot     Restore
 //	Runtime calls    Save    Load    Survey    Seize      Checkpoint   Recover
+//
+// # An output that is down
+//
+// A parked task whose output does not answer is away (ADR 0085). It leaves the marks of its snapshot,
+// and a Doubt for each cell. The next plan resolves that in three steps:
+//
+//	Survey ──► a snapshot with the Fate of each tuple in flight ──► Seize
+//
+// Invariant: in mode one, a task whose state has a Doubt has changed no cell.
 package sink

@@ -146,7 +146,7 @@ func (r *Runtime) Inspect(ctx context.Context) (err error) {
 	if err != nil || r.Away() {
 		return err
 	}
-	if err = r.checkAnswers(); r.refusal != nil && r.move.Outage.Parked() {
+	if err = r.checkAnswers(); r.refusal != nil && r.Parked() {
 		r.stayAway(r.refusal)
 	}
 	if r.surveyed = err == nil; r.mustRecord() {

@@ -154,7 +154,7 @@ func (w *Writer) call(ctx context.Context, what string, f func(context.Context) 
 
 func (w *Writer) send(ctx context.Context, to Conn, position string) error {
 	return w.call(ctx, "commit", func(ctx context.Context) error {
-		return impatiently(ctx, w.move.Outage.Parked, func(ctx context.Context) error { return to.Commit(ctx, position) })
+		return impatiently(ctx, w.Parked, func(ctx context.Context) error { return to.Commit(ctx, position) })
 	})
 }
 
