@@ -114,7 +114,7 @@ func (c *trial) goDown() (r *local, savepoint string, up func()) {
 	c.t.Cleanup(up) // later cases may share the server
 	target := r.status().Emitted + c.each/4
 	r.allow(target)
-	c.await(r, "more records to be emitted", func(s status) bool { return s.Emitted >= target })
+	c.await(r, "more records to be emitted", func(s status) bool { return s.Emitted >= target || loud(s) })
 	return r, c.save(r), up
 }
 

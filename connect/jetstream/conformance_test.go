@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/connect/jetstream"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 )
@@ -55,6 +56,7 @@ func TestSinkConformance(t *testing.T) {
 		},
 		Value: func(record string) string { return record },
 		Bad:   func() string { return "" },
+		Skip:  nightly.Pick(map[string]string{"down_too_old": "at night only"}, nil),
 	}.Test(t)
 }
 
