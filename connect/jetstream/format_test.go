@@ -95,7 +95,7 @@ func (s *sleeper) Waker() func() {
 
 func TestIdleSourceWakesItsTask(t *testing.T) {
 	nc, js := fixture(t, nil)
-	task := &sleeper{woken: make(chan struct{}, 1)}
+	task := &sleeper{Task: reading.TaskOf(t.Context()), woken: make(chan struct{}, 1)}
 	ctx, cancel := context.WithTimeout(reading.WithTask(t.Context(), task), time.Minute)
 	defer cancel()
 	s, out := open(t, jetstream.Spout(nc, "s", jetstream.Data), 0, 1), bolttest.NewEmitter("data")
