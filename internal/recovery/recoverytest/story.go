@@ -228,6 +228,8 @@ func (s *script) operator(words []string) (op Operator) {
 		switch word, value, _ := strings.Cut(word, "="); word {
 		case "backlog":
 			op.Backlog = s.number(value)
+		case "cost":
+			op.Cost = s.number(value)
 		case "per-frame":
 			op.Pessimism = recovery.PerFrame
 		case "per-tuple":

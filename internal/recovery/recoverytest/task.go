@@ -26,6 +26,7 @@ type Operator struct {
 	Pessimism recovery.Pessimism
 	LogAhead  bool // of a spout
 	Backlog   int  // if not 0, it makes an outside call for each tuple (command answer), and so many items fill a window of its inputs
+	Cost      int  // milliseconds for an item; if not 0, its task gives and heeds grants
 }
 
 // A task outlives its instances.
@@ -73,6 +74,7 @@ func (s state) clone() state {
 
 // An instance is one incarnation of a task: a task core in small.
 type instance struct {
+	flow        recovery.Flow
 	t           *task
 	incarnation msgid.Incarnation
 	began       recovery.Tick
@@ -118,6 +120,9 @@ func (t *task) start() {
 	cfg.LogAhead = t.op.LogAhead
 	cfg.Spout, cfg.Timers, cfg.Pessimism = len(t.in) == 0, t.op.Timers, t.op.Pessimism
 	cfg.Emitted = func(o int) msgid.Seq { return x.open[o].Next() - 1 }
+	if t.op.Cost > 0 {
+		cfg.Flow = &x.flow
+	}
 	if t.op.Backlog > 0 {
 		cfg.Runnable = func(_ recovery.Input, first, last msgid.Seq) uint64 {
 			return uint64(max(min(last, x.answered)+1, first) - first)
@@ -303,6 +308,9 @@ func (x *instance) signal(a *recovery.Action) {
 	if x.t.w.stories.Signal != nil {
 		text = x.t.w.stories.Signal(&a.Signal, l.id)
 	}
+	if x.flow.On() && a.Signal.Kind == channel.Ack {
+		text = fmt.Sprintf("%s, grants #%v", a.Signal.Describe(l.id), a.Signal.Ranges)
+	}
 	x.t.w.trace(x.t, "%s", cmp.Or(text, a.Signal.Describe(l.id)))
 	way.flight = append(way.flight, message{kind: kind, raw: a.Signal.AppendBinary(nil)})
 }
@@ -470,6 +478,9 @@ func (x *instance) consume(a *recovery.Action) {
 		case err != nil:
 			x.t.w.t.Fatalf("%s consumes a frame that cannot be read: %v", x.t.alias, err)
 		case item == tuple.None:
+			if x.flow.On() {
+				x.flow.Consumed(a.Input, a.Frame.Count, int64(a.Frame.Count)*int64(x.t.op.Cost)*1e6)
+			}
 			x.step(recovery.Event{Kind: recovery.Consumed})
 			return
 		case item == tuple.End:
