@@ -7,15 +7,18 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-// isDown is asked before and after each access of a sink to its books. In every second troubled world
-// one sink at a time has an outage that lasts through handovers.
+// mayGoDown follows a commit of records, whose answer is then lost. In every second troubled world
+// one sink at a time has such an outage, which lasts through handovers.
+func (w *World) mayGoDown(sink string) {
+	if w.troubled() && w.scenario.Seed%2 == 1 && w.deploy.down == "" && w.deploy.quietMoves < 4 && w.luck.IntN(3) == 0 {
+		w.deploy.down = sink
+	}
+}
+
+// isDown is asked at each access of a sink to its books, and may end the outage.
 func (w *World) isDown(sink string) bool {
-	switch t := &w.deploy.trouble; {
-	case !w.troubled() || w.scenario.Seed%2 == 0:
-	case t.down == "" && w.faulty && w.luck.IntN(30) == 0:
-		t.down = sink
-	case t.down == sink && w.luck.IntN(40) == 0:
-		t.down = ""
+	if w.deploy.down == sink && w.luck.IntN(30) == 0 {
+		w.deploy.down = ""
 	}
 	return w.deploy.down == sink
 }

@@ -81,6 +81,9 @@ func (o *bookOutput) Commit(_ context.Context, records []record, position string
 	l.records, l.position = append(l.records, records...), position
 	o.k.commits[o.sink] = append(o.k.commits[o.sink], records...)
 	w.event("commit", o.task.Alias, o.task.Incarnation, position)
+	if len(records) > 0 {
+		w.mayGoDown(o.sink)
+	}
 	return o.fails()
 }
 
