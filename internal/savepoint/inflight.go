@@ -31,8 +31,8 @@ type Flight struct {
 	ID     string   `json:"id"`               // the Table of its entries
 	Others []string `json:"others,omitempty"` // steps that have read the same output
 	Tuples int64    `json:"tuples"`
-	// Behind are the steps of the reader's operator, if watermarks wait too. Their tasks then stand at
-	// different event times.
+	// Behind are the steps of the reader's operator, if what waits has event time. Their tasks may
+	// then stand at different times.
 	Behind []string `json:"behind,omitempty"`
 	// Away are the sinks among these steps whose output was down. With Unsure, To is a sink whose
 	// output may have some of the tuples.

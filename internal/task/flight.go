@@ -24,11 +24,7 @@ func graphOf(plan *topology.Plan) *inflight.Graph {
 			continue
 		}
 		made := newOperator(op)
-		var steps []string
-		for _, s := range made.outline(op) {
-			steps = append(steps, s.Name)
-		}
-		g.Add(op, steps, made.unwrapped())
+		g.Add(op, made.outline(op), made.unwrapped())
 		made.discard()
 	}
 	return g
@@ -71,7 +67,6 @@ func (d *savepoints) exportFlights(yield func(*savepoint.Entry)) (all []savepoin
 // is in flight.
 type landing struct {
 	*savepoints
-	was    *savepoint.Manifest
 	cargo  inflight.Cargo
 	clocks []heldClock
 	routes []*inflight.Route // that this task sends on
@@ -87,7 +82,6 @@ type heldClock struct {
 
 // plan finds the routes, and returns what it refuses.
 func (l *landing) plan(was *savepoint.Manifest) error {
-	l.was = was
 	choices := l.cfg.Start.Choices
 	routes, changes := routesOf(l.cfg.Plan, was, choices)
 	for _, r := range routes {
@@ -180,8 +174,8 @@ func (l *landing) sendOn(r *inflight.Route, timed bool) (err error) {
 			}
 			flight = p.Flight
 		}
-		if flight.Pinned && r.Pinned && l.was.Step(flight.To).Tasks == r.Edge.To.Parallel {
-			out.routes[0].steering = &lane.Steering{Key: p.Target}
+		if r.Pins {
+			out.routes[0].steering, out.routes[0].stateful = &lane.Steering{Key: p.Target}, false
 		}
 		if err := sendPiece(&p, fields, enter); err != nil {
 			return err

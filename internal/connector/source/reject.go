@@ -44,7 +44,7 @@ func (x reject) apply(task reading.Task, steps reading.Steps, records string) er
 	if steps.Reject == nil && !task.Skips("", steps.Blame.Partition+" "+x.where, x.raw) {
 		return bolt.Permanent(&bolt.TupleError{
 			Tuple: fmt.Sprintf("%.200q", x.raw),
-			Err: fmt.Errorf("%w; to go on without such %s, declare DeadLetters[[]byte] or Drop on the source", cause, records),
+			Err:   fmt.Errorf("%w; to go on without such %s, declare DeadLetters[[]byte] or Drop on the source", cause, records),
 		})
 	}
 	task.GiveUp(x.raw, cause, steps.Reject != nil && steps.Reject(x.where, x.raw, cause))

@@ -80,6 +80,9 @@ func (g *Graph) Export(ch *topology.Channel, at int64, w Waiting, yield func(*sa
 			}
 		}
 	}
+	if f.Tuples > 0 && g.timed(l.From) { // an earlier move may have left its tasks so
+		f.Behind = g.steps[ch.Edge.To]
+	}
 	var origins []byte
 	if f.Away, f.Unsure = w.Away, len(w.Origins) > 0 && f.Tuples > 0; f.Unsure {
 		origins, _ = json.Marshal(w.Origins) // it has only numbers and strings

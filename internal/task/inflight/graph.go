@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
 )
 
@@ -19,15 +20,22 @@ type Link struct {
 
 // A Graph holds the steps of a plan. The zero value is ready for Add.
 type Graph struct {
-	links []*Link
-	steps map[*topology.Operator][]string
-	tasks map[string]int // by step
+	links     []*Link
+	steps     map[*topology.Operator][]string
+	tasks     map[string]int // by step
+	assigners []string       // the steps that assign event time
 }
 
-// Add adds an operator with the names of its steps. Typed is nil for one of package topology.
-func (g *Graph) Add(op *topology.Operator, steps []string, typed *operator.Instance) {
+// Add adds an operator with its steps. Typed is nil for one of package topology.
+func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *operator.Instance) {
 	if g.steps == nil {
 		g.steps, g.tasks = map[*topology.Operator][]string{}, map[string]int{}
+	}
+	var steps []string
+	for _, s := range outline {
+		if steps = append(steps, s.Name); s.Settings.Kind == meaning.AssignTime {
+			g.assigners = append(g.assigners, s.Name)
+		}
 	}
 	g.steps[op] = steps
 	for i, step := range steps {
@@ -40,7 +48,7 @@ func (g *Graph) Add(op *topology.Operator, steps []string, typed *operator.Insta
 		if typed != nil {
 			l.Link, l.Typed = typed.LinkOf(e.From.Name, e.Stream.Name), true
 		}
-		l.Fields, l.Pinned = e.Stream.Fields.Names(), e.Grouping == topology.All || e.Grouping == topology.Direct
+		l.Fields, l.Pinned = e.Stream.Fields.Names(), e.Grouping == topology.All || l.chosen()
 		g.links = append(g.links, l)
 	}
 	if typed != nil {
@@ -48,6 +56,26 @@ func (g *Graph) Add(op *topology.Operator, steps []string, typed *operator.Insta
 			g.links = append(g.links, &Link{Link: c.Link, Sender: op, Call: &c, Typed: true})
 		}
 	}
+	for _, l := range g.links { // the rows of a chain are those of its last bolt
+		if sender := g.steps[l.Sender]; !l.Typed && l.Edge != nil && sender != nil {
+			l.From = sender[len(sender)-1]
+		}
+	}
+}
+
+// chosen reports whether the sender's code picks the task of each tuple, so that nobody else can.
+func (l *Link) chosen() bool {
+	return l.Edge != nil && (l.Edge.Grouping == topology.Direct || l.Edge.Grouping == topology.Keyed && !l.Typed)
+}
+
+// timed reports whether a step comes after one that assigns event time.
+func (g *Graph) timed(step string) bool {
+	return slices.ContainsFunc(g.assigners, func(a string) bool { return slices.Contains(g.after(a), step) })
+}
+
+// feedsTime reports whether event time will follow from the order of a step's input.
+func (g *Graph) feedsTime(step string) bool {
+	return slices.ContainsFunc(g.after(step), func(s string) bool { return slices.Contains(g.assigners, s) })
 }
 
 // where returns the links for which a condition holds.
@@ -60,8 +88,7 @@ func (g *Graph) after(step string) []string {
 	all := []string{step}
 	for i := 0; i < len(all); i++ {
 		for _, l := range g.links {
-			from := l.From == all[i] || !l.Typed && l.Edge != nil && slices.Contains(g.steps[l.Sender], all[i])
-			if from && !slices.Contains(all, l.To) {
+			if l.From == all[i] && !slices.Contains(all, l.To) {
 				all = append(all, l.To)
 			}
 		}

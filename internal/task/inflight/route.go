@@ -15,6 +15,7 @@ type Route struct {
 	*Link
 	Flights []savepoint.Flight
 	Unsure  bool // see Cargo.Deal
+	Pins    bool // each tuple goes to the task that it has waited for
 	tuples  int64
 }
 
@@ -67,7 +68,7 @@ func (r *routing) add(f savepoint.Flight) {
 	for _, name := range f.Behind {
 		old, tasks := r.was.Step(name), r.tasks[r.now(name)]
 		if Uneven(r.was, name) && tasks != 0 && tasks != old.Tasks && r.choices.Was(r.now(name)) == name {
-			r.note(r.now(name), savepoint.Refused, "watermarks are in flight, so its %d tasks stand at different event times: %s", old.Tasks, rescaleLater)
+			r.note(r.now(name), savepoint.Refused, "its input is in flight, so its %d tasks may stand at different event times: %s", old.Tasks, rescaleLater)
 		}
 	}
 	r.noteAway(&f)
@@ -107,6 +108,7 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 		i, r.routes = len(r.routes), append(r.routes, &Route{Link: l})
 	}
 	r.routes[i].Unsure = r.routes[i].Unsure || r.unsure(&f)
+	r.routes[i].Pins = r.routes[i].Pins || f.Tuples > 0 && r.pins(&f, l)
 	r.routes[i].Flights, r.routes[i].tuples = append(r.routes[i].Flights, f), r.routes[i].tuples+f.Tuples
 }
 
@@ -120,7 +122,10 @@ func (r *routing) find(f *savepoint.Flight) []*Link {
 		return same[:1]
 	}
 	if fresh := r.where(func(l *Link) bool {
-		had := slices.ContainsFunc(f.Others, func(other string) bool { return r.now(other) == l.To || r.leadsTo(l, other) })
+		// If another reader is gone too, any link may stand for that one, which has had the tuples.
+		had := slices.ContainsFunc(f.Others, func(other string) bool {
+			return r.tasks[r.now(other)] == 0 || r.now(other) == l.To || r.leadsTo(l, other)
+		})
 		return sameOutput(l) && !had && (r.tasks[to] == 0 || slices.Contains(r.after(l.To), to))
 	}); len(fresh) > 0 && !r.unsure(f) {
 		return fresh
@@ -140,7 +145,7 @@ func (r *routing) misfit(f *savepoint.Flight, l *Link) string {
 	}
 	added, gone := lacking(l.Fields, f.Fields), lacking(f.Fields, l.Fields)
 	was := r.was.Step(f.To).Tasks
-	direct := l.Edge != nil && l.Edge.Grouping == topology.Direct
+	senders := r.was.Step(f.From).Tasks
 	switch {
 	case l.Edge == nil && l.Call == nil:
 		return "a bolt within a chain cannot take them: leave it an operator of its own for this start"
@@ -148,12 +153,24 @@ func (r *routing) misfit(f *savepoint.Flight, l *Link) string {
 		return "keep the kind of sink and its grouping for this start"
 	case f.Combined != l.Combined || f.Combined && r.choices.Was(l.To) != f.To:
 		return "what Combine emits fits only the step that it was made for: keep both as they were for this start"
-	case (f.Pinned && was > 1 || direct) && (!f.Pinned || !l.Pinned || r.tasks[l.To] != was):
+	case (f.Pinned && was > 1 || l.chosen()) && (!f.Pinned || !l.Pinned || r.tasks[l.To] != was):
 		return "each is for one of its tasks: keep the grouping, and " + rescaleLater
+	case was*senders > 1 && r.feedsTime(l.To) && (r.tasks[l.To] != was || l.Sender.Parallel != senders):
+		return "they have no event time yet, and would be late behind those of another task: keep the steps as they were, and " + rescaleLater
 	case len(added) > 0 && (!l.Typed || len(gone) > 0 && len(l.Fields)+len(f.Fields) > 2):
 		return fmt.Sprintf("they have the fields %v, and step %q reads %v: keep their type for this start", f.Fields, l.To, l.Fields)
 	}
 	return ""
+}
+
+// pins returns Route.Pins. The channels come one after another, so a shuffle would take event time
+// to the end of the first one. A choice of local targets cannot be recorded during an import.
+func (r *routing) pins(f *savepoint.Flight, l *Link) bool {
+	if l.Edge == nil {
+		return false
+	}
+	dealt := l.Edge.Grouping == topology.Shuffle && l.Edge.Routing() == "" && r.feedsTime(l.To)
+	return l.Edge.Grouping == topology.LocalOrShuffle || (f.Pinned && l.Pinned || dealt) && r.was.Step(f.To).Tasks == r.tasks[l.To]
 }
 
 // lacking returns the names of one list that another lacks.
@@ -166,7 +183,8 @@ func lacking(names, from []string) []string {
 func (r *routing) checkOrder() {
 	for _, a := range r.routes {
 		for _, b := range r.routes {
-			if a.tuples == 0 || b.tuples == 0 || a.To == b.To || !slices.Contains(r.after(a.To), b.To) {
+			emits := a.tuples > 0 || slices.ContainsFunc(a.Flights, func(f savepoint.Flight) bool { return f.Behind != nil })
+			if !emits || b.tuples == 0 || a.To == b.To || !slices.Contains(r.after(a.To), b.To) {
 				continue
 			}
 			between := slices.DeleteFunc(r.after(a.From), func(s string) bool { return !slices.Contains(r.after(s), b.To) })
