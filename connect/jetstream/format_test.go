@@ -84,6 +84,8 @@ type sleeper struct {
 
 func (s *sleeper) Rest(d time.Duration, _ bool) { s.rest = d }
 
+func (s *sleeper) Yield() *atomic.Bool { return new(atomic.Bool) }
+
 func (s *sleeper) Waker() func() {
 	return func() {
 		select {
