@@ -18,7 +18,7 @@ func (x *Instance) PassGone(ctx context.Context, tell func(text string)) error {
 		lost, err = p.PassGone(ctx)
 	}
 	switch {
-	case errors.Is(err, reading.ErrCannotTell):
+	case errors.Is(err, reading.ErrCannotTell), errors.Is(err, reading.ErrNoPosition):
 		tell(fmt.Sprintf("source %q %v", s.Name, err))
 	case err != nil:
 		return fmt.Errorf("source %q looks for input that is gone: %w", s.Name, err)

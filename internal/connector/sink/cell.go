@@ -27,16 +27,26 @@ func (r *Runtime) Cells(marks ...map[int]string) []int {
 	return slices.DeleteFunc(slices.Compact(cells), func(cell int) bool { return !r.Has(cell) })
 }
 
+// widestGap is how many empty cells Probe looks past. A plan leaves a gap if it ends before all its
+// tasks have seized their cells. A cell behind a wider one is refused by the plan that first meets it.
+const widestGap = 4
+
 // Probe visits the task's cells in an output that cannot list them. It goes on to the first empty one
 // that the savepoint does not know: a start with more tasks may have written further ones. It returns
-// the cells before that.
+// the cells before that. Under Again it looks past gaps, and returns those up to the last one in use.
 func (r *Runtime) Probe(visit func(cell int) (empty bool, err error)) (cells []int, err error) {
+	last, used, gap := slices.Max(r.Cells(r.Marks)), 0, 0
+	if r.Pending != nil && r.Pending.Again {
+		gap = widestGap
+	}
 	for cell := r.task.Alias.Index; ; cell += r.Tasks() {
 		empty, err := visit(cell)
-		if _, known := r.Marks[cell]; err != nil || empty && !known && cell >= r.Tasks() {
-			return cells, err
+		if err != nil || empty && cell > last+gap {
+			return cells[:used], err
 		}
-		cells = append(cells, cell)
+		if cells = append(cells, cell); !empty || cell <= last {
+			last, used = max(last, cell), len(cells)
+		}
 	}
 }
 
@@ -65,7 +75,7 @@ func (r *Runtime) Judge(f Finding) error {
 	t, want := r.Pending, r.Marks[f.Cell]
 	has := fmt.Sprintf("%s has %s for task %v", f.Where, describe(f.Mark), r.TaskOf(f.Cell).Alias)
 	switch {
-	case !r.Differs(f):
+	case !r.Differs(f), t.Waived[f.Cell] != nil && r.untouched(f, t.Waived[f.Cell]):
 		return nil
 	case t.New:
 		return r.Refuse(has+", and the savepoint has no position of the sink", false)

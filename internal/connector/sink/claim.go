@@ -160,9 +160,9 @@ const mostAlike = 256
 
 // survey judges the position of the task's own cell, and claims and judges its others.
 func (w *Writer) survey(ctx context.Context, own string) error {
-	same, last := 0, 0
-	_, err := w.Probe(func(cell int) (bool, error) {
-		if last = cell; cell == w.task.Alias.Index {
+	same := 0
+	cells, err := w.Probe(func(cell int) (bool, error) {
+		if cell == w.task.Alias.Index {
 			return own == "", w.judge(cell, own)
 		}
 		conn, err := w.open(w.TaskOf(cell))
@@ -185,8 +185,13 @@ func (w *Writer) survey(ctx context.Context, own string) error {
 	if err != nil {
 		return err
 	}
-	defer delete(w.retired, last) // the empty one
-	return w.retired[last].Close()
+	for cell, conn := range w.retired {
+		if !slices.Contains(cells, cell) { // an empty one
+			err = errors.Join(err, conn.Close())
+			delete(w.retired, cell)
+		}
+	}
+	return err
 }
 
 func (w *Writer) judge(cell int, position string) error {

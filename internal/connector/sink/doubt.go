@@ -46,7 +46,10 @@ func (r *Runtime) enterDoubts(was *Saved) error {
 	r.Pending.Away = r.Pending.Away || was.Away
 	for cell, d := range was.Doubts {
 		switch eager := d.Trails != nil; {
-		case (eager || d.More == nil) && r.Pending.Again, r.void && !r.task.Strategy.KeepsIDs():
+		case (eager || d.More == nil) && r.Pending.Again:
+			r.Pending.Waived[cell] = &Doubt{Or: d.Or, Loose: d.Loose}
+			continue
+		case r.void && !r.task.Strategy.KeepsIDs():
 			continue
 		case eager && r.stages(), !eager && d.More != nil && !r.stages():
 			return bolt.Permanent(fmt.Errorf("the output of sink %q was down at the savepoint, and only a sink that commits in the same way can tell what it has: "+
@@ -62,12 +65,19 @@ func (r *Runtime) enterDoubts(was *Saved) error {
 	return nil
 }
 
+// untouched reports whether a cell in doubt has got nothing from the task that was away.
+func (r *Runtime) untouched(f Finding, d *Doubt) bool {
+	owner, _ := cutMark(f.Mark)
+	want, _ := cutMark(r.Marks[f.Cell])
+	return slices.Contains(d.Or, f.Mark) || d.Trails == nil && f.Mark == r.Marks[f.Cell] ||
+		d.Loose && (owner != want || r.Marks[f.Cell] == "") && f.Incarnation <= r.Floor
+}
+
 // weigh is Judge for a cell in doubt. It reports whether the doubt explains the finding.
 func (r *Runtime) weigh(f Finding, d *Doubt) (explained bool, err error) {
 	owner, text := cutMark(f.Mark)
 	want, counted := cutMark(r.Marks[f.Cell])
-	if slices.Contains(d.Or, f.Mark) || d.Trails == nil && f.Mark == r.Marks[f.Cell] ||
-		d.Loose && (owner != want || r.Marks[f.Cell] == "") && f.Incarnation <= r.Floor {
+	if r.untouched(f, d) {
 		return true, r.Found(f, msgid.Set{}, gather.Unwritten)
 	}
 	ids, err := msgid.ParseSet(text)

@@ -88,6 +88,8 @@ type Terms struct {
 	Since uint64 `json:"since,omitempty,string"`
 	// Away is set if the output was down at the savepoint, so that no probation waits for it.
 	Away bool `json:"away,omitempty"`
+	// Waived are the doubts that Again has ended, by cell. They only keep its warnings true.
+	Waived map[int]*Doubt `json:"waived,omitempty"`
 }
 
 // Attach is called in the sink's Prepare. Only a sink of the same kind can load what this one saves.
@@ -248,7 +250,7 @@ func (r *Runtime) Unsettled() error {
 func (r *Runtime) Enter(left [][]byte, again bool) error {
 	all := make([]Saved, len(left))
 	r.moved, r.Run, r.Marks = true, r.task.Run, map[int]string{}
-	r.Pending = &Terms{Again: again, UpTo: r.move.Incarnation}
+	r.Pending = &Terms{Again: again, UpTo: r.move.Incarnation, Waived: map[int]*Doubt{}}
 	for i, text := range left {
 		was := &all[i]
 		switch err := json.Unmarshal(text, was); {

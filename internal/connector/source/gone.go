@@ -23,6 +23,9 @@ type Loss struct {
 
 // PassGone implements reading.Passer. It asks an input of its own, which may remember the positions.
 func (r *reader) PassGone(ctx context.Context) (lost []string, err error) {
+	if !r.listed {
+		return nil, reading.ErrNoPosition
+	}
 	if _, can := r.input.Of.(Prober); !can {
 		return nil, reading.ErrCannotTell
 	}

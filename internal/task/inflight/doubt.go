@@ -24,6 +24,9 @@ func (r *routing) keeps(step string) bool {
 	return r.tasks[r.now(step)] > 0 && r.choices.Was(r.now(step)) == step && !slices.Contains(r.choices.Drop, step)
 }
 
+// writtenAgain is said for a sink that cannot say it beforehand: no probation waits for its output.
+const writtenAgain = "its output was down: what that has of the tuples in flight, or of later ones, is written again"
+
 // noteAway tells what becomes of the sinks that were down.
 func (r *routing) noteAway(f *savepoint.Flight) {
 	if f.Unsure && !r.keeps(f.To) {
@@ -32,6 +35,9 @@ func (r *routing) noteAway(f *savepoint.Flight) {
 	for _, step := range f.Away {
 		if !f.Unsure && !r.keeps(step) {
 			r.note(step, savepoint.Dropped, "its output was down: rows that it held back there stay unpublished")
+		}
+		if r.keeps(step) && r.choices.WritesAgain(r.now(step)) {
+			r.note(r.now(step), savepoint.Kept, "%s", writtenAgain)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (g *Graph) Routes(was *savepoint.Manifest, choices savepoint.Choices) ([]*R
 
 func (r *routing) note(step string, a savepoint.Action, format string, args ...any) {
 	c := savepoint.Change{Step: step, Action: a, Detail: fmt.Sprintf(format, args...)}
-	if a == savepoint.Kept || !slices.Contains(r.changes, c) {
+	if a == savepoint.Kept && c.Detail != writtenAgain || !slices.Contains(r.changes, c) {
 		r.changes = append(r.changes, c)
 	}
 }

@@ -14,5 +14,8 @@ type Passer interface {
 // ErrCannotTell occurs in PassGone if the connector has no means to find out.
 var ErrCannotTell = errors.New("cannot tell whether input is gone, and goes on at its position")
 
+// ErrNoPosition is that of a source that had not listed its partitions at the restore point.
+var ErrNoPosition = errors.New("has no position in the restore point, and begins as a new source: if it begins at the latest input, it loses all since then")
+
 // Restore is the remedy for input that is gone.
 const Restore = `go on from the restore point (--restore, or "askback restore")`
