@@ -77,6 +77,7 @@ func (w *World) coordinate() (acted bool) {
 	if !w.faulty && c.state.Busy() && c.state.Attempt == 0 { // a mere drain parks nothing
 		w.repair()
 	}
+	w.beginRestore()
 	if w.beginHandover(); c.state.Idle() && !w.underWay() || !w.sometimes(3) {
 		return false
 	}

@@ -27,6 +27,7 @@ type deploy struct {
 	handover   *handover // under way
 	quietMoves int       // handovers begun after the faults had ended
 	kept       []*saved  // savepoints from which no plan has gone on, or has already
+	points     []*point
 
 	begunAt  uint64 // ms
 	quietAt  uint64 // when the faults ended
@@ -41,7 +42,8 @@ type deploys struct {
 	decided, crashed          int // by the coordinator, and of it
 	parked, down, flown       int // operators, and tuples that have moved in flight
 	moves
-	longest uint64 // ms that a drain took after the faults had ended
+	restores restores
+	longest  uint64 // ms that a drain took after the faults had ended
 }
 
 // A standing is where a task stands after a drain.

@@ -32,6 +32,7 @@
 //	I14 the log has the files that its snapshots list, and keeps none that no snapshot can need
 //	I15 the records of a partition, and the results of a key, are committed in their order, by whichever tasks and plans
 //	I16 a spout that logs ahead never reads input again of which a target has consumed anything
+//	I17 a restore prints beforehand which input it loses and which outputs it writes again, and no others
 //
 // and a deploy must keep its promise: after a drain no task repeats anything, and sinks have committed all (deploy.go); a changed
 // program that diverges leaves no trace, and the one before goes on (trial.go);
@@ -60,6 +61,9 @@
 //	go test ./internal/sim -run 'TestHandovers$' -seeds 20000 -timeout 2h
 //
 // Under TroubledOf a task also fails at one item again and again, until a handover has gone around it (trouble.go).
+// CombinedOf adds grants, vanishing input and restores: all tasks are killed, input expires, and
+// another plan goes on from an earlier savepoint (restore.go). The output may then differ by just
+// what was printed (restore_oracle.go).
 //
 //	go test ./internal/sim -run 'TestTrouble$' -seeds 20000 -timeout 2h -v
 //

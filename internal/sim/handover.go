@@ -50,6 +50,8 @@ type handover struct {
 	down      bool // a sink was
 	obstacle  string
 	transient bool
+	point     *point   // nil in a world without restores
+	restore   *restore // nil unless it is one
 
 	before   *stage // that may go on; nil before the probation
 	was      variant
@@ -161,6 +163,7 @@ func (w *World) advanceHandover() (acted bool) {
 		}
 	case !h.cut:
 		h.cut, h.records = true, w.parts.records()
+		w.notePoint(h)
 		if slices.ContainsFunc(h.parts, func(x exporter) bool { return x.in.task.Operator.Bolt != nil && x.in.core.Status().Finished }) {
 			h.obstacle = "a step has emitted its final results, so its state cannot move"
 		}
@@ -174,6 +177,7 @@ func (w *World) advanceHandover() (acted bool) {
 		if h.stored, h.down = true, wasDown(&ends.Manifest); !h.down { // else no probation need find it stale
 			w.deploy.kept = append(w.deploy.kept, &h.saved)
 		}
+		w.deploy.points = append(w.deploy.points, h.point)
 		if w.coordinator.state.Goal == lifecycle.ToMove {
 			w.beginProbation(h, &h.saved)
 		}
@@ -237,6 +241,7 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	h.flush = len(r.Manifest.Flights) > 0
 	h.inFlight = int(r.Manifest.InFlight())
 	start := &savepoint.Start{Blocks: from.blocks, Incarnation: r.Manifest.Incarnation}
+	start.Choices.Restore = h.restore != nil
 	h.was, k.variant = k.variant, variant{keeper: []string{"b", "b2"}[w.rand.IntN(2)], extra: w.chance(3)}
 	if from.extra && !k.extra {
 		start.Choices.Drop = []string{"extra", "extra" + savepoint.FlightSuffix}
@@ -252,7 +257,10 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	w.running = nil
 	plan, err := k.program().Builder().BuildWith(w.strategy.Extension, w.strategy.Described())
 	if err == nil {
-		err = task.Compare(plan, &r.Manifest, start.Choices).Err()
+		changes := task.Compare(plan, &r.Manifest, start.Choices)
+		if err = changes.Err(); h.restore != nil {
+			h.restore.readChanges(changes)
+		}
 	}
 	if err != nil && h.flush && strings.Contains(err.Error(), "for this start") {
 		k.variant, h.obstacle = h.was, "the next plan has no place for the tuples in flight"
@@ -297,6 +305,9 @@ func (w *World) commitHandover(h *handover) {
 	if w.result.deploys.moved++; h.down {
 		w.result.deploys.down++
 	}
+	if w.deploy.points = []*point{h.point}; h.restore != nil {
+		w.judgeRestore(h)
+	}
 	w.result.deploys.flown += h.inFlight
 	w.repair()
 	w.deploy.handover = nil
@@ -324,7 +335,9 @@ func (w *World) dropHandover() {
 	for _, p := range h.unread { // no output has come of "the latest" that the probation chose
 		p.opened, p.tried = false, p.tried || p.opened
 	}
-	w.parts.variant = h.was
+	if w.parts.variant = h.was; h.restore != nil {
+		w.failRestore(h.restore)
+	}
 }
 
 // refusesStart reports whether an error rightly ends a probation: a sink has passed the savepoint, or a

@@ -37,6 +37,8 @@ type partition struct {
 	tried     bool         // such a plan has
 	released  int          // how far; see connect.Releaser
 	gone      bool         // it is listed no more
+	expired   int          // the offset before which a restore finds nothing
+	deleted   bool         // it finds nothing at all
 	rested    map[int]bool // offsets at which a reader has had nothing for IdleAfter
 }
 
@@ -142,6 +144,7 @@ func (p *partition) newest(before int) int64 {
 type topicInput struct {
 	*partitioned
 	in      *instance
+	earlier *topicInput // of the same incarnation
 	readers int
 	next    map[*partition]int // of those that hold its event time: behind the last value that it has emitted
 	mark    eventtime.Moment
@@ -151,7 +154,7 @@ type topicInput struct {
 func (k *partitioned) newInput(bolt.Task) (connect.Input[record, connect.Offset], error) {
 	x := &topicInput{partitioned: k, in: k.w.running, next: map[*partition]int{}}
 	if x.in != nil { // else the topology is being built
-		x.in.reads = x
+		x.earlier, x.in.reads = x.in.reads, x
 	}
 	return x, nil
 }
@@ -225,6 +228,9 @@ func (x *topicInput) Open(_ context.Context, name string, at connect.Offset) (co
 	}
 	if p.opened = true; int(at) < p.released && !x.in.zombie && !w.damaged {
 		w.violate("I11", "%v reads %s from %d on, which was released up to %d", alias, name, at, p.released)
+	}
+	if p.deleted || int(at) < p.expired {
+		w.violate("I17", "%v reads %s from %d on, which is gone", alias, name, at)
 	}
 	if i := p.nextValue(int(at)); x.changes && i < p.read && !x.in.zombie && x.in.core.Status().Replaying {
 		x.changes, x.removed, p.entries[i].kind = false, name, skippedEntry

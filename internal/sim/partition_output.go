@@ -78,6 +78,7 @@ func (o *bookOutput) Commit(_ context.Context, records []record, position string
 	if w.onProbation() {
 		w.violate("I13", "%v commits while the earlier program may go on", o.task.Alias)
 	}
+	records = o.k.withoutDoubled(o.sink, records)
 	l.records, l.position = append(l.records, records...), position
 	o.k.commits[o.sink] = append(o.k.commits[o.sink], records...)
 	w.event("commit", o.task.Alias, o.task.Incarnation, position)

@@ -65,6 +65,7 @@ type partitioned struct {
 	topic
 	books   map[string][]*book  // by sink and task
 	commits map[string][]record // by sink, of all its tasks
+	doubled map[string]int      // by sink: how many of those may yet come again; see printed
 
 	plans int // that it has drawn
 	variant

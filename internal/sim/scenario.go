@@ -41,7 +41,7 @@ const (
 )
 
 // Bugs lists all bugs that can be planted.
-var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded, Unlogged}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs,
+var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded, Unlogged}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs, TroubleBugs,
 	[]Bug{lifecycle.OneLook, lifecycle.NoHold, lifecycle.OneProof}, StandbyBugs, backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
@@ -64,8 +64,9 @@ type Settings struct {
 	Memory bool `json:"memory,omitempty"` // tasks in one place exchange frames in memory; see package workerchan
 	// Bundles is how many times as fast as the world's the clock of package bundlechan runs, whose
 	// periods are as long as a whole run. 0: workers bundle nothing.
-	Bundles int  `json:"bundles,omitempty"`
-	Trouble bool `json:"trouble,omitempty"` // see TroubledOf
+	Bundles  int  `json:"bundles,omitempty"`
+	Trouble  bool `json:"trouble,omitempty"`  // see TroubledOf
+	Restores int  `json:"restores,omitempty"` // at most; see CombinedOf
 
 	// See recovery.Config: bytes, and milliseconds.
 	Window         int `json:"window"`

@@ -2,7 +2,8 @@ package sim
 
 import "testing"
 
-// TestTrouble has tasks fail for good, and moves the state around them to other plans.
+// TestTrouble has tasks fail for good, and moves the state around them to other plans, or
+// restores it.
 func TestTrouble(t *testing.T) {
 	n := *schedules
 	if n == defaultSchedules {
@@ -10,7 +11,9 @@ func TestTrouble(t *testing.T) {
 	}
 	var all deploys
 	failed := 0
-	_, err := Sweep(*origin, n, 1, TroubledOf, func(r *Result) bool {
+	_, err := Sweep(*origin, n, 1, CombinedOf, func(r *Result) bool {
+		a, b := all.restores, r.deploys.restores
+		all.restores = restores{a.done + b.done, a.flown + b.flown, a.lost + b.lost, a.repeated + b.repeated}
 		all.parked, all.moved, all.flown = all.parked+r.deploys.parked, all.moved+r.deploys.moved, all.flown+r.deploys.flown
 		if all.down += r.deploys.down; r.over() {
 			failed++
@@ -19,7 +22,15 @@ func TestTrouble(t *testing.T) {
 		return failed < 5
 	})
 	t.Logf("%d schedules: %d times parked, %d moves, %d with a sink down, %d tuples in flight", n, all.parked, all.moved, all.down, all.flown)
-	if err != nil || n >= 20 && (all.flown == 0 || all.down == 0) {
+	r := all.restores
+	t.Logf("%d restores, %d with tuples in flight; %d records lost, %d written again", r.done, r.flown, r.lost, r.repeated)
+	if err != nil || n >= 60 && min(r.flown, r.lost, r.repeated) == 0 || n >= 20 && (all.flown == 0 || all.down == 0) {
 		t.Errorf("too little has happened: %v", err)
+	}
+}
+
+func TestTroubleBugs(t *testing.T) {
+	for _, bug := range TroubleBugs {
+		t.Run(string(bug), func(t *testing.T) { mustCatch(t, bug, 300, CombinedOf) })
 	}
 }
