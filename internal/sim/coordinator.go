@@ -134,7 +134,9 @@ func (w *World) order(s *slot) {
 		o = lifecycle.Orders{}
 	}
 	if w.scenario.Bug == NoFlush && o.Flush {
-		o = lifecycle.Orders{}
+		state := c.state
+		state.Flush = false
+		o = state.Orders(c.revision)
 	}
 	s.host.orders, s.host.revision = &o, c.revision
 }
