@@ -170,7 +170,7 @@ func (w *World) advanceHandover() (acted bool) {
 		return true
 	case !h.stored && w.sometimes(4):
 		var ends savepoint.Reader
-		if w.troubled() && ends.Read(context.Background(), h.blocks) == nil && w.lacksWritten(h, &ends.Manifest) {
+		if w.troubled() && ends.Read(context.Background(), h.blocks) == nil && (w.lacksWritten(h, &ends.Manifest) || w.unseized(&ends.Manifest)) {
 			h.obstacle = "a sink that is down may have written more than is in flight"
 			return true
 		}

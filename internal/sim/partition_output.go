@@ -12,10 +12,11 @@ import (
 
 // A book is what one task of a sink has outside. It loses nothing, whatever the log loses.
 type book struct {
-	records  []record
-	position string
-	claims   int
-	run      uint64 // of the first claim
+	records   []record
+	position  string
+	abandoned string // the position that a restore has gone back from
+	claims    int
+	run       uint64 // of the first claim
 }
 
 // A bookOutput is one incarnation's access to a book.

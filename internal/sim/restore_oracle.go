@@ -129,6 +129,9 @@ func (w *World) judgeRestore(h *handover) {
 			if !unasked && (since > 0 && !r.again[b] || r.again[b] && b.position == was.position) {
 				w.violate("I17", "task %d of sink %s has committed %d records since the restore point; printed: %v", i, sink, since, r.again[b])
 			}
+			if b.position != was.position {
+				b.abandoned = b.position
+			}
 			count.repeated += since
 			b.records = b.records[:len(was.records)]
 		}
@@ -139,6 +142,19 @@ func (w *World) judgeRestore(h *handover) {
 		k.doubled[sink] += n
 	}
 	w.deploy.kept = nil // their counts of records are void
+}
+
+// unseized reports whether a sink is saved that has been down since a restore. The next plan would
+// find the position that the restore has left behind, and ask for --write-again once more.
+func (w *World) unseized(m *savepoint.Manifest) bool {
+	for _, f := range m.Flights {
+		for _, sink := range f.Away {
+			if slices.ContainsFunc(w.parts.books[sink], func(b *book) bool { return b.abandoned != "" && b.abandoned == b.position }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // withoutDoubled strikes from a commit the tuples in flight that the sink had written before it went down.

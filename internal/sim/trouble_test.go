@@ -43,3 +43,10 @@ func TestTroubleBugs(t *testing.T) {
 		})
 	}
 }
+
+// The next plan lacks a step that has tuples in flight both to it and from it.
+func TestStepRemovedBetweenFlights(t *testing.T) {
+	if r := must(Run(CombinedOf(1101))); r.over() {
+		t.Error(r)
+	}
+}

@@ -182,6 +182,7 @@ func lacking(names, from []string) []string {
 // one could take other tasks, and overtake those in the later one.
 func (r *routing) checkOrder() {
 	for _, a := range r.routes {
+		r.checkRemoved(a, a)
 		for _, b := range r.routes {
 			emits := a.tuples > 0 || slices.ContainsFunc(a.Flights, func(f savepoint.Flight) bool { return f.Behind != nil })
 			if !emits || b.tuples == 0 || a.To == b.To || !slices.Contains(r.after(a.To), b.To) {
@@ -189,9 +190,27 @@ func (r *routing) checkOrder() {
 			}
 			between := slices.DeleteFunc(r.after(a.From), func(s string) bool { return !slices.Contains(r.after(s), b.To) })
 			several := slices.ContainsFunc(between, func(s string) bool { return r.tasks[s] > 1 })
+			if several {
+				r.checkRemoved(a, b)
+			}
 			for _, old := range r.was.Steps {
 				if s := r.now(old.Name); several && slices.Contains(between, s) && old.Tasks != r.tasks[s] {
 					r.note(s, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: %s", a.To, b.To, rescaleLater)
+				}
+			}
+		}
+	}
+}
+
+// checkRemoved refuses to remove a step between two flights: it alone tells which tuples were ahead,
+// and in which task.
+func (r *routing) checkRemoved(a, b *Route) {
+	for _, f := range a.Flights {
+		for _, g := range b.Flights {
+			for _, s := range []string{f.To, g.From} {
+				if f.Tuples > 0 && g.Tuples > 0 && f.To != g.To && r.tasks[r.now(s)] == 0 {
+					r.note(s, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: "+
+						"keep the step for this start, and remove it when the job runs", f.To, g.To)
 				}
 			}
 		}
