@@ -35,7 +35,7 @@ func TestTroubleBugs(t *testing.T) {
 			mustCatch(t, bug, 300, func(seed uint64) Scenario {
 				s := CombinedOf(seed)
 				if bug == NoFlush { // new input overtakes, which only the order of a key shows
-					s = CombinedOf(seed + 44) // few schedules do, and this one has
+					s = CombinedOf(seed + 52) // few schedules do, and this one has
 					s.Shape, s.Faults = "partition_order", Move|Slow
 				}
 				return s
@@ -44,9 +44,11 @@ func TestTroubleBugs(t *testing.T) {
 	}
 }
 
-// The next plan lacks a step that has tuples in flight both to it and from it.
-func TestStepRemovedBetweenFlights(t *testing.T) {
-	if r := must(Run(CombinedOf(1101))); r.over() {
-		t.Error(r)
+// A restored sink seizes a cell that its savepoint does not know, goes down, and is saved.
+func TestDownAfterRestore(t *testing.T) {
+	for _, seed := range []uint64{1109, 1141} {
+		if r := must(Run(CombinedOf(seed))); r.over() {
+			t.Error(r)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -208,9 +209,19 @@ func (w *Writer) judge(cell int, position string) error {
 		return w.superseded(p)
 	case p.Run == w.run, w.Pending.New && w.opt.TakeOver, !w.Pending.New && !known && !p.Moved, w.predates(cell, p.Run):
 		return nil
+	case w.seizedUnseen(cell, p):
+		return w.Judge(f) // as an empty one
 	}
 	f.Mark, f.Incarnation, f.Sums = mark(p.Run, p.Written), p.Incarnation, p.Sums
 	return w.Judge(f)
+}
+
+// seizedUnseen reports whether a cell that may be empty by the savepoint was only seized before that.
+// A task that is away cannot name the cells that it has found by Probe since its last snapshot.
+func (w *Writer) seizedUnseen(cell int, p progress) bool {
+	d, want := cmp.Or(w.Doubts[cell], w.Pending.Waived[cell]), w.Marks[cell]
+	empty := want == "" || d != nil && slices.Contains(d.Or, "") && want != mark(p.Run, "")
+	return empty && w.Pending.Away && p.Moved && p.Written == "" && p.Incarnation <= w.Floor
 }
 
 // Seize implements Output: it commits a position without records to each cell. No other commit is
