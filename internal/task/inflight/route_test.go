@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/topology"
 )
@@ -14,14 +15,14 @@ func TestStepRemovedBetweenFlights(t *testing.T) {
 		return savepoint.Link{From: from, To: to, Ports: []int{0}, Of: 1}
 	}
 	was := &savepoint.Manifest{
-		Steps:   []savepoint.Step{{Name: "a", Tasks: 1}, {Name: "x", Tasks: 1}, {Name: "b", Tasks: 1}},
+		Steps:   []savepoint.Step{{Name: "a", Tasks: 1}, {Name: "b", Tasks: 1}, {Name: "x", Tasks: 1}},
 		Flights: []savepoint.Flight{{Link: link("a", "x"), Tuples: 1}, {Link: link("x", "b"), Tuples: 1}},
 	}
 	start := func(steps ...string) error {
 		g := &Graph{tasks: map[string]int{steps[0]: 1}}
 		for i, to := range steps[1:] {
 			g.tasks[to] = 1
-			g.links = append(g.links, &Link{Link: link(steps[i], to), Sender: &topology.Operator{Parallel: 1}, Edge: new(topology.Edge)})
+			g.links = append(g.links, &Link{Link: link(steps[i], to), Sender: &topology.Operator{Parallel: 1}, Call: new(operator.Call)})
 		}
 		_, changes := g.Routes(was, savepoint.Choices{})
 		return changes.Err()
