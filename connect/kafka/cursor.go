@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -85,7 +86,7 @@ func (c *cursor) advance(ctx context.Context) (now progress, err error) {
 	if c.failures, c.failedAt = c.failures+1, time.Now(); c.failures <= quietRetries && (kerr.IsRetriable(err) || errors.Is(err, kerr.OffsetOutOfRange)) {
 		return unknown, nil
 	}
-	if errors.Is(err, kerr.UnknownTopicOrPartition) && c.acceptLoss && c.pattern != nil && c.deleted(ctx) {
+	if errors.Is(err, kerr.UnknownTopicOrPartition) && c.acceptLoss && c.pattern != nil && c.deleted(ctx, c.id.topic) {
 		slog.Warn("kafka: the topic was deleted, and AcceptLoss ends its partition", "partition", c.id.String(), "offset", c.at.Offset)
 		return unknown, io.EOF
 	}
@@ -255,11 +256,11 @@ func (c *cursor) lost(to position, what string) error {
 	return nil
 }
 
-// deleted asks for the topic by its name: a list of all also lacks those that ACLs hide.
-func (c *cursor) deleted(ctx context.Context) bool {
+// deleted asks for topics by their names: a list of all also lacks those that ACLs hide.
+func (c *consumer) deleted(ctx context.Context, topics ...string) bool {
 	missing := func() bool {
-		m := c.askMetadata(ctx, c.client, []string{c.id.topic})
-		return m.err == nil && m.topic(c.id.topic).err == kerr.UnknownTopicOrPartition
+		m := c.askMetadata(ctx, c.client, topics)
+		return m.err == nil && !slices.ContainsFunc(topics, func(t string) bool { return m.topic(t).err != kerr.UnknownTopicOrPartition })
 	}
 	return missing() && retry.Sleep(ctx, deletedAfter) == nil && missing()
 }

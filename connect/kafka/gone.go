@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source"
 )
 
 // Gone implements source.Prober.
 func (c *consumer) Gone(ctx context.Context, known source.Known) (map[string]source.Loss, error) {
 	all := map[string]source.Loss{}
+	var missing []string // topics; one wait tells whether they are deleted
 	for name, at := range known.Positions {
 		id, ok := parsePartition(name)
 		if !ok || known.Ended[name] || !c.wants(id.topic) {
@@ -27,11 +30,18 @@ func (c *consumer) Gone(ctx context.Context, known source.Known) (map[string]sou
 		switch {
 		case err == errGone:
 			all[name] = source.Loss{What: fmt.Sprintf("partition %s: %sit ends", name, what)}
+		case errors.Is(err, kerr.UnknownTopicOrPartition) && c.pattern != nil:
+			missing = append(missing, id.topic)
+			all[name] = source.Loss{What: fmt.Sprintf("partition %s: the topic was deleted, with all from offset %d on; it ends", name, probe.at.Offset)}
 		case err != nil && !errors.Is(err, kerr.OffsetOutOfRange): // outOfRange returns that if it finds no loss
 			return nil, c.explainTopic(id.topic, err, true)
 		case what != "":
 			all[name] = source.Loss{What: fmt.Sprintf("partition %s: %sit goes on at offset %d", name, what, probe.at.Offset), Next: probe.at}
 		}
+	}
+	slices.Sort(missing)
+	if missing = slices.Compact(missing); len(missing) > 0 && !c.deleted(ctx, missing...) {
+		return nil, bolt.Outage(fmt.Errorf("kafka: the topics %v are not listed, and not all are deleted: let the user describe them, or name them in Except", missing))
 	}
 	return all, nil
 }

@@ -31,3 +31,17 @@ func TestSavepointWhoseInputIsGone(t *testing.T) {
 	r.has("a")
 	r.start(textsOf(b, topic).AcceptLoss()).has("a", "b")
 }
+
+func TestRestorePassesADeletedTopic(t *testing.T) {
+	t.Parallel()
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	kept, deleted := b.Topic(1), b.Topic(2)
+	putTexts(b, deleted, 0, "a")
+	r := startReading(t, textsOf(b).Matching(kept+"|"+deleted))
+	r.has("a")
+	r.stop()
+	b.Delete(deleted)
+	putTexts(b, kept, 0, "b")
+	r.more = []askback.Option{askback.WithRestore()}
+	r.start(textsOf(b).Matching(kept+"|"+deleted)).has("a", "b")
+}
