@@ -3,8 +3,10 @@ package natsstore
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/transport/natscheck"
@@ -32,7 +34,9 @@ func CreateSpare(ctx context.Context, nc *nats.Conn, name Name, of string, o Opt
 		room = min(room, o.MaxBytes)
 	}
 	// Only a reservation shows a server's room, and it does not count what streams without one hold.
-	if account, err := s.js.AccountInfo(ctx); err == nil {
+	if c := log.CachedInfo().Cluster; c != nil && c.Name != "" && c.Name != c.Leader { // a lone leaf node names itself
+		used = max(used, s.overlooked(ctx))
+	} else if account, err := s.js.AccountInfo(ctx); err == nil {
 		used = max(used, int64(account.Store)-int64(account.ReservedStore))
 	}
 	o.MaxBytes = used + 2*room
@@ -40,6 +44,32 @@ func CreateSpare(ctx context.Context, nc *nats.Conn, name Name, of string, o Opt
 		return nil, err
 	}
 	return s, s.Shrink(ctx, room)
+}
+
+// overlooked returns the most bytes that a cluster takes for free on one of its servers, and that are
+// not. It counts the greater of what a server stores and what it reserves. The account's figures are
+// of no use here: they have the bytes of every replica, and each reservation once.
+func (s *Store) overlooked(ctx context.Context) (most int64) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the user may not be allowed to ask
+	defer cancel()
+	unreserved, unused := map[string]int64{}, map[string]int64{}
+	for info := range s.js.ListStreams(ctx).Info() {
+		if info.Cluster == nil || info.Config.Storage != jetstream.FileStorage {
+			continue
+		}
+		into, n := unreserved, int64(info.State.Bytes)
+		if info.Config.MaxBytes > 0 {
+			into, n = unused, info.Config.MaxBytes-n
+		}
+		into[info.Cluster.Leader] += n
+		for _, peer := range info.Cluster.Replicas {
+			into[peer.Name] += n
+		}
+	}
+	for server, n := range unreserved {
+		most = max(most, min(n, unused[server]))
+	}
+	return most
 }
 
 // Shrink gives back the room that a store reserves beyond its blocks and so many more bytes.
