@@ -9,12 +9,14 @@ import (
 )
 
 // PassGone follows the Import of a restore. The operator's source passes over the input that is
-// gone, and tells what that is.
-func (x *Instance) PassGone(ctx context.Context, tell func(text string)) error {
+// gone, and tells what that is. Placed is whether the restore point had state for it.
+func (x *Instance) PassGone(ctx context.Context, placed bool, tell func(text string)) error {
 	s := x.steps[0]
 	var lost []string
 	err := reading.ErrCannotTell
-	if p, ok := s.carrier().(reading.Passer); ok {
+	if p, ok := s.carrier().(reading.Passer); !placed {
+		err = reading.ErrNoPosition
+	} else if ok {
 		lost, err = p.PassGone(ctx)
 	}
 	switch {

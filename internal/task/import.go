@@ -92,7 +92,7 @@ func (d *savepoints) importStart() error {
 		}
 	}
 	if err == nil && from.Choices.Restore && d.op.spout != nil {
-		err = op.PassGone(d.ctx, d.cfg.OnGone)
+		err = op.PassGone(d.ctx, r.Manifest.Step(from.Choices.Was(steps[0].Name)) != nil, d.cfg.OnGone)
 	}
 	if bolt.IsOutage(err) {
 		return err
