@@ -1,19 +1,26 @@
 package local
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/askback/askback/internal/base/capacity"
 	"github.com/askback/askback/internal/executor"
+	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
 
 // A room is the store of the embedded server, in bytes.
-type room struct{ used, limit atomic.Int64 }
+type room struct {
+	used, limit atomic.Int64
+	account     int64 // on another server: what its limit left to the log at the start; 0: unknown
+}
 
 // keepState adds to a task's options where its state lives, and what limits it.
 func (r *run) keepState(t *topology.Task, o *executor.Options) {
@@ -57,5 +64,44 @@ func (r *run) measureRoom() {
 	if used, err := r.server.Stored(); err == nil && known {
 		r.room.used.Store(used)
 		r.room.limit.Store(used + free)
+	}
+}
+
+// findRoom prepares logRoom, if a source logs ahead.
+func (r *run) findRoom(ctx context.Context) {
+	if !slices.ContainsFunc(r.plan.Operators, func(o *topology.Operator) bool { return o.LogAhead }) {
+		return
+	}
+	if r.server != nil {
+		r.measureRoom()
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the user may not be allowed to ask
+	defer cancel()
+	account, err := jsapi.Client(r.nats.Control(), r.opt.Domain).AccountInfo(ctx)
+	if err != nil {
+		return
+	}
+	replicas := int64(max(1, r.log.Replicas()))
+	tier, tiered := account.Tiers[fmt.Sprint("R", replicas)]
+	limit := tier.Limits.MaxStore * replicas // that of a tier counts one replica
+	if !tiered {
+		tier, limit = account.Tier, account.Limits.MaxStore
+	}
+	if limit > 0 {
+		r.room.account = max(1, (limit-int64(tier.Store))/replicas)
+	}
+}
+
+// logRoom returns task.Config.LogRoom for a log with a limit of its own, or 0.
+func (r *run) logRoom(own int64) func() int64 {
+	return func() int64 {
+		if own > 0 {
+			return own
+		}
+		if used, free, known := r.disk(); known {
+			return max(1, min(used+free, 3*free)) // the sources' third is no more than what stays free
+		}
+		return r.room.account
 	}
 }

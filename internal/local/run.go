@@ -194,6 +194,7 @@ func (r *run) open(ctx context.Context) (err error) {
 	log, err := natslog.Open(ctx, r.nats.Control(), opt)
 	if err == nil {
 		r.log = log
+		r.findRoom(ctx)
 		err = r.nameHistory(ctx)
 	}
 	if err == nil {
@@ -352,7 +353,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 		o.Config.OnLost = func(g task.GivenUp) { r.opt.OnLost(r.plan, t, g) }
 	}
 	if r.log != nil {
-		o.Config.LogRoom = r.log.Limit
+		o.Config.LogRoom = r.logRoom(r.log.Limit())
 		life := r.log.Life()
 		o.Config.Instance, o.Config.Job = life.Instance, life.Job
 	}

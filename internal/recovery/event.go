@@ -49,6 +49,7 @@ const (
 	ReadMade                                  // Reason: it has made a choice that a replay could not make again
 	Voided                                    // a sink ignores or has replaced its stored position, which is news for a snapshot
 	StandIn                                   // the incarnation takes no snapshot, and needs none to be clean while it is parked
+	CeaseAhead                                // a spout is to log ahead no more; that is stored before the next Poll
 )
 
 // Parked is the Value of a Drain that is to go around the task. Only backtrack heeds it.

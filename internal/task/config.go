@@ -91,7 +91,7 @@ type Config struct {
 	// Keys takes a sample of the keys of the tuples that come to the task by key. Default: they are not looked at.
 	Keys *hotkeys.Sample
 
-	// LogRoom returns the size limit of the task log in bytes. Nil, or 0: it has none.
+	// LogRoom returns how many bytes the task log may have; 0: unknown. Nil: any number.
 	LogRoom func() int64
 	// ReadOnly is for debugging: the spout releases no input and reports no progress, and no sink is run.
 	ReadOnly bool

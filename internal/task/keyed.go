@@ -132,7 +132,7 @@ func (d *snapshots) freezeKeyed(full bool) bool {
 	if d.files != nil {
 		return d.files.Freeze(full || d.chain >= maxManifests || !d.store.Used())
 	}
-	if !d.cfg.Task.Operator.LogAhead { // else the snapshot is mostly frames, and the machine decides
+	if !d.source.logsAhead() { // else the snapshot is mostly frames, and the machine decides
 		full = full || d.store.Size() < d.cfg.SmallState || d.wantsFull()
 	}
 	d.store.Begin(full)

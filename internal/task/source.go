@@ -91,7 +91,7 @@ func (d *source) poll() bool {
 	d.woken.Store(false)
 	d.rest, d.idle, d.vacant = 0, false, false
 	if d.lacksRoom() {
-		return false
+		return d.share.ceased // its snapshot is work, and no pause wakes the task for it
 	}
 	d.outputs.birth = d.cfg.Now().UnixNano()
 	sparing := d.phase.quiesce() != 0
