@@ -30,11 +30,28 @@ type Points struct {
 type Point struct {
 	savepoint.Point
 	Start Start `json:"start"`
+	// Before has earlier ones, newest first, while a power cut may damage it.
+	Before []Point `json:"before,omitempty"`
+}
+
+// All returns a point, which may be nil, and those before it, each by itself.
+func (p *Point) All() []Point {
+	if p == nil {
+		return nil
+	}
+	return append([]Point{{Point: p.Point, Start: p.Start}}, p.Before...)
+}
+
+// Follow makes a new point the successor of another, which may be nil.
+func (p *Point) Follow(replaced *Point) {
+	if all := replaced.All(); all != nil {
+		p.Before = savepoint.Before(all[0], all[1:])
+	}
 }
 
 // PointOf returns the savepoint of a Start as a restore point.
 func PointOf(s Start, at time.Time) *Point {
-	return &Point{savepoint.Point{ID: s.ID, At: at, Began: s.Choices}, s}
+	return &Point{Point: savepoint.Point{ID: s.ID, At: at, Began: s.Choices}, Start: s}
 }
 
 // A RestoreRequest asks that a topology go on from its restore point with the program that it has.

@@ -223,7 +223,7 @@ func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, bl
 	id := newID()
 	life.Instance = r.plan.Name[:min(len(r.plan.Name), msgid.MaxName-1-len(id))] + "-" + id
 	life.Job, life.Spent, life.Stop = cmp.Or(was.Job, was.Topology), r.spend(life.Spent), natslog.Stop{}
-	if life.Point = nil; r.keepsPoints() {
+	if life.Point, life.Before = nil, nil; r.keepsPoints() {
 		life.Point = &savepoint.Point{ID: store, At: was.Created, Began: choices}
 	}
 	life.Start = &natslog.Start{Store: store, Choices: choices, Incarnation: was.Incarnation, Flush: len(was.Flights) > 0}

@@ -159,6 +159,9 @@ func (r *run) tidy(ctx context.Context) {
 	unused := slices.DeleteFunc(life.Stores, func(id string) bool { return id == life.Stop.Parting || life.Start != nil && id == life.Start.Store })
 	if life.Point != nil {
 		unused = without(unused, []string{life.Point.ID})
+		for _, p := range life.Before {
+			unused = without(unused, []string{p.ID})
+		}
 	} else if len(unused) == 0 {
 		return // each other instance has had a store
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -49,6 +50,9 @@ func (r *run) pointLooks() <-chan time.Time {
 // tendPoint takes a restore point if one is due. A request breaks that off, and is served.
 func (r *run) tendPoint(ctx context.Context) {
 	r.yieldRoom(ctx)
+	if err := r.prunePoints(ctx, false); err != nil && ctx.Err() == nil {
+		r.opt.Log.Warn("earlier restore points stay for now", "error", err)
+	}
 	p, tasks := &r.points, r.view().Reports
 	last := *cmp.Or(r.log.Life().Point, &savepoint.Point{At: r.began})
 	if !p.tried.IsZero() {
@@ -131,14 +135,41 @@ func (r *run) takePoint(ctx, attempt context.Context, work uint64) error {
 }
 
 // notePoint replaces the restore point. Its store is on the disk before the note, and that before
-// tidy deletes the earlier one.
+// tidy deletes the earlier one. If the server cannot be made to sync, that stays: see prunePoints.
 func (r *run) notePoint(ctx context.Context, p *savepoint.Point) error {
-	_, err := r.sync()
+	synced, err := r.sync()
 	if err == nil {
-		err = r.log.Note(ctx, func(life *natslog.Life) { life.Point = p })
+		err = r.log.Note(ctx, func(life *natslog.Life) {
+			if synced || p == nil || life.Point == nil {
+				life.Before = nil
+			} else {
+				life.Before = savepoint.Before(*life.Point, life.Before)
+			}
+			life.Point = p
+		})
 	}
 	if err == nil {
 		_, err = r.sync()
+	}
+	return err
+}
+
+// prunePoints gives up the restore points that are natsstore.Needless.
+func (r *run) prunePoints(ctx context.Context, restore bool) error {
+	r.points.noting.Lock()
+	defer r.points.noting.Unlock()
+	life := r.log.Life()
+	if life.Point == nil {
+		return nil
+	}
+	all := append([]savepoint.Point{*life.Point}, life.Before...)
+	ids, err := natsstore.Needless(ctx, r.nats.Control(), r.storeName(""), all, r.log.SyncLag(), restore)
+	if len(ids) == 0 {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(p savepoint.Point) bool { return slices.Contains(ids, p.ID) })
+	if err = r.log.Note(ctx, func(life *natslog.Life) { life.Point, life.Before = &all[0], all[1:] }); err == nil && !restore {
+		r.tidy(ctx)
 	}
 	return err
 }

@@ -21,6 +21,9 @@ var errDryRun = errors.New("askback: dry run")
 
 // restore replaces r.log by a successor that begins from the restore point.
 func (r *run) restore(ctx context.Context) error {
+	if err := r.prunePoints(ctx, true); err != nil {
+		return err
+	}
 	life := r.log.Life()
 	p := life.Point
 	switch {

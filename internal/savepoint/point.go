@@ -45,3 +45,12 @@ func (p *Point) With(own Choices) Choices {
 
 // WritesAgain reports whether a sink goes on whatever its output has.
 func (c *Choices) WritesAgain(sink string) bool { return c.Restore || slices.Contains(c.Again, sink) }
+
+// Before returns the points that stay when one is replaced, newest first, given those before it. A
+// server may take minutes to sync, so two stay: the oldest, and the one that is synced next.
+func Before[P any](replaced P, before []P) []P {
+	if len(before) >= 2 {
+		return before
+	}
+	return append([]P{replaced}, before...)
+}

@@ -33,6 +33,8 @@ type Life struct {
 	Start *Start `json:"start,omitempty"`
 	// Point is the restore point; nil: there is none.
 	Point *savepoint.Point `json:"point,omitempty"`
+	// Before has earlier ones, newest first, while a power cut may damage it.
+	Before []savepoint.Point `json:"before,omitempty"`
 	// Spent has the user's choices that have had their effect, each as often as it has.
 	Spent []string `json:"spent,omitempty"`
 	// Stores has the ID of each store that may exist. It is noted before the store is made.

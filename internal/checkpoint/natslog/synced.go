@@ -1,6 +1,7 @@
 package natslog
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -68,11 +69,14 @@ func (l *Log) Settled(ctx context.Context, alias msgid.Alias) (checkpoint.Pos, e
 }
 
 // SyncLag returns how long after it was written an entry is synced.
-func (l *Log) SyncLag() time.Duration {
-	if l.sync.always {
+func (l *Log) SyncLag() time.Duration { return SyncLag(l.opt.Durability, l.sync.every()) }
+
+// SyncLag is that of servers with a sync interval; 0: their default.
+func SyncLag(d Durability, interval time.Duration) time.Duration {
+	if d == Power {
 		return 0
 	}
-	return 2 * l.sync.every()
+	return 2 * cmp.Or(interval, defaultSync)
 }
 
 // Epoch implements checkpoint.Log. It changes when the connection was lost, when a request was not answered, and when

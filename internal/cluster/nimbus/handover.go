@@ -63,7 +63,9 @@ func (t *term) prepareHandover(ctx context.Context, r *cluster.Record) {
 	}
 	if h.Is(cluster.ForPoint) {
 		err = t.makePoint(ctx, s, r.Instance)
-	} else if err == nil && !h.Is(cluster.ForRestore) { // after the log, which keeps its share for good
+	} else if err == nil && h.Is(cluster.ForRestore) {
+		err = t.checkPoints(ctx, r, true)
+	} else if err == nil { // after the log, which keeps its share for good
 		err = t.makeStore(ctx, s, r.Instance)
 	}
 	t.enqueueWait(ctx, func(context.Context) { t.Prepared(s, err) })
@@ -110,6 +112,7 @@ func (t *term) sweepStores(ctx context.Context) error {
 		}
 	})
 	t.shrinkPoints(ctx, all)
+	t.prunePoints(ctx, all)
 	return err
 }
 

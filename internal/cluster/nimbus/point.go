@@ -8,9 +8,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/savepoint/natsstore"
 )
 
@@ -52,4 +54,35 @@ func (t *term) shrinkPoints(ctx context.Context, all []natsstore.Info) {
 			t.log.Warn("a restore point reserves more room than it needs, will try again", zap.String("savepoint", s.ID), zap.Error(err))
 		}
 	}
+}
+
+// prunePoints checks the restore points of the topologies that have several of some stores.
+func (t *term) prunePoints(ctx context.Context, all []natsstore.Info) {
+	stores := map[string]int{}
+	for _, s := range all {
+		if stores[s.Topology]++; stores[s.Topology] != 2 {
+			continue
+		}
+		r, _ := inLoop(ctx, t, func() *cluster.Record { return t.Record(s.Topology) })
+		if err := t.checkPoints(ctx, r, false); err != nil && ctx.Err() == nil {
+			t.log.Warn("earlier restore points stay, will try again", zap.String("topology", s.Topology), zap.Error(err))
+		}
+	}
+}
+
+// checkPoints tells the loop which restore points of a record, which may be nil, are natsstore.Needless.
+func (t *term) checkPoints(ctx context.Context, r *cluster.Record, restore bool) error {
+	if r == nil || r.Point == nil {
+		return nil
+	}
+	var all []savepoint.Point
+	for _, p := range r.Point.All() {
+		all = append(all, p.Point)
+	}
+	limited, cancel := context.WithTimeout(ctx, logTimeout)
+	defer cancel()
+	lag := natslog.SyncLag(natslog.Durability(r.Durability), t.cfg.SyncInterval)
+	ids, err := natsstore.Needless(limited, t.nc, t.nameOf(core.Store{Topology: r.Spec.Name}), all, lag, restore)
+	t.enqueueWait(ctx, func(context.Context) { t.PointsNeedless(r.Spec.Name, ids) })
+	return err
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/askback/askback/connect/kafka"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/jobdir"
+	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/testkit/kafkatest"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
@@ -205,6 +206,55 @@ func TestStoreTooSmallForARestorePoint(t *testing.T) {
 	j.dir, j.until = "", func() bool { return log.times("without a recent restore point") > 0 }
 	j.must(keyed(j, 1, 2, sale.shop), askback.WithServer(serveJetStream(t, 4<<20)), askback.WithKeep(), oftenPoints, log.option())
 	j.want(eight("s%d 1")...)
+}
+
+func TestRestorePointsUntilTheServerHasSynced(t *testing.T) {
+	t.Parallel()
+	j, url := newJob(t), serveJetStream(t, 1<<30)
+	nc, js := natstest.MakeStream(t, url, "IN")
+	defer nc.Close()
+	stores := func() []natsstore.Info { return must.Get(natsstore.List(t.Context(), nc, natsstore.Name{})) }
+	run := func(rounds int, more ...askback.Option) {
+		j.must(keyed(j, rounds, 2, sale.shop), append(more, askback.WithServer(url), askback.WithKeep())...)
+	}
+	j.dir = ""
+	for i := range 4 {
+		run(i + 1)
+	}
+	all := stores()
+	if len(all) != 3 {
+		t.Fatalf("stores: %v", all)
+	}
+	// A power cut takes the newest, and the blocks of the one before.
+	must.Do(t, js.DeleteStream(t.Context(), all[2].Stream()))
+	cut := must.Get(js.Stream(t.Context(), all[1].Stream()))
+	must.Do(t, cut.Purge(t.Context()))
+	run(2, askback.WithRestore())
+	j.want(eight("s%d 2")...)
+
+	for info := range js.ListStreams(t.Context()).Info() {
+		if c := info.Config; c.Metadata["askback.plan"] != "" {
+			c.Metadata["askback.sync_interval"] = "10ms"
+			must.Get(js.UpdateStream(t.Context(), c))
+		}
+	}
+	j.until = func() bool { return len(stores()) == 1 }
+	run(3, oftenPoints)
+}
+
+func TestRestoreOfASourceWithoutAPosition(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"kafka", "purged"} {
+		j, log, in := newJob(t), new(runLog), fadingInputs[name](t)
+		j.must(keyed(j, 1, 2, sale.shop))
+		top := keyed(j, 1, 2, sale.shop)
+		stream.To(stream.From(top, "added", in.source()), "file", files.Sink[sale](filepath.Join(t.TempDir(), "out")))
+		j.until = func() bool { return false }
+		j.must(top, askback.WithRestoreDryRun(), log.option())
+		if log.has(t, `\"added\" has no position`, "it loses all since then"); log.times(`\"in\" has no position`) > 0 {
+			t.Errorf("one that has:\n%s", &log.text)
+		}
+	}
 }
 
 // A fadingInput is a source outside. Lose removes the second of its two records, or both.

@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -15,6 +16,9 @@ type pointing struct {
 	cost   time.Duration
 	work   uint64 // when it began
 	warned bool   // since the last success
+
+	needless []string // see PointsNeedless
+	fellBack string   // the nonce of the restore that has found the newest damaged
 }
 
 // pointLook is how often nimbus looks whether one is due.
@@ -29,6 +33,9 @@ func (c *Core) beginPoint(now time.Time, t *topology) *Write {
 		next := t.change()
 		next.Point = nil
 		return t.write(next)
+	}
+	if w := t.prunePoints(); w != nil {
+		return w
 	}
 	if !keepsPoints(r) || r.Handover != nil || r.Move != "" || now.Sub(p.looked) < pointLook {
 		return nil
@@ -77,6 +84,7 @@ func (c *Core) advancePoint(now time.Time, t *topology) *Write {
 	case d.Do == lifecycle.Saved:
 		next.Point = cluster.PointOf(cluster.Start{ID: h.ID}, wall(now))
 		next.Point.Cost, next.Point.Work = p.cost, p.work
+		next.Point.Follow(t.record.Point)
 		for _, w := range t.placed {
 			for _, its := range w.tasks() {
 				next.Point.Start.Incarnation = max(next.Point.Start.Incarnation, its.Incarnation)
@@ -112,5 +120,30 @@ func keepStart(r *cluster.Record, at time.Time) {
 // IsPoint reports whether a store is a restore point, and so complete.
 func (c *Core) IsPoint(s Store) bool {
 	r := c.Record(s.Topology)
-	return r != nil && r.Point != nil && r.Point.ID == s.ID
+	return r != nil && slices.ContainsFunc(r.Point.All(), func(p cluster.Point) bool { return p.ID == s.ID })
+}
+
+// PointsNeedless notes restore points of a topology that are damaged, or older than a synced one.
+func (c *Core) PointsNeedless(name string, ids []string) {
+	if t := c.topologies[name]; t != nil {
+		all := append(t.pointing.needless, ids...)
+		slices.Sort(all)
+		t.pointing.needless = slices.DeleteFunc(slices.Compact(all), func(id string) bool { return !c.IsPoint(Store{name, id}) })
+	}
+}
+
+// prunePoints takes them out of the record, unless a restore reads one.
+func (t *topology) prunePoints() *Write {
+	if len(t.pointing.needless) == 0 || t.next != nil {
+		return nil
+	}
+	all := t.record.Point.All()
+	left := slices.DeleteFunc(all, func(p cluster.Point) bool { return slices.Contains(t.pointing.needless, p.ID) })
+	if len(left) == len(all) || len(left) == 0 {
+		t.pointing.needless = nil
+		return nil
+	}
+	next := t.change()
+	next.Point, left[0].Before = &left[0], left[1:]
+	return t.write(next)
 }

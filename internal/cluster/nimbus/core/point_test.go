@@ -33,8 +33,26 @@ func TestRestorePointIsReplaced(t *testing.T) {
 		t.Fatalf("while nothing changes: %+v, to delete %v", h.record().Point, h.deletable())
 	}
 	h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) { b.Tasks[0].Consumed += 1000 }
-	if h.point() == first || !slices.Equal(h.deletable(), []string{first}) || len(h.record().Handovers) > 0 {
+	second := h.point()
+	if len(h.deletable()) > 0 {
+		t.Fatalf("before the next is synced: to delete %v", h.deletable())
+	}
+	h.core.PointsNeedless("job", []string{first})
+	if h.pass(time.Second); second == first || !slices.Equal(h.deletable(), []string{first}) || len(h.record().Handovers) > 0 {
 		t.Errorf("%+v, to delete %v", h.record(), h.deletable())
+	}
+}
+
+func TestRestoreFromThePointBefore(t *testing.T) {
+	h := newHanding(t, withPoints("a", 1), "a", "b")
+	first := h.point()
+	h.pass(30 * time.Minute)
+	h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) { b.Tasks[0].Consumed += 1000 }
+	damaged := h.point()
+	h.must(h.decided(h.core.Restore(h.now, &cluster.RestoreRequest{Name: "job", Nonce: "n"})))
+	h.core.PointsNeedless("job", []string{damaged})
+	if told := h.ends("").Findings; h.record().Start.ID != first || len(told) != 1 {
+		t.Errorf("from %+v, want %s; told %q", h.record().Start, first, told)
 	}
 }
 

@@ -54,6 +54,12 @@ func (c *Core) beginRestore(now time.Time, t *topology, h *cluster.Handover, dry
 
 // advanceRestore is advance for such a handover.
 func (c *Core) advanceRestore(now time.Time, t *topology) *Write {
+	if w := t.prunePoints(); w != nil {
+		if w.Record.Point.ID != t.record.Point.ID {
+			t.pointing.fellBack = t.record.Handover.Nonce
+		}
+		return w
+	}
 	next, h := t.change(), *t.record.Handover
 	next.Handover = &h
 	if t.next == nil {
@@ -73,6 +79,9 @@ func (c *Core) advanceRestore(now time.Time, t *topology) *Write {
 	v := &lifecycle.View{Next: c.reports(t.next), Patience: restorePatience, Inactive: t.next.record.Status != cluster.Active}
 	v.Obstacle, _ = c.fault(now, t.next, h.Attempt)
 	var findings []string
+	if t.pointing.fellBack == h.Nonce {
+		findings = []string{"a newer restore point is damaged, so this is " + next.Point.String()}
+	}
 	for _, w := range t.next.placed {
 		i, began := w.imports(), &next.Point.Began
 		v.Progress, findings = v.Progress+i.Blocks, append(findings, i.Findings...)

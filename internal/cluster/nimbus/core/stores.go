@@ -48,8 +48,10 @@ func storesOf(r *cluster.Record) (ids []string) {
 	if r != nil && r.Start != nil {
 		ids = append(ids, r.Start.ID)
 	}
-	if r != nil && r.Point != nil {
-		ids = append(ids, r.Point.ID)
+	if r != nil {
+		for _, p := range r.Point.All() {
+			ids = append(ids, p.ID)
+		}
 	}
 	if r != nil && r.Handover != nil && r.Handover.ID != "" {
 		ids = append(ids, r.Handover.ID)
