@@ -98,6 +98,8 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		return err
 	case tuple && errors.Is(err, local.ErrSaved):
 		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple; the repair may change the graph", err)
+	case errors.Is(err, local.ErrSaved):
+		return fmt.Errorf("%w\nthe state is saved: the next run may be a changed program", err)
 	case tuple && l.drain:
 		return fmt.Errorf("%w\nnothing is lost: first mend that step for this tuple, change nothing else, and drain with that program", err)
 	case tuple && stop.keeps:

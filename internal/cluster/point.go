@@ -72,7 +72,7 @@ func (h *Handover) Is(kind HandoverKind) bool { return h != nil && h.Kind == kin
 // Restorable returns an error unless the topology has a restore point.
 func (r *Record) Restorable() error {
 	if r.Point == nil {
-		return CodeConflict.Errorf("%s has no restore point: kill it, and submit it --from a savepoint", r.Spec.Name)
+		return CodeConflict.Errorf("%s has no restore point: upgrade and savepoint keep its state, also if it has failed; only if they cannot, kill it, and submit it --from a savepoint", r.Spec.Name)
 	}
 	return nil
 }

@@ -100,7 +100,8 @@ func (r *run) parting(ctx context.Context) (*savepoint.Manifest, savepoint.Block
 // cannotMove returns the error of a run that needs a parting savepoint, and finds none.
 func (r *run) cannotMove(choices savepoint.Choices) error {
 	const anew = ", or begin anew in another directory or under another name"
-	why := "the last run was not drained, or by a release without savepoints: run the earlier program, built with this release, with --drain (askback.WithDrain), and then this one" + anew
+	why := "the last run was not drained, or by a release without savepoints: run the earlier program, built with this release, with --drain (askback.WithDrain), and then this one" + anew +
+		"; if that program crashes or hangs, take --park (askback.WithPark) in place of --drain"
 	switch {
 	case !r.drains():
 		why = fmt.Sprintf("the strategy %v takes no snapshots of bolts, so no state can move to it: run the program that made the log%s", r.strategy, anew)
@@ -219,7 +220,9 @@ func (r *run) moveFromFile(ctx context.Context) error {
 func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, blocks savepoint.Blocks, was *savepoint.Manifest,
 	choices savepoint.Choices, changes savepoint.Changes, from string,
 ) error {
-	r.tellLeftOver(life.Spent)
+	if r.tellLeftOver(life.Spent); len(r.opt.Skips) > 0 {
+		r.onNotice(slog.LevelWarn, "state", "--skip has no effect in a start that moves the state: if that tuple is yet to be skipped, do so first, with the plan that has failed")
+	}
 	id := newID()
 	life.Instance = r.plan.Name[:min(len(r.plan.Name), msgid.MaxName-1-len(id))] + "-" + id
 	life.Job, life.Spent, life.Stop = cmp.Or(was.Job, was.Topology), r.spend(life.Spent), natslog.Stop{}

@@ -78,7 +78,11 @@ func (r *run) saveAround(ctx context.Context) natslog.Stop {
 	r.enter(r.life.Abandon("", false).Next)
 	id, err := r.writeParting(ctx)
 	if err != nil {
-		r.onNotice(slog.LevelWarn, "state", fmt.Sprintf("the run has left no savepoint (%s); its log has all state: for a program with another plan, run this one with --park first", status.OneLine(err)))
+		text := fmt.Sprintf("the run has left no savepoint (%s); its log has all state", status.OneLine(err))
+		if ctx.Err() != nil {
+			text += ": for a program with another plan, run this one with --park first"
+		}
+		r.onNotice(slog.LevelWarn, "state", text)
 		return natslog.Stop{}
 	}
 	return natslog.Stop{Parting: id}

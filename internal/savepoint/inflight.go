@@ -30,6 +30,8 @@ type Flight struct {
 	Link
 	ID     string   `json:"id"`               // the Table of its entries
 	Others []string `json:"others,omitempty"` // steps that have read the same output
+	Branch []string `json:"branch,omitempty"` // To, and all steps after it
+	Beside []string `json:"beside,omitempty"` // the same of Others
 	Tuples int64    `json:"tuples"`
 	// Behind are the steps of the reader's operator, if what waits has event time. Their tasks may
 	// then stand at different times.

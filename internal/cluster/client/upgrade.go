@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/savepoint"
 )
@@ -30,6 +32,8 @@ type Move struct {
 	file  savepoint.File // "": it is an upgrade
 }
 
+const troubleShows = 20 * time.Second
+
 // PlanUpgrade runs a program for its description, and compares it with the state of the topology s.Name. Steps keep the numbers
 // of tasks that a rebalance has given them, unless parallel has others.
 func (c *Client) PlanUpgrade(ctx context.Context, s Submission, choices savepoint.Choices, parallel map[string]int) (*Move, error) {
@@ -38,6 +42,10 @@ func (c *Client) PlanUpgrade(ctx context.Context, s Submission, choices savepoin
 		return nil, err
 	}
 	state, blind := c.Steps(ctx, s.Name)
+	// Nimbus parks a task that hangs or crashes only when it has seen that for some seconds.
+	for until := time.Now().Add(troubleShows); cluster.CodeOf(blind) == cluster.CodeUnavailable && time.Now().Before(until) && retry.Sleep(ctx, time.Second/2) == nil; {
+		state, blind = c.Steps(ctx, s.Name)
+	}
 	if blind != nil && cluster.CodeOf(blind) != cluster.CodeConflict {
 		return nil, blind
 	}

@@ -42,9 +42,9 @@ type Waiting struct {
 // one in any case, since every channel bounds event time.
 func (g *Graph) Export(ch *topology.Channel, at int64, w Waiting, yield func(*savepoint.Entry)) (savepoint.Flight, error) {
 	l := g.where(func(l *Link) bool { return l.Edge == ch.Edge })[0]
-	f := savepoint.Flight{Link: l.Link, ID: ch.Edge.Stream.String() + ">" + ch.Edge.To.Name}
+	f := savepoint.Flight{Link: l.Link, ID: ch.Edge.Stream.String() + ">" + ch.Edge.To.Name, Branch: g.after(l.To)}
 	for _, other := range g.where(func(o *Link) bool { return o != l && o.From == l.From && o.Output == l.Output }) {
-		f.Others = append(f.Others, other.To)
+		f.Others, f.Beside = append(f.Others, other.To), append(f.Beside, lacking(g.after(other.To), f.Beside)...)
 	}
 	put := func(first msgid.Seq, payload []byte) {
 		key := func(t *topology.Task) int64 { return int64(lane.TaskKey(t.Alias.Index, t.Operator.Parallel)) }

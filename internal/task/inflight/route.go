@@ -121,21 +121,38 @@ func (r *routing) find(f *savepoint.Flight) []*Link {
 	if same := r.where(func(l *Link) bool { return sameOutput(l) && samePort(l) }); len(same) > 0 {
 		return same[:1]
 	}
-	if fresh := r.where(func(l *Link) bool {
-		// If another reader is gone too, any link may stand for that one, which has had the tuples.
-		had := slices.ContainsFunc(f.Others, func(other string) bool {
-			return r.tasks[r.now(other)] == 0 || r.now(other) == l.To || r.leadsTo(l, other)
-		})
-		return sameOutput(l) && !had && (r.tasks[to] == 0 || slices.Contains(r.after(l.To), to))
-	}); len(fresh) > 0 && !r.unsure(f) {
+	if fresh := r.successors(f, r.where(sameOutput)); len(fresh) > 0 && !r.unsure(f) {
 		return fresh
 	}
 	return append(r.where(samePort), nil)[:1]
 }
 
-// leadsTo reports whether a link is to a new step that is put before an old one.
-func (r *routing) leadsTo(l *Link, old string) bool {
-	return r.was.Step(r.choices.Was(l.To)) == nil && slices.Contains(r.after(l.To), r.now(old))
+// successors returns those links of a flight's output that continue its branch. They must reach all
+// that is left of that branch, and nothing that is only of the others, which have had the tuples.
+func (r *routing) successors(f *savepoint.Flight, links []*Link) (all []*Link) {
+	left := func(steps []string) (now []string) {
+		for _, s := range steps {
+			if slices.Contains(r.after(r.now(f.From)), r.now(s)) {
+				now = append(now, r.now(s))
+			}
+		}
+		return now
+	}
+	branch, others, to := left(f.Branch), left(f.Others), r.now(f.To)
+	own, theirs := lacking(branch, left(f.Beside)), lacking(left(f.Beside), branch)
+	for _, l := range links {
+		after := r.after(l.To)
+		reaches := func(steps ...string) bool { return len(lacking(steps, after)) < len(steps) }
+		switch {
+		case reaches(theirs...), slices.Contains(others, l.To), r.tasks[to] > 0 && !reaches(to):
+		case reaches(own...), len(others) == len(f.Others) && !reaches(others...): // else it may stand for another reader
+			all, branch = append(all, l), lacking(branch, after)
+		}
+	}
+	if len(branch) > 0 {
+		return nil
+	}
+	return all
 }
 
 // misfit returns why a link cannot take a flight, with the remedy; "" if it can.

@@ -62,6 +62,30 @@ func TestTuplesInFlightReachNoStepTwice(t *testing.T) {
 	j.want("7")
 }
 
+// Two branches lose their first steps. Each is known by the steps that it keeps.
+func TestTuplesInFlightStayInTheirBranch(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	program := func(checks bool) *stream.Topology {
+		top := stream.New("job")
+		numbers := from(j, top, "in", 7)
+		for _, name := range []string{"good", "bad"} {
+			in := numbers
+			if checks {
+				in = stream.TryMap(in, name+"-check", func(_ context.Context, n int) (int, error) {
+					return n, map[string]error{"bad": errors.New("a bad number")}[name]
+				}).Isolate()
+			}
+			stream.To(stream.Map(in, name, func(n int) string { return fmt.Sprint(name, n) }), name+"-out", sink[string]{j})
+		}
+		return top
+	}
+	j.mustFail(program(true), "a bad number")
+	j.want("good7")
+	j.must(program(false))
+	j.want("bad7")
+}
+
 // A chain of bolts is split while its rows wait, under each kind of grouping.
 func TestRowsInFlight(t *testing.T) {
 	for name, read := range map[string]func(*topology.Node, string) *topology.Node{
