@@ -75,7 +75,7 @@ func (r *run) outcome(err error) error {
 	case errors.Is(err, errDryRun):
 		return nil
 	case err == nil || !r.failed.Load() || r.life.Phase == lifecycle.Starting || r.wayOut() == "",
-		errors.As(err, new(*bolt.TupleError)), errors.Is(err, checkpoint.ErrFenced), errors.Is(err, ErrSaved):
+		errors.As(err, new(*bolt.TupleError)), errors.Is(err, checkpoint.ErrFenced):
 		return err
 	}
 	return fmt.Errorf("%w%s", err, r.wayOut())
