@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/askback/askback/internal/base/numeral"
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/jobdir"
@@ -127,6 +128,9 @@ func (p *saving) run(cmd *cobra.Command, args []string) error {
 			}
 			if err != nil && p.stop {
 				fmt.Fprintf(s.err, "%s is stopped, and no file is written: take the savepoint again, or let it go on with \"askback activate %[1]s\"\n", name)
+			}
+			if done.Record.Status == cluster.Failed { // it has not paused, and does not go on
+				return m, 0, err
 			}
 			return m, done.Pause, err
 		})
