@@ -143,7 +143,8 @@ func TestChangedTypes(t *testing.T) {
 			A int32
 			T time.Time
 		}{A: 1}},
-		"narrower":            {from: stored(int64(1)), to: int32(0), problem: "[]"},
+		"narrower":            {from: stored(int64(1)), to: int32(1)},
+		"too narrow":          {from: stored(int64(300)), to: int8(0), problem: "the stored value is 300, which does not fit int8: keep the wider type, or convert it with stream.Convert"},
 		"without sign":        {from: stored(a{1}), to: struct{ A uint64 }{}, problem: "[.A]"},
 		"with sign":           {from: stored(uint8(200)), to: int16(200)},
 		"removed":             {from: stored([]struct{ In ab }{{ab{1, 2}}}), to: []struct{ In a }{}, problem: "[.In.B]"},
