@@ -39,6 +39,9 @@ func TestDescribe(t *testing.T) {
 		}
 		b := squares(20_000)
 		want, err := worker.Describe(b, spec.Strategy, recovery.Config{RetryEvery: 1000, RetryMax: 4000}, 0)
+		if err == nil {
+			want.Points.Keep = true // the default of its options
+		}
 		if err != nil || fmt.Sprint(spec) != fmt.Sprint(*want) || (spec.Strategy == "barrier") != (args != nil) {
 			t.Errorf("%v: %+v, want %+v, %v", args, spec, want, err)
 		}

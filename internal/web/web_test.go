@@ -73,7 +73,9 @@ func fill(v reflect.Value) {
 		}
 		for i := range v.NumField() {
 			if v.Field(i).CanSet() {
-				fill(v.Field(i))
+				if f := v.Field(i); f.Type() != reflect.SliceOf(v.Type()) { // that would never end
+					fill(f)
+				}
 			}
 		}
 	}

@@ -94,7 +94,7 @@ func TestRescaleKeyedStateBesideBroadcast(t *testing.T) {
 	j := newJob(t)
 	for i, tasks := range []int{2, 5, 1} {
 		if j.must(withRules(j, i+1, 1, tasks, putRule, getRule)); i > 0 {
-			j.want(eight(fmt.Sprint("s%d ", i+1, " of 7"))...)
+			j.want(eight("s%d " + fmt.Sprint(i+1, " of 7"))...)
 		}
 	}
 }

@@ -118,6 +118,7 @@ func nights() []step {
 		{name: "standbys", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^Test(Files|Standbys|Bundles)$", "-seeds", "20000"}},
 		{name: "partitions", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestPartitions$", "-seeds", "20000"}},
 		{name: "coordinator", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestCoordinator$", "-seeds", "20000"}},
+		{name: "trouble", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestTrouble$", "-seeds", "20000"}},
 		sweep("clustersim", "./internal/sim/clustersim"),
 	}
 }
