@@ -40,7 +40,7 @@
 //
 // # An output that is down
 //
-// A parked task whose output does not answer is away (ADR 0085). It leaves the marks of its snapshot,
+// A parked task whose output does not answer is away (ADR 0082). It leaves the marks of its snapshot,
 // and a Doubt for each cell. The next plan resolves that in three steps:
 //
 //	Survey ──► a snapshot with the Fate of each tuple in flight ──► Seize
