@@ -118,7 +118,7 @@ func (w *World) loseInput(from *restore, some bool) {
 // tryRestore draws plans until one has a place for the tuples in flight, as the refusal advises.
 func (w *World) tryRestore(r *restore) {
 	w.request(lifecycle.State{Phase: lifecycle.Starting, Flush: len(r.flights) > 0})
-	for range 1000 {
+	for range 100_000 { // it may have to be the very plan of the restore point
 		h := &handover{saved: *r.saved, point: r.point, restore: r, parts: []exporter{}, cut: true, stored: true}
 		w.deploy.handover, r.printed = h, printed{again: map[*book]bool{}, unsure: map[string]int{}}
 		if w.beginProbation(h, &h.saved); w.onProbation() || w.result.over() {

@@ -35,7 +35,7 @@ type printed struct {
 func (r *restore) readChanges(all savepoint.Changes) {
 	for _, f := range r.flights {
 		for _, c := range all {
-			if slices.Contains(f.Away, c.Step) && strings.HasSuffix(c.Detail, "is written again") {
+			if (slices.Contains(f.Away, c.Step) || f.Unsure && f.To == c.Step) && strings.HasSuffix(c.Detail, "is written again") {
 				r.unsure[c.Step] += int(f.Tuples)
 			}
 		}

@@ -52,3 +52,14 @@ func TestDownAfterRestore(t *testing.T) {
 		}
 	}
 }
+
+func TestTroubleFoundBefore(t *testing.T) {
+	for seed, what := range map[uint64]string{
+		3340: "a parked task has paid its debt, and still reports it",
+		3715: "a restore point has tuples in flight that its sink is known to have written",
+	} {
+		if r := must(Run(CombinedOf(seed))); r.over() {
+			t.Errorf("%s: %v", what, r)
+		}
+	}
+}

@@ -115,7 +115,7 @@ func (m *machine) tellSources() {
 
 // noteParking takes what an ACK says of it.
 func (out *output) noteParking(sig *channel.Signal) {
-	out.parked, out.holds = sig.Flags&channel.Ended != 0, sig.Have
+	out.parked, out.holds = sig.Flags&channel.Ended != 0, max(out.holds, sig.Have) // an ACK may be late
 	if sig.Flags&channel.Starving != 0 {
 		out.needs = max(out.needs, sig.Have+1)
 	}

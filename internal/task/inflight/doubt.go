@@ -32,6 +32,10 @@ func (r *routing) noteAway(f *savepoint.Flight) {
 	if f.Unsure && !r.keeps(f.To) {
 		r.note(f.To, savepoint.Dropped, "its output was down, and may hold some of the tuples in flight too")
 	}
+	// The output may be back, and have had some of them since before the savepoint.
+	if f.Unsure && r.keeps(f.To) && !r.unsure(f) && !slices.Contains(f.Away, f.To) {
+		r.note(r.now(f.To), savepoint.Kept, "%s", writtenAgain)
+	}
 	for _, step := range f.Away {
 		if !f.Unsure && !r.keeps(step) {
 			r.note(step, savepoint.Dropped, "its output was down: rows that it held back there stay unpublished")
