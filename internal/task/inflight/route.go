@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
 )
 
@@ -210,12 +211,31 @@ func (r *routing) checkOrder() {
 			if several {
 				r.checkRemoved(a, b)
 			}
+			r.checkAfter(a, b)
 			for _, old := range r.was.Steps {
 				if s := r.now(old.Name); several && slices.Contains(between, s) && old.Tasks != r.tasks[s] {
 					r.note(s, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: %s", a.To, b.To, rescaleLater)
 				}
 			}
 		}
+	}
+}
+
+// checkAfter refuses to spread a step after two flights by the last key. The tuples of the later one
+// carry that key only if a step needed it, so those of the earlier one could take other tasks.
+func (r *routing) checkAfter(a, b *Route) {
+	after := r.after(b.To)
+	for _, l := range r.links {
+		if l.Edge == nil || l.Edge.Routing() != meaning.ByLastKey || r.tasks[l.To] == 1 || !slices.Contains(after, l.From) {
+			continue
+		}
+		remedy := rescaleLater
+		if old := r.was.Step(r.choices.Was(l.To)); old == nil {
+			remedy = "give the step one task for this start, and rescale when the job runs"
+		} else if old.Tasks == r.tasks[l.To] {
+			continue
+		}
+		r.note(l.To, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: %s", a.To, b.To, remedy)
 	}
 }
 
