@@ -160,7 +160,7 @@ func fill(v reflect.Value) {
 			return
 		}
 		for i := range v.NumField() {
-			if v.Field(i).CanSet() {
+			if v.Field(i).CanSet() && v.Field(i).Type() != reflect.SliceOf(v.Type()) { // that would not end
 				fill(v.Field(i))
 			}
 		}
