@@ -125,6 +125,7 @@ func damaged(c *trial, how string) {
 	c.fill()
 	r := c.start(settings{})
 	c.snapshot(r)
+	c.nextSnapshot(r) // only a snapshot that covers records can miss them
 	c.end(r)
 	c.Damage[how]()
 	c.failing = true

@@ -230,13 +230,19 @@ func (c *trial) advance(r run) (passed bool) {
 	return passed
 }
 
-// snapshot advances until the connector has a snapshot in mid-stream. A task takes none without
-// news, so the count is noted before the last records pass.
+// snapshot advances until the connector stores a snapshot in mid-stream. That may have been frozen
+// before the first record; the next one of its task cannot.
 func (c *trial) snapshot(r run) {
 	c.advance(r)
 	if c.sink {
 		c.await(r, "the sink's first records to be visible", func(status) bool { return len(c.Read()) > 0 })
 	}
+	c.nextSnapshot(r)
+}
+
+// nextSnapshot advances until the connector has stored one more snapshot. A task takes none without
+// news, so the count is noted before the records pass.
+func (c *trial) nextSnapshot(r run) {
 	if before := r.status(); c.advance(r) && before.Emitted < c.appended() {
 		c.await(r, "a snapshot of the connector", func(s status) bool { return s.Snapshots > before.Snapshots })
 	}
