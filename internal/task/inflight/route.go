@@ -214,11 +214,15 @@ func (r *routing) checkOrder() {
 			r.checkAfter(a, b)
 			for _, old := range r.was.Steps {
 				if s := r.now(old.Name); several && slices.Contains(between, s) && old.Tasks != r.tasks[s] {
-					r.note(s, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: %s", a.To, b.To, rescaleLater)
+					r.refuseOrder(s, a.To, b.To, rescaleLater)
 				}
 			}
 		}
 	}
+}
+
+func (r *routing) refuseOrder(step, earlier, later, remedy string) {
+	r.note(step, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: %s", earlier, later, remedy)
 }
 
 // checkAfter refuses to spread a step after two flights by the last key. The tuples of the later one
@@ -235,7 +239,7 @@ func (r *routing) checkAfter(a, b *Route) {
 		} else if old.Tasks == r.tasks[l.To] {
 			continue
 		}
-		r.note(l.To, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: %s", a.To, b.To, remedy)
+		r.refuseOrder(l.To, a.To, b.To, remedy)
 	}
 }
 
@@ -246,8 +250,7 @@ func (r *routing) checkRemoved(a, b *Route) {
 		for _, g := range b.Flights {
 			for _, s := range []string{f.To, g.From} {
 				if f.Tuples > 0 && g.Tuples > 0 && f.To != g.To && r.tasks[r.now(s)] == 0 {
-					r.note(s, savepoint.Refused, "tuples are in flight to both %q and %q, and would lose their order: "+
-						"keep the step for this start, and remove it when the job runs", f.To, g.To)
+					r.refuseOrder(s, f.To, g.To, "keep the step for this start, and remove it when the job runs")
 				}
 			}
 		}
