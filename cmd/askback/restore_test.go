@@ -32,10 +32,8 @@ func TestRestore(t *testing.T) {
 	}
 	until := func(what string, holds func() bool) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("waited in vain until %s:\n%s%s%v", what, u.do("describe", "tallied"), u.do("explain", "tallied"), newestCommit(dir).Records)
-			}
+		if !suite.Eventually(20*time.Millisecond, holds) {
+			t.Fatalf("waited in vain until %s:\n%s%s%v", what, u.do("describe", "tallied"), u.do("explain", "tallied"), newestCommit(dir).Records)
 		}
 	}
 	offer := func(n int) {

@@ -16,10 +16,8 @@ func TestSkip(t *testing.T) {
 	user{t, []string{"--", "bad"}}.do(append([]string{"submit", script(t)}, u.args...)...)
 	until := func(is func() bool) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); !is(); time.Sleep(50 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatal(u.do("describe", "numbers"))
-			}
+		if !suite.Eventually(50*time.Millisecond, is) {
+			t.Fatal(u.do("describe", "numbers"))
 		}
 	}
 	var command []string

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // keepsTupleFrom lets a topology fail at a tuple, which only the role operate may see.
@@ -16,12 +17,14 @@ func keepsTupleFrom(view, operate user, program, nimbus string) {
 	cause := "two thousand"
 	submit := func(name, until string, command ...string) {
 		user{t, []string{"--", name}}.do(append([]string{"submit", program, "--name", name}, operate.args...)...)
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-			if got, err := operate.try(command...); strings.Contains(got, until) {
-				return
-			} else if time.Now().After(deadline) {
-				t.Fatalf("%q does not show %q: %v\n%s", command, until, err, got)
-			}
+		var got string
+		var err error
+		shown := func() bool {
+			got, err = operate.try(command...)
+			return strings.Contains(got, until)
+		}
+		if !suite.Eventually(50*time.Millisecond, shown) {
+			t.Fatalf("%q does not show %q: %v\n%s", command, until, err, got)
 		}
 	}
 	submit("bad", "failed: operator", "explain", "bad")

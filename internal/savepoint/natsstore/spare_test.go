@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 func TestSpareBesideALargeStreamOfACluster(t *testing.T) {
@@ -20,10 +21,8 @@ func TestSpareBesideALargeStreamOfACluster(t *testing.T) {
 	nc := connect(t, natstest.ServeThreeOf(t, 36<<20).URLs(0))
 	js, ctx := must.Get(jetstream.New(nc)), t.Context()
 	until := func(what string, holds func() bool) {
-		for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatal("waited in vain until", what)
-			}
+		if !suite.Eventually(20*time.Millisecond, holds) {
+			t.Fatal("waited in vain until", what)
 		}
 	}
 	for _, name := range []string{"LARGE", natslog.StreamName("askback", "words")} {
