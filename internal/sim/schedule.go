@@ -296,6 +296,10 @@ const (
 	quietSteps = 400_000
 )
 
+// syncEvery is the interval at which the log is synced in the quiet phase, in ms. Otherwise only
+// more entries sync it, and a source that waits for room writes few.
+const syncEvery = 5000
+
 // settle lets the topology come to its end: all possible steps happen, in random order, and then time passes until some
 // task has work.
 func (w *World) settle() {
@@ -316,6 +320,9 @@ func (w *World) settle() {
 		if next == 0 || next > until {
 			w.violate("I6", "no progress: no step is left at %d ms (next %d)\n%s", w.now, next, w.waiting())
 			return
+		}
+		if next/syncEvery > w.now/syncEvery {
+			w.store.Sync()
 		}
 		w.now = max(w.now+1, next)
 	}

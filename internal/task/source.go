@@ -67,7 +67,7 @@ func (d *source) resting() bool {
 		return true
 	}
 	if d.pollAt = 0; d.op.spout != nil && d.phase.quiesce() != 0 && !d.repeating() {
-		d.pollAt = d.now + quietPoll
+		d.pollAt, d.idle = d.now+quietPoll, false // input may come meanwhile, so only a poll shows that it is idle still
 	}
 	return d.pollAt != 0
 }

@@ -19,6 +19,13 @@ func (l *Log) Cut(n int) int {
 	return l.cut(n)
 }
 
+// Sync puts all entries beyond the reach of a Cut.
+func (l *Log) Sync() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.synced = l.last
+}
+
 // Regress takes the log back as Cut does, while its writers live: strays may still arrive.
 func (l *Log) Regress(n int) int {
 	l.mu.Lock()

@@ -62,7 +62,7 @@ type Log struct {
 	opt     Options
 	entries map[msgid.Alias][]checkpoint.Entry
 	last    checkpoint.Pos // of the newest entry of any alias
-	synced  checkpoint.Pos // the entries that survived a power cut
+	synced  checkpoint.Pos // the entries that survived a power cut, or were there at a Sync
 	bytes   int
 	late    []late
 	strays  []late
