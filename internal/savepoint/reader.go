@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/stored"
@@ -34,6 +35,10 @@ type Reader struct {
 	of, ended int
 	heads     int
 	entry     Entry
+
+	// decoded has the heads and ends by their text; may be nil. Each task reads those of all tasks, so
+	// the readers of a Start share them, and change nothing in them.
+	decoded *sync.Map
 }
 
 type taskIn struct {
@@ -130,8 +135,8 @@ func (r *Reader) reads(step string) bool { return r.Steps == nil || slices.Conta
 // note takes a task's head, or its end.
 func (r *Reader) note(number uint64, t *taskIn, text []byte) error {
 	if t.name == "" {
-		var h head
-		if json.Unmarshal(text, &h) != nil || h.Task == "" || h.Tasks < 1 || number >= uint64(h.Tasks) || r.of > 0 && (h.Tasks != r.of || h.ID != r.id) {
+		h, ok := decodeNote[head](r.decoded, text)
+		if !ok || h.Task == "" || h.Tasks < 1 || number >= uint64(h.Tasks) || r.of > 0 && (h.Tasks != r.of || h.ID != r.id) {
 			return damaged("the head of task %d does not belong to it", number)
 		}
 		r.heads++
@@ -142,8 +147,8 @@ func (r *Reader) note(number uint64, t *taskIn, text []byte) error {
 		}
 		return nil
 	}
-	var e end
-	if t.ended || json.Unmarshal(text, &e) != nil {
+	e, ok := decodeNote[end](r.decoded, text)
+	if t.ended || !ok {
 		return damaged("the end of task %.80q cannot be read", t.name)
 	}
 	for _, s := range append(slices.Clip(e.Steps), Step{Name: FlightLane}) {
@@ -159,6 +164,22 @@ func (r *Reader) note(number uint64, t *taskIn, text []byte) error {
 	r.ended++
 	r.Manifest.Add(&e.Manifest)
 	return nil
+}
+
+// decodeNote reads a note, unless it is known.
+func decodeNote[T head | end](known *sync.Map, text []byte) (*T, bool) {
+	if known != nil {
+		was, _ := known.Load(string(text))
+		if note, ok := was.(*T); ok {
+			return note, true
+		}
+	}
+	note := new(T)
+	ok := json.Unmarshal(text, note) == nil
+	if ok && known != nil {
+		known.Store(string(text), note)
+	}
+	return note, ok
 }
 
 // record takes a table or an entry.

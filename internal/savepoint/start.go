@@ -30,7 +30,12 @@ type Start struct {
 	Choices Choices
 	// Incarnation is that of the Manifest. The tasks begin above it, since outside systems may have stored it.
 	Incarnation msgid.Incarnation
+
+	notes sync.Map // see Reader.decoded
 }
+
+// Reader returns a Reader for one task, of some steps.
+func (s *Start) Reader(steps []string) *Reader { return &Reader{Steps: steps, decoded: &s.notes} }
 
 // Choices are the user's word on state and output that a program cannot simply go on with.
 type Choices struct {

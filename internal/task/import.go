@@ -26,7 +26,7 @@ func (d *savepoints) importStart() error {
 	}
 	from := d.cfg.Start
 	in := savepoint.NewIntake(steps, from.Choices)
-	r := savepoint.Reader{Steps: append(in.Steps(), savepoint.FlightLane)}
+	r := from.Reader(append(in.Steps(), savepoint.FlightLane))
 	land := &landing{savepoints: d, cargo: inflight.Cargo{}}
 	// Each task refuses what Compare would of its own steps, and state that no step of the plan claims.
 	var heads savepoint.Manifest
