@@ -26,13 +26,13 @@ func describable(s meaning.Step) bool {
 
 // Description returns what a snapshot tells of the steps; nil if they keep no values.
 func (x *Instance) Description() ([]byte, error) {
-	tries := 1 // only samples change it
+	kept := 1 // only samples change it
 	for _, s := range x.steps {
 		for _, p := range s.samplers {
-			tries += p.tries
+			kept += len(p.fresh.Values)
 		}
 	}
-	if tries == x.describedAt {
+	if kept == x.describedAt {
 		return x.description, nil
 	}
 	steps, err := x.Describe()
@@ -52,7 +52,7 @@ func (x *Instance) Description() ([]byte, error) {
 	if err == nil && all != nil {
 		x.description, err = json.Marshal(all)
 	}
-	x.describedAt = tries
+	x.describedAt = kept
 	return x.description, err
 }
 

@@ -1,8 +1,12 @@
 package operator
 
 import (
+	"math"
+	"math/bits"
+
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/codec/shape"
+	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/tuple"
 )
@@ -14,10 +18,13 @@ type KeyedPort struct {
 	Key  *Keying
 }
 
-// A Sampler keeps a few of the first values that come to a keyed port; see savepoint.Samples.
+// A Sampler keeps a few of the first values that come to a keyed port, and later ones whose keys are
+// of a new sort; see savepoint.Samples.
 type Sampler struct {
 	KeyedPort
-	tries int // how many more values it looks at
+	looks int    // at so many values
+	skips int    // so many before the next look
+	met   uint32 // the traits of their keys
 	keyer *Keyer
 	form  *valueForm // nil until it is needed
 
@@ -25,11 +32,17 @@ type Sampler struct {
 	fresh, inherited savepoint.Samples
 }
 
-const sampleTries = 32
+// A sampler tries to keep its first values. It passes over one more value after each so many looks,
+// up to a limit, so a job at full speed does not notice it.
+const (
+	sampleTries = 32
+	looksASkip  = 1024
+	mostSkips   = 1020 // one of 1021 values, which is a prime and so follows no period of the input
+)
 
 func newSamplers(ports []KeyedPort) (all []*Sampler) {
 	for _, p := range ports {
-		all = append(all, &Sampler{KeyedPort: p, tries: sampleTries, keyer: p.Key.Keyer()})
+		all = append(all, &Sampler{KeyedPort: p, keyer: p.Key.Keyer()})
 	}
 	return all
 }
@@ -37,36 +50,101 @@ func newSamplers(ports []KeyedPort) (all []*Sampler) {
 // Sampler returns that of a step which combines: its values do not come by a keyed input.
 func (h Host) Sampler() *Sampler {
 	if len(h.step.samplers) == 0 {
-		return new(Sampler)
+		return &Sampler{skips: math.MaxInt}
 	}
 	return h.step.samplers[0]
 }
 
 // See looks at a value before the step does.
 func (s *Sampler) See(v Ref) {
-	if s.tries > 0 {
-		s.tries--
+	if s.skips--; s.skips < 0 {
+		s.look(v)
+	}
+}
+
+func (s *Sampler) look(v Ref) {
+	defer func() { _ = recover() }() // the step meets the same panic, under its policy
+	s.looks++
+	s.skips = min(s.looks/looksASkip, mostSkips)
+	if traits := traitsOf(s.keyer.Text(v)); s.looks <= sampleTries || traits&^s.met != 0 {
+		s.met |= traits
 		s.keep(&s.fresh, v)
 	}
+}
+
+// The traits of an encoded key: what a function may come to fold, trim, replace or cut. The bits
+// from hasLength on tell the magnitude of its length, which for an integer is its width.
+const (
+	hasUpper = 1 << iota
+	hasLower
+	hasDigit
+	hasBlank
+	hasBlankEnd
+	hasSign
+	hasHighBit
+	beginsZero
+	isNegative
+	hasLength
+)
+
+var traitsOfByte = func() (traits [256]uint8) {
+	for c := range traits {
+		switch {
+		case c >= 0x80:
+			traits[c] = hasHighBit
+		case c <= ' ':
+			traits[c] = hasBlank
+		case 'A' <= c && c <= 'Z':
+			traits[c] = hasUpper
+		case 'a' <= c && c <= 'z':
+			traits[c] = hasLower
+		case '0' <= c && c <= '9':
+			traits[c] = hasDigit
+		default:
+			traits[c] = hasSign
+		}
+	}
+	return traits
+}()
+
+func traitsOf(key []byte) uint32 {
+	traits := uint32(hasLength) << min(bits.Len(uint(len(key))), 12)
+	if len(key) == 0 {
+		return traits
+	}
+	for _, c := range key {
+		traits |= uint32(traitsOfByte[c])
+	}
+	switch first := key[0]; {
+	case first <= ' ' || key[len(key)-1] <= ' ':
+		traits |= hasBlankEnd
+	case first == '0':
+		traits |= beginsZero
+	case first >= 0xe0 || first >= wire.Int8 && first <= wire.Int64: // as msgpack
+		traits |= isNegative
+	}
+	return traits
 }
 
 // keep adds a value to some samples, if it has the same key when it is read back.
 func (s *Sampler) keep(to *savepoint.Samples, v Ref) {
 	defer func() { _ = recover() }() // the step meets the same panic, under its policy
-	hash := tuple.Hash(s.keyer.Text(v))
-	if !to.Wants(hash) {
+	key := s.keyer.Text(v)
+	sample := savepoint.Sample{Hash: tuple.Hash(key), Traits: traitsOf(key)}
+	if !to.Wants(sample) {
 		return
 	}
 	if s.form == nil {
 		if s.form, _ = (&Table{Type: s.Type.Type}).form(); s.form == nil {
-			s.tries = 0
+			s.skips = math.MaxInt
 			return
 		}
 	}
-	value, err := s.form.empty.WriteValue(nil, pointer(v))
-	one := savepoint.Samples{Form: s.form.form, Values: []savepoint.Sample{{Value: value, Hash: hash}}}
-	if err == nil && s.judge(one, func(Ref) {}) == savepoint.SameKeys && !to.Add(one.Values...) && len(to.Values) > 0 && to == &s.fresh {
-		s.tries = 0 // there is no more room
+	var err error
+	sample.Value, err = s.form.empty.WriteValue(nil, pointer(v))
+	one := savepoint.Samples{Form: s.form.form, Values: []savepoint.Sample{sample}}
+	if err == nil && to.Wants(sample) && s.judge(one, func(Ref) {}) == savepoint.SameKeys {
+		to.Add(sample)
 	}
 }
 
@@ -156,8 +234,11 @@ func (p Push) sampled(by []*Sampler) Push {
 // sample shows the values of a batch to its samplers.
 func (b *Batch) sample() {
 	for _, s := range b.samplers {
-		for i := range min(b.Len, s.tries) {
-			s.See(b.Enter(i))
+		left := b.Len
+		for s.skips < left {
+			left -= s.skips + 1
+			s.look(b.Enter(b.Len - left - 1))
 		}
+		s.skips -= left
 	}
 }

@@ -33,38 +33,45 @@ type Samples struct {
 	Values []Sample `json:"values"`
 }
 
-// A Sample is a value, and the hash of its key.
+// A Sample is a value, with the hash of its key.
 type Sample struct {
 	Value []byte `json:"value"`
 	Hash  uint64 `json:"hash"`
+	// Traits has a bit for each way in which the key may be unusual. Few functions change only for
+	// keys that differ from all others in none.
+	Traits uint32 `json:"traits,omitempty"`
 }
 
-// Each snapshot holds the samples, so they are small. Only a port's first one may exceed sampleBytes.
+// Each snapshot holds the samples, so they are small. Only a port's first one, and those with a trait
+// that no other has, may take them beyond the lower limits.
 const (
-	mostSamples   = 8
-	sampleBytes   = 1 << 10
-	longestSample = 8 << 10
+	mostSamples      = 8
+	sampleBytes      = 1 << 10
+	mostSamplesBytes = 8 << 10
 )
 
-// Wants reports whether a sample of a key would be of use.
-func (s *Samples) Wants(hash uint64) bool {
-	return len(s.Values) < mostSamples && !slices.ContainsFunc(s.Values, func(v Sample) bool { return v.Hash == hash })
+// Wants reports whether there is room for a sample, and it would be of use.
+func (s *Samples) Wants(v Sample) bool {
+	size, unseen := len(v.Value), v.Traits
+	for _, own := range s.Values {
+		if own.Hash == v.Hash {
+			return false
+		}
+		size, unseen = size+len(own.Value), unseen&^own.Traits
+	}
+	if len(s.Values) == 0 || unseen != 0 {
+		return size <= mostSamplesBytes
+	}
+	return size <= sampleBytes && len(s.Values) < mostSamples
 }
 
-// Add adds the samples that there is room for, and reports whether these were all. Copies of s stay
-// as they are.
-func (s *Samples) Add(more ...Sample) bool {
-	before := len(s.Values)
+// Add adds the samples that it Wants. Copies of s stay as they are.
+func (s *Samples) Add(more ...Sample) {
 	for _, v := range more {
-		size := len(v.Value)
-		for _, own := range s.Values {
-			size += len(own.Value)
-		}
-		if s.Wants(v.Hash) && (size <= sampleBytes || len(s.Values) == 0 && size <= longestSample) {
+		if s.Wants(v) {
 			s.Values = append(slices.Clip(s.Values), v)
 		}
 	}
-	return len(s.Values) == before+len(more)
 }
 
 // add adds the samples of another task.

@@ -1,8 +1,10 @@
 package trouble
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -230,6 +232,48 @@ func TestSamplesOutliveRunsWithoutInput(t *testing.T) {
 	j.refuses("key function", keyed(j, 2, 3, func(s sale) string { return s.Item }))
 	j.must(keyed(j, 2, 2, func(s sale) string { return strings.ToLower(s.Shop) }))
 	j.want(eight("s%d 2")...)
+}
+
+// Another key function may differ only for a few keys, which came long after the start.
+func TestOtherKeyFunctionForRareKeys(t *testing.T) {
+	t.Parallel()
+	number := func(s sale) int64 { return s.Sec }
+	text := func(f func(string) string) func(*job, []sale) *stream.Topology {
+		return talliedBy(func(s sale) string { return f(s.Shop) })
+	}
+	same := text(func(s string) string { return s })
+	for name, c := range map[string]struct {
+		rare     sale
+		was, now func(*job, []sale) *stream.Topology
+	}{
+		"case":     {sale{Shop: "S1"}, same, text(strings.ToLower)},
+		"blanks":   {sale{Shop: "s1 "}, same, text(strings.TrimSpace)},
+		"accents":  {sale{Shop: "sé"}, same, text(strings.NewReplacer("é", "e").Replace)},
+		"zeros":    {sale{Shop: "01"}, same, text(func(s string) string { return strings.TrimLeft(s, "0") })},
+		"empty":    {sale{}, same, text(func(s string) string { return cmp.Or(s, "none") })},
+		"cut":      {sale{Shop: "s123456789"}, same, text(func(s string) string { return s[:min(len(s), 4)] })},
+		"narrowed": {sale{Sec: 1 << 40}, talliedBy(number), talliedBy(func(s sale) int64 { return int64(int32(s.Sec)) })},
+		"sign":     {sale{Sec: -3}, talliedBy(number), talliedBy(func(s sale) int64 { return max(s.Sec, -s.Sec) })},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			eitherStop(t, func(j *job, first func(topology.Topology)) {
+				in := slices.Concat(round(100), []sale{c.rare}, round(1))
+				first(c.was(j, in))
+				j.refuses("key function", c.now(j, in))
+				j.must(c.was(j, in))
+				j.refuses("key function", c.now(j, in)) // the sample has outlived that run
+			})
+		})
+	}
+}
+
+func talliedBy[K any](key func(sale) K) func(*job, []sale) *stream.Topology {
+	return func(j *job, in []sale) *stream.Topology {
+		top := stream.New("job")
+		stream.KeyBy(from(j, top, "in", in...), key).Count("count").Parallel(2)
+		return top
+	}
 }
 
 func TestOtherKeyLayout(t *testing.T) {
