@@ -44,6 +44,9 @@ func (c *comparison) compare(old *Step, s *Declared) {
 	if s.Settings.Running && !old.Settings.Running {
 		c.note(s.Name, Added, "Running: it first emits the result of each key that it has")
 	}
+	if old.TimeEnded {
+		c.note(s.Name, Kept, "but its input had ended, so %s. To go on from a history, declare the live source from the start", LostAtEnd(old.Settings))
+	}
 	for i := range old.Tables {
 		c.compareTable(old, &old.Tables[i], s)
 	}
@@ -68,6 +71,19 @@ func (c *comparison) compare(old *Step, s *Declared) {
 	case slices.ContainsFunc(old.Tables, func(t Table) bool { f, _ := c.fate(&s.Step, t); return f == taken || s.Unseen }):
 		c.all = slices.Insert(c.all, first, Change{Step: s.Name, Action: Kept})
 	}
+}
+
+// LostAtEnd returns what a step lets go of when event time ends, and live input would need; "" if nothing.
+func LostAtEnd(s meaning.Step) string {
+	switch {
+	case s.Kind == meaning.Sessions:
+		return "it has emitted all sessions, and new values do not continue them"
+	case s.Kind == meaning.Join:
+		return "it holds no values, and new ones find no partners among the earlier ones"
+	case s.Kind == meaning.Enrich && s.Size != 0:
+		return "all its rows have expired"
+	}
+	return ""
 }
 
 func keysOf(s *Declared, table string) string {

@@ -50,6 +50,8 @@ type Step struct {
 	Dropped uint64 `json:"dropped,omitempty"`
 	// Finished reports that the input of a step has ended, and that it has emitted what it does then.
 	Finished bool `json:"finished,omitempty"`
+	// TimeEnded reports that all its input with event time has ended, so that it has closed all.
+	TimeEnded bool `json:"time_ended,omitempty"`
 }
 
 // A Role is where a step stands in its topology. That of a step in between is "".
@@ -117,6 +119,7 @@ func (m *Manifest) Add(other *Manifest) {
 		own.Meaning.add(&s.Meaning)
 		own.Entries, own.Bytes = own.Entries+s.Entries, own.Bytes+s.Bytes
 		own.Dead, own.Dropped, own.Finished = own.Dead+s.Dead, own.Dropped+s.Dropped, own.Finished || s.Finished
+		own.TimeEnded = own.TimeEnded || s.TimeEnded
 		for _, t := range s.Tables {
 			if same := own.Table(t.Name); same == nil {
 				own.Tables = append(own.Tables, t)

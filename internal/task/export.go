@@ -40,8 +40,11 @@ func (c *Core) Describe() (*savepoint.Manifest, error) { return c.savepoints.des
 // describe returns the task's steps, with what only the task knows of them, for the savepoint id.
 func (d *savepoints) describe(id string) (*savepoint.Manifest, error) {
 	steps, err := d.portable().Describe()
+	finished, over := d.machine.Status().Finished, d.snapshots.clock.eventTime.now >= overTime
 	for i := range steps {
-		steps[i].Finished = d.op.spout == nil && d.machine.Status().Finished && d.instance.Finishes(steps[i].Name)
+		s := &steps[i]
+		s.Finished = d.op.spout == nil && finished && d.instance.Finishes(s.Name)
+		s.TimeEnded = savepoint.LostAtEnd(s.Settings) != "" && (finished || over && !s.Settings.Clocked)
 	}
 	if len(steps) > 0 { // an error policy is that of the first step
 		steps[0].Dead, steps[0].Dropped = d.lost.Dead, d.lost.Dropped

@@ -58,6 +58,7 @@ type job struct {
 	until func() bool // if set, the next run is stopped only when this holds too
 	mu    sync.Mutex
 	lines []string // of the last run
+	told  string   // the changes that it has reported
 }
 
 func newJob(t *testing.T) *job { return &job{T: t, dir: t.TempDir()} }
@@ -120,6 +121,7 @@ func (j *job) run(t topology.Topology, more ...askback.Option) error {
 	case err != nil:
 		j.Logf("error: %v", err)
 	default:
+		j.told = fmt.Sprint(r.Changes)
 		j.Logf("changes %v, output %.120s", r.Changes, fmt.Sprint(j.lines))
 	}
 	return err

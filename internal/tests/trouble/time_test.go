@@ -3,6 +3,7 @@ package trouble
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,6 +89,40 @@ func TestLiveInputAfterHistory(t *testing.T) {
 			j.want()
 			j.must(afterHistory(j, c.step, 2, append(sales("b", 3), sales("a", 1000, 1001, 1020)...)))
 			j.want(c.want...)
+		})
+	}
+}
+
+// The end of a history takes state that live input would need. The next deploy says so.
+func TestStateLostAtTheEndOfHistory(t *testing.T) {
+	t.Parallel()
+	type step = func(stream.Stream[sale]) stream.Stream[string]
+	paired := func(f func(a, b stream.Keyed[string, sale]) stream.Stream[stream.Pair[sale, sale]]) step {
+		return func(in stream.Stream[sale]) stream.Stream[string] {
+			other := stream.Map(in, "copy", func(s sale) sale { return s }).TimeBy(sale.at)
+			pairs := f(stream.KeyBy(in, sale.shop), stream.KeyBy(other, sale.shop))
+			return stream.Map(pairs, "text", func(p stream.Pair[sale, sale]) string { return p.Left.Shop })
+		}
+	}
+	for says, step := range map[string]step{
+		"do not continue": countedIn(stream.Sessions(time.Hour)),
+		"find no partners": paired(func(a, b stream.Keyed[string, sale]) stream.Stream[stream.Pair[sale, sale]] {
+			return stream.Join(a, b, stream.Between(0, time.Hour)).DropLate().Inner("step")
+		}),
+		"rows have expired": paired(func(a, b stream.Keyed[string, sale]) stream.Stream[stream.Pair[sale, sale]] {
+			return stream.Enrich(a, b).Expire(time.Hour).DropLate().Inner("step")
+		}),
+	} {
+		t.Run(says, func(t *testing.T) {
+			t.Parallel()
+			j, live := newJob(t), sales("a", 10, 20)
+			j.must(afterHistory(j, step, 1, nil))
+			if j.must(afterHistory(j, step, 1, live)); !strings.Contains(j.told, says) {
+				t.Errorf("the deploy that adds live input tells %s", j.told)
+			}
+			if j.must(afterHistory(j, step, 2, live)); strings.Contains(j.told, says) {
+				t.Errorf("a deploy with live input tells %s", j.told)
+			}
 		})
 	}
 }
