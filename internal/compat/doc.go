@@ -5,7 +5,7 @@
 // Those of "format6" are by release 0.2, and those of "format6early" by an earlier commit.
 // The tests resume each fixture with the present code, and compare with a sequential result.
 // The fixture "cluster" is a whole cluster, with a copy of a task log by "askback replay".
-// A fixture "SHAPE.saved" is what a drain left: the directory, and a savepoint of it.
+// A fixture "SHAPE.saved" is what a drain or a failure left: the directory, and a savepoint of it.
 // The tests TestUpgrade… need none: they build releases 0.1 and 0.2 from the history, and upgrade what these run.
 //
 // The tests TestDeploy… change the functions of a running job, locally and on a cluster; -deploys 20 repeats that.

@@ -3,6 +3,7 @@ package compat
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -95,6 +96,9 @@ func beginFrom(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Ser
 		must.Do(t, err)
 		if !report.Moved || early.Load() || report.Totals().Dropped != s.Dropped {
 			t.Errorf("moved: %v; a source began at its first value: %v; %d tuples dropped, want %d", report.Moved, early.Load(), report.Totals().Dropped, s.Dropped)
+		}
+		if flown := strings.Contains(fmt.Sprint(report.Changes), "tuples in flight"); flown != s.Fails {
+			t.Errorf("tuples in flight: %v, want %v: %v", flown, s.Fails, report.Changes)
 		}
 		compareResult(t, s, e)
 	}

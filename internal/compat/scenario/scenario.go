@@ -43,6 +43,7 @@ type Scenario struct {
 	Files      bool   // and some of it is in files
 	OnDisk     bool
 	Ordered    bool // each line begins with a key and the number of its event, which rises for each key
+	Fails      bool // the run that writes its savepoint ends with a failure; see Env.Fails
 }
 
 // An Outside is the server that a scenario needs beside its working directory.
@@ -111,6 +112,8 @@ type Env struct {
 	Read func(source string, n int64)
 	// Pauses is set in the run that writes a fixture; see pauseEvery.
 	Pauses bool
+	// Fails has a step fail on one tuple, in a scenario that has such a step.
+	Fails bool
 
 	// The rest is for Cluster.
 	Dir     string            // holds the files in place of the working directory

@@ -38,6 +38,12 @@ func init() {
 				return err
 			}
 		}
+		if e.Fails = s.Fails; s.Fails {
+			if _, err := askback.Run(context.Background(), s.Build(e), s.Options(e)...); err == nil {
+				return errors.New("the run has not failed")
+			}
+			return nil
+		}
 		r, err := askback.Run(context.Background(), s.Build(e), append(s.Options(e), askback.WithDrain(drain, 0))...)
 		if err == nil && !r.Drained {
 			return errors.New("the run ended before it was drained")
