@@ -27,6 +27,7 @@ type Instance struct {
 	ids     Identifier // the sink that is the operator, if it needs message ids
 
 	withheld *bool // see Withhold
+	landing  bool  // see Host.Landing
 
 	semantics string // of an operator of package topology
 

@@ -55,8 +55,17 @@ type Entrance func(t tuple.Tuple, last lane.Key) error
 
 // Enter returns the entrance of a call, for tuples with these fields.
 func (x *Instance) Enter(c *Call, f *tuple.Fields) (Entrance, error) {
-	return x.entrance(c.typ, f, c.typ.fan(x.targets(c.targets)))
+	enter, err := x.entrance(c.typ, f, c.typ.fan(x.targets(c.targets)))
+	return func(t tuple.Tuple, last lane.Key) error {
+		x.landing = x.steps[0].Source != nil
+		defer func() { x.landing = false }()
+		return enter(t, last)
+	}, err
 }
+
+// Landing reports whether the steps of a source are given a tuple in flight. It must not move event
+// time: its partition is not known, and the others may be far behind.
+func (h Host) Landing() bool { return h.x.landing }
 
 // EnterStream returns the entrance that emits to out what the steps would emit on a stream; nil if
 // that is none of theirs.

@@ -33,6 +33,11 @@ type Flight struct {
 	Branch []string `json:"branch,omitempty"` // To, and all steps after it
 	Beside []string `json:"beside,omitempty"` // the same of Others
 	Tuples int64    `json:"tuples"`
+	// Spread reports that a sender has had several channels for them.
+	Spread bool `json:"spread,omitempty"`
+	// Passive are the steps of Branch without which all values would keep their paths, as far as
+	// they have an order: each task reads one sender, which has no other.
+	Passive []string `json:"passive,omitempty"`
 	// Behind are the steps of the reader's operator, if what waits has event time. Their tasks may
 	// then stand at different times.
 	Behind []string `json:"behind,omitempty"`

@@ -50,7 +50,7 @@ func (a *assigner) notable(at int64) bool {
 
 // follow takes the time of a value that has been passed on.
 func (a *assigner) follow(at int64) {
-	if a.x.Failed() {
+	if a.x.Failed() || a.x.Landing() {
 		return
 	}
 	if at < a.last {

@@ -43,6 +43,7 @@ type Waiting struct {
 func (g *Graph) Export(ch *topology.Channel, at int64, w Waiting, yield func(*savepoint.Entry)) (savepoint.Flight, error) {
 	l := g.where(func(l *Link) bool { return l.Edge == ch.Edge })[0]
 	f := savepoint.Flight{Link: l.Link, ID: ch.Edge.Stream.String() + ">" + ch.Edge.To.Name, Branch: g.after(l.To)}
+	f.Spread, f.Passive = !l.forwards(), slices.DeleteFunc(slices.Clone(f.Branch), func(s string) bool { return !g.passive(s) })
 	for _, other := range g.where(func(o *Link) bool { return o != l && o.From == l.From && o.Output == l.Output }) {
 		f.Others, f.Beside = append(f.Others, other.To), append(f.Beside, lacking(g.after(other.To), f.Beside)...)
 	}
@@ -109,6 +110,9 @@ func (c Cargo) Add(e *savepoint.Entry) error {
 // Of returns the pieces of a route, by their watermarks. So each channel keeps its order, and no
 // tuple comes behind a watermark that it was ahead of. No watermark passes the least channel's last
 // one, since a new sender may get any old sender's input.
+//
+// If a step between two flights is gone, the tuples that had passed it come first, and the only
+// watermark comes last.
 func (c Cargo) Of(r *Route) (all []Piece) {
 	least := int64(eventtime.End)
 	for i := range r.Flights {
@@ -122,6 +126,13 @@ func (c Cargo) Of(r *Route) (all []Piece) {
 	slices.SortStableFunc(all, func(a, b Piece) int { return cmp.Compare(a.Watermark, b.Watermark) })
 	for i := range all {
 		all[i].Watermark = min(all[i].Watermark, least)
+	}
+	if r.staged() {
+		slices.SortStableFunc(all, func(a, b Piece) int { return cmp.Compare(len(a.Flight.Branch), len(b.Flight.Branch)) })
+		for i := range all {
+			all[i].Watermark = int64(eventtime.None)
+		}
+		all = append(all, Piece{Flight: new(savepoint.Flight), Watermark: least})
 	}
 	return all
 }

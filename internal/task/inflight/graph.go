@@ -68,14 +68,33 @@ func (l *Link) chosen() bool {
 	return l.Edge != nil && (l.Edge.Grouping == topology.Direct || l.Edge.Grouping == topology.Keyed && !l.Typed)
 }
 
+// forwards reports whether each sender has one task for all its tuples.
+func (l *Link) forwards() bool {
+	return l.Edge == nil || l.Edge.To.Parallel == 1 || l.Edge.Routing() == meaning.Forward
+}
+
+// dealt reports whether tuples go to the tasks in turn.
+func (l *Link) dealt() bool {
+	return l.Edge != nil && l.Edge.Grouping == topology.Shuffle && l.Edge.Routing() == ""
+}
+
+// passive reports whether a step belongs to savepoint.Flight.Passive.
+func (g *Graph) passive(step string) bool {
+	in := g.where(func(l *Link) bool { return l.To == step })
+	return len(in) == 1 && (in[0].forwards() && in[0].Sender.Parallel == g.tasks[step] || in[0].dealt() && g.tasks[step] > 1)
+}
+
 // timed reports whether a step comes after one that assigns event time.
 func (g *Graph) timed(step string) bool {
 	return slices.ContainsFunc(g.assigners, func(a string) bool { return slices.Contains(g.after(a), step) })
 }
 
-// feedsTime reports whether event time will follow from the order of a step's input.
-func (g *Graph) feedsTime(step string) bool {
-	return slices.ContainsFunc(g.after(step), func(s string) bool { return slices.Contains(g.assigners, s) })
+// feedsTime reports whether event time will follow from the order of a link's tuples in flight. In
+// a source it does not: see operator.Host.Landing.
+func (g *Graph) feedsTime(l *Link) bool {
+	return slices.ContainsFunc(g.after(l.To), func(s string) bool {
+		return slices.Contains(g.assigners, s) && (l.Sender.Spout == nil || !slices.Contains(g.steps[l.Sender], s))
+	})
 }
 
 // where returns the links for which a condition holds.

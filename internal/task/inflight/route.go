@@ -20,6 +20,13 @@ type Route struct {
 	tuples  int64
 }
 
+// staged reports whether some of the tuples had come further than others.
+func (x *Route) staged() bool {
+	return slices.ContainsFunc(x.Flights, func(f savepoint.Flight) bool {
+		return slices.ContainsFunc(x.Flights, func(g savepoint.Flight) bool { return f.Tuples > 0 && g.Tuples > 0 && f.To != g.To })
+	})
+}
+
 // A routing is one call of Graph.Routes.
 type routing struct {
 	*Graph
@@ -85,6 +92,9 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 		count = "1 tuple in flight from " + f.From
 	}
 	why := r.misfit(&f, l)
+	if why == "" && f.Tuples > 0 && !r.unsure(&f) && !slices.Contains(r.choices.Drop, f.To+savepoint.FlightSuffix) {
+		count += r.bypassed(l)
+	}
 	switch drop := f.To + savepoint.FlightSuffix; {
 	case f.Tuples == 0:
 	case slices.Contains(r.choices.Drop, drop):
@@ -112,6 +122,23 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	r.routes[i].Pins = r.routes[i].Pins || f.Tuples > 0 && r.pins(&f, l)
 	r.routes[i].Flights, r.routes[i].tuples = append(r.routes[i].Flights, f), r.routes[i].tuples+f.Tuples
 }
+
+// bypassed names the new steps that the tuples of a link do not pass, for the user; "" if there are none.
+func (r *routing) bypassed(l *Link) string {
+	var steps []string
+	for _, in := range r.links {
+		if s := in.To; r.added(s) && !strings.HasSuffix(s, savepoint.CombineSuffix) && slices.Contains(r.after(s), l.From) && !slices.Contains(steps, s) {
+			steps = append(steps, s)
+		}
+	}
+	if steps == nil {
+		return ""
+	}
+	return ", which do NOT pass the new " + strings.Join(steps, ", ")
+}
+
+// added reports whether a step of the next plan is new.
+func (r *routing) added(step string) bool { return r.was.Step(r.choices.Was(step)) == nil }
 
 // find returns the links that take the place of a flight's: the one between the same steps; else
 // those to steps that are put before the reader, or in its place; else one to the same port; else nil.
@@ -173,7 +200,7 @@ func (r *routing) misfit(f *savepoint.Flight, l *Link) string {
 		return "what Combine emits fits only the step that it was made for: keep both as they were for this start"
 	case (f.Pinned && was > 1 || l.chosen()) && (!f.Pinned || !l.Pinned || r.tasks[l.To] != was):
 		return "each is for one of its tasks: keep the grouping, and " + rescaleLater
-	case was*senders > 1 && r.feedsTime(l.To) && (r.tasks[l.To] != was || l.Sender.Parallel != senders):
+	case was*senders > 1 && r.feedsTime(l) && (r.tasks[l.To] != was || l.Sender.Parallel != senders || f.Spread && l.forwards()):
 		return "they have no event time yet, and would be late behind those of another task: keep the steps as they were, and " + rescaleLater
 	case len(added) > 0 && (!l.Typed || len(gone) > 0 && len(l.Fields)+len(f.Fields) > 2):
 		return fmt.Sprintf("they have the fields %v, and step %q reads %v: keep their type for this start", f.Fields, l.To, l.Fields)
@@ -187,7 +214,7 @@ func (r *routing) pins(f *savepoint.Flight, l *Link) bool {
 	if l.Edge == nil {
 		return false
 	}
-	dealt := l.Edge.Grouping == topology.Shuffle && l.Edge.Routing() == "" && r.feedsTime(l.To)
+	dealt := l.dealt() && r.feedsTime(l)
 	return l.Edge.Grouping == topology.LocalOrShuffle || (f.Pinned && l.Pinned || dealt) && r.was.Step(f.To).Tasks == r.tasks[l.To]
 }
 
@@ -243,18 +270,42 @@ func (r *routing) checkAfter(a, b *Route) {
 	}
 }
 
-// checkRemoved refuses to remove a step between two flights: it alone tells which tuples were ahead,
-// and in which task.
+// checkRemoved refuses to remove a step between two flights, if it alone tells which task has the
+// tuples that were ahead.
 func (r *routing) checkRemoved(a, b *Route) {
 	for _, f := range a.Flights {
 		for _, g := range b.Flights {
 			for _, s := range []string{f.To, g.From} {
-				if f.Tuples > 0 && g.Tuples > 0 && f.To != g.To && r.tasks[r.now(s)] == 0 {
-					r.refuseOrder(s, f.To, g.To, "keep the step for this start, and remove it when the job runs")
+				if f.Tuples > 0 && g.Tuples > 0 && f.To != g.To && r.tasks[r.now(s)] == 0 && !r.keepsPaths(a, b, &f, &g) {
+					r.refuseOrder(s, f.To, g.To, "keep the step and the numbers of tasks for this start, and remove it when the job runs; "+
+						"or go on from the restore point (--restore, askback restore), which repeats output")
 				}
 			}
 		}
 	}
+}
+
+// keepsPaths reports whether the tuples of a flight follow those of a later one through the same
+// tasks, although steps between them are gone.
+func (r *routing) keepsPaths(a, b *Route, f, g *savepoint.Flight) bool {
+	if !slices.Contains(f.Branch, g.To) {
+		return a == b && slices.Contains(g.Branch, f.To) // that pair has its own turn
+	}
+	for _, s := range r.after(a.To) {
+		if a != b && r.added(s) && slices.Contains(r.after(s), b.From) && !r.passive(s) {
+			return false
+		}
+	}
+	// The tuples of the later flight carry a last key only if its link needed one.
+	keyless := b.Edge != nil && b.Edge.Routing() == meaning.ByLastKey && r.tasks[b.To] > 1
+	if a.Unsure || b.Unsure || f.Pinned || g.Pinned || keyless {
+		return false
+	}
+	if a == b && a.Sender.Parallel == 1 {
+		return true
+	}
+	gone := slices.DeleteFunc(lacking(f.Branch, g.Branch), func(s string) bool { return r.tasks[r.now(s)] > 0 })
+	return len(lacking(gone, f.Passive)) == 0 && a.Sender.Parallel == r.was.Step(f.From).Tasks
 }
 
 // IsClock reports whether a table tells how far its step has closed windows and fired timers. A task

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +38,59 @@ func TestTuplesInFlightAreNotLate(t *testing.T) {
 	j.mustFail(program("2", 1), "rescale when the job runs")
 	j.must(program("2", 2))
 	j.want("all 0 10", "all 10 10", "all 20 10")
+}
+
+// A repair adds event time to a source. The tuples in flight come channel by channel, so not in the
+// order of their times.
+func TestClockIsAddedBeforeTuplesInFlight(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	program := func(repaired, fused bool) *stream.Topology {
+		top := stream.New("job")
+		in := from(j, top, "in", round(4)...)
+		if repaired {
+			if in = stream.AssignTime(in, "clock", sale.at, 0); !fused {
+				in.Isolate()
+			}
+		}
+		kept := stream.Process("step", func() *keeper[string, int64] { return new(keeper[string, int64]) },
+			stream.OnKeyed(stream.KeyBy(in, sale.shop), func(_ *keeper[string, int64], c *stream.Context, s sale, out func(string)) error {
+				if !repaired {
+					return errors.New("a bad sale")
+				}
+				out(fmt.Sprint("late=", s.at().Before(c.EventTime())))
+				return nil
+			}))
+		to(j, kept.Parallel(3))
+		return top
+	}
+	j.mustFail(program(false, false), "a bad sale")
+	j.mustFail(program(true, false), "keep the steps as they were")
+	j.must(program(true, true))
+	j.want(slices.Repeat([]string{"late=false"}, 32)...)
+}
+
+// A new step has two readers, of which one has had the tuples.
+func TestTuplesInFlightTellWhatTheyBypass(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	program := func(repaired bool) *stream.Topology {
+		top := stream.New("job")
+		in := from(j, top, "in", 7)
+		if repaired {
+			in = stream.Map(in, "double", func(n int) int { return 2 * n })
+		}
+		bad := stream.TryMap(in, "bad", func(_ context.Context, n int) (int, error) {
+			return n, map[bool]error{false: errors.New("a bad number")}[repaired]
+		}).Isolate()
+		to(j, stream.Merge(bad, stream.Map(in, "beside", func(n int) int { return -n })))
+		return top
+	}
+	j.mustFail(program(false), "a bad number")
+	j.must(program(true))
+	if j.want("7"); !strings.Contains(j.told, "NOT pass the new double") {
+		t.Errorf("the start tells %s", j.told)
+	}
 }
 
 // The reader is renamed, and so is a step beside it, which has had the tuples.
