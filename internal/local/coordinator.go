@@ -123,7 +123,7 @@ func (r *run) drive(ctx context.Context) error {
 			r.enter(d.Next)
 			continue
 		}
-		if !r.life.Busy() {
+		if !r.life.Busy() || r.life.Phase == lifecycle.Running && r.life.Parked != "" && r.life.Stopped { // no Hold ends then
 			break
 		}
 		var due <-chan time.Time
