@@ -63,9 +63,14 @@ func (s *Store) Put(ctx context.Context, block []byte) error {
 		return fmt.Errorf("write to stream %s: a block has %d bytes, and at most %d fit: raise the server's max_payload", s.name.Stream(), len(block), s.MaxBlock())
 	}
 	subject := s.name.inlet(tokenOf(savepoint.StepOf(block)))
-	err := s.insist(ctx, func(ctx context.Context) error {
+	err := s.insist(ctx, func(try context.Context) error {
+		waiting, stop := s.whileSending(ctx, try)
+		defer stop()
 		var ack struct{ Stream string }
-		err := s.request(ctx, subject, block, &ack)
+		err := s.request(waiting, subject, block, &ack)
+		if errors.Is(err, context.Canceled) {
+			return context.Cause(waiting)
+		}
 		if err == nil && ack.Stream != s.name.Stream() {
 			return final{fmt.Errorf("stream %q listens to its subject %s: delete that one", ack.Stream, subject)}
 		}
@@ -75,6 +80,21 @@ func (s *Store) Put(ctx context.Context, block []byte) error {
 		return fmt.Errorf("write to stream %s: %w", s.name.Stream(), err)
 	}
 	return nil
+}
+
+// whileSending returns a context that outlasts a try until the server has all that was sent by then.
+// On a slow link a block is still on its way, and another copy would take the link and the store's room.
+func (s *Store) whileSending(ctx, try context.Context) (context.Context, func()) {
+	waiting, end := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(try, func() {
+		flushing, cancel := context.WithTimeout(waiting, longest)
+		defer cancel()
+		if began := time.Now(); s.nc.IsConnected() && s.nc.FlushWithContext(flushing) == nil {
+			_ = retry.Sleep(waiting, min(time.Since(began), firstPatience)) // it answers the ping before it has stored the block
+		}
+		end(context.Cause(try))
+	})
+	return waiting, func() { stop(); end(nil) }
 }
 
 // A final error does not pass by itself.
