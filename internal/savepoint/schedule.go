@@ -31,7 +31,7 @@ type Schedule struct {
 // A Turn is one attempt of a Schedule.
 type Turn struct {
 	File    File
-	Err     error  // why the file was not written; nothing is removed then
+	Err     error  // why the file was not written; no older one is removed then
 	Removed []File // older ones
 	Stuck   error  // why some older ones could not be removed
 	Others  []File // of other histories, oldest first; only with the first file of a history
@@ -67,6 +67,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 	for {
 		began := time.Now()
 		t := Turn{File: File(filepath.Join(s.Dir, s.Name+"-"+began.UTC().Format(stampLayout)+extension)), Next: began.Add(s.Every)}
+		t.Stuck = s.removeParts(t.File.name()) // first, since the disk may lack their room
 		if t.Err = s.Take(ctx, t.File); t.Err == nil {
 			s.prune(&t)
 		} else if ctx.Err() != nil {
@@ -128,7 +129,7 @@ func (s *Schedule) Files() (files []File) {
 // with later names stay: the clock may have been set back. So do those that cannot be read.
 func (s *Schedule) prune(t *Turn) {
 	history, err := t.File.history()
-	if t.Stuck = errors.Join(err, s.removeParts(t.File.name())); err != nil {
+	if t.Stuck = errors.Join(t.Stuck, err); err != nil {
 		return
 	}
 	var others []File

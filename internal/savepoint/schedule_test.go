@@ -14,7 +14,7 @@ import (
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// A schedule survives a failure, and removes nothing for it. It removes only its own older files.
+// A schedule survives a failure, and removes no backup for it. It removes only its own older files.
 func TestSchedule(t *testing.T) { runSchedule(t) }
 
 func TestDirectoryThatCannotBeSynced(t *testing.T) {
@@ -65,12 +65,15 @@ func runSchedule(t *testing.T) {
 			return names
 		}
 		at := func(clock string) string { return "words-20000101T" + clock + "00.000Z.savepoint" }
-		want := [][]string{{part, old}, {old, at("0001")}, {at("0001"), at("0101")}, {at("0001"), at("0101")}, {at("0101"), at("0202")}}
+		want := [][]string{{old}, {old, at("0001")}, {at("0001"), at("0101")}, {at("0001"), at("0101")}, {at("0101"), at("0202")}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		turn, began := 0, time.Now()
 		s := Schedule{Dir: dir, Name: "words", Every: time.Hour, Keep: 2}
 		s.Take = func(ctx context.Context, f File) error {
+			if slices.Contains(own(), part) {
+				t.Error("what a killed process has left may take the room of this file")
+			}
 			if turn%3 == 0 {
 				return errors.New("no nimbus")
 			}
