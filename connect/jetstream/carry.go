@@ -21,6 +21,7 @@ func (t *task) Enter(left [][]byte, _ bool) error {
 		slowest span
 		from    cursor
 		end     uint64
+		witness stamp
 	)
 	for i, data := range left {
 		if len(data) < len(leftForm) || string(data[:len(leftForm)]) != leftForm {
@@ -41,10 +42,13 @@ func (t *task) Enter(left [][]byte, _ bool) error {
 			slowest, from = of, at
 		}
 		all.Add(position.Mark{Next: at.next, Offset: uint64(at.offset)}, at.earlier)
+		if of.witness.seq > witness.seq { // it must vouch for all that is passed over
+			witness = of.witness
+		}
 		end = max(end, of.end) // tasks in several processes have each decided on one
 	}
 	t.span, t.cursor = slowest, cursor{next: from.next, passed: from.passed}
-	t.span.end = end
+	t.span.end, t.span.witness = end, witness
 	t.earlier, _ = all.Passed()
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source/position"
 )
 
 // PassGone implements reading.Passer. After a loss the task has a new span, as if it began now at
@@ -27,15 +28,26 @@ func (t *task) PassGone(ctx context.Context) (lost []string, err error) {
 	}
 	s, at, last := t.span, t.cursor, info.State.LastSeq
 	if err = s.recognize(ctx, leader, info, at.next); errors.Is(err, ErrChanged) {
-		var unread uint64 // whatever its number, a message that is newer than the witness is
+		s.rolls = rolls(info) && nanosOf(info.State.FirstTime) > s.witness.time // it goes on at the front
+		var unread uint64                                                       // whatever its number, a message that is newer than the witness is
 		if unread, err = firstSince(ctx, leader, info, time.Unix(0, s.witness.time+1)); err == nil {
 			s.witness, err = leader.last(ctx, info.State)
 		}
 		if s.created = nanosOf(info.Created); unread <= at.next {
 			at = cursor{next: unread}
 		}
+		for _, marks := range at.earlier { // what earlier tasks have emitted from there on were other messages
+			for i := range marks {
+				if marks[i].Next >= unread {
+					marks[i] = position.Mark{Next: unread}
+				}
+			}
+		}
 		s.end = min(s.end, last)
 		lost = append(lost, fmt.Sprintf("stream %s was made anew or went back: what it had from message %d on may be gone, and it goes on at %d", t.stream, t.next, at.next))
+		if s.rolls {
+			lost[0] += ", after those that expire until it reads"
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -57,8 +69,13 @@ func (t *task) PassGone(ctx context.Context) (lost []string, err error) {
 	if s.holes > known {
 		lost = append(lost, fmt.Sprintf("%d of the messages %d to %d of stream %s", s.holes-known, at.next, last, t.stream))
 	}
-	if lost == nil {
-		return nil, nil
+	moved := lost != nil
+	if n := info.State.NumDeleted; s.holes == 0 && n > listedHoles && at.next <= last {
+		lost = append(lost, fmt.Sprintf("perhaps some of the messages %d to %d of stream %s, whose %d holes are too many to list: "+
+			"if it fails for them, restore with AllowGaps", at.next, last, t.stream, n))
+	}
+	if !moved {
+		return lost, nil
 	}
 	within, err := leader.at(ctx, at.next)
 	if err != nil {

@@ -100,8 +100,8 @@ func firstSince(ctx context.Context, leader *streamLeader, info *jetstream.Strea
 	return made.Delivered.Stream + 1, nil
 }
 
-// listedHoles is the most holes whose numbers are asked for. They come in one message, of about 10 MB.
-const listedHoles = 1 << 20
+// listedHoles is the most holes whose numbers are asked for. They come in one message, of about 10 MB. A test lowers it.
+var listedHoles = 1 << 20
 
 // count notes how many holes the stream has between two sequence numbers, both included. Where that is not known it notes
 // none, so that the first one is an error.
