@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/askback/askback/bolt"
@@ -61,7 +62,13 @@ func (s *core) name() {
 
 // tryClaim is claim for a task that begins, which may be away afterwards.
 func (s *core) tryClaim(restored bool) error {
-	return s.rt.Try(s.rt.Context(), func(ctx context.Context) error { return s.claim(ctx, restored) })
+	return s.rt.Try(s.rt.Context(), func(ctx context.Context) error {
+		err := s.claim(ctx, restored)
+		if remedyFor(err) != "" && s.rt.Parked() { // a savepoint needs no table
+			return bolt.Outage(errors.New(err.Error()))
+		}
+		return err
+	})
 }
 
 // claim makes this incarnation the one that writes; see database.claim.
