@@ -141,7 +141,8 @@ func (r *routing) bypassed(l *Link) string {
 func (r *routing) added(step string) bool { return r.was.Step(r.choices.Was(step)) == nil }
 
 // find returns the links that take the place of a flight's: the one between the same steps; else
-// those to steps that are put before the reader, or in its place; else one to the same port; else nil.
+// those to steps that are put before the reader, or in its place; else one to the same port;
+// else, if both steps are gone, the only one into all that is left of their branch; else nil.
 func (r *routing) find(f *savepoint.Flight) []*Link {
 	from, to := r.now(f.From), r.now(f.To)
 	sameOutput := func(l *Link) bool { return l.From == from && l.Output == f.Output }
@@ -151,6 +152,17 @@ func (r *routing) find(f *savepoint.Flight) []*Link {
 	}
 	if fresh := r.successors(f, r.where(sameOutput)); len(fresh) > 0 && !r.unsure(f) {
 		return fresh
+	}
+	var left []string
+	for _, s := range f.Branch {
+		if r.tasks[r.now(s)] > 0 {
+			left = append(left, r.now(s))
+		}
+	}
+	if r.tasks[from]+r.tasks[to] == 0 && len(left) > 0 && len(lacking(left, r.after(left[0]))) == 0 && !r.unsure(f) {
+		if into := r.where(func(l *Link) bool { return l.To == left[0] }); len(into) == 1 {
+			return into
+		}
 	}
 	return append(r.where(samePort), nil)[:1]
 }

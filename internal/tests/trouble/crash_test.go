@@ -22,7 +22,7 @@ func rebuilt() askback.Option {
 	return inject.Option[askback.Option](func(f *inject.Faults) { f.Arguments = "rebuilt" })
 }
 
-// A crashed is a job whose steps "check" and "chain" get into trouble.
+// A crashed is a job whose steps get into trouble.
 type crashed struct {
 	*job
 	out string
@@ -30,16 +30,16 @@ type crashed struct {
 
 const crashedSales = 400
 
-// program chains the sales of each shop. Two source tasks have half of the shops each. A call of
-// meet precedes that of a step.
-func (c crashed) program(checks bool, meet func(ctx context.Context, step string, s sale) error) *stream.Topology {
+// program chains the sales of each shop, after a step for each letter of checks. Two source tasks
+// have half of the shops each. A call of meet precedes that of a step.
+func (c crashed) program(checks string, meet func(ctx context.Context, step string, s sale) error) *stream.Topology {
 	top := stream.New("job")
 	f := halved{feed[sale]{values: round(crashedSales / 8)}, new(atomic.Int32)}
 	f.read = new(atomic.Bool)
 	c.feeds = append(c.feeds, f.read)
 	in := stream.AssignTime(stream.From(top, "in", f).Parallel(2), "clock", sale.at, 0)
-	if checks {
-		in = stream.TryMap(in, "check", func(ctx context.Context, s sale) (sale, error) { return s, meet(ctx, "check", s) }).Isolate()
+	for _, step := range strings.Split(checks, "") {
+		in = stream.TryMap(in, step, func(ctx context.Context, s sale) (sale, error) { return s, meet(ctx, step, s) }).Isolate()
 	}
 	chains := stream.Process("chain", func() *keeper[string, int64] { return new(keeper[string, int64]) },
 		stream.OnKeyed(stream.KeyBy(in, sale.shop), func(k *keeper[string, int64], ctx *stream.Context, s sale, out func(string)) error {
@@ -92,8 +92,8 @@ func crash(t *testing.T) crashed {
 	c := crashed{newJob(t), t.TempDir()}
 	ctx, kill := context.WithCancel(t.Context())
 	defer kill()
-	top := c.program(true, func(ctx context.Context, step string, _ sale) error {
-		if step == "check" {
+	top := c.program("a", func(ctx context.Context, step string, _ sale) error {
+		if step == "a" {
 			return nil
 		}
 		kill()
@@ -121,8 +121,8 @@ func (c crashed) wantAll() {
 func TestRebuiltProgramParks(t *testing.T) {
 	t.Parallel()
 	c := crash(t)
-	c.must(c.program(true, calm), askback.WithPark(), rebuilt())
-	c.must(c.program(false, calm))
+	c.must(c.program("a", calm), askback.WithPark(), rebuilt())
+	c.must(c.program("", calm))
 	c.wantAll()
 }
 
@@ -130,25 +130,36 @@ func TestRebuiltProgramParks(t *testing.T) {
 func TestRebuiltProgramFails(t *testing.T) {
 	t.Parallel()
 	c := crash(t)
-	c.mustFail(c.program(true, func(_ context.Context, step string, _ sale) error {
+	c.mustFail(c.program("a", func(_ context.Context, step string, _ sale) error {
 		return map[string]error{"chain": errors.New("a bad sale")}[step]
 	}), "a bad sale", rebuilt())
-	c.must(c.program(false, calm))
+	c.must(c.program("", calm))
 	c.wantAll()
 }
 
-// Both steps fail, so each has tuples in flight. Then the first one is removed, as by a rollback.
-func TestStepBetweenTwoFlightsIsRemoved(t *testing.T) {
-	t.Parallel()
-	c := crashed{newJob(t), t.TempDir()}
-	c.mustFail(c.program(true, func(_ context.Context, step string, s sale) error {
-		if step == "chain" || s.Sec >= 8 {
-			return errors.New("a bad sale")
-		}
-		return nil
-	}), "a bad sale")
-	c.must(c.program(false, calm))
-	if c.wantAll(); !strings.Contains(c.told, "in flight from clock") || !strings.Contains(c.told, "in flight from check") {
-		t.Errorf("want two flights: %s", c.told)
+// Each step fails at an earlier sale than the one before, so all have tuples in flight. Then some
+// are removed, as by a rollback.
+func TestStepsBetweenFlightsAreRemoved(t *testing.T) {
+	for _, left := range []string{"", "a", "b", "c", "ab", "ac", "bc"} {
+		t.Run("left:"+left, func(t *testing.T) {
+			t.Parallel()
+			c := crashed{newJob(t), t.TempDir()}
+			read, allRead := context.WithCancel(t.Context())
+			defer allRead()
+			c.mustFail(c.program("abc", func(_ context.Context, step string, s sale) error {
+				if s.Sec < map[string]int64{"a": 24, "b": 16, "c": 8}[step] {
+					return nil
+				}
+				if step == "a" {
+					allRead()
+				}
+				<-read.Done()
+				return errors.New("a bad sale")
+			}), "a bad sale")
+			c.must(c.program(left, calm))
+			if c.wantAll(); strings.Count(c.told, "in flight from") != 4 {
+				t.Errorf("want four flights: %s", c.told)
+			}
+		})
 	}
 }
