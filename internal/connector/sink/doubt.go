@@ -99,7 +99,7 @@ func (r *Runtime) Found(f Finding, ids msgid.Set, holes gather.Fate) error {
 		}
 		i := uint64(k.Last.Seq - t.First)
 		if k.Last.Seq < ranges.Last() || i >= uint64(len(t.Sums)/4) || binary.BigEndian.Uint32(t.Sums[4*i:]) != k.Sum {
-			return r.Refuse(fmt.Sprintf("%s was down at the savepoint, and has the values up to %v, which are more or others than the savepoint has in flight",
+			return r.Refuse(fmt.Sprintf("%s was down at the savepoint, and has the values up to %v, which are more or others than the savepoint has in flight, as after a kill during the outage",
 				f.Where, msgid.ID{Channel: ch, Seq: ranges.Last()}), false)
 		}
 	}

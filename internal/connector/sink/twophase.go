@@ -76,7 +76,7 @@ func (t *TwoPhase) Match(where string, own, found Receipt) error {
 	if found.Number < own.Number || found.Number == own.Number && (found.Writer == own.Writer || found.Writer == "" || own.Writer == "") {
 		return nil
 	}
-	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s has transaction %d of task %v from another job, which has gone on from a copy of this log. "+
+	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s has transaction %d of task %v from another job, which has gone on from a copy of this log; or it has gone back, as to a replica that lagged. "+
 		"Go on with the log of that job, or start from a savepoint with --write-again %[1]s",
 		t.task.Alias.Operator, bolt.ErrOutputExists, where, found.Number, t.task.Alias))
 }

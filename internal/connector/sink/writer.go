@@ -145,6 +145,8 @@ func (w *Writer) call(ctx context.Context, what string, f func(context.Context) 
 	switch err := guard.Call(w.lasting.Alias, func() error { return f(within) }); {
 	case err == nil:
 		return nil
+	case ctx.Err() != nil && !bolt.IsPermanent(err): // the caller has had less time
+		return bolt.Outage(fmt.Errorf("%s: no answer in time: %w", what, err))
 	case within.Err() != nil && !bolt.IsPermanent(err):
 		return bolt.Outage(fmt.Errorf("%s: no answer within %v: %w", what, w.opt.Timeout, err))
 	default:
