@@ -53,6 +53,11 @@ func (t *tracker) Gone(ctx context.Context, known source.Known) (map[string]sour
 	return all, nil
 }
 
+// Untraced implements source.Traceless.
+func (*tracker) Untraced() string {
+	return "the lines of any file that appeared after the restore point or was empty then, and was deleted or truncated since"
+}
+
 func lostFile(path string, line int64) source.Loss {
 	return source.Loss{What: fmt.Sprintf("all after line %d of the file that was %s", line, path)}
 }

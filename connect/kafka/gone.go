@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/connector/source"
 )
 
@@ -43,5 +46,45 @@ func (c *consumer) Gone(ctx context.Context, known source.Known) (map[string]sou
 	if missing = slices.Compact(missing); len(missing) > 0 && !c.deleted(ctx, missing...) {
 		return nil, bolt.Outage(fmt.Errorf("kafka: the topics %v are not listed, and not all are deleted: let the user describe them, or name them in Except", missing))
 	}
-	return all, nil
+	return all, c.addNewLosses(ctx, known, all)
+}
+
+// addNewLosses adds the partitions that the restore point does not know, if their first records are gone.
+func (c *consumer) addNewLosses(ctx context.Context, known source.Known, all map[string]source.Loss) error {
+	if c.bounded { // it reads no new partition
+		return nil
+	}
+	m, err := c.describe(ctx, time.Now().Add(-metadataGap))
+	if err != nil {
+		return err
+	}
+	found, err := c.discover(m, connect.Known[position]{Mine: func(name string) bool {
+		_, had := known.Positions[name]
+		return !had && known.Mine(name)
+	}})
+	if err != nil {
+		return err
+	}
+	begins, err := c.listOffsets(ctx, m, found, atEarliest, uncommitted)
+	for id, begin := range begins {
+		if begin > 0 {
+			all[id.String()] = source.Loss{
+				What: fmt.Sprintf("partition %s, which the restore point does not know: offsets 0 to %d were deleted; it begins at offset %d", id, begin-1, begin),
+				Next: position{Offset: begin, Epoch: -1, Topic: m.topic(id.topic).id, End: -1},
+			}
+		}
+	}
+	return err
+}
+
+// Untraced implements source.Traceless.
+func (c *consumer) Untraced() string {
+	var all []string
+	if c.compacted {
+		all = append(all, "the records after the restore point that compaction has removed, tombstones too")
+	}
+	if c.pattern != nil && !c.bounded {
+		all = append(all, "the records of any matching topic that was created after the restore point, and deleted since")
+	}
+	return strings.Join(all, "; ")
 }

@@ -2,18 +2,33 @@ package source
 
 import (
 	"context"
+	"maps"
 	"reflect"
 	"slices"
 
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/task/guard"
 )
 
 // A Prober is an input that can tell what is gone behind the positions of a restore point.
 type Prober interface {
-	// Gone returns the losses of the partitions that have not ended, by name.
+	// Gone returns the losses of the partitions that have not ended, by name. It may add partitions
+	// that are not known and have lost their beginning. Each must be Mine, and its own group.
 	Gone(ctx context.Context, known Known) (map[string]Loss, error)
 }
+
+// A Traceless input is a Prober that can also lose records without a trace.
+type Traceless interface {
+	// Untraced describes the losses since a restore point that Gone cannot find; "" if there are none.
+	Untraced() string
+}
+
+// untraced is a reading.ErrCannotTell that holds only for some of the input.
+type untraced string
+
+func (u untraced) Error() string { return "MAY LOSE input that it cannot list: " + string(u) }
+func (untraced) Unwrap() error   { return reading.ErrCannotTell }
 
 // A Loss is input that a partition no longer has.
 type Loss struct {
@@ -38,6 +53,12 @@ func (r *reader) PassGone(ctx context.Context) (lost []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, name := range slices.Sorted(maps.Keys(gone)) {
+		if next := gone[name].Next; r.byName[name] == nil && next != nil {
+			at := positionOf(reflect.ValueOf(next))
+			r.add(&partition{id: r.nextID, name: name, base: at.Offset, at: at, clock: eventtime.NewClock(name)})
+		}
+	}
 	for _, p := range r.all {
 		loss, is := gone[p.name]
 		if !is || p.ended {
@@ -57,6 +78,9 @@ func (r *reader) PassGone(ctx context.Context) (lost []string, err error) {
 		}
 		r.end(p)
 		r.final = r.final && r.left > 0 // no snapshot may look as if the task had ended
+	}
+	if t, is := in.Of.(Traceless); is && t.Untraced() != "" {
+		return lost, untraced(t.Untraced())
 	}
 	return lost, nil
 }

@@ -347,12 +347,7 @@ func TestRestorePassesInputThatIsGone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			j, in, items := newJob(t), open(t), 0
-			program := func() *stream.Topology {
-				top := stream.New("job")
-				to(j, keep(stream.KeyBy(stream.From(top, "in", in.source()), sale.shop), 0, countUnder(sale.shop)))
-				j.until = func() bool { return j.written() > 0 }
-				return top
-			}
+			program := func() *stream.Topology { return counting(j, in) }
 			put := func() { items++; in.put(fmt.Sprintf(`{"Sec":%d,"Shop":"a"}`, items)) }
 			put()
 			j.must(program())
@@ -378,6 +373,98 @@ func TestRestorePassesInputThatIsGone(t *testing.T) {
 			j.want("a 3")
 		})
 	}
+}
+
+// The killed job has counted records that its restore point knows nothing of, and they are gone.
+func TestRestoreTellsOfInputThatCameAndWent(t *testing.T) {
+	t.Parallel()
+	const record = `{"Shop":"a"}`
+	topics := func(t *testing.T, declare func(kafka.Config) *kafka.Topics[sale], settings ...string) (*kafkatest.Broker, fadingInput) {
+		b := kafkatest.Fake(t, kafkatest.Options{})
+		b.Create("in", 1, settings...)
+		return b, fadingInput{
+			source: func() stream.Source[sale] { return declare(kafka.Config{Brokers: []string{b.Addr}}) },
+			put:    func(record string) { b.Produce(&kgo.Record{Topic: "in", Key: []byte("a"), Value: []byte(record)}) },
+		}
+	}
+	named := func(c kafka.Config) *kafka.Topics[sale] { return kafka.Source(c, format.JSON[sale](), "in") }
+	matching := func(c kafka.Config) *kafka.Topics[sale] { return kafka.Source(c, format.JSON[sale]()).Matching("in.*") }
+	expire := func(t *testing.T, b *kafkatest.Broker, topic string, partition int32, first int64) {
+		var before kadm.Offsets
+		before.AddOffset(topic, partition, first, -1)
+		must.Do(t, must.Get(b.Admin().DeleteRecords(t.Context(), before)).Error())
+	}
+	newTopic := func(b *kafkatest.Broker) func() {
+		return func() {
+			b.Create("in2", 1)
+			b.Produce(&kgo.Record{Topic: "in2", Value: []byte(record)})
+		}
+	}
+	for name, open := range map[string]func(*testing.T) (in fadingInput, come func()){
+		"new partition": func(t *testing.T) (fadingInput, func()) {
+			b, in := topics(t, named)
+			in.lose, in.told = func() { expire(t, b, "in", 1, 1) }, "which the restore point does not know: offsets 0 to 0 were deleted"
+			return in, func() {
+				must.Do(t, must.Get(b.Admin().CreatePartitions(t.Context(), 1, "in")).Error())
+				must.Do(t, b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), &kgo.Record{Topic: "in", Partition: 1, Value: []byte(record)}).FirstErr())
+			}
+		},
+		"new topic": func(t *testing.T) (fadingInput, func()) {
+			b, in := topics(t, matching)
+			in.lose, in.told = func() { expire(t, b, "in2", 0, 1) }, "which the restore point does not know: offsets 0 to 0 were deleted"
+			return in, newTopic(b)
+		},
+		"deleted topic": func(t *testing.T) (fadingInput, func()) {
+			b, in := topics(t, matching)
+			in.lose, in.told = func() { b.Delete("in2") }, "MAY LOSE input that it cannot list: the records of any matching topic"
+			return in, newTopic(b)
+		},
+		"compacted": func(t *testing.T) (fadingInput, func()) {
+			b, in := topics(t, func(c kafka.Config) *kafka.Topics[sale] { return named(c).Compacted() }, "cleanup.policy=compact")
+			in.lose = func() { expire(t, b, "in", 0, 2) } // the line is the same for any cause
+			in.told = "MAY LOSE input that it cannot list: the records after the restore point that compaction has removed"
+			return in, func() { in.put(record) }
+		},
+		"file": func(t *testing.T) (fadingInput, func()) {
+			dir, written := t.TempDir(), 0
+			write := func(name string) {
+				written++
+				must.Do(t, os.WriteFile(filepath.Join(dir, name), fmt.Appendf(nil, `{"Sec":%d,"Shop":"a"}`+"\n", written), 0o600))
+			}
+			return fadingInput{
+				func() stream.Source[sale] { return files.Follow(format.JSON[sale](), filepath.Join(dir, "*.log")) },
+				func(string) { write(fmt.Sprint(written, ".log")) },
+				func() { must.Do(t, os.Remove(filepath.Join(dir, "brief.log"))) },
+				"MAY LOSE input that it cannot list: the lines of any file that appeared after the restore point",
+			}, func() { write("brief.log") }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			j, log := newJob(t), new(runLog)
+			in, come := open(t)
+			in.put(record)
+			j.must(counting(j, in))
+			come()
+			j.cutOff(counting(j, in))
+			in.lose()
+			in.put(record)
+			j.must(counting(j, in), askback.WithRestore(), log.option())
+			log.has(t, in.told)
+			j.want("a 2")
+			in.put(record)
+			j.must(counting(j, in))
+			j.want("a 3")
+		})
+	}
+}
+
+// counting counts the sales of an input, until it has written a line.
+func counting(j *job, in fadingInput) *stream.Topology {
+	top := stream.New("job")
+	to(j, keep(stream.KeyBy(stream.From(top, "in", in.source()), sale.shop), 0, countUnder(sale.shop)))
+	j.until = func() bool { return j.written() > 0 }
+	return top
 }
 
 func TestRestorePassesAListedFile(t *testing.T) {
