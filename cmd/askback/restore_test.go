@@ -46,10 +46,18 @@ func TestRestore(t *testing.T) {
 	}
 
 	offer(10)
-	with("pointed").do("submit", program, "--name", "tallied", "--workers", "2")
+	with("first").do("submit", program, "--name", "tallied", "--workers", "2")
+	committed("first a9 1", 1)
+	got := with("pointed").do("restore", "tallied", program)
+	for _, want := range []string{"the job's start, with no state", "begins as a new source", "is written again"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("want %q in\n%s", want, got)
+		}
+	}
 	committed("pointed a9 1", 1)
-	until("it has a restore point", func() bool {
-		return !jsonOf[view.Description](u, "describe", "tallied").Topology.RestorePointAt.IsZero()
+	until("it has taken a restore point", func() bool {
+		d := jsonOf[view.Description](u, "describe", "tallied").Topology
+		return d.RestorePointAt.After(d.SubmittedAt)
 	})
 	u.do("deactivate", "tallied")
 	with("new").do("restore", "tallied", program, "--rename-state", "count=tally")

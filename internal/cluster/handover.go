@@ -130,7 +130,7 @@ func (r *Record) Successor() *Record {
 
 // A Start is the savepoint that the tasks of an instance begin from.
 type Start struct {
-	ID      string            `json:"id"`
+	ID      string            `json:"id"` // "": savepoint.Empty
 	Choices savepoint.Choices `json:"choices,omitzero"`
 	// Incarnation is the highest of the tasks that write it, and Tasks their number; 0: it is complete already.
 	Incarnation msgid.Incarnation `json:"incarnation,omitempty"`

@@ -105,7 +105,7 @@ func (j *Job) parting(ctx context.Context, t *natschan.Transport) (savepoint.Blo
 		return nil, err
 	case stop.Complete:
 		return nil, fmt.Errorf("topology %q is complete: its input has ended, and its steps have given out their state", name)
-	case stop.Parting == "" && log.Life().Point != nil:
+	case stop.Parting == "" && log.Life().Point != nil && log.Life().Point.ID != "":
 		p := log.Life().Point
 		stop.Parting = p.ID
 		j.Stale = fmt.Sprintf("topology %q has left no savepoint at its end, so this is %v; for its last state run its program with --drain", name, p)

@@ -138,7 +138,11 @@ func (r *run) beginEmpty(ctx context.Context) (err error) {
 		}
 	}
 	if err == nil {
-		err = r.log.Note(ctx, func(life *natslog.Life) { life.Spent = r.spend(life.Spent) })
+		err = r.log.Note(ctx, func(life *natslog.Life) {
+			if life.Spent = r.spend(life.Spent); r.keepsPoints() {
+				life.Point, life.Before = &savepoint.Point{At: time.Now()}, nil
+			}
+		})
 	}
 	if err != nil {
 		return err
@@ -170,11 +174,23 @@ func (r *run) startOf(life natslog.Life) (*savepoint.Start, error) {
 	if life.Start == nil {
 		return nil, nil
 	}
-	store, err := natsstore.Open(r.nats.Control(), r.storeName(life.Start.Store))
+	blocks, err := r.blocksOf(life, life.Start.Store)
 	if err != nil {
 		return nil, err
 	}
-	return &savepoint.Start{Blocks: store.Written(), Choices: life.Start.Choices, Incarnation: life.Start.Incarnation}, nil
+	return &savepoint.Start{Blocks: blocks, Choices: life.Start.Choices, Incarnation: life.Start.Incarnation}, nil
+}
+
+// blocksOf returns those of a complete store; for "", those of the job's start.
+func (r *run) blocksOf(life natslog.Life, id string) (savepoint.Blocks, error) {
+	if id == "" {
+		return savepoint.Empty(cmp.Or(life.Job, r.plan.Name)), nil
+	}
+	store, err := natsstore.Open(r.nats.Control(), r.storeName(id))
+	if err != nil {
+		return nil, err
+	}
+	return store.Written(), nil
 }
 
 // checkFile checks the file of WithSavepoint, before anything is made.

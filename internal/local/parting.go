@@ -162,8 +162,8 @@ func (r *run) tidy(ctx context.Context) {
 		for _, p := range life.Before {
 			unused = without(unused, []string{p.ID})
 		}
-	} else if len(unused) == 0 {
-		return // each other instance has had a store
+	} else if len(unused) == 0 && life.Instance == "" {
+		return // each other instance has had a store, or a restore point
 	}
 	var err error
 	if life.Start == nil {

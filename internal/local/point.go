@@ -202,7 +202,8 @@ func (r *run) disk() (used, free int64, known bool) {
 
 // yieldRoom gives the restore point up before the task log lacks its room.
 func (r *run) yieldRoom(ctx context.Context) {
-	if used, free, known := r.disk(); !known || free >= used/4 || r.log.Life().Point == nil {
+	p := r.log.Life().Point
+	if used, free, known := r.disk(); !known || free >= used/4 || p == nil || p.ID == "" {
 		return
 	}
 	r.points.noting.Lock()

@@ -9,7 +9,6 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/task"
 )
 
@@ -36,16 +35,19 @@ func (r *run) restore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	store, err := natsstore.Open(r.nats.Control(), r.storeName(p.ID))
+	blocks, err := r.blocksOf(life, p.ID)
 	if err != nil {
 		return err
 	}
 	ends := savepoint.Reader{Steps: []string{}}
-	if err := ends.Read(ctx, store.Written()); err != nil {
+	if err := ends.Read(ctx, blocks); err != nil {
 		return fmt.Errorf("read %v: %w", p, err)
 	}
 	own.Restore = true
 	was, choices := &ends.Manifest, p.With(own)
+	if p.ID == "" {
+		was.Created = p.At
+	}
 	changes := task.Compare(r.plan, was, choices)
 	if changes.Err() != nil { // it may be the program that wrote it
 		choices, changes = own, task.Compare(r.plan, was, own)
@@ -53,7 +55,7 @@ func (r *run) restore(ctx context.Context) error {
 	if err := changes.Err(); err != nil {
 		return Classify(r.refused("of "+p.String(), err, life.Spent), ErrOtherPlan)
 	}
-	return r.beginMove(ctx, life, p.ID, store.Written(), was, choices, changes, p.String()+": "+savepoint.Repeats)
+	return r.beginMove(ctx, life, p.ID, blocks, was, choices, changes, p.String()+": "+savepoint.Repeats)
 }
 
 // wayOut returns the remedy for a log that cannot go on; "" if there is no restore point.

@@ -1,14 +1,16 @@
 package savepoint
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
 )
 
-// A Point is a job's restore point: a complete savepoint in a store beside its log.
+// A Point is a job's restore point: a complete savepoint in a store beside its log. The first one
+// of a job that has begun empty is that start. It has no store, and reads as Empty.
 type Point struct {
-	ID string    `json:"id"` // of its store
+	ID string    `json:"id"` // of its store; "": it is the start
 	At time.Time `json:"at"`
 	// Cost is how long it took to write, and Work the lifecycle.Work of the tasks; 0: unknown.
 	Cost time.Duration `json:"cost,omitempty"`
@@ -18,7 +20,20 @@ type Point struct {
 }
 
 func (p *Point) String() string {
-	return "the restore point of " + p.At.UTC().Format(time.DateTime+" MST")
+	text := "the restore point of " + p.At.UTC().Format(time.DateTime+" MST")
+	if p.ID == "" {
+		text += " (the job's start, with no state)"
+	}
+	return text
+}
+
+// Empty returns a complete savepoint of a job without any step. All steps begin from it as new ones.
+func Empty(job string) Blocks {
+	m, all := &Manifest{Topology: job, Job: job}, new(Memory)
+	NewWriter(m, Options{Task: "start", Tasks: 1, Put: func(block []byte) {
+		_ = all.Put(context.Background(), block) // it cannot fail
+	}}).End(m)
+	return all
 }
 
 // Repeats is what a user is told of each restore. Sinks with positions add what they find.

@@ -43,7 +43,7 @@ type Life struct {
 	Stop Stop `json:"stop,omitzero"`
 }
 
-// A Start is a savepoint.Start, with the ID of its store.
+// A Start is a savepoint.Start, with the ID of its store; "": savepoint.Empty.
 type Start struct {
 	Store       string            `json:"store"`
 	Choices     savepoint.Choices `json:"choices,omitzero"`

@@ -46,7 +46,7 @@ func (t *term) issue(q *cluster.LoginRequest) (*cluster.LoginReply, error) {
 		from = record.From.Instance
 	}
 	var reads []string // the savepoints that its tasks may begin from
-	if record.Start != nil {
+	if record.Start != nil && record.Start.ID != "" {
 		reads = append(reads, record.Start.ID)
 	}
 	token, err := t.cfg.Issuer.IssueWorker(q.Key, q.Slot, tasks, from, t.cfg.LoginFor, reads...)

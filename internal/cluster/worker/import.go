@@ -22,7 +22,8 @@ import (
 
 // An importer gives a worker's tasks the savepoint that they begin from, and measures how far they have read.
 type importer struct {
-	store   *natsstore.Store // set before a task starts
+	store   *natsstore.Store // set before a task starts; nil: the job goes back to its start
+	from    savepoint.Blocks // likewise: the store, or savepoint.Empty
 	needed  func() bool      // nimbus may wait for the measure
 	changed func()           // there is news for nimbus
 	ahead   chan struct{}    // closed when all is stored that could be written ahead
@@ -70,10 +71,16 @@ func (w *worker) openStart(ctx context.Context) (err error) {
 	if ctx.Err() != nil {
 		return nil
 	}
-	if i.store, err = w.openStore(start.ID); err != nil || !start.Probation {
+	if start.ID == "" {
+		i.from = savepoint.Empty(w.launch.Job)
+	} else {
+		i.store, err = w.openStore(start.ID)
+		i.from = i.store
+	}
+	if err != nil || !start.Probation {
 		return err
 	}
-	was, err := readSteps(ctx, i.store, start.Tasks)
+	was, err := readSteps(ctx, i.from, start.Tasks)
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -250,7 +257,7 @@ func (b taskBlocks) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, 
 		b.mu.Lock()
 		b.readers[b.alias] = r
 		b.mu.Unlock()
-		for block, err := range b.store.Read(ctx, steps) {
+		for block, err := range b.from.Read(ctx, steps) {
 			more := yield(block, err)
 			if r.blocks.Add(1); !more {
 				return

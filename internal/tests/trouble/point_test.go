@@ -130,6 +130,68 @@ func TestRestoreWithoutTheOldProgram(t *testing.T) {
 	j.want(eight("s%d 5")...)
 }
 
+var rarePoints = askback.WithRestorePointEvery(time.Hour)
+
+// A job is killed before it has taken a restore point, and its program is gone.
+func TestRestoreFromTheStart(t *testing.T) {
+	t.Parallel()
+	j, log, out, restore := newJob(t), new(runLog), filepath.Join(t.TempDir(), "out"), askback.WithRestore()
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	topic := b.Topic(1)
+	published := func() (lines int) {
+		for _, name := range must.Get(filepath.Glob(out + "*[0-9]")) {
+			lines += strings.Count(string(must.Get(os.ReadFile(name))), "\n")
+		}
+		return lines
+	}
+	program := func(rounds, tasks, total int) *stream.Topology {
+		top := stream.New("job")
+		counts := keep(stream.KeyBy(from(j, top, "in", round(rounds)...), sale.shop), 0, countUnder(sale.shop)).Parallel(tasks)
+		to(j, counts)
+		stream.To(counts.Global(), "file", files.Sink[string](out))
+		stream.To(counts.Global(), "topic", kafka.Sink(kafka.Config{Brokers: []string{b.Addr}}, format.JSON[string](), topic))
+		j.until = func() bool {
+			return (total == 0 || j.written() >= 8) && published() >= total && len(b.Committed(topic)) >= total
+		}
+		return top
+	}
+	j.cutOff(program(1, 2, 8), rarePoints)
+	j.namesRestore(j.run(program(1, 3, 0)), " goes on")
+	j.must(program(1, 3, 0), askback.WithRestoreDryRun(), log.option())
+	log.has(t, "the job's start, with no state", "begins as a new source", `sink \"file\" goes on`, `sink \"topic\" goes on`)
+	j.want()
+
+	j.cutOff(program(1, 3, 16), restore, rarePoints)
+	slices.Sort(j.lines)
+	j.want(eight("s%d 1")...)
+	j.cutOff(program(1, 1, 24), restore, restore, rarePoints) // the start is still its restore point
+	j.must(program(2, 1, 32))
+	j.must(program(3, 2, 40))
+	if j.want(eight("s%d 3")...); published() != 40 || len(b.Committed(topic)) != 40 {
+		t.Errorf("%d lines and %d records, want 40", published(), len(b.Committed(topic)))
+	}
+}
+
+func TestRestoreFromTheStartPassesInputThatIsGone(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"purged", "kafka", "followed", "webhook"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			j, log, in := newJob(t), new(runLog), fadingInputs[name](t)
+			in.put(`{"Sec":1,"Shop":"a"}`)
+			in.put(`{"Sec":2,"Shop":"a"}`)
+			top := counting(j, in)
+			j.until = func() bool { return j.written() == 2 }
+			j.cutOff(top, askback.WithSnapshotEvery(time.Hour), rarePoints)
+			in.lose()
+			in.put(`{"Sec":3,"Shop":"b"}`)
+			j.must(counting(j, in), askback.WithRestore(), log.option())
+			log.has(t, "MAY LOSE input that was deleted")
+			j.want("b 1")
+		})
+	}
+}
+
 func TestRestoreKeepsStateDropped(t *testing.T) {
 	t.Parallel()
 	j := newJob(t)
@@ -218,6 +280,7 @@ func TestRestorePointsUntilTheServerHasSynced(t *testing.T) {
 		j.must(keyed(j, rounds, 2, sale.shop), append(more, askback.WithServer(url), askback.WithKeep())...)
 	}
 	j.dir = ""
+	run(1, askback.WithRestorePointEvery(0)) // so its start is none of them
 	for i := range 4 {
 		run(i + 1)
 	}

@@ -53,7 +53,9 @@ func (c *Core) perform(now time.Time, t *topology, d lifecycle.Decision) *Write 
 		return nil
 	case d.Do == lifecycle.Settle:
 		next := t.change()
-		next.Start = nil
+		if next.Start = nil; r.Start.ID == "" {
+			return t.write(next)
+		}
 		return t.write(next, news(now, "all tasks have snapshots of their own: savepoint %s is not needed any more", r.Start.ID))
 	case onProbation(r):
 		return t.started(now)

@@ -56,6 +56,27 @@ func TestRestoreFromThePointBefore(t *testing.T) {
 	}
 }
 
+func TestRestoreFromTheStart(t *testing.T) {
+	restore := func(h *handing) error {
+		return h.decided(h.core.Restore(h.now, &cluster.RestoreRequest{Name: "job", Nonce: "n"}))
+	}
+	without := newHanding(t, program("a", 1), "a", "b")
+	without.refuses(restore(without), "no restore point")
+
+	h := newHanding(t, withPoints("a", 1), "a", "b")
+	h.must(restore(h))
+	h.ends("")
+	if r := h.record(); r.Instance == h.first.Instance || r.Status != cluster.Active || r.Start.ID != "" || r.Point.ID != "" {
+		t.Errorf("%+v from %+v", r, r.Start)
+	}
+	h.rooted = true
+	id := h.point()
+	h.core.PointsNeedless("job", []string{""})
+	if h.pass(time.Second); id == "" || len(h.record().Point.Before) > 0 || slices.Contains(h.deletable(), "") {
+		t.Errorf("%+v, to delete %q", h.record().Point, h.deletable())
+	}
+}
+
 func TestRestorePointGivesUp(t *testing.T) {
 	for name, harm := range map[string]func(*handing){
 		"savepoint": func(h *handing) { h.must(h.save("s", false)) },
@@ -87,7 +108,7 @@ func TestRestorePointGivesUp(t *testing.T) {
 			}
 			id := h.record().Handover.ID
 			harm(h)
-			if r := h.record(); r.Handover.Is(cluster.ForPoint) || r.Point != nil || len(r.Handovers) > 0 || !slices.Equal(h.deletable(), []string{id}) {
+			if r := h.record(); r.Handover.Is(cluster.ForPoint) || r.Point.ID != "" || len(r.Handovers) > 0 || !slices.Equal(h.deletable(), []string{id}) {
 				t.Errorf("%+v, to delete %v", r, h.deletable())
 			}
 		})
@@ -99,7 +120,6 @@ func TestRestoreOfAFailedTopology(t *testing.T) {
 	restore := func(nonce string, dry bool) error {
 		return h.decided(h.core.Restore(h.now, &cluster.RestoreRequest{Name: "job", Nonce: nonce, DryRun: dry}))
 	}
-	h.refuses(restore("early", false), "no restore point")
 	id, refusal := h.point(), "no step takes it"
 	h.fault = func(r *cluster.Record, b *cluster.Heartbeat) {
 		if r.Instance == h.first.Instance {

@@ -53,10 +53,10 @@ func storesOf(r *cluster.Record) (ids []string) {
 			ids = append(ids, p.ID)
 		}
 	}
-	if r != nil && r.Handover != nil && r.Handover.ID != "" {
+	if r != nil && r.Handover != nil {
 		ids = append(ids, r.Handover.ID)
 	}
-	return ids
+	return slices.DeleteFunc(ids, func(id string) bool { return id == "" })
 }
 
 // NeedsStore reports whether a topology writes or reads a store, or is about to.

@@ -165,6 +165,8 @@ func (c *Core) Accept(now time.Time, s *Submission, by, durability string) (*Wri
 	if r.Spec.Changes = nil; q.From != nil {
 		startFrom(r, q)
 		text += ", to begin from savepoint " + q.From.ID
+	} else if keepsPoints(r) {
+		r.Point = cluster.PointOf(cluster.Start{}, at)
 	}
 	return &Write{Name: q.Spec.Name, Record: r, Events: []cluster.Event{{At: at, Kind: cluster.Submitted, Instance: r.Instance, Text: text}}}, nil
 }
