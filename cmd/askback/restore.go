@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/savepoint"
 )
@@ -16,7 +18,8 @@ func restoreCommand() *cobra.Command {
 		Use: "restore NAME [PROGRAM]", Short: "Go on from the restore point, when the log cannot be replayed", GroupID: groupTopologies,
 		Long: `Each topology keeps a recent savepoint by itself, its restore point. Restore gives up the log, and goes on from there.
 It is the way out when the input or the program that a replay needs is gone. The result is not exactly once: sinks write again
-what they have written since, and sources pass over the input that is gone. --dry-run prints both, and changes nothing.
+what they have written since, and sources pass over the input that is gone. It prints both before it takes effect;
+--dry-run stops there.
 
 PROGRAM may have any graph, and gets arguments and secrets as in "askback upgrade". Without it the topology keeps its program.
 If the new workers refuse the state, or fail before their first output, the topology and its restore point stay as they were.`,
@@ -63,18 +66,33 @@ func (p *upgrading) restore(cmd *cobra.Command, args []string) error {
 		if p.program.Progress = moving(s.err, "uploaded"); cmd.ArgsLenAtDash() < 0 {
 			p.program.Args = d.Record.Args
 		}
-		if point := d.Record.Point; point != nil {
-			fmt.Fprintf(s.err, "from %v: %s\n", point, savepoint.Repeats)
+		// The topology may go on between the dry run and the restore, which then has more to tell.
+		to, told := s.out, map[string]bool{}
+		if s.json {
+			to = s.err
 		}
-		done, err := s.Restore(cmd.Context(), &d.Record, p.program, choices, p.dryRun, s.doing)
-		if err != nil {
+		tell := func(o *client.Outcome) {
+			lines := o.Findings
+			if point := o.Record.Point; point != nil {
+				lines = append([]string{fmt.Sprintf("from %v: %s", point, savepoint.Repeats)}, lines...)
+			}
+			for _, text := range lines {
+				if !told[text] {
+					_, err := fmt.Fprintln(to, printable(text))
+					told[text], s.failed = true, cmp.Or(s.failed, err)
+				}
+			}
+		}
+		done, err := s.Restore(cmd.Context(), &d.Record, p.program, choices, func(dry *client.Outcome) bool {
+			tell(dry)
+			return !p.dryRun && s.failed == nil
+		}, s.doing)
+		if err = cmp.Or(err, s.failed); err != nil {
 			return err
 		}
 		return s.print(&view.Restore{Handover: view.OfResult(&done.HandoverResult), Findings: done.Findings}, func() {
+			tell(done)
 			s.say("%s", done.Detail)
-			for _, text := range done.Findings {
-				s.say("%s", text)
-			}
 			if p.dryRun {
 				s.say("nothing has changed")
 			} else {

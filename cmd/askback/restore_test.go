@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,11 +12,19 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
+
+type onWrite func(text string)
+
+func (f onWrite) Write(b []byte) (int, error) {
+	f(string(b))
+	return len(b), nil
+}
 
 // A topology goes back to its restore point, with its own program and another. Records come again
 // with the numbers that they had.
@@ -68,7 +77,16 @@ func TestRestore(t *testing.T) {
 	if got := u.do("restore", "tallied", "--dry-run"); !strings.Contains(got, "is written again") || !strings.Contains(got, "nothing has changed") {
 		t.Errorf("a dry run prints\n%s", got)
 	}
-	u.do("restore", "tallied")
+	instance := func() string { return fmt.Sprint(jsonOf[view.Description](u, "describe", "tallied").Topology.Instance) }
+	before, warned, c := instance(), false, root()
+	c.SetArgs(append([]string{"restore", "tallied", "--timeout", "30s"}, u.args...))
+	c.SetErr(io.Discard)
+	c.SetOut(onWrite(func(text string) {
+		warned = warned || strings.Contains(text, "is written again") && instance() == before
+	}))
+	if must.Do(t, daemon.Execute(t.Context(), c)); !warned || instance() == before {
+		t.Errorf("told before the restore: %v; instance %s, then %s", warned, before, instance())
+	}
 	committed("new a19 2", 2)
 	with("old").do("restore", "tallied", program) // it has the names of the point, not those of the rename
 	committed("old a19 2", 1)

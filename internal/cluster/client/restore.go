@@ -10,11 +10,32 @@ import (
 
 // Restore has the topology of a record go on from its restore point, and waits for that. Without
 // s.Path it keeps its program. The new workers compare the program with the state.
-func (c *Client) Restore(ctx context.Context, r *cluster.Record, s Submission, choices savepoint.Choices, dry bool, doing func(string)) (*Outcome, error) {
+//
+// Nimbus waits for no client, so a dry run comes first. The restore follows only if proceed returns
+// true for its outcome; otherwise that outcome is the result.
+func (c *Client) Restore(ctx context.Context, r *cluster.Record, s Submission, choices savepoint.Choices, proceed func(dry *Outcome) bool, doing func(string)) (*Outcome, error) {
 	if err := r.Restorable(); err != nil { // a nimbus of an earlier release would take it for an upgrade
 		return nil, err
 	}
-	if s.Path == "" {
+	m := &Move{s: s}
+	if s.Path != "" {
+		choices.Restore = true
+		m.s.Name, m.s.Resume, m.s.move.Upgrade, m.s.move.Choices = r.Spec.Name, true, true, choices
+		err := m.describe(ctx) // reads the secrets
+		if err == nil {
+			err = m.keep(ctx, r)
+		}
+		if err == nil {
+			err = m.describe(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	run := func(dry bool) (*Outcome, error) {
+		if m.s.move.DryRun = dry; s.Path != "" {
+			return c.Move(ctx, m, doing)
+		}
 		q := cluster.RestoreRequest{Name: r.Spec.Name, Choices: choices, DryRun: dry, Nonce: rand.Text()}
 		r, err := c.change(ctx, cluster.VerbRestore, q.Name, q)
 		if err != nil {
@@ -22,18 +43,8 @@ func (c *Client) Restore(ctx context.Context, r *cluster.Record, s Submission, c
 		}
 		return c.handed(ctx, r, q.Nonce, doing)
 	}
-	choices.Restore = true
-	s.Name, s.Resume, s.move.Upgrade, s.move.Choices, s.move.DryRun = r.Spec.Name, true, true, choices, dry
-	m := &Move{s: s}
-	err := m.describe(ctx) // reads the secrets
-	if err == nil {
-		err = m.keep(ctx, r)
+	if dry, err := run(true); err != nil || !proceed(dry) {
+		return dry, err
 	}
-	if err == nil {
-		err = m.describe(ctx)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return c.Move(ctx, m, doing)
+	return run(false)
 }
