@@ -45,6 +45,8 @@ type output struct {
 	buf     []byte
 	ended   bool     // the input has ended
 	garbage []string // staged files that the present snapshot needs no more
+	// earlier are the segments of a part that an earlier plan has left open. The next snapshot ends it; see renumber.
+	earlier []stagedFile
 
 	// For what a pending task tells the user; see finding.go.
 	left   []openPart // of each task of the savepoint; nil if this one is restored
@@ -173,7 +175,7 @@ func (o *output) Precommit() error {
 			return err
 		}
 	}
-	if err := o.flush(); err != nil {
+	if err := cmp.Or(o.flush(), o.closeEarlier()); err != nil {
 		return err
 	}
 	segments := o.segments()
@@ -346,7 +348,7 @@ func (o *output) list() (entries []os.DirEntry, err error) {
 
 // sweep removes the staged files of some cells that neither the snapshot nor the savepoint covers.
 func (o *output) sweep(entries []os.DirEntry, cells ...int) error {
-	covered := slices.Concat(o.state.Segments, o.state.Closed)
+	covered := slices.Concat(o.earlier, o.state.Segments, o.state.Closed)
 	for _, cell := range cells {
 		names := o.namesFor(cell)
 		for _, e := range entries {

@@ -20,8 +20,9 @@ import (
 // directory: the receipt, and the run that has taken the cell over.
 //
 // A series is the parts that share the name before their number: that of an index, or the lone one of a
-// sink with one task. Each goes on where it was, also after other plans. The open part of a task goes to
-// the task that has its cell, as segments.
+// sink with one task. The open part of a task goes to the task that has its cell, as segments.
+//
+// Invariant: a key's later lines are in a part with a higher number, or later in the same part. See renumber.
 
 const lone = -1
 
@@ -63,7 +64,7 @@ func (o *output) namesFor(series int) fileNames {
 
 // Save implements sink.Output.
 func (o *output) Save(left *sink.Saved) (*string, error) {
-	if len(o.buf) > 0 || len(o.state.Closed) > 0 {
+	if len(o.buf) > 0 || len(o.state.Closed) > 0 || len(o.earlier) > 0 && o.file != nil {
 		return nil, o.Unsettled()
 	}
 	if err := cmp.Or(o.broken, o.Begin(context.Background())); err != nil { // a task without a snapshot may have the notes of an earlier run
@@ -72,7 +73,7 @@ func (o *output) Save(left *sink.Saved) (*string, error) {
 	if err := o.own(); err != nil {
 		return nil, err
 	}
-	b := savedParts{Next: map[int]int{o.series(): o.state.Part}, Segments: o.segments(), Header: o.header}
+	b := savedParts{Next: map[int]int{o.series(): o.state.Part}, Segments: slices.Concat(o.earlier, o.segments()), Header: o.header}
 	maps.Copy(b.Next, o.state.Others)
 	owner, receipt, err := o.cell(o.Task().Alias.Index)
 	if err == nil {
@@ -156,6 +157,7 @@ type inventory struct {
 	cells    []int
 	receipts map[int]string // by cell
 	next     map[int]int    // by series: the part after those that are there
+	top      int            // the highest of those, also of other tasks' series
 	segments []stagedFile   // those that are still there
 }
 
@@ -170,8 +172,10 @@ func (o *output) survey(judge bool) (s inventory, err error) {
 		if !ok {
 			series = lone
 		}
-		if part, ok := o.namesFor(series).parseFinal(e.Name()); ok && o.Has(max(series, 0)) {
-			s.next[series] = max(s.next[series], part+1)
+		if part, ok := o.namesFor(series).parseFinal(e.Name()); ok {
+			if s.top = max(s.top, part+1); o.Has(max(series, 0)) {
+				s.next[series] = max(s.next[series], part+1)
+			}
 		}
 	}
 	var found findings
@@ -256,5 +260,49 @@ func (o *output) Seize(context.Context) (map[int]string, error) {
 			o.state.Others[series] = next
 		}
 	}
-	return marks, o.sweep(s.entries, cells[1:]...)
+	if err := o.sweep(s.entries, cells[1:]...); err != nil || o.single {
+		return marks, err
+	}
+	return marks, o.renumber(s.top)
 }
+
+// renumber goes on above all parts of the earlier plans, since any key may have come from another task.
+// Listed is the number after those in the directory.
+//
+// With several tasks, the open parts that this one has inherited end as they are, and below the first
+// part of any task: their keys may go on in another one.
+func (o *output) renumber(listed int) error {
+	own, top := o.state.Part, o.state.Part
+	for series, next := range o.state.Others {
+		if top = max(top, next); o.Has(max(series, 0)) {
+			own = max(own, next)
+		}
+	}
+	if o.Pending.New || o.Pending.Again { // the savepoint does not know all parts, and some may have been taken away
+		top = max(top, listed)
+		for cell, last := 0, max(o.Tasks(), len(o.Marks)); cell <= last+idleCells; cell++ {
+			_, receipt, err := o.cell(cell)
+			if err != nil {
+				return err
+			}
+			if part, _, ok := o.namesFor(cell).parseStaged(receipt); ok {
+				top, last = max(top, part+1), max(last, cell)
+			}
+		}
+	}
+	if o.Tasks() > 1 && !o.Pending.New {
+		o.earlier, o.state.Segments = o.state.Segments, nil
+		top++
+	}
+	o.state.Part = top
+	for i := range o.earlier {
+		o.earlier[i].Part = own
+	}
+	for i := range o.state.Segments {
+		o.state.Segments[i].Part = top
+	}
+	return nil
+}
+
+// idleCells is how many cells without a receipt renumber looks past.
+const idleCells = 64

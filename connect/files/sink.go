@@ -58,7 +58,8 @@ func Format[V any](f func(dst []byte, v V) []byte) Option {
 //
 // The output is a sequence of parts, path.00000001, path.00000002 … Each appears complete, when the snapshot that
 // covers it is durable, and never changes again. With several tasks the alias stands before the number
-// (path.out.1.00000001). With Single the name is path itself, or path.out.1 with several tasks.
+// (path.out.1.00000001). With Single the name is path itself, or path.out.1 with several tasks. After an upgrade
+// or a rescale all tasks go on above the highest number, so the numbers of one task may have gaps.
 //
 // The directory must exist, and be shared by all machines that may run the task. Files that are being written lie in it
 // under names that end in .tmp; a restored task removes those that its predecessors left there. A fresh run refuses to

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -178,4 +179,63 @@ func TestAWrappedSinkMustBeDropped(t *testing.T) {
 	}
 	must.Get(next.run(t, askback.WithDropState("out"), askback.WithWriteAgain("out")))
 	wantNumbers(t, dir, 0, 200)
+}
+
+// inPlanOrder wants a reader that orders the parts by number to get the hundreds of values in their order.
+func inPlanOrder(t *testing.T, dir string) {
+	t.Helper()
+	hundreds := map[int][]int{} // by the number of a part
+	for _, path := range must.Get(filepath.Glob(filepath.Join(dir, "*[0-9]"))) {
+		part := must.Get(strconv.Atoi(filepath.Ext(path)[1:]))
+		for _, line := range strings.Fields(string(must.Get(os.ReadFile(path))))[1:] {
+			hundreds[part] = append(hundreds[part], must.Get(strconv.Atoi(line))/100)
+		}
+	}
+	var read []int
+	for _, part := range slices.Sorted(maps.Keys(hundreds)) {
+		read = append(read, hundreds[part]...)
+	}
+	if !slices.IsSorted(read) {
+		t.Errorf("by their numbers, the parts have the lines of the plans %v", slices.Compact(read))
+	}
+}
+
+func TestPartsAreNumberedAboveThoseOfEarlierPlans(t *testing.T) {
+	for name, roll := range map[string]int64{"closed": 0, "open": 1 << 20} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, from, plans := t.TempDir(), "", []int{1, 3, 2, 2, 4, 1}
+			for i, tasks := range plans {
+				sink := files.Write(format.CSV[moved](), filepath.Join(dir, "out"), files.Roll(roll))
+				from = must.Get(plan{sink: sink, tasks: tasks, limit: 100 * (i + 1), from: from, last: i == len(plans)-1}.run(t))
+			}
+			wantNumbers(t, dir, 0, 100*len(plans))
+			inPlanOrder(t, dir)
+		})
+	}
+}
+
+// The earlier job has gone on after its savepoint, and a consumer has taken its parts.
+func TestPartsThatAreWrittenAgainAreNumberedAbove(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	next := plan{sink: files.Write(format.CSV[moved](), filepath.Join(dir, "out")), tasks: 1, limit: 100}
+	old := must.Get(next.run(t))
+	for next.from = old; next.limit < 400; {
+		next.limit += 100
+		next.from = must.Get(next.run(t))
+	}
+	highest := ""
+	for _, path := range must.Get(filepath.Glob(filepath.Join(dir, "*[0-9]"))) {
+		highest = max(highest, filepath.Ext(path))
+		must.Do(t, os.Remove(path))
+	}
+	next.from, next.tasks, next.last = old, 3, true
+	must.Get(next.run(t, askback.WithWriteAgain("out")))
+	wantNumbers(t, dir, 100, 400)
+	for _, path := range must.Get(filepath.Glob(filepath.Join(dir, "*[0-9]"))) {
+		if filepath.Ext(path) <= highest {
+			t.Errorf("%s follows part %s", filepath.Base(path), highest)
+		}
+	}
 }

@@ -12,18 +12,18 @@ import (
 
 // create begins to stage a part.
 func (o *output) create() (err error) {
-	o.file, o.staged, err = o.stage()
+	o.file, o.staged, err = o.stage(o.state.Part)
 	return err
 }
 
-// stage makes a new staged file for the present part.
-func (o *output) stage() (file *os.File, staged stagedFile, err error) {
-	name := o.names.staged(o.state.Part)
+// stage makes a new staged file for a part.
+func (o *output) stage(part int) (file *os.File, staged stagedFile, err error) {
+	name := o.names.staged(part)
 	err = o.try("create", func() (err error) {
 		file, err = os.OpenFile(filepath.Join(o.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
 		return err
 	})
-	return file, stagedFile{Name: name, Part: o.state.Part}, err
+	return file, stagedFile{Name: name, Part: part}, err
 }
 
 // flush writes what is buffered. When it fails, half a write perhaps, the next flush writes the same place again.
@@ -79,11 +79,8 @@ func (o *output) closePart(segments []stagedFile) error {
 	whole := o.staged
 	if len(o.state.Segments) > 0 {
 		var err error
-		if whole, err = o.join(segments); err != nil {
+		if whole, err = o.join(o.state.Part, segments); err != nil {
 			return err
-		}
-		for _, seg := range segments {
-			o.garbage = append(o.garbage, seg.Name)
 		}
 	}
 	if err := o.try("close", o.closeFile); err != nil {
@@ -95,9 +92,21 @@ func (o *output) closePart(segments []stagedFile) error {
 	return nil
 }
 
-// join copies segments, as far as they are covered, into a new staged file.
-func (o *output) join(segments []stagedFile) (stagedFile, error) {
-	f, whole, err := o.stage()
+// closeEarlier completes the part that an earlier plan has left open.
+func (o *output) closeEarlier() error {
+	if len(o.earlier) == 0 {
+		return nil
+	}
+	whole, err := o.join(o.earlier[0].Part, o.earlier)
+	if err == nil {
+		o.state.Closed, o.earlier = append(slices.Clip(o.state.Closed), whole), nil
+	}
+	return err
+}
+
+// join copies segments, as far as they are covered, into a new staged file. They are garbage then.
+func (o *output) join(part int, segments []stagedFile) (stagedFile, error) {
+	f, whole, err := o.stage(part)
 	if err != nil {
 		return whole, err
 	}
@@ -108,7 +117,13 @@ func (o *output) join(segments []stagedFile) (stagedFile, error) {
 		}
 		whole.Size += seg.Size - seg.Skip
 	}
-	return whole, o.sync(f)
+	if err := o.sync(f); err != nil {
+		return whole, err
+	}
+	for _, seg := range segments {
+		o.garbage = append(o.garbage, seg.Name)
+	}
+	return whole, nil
 }
 
 func (o *output) copySegment(to *os.File, seg stagedFile) error {
