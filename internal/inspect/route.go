@@ -102,7 +102,7 @@ func (t *table) usualRoute(key []byte) (*route, error) {
 	switch {
 	case t.Use == keyed.Tracked|keyed.Broadcast:
 		return &toAll, nil
-	case t.Use == keyed.Tracked|keyed.Keyed:
+	case t.Use == keyed.Tracked|keyed.Keyed, t.Use&^keyed.Guessed == keyed.Tracked|keyed.Keyed|keyed.Batched:
 		to.Claim = keyed.Known
 		return to, nil
 	case t.Scope == savepoint.OfKey:

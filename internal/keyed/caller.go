@@ -7,7 +7,7 @@ import "github.com/askback/askback/tuple"
 type Caller struct {
 	// Among reports whether a hash is that of one of the tuples of ForBatch.
 	Among func(hash uint64) bool
-	// Missed is told when a call does not find a key, other than its own, in a map that is Guessed.
+	// Missed is told when a call does not find a key, which may not be its own, in a map that is Guessed.
 	// Hash is that by which the entry would have been moved.
 	Missed func(name string, hash uint64)
 

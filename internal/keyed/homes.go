@@ -38,9 +38,10 @@ const (
 	Subkeys                    // a tuple has used an entry of another key than its own
 	Unkeyed                    // a tuple has used it that could have gone to any task
 	Numbered                   // user code has asked for the numbers of entries
-	Guessed                    // a rescale has moved Unknown entries by their own keys
+	Guessed                    // a rescale has moved Unknown or Batched entries by their own keys
 	HasShared                  // an entry is Shared now
 	HasUnknown                 // an entry is Unknown now
+	Batched                    // a call for many tuples has used entries, and has not told for which
 )
 
 // Has reports whether all of some uses are in the set.

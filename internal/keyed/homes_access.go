@@ -96,6 +96,7 @@ func (h *Homes) newHome(q probe) Home {
 		h.Note(Unkeyed)
 	case forBatch:
 		if own := tuple.Hash(h.text(q)); c.Among(own) {
+			h.Note(Batched)
 			return Home{own, Known}
 		}
 	}
@@ -134,7 +135,7 @@ func (h *Homes) use(q probe) {
 		h.Note(Unkeyed)
 	}
 	if c.kind == forBatch {
-		h.Note(Keyed)
+		h.Note(Keyed | Batched)
 	}
 	if c.kind != forKey && c.kind != forHash || h.Use.Pinned() {
 		return
@@ -151,8 +152,8 @@ func (h *Homes) use(q probe) {
 
 // miss takes note that the call has not found a key.
 func (h *Homes) miss(q probe) {
-	if c := h.caller; h.Use.Has(Guessed) && (c.kind == forKey || c.kind == forHash) {
-		if own := tuple.Hash(h.text(q)); own != c.hash() {
+	if c := h.caller; h.Use.Has(Guessed) && (c.kind == forKey || c.kind == forHash || c.kind == forBatch) {
+		if own := tuple.Hash(h.text(q)); c.kind == forBatch || own != c.hash() {
 			c.Missed(h.m.name, own)
 		}
 	}

@@ -57,12 +57,13 @@ func (o *outlet) place(e *Entry) {
 // An arrival is what a task learns of a table from the entries of all tasks.
 type arrival struct {
 	unknown bool     // some are keyed.Unknown
+	known   bool     // some are keyed.Known
 	copies  []uint64 // the sum of the hashes of the keys that each earlier task had by a broadcast
 }
 
 // see looks at an entry, whichever task it is for.
 func (t *importer) see(e *Entry, tasks int) {
-	t.unknown = t.unknown || e.Claim == keyed.Unknown
+	t.unknown, t.known = t.unknown || e.Claim == keyed.Unknown, t.known || e.Claim == keyed.Known
 	from, of := int(uint32(e.Hash)), int(e.Hash>>32)
 	if e.Claim != keyed.Copied || of == tasks || e.Revises && !e.Gone {
 		return
@@ -103,6 +104,9 @@ func (t *importer) end() error {
 	if t.tracked() && t.unknown {
 		t.step.unknown = append(t.step.unknown, t.Name)
 	}
+	if t.tracked() && t.known {
+		t.step.known = append(t.step.known, t.Name)
+	}
 	if slices.ContainsFunc(t.copies, func(sum uint64) bool { return sum != t.copies[0] }) {
 		return fmt.Errorf("step %q: a broadcast has written %s, and the tasks differ in its keys: give the step as many tasks as before (%d)",
 			t.step.Name, t.Name, len(t.copies))
@@ -115,6 +119,11 @@ func (x *Instance) Inherit(was, now *savepoint.Step) {
 	s := x.steps[slices.IndexFunc(x.steps, func(s *step) bool { return s.Name == now.Name })]
 	for _, t := range x.tables(s) {
 		old := was.Table(t.Name)
+		if old != nil && old.Use.Has(keyed.Batched) && slices.Contains(s.known, t.Name) { // also if all have gone to other tasks
+			if t.Homes.Note(keyed.Batched); now.Tasks > 1 && (was.Tasks != now.Tasks || old.Use.Has(keyed.Guessed)) {
+				t.Homes.Note(keyed.Guessed)
+			}
+		}
 		if old == nil || !t.tracked() || t.Rows.Len() == 0 && !slices.Contains(s.unknown, t.Name) {
 			continue
 		}

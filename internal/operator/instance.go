@@ -98,6 +98,7 @@ type step struct {
 	guard  *guard          // nil unless it applies its policy in place
 
 	unknown []string // the tables that were exported with entries without a home
+	known   []string // and those with entries that have one
 
 	samplers []*Sampler
 	tags     map[string][]string // of the tables that it imports

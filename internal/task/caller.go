@@ -2,12 +2,14 @@ package task
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/short"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -19,6 +21,7 @@ type caller struct {
 	loop   *loop
 	bolt   bolt.Bolt
 	frames bolt.FrameExecutor
+	lacks  error // see missed
 
 	// The keys of the delivered frame, as far as among has needed them.
 	frame  frameID
@@ -41,7 +44,7 @@ func newCaller(t *topology.Task, op *resolved, store *state.Store) *caller {
 		return nil
 	}
 	c := &caller{bolt: op.bolt, frames: op.frames}
-	c.Among = c.among
+	c.Among, c.Missed = c.among, c.missed
 	(*keyed.Store)(store).CalledBy(&c.Caller)
 	return c
 }
@@ -73,9 +76,7 @@ func (c *caller) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter) e
 	default:
 		c.ForHome(keyed.Home{Hash: hashOf(e, t), Claim: keyed.Known})
 	}
-	err := c.bolt.Execute(ctx, t, out)
-	c.ForNobody()
-	return err
+	return c.end(c.bolt.Execute(ctx, t, out))
 }
 
 // ExecuteFrame implements bolt.FrameExecutor.
@@ -85,9 +86,24 @@ func (c *caller) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bolt
 	} else {
 		c.forOthers(e)
 	}
-	err := c.frames.ExecuteFrame(ctx, tuples, out)
-	c.ForNobody()
+	return c.end(c.frames.ExecuteFrame(ctx, tuples, out))
+}
+
+// end takes the result of a call.
+func (c *caller) end(err error) error {
+	if c.ForNobody(); c.lacks != nil {
+		return c.lacks
+	}
 	return err
+}
+
+// missed implements keyed.Caller.Missed. The call fails, so none of its output and state counts.
+func (c *caller) missed(name string, hash uint64) {
+	if t := c.loop.cfg.Task; c.lacks == nil && savepoint.Owner(hash, t.Operator.Parallel) != t.Alias.Index {
+		c.lacks = bolt.Permanent(fmt.Errorf("state %q is used under another key than that of GroupBy, and another task may have that entry: "+
+			"a rescale has divided entries that ExecuteFrame had used by their own keys: give the bolt one task, which gets them all. "+
+			`If no two grouping keys share an entry, you can instead use "askback edit" on a savepoint to load all entries with a "group"`, name))
+	}
 }
 
 func (c *caller) forOthers(e *topology.Edge) {

@@ -142,6 +142,103 @@ func TestRescaleBoltOfFrames(t *testing.T) {
 	j.must(byShop(j, 2, 1, made))
 	j.must(byShop(j, 3, 3, made))
 	j.want(eight("s%d 3")...)
+	j.must(byShop(j, 4, 2, made), j.edited(j.parting(), askback.StateEdit{Step: "count", Load: jsonEntries(`{"key":"s8","value":1}`)}))
+	j.want(eight("s%d 4")...)
+}
+
+// A peekBolt counts by shop, many sales at a time, and emits another entry beside each count.
+type peekBolt struct {
+	countBolt
+	other string
+}
+
+func (b *peekBolt) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
+	n := b.n.At(t.Bytes(0))
+	*n++
+	own := *n
+	other, _ := b.n.Get(b.other)
+	return out.Emit(fmt.Sprint(t.String(0), " ", own, " ", other))
+}
+
+func (b *peekBolt) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bolt.Emitter) (err error) {
+	for err == nil && tuples.Next() {
+		err = b.Execute(ctx, tuples.Tuple(), out)
+	}
+	return err
+}
+
+type lineBolt struct{ j *job }
+
+func (b lineBolt) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) error {
+	return sink[string](b).Write(ctx, t.String(0))
+}
+
+func peeking(j *job, rounds, tasks int, other string) topology.Topology {
+	from[sale](j, stream.New("unused"), "in")
+	f, b := feed[sale]{values: round(rounds), read: j.feeds[0]}, topology.New("job")
+	b.Spout("in", spout.Func(func() spout.Spout { return shopSpout{f.New()} })).Fields("shop", "item")
+	b.Bolt("count", func() bolt.Bolt { return &peekBolt{countBolt{j: j}, other} }).Parallel(tasks).GroupBy("in", "shop").Fields("line")
+	b.Bolt("out", func() bolt.Bolt { return lineBolt{j} }).Shuffle("count")
+	return b
+}
+
+// misses runs a job that must fail since a task lacks an entry, and returns its output.
+func (j *job) misses(t topology.Topology) []string {
+	j.Helper()
+	j.until = func() bool { return j.written() == 8 }
+	if err := j.run(t); err == nil || !strings.Contains(err.Error(), "give the bolt one task") {
+		j.Fatalf("%v after the output %q", err, j.lines)
+	}
+	return j.lines
+}
+
+// grouped returns the option to begin from the last run's state, with a grouping key for each entry.
+func (j *job) grouped(group func(key []byte) []byte) askback.Option {
+	file := j.parting()
+	return j.edited(file, askback.StateEdit{Step: "count", Load: func(yield func(askback.StateEntry, error) bool) {
+		askback.SavedState(j.Context(), file, "count")(func(e askback.StateEntry, err error) bool {
+			e.Group = group(e.Key)
+			return yield(e, err)
+		})
+	}})
+}
+
+func TestFramesThatUseTheEntryOfAnotherKey(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	j.must(peeking(j, 2, 1, "s0"))
+	j.must(peeking(j, 2, 2, "s0")) // without input
+	j.must(peeking(j, 2, 4, "s0"))
+	before := j.misses(peeking(j, 3, 4, "s0"))
+	j.must(peeking(j, 3, 1, "s0"))
+	got := slices.Concat(before, j.lines)
+	slices.Sort(got)
+	j.lines = slices.Compact(got) // the bolt that writes them is no transactional sink
+	j.want(eight("s%d 3 3")...)
+}
+
+// No task can tell a key that was never there from one that has gone to another task.
+func TestFramesThatLookForAnAbsentKey(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	j.must(peeking(j, 2, 1, "none"))
+	j.misses(peeking(j, 3, 3, "none"))
+	j.must(peeking(j, 4, 3, "none"), j.grouped(func(key []byte) []byte { return key }))
+	j.lines = slices.DeleteFunc(j.lines, func(line string) bool { return strings.HasSuffix(line, " 3 0") })
+	j.want(eight("s%d 4 0")...)
+}
+
+func TestFramesThatUseEntriesWithAGroup(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	made := func() bolt.Bolt { return &frameBolt{countBolt{j: j}, 1} }
+	first := func([]byte) []byte { return []byte(`"s0"`) }
+	j.must(byShop(j, 1, 1, made))
+	j.must(byShop(j, 2, 1, made), j.grouped(first))
+	j.undivided(byShop(j, 3, 3, made), "ExecuteFrame does not tell which tuples use them")
+	if j.must(byShop(j, 3, 3, made), j.grouped(first)); len(j.lines) != 8 {
+		t.Errorf("the job went on with %q", j.lines)
+	}
 }
 
 // State that has no one task to go to is refused, also after a restart, and the job goes on as it was.
