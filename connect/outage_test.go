@@ -18,7 +18,7 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-// A faulty output asks before each Claim and Commit whether that fails.
+// A faulty output asks before each Claim, and each Commit of records, whether that fails.
 type faulty struct {
 	connect.Output[tick, tick]
 	fault func(call string) error
@@ -45,8 +45,10 @@ func (o faulty) Encode(_ context.Context, v tick) (tick, error) {
 }
 
 func (o faulty) Commit(ctx context.Context, records []tick, position string) error {
-	if err := o.fault("commit"); err != nil {
-		return err
+	if len(records) > 0 {
+		if err := o.fault("commit"); err != nil {
+			return err
+		}
 	}
 	return o.Output.Commit(ctx, records, position)
 }

@@ -31,13 +31,14 @@ type Output[T, R any] interface {
 	// apply. So Encode refuses what the outside would, and the same values whenever it is called.
 	Encode(ctx context.Context, v T) (R, error)
 	// Commit writes records, in their order, and a position: all or nothing. There is one call at a
-	// time, and it must not keep the slice. After a move of the state the first one has no records.
+	// time, and it must not keep the slice. A task's first one has no records, nor has the first
+	// after a move of the state, unless the sink is AtLeastOnce.
 	Commit(ctx context.Context, records []R, position string) error
 }
 
 // SinkOptions are the settings of NewSink. The zero value works.
 type SinkOptions struct {
-	// Interval is the least time from one Commit to the next. A snapshot waits for it, but at most for
+	// Interval is the least time from one Commit of records to the next. A snapshot waits for it, but at most for
 	// a second. Default 10 ms.
 	Interval time.Duration
 	// Timeout ends the context of a Claim or a Commit, which then is an outage. Default one minute.

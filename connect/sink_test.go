@@ -71,13 +71,16 @@ func TestCommitsWithUnknownOutcome(t *testing.T) {
 	}
 }
 
-// A held output commits when it is let.
+// A held output commits records when it is let.
 type held struct {
 	*ledgerOutput[tick]
 	let chan struct{}
 }
 
 func (h held) Commit(ctx context.Context, records []tick, position string) error {
+	if len(records) == 0 {
+		return h.ledgerOutput.Commit(ctx, records, position)
+	}
 	select {
 	case <-h.let:
 		return h.ledgerOutput.Commit(ctx, records, position)
@@ -96,13 +99,13 @@ func TestSnapshotWaitsForTheCommit(t *testing.T) {
 	}, connect.SinkOptions{})
 	b.add("a", 0)
 	j := start(t, copying(b.source(), sink), askback.WithSnapshotEvery(5*time.Millisecond))
-	var first uint64 // one may have been taken before the first record
+	var first uint64 // those before the first record
 	for n := range uint64(3) {
 		j.until("the sink has taken the record", func(p *askback.Progress, _ int) bool {
 			c := p.Tasks[1].Counts
 			if n == 0 {
 				first = c.Snapshots
-			} else if c.Snapshots > 1 {
+			} else if c.Snapshots > first {
 				t.Fatalf("%d snapshots cover records that are not committed", c.Snapshots)
 			}
 			return c.Consumed > n
@@ -237,14 +240,14 @@ func TestFreshRunMustDeclareATakeOver(t *testing.T) {
 	}
 }
 
-// A counted output counts its commits.
+// A counted output counts its commits of records.
 type counted struct {
 	*ledgerOutput[tick]
 	commits *atomic.Int32
 }
 
 func (c counted) Commit(ctx context.Context, records []tick, position string) error {
-	c.commits.Add(1)
+	c.commits.Add(int32(min(len(records), 1)))
 	return c.ledgerOutput.Commit(ctx, records, position)
 }
 

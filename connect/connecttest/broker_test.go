@@ -82,7 +82,7 @@ func newBroker(t *testing.T, planted bug) connecttest.Outside {
 			if b.output = nil; planted != keepsPosition {
 				clear(b.positions)
 			}
-		})},
+		}), "positions_removed": locked(func() { clear(b.positions) })},
 	}
 }
 

@@ -116,16 +116,24 @@ func damage(c *trial) {
 	c.connect()
 	c.need(len(c.Damage) > 0, "the Outside has no Damage")
 	for _, name := range slices.Sorted(maps.Keys(c.Damage)) {
-		c.sub(name, func(c *trial) { damaged(c, name) })
+		c.sub(name, func(c *trial) { damaged(c, name, false) })
+		if c.sink {
+			c.sub(name+"_early", func(c *trial) { damaged(c, name, true) })
+		}
 	}
 }
 
-func damaged(c *trial, how string) {
+// damaged does the damage after a snapshot that covers records, or early: when a sink has written some, and none does.
+func damaged(c *trial, how string, early bool) {
 	c.connect()
 	c.fill()
-	r := c.start(settings{})
-	c.snapshot(r)
-	c.nextSnapshot(r) // only a snapshot that covers records can miss them
+	r := c.start(settings{Lazy: early})
+	if early {
+		c.outrun(r)
+	} else {
+		c.snapshot(r)
+		c.nextSnapshot(r)
+	}
 	c.end(r)
 	c.Damage[how]()
 	c.failing = true

@@ -30,6 +30,7 @@ type Outside struct {
 	BadLogin func() (address, secret string)
 	// Damage has ways to destroy what a stopped run needs, by name. For a source: remove, shorten or
 	// replace the input, of which an unknown part has been read. For a sink: put the output and its
-	// position back to an earlier state, such as the empty one. Each is a subtest.
+	// position back to an earlier state, such as the empty one, or remove only the position. Each is a
+	// subtest. For a sink it is done also before any snapshot covers a record.
 	Damage map[string]func()
 }

@@ -135,9 +135,9 @@
 // A server before 2.15 may change the time at which a stream was made. There a stream that was made
 // anew is taken for the old one if all its messages have higher numbers than the source knew.
 //
-// A sink that loses its process before its first snapshot finds where its run began by the clock,
-// to which it allows a minute of error. If it cannot read the stream back, it notices neither an
-// earlier run's messages nor a server's restart.
+// A sink stores a snapshot before its first message. One that is restored without a snapshot finds
+// where its run began by the clock, to which it allows a minute of error. If it cannot read the
+// stream back, it does not notice an earlier run's messages.
 //
 // A message that the stream has dropped for its own ID leaves nothing to read back. A replay after
 // the duplicate window publishes it.

@@ -165,6 +165,7 @@ func (s *publisher) Prepare(ctx bolt.Context) error {
 	if under := s.task.Strategy; under.Name != "" && !under.KeepsIDs() {
 		s.AtLeastOnce = true
 	}
+	s.Noted(s.Moved()) // the savepoint tells where its messages begin
 	s.ledger = s.run.inherit(s.task)
 	s.leader = newStreamLeader(s.Conn, s.Domain, s.Stream)
 	s.js = s.run.publisher(s.leader)
@@ -228,7 +229,7 @@ func (s *publisher) check(ctx context.Context, info *jetstream.StreamInfo) error
 // Recover takes the ledger of a snapshot, or the inherited one if that knows as much, and reads the stream back from
 // where it ends.
 func (s *publisher) Recover(data []byte) error {
-	switch {
+	switch s.Noted(true); {
 	case s.AtLeastOnce:
 		return nil
 	case s.Pending != nil:
@@ -257,6 +258,13 @@ func (s *publisher) Recover(data []byte) error {
 		_ = s.look(ctx)
 	}
 	return nil
+}
+
+// Occupy implements sink.Occupier. The messages are the position, so there is nothing to commit. But the
+// snapshot that follows tells where they begin, and which server remembers them if they are removed.
+func (s *publisher) Occupy(ctx context.Context) error {
+	_, err := s.WrittenIDs(ctx) // the task must hear of what it has to check before it asks for the snapshot
+	return err
 }
 
 // begin goes on without the ledger of a snapshot. Unmarked reports whether there is one of release 0.1.

@@ -72,8 +72,9 @@ func schema(t *testing.T, pg *pgtest.Server, name string) connecttest.Outside {
 			return dsn + " user=nobody password=not-the-password", "not-the-password"
 		},
 		Damage: map[string]func(){
-			"emptied": exec("TRUNCATE records, askback_positions"),
-			"removed": exec("DROP SCHEMA " + name + " CASCADE"),
+			"emptied":      exec("TRUNCATE records, askback_positions"),
+			"no_positions": exec("TRUNCATE askback_positions"),
+			"removed":      exec("DROP SCHEMA " + name + " CASCADE"),
 		},
 	}
 	if strings.HasSuffix(t.Name(), "hold/down_moves") { // only the Commit after a snapshot fails

@@ -47,7 +47,7 @@ func (s *core) prepare(rt *sink.Runtime, m mode) error {
 		return bolt.Permanent(err)
 	}
 	s.rt, s.mode, s.of = rt, m, &s.Config
-	s.db.open, s.db.timeout, s.db.positions = s.Open, s.Timeout, table(s.Positions)
+	s.db.open, s.db.timeout, s.db.positions, s.db.remakes = s.Open, s.Timeout, table(s.Positions), s.WriteAgain
 	if s.name(); rt.Moved() {
 		return nil
 	}

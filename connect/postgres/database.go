@@ -20,6 +20,7 @@ type database struct {
 	positions string    // quoted
 	task      bolt.Task // under its lasting name
 	owner     string    // precedes its position, if it has moved; see positions.go
+	remakes   bool      // it then makes its row again, if that is gone
 
 	db      *sql.DB
 	conn    *sql.Conn // nil after an error
@@ -177,6 +178,12 @@ func (d *database) doing(what string) {
 
 // claimMoved is claim for a task that has taken its position over.
 func (d *database) claimMoved(ctx context.Context) (position string, err error) {
+	if d.remakes {
+		if err := d.exec(ctx, "INSERT INTO "+d.positions+" (topology, task, run, incarnation, position) VALUES ($1, $2, 0, 0, $3) ON CONFLICT DO NOTHING",
+			d.task.Topology, d.task.Alias.String(), d.owner); err != nil {
+			return "", err
+		}
+	}
 	err = d.row(ctx, d.conn, "UPDATE "+d.positions+" SET incarnation = $3 WHERE topology = $1 AND task = $2 AND incarnation <= $3 AND position LIKE $4 RETURNING position",
 		d.task.Topology, d.task.Alias.String(), int64(d.task.Incarnation), d.owner+"%").Scan(&position)
 	if !errors.Is(err, sql.ErrNoRows) {

@@ -57,21 +57,42 @@ func (s *direct) claimed() (err error) {
 
 // Recover checks that the database has the rows that the snapshot counts on.
 func (s *direct) Recover(data []byte) error {
-	if err := s.reclaim(); err != nil {
+	if err := s.reclaim(); errors.Is(err, ErrLost) {
+		return fmt.Errorf("%w. %s", err, sink.GoOnWith("WriteAgain"))
+	} else if err != nil {
 		return err
 	}
-	counted, err := msgid.ParseSet(string(data))
+	ids, noted := strings.CutSuffix(string(data), occupied)
+	counted, err := msgid.ParseSet(ids)
 	if err != nil {
 		return bolt.Permanent(fmt.Errorf("postgres: restore %v: %w", s.db.task.Alias, err))
 	}
-	if s.counted = counted; s.Away() {
+	s.Noted(noted || !counted.Empty())
+	if s.counted = counted; s.Away() || s.WriteAgain {
 		return nil
 	}
-	if lost := counted.Minus(s.At.IDs); !lost.Empty() && !s.WriteAgain {
-		return bolt.Permanent(fmt.Errorf("%w: table %s is at %q for %v and lacks %v: was it put back to an older state?",
-			ErrLost, s.Positions, markOf(s.position), s.db.task.Alias, lost))
+	lacks := "the position that it had"
+	if lost := counted.Minus(s.At.IDs); !lost.Empty() {
+		lacks = lost.String()
+	} else if !noted || !s.vacant() {
+		return nil
 	}
-	return nil
+	return bolt.Permanent(fmt.Errorf("%w: table %s is at %q for %v and lacks %s: was it put back to an older state, or its row removed? %s",
+		ErrLost, s.Positions, markOf(s.position), s.db.task.Alias, lacks, sink.GoOnWith("WriteAgain")))
+}
+
+// occupied is a position without ids, and the snapshot that counts on one. The row alone would not
+// do, since a claim makes it again.
+const occupied = "|{}"
+
+func (s *direct) vacant() bool { return s.db.owner+s.position == "" }
+
+// Occupy implements sink.Occupier.
+func (s *direct) Occupy(ctx context.Context) error {
+	if s.db.refused != nil || !s.vacant() {
+		return s.db.refused
+	}
+	return s.moveTo(ctx, occupied, func(transaction) error { return nil })
 }
 
 func (s *direct) take(ctx context.Context, id msgid.ID) error {
@@ -123,7 +144,9 @@ func (s *direct) Checkpoint() ([]byte, error) {
 		// No commit has replaced the position. Its ids stay, so that a fresh run is still refused.
 		err = s.moveTo(s.Context(), markOf(s.position)+"|", func(transaction) error { return nil })
 	}
-	s.Cover()
+	if s.Cover(); s.Occupied() && s.At.IDs.Empty() {
+		return []byte(occupied), err
+	}
 	return []byte(s.At.IDs.String()), err
 }
 

@@ -119,7 +119,7 @@ func (s *held) compareColumns(ctx context.Context) error {
 }
 
 func (s *held) claimed() (err error) {
-	position, writers, _ := strings.Cut(s.position, "|")
+	position, writers, _ := strings.Cut(strings.TrimPrefix(s.position, occupied), "|")
 	s.movedBy, s.holder, _ = strings.Cut(writers, " ")
 	if s.moved, err = strconv.ParseInt(cmp.Or(position, "0"), 10, 64); err != nil {
 		return bolt.Permanent(fmt.Errorf("postgres: table %s is at %q for %v: it was written without Config.Hold, which must not change in a run",

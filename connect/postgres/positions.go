@@ -67,7 +67,8 @@ func (s *core) survey(ctx context.Context, q querier, lock string, judge bool) (
 			}
 			continue
 		}
-		f := sink.Finding{Cell: cell, Where: "table " + s.Positions, Mark: markOf(strings.TrimPrefix(position, sealed)),
+		text := strings.TrimPrefix(position, sealed)
+		f := sink.Finding{Cell: cell, Where: "table " + s.Positions, Mark: markOf(text), Vacant: text == "",
 			Incarnation: msgid.Incarnation(min(by, math.MaxInt32))}
 		if u, held := s.unmovedAt(cell, position); held {
 			f.Mark = u.Owner + batch(u.Last) // Seize sees to that

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
@@ -57,8 +58,8 @@ func (d *database) arguments(values []any) []any {
 }
 
 // exec executes a statement outside of a transaction.
-func (d *database) exec(ctx context.Context, statement string) error {
-	_, err := d.conn.ExecContext(ctx, statement, d.options...)
+func (d *database) exec(ctx context.Context, statement string, args ...any) error {
+	_, err := d.conn.ExecContext(ctx, statement, slices.Concat(d.options, args)...)
 	return err
 }
 

@@ -42,6 +42,7 @@ func (d *sink) shareOutage() *gather.Outage {
 func (d *sink) beginStandIn() {
 	if d.outage.Away != nil {
 		d.background, d.group, d.heirs, d.skips, d.op.committer = nil, group{}, nil, skips{}, nil
+		d.outage.Occupy = nil
 		if d.repeated = map[recovery.Input][]channel.Frame{}; d.op.typed != nil {
 			d.op.typed.Withhold()
 		} else {

@@ -61,6 +61,9 @@ func (c *Core) Receive(m channel.Message) {
 		c.counters.Foreign++
 		return
 	}
+	if c.sink.outage.Occupy != nil {
+		c.sink.seeFrame(ch.In, &f)
+	}
 	c.handle(recovery.Event{Kind: recovery.FrameReceived, Input: recovery.Input(ch.In), Frame: f, Replay: m.Kind == channel.Replay})
 }
 
@@ -251,6 +254,9 @@ func (c *Core) Work() (busy bool) {
 
 // nextWork asks the machine for the operator's next run: its timer, if that is due, else a ready input.
 func (c *Core) nextWork() {
+	if c.sink.occupying && (c.err != nil || c.sink.occupy()) {
+		return
+	}
 	if c.timer.tickEvery > 0 && c.now >= c.timer.dueAt && (c.phase.quiesce() == 0 || c.machine.Status().ReplayDebt) { // a debt may be one of ticks
 		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: uint64(c.cfg.Now().UnixNano())})
 	}

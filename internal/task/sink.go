@@ -23,6 +23,7 @@ type sink struct {
 	void       bool          // see gather.Move.Void
 	changed    bool          // see gather.Move.Changed
 	recordBy   int           // so many snapshots must be stored before the takeover
+	occupying  bool          // its first tuple has come, and the snapshot before that is not asked for yet
 }
 
 // inspect has the sinks check their output.

@@ -25,6 +25,9 @@ type Outage struct {
 	Steps    []string // those that have
 	Ahead    bool     // its output may have any of the Trails. Leave tells that
 	Doubtful bool     // it must get no value until TakeOver has succeeded
+	// Occupy are called after TakeOver, when the first tuple has come. The operator gets that when a
+	// snapshot is stored that has followed the calls.
+	Occupy []func(context.Context) error
 }
 
 // A Trail has the running checksums of consecutive items of a channel.

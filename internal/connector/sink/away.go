@@ -91,6 +91,7 @@ func (r *Runtime) recall(left *Saved) error {
 	left.Marks, left.Doubts = map[int]string{index: *mark}, map[int]*Doubt{index: own}
 	if r.Pending == nil {
 		maps.Copy(left.Marks, r.Marks)
+		own.Occupied = r.occupied
 		if _, ids := cutMark(*mark); ids == "" && !r.moved {
 			own.Or = []string{""}
 		}

@@ -54,7 +54,8 @@ func (r *Runtime) Probe(visit func(cell int) (empty bool, err error)) (cells []i
 type Finding struct {
 	Cell        int
 	Where       string // such as "table askback_positions"
-	Mark        string // "": the cell is empty
+	Mark        string // "": the cell is empty, or only occupied
+	Vacant      bool   // it is not even occupied; see Occupier
 	Incarnation msgid.Incarnation
 	Sums        Sums // at the message ids of the mark
 }

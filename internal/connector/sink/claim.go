@@ -32,14 +32,21 @@ type progress struct {
 	Era uint64 `json:"era,omitempty"`
 	// Moved marks a run that has begun from a savepoint.
 	Moved bool `json:"moved,omitempty"`
+	// Occupied is in a snapshot that has no ids to tell that; see Occupier.
+	Occupied bool `json:"occupied,omitempty"`
 }
 
-func (w *Writer) position(at Position) string {
-	p := progress{stored.Transactions, w.run, w.task.Incarnation, at.IDs.String(), at.Sums, w.era, w.Moved()}
+// blank reports whether a position only occupies its cell, which any run may then have.
+func (p progress) blank() bool { return p.Written == "" && !p.Moved }
+
+func (w *Writer) position(at Position) string { return plainJSON(w.progress(at)) }
+
+func (w *Writer) progress(at Position) progress {
+	p := progress{stored.Transactions, w.run, w.task.Incarnation, at.IDs.String(), at.Sums, w.era, w.Moved(), false}
 	if w.opt.AtLeastOnce {
 		p.Era++
 	}
-	return plainJSON(p)
+	return p
 }
 
 func parseProgress(what, text string) (p progress, written msgid.Set, err error) {
@@ -94,9 +101,11 @@ func (w *Writer) superseded(p progress) error {
 
 // resume goes on from the position that the outside has.
 func (w *Writer) resume(position string) error {
-	if position != "" {
+	if w.vacant = position == ""; !w.vacant {
 		p, written, err := parseProgress("the position of the output", position)
-		w.found = mark(p.Run, p.Written)
+		if !p.blank() {
+			w.found = mark(p.Run, p.Written)
+		}
 		began := stored.RunBegan(p.Run).UTC().Format(time.RFC3339)
 		switch later := stored.RunBegan(p.Run).Compare(stored.RunBegan(w.run)); {
 		case err != nil:
@@ -109,6 +118,7 @@ func (w *Writer) resume(position string) error {
 				return err
 			}
 		case w.Pending != nil: // survey has judged it
+		case p.blank():
 		case w.Moved() && later <= 0 && p.Incarnation <= w.Floor: // of a plan before
 		case w.Moved(), p.Moved && (later >= 0 || !w.counted.Empty()):
 			return w.Replaced(fmt.Sprintf("the position of %v, of a run begun at %s,", w.lasting.Alias, began))
@@ -120,11 +130,22 @@ func (w *Writer) resume(position string) error {
 				"Go on with the log of that run (--dir), give this topology another name, or declare the sink TakeOver", bolt.ErrOutputExists, w.lasting.Topology, began))
 		}
 	}
+	lacks := "a position"
 	if lost := w.counted.Minus(w.At.IDs); !lost.Empty() {
-		return bolt.Permanent(fmt.Errorf("the output of %v lacks %s, which it had committed: was it put back to an older state, or its position removed? "+
-			"Bring that back, or begin with another log", w.lasting.Alias, lost.Summary()))
+		lacks = lost.Summary()
+	} else if !w.vacant || !w.Occupied() {
+		return nil
 	}
-	return nil
+	return bolt.Permanent(fmt.Errorf("the output of %v lacks %s, which it had committed: was it put back to an older state, or its position removed? %s",
+		w.lasting.Alias, lacks, GoOnWith("AtLeastOnce")))
+}
+
+// Occupy implements Occupier. No commit is under way before the first record.
+func (w *Writer) Occupy(ctx context.Context) error {
+	if err := w.claim(w.Context()); err != nil || !w.vacant || !w.taken.Empty() {
+		return err
+	}
+	return w.send(ctx, w.conn, w.position(Position{}))
 }
 
 // mark returns what tells a position from each other one of its cell.
@@ -196,8 +217,8 @@ func (w *Writer) survey(ctx context.Context, own string) error {
 }
 
 func (w *Writer) judge(cell int, position string) error {
-	f := Finding{Cell: cell, Where: "the output"}
-	if position == "" {
+	f := Finding{Cell: cell, Where: "the output", Vacant: position == ""}
+	if f.Vacant {
 		return w.Judge(f)
 	}
 	p, _, err := parseProgress("the position of the output", position)
@@ -209,7 +230,7 @@ func (w *Writer) judge(cell int, position string) error {
 		return w.superseded(p)
 	case p.Run == w.run, w.Pending.New && w.opt.TakeOver, !w.Pending.New && !known && !p.Moved, w.predates(cell, p.Run):
 		return nil
-	case w.seizedUnseen(cell, p):
+	case p.blank(), w.seizedUnseen(cell, p):
 		return w.Judge(f) // as an empty one
 	}
 	f.Mark, f.Incarnation, f.Sums = mark(p.Run, p.Written), p.Incarnation, p.Sums
@@ -232,7 +253,7 @@ func (w *Writer) Seize(ctx context.Context) (map[int]string, error) {
 		if err := w.send(ctx, w.conn, w.position(Position{})); err != nil {
 			return nil, err
 		}
-		w.found = taken
+		w.found, w.vacant = taken, false
 	}
 	for _, cell := range slices.Sorted(maps.Keys(w.retired)) {
 		if err := w.send(ctx, w.retired[cell], w.position(Position{})); err != nil {

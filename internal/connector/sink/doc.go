@@ -8,7 +8,7 @@
 // running checksum of each channel at the last of them. A restored task gets the same tuples under
 // the same ids, and skips these. It stores no snapshot until its channels have reached the
 // checksums, and fails if they differ. So a log that went back, a changed program or a second job
-// costs no value in silence.
+// costs no value in silence. Neither does a position that is removed: see Occupier.
 //
 //	Positioned  decides what is skipped; the connector commits on the task's goroutine (PostgreSQL)
 //	Writer      also commits, on a goroutine that Close waits for (connect.NewSink, Kafka)

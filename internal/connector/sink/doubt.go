@@ -15,6 +15,8 @@ import (
 type Doubt struct {
 	// Trails are the tuples in flight, by channel. The mark's run may have written any of them.
 	Trails map[string]gather.Trail `json:"trails,omitempty"`
+	// Occupied is set if the cell had a position, though perhaps one without a mark.
+	Occupied bool `json:"occupied,omitempty"`
 	// Or are other marks, with which it has written none. If Loose, so is each one of an earlier run.
 	Or    []string        `json:"or,omitempty"`
 	Loose bool            `json:"loose,omitempty"`
@@ -75,6 +77,9 @@ func (r *Runtime) untouched(f Finding, d *Doubt) bool {
 
 // weigh is Judge for a cell in doubt. It reports whether the doubt explains the finding.
 func (r *Runtime) weigh(f Finding, d *Doubt) (explained bool, err error) {
+	if d.Occupied && f.Vacant {
+		return true, r.Refuse(fmt.Sprintf("%s has no position for task %v, which had committed one before the savepoint", f.Where, r.TaskOf(f.Cell).Alias), true)
+	}
 	owner, text := cutMark(f.Mark)
 	want, counted := cutMark(r.Marks[f.Cell])
 	if r.untouched(f, d) {

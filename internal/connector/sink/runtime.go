@@ -57,6 +57,7 @@ type Runtime struct {
 	moved    bool
 	surveyed bool
 	void     bool // see Void
+	occupied bool // see Occupier
 
 	away    error          // see Away
 	answers map[int]answer // by cell in doubt
@@ -136,7 +137,12 @@ func (r *Runtime) TaskOf(cell int) bolt.Task {
 func (r *Runtime) Tasks() int { return max(1, r.task.Parallel) }
 
 // Inspect implements gather.Heir.
-func (r *Runtime) Inspect(ctx context.Context) (err error) {
+func (r *Runtime) Inspect(ctx context.Context) error {
+	r.planOccupation()
+	return r.inspect(ctx)
+}
+
+func (r *Runtime) inspect(ctx context.Context) (err error) {
 	if r.Pending == nil {
 		return nil
 	}
@@ -163,7 +169,7 @@ func (r *Runtime) TakeOver(ctx context.Context) error {
 		return nil
 	}
 	if !r.surveyed {
-		if err := r.Inspect(ctx); err != nil {
+		if err := r.inspect(ctx); err != nil {
 			return err
 		}
 	}

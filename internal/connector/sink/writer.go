@@ -50,6 +50,7 @@ type Writer struct {
 
 	retired map[int]Conn // claimed, until they are taken over
 	found   string       // the mark of the position outside, while it has no value of this run
+	vacant  bool         // the claim has found no position, and Seize has left none
 
 	run     uint64
 	era     uint64    // see progress
@@ -119,6 +120,7 @@ func (w *Writer) Load([]Saved) error { return w.reopen() }
 func (w *Writer) Recover(data []byte) error {
 	p, counted, err := parseProgress("the snapshot of the sink", string(data))
 	w.run, w.era, w.counted = p.Run, p.Era, counted
+	w.Noted(p.Occupied || !counted.Empty())
 	return cmp.Or(err, w.reopen())
 }
 
@@ -239,7 +241,9 @@ func (w *Writer) Checkpoint() ([]byte, error) {
 			return nil, err
 		}
 	}
-	return []byte(w.position(Position{IDs: w.taken})), nil
+	p := w.progress(Position{IDs: w.taken})
+	p.Occupied = w.Occupied() && w.taken.Empty()
+	return []byte(plainJSON(p)), nil
 }
 
 // Covered implements gather.Background.

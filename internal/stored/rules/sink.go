@@ -3,3 +3,7 @@ package rules
 // ProvesOutput reports whether the PostgreSQL and JetStream sinks store checksums, and the writers
 // of held rows, with their output. Releases 0.1 and 0.2 did not, and cannot read them.
 func (r Rules) ProvesOutput() bool { return !r.upTo(Sixth) }
+
+// OccupiesCells reports whether a sink commits a position, and stores a snapshot, before its first
+// record. Releases 0.1 and 0.2 did not, and cannot read those of the PostgreSQL sink.
+func (r Rules) OccupiesCells() bool { return !r.upTo(Sixth) }

@@ -1,0 +1,42 @@
+package sink
+
+import (
+	"context"
+
+	"github.com/askback/askback/internal/stored/rules"
+)
+
+// An Occupier is an Output that commits records before a snapshot covers them. An empty cell would not
+// tell it whether it has committed none, or its position was removed. So it fills the cell before its
+// first record, and a snapshot notes that. A task that gets no tuple leaves its cell alone.
+//
+// Its Checkpoint keeps Occupied, and its Recover passes that to Noted.
+type Occupier interface {
+	// Occupy commits a position without records, unless the task's own cell has one.
+	Occupy(ctx context.Context) error
+}
+
+// Occupied reports whether the task's own cell must not be empty.
+func (r *Runtime) Occupied() bool { return r.occupied }
+
+// Noted sets that from a snapshot.
+func (r *Runtime) Noted(occupied bool) { r.occupied = occupied && !r.void }
+
+// planOccupation has the task call Occupy, unless its snapshot follows such a call.
+func (r *Runtime) planOccupation() {
+	out, is := r.out.(Occupier)
+	if !is || r.occupied || r.void || !r.task.Strategy.KeepsIDs() || !rules.Rules(r.task.Rules).OccupiesCells() {
+		return
+	}
+	r.move.Outage.Occupy = append(r.move.Outage.Occupy, func(ctx context.Context) error {
+		err := out.Occupy(ctx)
+		r.occupied = err == nil
+		return err
+	})
+}
+
+// GoOnWith is the remedy for a position that is gone. For option, see Expect.
+func GoOnWith(option string) string {
+	return "Bring that back, or resume with the sink declared " + option +
+		", which keeps all state and writes the values since the last snapshot again; then drain and remove the option"
+}
