@@ -79,6 +79,12 @@ func (r *reader) PassGone(ctx context.Context) (lost []string, err error) {
 		r.end(p)
 		r.final = r.final && r.left > 0 // no snapshot may look as if the task had ended
 	}
+	for _, p := range r.resumable() { // resume must not open a partition that is gone
+		if loss, is := gone[p.name]; is && loss.Next == nil {
+			delete(r.byName, p.name)
+			r.all = slices.DeleteFunc(r.all, func(q *partition) bool { return q == p })
+		}
+	}
 	if t, is := in.Of.(Traceless); is && t.Untraced() != "" {
 		return lost, untraced(t.Untraced())
 	}

@@ -1,0 +1,85 @@
+package trouble
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/connect/kafka"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/kafkatest"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/stream"
+)
+
+// A kafkaJob counts the sales that it reads from a fake Kafka.
+type kafkaJob struct {
+	*job
+	*kafkatest.Broker
+}
+
+func newKafkaJob(t *testing.T) kafkaJob {
+	return kafkaJob{newJob(t), kafkatest.Fake(t, kafkatest.Options{})}
+}
+
+func (j kafkaJob) topics(names ...string) *kafka.Topics[sale] {
+	return kafka.Source(kafka.Config{Brokers: []string{j.Addr}}, format.JSON[sale](), names...)
+}
+
+// sell writes a sale of a shop to each of the first partitions of a topic.
+func (j kafkaJob) sell(shop, topic string, partitions int32) {
+	var records []*kgo.Record
+	for p := range partitions {
+		records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: fmt.Appendf(nil, `{"Shop":%q}`, shop)})
+	}
+	j.Produce(records...)
+}
+
+// counts returns a program that may stop when it has written so many lines.
+func (j kafkaJob) counts(in *kafka.Topics[sale], lines int) *stream.Topology {
+	top := counting(j.job, fadingInput{source: func() stream.Source[sale] { return in }})
+	j.until = func() bool { return j.written() >= lines }
+	return top
+}
+
+func TestRestoreOfATopicWithFewerPartitions(t *testing.T) {
+	t.Parallel()
+	j, log := newKafkaJob(t), new(runLog)
+	j.Create("in", 2)
+	j.sell("a", "in", 2)
+	j.must(j.counts(j.topics("in"), 2))
+	j.Delete("in")
+	j.Create("in", 1)
+	j.sell("a", "in", 1)
+	j.must(j.counts(j.topics("in"), 1), askback.WithRestore(), log.option())
+	log.has(t, "partition in/1: topic in was recreated", "it ends")
+	j.want("a 3")
+
+	must.Get(j.Admin().UpdatePartitions(t.Context(), 2, "in"))
+	must.Do(t, j.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(),
+		&kgo.Record{Topic: "in", Partition: 1, Value: []byte(`{"Shop":"a"}`)}).FirstErr())
+	j.must(j.counts(j.topics("in"), 1))
+	j.want("a 4")
+}
+
+func TestRestoreForgetsADeletedTopicOfMatching(t *testing.T) {
+	t.Parallel()
+	j, log := newKafkaJob(t), new(runLog)
+	for _, topic := range []string{"in1", "in2"} {
+		j.Create(topic, 1)
+		j.sell("a", topic, 1)
+	}
+	j.must(j.counts(j.topics().Matching("in."), 2))
+	j.Delete("in2")
+	j.sell("a", "in1", 1)
+	j.must(j.counts(j.topics().Matching("in."), 1), askback.WithRestore(), log.option())
+	log.has(t, "partition in2/0: the topic was deleted")
+	j.want("a 3")
+
+	j.Create("in2", 1) // a job that had kept the old position would fail now
+	j.sell("a", "in2", 1)
+	j.must(j.counts(j.topics().Matching("in."), 1))
+	j.want("a 4")
+}
