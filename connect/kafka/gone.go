@@ -21,10 +21,16 @@ func (c *consumer) Gone(ctx context.Context, known source.Known) (map[string]sou
 	var missing []string // topics; one wait tells whether they are deleted
 	for name, at := range known.Positions {
 		id, ok := parsePartition(name)
-		if !ok || known.Ended[name] || !c.wants(id.topic) {
+		if !ok || known.Ended[name] && !c.Resumes(name, at.Value) {
 			continue
 		}
 		what, probe := "", cursor{consumer: c, id: id, at: *at.Value.(*position)}
+		if !c.wants(id.topic) {
+			if !probe.at.atEnd() { // it keeps its position, as in a deploy
+				all[name] = source.Loss{What: fmt.Sprintf("partition %s: the source no longer reads the topic, so all from offset %d on is missing from the state", name, probe.at.Offset), Next: probe.at}
+			}
+			continue
+		}
 		probe.onLoss = func(text string) { what += text + "; " }
 		err := probe.attach(ctx)
 		if probe.Close(); err == nil {

@@ -13,8 +13,9 @@ import (
 
 // A Prober is an input that can tell what is gone behind the positions of a restore point.
 type Prober interface {
-	// Gone returns the losses of the partitions that have not ended, by name. It may add partitions
-	// that are not known and have lost their beginning. Each must be Mine, and its own group.
+	// Gone returns the losses of the partitions that have not ended or that it Resumes, by name. It
+	// may add partitions that are not known and have lost their beginning. Each must be Mine, and
+	// its own group.
 	Gone(ctx context.Context, known Known) (map[string]Loss, error)
 }
 
@@ -59,14 +60,18 @@ func (r *reader) PassGone(ctx context.Context) (lost []string, err error) {
 			r.add(&partition{id: r.nextID, name: name, base: at.Offset, at: at, clock: eventtime.NewClock(name)})
 		}
 	}
+	resumed := r.resumable()
 	for _, p := range r.all {
 		loss, is := gone[p.name]
-		if !is || p.ended {
+		if !is || p.ended && !slices.Contains(resumed, p) {
 			continue
 		}
 		if lost = append(lost, loss.What); loss.Next != nil {
 			r.move(p, positionOf(reflect.ValueOf(loss.Next)))
 			p.base = min(p.base, p.at.Offset)
+			continue
+		}
+		if p.ended {
 			continue
 		}
 		if before := p.after; before != nil { // its successors wait for that one instead

@@ -83,3 +83,39 @@ func TestRestoreForgetsADeletedTopicOfMatching(t *testing.T) {
 	j.must(j.counts(j.topics().Matching("in."), 1))
 	j.want("a 4")
 }
+
+func TestRestoreTellsOfARemovedTopic(t *testing.T) {
+	t.Parallel()
+	for _, fate := range []string{"deleted", "kept", "expired"} {
+		t.Run(fate, func(t *testing.T) {
+			t.Parallel()
+			j, log := newKafkaJob(t), new(runLog)
+			for _, topic := range []string{"a", "b"} {
+				j.Create(topic, 1)
+				j.sell(topic, topic, 1)
+			}
+			j.must(j.counts(j.topics("a", "b"), 2))
+			j.sell("b", "b", 1)
+			j.cutOff(j.counts(j.topics("a", "b"), 1), rarePoints)
+			if fate == "deleted" {
+				j.Delete("b")
+			}
+			j.sell("a", "a", 1)
+			j.must(j.counts(j.topics("a"), 1), askback.WithRestore(), log.option())
+			log.has(t, "LOSES input: partition b/0: the source no longer reads the topic, so all from offset 1 on")
+			j.want("a 2")
+
+			switch fate { // the topic is added back
+			case "kept":
+				j.must(j.counts(j.topics("a", "b"), 1))
+				j.want("b 2")
+			case "expired":
+				must.Do(t, j.Fake.DeleteRecords("b", 0, 2))
+				j.sell("b", "b", 1)
+				j.must(j.counts(j.topics("a", "b"), 1), askback.WithRestore(), askback.WithRestore(), log.option())
+				log.has(t, "partition b/0: offsets 1 to 1 were deleted")
+				j.want("b 2")
+			}
+		})
+	}
+}
