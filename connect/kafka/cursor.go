@@ -132,22 +132,28 @@ func (c *cursor) attach(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	l, err := c.locate(ctx, m)
+	if err == nil && l != nil {
+		c.feed = c.subscribe(c.id, *l, c.at)
+	}
+	return err
+}
+
+// locate returns the partition's leader, and checks that it has the log that was read. The leader
+// is nil if the position has moved to a recreated topic.
+func (c *cursor) locate(ctx context.Context, m *metadata) (*leader, error) {
 	t := m.topic(c.id.topic)
 	if t.err == nil && t.id.differs(c.at.Topic) {
-		return c.recreated(ctx, m)
+		return nil, c.recreated(ctx, m)
 	}
 	l, err := t.leader(c.id.number)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if t.id != (topicID{}) {
 		c.at.Topic = t.id
 	}
-	if err := c.validate(ctx, l); err != nil {
-		return err
-	}
-	c.feed = c.subscribe(c.id, l, c.at)
-	return nil
+	return &l, c.validate(ctx, l)
 }
 
 // validate checks that a leader has the record before the position (KIP-320). A fetch names the
@@ -194,18 +200,28 @@ func (c *cursor) outOfRange(ctx context.Context) error {
 	if m.topic(c.id.topic).id.differs(c.at.Topic) {
 		return c.recreated(ctx, m)
 	}
-	begins, err := c.listOffsets(ctx, m, []partitionID{c.id}, atEarliest, uncommitted)
+	begins, ends, err := c.ranges(ctx, m, []partitionID{c.id})
 	if err != nil {
 		return err
 	}
-	if begin := begins[c.id]; begin > c.at.Offset {
+	return c.checkRange(begins[c.id], ends[c.id])
+}
+
+// ranges returns the earliest offsets and the high watermarks of partitions.
+func (c *consumer) ranges(ctx context.Context, m *metadata, ids []partitionID) (begins, ends map[partitionID]int64, err error) {
+	if begins, err = c.listOffsets(ctx, m, ids, atEarliest, uncommitted); err == nil {
+		ends, err = c.listOffsets(ctx, m, ids, atLatest, uncommitted)
+	}
+	return begins, ends, err
+}
+
+// checkRange reports the loss of a position outside the log. For one within it, it returns
+// kerr.OffsetOutOfRange, so that a fetch which failed with that is retried.
+func (c *cursor) checkRange(begin, end int64) error {
+	if begin > c.at.Offset {
 		return c.lost(c.at.reset(begin), fmt.Sprintf("offsets %d to %d were deleted, as by retention, before the source had done with them", c.at.Offset, begin-1))
 	}
-	ends, err := c.listOffsets(ctx, m, []partitionID{c.id}, atLatest, uncommitted)
-	if err != nil {
-		return err
-	}
-	if end := ends[c.id]; end < c.at.Offset {
+	if end < c.at.Offset {
 		return c.truncated(end)
 	}
 	return kerr.OffsetOutOfRange

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,54 +16,63 @@ import (
 	"github.com/askback/askback/internal/connector/source"
 )
 
-// Gone implements source.Prober.
+// Gone implements source.Prober. All partitions share one description and the requests for offsets,
+// since describe waits for metadataGap each time.
 func (c *consumer) Gone(ctx context.Context, known source.Known) (map[string]source.Loss, error) {
+	m, err := c.describe(ctx, time.Now())
+	if err != nil {
+		return nil, err
+	}
 	all := map[string]source.Loss{}
 	var missing []string // topics; one wait tells whether they are deleted
-	for name, at := range known.Positions {
+	var ids []partitionID
+	probes, told := map[partitionID]*cursor{}, map[partitionID]string{}
+	for _, name := range slices.Sorted(maps.Keys(known.Positions)) { // a request names a topic once
 		id, ok := parsePartition(name)
-		if !ok || known.Ended[name] && !c.Resumes(name, at.Value) {
+		at := known.Positions[name].Value.(*position)
+		if !ok || known.Ended[name] && !c.Resumes(name, at) {
 			continue
 		}
-		what, probe := "", cursor{consumer: c, id: id, at: *at.Value.(*position)}
 		if !c.wants(id.topic) {
-			if !probe.at.atEnd() { // it keeps its position, as in a deploy
-				all[name] = source.Loss{What: fmt.Sprintf("partition %s: the source no longer reads the topic, so all from offset %d on is missing from the state", name, probe.at.Offset), Next: probe.at}
+			if !at.atEnd() { // it keeps its position, as in a deploy
+				all[name] = source.Loss{What: fmt.Sprintf("partition %s: the source no longer reads the topic, so all from offset %d on is missing from the state", name, at.Offset), Next: *at}
 			}
 			continue
 		}
-		probe.onLoss = func(text string) { what += text + "; " }
-		err := probe.attach(ctx)
-		if probe.Close(); err == nil {
-			err = probe.outOfRange(ctx)
-		}
-		switch {
+		probe := &cursor{consumer: c, id: id, at: *at, onLoss: func(text string) { told[id] += text + "; " }}
+		switch _, err := probe.locate(ctx, m); {
 		case err == errGone:
-			all[name] = source.Loss{What: fmt.Sprintf("partition %s: %sit ends", name, what)}
+			all[name] = source.Loss{What: fmt.Sprintf("partition %s: %sit ends", name, told[id])}
 		case errors.Is(err, kerr.UnknownTopicOrPartition) && c.pattern != nil:
 			missing = append(missing, id.topic)
-			all[name] = source.Loss{What: fmt.Sprintf("partition %s: the topic was deleted, with all from offset %d on; it ends", name, probe.at.Offset)}
-		case err != nil && !errors.Is(err, kerr.OffsetOutOfRange): // outOfRange returns that if it finds no loss
+			all[name] = source.Loss{What: fmt.Sprintf("partition %s: the topic was deleted, with all from offset %d on; it ends", name, at.Offset)}
+		case err != nil:
 			return nil, c.explainTopic(id.topic, err, true)
-		case what != "":
-			all[name] = source.Loss{What: fmt.Sprintf("partition %s: %sit goes on at offset %d", name, what, probe.at.Offset), Next: probe.at}
+		default:
+			ids, probes[id] = append(ids, id), probe
+		}
+	}
+	begins, ends, err := c.ranges(ctx, m, ids)
+	if err != nil {
+		return nil, err
+	}
+	for id, probe := range probes {
+		_ = probe.checkRange(begins[id], ends[id]) // a probe tells onLoss, and does not fail
+		if told[id] != "" {
+			all[id.String()] = source.Loss{What: fmt.Sprintf("partition %s: %sit goes on at offset %d", id, told[id], probe.at.Offset), Next: probe.at}
 		}
 	}
 	slices.Sort(missing)
 	if missing = slices.Compact(missing); len(missing) > 0 && !c.deleted(ctx, missing...) {
 		return nil, bolt.Outage(fmt.Errorf("kafka: the topics %v are not listed, and not all are deleted: let the user describe them, or name them in Except", missing))
 	}
-	return all, c.addNewLosses(ctx, known, all)
+	return all, c.addNewLosses(ctx, m, known, all)
 }
 
 // addNewLosses adds the partitions that the restore point does not know, if their first records are gone.
-func (c *consumer) addNewLosses(ctx context.Context, known source.Known, all map[string]source.Loss) error {
+func (c *consumer) addNewLosses(ctx context.Context, m *metadata, known source.Known, all map[string]source.Loss) error {
 	if c.bounded { // it reads no new partition
 		return nil
-	}
-	m, err := c.describe(ctx, time.Now().Add(-metadataGap))
-	if err != nil {
-		return err
 	}
 	found, err := c.discover(m, connect.Known[position]{Mine: func(name string) bool {
 		_, had := known.Positions[name]

@@ -2,9 +2,11 @@ package trouble
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/kafka"
@@ -118,4 +120,30 @@ func TestRestoreTellsOfARemovedTopic(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRestoreAsksForAllPartitionsAtOnce(t *testing.T) {
+	t.Parallel()
+	const partitions = 100
+	j, log := newKafkaJob(t), new(runLog)
+	j.Create("in", partitions)
+	j.sell("a", "in", partitions)
+	j.must(j.counts(j.topics("in"), partitions))
+	j.sell("a", "in", partitions-1)
+	for p := range int32(partitions - 2) {
+		must.Do(t, j.Fake.DeleteRecords("in", p, 2))
+	}
+	var requests atomic.Int64
+	j.Fake.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
+		if key := kmsg.Key(req.Key()); key == kmsg.Metadata || key == kmsg.ListOffsets {
+			requests.Add(1)
+		}
+		return nil, nil, false
+	})
+	j.must(j.counts(j.topics("in"), 1), askback.WithRestoreDryRun(), log.option())
+	if n, lost := requests.Load(), log.times("offsets 1 to 1 were deleted"); n == 0 || n > partitions/2 || lost != partitions-2 {
+		t.Errorf("%d requests have found %d losses", n, lost)
+	}
+	j.must(j.counts(j.topics("in"), 1), askback.WithRestore())
+	j.want("a 101")
 }
