@@ -36,6 +36,7 @@ type consumer struct {
 	asking   chan struct{} // full while a goroutine uses metadata
 	metadata *metadata
 	lister   listState
+	elected  []string // the partitions in which Gone has found a newer leader epoch
 
 	mu       sync.Mutex
 	fetchers map[int32]*fetcher // by broker

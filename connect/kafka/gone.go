@@ -40,7 +40,7 @@ func (c *consumer) Gone(ctx context.Context, known source.Known) (map[string]sou
 			continue
 		}
 		probe := &cursor{consumer: c, id: id, at: *at, onLoss: func(text string) { told[id] += text + "; " }}
-		switch _, err := probe.locate(ctx, m); {
+		switch l, err := probe.locate(ctx, m); {
 		case err == errGone:
 			all[name] = source.Loss{What: fmt.Sprintf("partition %s: %sit ends", name, told[id])}
 		case errors.Is(err, kerr.UnknownTopicOrPartition) && c.pattern != nil:
@@ -50,6 +50,10 @@ func (c *consumer) Gone(ctx context.Context, known source.Known) (map[string]sou
 			return nil, c.explainTopic(id.topic, err, true)
 		default:
 			ids, probes[id] = append(ids, id), probe
+			// Only a new leader truncates. If it did so behind the position, nothing shows that.
+			if l != nil && l.epoch > max(at.Epoch, 0) && !at.atEnd() {
+				c.elected = append(c.elected, name)
+			}
 		}
 	}
 	begins, ends, err := c.ranges(ctx, m, ids)
@@ -101,6 +105,10 @@ func (c *consumer) Untraced() string {
 	}
 	if c.pattern != nil && !c.bounded {
 		all = append(all, "the records of any matching topic that was created after the restore point, and deleted since")
+	}
+	if len(c.elected) > 0 {
+		all = append(all, fmt.Sprintf("any records after the restore point that a new leader has truncated, as after an unclean election "+
+			"(partitions with a newer leader epoch: %d, such as %s)", len(c.elected), c.elected[0]))
 	}
 	return strings.Join(all, "; ")
 }

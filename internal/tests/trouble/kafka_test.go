@@ -147,3 +147,22 @@ func TestRestoreAsksForAllPartitionsAtOnce(t *testing.T) {
 	j.must(j.counts(j.topics("in"), 1), askback.WithRestore())
 	j.want("a 101")
 }
+
+// A new leader may lack records that the job had read after its restore point.
+func TestRestoreTellsOfANewLeader(t *testing.T) {
+	t.Parallel()
+	j, log := newKafkaJob(t), new(runLog)
+	j.Create("in", 3)
+	j.sell("a", "in", 2) // the position in the third has no epoch
+	j.must(j.counts(j.topics("in"), 2))
+	if j.must(j.counts(j.topics("in"), 1), askback.WithRestoreDryRun(), log.option()); log.times("LOSE") > 0 {
+		t.Errorf("before an election:\n%s", &log.text)
+	}
+	for p := range int32(2) {
+		must.Do(t, j.Fake.MoveTopicPartition("in", p+1, 0))
+	}
+	j.sell("a", "in", 1)
+	j.must(j.counts(j.topics("in"), 1), askback.WithRestore(), log.option())
+	log.has(t, "MAY LOSE input that it cannot list: any records after the restore point that a new leader has truncated", "epoch: 2, such as in/1")
+	j.want("a 3")
+}
