@@ -228,7 +228,11 @@ func (c *cursor) checkRange(begin, end int64) error {
 }
 
 func (c *cursor) truncated(to int64) error {
-	return c.lost(c.at.reset(to), fmt.Sprintf("the log was truncated, as by an unclean leader election, and no longer has the records that were read before offset %d", c.at.Offset))
+	what := fmt.Sprintf("the log was truncated, as by an unclean leader election, and no longer has the records that were read before offset %d", c.at.Offset)
+	if c.at.Epoch < 0 { // the source has not read its way there
+		what += `, or "askback edit" or FromGroup has set that offset beyond the end`
+	}
+	return c.lost(c.at.reset(to), what)
 }
 
 func (c *cursor) recreated(ctx context.Context, m *metadata) error {
@@ -243,7 +247,7 @@ func (c *cursor) recreated(ctx context.Context, m *metadata) error {
 	}
 	what := fmt.Sprintf("topic %s was recreated, or this is another cluster: it had the id %v, and has %v", c.id.topic, c.at.Topic, t.id)
 	if int(c.id.number) >= len(t.leaders) {
-		if err := c.lost(c.at, what); err != nil {
+		if err := c.lostGoingOn(c.at, what, fmt.Sprintf("without partition %v, which no longer exists", c.id)); err != nil {
 			return err
 		}
 		return errGone
@@ -259,13 +263,18 @@ func (c *cursor) recreated(ctx context.Context, m *metadata) error {
 
 // lost fails the topology, or under AcceptLoss goes on from another position.
 func (c *cursor) lost(to position, what string) error {
+	return c.lostGoingOn(to, what, fmt.Sprintf("at offset %d", to.Offset))
+}
+
+// lostGoingOn is lost with the words for how AcceptLoss goes on.
+func (c *cursor) lostGoingOn(to position, what, how string) error {
 	if c.onLoss != nil {
 		c.onLoss(what)
 		c.at = to
 		return nil
 	}
 	if !c.acceptLoss {
-		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on at offset %d, declare AcceptLoss; if a replay needs the records, "+reading.Restore, what, to.Offset))
+		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on %s, declare AcceptLoss; if a replay needs the records, "+reading.Restore, what, how))
 	}
 	slog.Warn("kafka: "+what+"; AcceptLoss goes on", "partition", c.id.String(), "offset", to.Offset)
 	c.at = to

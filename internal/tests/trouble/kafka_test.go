@@ -2,6 +2,7 @@ package trouble
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -164,5 +165,42 @@ func TestRestoreTellsOfANewLeader(t *testing.T) {
 	j.sell("a", "in", 1)
 	j.must(j.counts(j.topics("in"), 1), askback.WithRestore(), log.option())
 	log.has(t, "MAY LOSE input that it cannot list: any records after the restore point that a new leader has truncated", "epoch: 2, such as in/1")
+	j.want("a 3")
+}
+
+func TestEditOfAKafkaOffset(t *testing.T) {
+	t.Parallel()
+	j := newKafkaJob(t)
+	j.Create("in", 1)
+	j.sell("a", "in", 1)
+	j.must(j.counts(j.topics("in"), 1))
+	file := j.parting()
+	offset := func(value string) askback.StateEdit {
+		return askback.StateEdit{Step: "in", Load: jsonEntries(`{"value":{"offset":` + value + `}}`)}
+	}
+	for _, value := range []string{"-1", "-2", "null", `"0"`} {
+		err := askback.EditSavepoint(t.Context(), file, file+value, offset(value))
+		if err == nil || !strings.Contains(err.Error(), "offset: want 0 or more") {
+			t.Errorf("offset %s: %v", value, err)
+		}
+	}
+	j.mustFail(j.counts(j.topics("in"), 1), `or "askback edit" or FromGroup has set that offset beyond the end`, j.edited(file, offset("50")))
+	j.must(j.counts(j.topics("in"), 1), j.edited(file, offset("0")))
+	j.want("a 2")
+}
+
+func TestAcceptLossOfAPartition(t *testing.T) {
+	t.Parallel()
+	j := newKafkaJob(t)
+	j.Create("in", 2)
+	j.sell("a", "in", 2)
+	j.must(j.counts(j.topics("in"), 2))
+	j.Delete("in")
+	j.Create("in", 1)
+	// Only the partition that is gone can fail: the other one is moved to the new topic.
+	moved := j.edited(j.parting(), askback.StateEdit{Step: "in", Load: jsonEntries(`{"key":"in/0","value":{"offset":0,"topic":"AAAAAAAAAAAAAAAAAAAAAA"}}`)})
+	j.mustFail(j.counts(j.topics("in"), 1), "to go on without partition in/1, which no longer exists, declare AcceptLoss", moved)
+	j.sell("a", "in", 1)
+	j.must(j.counts(j.topics("in").AcceptLoss(), 1), moved)
 	j.want("a 3")
 }
