@@ -71,8 +71,8 @@ type Record struct {
 	Revivals int `json:"revivals,omitempty"`
 	// Skips names the tuples that the user has given up, the newest last.
 	Skips []string `json:"skips,omitempty"`
-	// LostTuples are those that no task counts any more: of operators whose number of tasks has changed, and all of a
-	// completed topology.
+	// LostTuples are those that no task counts any more: of operators whose state has not moved to the
+	// present instance, and all of a completed topology.
 	LostTuples []LostTuples `json:"lost_tuples,omitempty"`
 	// Totals are those of a completed topology, in the order of the plan.
 	Totals    []OperatorTotals `json:"totals,omitempty"`

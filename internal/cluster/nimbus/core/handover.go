@@ -172,7 +172,7 @@ func (t *topology) succeed(now, begun time.Time) *Write {
 	next.Start.Probation = false
 	keepStart(next, wall(begun))
 	next.Handover, next.Handovers, next.Previous = &h, r.Handovers, previous(r)
-	next.Earlier, next.LostTuples = appendLast(r.Earlier, r.Instance, mostEarlier), t.lostTuples()
+	next.Earlier, next.LostTuples = appendLast(r.Earlier, r.Instance, mostEarlier), t.lostBeforeMove(h.Next)
 	if next.Stopped {
 		next.Reason = "stopped at a savepoint, and changed since: take another one to move it"
 	}

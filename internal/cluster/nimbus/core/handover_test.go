@@ -143,9 +143,46 @@ func (h *handing) deletable() (ids []string) {
 	return ids
 }
 
+// The next tasks begin with the counts of the savepoint, so nimbus keeps only those that no step takes.
+func TestMoveCountsLostTuplesOnce(t *testing.T) {
+	for _, c := range []struct {
+		operator, changes, heir string
+		drop                    []string
+	}{
+		{"count", "all state is kept", "count", nil},
+		{"count", "dropped count (it begins empty)", "", []string{"count"}},
+		{"sum", "removed count, added sum", "", nil},
+		{"sum", "added sum", "sum", nil}, // count is fused into it
+	} {
+		h := newHanding(t, program("a", 1), "a", "b")
+		h.fault = func(r *cluster.Record, b *cluster.Heartbeat) {
+			counting := "count"
+			if r.Instance != h.first.Instance {
+				counting = c.heir
+			}
+			if b.Import != nil {
+				b.Import.Changes = c.changes
+			}
+			for i := range b.Tasks {
+				if b.Tasks[i].Alias == (msgid.Alias{Operator: counting}) {
+					b.Tasks[i].Lost = status.Lost{Dead: 3, Dropped: 5, Late: 2, DroppedLate: 1}
+				}
+			}
+		}
+		q := program("b", 2)
+		q.Spec.Operators[1].Name, q.Spec.Edges[0].To, q.Choices.Drop = c.operator, c.operator, c.drop
+		h.must(h.upgrade(q))
+		h.ends("")
+		h.pass(time.Second)
+		if all, _ := h.core.Lost("job"); cluster.SumLost(all) != (cluster.LostTuples{Dead: 3, Dropped: 5, Late: 2, DroppedLate: 1}) {
+			t.Errorf("%s: lost %+v", c.changes, all)
+		}
+	}
+}
+
 func TestUpgradeAndRollback(t *testing.T) {
 	h := newHanding(t, program("a", 1), "a", "b")
-	h.lost[msgid.Alias{Operator: "count"}] = [4]uint64{3}
+	h.lost[msgid.Alias{Operator: "count"}], h.lost[msgid.Alias{Operator: "sum"}] = [4]uint64{3}, [4]uint64{3}
 	q := program("b", 2)
 	q.Spec.Operators[1].Name, q.Spec.Edges[0].To, q.Choices.Rename = "sum", "sum", map[string]string{"count": "sum"}
 	h.must(h.upgrade(q))

@@ -1,6 +1,10 @@
 package core
 
 import (
+	"cmp"
+	"slices"
+	"strings"
+
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/status"
 )
@@ -56,6 +60,25 @@ func (t *topology) lostTuples() (all []cluster.LostTuples) {
 func (t *topology) lostBeforeRescale(to *cluster.Spec) (all []cluster.LostTuples) {
 	for _, l := range t.lostTuples() {
 		if o := t.record.Spec.Operator(l.Operator); o != nil && o.Parallel == to.Operator(l.Operator).Parallel {
+			l = cluster.LostOf(t.record.LostTuples, l.Operator)
+		}
+		if !l.None() {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+// lostBeforeMove is the same for a handover. Its savepoint has the counts of each operator, and the
+// tasks of the step that takes its place begin with them.
+func (t *topology) lostBeforeMove(to *cluster.Successor) (all []cluster.LostTuples) {
+	// A step that is no operator any more may be fused into one. Only the workers can tell, and
+	// those of release 0.2 do so only in words.
+	changes := strings.Split(t.next.changes(), ", ")
+	for _, l := range t.lostTuples() {
+		heir := cmp.Or(to.Choices.Rename[l.Operator], l.Operator)
+		removed := to.Spec.Operator(heir) == nil && slices.Contains(changes, "removed "+l.Operator)
+		if !removed && to.Choices.Was(heir) == l.Operator {
 			l = cluster.LostOf(t.record.LostTuples, l.Operator)
 		}
 		if !l.None() {
