@@ -24,6 +24,8 @@ type Manifest struct {
 	Steps       []Step            `json:"steps"` // by name, also those without state
 	// Flights are known only when the savepoint is complete.
 	Flights []Flight `json:"flights,omitempty"`
+	// Unordered has the reader of each edge on which order ends. Releases 0.1 and 0.2 leave it nil.
+	Unordered []string `json:"unordered,omitzero"`
 }
 
 // A Step describes the state of one step. An operator of package topology is one step.
@@ -102,7 +104,7 @@ func (m *Manifest) find(name string) (int, bool) {
 // Add adds the manifest of other tasks of the same topology.
 func (m *Manifest) Add(other *Manifest) {
 	m.ID, m.Topology, m.Job = other.ID, other.Topology, other.Job
-	m.History = other.History
+	m.History, m.Unordered = other.History, other.Unordered
 	m.Incarnation = max(m.Incarnation, other.Incarnation)
 	if other.Created.After(m.Created) {
 		m.Created = other.Created
