@@ -18,6 +18,7 @@ type StateEdit struct {
 	// Clear deletes all entries. A source then begins where the program declares.
 	Clear bool
 	// DeleteKeys deletes all that the step holds of some keys, which are typed as for Job.State.
+	// That includes the entries with other keys that user code has made for the tuples of such a key.
 	DeleteKeys []string
 	// Delete deletes entries such as SavedState yields. It may be nil.
 	Delete iter.Seq2[StateEntry, error]

@@ -3,10 +3,12 @@ package inspect
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/askback/askback/internal/savepoint"
@@ -87,8 +89,11 @@ func (e *editor) plan(edit *Edit) error {
 	}
 	for _, text := range edit.DeleteKeys {
 		w := &wish{name: fmt.Sprintf("key %.80q", text), deletes: true}
-		if err := e.enrol(w, text, tables); err != nil {
+		grouped := e.enrolGroup(w, text, tables)
+		if err := e.enrol(w, text, tables); err != nil && !grouped {
 			return w.fail(err)
+		} else if err != nil {
+			e.wishes = append(e.wishes, w)
 		}
 	}
 	for i, rows := range []iter.Seq2[Row, error]{edit.Delete, edit.Load} {
@@ -208,4 +213,26 @@ func (e *editor) enrol(w *wish, key string, tables []*edited) error {
 	}
 	e.wishes = append(e.wishes, w)
 	return nil
+}
+
+// enrolGroup has a wish meet the entries that user code has made for the tuples of a grouping key.
+// It reports whether the step can have any.
+func (e *editor) enrolGroup(w *wish, key string, tables []*edited) (some bool) {
+	quoted, _ := json.Marshal(key)
+	groups := []json.RawMessage{quoted}
+	if e.step.Settings.Kind == "" { // the types of a bolt's fields are not stored
+		groups = append(groups, json.RawMessage(key))
+		if _, err := strconv.ParseUint(key, 10, 7); err == nil { // 55 has the same hash as "7"
+			return false
+		}
+	}
+	for _, group := range groups {
+		hash, err := groupHash(e.step, group)
+		for _, t := range e.withNotes(tables) {
+			if err == nil && t.ofUser() {
+				t.groups[hash], some = append(t.groups[hash], w), true
+			}
+		}
+	}
+	return some
 }

@@ -31,6 +31,7 @@ type edited struct {
 	*table
 	cleared bool
 	wishes  map[string][]*wish // by key
+	groups  map[uint64][]*wish // by the hash of a grouping key
 	keyless []*wish
 
 	// Of the entries that are written.
@@ -42,7 +43,7 @@ type edited struct {
 func newEditor(s *savepoint.Step, done *Edited) *editor {
 	e := &editor{step: s, tables: map[string]*edited{}, done: done}
 	for _, t := range tablesOf(s) {
-		e.tables[t.Name] = &edited{table: t, wishes: map[string][]*wish{}, open: map[[2]uint64]keyed.Claim{}}
+		e.tables[t.Name] = &edited{table: t, wishes: map[string][]*wish{}, groups: map[uint64][]*wish{}, open: map[[2]uint64]keyed.Claim{}}
 		e.order = append(e.order, e.tables[t.Name])
 	}
 	return e
@@ -84,6 +85,9 @@ func (e *editor) Entry(task int, entry *savepoint.Entry) (stays bool, err error)
 // meeting returns the wishes that name an entry.
 func (t *edited) meeting(e *savepoint.Entry) []*wish {
 	all := slices.Concat(t.wishes[string(e.Key)], t.keyless)
+	if e.Claim == keyed.Known {
+		all = append(all, t.groups[e.Hash]...)
+	}
 	if len(all) == 0 || !t.manyByKey() {
 		return all
 	}

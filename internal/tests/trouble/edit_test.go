@@ -74,6 +74,27 @@ func TestEditCounts(t *testing.T) {
 	j.want(append(eight("s%d 2")[4:], "s0 1", "s1 11", "s2 1", "s3 31")...)
 }
 
+func TestDeleteKeyTakesCompositeEntries(t *testing.T) {
+	t.Parallel()
+	for _, program := range []func(j *job, rounds, tasks int) *stream.Topology{
+		func(j *job, rounds, tasks int) *stream.Topology { return countedBy(j, rounds, tasks, shopAndItem) },
+		func(j *job, rounds, tasks int) *stream.Topology {
+			top, key := stream.New("job"), func(s sale) sale { return sale{Shop: s.Shop, Item: s.Item} }
+			to(j, keep(stream.KeyBy(from(j, top, "in", round(rounds)...), sale.shop), 0, countUnder(key)).Parallel(tasks))
+			return top
+		},
+	} {
+		j := newJob(t)
+		j.must(program(j, 1, 2))
+		j.must(program(j, 2, 3), j.edited(j.parting(), askback.StateEdit{Step: "keep", DeleteKeys: []string{"s0"}}))
+		j.want(append(eight("s%d 2")[1:], "s0 1")...)
+	}
+	j := newJob(t)
+	j.must(bolts(j, 1, 2, "shop", "item"))
+	j.must(bolts(j, 2, 3, "shop", "item"), j.edited(j.parting(), askback.StateEdit{Step: "count", DeleteKeys: []string{`["s0","tea"]`}}))
+	j.want(append(eight("s%d 2")[1:], "s0 1")...)
+}
+
 // What one job shows loads into another, which has had no input and has other tasks.
 func TestLoadIntoAnotherJob(t *testing.T) {
 	t.Parallel()
